@@ -4,14 +4,16 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 fn main() -> io::Result<()> {
-    let dist = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it")).join("../web-ui/dist");
+    let dist = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"))
+        .join("../web-ui/dist");
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
     if cfg!(feature = "external-dashboard") {
         println!("cargo::rerun-if-changed=build.rs");
         return std::fs::write(out.join("page.rs"), "&[]");
     }
 
-    // `dist` is in the repository, though empty: cargo would rerun this script at every build for a path that is absent.
+    // `dist` is in the repository, though empty: cargo would rerun this script at every build for a
+    // path that is absent.
     println!("cargo::rerun-if-changed={}", dist.display());
     let advice = "To include it, run `cargo xtask web` and build again.";
     let mut rows = String::new();
@@ -26,7 +28,8 @@ fn main() -> io::Result<()> {
     std::fs::write(out.join("page.rs"), format!("&[{rows}]"))
 }
 
-/// Compresses every file below `from` into `to`, and appends a row `(name, bytes)` of Rust source for each.
+/// Compresses every file below `from` into `to`, and appends a row `(name, bytes)` of Rust source
+/// for each.
 fn embed(from: &Path, to: &Path, prefix: &str, rows: &mut String) -> io::Result<()> {
     std::fs::create_dir_all(to)?;
     for entry in std::fs::read_dir(from)? {
@@ -37,7 +40,9 @@ fn embed(from: &Path, to: &Path, prefix: &str, rows: &mut String) -> io::Result<
             embed(&path, &target, &format!("{name}/"), rows)?;
         } else if !name.starts_with('.') {
             compress(&path, &target)?;
-            rows.push_str(&format!("({name:?}, include_bytes!(concat!(env!(\"OUT_DIR\"), \"/page/\", {name:?}))),\n"));
+            rows.push_str(&format!(
+                "({name:?}, include_bytes!(concat!(env!(\"OUT_DIR\"), \"/page/\", {name:?}))),\n"
+            ));
         }
     }
     Ok(())

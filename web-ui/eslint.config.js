@@ -12,14 +12,18 @@ export default defineConfig(
     ts.configs.recommended,
     svelte.configs.recommended,
     { languageOptions: { globals: { ...globals.browser, ...globals.node } } },
-    { files: ['**/*.svelte', '**/*.svelte.ts'], languageOptions: { parserOptions: { parser: ts.parser } } },
+    {
+        files: ['**/*.svelte', '**/*.svelte.ts'],
+        languageOptions: { parserOptions: { parser: ts.parser } },
+    },
     {
         rules: {
             'no-eval': 'error',
             'no-warning-comments': 'error',
             // `{' '}` is how a space survives at the edge of a block.
             'svelte/no-useless-mustaches': 'off',
-            // Our collections are built, then assigned to state whole; they are never changed in place.
+            // Our collections are built, then assigned to state whole; they are never changed in
+            // place.
             'svelte/prefer-svelte-reactivity': 'off',
         },
     },

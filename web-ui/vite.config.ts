@@ -5,7 +5,10 @@ import { defineConfig, type Plugin, type ViteUserConfig } from 'vitest/config';
 /** Where `npm run dev` finds the API: a running lab. */
 const api = process.env.WOLFDEN_URL ?? 'http://127.0.0.1:7820';
 
-/** The timeline drawing as one script and one stylesheet, embedded in CLI reports: `vite build --mode report`. */
+/**
+ * The timeline drawing as one script and one stylesheet, embedded in CLI reports:
+ * `vite build --mode report`.
+ */
 const report: ViteUserConfig = {
   plugins: [svelte()],
   build: {
@@ -28,11 +31,15 @@ const site: ViteUserConfig = {
   base: './',
   plugins: [svelte({ configFile: '../svelte.config.js' })],
   worker: { format: 'es' },
-  // Its worker finds engine.wasm one folder up, so it shares that file with the dashboard in `play`.
+  // Its worker finds engine.wasm one folder up, so it shares that file with the dashboard in
+  // `play`.
   build: { target: 'es2022', assetsDir: 'play/assets', assetsInlineLimit: 0, emptyOutDir: false },
 };
 
-/** `import text from 'x.scenario?script'`: the script without its expected log, which is most of the file. */
+/**
+ * `import text from 'x.scenario?script'`: the script without its expected log, which is most of the
+ * file.
+ */
 const scenarioScripts: Plugin = {
   name: 'scenario-scripts',
   load(id) {

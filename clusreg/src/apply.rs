@@ -1,7 +1,8 @@
 //! Applying a batch: the rules of reference 06.4.
 //!
-//! A copy of the hive is kept while the commands run, and is restored if the batch is refused. The two share every key
-//! that the batch does not touch. Atomicity therefore needs no per-command code.
+//! A copy of the hive is kept while the commands run, and is restored if the batch is refused. The
+//! two share every key that the batch does not touch. Atomicity therefore needs no per-command
+//! code.
 
 use std::cmp::Ordering;
 
@@ -25,7 +26,8 @@ pub struct Change {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ChangeKind {
     KeyCreated,
-    /// The key is gone. Keys of a deleted tree are listed one by one, children first; their values are not listed.
+    /// The key is gone. Keys of a deleted tree are listed one by one, children first; their values
+    /// are not listed.
     KeyDeleted,
     /// A value was set, perhaps to what it was before.
     ValueSet {
@@ -41,12 +43,14 @@ pub enum ChangeKind {
 impl Hive {
     /// Applies a batch atomically and returns the changes.
     ///
-    /// Called by the replicated state machine for each committed batch, and by anyone who owns a hive. `at` becomes the
-    /// last write time of every key that is touched. On an error the hive is exactly as it was; the error names the
-    /// command. A batch without commands succeeds if its base exists.
+    /// Called by the replicated state machine for each committed batch, and by anyone who owns a
+    /// hive. `at` becomes the last write time of every key that is touched. On an error the hive is
+    /// exactly as it was; the error names the command. A batch without commands succeeds if its
+    /// base exists.
     pub fn apply(&mut self, batch: &Batch, at: FileTime) -> Result<Vec<Change>, BatchError> {
         check_size(batch).map_err(|error| BatchError { index: None, error })?;
-        let mut run = BatchRun::start(self, &batch.base, at).map_err(|error| BatchError { index: None, error })?;
+        let mut run = BatchRun::start(self, &batch.base, at)
+            .map_err(|error| BatchError { index: None, error })?;
         for (index, command) in batch.commands.iter().enumerate() {
             if let Err(error) = run.execute(command) {
                 *run.hive = run.before;
@@ -83,8 +87,17 @@ struct BatchRun<'a> {
 impl<'a> BatchRun<'a> {
     fn start(hive: &'a mut Hive, base: &str, at: FileTime) -> Result<BatchRun<'a>, Error> {
         let names = name::split(base)?;
-        let base = hive.canonical_path(&names).ok_or_else(|| Error::KeyMissing { path: base.to_owned() })?;
-        Ok(BatchRun { before: hive.clone(), hive, at, current: Some(base.clone()), base, changes: Vec::new() })
+        let base = hive
+            .canonical_path(&names)
+            .ok_or_else(|| Error::KeyMissing { path: base.to_owned() })?;
+        Ok(BatchRun {
+            before: hive.clone(),
+            hive,
+            at,
+            current: Some(base.clone()),
+            base,
+            changes: Vec::new(),
+        })
     }
 
     fn execute(&mut self, command: &Command) -> Result<(), Error> {
@@ -97,19 +110,31 @@ impl<'a> BatchRun<'a> {
             Command::KeyExists { path } => self.expect_key(path, true),
             Command::KeyNotExists { path } => self.expect_key(path, false),
             Command::ValueExists { name } => self.expect_value(name, Comparison::Exists, None),
-            Command::ValueNotExists { name } => self.expect_value(name, Comparison::NotExists, None),
-            Command::ValueEqual { name, value } => self.expect_value(name, Comparison::Equal, Some(value)),
-            Command::ValueNotEqual { name, value } => self.expect_value(name, Comparison::NotEqual, Some(value)),
-            Command::ValueGreater { name, value } => self.expect_value(name, Comparison::Greater, Some(value)),
-            Command::ValueLess { name, value } => self.expect_value(name, Comparison::Less, Some(value)),
+            Command::ValueNotExists { name } => {
+                self.expect_value(name, Comparison::NotExists, None)
+            }
+            Command::ValueEqual { name, value } => {
+                self.expect_value(name, Comparison::Equal, Some(value))
+            }
+            Command::ValueNotEqual { name, value } => {
+                self.expect_value(name, Comparison::NotEqual, Some(value))
+            }
+            Command::ValueGreater { name, value } => {
+                self.expect_value(name, Comparison::Greater, Some(value))
+            }
+            Command::ValueLess { name, value } => {
+                self.expect_value(name, Comparison::Less, Some(value))
+            }
         }
     }
 
     fn create_key(&mut self, path: &str) -> Result<(), Error> {
         let full_path = name::join(&self.base, path)?;
         let mut created = Vec::new();
-        self.current = Some(self.hive.create_key(&name::split(&full_path)?, self.at, &mut created)?);
-        self.changes.extend(created.into_iter().map(|path| Change { path, kind: ChangeKind::KeyCreated }));
+        self.current =
+            Some(self.hive.create_key(&name::split(&full_path)?, self.at, &mut created)?);
+        self.changes
+            .extend(created.into_iter().map(|path| Change { path, kind: ChangeKind::KeyCreated }));
         Ok(())
     }
 
@@ -124,14 +149,20 @@ impl<'a> BatchRun<'a> {
         name::check_value_name(name)?;
         let path = self.current_key()?.to_owned();
         if let Some(name) = self.hive.remove_value(&path, name, self.at) {
-            self.changes.push(Change { path, kind: ChangeKind::ValueDeleted { name: name.as_ref().to_owned() } });
+            self.changes.push(Change {
+                path,
+                kind: ChangeKind::ValueDeleted { name: name.as_ref().to_owned() },
+            });
         }
         Ok(())
     }
 
     fn delete_key(&mut self, path: &str) -> Result<(), Error> {
         let full_path = self.deletable_path(path)?;
-        let key = self.hive.key(&full_path).ok_or_else(|| Error::KeyMissing { path: full_path.clone() })?;
+        let key = self
+            .hive
+            .key(&full_path)
+            .ok_or_else(|| Error::KeyMissing { path: full_path.clone() })?;
         let subkeys = key.info().subkeys;
         if subkeys > 0 {
             return Err(Error::KeyHasSubkeys { path: key.path(), subkeys });
@@ -150,7 +181,8 @@ impl<'a> BatchRun<'a> {
         if let Some(path) = self.hive.canonical_path(&name::split(full_path)?) {
             self.hive.delete_tree(&path, self.at, &mut deleted);
         }
-        self.changes.extend(deleted.into_iter().map(|path| Change { path, kind: ChangeKind::KeyDeleted }));
+        self.changes
+            .extend(deleted.into_iter().map(|path| Change { path, kind: ChangeKind::KeyDeleted }));
         Ok(())
     }
 
@@ -162,7 +194,12 @@ impl<'a> BatchRun<'a> {
         Err(Error::KeyCondition { path: full_path, expected })
     }
 
-    fn expect_value(&self, name: &str, expected: Comparison, operand: Option<&Value>) -> Result<(), Error> {
+    fn expect_value(
+        &self,
+        name: &str,
+        expected: Comparison,
+        operand: Option<&Value>,
+    ) -> Result<(), Error> {
         name::check_value_name(name)?;
         let path = self.current_key()?;
         if condition_holds(self.hive.value(path, name), expected, operand) {
@@ -207,7 +244,10 @@ fn compare_values(actual: Option<&Value>, operand: Option<&Value>) -> Option<Ord
     if let (Some(actual), Some(operand)) = (actual.as_qword(), operand.as_qword()) {
         return Some(actual.cmp(&operand));
     }
-    if matches!(actual.kind, ValueType::SZ | ValueType::EXPAND_SZ | ValueType::LINK | ValueType::MULTI_SZ) {
+    if matches!(
+        actual.kind,
+        ValueType::SZ | ValueType::EXPAND_SZ | ValueType::LINK | ValueType::MULTI_SZ
+    ) {
         return Some(actual.utf16_units().cmp(&operand.utf16_units()));
     }
     Some(actual.data.cmp(&operand.data))

@@ -1,15 +1,17 @@
 //! The key-by-key difference between two hives, so that a store writes only what changed.
 //!
-//! Related hives share the keys that neither has changed, and shared subtrees are skipped. The cost depends on the
-//! change and its neighbours, not on the size of the hive.
+//! Related hives share the keys that neither has changed, and shared subtrees are skipped. The cost
+//! depends on the change and its neighbours, not on the size of the hive.
 
 use crate::hive::{Hive, Node};
 use crate::name;
 
-/// One key that differs between an older and a newer hive. The path is spelled as in the key's hive.
+/// One key that differs between an older and a newer hive. The path is spelled as in the key's
+/// hive.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Difference {
-    /// The key is new, or its name, values or last write time differ. Its subkeys are listed separately.
+    /// The key is new, or its name, values or last write time differ. Its subkeys are listed
+    /// separately.
     Put {
         /// The path in the newer hive.
         path: String,
@@ -29,10 +31,12 @@ impl Hive {
         differences
     }
 
-    /// Same result as `self == other`, provided that the two `earlier` hives are equal. It is much faster if they are
-    /// recent versions of `self` and `other`, because only the keys that have changed since then are compared.
+    /// Same result as `self == other`, provided that the two `earlier` hives are equal. It is much
+    /// faster if they are recent versions of `self` and `other`, because only the keys that have
+    /// changed since then are compared.
     pub fn eq_since(&self, other: &Hive, earlier: [&Hive; 2]) -> bool {
-        self.bytes() == other.bytes() && keys_eq_since(&self.root, &other.root, earlier.map(|hive| &*hive.root))
+        self.bytes() == other.bytes()
+            && keys_eq_since(&self.root, &other.root, earlier.map(|hive| &*hive.root))
     }
 }
 
@@ -41,9 +45,11 @@ fn keys_eq_since(left: &Node, right: &Node, earlier: [&Node; 2]) -> bool {
     *name == right.name
         && *last_write == right.last_write
         && values.eq_since(&right.values, earlier.map(|node| &node.values))
-        && keys.eq_since_by(&right.keys, earlier.map(|node| &node.keys), |left, right, earlier| match earlier {
-            Some(earlier) => left.0 == right.0 && keys_eq_since(left.1, right.1, earlier),
-            None => left == right,
+        && keys.eq_since_by(&right.keys, earlier.map(|node| &node.keys), |left, right, earlier| {
+            match earlier {
+                Some(earlier) => left.0 == right.0 && keys_eq_since(left.1, right.1, earlier),
+                None => left == right,
+            }
         })
 }
 
@@ -55,8 +61,12 @@ fn diff_keys(old: &Node, new: &Node, path: String, differences: &mut Vec<Differe
         differences.push(Difference::Put { path: path.clone() });
     }
     let changed = old.keys.diff(&new.keys);
-    for removed in changed.iter().filter_map(|(old_child, child)| old_child.filter(|_| child.is_none())) {
-        list_subtree(removed, child_path(&path, removed), differences, |path| Difference::Removed { path });
+    for removed in
+        changed.iter().filter_map(|(old_child, child)| old_child.filter(|_| child.is_none()))
+    {
+        list_subtree(removed, child_path(&path, removed), differences, |path| {
+            Difference::Removed { path }
+        });
     }
     for (old_child, child) in changed {
         let Some(child) = child else { continue };
@@ -68,7 +78,12 @@ fn diff_keys(old: &Node, new: &Node, path: String, differences: &mut Vec<Differe
     }
 }
 
-fn list_subtree(node: &Node, path: String, differences: &mut Vec<Difference>, difference: fn(String) -> Difference) {
+fn list_subtree(
+    node: &Node,
+    path: String,
+    differences: &mut Vec<Difference>,
+    difference: fn(String) -> Difference,
+) {
     differences.push(difference(path.clone()));
     for child in node.keys.values() {
         list_subtree(child, child_path(&path, child), differences, difference);

@@ -1,27 +1,31 @@
 //! Why the registry refuses something.
 //!
-//! A refusal carries its facts, the Win32 code a program on Windows would see, and a message that says what to do.
-//! Nothing has changed when one is returned.
+//! A refusal carries its facts, the Win32 code a program on Windows would see, and a message that
+//! says what to do. Nothing has changed when one is returned.
 
 use wolfden_api::codes::win32;
 use wolfden_api::registry::Comparison;
 
 use crate::limits;
 
-/// A refusal by the registry. Comparable, so that tests and replicas can check that they refuse alike.
+/// A refusal by the registry. Comparable, so that tests and replicas can check that they refuse
+/// alike.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// A path starts with a backslash; paths are relative (reference 06.3).
-    #[error("the path \"{path}\" starts with a backslash; paths are relative to a key, so leave the backslash out")]
+    #[error(
+        "the path \"{path}\" starts with a backslash; paths are relative to a key, so leave the \
+         backslash out"
+    )]
     LeadingBackslash {
         /// The path as given, shortened.
         path: String,
     },
     /// A path has an empty name in it, or one with a control character.
     #[error(
-        "\"{name}\" in the path \"{path}\" cannot be the name of a key; separate names by single backslashes, \
-         end without one, and use no control characters"
+        "\"{name}\" in the path \"{path}\" cannot be the name of a key; separate names by single \
+         backslashes, end without one, and use no control characters"
     )]
     BadKeyName {
         /// The whole path, shortened.
@@ -30,7 +34,10 @@ pub enum Error {
         name: String,
     },
     /// A key name is longer than [`limits::MAX_KEY_NAME_CHARS`].
-    #[error("the key name \"{name}\" has {chars} characters; shorten it to {} at most", limits::MAX_KEY_NAME_CHARS)]
+    #[error(
+        "the key name \"{name}\" has {chars} characters; shorten it to {} at most",
+        limits::MAX_KEY_NAME_CHARS
+    )]
     KeyNameTooLong {
         /// The name, shortened.
         name: String,
@@ -66,7 +73,10 @@ pub enum Error {
         name: String,
     },
     /// A value name is longer than [`limits::MAX_VALUE_NAME_CHARS`].
-    #[error("the value name \"{name}\" has {chars} characters; shorten it to {} at most", limits::MAX_VALUE_NAME_CHARS)]
+    #[error(
+        "the value name \"{name}\" has {chars} characters; shorten it to {} at most",
+        limits::MAX_VALUE_NAME_CHARS
+    )]
     ValueNameTooLong {
         /// The name, shortened.
         name: String,
@@ -75,7 +85,8 @@ pub enum Error {
     },
     /// The data of a value is larger than [`limits::MAX_VALUE_BYTES`].
     #[error(
-        "the value \"{name}\" has {bytes} bytes; keep large data in a file and store its path; the limit is {}",
+        "the value \"{name}\" has {bytes} bytes; keep large data in a file and store its path; the \
+         limit is {}",
         limits::MAX_VALUE_BYTES
     )]
     ValueTooLarge {
@@ -94,10 +105,16 @@ pub enum Error {
         bytes: usize,
     },
     /// A batch has more commands than [`limits::MAX_BATCH_COMMANDS`].
-    #[error("the batch has {commands} commands; split it; the limit is {}", limits::MAX_BATCH_COMMANDS)]
+    #[error(
+        "the batch has {commands} commands; split it; the limit is {}",
+        limits::MAX_BATCH_COMMANDS
+    )]
     TooManyCommands { commands: usize },
     /// A batch is larger than [`limits::MAX_BATCH_BYTES`].
-    #[error("the batch has {bytes} bytes of names and data; split it; the limit is {}", limits::MAX_BATCH_BYTES)]
+    #[error(
+        "the batch has {bytes} bytes of names and data; split it; the limit is {}",
+        limits::MAX_BATCH_BYTES
+    )]
     BatchTooLarge { bytes: usize },
     #[error("there is no key \"{path}\"; create it first, or check the spelling")]
     KeyMissing {
@@ -105,7 +122,9 @@ pub enum Error {
         path: String,
     },
     /// A key with subkeys cannot be deleted alone (reference 06.3).
-    #[error("the key \"{path}\" has {subkeys} subkeys; delete those first, or delete the whole tree")]
+    #[error(
+        "the key \"{path}\" has {subkeys} subkeys; delete those first, or delete the whole tree"
+    )]
     KeyHasSubkeys {
         /// The path from the root.
         path: String,
@@ -114,14 +133,17 @@ pub enum Error {
     },
     /// A batch tries to delete its own base key.
     #[error(
-        "a batch cannot delete the key it is relative to (\"{base}\"); base the batch on the parent and name the key"
+        "a batch cannot delete the key it is relative to (\"{base}\"); base the batch on the \
+         parent and name the key"
     )]
     DeletesBase {
         /// The key the batch is relative to; empty for the root.
         base: String,
     },
     /// A value command after DELETE_KEY and before the next CREATE_KEY (reference 06.4).
-    #[error("no key is open after a key was deleted; put a CREATE_KEY before the next command on values")]
+    #[error(
+        "no key is open after a key was deleted; put a CREATE_KEY before the next command on values"
+    )]
     NoCurrentKey,
     /// A condition on a key did not hold (reference 06.4).
     #[error("the key \"{path}\" was expected {}; read the registry again and retry", if *.expected { "to exist" } else { "not to exist" })]
@@ -132,7 +154,10 @@ pub enum Error {
         expected: bool,
     },
     /// A condition on a value did not hold (reference 06.4).
-    #[error("the value \"{name}\" of \"{path}\" was expected {expected}; read the registry again and retry")]
+    #[error(
+        "the value \"{name}\" of \"{path}\" was expected {expected}; read the registry again and \
+         retry"
+    )]
     ValueCondition {
         /// The key, from the root.
         path: String,
@@ -185,8 +210,9 @@ impl Error {
 
 /// Why a whole batch was refused, and at which command.
 ///
-/// `index` is what `ClusterRegCloseBatch` returns in `failedCommand` (reference 06.4): counted from 0, and `None`
-/// (−1 there, see [`BatchError::failed_command`]) when the batch failed before its first command.
+/// `index` is what `ClusterRegCloseBatch` returns in `failedCommand` (reference 06.4): counted from
+/// 0, and `None` (−1 there, see [`BatchError::failed_command`]) when the batch failed before its
+/// first command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BatchError {
     /// The command that failed.

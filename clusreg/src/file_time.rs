@@ -1,7 +1,7 @@
 //! Time as the registry keeps it: a Windows `FILETIME`.
 //!
-//! The hive never reads a clock. The caller applying a batch supplies the time of the change, so that every replica
-//! stores the same one.
+//! The hive never reads a clock. The caller applying a batch supplies the time of the change, so
+//! that every replica stores the same one.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,12 +14,15 @@ const UNIX_EPOCH_MS: u64 = 11_644_473_600_000;
 /// A timestamp in 100 ns units since 1601-01-01 00:00 UTC (the Windows `FILETIME`).
 ///
 /// Used for a key's last write time (reference 06.3, `ClusterRegQueryInfoKey`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
+)]
 #[serde(transparent)]
 pub struct FileTime(pub u64);
 
 impl FileTime {
-    /// The time `unix_ms` milliseconds after 1970-01-01 UTC. Saturates at the latest representable time.
+    /// The time `unix_ms` milliseconds after 1970-01-01 UTC. Saturates at the latest representable
+    /// time.
     pub const fn from_unix_ms(unix_ms: u64) -> FileTime {
         FileTime(unix_ms.saturating_add(UNIX_EPOCH_MS).saturating_mul(TICKS_PER_MS))
     }

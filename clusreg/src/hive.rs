@@ -1,8 +1,8 @@
 //! The hive: the whole tree of keys and values, in memory.
 //!
-//! A hive is plain data: hives with the same content are equal, ordering is deterministic, and it changes only through
-//! [`Hive::apply`]. Keys are reference counted and copy-on-write, so cloning is free, rolling back a refused batch is
-//! exact, and [`Hive::diff`] skips shared subtrees.
+//! A hive is plain data: hives with the same content are equal, ordering is deterministic, and it
+//! changes only through [`Hive::apply`]. Keys are reference counted and copy-on-write, so cloning
+//! is free, rolling back a refused batch is exact, and [`Hive::diff`] skips shared subtrees.
 
 use std::sync::Arc;
 
@@ -17,8 +17,9 @@ use crate::{limits, name};
 
 /// The tree of keys and values that a cluster agrees on (reference 06.2).
 ///
-/// Every node has one inside its replicated state. The root has no name; paths are relative to it and separated by
-/// `\`. Reading is done through [`Hive::key`] and [`Hive::value`], writing through [`Hive::apply`].
+/// Every node has one inside its replicated state. The root has no name; paths are relative to it
+/// and separated by `\`. Reading is done through [`Hive::key`] and [`Hive::value`], writing through
+/// [`Hive::apply`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hive {
     pub(crate) root: Arc<Node>,
@@ -52,7 +53,8 @@ impl Node {
         Node { name, last_write, values: SharedMap::default(), keys: SharedMap::default() }
     }
 
-    /// Adds a deserialized value to a key that is not part of a hive yet, and returns its size towards the hive limit.
+    /// Adds a deserialized value to a key that is not part of a hive yet, and returns its size
+    /// towards the hive limit.
     pub(crate) fn restore_value(&mut self, name: Arc<str>, value: Value) -> Result<usize, Error> {
         check_value(&name, &value)?;
         let cost = value_cost(&name, &value);
@@ -116,7 +118,8 @@ impl Hive {
         self.values(path).multi_sz(name)
     }
 
-    /// Builds a hive from a deserialized tree whose keys and values are already validated and add up to `bytes`.
+    /// Builds a hive from a deserialized tree whose keys and values are already validated and add
+    /// up to `bytes`.
     pub(crate) fn from_root(root: Option<Node>, bytes: usize) -> Result<Hive, Error> {
         if bytes > limits::MAX_HIVE_BYTES {
             return Err(Error::HiveFull { bytes });
@@ -124,8 +127,8 @@ impl Hive {
         Ok(root.map_or_else(Hive::new, |root| Hive { root: Arc::new(root), bytes }))
     }
 
-    /// The size of the hive as the limit [`limits::MAX_HIVE_BYTES`] counts it: the names and data of everything below the
-    /// root, and a fixed cost per key and value.
+    /// The size of the hive as the limit [`limits::MAX_HIVE_BYTES`] counts it: the names and data
+    /// of everything below the root, and a fixed cost per key and value.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -152,21 +155,27 @@ impl Hive {
 /// Single mutations. [`Hive::apply`] calls these, and restores the hive when a later step fails.
 /// Paths must have gone through [`name::split`].
 impl Hive {
-    /// Creates the missing keys of a path, adds their paths to `created`, and returns the path as it is written in
-    /// the tree.
+    /// Creates the missing keys of a path, adds their paths to `created`, and returns the path as
+    /// it is written in the tree.
     pub(crate) fn create_key(
         &mut self,
         names: &[&str],
         at: FileTime,
         created: &mut Vec<String>,
     ) -> Result<String, Error> {
-        let existing = (0..=names.len()).rev().find_map(|depth| Some((depth, self.canonical_path(&names[..depth])?)));
+        let existing = (0..=names.len())
+            .rev()
+            .find_map(|depth| Some((depth, self.canonical_path(&names[..depth])?)));
         let (depth, mut path) = existing.unwrap_or_default();
         let missing = &names[depth..];
         if missing.is_empty() {
             return Ok(path);
         }
-        self.bytes = checked_size(self.bytes, missing.iter().map(|name| limits::KEY_COST + name.len()).sum(), 0)?;
+        self.bytes = checked_size(
+            self.bytes,
+            missing.iter().map(|name| limits::KEY_COST + name.len()).sum(),
+            0,
+        )?;
         let mut node = self.node_mut(&path)?;
         for name in missing {
             node.last_write = at;
@@ -179,7 +188,13 @@ impl Hive {
     }
 
     /// Sets a value of an existing key and returns its name as it is written in the tree.
-    pub(crate) fn set_value(&mut self, path: &str, name: &str, value: &Value, at: FileTime) -> Result<Arc<str>, Error> {
+    pub(crate) fn set_value(
+        &mut self,
+        path: &str,
+        name: &str,
+        value: &Value,
+        at: FileTime,
+    ) -> Result<Arc<str>, Error> {
         check_value(name, value)?;
         let bytes = self.bytes;
         let node = self.node_mut(path)?;
@@ -195,7 +210,12 @@ impl Hive {
     }
 
     /// Deletes a value when it is there and returns the name it had.
-    pub(crate) fn remove_value(&mut self, path: &str, name: &str, at: FileTime) -> Option<Arc<str>> {
+    pub(crate) fn remove_value(
+        &mut self,
+        path: &str,
+        name: &str,
+        at: FileTime,
+    ) -> Option<Arc<str>> {
         self.node(path)?.value(name)?;
         let node = self.node_mut(path).ok()?;
         let named = node.values.remove(names::fold(name).as_str())?;
@@ -204,8 +224,8 @@ impl Hive {
         Some(named.name)
     }
 
-    /// Deletes a key with all that is below it, and adds the paths of the deleted keys to `deleted`, children first.
-    /// The root stays.
+    /// Deletes a key with all that is below it, and adds the paths of the deleted keys to
+    /// `deleted`, children first. The root stays.
     pub(crate) fn delete_tree(&mut self, path: &str, at: FileTime, deleted: &mut Vec<String>) {
         let (parent, name) = path.rsplit_once(name::SEPARATOR).unwrap_or(("", path));
         if self.node(path).is_none() {
@@ -247,13 +267,19 @@ impl Hive {
 /// The hive's size after adding and freeing bytes. Fails if it grows beyond the limit.
 fn checked_size(bytes: usize, added: usize, freed: usize) -> Result<usize, Error> {
     let bytes = bytes + added - freed;
-    if bytes > limits::MAX_HIVE_BYTES && added > freed { Err(Error::HiveFull { bytes }) } else { Ok(bytes) }
+    if bytes > limits::MAX_HIVE_BYTES && added > freed {
+        Err(Error::HiveFull { bytes })
+    } else {
+        Ok(bytes)
+    }
 }
 
 fn check_value(name: &str, value: &Value) -> Result<(), Error> {
     name::check_value_name(name)?;
     match value.data.len() {
-        bytes if bytes > limits::MAX_VALUE_BYTES => Err(Error::ValueTooLarge { name: name::shorten(name), bytes }),
+        bytes if bytes > limits::MAX_VALUE_BYTES => {
+            Err(Error::ValueTooLarge { name: name::shorten(name), bytes })
+        }
         _ => Ok(()),
     }
 }
@@ -262,7 +288,8 @@ fn value_cost(name: &str, value: &Value) -> usize {
     limits::VALUE_COST + name.len() + value.data.len()
 }
 
-/// Lists the keys of a tree, children first, and returns the tree's size as counted towards the hive limit.
+/// Lists the keys of a tree, children first, and returns the tree's size as counted towards the
+/// hive limit.
 fn list_tree(node: &Node, path: String, paths: &mut Vec<String>) -> usize {
     let mut cost = limits::KEY_COST + node.name.len();
     cost += node.values.values().map(|named| value_cost(&named.name, &named.value)).sum::<usize>();

@@ -1,8 +1,8 @@
 //! The hive as serde sees it: a flat list of keys, each before its subkeys.
 //!
-//! A flat list is compact (a key carries its own name and depth, not its path), identical for equal hives, and reading
-//! it needs no recursion, so that no input can exhaust the stack. Input is validated like any change: names, limits,
-//! duplicates.
+//! A flat list is compact (a key carries its own name and depth, not its path), identical for equal
+//! hives, and reading it needs no recursion, so that no input can exhaust the stack. Input is
+//! validated like any change: names, limits, duplicates.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -44,7 +44,9 @@ impl<'de> Deserialize<'de> for Hive {
 /// Why a list of keys is not a hive. `index` is a key's position in the list.
 #[derive(Debug, thiserror::Error)]
 enum KeyListError {
-    #[error("key {index} of the hive is at depth {depth}, which does not follow from the one before")]
+    #[error(
+        "key {index} of the hive is at depth {depth}, which does not follow from the one before"
+    )]
     BadDepth { index: usize, depth: usize },
     #[error("the root of the hive has a name")]
     NamedRoot,
@@ -59,8 +61,8 @@ enum KeyListError {
 }
 
 fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
-    // The stack of keys from the root to the last one read. A key is complete when one of the same or a lower depth
-    // follows.
+    // The stack of keys from the root to the last one read. A key is complete when one of the same
+    // or a lower depth follows.
     let mut stack: Vec<Node> = Vec::new();
     let mut path = String::new();
     let mut bytes = 0;

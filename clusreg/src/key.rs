@@ -38,7 +38,8 @@ impl<'a> Values<'a> {
         self.value(name)?.as_multi_sz()
     }
 
-    /// The values that differ in a later version of the key: each name with its new value, or `None` if deleted.
+    /// The values that differ in a later version of the key: each name with its new value, or
+    /// `None` if deleted.
     pub fn diff(self, newer: Values<'a>) -> Vec<(&'a str, Option<&'a Value>)> {
         let pairs = match (self.0, newer.0) {
             (Some(old), Some(new)) => old.values.diff(&new.values),
@@ -60,8 +61,9 @@ impl<'a> Values<'a> {
     }
 }
 
-/// The key statistics that `ClusterRegQueryInfoKey` returns (reference 06.3). Lengths are in characters (UTF-16 units)
-/// without the NUL, sizes in bytes. There is no security descriptor, so its size is not here.
+/// The key statistics that `ClusterRegQueryInfoKey` returns (reference 06.3). Lengths are in
+/// characters (UTF-16 units) without the NUL, sizes in bytes. There is no security descriptor, so
+/// its size is not here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct KeyInfo {
     /// Number of direct subkeys.
@@ -108,18 +110,21 @@ impl<'a> Key<'a> {
         Values(Some(self.node))
     }
 
-    /// All values in the order of their folded names. The order is that of the indexes of `ClusterRegEnumValue`.
+    /// All values in the order of their folded names. The order is that of the indexes of
+    /// `ClusterRegEnumValue`.
     pub fn values(&self) -> impl Iterator<Item = (&'a str, &'a Value)> + use<'a> {
         self.node.values.values().map(|named| (&*named.name, &named.value))
     }
 
-    /// All direct subkeys in the order of their folded names. The order is that of the indexes of `ClusterRegEnumKey`.
+    /// All direct subkeys in the order of their folded names. The order is that of the indexes of
+    /// `ClusterRegEnumKey`.
     pub fn subkeys(&self) -> impl Iterator<Item = Key<'a>> + use<'a> {
         let parent = self.path.clone();
         self.node.keys.values().map(move |node| Key::child(&parent, node))
     }
 
-    /// The key at `sub`, relative to this one; `""` is this key. `None` when there is none or the path is malformed.
+    /// The key at `sub`, relative to this one; `""` is this key. `None` when there is none or the
+    /// path is malformed.
     pub fn key(&self, sub_path: &str) -> Option<Key<'a>> {
         name::split(sub_path).ok()?.iter().try_fold(self.clone(), |key, name| {
             let node = key.node.subkey(name)?;
@@ -132,10 +137,25 @@ impl<'a> Key<'a> {
         let node = self.node;
         KeyInfo {
             subkeys: node.keys.len(),
-            max_subkey_chars: node.keys.values().map(|key| name::utf16_len(&key.name)).max().unwrap_or(0),
+            max_subkey_chars: node
+                .keys
+                .values()
+                .map(|key| name::utf16_len(&key.name))
+                .max()
+                .unwrap_or(0),
             values: node.values.len(),
-            max_value_name_chars: node.values.values().map(|named| name::utf16_len(&named.name)).max().unwrap_or(0),
-            max_value_bytes: node.values.values().map(|named| named.value.data.len()).max().unwrap_or(0),
+            max_value_name_chars: node
+                .values
+                .values()
+                .map(|named| name::utf16_len(&named.name))
+                .max()
+                .unwrap_or(0),
+            max_value_bytes: node
+                .values
+                .values()
+                .map(|named| named.value.data.len())
+                .max()
+                .unwrap_or(0),
             last_write: node.last_write,
         }
     }

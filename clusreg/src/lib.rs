@@ -1,12 +1,13 @@
 //! The cluster registry: keys, typed values and atomic batches, with a durable store below.
 //!
-//! This is what Windows loads as `HKLM\Cluster`: the durable source of truth for a cluster's configuration (reference
-//! 06). A [`Hive`] is the in-memory tree, pure data without files, clocks or threads. It changes only through a
-//! [`Batch`](wolfden_api::registry::Batch), which is applied atomically or refused with an [`Error`] that has a Win32
-//! code. [`Hive::apply`] returns the [`Change`]s that it made.
+//! This is what Windows loads as `HKLM\Cluster`: the durable source of truth for a cluster's
+//! configuration (reference 06). A [`Hive`] is the in-memory tree, pure data without files, clocks
+//! or threads. It changes only through a [`Batch`](wolfden_api::registry::Batch), which is applied
+//! atomically or refused with an [`Error`] that has a Win32 code. [`Hive::apply`] returns the
+//! [`Change`]s that it made.
 //! [`reg_text`] reads and writes the `.reg` format.
-//! The `store` feature adds the `store` module, which keeps hives and other records on disk; the engine and the
-//! simulator do not use it.
+//! The `store` feature adds the `store` module, which keeps hives and other records on disk; the
+//! engine and the simulator do not use it.
 //!
 //! ```
 //! use clusreg::{FileTime, Hive};
@@ -25,8 +26,8 @@
 //! # Ok::<(), clusreg::BatchError>(())
 //! ```
 //!
-//! Deliberately absent: volatile keys, key classes and links that are followed (the real cluster registry has none
-//! either), and security descriptors of keys.
+//! Deliberately absent: volatile keys, key classes and links that are followed (the real cluster
+//! registry has none either), and security descriptors of keys.
 
 #![forbid(unsafe_code)]
 

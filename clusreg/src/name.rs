@@ -1,9 +1,10 @@
 //! Names and paths: valid key names, name comparison and path parsing.
 //!
-//! Names are case-preserving and case-insensitive, as defined in `wolfden_api::names`. The tree is ordered by the
-//! folded form.
+//! Names are case-preserving and case-insensitive, as defined in `wolfden_api::names`. The tree is
+//! ordered by the folded form.
 //!
-//! Control characters are refused in all names, which Windows does not do: they would make the text forms ambiguous.
+//! Control characters are refused in all names, which Windows does not do: they would make the text
+//! forms ambiguous.
 
 use std::sync::Arc;
 
@@ -112,7 +113,9 @@ pub(crate) fn shorten(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wolfden_api::codes::win32::{ERROR_BAD_PATHNAME, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER};
+    use wolfden_api::codes::win32::{
+        ERROR_BAD_PATHNAME, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER,
+    };
 
     use super::*;
 
@@ -151,11 +154,20 @@ mod tests {
         let fits = "é".repeat(limits::MAX_KEY_NAME_CHARS);
         assert_eq!(error_code(&fits), None);
         assert_eq!(error_code(&format!("{fits}x")), Some(ERROR_INVALID_PARAMETER));
-        assert_eq!(error_code(&"𐐨".repeat(limits::MAX_KEY_NAME_CHARS / 2 + 1)), Some(ERROR_INVALID_PARAMETER));
+        assert_eq!(
+            error_code(&"𐐨".repeat(limits::MAX_KEY_NAME_CHARS / 2 + 1)),
+            Some(ERROR_INVALID_PARAMETER)
+        );
         assert_eq!(error_code(&["a"; limits::MAX_KEY_DEPTH].join("\\")), None);
-        assert_eq!(error_code(&["a"; limits::MAX_KEY_DEPTH + 1].join("\\")), Some(ERROR_INVALID_PARAMETER));
+        assert_eq!(
+            error_code(&["a"; limits::MAX_KEY_DEPTH + 1].join("\\")),
+            Some(ERROR_INVALID_PARAMETER)
+        );
         let wide = ["abcdefghijklmnopqrstuvwxyz"; 40].join("\\");
-        assert_eq!(split(&wide), Err(Error::PathTooLong { path: shorten(&wide), chars: wide.len() }));
+        assert_eq!(
+            split(&wide),
+            Err(Error::PathTooLong { path: shorten(&wide), chars: wide.len() })
+        );
         assert_eq!(check_value_name(&"v".repeat(limits::MAX_VALUE_NAME_CHARS)), Ok(()));
         assert_eq!(
             check_value_name(&"v".repeat(limits::MAX_VALUE_NAME_CHARS + 1)).map_err(|e| e.win32()),

@@ -1,8 +1,10 @@
-//! An ordered map with structural sharing. The cluster state is cloned whenever it is read while changing, which is all
-//! the time, and there may be thousands of resources, or of values in one key.
+//! An ordered map with structural sharing. The cluster state is cloned whenever it is read while
+//! changing, which is all the time, and there may be thousands of resources, or of values in one
+//! key.
 //!
-//! Entries are stored in ordered chunks; a change copies one chunk, the chunk list and the value. This two-level tree
-//! is enough for any cluster and generates little code per type, which matters in a web page.
+//! Entries are stored in ordered chunks; a change copies one chunk, the chunk list and the value.
+//! This two-level tree is enough for any cluster and generates little code per type, which matters
+//! in a web page.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -23,7 +25,8 @@ pub struct SharedMap<K, V> {
     /// None of them is empty.
     chunks: Arc<Vec<Chunk<K, V>>>,
     len: u32,
-    /// Where the last key was found: most lookups are for the same key again. Any value is harmless.
+    /// Where the last key was found: most lookups are for the same key again. Any value is
+    /// harmless.
     hint: AtomicU32,
 }
 
@@ -46,9 +49,12 @@ impl<K, V> SharedMap<K, V> {
     {
         let hint = self.hint.load(Relaxed) as usize;
         let (chunk, offset) = (hint / MAX_CHUNK_LEN, hint % MAX_CHUNK_LEN);
-        let from_hint = self.chunks.get(chunk).and_then(|chunk| chunk.get(offset..)).unwrap_or_default();
+        let from_hint =
+            self.chunks.get(chunk).and_then(|chunk| chunk.get(offset..)).unwrap_or_default();
         // Fast path: the same key again, or the next one in order.
-        if let Some(ahead) = from_hint.iter().take(2).position(|(entry_key, _)| entry_key.borrow() == key) {
+        if let Some(ahead) =
+            from_hint.iter().take(2).position(|(entry_key, _)| entry_key.borrow() == key)
+        {
             self.hint.store((hint + ahead) as u32, Relaxed);
             return Ok((chunk, offset + ahead));
         }
@@ -60,7 +66,8 @@ impl<K, V> SharedMap<K, V> {
 
     /// Like `locate`, with a function that compares a stored key to the wanted one.
     fn locate_by(&self, order: impl Fn(&K) -> Ordering) -> Result<Position, Position> {
-        let ends_before = |chunk: &Chunk<K, V>| chunk.last().is_some_and(|(last, _)| order(last).is_lt());
+        let ends_before =
+            |chunk: &Chunk<K, V>| chunk.last().is_some_and(|(last, _)| order(last).is_lt());
         // A key greater than all stored keys belongs to the last chunk.
         let Some((_, others)) = self.chunks.split_last() else { return Err((0, 0)) };
         let chunk_index = others.partition_point(ends_before);
@@ -135,8 +142,9 @@ impl<K, V> SharedMap<K, V> {
         Arc::ptr_eq(&self.chunks, &other.chunks)
     }
 
-    /// Same result as `self == other`, provided that the two `earlier` maps are equal. Entries that `self` still shares
-    /// with the first of them, and `other` with the second, are not compared again.
+    /// Same result as `self == other`, provided that the two `earlier` maps are equal. Entries that
+    /// `self` still shares with the first of them, and `other` with the second, are not compared
+    /// again.
     #[must_use]
     pub fn eq_since(&self, other: &Self, earlier: [&Self; 2]) -> bool
     where
@@ -146,7 +154,8 @@ impl<K, V> SharedMap<K, V> {
         self.eq_since_by(other, earlier, |left, right, _| left == right)
     }
 
-    /// Like [`SharedMap::eq_since`]. `eq` compares two entries, given any earlier values at their position.
+    /// Like [`SharedMap::eq_since`]. `eq` compares two entries, given any earlier values at their
+    /// position.
     pub fn eq_since_by(
         &self,
         other: &Self,
@@ -159,18 +168,22 @@ impl<K, V> SharedMap<K, V> {
         if self.len != other.len {
             return false;
         }
-        // Pairing by position is enough. After an insertion the earlier values belong to another key, but they are
-        // still equal to each other.
+        // Pairing by position is enough. After an insertion the earlier values belong to another
+        // key, but they are still equal to each other.
         let mut earlier_values = earlier[0].values().zip(earlier[1].values());
         self.iter().zip(other).all(|(left, right)| match earlier_values.next() {
             // A value never moves to another key, so the keys are unchanged too.
-            Some((old_left, old_right)) if std::ptr::eq(left.1, old_left) && std::ptr::eq(right.1, old_right) => true,
+            Some((old_left, old_right))
+                if std::ptr::eq(left.1, old_left) && std::ptr::eq(right.1, old_right) =>
+            {
+                true
+            }
             old_values => eq(left, right, old_values.map(Into::into)),
         })
     }
 
-    /// The values that a later copy does not share with this one, in order, as (old, new) pairs; either may be missing.
-    /// Shared chunks are skipped.
+    /// The values that a later copy does not share with this one, in order, as (old, new) pairs;
+    /// either may be missing. Shared chunks are skipped.
     #[must_use]
     pub fn diff<'a>(&'a self, newer: &'a SharedMap<K, V>) -> Vec<(Option<&'a V>, Option<&'a V>)>
     where
@@ -240,8 +253,11 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         entries.insert(offset, (key, value));
         if entries.len() > MAX_CHUNK_LEN {
             // Split so that inserting keys in ascending order leaves full chunks.
-            let rest =
-                entries.split_off(if is_last && offset == MAX_CHUNK_LEN { MAX_CHUNK_LEN } else { MAX_CHUNK_LEN / 2 });
+            let rest = entries.split_off(if is_last && offset == MAX_CHUNK_LEN {
+                MAX_CHUNK_LEN
+            } else {
+                MAX_CHUNK_LEN / 2
+            });
             chunks.insert(chunk + 1, Arc::new(rest));
         }
     }
@@ -327,7 +343,11 @@ impl<'a, K, V> IntoIterator for &'a SharedMap<K, V> {
 
 impl<K, V> Clone for SharedMap<K, V> {
     fn clone(&self) -> SharedMap<K, V> {
-        SharedMap { chunks: Arc::clone(&self.chunks), len: self.len, hint: self.hint.load(Relaxed).into() }
+        SharedMap {
+            chunks: Arc::clone(&self.chunks),
+            len: self.len,
+            hint: self.hint.load(Relaxed).into(),
+        }
     }
 }
 
@@ -375,7 +395,9 @@ impl<K: Serialize, V: Serialize> Serialize for SharedMap<K, V> {
     }
 }
 
-impl<'de, K: Ord + Clone + Deserialize<'de>, V: Clone + Deserialize<'de>> Deserialize<'de> for SharedMap<K, V> {
+impl<'de, K: Ord + Clone + Deserialize<'de>, V: Clone + Deserialize<'de>> Deserialize<'de>
+    for SharedMap<K, V>
+{
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<SharedMap<K, V>, D::Error> {
         Ok(crate::VecMap::deserialize(deserializer)?.into_iter().collect())
     }

@@ -1,8 +1,10 @@
-//! An ordered map and set backed by sorted vectors. They behave and serialize like `BTreeMap` and `BTreeSet`.
+//! An ordered map and set backed by sorted vectors. They behave and serialize like `BTreeMap` and
+//! `BTreeSet`.
 //!
-//! They are for the hive, the engine and the simulator, where most maps hold a handful of entries and are cloned often,
-//! and where they save about a fifth of the CPU time. Other code uses the standard maps. Insertion and removal shift
-//! later entries, so a long queue belongs in a `BTreeMap` even there.
+//! They are for the hive, the engine and the simulator, where most maps hold a handful of entries
+//! and are cloned often, and where they save about a fifth of the CPU time. Other code uses the
+//! standard maps. Insertion and removal shift later entries, so a long queue belongs in a
+//! `BTreeMap` even there.
 
 mod set;
 
@@ -128,7 +130,11 @@ impl<K: Ord, V> VecMap<K, V> {
     /// Inserts `value` and returns the key's previous value, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         // Fast path: keys are often inserted in ascending order.
-        let found = if self.0.last().is_none_or(|(last, _)| *last < key) { Err(self.len()) } else { self.find(&key) };
+        let found = if self.0.last().is_none_or(|(last, _)| *last < key) {
+            Err(self.len())
+        } else {
+            self.find(&key)
+        };
         match found {
             Ok(index) => Some(std::mem::replace(&mut self.0[index].1, value)),
             Err(index) => {
@@ -152,10 +158,17 @@ impl<K: Ord, V> VecMap<K, V> {
     }
 
     /// The entries with these keys, in order.
-    pub fn range<R: RangeBounds<K>>(&self, keys: R) -> impl DoubleEndedIterator<Item = (&K, &V)> + use<'_, K, V, R> {
-        let start = self.0.partition_point(|(key, _)| !(keys.start_bound(), Bound::Unbounded).contains(key));
+    pub fn range<R: RangeBounds<K>>(
+        &self,
+        keys: R,
+    ) -> impl DoubleEndedIterator<Item = (&K, &V)> + use<'_, K, V, R> {
+        let start = self
+            .0
+            .partition_point(|(key, _)| !(keys.start_bound(), Bound::Unbounded).contains(key));
         let rest = &self.0[start..];
-        rest[..rest.partition_point(|(key, _)| keys.contains(key))].iter().map(|(key, value)| (key, value))
+        rest[..rest.partition_point(|(key, _)| keys.contains(key))]
+            .iter()
+            .map(|(key, value)| (key, value))
     }
 
     /// Splits off this key and all later ones.
@@ -258,7 +271,8 @@ impl<'a, K, V> IntoIterator for &'a VecMap<K, V> {
 
 impl<'a, K, V> IntoIterator for &'a mut VecMap<K, V> {
     type Item = (&'a K, &'a mut V);
-    type IntoIter = std::iter::Map<std::slice::IterMut<'a, (K, V)>, fn(&'a mut (K, V)) -> Self::Item>;
+    type IntoIter =
+        std::iter::Map<std::slice::IterMut<'a, (K, V)>, fn(&'a mut (K, V)) -> Self::Item>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.0.iter_mut().map(|(key, value)| (&*key, value))

@@ -2,15 +2,16 @@
 
 use clusreg::{BatchError, Change, ChangeKind, Error, FileTime, Hive};
 use wolfden_api::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_BAD_PATHNAME, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_FILE_NOT_FOUND,
-    ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER,
+    ERROR_ACCESS_DENIED, ERROR_BAD_PATHNAME, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED,
+    ERROR_FILE_NOT_FOUND, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER,
 };
 use wolfden_api::registry::{Batch, Command, Value};
 
 const BEFORE: FileTime = FileTime(100);
 const NOW: FileTime = FileTime(200);
 
-/// Groups\G1 {Name=SQL, Count=5, Big=5 (qword), ""=default}, Groups\G1\Parameters, Groups\G2, Empty.
+/// Groups\G1 {Name=SQL, Count=5, Big=5 (qword), ""=default}, Groups\G1\Parameters, Groups\G2,
+/// Empty.
 fn sample_hive() -> Hive {
     let mut hive = Hive::new();
     let batch = Batch::at("")
@@ -47,7 +48,8 @@ fn assert_changes(batch: Batch, expected: &[&str]) -> Hive {
 #[track_caller]
 fn assert_refused(batch: Batch, index: Option<usize>, code: u32) -> Error {
     let mut hive = sample_hive();
-    let BatchError { index: actual_index, error } = hive.apply(&batch, NOW).expect_err("must be refused");
+    let BatchError { index: actual_index, error } =
+        hive.apply(&batch, NOW).expect_err("must be refused");
     assert_eq!((actual_index, error.win32()), (index, code), "{batch:?}: {error}");
     assert_eq!(hive, sample_hive(), "{batch:?} was refused but changed the hive");
     error
@@ -102,7 +104,10 @@ fn value_commands_act_on_the_current_key() {
 
 #[test]
 fn values_keep_the_case_they_were_created_with() {
-    let hive = assert_changes(Batch::at("Groups\\G1").set_value("NAME", Value::sz("new")), &["+Groups\\G1:Name"]);
+    let hive = assert_changes(
+        Batch::at("Groups\\G1").set_value("NAME", Value::sz("new")),
+        &["+Groups\\G1:Name"],
+    );
     assert_eq!(hive.sz("groups\\g1", "nAmE").as_deref(), Some("new"));
     assert_eq!(hive.key("Groups\\G1").expect("exists").values().count(), 4);
     assert_changes(
@@ -146,14 +151,20 @@ fn delete_tree_deletes_children_first_and_ignores_a_missing_key() {
 #[test]
 fn no_value_command_between_delete_and_create() {
     let value = || Value::dword(1);
-    for deleted in
-        [Batch::at("").delete_key("Empty"), Batch::at("").delete_tree("Empty"), Batch::at("").delete_tree("Nothing")]
-    {
+    for deleted in [
+        Batch::at("").delete_key("Empty"),
+        Batch::at("").delete_tree("Empty"),
+        Batch::at("").delete_tree("Nothing"),
+    ] {
         assert_refused(deleted.clone().set_value("X", value()), Some(1), ERROR_INVALID_PARAMETER);
         assert_refused(deleted.clone().delete_value("X"), Some(1), ERROR_INVALID_PARAMETER);
         assert_refused(deleted.clone().value_exists("X"), Some(1), ERROR_INVALID_PARAMETER);
         assert_refused(deleted.clone().value_not_exists("X"), Some(1), ERROR_INVALID_PARAMETER);
-        assert_refused(deleted.clone().value_not_equal("X", value()), Some(1), ERROR_INVALID_PARAMETER);
+        assert_refused(
+            deleted.clone().value_not_equal("X", value()),
+            Some(1),
+            ERROR_INVALID_PARAMETER,
+        );
         let mut hive = sample_hive();
         let continued = deleted.key_exists("Groups").create_key("Groups").set_value("X", value());
         assert_eq!(hive.apply(&continued, NOW).map(|_| ()), Ok(()));
@@ -213,7 +224,11 @@ fn a_false_condition_refuses_the_batch() {
 fn conditions_are_tested_in_order_with_the_commands() {
     let count = |number| Value::dword(number);
     assert_changes(
-        Batch::at("").create_key("New").key_exists("New").set_value("A", count(1)).value_equal("A", count(1)),
+        Batch::at("")
+            .create_key("New")
+            .key_exists("New")
+            .set_value("A", count(1))
+            .value_equal("A", count(1)),
         &["+New", "+New:A"],
     );
     assert_refused(
@@ -246,7 +261,12 @@ fn invalid_base_fails_before_the_first_command() {
     let mut hive = sample_hive();
     let error = hive.apply(&Batch::at("Nothing"), NOW).expect_err("the base key does not exist");
     assert_eq!(error.failed_command(), -1);
-    assert_eq!(hive.apply(&Batch::at("").key_exists("x"), NOW).expect_err("key x does not exist").failed_command(), 0);
+    assert_eq!(
+        hive.apply(&Batch::at("").key_exists("x"), NOW)
+            .expect_err("key x does not exist")
+            .failed_command(),
+        0
+    );
 }
 
 #[test]
@@ -273,11 +293,15 @@ fn bad_names_are_refused_at_their_command() {
 #[test]
 fn last_write_time_follows_value_and_subkey_changes() {
     let time = |hive: &Hive, path: &str| hive.key(path).expect("exists").last_write();
-    let hive = assert_changes(Batch::at("Groups\\G1").set_value("X", Value::none()), &["+Groups\\G1:X"]);
+    let hive =
+        assert_changes(Batch::at("Groups\\G1").set_value("X", Value::none()), &["+Groups\\G1:X"]);
     assert_eq!(time(&hive, "Groups\\G1"), NOW);
     assert_eq!(time(&hive, "Groups"), BEFORE);
     let hive = assert_changes(Batch::at("Groups").create_key("G3"), &["+Groups\\G3"]);
-    assert_eq!((time(&hive, "Groups"), time(&hive, "Groups\\G3"), time(&hive, "")), (NOW, NOW, BEFORE));
+    assert_eq!(
+        (time(&hive, "Groups"), time(&hive, "Groups\\G3"), time(&hive, "")),
+        (NOW, NOW, BEFORE)
+    );
     let hive = assert_changes(Batch::at("Groups").delete_key("G2"), &["-Groups\\G2"]);
     assert_eq!((time(&hive, "Groups"), time(&hive, "Groups\\G1")), (NOW, BEFORE));
     let hive = assert_changes(Batch::at("Groups").create_key("G1").delete_value("Nothing"), &[]);

@@ -2,8 +2,9 @@
 
 use clusreg::Error;
 use wolfden_api::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_BAD_PATHNAME, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_FILE_NOT_FOUND,
-    ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_NOT_ENOUGH_MEMORY,
+    ERROR_ACCESS_DENIED, ERROR_BAD_PATHNAME, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED,
+    ERROR_FILE_NOT_FOUND, ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER,
+    ERROR_NOT_ENOUGH_MEMORY,
 };
 use wolfden_api::registry::Comparison;
 
@@ -29,12 +30,18 @@ fn every_error_has_a_reference_code_and_a_remedy() {
         (Error::KeyHasSubkeys { path: text(), subkeys: 1 }, ERROR_ACCESS_DENIED),
         (Error::DeletesBase { base: text() }, ERROR_INVALID_PARAMETER),
         (Error::NoCurrentKey, ERROR_INVALID_PARAMETER),
-        (Error::KeyCondition { path: text(), expected: true }, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED),
+        (
+            Error::KeyCondition { path: text(), expected: true },
+            ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED,
+        ),
         (
             Error::ValueCondition { path: text(), name: text(), expected },
             ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED,
         ),
-        (Error::BadText { text: text(), kind: text(), remedy: "write a number" }, ERROR_INVALID_DATA),
+        (
+            Error::BadText { text: text(), kind: text(), remedy: "write a number" },
+            ERROR_INVALID_DATA,
+        ),
     ] {
         assert_eq!(error.win32(), code, "{error:?}");
         let row = format!("{},{code},", error.name());

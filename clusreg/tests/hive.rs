@@ -27,7 +27,10 @@ fn reads_by_path_in_any_case() {
             .set_value("Flags", Value::dword(7)),
     );
     assert_eq!(hive.sz("resources\\{1}\\PARAMETERS", "commandline").as_deref(), Some("ping"));
-    assert_eq!(hive.multi_sz("Resources\\{1}\\Parameters", "Ports"), Some(vec!["80".to_owned(), "443".to_owned()]));
+    assert_eq!(
+        hive.multi_sz("Resources\\{1}\\Parameters", "Ports"),
+        Some(vec!["80".to_owned(), "443".to_owned()])
+    );
     assert_eq!(hive.dword("Resources\\{1}", "FLAGS"), Some(7));
     assert_eq!(hive.dword("Resources\\{1}", "Missing"), None);
     assert_eq!(hive.sz("Resources\\{1}", "Flags"), None);
@@ -35,9 +38,16 @@ fn reads_by_path_in_any_case() {
     assert_eq!((key.name(), key.path().as_str(), key.last_write()), ("{1}", "Resources\\{1}", NOW));
     assert_eq!(key.value("flags"), Some(&Value::dword(7)));
     assert_eq!(key.key("").map(|key| key.path()), Some("Resources\\{1}".to_owned()));
-    assert_eq!(key.subkeys().map(|key| key.path()).collect::<Vec<_>>(), ["Resources\\{1}\\Parameters"]);
-    let values =
-        hive.key("Resources\\{1}\\Parameters").expect("exists").values().map(|(name, _)| name).collect::<Vec<_>>();
+    assert_eq!(
+        key.subkeys().map(|key| key.path()).collect::<Vec<_>>(),
+        ["Resources\\{1}\\Parameters"]
+    );
+    let values = hive
+        .key("Resources\\{1}\\Parameters")
+        .expect("exists")
+        .values()
+        .map(|(name, _)| name)
+        .collect::<Vec<_>>();
     assert_eq!(values, ["CommandLine", "Ports"]);
     for path in ["\\Resources", "Resources\\", "Nothing", "Resources\\\\{1}", "Resources\\{1}\\x"] {
         assert!(hive.key(path).is_none(), "{path}");
@@ -80,7 +90,8 @@ fn assert_refused(hive: &Hive, batch: &Batch, index: Option<usize>, code: u32) {
 #[test]
 fn limits_are_enforced_at_their_boundaries() {
     let empty = Hive::new();
-    let assert_accepted = |batch: &Batch| assert_eq!(Hive::new().apply(batch, NOW).map(|_| ()), Ok(()));
+    let assert_accepted =
+        |batch: &Batch| assert_eq!(Hive::new().apply(batch, NOW).map(|_| ()), Ok(()));
     let name = |chars| "k".repeat(chars);
     assert_accepted(&Batch::at("").create_key(name(limits::MAX_KEY_NAME_CHARS)));
     assert_refused(
@@ -98,7 +109,12 @@ fn limits_are_enforced_at_their_boundaries() {
     );
     let deep = vec!["d"; limits::MAX_KEY_DEPTH].join("\\");
     assert_accepted(&Batch::at("").create_key(&deep));
-    assert_refused(&empty, &Batch::at("").create_key(format!("{deep}\\d")), Some(0), ERROR_INVALID_PARAMETER);
+    assert_refused(
+        &empty,
+        &Batch::at("").create_key(format!("{deep}\\d")),
+        Some(0),
+        ERROR_INVALID_PARAMETER,
+    );
     assert_refused(
         &hive_from(Batch::at("").create_key(&deep)),
         &Batch::at(&deep).create_key("d"),
@@ -120,8 +136,10 @@ fn limits_are_enforced_at_their_boundaries() {
         ERROR_INVALID_PARAMETER,
     );
     let mut many = Batch::at("");
-    many.commands =
-        vec![wolfden_api::registry::Command::DeleteValue { name: String::new() }; limits::MAX_BATCH_COMMANDS];
+    many.commands = vec![
+        wolfden_api::registry::Command::DeleteValue { name: String::new() };
+        limits::MAX_BATCH_COMMANDS
+    ];
     assert_accepted(&many);
     assert_refused(&empty, &many.delete_value(""), None, ERROR_INVALID_PARAMETER);
     let mut large = Batch::at("");
@@ -150,28 +168,43 @@ fn full_hive_refuses_growth_until_space_is_freed() {
     );
     assert_eq!(full.bytes(), before);
     full.apply(&Batch::at("").set_value(name(0), big()), NOW).expect("no larger than before");
-    full.apply(&Batch::at("").delete_value(name(0)).set_value(name(count), big()), NOW).expect("there is room again");
+    full.apply(&Batch::at("").delete_value(name(0)).set_value(name(count), big()), NOW)
+        .expect("there is room again");
 }
 
 #[test]
 fn serde_form_is_compact_and_checked() {
-    let hive = hive_from(Batch::at("").create_key("A\\B").set_value("v", Value::binary(vec![9; 3])).create_key("C"));
+    let hive = hive_from(
+        Batch::at("").create_key("A\\B").set_value("v", Value::binary(vec![9; 3])).create_key("C"),
+    );
     let bytes = postcard::to_stdvec(&hive).expect("writes");
     // Root, A, B with one value, C: depth, name, time, values.
-    assert_eq!(bytes, [4, 0, 0, 7, 0, 1, 1, b'A', 7, 0, 2, 1, b'B', 7, 1, 1, b'v', 3, 3, 9, 9, 9, 1, 1, b'C', 7, 0]);
+    assert_eq!(
+        bytes,
+        [
+            4, 0, 0, 7, 0, 1, 1, b'A', 7, 0, 2, 1, b'B', 7, 1, 1, b'v', 3, 3, 9, 9, 9, 1, 1, b'C',
+            7, 0
+        ]
+    );
     assert_eq!(postcard::from_bytes::<Hive>(&bytes), Ok(hive));
 }
 
 /// A hive written by hand as (depth, name, values).
 fn deserialize_keys(keys: &[(u32, &str, &[&str])]) -> Result<Hive, postcard::Error> {
-    let values = |names: &[&str]| names.iter().map(|name| (name.to_string(), Value::none())).collect::<Vec<_>>();
-    let list: Vec<_> = keys.iter().map(|(depth, name, names)| (*depth, *name, 0u64, values(names))).collect();
+    let values = |names: &[&str]| {
+        names.iter().map(|name| (name.to_string(), Value::none())).collect::<Vec<_>>()
+    };
+    let list: Vec<_> =
+        keys.iter().map(|(depth, name, names)| (*depth, *name, 0u64, values(names))).collect();
     postcard::from_bytes(&postcard::to_stdvec(&list).expect("writes"))
 }
 
 #[test]
 fn malformed_serde_form_is_refused() {
-    assert!(deserialize_keys(&[(0, "", &["a", "b"]), (1, "k", &[]), (2, "l", &[]), (1, "m", &[])]).is_ok());
+    assert!(
+        deserialize_keys(&[(0, "", &["a", "b"]), (1, "k", &[]), (2, "l", &[]), (1, "m", &[])])
+            .is_ok()
+    );
     assert_eq!(deserialize_keys(&[]), Ok(Hive::new()));
     for bad in [
         &[(0, "named", &[][..])][..],
@@ -191,16 +224,25 @@ fn malformed_serde_form_is_refused() {
 
 #[test]
 fn differences_are_listed_by_key() {
-    let old = hive_from(Batch::at("").create_key("A\\B\\C").create_key("D").set_value("v", Value::none()));
+    let old = hive_from(
+        Batch::at("").create_key("A\\B\\C").create_key("D").set_value("v", Value::none()),
+    );
     let mut new = old.clone();
-    let batch = Batch::at("").delete_tree("a\\b").create_key("E\\F").create_key("d").set_value("v", Value::dword(1));
+    let batch = Batch::at("")
+        .delete_tree("a\\b")
+        .create_key("E\\F")
+        .create_key("d")
+        .set_value("v", Value::dword(1));
     new.apply(&batch, FileTime(8)).expect("valid input");
     let put = |path: &str| Difference::Put { path: path.to_owned() };
     let removed = |path: &str| Difference::Removed { path: path.to_owned() };
-    let expected = [put(""), put("A"), removed("A\\B"), removed("A\\B\\C"), put("D"), put("E"), put("E\\F")];
+    let expected =
+        [put(""), put("A"), removed("A\\B"), removed("A\\B\\C"), put("D"), put("E"), put("E\\F")];
     assert_eq!(old.diff(&new), expected);
     assert_eq!(old.diff(&old.clone()), []);
-    let twin = hive_from(Batch::at("").create_key("A\\B\\C").create_key("D").set_value("v", Value::none()));
+    let twin = hive_from(
+        Batch::at("").create_key("A\\B\\C").create_key("D").set_value("v", Value::none()),
+    );
     assert_eq!(old.diff(&twin), []);
 }
 

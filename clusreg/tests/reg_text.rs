@@ -130,17 +130,32 @@ fn imports_hand_written_syntax() {
     check_import(&format!("{root}\\a[b]c]]"), Batch::at("").create_key("a[b]c]"));
     check_import(&format!("[-{}\\a]", &root[1..]), Batch::at("").delete_tree("a"));
     check_import(&format!("{root}\\a]\r\n@=\"x\""), a().set_value("", Value::sz("x")));
-    check_import(&format!("{root}\\a]\r\n \"n\" = \"\\\\ \\\"\" "), a().set_value("n", Value::sz("\\ \"")));
+    check_import(
+        &format!("{root}\\a]\r\n \"n\" = \"\\\\ \\\"\" "),
+        a().set_value("n", Value::sz("\\ \"")),
+    );
     check_import(&format!("{root}\\a]\r\n\"n\"=-\r\n@=-"), a().delete_value("n").delete_value(""));
-    check_import(&format!("{root}\\a]\r\n\"n\"=dword:1F ; hex"), a().set_value("n", Value::dword(31)));
+    check_import(
+        &format!("{root}\\a]\r\n\"n\"=dword:1F ; hex"),
+        a().set_value("n", Value::dword(31)),
+    );
     check_import(&format!("{root}\\a]\r\n\"n\"=hex:"), a().set_value("n", Value::binary([])));
     check_import(
         &format!("{root}\\a]\r\n\"n\"=hex:01,\\\r\n  2 , ff,\\ \r\n\t03\r\n\"m\"=dword:0"),
         a().set_value("n", Value::binary([1, 2, 255, 3])).set_value("m", Value::dword(0)),
     );
-    check_import(&format!("{root}\\a]\r\n\"n\"=hex:\\\r\n  01"), a().set_value("n", Value::binary([1])));
-    check_import(&format!("{root}\\a]\r\n\"n\"=hex(7):61,00,00,00,00,00"), a().set_value("n", Value::multi_sz(["a"])));
-    check_import(&format!("{root}\\a]\r\n\"n\"=hex(b):01,00,00,00,00,00,00,00"), a().set_value("n", Value::qword(1)));
+    check_import(
+        &format!("{root}\\a]\r\n\"n\"=hex:\\\r\n  01"),
+        a().set_value("n", Value::binary([1])),
+    );
+    check_import(
+        &format!("{root}\\a]\r\n\"n\"=hex(7):61,00,00,00,00,00"),
+        a().set_value("n", Value::multi_sz(["a"])),
+    );
+    check_import(
+        &format!("{root}\\a]\r\n\"n\"=hex(b):01,00,00,00,00,00,00,00"),
+        a().set_value("n", Value::qword(1)),
+    );
     let odd = Value { kind: ValueType(u32::MAX), data: vec![1] };
     check_import(&format!("{root}\\a]\r\n\"n\"=hex(ffffffff):01"), a().set_value("n", odd));
 }
@@ -149,8 +164,12 @@ fn imports_hand_written_syntax() {
 fn text_in_quotes_may_hold_line_ends() {
     let text = "Windows Registry Editor Version 5.00\n[HKLM\\Cluster]\n\"n\"=\"a\nb\"\n\"m\"=oops";
     assert_eq!(import(text).map_err(|error| error.line), Err(5));
-    let batch = import(text.strip_suffix("\"m\"=oops").expect("the text ends so")).expect("valid input");
-    assert_eq!(batch.commands[1], Command::SetValue { name: "n".to_owned(), value: Value::sz("a\nb") });
+    let batch =
+        import(text.strip_suffix("\"m\"=oops").expect("the text ends so")).expect("valid input");
+    assert_eq!(
+        batch.commands[1],
+        Command::SetValue { name: "n".to_owned(), value: Value::sz("a\nb") }
+    );
 }
 
 #[test]
@@ -196,12 +215,24 @@ fn errors_name_the_line_and_the_remedy() {
         (format!("{start}\"n\"=hex(:1"), 3, "hex(7):"),
         (format!("{start}\"n\"=hex(123456789):1"), 3, "hex(7):"),
         (format!("{start}\"n\"=hex(7)1"), 3, "hex(7):"),
-        (format!("{start}\"n\"=\"{}\"", "x".repeat(clusreg::limits::MAX_VALUE_BYTES / 2)), 3, "larger than"),
-        (format!("{start}\"n\"=hex:{}", "0,".repeat(clusreg::limits::MAX_VALUE_BYTES + 1)), 3, "larger than"),
+        (
+            format!("{start}\"n\"=\"{}\"", "x".repeat(clusreg::limits::MAX_VALUE_BYTES / 2)),
+            3,
+            "larger than",
+        ),
+        (
+            format!("{start}\"n\"=hex:{}", "0,".repeat(clusreg::limits::MAX_VALUE_BYTES + 1)),
+            3,
+            "larger than",
+        ),
     ] {
         let error = import(&text).expect_err(&text);
         let message = error.to_string();
-        assert!(error.line == line && message.contains(part), "{message:?} for {:?}", &text[..text.len().min(120)]);
+        assert!(
+            error.line == line && message.contains(part),
+            "{message:?} for {:?}",
+            &text[..text.len().min(120)]
+        );
     }
 }
 

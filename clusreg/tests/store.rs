@@ -4,7 +4,9 @@
 
 use std::path::Path;
 
-use clusreg::store::{Db, HIVE_TREE, HiveStore, MAX_RECORD_KEY_BYTES, MAX_TREE_NAME_BYTES, Record, StoreError, TreeOp};
+use clusreg::store::{
+    Db, HIVE_TREE, HiveStore, MAX_RECORD_KEY_BYTES, MAX_TREE_NAME_BYTES, Record, StoreError, TreeOp,
+};
 use clusreg::{FileTime, Hive, limits};
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -21,16 +23,21 @@ fn open_db(folder: &TempDir) -> Db {
 }
 
 fn record_keys(records: Result<Vec<Record>, StoreError>) -> Vec<String> {
-    records.expect("reads").into_iter().map(|(key, _)| String::from_utf8(key).expect("valid UTF-8")).collect()
+    records
+        .expect("reads")
+        .into_iter()
+        .map(|(key, _)| String::from_utf8(key).expect("valid UTF-8"))
+        .collect()
 }
 
 #[test]
 fn trees_are_isolated_and_ordered_by_key() {
     let folder = temp_dir();
     let db = open_db(&folder);
-    let puts: Vec<TreeOp> = [("log", "b"), ("log", "a"), ("lo", "ga"), ("log", ""), ("logs", "x"), ("log", "ab")]
-        .map(|(tree, key)| TreeOp::put(tree, key, key))
-        .into();
+    let puts: Vec<TreeOp> =
+        [("log", "b"), ("log", "a"), ("lo", "ga"), ("log", ""), ("logs", "x"), ("log", "ab")]
+            .map(|(tree, key)| TreeOp::put(tree, key, key))
+            .into();
     db.commit(&puts).expect("writes");
     assert_eq!(record_keys(db.scan("log")), ["", "a", "ab", "b"]);
     assert_eq!(record_keys(db.scan("lo")), ["ga"]);
@@ -44,13 +51,18 @@ fn trees_are_isolated_and_ordered_by_key() {
 #[test]
 fn records_of_all_sizes_survive_being_replaced_and_reopened() {
     let folder = temp_dir();
-    let bytes =
-        |size: usize, seed: u8| (0..size).map(|index| (index as u8).wrapping_mul(31) ^ seed).collect::<Vec<u8>>();
+    let bytes = |size: usize, seed: u8| {
+        (0..size).map(|index| (index as u8).wrapping_mul(31) ^ seed).collect::<Vec<u8>>()
+    };
     let sizes = [0, 1, 3071, 3072, 3073, 6144, 100_000, 1, 2 << 20, 5000, 0];
     for (round, size) in sizes.into_iter().enumerate() {
         let db = open_db(&folder);
         if round > 0 {
-            assert_eq!(db.get("t", b"k"), Ok(Some(bytes(sizes[round - 1], round as u8 - 1))), "round {round}");
+            assert_eq!(
+                db.get("t", b"k"),
+                Ok(Some(bytes(sizes[round - 1], round as u8 - 1))),
+                "round {round}"
+            );
         }
         db.commit(&[TreeOp::put("t", "k", bytes(size, round as u8))]).expect("writes");
         assert_eq!(db.get("t", b"k"), Ok(Some(bytes(size, round as u8))), "round {round}");
@@ -76,7 +88,8 @@ fn sizes_are_limited_and_a_refused_write_leaves_nothing() {
     let folder = temp_dir();
     let db = open_db(&folder);
     let long = |bytes: usize| "n".repeat(bytes);
-    db.commit(&[TreeOp::put(long(MAX_TREE_NAME_BYTES), long(MAX_RECORD_KEY_BYTES), "x")]).expect("just fits");
+    db.commit(&[TreeOp::put(long(MAX_TREE_NAME_BYTES), long(MAX_RECORD_KEY_BYTES), "x")])
+        .expect("just fits");
     for bad in [
         TreeOp::put("", "k", "x"),
         TreeOp::put(long(MAX_TREE_NAME_BYTES + 1), "k", "x"),
@@ -139,13 +152,19 @@ fn hive_survives_reopening() {
     let (mut store, mut read) = reopen(&folder);
     assert_eq!(read, hive);
     assert_eq!(read.bytes(), hive.bytes());
-    let second_batch = Batch::at("").delete_tree("groups\\g1").create_key("GROUPS\\g1\\new").delete_tree("Groups\\G2");
+    let second_batch = Batch::at("")
+        .delete_tree("groups\\g1")
+        .create_key("GROUPS\\g1\\new")
+        .delete_tree("Groups\\G2");
     read.apply(&second_batch, FileTime(4)).expect("valid input");
     store.commit(&read, &[]).expect("commits");
     drop(store);
     let (mut store, found) = reopen(&folder);
     assert_eq!(found, read);
-    assert_eq!(found.key("GROUPS\\G1\\NEW").map(|key| key.path()), Some("Groups\\g1\\new".to_owned()));
+    assert_eq!(
+        found.key("GROUPS\\G1\\NEW").map(|key| key.path()),
+        Some("Groups\\g1\\new".to_owned())
+    );
     store.commit(&Hive::new(), &[]).expect("commits");
     assert_eq!(record_keys(store.db().scan(HIVE_TREE)), ["s"]);
     drop(store);
@@ -168,8 +187,12 @@ fn extra_records_are_committed_with_the_hive() {
 
 #[track_caller]
 fn assert_damaged(folder: &TempDir, part: &str) {
-    let error = Db::open(folder.path().join("store")).and_then(HiveStore::open).expect_err("damaged");
-    assert!(matches!(&error, StoreError::Damaged { reason, .. } if reason.contains(part)), "{error}");
+    let error =
+        Db::open(folder.path().join("store")).and_then(HiveStore::open).expect_err("damaged");
+    assert!(
+        matches!(&error, StoreError::Damaged { reason, .. } if reason.contains(part)),
+        "{error}"
+    );
     let text = error.to_string();
     assert!(text.contains("store"), "{text}");
 }
@@ -215,9 +238,15 @@ fn a_store_that_lost_everything_is_not_taken_for_a_new_one() {
 fn a_store_of_another_format_is_refused() {
     let folder = temp_dir();
     drop(open_db(&folder));
-    std::fs::write(folder.path().join("store").join("store.format"), "wolfden store 2\n").expect("writes");
+    std::fs::write(folder.path().join("store").join("store.format"), "wolfden store 2\n")
+        .expect("writes");
     let error = Db::open(folder.path().join("store")).expect_err("another format");
-    assert!(error.to_string().contains("\"wolfden store 2\" and this program knows \"wolfden store 1\""), "{error}");
+    assert!(
+        error
+            .to_string()
+            .contains("\"wolfden store 2\" and this program knows \"wolfden store 1\""),
+        "{error}"
+    );
 }
 
 #[test]
@@ -236,7 +265,14 @@ fn rolled_back_store_is_refused() {
     hive.apply(&sample_batch(), FileTime(3)).expect("valid input");
     store.commit(&hive, &[]).expect("commits");
     let (path, earlier) = (folder.path().join("store"), folder.path().join("earlier"));
-    assert!(std::process::Command::new("cp").arg("-r").args([&path, &earlier]).status().expect("cp exists").success());
+    assert!(
+        std::process::Command::new("cp")
+            .arg("-r")
+            .args([&path, &earlier])
+            .status()
+            .expect("cp exists")
+            .success()
+    );
     hive.apply(&Batch::at("").create_key("Later"), FileTime(4)).expect("valid input");
     store.commit(&hive, &[]).expect("commits");
     drop(store);
@@ -244,7 +280,10 @@ fn rolled_back_store_is_refused() {
     std::fs::rename(&earlier, folder.path().join("now")).expect("renames");
     std::fs::remove_dir_all(&path).expect("removes");
     std::fs::rename(folder.path().join("now"), &path).expect("renames");
-    assert!(Db::open(&path).and_then(HiveStore::open).is_ok(), "with its own flush count the old store opens");
+    assert!(
+        Db::open(&path).and_then(HiveStore::open).is_ok(),
+        "with its own flush count the old store opens"
+    );
     std::fs::write(path.join("store.flushed"), flush_count).expect("writes");
     assert_damaged(&folder, "2 writes were flushed and only 1 are there");
     std::fs::write(path.join("store.flushed"), "short").expect("writes");

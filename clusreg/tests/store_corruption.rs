@@ -1,6 +1,6 @@
-//! Damaged stores: truncated, bit-flipped, overwritten. Opening one yields a store or an error with a remedy, never a
-//! panic or a hang. A recovered hive is the last one committed, whereas sled alone silently reverts to an earlier
-//! state.
+//! Damaged stores: truncated, bit-flipped, overwritten. Opening one yields a store or an error with
+//! a remedy, never a panic or a hang. A recovered hive is the last one committed, whereas sled
+//! alone silently reverts to an earlier state.
 
 #![cfg(feature = "store")]
 
@@ -25,10 +25,13 @@ fn batch_for_step(number: u64) -> Batch {
 
 /// A store that was written to for a while, and the hive it holds.
 fn create_valid_store(folder: &Path) -> Hive {
-    let (mut store, mut hive) = HiveStore::open(Db::open(folder).expect("opens")).expect("store is intact");
+    let (mut store, mut hive) =
+        HiveStore::open(Db::open(folder).expect("opens")).expect("store is intact");
     for number in 1..=COMMITS {
         hive.apply(&batch_for_step(number), FileTime(number)).expect("valid input");
-        store.commit(&hive, &[TreeOp::put("log", number.to_be_bytes(), vec![1; 500])]).expect("commits");
+        store
+            .commit(&hive, &[TreeOp::put("log", number.to_be_bytes(), vec![1; 500])])
+            .expect("commits");
     }
     hive
 }
@@ -47,7 +50,8 @@ fn copy_folder(from: &Path, to: &Path) {
 }
 
 fn files_in(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).expect("reads").map(|entry| entry.expect("reads").path());
+    let entries =
+        std::fs::read_dir(folder).expect("reads").map(|entry| entry.expect("reads").path());
     entries.filter(|path| path.is_file()).collect()
 }
 
@@ -61,7 +65,8 @@ fn open_read_and_write(folder: &Path) -> Result<Hive, StoreError> {
     Ok(hive)
 }
 
-/// Opens and uses the store, and retries once on an error: a damaged store must not pass as intact the second time.
+/// Opens and uses the store, and retries once on an error: a damaged store must not pass as intact
+/// the second time.
 fn open_read_and_write_with_retry(folder: &Path) -> Result<Hive, StoreError> {
     let first = open_read_and_write(folder);
     if first.is_err() {
@@ -79,7 +84,8 @@ struct OutcomeCounts {
     refused: usize,
 }
 
-/// Uses a damaged copy on a thread of its own, so that a hang or panic is caught, and counts the outcome.
+/// Uses a damaged copy on a thread of its own, so that a hang or panic is caught, and counts the
+/// outcome.
 #[track_caller]
 fn check_corrupt_store(folder: &Path, committed: &Hive, damage: &str, counts: &mut OutcomeCounts) {
     let (sender, receiver) = mpsc::channel();
@@ -87,12 +93,22 @@ fn check_corrupt_store(folder: &Path, committed: &Hive, damage: &str, counts: &m
     let thread = std::thread::spawn(move || sender.send(open_read_and_write_with_retry(&path)));
     match receiver.recv_timeout(OPEN_TIMEOUT) {
         Ok(Ok(hive)) if hive == *committed => counts.intact += 1,
-        Ok(Ok(_)) => panic!("{damage}: the hive that came back is not the one that was committed last"),
+        Ok(Ok(_)) => {
+            panic!("{damage}: the hive that came back is not the one that was committed last")
+        }
         Ok(Err(error)) => {
             let text = error.to_string();
-            assert!(text.contains(folder.to_str().expect("valid UTF-8")), "{damage}: no folder in: {text}");
             assert!(
-                matches!(error, StoreError::Damaged { .. } | StoreError::OtherFormat { .. } | StoreError::Io { .. }),
+                text.contains(folder.to_str().expect("valid UTF-8")),
+                "{damage}: no folder in: {text}"
+            );
+            assert!(
+                matches!(
+                    error,
+                    StoreError::Damaged { .. }
+                        | StoreError::OtherFormat { .. }
+                        | StoreError::Io { .. }
+                ),
                 "{damage}: {error:?}"
             );
             counts.refused += 1;
@@ -104,14 +120,19 @@ fn check_corrupt_store(folder: &Path, committed: &Hive, damage: &str, counts: &m
 }
 
 /// Damages each file of a fresh copy in the given way at many places.
-fn corrupt_at_many_offsets(name: &str, offset_count: usize, damage: fn(&mut Vec<u8>, usize)) -> OutcomeCounts {
+fn corrupt_at_many_offsets(
+    name: &str,
+    offset_count: usize,
+    damage: fn(&mut Vec<u8>, usize),
+) -> OutcomeCounts {
     let folder = tempfile::tempdir().expect("temp dir");
     let good = folder.path().join("good");
     let committed = create_valid_store(&good);
     let mut counts = OutcomeCounts::default();
     for file in files_in(&good) {
         let content = std::fs::read(&file).expect("reads");
-        // Most of a large file is unused: look at its used part in detail, and at the rest in few places.
+        // Most of a large file is unused: look at its used part in detail, and at the rest in few
+        // places.
         let used = content.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
         let step = (used / offset_count).max(1);
         for offset in (0..used).step_by(step).chain([content.len().saturating_sub(1)]) {
@@ -120,7 +141,12 @@ fn corrupt_at_many_offsets(name: &str, offset_count: usize, damage: fn(&mut Vec<
             let mut content = content.clone();
             damage(&mut content, offset);
             std::fs::write(bad.join(file.file_name().expect("a file")), content).expect("writes");
-            check_corrupt_store(&bad, &committed, &format!("{name} of {file:?} at {offset}"), &mut counts);
+            check_corrupt_store(
+                &bad,
+                &committed,
+                &format!("{name} of {file:?} at {offset}"),
+                &mut counts,
+            );
             std::fs::remove_dir_all(&bad).expect("removes");
         }
     }

@@ -19,7 +19,8 @@ pub(crate) fn any_path() -> impl Strategy<Value = String> {
 }
 
 pub(crate) fn value_name() -> impl Strategy<Value = String> {
-    prop::sample::select(vec!["", "v", "V", "w", "\"", "\\", "ß", "=-", "@"]).prop_map(str::to_owned)
+    prop::sample::select(vec!["", "v", "V", "w", "\"", "\\", "ß", "=-", "@"])
+        .prop_map(str::to_owned)
 }
 
 pub(crate) fn value() -> impl Strategy<Value = Value> {

@@ -66,7 +66,12 @@ fn values_are_parsed_and_displayed() {
         (ValueType::EXPAND_SZ, "%TEMP%", Value::expand_sz("%TEMP%"), "%TEMP%"),
         (ValueType::DWORD, "42", Value::dword(42), "42"),
         (ValueType::DWORD, " 0xFFFFFFFF ", Value::dword(u32::MAX), "4294967295"),
-        (ValueType::DWORD_BIG_ENDIAN, "1", raw_value(ValueType::DWORD_BIG_ENDIAN, &[0, 0, 0, 1]), "1"),
+        (
+            ValueType::DWORD_BIG_ENDIAN,
+            "1",
+            raw_value(ValueType::DWORD_BIG_ENDIAN, &[0, 0, 0, 1]),
+            "1",
+        ),
         (ValueType::QWORD, "18446744073709551615", Value::qword(u64::MAX), "18446744073709551615"),
         (ValueType::MULTI_SZ, "a;b", Value::multi_sz(["a", "b"]), "a;b"),
         (ValueType::MULTI_SZ, "a;b\r\nc\n", Value::multi_sz(["a;b", "c"]), "a;b;c"),

@@ -72,21 +72,31 @@ impl TestLab {
     /// Waits until the nodes have these states.
     async fn wait_for_nodes(&self, expected: &[(&str, &str)]) {
         self.wait_until("/nodes", |nodes| {
-            let state =
-                |name: &str| nodes.as_array()?.iter().find(|n| n["Name"] == name)?["State"].as_str().map(str::to_owned);
+            let state = |name: &str| {
+                nodes.as_array()?.iter().find(|n| n["Name"] == name)?["State"]
+                    .as_str()
+                    .map(str::to_owned)
+            };
             expected.iter().all(|(name, wanted)| state(name).as_deref() == Some(*wanted))
         })
         .await;
-        // A node is up a moment before it has its vote back; until then the loss of another one costs quorum.
+        // A node is up a moment before it has its vote back; until then the loss of another one
+        // costs quorum.
         if expected.iter().filter(|(_, state)| *state == "Up").count() == 3 {
-            self.wait_until("/quorum", |quorum| quorum["Votes"] == 3 && quorum["Present"] == 3).await;
+            self.wait_until("/quorum", |quorum| quorum["Votes"] == 3 && quorum["Present"] == 3)
+                .await;
         }
     }
 
     async fn process_state(&self, node: &str) -> (String, Option<i64>) {
         let lab = self.get("/lab").await;
-        let found =
-            lab["Nodes"].as_array().into_iter().flatten().find(|n| n["Name"] == node).cloned().unwrap_or_default();
+        let found = lab["Nodes"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|n| n["Name"] == node)
+            .cloned()
+            .unwrap_or_default();
         (found["Process"].as_str().unwrap_or_default().to_owned(), found["ProcessId"].as_i64())
     }
 }
@@ -95,10 +105,13 @@ impl TestLab {
 fn processes_using(directory: &str) -> BTreeSet<String> {
     let entries = std::fs::read_dir("/proc").expect("this test needs /proc").flatten();
     let own_pid = std::process::id().to_string();
-    let pids = entries.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| *name != own_pid);
+    let pids = entries
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| *name != own_pid);
     let mentions_directory = |name: &String| {
         let read = |file: &str| std::fs::read(format!("/proc/{name}/{file}")).unwrap_or_default();
-        let contains_directory = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains(directory);
+        let contains_directory =
+            |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains(directory);
         contains_directory(read("cmdline")) || contains_directory(read("environ"))
     };
     pids.filter(mentions_directory).collect()
@@ -109,7 +122,8 @@ fn processes_using(directory: &str) -> BTreeSet<String> {
 fn lab_recovers_from_faults_and_leaves_no_process() {
     runtime().block_on(async {
         let harness = TestLab::start(options(3, None)).await;
-        let directory = harness.get("/lab").await["Directory"].as_str().expect("a directory").to_owned();
+        let directory =
+            harness.get("/lab").await["Directory"].as_str().expect("a directory").to_owned();
         assert!(processes_using(&directory).len() >= 3);
         harness.wait_for_nodes(&[("n1", "Up"), ("n2", "Up"), ("n3", "Up")]).await;
 
@@ -126,7 +140,8 @@ fn lab_recovers_from_faults_and_leaves_no_process() {
             .and_then(|n| i32::try_from(n).ok())
             .and_then(rustix::process::Pid::from_raw)
             .expect("the process is running");
-        rustix::process::kill_process(pid, rustix::process::Signal::KILL).expect("the process can be signalled");
+        rustix::process::kill_process(pid, rustix::process::Signal::KILL)
+            .expect("the process can be signalled");
         harness.wait_until("/lab", |lab| lab["Nodes"][1]["Restarts"] == 1).await;
         harness.wait_for_nodes(&[("n1", "Up"), ("n2", "Up"), ("n3", "Up")]).await;
 
@@ -140,7 +155,11 @@ fn lab_recovers_from_faults_and_leaves_no_process() {
         // Partitioned, then healed. The lab responds from the side that has quorum.
         for other in ["n2", "n3"] {
             let (status, body) = harness
-                .send(reqwest::Method::PUT, "/lab/links", json!({ "From": "n1", "To": other, "Cut": true }))
+                .send(
+                    reqwest::Method::PUT,
+                    "/lab/links",
+                    json!({ "From": "n1", "To": other, "Cut": true }),
+                )
                 .await;
             assert_eq!(status, 202, "{body}");
         }
@@ -149,9 +168,13 @@ fn lab_recovers_from_faults_and_leaves_no_process() {
         harness.wait_for_nodes(&[("n1", "Up"), ("n2", "Up"), ("n3", "Up")]).await;
 
         let events = harness.get("/events?limit=1000").await;
-        for fragment in
-            ["n1 was killed", "n2 was restarted", "n3 was frozen", "n3 was thawed", "between n1 and n2 was cut"]
-        {
+        for fragment in [
+            "n1 was killed",
+            "n2 was restarted",
+            "n3 was frozen",
+            "n3 was thawed",
+            "between n1 and n2 was cut",
+        ] {
             let is_logged = events
                 .as_array()
                 .into_iter()
@@ -172,17 +195,27 @@ fn control_codes_are_logged_only_with_log_resource_controls() {
     runtime().block_on(async {
         let harness = TestLab::start(options(1, Some(folder.path().join("lab")))).await;
         harness.wait_until("/resources/Cluster%20Name", |name| name["State"] == "Online").await;
-        let log =
-            || std::fs::read_to_string(folder.path().join("lab/n1/log/cluster.log")).expect("the file is readable");
+        let log = || {
+            std::fs::read_to_string(folder.path().join("lab/n1/log/cluster.log"))
+                .expect("the file is readable")
+        };
         let send = async || {
             harness
-                .send(reqwest::Method::POST, "/resources/Cluster%20Name/control", json!({ "Code": CONTROL_CODE }))
+                .send(
+                    reqwest::Method::POST,
+                    "/resources/Cluster%20Name/control",
+                    json!({ "Code": CONTROL_CODE }),
+                )
                 .await
         };
         send().await;
         assert!(!log().contains("control code"), "logging is off by default");
         let (status, body) = harness
-            .send(reqwest::Method::PATCH, "/cluster", json!({ "Properties": { "LogResourceControls": 1 } }))
+            .send(
+                reqwest::Method::PATCH,
+                "/cluster",
+                json!({ "Properties": { "LogResourceControls": 1 } }),
+            )
             .await;
         assert_eq!(status, 202, "{body}");
         send().await;
@@ -200,7 +233,8 @@ fn lab_resumes_from_its_directory() {
     runtime().block_on(async {
         let dir = folder.path().join("lab");
         let harness = TestLab::start(options(2, Some(dir.clone()))).await;
-        let (status, body) = harness.send(reqwest::Method::POST, "/groups", json!({ "Name": "Kept" })).await;
+        let (status, body) =
+            harness.send(reqwest::Method::POST, "/groups", json!({ "Name": "Kept" })).await;
         assert_eq!(status, 202, "{body}");
         let cluster = harness.get("/cluster").await;
         harness.lab.stop().await;
@@ -210,11 +244,16 @@ fn lab_resumes_from_its_directory() {
         harness.wait_for_nodes(&[("n1", "Up"), ("n2", "Up"), ("n3", "Up")]).await;
         assert_eq!(harness.get("/cluster").await["Id"], cluster["Id"]);
         harness
-            .wait_until("/groups", |groups| groups.as_array().is_some_and(|g| g.iter().any(|g| g["Name"] == "Kept")))
+            .wait_until("/groups", |groups| {
+                groups.as_array().is_some_and(|g| g.iter().any(|g| g["Name"] == "Kept"))
+            })
             .await;
         harness.lab.stop().await;
         assert_eq!(processes_using(&dir.display().to_string()), BTreeSet::new());
-        assert!(dir.join("n1").join("identity.json").exists(), "a directory named by the user is kept");
+        assert!(
+            dir.join("n1").join("identity.json").exists(),
+            "a directory named by the user is kept"
+        );
     });
 }
 
@@ -222,10 +261,17 @@ fn lab_resumes_from_its_directory() {
 fn invalid_lab_requests_are_refused_with_a_reason() {
     runtime().block_on(async {
         let harness = TestLab::start(options(1, None)).await;
-        let check = async |method: reqwest::Method, path: &str, body: Value, status: u16, fragment: &str| {
+        let check = async |method: reqwest::Method,
+                           path: &str,
+                           body: Value,
+                           status: u16,
+                           fragment: &str| {
             let (actual_status, response) = harness.send(method, path, body).await;
             let message = response["Error"]["Message"].as_str().unwrap_or_default().to_owned();
-            assert!(actual_status == status && message.contains(fragment), "{path}: {actual_status} {response}");
+            assert!(
+                actual_status == status && message.contains(fragment),
+                "{path}: {actual_status} {response}"
+            );
         };
         let post = reqwest::Method::POST;
         let put = reqwest::Method::PUT;
@@ -233,26 +279,65 @@ fn invalid_lab_requests_are_refused_with_a_reason() {
         check(post.clone(), "/lab/nodes/n1/start", json!({}), 409, "must be stopped").await;
         check(post.clone(), "/lab/nodes/n1/thaw", json!({}), 409, "must be frozen").await;
         check(post.clone(), "/lab/nodes/n1/explode", json!({}), 404, "no such route").await;
-        check(put.clone(), "/lab/links", json!({ "From": "n1", "To": "n1", "Cut": true }), 400, "no link to itself")
-            .await;
-        check(put.clone(), "/lab/links", json!({ "From": "n1", "To": "n2", "Cut": true }), 404, "no node 'n2'").await;
+        check(
+            put.clone(),
+            "/lab/links",
+            json!({ "From": "n1", "To": "n1", "Cut": true }),
+            400,
+            "no link to itself",
+        )
+        .await;
+        check(
+            put.clone(),
+            "/lab/links",
+            json!({ "From": "n1", "To": "n2", "Cut": true }),
+            404,
+            "no node 'n2'",
+        )
+        .await;
         check(put.clone(), "/lab/links", json!({ "From": "n1" }), 400, "missing field").await;
-        check(put, "/lab/links", json!({ "From": "n1", "To": "n1", "Cut": true, "X": 1 }), 400, "unknown field").await;
-        check(post.clone(), "/lab/cut", json!({ "Node": 1, "Incoming": true, "Outgoing": true }), 404, "no such route")
-            .await;
+        check(
+            put,
+            "/lab/links",
+            json!({ "From": "n1", "To": "n1", "Cut": true, "X": 1 }),
+            400,
+            "unknown field",
+        )
+        .await;
+        check(
+            post.clone(),
+            "/lab/cut",
+            json!({ "Node": 1, "Incoming": true, "Outgoing": true }),
+            404,
+            "no such route",
+        )
+        .await;
 
         // The node's lab endpoint requires authentication like all others.
-        let api =
-            harness.get("/lab").await["Nodes"][0]["ApiAddress"].as_str().expect("the process is running").to_owned();
+        let api = harness.get("/lab").await["Nodes"][0]["ApiAddress"]
+            .as_str()
+            .expect("the process is running")
+            .to_owned();
         let body = json!({ "Node": 2, "Incoming": true, "Outgoing": true });
         let anonymous = reqwest::Client::builder().no_proxy().build().expect("a client");
-        let response =
-            anonymous.post(format!("{api}/api/v1/lab/cut")).json(&body).send().await.expect("the server responds");
+        let response = anonymous
+            .post(format!("{api}/api/v1/lab/cut"))
+            .json(&body)
+            .send()
+            .await
+            .expect("the server responds");
         assert_eq!(response.status(), 401);
 
         // With no node left the lab responds with 503, and its own routes still work.
         harness.post("/lab/nodes/n1/kill").await;
-        check(post.clone(), "/groups", json!({ "Name": "x" }), 503, "No node in the lab is responding").await;
+        check(
+            post.clone(),
+            "/groups",
+            json!({ "Name": "x" }),
+            503,
+            "No node in the lab is responding",
+        )
+        .await;
         harness.post("/lab/nodes/n1/start").await;
         harness.wait_for_nodes(&[("n1", "Up")]).await;
         harness.lab.stop().await;
@@ -275,8 +360,11 @@ impl UpProcess {
             .stdout(std::process::Stdio::piped())
             .spawn()
             .expect("the command can be started");
-        let lines = BufReader::new(child.stdout.take().expect("the stream is piped")).lines().map_while(Result::ok);
-        let banner: Vec<String> = lines.take_while(|line| !line.starts_with("Press Ctrl-C")).collect();
+        let lines = BufReader::new(child.stdout.take().expect("the stream is piped"))
+            .lines()
+            .map_while(Result::ok);
+        let banner: Vec<String> =
+            lines.take_while(|line| !line.starts_with("Press Ctrl-C")).collect();
         let url = banner
             .iter()
             .find_map(|line| line.strip_prefix("dashboard: ")?.split_once("/?"))
@@ -321,8 +409,11 @@ fn lab_leaves_no_nodes_after_sigterm_or_sigkill() {
     // One node is frozen when the lab is killed, so it cannot see the end of its input.
     let up = UpProcess::start(folder.path(), "2");
     runtime().block_on(async {
-        let token = Token::load_or_create(&folder.path().join("lab")).expect("the token file exists");
-        let (status, _) = RestApi::new(&up.url, &token).send(reqwest::Method::POST, "/lab/nodes/n2/freeze", None).await;
+        let token =
+            Token::load_or_create(&folder.path().join("lab")).expect("the token file exists");
+        let (status, _) = RestApi::new(&up.url, &token)
+            .send(reqwest::Method::POST, "/lab/nodes/n2/freeze", None)
+            .await;
         assert_eq!(status, 202);
     });
     up.signal(rustix::process::Signal::KILL);
@@ -334,10 +425,14 @@ fn lab_leaves_no_nodes_after_sigterm_or_sigkill() {
 fn lab_of_a_named_version_has_its_real_heartbeats_unless_lab_timing_is_asked_for() {
     runtime().block_on(async {
         for (timing, detection_ms) in [(None, 5_000), (Some(Timing::Lab), 1_000)] {
-            let profile = Profile { windows: Some(wolfden_api::WindowsVersion::Server2012R2), timing };
+            let profile =
+                Profile { windows: Some(wolfden_api::WindowsVersion::Server2012R2), timing };
             let harness = TestLab::start(LabOptions { profile, ..options(1, None) }).await;
             let cluster = harness.get("/cluster").await;
-            assert_eq!((&cluster["WindowsVersion"], &cluster["DetectionMs"]), (&json!("2012R2"), &json!(detection_ms)));
+            assert_eq!(
+                (&cluster["WindowsVersion"], &cluster["DetectionMs"]),
+                (&json!("2012R2"), &json!(detection_ms))
+            );
             harness.lab.stop().await;
         }
     });
@@ -360,21 +455,35 @@ fn node_stays_up_when_one_of_two_networks_fails() {
             assert_eq!(status, 202, "{response}");
         }
         let state = |items: &Value, address: &str| {
-            let found = items.as_array()?.iter().find(|interface| interface["Address"] == address)?;
+            let found =
+                items.as_array()?.iter().find(|interface| interface["Address"] == address)?;
             found["State"].as_str().map(str::to_owned)
         };
-        harness.wait_until("/network-interfaces", |items| state(items, "127.1.0.3").as_deref() == Some("Failed")).await;
+        harness
+            .wait_until("/network-interfaces", |items| {
+                state(items, "127.1.0.3").as_deref() == Some("Failed")
+            })
+            .await;
         let items = harness.get("/network-interfaces").await;
         assert_eq!(state(&items, "127.2.0.3").as_deref(), Some("Up"), "{items}");
         harness.wait_for_nodes(&[("n1", "Up"), ("n2", "Up"), ("n3", "Up")]).await;
         let events = harness.get("/events").await;
-        let has_event = |id: u32| events.as_array().into_iter().flatten().any(|event| event["EventId"] == id);
+        let has_event =
+            |id: u32| events.as_array().into_iter().flatten().any(|event| event["EventId"] == id);
         assert!(has_event(EVENT_INTERFACE_FAILED) && !has_event(EVENT_NODE_DOWN), "{events}");
 
         harness.post("/lab/heal").await;
-        harness.wait_until("/network-interfaces", |items| state(items, "127.1.0.3").as_deref() == Some("Up")).await;
+        harness
+            .wait_until("/network-interfaces", |items| {
+                state(items, "127.1.0.3").as_deref() == Some("Up")
+            })
+            .await;
         let (status, _) = harness
-            .send(reqwest::Method::PUT, "/lab/links", json!({ "From": "n1", "To": "n2", "Cut": true, "Network": 3 }))
+            .send(
+                reqwest::Method::PUT,
+                "/lab/links",
+                json!({ "From": "n1", "To": "n2", "Cut": true, "Network": 3 }),
+            )
             .await;
         assert_eq!(status, 404);
         harness.lab.stop().await;
@@ -385,11 +494,19 @@ fn node_stays_up_when_one_of_two_networks_fails() {
 fn nodes_in_different_subnets_see_their_cables() {
     runtime().block_on(async {
         let subnets = vec![vec!["n1".into(), "n2".into()], vec!["n3".into()]];
-        let harness = TestLab::start(LabOptions { networks: Some(1), subnets, ..options(3, None) }).await;
+        let harness =
+            TestLab::start(LabOptions { networks: Some(1), subnets, ..options(3, None) }).await;
         let on_subnets = |items: &Value| -> Vec<String> {
-            let interfaces = items.as_array().into_iter().flatten().filter(|one| one["Network"] != "Cluster Network 1");
-            let text = |one: &Value, member: &str| one[member].as_str().unwrap_or_default().to_owned();
-            interfaces.map(|one| format!("{} {}", text(one, "Address"), text(one, "State"))).collect()
+            let interfaces = items
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|one| one["Network"] != "Cluster Network 1");
+            let text =
+                |one: &Value, member: &str| one[member].as_str().unwrap_or_default().to_owned();
+            interfaces
+                .map(|one| format!("{} {}", text(one, "Address"), text(one, "State")))
+                .collect()
         };
         let all_up = ["127.2.0.1 Up", "127.2.0.2 Up", "127.3.0.3 Up"];
         harness.wait_until("/network-interfaces", |items| on_subnets(items) == all_up).await;

@@ -1,5 +1,5 @@
-//! A library that misbehaves in more than thirty ways, under a real service: the service stays up, another resource is not
-//! touched, and the culprit is named with its entry point.
+//! A library that misbehaves in more than thirty ways, under a real service: the service stays up,
+//! another resource is not touched, and the culprit is named with its entry point.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -43,9 +43,17 @@ const CASES: &[(&str, Trigger, &[&str])] = &[
     ("hang-in-open", Trigger::Reopen, &["Open of 'hang-in-open'", "did not return"]),
     ("hang-in-online", Trigger::Online, &["Online of 'hang-in-online'", "did not return"]),
     ("hang-in-offline", Trigger::Offline, &["Offline of 'hang-in-offline'", "did not return"]),
-    ("hang-in-terminate", Trigger::Terminate, &["Terminate of 'hang-in-terminate'", "did not return"]),
+    (
+        "hang-in-terminate",
+        Trigger::Terminate,
+        &["Terminate of 'hang-in-terminate'", "did not return"],
+    ),
     ("hang-in-close", Trigger::Delete, &["Close of", "did not return"]),
-    ("hang-in-looks-alive", Trigger::Poll, &["LooksAlive of 'hang-in-looks-alive'", "did not return"]),
+    (
+        "hang-in-looks-alive",
+        Trigger::Poll,
+        &["LooksAlive of 'hang-in-looks-alive'", "did not return"],
+    ),
     ("hang-in-is-alive", Trigger::Poll, &["IsAlive of 'hang-in-is-alive'", "did not return"]),
     (
         "hang-in-resource-control",
@@ -54,22 +62,49 @@ const CASES: &[(&str, Trigger, &[&str])] = &[
     ),
     ("crash-in-open", Trigger::Reopen, &["it was in Open of 'crash-in-open'", "signal 11"]),
     ("crash-in-online", Trigger::Online, &["it was in Online of 'crash-in-online'", "signal 11"]),
-    ("crash-in-is-alive", Trigger::Poll, &["it was in IsAlive of 'crash-in-is-alive'", "signal 11"]),
+    (
+        "crash-in-is-alive",
+        Trigger::Poll,
+        &["it was in IsAlive of 'crash-in-is-alive'", "signal 11"],
+    ),
     ("crash-in-worker", Trigger::Online, &["the Resource Monitor", "signal 11"]),
     ("exit-in-online", Trigger::Online, &["it was in Online of 'exit-in-online'", "exit code 3"]),
-    ("abort-in-terminate", Trigger::Terminate, &["it was in Terminate of 'abort-in-terminate'", "signal 6"]),
-    ("stack-overflow-in-online", Trigger::Online, &["it was in Online of 'stack-overflow-in-online'"]),
-    ("heap-damage-in-offline", Trigger::Offline, &["it was in Offline of 'heap-damage-in-offline'"]),
-    ("memory-scribble-in-online", Trigger::Online, &["it was in Online of 'memory-scribble-in-online'", "signal 11"]),
+    (
+        "abort-in-terminate",
+        Trigger::Terminate,
+        &["it was in Terminate of 'abort-in-terminate'", "signal 6"],
+    ),
+    (
+        "stack-overflow-in-online",
+        Trigger::Online,
+        &["it was in Online of 'stack-overflow-in-online'"],
+    ),
+    (
+        "heap-damage-in-offline",
+        Trigger::Offline,
+        &["it was in Offline of 'heap-damage-in-offline'"],
+    ),
+    (
+        "memory-scribble-in-online",
+        Trigger::Online,
+        &["it was in Online of 'memory-scribble-in-online'", "signal 11"],
+    ),
     ("wrong-status", Trigger::Online, &["wrong-status", "reported state 77"]),
     ("late-status", Trigger::Terminate, &["late-status", "does not fit the phase"]),
     ("status-after-close", Trigger::Delete, &["status-after-close of", "which is closed; refused"]),
     (
         "status-without-pending",
         Trigger::Online,
-        &["status-without-pending of", "OfflinePending (CheckPoint 9) does not fit the phase Online"],
+        &[
+            "status-without-pending of",
+            "OfflinePending (CheckPoint 9) does not fit the phase Online",
+        ],
     ),
-    ("checkpoint-lie", Trigger::Online, &["checkpoint-lie", "counts as progress only when CheckPoint grows"]),
+    (
+        "checkpoint-lie",
+        Trigger::Online,
+        &["checkpoint-lie", "counts as progress only when CheckPoint grows"],
+    ),
     ("pending-for-ever", Trigger::Online, &["pending-for-ever", "PendingTimeout"]),
     ("scribbled-handle", Trigger::Online, &["0x3039, which was never given to anyone"]),
     ("null-status", Trigger::Online, &["SetResourceStatus with a NULL status"]),
@@ -106,7 +141,10 @@ struct Service {
 impl Service {
     fn start(dir: &Path) -> Service {
         let mut command = Command::new(env!("CARGO_BIN_EXE_cluster-svc"));
-        command.args(["run", "--node", "n1", "--dir"]).arg(dir.join("n1")).args(["--form", "--parent-pipe"]);
+        command
+            .args(["run", "--node", "n1", "--dir"])
+            .arg(dir.join("n1"))
+            .args(["--form", "--parent-pipe"]);
         let mut child = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -120,12 +158,21 @@ impl Service {
         Service { api: RestApi::new(&ready.api, &token), ready, child }
     }
 
-    async fn send(&self, method: reqwest::Method, path: &str, body: Option<Value>) -> (u16, String) {
-        self.api.send_raw(method, &format!("/api/v1{path}"), body).await.expect("the service is still running")
+    async fn send(
+        &self,
+        method: reqwest::Method,
+        path: &str,
+        body: Option<Value>,
+    ) -> (u16, String) {
+        self.api
+            .send_raw(method, &format!("/api/v1{path}"), body)
+            .await
+            .expect("the service is still running")
     }
 
     async fn get(&self, path: &str) -> Value {
-        serde_json::from_str(&self.send(reqwest::Method::GET, path, None).await.1).unwrap_or(Value::Null)
+        serde_json::from_str(&self.send(reqwest::Method::GET, path, None).await.1)
+            .unwrap_or(Value::Null)
     }
 
     /// POSTs a change and asserts that it is accepted.
@@ -145,7 +192,12 @@ impl Service {
     }
 
     /// Waits until a log line after byte offset `from` contains all `fragments`.
-    async fn wait_for_log_line(&self, from: usize, fragments: &[&str], context: &str) -> Result<()> {
+    async fn wait_for_log_line(
+        &self,
+        from: usize,
+        fragments: &[&str],
+        context: &str,
+    ) -> Result<()> {
         let is_logged = async || {
             let log = self.log().await;
             let appended = log.get(from..).unwrap_or_default();
@@ -155,12 +207,16 @@ impl Service {
             return Ok(());
         }
         let log = self.log().await;
-        Err(anyhow!("{context}: no line with {fragments:?} in\n{}", log.get(from..).unwrap_or_default()))
+        Err(anyhow!(
+            "{context}: no line with {fragments:?} in\n{}",
+            log.get(from..).unwrap_or_default()
+        ))
     }
 
     async fn wait_for_state(&self, resource: &str, wanted: &[&str]) -> Result<()> {
         let path = format!("/resources/{resource}");
-        let has_state = async || wanted.contains(&self.get(&path).await["State"].as_str().unwrap_or_default());
+        let has_state =
+            async || wanted.contains(&self.get(&path).await["State"].as_str().unwrap_or_default());
         if holds_within_async(TIMEOUT, has_state).await {
             return Ok(());
         }
@@ -176,8 +232,10 @@ impl Drop for Service {
 }
 
 fn resource_body(name: &str, group: &str, misbehaviour: &str) -> Value {
-    // A leak shows only if its calls to the service end, so they must not race the limits that the other cases wait for.
-    let (deadlock_ms, pending_ms) = if misbehaviour.starts_with("leaks-") { (30_000, 30_000) } else { (1_000, 500) };
+    // A leak shows only if its calls to the service end, so they must not race the limits that the
+    // other cases wait for.
+    let (deadlock_ms, pending_ms) =
+        if misbehaviour.starts_with("leaks-") { (30_000, 30_000) } else { (1_000, 500) };
     json!({
         "Name": name, "Group": group, "ResourceType": "Misbehave", "SeparateMonitor": true,
         "Properties": {
@@ -188,7 +246,12 @@ fn resource_body(name: &str, group: &str, misbehaviour: &str) -> Value {
     })
 }
 
-async fn run_case(service: &Service, name: &str, trigger: Trigger, fragments: &[&str]) -> Result<()> {
+async fn run_case(
+    service: &Service,
+    name: &str,
+    trigger: Trigger,
+    fragments: &[&str],
+) -> Result<()> {
     let from = service.log().await.len();
     // Each in its own group, so that no case affects the next.
     service.post("/groups", json!({ "Name": format!("G {name}") })).await;
@@ -200,27 +263,38 @@ async fn run_case(service: &Service, name: &str, trigger: Trigger, fragments: &[
             let monitor = view["MonitorProcessId"].as_u64().and_then(|id| i32::try_from(id).ok());
             let monitor = monitor.and_then(rustix::process::Pid::from_raw);
             let monitor = monitor.unwrap_or_else(|| panic!("{name} has no monitor: {view}"));
-            rustix::process::kill_process(monitor, rustix::process::Signal::KILL).expect("a monitor of this test");
+            rustix::process::kill_process(monitor, rustix::process::Signal::KILL)
+                .expect("a monitor of this test");
             service.try_post(&format!("{path}/online"), json!({})).await;
         }
-        Trigger::Online | Trigger::Poll => service.try_post(&format!("{path}/online"), json!({})).await,
+        Trigger::Online | Trigger::Poll => {
+            service.try_post(&format!("{path}/online"), json!({})).await
+        }
         Trigger::Offline | Trigger::Terminate | Trigger::Delete | Trigger::Control => {
             service.try_post(&format!("{path}/online"), json!({})).await;
-            let wanted: &[&str] = if name == "late-status" { &["OnlinePending"] } else { &["Online"] };
+            let wanted: &[&str] =
+                if name == "late-status" { &["OnlinePending"] } else { &["Online"] };
             service.wait_for_state(name, wanted).await?;
         }
     }
     match trigger {
         Trigger::Reopen | Trigger::Online | Trigger::Poll => {}
         Trigger::Offline => service.try_post(&format!("{path}/offline"), json!({})).await,
-        Trigger::Terminate => service.try_post(&format!("{path}/offline"), json!({ "Force": true })).await,
+        Trigger::Terminate => {
+            service.try_post(&format!("{path}/offline"), json!({ "Force": true })).await
+        }
         Trigger::Delete => {
             service.try_post(&format!("{path}/offline"), json!({})).await;
             service.wait_for_state(name, &["Offline"]).await?;
             service.send(reqwest::Method::DELETE, &path, None).await;
         }
         Trigger::Control => {
-            service.try_post(&format!("{path}/control"), json!({ "Code": CLUSCTL_RESOURCE_GET_CLASS_INFO })).await
+            service
+                .try_post(
+                    &format!("{path}/control"),
+                    json!({ "Code": CLUSCTL_RESOURCE_GET_CLASS_INFO }),
+                )
+                .await
         }
     }
     let result = service.wait_for_log_line(from, fragments, name).await;
@@ -233,10 +307,17 @@ impl Service {
     /// Runs the `cluster` command against this service and returns its stdout.
     fn run_cluster(&self, args: &[&str]) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_cluster"));
-        let output =
-            command.args(args).env("CLUSTER_ENDPOINT", &self.ready.api).output().expect("the command can be started");
+        let output = command
+            .args(args)
+            .env("CLUSTER_ENDPOINT", &self.ready.api)
+            .output()
+            .expect("the command can be started");
         let output_text = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.status.success(), "{args:?}: {output_text}{}", String::from_utf8_lossy(&output.stderr));
+        assert!(
+            output.status.success(),
+            "{args:?}: {output_text}{}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         output_text
     }
 
@@ -252,7 +333,9 @@ impl Service {
     }
 
     async fn wait_until_up(&self) {
-        let is_up = holds_within_async(TIMEOUT, async || self.get("/nodes").await[0]["State"] == "Up").await;
+        let is_up =
+            holds_within_async(TIMEOUT, async || self.get("/nodes").await[0]["State"] == "Up")
+                .await;
         assert!(is_up, "the node is {}", self.get("/nodes").await);
     }
 
@@ -260,9 +343,13 @@ impl Service {
     async fn forbidden_calls(&self, resource: &str) -> Vec<(String, String, String)> {
         let findings = self.get("/dll/findings").await;
         let entries = findings.as_array().cloned().unwrap_or_default();
-        let matching = entries.into_iter().filter(|f| f["Kind"] == "ForbiddenCall" && f["Resource"] == resource);
+        let matching = entries
+            .into_iter()
+            .filter(|f| f["Kind"] == "ForbiddenCall" && f["Resource"] == resource);
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        matching.map(|f| (text(&f["Call"]), text(&f["EntryPoint"]), text(&f["CallGuard"]))).collect()
+        matching
+            .map(|f| (text(&f["Call"]), text(&f["EntryPoint"]), text(&f["CallGuard"])))
+            .collect()
     }
 }
 
@@ -274,12 +361,20 @@ fn call_guard_mode_decides_the_effect_and_findings_of_forbidden_calls() {
         let service = Service::start(folder.path());
         service.wait_until_up().await;
         service
-            .post("/resource-types/Misbehave", json!({ "DllName": library.to_str().expect("it is valid UTF-8") }))
+            .post(
+                "/resource-types/Misbehave",
+                json!({ "DllName": library.to_str().expect("it is valid UTF-8") }),
+            )
             .await;
         service.post("/groups", json!({ "Name": "G" })).await;
         assert_eq!(service.run_cluster(&["dll", "findings"]), "No findings.\n");
-        assert_eq!(service.run_cluster(&["dll", "guard", "Misbehave"]), "CallGuard of 'Misbehave' is warn.\n");
-        for (mode, state) in [("off", "Online"), ("warn", "Online"), ("fail", "Failed"), ("deadlock", "Failed")] {
+        assert_eq!(
+            service.run_cluster(&["dll", "guard", "Misbehave"]),
+            "CallGuard of 'Misbehave' is warn.\n"
+        );
+        for (mode, state) in
+            [("off", "Online"), ("warn", "Online"), ("fail", "Failed"), ("deadlock", "Failed")]
+        {
             service.run_cluster(&["dll", "guard", "Misbehave", mode]);
             let output_text = service.run_cluster(&["dll", "guard", "Misbehave"]);
             assert_eq!(output_text, format!("CallGuard of 'Misbehave' is {mode}.\n"));
@@ -287,31 +382,39 @@ fn call_guard_mode_decides_the_effect_and_findings_of_forbidden_calls() {
             service.post("/resources", resource_body(mode, "G", "forbidden-call-in-online")).await;
             service.try_post(&format!("/resources/{mode}/online"), json!({})).await;
             service.wait_for_state(mode, &[state]).await.expect("the state that the mode implies");
-            let expected = ("OnlineClusterResource".to_owned(), "Online".to_owned(), mode.to_owned());
+            let expected =
+                ("OnlineClusterResource".to_owned(), "Online".to_owned(), mode.to_owned());
             let expected_calls = if mode == "off" { Vec::new() } else { vec![expected] };
             assert_eq!(service.forbidden_calls(mode).await, expected_calls, "{mode}");
             if mode == "deadlock" {
                 // The call blocks for the whole DeadlockTimeout of these resources, one second.
                 let fragments = ["Online of 'deadlock'", "did not return"];
-                service.wait_for_log_line(from, &fragments, mode).await.expect("the log names the culprit");
+                service
+                    .wait_for_log_line(from, &fragments, mode)
+                    .await
+                    .expect("the log names the culprit");
                 let findings = service.get("/dll/findings").await;
                 let entries = findings.as_array().map(Vec::as_slice).unwrap_or_default();
-                let is_match =
-                    |f: &Value| f["Kind"] == "Deadlock" && f["Resource"] == mode && f["EntryPoint"] == "Online";
+                let is_match = |f: &Value| {
+                    f["Kind"] == "Deadlock" && f["Resource"] == mode && f["EntryPoint"] == "Online"
+                };
                 assert!(entries.iter().any(is_match), "{findings:#}");
             }
         }
         let table = service.run_cluster(&["dll", "findings"]);
         for mode in ["warn", "fail", "deadlock"] {
             let is_match = |line: &str| {
-                ["ForbiddenCall", mode, "Online", "OnlineClusterResource"].iter().all(|w| line.contains(w))
+                ["ForbiddenCall", mode, "Online", "OnlineClusterResource"]
+                    .iter()
+                    .all(|w| line.contains(w))
             };
             assert!(table.lines().any(is_match), "{mode}: {table}");
         }
     });
 }
 
-/// Killing a monitor for one library fails everything in it, but the quorum disk has its own monitor.
+/// Killing a monitor for one library fails everything in it, but the quorum disk has its own
+/// monitor.
 #[test]
 fn witness_is_unaffected_by_a_hanging_library() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
@@ -380,14 +483,20 @@ fn the_service_and_other_resources_survive_every_misbehaviour() {
             failures.extend(run_case(&service, name, *trigger, fragments).await.err());
             let bystander = service.get("/resources/bystander").await;
             assert_eq!(bystander["State"], "Online", "after {name}: {bystander}");
-            assert_eq!(bystander["MonitorProcessId"], monitor_pid, "{name} has affected another monitor");
+            assert_eq!(
+                bystander["MonitorProcessId"], monitor_pid,
+                "{name} has affected another monitor"
+            );
             assert!(service.get("/cluster").await["Name"].is_string(), "after {name}");
         }
         for (kind, fragments) in TYPES {
             let name = format!("Misbehave {kind}");
             let from = service.log().await.len();
             service
-                .post(&format!("/resource-types/{}", name.replace(' ', "%20")), json!({ "DllName": dll_name }))
+                .post(
+                    &format!("/resource-types/{}", name.replace(' ', "%20")),
+                    json!({ "DllName": dll_name }),
+                )
                 .await;
             service.post("/groups", json!({ "Name": name })).await;
             let mut body = resource_body(kind, &name, "nothing");
@@ -402,19 +511,32 @@ fn the_service_and_other_resources_survive_every_misbehaviour() {
                 "after {kind}"
             );
             service
-                .send(reqwest::Method::DELETE, &format!("/groups/{}?force=true", name.replace(' ', "%20")), None)
+                .send(
+                    reqwest::Method::DELETE,
+                    &format!("/groups/{}?force=true", name.replace(' ', "%20")),
+                    None,
+                )
                 .await;
         }
-        assert!(failures.is_empty(), "{}", failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n\n"));
+        assert!(
+            failures.is_empty(),
+            "{}",
+            failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n\n")
+        );
         // The findings summarize the violations above.
         let findings = service.get("/dll/findings").await;
         let has_finding = |kind: &str, entry: &str| {
             let findings = findings.as_array().map(Vec::as_slice).unwrap_or_default();
-            findings.iter().any(|f| f["Kind"] == kind && f["EntryPoint"] == entry && f["DllName"] == dll_name)
+            findings
+                .iter()
+                .any(|f| f["Kind"] == kind && f["EntryPoint"] == entry && f["DllName"] == dll_name)
         };
-        for (kind, entry) in
-            [("ForbiddenCall", "Online"), ("SlowCall", "Online"), ("Deadlock", "IsAlive"), ("Crash", "Online")]
-        {
+        for (kind, entry) in [
+            ("ForbiddenCall", "Online"),
+            ("SlowCall", "Online"),
+            ("Deadlock", "IsAlive"),
+            ("Crash", "Online"),
+        ] {
             assert!(has_finding(kind, entry), "no {kind} in {entry}: {findings:#}");
         }
     });

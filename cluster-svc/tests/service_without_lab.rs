@@ -40,7 +40,11 @@ impl Service {
     fn start(dir: &Path, name: &str, args: &[impl AsRef<OsStr>]) -> Service {
         let mut command = Service::command(dir, name, args);
         // The end of this pipe ends the service, should the test itself be killed.
-        let mut child = command.arg("--parent-pipe").stdin(Stdio::piped()).spawn().expect("the command can be started");
+        let mut child = command
+            .arg("--parent-pipe")
+            .stdin(Stdio::piped())
+            .spawn()
+            .expect("the command can be started");
         let line = BufReader::new(child.stdout.take().expect("the stream is piped")).lines().next();
         let Some(Ok(line)) = line else {
             panic!("{name} is not ready: {:?}", child.wait_with_output());
@@ -52,7 +56,8 @@ impl Service {
 
     /// Starts a service that must fail to start, and returns its stderr.
     fn start_failing(dir: &Path, name: &str, args: &[impl AsRef<OsStr>]) -> String {
-        let output = Service::command(dir, name, args).output().expect("the command can be started");
+        let output =
+            Service::command(dir, name, args).output().expect("the command can be started");
         assert!(!output.status.success());
         String::from_utf8_lossy(&output.stderr).into_owned()
     }
@@ -63,10 +68,12 @@ impl Service {
     }
 
     fn stop(mut self) {
-        // `wait` would close the pipe, and the signal could then count as a second request, which stops the service at once.
+        // `wait` would close the pipe, and the signal could then count as a second request, which
+        // stops the service at once.
         let _parent_pipe = self.child.stdin.take();
         let pid = rustix::process::Pid::from_child(&self.child);
-        rustix::process::kill_process(pid, rustix::process::Signal::TERM).expect("the process can be signalled");
+        rustix::process::kill_process(pid, rustix::process::Signal::TERM)
+            .expect("the process can be signalled");
         assert!(self.child.wait().expect("the child process can be awaited").success());
     }
 }
@@ -88,7 +95,9 @@ async fn wait_until_up(service: &Service, names: &[&str]) {
     service
         .wait_until("/nodes", |nodes| {
             let nodes = nodes.as_array().map(Vec::as_slice).unwrap_or_default();
-            names.iter().all(|name| nodes.iter().any(|node| node["Name"] == *name && node["State"] == "Up"))
+            names
+                .iter()
+                .all(|name| nodes.iter().any(|node| node["Name"] == *name && node["State"] == "Up"))
         })
         .await;
 }
@@ -129,19 +138,30 @@ fn restart_after_kill_ends_all_processes_of_the_previous_incarnation() {
     first.kill();
 
     let second = Service::start(dir, "n1", RESUME_ARGS);
-    assert_eq!((&second.ready.peer, &second.ready.api), (&old_ready.peer, &old_ready.api), "the ports are kept");
+    assert_eq!(
+        (&second.ready.peer, &second.ready.api),
+        (&old_ready.peer, &old_ready.api),
+        "the ports are kept"
+    );
     let living = process_files::live_processes(&run);
-    // The old watchdog runs no resource, and exits by itself once it notices that the others have ended.
+    // The old watchdog runs no resource, and exits by itself once it notices that the others have
+    // ended.
     let mut survivors = before.iter().filter(|old| living.contains(old));
-    assert!(survivors.all(|old| matches!(old, NodeProcess::Watchdog(_))), "{before:?}, now {living:?}");
-    let are_all_gone = || process_files::live_processes(&run).iter().all(|process| !before.contains(process));
+    assert!(
+        survivors.all(|old| matches!(old, NodeProcess::Watchdog(_))),
+        "{before:?}, now {living:?}"
+    );
+    let are_all_gone =
+        || process_files::live_processes(&run).iter().all(|process| !before.contains(process));
     runtime().block_on(second.wait_until("/cluster", |_| are_all_gone()));
     // The group is shown as it was until the node is a member again, and then it is started.
     let applications = || {
         let living = process_files::live_processes(&run).into_iter();
         living.filter(|process| matches!(process, NodeProcess::Application(_))).count()
     };
-    runtime().block_on(second.wait_until("/groups/App", |group| group["State"] == "Online" && applications() > 0));
+    runtime().block_on(
+        second.wait_until("/groups/App", |group| group["State"] == "Online" && applications() > 0),
+    );
     assert_eq!(applications(), 1);
     second.stop();
     assert_eq!(process_files::live_processes(&run), []);
@@ -169,7 +189,10 @@ fn a_damaged_node_is_refused_and_rebuilt_from_the_others() {
         std::fs::write(file, b"this was a store").expect("the file can be written");
     }
     let stderr = Service::start_failing(dir, "n2", RESUME_ARGS);
-    assert!(stderr.contains("n2/store") && stderr.contains("start it with --rebuild to copy"), "{stderr}");
+    assert!(
+        stderr.contains("n2/store") && stderr.contains("start it with --rebuild to copy"),
+        "{stderr}"
+    );
 
     // Follow the advice literally, and at once: the others may still consider the node up.
     let rebuilt = Service::start(dir, "n2", &["--rebuild"]);
@@ -177,7 +200,9 @@ fn a_damaged_node_is_refused_and_rebuilt_from_the_others() {
     assert!(dir.join("n2/store.aside-1").exists(), "the old store is kept");
     runtime().block_on(async {
         wait_until_up(&first, &["n1", "n2", "n3"]).await;
-        let has_kept = |groups: &Value| groups.as_array().is_some_and(|list| list.iter().any(|g| g["Name"] == "Kept"));
+        let has_kept = |groups: &Value| {
+            groups.as_array().is_some_and(|list| list.iter().any(|g| g["Name"] == "Kept"))
+        };
         rebuilt.wait_until("/groups", has_kept).await;
         // Its vote counts again: without the third node there still is a majority.
         first.wait_until("/quorum", |quorum| quorum["Votes"] == 3).await;
@@ -207,7 +232,10 @@ fn lost_identity_is_restored_or_rebuilt() {
     // `--form` must not overwrite the existing store either.
     let formed = Service::start_failing(dir, "n2", FORM_ARGS);
     for stderr in [damaged, missing, formed] {
-        assert!(stderr.contains("identity.json") && stderr.contains("Restore a copy of the file"), "{stderr}");
+        assert!(
+            stderr.contains("identity.json") && stderr.contains("Restore a copy of the file"),
+            "{stderr}"
+        );
         assert!(stderr.contains("--rebuild --join ADDRESS"), "{stderr}");
     }
     std::fs::copy(&copy, &file).expect("the file can be copied");
@@ -217,8 +245,12 @@ fn lost_identity_is_restored_or_rebuilt() {
 
     std::fs::remove_file(&file).expect("the file can be removed");
     let stderr = Service::start_failing(dir, "n2", &["--rebuild"]);
-    assert!(stderr.contains("--join ADDRESS"), "the peer addresses were lost with the identity: {stderr}");
-    let second = Service::start(dir, "n2", &[vec!["--rebuild".into()], join_args(dir, &first)].concat());
+    assert!(
+        stderr.contains("--join ADDRESS"),
+        "the peer addresses were lost with the identity: {stderr}"
+    );
+    let second =
+        Service::start(dir, "n2", &[vec!["--rebuild".into()], join_args(dir, &first)].concat());
     assert_eq!(second.ready.id, 2, "the node keeps its id");
     runtime().block_on(wait_until_up(&first, &["n1", "n2"]));
 }
@@ -245,12 +277,14 @@ fn nodes_with_new_ports_find_each_other_through_an_unmoved_node() {
     for service in [first, second, third] {
         service.kill();
     }
-    let _port_blockers =
-        before.each_ref().map(|address| std::net::TcpListener::bind(address).expect("the address is free"));
-    // The node that keeps its port does not vote before it is a member. So the others need each other for quorum, and
-    // cannot commit their new addresses without it.
+    let _port_blockers = before
+        .each_ref()
+        .map(|address| std::net::TcpListener::bind(address).expect("the address is free"));
+    // The node that keeps its port does not vote before it is a member. So the others need each
+    // other for quorum, and cannot commit their new addresses without it.
     let second = Service::start(dir, "n2", &["--prevent-quorum"]);
-    let (first, third) = (Service::start(dir, "n1", RESUME_ARGS), Service::start(dir, "n3", RESUME_ARGS));
+    let (first, third) =
+        (Service::start(dir, "n1", RESUME_ARGS), Service::start(dir, "n3", RESUME_ARGS));
     assert!(!before.contains(&first.ready.peer) && !before.contains(&third.ready.peer));
     runtime().block_on(async {
         second.wait_until("/cluster", |cluster| cluster["Quorate"] == true).await;

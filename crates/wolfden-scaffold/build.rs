@@ -1,7 +1,9 @@
-//! Embeds the SDK: a workspace with the crates that a resource type is built and tested with, and nothing else.
+//! Embeds the SDK: a workspace with the crates that a resource type is built and tested with, and
+//! nothing else.
 //!
-//! Its version is ours with a digest of the files as build metadata. That names the folder into which it is unpacked,
-//! and makes cargo rebuild a project whose link has moved to another SDK, whatever the times of the files.
+//! Its version is ours with a digest of the files as build metadata. That names the folder into
+//! which it is unpacked, and makes cargo rebuild a project whose link has moved to another SDK,
+//! whatever the times of the files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -46,8 +48,11 @@ fn main() {
     let mut digest = Sha256::new_with_prefix(workspace.to_string());
     bundle.files.iter().for_each(|(path, text)| digest.update(format!("{path}\n{text}\0")));
     let version = &mut workspace["workspace"]["package"]["version"];
-    let sdk_version =
-        format!("{}+{}", version.as_str().expect("a version"), hex::encode(&digest.finalize()[..DIGEST_BYTES]));
+    let sdk_version = format!(
+        "{}+{}",
+        version.as_str().expect("a version"),
+        hex::encode(&digest.finalize()[..DIGEST_BYTES])
+    );
     println!("cargo::rustc-env=SDK_VERSION={sdk_version}");
     *version = sdk_version.into();
     bundle.files.insert("Cargo.toml".to_owned(), workspace.to_string());
@@ -62,12 +67,14 @@ fn main() {
 }
 
 impl Bundle {
-    /// Adds [`ROOT_CRATES`] and the crates of ours that they depend on. Returns the manifest of their workspace.
+    /// Adds [`ROOT_CRATES`] and the crates of ours that they depend on. Returns the manifest of
+    /// their workspace.
     fn add_crates(&mut self) -> Table {
         let root_manifest = read_manifest(&self.root);
         let workspace = &root_manifest["workspace"];
         let (mut members, mut inherited) = (BTreeSet::new(), Table::new());
-        let mut pending: Vec<PathBuf> = ROOT_CRATES.iter().map(|member| self.root.join(member)).collect();
+        let mut pending: Vec<PathBuf> =
+            ROOT_CRATES.iter().map(|member| self.root.join(member)).collect();
         while let Some(dir) = pending.pop() {
             let dir = without_parent_steps(&dir);
             if !members.insert(self.relative(&dir)) {
@@ -83,7 +90,8 @@ impl Bundle {
                 } else {
                     (&dir, dependency)
                 };
-                pending.extend(source.get("path").and_then(Value::as_str).map(|path| base.join(path)));
+                pending
+                    .extend(source.get("path").and_then(Value::as_str).map(|path| base.join(path)));
             }
             self.files.insert(self.relative(&dir.join("Cargo.toml")), manifest.to_string());
             // It may be the crate's documentation.
@@ -99,12 +107,17 @@ impl Bundle {
             ("package".to_owned(), workspace["package"].clone()),
             ("dependencies".to_owned(), inherited.into()),
         ]);
-        Table::from_iter([("workspace".to_owned(), table.into()), ("patch".to_owned(), root_manifest["patch"].clone())])
+        Table::from_iter([
+            ("workspace".to_owned(), table.into()),
+            ("patch".to_owned(), root_manifest["patch"].clone()),
+        ])
     }
 
     /// Adds the sources below `dir`, without tests and nested packages.
     fn add_sources(&mut self, dir: &Path) {
-        for entry in fs::read_dir(dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display())).flatten() {
+        for entry in
+            fs::read_dir(dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display())).flatten()
+        {
             let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
             if EXCLUDED_NAMES.contains(&name.as_str())
                 || path.ends_with("resmon/windows")
@@ -117,14 +130,18 @@ impl Bundle {
                 self.add_sources(&path);
             } else if SOURCE_EXTENSIONS.iter().any(|extension| name.ends_with(extension)) {
                 let text = read(&path);
-                let without_tests = text.split("\n#[cfg(test)]\nmod tests {\n").next().unwrap_or_default();
+                let without_tests =
+                    text.split("\n#[cfg(test)]\nmod tests {\n").next().unwrap_or_default();
                 self.files.insert(self.relative(&path), without_tests.to_owned());
             }
         }
     }
 
     fn relative(&self, path: &Path) -> String {
-        path.strip_prefix(&self.root).expect("our crates are in the workspace").display().to_string()
+        path.strip_prefix(&self.root)
+            .expect("our crates are in the workspace")
+            .display()
+            .to_string()
     }
 }
 
@@ -139,9 +156,11 @@ fn remove_excluded_tables(manifest: &mut Table) {
 
 /// The dependencies and build dependencies in a manifest, for every target.
 fn dependencies(manifest: &Table) -> impl Iterator<Item = (&String, &Value)> {
-    let targets = manifest.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
+    let targets =
+        manifest.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
     let sections = std::iter::once(manifest).chain(targets.filter_map(Value::as_table));
-    let tables = sections.flat_map(|section| [section.get("dependencies"), section.get("build-dependencies")]);
+    let tables = sections
+        .flat_map(|section| [section.get("dependencies"), section.get("build-dependencies")]);
     tables.flatten().filter_map(Value::as_table).flatten()
 }
 
@@ -162,8 +181,8 @@ fn read_manifest(dir: &Path) -> Table {
     read(&dir.join("Cargo.toml")).parse().expect("cargo has parsed it")
 }
 
-/// Reads a file, and has cargo watch it. Directories are not watched, or a changed test would rebuild the command line;
-/// a new file always comes with a change to an existing one.
+/// Reads a file, and has cargo watch it. Directories are not watched, or a changed test would
+/// rebuild the command line; a new file always comes with a change to an existing one.
 fn read(file: &Path) -> String {
     println!("cargo::rerun-if-changed={}", file.display());
     fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))

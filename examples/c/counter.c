@@ -1,10 +1,11 @@
-/* A resource type in plain C: "Counter" takes a few steps to come online and then counts its health checks.
+/* A resource type in plain C: "Counter" takes a few steps to come online and then counts its health
+ * checks.
  *
  *   cc -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/counter.c -o libcounter.so
  *
- * It shows the version 1 interface without any help: a Startup that hands out a static table, an instance with
- * private state, an Online that answers ERROR_IO_PENDING and reports from a worker thread, and a Terminate that may
- * come at any time. The environment of the monitor sets its pace:
+ * It shows the version 1 interface without any help: a Startup that hands out a static table, an
+ * instance with private state, an Online that answers ERROR_IO_PENDING and reports from a worker
+ * thread, and a Terminate that may come at any time. The environment of the monitor sets its pace:
  *
  *   COUNTER_STEPS     checkpoints on the way online (3)
  *   COUNTER_STEP_MS   time between two of them (200)
@@ -20,18 +21,19 @@
 
 enum { NAME_UNITS = 256 };
 
-/* One resource. `lock` guards everything below it: Terminate may overlap every other entry point but Open and Close. */
+/* One resource. `lock` guards everything below it: Terminate may overlap every other entry point
+ * but Open and Close. */
 typedef struct Counter {
     WCHAR name[NAME_UNITS];
     RESOURCE_HANDLE handle;
     pthread_mutex_t lock;
     pthread_cond_t changed;
     pthread_t worker;
-    BOOL has_worker;    /* a worker was started and not joined yet */
-    BOOL is_joining;    /* somebody waits for its end */
-    BOOL stop;          /* the worker should end, nobody waits for its result */
+    BOOL has_worker; /* a worker was started and not joined yet */
+    BOOL is_joining; /* somebody waits for its end */
+    BOOL stop;       /* the worker should end, nobody waits for its result */
     BOOL online;
-    DWORD checks;       /* health checks since online */
+    DWORD checks; /* health checks since online */
 } Counter;
 
 /* The callbacks of the monitor, the same for every instance. */
@@ -40,7 +42,9 @@ static PLOG_EVENT_ROUTINE log_event;
 
 static DWORD setting(const char *name, DWORD standard) {
     const char *text = getenv(name);
-    if (text == NULL || *text == 0) return standard;
+    if (text == NULL || *text == 0) {
+        return standard;
+    }
     char *end = NULL;
     unsigned long number = strtoul(text, &end, 10);
     return *end == 0 && number <= 0xFFFFFFFFul ? (DWORD)number : standard;
@@ -62,7 +66,8 @@ static void pause_ms(Counter *counter, DWORD ms) {
     }
 }
 
-/* Reports without the lock: the monitor may call Terminate before this returns. FALSE: stop at once. */
+/* Reports without the lock: the monitor may call Terminate before this returns. FALSE: stop at
+ * once. */
 static BOOL report(Counter *counter, CLUSTER_RESOURCE_STATE state, DWORD checkpoint) {
     RESOURCE_STATUS status;
     memset(&status, 0, sizeof status);
@@ -71,7 +76,8 @@ static BOOL report(Counter *counter, CLUSTER_RESOURCE_STATE state, DWORD checkpo
     return set_status(counter->handle, &status) != (DWORD)ResourceExitStateTerminate;
 }
 
-/* The way online: step by step, each a new checkpoint, so that the pending time-out starts again. */
+/* The way online: step by step, each a new checkpoint, so that the pending time-out starts again.
+ */
 static void *come_online(void *argument) {
     Counter *counter = argument;
     DWORD steps = setting("COUNTER_STEPS", 3);
@@ -82,7 +88,9 @@ static void *come_online(void *argument) {
         pause_ms(counter, step_ms);
         BOOL stop = counter->stop;
         pthread_mutex_unlock(&counter->lock);
-        if (stop || !report(counter, ClusterResourceOnlinePending, ++checkpoint)) return NULL;
+        if (stop || !report(counter, ClusterResourceOnlinePending, ++checkpoint)) {
+            return NULL;
+        }
         log_event(counter->handle, LOG_INFORMATION, CLUS_TEXT("step %1!u! of %2!u!"), step, steps);
     }
     pthread_mutex_lock(&counter->lock);
@@ -92,18 +100,22 @@ static void *come_online(void *argument) {
         counter->checks = 0;
     }
     pthread_mutex_unlock(&counter->lock);
-    if (!stop) report(counter, ClusterResourceOnline, ++checkpoint);
+    if (!stop) {
+        report(counter, ClusterResourceOnline, ++checkpoint);
+    }
     return NULL;
 }
 
-/* Asks the worker to stop and waits for it. Terminate may come while Offline does the same: one of them joins, and both return
- * only when the worker has said its last word. */
+/* Asks the worker to stop and waits for it. Terminate may come while Offline does the same: one of
+ * them joins, and both return only when the worker has said its last word. */
 static void stop_worker(Counter *counter) {
     pthread_mutex_lock(&counter->lock);
     counter->stop = TRUE;
     counter->online = FALSE;
     pthread_cond_broadcast(&counter->changed);
-    while (counter->is_joining) pthread_cond_wait(&counter->changed, &counter->lock);
+    while (counter->is_joining) {
+        pthread_cond_wait(&counter->changed, &counter->lock);
+    }
     if (counter->has_worker) {
         counter->is_joining = TRUE;
         pthread_mutex_unlock(&counter->lock);
@@ -123,7 +135,9 @@ static RESID WINAPI CounterOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) 
         SetLastError(name == NULL ? ERROR_INVALID_PARAMETER : ERROR_NOT_ENOUGH_MEMORY);
         return NULL;
     }
-    for (size_t i = 0; i + 1 < NAME_UNITS && name[i] != 0; ++i) counter->name[i] = name[i];
+    for (size_t i = 0; i + 1 < NAME_UNITS && name[i] != 0; ++i) {
+        counter->name[i] = name[i];
+    }
     counter->handle = handle;
     pthread_mutex_init(&counter->lock, NULL);
     pthread_cond_init(&counter->changed, NULL);
@@ -133,7 +147,9 @@ static RESID WINAPI CounterOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) 
 
 static VOID WINAPI CounterClose(RESID id) {
     Counter *counter = id;
-    if (counter == NULL) return;
+    if (counter == NULL) {
+        return;
+    }
     stop_worker(counter);
     pthread_cond_destroy(&counter->changed);
     pthread_mutex_destroy(&counter->lock);
@@ -142,8 +158,12 @@ static VOID WINAPI CounterClose(RESID id) {
 
 static DWORD WINAPI CounterOnline(RESID id, LPHANDLE event) {
     Counter *counter = id;
-    if (counter == NULL) return ERROR_INVALID_HANDLE;
-    if (event != NULL) *event = NULL; /* poll me */
+    if (counter == NULL) {
+        return ERROR_INVALID_HANDLE;
+    }
+    if (event != NULL) {
+        *event = NULL; /* poll me */
+    }
     stop_worker(counter);
     pthread_mutex_lock(&counter->lock);
     counter->stop = FALSE;
@@ -155,21 +175,28 @@ static DWORD WINAPI CounterOnline(RESID id, LPHANDLE event) {
 
 static DWORD WINAPI CounterOffline(RESID id) {
     Counter *counter = id;
-    if (counter == NULL) return ERROR_INVALID_HANDLE;
+    if (counter == NULL) {
+        return ERROR_INVALID_HANDLE;
+    }
     pthread_mutex_lock(&counter->lock);
     DWORD checks = counter->checks;
     pthread_mutex_unlock(&counter->lock);
     stop_worker(counter);
-    log_event(counter->handle, LOG_INFORMATION, CLUS_TEXT("%1 counted %2!u! checks"), counter->name, checks);
+    log_event(counter->handle, LOG_INFORMATION, CLUS_TEXT("%1 counted %2!u! checks"), counter->name,
+              checks);
     return ERROR_SUCCESS;
 }
 
 static VOID WINAPI CounterTerminate(RESID id) {
-    if (id != NULL) stop_worker(id);
+    if (id != NULL) {
+        stop_worker(id);
+    }
 }
 
 static BOOL is_up(Counter *counter) {
-    if (counter == NULL) return FALSE;
+    if (counter == NULL) {
+        return FALSE;
+    }
     DWORD life = setting("COUNTER_LIFE", 0);
     pthread_mutex_lock(&counter->lock);
     counter->checks += 1;
@@ -178,53 +205,72 @@ static BOOL is_up(Counter *counter) {
     return up;
 }
 
-static BOOL WINAPI CounterLooksAlive(RESID id) { return is_up(id); }
+static BOOL WINAPI CounterLooksAlive(RESID id) {
+    return is_up(id);
+}
 
 static BOOL WINAPI CounterIsAlive(RESID id) {
     BOOL up = is_up(id);
-    if (id != NULL && !up) log_event(((Counter *)id)->handle, LOG_ERROR, CLUS_TEXT("the life of this counter is over"));
+    if (id != NULL && !up) {
+        log_event(((Counter *)id)->handle, LOG_ERROR,
+                  CLUS_TEXT("the life of this counter is over"));
+    }
     return up;
 }
 
-static DWORD WINAPI CounterResourceControl(RESID id, DWORD code, PVOID in, DWORD in_size, PVOID out, DWORD out_size,
-                                           LPDWORD returned) {
+static DWORD WINAPI CounterResourceControl(RESID id, DWORD code, PVOID in, DWORD in_size, PVOID out,
+                                           DWORD out_size, LPDWORD returned) {
     (void)in;
     (void)in_size;
     (void)out;
     (void)out_size;
-    if (id == NULL) return ERROR_INVALID_HANDLE;
-    if (returned != NULL) *returned = 0;
+    if (id == NULL) {
+        return ERROR_INVALID_HANDLE;
+    }
+    if (returned != NULL) {
+        *returned = 0;
+    }
     /* No private properties: everything else is the monitor's default processing. */
     return code == CLUSCTL_RESOURCE_UNKNOWN ? ERROR_SUCCESS : ERROR_INVALID_FUNCTION;
 }
 
-static DWORD WINAPI CounterResourceTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD in_size, PVOID out,
-                                               DWORD out_size, LPDWORD returned) {
+static DWORD WINAPI CounterResourceTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD in_size,
+                                               PVOID out, DWORD out_size, LPDWORD returned) {
     (void)type;
     (void)in;
     (void)in_size;
     (void)out;
     (void)out_size;
-    if (returned != NULL) *returned = 0;
+    if (returned != NULL) {
+        *returned = 0;
+    }
     return code == CLUSCTL_RESOURCE_TYPE_UNKNOWN ? ERROR_SUCCESS : ERROR_INVALID_FUNCTION;
 }
 
-static CLRES_V1_FUNCTION_TABLE(counter_table, CLRES_VERSION_V1_00, Counter, NULL, NULL, CounterResourceControl,
-                               CounterResourceTypeControl);
+static CLRES_V1_FUNCTION_TABLE(counter_table, CLRES_VERSION_V1_00, Counter, NULL, NULL,
+                               CounterResourceControl, CounterResourceTypeControl);
 
 static BOOL is_counter(LPCWSTR type) {
     static const WCHAR name[] = CLUS_TEXT("Counter");
     size_t i = 0;
-    while (name[i] != 0 && type[i] == name[i]) ++i;
+    while (name[i] != 0 && type[i] == name[i]) {
+        ++i;
+    }
     return name[i] == type[i];
 }
 
 RESAPI_EXPORT
-DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_ROUTINE status, PLOG_EVENT_ROUTINE log,
-                     PCLRES_FUNCTION_TABLE *table) {
-    if (type == NULL || status == NULL || log == NULL || table == NULL) return ERROR_INVALID_PARAMETER;
-    if (!is_counter(type)) return ERROR_CLUSTER_RESNAME_NOT_FOUND;
-    if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) return ERROR_REVISION_MISMATCH;
+DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_ROUTINE status,
+                     PLOG_EVENT_ROUTINE log, PCLRES_FUNCTION_TABLE *table) {
+    if (type == NULL || status == NULL || log == NULL || table == NULL) {
+        return ERROR_INVALID_PARAMETER;
+    }
+    if (!is_counter(type)) {
+        return ERROR_CLUSTER_RESNAME_NOT_FOUND;
+    }
+    if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
+        return ERROR_REVISION_MISMATCH;
+    }
     set_status = status;
     log_event = log;
     *table = &counter_table;

@@ -1,15 +1,18 @@
-/* A FLAWED quorum-capable resource type in plain C: "C Lease Lock", a write-wait-read lock. file_lock.c is a sound lock.
+/* A FLAWED quorum-capable resource type in plain C: "C Lease Lock", a write-wait-read lock.
+ * file_lock.c is a sound lock.
  *
- * A plain file has no compare-and-swap, so a node that is paused between its read and its write overwrites the real owner's
- * claim. No wait is long enough to prevent that. To see it happen:
+ * A plain file has no compare-and-swap, so a node that is paused between its read and its write
+ * overwrites the real owner's claim. No wait is long enough to prevent that. To see it happen:
  *
- *   cc -g -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/lease_lock.c -o liblease_lock.so
- *   cluster arbitration test --real liblease_lock.so --type "C Lease Lock" --set 'Path={dir}/lock'
+ *   cc -g -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/lease_lock.c -o
+ * liblease_lock.so cluster arbitration test --real liblease_lock.so --type "C Lease Lock" --set
+ * 'Path={dir}/lock'
  *
- * The device is a shared file, named by the private property Path. The owner writes a serial number and its own name to the
- * file, and defends its claim by incrementing the number. A challenger takes over if the number stays the same for one and a
- * half leases. The former owner notices at its next renewal, and reports the loss of quorum to the monitor. If the resource
- * is not the witness, Online acquires the file instead of Arbitrate, and IsAlive reports a loss. */
+ * The device is a shared file, named by the private property Path. The owner writes a serial number
+ * and its own name to the file, and defends its claim by incrementing the number. A challenger
+ * takes over if the number stays the same for one and a half leases. The former owner notices at
+ * its next renewal, and reports the loss of quorum to the monitor. If the resource is not the
+ * witness, Online acquires the file instead of Arbitrate, and IsAlive reports a loss. */
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -27,7 +30,8 @@
 #define SETTLE_MS 20
 #endif
 #ifdef _WIN32
-/* In the Windows C runtime, rename does not replace a file. MoveFileExA does, unless another process has the file open. */
+/* In the Windows C runtime, rename does not replace a file. MoveFileExA does, unless another
+ * process has the file open. */
 #define rename(from, to) (MoveFileExA(from, to, MOVEFILE_REPLACE_EXISTING) ? 0 : -1)
 #endif
 
@@ -43,10 +47,10 @@ typedef struct LeaseLock {
     char path[TEXT_BYTES]; /* since the last Arbitrate or Online */
     pthread_t thread;      /* comes online, or defends */
     BOOL has_thread;
-    BOOL is_joining; /* somebody waits for its end */
+    BOOL is_joining;    /* somebody waits for its end */
     BOOL is_arbitrated; /* the thread defends the quorum */
     BOOL stop;
-    BOOL is_lost; /* nobody defends the file any more */
+    BOOL is_lost;               /* nobody defends the file any more */
     PQUORUM_RESOURCE_LOST lost; /* called once, when the quorum is lost */
 } LeaseLock;
 
@@ -55,7 +59,9 @@ static PLOG_EVENT_ROUTINE log_event;
 
 static void narrow(char *to, const WCHAR *from) {
     size_t i = 0;
-    for (; i + 1 < TEXT_BYTES && from[i] != 0; ++i) to[i] = from[i] < 128 ? (char)from[i] : '?';
+    for (; i + 1 < TEXT_BYTES && from[i] != 0; ++i) {
+        to[i] = from[i] < 128 ? (char)from[i] : '?';
+    }
     to[i] = 0;
 }
 
@@ -76,18 +82,25 @@ static BOOL pause_ms(LeaseLock *device, long ms) {
     return goes_on;
 }
 
-/* The private property Path. The key of the resource is the monitor's; only the subkey is opened and closed here. */
+/* The private property Path. The key of the resource is the monitor's; only the subkey is opened
+ * and closed here. */
 static DWORD read_path(LeaseLock *device) {
     HKEY parameters = NULL;
     WCHAR text[TEXT_BYTES];
     char path[TEXT_BYTES];
     DWORD kind = 0, size = sizeof text - sizeof *text;
     LONG error = ClusterRegOpenKey(device->key, CLUS_TEXT("Parameters"), KEY_READ, &parameters);
-    if (error != ERROR_SUCCESS) return (DWORD)error;
+    if (error != ERROR_SUCCESS) {
+        return (DWORD)error;
+    }
     error = ClusterRegQueryValue(parameters, CLUS_TEXT("Path"), &kind, (LPBYTE)text, &size);
     ClusterRegCloseKey(parameters);
-    if (error != ERROR_SUCCESS) return (DWORD)error;
-    if (kind != REG_SZ) return ERROR_INVALID_DATA;
+    if (error != ERROR_SUCCESS) {
+        return (DWORD)error;
+    }
+    if (kind != REG_SZ) {
+        return ERROR_INVALID_DATA;
+    }
     text[size / sizeof *text] = 0;
     narrow(path, text);
     pthread_mutex_lock(&device->lock);
@@ -103,15 +116,20 @@ static void path_of(LeaseLock *device, char *path) {
     pthread_mutex_unlock(&device->lock);
 }
 
-/* Who owns the file: TRUE with its serial and name. A file that nobody can have written belongs to nobody. */
+/* Who owns the file: TRUE with its serial and name. A file that nobody can have written belongs to
+ * nobody. */
 static BOOL read_owner(LeaseLock *device, unsigned long *serial, char *name) {
     char path[TEXT_BYTES];
     path_of(device, path);
     FILE *file = path[0] == 0 ? NULL : fopen(path, "r");
-    if (file == NULL) return FALSE;
+    if (file == NULL) {
+        return FALSE;
+    }
     BOOL is_owned = fscanf(file, "%lu\n", serial) == 1 && fgets(name, TEXT_BYTES, file) != NULL;
     fclose(file);
-    if (!is_owned) return FALSE;
+    if (!is_owned) {
+        return FALSE;
+    }
     name[strcspn(name, "\n")] = 0;
     return name[0] != 0;
 }
@@ -123,7 +141,9 @@ static DWORD write_owner(LeaseLock *device, unsigned long serial) {
     /* A name of its own for each process and resource. */
     snprintf(unfinished, sizeof unfinished, "%s.%ld-%p", path, (long)getpid(), (void *)device);
     FILE *file = fopen(unfinished, "w");
-    if (file == NULL) return ERROR_ACCESS_DENIED;
+    if (file == NULL) {
+        return ERROR_ACCESS_DENIED;
+    }
     BOOL is_written = fprintf(file, "%lu\n%s\n", serial, device->name) > 0;
     is_written = fclose(file) == 0 && is_written;
     return is_written && rename(unfinished, path) == 0 ? ERROR_SUCCESS : ERROR_ACCESS_DENIED;
@@ -139,7 +159,9 @@ static void give_up(LeaseLock *device) {
     unsigned long serial = 0;
     char path[TEXT_BYTES];
     path_of(device, path);
-    if (is_ours(device, &serial)) unlink(path);
+    if (is_ours(device, &serial)) {
+        unlink(path);
+    }
 }
 
 static long long now_ms(void) {
@@ -148,23 +170,33 @@ static long long now_ms(void) {
     return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
-/* Acquires the file. If the file has another owner, first waits for that owner's lease to expire. */
+/* Acquires the file. If the file has another owner, first waits for that owner's lease to expire.
+ */
 static DWORD take(LeaseLock *device) {
     unsigned long serial = 0, now = 0;
     char owner[TEXT_BYTES], present[TEXT_BYTES];
     long long looked_at = now_ms();
     if (read_owner(device, &serial, owner) && strcmp(owner, device->name) != 0) {
         for (int waited = 0; waited < LEASE_MS + LEASE_MS / 2; waited += LEASE_MS / LOOKS) {
-            if (!pause_ms(device, LEASE_MS / LOOKS)) return ERROR_OPERATION_ABORTED;
+            if (!pause_ms(device, LEASE_MS / LOOKS)) {
+                return ERROR_OPERATION_ABORTED;
+            }
             looked_at = now_ms();
-            if (!read_owner(device, &now, present) || now != serial || strcmp(owner, present) != 0) return ERROR_BUSY;
+            if (!read_owner(device, &now, present) || now != serial ||
+                strcmp(owner, present) != 0) {
+                return ERROR_BUSY;
+            }
         }
     }
     DWORD error = write_owner(device, serial + 1);
-    if (error != ERROR_SUCCESS) return error;
-    /* Of two challengers the one that wrote last has it. If this one was held up after its look, another may have won
-     * meanwhile, and must be given the time to notice its loss. */
-    if (!pause_ms(device, now_ms() - looked_at < SETTLE_MS ? SETTLE_MS : LEASE_MS)) return ERROR_OPERATION_ABORTED;
+    if (error != ERROR_SUCCESS) {
+        return error;
+    }
+    /* Of two challengers the one that wrote last has it. If this one was held up after its look,
+     * another may have won meanwhile, and must be given the time to notice its loss. */
+    if (!pause_ms(device, now_ms() - looked_at < SETTLE_MS ? SETTLE_MS : LEASE_MS)) {
+        return ERROR_OPERATION_ABORTED;
+    }
     return is_ours(device, &now) ? ERROR_SUCCESS : ERROR_BUSY;
 }
 
@@ -173,32 +205,42 @@ static void *defend(void *argument) {
     LeaseLock *device = argument;
     while (pause_ms(device, LEASE_MS / RENEWALS)) {
         unsigned long serial = 0;
-        if (is_ours(device, &serial) && write_owner(device, serial + 1) == ERROR_SUCCESS) continue;
+        if (is_ours(device, &serial) && write_owner(device, serial + 1) == ERROR_SUCCESS) {
+            continue;
+        }
         log_event(device->handle, LOG_SEVERE, CLUS_TEXT("the lock is lost"));
         pthread_mutex_lock(&device->lock);
         PQUORUM_RESOURCE_LOST lost = device->lost;
         device->lost = NULL;
         device->is_lost = TRUE;
         pthread_mutex_unlock(&device->lock);
-        if (lost != NULL) lost(device->handle);
+        if (lost != NULL) {
+            lost(device->handle);
+        }
         break;
     }
     return NULL;
 }
 
-/* The thread that comes online: a lock that somebody else left behind takes longer than an entry point may. Then it
- * defends. */
+/* The thread that comes online: a lock that somebody else left behind takes longer than an entry
+ * point may. Then it defends. */
 static void *come_online(void *argument) {
     LeaseLock *device = argument;
     RESOURCE_STATUS status;
     DWORD error = take(device);
-    if (error == ERROR_OPERATION_ABORTED) return NULL;
+    if (error == ERROR_OPERATION_ABORTED) {
+        return NULL;
+    }
     memset(&status, 0, sizeof status);
     status.ResourceState = error == ERROR_SUCCESS ? ClusterResourceOnline : ClusterResourceFailed;
     status.CheckPoint = 1;
-    if (error != ERROR_SUCCESS) log_event(device->handle, LOG_ERROR, CLUS_TEXT("the lock cannot be taken: error %1!u!"), error);
+    if (error != ERROR_SUCCESS) {
+        log_event(device->handle, LOG_ERROR, CLUS_TEXT("the lock cannot be taken: error %1!u!"),
+                  error);
+    }
     DWORD answer = set_status(device->handle, &status);
-    return error == ERROR_SUCCESS && answer != (DWORD)ResourceExitStateTerminate ? defend(device) : NULL;
+    return error == ERROR_SUCCESS && answer != (DWORD)ResourceExitStateTerminate ? defend(device)
+                                                                                 : NULL;
 }
 
 /* Starts the one thread of the resource. */
@@ -213,7 +255,8 @@ static DWORD start(LeaseLock *device, void *(*body)(void *), PQUORUM_RESOURCE_LO
     return failed == 0 ? ERROR_SUCCESS : ERROR_NOT_ENOUGH_MEMORY;
 }
 
-/* Ends the thread and waits for it, also when another caller joins it. TRUE when it defended the quorum. */
+/* Ends the thread and waits for it, also when another caller joins it. TRUE when it defended the
+ * quorum. */
 static BOOL stop_thread(LeaseLock *device) {
     pthread_mutex_lock(&device->lock);
     BOOL was_arbitrated = device->is_arbitrated;
@@ -221,7 +264,9 @@ static BOOL stop_thread(LeaseLock *device) {
     device->lost = NULL;
     device->stop = TRUE;
     pthread_cond_broadcast(&device->changed);
-    while (device->is_joining) pthread_cond_wait(&device->changed, &device->lock);
+    while (device->is_joining) {
+        pthread_cond_wait(&device->changed, &device->lock);
+    }
     if (device->has_thread) {
         device->is_joining = TRUE;
         pthread_mutex_unlock(&device->lock);
@@ -265,7 +310,9 @@ static VOID WINAPI LeaseClose(RESID id) {
 static DWORD WINAPI LeaseArbitrate(RESID id, PQUORUM_RESOURCE_LOST lost) {
     LeaseLock *device = id;
     DWORD error = read_path(device);
-    if (error != ERROR_SUCCESS) return error;
+    if (error != ERROR_SUCCESS) {
+        return error;
+    }
     stop_thread(device);
     pthread_mutex_lock(&device->lock);
     device->stop = FALSE;
@@ -275,21 +322,29 @@ static DWORD WINAPI LeaseArbitrate(RESID id, PQUORUM_RESOURCE_LOST lost) {
 }
 
 static DWORD WINAPI LeaseRelease(RESID id) {
-    if (stop_thread(id)) give_up(id);
+    if (stop_thread(id)) {
+        give_up(id);
+    }
     return ERROR_SUCCESS;
 }
 
 static DWORD WINAPI LeaseOnline(RESID id, LPHANDLE event) {
     LeaseLock *device = id;
     unsigned long serial = 0;
-    if (event != NULL) *event = NULL;
+    if (event != NULL) {
+        *event = NULL;
+    }
     DWORD error = read_path(device);
-    if (error != ERROR_SUCCESS) return error;
+    if (error != ERROR_SUCCESS) {
+        return error;
+    }
     /* As the quorum resource it was arbitrated for before. */
     pthread_mutex_lock(&device->lock);
     BOOL is_arbitrated = device->is_arbitrated;
     pthread_mutex_unlock(&device->lock);
-    if (is_arbitrated && is_ours(device, &serial)) return ERROR_SUCCESS;
+    if (is_arbitrated && is_ours(device, &serial)) {
+        return ERROR_SUCCESS;
+    }
     stop_thread(device);
     error = start(device, come_online, NULL);
     return error == ERROR_SUCCESS ? ERROR_IO_PENDING : error;
@@ -315,8 +370,8 @@ static BOOL WINAPI LeaseAlive(RESID id) {
     return is_defended && is_ours(device, &serial);
 }
 
-static DWORD WINAPI LeaseControl(RESID id, DWORD code, PVOID in, DWORD in_size, PVOID out, DWORD out_size,
-                                 LPDWORD returned) {
+static DWORD WINAPI LeaseControl(RESID id, DWORD code, PVOID in, DWORD in_size, PVOID out,
+                                 DWORD out_size, LPDWORD returned) {
     static const CLUS_RESOURCE_CLASS_INFO storage = {
         .rc = CLUS_RESCLASS_STORAGE, .SubClass = (DWORD)CLUS_RESSUBCLASS_STORAGE_SHARED_BUS};
     (void)id;
@@ -328,7 +383,9 @@ static DWORD WINAPI LeaseControl(RESID id, DWORD code, PVOID in, DWORD in_size, 
         return ERROR_SUCCESS;
     case CLUSCTL_RESOURCE_GET_CLASS_INFO:
         *returned = sizeof storage;
-        if (out_size < sizeof storage) return ERROR_MORE_DATA;
+        if (out_size < sizeof storage) {
+            return ERROR_MORE_DATA;
+        }
         memcpy(out, &storage, sizeof storage);
         return ERROR_SUCCESS;
     default:
@@ -336,27 +393,40 @@ static DWORD WINAPI LeaseControl(RESID id, DWORD code, PVOID in, DWORD in_size, 
     }
 }
 
-static DWORD WINAPI LeaseTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD in_size, PVOID out, DWORD out_size, LPDWORD returned) {
+static DWORD WINAPI LeaseTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD in_size, PVOID out,
+                                     DWORD out_size, LPDWORD returned) {
     (void)type, (void)in, (void)in_size, (void)out, (void)out_size;
     *returned = 0;
     return code == CLUSCTL_RESOURCE_TYPE_UNKNOWN ? ERROR_SUCCESS : ERROR_INVALID_FUNCTION;
 }
 
 /* Arbitrate and Release are what makes the type quorum-capable. */
-static BOOL WINAPI LeaseLooksAlive(RESID id) { return LeaseAlive(id); }
-static BOOL WINAPI LeaseIsAlive(RESID id) { return LeaseAlive(id); }
-static CLRES_V1_FUNCTION_TABLE(lease_table, CLRES_VERSION_V1_00, Lease, LeaseArbitrate, LeaseRelease, LeaseControl,
-                               LeaseTypeControl);
+static BOOL WINAPI LeaseLooksAlive(RESID id) {
+    return LeaseAlive(id);
+}
+static BOOL WINAPI LeaseIsAlive(RESID id) {
+    return LeaseAlive(id);
+}
+static CLRES_V1_FUNCTION_TABLE(lease_table, CLRES_VERSION_V1_00, Lease, LeaseArbitrate,
+                               LeaseRelease, LeaseControl, LeaseTypeControl);
 
 RESAPI_EXPORT
-DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_ROUTINE status, PLOG_EVENT_ROUTINE log,
-                     PCLRES_FUNCTION_TABLE *table) {
+DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_ROUTINE status,
+                     PLOG_EVENT_ROUTINE log, PCLRES_FUNCTION_TABLE *table) {
     static const WCHAR name[] = CLUS_TEXT("C Lease Lock");
-    if (type == NULL || status == NULL || log == NULL || table == NULL) return ERROR_INVALID_PARAMETER;
+    if (type == NULL || status == NULL || log == NULL || table == NULL) {
+        return ERROR_INVALID_PARAMETER;
+    }
     size_t i = 0;
-    while (name[i] != 0 && type[i] == name[i]) ++i;
-    if (name[i] != type[i]) return ERROR_CLUSTER_RESNAME_NOT_FOUND;
-    if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) return ERROR_REVISION_MISMATCH;
+    while (name[i] != 0 && type[i] == name[i]) {
+        ++i;
+    }
+    if (name[i] != type[i]) {
+        return ERROR_CLUSTER_RESNAME_NOT_FOUND;
+    }
+    if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
+        return ERROR_REVISION_MISMATCH;
+    }
     set_status = status;
     log_event = log;
     *table = &lease_table;

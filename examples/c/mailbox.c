@@ -1,10 +1,12 @@
-/* A complete resource type in plain C: "Mailbox". While it is online a file holds as many empty slots as its property says.
+/* A complete resource type in plain C: "Mailbox". While it is online a file holds as many empty
+ * slots as its property says.
  *
  *   cc -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/mailbox.c -o libmailbox.so
  *
- * What counter.c leaves out is here: private properties that the library checks and stores itself (Path, Slots), a worker
- * that brings the resource online step by step, and an event handle by which it says at once that it has failed, so that
- * nobody has to poll it. Property lists are read with their lengths in mind: whoever sends one may have made it wrong. */
+ * What counter.c leaves out is here: private properties that the library checks and stores itself
+ * (Path, Slots), a worker that brings the resource online step by step, and an event handle by
+ * which it says at once that it has failed, so that nobody has to poll it. Property lists are read
+ * with their lengths in mind: whoever sends one may have made it wrong. */
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -16,7 +18,15 @@
 
 #include <resapi.h>
 
-enum { TEXT_UNITS = 256, STEPS = 3, STEP_MS = 10, WATCH_MS = 20, SLOTS_DEFAULT = 10, SLOTS_MOST = 1000, LIST_BYTES = 4096 };
+enum {
+    TEXT_UNITS = 256,
+    STEPS = 3,
+    STEP_MS = 10,
+    WATCH_MS = 20,
+    SLOTS_DEFAULT = 10,
+    SLOTS_MOST = 1000,
+    LIST_BYTES = 4096
+};
 
 /* The private properties. */
 typedef struct Properties {
@@ -48,31 +58,44 @@ static const WCHAR slots_name[] = CLUS_TEXT("Slots");
 
 static size_t length_of(const WCHAR *text) {
     size_t n = 0;
-    while (text[n] != 0) ++n;
+    while (text[n] != 0) {
+        ++n;
+    }
     return n;
 }
 
-static WCHAR folded(WCHAR c) { return c >= 'a' && c <= 'z' ? (WCHAR)(c - 'a' + 'A') : c; }
+static WCHAR folded(WCHAR c) {
+    return c >= 'a' && c <= 'z' ? (WCHAR)(c - 'a' + 'A') : c;
+}
 
 static BOOL same_name(const WCHAR *a, size_t a_units, const WCHAR *b) {
-    if (a_units != length_of(b)) return FALSE;
+    if (a_units != length_of(b)) {
+        return FALSE;
+    }
     for (size_t i = 0; i < a_units; ++i) {
-        if (folded(a[i]) != folded(b[i])) return FALSE;
+        if (folded(a[i]) != folded(b[i])) {
+            return FALSE;
+        }
     }
     return TRUE;
 }
 
 static void narrow(char *to, size_t room, const WCHAR *from) {
     size_t i = 0;
-    for (; i + 1 < room && from[i] != 0; ++i) to[i] = from[i] < 128 ? (char)from[i] : '?';
+    for (; i + 1 < room && from[i] != 0; ++i) {
+        to[i] = from[i] < 128 ? (char)from[i] : '?';
+    }
     to[i] = 0;
 }
 
 /* ---- private properties in the cluster registry ---- */
 
 static DWORD open_parameters(Mailbox *box, BOOL create, HKEY *parameters) {
-    if (!create) return (DWORD)ClusterRegOpenKey(box->key, CLUS_TEXT("Parameters"), KEY_READ, parameters);
-    return (DWORD)ClusterRegCreateKey(box->key, CLUS_TEXT("Parameters"), 0, KEY_ALL_ACCESS, NULL, parameters, NULL);
+    if (!create) {
+        return (DWORD)ClusterRegOpenKey(box->key, CLUS_TEXT("Parameters"), KEY_READ, parameters);
+    }
+    return (DWORD)ClusterRegCreateKey(box->key, CLUS_TEXT("Parameters"), 0, KEY_ALL_ACCESS, NULL,
+                                      parameters, NULL);
 }
 
 static void read_properties(Mailbox *box, Properties *properties) {
@@ -80,23 +103,33 @@ static void read_properties(Mailbox *box, Properties *properties) {
     DWORD kind = 0, size = sizeof properties->path - sizeof(WCHAR), number = 0;
     memset(properties, 0, sizeof *properties);
     properties->slots = SLOTS_DEFAULT;
-    if (open_parameters(box, FALSE, &parameters) != ERROR_SUCCESS) return;
-    LONG error = ClusterRegQueryValue(parameters, path_name, &kind, (LPBYTE)properties->path, &size);
-    if (error != ERROR_SUCCESS || kind != REG_SZ) properties->path[0] = 0;
+    if (open_parameters(box, FALSE, &parameters) != ERROR_SUCCESS) {
+        return;
+    }
+    LONG error =
+        ClusterRegQueryValue(parameters, path_name, &kind, (LPBYTE)properties->path, &size);
+    if (error != ERROR_SUCCESS || kind != REG_SZ) {
+        properties->path[0] = 0;
+    }
     size = sizeof number;
     error = ClusterRegQueryValue(parameters, slots_name, &kind, (LPBYTE)&number, &size);
-    if (error == ERROR_SUCCESS && kind == REG_DWORD && size == sizeof number) properties->slots = number;
+    if (error == ERROR_SUCCESS && kind == REG_DWORD && size == sizeof number) {
+        properties->slots = number;
+    }
     ClusterRegCloseKey(parameters);
 }
 
 static DWORD write_properties(Mailbox *box, const Properties *properties) {
     HKEY parameters = NULL;
     DWORD error = open_parameters(box, TRUE, &parameters);
-    if (error != ERROR_SUCCESS) return error;
+    if (error != ERROR_SUCCESS) {
+        return error;
+    }
     DWORD size = (DWORD)((length_of(properties->path) + 1) * sizeof(WCHAR));
     error = ClusterRegSetValue(parameters, path_name, REG_SZ, (const BYTE *)properties->path, size);
     if (error == ERROR_SUCCESS) {
-        error = ClusterRegSetValue(parameters, slots_name, REG_DWORD, (const BYTE *)&properties->slots, sizeof(DWORD));
+        error = ClusterRegSetValue(parameters, slots_name, REG_DWORD,
+                                   (const BYTE *)&properties->slots, sizeof(DWORD));
     }
     ClusterRegCloseKey(parameters);
     return error;
@@ -115,7 +148,9 @@ static void put(List *list, const void *data, DWORD size) {
     list->size += size;
 }
 
-static void put_number(List *list, DWORD number) { put(list, &number, sizeof number); }
+static void put_number(List *list, DWORD number) {
+    put(list, &number, sizeof number);
+}
 
 static void put_value(List *list, DWORD syntax, const void *data, DWORD size) {
     static const BYTE padding[4];
@@ -157,8 +192,12 @@ typedef struct Reader {
 } Reader;
 
 static BOOL get(Reader *reader, void *to, DWORD size) {
-    if (reader->left < size) return FALSE;
-    if (to != NULL) memcpy(to, reader->at, size);
+    if (reader->left < size) {
+        return FALSE;
+    }
+    if (to != NULL) {
+        memcpy(to, reader->at, size);
+    }
     reader->at += size;
     reader->left -= size;
     return TRUE;
@@ -168,29 +207,50 @@ static BOOL get(Reader *reader, void *to, DWORD size) {
 static BOOL get_value(Reader *reader, DWORD *syntax, const BYTE **data, DWORD *size) {
     *data = NULL;
     *size = 0;
-    if (!get(reader, syntax, sizeof *syntax)) return FALSE;
-    if (*syntax == CLUSPROP_SYNTAX_ENDMARK) return TRUE;
-    if (!get(reader, size, sizeof *size) || *size > reader->left) return FALSE;
+    if (!get(reader, syntax, sizeof *syntax)) {
+        return FALSE;
+    }
+    if (*syntax == CLUSPROP_SYNTAX_ENDMARK) {
+        return TRUE;
+    }
+    if (!get(reader, size, sizeof *size) || *size > reader->left) {
+        return FALSE;
+    }
     *data = reader->at;
     DWORD padded = *size > 0xFFFFFFFCu ? *size : ALIGN_CLUSPROP(*size);
     return get(reader, NULL, padded < reader->left ? padded : reader->left);
 }
 
-static DWORD accept_value(Properties *properties, const WCHAR *name, size_t units, DWORD syntax, const BYTE *data, DWORD size) {
+static DWORD accept_value(Properties *properties, const WCHAR *name, size_t units, DWORD syntax,
+                          const BYTE *data, DWORD size) {
     if (same_name(name, units, path_name)) {
-        if (syntax != CLUSPROP_SYNTAX_LIST_VALUE_SZ) return ERROR_INVALID_DATA;
-        if (size % sizeof(WCHAR) != 0) return ERROR_INVALID_DATA;
-        if (size > sizeof properties->path - sizeof(WCHAR)) return ERROR_INVALID_PARAMETER;
+        if (syntax != CLUSPROP_SYNTAX_LIST_VALUE_SZ) {
+            return ERROR_INVALID_DATA;
+        }
+        if (size % sizeof(WCHAR) != 0) {
+            return ERROR_INVALID_DATA;
+        }
+        if (size > sizeof properties->path - sizeof(WCHAR)) {
+            return ERROR_INVALID_PARAMETER;
+        }
         memset(properties->path, 0, sizeof properties->path);
-        if (size > 0) memcpy(properties->path, data, size);
+        if (size > 0) {
+            memcpy(properties->path, data, size);
+        }
         return ERROR_SUCCESS;
     }
     if (same_name(name, units, slots_name)) {
         /* No bytes at all: back to the default. */
         DWORD number = SLOTS_DEFAULT;
-        if (size != 0 && (syntax != CLUSPROP_SYNTAX_LIST_VALUE_DWORD || size != sizeof number)) return ERROR_INVALID_DATA;
-        if (size != 0) memcpy(&number, data, sizeof number);
-        if (number < 1 || number > SLOTS_MOST) return ERROR_INVALID_PARAMETER;
+        if (size != 0 && (syntax != CLUSPROP_SYNTAX_LIST_VALUE_DWORD || size != sizeof number)) {
+            return ERROR_INVALID_DATA;
+        }
+        if (size != 0) {
+            memcpy(&number, data, sizeof number);
+        }
+        if (number < 1 || number > SLOTS_MOST) {
+            return ERROR_INVALID_PARAMETER;
+        }
         properties->slots = number;
         return ERROR_SUCCESS;
     }
@@ -202,25 +262,38 @@ static DWORD accept_list(Properties *properties, const void *in, DWORD in_size) 
     Reader reader = {in, in == NULL ? 0 : in_size};
     Properties wanted = *properties;
     DWORD count = 0;
-    if (!get(&reader, &count, sizeof count)) return ERROR_INVALID_DATA;
+    if (!get(&reader, &count, sizeof count)) {
+        return ERROR_INVALID_DATA;
+    }
     for (DWORD i = 0; i < count; ++i) {
         WCHAR name[TEXT_UNITS];
         DWORD syntax = 0, size = 0, value_syntax = 0, value_size = 0, end = 0, end_size = 0;
         const BYTE *data = NULL, *value = NULL, *none = NULL;
-        if (!get_value(&reader, &syntax, &data, &size) || syntax != CLUSPROP_SYNTAX_NAME) return ERROR_INVALID_DATA;
-        if (size < sizeof(WCHAR) || size % sizeof(WCHAR) != 0 || size > sizeof name) return ERROR_INVALID_DATA;
+        if (!get_value(&reader, &syntax, &data, &size) || syntax != CLUSPROP_SYNTAX_NAME) {
+            return ERROR_INVALID_DATA;
+        }
+        if (size < sizeof(WCHAR) || size % sizeof(WCHAR) != 0 || size > sizeof name) {
+            return ERROR_INVALID_DATA;
+        }
         memcpy(name, data, size);
         size_t units = size / sizeof(WCHAR) - 1;
-        if (name[units] != 0) return ERROR_INVALID_DATA;
-        if (!get_value(&reader, &value_syntax, &value, &value_size) || value_syntax == CLUSPROP_SYNTAX_ENDMARK) {
+        if (name[units] != 0) {
+            return ERROR_INVALID_DATA;
+        }
+        if (!get_value(&reader, &value_syntax, &value, &value_size) ||
+            value_syntax == CLUSPROP_SYNTAX_ENDMARK) {
             return ERROR_INVALID_DATA;
         }
         /* More values of the same property do not count; they have to be whole all the same. */
         do {
-            if (!get_value(&reader, &end, &none, &end_size)) return ERROR_INVALID_DATA;
+            if (!get_value(&reader, &end, &none, &end_size)) {
+                return ERROR_INVALID_DATA;
+            }
         } while (end != CLUSPROP_SYNTAX_ENDMARK);
         DWORD error = accept_value(&wanted, name, units, value_syntax, value, value_size);
-        if (error != ERROR_SUCCESS) return error;
+        if (error != ERROR_SUCCESS) {
+            return error;
+        }
     }
     *properties = wanted;
     return ERROR_SUCCESS;
@@ -245,7 +318,9 @@ static void remove_file(Mailbox *box) {
     char path[TEXT_UNITS];
     path_of(box, path, sizeof path);
     pthread_mutex_lock(&box->lock);
-    if (box->has_file) unlink(path);
+    if (box->has_file) {
+        unlink(path);
+    }
     box->has_file = FALSE;
     pthread_mutex_unlock(&box->lock);
 }
@@ -259,7 +334,9 @@ static BOOL pause_ms(Mailbox *box, long ms) {
     until.tv_nsec %= 1000000000L;
     pthread_mutex_lock(&box->lock);
     int result = 0;
-    while (!box->stop && result != ETIMEDOUT) result = pthread_cond_timedwait(&box->changed, &box->lock, &until);
+    while (!box->stop && result != ETIMEDOUT) {
+        result = pthread_cond_timedwait(&box->changed, &box->lock, &until);
+    }
     BOOL goes_on = !box->stop;
     pthread_mutex_unlock(&box->lock);
     return goes_on;
@@ -278,11 +355,15 @@ static BOOL write_file(Mailbox *box) {
     char path[TEXT_UNITS];
     path_of(box, path, sizeof path);
     FILE *file = path[0] == 0 ? NULL : fopen(path, "w");
-    if (file == NULL) return FALSE;
+    if (file == NULL) {
+        return FALSE;
+    }
     pthread_mutex_lock(&box->lock);
     box->has_file = TRUE;
     pthread_mutex_unlock(&box->lock);
-    for (DWORD i = 0; i < box->used.slots; ++i) fprintf(file, "slot %u: empty\n", i);
+    for (DWORD i = 0; i < box->used.slots; ++i) {
+        fprintf(file, "slot %u: empty\n", i);
+    }
     return fclose(file) == 0;
 }
 
@@ -291,11 +372,16 @@ static void *work(void *argument) {
     Mailbox *box = argument;
     DWORD checkpoint = 0;
     for (int step = 0; step < STEPS; ++step) {
-        if (!pause_ms(box, STEP_MS)) return NULL;
-        if (!report(box, ClusterResourceOnlinePending, ++checkpoint, NULL)) return NULL;
+        if (!pause_ms(box, STEP_MS)) {
+            return NULL;
+        }
+        if (!report(box, ClusterResourceOnlinePending, ++checkpoint, NULL)) {
+            return NULL;
+        }
     }
     if (!write_file(box)) {
-        log_event(box->handle, LOG_ERROR, CLUS_TEXT("the file %1 cannot be written; check Path"), box->used.path);
+        log_event(box->handle, LOG_ERROR, CLUS_TEXT("the file %1 cannot be written; check Path"),
+                  box->used.path);
         report(box, ClusterResourceFailed, ++checkpoint, NULL);
         return NULL;
     }
@@ -305,24 +391,32 @@ static void *work(void *argument) {
     HANDLE event = box->event;
     pthread_mutex_unlock(&box->lock);
     /* The event goes out with the last report: from then on nobody polls LooksAlive. */
-    if (!goes_on || !report(box, ClusterResourceOnline, ++checkpoint, event)) return NULL;
+    if (!goes_on || !report(box, ClusterResourceOnline, ++checkpoint, event)) {
+        return NULL;
+    }
     while (pause_ms(box, WATCH_MS)) {
-        if (is_there(box)) continue;
+        if (is_there(box)) {
+            continue;
+        }
         log_event(box->handle, LOG_ERROR, CLUS_TEXT("the file %1 is gone"), box->used.path);
-        if (event != NULL) SetEvent(event);
+        if (event != NULL) {
+            SetEvent(event);
+        }
         return NULL;
     }
     return NULL;
 }
 
-/* Ends the worker and waits for it. Terminate may come while Offline does the same: one of them joins, and both return only
- * when the worker has said its last word. */
+/* Ends the worker and waits for it. Terminate may come while Offline does the same: one of them
+ * joins, and both return only when the worker has said its last word. */
 static void stop_worker(Mailbox *box) {
     pthread_mutex_lock(&box->lock);
     box->stop = TRUE;
     box->online = FALSE;
     pthread_cond_broadcast(&box->changed);
-    while (box->is_joining) pthread_cond_wait(&box->changed, &box->lock);
+    while (box->is_joining) {
+        pthread_cond_wait(&box->changed, &box->lock);
+    }
     if (box->has_worker) {
         box->is_joining = TRUE;
         pthread_mutex_unlock(&box->lock);
@@ -335,7 +429,9 @@ static void stop_worker(Mailbox *box) {
 }
 
 static void close_event(Mailbox *box) {
-    if (box->event != NULL) CloseHandle(box->event);
+    if (box->event != NULL) {
+        CloseHandle(box->event);
+    }
     box->event = NULL;
 }
 
@@ -398,13 +494,21 @@ static VOID WINAPI MailboxTerminate(RESID id) {
     remove_file(id);
 }
 
-static BOOL WINAPI MailboxLooksAlive(RESID id) { return is_there(id); }
-static BOOL WINAPI MailboxIsAlive(RESID id) { return is_there(id); }
+static BOOL WINAPI MailboxLooksAlive(RESID id) {
+    return is_there(id);
+}
+static BOOL WINAPI MailboxIsAlive(RESID id) {
+    return is_there(id);
+}
 
 static DWORD give(const void *data, DWORD size, PVOID out, DWORD out_size, LPDWORD returned) {
     *returned = size;
-    if (size > out_size) return ERROR_MORE_DATA;
-    if (size > 0) memcpy(out, data, size);
+    if (size > out_size) {
+        return ERROR_MORE_DATA;
+    }
+    if (size > 0) {
+        memcpy(out, data, size);
+    }
     return ERROR_SUCCESS;
 }
 
@@ -413,17 +517,21 @@ static DWORD set_properties(Mailbox *box, PVOID in, DWORD in_size) {
     read_properties(box, &stored);
     Properties wanted = stored;
     DWORD error = accept_list(&wanted, in, in_size);
-    if (error != ERROR_SUCCESS || memcmp(&wanted, &stored, sizeof stored) == 0) return error;
+    if (error != ERROR_SUCCESS || memcmp(&wanted, &stored, sizeof stored) == 0) {
+        return error;
+    }
     error = write_properties(box, &wanted);
-    if (error != ERROR_SUCCESS) return error;
+    if (error != ERROR_SUCCESS) {
+        return error;
+    }
     pthread_mutex_lock(&box->lock);
     BOOL online = box->online;
     pthread_mutex_unlock(&box->lock);
     return online ? ERROR_RESOURCE_PROPERTIES_STORED : ERROR_SUCCESS;
 }
 
-static DWORD WINAPI MailboxResourceControl(RESID id, DWORD code, PVOID in, DWORD in_size, PVOID out, DWORD out_size,
-                                           LPDWORD returned) {
+static DWORD WINAPI MailboxResourceControl(RESID id, DWORD code, PVOID in, DWORD in_size, PVOID out,
+                                           DWORD out_size, LPDWORD returned) {
     static const WCHAR names[] = CLUS_TEXT("Path\0Slots\0");
     Mailbox *box = id;
     Properties properties;
@@ -454,29 +562,39 @@ static DWORD WINAPI MailboxResourceControl(RESID id, DWORD code, PVOID in, DWORD
     }
 }
 
-static DWORD WINAPI MailboxResourceTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD in_size, PVOID out,
-                                               DWORD out_size, LPDWORD returned) {
+static DWORD WINAPI MailboxResourceTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD in_size,
+                                               PVOID out, DWORD out_size, LPDWORD returned) {
     List list = {{0}, 0};
     (void)type;
     (void)in;
     (void)in_size;
     *returned = 0;
-    if (code == CLUSCTL_RESOURCE_TYPE_UNKNOWN) return ERROR_SUCCESS;
-    if (code != CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS) return ERROR_INVALID_FUNCTION;
+    if (code == CLUSCTL_RESOURCE_TYPE_UNKNOWN) {
+        return ERROR_SUCCESS;
+    }
+    if (code != CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS) {
+        return ERROR_INVALID_FUNCTION;
+    }
     put_formats(&list);
     return give(list.bytes, list.size, out, out_size, returned);
 }
 
-static CLRES_V1_FUNCTION_TABLE(mailbox_table, CLRES_VERSION_V1_00, Mailbox, NULL, NULL, MailboxResourceControl,
-                               MailboxResourceTypeControl);
+static CLRES_V1_FUNCTION_TABLE(mailbox_table, CLRES_VERSION_V1_00, Mailbox, NULL, NULL,
+                               MailboxResourceControl, MailboxResourceTypeControl);
 
 RESAPI_EXPORT
-DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_ROUTINE status, PLOG_EVENT_ROUTINE log,
-                     PCLRES_FUNCTION_TABLE *table) {
+DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_ROUTINE status,
+                     PLOG_EVENT_ROUTINE log, PCLRES_FUNCTION_TABLE *table) {
     static const WCHAR name[] = CLUS_TEXT("Mailbox");
-    if (type == NULL || status == NULL || log == NULL || table == NULL) return ERROR_INVALID_PARAMETER;
-    if (!same_name(type, length_of(type), name)) return ERROR_CLUSTER_RESNAME_NOT_FOUND;
-    if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) return ERROR_REVISION_MISMATCH;
+    if (type == NULL || status == NULL || log == NULL || table == NULL) {
+        return ERROR_INVALID_PARAMETER;
+    }
+    if (!same_name(type, length_of(type), name)) {
+        return ERROR_CLUSTER_RESNAME_NOT_FOUND;
+    }
+    if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
+        return ERROR_REVISION_MISMATCH;
+    }
     set_status = status;
     log_event = log;
     *table = &mailbox_table;

@@ -1,8 +1,11 @@
-/* A client of the cluster API: lists a cluster and drives it, with nothing but the functions of clusapi.
+/* A client of the cluster API: lists a cluster and drives it, with nothing but the functions of
+ * clusapi.
  *
- *     cc -std=c11 -I resapi-sys-mock/include examples/clusapi-client/client.c -L target/debug -lclusapi -o client
+ *     cc -std=c11 -I resapi-sys-mock/include examples/clusapi-client/client.c -L target/debug
+ * -lclusapi -o client
  *
- * Run it with LD_LIBRARY_PATH=target/debug, while a lab runs (cluster demo), or with CLUSTER_ENDPOINT set to an address:
+ * Run it with LD_LIBRARY_PATH=target/debug, while a lab runs (cluster demo), or with
+ * CLUSTER_ENDPOINT set to an address:
  *
  *     client list                       nodes, groups with their resources, resource types
  *     client online GROUP               brings a group on line, and waits until it is there
@@ -70,47 +73,70 @@ static int failed(const char *what, DWORD code) {
 
 static const char *group_word(CLUSTER_GROUP_STATE state) {
     switch (state) {
-    case ClusterGroupOnline: return "Online";
-    case ClusterGroupOffline: return "Offline";
-    case ClusterGroupFailed: return "Failed";
-    case ClusterGroupPartialOnline: return "PartialOnline";
-    case ClusterGroupPending: return "Pending";
-    case ClusterGroupStateUnknown: break;
+    case ClusterGroupOnline:
+        return "Online";
+    case ClusterGroupOffline:
+        return "Offline";
+    case ClusterGroupFailed:
+        return "Failed";
+    case ClusterGroupPartialOnline:
+        return "PartialOnline";
+    case ClusterGroupPending:
+        return "Pending";
+    case ClusterGroupStateUnknown:
+        break;
     }
     return "Unknown";
 }
 
 static const char *resource_word(CLUSTER_RESOURCE_STATE state) {
     switch ((int)state) {
-    case ClusterResourceOnline: return "Online";
-    case ClusterResourceOffline: return "Offline";
-    case ClusterResourceFailed: return "Failed";
-    case ClusterResourceOnlinePending: return "OnlinePending";
-    case ClusterResourceOfflinePending: return "OfflinePending";
-    default: return "Unknown";
+    case ClusterResourceOnline:
+        return "Online";
+    case ClusterResourceOffline:
+        return "Offline";
+    case ClusterResourceFailed:
+        return "Failed";
+    case ClusterResourceOnlinePending:
+        return "OnlinePending";
+    case ClusterResourceOfflinePending:
+        return "OfflinePending";
+    default:
+        return "Unknown";
     }
 }
 
 static const char *node_word(CLUSTER_NODE_STATE state) {
     switch (state) {
-    case ClusterNodeUp: return "Up";
-    case ClusterNodeDown: return "Down";
-    case ClusterNodePaused: return "Paused";
-    case ClusterNodeJoining: return "Joining";
-    case ClusterNodeStateUnknown: break;
+    case ClusterNodeUp:
+        return "Up";
+    case ClusterNodeDown:
+        return "Down";
+    case ClusterNodePaused:
+        return "Paused";
+    case ClusterNodeJoining:
+        return "Joining";
+    case ClusterNodeStateUnknown:
+        break;
     }
     return "Unknown";
 }
 
 static void list_resources(HCLUSTER cluster, HGROUP group) {
     HGROUPENUM listing = ClusterGroupOpenEnum(group, CLUSTER_GROUP_ENUM_CONTAINS);
-    if (!listing) return;
+    if (!listing) {
+        return;
+    }
     for (DWORD index = 0;; index++) {
         WCHAR name[MAX_NAME];
         DWORD units = MAX_NAME, kind;
-        if (ClusterGroupEnum(listing, index, &kind, name, &units) != ERROR_SUCCESS) break;
+        if (ClusterGroupEnum(listing, index, &kind, name, &units) != ERROR_SUCCESS) {
+            break;
+        }
         HRESOURCE resource = OpenClusterResource(cluster, name);
-        if (!resource) continue;
+        if (!resource) {
+            continue;
+        }
         printf("    resource ");
         print(name);
         printf(" %s\n", resource_word(GetClusterResourceState(resource, NULL, NULL, NULL, NULL)));
@@ -126,22 +152,31 @@ static int list(HCLUSTER cluster) {
     memset(&version, 0, sizeof version);
     version.dwVersionInfoSize = sizeof version;
     DWORD code = GetClusterInformation(cluster, name, &units, &version);
-    if (code != ERROR_SUCCESS) return failed("GetClusterInformation", code);
+    if (code != ERROR_SUCCESS) {
+        return failed("GetClusterInformation", code);
+    }
     printf("cluster ");
     print(name);
     printf(" (");
     print(version.szVendorId);
     printf(")\n");
-    HCLUSENUM listing = ClusterOpenEnum(cluster, CLUSTER_ENUM_NODE | CLUSTER_ENUM_GROUP | CLUSTER_ENUM_RESTYPE);
-    if (!listing) return failed("ClusterOpenEnum", GetLastError());
+    HCLUSENUM listing =
+        ClusterOpenEnum(cluster, CLUSTER_ENUM_NODE | CLUSTER_ENUM_GROUP | CLUSTER_ENUM_RESTYPE);
+    if (!listing) {
+        return failed("ClusterOpenEnum", GetLastError());
+    }
     for (DWORD index = 0;; index++) {
         DWORD kind;
         units = MAX_NAME;
         code = ClusterEnum(listing, index, &kind, name, &units);
-        if (code != ERROR_SUCCESS) break;
+        if (code != ERROR_SUCCESS) {
+            break;
+        }
         if (kind == CLUSTER_ENUM_NODE) {
             HNODE node = OpenClusterNode(cluster, name);
-            if (!node) continue;
+            if (!node) {
+                continue;
+            }
             printf("  node ");
             print(name);
             printf(" %s\n", node_word(GetClusterNodeState(node)));
@@ -150,7 +185,9 @@ static int list(HCLUSTER cluster) {
             WCHAR owner[MAX_NAME];
             DWORD owner_units = MAX_NAME;
             HGROUP group = OpenClusterGroup(cluster, name);
-            if (!group) continue;
+            if (!group) {
+                continue;
+            }
             CLUSTER_GROUP_STATE state = GetClusterGroupState(group, owner, &owner_units);
             printf("  group ");
             print(name);
@@ -181,16 +218,23 @@ static int wait_for(HCLUSTER cluster, HGROUP group, HCHANGE port, CLUSTER_GROUP_
         DWORD_PTR key;
         DWORD filter;
         DWORD code = GetClusterNotify(port, &key, &filter, NULL, NULL, 1000);
-        if (code != ERROR_SUCCESS && code != WAIT_TIMEOUT) return failed("GetClusterNotify", code);
+        if (code != ERROR_SUCCESS && code != WAIT_TIMEOUT) {
+            return failed("GetClusterNotify", code);
+        }
     }
     return failed("the group does not come to rest", WAIT_TIMEOUT);
 }
 
 static int drive(HCLUSTER cluster, int count, char **words) {
     HGROUP group = OpenClusterGroup(cluster, wide(words[1]));
-    if (!group) return failed("OpenClusterGroup", GetLastError());
-    HCHANGE port = CreateClusterNotifyPort((HCHANGE)INVALID_HANDLE_VALUE, cluster, CLUSTER_CHANGE_GROUP_STATE, 1);
-    if (!port) return failed("CreateClusterNotifyPort", GetLastError());
+    if (!group) {
+        return failed("OpenClusterGroup", GetLastError());
+    }
+    HCHANGE port = CreateClusterNotifyPort((HCHANGE)INVALID_HANDLE_VALUE, cluster,
+                                           CLUSTER_CHANGE_GROUP_STATE, 1);
+    if (!port) {
+        return failed("CreateClusterNotifyPort", GetLastError());
+    }
     CLUSTER_GROUP_STATE before = GetClusterGroupState(group, NULL, NULL), wanted = before;
     DWORD code;
     if (strcmp(words[0], "online") == 0) {
@@ -201,12 +245,17 @@ static int drive(HCLUSTER cluster, int count, char **words) {
         wanted = ClusterGroupOffline;
     } else {
         HNODE node = count > 2 ? OpenClusterNode(cluster, wide(words[2])) : NULL;
-        if (count > 2 && !node) return failed("OpenClusterNode", GetLastError());
+        if (count > 2 && !node) {
+            return failed("OpenClusterNode", GetLastError());
+        }
         code = MoveClusterGroup(group, node);
-        if (node) CloseClusterNode(node);
+        if (node) {
+            CloseClusterNode(node);
+        }
     }
-    int result = code == ERROR_SUCCESS || code == ERROR_IO_PENDING ? wait_for(cluster, group, port, wanted)
-                                                                   : failed(words[0], code);
+    int result = code == ERROR_SUCCESS || code == ERROR_IO_PENDING
+                     ? wait_for(cluster, group, port, wanted)
+                     : failed(words[0], code);
     CloseClusterNotifyPort(port);
     CloseClusterGroup(group);
     return result;
@@ -223,9 +272,13 @@ static void print_list(const BYTE *list, DWORD size) {
             at += 4;
             continue;
         }
-        if (at + 8 > size) return;
+        if (at + 8 > size) {
+            return;
+        }
         memcpy(&length, list + at + 4, 4);
-        if (length > size - at - 8) return;
+        if (length > size - at - 8) {
+            return;
+        }
         const BYTE *data = list + at + 8;
         if (syntax == CLUSPROP_SYNTAX_NAME) {
             name = (LPCWSTR)(const void *)data;
@@ -250,14 +303,18 @@ static void print_list(const BYTE *list, DWORD size) {
 
 static int properties(HCLUSTER cluster, const char *which) {
     HRESOURCE resource = OpenClusterResource(cluster, wide(which));
-    if (!resource) return failed("OpenClusterResource", GetLastError());
-    const DWORD codes[] = {CLUSCTL_RESOURCE_GET_RO_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES,
-        CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES};
+    if (!resource) {
+        return failed("OpenClusterResource", GetLastError());
+    }
+    const DWORD codes[] = {CLUSCTL_RESOURCE_GET_RO_COMMON_PROPERTIES,
+                           CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES,
+                           CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES};
     BYTE *list = LocalAlloc(LMEM_FIXED, MAX_LIST);
     int result = 0;
     for (int index = 0; index < 3 && list; index++) {
         DWORD returned = 0;
-        DWORD code = ClusterResourceControl(resource, NULL, codes[index], NULL, 0, list, MAX_LIST, &returned);
+        DWORD code = ClusterResourceControl(resource, NULL, codes[index], NULL, 0, list, MAX_LIST,
+                                            &returned);
         if (code != ERROR_SUCCESS) {
             result = failed("ClusterResourceControl", code);
             break;
@@ -277,7 +334,9 @@ static DWORD text_list(BYTE *list, LPCWSTR name, LPCWSTR text) {
     for (int part = 0; part < 2; part++) {
         LPCWSTR from = part == 0 ? name : text;
         DWORD syntax = part == 0 ? CLUSPROP_SYNTAX_NAME : CLUSPROP_SYNTAX_LIST_VALUE_SZ, units = 0;
-        while (from[units]) units++;
+        while (from[units]) {
+            units++;
+        }
         DWORD length = (units + 1) * 2;
         memcpy(list + at, &syntax, 4);
         memcpy(list + at + 4, &length, 4);
@@ -293,30 +352,40 @@ static DWORD text_list(BYTE *list, LPCWSTR name, LPCWSTR text) {
 static int set(HCLUSTER cluster, char **words) {
     static BYTE list[4 * MAX_NAME + 64];
     HRESOURCE resource = OpenClusterResource(cluster, wide(words[1]));
-    if (!resource) return failed("OpenClusterResource", GetLastError());
+    if (!resource) {
+        return failed("OpenClusterResource", GetLastError());
+    }
     DWORD size = text_list(list, wide(words[2]), wide(words[3]));
-    DWORD code = ClusterResourceControl(
-        resource, NULL, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, list, size, NULL, 0, NULL);
+    DWORD code = ClusterResourceControl(resource, NULL, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
+                                        list, size, NULL, 0, NULL);
     CloseClusterResource(resource);
-    if (code == ERROR_RESOURCE_PROPERTIES_STORED) printf("stored; used when it comes online the next time\n");
-    return code == ERROR_SUCCESS || code == ERROR_RESOURCE_PROPERTIES_STORED ? 0 : failed("set", code);
+    if (code == ERROR_RESOURCE_PROPERTIES_STORED) {
+        printf("stored; used when it comes online the next time\n");
+    }
+    return code == ERROR_SUCCESS || code == ERROR_RESOURCE_PROPERTIES_STORED ? 0
+                                                                             : failed("set", code);
 }
 
 static int create_or_delete(HCLUSTER cluster, char **words) {
     HGROUP group = strcmp(words[0], "create") == 0 ? CreateClusterGroup(cluster, wide(words[1]))
                                                    : OpenClusterGroup(cluster, wide(words[1]));
-    if (!group) return failed(words[0], GetLastError());
+    if (!group) {
+        return failed(words[0], GetLastError());
+    }
     DWORD code = strcmp(words[0], "create") == 0 ? ERROR_SUCCESS : DestroyClusterGroup(group);
     CloseClusterGroup(group);
     return code == ERROR_SUCCESS || code == ERROR_IO_PENDING ? 0 : failed(words[0], code);
 }
 
 static int watch(HCLUSTER cluster, int seconds) {
-    const DWORD filter = CLUSTER_CHANGE_NODE_STATE | CLUSTER_CHANGE_GROUP_STATE | CLUSTER_CHANGE_RESOURCE_STATE |
-                         CLUSTER_CHANGE_GROUP_ADDED | CLUSTER_CHANGE_GROUP_DELETED | CLUSTER_CHANGE_RESOURCE_ADDED |
+    const DWORD filter = CLUSTER_CHANGE_NODE_STATE | CLUSTER_CHANGE_GROUP_STATE |
+                         CLUSTER_CHANGE_RESOURCE_STATE | CLUSTER_CHANGE_GROUP_ADDED |
+                         CLUSTER_CHANGE_GROUP_DELETED | CLUSTER_CHANGE_RESOURCE_ADDED |
                          CLUSTER_CHANGE_RESOURCE_DELETED;
     HCHANGE port = CreateClusterNotifyPort((HCHANGE)INVALID_HANDLE_VALUE, cluster, filter, 7);
-    if (!port) return failed("CreateClusterNotifyPort", GetLastError());
+    if (!port) {
+        return failed("CreateClusterNotifyPort", GetLastError());
+    }
     printf("watching\n");
     fflush(stdout);
     for (int quiet = 0; quiet < seconds;) {
@@ -328,7 +397,9 @@ static int watch(HCLUSTER cluster, int seconds) {
             quiet++;
             continue;
         }
-        if (code != ERROR_SUCCESS) return failed("GetClusterNotify", code);
+        if (code != ERROR_SUCCESS) {
+            return failed("GetClusterNotify", code);
+        }
         printf("change 0x%x ", (unsigned)what);
         print(name);
         printf("\n");
@@ -343,11 +414,14 @@ int main(int count, char **arguments) {
     char **words = arguments + 1;
     const char *verb = count > 0 ? words[0] : "list";
     HCLUSTER cluster = OpenCluster(NULL);
-    if (!cluster) return failed("OpenCluster", GetLastError());
+    if (!cluster) {
+        return failed("OpenCluster", GetLastError());
+    }
     int result = 2;
     if (strcmp(verb, "list") == 0) {
         result = list(cluster);
-    } else if (count > 1 && (!strcmp(verb, "online") || !strcmp(verb, "offline") || !strcmp(verb, "move"))) {
+    } else if (count > 1 &&
+               (!strcmp(verb, "online") || !strcmp(verb, "offline") || !strcmp(verb, "move"))) {
         result = drive(cluster, count, words);
     } else if (count > 1 && strcmp(verb, "properties") == 0) {
         result = properties(cluster, words[1]);
@@ -358,8 +432,11 @@ int main(int count, char **arguments) {
     } else if (count > 1 && strcmp(verb, "watch") == 0) {
         result = watch(cluster, atoi(words[1]));
     } else {
-        fprintf(stderr, "usage: client list | online GROUP | offline GROUP | move GROUP [NODE] | properties RESOURCE |\n"
-                        "              set RESOURCE NAME TEXT | create GROUP | delete GROUP | watch SECONDS\n");
+        fprintf(
+            stderr,
+            "usage: client list | online GROUP | offline GROUP | move GROUP [NODE] | properties "
+            "RESOURCE |\n"
+            "              set RESOURCE NAME TEXT | create GROUP | delete GROUP | watch SECONDS\n");
     }
     CloseCluster(cluster);
     return result;

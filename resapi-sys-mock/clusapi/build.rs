@@ -1,4 +1,5 @@
-//! Gives the library its name for the loader, so that `libresutils` and programs find it by that name.
+//! Gives the library its name for the loader, so that `libresutils` and programs find it by that
+//! name.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
@@ -7,6 +8,7 @@ fn main() {
         return;
     }
     let is_apple = std::env::var("CARGO_CFG_TARGET_VENDOR").is_ok_and(|vendor| vendor == "apple");
-    let name = if is_apple { "-install_name,@rpath/libclusapi.dylib" } else { "-soname,libclusapi.so" };
+    let name =
+        if is_apple { "-install_name,@rpath/libclusapi.dylib" } else { "-soname,libclusapi.so" };
     println!("cargo::rustc-cdylib-link-arg=-Wl,{name}");
 }

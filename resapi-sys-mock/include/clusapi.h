@@ -1,8 +1,9 @@
 /* The cluster API for C and C++: source compatible with <clusapi.h> of the Windows SDK.
  *
- * Written for Wolfden: names, numbers and layouts are those of the SDK, the words are ours. Most of it is made from
- * docs/reference/data/header-constants.csv by `cargo xtask codegen`; tests/headers compares all of it with the published
- * bindings of the SDK, by every compiler. What the SDK has for one version of Windows and not for another is always there. */
+ * Written for Wolfden: names, numbers and layouts are those of the SDK, the words are ours. Most of
+ * it is made from docs/reference/data/header-constants.csv by `cargo xtask codegen`; tests/headers
+ * compares all of it with the published bindings of the SDK, by every compiler. What the SDK has
+ * for one version of Windows and not for another is always there. */
 #ifndef _CLUSTER_API_
 #define _CLUSTER_API_
 
@@ -26,28 +27,35 @@
 #define GetCurrentClusterNodeId(id, units) GetClusterNodeId(NULL, (id), (units))
 
 /* Control codes: object, function and flags in one number. */
-#define CLCTL_EXTERNAL_CODE(function, access, modify)                                                   \
-    (((access) << CLUSCTL_ACCESS_SHIFT) | ((CLCTL_CLUSTER_BASE + (function)) << CLUSCTL_FUNCTION_SHIFT) \
-     | ((modify) << CLCTL_MODIFY_SHIFT))
-#define CLCTL_INTERNAL_CODE(function, access, modify) (CLCTL_INTERNAL_MASK | CLCTL_EXTERNAL_CODE(function, access, modify))
+#define CLCTL_EXTERNAL_CODE(function, access, modify)                \
+    (((access) << CLUSCTL_ACCESS_SHIFT) |                            \
+     ((CLCTL_CLUSTER_BASE + (function)) << CLUSCTL_FUNCTION_SHIFT) | \
+     ((modify) << CLCTL_MODIFY_SHIFT))
+#define CLCTL_INTERNAL_CODE(function, access, modify) \
+    (CLCTL_INTERNAL_MASK | CLCTL_EXTERNAL_CODE(function, access, modify))
 #define CLUSCTL_RESOURCE_CODE(code) ((CLUS_OBJECT_RESOURCE << CLUSCTL_OBJECT_SHIFT) | (code))
-#define CLUSCTL_RESOURCE_TYPE_CODE(code) ((CLUS_OBJECT_RESOURCE_TYPE << CLUSCTL_OBJECT_SHIFT) | (code))
+#define CLUSCTL_RESOURCE_TYPE_CODE(code) \
+    ((CLUS_OBJECT_RESOURCE_TYPE << CLUSCTL_OBJECT_SHIFT) | (code))
 #define CLUSCTL_GROUP_CODE(code) ((CLUS_OBJECT_GROUP << CLUSCTL_OBJECT_SHIFT) | (code))
 #define CLUSCTL_NODE_CODE(code) ((CLUS_OBJECT_NODE << CLUSCTL_OBJECT_SHIFT) | (code))
 #define CLUSCTL_NETWORK_CODE(code) ((CLUS_OBJECT_NETWORK << CLUSCTL_OBJECT_SHIFT) | (code))
-#define CLUSCTL_NETINTERFACE_CODE(code) ((CLUS_OBJECT_NETINTERFACE << CLUSCTL_OBJECT_SHIFT) | (code))
+#define CLUSCTL_NETINTERFACE_CODE(code) \
+    ((CLUS_OBJECT_NETINTERFACE << CLUSCTL_OBJECT_SHIFT) | (code))
 #define CLUSCTL_CLUSTER_CODE(code) ((CLUS_OBJECT_CLUSTER << CLUSCTL_OBJECT_SHIFT) | (code))
 #define CLUSCTL_GROUPSET_CODE(code) ((CLUS_OBJECT_GROUPSET << CLUSCTL_OBJECT_SHIFT) | (code))
-#define CLUSCTL_AFFINITYRULE_CODE(code) ((CLUS_OBJECT_AFFINITYRULE << CLUSCTL_OBJECT_SHIFT) | (code))
+#define CLUSCTL_AFFINITYRULE_CODE(code) \
+    ((CLUS_OBJECT_AFFINITYRULE << CLUSCTL_OBJECT_SHIFT) | (code))
 /* A code of one's own for an object: the number of the function, and CLUS_OBJECT_... */
 #define CLUSCTL_USER_CODE(function, object) \
     (((object) << CLUSCTL_OBJECT_SHIFT) | CLCTL_USER_BASE | ((function) << CLUSCTL_FUNCTION_SHIFT))
-#define CLUSCTL_GET_CONTROL_FUNCTION(code) (((code) >> CLUSCTL_ACCESS_SHIFT) & CLUSCTL_CONTROL_CODE_MASK)
+#define CLUSCTL_GET_CONTROL_FUNCTION(code) \
+    (((code) >> CLUSCTL_ACCESS_SHIFT) & CLUSCTL_CONTROL_CODE_MASK)
 #define CLUSCTL_GET_ACCESS_MODE(code) (((code) >> CLUSCTL_ACCESS_SHIFT) & CLUSCTL_ACCESS_MODE_MASK)
 #define CLUSCTL_GET_CONTROL_OBJECT(code) (((code) >> CLUSCTL_OBJECT_SHIFT) & CLUSCTL_OBJECT_MASK)
 #define CLUSCTL_GET_USER(code) (((code) & CLCTL_USER_MASK) >> CLCTL_USER_SHIFT)
 
-/* Property lists: the syntax of a value from its halves, bytes with their padding, and entries of a known length. */
+/* Property lists: the syntax of a value from its halves, bytes with their padding, and entries of a
+ * known length. */
 #define CLUSPROP_SYNTAX_VALUE(type, format) ((DWORD)(((type) << 16) | (format)))
 #define ALIGN_CLUSPROP(count) (((count) + 3) & ~3)
 #define CLUSPROP_BINARY_DECLARE(name, bytes) \

@@ -56,14 +56,18 @@ typedef VM_RESDLL_CONTEXT *PVM_RESDLL_CONTEXT;
 typedef CLUSTER_GROUP_AUTOFAILBACK_TYPE CGAFT;
 typedef CLUSTER_RESOURCE_RESTART_ACTION CRRA;
 
-/* Callbacks: asked for a reason when a function without one is called; told how the making of a cluster and a change of
- * the functional level go on. */
-typedef BOOL(WINAPI *PCLUSAPI_PFN_REASON_HANDLER)(
-    LPVOID lpParameter, HCLUSTER hCluster, LPWSTR szReason, LPDWORD lpcchReason);
-typedef BOOL(WINAPI *PCLUSTER_SETUP_PROGRESS_CALLBACK)(PVOID pvCallbackArg, CLUSTER_SETUP_PHASE eSetupPhase,
-    CLUSTER_SETUP_PHASE_TYPE ePhaseType, CLUSTER_SETUP_PHASE_SEVERITY ePhaseSeverity, DWORD dwPercentComplete,
-    PCWSTR lpszObjectName, DWORD dwStatus);
-typedef BOOL(WINAPI *PCLUSTER_UPGRADE_PROGRESS_CALLBACK)(PVOID pvCallbackArg, CLUSTER_UPGRADE_PHASE eUpgradePhase);
+/* Callbacks: asked for a reason when a function without one is called; told how the making of a
+ * cluster and a change of the functional level go on. */
+typedef BOOL(WINAPI *PCLUSAPI_PFN_REASON_HANDLER)(LPVOID lpParameter, HCLUSTER hCluster,
+                                                  LPWSTR szReason, LPDWORD lpcchReason);
+typedef BOOL(WINAPI *PCLUSTER_SETUP_PROGRESS_CALLBACK)(PVOID pvCallbackArg,
+                                                       CLUSTER_SETUP_PHASE eSetupPhase,
+                                                       CLUSTER_SETUP_PHASE_TYPE ePhaseType,
+                                                       CLUSTER_SETUP_PHASE_SEVERITY ePhaseSeverity,
+                                                       DWORD dwPercentComplete,
+                                                       PCWSTR lpszObjectName, DWORD dwStatus);
+typedef BOOL(WINAPI *PCLUSTER_UPGRADE_PROGRESS_CALLBACK)(PVOID pvCallbackArg,
+                                                         CLUSTER_UPGRADE_PHASE eUpgradePhase);
 
 /* The same in the first version. */
 typedef struct CLUSTERVERSIONINFO_NT4 {

@@ -1,4 +1,5 @@
-/* The type of a pointer to each function of the cluster API, for programs that find them with GetProcAddress. */
+/* The type of a pointer to each function of the cluster API, for programs that find them with
+ * GetProcAddress. */
 #ifndef WOLFDEN_CLUSAPI_POINTERS_H
 #define WOLFDEN_CLUSAPI_POINTERS_H
 
@@ -7,17 +8,22 @@
 typedef __typeof__(AddClusterGroupDependency) *PCLUSAPI_ADD_CLUSTER_GROUP_DEPENDENCY;
 typedef __typeof__(AddClusterGroupDependencyEx) *PCLUSAPI_ADD_CLUSTER_GROUP_DEPENDENCY_EX;
 typedef __typeof__(AddClusterGroupSetDependency) *PCLUSAPI_ADD_CLUSTER_GROUP_GROUPSET_DEPENDENCY;
-typedef __typeof__(AddClusterGroupSetDependencyEx) *PCLUSAPI_ADD_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EX;
-typedef __typeof__(AddClusterGroupToGroupSetDependency) *PCLUSAPI_ADD_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY;
-typedef __typeof__(AddClusterGroupToGroupSetDependencyEx) *PCLUSAPI_ADD_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY_EX;
+typedef __typeof__(AddClusterGroupSetDependencyEx)
+    *PCLUSAPI_ADD_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EX;
+typedef __typeof__(AddClusterGroupToGroupSetDependency)
+    *PCLUSAPI_ADD_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY;
+typedef __typeof__(AddClusterGroupToGroupSetDependencyEx)
+    *PCLUSAPI_ADD_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY_EX;
 typedef __typeof__(AddClusterNode) *PCLUSAPI_ADD_CLUSTER_NODE;
 typedef __typeof__(AddClusterNodeEx) *PCLUSAPI_ADD_CLUSTER_NODE_EX;
 typedef __typeof__(AddClusterResourceDependency) *PCLUSAPI_ADD_CLUSTER_RESOURCE_DEPENDENCY;
 typedef __typeof__(AddClusterResourceDependencyEx) *PCLUSAPI_ADD_CLUSTER_RESOURCE_DEPENDENCY_EX;
 typedef __typeof__(AddClusterResourceNode) *PCLUSAPI_ADD_CLUSTER_RESOURCE_NODE;
 typedef __typeof__(AddClusterResourceNodeEx) *PCLUSAPI_ADD_CLUSTER_RESOURCE_NODE_EX;
-typedef __typeof__(AddCrossClusterGroupSetDependency) *PCLUSAPI_ADD_CROSS_CLUSTER_GROUPSET_DEPENDENCY;
-typedef __typeof__(AddResourceToClusterSharedVolumes) *PCLUSAPI_ADD_RESOURCE_TO_CLUSTER_SHARED_VOLUMES;
+typedef __typeof__(AddCrossClusterGroupSetDependency)
+    *PCLUSAPI_ADD_CROSS_CLUSTER_GROUPSET_DEPENDENCY;
+typedef __typeof__(AddResourceToClusterSharedVolumes)
+    *PCLUSAPI_ADD_RESOURCE_TO_CLUSTER_SHARED_VOLUMES;
 typedef __typeof__(BackupClusterDatabase) *PCLUSAPI_BACKUP_CLUSTER_DATABASE;
 typedef __typeof__(CanResourceBeDependent) *PCLUSAPI_CAN_RESOURCE_BE_DEPENDENT;
 typedef __typeof__(ChangeClusterResourceGroup) *PCLUSAPI_CHANGE_CLUSTER_RESOURCE_GROUP;
@@ -32,7 +38,8 @@ typedef __typeof__(CloseClusterNode) *PCLUSAPI_CLOSE_CLUSTER_NODE;
 typedef __typeof__(CloseClusterNotifyPort) *PCLUSAPI_CLOSE_CLUSTER_NOTIFY_PORT;
 typedef __typeof__(CloseClusterResource) *PCLUSAPI_CLOSE_CLUSTER_RESOURCE;
 typedef __typeof__(ClusterAddGroupToAffinityRule) *PCLUSAPI_CLUSTER_ADD_GROUP_TO_AFFINITY_RULE;
-typedef __typeof__(ClusterAddGroupToGroupSetWithDomainsEx) *PCLUSAPI_CLUSTER_ADD_GROUP_TO_GROUPSET_WITH_DOMAINS_EX;
+typedef __typeof__(ClusterAddGroupToGroupSetWithDomainsEx)
+    *PCLUSAPI_CLUSTER_ADD_GROUP_TO_GROUPSET_WITH_DOMAINS_EX;
 typedef __typeof__(ClusterAddGroupToGroupSet) *PCLUSAPI_CLUSTER_ADD_GROUP_TO_GROUP_GROUPSET;
 typedef __typeof__(ClusterAffinityRuleControl) *PCLUSAPI_CLUSTER_AFFINITY_RULE_CONTROL;
 typedef __typeof__(ClusterCloseEnum) *PCLUSAPI_CLUSTER_CLOSE_ENUM;
@@ -96,9 +103,11 @@ typedef __typeof__(ClusterRegSetValue) *PCLUSAPI_CLUSTER_REG_SET_VALUE;
 typedef __typeof__(ClusterRegSetValueEx) *PCLUSAPI_CLUSTER_REG_SET_VALUE_EX;
 typedef __typeof__(ClusterRegSyncDatabase) *PCLUSAPI_CLUSTER_REG_SYNC_DATABASE;
 typedef __typeof__(ClusterRemoveAffinityRule) *PCLUSAPI_CLUSTER_REMOVE_AFFINITY_RULE;
-typedef __typeof__(ClusterRemoveGroupFromAffinityRule) *PCLUSAPI_CLUSTER_REMOVE_GROUP_FROM_AFFINITY_RULE;
+typedef __typeof__(ClusterRemoveGroupFromAffinityRule)
+    *PCLUSAPI_CLUSTER_REMOVE_GROUP_FROM_AFFINITY_RULE;
 typedef __typeof__(ClusterRemoveGroupFromGroupSet) *PCLUSAPI_CLUSTER_REMOVE_GROUP_FROM_GROUPSET;
-typedef __typeof__(ClusterRemoveGroupFromGroupSetEx) *PCLUSAPI_CLUSTER_REMOVE_GROUP_FROM_GROUPSET_EX;
+typedef __typeof__(ClusterRemoveGroupFromGroupSetEx)
+    *PCLUSAPI_CLUSTER_REMOVE_GROUP_FROM_GROUPSET_EX;
 typedef __typeof__(ClusterResourceCloseEnum) *PCLUSAPI_CLUSTER_RESOURCE_CLOSE_ENUM;
 typedef __typeof__(ClusterResourceCloseEnumEx) *PCLUSAPI_CLUSTER_RESOURCE_CLOSE_ENUM_EX;
 typedef __typeof__(ClusterResourceControl) *PCLUSAPI_CLUSTER_RESOURCE_CONTROL;
@@ -112,7 +121,8 @@ typedef __typeof__(ClusterResourceOpenEnum) *PCLUSAPI_CLUSTER_RESOURCE_OPEN_ENUM
 typedef __typeof__(ClusterResourceOpenEnumEx) *PCLUSAPI_CLUSTER_RESOURCE_OPEN_ENUM_EX;
 typedef __typeof__(ClusterResourceTypeCloseEnum) *PCLUSAPI_CLUSTER_RESOURCE_TYPE_CLOSE_ENUM;
 typedef __typeof__(ClusterResourceTypeControl) *PCLUSAPI_CLUSTER_RESOURCE_TYPE_CONTROL;
-typedef __typeof__(ClusterResourceTypeControlAsUserEx) *PCLUSAPI_CLUSTER_RESOURCE_TYPE_CONTROL_AS_USER_EX;
+typedef __typeof__(ClusterResourceTypeControlAsUserEx)
+    *PCLUSAPI_CLUSTER_RESOURCE_TYPE_CONTROL_AS_USER_EX;
 typedef __typeof__(ClusterResourceTypeControlEx) *PCLUSAPI_CLUSTER_RESOURCE_TYPE_CONTROL_EX;
 typedef __typeof__(ClusterResourceTypeEnum) *PCLUSAPI_CLUSTER_RESOURCE_TYPE_ENUM;
 typedef __typeof__(ClusterResourceTypeGetEnumCount) *PCLUSAPI_CLUSTER_RESOURCE_TYPE_GET_ENUM_COUNT;
@@ -169,7 +179,8 @@ typedef __typeof__(GetClusterNodeState) *PCLUSAPI_GET_CLUSTER_NODE_STATE;
 typedef __typeof__(GetClusterNotify) *PCLUSAPI_GET_CLUSTER_NOTIFY;
 typedef __typeof__(GetClusterNotifyV2) *PCLUSAPI_GET_CLUSTER_NOTIFY_V2;
 typedef __typeof__(GetClusterQuorumResource) *PCLUSAPI_GET_CLUSTER_QUORUM_RESOURCE;
-typedef __typeof__(GetClusterResourceDependencyExpression) *PCLUSAPI_GET_CLUSTER_RESOURCE_DEPENDENCY_EXPRESSION;
+typedef __typeof__(GetClusterResourceDependencyExpression)
+    *PCLUSAPI_GET_CLUSTER_RESOURCE_DEPENDENCY_EXPRESSION;
 typedef __typeof__(GetClusterResourceKey) *PCLUSAPI_GET_CLUSTER_RESOURCE_KEY;
 typedef __typeof__(GetClusterResourceNetworkName) *PCLUSAPI_GET_CLUSTER_RESOURCE_NETWORK_NAME;
 typedef __typeof__(GetClusterResourceState) *PCLUSAPI_GET_CLUSTER_RESOURCE_STATE;
@@ -203,17 +214,24 @@ typedef __typeof__(RegisterClusterNotify) *PCLUSAPI_REGISTER_CLUSTER_NOTIFY;
 typedef __typeof__(RegisterClusterNotifyV2) *PCLUSAPI_REGISTER_CLUSTER_NOTIFY_V2;
 typedef __typeof__(RemoveClusterGroupDependency) *PCLUSAPI_REMOVE_CLUSTER_GROUP_DEPENDENCY;
 typedef __typeof__(RemoveClusterGroupDependencyEx) *PCLUSAPI_REMOVE_CLUSTER_GROUP_DEPENDENCY_EX;
-typedef __typeof__(RemoveClusterGroupSetDependency) *PCLUSAPI_REMOVE_CLUSTER_GROUP_GROUPSET_DEPENDENCY;
-typedef __typeof__(RemoveClusterGroupSetDependencyEx) *PCLUSAPI_REMOVE_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EX;
-typedef __typeof__(RemoveClusterGroupToGroupSetDependency) *PCLUSAPI_REMOVE_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY;
-typedef __typeof__(RemoveClusterGroupToGroupSetDependencyEx) *PCLUSAPI_REMOVE_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY_EX;
+typedef __typeof__(RemoveClusterGroupSetDependency)
+    *PCLUSAPI_REMOVE_CLUSTER_GROUP_GROUPSET_DEPENDENCY;
+typedef __typeof__(RemoveClusterGroupSetDependencyEx)
+    *PCLUSAPI_REMOVE_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EX;
+typedef __typeof__(RemoveClusterGroupToGroupSetDependency)
+    *PCLUSAPI_REMOVE_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY;
+typedef __typeof__(RemoveClusterGroupToGroupSetDependencyEx)
+    *PCLUSAPI_REMOVE_CLUSTER_GROUP_TO_GROUP_GROUPSET_DEPENDENCY_EX;
 typedef __typeof__(RemoveClusterNameAccount) *PCLUSAPI_REMOVE_CLUSTER_NAME_ACCOUNT;
 typedef __typeof__(RemoveClusterResourceDependency) *PCLUSAPI_REMOVE_CLUSTER_RESOURCE_DEPENDENCY;
-typedef __typeof__(RemoveClusterResourceDependencyEx) *PCLUSAPI_REMOVE_CLUSTER_RESOURCE_DEPENDENCY_EX;
+typedef __typeof__(RemoveClusterResourceDependencyEx)
+    *PCLUSAPI_REMOVE_CLUSTER_RESOURCE_DEPENDENCY_EX;
 typedef __typeof__(RemoveClusterResourceNode) *PCLUSAPI_REMOVE_CLUSTER_RESOURCE_NODE;
 typedef __typeof__(RemoveClusterResourceNodeEx) *PCLUSAPI_REMOVE_CLUSTER_RESOURCE_NODE_EX;
-typedef __typeof__(RemoveCrossClusterGroupSetDependency) *PCLUSAPI_REMOVE_CROSS_CLUSTER_GROUPSET_DEPENDENCY;
-typedef __typeof__(RemoveResourceFromClusterSharedVolumes) *PCLUSAPI_REMOVE_RESOURCE_FROM_CLUSTER_SHARED_VOLUMES;
+typedef __typeof__(RemoveCrossClusterGroupSetDependency)
+    *PCLUSAPI_REMOVE_CROSS_CLUSTER_GROUPSET_DEPENDENCY;
+typedef __typeof__(RemoveResourceFromClusterSharedVolumes)
+    *PCLUSAPI_REMOVE_RESOURCE_FROM_CLUSTER_SHARED_VOLUMES;
 typedef __typeof__(RepairClusterNameAccount) *PCLUSAPI_REPAIR_CLUSTER_NAME_ACCOUNT;
 typedef __typeof__(RestartClusterResource) *PCLUSAPI_RESTART_CLUSTER_RESOURCE;
 typedef __typeof__(RestartClusterResourceEx) *PCLUSAPI_RESTART_CLUSTER_RESOURCE_EX;
@@ -221,8 +239,10 @@ typedef __typeof__(RestoreClusterDatabase) *PCLUSAPI_RESTORE_CLUSTER_DATABASE;
 typedef __typeof__(ResumeClusterNode) *PCLUSAPI_RESUME_CLUSTER_NODE;
 typedef __typeof__(ResumeClusterNodeEx) *PCLUSAPI_RESUME_CLUSTER_NODE_EX;
 typedef __typeof__(ResumeClusterNodeEx2) *PCLUSAPI_RESUME_CLUSTER_NODE_EX2;
-typedef __typeof__(SetClusterGroupSetDependencyExpression) *PCLUSAPI_SET_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EXPRESSION;
-typedef __typeof__(SetClusterGroupSetDependencyExpressionEx) *PCLUSAPI_SET_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EXPRESSION_EX;
+typedef __typeof__(SetClusterGroupSetDependencyExpression)
+    *PCLUSAPI_SET_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EXPRESSION;
+typedef __typeof__(SetClusterGroupSetDependencyExpressionEx)
+    *PCLUSAPI_SET_CLUSTER_GROUP_GROUPSET_DEPENDENCY_EXPRESSION_EX;
 typedef __typeof__(SetClusterGroupName) *PCLUSAPI_SET_CLUSTER_GROUP_NAME;
 typedef __typeof__(SetClusterGroupNameEx) *PCLUSAPI_SET_CLUSTER_GROUP_NAME_EX;
 typedef __typeof__(SetClusterGroupNodeList) *PCLUSAPI_SET_CLUSTER_GROUP_NODE_LIST;
@@ -233,7 +253,8 @@ typedef __typeof__(SetClusterNetworkNameEx) *PCLUSAPI_SET_CLUSTER_NETWORK_NAME_E
 typedef __typeof__(SetClusterNetworkPriorityOrder) *PCLUSAPI_SET_CLUSTER_NETWORK_PRIORITY_ORDER;
 typedef __typeof__(SetClusterQuorumResource) *PCLUSAPI_SET_CLUSTER_QUORUM_RESOURCE;
 typedef __typeof__(SetClusterQuorumResourceEx) *PCLUSAPI_SET_CLUSTER_QUORUM_RESOURCE_EX;
-typedef __typeof__(SetClusterResourceDependencyExpression) *PCLUSAPI_SET_CLUSTER_RESOURCE_DEPENDENCY_EXPRESSION;
+typedef __typeof__(SetClusterResourceDependencyExpression)
+    *PCLUSAPI_SET_CLUSTER_RESOURCE_DEPENDENCY_EXPRESSION;
 typedef __typeof__(SetClusterResourceName) *PCLUSAPI_SET_CLUSTER_RESOURCE_NAME;
 typedef __typeof__(SetClusterResourceNameEx) *PCLUSAPI_SET_CLUSTER_RESOURCE_NAME_EX;
 typedef __typeof__(SetClusterServiceAccountPassword) *PCLUSAPI_SET_CLUSTER_SERVICE_ACCOUNT_PASSWORD;

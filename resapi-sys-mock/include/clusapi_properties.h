@@ -1,7 +1,8 @@
 /* Values of property lists and value lists.
  *
- * A value begins with its syntax and length. In C++ it inherits them, in C they are members without a part of their own: in
- * both languages it is value.cbLength. Texts, bytes and descriptors go on behind the end of their structure. */
+ * A value begins with its syntax and length. In C++ it inherits them, in C they are members without
+ * a part of their own: in both languages it is value.cbLength. Texts, bytes and descriptors go on
+ * behind the end of their structure. */
 #ifndef WOLFDEN_CLUSAPI_PROPERTIES_H
 #define WOLFDEN_CLUSAPI_PROPERTIES_H
 
@@ -15,7 +16,11 @@
 #define CLUS_VALUE_MEMBERS
 #else
 #define CLUS_VALUE_BASE
-#define CLUS_VALUE_MEMBERS struct { CLUSPROP_SYNTAX Syntax; DWORD cbLength; };
+#define CLUS_VALUE_MEMBERS      \
+    struct {                    \
+        CLUSPROP_SYNTAX Syntax; \
+        DWORD cbLength;         \
+    };
 #endif
 
 /* Syntax of a value: format in the low half, type in the high half. */

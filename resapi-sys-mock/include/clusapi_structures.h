@@ -53,7 +53,8 @@ typedef struct RESOURCE_FAILURE_INFO_BUFFER {
     RESOURCE_FAILURE_INFO Info;
 } RESOURCE_FAILURE_INFO_BUFFER, *PRESOURCE_FAILURE_INFO_BUFFER;
 
-/* Whether a failure is final, and the rest of the restart period in seconds. Wolfden never hands it out. */
+/* Whether a failure is final, and the rest of the restart period in seconds. Wolfden never hands it
+ * out. */
 typedef struct RESOURCE_TERMINAL_FAILURE_INFO_BUFFER {
     BOOL isTerminalFailure;
     DWORD restartPeriodRemaining;

@@ -1,8 +1,8 @@
-/* The interface between a resource DLL and the Resource Monitor, and the resource utilities: source compatible with
- * <resapi.h> of the Windows SDK.
+/* The interface between a resource DLL and the Resource Monitor, and the resource utilities: source
+ * compatible with <resapi.h> of the Windows SDK.
  *
- * Written for Wolfden: names, numbers and layouts are those of the SDK, the words are ours. A library exports Startup or
- * StartupEx. tests/headers compares every size, offset and number with
+ * Written for Wolfden: names, numbers and layouts are those of the SDK, the words are ours. A
+ * library exports Startup or StartupEx. tests/headers compares every size, offset and number with
  * the published bindings of the SDK, by every compiler. */
 #ifndef _RESAPI_
 #define _RESAPI_
@@ -187,77 +187,101 @@ typedef DWORD(WINAPI *PWORKER_START_ROUTINE)(PCLUS_WORKER pWorker, LPVOID lpThre
 
 /* Called for each object of an enumeration of the resource utilities. */
 typedef DWORD(WINAPI *LPRESOURCE_CALLBACK)(HRESOURCE hSelf, HRESOURCE hOther, PVOID pParameter);
-typedef DWORD(WINAPI *LPRESOURCE_CALLBACK_EX)(HCLUSTER hCluster, HRESOURCE hSelf, HRESOURCE hOther, PVOID pParameter);
-typedef DWORD(WINAPI *LPGROUP_CALLBACK_EX)(HCLUSTER hCluster, HGROUP hSelf, HGROUP hOther, PVOID pParameter);
-typedef DWORD(WINAPI *LPNODE_CALLBACK)(HCLUSTER hCluster, HNODE hNode, CLUSTER_NODE_STATE state, PVOID pParameter);
+typedef DWORD(WINAPI *LPRESOURCE_CALLBACK_EX)(HCLUSTER hCluster, HRESOURCE hSelf, HRESOURCE hOther,
+                                              PVOID pParameter);
+typedef DWORD(WINAPI *LPGROUP_CALLBACK_EX)(HCLUSTER hCluster, HGROUP hSelf, HGROUP hOther,
+                                           PVOID pParameter);
+typedef DWORD(WINAPI *LPNODE_CALLBACK)(HCLUSTER hCluster, HNODE hNode, CLUSTER_NODE_STATE state,
+                                       PVOID pParameter);
 
 /* Callbacks of the monitor. LogEvent takes a FormatMessage-style text: %1, %2!u! and so on. */
-typedef VOID (*PLOG_EVENT_ROUTINE)(RESOURCE_HANDLE ResourceHandle, LOG_LEVEL LogLevel, LPCWSTR FormatString, ...);
-typedef VOID (WINAPI *PQUORUM_RESOURCE_LOST)(RESOURCE_HANDLE Resource);
-typedef DWORD (WINAPI *PSET_RESOURCE_STATUS_ROUTINE)(RESOURCE_HANDLE ResourceHandle, PRESOURCE_STATUS ResourceStatus);
-typedef DWORD (WINAPI *PSET_RESOURCE_STATUS_ROUTINE_EX)(
-    RESOURCE_HANDLE ResourceHandle, PRESOURCE_STATUS_EX ResourceStatus);
-typedef DWORD (WINAPI *PSET_RESOURCE_LOCKED_MODE_ROUTINE)(
-    RESOURCE_HANDLE ResourceHandle, BOOL LockedModeEnabled, DWORD LockedModeReason);
-typedef DWORD (WINAPI *PSET_RESOURCE_LOCKED_MODE_EX_ROUTINE)(
-    RESOURCE_HANDLE ResourceHandle, BOOL LockedModeEnabled, DWORD LockedModeReason, DWORD LockedModeFlags);
-typedef DWORD (WINAPI *PSIGNAL_FAILURE_ROUTINE)(
-    RESOURCE_HANDLE ResourceHandle, FAILURE_TYPE FailureType, DWORD ApplicationSpecificErrorCode);
-typedef DWORD (WINAPI *PSET_RESOURCE_INMEMORY_NODELOCAL_PROPERTIES_ROUTINE)(
+typedef VOID (*PLOG_EVENT_ROUTINE)(RESOURCE_HANDLE ResourceHandle, LOG_LEVEL LogLevel,
+                                   LPCWSTR FormatString, ...);
+typedef VOID(WINAPI *PQUORUM_RESOURCE_LOST)(RESOURCE_HANDLE Resource);
+typedef DWORD(WINAPI *PSET_RESOURCE_STATUS_ROUTINE)(RESOURCE_HANDLE ResourceHandle,
+                                                    PRESOURCE_STATUS ResourceStatus);
+typedef DWORD(WINAPI *PSET_RESOURCE_STATUS_ROUTINE_EX)(RESOURCE_HANDLE ResourceHandle,
+                                                       PRESOURCE_STATUS_EX ResourceStatus);
+typedef DWORD(WINAPI *PSET_RESOURCE_LOCKED_MODE_ROUTINE)(RESOURCE_HANDLE ResourceHandle,
+                                                         BOOL LockedModeEnabled,
+                                                         DWORD LockedModeReason);
+typedef DWORD(WINAPI *PSET_RESOURCE_LOCKED_MODE_EX_ROUTINE)(RESOURCE_HANDLE ResourceHandle,
+                                                            BOOL LockedModeEnabled,
+                                                            DWORD LockedModeReason,
+                                                            DWORD LockedModeFlags);
+typedef DWORD(WINAPI *PSIGNAL_FAILURE_ROUTINE)(RESOURCE_HANDLE ResourceHandle,
+                                               FAILURE_TYPE FailureType,
+                                               DWORD ApplicationSpecificErrorCode);
+typedef DWORD(WINAPI *PSET_RESOURCE_INMEMORY_NODELOCAL_PROPERTIES_ROUTINE)(
     RESOURCE_HANDLE ResourceHandle, PBYTE PropertyListBuffer, DWORD PropertyListBufferSize);
-typedef DWORD (WINAPI *PEND_CONTROL_CALL)(PRES_CTL_CTX context, DWORD status);
-typedef DWORD (WINAPI *PEND_TYPE_CONTROL_CALL)(PRESTYPE_CTL_CTX context, DWORD status);
-typedef DWORD (WINAPI *PEXTEND_RES_CONTROL_CALL)(PRES_CTL_CTX context, DWORD newTimeoutInMs);
-typedef DWORD (WINAPI *PEXTEND_RES_TYPE_CONTROL_CALL)(PRESTYPE_CTL_CTX context, DWORD newTimeoutInMs);
-typedef DWORD (WINAPI *PRAISE_RES_TYPE_NOTIFICATION)(LPCWSTR resourceType, const BYTE *pPayload, DWORD payloadSize);
-typedef DWORD (WINAPI *PCHANGE_RESOURCE_PROCESS_FOR_DUMPS)(
-    RESOURCE_HANDLE resource, LPCWSTR processName, DWORD processId, BOOL isAdd);
-typedef DWORD (WINAPI *PCHANGE_RES_TYPE_PROCESS_FOR_DUMPS)(
-    LPCWSTR resourceTypeName, LPCWSTR processName, DWORD processId, BOOL isAdd);
-typedef DWORD (WINAPI *PSET_INTERNAL_STATE)(
-    RESOURCE_HANDLE resource, CLUSTER_RESOURCE_APPLICATION_STATE stateType, BOOL active);
-typedef DWORD (WINAPI *PREQUEST_DUMP_ROUTINE)(
-    RESOURCE_HANDLE ResourceHandle, BOOL DumpDueToCallInProgress, DWORD DumpDelayInMs);
-typedef DWORD (WINAPI *PSET_RESOURCE_WPR_POLICY_ROUTINE)(RESOURCE_HANDLE ResourceHandle, DWORD WprPolicyFlags);
-typedef DWORD (WINAPI *PARM_WPR_WATCHDOG_FOR_CURRENT_RESOURCE_CALL_ROUTINE)(
+typedef DWORD(WINAPI *PEND_CONTROL_CALL)(PRES_CTL_CTX context, DWORD status);
+typedef DWORD(WINAPI *PEND_TYPE_CONTROL_CALL)(PRESTYPE_CTL_CTX context, DWORD status);
+typedef DWORD(WINAPI *PEXTEND_RES_CONTROL_CALL)(PRES_CTL_CTX context, DWORD newTimeoutInMs);
+typedef DWORD(WINAPI *PEXTEND_RES_TYPE_CONTROL_CALL)(PRESTYPE_CTL_CTX context,
+                                                     DWORD newTimeoutInMs);
+typedef DWORD(WINAPI *PRAISE_RES_TYPE_NOTIFICATION)(LPCWSTR resourceType, const BYTE *pPayload,
+                                                    DWORD payloadSize);
+typedef DWORD(WINAPI *PCHANGE_RESOURCE_PROCESS_FOR_DUMPS)(RESOURCE_HANDLE resource,
+                                                          LPCWSTR processName, DWORD processId,
+                                                          BOOL isAdd);
+typedef DWORD(WINAPI *PCHANGE_RES_TYPE_PROCESS_FOR_DUMPS)(LPCWSTR resourceTypeName,
+                                                          LPCWSTR processName, DWORD processId,
+                                                          BOOL isAdd);
+typedef DWORD(WINAPI *PSET_INTERNAL_STATE)(RESOURCE_HANDLE resource,
+                                           CLUSTER_RESOURCE_APPLICATION_STATE stateType,
+                                           BOOL active);
+typedef DWORD(WINAPI *PREQUEST_DUMP_ROUTINE)(RESOURCE_HANDLE ResourceHandle,
+                                             BOOL DumpDueToCallInProgress, DWORD DumpDelayInMs);
+typedef DWORD(WINAPI *PSET_RESOURCE_WPR_POLICY_ROUTINE)(RESOURCE_HANDLE ResourceHandle,
+                                                        DWORD WprPolicyFlags);
+typedef DWORD(WINAPI *PARM_WPR_WATCHDOG_FOR_CURRENT_RESOURCE_CALL_ROUTINE)(
     RESOURCE_HANDLE ResourceHandle, ULONGLONG TimeoutInMs);
 
 /* Entry points of a resource DLL. */
-typedef RESID (WINAPI *POPEN_ROUTINE)(LPCWSTR ResourceName, HKEY ResourceKey, RESOURCE_HANDLE ResourceHandle);
-typedef RESID (WINAPI *POPEN_V2_ROUTINE)(
-    LPCWSTR ResourceName, HKEY ResourceKey, RESOURCE_HANDLE ResourceHandle, DWORD OpenFlags);
-typedef VOID (WINAPI *PCLOSE_ROUTINE)(RESID Resource);
-typedef DWORD (WINAPI *PONLINE_ROUTINE)(RESID Resource, LPHANDLE EventHandle);
-typedef DWORD (WINAPI *PONLINE_V2_ROUTINE)(
-    RESID Resource, LPHANDLE EventHandle, DWORD OnlineFlags, PBYTE InBuffer, DWORD InBufferSize, DWORD Reserved);
-typedef DWORD (WINAPI *POFFLINE_ROUTINE)(RESID Resource);
-typedef DWORD (WINAPI *POFFLINE_V2_ROUTINE)(
-    RESID Resource, LPCWSTR DestinationNodeName, DWORD OfflineFlags, PBYTE InBuffer, DWORD InBufferSize,
-    DWORD Reserved);
-typedef VOID (WINAPI *PTERMINATE_ROUTINE)(RESID Resource);
-typedef BOOL (WINAPI *PLOOKS_ALIVE_ROUTINE)(RESID Resource);
-typedef BOOL (WINAPI *PIS_ALIVE_ROUTINE)(RESID Resource);
-typedef DWORD (WINAPI *PARBITRATE_ROUTINE)(RESID Resource, PQUORUM_RESOURCE_LOST LostQuorumResource);
-typedef DWORD (WINAPI *PRELEASE_ROUTINE)(RESID Resource);
-typedef DWORD (WINAPI *PRESOURCE_CONTROL_ROUTINE)(
-    RESID Resource, DWORD ControlCode, PVOID InBuffer, DWORD InBufferSize, PVOID OutBuffer, DWORD OutBufferSize,
-    LPDWORD BytesReturned);
-typedef DWORD (WINAPI *PRESOURCE_TYPE_CONTROL_ROUTINE)(
-    LPCWSTR ResourceTypeName, DWORD ControlCode, PVOID InBuffer, DWORD InBufferSize, PVOID OutBuffer,
-    DWORD OutBufferSize, LPDWORD BytesReturned);
-typedef DWORD (WINAPI *PCANCEL_ROUTINE)(RESID Resource, DWORD CancelFlags_RESERVED);
-typedef DWORD (WINAPI *PBEGIN_RESCALL_ROUTINE)(
-    RESID Resource, DWORD ControlCode, PVOID InBuffer, DWORD InBufferSize, PVOID OutBuffer, DWORD OutBufferSize,
-    LPDWORD BytesReturned, PRES_CTL_CTX Context, PBOOL ReturnedAsynchronously);
-typedef DWORD (WINAPI *PBEGIN_RESTYPECALL_ROUTINE)(
-    LPCWSTR ResourceTypeName, DWORD ControlCode, PVOID InBuffer, DWORD InBufferSize, PVOID OutBuffer,
-    DWORD OutBufferSize, LPDWORD BytesReturned, PRESTYPE_CTL_CTX Context, PBOOL ReturnedAsynchronously);
-typedef DWORD (WINAPI *PBEGIN_RESCALL_AS_USER_ROUTINE)(
-    RESID Resource, HANDLE TokenHandle, DWORD ControlCode, PVOID InBuffer, DWORD InBufferSize, PVOID OutBuffer,
-    DWORD OutBufferSize, LPDWORD BytesReturned, PRES_CTL_CTX Context, PBOOL ReturnedAsynchronously);
-typedef DWORD (WINAPI *PBEGIN_RESTYPECALL_AS_USER_ROUTINE)(
-    LPCWSTR ResourceTypeName, HANDLE TokenHandle, DWORD ControlCode, PVOID InBuffer, DWORD InBufferSize,
-    PVOID OutBuffer, DWORD OutBufferSize, LPDWORD BytesReturned, PRESTYPE_CTL_CTX Context, PBOOL ReturnedAsynchronously);
+typedef RESID(WINAPI *POPEN_ROUTINE)(LPCWSTR ResourceName, HKEY ResourceKey,
+                                     RESOURCE_HANDLE ResourceHandle);
+typedef RESID(WINAPI *POPEN_V2_ROUTINE)(LPCWSTR ResourceName, HKEY ResourceKey,
+                                        RESOURCE_HANDLE ResourceHandle, DWORD OpenFlags);
+typedef VOID(WINAPI *PCLOSE_ROUTINE)(RESID Resource);
+typedef DWORD(WINAPI *PONLINE_ROUTINE)(RESID Resource, LPHANDLE EventHandle);
+typedef DWORD(WINAPI *PONLINE_V2_ROUTINE)(RESID Resource, LPHANDLE EventHandle, DWORD OnlineFlags,
+                                          PBYTE InBuffer, DWORD InBufferSize, DWORD Reserved);
+typedef DWORD(WINAPI *POFFLINE_ROUTINE)(RESID Resource);
+typedef DWORD(WINAPI *POFFLINE_V2_ROUTINE)(RESID Resource, LPCWSTR DestinationNodeName,
+                                           DWORD OfflineFlags, PBYTE InBuffer, DWORD InBufferSize,
+                                           DWORD Reserved);
+typedef VOID(WINAPI *PTERMINATE_ROUTINE)(RESID Resource);
+typedef BOOL(WINAPI *PLOOKS_ALIVE_ROUTINE)(RESID Resource);
+typedef BOOL(WINAPI *PIS_ALIVE_ROUTINE)(RESID Resource);
+typedef DWORD(WINAPI *PARBITRATE_ROUTINE)(RESID Resource, PQUORUM_RESOURCE_LOST LostQuorumResource);
+typedef DWORD(WINAPI *PRELEASE_ROUTINE)(RESID Resource);
+typedef DWORD(WINAPI *PRESOURCE_CONTROL_ROUTINE)(RESID Resource, DWORD ControlCode, PVOID InBuffer,
+                                                 DWORD InBufferSize, PVOID OutBuffer,
+                                                 DWORD OutBufferSize, LPDWORD BytesReturned);
+typedef DWORD(WINAPI *PRESOURCE_TYPE_CONTROL_ROUTINE)(LPCWSTR ResourceTypeName, DWORD ControlCode,
+                                                      PVOID InBuffer, DWORD InBufferSize,
+                                                      PVOID OutBuffer, DWORD OutBufferSize,
+                                                      LPDWORD BytesReturned);
+typedef DWORD(WINAPI *PCANCEL_ROUTINE)(RESID Resource, DWORD CancelFlags_RESERVED);
+typedef DWORD(WINAPI *PBEGIN_RESCALL_ROUTINE)(RESID Resource, DWORD ControlCode, PVOID InBuffer,
+                                              DWORD InBufferSize, PVOID OutBuffer,
+                                              DWORD OutBufferSize, LPDWORD BytesReturned,
+                                              PRES_CTL_CTX Context, PBOOL ReturnedAsynchronously);
+typedef DWORD(WINAPI *PBEGIN_RESTYPECALL_ROUTINE)(LPCWSTR ResourceTypeName, DWORD ControlCode,
+                                                  PVOID InBuffer, DWORD InBufferSize,
+                                                  PVOID OutBuffer, DWORD OutBufferSize,
+                                                  LPDWORD BytesReturned, PRESTYPE_CTL_CTX Context,
+                                                  PBOOL ReturnedAsynchronously);
+typedef DWORD(WINAPI *PBEGIN_RESCALL_AS_USER_ROUTINE)(RESID Resource, HANDLE TokenHandle,
+                                                      DWORD ControlCode, PVOID InBuffer,
+                                                      DWORD InBufferSize, PVOID OutBuffer,
+                                                      DWORD OutBufferSize, LPDWORD BytesReturned,
+                                                      PRES_CTL_CTX Context,
+                                                      PBOOL ReturnedAsynchronously);
+typedef DWORD(WINAPI *PBEGIN_RESTYPECALL_AS_USER_ROUTINE)(
+    LPCWSTR ResourceTypeName, HANDLE TokenHandle, DWORD ControlCode, PVOID InBuffer,
+    DWORD InBufferSize, PVOID OutBuffer, DWORD OutBufferSize, LPDWORD BytesReturned,
+    PRESTYPE_CTL_CTX Context, PBOOL ReturnedAsynchronously);
 
 /* Entry points of version 1. Arbitrate and Release may be NULL, the others not. */
 typedef struct CLRES_V1_FUNCTIONS {
@@ -324,7 +348,8 @@ typedef struct CLRES_V4_FUNCTIONS {
     PBEGIN_RESTYPECALL_AS_USER_ROUTINE BeginResourceTypeControlAsUser;
 } CLRES_V4_FUNCTIONS, *PCLRES_V4_FUNCTIONS;
 
-/* What Startup returns: one static table per resource type. TableSize is the size of the valid member alone. */
+/* What Startup returns: one static table per resource type. TableSize is the size of the valid
+ * member alone. */
 typedef struct CLRES_FUNCTION_TABLE {
     DWORD TableSize;
     DWORD Version;
@@ -359,18 +384,26 @@ typedef struct CLRES_CALLBACK_FUNCTION_TABLE {
 
 /* Startup (version 1). 0 and the table; 5080 for a type that is not in this library; 1306 when
  * MinVersionSupported..MaxVersionSupported does not contain the version of the table. */
-typedef DWORD(WINAPI *PSTARTUP_ROUTINE)(LPCWSTR ResourceType, DWORD MinVersionSupported, DWORD MaxVersionSupported,
-    PSET_RESOURCE_STATUS_ROUTINE SetResourceStatus, PLOG_EVENT_ROUTINE LogEvent, PCLRES_FUNCTION_TABLE *FunctionTable);
+typedef DWORD(WINAPI *PSTARTUP_ROUTINE)(LPCWSTR ResourceType, DWORD MinVersionSupported,
+                                        DWORD MaxVersionSupported,
+                                        PSET_RESOURCE_STATUS_ROUTINE SetResourceStatus,
+                                        PLOG_EVENT_ROUTINE LogEvent,
+                                        PCLRES_FUNCTION_TABLE *FunctionTable);
 /* StartupEx (version 2 and later). */
-typedef DWORD(WINAPI *PSTARTUP_EX_ROUTINE)(LPCWSTR ResourceType, DWORD MinVersionSupported, DWORD MaxVersionSupported,
-    PCLRES_CALLBACK_FUNCTION_TABLE MonitorCallbackFunctions, PCLRES_FUNCTION_TABLE *ResourceDllInterfaceFunctions);
+typedef DWORD(WINAPI *PSTARTUP_EX_ROUTINE)(LPCWSTR ResourceType, DWORD MinVersionSupported,
+                                           DWORD MaxVersionSupported,
+                                           PCLRES_CALLBACK_FUNCTION_TABLE MonitorCallbackFunctions,
+                                           PCLRES_FUNCTION_TABLE *ResourceDllInterfaceFunctions);
 
 #ifdef __cplusplus
-/* Exported by their plain names, also when a source in C++ does not say so: the linker of Windows finds them then. */
+/* Exported by their plain names, also when a source in C++ does not say so: the linker of Windows
+ * finds them then. */
 DWORD WINAPI Startup(LPCWSTR ResourceType, DWORD MinVersionSupported, DWORD MaxVersionSupported,
-    PSET_RESOURCE_STATUS_ROUTINE SetResourceStatus, PLOG_EVENT_ROUTINE LogEvent, PCLRES_FUNCTION_TABLE *FunctionTable);
+                     PSET_RESOURCE_STATUS_ROUTINE SetResourceStatus, PLOG_EVENT_ROUTINE LogEvent,
+                     PCLRES_FUNCTION_TABLE *FunctionTable);
 DWORD WINAPI StartupEx(LPCWSTR ResourceType, DWORD MinVersionSupported, DWORD MaxVersionSupported,
-    PCLRES_CALLBACK_FUNCTION_TABLE MonitorCallbackFunctions, PCLRES_FUNCTION_TABLE *ResourceDllInterfaceFunctions);
+                       PCLRES_CALLBACK_FUNCTION_TABLE MonitorCallbackFunctions,
+                       PCLRES_FUNCTION_TABLE *ResourceDllInterfaceFunctions);
 #endif
 
 /* Their names. */
@@ -383,60 +416,87 @@ DWORD WINAPI StartupEx(LPCWSTR ResourceType, DWORD MinVersionSupported, DWORD Ma
 #define CLRES_V4_FUNCTION_SIZE sizeof(CLRES_V4_FUNCTIONS)
 
 /* Defines the table `name` from the functions prefixOpen, prefixClose, prefixOnline and so on. */
-#define CLRES_V1_FUNCTION_TABLE(name, version, prefix, arbitrate, release, resourceControl, resourceTypeControl) \
-    CLRES_FUNCTION_TABLE name = {                                                                                \
-        CLRES_V1_FUNCTION_SIZE,                                                                                  \
-        version,                                                                                                 \
-        {{prefix##Open, prefix##Close, prefix##Online, prefix##Offline, prefix##Terminate, prefix##LooksAlive,   \
-          prefix##IsAlive, arbitrate, release, resourceControl, resourceTypeControl}}}
+#define CLRES_V1_FUNCTION_TABLE(name, version, prefix, arbitrate, release, resourceControl,      \
+                                resourceTypeControl)                                             \
+    CLRES_FUNCTION_TABLE name = {CLRES_V1_FUNCTION_SIZE,                                         \
+                                 version,                                                        \
+                                 {{prefix##Open, prefix##Close, prefix##Online, prefix##Offline, \
+                                   prefix##Terminate, prefix##LooksAlive, prefix##IsAlive,       \
+                                   arbitrate, release, resourceControl, resourceTypeControl}}}
 
-/* Statements that fill the table `name` of a later version, from prefixOpenV2, prefixClose, prefixOnlineV2 and so on. */
-#define CLRES_FUNCTION_TABLE_SET_(name, version, member, prefix, arbitrate, release, looksAlive, isAlive, cancel) \
-    (name).TableSize = sizeof((name).member);                                                                     \
-    (name).Version = (version);                                                                                   \
-    (name).member.Open = prefix##OpenV2;                                                                          \
-    (name).member.Close = prefix##Close;                                                                          \
-    (name).member.Online = prefix##OnlineV2;                                                                      \
-    (name).member.Offline = prefix##OfflineV2;                                                                    \
-    (name).member.Terminate = prefix##Terminate;                                                                  \
-    (name).member.LooksAlive = looksAlive;                                                                        \
-    (name).member.IsAlive = isAlive;                                                                              \
-    (name).member.Arbitrate = arbitrate;                                                                          \
-    (name).member.Release = release;                                                                              \
+/* Statements that fill the table `name` of a later version, from prefixOpenV2, prefixClose,
+ * prefixOnlineV2 and so on. */
+#define CLRES_FUNCTION_TABLE_SET_(name, version, member, prefix, arbitrate, release, looksAlive, \
+                                  isAlive, cancel)                                               \
+    (name).TableSize = sizeof((name).member);                                                    \
+    (name).Version = (version);                                                                  \
+    (name).member.Open = prefix##OpenV2;                                                         \
+    (name).member.Close = prefix##Close;                                                         \
+    (name).member.Online = prefix##OnlineV2;                                                     \
+    (name).member.Offline = prefix##OfflineV2;                                                   \
+    (name).member.Terminate = prefix##Terminate;                                                 \
+    (name).member.LooksAlive = looksAlive;                                                       \
+    (name).member.IsAlive = isAlive;                                                             \
+    (name).member.Arbitrate = arbitrate;                                                         \
+    (name).member.Release = release;                                                             \
     (name).member.Cancel = cancel;
-#define CLRES_V2_FUNCTION_TABLE_SET(                                                                                     \
-    name, version, prefix, arbitrate, release, control, typeControl, looksAlive, isAlive, cancel)                        \
-    CLRES_FUNCTION_TABLE_SET_(name, version, V2Functions, prefix, arbitrate, release, looksAlive, isAlive, cancel)       \
-    (name).V2Functions.ResourceControl = control;                                                                        \
+#define CLRES_V2_FUNCTION_TABLE_SET(name, version, prefix, arbitrate, release, control,           \
+                                    typeControl, looksAlive, isAlive, cancel)                     \
+    CLRES_FUNCTION_TABLE_SET_(name, version, V2Functions, prefix, arbitrate, release, looksAlive, \
+                              isAlive, cancel)                                                    \
+    (name).V2Functions.ResourceControl = control;                                                 \
     (name).V2Functions.ResourceTypeControl = typeControl;
-#define CLRES_V3_FUNCTION_TABLE_SET(                                                                                     \
-    name, version, prefix, arbitrate, release, beginControl, beginTypeControl, looksAlive, isAlive, cancel)              \
-    CLRES_FUNCTION_TABLE_SET_(name, version, V3Functions, prefix, arbitrate, release, looksAlive, isAlive, cancel)       \
-    (name).V3Functions.BeginResourceControl = beginControl;                                                              \
+#define CLRES_V3_FUNCTION_TABLE_SET(name, version, prefix, arbitrate, release, beginControl,      \
+                                    beginTypeControl, looksAlive, isAlive, cancel)                \
+    CLRES_FUNCTION_TABLE_SET_(name, version, V3Functions, prefix, arbitrate, release, looksAlive, \
+                              isAlive, cancel)                                                    \
+    (name).V3Functions.BeginResourceControl = beginControl;                                       \
     (name).V3Functions.BeginResourceTypeControl = beginTypeControl;
-#define CLRES_V4_FUNCTION_TABLE_SET(name, version, prefix, arbitrate, release, beginControl, beginTypeControl,           \
-    looksAlive, isAlive, cancel, beginControlAsUser, beginTypeControlAsUser)                                             \
-    CLRES_FUNCTION_TABLE_SET_(name, version, V4Functions, prefix, arbitrate, release, looksAlive, isAlive, cancel)       \
-    (name).V4Functions.BeginResourceControl = beginControl;                                                              \
-    (name).V4Functions.BeginResourceTypeControl = beginTypeControl;                                                      \
-    (name).V4Functions.BeginResourceControlAsUser = beginControlAsUser;                                                  \
+#define CLRES_V4_FUNCTION_TABLE_SET(name, version, prefix, arbitrate, release, beginControl,      \
+                                    beginTypeControl, looksAlive, isAlive, cancel,                \
+                                    beginControlAsUser, beginTypeControlAsUser)                   \
+    CLRES_FUNCTION_TABLE_SET_(name, version, V4Functions, prefix, arbitrate, release, looksAlive, \
+                              isAlive, cancel)                                                    \
+    (name).V4Functions.BeginResourceControl = beginControl;                                       \
+    (name).V4Functions.BeginResourceTypeControl = beginTypeControl;                               \
+    (name).V4Functions.BeginResourceControlAsUser = beginControlAsUser;                           \
     (name).V4Functions.BeginResourceTypeControlAsUser = beginTypeControlAsUser;
 
 /* Every status report begins as zeros. */
 #define ResUtilInitializeResourceStatus(status) ZeroMemory((status), sizeof(RESOURCE_STATUS))
 #define ResUtilInitializeResourceStatusEx(status) ZeroMemory((status), sizeof(RESOURCE_STATUS_EX))
 
-/* Items of a property table for what the monitor itself reads: the context of a call, and three figures of a resource. */
-#define CLUSRES_GET_OPERATION_CONTEXT_FLAGS                                                                             \
-    {CLUSRES_NAME_GET_OPERATION_CONTEXT_FLAGS, NULL, CLUSPROP_FORMAT_DWORD, {0}, 0, 0xFFFFFFFF, RESUTIL_PROPITEM_REQUIRED, 0}
+/* Items of a property table for what the monitor itself reads: the context of a call, and three
+ * figures of a resource. */
+#define CLUSRES_GET_OPERATION_CONTEXT_FLAGS    \
+    {CLUSRES_NAME_GET_OPERATION_CONTEXT_FLAGS, \
+     NULL,                                     \
+     CLUSPROP_FORMAT_DWORD,                    \
+     {0},                                      \
+     0,                                        \
+     0xFFFFFFFF,                               \
+     RESUTIL_PROPITEM_REQUIRED,                \
+     0}
 #define RESOURCE_SPECIFIC_STATUS_PROP_ITEM \
     {CLUSREG_NAME_RES_STATUS, NULL, CLUSPROP_FORMAT_SZ, {0}, 0, 0, RESUTIL_PROPITEM_IN_MEMORY, 0}
-#define RESOURCE_SPECIFIC_DATA1_PROP_ITEM                                 \
-    {CLUSREG_NAME_RES_DATA1, NULL, CLUSPROP_FORMAT_ULARGE_INTEGER, {0}, 0, 0, \
-        RESUTIL_PROPITEM_READ_ONLY | RESUTIL_PROPITEM_IN_MEMORY, 0}
-#define RESOURCE_SPECIFIC_DATA2_PROP_ITEM                                 \
-    {CLUSREG_NAME_RES_DATA2, NULL, CLUSPROP_FORMAT_ULARGE_INTEGER, {0}, 0, 0, \
-        RESUTIL_PROPITEM_READ_ONLY | RESUTIL_PROPITEM_IN_MEMORY, 0}
+#define RESOURCE_SPECIFIC_DATA1_PROP_ITEM                     \
+    {CLUSREG_NAME_RES_DATA1,                                  \
+     NULL,                                                    \
+     CLUSPROP_FORMAT_ULARGE_INTEGER,                          \
+     {0},                                                     \
+     0,                                                       \
+     0,                                                       \
+     RESUTIL_PROPITEM_READ_ONLY | RESUTIL_PROPITEM_IN_MEMORY, \
+     0}
+#define RESOURCE_SPECIFIC_DATA2_PROP_ITEM                     \
+    {CLUSREG_NAME_RES_DATA2,                                  \
+     NULL,                                                    \
+     CLUSPROP_FORMAT_ULARGE_INTEGER,                          \
+     {0},                                                     \
+     0,                                                       \
+     0,                                                       \
+     RESUTIL_PROPITEM_READ_ONLY | RESUTIL_PROPITEM_IN_MEMORY, \
+     0}
 
 #ifdef __cplusplus
 }

@@ -1,8 +1,10 @@
-/* The basic types and few functions of Windows that the cluster API is written in, for other systems.
+/* The basic types and few functions of Windows that the cluster API is written in, for other
+ * systems.
  *
- * On Windows they come from <windows.h>. A WCHAR has 16 bits everywhere: a text is CLUS_TEXT("..."), which is u"..." here
- * and L"..." on Windows. With -fshort-wchar a plain L"..." is such a text here as well, so that code which was written
- * for Windows needs no change; the wide functions of the C library (wcslen and the like) do not understand it then. */
+ * On Windows they come from <windows.h>. A WCHAR has 16 bits everywhere: a text is
+ * CLUS_TEXT("..."), which is u"..." here and L"..." on Windows. With -fshort-wchar a plain L"..."
+ * is such a text here as well, so that code which was written for Windows needs no change; the wide
+ * functions of the C library (wcslen and the like) do not understand it then. */
 #ifndef WOLFDEN_TYPES_H
 #define WOLFDEN_TYPES_H
 
@@ -194,12 +196,14 @@ VOID SetLastError(DWORD dwErrCode);
 /* Memory that functions hand out, and that only LocalFree takes back. LocalFree returns NULL. */
 PVOID LocalAlloc(DWORD uFlags, size_t uBytes);
 PVOID LocalFree(PVOID hMem);
-/* The event that Online hands to its Resource Monitor, to signal a later failure. They work in a monitor only, which
- * alone can wait for one; a name is ignored. */
-HANDLE CreateEventW(LPSECURITY_ATTRIBUTES lpEventAttributes, BOOL bManualReset, BOOL bInitialState, LPCWSTR lpName);
+/* The event that Online hands to its Resource Monitor, to signal a later failure. They work in a
+ * monitor only, which alone can wait for one; a name is ignored. */
+HANDLE CreateEventW(LPSECURITY_ATTRIBUTES lpEventAttributes, BOOL bManualReset, BOOL bInitialState,
+                    LPCWSTR lpName);
 BOOL SetEvent(HANDLE hEvent);
 BOOL CloseHandle(HANDLE hObject);
-#define CreateEvent(attributes, manual, state, name) CreateEventW((attributes), (manual), (state), (name))
+#define CreateEvent(attributes, manual, state, name) \
+    CreateEventW((attributes), (manual), (state), (name))
 
 #ifdef __cplusplus
 }

@@ -1,5 +1,6 @@
-//! Makes the import library of `libclusapi`, as Windows has one for every DLL: an empty shared library with the name and the
-//! functions that this one imports. The real one is found beside this library when a program is started.
+//! Makes the import library of `libclusapi`, as Windows has one for every DLL: an empty shared
+//! library with the name and the functions that this one imports. The real one is found beside this
+//! library when a program is started.
 
 use std::path::PathBuf;
 
@@ -13,8 +14,11 @@ fn main() {
     if std::env::var_os("CARGO_CFG_WINDOWS").is_some() {
         return;
     }
-    let declared = std::fs::read_to_string(IMPORTS).expect("the list of imports is part of this crate");
-    let names = declared.lines().filter_map(|line| line.trim().strip_prefix("pub(crate) fn ")?.split('(').next());
+    let declared =
+        std::fs::read_to_string(IMPORTS).expect("the list of imports is part of this crate");
+    let names = declared
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("pub(crate) fn ")?.split('(').next());
     let source: String = names.map(|name| format!("void {name}(void) {{}}\n")).collect();
     let folder = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
     let is_apple = std::env::var("CARGO_CFG_TARGET_VENDOR").is_ok_and(|vendor| vendor == "apple");

@@ -1,7 +1,9 @@
-//! Tells the Resource Monitor of each Cluster API call that a resource DLL makes, for the trace of its resource.
+//! Tells the Resource Monitor of each Cluster API call that a resource DLL makes, for the trace of
+//! its resource.
 //!
-//! [`export::run`](crate::export::run) surrounds every exported function with `begin` and `end`. Meanwhile the code
-//! that resolves the arguments says what the call is about. Outside a monitor all of this does nothing.
+//! [`export::run`](crate::export::run) surrounds every exported function with `begin` and `end`.
+//! Meanwhile the code that resolves the arguments says what the call is about. Outside a monitor
+//! all of this does nothing.
 
 use std::cell::RefCell;
 
@@ -25,7 +27,9 @@ thread_local! {
 
 /// The DLL has called `function`. True if [`end`] must follow.
 pub(crate) fn begin(function: &str) -> bool {
-    let Some(monitor) = call_guard::monitor().filter(|_| !UNTRACED.contains(&function)) else { return false };
+    let Some(monitor) = call_guard::monitor().filter(|_| !UNTRACED.contains(&function)) else {
+        return false;
+    };
     // Fails on a thread that is ending.
     let is_traced = CALLS.try_with(|calls| calls.borrow_mut().push(Call::default())).is_ok();
     if is_traced {
@@ -34,10 +38,12 @@ pub(crate) fn begin(function: &str) -> bool {
     is_traced
 }
 
-/// The function returns: with what to show of its value, which may be nothing, or with a Win32 code.
+/// The function returns: with what to show of its value, which may be nothing, or with a Win32
+/// code.
 pub(crate) fn end(outcome: Result<String, u32>) {
     let _last_error = LastError::save();
-    let (Some(monitor), Ok(Some(call))) = (call_guard::monitor(), CALLS.try_with(|calls| calls.borrow_mut().pop()))
+    let (Some(monitor), Ok(Some(call))) =
+        (call_guard::monitor(), CALLS.try_with(|calls| calls.borrow_mut().pop()))
     else {
         return;
     };
@@ -53,7 +59,8 @@ pub fn note_object(id: &str) {
     note(|call| &mut call.object, id);
 }
 
-/// A name that the current call was given. The first one counts: later texts are values, which may be secret.
+/// A name that the current call was given. The first one counts: later texts are values, which may
+/// be secret.
 pub fn note_argument(text: &str) {
     note(|call| &mut call.argument, text);
 }
@@ -72,7 +79,8 @@ fn note(field: fn(&mut Call) -> &mut Option<String>, text: &str) {
     });
 }
 
-/// Restores the thread's last error when it is dropped. Only Windows keeps that where the monitor's work changes it.
+/// Restores the thread's last error when it is dropped. Only Windows keeps that where the monitor's
+/// work changes it.
 struct LastError(#[cfg(windows)] u32);
 
 #[cfg(windows)]

@@ -1,11 +1,13 @@
 //! The C ABI of the Resource API: types, function tables and property lists.
 //!
-//! A resource DLL and the Resource Monitor meet at a C interface that Windows fixed in 1997 and has only extended
-//! since. This crate is that interface for both sides, on every platform, and uses the same names as `resapi.h`:
+//! A resource DLL and the Resource Monitor meet at a C interface that Windows fixed in 1997 and has
+//! only extended since. This crate is that interface for both sides, on every platform, and uses
+//! the same names as `resapi.h`:
 //!
 //! - [`abi`]: types, structures, function pointer types, function tables.
 //! - [`property_list`]: the binary format of properties, with a parser for untrusted input.
-//! - [`host`]: what a Resource Monitor offers to `libclusapi` and to linked-in types (cluster registry, events).
+//! - [`host`]: what a Resource Monitor offers to `libclusapi` and to linked-in types (cluster
+//!   registry, events).
 //! - [`call_guard`]: which calls a resource DLL should not make, and how they are detected.
 //! - [`call_trace`]: how those calls get into the trace of their resource.
 //! - [`export`]: how libraries export functions to C programs.
@@ -13,8 +15,8 @@
 //! - [`property_table`]: a resource type's property declarations, and the rules that follow.
 //! - [`wide`]: UTF-16 strings as they cross the interface.
 //!
-//! The header files for C authors are in `include/`; the tests check them, this crate and the published bindings of the
-//! real headers against each other.
+//! The header files for C authors are in `include/`; the tests check them, this crate and the
+//! published bindings of the real headers against each other.
 #![allow(unsafe_code, reason = "this is the C ABI")]
 
 pub mod abi;

@@ -1,8 +1,9 @@
 //! The monitor's `LogEvent`: C-variadic outside, a plain Rust function inside.
 //!
-//! A resource DLL logs with a FormatMessage-style text (`Cannot open %1, error %2!u!`) and inserts (reference
-//! 01.5). A monitor calls [`set_sink`] once and hands [`LOG_EVENT`] to the DLLs it starts; each line then arrives
-//! at the sink, formatted and cut to [`LOG_LINE_MAX_CHARS`]. The sink runs on the thread of the DLL that logs.
+//! A resource DLL logs with a FormatMessage-style text (`Cannot open %1, error %2!u!`) and inserts
+//! (reference 01.5). A monitor calls [`set_sink`] once and hands [`LOG_EVENT`] to the DLLs it
+//! starts; each line then arrives at the sink, formatted and cut to [`LOG_LINE_MAX_CHARS`]. The
+//! sink runs on the thread of the DLL that logs.
 //!
 //! Left out: floating point inserts, which FormatMessage does not know either.
 
@@ -11,7 +12,8 @@ use std::sync::{Once, PoisonError, RwLock};
 use crate::abi::{LOG_EVENT_ROUTINE, LOG_LEVEL, LOG_LINE_MAX_CHARS, LPCWSTR, RESOURCE_HANDLE};
 use crate::wide;
 
-/// Receives one finished line. Must not panic; a panic is swallowed, because it cannot unwind into C.
+/// Receives one finished line. Must not panic; a panic is swallowed, because it cannot unwind into
+/// C.
 pub type Sink = fn(RESOURCE_HANDLE, LOG_LEVEL, &str);
 
 static SINK: RwLock<Option<Sink>> = RwLock::new(None);
@@ -22,14 +24,15 @@ static SINK_FROM: RwLock<Option<(RESOURCE_HANDLE, Sink)>> = RwLock::new(None);
 /// The function to hand to `Startup` or to put into the callback table.
 pub const LOG_EVENT: LOG_EVENT_ROUTINE = resapi_log_event;
 
-/// Sets the process-wide log sink. Call it before handing out [`LOG_EVENT`]: without a sink, lines are dropped.
+/// Sets the process-wide log sink. Call it before handing out [`LOG_EVENT`]: without a sink, lines
+/// are dropped.
 pub fn set_sink(sink: Sink) {
     *SINK.write().unwrap_or_else(PoisonError::into_inner) = Some(sink);
     bind();
 }
 
-/// As [`set_sink`], but only for handles from `first` up, so two hosts can share a process, as when one program holds
-/// both kinds of resource type tests.
+/// As [`set_sink`], but only for handles from `first` up, so two hosts can share a process, as when
+/// one program holds both kinds of resource type tests.
 pub fn set_sink_from(first: RESOURCE_HANDLE, sink: Sink) {
     *SINK_FROM.write().unwrap_or_else(PoisonError::into_inner) = Some((first, sink));
     bind();
@@ -38,7 +41,8 @@ pub fn set_sink_from(first: RESOURCE_HANDLE, sink: Sink) {
 fn bind() {
     BIND.call_once(|| {
         if !cfg!(miri) {
-            // SAFETY: the shim only keeps the pointer; it is written once, and nobody has the variadic function yet.
+            // SAFETY: the shim only keeps the pointer; it is written once, and nobody has the
+            // variadic function yet.
             unsafe { resapi_log_event_bind(receive) }
         }
     });
@@ -59,8 +63,8 @@ unsafe extern "C" {
 /// Called by the shim with the inserts as an array.
 ///
 /// # Safety
-/// The shim promises `count` inserts; the DLL promised that `format` is NULL or NUL-terminated and that each
-/// insert is of the kind its text says.
+/// The shim promises `count` inserts; the DLL promised that `format` is NULL or NUL-terminated and
+/// that each insert is of the kind its text says.
 unsafe extern "C" fn receive(
     handle: RESOURCE_HANDLE,
     level: LOG_LEVEL,
@@ -68,8 +72,13 @@ unsafe extern "C" fn receive(
     inserts: *const usize,
     count: usize,
 ) {
-    let override_sink = SINK_FROM.read().unwrap_or_else(PoisonError::into_inner).filter(|(first, _)| handle >= *first);
-    let sink = override_sink.map(|(_, sink)| sink).or(*SINK.read().unwrap_or_else(PoisonError::into_inner));
+    let override_sink = SINK_FROM
+        .read()
+        .unwrap_or_else(PoisonError::into_inner)
+        .filter(|(first, _)| handle >= *first);
+    let sink = override_sink
+        .map(|(_, sink)| sink)
+        .or(*SINK.read().unwrap_or_else(PoisonError::into_inner));
     let Some(sink) = sink else { return };
     // A panic must not unwind into the calling C frame, and cannot be reported.
     let _ = std::panic::catch_unwind(|| {
@@ -93,8 +102,11 @@ fn read_string_insert(insert: usize, width: TextWidth) -> String {
             if insert == 0 {
                 return "(null)".into();
             }
-            // SAFETY: the DLL's own format text says that this insert is a NUL-terminated byte string.
-            unsafe { std::ffi::CStr::from_ptr(insert as *const std::ffi::c_char) }.to_string_lossy().into_owned()
+            // SAFETY: the DLL's own format text says that this insert is a NUL-terminated byte
+            // string.
+            unsafe { std::ffi::CStr::from_ptr(insert as *const std::ffi::c_char) }
+                .to_string_lossy()
+                .into_owned()
         }
     }
 }
@@ -106,8 +118,13 @@ enum TextWidth {
     Narrow,
 }
 
-/// Formats one line as FormatMessage does. Pure except for `read_text`, which dereferences a string insert.
-fn render(format: &str, inserts: &[usize], read_text: &dyn Fn(usize, TextWidth) -> String) -> String {
+/// Formats one line as FormatMessage does. Pure except for `read_text`, which dereferences a string
+/// insert.
+fn render(
+    format: &str,
+    inserts: &[usize],
+    read_text: &dyn Fn(usize, TextWidth) -> String,
+) -> String {
     let mut line = String::new();
     let mut rest = format;
     while let Some(position) = rest.find('%') {
@@ -145,7 +162,8 @@ fn render_insert<'a>(
     let mut index = rest[..digits].parse::<usize>().map_or(0, |number| number - 1);
     let mut rest = &rest[digits..];
     let mut spec = "s";
-    if let Some((inside, after)) = rest.strip_prefix('!').and_then(|inside| inside.split_once('!')) {
+    if let Some((inside, after)) = rest.strip_prefix('!').and_then(|inside| inside.split_once('!'))
+    {
         spec = inside;
         rest = after;
     }
@@ -215,7 +233,17 @@ impl Spec {
         let kind = letters.next()?;
         let text = if kind == 'S' || kind == 'C' { TextWidth::Narrow } else { text };
         let is_known = "sScCdiuxXop".contains(kind) && letters.next().is_none();
-        is_known.then_some(Self { left_align, zero_pad, alternate, plus, width, precision, bits, text, kind })
+        is_known.then_some(Self {
+            left_align,
+            zero_pad,
+            alternate,
+            plus,
+            width,
+            precision,
+            bits,
+            text,
+            kind,
+        })
     }
 
     fn apply(&self, insert: usize, read_text: &dyn Fn(usize, TextWidth) -> String) -> String {
@@ -232,10 +260,16 @@ impl Spec {
         let body = match self.kind {
             's' | 'S' => {
                 let text = read_text(insert, self.text);
-                return self.pad("", &text.chars().take(self.precision.unwrap_or(usize::MAX)).collect::<String>());
+                return self.pad(
+                    "",
+                    &text.chars().take(self.precision.unwrap_or(usize::MAX)).collect::<String>(),
+                );
             }
             'c' | 'C' => {
-                return self.pad("", &char::from_u32(unsigned as u32 & 0xFFFF).unwrap_or('\u{FFFD}').to_string());
+                return self.pad(
+                    "",
+                    &char::from_u32(unsigned as u32 & 0xFFFF).unwrap_or('\u{FFFD}').to_string(),
+                );
             }
             'd' | 'i' => {
                 let sign = match (signed < 0, self.plus) {
@@ -290,7 +324,10 @@ fn parse_width(rest: &mut &str, next: &mut dyn FnMut() -> Option<usize>) -> Opti
 
 /// The first [`LOG_LINE_MAX_CHARS`] characters, without line breaks.
 fn to_single_line(line: String) -> String {
-    line.chars().take(LOG_LINE_MAX_CHARS).map(|c| if c == '\n' || c == '\r' { ' ' } else { c }).collect()
+    line.chars()
+        .take(LOG_LINE_MAX_CHARS)
+        .map(|c| if c == '\n' || c == '\r' { ' ' } else { c })
+        .collect()
 }
 
 #[cfg(test)]
@@ -298,7 +335,8 @@ mod tests {
     use super::*;
 
     fn check(format: &str, inserts: &[usize], expected: &str) {
-        // Inserts of kind `s` are numbers here and stand for the text "<n>", so that no pointer is needed.
+        // Inserts of kind `s` are numbers here and stand for the text "<n>", so that no pointer is
+        // needed.
         let read_text = |insert: usize, width: TextWidth| match width {
             TextWidth::Wide => format!("<{insert}>"),
             TextWidth::Narrow => format!("({insert})"),

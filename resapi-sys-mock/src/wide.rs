@@ -1,14 +1,17 @@
-//! UTF-16 text as it crosses the interface: little endian, NUL-terminated, 16 bits per unit on every platform.
+//! UTF-16 text as it crosses the interface: little endian, NUL-terminated, 16 bits per unit on
+//! every platform.
 //!
-//! Inside, everything is `str`. Invalid surrogates become U+FFFD: a name with a broken character must not make
-//! a resource unusable.
+//! Inside, everything is `str`. Invalid surrogates become U+FFFD: a name with a broken character
+//! must not make a resource unusable.
 
 use crate::abi::{LPCWSTR, WCHAR};
 
-/// Longest text read from a foreign pointer, in code units, without the NUL. Longer text is truncated.
+/// Longest text read from a foreign pointer, in code units, without the NUL. Longer text is
+/// truncated.
 pub const READ_MAX_UNITS: usize = 32 * 1024;
 
-/// Code units of `text` with a terminating NUL. An inner NUL ends the text for every reader, so it ends here too.
+/// Code units of `text` with a terminating NUL. An inner NUL ends the text for every reader, so it
+/// ends here too.
 pub fn to_units(text: &str) -> Vec<WCHAR> {
     text.encode_utf16().take_while(|unit| *unit != 0).chain([0]).collect()
 }
@@ -25,7 +28,8 @@ pub fn decode(bytes: &[u8]) -> Option<String> {
     Some(String::from_utf16_lossy(&units[..end]))
 }
 
-/// Encodes a string list: a NUL after each, and one more at the end. Empty strings are unrepresentable and omitted.
+/// Encodes a string list: a NUL after each, and one more at the end. Empty strings are
+/// unrepresentable and omitted.
 pub fn encode_multi_sz<'a>(list: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
     let mut encoded = Vec::new();
     for item in list.into_iter().filter(|item| !item.is_empty()) {
@@ -35,33 +39,39 @@ pub fn encode_multi_sz<'a>(list: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
     encoded
 }
 
-/// Decodes a list made by [`encode_multi_sz`]; tolerant of missing NULs. `None` when the number of bytes is odd.
+/// Decodes a list made by [`encode_multi_sz`]; tolerant of missing NULs. `None` when the number of
+/// bytes is odd.
 pub fn decode_multi_sz(bytes: &[u8]) -> Option<Vec<String>> {
     let units = from_bytes(bytes)?;
-    Some(units.split(|unit| *unit == 0).take_while(|item| !item.is_empty()).map(String::from_utf16_lossy).collect())
+    Some(
+        units
+            .split(|unit| *unit == 0)
+            .take_while(|item| !item.is_empty())
+            .map(String::from_utf16_lossy)
+            .collect(),
+    )
 }
 
 /// Code units of little-endian bytes.
 fn from_bytes(bytes: &[u8]) -> Option<Vec<WCHAR>> {
-    bytes
-        .len()
-        .is_multiple_of(2)
-        .then(|| bytes.chunks_exact(2).map(|pair| WCHAR::from_le_bytes([pair[0], pair[1]])).collect())
+    bytes.len().is_multiple_of(2).then(|| {
+        bytes.chunks_exact(2).map(|pair| WCHAR::from_le_bytes([pair[0], pair[1]])).collect()
+    })
 }
 
 /// Reads text from a pointer that crossed the interface. `None` for NULL.
 ///
 /// # Safety
-/// The caller's counterpart promised `pointer` to be NULL or NUL-terminated UTF-16 that stays unchanged during
-/// the call.
+/// The caller's counterpart promised `pointer` to be NULL or NUL-terminated UTF-16 that stays
+/// unchanged during the call.
 pub unsafe fn read(pointer: LPCWSTR) -> Option<String> {
     if pointer.is_null() {
         return None;
     }
     let mut units = Vec::new();
     while units.len() < READ_MAX_UNITS {
-        // SAFETY: the counterpart promised a NUL-terminated text; no earlier unit was the NUL, so this one exists.
-        // Unaligned, because a C author may point into a packed buffer.
+        // SAFETY: the counterpart promised a NUL-terminated text; no earlier unit was the NUL, so
+        // this one exists. Unaligned, because a C author may point into a packed buffer.
         let unit = unsafe { pointer.add(units.len()).read_unaligned() };
         if unit == 0 {
             break;

@@ -1,8 +1,9 @@
 //! All integration tests in one binary, so that they are linked once.
 #![allow(unsafe_code, reason = "these tests call the C ABI")]
 
-/// Compares the size of each structure of `abi`, and the offset of each field, with the SDK bindings, which the caller
-/// imports as `real`. A number after the name is the size in bytes according to the reference.
+/// Compares the size of each structure of `abi`, and the offset of each field, with the SDK
+/// bindings, which the caller imports as `real`. A number after the name is the size in bytes
+/// according to the reference.
 macro_rules! check_layout {
     ($($name:ident $(, $size:literal)? { $($field:ident),* $(,)? })*) => {$(
         $(assert_eq!(size_of::<abi::$name>(), $size, concat!("reference: size of ", stringify!($name)));)?

@@ -1,8 +1,11 @@
-//! The call guard's table against every row of the reference, on every kind of thread and in every entry point.
+//! The call guard's table against every row of the reference, on every kind of thread and in every
+//! entry point.
 
 use std::collections::BTreeMap;
 
-use resapi_sys_mock::call_guard::forbidden_calls::{CONTROL_CODES, CallSite, EntryPoint, FUNCTIONS, Usage, check_call};
+use resapi_sys_mock::call_guard::forbidden_calls::{
+    CONTROL_CODES, CallSite, EntryPoint, FUNCTIONS, Usage, check_call,
+};
 use wolfden_api::codes::control;
 use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
 
@@ -25,7 +28,11 @@ fn rows() -> Vec<(&'static str, &'static str, &'static str)> {
 }
 
 fn call_sites() -> Vec<CallSite> {
-    EntryPoint::ALL.into_iter().map(CallSite::EntryPoint).chain([CallSite::Worker, CallSite::Other]).collect()
+    EntryPoint::ALL
+        .into_iter()
+        .map(CallSite::EntryPoint)
+        .chain([CallSite::Worker, CallSite::Other])
+        .collect()
 }
 
 /// The rules of reference 01.9, implemented independently of the code under test.
@@ -46,16 +53,24 @@ fn is_forbidden(usage: &str, site: CallSite) -> bool {
 fn table_matches_reference() {
     let rows = rows();
     assert_eq!(rows.len(), 105);
-    let actual: BTreeMap<_, _> =
-        FUNCTIONS.iter().chain(CONTROL_CODES).map(|(name, usage)| (*name, usage.as_str())).collect();
+    let actual: BTreeMap<_, _> = FUNCTIONS
+        .iter()
+        .chain(CONTROL_CODES)
+        .map(|(name, usage)| (*name, usage.as_str()))
+        .collect();
     assert_eq!(actual.len(), rows.len());
     for (name, kind, usage) in rows {
         assert_eq!(actual.get(name), Some(&usage), "{name}");
         let table = if kind == "function" { FUNCTIONS } else { CONTROL_CODES };
         assert!(table.iter().any(|(row, _)| *row == name), "{name} is a {kind}");
     }
-    let count = |expected: Usage| FUNCTIONS.iter().chain(CONTROL_CODES).filter(|(_, usage)| *usage == expected).count();
-    assert_eq!([count(Usage::DoNotUse), count(Usage::WorkerThreadOnly), count(Usage::SomeEntryPointsOk)], [22, 67, 16]);
+    let count = |expected: Usage| {
+        FUNCTIONS.iter().chain(CONTROL_CODES).filter(|(_, usage)| *usage == expected).count()
+    };
+    assert_eq!(
+        [count(Usage::DoNotUse), count(Usage::WorkerThreadOnly), count(Usage::SomeEntryPointsOk)],
+        [22, 67, 16]
+    );
 }
 
 #[test]
@@ -87,7 +102,8 @@ fn every_rule_is_enforced_at_every_call_site() {
 #[test]
 fn unlisted_calls_are_allowed() {
     let listed: Vec<_> = rows().into_iter().map(|(name, _, _)| name).collect();
-    let functions: Vec<&str> = ALL_FUNCTIONS.iter().flat_map(|csv| csv.lines().skip(1)).map(first_field).collect();
+    let functions: Vec<&str> =
+        ALL_FUNCTIONS.iter().flat_map(|csv| csv.lines().skip(1)).map(first_field).collect();
     assert_eq!(functions.len(), 405);
     for site in call_sites() {
         for function in functions.iter().filter(|function| !listed.contains(function)) {
@@ -95,9 +111,16 @@ fn unlisted_calls_are_allowed() {
         }
         for (name, code) in control::ALL.iter().flat_map(|table| table.iter()) {
             // A number may have two names, and one of them be in the table.
-            let names = control::ALL.iter().flat_map(|table| table.iter()).filter(|(_, other)| other == code);
+            let names = control::ALL
+                .iter()
+                .flat_map(|table| table.iter())
+                .filter(|(_, other)| other == code);
             if !names.into_iter().any(|(name, _)| listed.contains(name)) {
-                assert_eq!(check_call("ClusterResourceControl", *code, site), None, "{name} at {site:?}");
+                assert_eq!(
+                    check_call("ClusterResourceControl", *code, site),
+                    None,
+                    "{name} at {site:?}"
+                );
             }
         }
         for function in ["", "onlineclusterresource", "OnlineClusterResourceEx", "malloc"] {
@@ -126,7 +149,10 @@ fn guard_allows_everything_outside_a_monitor() {
     for (name, _) in FUNCTIONS {
         assert_eq!(call_guard::enter(name), Ok(()));
     }
-    assert_eq!(call_guard::enter_control("ClusterResourceControl", control::CLUSCTL_RESOURCE_GET_NAME), Ok(()));
+    assert_eq!(
+        call_guard::enter_control("ClusterResourceControl", control::CLUSCTL_RESOURCE_GET_NAME),
+        Ok(())
+    );
     assert_eq!(call_guard::WorkerToken::current().run(|| 7), 7);
     assert!(call_guard::monitor().is_none());
     // SAFETY: NULL is allowed and refused.

@@ -1,4 +1,5 @@
-//! Structures of the cluster API against the published bindings of the real headers: sizes and offsets.
+//! Structures of the cluster API against the published bindings of the real headers: sizes and
+//! offsets.
 
 use std::mem::{offset_of, size_of};
 

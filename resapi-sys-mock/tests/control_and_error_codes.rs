@@ -10,7 +10,10 @@ const ERRORS: &str = include_str!("../../docs/reference/data/errors.csv");
 /// First columns of the rows below the header; the columns that matter here hold no commas.
 fn rows(csv: &str, header: &str) -> Vec<Vec<String>> {
     let mut lines = csv.lines();
-    assert!(lines.next().is_some_and(|first| first.starts_with(header)), "the table has other columns than expected");
+    assert!(
+        lines.next().is_some_and(|first| first.starts_with(header)),
+        "the table has other columns than expected"
+    );
     lines.map(|line| line.split(',').map(str::to_owned).collect()).collect()
 }
 
@@ -49,7 +52,10 @@ fn control_codes_match_reference() {
             "groupset",
             "affinityrule",
         ];
-        assert_eq!(object.iter().position(|object| *object == *object_cell), Some(control::object(value) as usize - 1));
+        assert_eq!(
+            object.iter().position(|object| *object == *object_cell),
+            Some(control::object(value) as usize - 1)
+        );
         let access = match access_cell.as_str() {
             "any" => 0,
             "read" => 1,
@@ -59,7 +65,11 @@ fn control_codes_match_reference() {
         assert_eq!(value & 3, access, "{name}");
         // Column operation_code is the operation without the access and internal bits.
         let operation = hex(from_end(row, 2));
-        assert_eq!(control::operation(value) & 0x3F_FFFF & !(1 << 20) & !3, operation & !3, "{name}");
+        assert_eq!(
+            control::operation(value) & 0x3F_FFFF & !(1 << 20) & !3,
+            operation & !3,
+            "{name}"
+        );
     }
     assert_eq!(control::name(0), None);
 }

@@ -12,7 +12,8 @@ fn rows() -> Vec<(String, String, u32, String, String)> {
     const VALUE: usize = 2;
     let rows = CONTROL_CODES.lines().skip(1).map(|line| {
         let fields: Vec<&str> = line.split(',').collect();
-        let value = u32::from_str_radix(fields[VALUE].trim_start_matches("0x"), 16).expect("the table writes 0x");
+        let value = u32::from_str_radix(fields[VALUE].trim_start_matches("0x"), 16)
+            .expect("the table writes 0x");
         // The column in the middle may hold commas: the last ones are counted from the end.
         let from_end = |column: usize| fields[fields.len() - column].to_owned();
         (fields[NAME].to_owned(), fields[OBJECT].to_owned(), value, from_end(5), from_end(1))
@@ -29,8 +30,9 @@ fn routes_match_reference() {
         let actual = route(*code);
         *counts.entry(format!("{actual:?}")).or_insert(0) += 1;
         let is_library_object = matches!(object.as_str(), "resource" | "resource_type");
-        let check =
-            |condition: bool| assert!(condition, "{name}: {actual:?}, but the reference says {support}, {scope}");
+        let check = |condition: bool| {
+            assert!(condition, "{name}: {actual:?}, but the reference says {support}, {scope}")
+        };
         check(is_library_object != support.starts_with("cluster-service"));
         if !is_library_object {
             check(actual == Route::Service);
@@ -53,9 +55,10 @@ fn routes_match_reference() {
             check(matches!(actual, Route::Library(_) | Route::Service));
         }
     }
-    let services: usize = counts.iter().filter(|(route, _)| *route == "Service").map(|(_, count)| *count).sum();
-    // The service handles 135 codes of objects other than resources and types, 14 that the reference table marks for
-    // it, and two resource codes that no library can answer.
+    let services: usize =
+        counts.iter().filter(|(route, _)| *route == "Service").map(|(_, count)| *count).sum();
+    // The service handles 135 codes of objects other than resources and types, 14 that the
+    // reference table marks for it, and two resource codes that no library can answer.
     assert_eq!(services, 135 + 14 + 2, "{counts:?}");
 }
 

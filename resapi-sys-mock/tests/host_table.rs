@@ -1,25 +1,30 @@
-//! The host table from both sides: an in-memory host, the safe client, and a raw C caller that passes invalid
-//! arguments.
+//! The host table from both sides: an in-memory host, the safe client, and a raw C caller that
+//! passes invalid arguments.
 
 use std::collections::BTreeMap;
 use std::ptr::null_mut;
 use std::sync::Mutex;
 
 use resapi_sys_mock::abi::{HKEY, LONG, REG_BINARY, REG_DWORD, REG_SZ};
-use resapi_sys_mock::host::{HOST_TABLE_V1_BYTES, HOST_TABLE_VERSION, Host, HostClient, HostTable, Value, table};
+use resapi_sys_mock::host::{
+    HOST_TABLE_V1_BYTES, HOST_TABLE_VERSION, Host, HostClient, HostTable, Value, table,
+};
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::{
-    ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_GEN_FAILURE, ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE,
-    ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_REVISION_MISMATCH,
+    ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_GEN_FAILURE, ERROR_INTERNAL_ERROR,
+    ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS,
+    ERROR_REVISION_MISMATCH,
 };
 
-/// One key, number 1, whose values are all that is stored; the value "panic" panics when it is read.
+/// One key, number 1, whose values are all that is stored; the value "panic" panics when it is
+/// read.
 struct SingleKeyHost {
     values: Mutex<BTreeMap<String, Value>>,
     last_error: Mutex<u32>,
 }
 
-static HOST: SingleKeyHost = SingleKeyHost { values: Mutex::new(BTreeMap::new()), last_error: Mutex::new(0) };
+static HOST: SingleKeyHost =
+    SingleKeyHost { values: Mutex::new(BTreeMap::new()), last_error: Mutex::new(0) };
 static TABLE: HostTable = table::<SingleKeyHost>();
 
 fn check_key(key: usize) -> Result<(), u32> {
@@ -58,7 +63,8 @@ impl Host for SingleKeyHost {
     fn value_at(&self, key: usize, index: u32) -> Result<(String, Value), u32> {
         check_key(key)?;
         let values = self.values.lock().unwrap();
-        let entry = values.iter().filter(|(name, _)| name.starts_with("listed ")).nth(index as usize);
+        let entry =
+            values.iter().filter(|(name, _)| name.starts_with("listed ")).nth(index as usize);
         entry.map(|(name, value)| (name.clone(), value.clone())).ok_or(ERROR_NO_MORE_ITEMS)
     }
     fn key_at(&self, key: usize, index: u32) -> Result<(String, u64), u32> {
@@ -116,10 +122,19 @@ fn errors_and_keys_pass_through() {
         Err(ERROR_INTERNAL_ERROR),
         "a host panic is caught at the FFI boundary"
     );
-    assert_eq!((host_client.key_at(1, 0), host_client.key_at(1, 1)), (Ok("only".into()), Err(ERROR_NO_MORE_ITEMS)));
+    assert_eq!(
+        (host_client.key_at(1, 0), host_client.key_at(1, 1)),
+        (Ok("only".into()), Err(ERROR_NO_MORE_ITEMS))
+    );
     assert_eq!(host_client.create_event(), Ok(9));
-    assert_eq!((host_client.set_event(9), host_client.set_event(8)), (Ok(()), Err(ERROR_GEN_FAILURE)));
-    assert_eq!((host_client.close_event(9), host_client.close_event(8)), (Ok(()), Err(ERROR_GEN_FAILURE)));
+    assert_eq!(
+        (host_client.set_event(9), host_client.set_event(8)),
+        (Ok(()), Err(ERROR_GEN_FAILURE))
+    );
+    assert_eq!(
+        (host_client.close_event(9), host_client.close_event(8)),
+        (Ok(()), Err(ERROR_GEN_FAILURE))
+    );
     host_client.set_last_error(77);
     assert_eq!(*HOST.last_error.lock().unwrap(), 77);
 }
@@ -129,8 +144,14 @@ fn enumerates_values() {
     for (name, data) in [("listed a", vec![]), ("listed b", vec![1; 1000])] {
         client().set_value(1, name, &Value { kind: REG_BINARY, data }).unwrap();
     }
-    assert_eq!(client().value_at(1, 0), Ok(("listed a".into(), Value { kind: REG_BINARY, data: vec![] })));
-    assert_eq!(client().value_at(1, 1), Ok(("listed b".into(), Value { kind: REG_BINARY, data: vec![1; 1000] })));
+    assert_eq!(
+        client().value_at(1, 0),
+        Ok(("listed a".into(), Value { kind: REG_BINARY, data: vec![] }))
+    );
+    assert_eq!(
+        client().value_at(1, 1),
+        Ok(("listed b".into(), Value { kind: REG_BINARY, data: vec![1; 1000] }))
+    );
     assert_eq!(client().value_at(1, 2), Err(ERROR_NO_MORE_ITEMS));
 }
 
@@ -143,9 +164,14 @@ fn invalid_arguments_return_error_codes() {
     let create = TABLE.ClusterRegCreateKey.unwrap();
     let mut opened: HKEY = null_mut();
     let (mut kind, mut size, mut data) = (0, 2, [0u8; 4]);
-    // SAFETY: text is NUL-terminated or NULL; every other pointer is NULL or ours, with its size beside it.
+    // SAFETY: text is NUL-terminated or NULL; every other pointer is NULL or ours, with its size
+    // beside it.
     unsafe {
-        assert_eq!(open(key, std::ptr::null(), 0, &mut opened), ERROR_INVALID_PARAMETER as LONG, "a path is needed");
+        assert_eq!(
+            open(key, std::ptr::null(), 0, &mut opened),
+            ERROR_INVALID_PARAMETER as LONG,
+            "a path is needed"
+        );
         assert_eq!(
             open(key, name.as_ptr(), 0, null_mut()),
             ERROR_INVALID_PARAMETER as LONG,
@@ -184,11 +210,17 @@ fn invalid_arguments_return_error_codes() {
         // A name of four characters needs room for five.
         let mut text = [0xFFFFu16; 5];
         let mut units = 4;
-        assert_eq!((enum_key(key, 0, text.as_mut_ptr(), &mut units, null_mut()), units), (ERROR_MORE_DATA as LONG, 4));
+        assert_eq!(
+            (enum_key(key, 0, text.as_mut_ptr(), &mut units, null_mut()), units),
+            (ERROR_MORE_DATA as LONG, 4)
+        );
         units = 5;
         assert_eq!((enum_key(key, 0, text.as_mut_ptr(), &mut units, null_mut()), units), (0, 4));
         assert_eq!(wide::read(text.as_ptr()), Some("only".into()));
-        assert_eq!(enum_key(key, 0, null_mut(), &mut units, null_mut()), ERROR_INVALID_PARAMETER as LONG);
+        assert_eq!(
+            enum_key(key, 0, null_mut(), &mut units, null_mut()),
+            ERROR_INVALID_PARAMETER as LONG
+        );
     }
 }
 
@@ -207,7 +239,11 @@ fn accepts_older_and_newer_table_versions() {
     fn check(size: u32, version: u32, code: Option<u32>) {
         let table = HostTable { size, version, ..HostTable::EMPTY };
         // SAFETY: the table has at least the bytes of this version, whatever it says.
-        assert_eq!(unsafe { HostClient::new(&table) }.err(), code, "size {size}, version {version}");
+        assert_eq!(
+            unsafe { HostClient::new(&table) }.err(),
+            code,
+            "size {size}, version {version}"
+        );
     }
     let size = HostTable::EMPTY.size;
     check(size, HOST_TABLE_VERSION, None);
@@ -220,7 +256,11 @@ fn accepts_older_and_newer_table_versions() {
     let mut short = HostTable { size: HOST_TABLE_V1_BYTES as u32 + 7, version: 1, ..TABLE };
     // SAFETY: the table is whole, whatever it says.
     let host_client = unsafe { HostClient::new(&short) }.unwrap();
-    assert_eq!(host_client.guard_call("OnlineClusterResource", 0), Ok(()), "a version 1 table has no guard");
+    assert_eq!(
+        host_client.guard_call("OnlineClusterResource", 0),
+        Ok(()),
+        "a version 1 table has no guard"
+    );
     assert_eq!(host_client.worker_token(), 0);
     short.size = size;
     // SAFETY: as above.

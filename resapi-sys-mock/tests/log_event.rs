@@ -13,9 +13,17 @@ fn formats_every_kind_of_insert() {
     set_sink(|handle, level, line| LINES.lock().unwrap().push((handle, level, line.to_owned())));
     let name = wide::to_units("Größe");
     let encode = |format: &str| wide::to_units(format);
-    let formats = ["nothing", "%1", "%2!u! %1", "%1!*.*s!|%4!d!", "%1!hs! 100%%", "%1 %2 %3 %4 %5 %6 %7 %8 %9 %10!u!"]
-        .map(encode);
-    // SAFETY: every format is NUL-terminated and followed by the inserts that it asks for; NULL is allowed.
+    let formats = [
+        "nothing",
+        "%1",
+        "%2!u! %1",
+        "%1!*.*s!|%4!d!",
+        "%1!hs! 100%%",
+        "%1 %2 %3 %4 %5 %6 %7 %8 %9 %10!u!",
+    ]
+    .map(encode);
+    // SAFETY: every format is NUL-terminated and followed by the inserts that it asks for; NULL is
+    // allowed.
     unsafe {
         LOG_EVENT(1, LOG_WARNING, formats[0].as_ptr());
         LOG_EVENT(2, LOG_WARNING, formats[1].as_ptr(), name.as_ptr());
@@ -31,7 +39,13 @@ fn formats_every_kind_of_insert() {
     let texts: Vec<_> = lines.iter().map(|(_, _, line)| line.as_str()).collect();
     let nine = ["Größe"; 9].join(" ");
     let ten = format!("{nine} 10");
-    assert_eq!(texts, ["nothing", "Größe", "5007 Größe", "    Gr|-3", "narrow 100%", &ten, "", "(null)"]);
-    assert_eq!(lines.iter().map(|(handle, _, _)| *handle).collect::<Vec<_>>(), [1, 2, 3, 4, 5, 6, 7, 8]);
+    assert_eq!(
+        texts,
+        ["nothing", "Größe", "5007 Größe", "    Gr|-3", "narrow 100%", &ten, "", "(null)"]
+    );
+    assert_eq!(
+        lines.iter().map(|(handle, _, _)| *handle).collect::<Vec<_>>(),
+        [1, 2, 3, 4, 5, 6, 7, 8]
+    );
     assert!(lines.iter().all(|(_, level, _)| *level == LOG_WARNING));
 }

@@ -1,4 +1,5 @@
-//! The binary property list: the worked example of the reference byte for byte, round trips, and bytes from anybody.
+//! The binary property list: the worked example of the reference byte for byte, round trips, and
+//! bytes from anybody.
 
 use proptest::prelude::*;
 use resapi_sys_mock::property_list::{self, Format, ListError, ListErrorKind, Value, syntax};
@@ -10,8 +11,11 @@ fn matches_reference_example() {
     let mut expected = Vec::new();
     let mut hex = |text: &str| {
         let digits: Vec<u8> = text.bytes().filter(u8::is_ascii_hexdigit).collect();
-        expected
-            .extend(digits.chunks(2).map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap()));
+        expected.extend(
+            digits
+                .chunks(2)
+                .map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap()),
+        );
     };
     hex("02000000 03000400 12000000");
     hex("5000 7200 6900 6f00 7200 6900 7400 7900 0000 0000");
@@ -21,13 +25,19 @@ fn matches_reference_example() {
     hex("03000100 06000000 61006200 0000 0000 00000000");
     assert_eq!(expected.len(), 100);
 
-    let built = property_list::build([("Priority", Value::Dword(3000)), ("Description", Value::Sz("ab".into()))]);
+    let built = property_list::build([
+        ("Priority", Value::Dword(3000)),
+        ("Description", Value::Sz("ab".into())),
+    ]);
     assert_eq!(built, expected);
 
     let list = property_list::parse(&expected).unwrap();
     assert_eq!(list.len(), 2);
     assert_eq!((list[0].name.as_str(), list[0].value()), ("Priority", Ok(Value::Dword(3000))));
-    assert_eq!((list[1].name.as_str(), list[1].value()), ("Description", Ok(Value::Sz("ab".into()))));
+    assert_eq!(
+        (list[1].name.as_str(), list[1].value()),
+        ("Description", Ok(Value::Sz("ab".into())))
+    );
     assert_eq!((list[0].first().offset, list[1].first().offset), (32, 80));
     assert!(property_list::find(&list, "pRIORITY").is_some());
     assert!(property_list::find(&list, "Name").is_none());
@@ -73,7 +83,10 @@ fn several_values_per_name_and_value_lists() {
     let values = vec![Value::Dword(1), Value::Sz("b".into())];
     let bytes = property_list::build_lists([("P", values.clone())]);
     let list = property_list::parse(&bytes).unwrap();
-    assert_eq!(list[0].values.iter().map(|entry| entry.value().unwrap()).collect::<Vec<_>>(), values);
+    assert_eq!(
+        list[0].values.iter().map(|entry| entry.value().unwrap()).collect::<Vec<_>>(),
+        values
+    );
     let bytes = property_list::build_values(&values);
     assert_eq!(property_list::parse_values(&bytes).unwrap().len(), 2);
     assert_eq!(property_list::parse_values(&[0, 0, 0, 0]).unwrap(), []);
@@ -108,9 +121,14 @@ fn malformed_lists_report_the_offset() {
     // The length of the first name, after the property count and the syntax of the name.
     oversized[8..12].copy_from_slice(&u32::MAX.to_le_bytes());
     check(&oversized, 12, Truncated, "a value is longer than the list");
-    let short_number =
-        property_list::build([("P", Value::Other { syntax: Format::Dword.list_value(), data: vec![1] })]);
-    assert_eq!(property_list::parse(&short_number).unwrap()[0].value().unwrap_err().win32(), ERROR_INVALID_DATA);
+    let short_number = property_list::build([(
+        "P",
+        Value::Other { syntax: Format::Dword.list_value(), data: vec![1] },
+    )]);
+    assert_eq!(
+        property_list::parse(&short_number).unwrap()[0].value().unwrap_err().win32(),
+        ERROR_INVALID_DATA
+    );
 }
 
 #[test]

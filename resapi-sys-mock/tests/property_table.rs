@@ -1,15 +1,19 @@
-//! Property tables and parameter blocks, as `libresutils` uses them: C tables, an in-memory store, and every rule of
-//! reference 04.4 and 08.4 that can be checked without a cluster. Runs under Miri.
+//! Property tables and parameter blocks, as `libresutils` uses them: C tables, an in-memory store,
+//! and every rule of reference 04.4 and 08.4 that can be checked without a cluster. Runs under
+//! Miri.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use resapi_sys_mock::abi::{
-    LPWSTR, REG_BINARY, REG_DWORD, REG_SZ, RESUTIL_LARGEINT_DATA, RESUTIL_PROPERTY_ITEM, RESUTIL_PROPERTY_ITEM_0,
+    LPWSTR, REG_BINARY, REG_DWORD, REG_SZ, RESUTIL_LARGEINT_DATA, RESUTIL_PROPERTY_ITEM,
+    RESUTIL_PROPERTY_ITEM_0,
 };
 use resapi_sys_mock::export::memory;
 use resapi_sys_mock::property_list::{self, Format, Value};
-use resapi_sys_mock::property_table::{Store, StoredValue, Table, ValidatedProperty, parameter_block};
+use resapi_sys_mock::property_table::{
+    Store, StoredValue, Table, ValidatedProperty, parameter_block,
+};
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::{
     ERROR_BAD_ARGUMENTS, ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER,
@@ -63,22 +67,31 @@ fn raw_table() -> RawTable {
     texts.push("a\0b\0\0".encode_utf16().collect());
     texts.push(wide::to_units("/default"));
     let mut item =
-        |index: usize, format: Format, offset: usize, range: (u32, u32), flags: u32, default| RESUTIL_PROPERTY_ITEM {
-            Name: texts[index].as_mut_ptr(),
-            KeyName: std::ptr::null_mut(),
-            Format: format as u32,
-            Anonymous: default,
-            Minimum: range.0,
-            Maximum: range.1,
-            Flags: flags,
-            Offset: offset as u32,
+        |index: usize, format: Format, offset: usize, range: (u32, u32), flags: u32, default| {
+            RESUTIL_PROPERTY_ITEM {
+                Name: texts[index].as_mut_ptr(),
+                KeyName: std::ptr::null_mut(),
+                Format: format as u32,
+                Anonymous: default,
+                Minimum: range.0,
+                Maximum: range.1,
+                Flags: flags,
+                Offset: offset as u32,
+            }
         };
     let number = |default: u32| RESUTIL_PROPERTY_ITEM_0 { DefaultPtr: default as usize };
     let no_default = RESUTIL_PROPERTY_ITEM_0 { DefaultPtr: 0 };
     let mut items = vec![
         item(0, Format::Sz, std::mem::offset_of!(Block, path), (0, 0), REQUIRED, no_default),
         item(1, Format::Dword, std::mem::offset_of!(Block, port), (1, 65_535), 0, number(80)),
-        item(2, Format::Long, std::mem::offset_of!(Block, offset), (-10_i32 as u32, 10), SIGNED, number(-5_i32 as u32)),
+        item(
+            2,
+            Format::Long,
+            std::mem::offset_of!(Block, offset),
+            (-10_i32 as u32, 10),
+            SIGNED,
+            number(-5_i32 as u32),
+        ),
         item(3, Format::Binary, std::mem::offset_of!(Block, blob), (0, 0), 0, no_default),
         item(4, Format::MultiSz, std::mem::offset_of!(Block, list), (10, 0), 0, no_default),
         item(5, Format::LargeInteger, std::mem::offset_of!(Block, large), (0, 0), 0, no_default),
@@ -114,7 +127,12 @@ impl Store for MemoryStore {
         Ok(())
     }
     fn list_values(&self) -> Result<Vec<StoredValue>, u32> {
-        Ok(self.0.borrow().iter().map(|(name, (kind, bytes))| (name.clone(), *kind, bytes.clone())).collect())
+        Ok(self
+            .0
+            .borrow()
+            .iter()
+            .map(|(name, (kind, bytes))| (name.clone(), *kind, bytes.clone()))
+            .collect())
     }
 }
 
@@ -123,7 +141,8 @@ fn missing_values_use_defaults() {
     let raw = raw_table();
     let key = MemoryStore::default();
     let table = parse_table(&raw);
-    let values: BTreeMap<String, Value> = table.values(&key).expect("readable").into_iter().collect();
+    let values: BTreeMap<String, Value> =
+        table.values(&key).expect("readable").into_iter().collect();
     let check = |name: &str, expected: Value| assert_eq!(values[name], expected, "{name}");
     check("Path", Value::Sz(String::new()));
     check("Port", Value::Dword(80));
@@ -169,13 +188,17 @@ fn lists_are_verified_against_the_table() {
     check("Other", Value::Dword(2), true, Ok(()));
     assert_eq!(table.verify(false, None).map(drop), Err(ERROR_INVALID_DATA));
     assert_eq!(table.verify(false, Some(&[])).map(drop), Err(ERROR_INSUFFICIENT_BUFFER));
-    let full_list = property_list::build([("Port", Value::Dword(1)), ("Path", Value::Sz("x".into()))]);
+    let full_list =
+        property_list::build([("Port", Value::Dword(1)), ("Path", Value::Sz("x".into()))]);
     for end in 0..full_list.len() {
         let code = table.verify(false, Some(&full_list[..end])).expect_err("cut short");
         assert!(code == ERROR_INSUFFICIENT_BUFFER || code == ERROR_INVALID_DATA, "{end}: {code}");
     }
     // An empty value deletes the property, for formats that allow it.
-    let deletion = property_list::build([("Path", Value::Other { syntax: Format::Sz.list_value(), data: Vec::new() })]);
+    let deletion = property_list::build([(
+        "Path",
+        Value::Other { syntax: Format::Sz.list_value(), data: Vec::new() },
+    )]);
     let checked = table.verify(false, Some(&deletion)).expect("may be deleted");
     assert_eq!(checked[0].value, None);
 }
@@ -211,24 +234,29 @@ fn blocks_are_written_duplicated_and_freed() {
     ];
     for (name, value) in &values {
         // SAFETY: the block is as large as the table says.
-        unsafe { parameter_block::write(table.find(name).expect("known"), target, Some(value)) }.expect("memory");
+        unsafe { parameter_block::write(table.find(name).expect("known"), target, Some(value)) }
+            .expect("memory");
     }
     assert_eq!((first.port, first.offset, first.blob_bytes, first.list_bytes), (8080, -3, 3, 6));
     assert_eq!((first.large, first.word), (-1, 7));
     let mut second = EMPTY;
     // SAFETY: both blocks are as large as the table says.
-    unsafe { parameter_block::duplicate(&table, (&raw mut second).cast(), target) }.expect("memory");
+    unsafe { parameter_block::duplicate(&table, (&raw mut second).cast(), target) }
+        .expect("memory");
     assert!(second.path != first.path && second.blob != first.blob);
     for (name, value) in &values {
         // SAFETY: as above.
-        let (actual, is_present) =
-            unsafe { parameter_block::read(table.find(name).expect("known"), (&raw const second).cast()) };
+        let (actual, is_present) = unsafe {
+            parameter_block::read(table.find(name).expect("known"), (&raw const second).cast())
+        };
         assert!(is_present && actual == *value, "{name}: {actual:?}");
     }
     // Pointers shared with the other block are not freed.
     let mut third = second;
     // SAFETY: as above; `third` shares everything with `second`.
-    unsafe { parameter_block::release(&table, (&raw mut third).cast(), (&raw const second).cast()) };
+    unsafe {
+        parameter_block::release(&table, (&raw mut third).cast(), (&raw const second).cast())
+    };
     assert_eq!(third.path, second.path);
     // SAFETY: as above; nobody uses the texts any more.
     unsafe {

@@ -1,5 +1,5 @@
-//! Sizes, offsets and numbers of the ABI against two independent sources: the published bindings of the real headers,
-//! and the figures of the reference (01.2, 01.4).
+//! Sizes, offsets and numbers of the ABI against two independent sources: the published bindings of
+//! the real headers, and the figures of the reference (01.2, 01.4).
 
 use std::mem::{offset_of, size_of};
 
@@ -66,11 +66,16 @@ fn offsets_match_reference() {
     ];
     check("RESOURCE_STATUS_EX", &status_ex, &[0, 4, 8, 16, 20, 24]);
     check("CLRES_FUNCTION_TABLE", &[offset_of!(CLRES_FUNCTION_TABLE, Anonymous)], &[8]);
-    let sizes = [CLRES_V1_FUNCTION_SIZE, CLRES_V2_FUNCTION_SIZE, CLRES_V3_FUNCTION_SIZE, CLRES_V4_FUNCTION_SIZE];
+    let sizes = [
+        CLRES_V1_FUNCTION_SIZE,
+        CLRES_V2_FUNCTION_SIZE,
+        CLRES_V3_FUNCTION_SIZE,
+        CLRES_V4_FUNCTION_SIZE,
+    ];
     assert_eq!(sizes, [88, 96, 96, 112]);
     assert_eq!(size_of::<CLUS_RESOURCE_CLASS_INFO>(), size_of::<real::CLUS_RESOURCE_CLASS_INFO>());
-    // HostTable is Wolfden's own: two u32s, twelve functions, and eleven more since version 1. Existing libraries rely on
-    // this layout.
+    // HostTable is Wolfden's own: two u32s, twelve functions, and eleven more since version 1.
+    // Existing libraries rely on this layout.
     assert_eq!(size_of::<HostTable>(), 8 + 23 * 8);
     assert_eq!(HOST_TABLE_V1_BYTES, 8 + 12 * 8);
     assert_eq!(offset_of!(HostTable, GuardCall), HOST_TABLE_V1_BYTES);
@@ -182,7 +187,10 @@ fn formats_and_syntaxes_match_sdk() {
     check(Format::ULargeInteger.list_value(), real::CLUSPROP_SYNTAX_LIST_VALUE_ULARGE_INTEGER);
     check(Format::Long.list_value(), real::CLUSPROP_SYNTAX_LIST_VALUE_LONG);
     check(Format::ExpandedSz.list_value(), real::CLUSPROP_SYNTAX_LIST_VALUE_EXPANDED_SZ);
-    check(Format::SecurityDescriptor.list_value(), real::CLUSPROP_SYNTAX_LIST_VALUE_SECURITY_DESCRIPTOR);
+    check(
+        Format::SecurityDescriptor.list_value(),
+        real::CLUSPROP_SYNTAX_LIST_VALUE_SECURITY_DESCRIPTOR,
+    );
     check(Format::LargeInteger.list_value(), real::CLUSPROP_SYNTAX_LIST_VALUE_LARGE_INTEGER);
     check(Format::Word.list_value(), real::CLUSPROP_SYNTAX_LIST_VALUE_WORD);
     check(Format::FileTime.list_value(), real::CLUSPROP_SYNTAX_LIST_VALUE_FILETIME);

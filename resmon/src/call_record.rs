@@ -1,9 +1,10 @@
 //! Records in-progress library calls in a file that can be read after this process crashes.
 //!
-//! The real monitor shares memory with the Cluster service (reference 01.7, MONITOR_STATE) for the same purpose: to
-//! identify the library and entry point that crashed the process. A call takes a slot in the file on entry and clears
-//! it on return, so the slots left after a crash are the calls that were in progress. A slot costs one write to the
-//! page cache; nothing is flushed, because the file need not survive a reboot.
+//! The real monitor shares memory with the Cluster service (reference 01.7, MONITOR_STATE) for the
+//! same purpose: to identify the library and entry point that crashed the process. A call takes a
+//! slot in the file on entry and clears it on return, so the slots left after a crash are the calls
+//! that were in progress. A slot costs one write to the page cache; nothing is flushed, because the
+//! file need not survive a reboot.
 #![forbid(unsafe_code)]
 
 use std::fs::File;
@@ -78,7 +79,8 @@ struct Inner {
 pub(crate) struct Slot(usize);
 
 impl CallRecord {
-    /// Creates the file. Without it nothing is recorded, and a crash is reported without the library that caused it.
+    /// Creates the file. Without it nothing is recorded, and a crash is reported without the
+    /// library that caused it.
     pub(crate) fn open(&self, run_dir: &Path) -> std::io::Result<()> {
         let path = path(run_dir, platform::host_process_id());
         let file = platform::private_file().write(true).create(true).truncate(true).open(path)?;
@@ -97,7 +99,8 @@ impl CallRecord {
                 inner.slots.len() - 1
             }
         };
-        let resource = call_info.resource.map_or_else(|| "-".to_owned(), |id| format!("{:x}", id.0));
+        let resource =
+            call_info.resource.map_or_else(|| "-".to_owned(), |id| format!("{:x}", id.0));
         let parts = [call_info.call, &resource, &call_info.resource_type, &call_info.dll_name];
         let mut bytes = parts.join(&SEPARATOR.to_string()).into_bytes();
         bytes.resize(SLOT_BYTES, 0);
@@ -114,7 +117,8 @@ impl CallRecord {
         let Some(Slot(index)) = slot else { return };
         let mut inner = lock(&self.inner);
         if let Some(file) = &inner.file {
-            // If this fails, a later crash report lists this call in addition to the one that crashed.
+            // If this fails, a later crash report lists this call in addition to the one that
+            // crashed.
             let _ = write_at(file, &[0], (index * SLOT_BYTES) as u64);
         }
         inner.slots[index] = false;
@@ -158,10 +162,18 @@ mod tests {
         let third = record.begin(&call_info_for("ResourceTypeControl", None));
         assert!(first.is_some() && third.is_some());
         let calls = take(dir.path(), std::process::id());
-        let summary: Vec<_> = calls.iter().map(|call| (call.call.as_str(), call.resource.map(|id| id.0))).collect();
+        let summary: Vec<_> =
+            calls.iter().map(|call| (call.call.as_str(), call.resource.map(|id| id.0))).collect();
         assert_eq!(summary, [("Online", Some(7)), ("ResourceTypeControl", None)]);
-        assert_eq!((calls[0].resource_type.as_str(), calls[0].dll_name.as_str()), ("A Type", "/x/é.so"));
-        assert_eq!(take(dir.path(), std::process::id()), [], "the file is removed by the first read");
+        assert_eq!(
+            (calls[0].resource_type.as_str(), calls[0].dll_name.as_str()),
+            ("A Type", "/x/é.so")
+        );
+        assert_eq!(
+            take(dir.path(), std::process::id()),
+            [],
+            "the file is removed by the first read"
+        );
     }
 
     #[test]

@@ -1,9 +1,10 @@
-//! Registry checkpoints of a resource: restored before Online, taken when it has come online, while it is online and
-//! when it has gone offline (reference 06.7).
+//! Registry checkpoints of a resource: restored before Online, taken when it has come online, while
+//! it is online and when it has gone offline (reference 06.7).
 //!
-//! They are stored in the cluster registry, in `Checkpoints\<resource>`: one key for each checkpoint, with the name and
-//! content of a key in the node's registry ([`LocalRegistry`]). The Cluster service adds and deletes checkpoints; the
-//! monitor that hosts the resource saves and restores the content.
+//! They are stored in the cluster registry, in `Checkpoints\<resource>`: one key for each
+//! checkpoint, with the name and content of a key in the node's registry ([`LocalRegistry`]). The
+//! Cluster service adds and deletes checkpoints; the monitor that hosts the resource saves and
+//! restores the content.
 #![forbid(unsafe_code)]
 
 use resapi_sys_mock::abi::REG_SZ;
@@ -40,7 +41,10 @@ pub(crate) enum CheckpointError {
 ///
 /// # Errors
 /// The registry's refusal.
-pub(crate) fn list(guid: &str, call_registry: RegistryFn<'_>) -> Result<Vec<StoredCheckpoint>, Refusal> {
+pub(crate) fn list(
+    guid: &str,
+    call_registry: RegistryFn<'_>,
+) -> Result<Vec<StoredCheckpoint>, Refusal> {
     let path = path(guid);
     let names = match call_registry(RegistryCall::List { path: path.clone() }) {
         Ok(RegistryResponse::Listing { subkeys, .. }) => subkeys,
@@ -48,14 +52,22 @@ pub(crate) fn list(guid: &str, call_registry: RegistryFn<'_>) -> Result<Vec<Stor
         Err(refusal) if refusal.code == ERROR_FILE_NOT_FOUND => Vec::new(),
         Err(refusal) => return Err(refusal),
     };
-    let query_text =
-        |path: &str, name: &str| match call_registry(RegistryCall::Query { path: path.into(), name: name.into() }) {
-            Ok(RegistryResponse::Value { bytes, .. }) => wide::decode(&bytes).unwrap_or_default(),
-            Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) | Err(_) => String::new(),
-        };
+    let query_text = |path: &str, name: &str| match call_registry(RegistryCall::Query {
+        path: path.into(),
+        name: name.into(),
+    }) {
+        Ok(RegistryResponse::Value { bytes, .. }) => wide::decode(&bytes).unwrap_or_default(),
+        Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) | Err(_) => {
+            String::new()
+        }
+    };
     let stored = names.into_iter().map(|name| {
         let path = format!("{path}\\{name}");
-        StoredCheckpoint { key: query_text(&path, KEY_VALUE), content: query_text(&path, CONTENT_VALUE), path }
+        StoredCheckpoint {
+            key: query_text(&path, KEY_VALUE),
+            content: query_text(&path, CONTENT_VALUE),
+            path,
+        }
     });
     Ok(stored.filter(|stored| !stored.key.is_empty()).collect())
 }
@@ -69,8 +81,8 @@ pub(crate) fn restore(stored: &[StoredCheckpoint], local: &LocalRegistry) -> Vec
     failed.collect()
 }
 
-/// Saves changed keys of this node's registry to their checkpoints; a deleted key keeps its last content. Returns an
-/// error for each that failed.
+/// Saves changed keys of this node's registry to their checkpoints; a deleted key keeps its last
+/// content. Returns an error for each that failed.
 pub(crate) fn save(
     stored: &mut [StoredCheckpoint],
     local: &LocalRegistry,
@@ -81,9 +93,16 @@ pub(crate) fn save(
         match local.export_again(&stored.key, &stored.content) {
             Ok(Some(content)) if content != stored.content => {
                 let (path, name) = (stored.path.clone(), CONTENT_VALUE.to_owned());
-                match call_registry(RegistryCall::Set { path, name, kind: REG_SZ, bytes: wide::to_bytes(&content) }) {
+                match call_registry(RegistryCall::Set {
+                    path,
+                    name,
+                    kind: REG_SZ,
+                    bytes: wide::to_bytes(&content),
+                }) {
                     Ok(_) => stored.content = content,
-                    Err(refusal) => errors.push(CheckpointError::Store { key: stored.key.clone(), refusal }),
+                    Err(refusal) => {
+                        errors.push(CheckpointError::Store { key: stored.key.clone(), refusal })
+                    }
                 }
             }
             Ok(_) => {}

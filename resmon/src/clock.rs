@@ -1,11 +1,11 @@
 //! The monitor's clock.
 //!
-//! All times in the monitor are milliseconds since its start, on the lab clock or else the system's monotonic
-//! clock. The state machines take them as
-//! arguments; only the threads of the monitor read the clock itself.
+//! All times in the monitor are milliseconds since its start, on the lab clock or else the system's
+//! monotonic clock. The state machines take them as arguments; only the threads of the monitor read
+//! the clock itself.
 //!
-//! The clock pauses while a debugger has the process stopped, so a breakpoint in a library does not count as a hung
-//! call. It does not pause when anything else stops the process.
+//! The clock pauses while a debugger has the process stopped, so a breakpoint in a library does not
+//! count as a hung call. It does not pause when anything else stops the process.
 #![forbid(unsafe_code)]
 
 use std::cell::Cell;
@@ -16,8 +16,9 @@ use wolfden_os::lab_clock::Instant;
 use crate::mutex::lock;
 use crate::{dll, platform};
 
-/// While the monitor has work, its scheduler reads the clock every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS). A
-/// gap this long between reads means that the process was stopped.
+/// While the monitor has work, its scheduler reads the clock every
+/// [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS). A gap this long between reads means that the
+/// process was stopped.
 const STOP_THRESHOLD_MS: u64 = 1_000;
 
 /// Milliseconds since the first call in this process, excluding time stopped in a debugger.
@@ -29,12 +30,13 @@ pub(crate) fn now_ms() -> u64 {
 }
 
 thread_local! {
-    /// How long this thread has waited for the Cluster service in all, apart from its waits for a processor.
+    /// How long this thread has waited for the Cluster service in all, apart from its waits for a
+    /// processor.
     static SERVICE_WAIT_MS: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Measures the time of one thread without its waits for a processor and for the Cluster service, which say nothing about
-/// the library that it runs.
+/// Measures the time of one thread without its waits for a processor and for the Cluster service,
+/// which say nothing about the library that it runs.
 pub(crate) struct Stopwatch {
     started_ms: u64,
     scheduling_delay_ms: Option<u64>,
@@ -43,7 +45,8 @@ pub(crate) struct Stopwatch {
 
 impl Stopwatch {
     pub(crate) fn start() -> Stopwatch {
-        // The clock is read first here and last at the end, so that nothing is left out that has not been counted.
+        // The clock is read first here and last at the end, so that nothing is left out that has
+        // not been counted.
         let started_ms = now_ms();
         let scheduling_delay_ms = platform::scheduling_delay_ms();
         Stopwatch { started_ms, scheduling_delay_ms, service_wait_ms: SERVICE_WAIT_MS.get() }
@@ -56,7 +59,9 @@ impl Stopwatch {
         }
         let delays = platform::scheduling_delay_ms().zip(self.scheduling_delay_ms);
         let delay_ms = delays.map_or(0, |(now, before)| now.saturating_sub(before));
-        now_ms().saturating_sub(self.started_ms + delay_ms + SERVICE_WAIT_MS.get() - self.service_wait_ms)
+        now_ms().saturating_sub(
+            self.started_ms + delay_ms + SERVICE_WAIT_MS.get() - self.service_wait_ms,
+        )
     }
 }
 

@@ -1,4 +1,5 @@
-//! The service's end of a monitor's connection, for programs that host a monitor without a cluster: `cluster dll test`, and tests.
+//! The service's end of a monitor's connection, for programs that host a monitor without a cluster:
+//! `cluster dll test`, and tests.
 
 use std::io::{self, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -9,7 +10,9 @@ use std::time::{Duration, Instant};
 use wolfden_api::Refusal;
 use wolfden_os::admission::blocking;
 
-use crate::protocol::{FRAMES, FromMonitor, HELLO_FRAMES, RegistryCall, RegistryResponse, ToMonitor, VERSION};
+use crate::protocol::{
+    FRAMES, FromMonitor, HELLO_FRAMES, RegistryCall, RegistryResponse, ToMonitor, VERSION,
+};
 
 /// The default lease. It is long, so that it does not expire on a busy machine.
 pub const LEASE_MS: u64 = 60_000;
@@ -47,16 +50,25 @@ impl MonitorConnection {
     /// # Errors
     /// If none connects in time, or it speaks another version of the protocol.
     pub fn accept(listener: &TcpListener, token: String) -> io::Result<MonitorConnection> {
-        let authenticate = move |connection: &blocking::Connection| match HELLO_FRAMES.read(connection) {
-            Ok(Some(FromMonitor::Hello { version, token: received, process_id })) if received == token => {
-                Some((version, process_id))
-            }
-            _ => None,
-        };
+        let authenticate =
+            move |connection: &blocking::Connection| match HELLO_FRAMES.read(connection) {
+                Ok(Some(FromMonitor::Hello { version, token: received, process_id }))
+                    if received == token =>
+                {
+                    Some((version, process_id))
+                }
+                _ => None,
+            };
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        let problem = match blocking::accept_one(listener, authenticate, |_| Instant::now() < deadline)? {
-            Some((socket, (VERSION, process_id))) => return Ok(MonitorConnection { socket, process_id }),
-            Some((_, (version, _))) => format!("the monitor speaks version {version}, this program {VERSION}"),
+        let problem = match blocking::accept_one(listener, authenticate, |_| {
+            Instant::now() < deadline
+        })? {
+            Some((socket, (VERSION, process_id))) => {
+                return Ok(MonitorConnection { socket, process_id });
+            }
+            Some((_, (version, _))) => {
+                format!("the monitor speaks version {version}, this program {VERSION}")
+            }
             None => format!("the monitor did not connect within {} s", CONNECT_TIMEOUT.as_secs()),
         };
         Err(io::Error::other(problem))
@@ -64,7 +76,12 @@ impl MonitorConnection {
 
     /// Completes the handshake, as the node `n1`, `n2` and so on.
     pub fn welcome(&self, node_id: u32, shared_dir: PathBuf, run_dir: PathBuf) {
-        self.send(&ToMonitor::Welcome { node: format!("n{node_id}"), node_id, shared_dir, run_dir });
+        self.send(&ToMonitor::Welcome {
+            node: format!("n{node_id}"),
+            node_id,
+            shared_dir,
+            run_dir,
+        });
     }
 
     /// Sends a message. A monitor that has exited is noticed by the wait that follows.
@@ -75,7 +92,8 @@ impl MonitorConnection {
         }
     }
 
-    /// Waits for the next message that `service` does not handle; `None` when the connection has ended.
+    /// Waits for the next message that `service` does not handle; `None` when the connection has
+    /// ended.
     pub fn receive(&self, service: &impl Service) -> Option<FromMonitor> {
         while let Ok(Some(message)) = FRAMES.read(&self.socket) {
             match message {
@@ -83,7 +101,10 @@ impl MonitorConnection {
                     service.grant_lease(stamp).iter().for_each(|lease| self.send(lease))
                 }
                 FromMonitor::Registry { request, call } => {
-                    self.send(&ToMonitor::RegistryResponse { request, response: service.call_registry(call) });
+                    self.send(&ToMonitor::RegistryResponse {
+                        request,
+                        response: service.call_registry(call),
+                    });
                 }
                 other => {
                     if let Some(message) = service.intercept(other) {
@@ -92,20 +113,27 @@ impl MonitorConnection {
                 }
             }
         }
-        // Under Wine, a monitor that closes its side does not wake its own blocked read; closing ours does.
+        // Under Wine, a monitor that closes its side does not wake its own blocked read; closing
+        // ours does.
         let _ = self.socket.shutdown(Shutdown::Both);
         None
     }
 
-    /// Receives on a new thread, so that the monitor is served while the caller does something else.
+    /// Receives on a new thread, so that the monitor is served while the caller does something
+    /// else.
     ///
     /// # Errors
     /// If the socket cannot be duplicated.
-    pub fn serve(&self, service: impl Service + Send + 'static) -> io::Result<Receiver<FromMonitor>> {
-        let reader = MonitorConnection { socket: self.socket.try_clone()?, process_id: self.process_id };
+    pub fn serve(
+        &self,
+        service: impl Service + Send + 'static,
+    ) -> io::Result<Receiver<FromMonitor>> {
+        let reader =
+            MonitorConnection { socket: self.socket.try_clone()?, process_id: self.process_id };
         let (sender, inbox) = mpsc::channel();
         std::thread::spawn(move || {
-            std::iter::from_fn(|| reader.receive(&service)).all(|message| sender.send(message).is_ok())
+            std::iter::from_fn(|| reader.receive(&service))
+                .all(|message| sender.send(message).is_ok())
         });
         Ok(inbox)
     }

@@ -1,14 +1,15 @@
-//! Everything that a monitor decides about one resource, as a pure state machine: the queue of jobs, which of them may
-//! begin, polling, time limits, locked mode and the quorum device.
+//! Everything that a monitor decides about one resource, as a pure state machine: the queue of
+//! jobs, which of them may begin, polling, time limits, locked mode and the quorum device.
 //!
-//! An [`Instance`] receives the service's messages, the results of entry points, the library's callbacks and the time.
-//! It calls nothing: a [`Resource`](crate::resource::Resource) runs its [`Job`]s one at a time and executes its
-//! [`Output`]s. Terminate does not wait for its turn, and may overlap all entry points but Open and Close (reference
-//! 01.3). What results and status reports mean is decided by [`InstanceState`].
+//! An [`Instance`] receives the service's messages, the results of entry points, the library's
+//! callbacks and the time. It calls nothing: a [`Resource`](crate::resource::Resource) runs its
+//! [`Job`]s one at a time and executes its [`Output`]s. Terminate does not wait for its turn, and
+//! may overlap all entry points but Open and Close (reference 01.3). What results and status
+//! reports mean is decided by [`InstanceState`].
 //!
-//! How Terminate interrupts a call: (1) Online runs as a job; (2) Terminate is requested, the phase becomes
-//! Terminating, and a second thread calls Terminate; (3) whichever returns first, no job begins before Terminate has
-//! returned; (4) Online's late result is dropped.
+//! How Terminate interrupts a call: (1) Online runs as a job; (2) Terminate is requested, the phase
+//! becomes Terminating, and a second thread calls Terminate; (3) whichever returns first, no job
+//! begins before Terminate has returned; (4) Online's late result is dropped.
 #![forbid(unsafe_code)]
 
 use std::collections::VecDeque;
@@ -75,7 +76,8 @@ pub(crate) enum ConcurrentCall {
     Terminate { must_release_first: bool },
     /// Ends in [`Instance::on_cancel_returned`].
     Cancel,
-    /// A Release of this generation that aborts Arbitrate. Ends in [`Instance::on_concurrent_release_returned`].
+    /// A Release of this generation that aborts Arbitrate. Ends in
+    /// [`Instance::on_concurrent_release_returned`].
     Release(u64),
     /// A Release that the service did not request. Ends in [`Instance::on_device_abandoned`].
     AbandonDevice,
@@ -89,7 +91,8 @@ pub(crate) enum Output {
     Start(ConcurrentCall),
     /// Stop watching this event handle.
     UnwatchEvent(usize),
-    /// The instance has ended, and its id may be opened again. Comes before the status that says so.
+    /// The instance has ended, and its id may be opened again. Comes before the status that says
+    /// so.
     Closed,
 }
 
@@ -162,8 +165,8 @@ impl Instance {
 
     // ---- the service ----
 
-    /// Handles a message that is addressed to this resource or its library. Those for the monitor as a whole are
-    /// ignored.
+    /// Handles a message that is addressed to this resource or its library. Those for the monitor
+    /// as a whole are ignored.
     pub(crate) fn receive(&mut self, message: ToMonitor) {
         match message {
             ToMonitor::Call { generation, entry, arguments, .. } => {
@@ -175,7 +178,9 @@ impl Instance {
             ToMonitor::Probe { request, code, input, output_bytes, .. } => {
                 self.enqueue_control(request, Job::Probe { request, code, input, output_bytes });
             }
-            ToMonitor::Reload { dll_name } if dll_name == self.resource_type.dll_name => self.enqueue(Job::Reload),
+            ToMonitor::Reload { dll_name } if dll_name == self.resource_type.dll_name => {
+                self.enqueue(Job::Reload)
+            }
             ToMonitor::Reload { .. }
             | ToMonitor::Welcome { .. }
             | ToMonitor::TypeControl { .. }
@@ -203,7 +208,8 @@ impl Instance {
                 self.abort_arbitration();
                 self.step(|state| state.request_terminate(generation));
             }
-            // The outcome is up to the library: the cancelled call, or its last status report, tells how it ended.
+            // The outcome is up to the library: the cancelled call, or its last status report,
+            // tells how it ended.
             EntryPoint::Cancel => {
                 let is_in_progress = self.state.is_active() && self.state.phase() != Phase::Online;
                 if is_in_progress && self.state.generation() == generation {
@@ -232,7 +238,8 @@ impl Instance {
     pub(crate) fn tick(&mut self) {
         let now = self.now;
         self.step(|state| state.tick(now));
-        if let Some(poll) = self.poll_clock.as_mut().and_then(|poll_clock| poll_clock.take_due(now)) {
+        if let Some(poll) = self.poll_clock.as_mut().and_then(|poll_clock| poll_clock.take_due(now))
+        {
             self.queue.push_back(Job::Poll(poll));
         }
         self.report_details();
@@ -254,7 +261,8 @@ impl Instance {
         self.step(InstanceState::on_lease_lost);
     }
 
-    /// Shutdown, step 1: takes an active resource offline, or releases the quorum device of an inactive one.
+    /// Shutdown, step 1: takes an active resource offline, or releases the quorum device of an
+    /// inactive one.
     pub(crate) fn stop_gracefully(&mut self) {
         if self.state.is_active() {
             self.supersede_with(Job::Offline(self.state.generation(), Arguments::default()));
@@ -277,14 +285,16 @@ impl Instance {
 
     // ---- the queue ----
 
-    /// Dequeues the first job that may begin now; no other begins until [`Instance::on_job_finished`]. Nothing
-    /// overtakes Open and Close, nothing begins while Terminate runs, and a stopped resource comes online only under a
-    /// lease.
+    /// Dequeues the first job that may begin now; no other begins until
+    /// [`Instance::on_job_finished`]. Nothing overtakes Open and Close, nothing begins while
+    /// Terminate runs, and a stopped resource comes online only under a lease.
     pub(crate) fn take_job(&mut self, has_lease: bool) -> Option<Job> {
         let job = self.queue.remove(self.next_job_index(has_lease)?)?;
-        // What a library logs before it signals its event explains the failure that IsAlive then confirms.
+        // What a library logs before it signals its event explains the failure that IsAlive then
+        // confirms.
         let confirms_event = matches!(job, Job::Poll(_)) && self.state.is_event_signalled();
-        if !confirms_event && !matches!(job, Job::Control { .. } | Job::Probe { .. } | Job::Reload) {
+        if !confirms_event && !matches!(job, Job::Control { .. } | Job::Probe { .. } | Job::Reload)
+        {
             self.last_error.reset();
         }
         if matches!(job, Job::Arbitrate(_)) {
@@ -309,7 +319,9 @@ impl Instance {
             let may_begin = match job {
                 Job::Close(_) if self.concurrent_calls > 0 => return None,
                 Job::Open(_) | Job::Close(_) => return (index == 0).then_some(0),
-                Job::Online(..) => self.state.can_begin_online() && (has_lease || !self.is_offline_or_failed()),
+                Job::Online(..) => {
+                    self.state.can_begin_online() && (has_lease || !self.is_offline_or_failed())
+                }
                 Job::Offline(..) => self.state.can_begin_offline(),
                 Job::Arbitrate(_)
                 | Job::Release(_)
@@ -356,7 +368,10 @@ impl Instance {
         let before = self.queue.len();
         self.queue.retain(|job| !matches!(job, Job::Online(..) | Job::Offline(..)));
         if self.queue.len() < before {
-            self.log(Level::Information, "a call that had not begun was superseded by a newer request and is dropped");
+            self.log(
+                Level::Information,
+                "a call that had not begun was superseded by a newer request and is dropped",
+            );
         }
     }
 
@@ -364,7 +379,9 @@ impl Instance {
     fn reject(&mut self, job: &Job) {
         let (generation, entry) = match *job {
             Job::Poll(_) | Job::Open(_) | Job::Reload => return,
-            Job::Control { request, .. } | Job::Probe { request, .. } => return self.send(not_open_response(request)),
+            Job::Control { request, .. } | Job::Probe { request, .. } => {
+                return self.send(not_open_response(request));
+            }
             Job::Online(generation, _) => (generation, EntryPoint::Online),
             Job::Offline(generation, _) => (generation, EntryPoint::Offline),
             Job::Close(generation) => (generation, EntryPoint::Close),
@@ -392,16 +409,19 @@ impl Instance {
         self.state.attempt()
     }
 
-    /// Whether the library has nothing running and holds no device, so that the resource can be reopened in another
-    /// version of it.
+    /// Whether the library has nothing running and holds no device, so that the resource can be
+    /// reopened in another version of it.
     pub(crate) fn can_reload(&self) -> bool {
-        self.is_offline_or_failed() && self.device == DeviceState::Free && self.concurrent_calls == 0
+        self.is_offline_or_failed()
+            && self.device == DeviceState::Free
+            && self.concurrent_calls == 0
     }
 
-    /// `Some`: call Online, then [`Instance::on_attempt_returned`]. `None`: the request is answered without a call, or
-    /// Terminate has superseded it since it was dequeued.
+    /// `Some`: call Online, then [`Instance::on_attempt_returned`]. `None`: the request is answered
+    /// without a call, or Terminate has superseded it since it was dequeued.
     pub(crate) fn begin_online(&mut self, generation: u64) -> Option<Attempt> {
-        let result = self.state.can_begin_online().then(|| self.state.begin_online(self.now, generation))?;
+        let result =
+            self.state.can_begin_online().then(|| self.state.begin_online(self.now, generation))?;
         if result.is_ok() {
             self.unwatch_event();
             self.repeat_details();
@@ -411,7 +431,10 @@ impl Instance {
 
     /// Like [`Instance::begin_online`].
     pub(crate) fn begin_offline(&mut self, generation: u64) -> Option<Attempt> {
-        let result = self.state.can_begin_offline().then(|| self.state.begin_offline(self.now, generation))?;
+        let result = self
+            .state
+            .can_begin_offline()
+            .then(|| self.state.begin_offline(self.now, generation))?;
         self.on_attempt_requested(result)
     }
 
@@ -421,8 +444,14 @@ impl Instance {
         attempt
     }
 
-    /// Online or Offline returned `code`. `event` is the failure event that Online supplied, if it is being watched.
-    pub(crate) fn on_attempt_returned(&mut self, attempt: Attempt, code: u32, event: Option<usize>) {
+    /// Online or Offline returned `code`. `event` is the failure event that Online supplied, if it
+    /// is being watched.
+    pub(crate) fn on_attempt_returned(
+        &mut self,
+        attempt: Attempt,
+        code: u32,
+        event: Option<usize>,
+    ) {
         self.event = event.unwrap_or(self.event);
         let now = self.now;
         self.step(|state| state.on_call_returned(now, attempt, code));
@@ -449,19 +478,27 @@ impl Instance {
     pub(crate) fn on_last_error(&mut self, call: &str, code: u32) {
         let code = format_win32_code(code);
         if call == "IsAlive" {
-            self.last_error.record_unless_explained(&format!("{}, with the last error {code}", Cause::IsAlive));
+            self.last_error.record_unless_explained(&format!(
+                "{}, with the last error {code}",
+                Cause::IsAlive
+            ));
         }
         self.log(Level::Information, &format!("{call} left the last error {code}"));
     }
 
     pub(crate) fn on_control_returned(&mut self, request: RequestId, code: u32, output: Vec<u8>) {
-        let is_refused = !matches!(code, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED) && output.is_empty();
-        let reason = self.last_warning.take().filter(|_| is_refused).and_then(|line| refusal_reason(&line, code));
+        let is_refused =
+            !matches!(code, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED) && output.is_empty();
+        let reason = self
+            .last_warning
+            .take()
+            .filter(|_| is_refused)
+            .and_then(|line| refusal_reason(&line, code));
         self.send(FromMonitor::ControlResponse { request, code, output, reason });
     }
 
-    /// True: call Close, then [`Instance::on_closed`]. False: the resource must be terminated first, and the job is
-    /// queued again.
+    /// True: call Close, then [`Instance::on_closed`]. False: the resource must be terminated
+    /// first, and the job is queued again.
     pub(crate) fn begin_close(&mut self, generation: u64) -> bool {
         if self.state.is_active() {
             self.step(InstanceState::stop_for_close);
@@ -499,8 +536,11 @@ impl Instance {
     pub(crate) fn on_cancel_returned(&mut self, code: Option<u32>) {
         match code {
             Some(ERROR_SUCCESS) => {}
-            Some(code) => self.log(Level::Warning, &format!("Cancel answered {}", format_win32_code(code))),
-            None => self.log(Level::Information, "has no Cancel; the pending operation runs to completion"),
+            Some(code) => {
+                self.log(Level::Warning, &format!("Cancel answered {}", format_win32_code(code)))
+            }
+            None => self
+                .log(Level::Information, "has no Cancel; the pending operation runs to completion"),
         }
         self.concurrent_calls -= 1;
     }
@@ -513,7 +553,8 @@ impl Instance {
 
     // ---- the watchdog ----
 
-    /// A thread is about to enter the library; DeadlockTimeout runs until [`Instance::on_library_left`].
+    /// A thread is about to enter the library; DeadlockTimeout runs until
+    /// [`Instance::on_library_left`].
     pub(crate) fn on_library_entered(&mut self, call: &'static str) -> (CallId, CallInfo) {
         let info = CallInfo {
             resource: Some(self.id),
@@ -525,10 +566,14 @@ impl Instance {
         (self.calls.begin(self.now, info.clone()), info)
     }
 
-    /// `took_ms` is the real time spent in an entry point; `None` if the call has no limit but DeadlockTimeout.
+    /// `took_ms` is the real time spent in an entry point; `None` if the call has no limit but
+    /// DeadlockTimeout.
     pub(crate) fn on_library_left(&mut self, id: CallId, took_ms: Option<u64>) {
-        let (Some(CallInfo { call, .. }), Some(took_ms)) = (self.calls.end(id), took_ms) else { return };
-        // A slow Terminate is tolerated (reference 01.3), and Arbitrate has to watch the owner of the device (07.4).
+        let (Some(CallInfo { call, .. }), Some(took_ms)) = (self.calls.end(id), took_ms) else {
+            return;
+        };
+        // A slow Terminate is tolerated (reference 01.3), and Arbitrate has to watch the owner of
+        // the device (07.4).
         if took_ms > SLOW_CALL_MS && !matches!(call, "Terminate" | "Arbitrate") {
             self.send(FromMonitor::Slow { resource: self.id, call: call.into(), took_ms });
         }
@@ -621,7 +666,8 @@ impl Instance {
 
     // ---- outputs ----
 
-    /// Gives the lifecycle an input and executes the resulting steps. Polling runs exactly while the phase is Online.
+    /// Gives the lifecycle an input and executes the resulting steps. Polling runs exactly while
+    /// the phase is Online.
     fn step(&mut self, input: impl FnOnce(&mut InstanceState) -> Vec<Step>) {
         for step in input(&mut self.state) {
             match step {
@@ -629,7 +675,8 @@ impl Instance {
                 Step::Terminate => {
                     self.last_error.freeze();
                     let must_release_first = self.forfeit_device_if_failing();
-                    self.outputs.push(Output::Start(ConcurrentCall::Terminate { must_release_first }));
+                    self.outputs
+                        .push(Output::Start(ConcurrentCall::Terminate { must_release_first }));
                 }
                 Step::CallIsAlive => {
                     if !self.queue.contains(&Job::Poll(Poll::IsAlive)) {
@@ -660,7 +707,8 @@ impl Instance {
         let status = match status {
             Status::Failed(cause) => Status::Failed(self.last_error.explain(cause)),
             Status::OfflineDeclined { reason, .. } => {
-                let message = self.last_warning.take().map(|line| decline_message(&line)).unwrap_or_default();
+                let message =
+                    self.last_warning.take().map(|line| decline_message(&line)).unwrap_or_default();
                 Status::OfflineDeclined { reason, message }
             }
             status => status,
@@ -683,20 +731,28 @@ impl Instance {
 pub(crate) fn not_open_status(entry: &EntryPoint) -> Option<Status> {
     let code = ERROR_RESOURCE_NOT_AVAILABLE;
     Some(match entry {
-        EntryPoint::Open(_) | EntryPoint::Online | EntryPoint::Offline => Status::Failed(Cause::not_open()),
+        EntryPoint::Open(_) | EntryPoint::Online | EntryPoint::Offline => {
+            Status::Failed(Cause::not_open())
+        }
         EntryPoint::Terminate => Status::Terminated,
         EntryPoint::Close => Status::Closed,
         EntryPoint::Arbitrate => Status::Arbitrated { code },
         EntryPoint::Release => Status::Released { code },
         EntryPoint::CheckDrain => Status::DrainAnswered { code: ERROR_INVALID_FUNCTION },
-        // A resource that is not open has nothing to cancel, and gets its intervals when it is opened.
+        // A resource that is not open has nothing to cancel, and gets its intervals when it is
+        // opened.
         EntryPoint::Cancel | EntryPoint::Configure(_) => return None,
     })
 }
 
 /// The response to a control call or probe for a resource that is not open.
 pub(crate) fn not_open_response(request: RequestId) -> FromMonitor {
-    FromMonitor::ControlResponse { request, code: ERROR_RESMON_INVALID_STATE, output: Vec::new(), reason: None }
+    FromMonitor::ControlResponse {
+        request,
+        code: ERROR_RESMON_INVALID_STATE,
+        output: Vec::new(),
+        reason: None,
+    }
 }
 
 #[cfg(test)]

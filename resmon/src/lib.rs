@@ -1,17 +1,19 @@
 //! The Resource Monitor: a process that hosts resource DLLs and watches their health.
 //!
-//! Resource code never runs in the Cluster service. The service starts monitors, and each of them loads libraries of
-//! resource types (native ones through the C interface of `resapi.h`, and the types of [`clusres`] that are built in),
-//! calls their entry points one at a time per resource, polls their health, evaluates their reports and kills what
-//! hangs. A library that crashes takes down the monitor, never the service (reference 01.1).
+//! Resource code never runs in the Cluster service. The service starts monitors, and each of them
+//! loads libraries of resource types (native ones through the C interface of `resapi.h`, and the
+//! types of [`clusres`] that are built in), calls their entry points one at a time per resource,
+//! polls their health, evaluates their reports and kills what hangs. A library that crashes takes
+//! down the monitor, never the service (reference 01.1).
 //!
 //! - [`protocol`]: the messages between service and monitor. The service uses them too.
-//! - [`run`] is a monitor, [`main`] a whole program around it, so that another executable can be a monitor.
+//! - [`run`] is a monitor, [`main`] a whole program around it, so that another executable can be a
+//!   monitor.
 //! - [`virtual_monitor`] hosts resources in a test process, in virtual time.
 //!
-//! Both are drivers of the same code. `instance` is the pure state machine that decides everything about a resource, and
-//! `resource` makes the calls that it asks for; `monitor` gives them threads, a connection and the real clock. `dll` is
-//! the boundary to foreign code.
+//! Both are drivers of the same code. `instance` is the pure state machine that decides everything
+//! about a resource, and `resource` makes the calls that it asks for; `monitor` gives them threads,
+//! a connection and the real clock. `dll` is the boundary to foreign code.
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -43,35 +45,36 @@ pub use dll::simulation::SimulationExport;
 /// The exit code of a usage error.
 const EXIT_USAGE: u8 = 64;
 
-/// Resolves a registered `DllName` to a file, as a monitor would. For programs that inspect a library without a
-/// cluster.
+/// Resolves a registered `DllName` to a file, as a monitor would. For programs that inspect a
+/// library without a cluster.
 #[must_use]
 pub fn library_file(dll_name: &str) -> Option<std::path::PathBuf> {
     dll::library::find(dll_name).ok()
 }
 
-/// Whether a registered `DllName`'s file is still the version a monitor reported. `None` if it is missing or cannot be
-/// read from here. May read the whole file.
+/// Whether a registered `DllName`'s file is still the version a monitor reported. `None` if it is
+/// missing or cannot be read from here. May read the whole file.
 #[must_use]
 pub fn is_present(dll_name: &str, loaded: protocol::LibraryVersion) -> Option<bool> {
     dll::library::is_present(dll_name, loaded)
 }
 
-/// Runs a monitor: connects to the Cluster service at `address`, authenticates with `token`, and hosts resources until
-/// the service shuts it down or disconnects. Called once per process.
+/// Runs a monitor: connects to the Cluster service at `address`, authenticates with `token`, and
+/// hosts resources until the service shuts it down or disconnects. Called once per process.
 ///
-/// Returns 0 after a requested shutdown, 2 if the service rejected it, 3 if the connection was lost (the resources were
-/// stopped), or 4 on an internal error.
+/// Returns 0 after a requested shutdown, 2 if the service rejected it, 3 if the connection was lost
+/// (the resources were stopped), or 4 on an internal error.
 pub fn run(address: SocketAddr, token: String) -> ExitCode {
     monitor::connection::run(address, token, platform::built_in_types())
 }
 
-/// The program `resmon`: `arguments` are those after the program's name. To be called first in `main`, while the process has
-/// a single thread.
+/// The program `resmon`: `arguments` are those after the program's name. To be called first in
+/// `main`, while the process has a single thread.
 ///
-/// - `--connect ADDRESS` is a monitor; the token is in the environment variable [`protocol::TOKEN_VARIABLE`], and is taken
-///   out of it.
-/// - `guard ...` guards an application of a Generic Application or Generic Script resource, see [`clusres::process::process_guard::main`].
+/// - `--connect ADDRESS` is a monitor; the token is in the environment variable
+///   [`protocol::TOKEN_VARIABLE`], and is taken out of it.
+/// - `guard ...` guards an application of a Generic Application or Generic Script resource, see
+///   [`clusres::process::process_guard::main`].
 ///
 /// Returns the exit code of [`run`] or the guard, or 64 for a usage error.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
@@ -86,7 +89,9 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         #[cfg(windows)]
         Some("--hold") => return wine_session::keeper::run(),
         #[cfg(windows)]
-        Some(wolfden_generic_service::wrapper_command::SERVICE_AS_OPTION) => return platform::run_service(),
+        Some(wolfden_generic_service::wrapper_command::SERVICE_AS_OPTION) => {
+            return platform::run_service();
+        }
         Some("--connect") => match (parse_address(&mut arguments), token) {
             (Ok(address), Some(token)) => {
                 dll::verifier::init();
@@ -99,7 +104,9 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         None => UsageError::NoArguments,
     };
     eprintln!(
-        "resmon: {error}\nusage: resmon --connect ADDRESS    be a Resource Monitor (started by the Cluster service)\n       resmon guard --pid-file FILE -- PROGRAM [ARGUMENT...]"
+        "resmon: {error}\n\
+         usage: resmon --connect ADDRESS    be a Resource Monitor (started by the Cluster \
+         service)\n       resmon guard --pid-file FILE -- PROGRAM [ARGUMENT...]"
     );
     ExitCode::from(EXIT_USAGE)
 }
@@ -119,7 +126,10 @@ enum UsageError {
     NotLoopback(SocketAddr),
     #[error("unexpected argument {0}")]
     ExtraArgument(String),
-    #[error("the environment variable {} is not set; the Cluster service sets it", protocol::TOKEN_VARIABLE)]
+    #[error(
+        "the environment variable {} is not set; the Cluster service sets it",
+        protocol::TOKEN_VARIABLE
+    )]
     NoToken,
 }
 
@@ -127,7 +137,8 @@ enum UsageError {
 fn parse_address(arguments: &mut impl Iterator<Item = OsString>) -> Result<SocketAddr, UsageError> {
     let arg = arguments.next().ok_or(UsageError::NoAddress)?;
     let address = arg.to_str().and_then(|arg| arg.parse::<SocketAddr>().ok());
-    let address = address.ok_or_else(|| UsageError::InvalidAddress(arg.to_string_lossy().into_owned()))?;
+    let address =
+        address.ok_or_else(|| UsageError::InvalidAddress(arg.to_string_lossy().into_owned()))?;
     if !address.ip().is_loopback() {
         return Err(UsageError::NotLoopback(address));
     }
@@ -144,7 +155,9 @@ mod tests {
     fn check(args: &[&str], expected: Result<&str, &str>) {
         let actual = parse_address(&mut args.iter().map(OsString::from));
         match expected {
-            Ok(expected) => assert_eq!(actual.map(|address| address.to_string()), Ok(expected.to_owned())),
+            Ok(expected) => {
+                assert_eq!(actual.map(|address| address.to_string()), Ok(expected.to_owned()))
+            }
             Err(fragment) => {
                 let message = actual.expect_err(fragment).to_string();
                 assert!(message.contains(fragment), "{message} should say {fragment}");

@@ -1,14 +1,17 @@
 //! A node's own registry, as registry checkpoints see it.
 //!
-//! A resource may keep application settings outside the cluster registry and ask for a *registry checkpoint*: the key
-//! then travels with the resource (reference 06.7). On Windows that key is in the node's own registry. Here a node has two:
+//! A resource may keep application settings outside the cluster registry and ask for a *registry
+//! checkpoint*: the key then travels with the resource (reference 06.7). On Windows that key is in
+//! the node's own registry. Here a node has two:
 //!
-//! - That of its Wine prefix, for Windows programs. The keeper of the session reads and writes it ([`SessionClient`]).
-//! - The file `local-registry.reg` of the node's directory, where people and native applications can read and write keys, as
-//!   `[HKEY_LOCAL_MACHINE\...]`. Nothing watches the file: it is read when a checkpoint is taken. A file that cannot be
-//!   parsed is reported and left untouched.
+//! - That of its Wine prefix, for Windows programs. The keeper of the session reads and writes it
+//!   ([`SessionClient`]).
+//! - The file `local-registry.reg` of the node's directory, where people and native applications
+//!   can read and write keys, as `[HKEY_LOCAL_MACHINE\...]`. Nothing watches the file: it is read
+//!   when a checkpoint is taken. A file that cannot be parsed is reported and left untouched.
 //!
-//! A key is looked for in Wine's first. The text of a key from there ends with [`WINE_MARK`], and is restored to there.
+//! A key is looked for in Wine's first. The text of a key from there ends with [`WINE_MARK`], and
+//! is restored to there.
 #![forbid(unsafe_code)]
 
 use std::fs::File;
@@ -24,7 +27,8 @@ use crate::wine_session::{KeyValues, SessionClient};
 /// The name of the file.
 pub const FILE_NAME: &str = "local-registry.reg";
 
-/// The comment by which the text of a checkpoint says that its key belongs into the registry of the Wine prefix.
+/// The comment by which the text of a checkpoint says that its key belongs into the registry of the
+/// Wine prefix.
 pub const WINE_MARK: &str = "; registry: Wine";
 
 /// The run directory, in the node's directory.
@@ -49,14 +53,18 @@ impl LocalRegistry {
     /// The local registry of the node with this directory.
     #[must_use]
     pub fn for_node(directory: &Path) -> LocalRegistry {
-        LocalRegistry { file: directory.join(FILE_NAME), wine: SessionClient::new(&directory.join(RUN_DIR)) }
+        LocalRegistry {
+            file: directory.join(FILE_NAME),
+            wine: SessionClient::new(&directory.join(RUN_DIR)),
+        }
     }
 
-    /// The key and its subtree as text, for a new checkpoint; `None` if the key does not exist. Starts the node's Wine session
-    /// if it has a prefix.
+    /// The key and its subtree as text, for a new checkpoint; `None` if the key does not exist.
+    /// Starts the node's Wine session if it has a prefix.
     ///
     /// # Errors
-    /// When the file cannot be read or parsed, or Wine cannot be asked for a key that the file lacks.
+    /// When the file cannot be read or parsed, or Wine cannot be asked for a key that the file
+    /// lacks.
     pub fn export_key(&self, key: &str) -> io::Result<Option<String>> {
         let started = if self.wine.has_prefix() { self.wine.start() } else { Ok(false) };
         match self.export_again(key, "")? {
@@ -65,13 +73,16 @@ impl LocalRegistry {
         }
     }
 
-    /// The same for a checkpoint that has the text `saved`. Does not start Wine: without it, no Windows program has changed
-    /// anything.
+    /// The same for a checkpoint that has the text `saved`. Does not start Wine: without it, no
+    /// Windows program has changed anything.
     pub(crate) fn export_again(&self, key: &str, saved: &str) -> io::Result<Option<String>> {
         let is_from_wine = has_wine_mark(saved);
         let tree = self.wine.read(key, is_from_wine)?.unwrap_or_default();
         if !tree.is_empty() {
-            return Ok(Some(format!("{}{WINE_MARK}\r\n", to_local_keys(&reg_text::export(&to_hive(tree)?, key)))));
+            return Ok(Some(format!(
+                "{}{WINE_MARK}\r\n",
+                to_local_keys(&reg_text::export(&to_hive(tree)?, key))
+            )));
         }
         if is_from_wine {
             return Ok(None);
@@ -81,8 +92,9 @@ impl LocalRegistry {
         Ok(hive.key(key).map(|_| to_local_keys(&reg_text::export(&hive, key))))
     }
 
-    /// Restores a saved key, replacing its current content. Starts the node's Wine session for a key from there. A monitor
-    /// under Wine restores every key to there, since its libraries see no other registry.
+    /// Restores a saved key, replacing its current content. Starts the node's Wine session for a
+    /// key from there. A monitor under Wine restores every key to there, since its libraries see no
+    /// other registry.
     ///
     /// # Errors
     /// When the file or the text cannot be parsed, or the registry cannot be written.
@@ -109,7 +121,8 @@ impl LocalRegistry {
         std::fs::rename(&temp_path, &self.file)
     }
 
-    /// Under Wine, waits until `HKLM\Cluster` and the names that resolve are current. Native libraries see neither.
+    /// Under Wine, waits until `HKLM\Cluster` and the names that resolve are current. Native
+    /// libraries see neither.
     pub(crate) fn sync(&self) -> io::Result<()> {
         if cfg!(windows) { self.wine.sync().map(drop) } else { Ok(()) }
     }
@@ -121,9 +134,12 @@ impl LocalRegistry {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(hive),
             Err(error) => return Err(error),
         };
-        let invalid_data = |reason: String| invalid_data(format!("{}: {reason}; fix the file", self.file.display()));
+        let invalid_data = |reason: String| {
+            invalid_data(format!("{}: {reason}; fix the file", self.file.display()))
+        };
         let text = reg_text::decode(&bytes).map_err(|error| invalid_data(error.to_string()))?;
-        let batch = reg_text::import(&to_cluster_keys(&text)).map_err(|error| invalid_data(error.to_string()))?;
+        let batch = reg_text::import(&to_cluster_keys(&text))
+            .map_err(|error| invalid_data(error.to_string()))?;
         hive.apply(&batch, FileTime(0)).map_err(|error| invalid_data(error.to_string()))?;
         Ok(hive)
     }
@@ -148,7 +164,9 @@ fn has_wine_mark(text: &str) -> bool {
 fn to_hive(tree: Vec<KeyValues>) -> io::Result<Hive> {
     let mut batch = Batch::at("");
     for KeyValues { path, values } in tree {
-        batch = values.into_iter().fold(batch.create_key(path), |batch, (name, value)| batch.set_value(name, value));
+        batch = values
+            .into_iter()
+            .fold(batch.create_key(path), |batch, (name, value)| batch.set_value(name, value));
     }
     apply_to_empty_hive(&batch)
 }
@@ -176,7 +194,9 @@ fn to_cluster_keys(text: &str) -> String {
         let prefixes = KEY_PREFIXES.iter().find(|(local_prefix, _)| line.starts_with(local_prefix));
         prefixes.map_or_else(
             || line.to_owned(),
-            |(local_prefix, cluster_prefix)| format!("{cluster_prefix}{}", &line[local_prefix.len()..]),
+            |(local_prefix, cluster_prefix)| {
+                format!("{cluster_prefix}{}", &line[local_prefix.len()..])
+            },
         )
     };
     text.split_inclusive('\n').map(line).collect()
@@ -197,7 +217,10 @@ fn to_local_keys(text: &str) -> String {
 mod tests {
     use super::*;
 
-    const TEXT: &str = "Windows Registry Editor Version 5.00\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\"Port\"=dword:00000007\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App\\Sub]\r\n\"Name\"=\"x\"\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\Other]\r\n\r\n";
+    const TEXT: &str = "Windows Registry Editor Version 5.00\r\n\r\n\
+        [HKEY_LOCAL_MACHINE\\Software\\App]\r\n\"Port\"=dword:00000007\r\n\r\n\
+        [HKEY_LOCAL_MACHINE\\Software\\App\\Sub]\r\n\"Name\"=\"x\"\r\n\r\n\
+        [HKEY_LOCAL_MACHINE\\Software\\Other]\r\n\r\n";
 
     #[test]
     fn exported_key_is_restored_on_another_node() {
@@ -212,19 +235,28 @@ mod tests {
             .expect("readable")
             .expect("the key exists");
         assert!(
-            exported.contains("[HKEY_LOCAL_MACHINE\\Software\\App\\Sub]") && !exported.contains("Other"),
+            exported.contains("[HKEY_LOCAL_MACHINE\\Software\\App\\Sub]")
+                && !exported.contains("Other"),
             "{exported}"
         );
         let target = LocalRegistry::for_node(&target_dir);
-        assert_eq!(target.export_key("Software\\App").expect("a missing file is an empty registry"), None);
+        assert_eq!(
+            target.export_key("Software\\App").expect("a missing file is an empty registry"),
+            None
+        );
         target.restore("Software\\App", &exported).expect("writable");
-        assert_eq!(target.export_key("Software\\App").expect("readable").as_deref(), Some(exported.as_str()));
+        assert_eq!(
+            target.export_key("Software\\App").expect("readable").as_deref(),
+            Some(exported.as_str())
+        );
         // Local changes to the key are overwritten.
         std::fs::write(target_dir.join(FILE_NAME), TEXT.replace("Sub", "Mine")).expect("writable");
         target.restore("Software\\App", &exported).expect("writable");
         let contents = std::fs::read_to_string(target_dir.join(FILE_NAME)).expect("readable");
         assert!(
-            contents.contains("\\App\\Sub]") && !contents.contains("Mine") && contents.contains("\\Other]"),
+            contents.contains("\\App\\Sub]")
+                && !contents.contains("Mine")
+                && contents.contains("\\Other]"),
             "{contents}"
         );
     }
@@ -233,9 +265,12 @@ mod tests {
     fn key_from_wine_is_neither_restored_to_the_file_nor_replaced_from_it() {
         let dir = tempfile::tempdir().expect("a folder");
         std::fs::write(dir.path().join(FILE_NAME), TEXT).expect("writable");
-        let (registry, saved) =
-            (LocalRegistry::for_node(dir.path()), format!("{}{WINE_MARK}\r\n", TEXT.replace('7', "8")));
-        let error = registry.restore("Software\\App", &saved).expect_err("no service, so no session");
+        let (registry, saved) = (
+            LocalRegistry::for_node(dir.path()),
+            format!("{}{WINE_MARK}\r\n", TEXT.replace('7', "8")),
+        );
+        let error =
+            registry.restore("Software\\App", &saved).expect_err("no service, so no session");
         assert!(error.to_string().contains("is not running"), "{error}");
         assert_eq!(std::fs::read_to_string(dir.path().join(FILE_NAME)).expect("readable"), TEXT);
         assert_eq!(registry.export_again("Software\\App", &saved).expect("nothing to ask"), None);

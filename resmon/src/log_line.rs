@@ -1,9 +1,10 @@
 //! Cluster log lines, from a library's LogEvent calls and from the monitor itself.
 //!
-//! An entry is one line of at most [`MAX_LINE_CHARS`] characters (reference 01.5); longer ones are truncated, and line
-//! breaks and other control characters become spaces, so that no library can forge a line of another component. What
-//! libraries and applications print to standard output and standard error goes directly to the Cluster service, which
-//! holds the other end of those pipes; it never crosses this module.
+//! An entry is one line of at most [`MAX_LINE_CHARS`] characters (reference 01.5); longer ones are
+//! truncated, and line breaks and other control characters become spaces, so that no library can
+//! forge a line of another component. What libraries and applications print to standard output and
+//! standard error goes directly to the Cluster service, which holds the other end of those pipes;
+//! it never crosses this module.
 #![forbid(unsafe_code)]
 
 use resapi_sys_mock::abi::{LOG_INFORMATION, LOG_SEVERE, LOG_WARNING};
@@ -29,8 +30,8 @@ pub(crate) fn sanitize(text: &str) -> String {
     line
 }
 
-/// The level of a LogEvent call. A number outside LOG_INFORMATION..LOG_SEVERE counts as an error, so that it is not
-/// filtered out.
+/// The level of a LogEvent call. A number outside LOG_INFORMATION..LOG_SEVERE counts as an error,
+/// so that it is not filtered out.
 pub(crate) fn level_from_number(number: i32) -> Level {
     match number {
         LOG_INFORMATION => Level::Information,
@@ -41,7 +42,12 @@ pub(crate) fn level_from_number(number: i32) -> Level {
 }
 
 /// The message that writes `text` to the cluster log.
-pub(crate) fn message(level: Level, component: LogComponent, resource: Option<Guid>, text: &str) -> FromMonitor {
+pub(crate) fn message(
+    level: Level,
+    component: LogComponent,
+    resource: Option<Guid>,
+    text: &str,
+) -> FromMonitor {
     FromMonitor::Log { level, component, resource, text: sanitize(text) }
 }
 

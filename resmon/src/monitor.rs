@@ -1,7 +1,8 @@
 //! The monitor: the state its threads share, and the handling of Cluster service messages.
 //!
-//! Threads: the main thread reads messages, one writes them, one schedules. The jobs of all resources share a pool;
-//! Terminate and calls on behalf of a type get a thread for as long as they take. All have small stacks ([`STACK_BYTES`]).
+//! Threads: the main thread reads messages, one writes them, one schedules. The jobs of all
+//! resources share a pool; Terminate and calls on behalf of a type get a thread for as long as they
+//! take. All have small stacks ([`STACK_BYTES`]).
 #![forbid(unsafe_code)]
 
 pub(crate) mod connection;
@@ -47,13 +48,15 @@ use crate::monitor::outbox::Outbox;
 use crate::monitor::registry_client::RegistryClient;
 use crate::monitor::scheduler::{Scheduler, Timer};
 use crate::mutex::lock;
-use crate::protocol::{Finding, FromMonitor, LogComponent, RegistryCall, RegistryResponse, RequestId, ToMonitor};
+use crate::protocol::{
+    Finding, FromMonitor, LogComponent, RegistryCall, RegistryResponse, RequestId, ToMonitor,
+};
 use crate::resource::Resource;
 use crate::resource::library_call::{Caller, enter_library, load_type};
 use crate::watchdog::{CallInfo, CallTable, TYPE_DEADLOCK_TIMEOUT_MS};
 
-/// The stack of each thread, in bytes. Only what is used of it costs memory; libraries make threads of their own for work
-/// that needs more.
+/// The stack of each thread, in bytes. Only what is used of it costs memory; libraries make threads
+/// of their own for work that needs more.
 pub(crate) const STACK_BYTES: usize = 512 * 1024;
 
 /// Maximum number of queued resource type control calls.
@@ -81,7 +84,8 @@ pub(crate) struct Monitor {
     demand: Mutex<LeaseDemand>,
     /// The calls on behalf of types; each instance watches its own.
     calls: Mutex<CallTable>,
-    /// Do not lock an instance while holding this: a locked instance removes itself when it is closed.
+    /// Do not lock an instance while holding this: a locked instance removes itself when it is
+    /// closed.
     resources: Mutex<BTreeMap<Guid, Arc<Resource>>>,
     type_calls: Mutex<TypeCalls>,
     pool: WorkerPool,
@@ -91,7 +95,8 @@ pub(crate) struct Monitor {
     changed: (Mutex<u64>, Condvar),
     /// The connection, to wake its reader when the monitor ends by itself.
     socket: TcpStream,
-    /// Whether resources keep running after the connection is lost, according to the latest lease grant.
+    /// Whether resources keep running after the connection is lost, according to the latest lease
+    /// grant.
     outlives_service: AtomicBool,
     has_fault: AtomicBool,
     is_shutting_down: AtomicBool,
@@ -117,8 +122,8 @@ struct TypeCall {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReaderAction {
     Continue,
-    /// Take everything offline within this time, on another thread: libraries may need responses from the service
-    /// meanwhile.
+    /// Take everything offline within this time, on another thread: libraries may need responses
+    /// from the service meanwhile.
     Shutdown {
         grace_ms: u64,
     },
@@ -155,28 +160,38 @@ impl Monitor {
     pub(crate) fn handle_message(self: &Arc<Self>, message: ToMonitor) -> ReaderAction {
         let _demand = (!matches!(message, ToMonitor::Lease { .. })).then(|| self.demand_lease());
         match message {
-            ToMonitor::Welcome { .. } => self.outbox.log(Level::Warning, None, "a second Welcome came and is ignored"),
-            ToMonitor::Call { resource, generation, ref entry, .. } => match (self.resource(resource), entry) {
-                (_, EntryPoint::Open(_)) if self.is_shutting_down.load(Ordering::SeqCst) => {
-                    let reason = "this monitor is shutting down; try again when it has been replaced";
-                    self.refuse_open(resource, generation, reason.into());
-                }
-                (Some(open), _) => open.receive(message),
-                (None, EntryPoint::Open(spec)) => self.open(resource, generation, spec),
-                (None, entry) => {
-                    if let Some(status) = not_open_status(entry) {
-                        self.outbox.push(FromMonitor::Status { resource, generation, status });
+            ToMonitor::Welcome { .. } => {
+                self.outbox.log(Level::Warning, None, "a second Welcome came and is ignored")
+            }
+            ToMonitor::Call { resource, generation, ref entry, .. } => {
+                match (self.resource(resource), entry) {
+                    (_, EntryPoint::Open(_)) if self.is_shutting_down.load(Ordering::SeqCst) => {
+                        let reason =
+                            "this monitor is shutting down; try again when it has been replaced";
+                        self.refuse_open(resource, generation, reason.into());
+                    }
+                    (Some(open), _) => open.receive(message),
+                    (None, EntryPoint::Open(spec)) => self.open(resource, generation, spec),
+                    (None, entry) => {
+                        if let Some(status) = not_open_status(entry) {
+                            self.outbox.push(FromMonitor::Status { resource, generation, status });
+                        }
                     }
                 }
-            },
-            ToMonitor::Control { request, resource, .. } | ToMonitor::Probe { request, resource, .. } => {
-                match self.resource(resource) {
-                    Some(open) => open.receive(message),
-                    None => self.outbox.push(not_open_response(request)),
-                }
             }
+            ToMonitor::Control { request, resource, .. }
+            | ToMonitor::Probe { request, resource, .. } => match self.resource(resource) {
+                Some(open) => open.receive(message),
+                None => self.outbox.push(not_open_response(request)),
+            },
             ToMonitor::TypeControl { request, resource_type, code, input } => {
-                self.enqueue_type_call(TypeCall { request, spec: resource_type, code, input, probe_bytes: None });
+                self.enqueue_type_call(TypeCall {
+                    request,
+                    spec: resource_type,
+                    code,
+                    input,
+                    probe_bytes: None,
+                });
             }
             ToMonitor::ProbeType { request, resource_type, code, input, output_bytes } => {
                 self.enqueue_type_call(TypeCall {
@@ -187,15 +202,23 @@ impl Monitor {
                     probe_bytes: Some(output_bytes),
                 });
             }
-            ToMonitor::Inspect { request, dll_name, candidates } => self.inspect(request, dll_name, candidates),
-            ToMonitor::Reload { .. } => self.update_all(|instance| instance.receive(message.clone())),
+            ToMonitor::Inspect { request, dll_name, candidates } => {
+                self.inspect(request, dll_name, candidates)
+            }
+            ToMonitor::Reload { .. } => {
+                self.update_all(|instance| instance.receive(message.clone()))
+            }
             ToMonitor::Lease { stamp, remaining_ms, outlives_service } => {
                 self.outlives_service.store(outlives_service, Ordering::SeqCst);
                 self.on_lease_grant(stamp, remaining_ms);
             }
             ToMonitor::RegistryResponse { request, response } => {
                 if !self.registry.on_response(request, response) {
-                    self.outbox.log(Level::Warning, None, "an answer of the registry came too late and is dropped");
+                    self.outbox.log(
+                        Level::Warning,
+                        None,
+                        "an answer of the registry came too late and is dropped",
+                    );
                 }
             }
             ToMonitor::StartTrace => self.start_trace(),
@@ -208,10 +231,16 @@ impl Monitor {
     fn open(self: &Arc<Self>, id: Guid, generation: u64, spec: &Arc<OpenSpec>) {
         let mut resources = lock(&self.resources);
         if resources.len() >= MAX_RESOURCES {
-            let reason = format!("this monitor has {MAX_RESOURCES} resources already; start another one");
+            let reason =
+                format!("this monitor has {MAX_RESOURCES} resources already; start another one");
             return self.refuse_open(id, generation, reason);
         }
-        let resource = Resource::new(id, generation, spec, Arc::new(RealTimeDriver { monitor: Arc::clone(self), id }));
+        let resource = Resource::new(
+            id,
+            generation,
+            spec,
+            Arc::new(RealTimeDriver { monitor: Arc::clone(self), id }),
+        );
         resources.insert(id, Arc::clone(&resource));
         drop(resources);
         resource.recheck_jobs();
@@ -222,12 +251,18 @@ impl Monitor {
         self.outbox.push(FromMonitor::Status { resource, generation, status });
     }
 
-    /// Queues a resource type control call. They run one at a time, on a thread that exists only while there are any.
+    /// Queues a resource type control call. They run one at a time, on a thread that exists only
+    /// while there are any.
     fn enqueue_type_call(self: &Arc<Self>, call: TypeCall) {
         let mut calls = lock(&self.type_calls);
         if calls.queue.len() >= MAX_QUEUED_TYPE_CALLS {
             let (request, output) = (call.request, Vec::new());
-            return self.outbox.push(FromMonitor::ControlResponse { request, code: ERROR_BUSY, output, reason: None });
+            return self.outbox.push(FromMonitor::ControlResponse {
+                request,
+                code: ERROR_BUSY,
+                output,
+                reason: None,
+            });
         }
         calls.queue.push_back(call);
         if std::mem::replace(&mut calls.has_worker, true) {
@@ -249,7 +284,8 @@ impl Monitor {
         self.spawn("inspect", move || {
             let spec = TypeSpec { name: String::new(), dll_name };
             let caller = TypeCaller { monitor: &monitor, spec: &spec };
-            let result = caller.call("Startup", || monitor.type_loader.inspect(&spec.dll_name, &candidates));
+            let result =
+                caller.call("Startup", || monitor.type_loader.inspect(&spec.dll_name, &candidates));
             let result = result.map_err(|error| Refusal::new(error.code(), error.to_string()));
             monitor.outbox.push(FromMonitor::InspectResponse { request, result });
         });
@@ -264,7 +300,8 @@ impl Monitor {
 
     fn type_control(&self, call: &TypeCall) -> FromMonitor {
         let request = call.request;
-        let response = |(code, output)| FromMonitor::ControlResponse { request, code, output, reason: None };
+        let response =
+            |(code, output)| FromMonitor::ControlResponse { request, code, output, reason: None };
         let caller = TypeCaller { monitor: self, spec: &call.spec };
         let loaded_type = match load_type(&self.type_loader, &call.spec, &caller) {
             Ok(loaded_type) => loaded_type,
@@ -279,15 +316,19 @@ impl Monitor {
                 caller.call("ResourceTypeControl", probe);
             return FromMonitor::ProbeResponse { request, code, returned, has_overrun, output };
         }
-        let (code, output) = caller.call("ResourceTypeControl", || loaded_type.type_control(call.code, &call.input));
+        let (code, output) =
+            caller.call("ResourceTypeControl", || loaded_type.type_control(call.code, &call.input));
         if code != ERROR_INVALID_FUNCTION {
             return response((code, output));
         }
         let key = format!("ResourceTypes\\{}", call.spec.name);
         let target = Target { key, is_quorum_capable: loaded_type.is_quorum_capable() };
-        response(default_controls::default_processing(&target, call.code, &call.input, &|registry_call| {
-            self.registry.call(registry_call)
-        }))
+        response(default_controls::default_processing(
+            &target,
+            call.code,
+            &call.input,
+            &|registry_call| self.registry.call(registry_call),
+        ))
     }
 
     fn arm_watchdog(&self) {
@@ -354,14 +395,18 @@ impl Monitor {
         let monitor = Arc::clone(self);
         let body = move || {
             monitor.catch_panic(f);
-            // Wine 8 can crash, or change the exit code, when a thread ends while its process exits. So a thread that
-            // finishes during the shutdown waits for the exit.
+            // Wine 8 can crash, or change the exit code, when a thread ends while its process
+            // exits. So a thread that finishes during the shutdown waits for the exit.
             while cfg!(windows) && monitor.is_shutting_down.load(Ordering::SeqCst) {
                 std::thread::park();
             }
         };
-        if let Err(error) = std::thread::Builder::new().name(name.into()).stack_size(STACK_BYTES).spawn(body) {
-            self.fail(&format!("cannot start a thread ({error}); the monitor cannot continue safely and exits"));
+        if let Err(error) =
+            std::thread::Builder::new().name(name.into()).stack_size(STACK_BYTES).spawn(body)
+        {
+            self.fail(&format!(
+                "cannot start a thread ({error}); the monitor cannot continue safely and exits"
+            ));
         }
     }
 
@@ -369,7 +414,9 @@ impl Monitor {
     pub(crate) fn catch_panic(&self, f: impl FnOnce()) {
         if catch_unwind(AssertUnwindSafe(f)).is_err() {
             let name = std::thread::current().name().unwrap_or("unnamed").to_owned();
-            self.fail(&format!("thread {name} of the monitor panicked; see its standard error. The monitor exits"));
+            self.fail(&format!(
+                "thread {name} of the monitor panicked; see its standard error. The monitor exits"
+            ));
         }
     }
 
@@ -386,9 +433,9 @@ impl Monitor {
         self.has_fault.load(Ordering::SeqCst)
     }
 
-    /// Takes all resources offline for at most `grace`, then calls Terminate, then Close, each with a timeout. A second
-    /// caller waits for the first, with the same total timeout, so losing the service does not cut an orderly shutdown
-    /// short.
+    /// Takes all resources offline for at most `grace`, then calls Terminate, then Close, each with
+    /// a timeout. A second caller waits for the first, with the same total timeout, so losing the
+    /// service does not cut an orderly shutdown short.
     pub(crate) fn shut_down(&self, grace: Duration) {
         if self.is_shutting_down.swap(true, Ordering::SeqCst) {
             self.wait_until(grace + SHUTDOWN_STEP_TIMEOUT + SHUTDOWN_STEP_TIMEOUT, || {
@@ -409,7 +456,8 @@ impl Monitor {
         self.notify_instance_changed();
     }
 
-    /// The service is gone. If the resources may run in isolation, waits until they have stopped or the lease has ended.
+    /// The service is gone. If the resources may run in isolation, waits until they have stopped or
+    /// the lease has ended.
     pub(crate) fn run_in_isolation(&self) {
         let is_done = || !self.has_lease() || self.are_all_stopped();
         if self.outlives_service.load(Ordering::SeqCst) {
@@ -431,11 +479,18 @@ impl Monitor {
             if condition() {
                 return true;
             }
-            let Some(remaining) = deadline.checked_duration_since(Instant::now()) else { return false };
+            let Some(remaining) = deadline.checked_duration_since(Instant::now()) else {
+                return false;
+            };
             let changed = lock(&self.changed.0);
             if *changed == change_count {
                 let pause = remaining.min(RECHECK_INTERVAL);
-                drop(self.changed.1.wait_timeout(changed, pause).unwrap_or_else(PoisonError::into_inner));
+                drop(
+                    self.changed
+                        .1
+                        .wait_timeout(changed, pause)
+                        .unwrap_or_else(PoisonError::into_inner),
+                );
             }
         }
     }
@@ -481,7 +536,12 @@ impl MonitorCallbacks for Monitor {
     }
 
     fn log_forbidden_call(&self, resource: Option<Guid>, text: &str) {
-        self.outbox.push(log_line::message(Level::Warning, LogComponent::CallGuard, resource, text));
+        self.outbox.push(log_line::message(
+            Level::Warning,
+            LogComponent::CallGuard,
+            resource,
+            text,
+        ));
     }
 
     fn report_finding(&self, finding: Finding) {
@@ -512,14 +572,17 @@ mod tests {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
         let socket = TcpStream::connect(listener.local_addr().expect("bound")).expect("it listens");
         let (mut service, _) = listener.accept().expect("the line above connected");
-        let monitor = Monitor::new(socket.try_clone().expect("a socket"), TypeLoader::new(Vec::new()));
+        let monitor =
+            Monitor::new(socket.try_clone().expect("a socket"), TypeLoader::new(Vec::new()));
         let outbox = Arc::clone(&monitor.outbox);
         monitor.spawn("writer", move || outbox.write_to(socket));
         monitor.spawn("panicking", || panic!("a fault on purpose"));
         // The monitor closes the connection after its final message.
         service.set_read_timeout(Some(Duration::from_secs(10))).expect("a socket");
         let message = FRAMES.read(&mut service).expect("a frame").expect("not the end");
-        let FromMonitor::Log { level: Level::Critical, text, .. } = message else { panic!("{message:?}") };
+        let FromMonitor::Log { level: Level::Critical, text, .. } = message else {
+            panic!("{message:?}")
+        };
         assert!(text.contains("thread panicking of the monitor panicked"), "{text}");
         assert!(FRAMES.read::<FromMonitor>(&mut service).expect("an orderly end").is_none());
         assert!(monitor.has_fault());

@@ -1,13 +1,15 @@
-//! Platform-specific parts of the monitor: built-in types, the application guard, and translation of the Cluster
-//! service's paths.
+//! Platform-specific parts of the monitor: built-in types, the application guard, and translation
+//! of the Cluster service's paths.
 //!
-//! The service runs on Linux or macOS. A native monitor has the built-in types; a Windows monitor (under Wine) hosts
-//! Windows DLLs, and has the one built-in type that needs Windows, Generic Service. The service uses paths like
-//! `/dir/file`; Wine shows the whole file system of the host as drive `Z:`.
+//! The service runs on Linux or macOS. A native monitor has the built-in types; a Windows monitor
+//! (under Wine) hosts Windows DLLs, and has the one built-in type that needs Windows, Generic
+//! Service. The service uses paths like `/dir/file`; Wine shows the whole file system of the host
+//! as drive `Z:`.
 #![forbid(unsafe_code)]
 
 pub(crate) use system::{
-    built_in_types, host_process_id, init_built_in_types, native_path, private_file, thread_id, with_resource_id,
+    built_in_types, host_process_id, init_built_in_types, native_path, private_file, thread_id,
+    with_resource_id,
 };
 pub(crate) use wolfden_os::extras::scheduler::{is_thread_runnable, scheduling_delay_ms};
 
@@ -39,16 +41,29 @@ mod system {
     pub(crate) fn built_in_types() -> Vec<BuiltIn> {
         let bind = resapi::ffi::bind_host;
         vec![
-            BuiltIn { dll_names: &[clusres::DLL_NAME, clusres::SECOND_DLL_NAME], startup: clusres::STARTUP, bind },
-            BuiltIn { dll_names: &[clusres::SIMULATED_DLL_NAME], startup: clusres::SIMULATED_STARTUP, bind },
+            BuiltIn {
+                dll_names: &[clusres::DLL_NAME, clusres::SECOND_DLL_NAME],
+                startup: clusres::STARTUP,
+                bind,
+            },
+            BuiltIn {
+                dll_names: &[clusres::SIMULATED_DLL_NAME],
+                startup: clusres::SIMULATED_STARTUP,
+                bind,
+            },
         ]
     }
 
     /// Tells the built-in types the node's name and directories.
-    pub(crate) fn init_built_in_types(node: String, shared_dir: PathBuf, run_dir: PathBuf) -> Result<(), InitError> {
+    pub(crate) fn init_built_in_types(
+        node: String,
+        shared_dir: PathBuf,
+        run_dir: PathBuf,
+    ) -> Result<(), InitError> {
         let guard = std::env::current_exe().map_err(InitError::OwnPath)?;
         let is_lab = std::env::var_os(clusres::environment::LAB_VARIABLE).is_some();
-        let environment = clusres::environment::NodeEnvironment { node, shared_dir, run_dir, guard, is_lab };
+        let environment =
+            clusres::environment::NodeEnvironment { node, shared_dir, run_dir, guard, is_lab };
         clusres::environment::init(environment).map_err(InitError::BuiltInTypes)
     }
 
@@ -57,24 +72,33 @@ mod system {
         use crate::protocol::{RegistryCall, RegistryResponse};
 
         clusres::storage::cloud_reservation::connect(Box::new(move |resource, code, input| {
-            let query = RegistryCall::QueryCluster { path: String::new(), resource: resource.to_owned(), code, input };
+            let query = RegistryCall::QueryCluster {
+                path: String::new(),
+                resource: resource.to_owned(),
+                code,
+                input,
+            };
             match monitor.registry.call(query) {
                 Ok(RegistryResponse::Value { bytes, .. }) => Ok(bytes),
-                Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) => Ok(Vec::new()),
+                Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) => {
+                    Ok(Vec::new())
+                }
                 Err(refusal) => Err(resapi::Error::new(refusal.code, refusal.message)),
             }
         }));
     }
 
-    /// Runs Open with the resource's id in scope. Built-in types refer to each other by id, but the C interface passes
-    /// only the name.
+    /// Runs Open with the resource's id in scope. Built-in types refer to each other by id, but the
+    /// C interface passes only the name.
     pub(crate) fn with_resource_id<T>(id: &str, open: impl FnOnce() -> T) -> T {
         clusres::environment::with_resource_id(id, open)
     }
 
     /// Runs this process as the guard of an application.
     pub(crate) fn run_guard(arguments: impl Iterator<Item = OsString>) -> ExitCode {
-        ExitCode::from(u8::try_from(clusres::process::process_guard::main(arguments)).unwrap_or(u8::MAX))
+        ExitCode::from(
+            u8::try_from(clusres::process::process_guard::main(arguments)).unwrap_or(u8::MAX),
+        )
     }
 
     /// Translates a path from the service to this platform.
@@ -125,7 +149,11 @@ mod system {
     }
 
     /// Tells the built-in types the node's name and directories.
-    pub(crate) fn init_built_in_types(node: String, shared_dir: PathBuf, _run_dir: PathBuf) -> Result<(), InitError> {
+    pub(crate) fn init_built_in_types(
+        node: String,
+        shared_dir: PathBuf,
+        _run_dir: PathBuf,
+    ) -> Result<(), InitError> {
         let executable = std::env::current_exe().map_err(InitError::OwnPath)?;
         let (shared_dir, program) = (native_path(&shared_dir), executable.display().to_string());
         wolfden_generic_service::init(wolfden_generic_service::NodeEnvironment {
@@ -153,7 +181,9 @@ mod system {
     }
 
     pub(crate) fn run_guard(_arguments: impl Iterator<Item = OsString>) -> ExitCode {
-        eprintln!("resmon: applications are guarded by the monitor of the host, not by one under Wine");
+        eprintln!(
+            "resmon: applications are guarded by the monitor of the host, not by one under Wine"
+        );
         ExitCode::from(crate::EXIT_USAGE)
     }
 
@@ -167,7 +197,8 @@ mod system {
         }
     }
 
-    /// Default options: Windows has no such permission bits, and the node's directory keeps other users out.
+    /// Default options: Windows has no such permission bits, and the node's directory keeps other
+    /// users out.
     pub(crate) fn private_file() -> std::fs::OpenOptions {
         std::fs::OpenOptions::new()
     }

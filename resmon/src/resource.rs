@@ -1,7 +1,8 @@
 //! One resource in a monitor: its [`Instance`] behind a lock, and the library that it is open in.
 //!
-//! The instance decides; this module calls the entry points, passes their results and the library's callbacks back to
-//! it, and hands its outputs to a [`Driver`]. The lock is never held while foreign code runs.
+//! The instance decides; this module calls the entry points, passes their results and the library's
+//! callbacks back to it, and hands its outputs to a [`Driver`]. The lock is never held while
+//! foreign code runs.
 #![forbid(unsafe_code)]
 
 use std::sync::{Arc, Mutex, Weak};
@@ -29,7 +30,8 @@ pub(crate) type Task = Box<dyn FnOnce() + Send>;
 
 /// What differs between a monitor process and virtual time. Each resource has its own.
 ///
-/// The methods up to `on_changed` are called with the instance locked: they must not block or call the resource.
+/// The methods up to `on_changed` are called with the instance locked: they must not block or call
+/// the resource.
 pub(crate) trait Driver: Send + Sync {
     /// Milliseconds; never decreases.
     fn now(&self) -> u64;
@@ -46,8 +48,8 @@ pub(crate) trait Driver: Send + Sync {
     /// See [`Output::Closed`].
     fn on_closed(&self) {}
 
-    /// Called after every input, when its outputs have been executed. The driver must call [`Instance::tick`] at the
-    /// instance's next deadline, and run a job that is ready.
+    /// Called after every input, when its outputs have been executed. The driver must call
+    /// [`Instance::tick`] at the instance's next deadline, and run a job that is ready.
     fn on_changed(&self, instance: &Instance);
 
     /// Whether the Cluster service counts as frozen or gone.
@@ -63,8 +65,8 @@ pub(crate) trait Driver: Send + Sync {
 
     fn call_record(&self) -> &CallRecord;
 
-    /// Open is about to be called with this resource handle. Returns the path under which the library sees the
-    /// resource's key.
+    /// Open is about to be called with this resource handle. Returns the path under which the
+    /// library sees the resource's key.
     fn attach(&self, _handle: isize, key_path: String) -> String {
         key_path
     }
@@ -72,22 +74,24 @@ pub(crate) trait Driver: Send + Sync {
     /// A handle that was given to [`Driver::attach`] is closed.
     fn detach(&self, _handle: isize) {}
 
-    /// Surrounds each call of an entry point of the resource. If it does not call `enter`, its result (success or a
-    /// Win32 code) stands in for the library's.
+    /// Surrounds each call of an entry point of the resource. If it does not call `enter`, its
+    /// result (success or a Win32 code) stands in for the library's.
     fn intercept(&self, _call: &'static str, enter: &mut dyn FnMut()) -> Result<(), u32> {
         enter();
         Ok(())
     }
 }
 
-/// A resource of this monitor, shared by the threads that call its library and those that the library calls from.
+/// A resource of this monitor, shared by the threads that call its library and those that the
+/// library calls from.
 pub(crate) struct Resource {
     id: Guid,
     spec: Arc<OpenSpec>,
     driver: Arc<dyn Driver>,
     weak_self: Weak<Self>,
     inner: Mutex<Inner>,
-    /// The registry checkpoints as last saved or restored. Locked while they are saved, and never after `inner`.
+    /// The registry checkpoints as last saved or restored. Locked while they are saved, and never
+    /// after `inner`.
     checkpoints: Mutex<Vec<StoredCheckpoint>>,
 }
 
@@ -105,13 +109,21 @@ struct OpenResource {
 
 impl Resource {
     /// A resource whose first job is Open.
-    pub(crate) fn new(id: Guid, generation: u64, spec: &Arc<OpenSpec>, driver: Arc<dyn Driver>) -> Arc<Self> {
+    pub(crate) fn new(
+        id: Guid,
+        generation: u64,
+        spec: &Arc<OpenSpec>,
+        driver: Arc<dyn Driver>,
+    ) -> Arc<Self> {
         Arc::new_cyclic(|this| Self {
             id,
             spec: Arc::clone(spec),
             driver,
             weak_self: this.clone(),
-            inner: Mutex::new(Inner { instance: Instance::new(id, generation, spec), opened: None }),
+            inner: Mutex::new(Inner {
+                instance: Instance::new(id, generation, spec),
+                opened: None,
+            }),
             checkpoints: Mutex::default(),
         })
     }
@@ -135,14 +147,16 @@ impl Resource {
         lock(&self.inner).instance.take_job(self.driver.has_lease())
     }
 
-    /// Makes the driver look at the queued jobs: the first one, or those that were waiting for the lease.
+    /// Makes the driver look at the queued jobs: the first one, or those that were waiting for the
+    /// lease.
     pub(crate) fn recheck_jobs(&self) {
         if self.query(Instance::has_queued_jobs) {
             self.update(|_| ());
         }
     }
 
-    /// Outputs are executed under the lock, so that messages leave in the order in which they were decided.
+    /// Outputs are executed under the lock, so that messages leave in the order in which they were
+    /// decided.
     fn update_inner<R>(&self, input: impl FnOnce(&mut Inner) -> R) -> R {
         let mut inner = lock(&self.inner);
         inner.instance.set_time(self.driver.now());

@@ -1,8 +1,10 @@
-//! Makes the records of each resource's trace: what is called, by which thread, inside of which other call.
+//! Makes the records of each resource's trace: what is called, by which thread, inside of which
+//! other call.
 //!
-//! Each thread keeps a stack of the calls that it is in, so a record finds its resource and its parent without an
-//! argument. A thread that a library made without ClusWorkerCreate has no such stack: it counts as a resource's from a
-//! pending status report to the final one. Until [`start`] nothing is recorded.
+//! Each thread keeps a stack of the calls that it is in, so a record finds its resource and its
+//! parent without an argument. A thread that a library made without ClusWorkerCreate has no such
+//! stack: it counts as a resource's from a pending status report to the final one. Until [`start`]
+//! nothing is recorded.
 #![forbid(unsafe_code)]
 
 mod results;
@@ -23,9 +25,12 @@ use crate::instance::status_report::{ReportedState, StatusReport};
 use crate::log_line::sanitize;
 use crate::mutex::lock;
 use crate::platform;
-use crate::protocol::{FromMonitor, LogComponent, RegistryCall, TraceKind, TraceOutcome, TraceRecord};
+use crate::protocol::{
+    FromMonitor, LogComponent, RegistryCall, TraceKind, TraceOutcome, TraceRecord,
+};
 
-/// How many records a thread may make in one second of one entry point, so that a loop does not displace the history.
+/// How many records a thread may make in one second of one entry point, so that a loop does not
+/// displace the history.
 const MAX_RECORDS_PER_SECOND: u32 = 200;
 
 /// How many workers may have been created and not have begun; the oldest is forgotten first.
@@ -55,7 +60,8 @@ struct ThreadTrace {
     rate: (u64, u32),
 }
 
-/// Hands all records to `sink` from now on. It is called on the thread that made the record, and must not block.
+/// Hands all records to `sink` from now on. It is called on the thread that made the record, and
+/// must not block.
 pub(crate) fn start(sink: Sink) {
     // A second request changes nothing.
     let _ = SINK.set(sink);
@@ -78,7 +84,8 @@ pub(crate) fn end_entry_point(result: &impl EntryPointResult) {
 pub(crate) fn begin_api_call(function: &str) {
     with_thread(|thread| {
         let resource = thread.resource().filter(|resource| thread.is_within_rate(*resource));
-        let record = resource.map(|resource| thread.new_record(resource, TraceKind::ApiCall, function, ""));
+        let record =
+            resource.map(|resource| thread.new_record(resource, TraceKind::ApiCall, function, ""));
         thread.begin(record)
     });
 }
@@ -86,13 +93,15 @@ pub(crate) fn begin_api_call(function: &str) {
 /// That function returns `code`; `value` describes what else it returns, and may be empty.
 pub(crate) fn end_api_call(arguments: &str, code: u32, value: &str) {
     with_thread(|thread| {
-        let function = thread.spans.last().and_then(Option::as_ref).map_or("", |record| &record.name);
+        let function =
+            thread.spans.last().and_then(Option::as_ref).map_or("", |record| &record.name);
         let result = CallResult::of_api_call(function, code, value);
         thread.end(Some(arguments), result)
     });
 }
 
-/// Records a registry call of a type that is linked into the monitor, as the function that it stands for.
+/// Records a registry call of a type that is linked into the monitor, as the function that it
+/// stands for.
 pub(crate) fn registry_call<R>(
     call: RegistryCall,
     perform: impl FnOnce(RegistryCall) -> Result<R, Refusal>,
@@ -107,20 +116,27 @@ pub(crate) fn registry_call<R>(
         RegistryCall::Delete { path, name } => ("ClusterRegDeleteValue", path, Some(name)),
         RegistryCall::QueryCluster { path, resource, code, .. } => {
             let is_control = *code != resapi_sys_mock::host::DESCRIBE_RESOURCE;
-            let function = if is_control { "ClusterResourceControl" } else { "GetClusterResourceState" };
+            let function =
+                if is_control { "ClusterResourceControl" } else { "GetClusterResourceState" };
             (function, path, Some(resource).filter(|resource| !resource.is_empty()))
         }
     };
-    let argument = value.map_or_else(|| path.rsplit('\\').next().unwrap_or_default().to_owned(), String::clone);
+    let argument = value
+        .map_or_else(|| path.rsplit('\\').next().unwrap_or_default().to_owned(), String::clone);
     // These keys lie below `Resources\ID`, which names the resource on any thread.
     let owner: Option<Guid> = path.split('\\').nth(1).and_then(|id| id.parse().ok());
     with_thread(|thread| {
         // The function of `libclusapi` that makes this call has been recorded already.
-        let is_api_call =
-            |span: &Option<TraceRecord>| span.as_ref().is_none_or(|outer| outer.kind == TraceKind::ApiCall);
+        let is_api_call = |span: &Option<TraceRecord>| {
+            span.as_ref().is_none_or(|outer| outer.kind == TraceKind::ApiCall)
+        };
         let is_nested = thread.spans.last().is_some_and(is_api_call);
-        let resource = thread.resource().or(owner).filter(|resource| !is_nested && thread.is_within_rate(*resource));
-        let record = resource.map(|resource| thread.new_record(resource, TraceKind::ApiCall, function, ""));
+        let resource = thread
+            .resource()
+            .or(owner)
+            .filter(|resource| !is_nested && thread.is_within_rate(*resource));
+        let record =
+            resource.map(|resource| thread.new_record(resource, TraceKind::ApiCall, function, ""));
         thread.begin(record)
     });
     let result = perform(call);
@@ -160,12 +176,14 @@ pub(crate) fn end_worker() {
 /// SetResourceStatus.
 pub(crate) fn status_report(resource: Guid, report: StatusReport) {
     with_thread(|thread| {
-        let is_pending = matches!(report.state, ReportedState::OnlinePending | ReportedState::OfflinePending);
+        let is_pending =
+            matches!(report.state, ReportedState::OnlinePending | ReportedState::OfflinePending);
         thread.pending_resource = (is_pending && thread.spans.is_empty()).then_some(resource);
         if is_pending && !thread.is_within_rate(resource) {
             return None;
         }
-        let is_failure = !is_pending && !matches!(report.state, ReportedState::Online | ReportedState::Offline);
+        let is_failure =
+            !is_pending && !matches!(report.state, ReportedState::Online | ReportedState::Offline);
         let code = if report.code == 0 { String::new() } else { format_win32_code(report.code) };
         Some(TraceRecord {
             checkpoint: Some(report.checkpoint),
@@ -180,13 +198,22 @@ pub(crate) fn callback(resource: Guid, function: &str, arguments: impl FnOnce() 
     with_thread(|thread| {
         let outcome = Some(TraceOutcome { duration_us: 0, code: None, result: String::new() });
         let is_recorded = thread.is_within_rate(resource);
-        is_recorded
-            .then(|| TraceRecord { outcome, ..thread.new_record(resource, TraceKind::ApiCall, function, &arguments()) })
+        is_recorded.then(|| TraceRecord {
+            outcome,
+            ..thread.new_record(resource, TraceKind::ApiCall, function, &arguments())
+        })
     });
 }
 
-/// A remark that takes no time. Without a resource it concerns the one that this thread works for, if that is known.
-pub(crate) fn remark(resource: Option<Guid>, kind: TraceKind, level: Level, name: &str, text: &str) {
+/// A remark that takes no time. Without a resource it concerns the one that this thread works for,
+/// if that is known.
+pub(crate) fn remark(
+    resource: Option<Guid>,
+    kind: TraceKind,
+    level: Level,
+    name: &str,
+    text: &str,
+) {
     remark_at(resource, kind, level, name, text, None);
 }
 
@@ -202,13 +229,18 @@ pub(crate) fn remark_at(
     with_thread(|thread| {
         let resource = resource.or_else(|| thread.resource())?;
         let is_recorded = kind == TraceKind::Finding || thread.is_within_rate(resource);
-        is_recorded.then(|| TraceRecord { level, location, ..thread.new_record(resource, kind, name, text) })
+        is_recorded.then(|| TraceRecord {
+            level,
+            location,
+            ..thread.new_record(resource, kind, name, text)
+        })
     });
 }
 
 /// Records what a message to the service says about a resource.
 pub(crate) fn on_message(message: &FromMonitor) {
-    let by_monitor = |resource, level, text: &str| remark(resource, TraceKind::Monitor, level, "", text);
+    let by_monitor =
+        |resource, level, text: &str| remark(resource, TraceKind::Monitor, level, "", text);
     if let FromMonitor::Log { level, component, resource, text } = message {
         match component {
             LogComponent::Res => remark(*resource, TraceKind::Log, *level, "", text),
@@ -217,11 +249,18 @@ pub(crate) fn on_message(message: &FromMonitor) {
             LogComponent::CallGuard => {}
         }
     } else if let FromMonitor::Slow { resource, call, took_ms } = message {
-        by_monitor(Some(*resource), Level::Warning, &format!("{call} took {took_ms} ms; it should take at most 300"));
+        by_monitor(
+            Some(*resource),
+            Level::Warning,
+            &format!("{call} took {took_ms} ms; it should take at most 300"),
+        );
     } else if let FromMonitor::Deadlocked { resource, call, waited_ms, .. } = message {
         let text = format!("{call} has not returned after {waited_ms} ms (DeadlockTimeout)");
         by_monitor(*resource, Level::Error, &text);
-    } else if let FromMonitor::Status { resource, status: Status::OpenFailed { message, .. }, .. } = message {
+    } else if let FromMonitor::Status {
+        resource, status: Status::OpenFailed { message, .. }, ..
+    } = message
+    {
         by_monitor(Some(*resource), Level::Error, message);
     }
 }
@@ -249,7 +288,10 @@ impl ThreadTrace {
         TraceRecord {
             resource,
             number: NEXT.fetch_add(1, Ordering::Relaxed),
-            parent: self.innermost().filter(|outer| outer.resource == resource).map(|outer| outer.number),
+            parent: self
+                .innermost()
+                .filter(|outer| outer.resource == resource)
+                .map(|outer| outer.number),
             kind,
             name: sanitize(name),
             detail: sanitize(detail),
@@ -271,7 +313,11 @@ impl ThreadTrace {
         let record = self.spans.pop()??;
         let CallResult { code, text, is_failure } = result;
         Some(TraceRecord {
-            outcome: Some(TraceOutcome { duration_us: now_us().saturating_sub(record.start_us), code, result: text }),
+            outcome: Some(TraceOutcome {
+                duration_us: now_us().saturating_sub(record.start_us),
+                code,
+                result: text,
+            }),
             level: if is_failure { Level::Error } else { Level::Information },
             detail: arguments.map_or(record.detail, sanitize),
             ..record
@@ -286,9 +332,14 @@ impl ThreadTrace {
         }
         self.rate.1 = self.rate.1.saturating_add(1);
         if let Some(sink) = SINK.get().filter(|_| self.rate.1 == MAX_RECORDS_PER_SECOND + 1) {
-            let text =
-                format!("this thread made {MAX_RECORDS_PER_SECOND} records; the rest of this second is left out");
-            sink(TraceRecord { level: Level::Warning, ..self.new_record(resource, TraceKind::Monitor, "", &text) });
+            let text = format!(
+                "this thread made {MAX_RECORDS_PER_SECOND} records; the rest of this second is \
+                 left out"
+            );
+            sink(TraceRecord {
+                level: Level::Warning,
+                ..self.new_record(resource, TraceKind::Monitor, "", &text)
+            });
         }
         self.rate.1 <= MAX_RECORDS_PER_SECOND
     }

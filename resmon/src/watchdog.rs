@@ -1,8 +1,9 @@
 //! The watchdog: tracks in-progress library calls, their start times and their time limits.
 //!
-//! A thread inside a library cannot be killed. So the monitor only reports, once per call, that DeadlockTimeout has
-//! passed; the Cluster service then kills the monitor (reference 01.7). A call that returns after more than
-//! [`SLOW_CALL_MS`] is reported as slow. Times are milliseconds; this module reads no clock.
+//! A thread inside a library cannot be killed. So the monitor only reports, once per call, that
+//! DeadlockTimeout has passed; the Cluster service then kills the monitor (reference 01.7). A call
+//! that returns after more than [`SLOW_CALL_MS`] is reported as slow. Times are milliseconds; this
+//! module reads no clock.
 #![forbid(unsafe_code)]
 
 use std::collections::BTreeMap;
@@ -14,7 +15,8 @@ use crate::protocol::FromMonitor;
 /// An entry point should return within this many milliseconds (reference 01.3).
 pub(crate) const SLOW_CALL_MS: u64 = 300;
 
-/// The DeadlockTimeout of calls that belong to no resource, in milliseconds: the default of a type (reference 01.7).
+/// The DeadlockTimeout of calls that belong to no resource, in milliseconds: the default of a type
+/// (reference 01.7).
 pub(crate) const TYPE_DEADLOCK_TIMEOUT_MS: u32 = 300_000;
 
 /// Describes a call into a library.
@@ -41,7 +43,13 @@ pub(crate) struct OverdueCall {
 impl From<OverdueCall> for FromMonitor {
     fn from(OverdueCall { info, waited_ms }: OverdueCall) -> Self {
         let CallInfo { resource, resource_type, dll_name, call, deadlock_timeout_ms: _ } = info;
-        FromMonitor::Deadlocked { resource, resource_type, dll_name, call: call.to_owned(), waited_ms }
+        FromMonitor::Deadlocked {
+            resource,
+            resource_type,
+            dll_name,
+            call: call.to_owned(),
+            waited_ms,
+        }
     }
 }
 
@@ -70,11 +78,13 @@ impl CallTable {
         let id = CallId(self.next_id);
         self.next_id += 1;
         let deadline_ms = now.saturating_add(u64::from(info.deadlock_timeout_ms));
-        self.calls.insert(id, RunningCall { info, started_ms: now, deadline_ms, is_reported: false });
+        self.calls
+            .insert(id, RunningCall { info, started_ms: now, deadline_ms, is_reported: false });
         id
     }
 
-    /// Gives the calls of this entry point `timeout_ms` from now on, in the place of their DeadlockTimeout.
+    /// Gives the calls of this entry point `timeout_ms` from now on, in the place of their
+    /// DeadlockTimeout.
     pub(crate) fn extend(&mut self, call: &str, now: u64, timeout_ms: u32) {
         for running in self.calls.values_mut().filter(|running| running.info.call == call) {
             running.deadline_ms = now.saturating_add(u64::from(timeout_ms));
@@ -93,7 +103,10 @@ impl CallTable {
 
     /// Returns the calls that have exceeded their timeout and were not returned before.
     pub(crate) fn take_overdue(&mut self, now: u64) -> Vec<OverdueCall> {
-        let overdue = self.calls.values_mut().filter(|running| !running.is_reported && now >= running.deadline_ms);
+        let overdue = self
+            .calls
+            .values_mut()
+            .filter(|running| !running.is_reported && now >= running.deadline_ms);
         overdue
             .map(|running| {
                 running.is_reported = true;
@@ -104,7 +117,11 @@ impl CallTable {
 
     /// When [`CallTable::take_overdue`] is due.
     pub(crate) fn next_deadline(&self) -> Option<u64> {
-        self.calls.values().filter(|running| !running.is_reported).map(|running| running.deadline_ms).min()
+        self.calls
+            .values()
+            .filter(|running| !running.is_reported)
+            .map(|running| running.deadline_ms)
+            .min()
     }
 }
 

@@ -1,5 +1,6 @@
-/* Wine before version 9 has no bcryptprimitives.dll, and the standard library of Rust imports ProcessPrng from it. This
- * DLL of the same name hands the question on to advapi32, where SystemFunction036 is RtlGenRandom. */
+/* Wine before version 9 has no bcryptprimitives.dll, and the standard library of Rust imports
+ * ProcessPrng from it. This DLL of the same name hands the question on to advapi32, where
+ * SystemFunction036 is RtlGenRandom. */
 #include <stddef.h>
 
 __declspec(dllimport) unsigned char __stdcall SystemFunction036(void *buffer, unsigned long bytes);

@@ -1,7 +1,9 @@
-/* The service ClusSvc of a node's Wine prefix, which programs query to see whether the Cluster service runs.
+/* The service ClusSvc of a node's Wine prefix, which programs query to see whether the Cluster
+ * service runs.
  *
- * The Cluster service itself is a process of the host. This one runs as long as the process whose id is its start parameter,
- * the keeper of the session (resmon/src/wine_session), which ends with the Cluster service. It accepts no request to stop. */
+ * The Cluster service itself is a process of the host. This one runs as long as the process whose
+ * id is its start parameter, the keeper of the session (resmon/src/wine_session), which ends with
+ * the Cluster service. It accepts no request to stop. */
 #include <stdlib.h>
 #include <windows.h>
 
@@ -12,8 +14,10 @@ static DWORD WINAPI on_control(DWORD control, DWORD event, void *data, void *con
 
 static void WINAPI service_main(DWORD count, WCHAR **arguments) {
     SERVICE_STATUS_HANDLE service = RegisterServiceCtrlHandlerExW(L"ClusSvc", on_control, NULL);
-    SERVICE_STATUS status = {.dwServiceType = SERVICE_WIN32_OWN_PROCESS, .dwCurrentState = SERVICE_RUNNING};
-    HANDLE keeper = count == 2 ? OpenProcess(SYNCHRONIZE, FALSE, wcstoul(arguments[1], NULL, 10)) : NULL;
+    SERVICE_STATUS status = {.dwServiceType = SERVICE_WIN32_OWN_PROCESS,
+                             .dwCurrentState = SERVICE_RUNNING};
+    HANDLE keeper =
+        count == 2 ? OpenProcess(SYNCHRONIZE, FALSE, wcstoul(arguments[1], NULL, 10)) : NULL;
     if (keeper != NULL) {
         SetServiceStatus(service, &status);
         WaitForSingleObject(keeper, INFINITE);

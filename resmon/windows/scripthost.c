@@ -1,24 +1,28 @@
-/* Runs a script of the resource type Generic Script, .vbs or .js, in the script engine that Wine has for it, and supplies what
- * control scripts need and Wine lacks. What is still missing is reported to the monitor, whatever the script does with the error.
+/* Runs a script of the resource type Generic Script, .vbs or .js, in the script engine that Wine
+ * has for it, and supplies what control scripts need and Wine lacks. What is still missing is
+ * reported to the monitor, whatever the script does with the error.
  *
- * `scripthost PORT SCRIPT`: the Resource Monitor starts one for a resource and asks it over a socket: lines of UTF-8, fields
- * separated by tabs, with \t, \n, \r and \\ in fields. Each side answers what it is asked, and nothing else is said:
+ * `scripthost PORT SCRIPT`: the Resource Monitor starts one for a resource and asks it over a
+ * socket: lines of UTF-8, fields separated by tabs, with \t, \n, \r and \\ in fields. Each side
+ * answers what it is asked, and nothing else is said:
  *
  *   host:    hello TOKEN, then the script is loaded: done | failed TEXT CODE
  *   monitor: call ENTRY                  host: done | returned VALUE | failed TEXT CODE | missing
  *   meanwhile the host asks for what the script does:
- *            log TEXT | get NAME | exists NAME | add NAME | remove NAME | set NAME number VALUE | set NAME text VALUE |
- *            event LEVEL TEXT | lacks TEXT
- *   monitor: ok | number VALUE | text VALUE | no TEXT
+ *            log TEXT | get NAME | exists NAME | add NAME | remove NAME | set NAME number VALUE |
+ * set NAME text VALUE | event LEVEL TEXT | lacks TEXT monitor: ok | number VALUE | text VALUE | no
+ * TEXT
  *
  * CODE is an HRESULT in hexadecimal, or 0. The end of the connection is the end of the host.
  * crates/clusres/src/types/generic_script/script_engine.rs is the other side.
  *
- * `scripthost --inspect SCRIPT` runs nothing of the script, and prints lines of the same form for inspection.rs beside that file:
+ * `scripthost --inspect SCRIPT` runs nothing of the script, and prints lines of the same form for
+ * inspection.rs beside that file:
  *
  *   uses LINE KIND NAME STATE | defines FUNCTION, and at last: done | failed TEXT CODE */
 
-/* The parts are compiled as one, because reading the headers of Windows takes a second each time. */
+/* The parts are compiled as one, because reading the headers of Windows takes a second each time.
+ */
 #include "scripthost/builtins.c"
 #include "scripthost/connection.c"
 #include "scripthost/dates.c"
@@ -40,8 +44,11 @@
 
 static void send_outcome(void) {
     WCHAR *code = format_text(L"%lX", (unsigned long)script_error.code);
-    if (script_error.text == NULL) send_line(L"done", NULL);
-    else send_line(L"failed", script_error.text, code, NULL);
+    if (script_error.text == NULL) {
+        send_line(L"done", NULL);
+    } else {
+        send_line(L"failed", script_error.text, code, NULL);
+    }
     free(code);
 }
 
@@ -49,9 +56,13 @@ static void send_outcome(void) {
 static BOOL is_success(VARIANT *result) {
     VARIANT number = {0};
     switch (V_VT(result)) {
-        case VT_EMPTY: case VT_NULL: return TRUE;
-        case VT_BOOL: return V_BOOL(result) != VARIANT_FALSE;
-        default: return SUCCEEDED(VariantChangeType(&number, result, 0, VT_R8)) && V_R8(&number) == 0;
+    case VT_EMPTY:
+    case VT_NULL:
+        return TRUE;
+    case VT_BOOL:
+        return V_BOOL(result) != VARIANT_FALSE;
+    default:
+        return SUCCEEDED(VariantChangeType(&number, result, 0, VT_R8)) && V_R8(&number) == 0;
     }
 }
 
@@ -65,19 +76,26 @@ static void call_entry_point(IDispatch *functions, const WCHAR *entry) {
         return;
     }
     set_script_error(NULL, 0);
-    HRESULT done = IDispatch_Invoke(functions, id, &IID_NULL, 0, DISPATCH_METHOD, &none, &result, &error, NULL);
+    HRESULT done = IDispatch_Invoke(functions, id, &IID_NULL, 0, DISPATCH_METHOD, &none, &result,
+                                    &error, NULL);
     report_stubs();
     if (SUCCEEDED(done)) {
         set_script_error(NULL, 0);
     } else if (script_error.text == NULL) {
-        if (done == DISP_E_EXCEPTION) done = error.scode;
-        set_script_error(error.bstrDescription != NULL ? format_text(L"%ls", error.bstrDescription) : describe_code(done), done);
+        if (done == DISP_E_EXCEPTION) {
+            done = error.scode;
+        }
+        set_script_error(error.bstrDescription != NULL ? format_text(L"%ls", error.bstrDescription)
+                                                       : describe_code(done),
+                         done);
     }
     if (FAILED(done) || is_success(&result)) {
         send_outcome();
     } else {
         VariantChangeType(&text, &result, VARIANT_ALPHABOOL, VT_BSTR);
-        send_line(L"returned", V_VT(&text) == VT_BSTR && V_BSTR(&text) != NULL ? V_BSTR(&text) : L"an object", NULL);
+        send_line(L"returned",
+                  V_VT(&text) == VT_BSTR && V_BSTR(&text) != NULL ? V_BSTR(&text) : L"an object",
+                  NULL);
     }
     VariantClear(&text);
     VariantClear(&result);
@@ -89,20 +107,27 @@ static __attribute__((noreturn)) void serve(IDispatch *functions) {
     for (;;) {
         const WCHAR *entry;
         receive_line(&entry);
-        if (functions != NULL) call_entry_point(functions, entry);
-        else send_outcome();
+        if (functions != NULL) {
+            call_entry_point(functions, entry);
+        } else {
+            send_outcome();
+        }
     }
 }
 
 int wmain(int count, WCHAR **words) {
     if (count != 3) {
-        fputs("usage: scripthost PORT SCRIPT | --inspect SCRIPT    (started by Wolfden for a Generic Script)\n", stderr);
+        fputs("usage: scripthost PORT SCRIPT | --inspect SCRIPT    (started by Wolfden for a "
+              "Generic Script)\n",
+              stderr);
         return 2;
     }
     BOOL is_inspection = is_same(words[1], L"--inspect");
     if (!is_inspection) {
         WCHAR token[MAX_PATH] = L"";
-        if (!connect_to_monitor((u_short)_wtoi(words[1]))) return 1;
+        if (!connect_to_monitor((u_short)_wtoi(words[1]))) {
+            return 1;
+        }
         GetEnvironmentVariableW(TOKEN_VARIABLE, token, MAX_PATH);
         SetEnvironmentVariableW(TOKEN_VARIABLE, NULL);
         send_line(L"hello", token, NULL);
@@ -113,10 +138,16 @@ int wmain(int count, WCHAR **words) {
     Language language = extension != NULL && is_same(extension, L".js") ? JSCRIPT : VBSCRIPT;
     WCHAR *source = read_text_file(expand_variables(words[2]));
     HRESULT read_error = HRESULT_FROM_WIN32(GetLastError());
-    if (source == NULL) set_script_error(format_text(L"the file cannot be read"), read_error);
+    if (source == NULL) {
+        set_script_error(format_text(L"the file cannot be read"), read_error);
+    }
     BOOL is_compiled = source != NULL && compile_script(source, language);
-    if (!is_inspection) serve(is_compiled ? run_script() : NULL);
-    if (source != NULL) inspect_script(source, language);
+    if (!is_inspection) {
+        serve(is_compiled ? run_script() : NULL);
+    }
+    if (source != NULL) {
+        inspect_script(source, language);
+    }
     send_outcome();
     return 0;
 }

@@ -1,5 +1,6 @@
-/* Stands in a prefix for each program of which Wine has only a stub that does nothing and exits with 0. This one says so and
- * exits with 1. cluster-svc/node/src/wine/stub_programs.rs installs it, and keeps a program that does part of its work as NAME.wine. */
+/* Stands in a prefix for each program of which Wine has only a stub that does nothing and exits
+ * with 0. This one says so and exits with 1. cluster-svc/node/src/wine/stub_programs.rs installs
+ * it, and keeps a program that does part of its work as NAME.wine. */
 #include <stdio.h>
 #include <windows.h>
 
@@ -9,7 +10,10 @@ __attribute__((section(STUB_SECTION), used)) static const char marker[] = "stub"
 
 static const WCHAR *own_arguments(void) {
     const WCHAR *line = GetCommandLineW();
-    for (BOOL is_quoted = FALSE; *line != 0 && (is_quoted || (*line != ' ' && *line != '\t')); line++) is_quoted ^= *line == '"';
+    for (BOOL is_quoted = FALSE; *line != 0 && (is_quoted || (*line != ' ' && *line != '\t'));
+         line++) {
+        is_quoted ^= *line == '"';
+    }
     return line;
 }
 
@@ -20,7 +24,8 @@ static int run_wine_program(const WCHAR *own_path) {
     DWORD code = 1;
     wcscat(wcscpy(path, own_path), L".wine");
     GetStartupInfoW(&startup);
-    if (!CreateProcessW(path, GetCommandLineW(), NULL, NULL, TRUE, 0, NULL, NULL, &startup, &process)) {
+    if (!CreateProcessW(path, GetCommandLineW(), NULL, NULL, TRUE, 0, NULL, NULL, &startup,
+                        &process)) {
         fprintf(stderr, "%ls cannot be started: error %lu\n", path, GetLastError());
         return 1;
     }
@@ -33,7 +38,9 @@ int main(void) {
     WCHAR path[MAX_PATH], log_path[MAX_PATH], message[2 * MAX_PATH];
     GetModuleFileNameW(NULL, path, MAX_PATH);
     const WCHAR *name = _wcslwr(wcsrchr(path, '\\') + 1);
-    if (wine_implements(name, own_arguments())) return run_wine_program(path);
+    if (wine_implements(name, own_arguments())) {
+        return run_wine_program(path);
+    }
     _snwprintf(message, ARRAYSIZE(message), STUB_MESSAGE, name, stub_reason(name));
     fprintf(stderr, "%ls\n", message);
     /* Whoever started it may have thrown its output away. */

@@ -17,21 +17,27 @@ static const struct {
     {L"ipconfig.exe", L" for this: Wine's only lists addresses", {L"", L"/all"}},
     {L"net.exe", L" for this: Wine's only starts and stops services", {L"start", L"stop"}},
     {L"ping.exe", L" for this: Wine's sends nothing, and succeeds for any address", {0}},
-    {L"sc.exe", L" for this: Wine's has only create, delete, description, failure, query, start and stop",
-        {L"create", L"delete", L"description", L"failure", L"query", L"start", L"stop"}},
+    {L"sc.exe",
+     L" for this: Wine's has only create, delete, description, failure, query, start and stop",
+     {L"create", L"delete", L"description", L"failure", L"query", L"start", L"stop"}},
     {L"wmic.exe", L" for this: Wine's only reads a property of all objects of a class", {0}},
 };
 
 static inline const wchar_t *stub_reason(const wchar_t *name) {
     for (size_t at = 0; at < sizeof partial_programs / sizeof *partial_programs; at++) {
-        if (_wcsicmp(name, partial_programs[at].name) == 0) return partial_programs[at].reason;
+        if (_wcsicmp(name, partial_programs[at].name) == 0) {
+            return partial_programs[at].reason;
+        }
     }
     return L": Wine has only a stub of it, which does nothing";
 }
 
 static inline int has_word_beginning(const wchar_t *arguments, const wchar_t *start) {
-    for (const wchar_t *word = arguments; *word != 0; word += wcscspn(word, L" \t"), word += wcsspn(word, L" \t\"")) {
-        if (_wcsnicmp(word, start, wcslen(start)) == 0) return 1;
+    for (const wchar_t *word = arguments; *word != 0;
+         word += wcscspn(word, L" \t"), word += wcsspn(word, L" \t\"")) {
+        if (_wcsnicmp(word, start, wcslen(start)) == 0) {
+            return 1;
+        }
     }
     return 0;
 }
@@ -42,13 +48,20 @@ static inline int wine_implements(const wchar_t *name, const wchar_t *arguments)
     size_t length = wcscspn(arguments, L" \t\">");
     /* Success is right for this computer, which scripts ping in order to wait. */
     if (_wcsicmp(name, L"ping.exe") == 0) {
-        return has_word_beginning(arguments, L"127.") || has_word_beginning(arguments, L"::1") || has_word_beginning(arguments, L"localhost");
+        return has_word_beginning(arguments, L"127.") || has_word_beginning(arguments, L"::1") ||
+               has_word_beginning(arguments, L"localhost");
     }
-    if (_wcsicmp(name, L"wmic.exe") == 0) return has_word_beginning(arguments, L"get ") && !has_word_beginning(arguments, L"where");
+    if (_wcsicmp(name, L"wmic.exe") == 0) {
+        return has_word_beginning(arguments, L"get ") && !has_word_beginning(arguments, L"where");
+    }
     for (size_t at = 0; at < sizeof partial_programs / sizeof *partial_programs; at++) {
-        if (_wcsicmp(name, partial_programs[at].name) != 0) continue;
+        if (_wcsicmp(name, partial_programs[at].name) != 0) {
+            continue;
+        }
         for (const wchar_t *const *verb = partial_programs[at].verbs; *verb != NULL; verb++) {
-            if (wcslen(*verb) == length && _wcsnicmp(arguments, *verb, length) == 0) return 1;
+            if (wcslen(*verb) == length && _wcsnicmp(arguments, *verb, length) == 0) {
+                return 1;
+            }
         }
     }
     return 0;

@@ -1,5 +1,5 @@
-/* `timeout.exe` for a Wine that has none: control scripts wait with it, because they have no WScript.Sleep.
- * `timeout [/t] SECONDS [/nobreak]`. Nobody is there to press a key. */
+/* `timeout.exe` for a Wine that has none: control scripts wait with it, because they have no
+ * WScript.Sleep. `timeout [/t] SECONDS [/nobreak]`. Nobody is there to press a key. */
 #include <stdlib.h>
 #include <windows.h>
 

@@ -70,7 +70,8 @@ impl BenchResult {
     #[must_use]
     pub(crate) fn measure(benchmark: Benchmark, scale: Scale) -> BenchResult {
         let mut samples = Vec::new();
-        let mut baseline_samples = benchmark.baselines.iter().map(|_| Vec::new()).collect::<Vec<_>>();
+        let mut baseline_samples =
+            benchmark.baselines.iter().map(|_| Vec::new()).collect::<Vec<_>>();
         for _ in 0..ROUNDS {
             samples.push((benchmark.measure)(scale));
             for (baseline, measurement) in benchmark.baselines.iter().zip(&mut baseline_samples) {
@@ -81,7 +82,12 @@ impl BenchResult {
             benchmark,
             scale,
             wolfden: median(samples),
-            baselines: benchmark.baselines.iter().copied().zip(baseline_samples.into_iter().map(median)).collect(),
+            baselines: benchmark
+                .baselines
+                .iter()
+                .copied()
+                .zip(baseline_samples.into_iter().map(median))
+                .collect(),
         }
     }
 
@@ -96,11 +102,13 @@ impl BenchResult {
     pub(crate) fn ratio_to(&self, baseline: &Measurement) -> Option<f64> {
         let baseline = baseline.as_ref().ok()?;
         let value = self.wolfden.as_ref().ok()?;
-        let ratio = if self.benchmark.is_higher_better() { baseline / value } else { value / baseline };
+        let ratio =
+            if self.benchmark.is_higher_better() { baseline / value } else { value / baseline };
         ratio.is_finite().then_some(ratio)
     }
 
-    /// Whether the target is met. `None` if a measurement is missing, or in a quick run, to which targets do not apply.
+    /// Whether the target is met. `None` if a measurement is missing, or in a quick run, to which
+    /// targets do not apply.
     #[must_use]
     pub(crate) fn is_target_met(&self) -> Option<bool> {
         let value = *self.wolfden.as_ref().ok().filter(|_| !self.scale.is_quick)?;

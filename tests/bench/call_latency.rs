@@ -1,4 +1,5 @@
-//! What one call costs: through a Resource Monitor into a library, and through MS-CMRP into the cluster.
+//! What one call costs: through a Resource Monitor into a library, and through MS-CMRP into the
+//! cluster.
 
 use std::convert::Infallible;
 use std::io::{Read, Write};
@@ -65,7 +66,11 @@ pub(crate) const ROWS: &[Benchmark] = &[
         name: "state of a group through MS-CMRP, median",
         unit: "ms",
         measure: cmrp_call_ms,
-        baselines: &[Baseline { name: "libclusapi", required_tools: &[], measure: clusapi_call_ms }],
+        baselines: &[Baseline {
+            name: "libclusapi",
+            required_tools: &[],
+            measure: clusapi_call_ms,
+        }],
         target: Target::MaxRatio(2.0),
     },
 ];
@@ -91,7 +96,10 @@ fn monitor_call_ms(mut monitor: Monitor, library: PathBuf) -> f64 {
 
 fn native_call_ms(_: Scale) -> Measurement {
     let test_dir = TestDir::new();
-    Ok(monitor_call_ms(Monitor::native(test_dir.path()), artifacts::c_library(&library_source(), test_dir.path())))
+    Ok(monitor_call_ms(
+        Monitor::native(test_dir.path()),
+        artifacts::c_library(&library_source(), test_dir.path()),
+    ))
 }
 
 fn require_wine() -> anyhow::Result<()> {
@@ -125,9 +133,17 @@ fn script_read_ms(_: Scale) -> Measurement {
     lab.wait_for_nodes(&["n1"], "Up");
     let script = artifacts::root().join("tests/fixtures/generic_scripts/reads_its_property.vbs");
     groups::create(&lab, "G");
-    groups::create_resource(&lab, "G", "Reader", "Generic Script", json!({ "ScriptFilepath": script }));
+    groups::create_resource(
+        &lab,
+        "G",
+        "Reader",
+        "Generic Script",
+        json!({ "ScriptFilepath": script }),
+    );
     lab.request_ok("POST", "/groups/G/online", json!({}));
-    lab.wait_until_timeout(windows::WINE_START_TIMEOUT, "/groups/G", |group| group["State"] == "Online");
+    lab.wait_until_timeout(windows::WINE_START_TIMEOUT, "/groups/G", |group| {
+        group["State"] == "Online"
+    });
     let parameters = lab.get("/resources/Reader/parameters");
     lab.shutdown();
     let microseconds = parameters["Microseconds"]["Value"].as_f64();
@@ -137,7 +153,10 @@ fn script_read_ms(_: Scale) -> Measurement {
 fn wine_echo_ms(_: Scale) -> Measurement {
     require_wine()?;
     let test_dir = TestDir::new();
-    let echo = windows::c_program(&artifacts::root().join("tests/fixtures/windows/tcp_echo_client.c"), test_dir.path());
+    let echo = windows::c_program(
+        &artifacts::root().join("tests/fixtures/windows/tcp_echo_client.c"),
+        test_dir.path(),
+    );
     let wine = WineEnvironment::start(&test_dir);
     let measure = || {
         let listener = TcpListener::bind("127.0.0.1:0")?;
@@ -160,7 +179,8 @@ fn echo_ms(mut stream: TcpStream) -> std::io::Result<f64> {
 
 fn cmrp_call_ms(_: Scale) -> Measurement {
     let test_dir = TestDir::new();
-    let (lab, address) = cmrp_client::start_cmrp_demo(&test_dir, &["--cmrp=127.0.0.1:0", "--cmrp-open"]);
+    let (lab, address) =
+        cmrp_client::start_cmrp_demo(&test_dir, &["--cmrp=127.0.0.1:0", "--cmrp-open"]);
     let mut client = Client::connect(address, 0);
     let (_, _, group): (u32, u32, Handle) = client.call(OPEN_GROUP, &(Text("Backup"),));
     let median = median_call_ms(|| {
@@ -174,7 +194,8 @@ fn clusapi_call_ms(_: Scale) -> Measurement {
     let test_dir = TestDir::new();
     let lab = wolfden_tests::lab::Lab::demo(&test_dir);
     let session = Session::open(lab.url(), None).expect("the cluster answers");
-    let Ok(Response::Object(group)) = session.request(&Request::Find { kind: Kind::Group, name: "Backup".into() })
+    let Ok(Response::Object(group)) =
+        session.request(&Request::Find { kind: Kind::Group, name: "Backup".into() })
     else {
         bail!("the demo has no group Backup");
     };

@@ -4,13 +4,15 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-/// Positions in `/proc/PID/stat`, counted after the name, of the user time of the process and of its children.
+/// Positions in `/proc/PID/stat`, counted after the name, of the user time of the process and of
+/// its children.
 const UTIME_FIELD: usize = 11;
 const CUTIME_FIELD: usize = 13;
 /// Minimum CPU time to accumulate: the kernel counts in 10 ms ticks, and CPU frequency varies.
 const MIN_CPU_MS: f64 = 1_500.0;
 
-/// Runs a program, repeatedly if it is short. Returns the CPU time of one run in ms, and its stdout.
+/// Runs a program, repeatedly if it is short. Returns the CPU time of one run in ms, and its
+/// stdout.
 pub(crate) fn cpu_ms(command: &mut Command) -> Result<(f64, String)> {
     let (before, mut runs) = (children_cpu_ms(), 0.0);
     loop {

@@ -21,8 +21,12 @@ pub(crate) const ROWS: &[Benchmark] = &[
         measure: |_| {
             let test_dir = TestDir::new();
             let lab = Lab::demo(&test_dir);
-            let seconds =
-                measure(&test_dir, "first-visit-benchmark.mjs", &[("WOLFDEN_URL", lab.dashboard_url())], "answer-s");
+            let seconds = measure(
+                &test_dir,
+                "first-visit-benchmark.mjs",
+                &[("WOLFDEN_URL", lab.dashboard_url())],
+                "answer-s",
+            );
             lab.shutdown();
             seconds
         },
@@ -45,7 +49,12 @@ pub(crate) const ROWS: &[Benchmark] = &[
     },
 ];
 
-fn measure(test_dir: &TestDir, script: &str, variables: &[(&str, &str)], name: &str) -> Measurement {
+fn measure(
+    test_dir: &TestDir,
+    script: &str,
+    variables: &[(&str, &str)],
+    name: &str,
+) -> Measurement {
     if let Some(reason) = wolfden_test_requirements::unmet!(chromium, dashboard) {
         bail!(reason);
     }

@@ -1,5 +1,5 @@
-//! HTTP load generator: one or many clients, each with its own connection. They share one thread, so that the server is
-//! what is measured.
+//! HTTP load generator: one or many clients, each with its own connection. They share one thread,
+//! so that the server is what is measured.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -44,7 +44,9 @@ pub(crate) fn throughput(clients: usize, duration: Duration, spec: &RequestSpec)
             connections.push(connect(&spec.address).await?);
         }
         let started_at = Instant::now();
-        let tasks = connections.into_iter().map(|connection| request_loop(connection, spec, started_at + duration));
+        let tasks = connections
+            .into_iter()
+            .map(|connection| request_loop(connection, spec, started_at + duration));
         let mut completed = 0;
         for count in futures_util::future::join_all(tasks).await {
             completed += count?;
@@ -54,7 +56,10 @@ pub(crate) fn throughput(clients: usize, duration: Duration, spec: &RequestSpec)
 }
 
 fn runtime() -> Result<Runtime> {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().context("cannot create the event loop")
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .context("cannot create the event loop")
 }
 
 async fn connect(address: &str) -> Result<SendRequest<String>> {
@@ -65,7 +70,11 @@ async fn connect(address: &str) -> Result<SendRequest<String>> {
     Ok(sender)
 }
 
-async fn request_loop(mut connection: SendRequest<String>, spec: &RequestSpec, deadline: Instant) -> Result<u32> {
+async fn request_loop(
+    mut connection: SendRequest<String>,
+    spec: &RequestSpec,
+    deadline: Instant,
+) -> Result<u32> {
     let mut completed = 0;
     while Instant::now() < deadline {
         send_request(&mut connection, spec).await?;
@@ -75,7 +84,8 @@ async fn request_loop(mut connection: SendRequest<String>, spec: &RequestSpec, d
 }
 
 async fn send_request(connection: &mut SendRequest<String>, spec: &RequestSpec) -> Result<()> {
-    let mut request = Request::builder().method(&spec.method).uri(&spec.path).header("host", &spec.address);
+    let mut request =
+        Request::builder().method(&spec.method).uri(&spec.path).header("host", &spec.address);
     if !spec.token.is_empty() {
         request = request.header("authorization", format!("Bearer {}", spec.token));
     }
@@ -84,7 +94,11 @@ async fn send_request(connection: &mut SendRequest<String>, spec: &RequestSpec) 
     let response = connection.send_request(request).await?;
     let status = response.status();
     drain_body(response.into_body()).await?;
-    if status.is_success() { Ok(()) } else { Err(anyhow!("{} {}: {status}", spec.method, spec.path)) }
+    if status.is_success() {
+        Ok(())
+    } else {
+        Err(anyhow!("{} {}: {status}", spec.method, spec.path))
+    }
 }
 
 async fn drain_body(mut body: Incoming) -> Result<()> {

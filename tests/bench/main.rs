@@ -1,8 +1,9 @@
 //! `cargo xtask bench`: measures Wolfden against comparable programs.
 //!
-//! Each benchmark is one row of the report. Wolfden and its baselines alternate within a run, so that they see the same
-//! machine load; the median of three rounds is reported. A baseline that is not installed is reported as such and
-//! skipped. A missed target is shown in the table and is not a failure.
+//! Each benchmark is one row of the report. Wolfden and its baselines alternate within a run, so
+//! that they see the same machine load; the median of three rounds is reported. A baseline that is
+//! not installed is reported as such and skipped. A missed target is shown in the table and is not
+//! a failure.
 
 mod baselines;
 mod benchmark;
@@ -59,21 +60,33 @@ fn run(options: &Options) -> Result<()> {
         bail!("this is not a release build; run `cargo xtask bench`");
     }
     let scale = Scale { is_quick: options.quick };
-    let is_wanted = |row: &Benchmark| options.words.is_empty() || options.words.iter().any(|w| row.name.contains(w));
+    let is_wanted = |row: &Benchmark| {
+        options.words.is_empty() || options.words.iter().any(|w| row.name.contains(w))
+    };
     let mut outcomes = Vec::new();
     for row in benchmarks().into_iter().filter(is_wanted) {
         eprintln!("measuring: {}", row.name);
         outcomes.push(BenchResult::measure(row, scale));
     }
     if outcomes.is_empty() {
-        return Err(anyhow!("no row has any of {:?} in its name; {PAGE} lists the rows", options.words));
+        return Err(anyhow!(
+            "no row has any of {:?} in its name; {PAGE} lists the rows",
+            options.words
+        ));
     }
-    let machine = if scale.is_quick { format!("{}, smaller sizes", describe_machine()) } else { describe_machine() };
+    let machine = if scale.is_quick {
+        format!("{}, smaller sizes", describe_machine())
+    } else {
+        describe_machine()
+    };
     let table = report::markdown(&outcomes, &machine);
     println!("{table}");
     let folder = artifacts::root().join("target/bench");
     write_creating_folders(&folder.join("bench.md"), &table)?;
-    write_creating_folders(&folder.join("bench.json"), &format!("{:#}\n", report::to_json(&outcomes, &machine)))?;
+    write_creating_folders(
+        &folder.join("bench.json"),
+        &format!("{:#}\n", report::to_json(&outcomes, &machine)),
+    )?;
     if options.words.is_empty() {
         eprintln!("measuring: growth");
         let (plot, errors) = scaling::measure_scaling(scale);
@@ -107,9 +120,11 @@ fn update_page(table: &str) -> Result<()> {
     let path = artifacts::root().join(PAGE);
     let page = std::fs::read_to_string(&path).with_context(|| path.display().to_string())?;
     let section = format!(
-        "{table}\n![How performance scales with the number of resources, nodes and clients](../images/growth.svg)\n"
+        "{table}\n![How performance scales with the number of resources, nodes and \
+         clients](../images/growth.svg)\n"
     );
-    let page = report::replace_section(&page, &section).with_context(|| format!("{PAGE} has lost its markers"))?;
+    let page = report::replace_section(&page, &section)
+        .with_context(|| format!("{PAGE} has lost its markers"))?;
     write_creating_folders(&path, &page)
 }
 
@@ -122,8 +137,10 @@ fn write_creating_folders(path: &Path, text: &str) -> Result<()> {
 /// Where and when it was measured.
 fn describe_machine() -> String {
     let cpus = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let mut models =
-        cpus.lines().filter_map(|line| line.strip_prefix("model name")?.split_once(": ")).map(|(_, name)| name);
+    let mut models = cpus
+        .lines()
+        .filter_map(|line| line.strip_prefix("model name")?.split_once(": "))
+        .map(|(_, name)| name);
     let model = models.next().unwrap_or("an unknown processor");
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let today = std::process::Command::new("date").arg("+%Y-%m-%d").output().ok();

@@ -24,8 +24,15 @@ pub(crate) fn draw(curves: &[Curve]) -> String {
     for (number, curve) in curves.iter().enumerate() {
         // Writing to a string cannot fail.
         let _ = writeln!(svg, r#"<g transform="translate({} 0)">"#, SIDE * number as f64);
-        let _ = writeln!(svg, r#"<text x="{MARGIN}" y="20" font-weight="bold">{}</text>"#, curve.title);
-        let _ = writeln!(svg, r#"<text x="{}" y="{}" text-anchor="end">{}</text>"#, SIDE - 15.0, SIDE - 8.0, curve.x);
+        let _ =
+            writeln!(svg, r#"<text x="{MARGIN}" y="20" font-weight="bold">{}</text>"#, curve.title);
+        let _ = writeln!(
+            svg,
+            r#"<text x="{}" y="{}" text-anchor="end">{}</text>"#,
+            SIDE - 15.0,
+            SIDE - 8.0,
+            curve.x
+        );
         let _ = writeln!(svg, r#"<text x="{MARGIN}" y="38">{}</text>"#, curve.y);
         draw_curve(&curve.points, &mut svg);
         svg.push_str("</g>\n");
@@ -34,7 +41,8 @@ pub(crate) fn draw(curves: &[Curve]) -> String {
 }
 
 fn draw_curve(points: &[(f64, f64)], svg: &mut String) {
-    let (xs, ys): (Vec<f64>, Vec<f64>) = points.iter().map(|(x, y)| (x.max(1e-3).ln(), y.max(1e-3).ln())).unzip();
+    let (xs, ys): (Vec<f64>, Vec<f64>) =
+        points.iter().map(|(x, y)| (x.max(1e-3).ln(), y.max(1e-3).ln())).unzip();
     let (left, right, top, bottom) = (MARGIN, SIDE - 15.0, 50.0, SIDE - 40.0);
     let pixels: Vec<(f64, f64)> = xs
         .iter()
@@ -42,9 +50,14 @@ fn draw_curve(points: &[(f64, f64)], svg: &mut String) {
         .zip(ys.iter().map(|y| normalize(*y, &ys)))
         .map(|(x, y)| (left + x * (right - left), bottom - y * (bottom - top)))
         .collect();
-    let _ = writeln!(svg, r##"<path d="M{left} {top}V{bottom}H{right}" fill="none" stroke="#999"/>"##);
+    let _ =
+        writeln!(svg, r##"<path d="M{left} {top}V{bottom}H{right}" fill="none" stroke="#999"/>"##);
     let line: Vec<String> = pixels.iter().map(|(x, y)| format!("{x:.1},{y:.1}")).collect();
-    let _ = writeln!(svg, r##"<polyline points="{}" fill="none" stroke="#2563eb" stroke-width="2"/>"##, line.join(" "));
+    let _ = writeln!(
+        svg,
+        r##"<polyline points="{}" fill="none" stroke="#2563eb" stroke-width="2"/>"##,
+        line.join(" ")
+    );
     for ((x, y), (label, value)) in pixels.iter().zip(points) {
         let _ = writeln!(svg, r##"<circle cx="{x:.1}" cy="{y:.1}" r="3" fill="#2563eb"/>"##);
         let _ = writeln!(
@@ -53,7 +66,11 @@ fn draw_curve(points: &[(f64, f64)], svg: &mut String) {
             y - 8.0,
             format_number(*value)
         );
-        let _ = writeln!(svg, r#"<text x="{x:.1}" y="{:.1}" text-anchor="middle">{label}</text>"#, bottom + 15.0);
+        let _ = writeln!(
+            svg,
+            r#"<text x="{x:.1}" y="{:.1}" text-anchor="middle">{label}</text>"#,
+            bottom + 15.0
+        );
     }
 }
 

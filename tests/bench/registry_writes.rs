@@ -27,7 +27,9 @@ pub(crate) const ROWS: &[Benchmark] = &[
             Baseline {
                 name: "etcd",
                 required_tools: etcd::REQUIRED_TOOLS,
-                measure: |_| etcd::with_leader(|member| median_latency_ms(&etcd::put_request(member))),
+                measure: |_| {
+                    etcd::with_leader(|member| median_latency_ms(&etcd::put_request(member)))
+                },
             },
             FDATASYNC,
             ROUND_TRIP,
@@ -42,7 +44,9 @@ pub(crate) const ROWS: &[Benchmark] = &[
             name: "etcd",
             required_tools: etcd::REQUIRED_TOOLS,
             measure: |scale| {
-                etcd::with_leader(|member| throughput(64, run_duration(scale), &etcd::put_request(member)))
+                etcd::with_leader(|member| {
+                    throughput(64, run_duration(scale), &etcd::put_request(member))
+                })
             },
         }],
         target: Target::AtLeast(12_000.0),
@@ -53,8 +57,9 @@ pub(crate) const ROWS: &[Benchmark] = &[
         measure: |_| {
             with_lab(|node| {
                 for first in (0..VALUES).step_by(BATCH_SIZE) {
-                    let values: Vec<Value> =
-                        (first..first + BATCH_SIZE).map(|number| dword_value(&format!("V{number}"))).collect();
+                    let values: Vec<Value> = (first..first + BATCH_SIZE)
+                        .map(|number| dword_value(&format!("V{number}")))
+                        .collect();
                     node.request_ok("PUT", "/registry?key=Full", json!({ "Values": values }));
                 }
                 median_latency_ms(&write_request_for_key(node, "Full"))

@@ -32,7 +32,8 @@ fn table_row(outcome: &BenchResult) -> String {
     let figure = format_measurement(&outcome.wolfden, unit);
     let mut comparisons = Vec::new();
     for (baseline, measurement) in &outcome.baselines {
-        let mut comparison = format!("{}: {}", baseline.name, format_measurement(measurement, unit));
+        let mut comparison =
+            format!("{}: {}", baseline.name, format_measurement(measurement, unit));
         if let Some(ratio) = outcome.ratio_to(measurement) {
             comparison += &format!(" (ratio **{}**)", format_ratio(ratio));
         }
@@ -48,7 +49,11 @@ fn table_row(outcome: &BenchResult) -> String {
         Some(false) => "**no**",
         None => "unknown",
     };
-    format!("| {} | {figure} | {} | {aim} | {reached} |\n", outcome.benchmark.name, comparisons.join("; "))
+    format!(
+        "| {} | {figure} | {} | {aim} | {reached} |\n",
+        outcome.benchmark.name,
+        comparisons.join("; ")
+    )
 }
 
 /// Formats a ratio with at least two significant digits.
@@ -91,9 +96,18 @@ mod tests {
 
     const ETCD: Baseline = Baseline { name: "etcd", ..FDATASYNC };
 
-    fn outcome(wolfden: Measurement, baselines: Vec<(Baseline, Measurement)>, unit: &'static str) -> BenchResult {
-        let row =
-            Benchmark { name: "a write", unit, measure: |_| Ok(0.0), baselines: &[], target: Target::MaxRatio(1.0) };
+    fn outcome(
+        wolfden: Measurement,
+        baselines: Vec<(Baseline, Measurement)>,
+        unit: &'static str,
+    ) -> BenchResult {
+        let row = Benchmark {
+            name: "a write",
+            unit,
+            measure: |_| Ok(0.0),
+            baselines: &[],
+            target: Target::MaxRatio(1.0),
+        };
         BenchResult { benchmark: row, scale: Scale { is_quick: false }, wolfden, baselines }
     }
 
@@ -102,8 +116,8 @@ mod tests {
         let slow = outcome(Ok(2.8), vec![(ETCD, Ok(2.0)), (FDATASYNC, Ok(0.7))], "ms");
         assert_eq!(slow.ratio(), Some(1.4));
         let page = markdown(&[slow], "a machine");
-        let row = "| a write | 2.80 ms | etcd: 2.00 ms (ratio **1.40**); fdatasync alone: 0.70 ms (ratio **4.00**) \
-                   | ratio at most 1 | **no** |\n";
+        let row = "| a write | 2.80 ms | etcd: 2.00 ms (ratio **1.40**); fdatasync alone: 0.70 ms \
+            (ratio **4.00**) | ratio at most 1 | **no** |\n";
         assert!(page.ends_with(row), "{page}");
         assert_eq!(format_ratio(0.001_96), "0.0020");
     }
@@ -117,7 +131,11 @@ mod tests {
 
     #[test]
     fn missing_baseline_is_named_and_no_other_takes_its_place() {
-        let alone = outcome(Ok(1.0), vec![(ETCD, Err(anyhow::anyhow!("not installed"))), (FDATASYNC, Ok(0.1))], "ms");
+        let alone = outcome(
+            Ok(1.0),
+            vec![(ETCD, Err(anyhow::anyhow!("not installed"))), (FDATASYNC, Ok(0.1))],
+            "ms",
+        );
         assert_eq!((alone.ratio(), alone.is_target_met()), (None, None));
         let page = markdown(&[alone], "a machine");
         assert!(page.contains("| 1.00 ms | etcd: not installed; "), "{page}");
@@ -125,13 +143,17 @@ mod tests {
 
     #[test]
     fn results_replace_those_in_the_book_and_leave_its_explanations() {
-        let page =
-            replace_section(include_str!("../../docs/reference/speed.md"), "new\n").expect("the page has the markers");
+        let page = replace_section(include_str!("../../docs/reference/speed.md"), "new\n")
+            .expect("the page has the markers");
         assert!(
-            page.contains("<!-- bench -->\nnew\n<!-- /bench -->") && !page.contains("| Wolfden | Compared with |"),
+            page.contains("<!-- bench -->\nnew\n<!-- /bench -->")
+                && !page.contains("| Wolfden | Compared with |"),
             "{page}"
         );
-        assert!(page.starts_with("# Speed\n") && page.contains("\n## What limits performance\n"), "{page}");
+        assert!(
+            page.starts_with("# Speed\n") && page.contains("\n## What limits performance\n"),
+            "{page}"
+        );
         assert_eq!(replace_section("# Speed\n", "new\n"), None);
     }
 }

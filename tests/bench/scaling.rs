@@ -26,8 +26,10 @@ pub(crate) fn measure_scaling(scale: Scale) -> (String, Vec<anyhow::Error>) {
         }
     };
     let point_count = |count: usize| if scale.is_quick { count / 2 } else { count };
-    let resources =
-        RESOURCES[..point_count(4)].iter().filter_map(|n| to_point(*n, simulator::simulate_failover(3, *n))).collect();
+    let resources = RESOURCES[..point_count(4)]
+        .iter()
+        .filter_map(|n| to_point(*n, simulator::simulate_failover(3, *n)))
+        .collect();
     let nodes = NODES[..point_count(5)]
         .iter()
         .filter_map(|n| to_point(*n, simulator::simulate_failover(*n, FIXED_RESOURCES)))
@@ -36,14 +38,27 @@ pub(crate) fn measure_scaling(scale: Scale) -> (String, Vec<anyhow::Error>) {
     let mut clients = Vec::new();
     let measurement = with_lab(|node| {
         for count in &CLIENTS[..point_count(5)] {
-            clients.push((f64::from(*count), throughput(*count as usize, duration, &write_request(node))?));
+            clients.push((
+                f64::from(*count),
+                throughput(*count as usize, duration, &write_request(node))?,
+            ));
         }
         Ok(0.0)
     });
     errors.extend(measurement.err());
     let curves = [
-        Curve { title: "simulated failover, 3 nodes", x: "resources", y: "ms CPU", points: resources },
-        Curve { title: "simulated failover, 500 resources", x: "nodes", y: "ms CPU", points: nodes },
+        Curve {
+            title: "simulated failover, 3 nodes",
+            x: "resources",
+            y: "ms CPU",
+            points: resources,
+        },
+        Curve {
+            title: "simulated failover, 500 resources",
+            x: "nodes",
+            y: "ms CPU",
+            points: nodes,
+        },
         Curve { title: "durable writes, 3 nodes", x: "clients", y: "writes/s", points: clients },
     ];
     (draw(&curves), errors)

@@ -85,7 +85,9 @@ fn arbitration_runs_per_minute(scale: Scale) -> Measurement {
     let library = artifacts::built("libarbitration_algorithms.so");
     let (seeds, dir): (u32, _) = (scale.pick(10_000, 500), tempfile::tempdir()?);
     let mut command = Command::new(artifacts::cluster());
-    command.args(["arbitration", "test", "--type", "Built-in Disk", "--runs", &seeds.to_string()]).arg(library);
+    command
+        .args(["arbitration", "test", "--type", "Built-in Disk", "--runs", &seeds.to_string()])
+        .arg(library);
     let started = Instant::now();
     let text = String::from_utf8(command.current_dir(dir.path()).output()?.stdout)?;
     ensure!(text.starts_with("No violation"), "not all seeds have run: {text}");
@@ -100,7 +102,8 @@ pub(crate) fn simulate_failover(nodes: u32, resources: u32) -> Measurement {
 
 fn peak_memory_mb(nodes: u32, resources: u32) -> Measurement {
     let (_, text) = cpu_ms(
-        Command::new(artifacts::built("examples/large_cluster")).args([nodes.to_string(), resources.to_string()]),
+        Command::new(artifacts::built("examples/large_cluster"))
+            .args([nodes.to_string(), resources.to_string()]),
     )?;
     let kib = text.rsplit(", ").next().and_then(|last| last.split(' ').next()?.parse::<f64>().ok());
     kib.map(|kib| kib * 1024.0 / 1e6).with_context(|| format!("no memory in {text}"))
@@ -117,21 +120,32 @@ fn scenario_cpu_ms(resources: u32) -> Measurement {
     script += "begin\nkill n3\nuntil settled\nexpect n3 Down\nexpect G0 Online\n";
     let file = tempfile::NamedTempFile::with_suffix(".scenario")?;
     std::fs::write(&file, script)?;
-    cpu_ms(Command::new(artifacts::cluster()).args(["scenario", "run", "--update"]).arg(file.path()))
-        .map(|(cpu, _)| cpu)
+    cpu_ms(
+        Command::new(artifacts::cluster()).args(["scenario", "run", "--update"]).arg(file.path()),
+    )
+    .map(|(cpu, _)| cpu)
 }
 
 /// The wall time of a study with one thread, divided by that with two.
 fn study_speedup(scale: Scale) -> Measurement {
     ensure!(std::thread::available_parallelism()?.get() > 1, "this machine has one core");
     let file = tempfile::NamedTempFile::with_suffix(".scenario")?;
-    let script = "nodes 4 timing real\nshare W\nquorum node and share W\ngroup Web on n1\nresource App in Web\nonline Web\n\
-                  begin\nkill n1\nuntil settled\n";
+    let script = "nodes 4 timing real\nshare W\nquorum node and share W\ngroup Web on n1\n\
+        resource App in Web\nonline Web\n\
+        begin\nkill n1\nuntil settled\n";
     std::fs::write(&file, script)?;
     let runs = scale.pick(300, 5).to_string();
     let seconds = |threads: &str| -> Measurement {
         let mut command = Command::new(artifacts::cluster());
-        command.args(["study", "--vary", "SameSubnetThreshold=10,20,40", "--runs", &runs, "--threads", threads]);
+        command.args([
+            "study",
+            "--vary",
+            "SameSubnetThreshold=10,20,40",
+            "--runs",
+            &runs,
+            "--threads",
+            threads,
+        ]);
         let started = Instant::now();
         let output = command.arg(file.path()).output()?;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -142,13 +156,20 @@ fn study_speedup(scale: Scale) -> Measurement {
 
 fn storms_per_cpu_second(scale: Scale) -> Measurement {
     let count: u32 = scale.pick(100, 5);
-    let (used_ms, _) =
-        cpu_ms(Command::new(artifacts::cluster()).args(["sim", "--seed", "0", "--runs", &count.to_string()]))?;
+    let (used_ms, _) = cpu_ms(Command::new(artifacts::cluster()).args([
+        "sim",
+        "--seed",
+        "0",
+        "--runs",
+        &count.to_string(),
+    ]))?;
     Ok(f64::from(count) * 1_000.0 / used_ms)
 }
 
 fn storm_speed(_: Scale) -> Measurement {
-    let (_, text) = cpu_ms(Command::new(artifacts::cluster()).args(["--json", "sim", "--speed", "--seed", "1"]))?;
+    let (_, text) = cpu_ms(
+        Command::new(artifacts::cluster()).args(["--json", "sim", "--speed", "--seed", "1"]),
+    )?;
     let report: serde_json::Value = serde_json::from_str(&text)?;
     report["NodeSecondsPerCpuSecond"].as_f64().with_context(|| format!("no speed in {report}"))
 }

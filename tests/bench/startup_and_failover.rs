@@ -18,8 +18,8 @@ use crate::cpu_time::process_cpu_ms;
 const MB_PER_MIB: f64 = 1.048_576;
 /// Resources per group.
 pub(crate) const RESOURCES_PER_GROUP: u32 = 20;
-/// A size that Pacemaker can also start on 2 cores; with 1,000 its daemons time each other out. Each of 3 nodes has two
-/// groups.
+/// A size that Pacemaker can also start on 2 cores; with 1,000 its daemons time each other out.
+/// Each of 3 nodes has two groups.
 const COMPARISON_RESOURCES: u32 = 120;
 /// How many clients create the resources at a time.
 const CREATING_CLIENTS: usize = 8;
@@ -52,9 +52,12 @@ pub(crate) const ROWS: &[Benchmark] = &[
         target: Target::AtMost(1.6),
     },
     Benchmark {
-        name: "anonymous memory of a lab with 8,000 resources, before or after failover, whichever is higher",
+        name: "anonymous memory of a lab with 8,000 resources, before or after failover, whichever \
+            is higher",
         unit: "MB",
-        measure: |scale| with_resources(scale.pick(8_000, 500), |lab, _| memory_around_failover_mb(lab)),
+        measure: |scale| {
+            with_resources(scale.pick(8_000, 500), |lab, _| memory_around_failover_mb(lab))
+        },
         baselines: &[],
         target: Target::AtMost(700.0),
     },
@@ -123,7 +126,9 @@ pub(crate) const ROWS: &[Benchmark] = &[
             Baseline {
                 name: "etcd",
                 required_tools: etcd::REQUIRED_TOOLS,
-                measure: |scale| etcd::with_leader_and_pids(|_, processes| Ok(cpu_rate(processes, scale))),
+                measure: |scale| {
+                    etcd::with_leader_and_pids(|_, processes| Ok(cpu_rate(processes, scale)))
+                },
             },
             Baseline {
                 name: corosync::NAME,
@@ -142,19 +147,22 @@ pub(crate) const ROWS: &[Benchmark] = &[
     },
 ];
 
-/// Starts a lab with `count` IP Address resources, and passes it to `measure` with the seconds they took to come
-/// online.
+/// Starts a lab with `count` IP Address resources, and passes it to `measure` with the seconds they
+/// took to come online.
 fn with_resources(count: u32, measure: impl FnOnce(&Lab, f64) -> Measurement) -> Measurement {
     let test_dir = TestDir::new();
     let lab = Lab::up(&test_dir, 3);
     lab.wait_until("/quorum", |quorum| quorum["Votes"] == 3 && quorum["Present"] == 3);
-    let names: Vec<String> = (0..count / RESOURCES_PER_GROUP).map(|number| format!("G{number}")).collect();
+    let names: Vec<String> =
+        (0..count / RESOURCES_PER_GROUP).map(|number| format!("G{number}")).collect();
     std::thread::scope(|scope| {
         for first in 0..CREATING_CLIENTS {
             let (url, names) = (lab.url(), &names);
             scope.spawn(move || {
                 let client = RestClient::new(url);
-                for (number, group) in names.iter().enumerate().skip(first).step_by(CREATING_CLIENTS) {
+                for (number, group) in
+                    names.iter().enumerate().skip(first).step_by(CREATING_CLIENTS)
+                {
                     create_group(&client, number, group, RESOURCES_PER_GROUP);
                 }
             });
@@ -175,17 +183,23 @@ fn with_resources(count: u32, measure: impl FnOnce(&Lab, f64) -> Measurement) ->
 fn create_group(client: &RestClient, number: usize, group: &str, resources: u32) {
     groups::create(client, group);
     for last in 1..=resources {
-        let address = json!({ "Address": format!("127.{}.{}.{last}", 79 + number / 256, number % 256) });
+        let address =
+            json!({ "Address": format!("127.{}.{}.{last}", 79 + number / 256, number % 256) });
         groups::create_resource(client, group, &format!("{group} {last}"), "IP Address", address);
     }
 }
 
 /// Waits until all benchmark groups are online on nodes other than `lost`.
 fn wait_until_online(lab: &Lab, lost: Option<&str>) {
-    let is_online = |group: &&Value| group["State"] == "Online" && lost.is_none_or(|lost| group["OwnerNode"] != lost);
+    let is_online = |group: &&Value| {
+        group["State"] == "Online" && lost.is_none_or(|lost| group["OwnerNode"] != lost)
+    };
     lab.wait_until_timeout(ONLINE_TIMEOUT, "/groups", |list| {
-        let bench_groups =
-            list.as_array().into_iter().flatten().filter(|g| g["Name"].as_str().is_some_and(|n| n.starts_with('G')));
+        let bench_groups = list
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|g| g["Name"].as_str().is_some_and(|n| n.starts_with('G')));
         let (online, pending): (Vec<&Value>, Vec<&Value>) = bench_groups.partition(is_online);
         !online.is_empty() && pending.is_empty()
     });
@@ -205,17 +219,25 @@ fn failover_secs(lab: &Lab) -> Measurement {
     // One that was restarted cannot have come online before the loss was detected.
     let least_age_ms = (seconds + detection / 2.0) * 1000.0;
     let running = online_for_ms(lab, lost);
-    let interrupted =
-        undisturbed.keys().filter(|name| running.get(*name).is_none_or(|age| *age < least_age_ms)).count();
-    ensure!(interrupted == 0, "{interrupted} resources of the nodes that were not killed were interrupted");
+    let interrupted = undisturbed
+        .keys()
+        .filter(|name| running.get(*name).is_none_or(|age| *age < least_age_ms))
+        .count();
+    ensure!(
+        interrupted == 0,
+        "{interrupted} resources of the nodes that were not killed were interrupted"
+    );
     Ok(seconds)
 }
 
 /// For how long each resource has been online that runs on another node than `except`, by its name.
 fn online_for_ms(lab: &Lab, except: &str) -> BTreeMap<String, f64> {
     let resources = lab.get("/resources");
-    let is_counted = |resource: &&Value| resource["State"] == "Online" && resource["OwnerNode"] != except;
-    let entry = |resource: &Value| Some((resource["Name"].as_str()?.to_owned(), resource["SinceMs"].as_f64()?));
+    let is_counted =
+        |resource: &&Value| resource["State"] == "Online" && resource["OwnerNode"] != except;
+    let entry = |resource: &Value| {
+        Some((resource["Name"].as_str()?.to_owned(), resource["SinceMs"].as_f64()?))
+    };
     resources.as_array().into_iter().flatten().filter(is_counted).filter_map(entry).collect()
 }
 
@@ -259,7 +281,8 @@ fn after_restart(measure: impl FnOnce(&Lab, Duration) -> f64) -> Measurement {
 /// Anonymous memory of the lab, its services and their monitors, once health checks have run.
 fn anonymous_memory_mib(lab: &Lab) -> f64 {
     std::thread::sleep(SETTLE_TIME + Duration::from_secs(1));
-    let cluster_processes = lab.processes().into_iter().filter(|process| process.is_cluster_process());
+    let cluster_processes =
+        lab.processes().into_iter().filter(|process| process.is_cluster_process());
     cluster_processes
         .filter_map(|process| process.memory())
         .map(|(_, anonymous_kib)| anonymous_kib as f64 / 1024.0)
@@ -270,10 +293,13 @@ fn idle_cpu_rate(nodes: u32, scale: Scale) -> Measurement {
     let test_dir = TestDir::new();
     let lab = Lab::up(&test_dir, nodes);
     lab.wait_until("/nodes", |list| {
-        list.as_array().is_some_and(|list| list.iter().filter(|n| n["State"] == "Up").count() == nodes as usize)
+        list.as_array().is_some_and(|list| {
+            list.iter().filter(|n| n["State"] == "Up").count() == nodes as usize
+        })
     });
     std::thread::sleep(SETTLE_TIME);
-    let processes: Vec<u32> = lab.processes().iter().filter_map(|process| u32::try_from(process.id).ok()).collect();
+    let processes: Vec<u32> =
+        lab.processes().iter().filter_map(|process| u32::try_from(process.id).ok()).collect();
     let rate = cpu_rate(&processes, scale);
     lab.shutdown();
     Ok(rate)

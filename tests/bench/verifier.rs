@@ -20,10 +20,18 @@ pub(crate) const ROWS: &[Benchmark] = &[Benchmark {
 
 fn whole_run(scale: Scale) -> Measurement {
     let test_dir = TestDir::new();
-    let library =
-        artifacts::c_library_with(&artifacts::root().join("tests/fixtures/spool.c"), test_dir.path(), &["-g"]);
+    let library = artifacts::c_library_with(
+        &artifacts::root().join("tests/fixtures/spool.c"),
+        test_dir.path(),
+        &["-g"],
+    );
     let mut command = Command::new(artifacts::cluster());
-    command.args(["dll", "test"]).arg(library).args(["--type", "Spool", "--property", "Path={dir}/file-{}"]);
+    command.args(["dll", "test"]).arg(library).args([
+        "--type",
+        "Spool",
+        "--property",
+        "Path={dir}/file-{}",
+    ]);
     if scale.is_quick {
         command.args(["--only", "leaks"]);
     }

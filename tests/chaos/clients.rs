@@ -1,5 +1,5 @@
-//! Concurrent clients, each using REST or `libclusapi` against a node or the lab's proxy. They read, write and
-//! compare-and-swap shared registers, and record every operation in one history.
+//! Concurrent clients, each using REST or `libclusapi` against a node or the lab's proxy. They
+//! read, write and compare-and-swap shared registers, and record every operation in one history.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -59,7 +59,9 @@ impl SharedState {
             Endpoint::Node(name) => {
                 let lab = RestClient::with_timeout(&proxy_url, REQUEST_TIMEOUT).get("/lab");
                 let nodes = lab["Nodes"].as_array()?;
-                nodes.iter().find(|node| node["Name"] == *name)?["ApiAddress"].as_str().map(str::to_owned)
+                nodes.iter().find(|node| node["Name"] == *name)?["ApiAddress"]
+                    .as_str()
+                    .map(str::to_owned)
             }
         }
     }
@@ -72,10 +74,15 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Starts a REST client for each node and for the proxy, and a `libclusapi` client for the first node and for the
-    /// proxy.
+    /// Starts a REST client for each node and for the proxy, and a `libclusapi` client for the
+    /// first node and for the proxy.
     #[must_use]
-    pub(crate) fn start(proxy_url: &str, nodes: &[String], program: &Path, rng: &mut Rng) -> Clients {
+    pub(crate) fn start(
+        proxy_url: &str,
+        nodes: &[String],
+        program: &Path,
+        rng: &mut Rng,
+    ) -> Clients {
         let shared = Arc::new(SharedState {
             history: History::start(),
             proxy_url: Mutex::new(proxy_url.to_owned()),
@@ -86,7 +93,10 @@ impl Clients {
         let others = [
             (Endpoint::LabProxy, None),
             (Endpoint::LabProxy, Some(program.to_owned())),
-            (nodes.first().cloned().map_or(Endpoint::LabProxy, Endpoint::Node), Some(program.to_owned())),
+            (
+                nodes.first().cloned().map_or(Endpoint::LabProxy, Endpoint::Node),
+                Some(program.to_owned()),
+            ),
         ];
         let start = |(endpoint, program)| {
             let client = Client::new(Arc::clone(&shared), endpoint, program, rng.fork());
@@ -102,7 +112,9 @@ impl Clients {
     /// When one of them has failed.
     pub(crate) fn stop(self) -> Arc<SharedState> {
         self.shared.should_stop.store(true, Ordering::SeqCst);
-        self.threads.into_iter().for_each(|thread| thread.join().expect("the client did not panic"));
+        self.threads
+            .into_iter()
+            .for_each(|thread| thread.join().expect("the client did not panic"));
         self.shared
     }
 }
@@ -120,7 +132,12 @@ struct Client {
 }
 
 impl Client {
-    fn new(shared: Arc<SharedState>, endpoint: Endpoint, program: Option<PathBuf>, rng: Rng) -> Client {
+    fn new(
+        shared: Arc<SharedState>,
+        endpoint: Endpoint,
+        program: Option<PathBuf>,
+        rng: Rng,
+    ) -> Client {
         let label = match &endpoint {
             Endpoint::LabProxy => "proxy",
             Endpoint::Node(name) => name,
@@ -146,13 +163,15 @@ impl Client {
         }
     }
 
-    /// Performs and records one random operation. Returns false if it was refused or its outcome is unknown.
+    /// Performs and records one random operation. Returns false if it was refused or its outcome is
+    /// unknown.
     fn run_operation(&mut self) -> bool {
         let key = u32::try_from(self.shared.history.now_us() / KEY_SPAN_US).unwrap_or(u32::MAX);
         if self.last_seen.0 != key {
             self.last_seen = (key, vec![None; REGISTERS_PER_KEY as usize]);
         }
-        let register = Register { key, number: self.rng.between(0, u64::from(REGISTERS_PER_KEY) - 1) as u32 };
+        let register =
+            Register { key, number: self.rng.between(0, u64::from(REGISTERS_PER_KEY) - 1) as u32 };
         let from = self.last_seen.1[register.number as usize];
         let next = || self.shared.last_value.fetch_add(1, Ordering::SeqCst) + 1;
         let action = match self.rng.between(0, 9) {
@@ -190,15 +209,17 @@ impl Client {
             let Some(address) = self.shared.address(&self.endpoint) else { return false };
             self.connection = Some(match &self.program {
                 Some(program) => Connection::Clusapi(ClusapiClient::new(program, &address)),
-                None => Connection::Rest(Box::new(RestClient::with_timeout(&address, REQUEST_TIMEOUT))),
+                None => {
+                    Connection::Rest(Box::new(RestClient::with_timeout(&address, REQUEST_TIMEOUT)))
+                }
             });
         }
         true
     }
 }
 
-/// Reads every register ever used from each of these nodes. A write goes through the node first, so that the reads
-/// include everything acknowledged earlier.
+/// Reads every register ever used from each of these nodes. A write goes through the node first, so
+/// that the reads include everything acknowledged earlier.
 ///
 /// # Panics
 /// If a node keeps refusing the write, or refuses a read.
@@ -206,18 +227,28 @@ pub(crate) fn read_all(shared: &SharedState, lab: &RestClient, nodes: &[String])
     let keys = u32::try_from(shared.history.now_us() / KEY_SPAN_US).unwrap_or(u32::MAX);
     for name in nodes {
         let node = lab.node(name);
-        let write = || node.request("PUT", "/registry?key=Chaos%5Cend", json!({ "Values": [] })).is_accepted();
+        let write = || {
+            node.request("PUT", "/registry?key=Chaos%5Cend", json!({ "Values": [] })).is_accepted()
+        };
         assert!(holds_within(WAIT_TIMEOUT, write), "{name} accepts no write{}", node.diagnostics());
         for key in 0..=keys {
             let start_us = shared.history.now_us();
-            let response = node.request("GET", &format!("/registry?key=Chaos%5C{key}"), Value::Null);
+            let response =
+                node.request("GET", &format!("/registry?key=Chaos%5C{key}"), Value::Null);
             assert!(response.status == 200 || response.status == 404, "{name}: {}", response.text);
             let end_us = shared.history.now_us();
             for number in 0..REGISTERS_PER_KEY {
                 let register = Register { key, number };
                 let outcome = OpOutcome::Value(register_value(&response.body, register));
                 let client = format!("{name} at the end").into();
-                shared.history.record(Op { client, register, action: Action::Read, outcome, start_us, end_us });
+                shared.history.record(Op {
+                    client,
+                    register,
+                    action: Action::Read,
+                    outcome,
+                    start_us,
+                    end_us,
+                });
             }
         }
     }

@@ -1,5 +1,6 @@
-//! The two interfaces through which clients access the cluster registry: REST, and `libclusapi` from a C program
-//! (`registry_client.c`). Both take the same operations and map their responses to the same outcomes.
+//! The two interfaces through which clients access the cluster registry: REST, and `libclusapi`
+//! from a C program (`registry_client.c`). Both take the same operations and map their responses to
+//! the same outcomes.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -9,8 +10,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wolfden_api::codes::win32::{
-    ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_FILE_NOT_FOUND, ERROR_SUCCESS, ERROR_TIMEOUT,
-    RPC_S_CALL_FAILED,
+    ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_FILE_NOT_FOUND, ERROR_SUCCESS,
+    ERROR_TIMEOUT, RPC_S_CALL_FAILED,
 };
 use wolfden_tests::artifacts;
 use wolfden_tests::rest_client::RestClient;
@@ -37,7 +38,8 @@ impl Connection {
     }
 }
 
-/// Maps an error code to an outcome. After a timeout or a broken connection the request may still take effect.
+/// Maps an error code to an outcome. After a timeout or a broken connection the request may still
+/// take effect.
 fn outcome_from_code(action: Action, code: u32, reason: String) -> OpOutcome {
     match code {
         ERROR_FILE_NOT_FOUND if action == Action::Read => OpOutcome::Value(None),
@@ -49,7 +51,11 @@ fn outcome_from_code(action: Action, code: u32, reason: String) -> OpOutcome {
 
 fn execute_rest(client: &RestClient, register: Register, action: Action) -> OpOutcome {
     let response = match batch_request(register, action) {
-        None => client.request("GET", &format!("/registry?key=Chaos%5C{}&consistent=true", register.key), Value::Null),
+        None => client.request(
+            "GET",
+            &format!("/registry?key=Chaos%5C{}&consistent=true", register.key),
+            Value::Null,
+        ),
         Some(batch) => client.request("POST", "/registry", batch),
     };
     if response.status == 0 {
@@ -62,7 +68,11 @@ fn execute_rest(client: &RestClient, register: Register, action: Action) -> OpOu
             format!("{} {}", response.status, response.code().unwrap_or(0)),
         );
     }
-    if action == Action::Read { OpOutcome::Value(register_value(&response.body, register)) } else { OpOutcome::Done }
+    if action == Action::Read {
+        OpOutcome::Value(register_value(&response.body, register))
+    } else {
+        OpOutcome::Done
+    }
 }
 
 /// Extracts a register's value from the JSON of its key.
@@ -130,11 +140,15 @@ impl ClusapiClient {
             Action::Write(to) => format!("write {key} {name} {to}\n"),
             Action::Swap { from, to } => format!("swap {key} {name} {} {to}\n", from.unwrap_or(0)),
         };
-        let process = self.process.get_or_insert_with(|| ClientProcess::start(&self.path, &self.address));
+        let process =
+            self.process.get_or_insert_with(|| ClientProcess::start(&self.path, &self.address));
         let sent = process.stdin.write_all(request.as_bytes());
         let line = sent.ok().and_then(|()| process.responses.recv_timeout(REQUEST_TIMEOUT).ok());
-        let numbers: Vec<u64> =
-            line.iter().flat_map(|line| line.split(' ')).map(|word| word.parse().unwrap_or(u64::MAX)).collect();
+        let numbers: Vec<u64> = line
+            .iter()
+            .flat_map(|line| line.split(' '))
+            .map(|word| word.parse().unwrap_or(u64::MAX))
+            .collect();
         let [code, _, value] = numbers.as_slice() else {
             // The program is stuck; kill it, and the next request starts a new one.
             self.process = None;
@@ -156,12 +170,16 @@ impl ClientProcess {
             .env("LD_LIBRARY_PATH", artifacts::build_dir())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped());
-        let mut child = command.spawn().unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        let mut child =
+            command.spawn().unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         let stdin = child.stdin.take().expect("the stream is piped");
         let output = child.stdout.take().expect("the stream is piped");
         let (sender, responses) = channel();
         std::thread::spawn(move || {
-            BufReader::new(output).lines().map_while(Result::ok).for_each(|text| drop(sender.send(text)));
+            BufReader::new(output)
+                .lines()
+                .map_while(Result::ok)
+                .for_each(|text| drop(sender.send(text)));
         });
         ClientProcess { child, stdin, responses }
     }

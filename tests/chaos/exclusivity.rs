@@ -1,6 +1,6 @@
-//! Resources that detect running on two nodes at once: `exclusivity_probe.c`, as an application and as a resource type. Each
-//! instance records when it first and last ran, by the clock that all processes of this computer share. Instances whose
-//! intervals overlap ran at the same time.
+//! Resources that detect running on two nodes at once: `exclusivity_probe.c`, as an application and
+//! as a resource type. Each instance records when it first and last ran, by the clock that all
+//! processes of this computer share. Instances whose intervals overlap ran at the same time.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,7 +15,8 @@ use wolfden_tests::rest_client::RestClient;
 /// A failure threshold that a test never reaches.
 const UNLIMITED_FAILURES: u32 = 1_000_000;
 /// Groups with an application, and groups with a library.
-const GROUPS: [(&str, Kind); 3] = [("App1", Kind::Application), ("App2", Kind::Application), ("Lib1", Kind::Library)];
+const GROUPS: [(&str, Kind); 3] =
+    [("App1", Kind::Application), ("App2", Kind::Application), ("Lib1", Kind::Library)];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
@@ -104,16 +105,22 @@ impl ExclusivityProbes {
         for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
             let bytes = fs::read(entry.path()).unwrap_or_default();
-            let times: Vec<u64> =
-                bytes.chunks_exact(8).map(|chunk| u64::from_ne_bytes(chunk.try_into().unwrap_or_default())).collect();
+            let times: Vec<u64> = bytes
+                .chunks_exact(8)
+                .map(|chunk| u64::from_ne_bytes(chunk.try_into().unwrap_or_default()))
+                .collect();
             // Skip an instance that has not written its times yet.
-            if let ([first, last], Some((resource, instance))) = (times.as_slice(), name.split_once('@')) {
-                let interval = RunInterval { start_ns: *first, end_ns: *last, instance: instance.to_owned() };
+            if let ([first, last], Some((resource, instance))) =
+                (times.as_slice(), name.split_once('@'))
+            {
+                let interval =
+                    RunInterval { start_ns: *first, end_ns: *last, instance: instance.to_owned() };
                 resources.entry(resource.to_owned()).or_default().push(interval);
             }
         }
         let count = resources.values().map(Vec::len).sum();
-        let conflicts = resources.into_iter().flat_map(|(resource, intervals)| overlaps(&resource, intervals));
+        let conflicts =
+            resources.into_iter().flat_map(|(resource, intervals)| overlaps(&resource, intervals));
         (count, conflicts.collect())
     }
 }
@@ -127,7 +134,8 @@ fn overlaps(resource: &str, mut intervals: Vec<RunInterval>) -> Vec<String> {
         if interval.start_ns <= longest.end_ns {
             let overlap_ns = longest.end_ns.min(interval.end_ns) - interval.start_ns;
             messages.push(format!(
-                "{resource} ran twice for {:.1} ms: {} still ran when {} had started, at {:.3} s of the computer's clock",
+                "{resource} ran twice for {:.1} ms: {} still ran when {} had started, at {:.3} s \
+                 of the computer's clock",
                 overlap_ns as f64 / 1e6,
                 longest.instance,
                 interval.instance,
@@ -151,9 +159,13 @@ mod tests {
     fn start(probes: &ExclusivityProbes) -> Child {
         let (variable, folder) = probes.env_var();
         let before = probes.find_overlaps().0;
-        let child =
-            Command::new(&probes.program).arg("R").env(variable, folder).spawn().expect("the command can be started");
-        let has_started = holds_within(Duration::from_secs(30), || probes.find_overlaps().0 != before);
+        let child = Command::new(&probes.program)
+            .arg("R")
+            .env(variable, folder)
+            .spawn()
+            .expect("the command can be started");
+        let has_started =
+            holds_within(Duration::from_secs(30), || probes.find_overlaps().0 != before);
         assert!(has_started, "the probe did not start");
         child
     }
@@ -171,7 +183,8 @@ mod tests {
         kill(start(&probes));
         assert_eq!(probes.find_overlaps(), (2, vec![]), "consecutive runs do not overlap");
         let (first, second) = (start(&probes), start(&probes));
-        let do_overlap = holds_within(Duration::from_secs(30), || !probes.find_overlaps().1.is_empty());
+        let do_overlap =
+            holds_within(Duration::from_secs(30), || !probes.find_overlaps().1.is_empty());
         assert!(do_overlap, "concurrent runs were not detected");
         kill(first);
         kill(second);

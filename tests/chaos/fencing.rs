@@ -1,4 +1,5 @@
-//! No resource runs on two nodes, even if its Terminate, its monitor and its Cluster service all hang.
+//! No resource runs on two nodes, even if its Terminate, its monitor and its Cluster service all
+//! hang.
 
 use rustix::process::Signal;
 use serde_json::json;
@@ -25,11 +26,19 @@ enum Fault {
 
 fn processes(role: &LoggingRole, node: &str, kind: fn(i32) -> NodeProcess) -> Vec<i32> {
     let all = live_processes(&lab::run_dir(&role.test_dir, node));
-    all.into_iter().filter(|process| *process == kind(process.pid())).map(NodeProcess::pid).collect()
+    all.into_iter()
+        .filter(|process| *process == kind(process.pid()))
+        .map(NodeProcess::pid)
+        .collect()
 }
 
 /// Signals the node's processes of one kind, and returns them.
-fn signal(role: &LoggingRole, node: &str, kind: fn(i32) -> NodeProcess, signal: Signal) -> Vec<i32> {
+fn signal(
+    role: &LoggingRole,
+    node: &str,
+    kind: fn(i32) -> NodeProcess,
+    signal: Signal,
+) -> Vec<i32> {
     let pids = processes(role, node, kind);
     assert!(!pids.is_empty(), "{node} has no {:?}", kind(0));
     pids.iter().for_each(|pid| lab::signal(*pid, signal));
@@ -39,9 +48,10 @@ fn signal(role: &LoggingRole, node: &str, kind: fn(i32) -> NodeProcess, signal: 
 /// Waits until the role runs on another node than `owner`, and returns that node.
 fn wait_for_failover(role: &LoggingRole, owner: &str) -> String {
     let observer = role.lab.node(if owner == "n3" { "n1" } else { "n3" });
-    let group = observer.wait_until_timeout(WINE_START_TIMEOUT, &format!("/groups/{GROUP}"), |group| {
-        group["State"] == "Online" && group["OwnerNode"] != owner
-    });
+    let group =
+        observer.wait_until_timeout(WINE_START_TIMEOUT, &format!("/groups/{GROUP}"), |group| {
+            group["State"] == "Online" && group["OwnerNode"] != owner
+        });
     let next_owner = group["OwnerNode"].as_str().expect("a name").to_owned();
     role.wait_for_lines_of(&next_owner);
     next_owner
@@ -56,7 +66,9 @@ fn fail_over(role: &LoggingRole, owner: &str, fault: Fault) -> String {
         Fault::HungServiceAndMonitors => lab::freeze_service_and_monitors(&role.test_dir, owner),
     };
     match fault {
-        Fault::Unplugged | Fault::UnpluggedWithHungMonitors => drop(role.cli(&["lab", "unplug", owner])),
+        Fault::Unplugged | Fault::UnpluggedWithHungMonitors => {
+            drop(role.cli(&["lab", "unplug", owner]))
+        }
         Fault::Frozen => role.lab.node_action(owner, "freeze"),
         Fault::HungService | Fault::HungServiceAndMonitors => {}
     }
@@ -79,7 +91,12 @@ fn assert_fenced(role: &LoggingRole, faults: &[Fault]) -> String {
     for fault in faults {
         owners.push(fail_over(role, &owners[owners.len() - 1], *fault));
         for resource in &role.resources {
-            assert_eq!(role.writers(resource), owners, "{resource} after {fault:?}\n{}", role.lab.logs(&NODES));
+            assert_eq!(
+                role.writers(resource),
+                owners,
+                "{resource} after {fault:?}\n{}",
+                role.lab.logs(&NODES)
+            );
         }
     }
     role.assert_no_events(&BLAMING_EVENTS);
@@ -94,7 +111,10 @@ fn assert_overlap_without_watchdog(role: &LoggingRole, owner: &str) {
     wait_for_failover(role, owner);
     lab::thaw(&stopped);
     for resource in &role.resources {
-        eventually(|| format!("{resource} runs twice"), || role.writers(resource).len() > before + 1);
+        eventually(
+            || format!("{resource} runs twice"),
+            || role.writers(resource).len() > before + 1,
+        );
     }
 }
 
@@ -121,7 +141,10 @@ fn threads_scripts_and_daemons_are_fenced_and_not_blamed() {
     let owner = assert_fenced(&role, &faults);
     assert_eq!(export_resources(), configuration);
     let report = role.cli(&["events", "--why"]);
-    assert!(report.contains("was stalled for"), "the hung service is named as the cause:\n{report}");
+    assert!(
+        report.contains("was stalled for"),
+        "the hung service is named as the cause:\n{report}"
+    );
 
     assert_overlap_without_watchdog(&role, &owner);
     role.lab.cut_power();
@@ -146,12 +169,18 @@ fn watchdog_is_replaced_when_it_dies_and_outlives_its_service() {
     role.bring_online();
     let killed = signal(&role, "n1", NodeProcess::Watchdog, Signal::KILL);
     let watchdogs = || processes(&role, "n1", NodeProcess::Watchdog);
-    eventually(|| "another watchdog runs".to_owned(), || watchdogs().iter().any(|pid| !killed.contains(pid)));
+    eventually(
+        || "another watchdog runs".to_owned(),
+        || watchdogs().iter().any(|pid| !killed.contains(pid)),
+    );
     role.wait_for_lines_of("n1");
 
     // Stopped guards do not notice that their monitors are gone.
-    let guards =
-        role.lab.processes().into_iter().filter(|process| process.args.get(1).is_some_and(|arg| arg == "guard"));
+    let guards = role
+        .lab
+        .processes()
+        .into_iter()
+        .filter(|process| process.args.get(1).is_some_and(|arg| arg == "guard"));
     guards.for_each(|guard| lab::signal(guard.id, Signal::STOP));
     let replacement = watchdogs();
     signal(&role, "n1", NodeProcess::Service, Signal::KILL);
@@ -181,7 +210,11 @@ fn lab_fences_a_node_that_has_lost_its_service_and_its_watchdog() {
 #[test]
 fn isolated_role_runs_for_its_resiliency_period_and_is_then_fenced() {
     let mut role = LoggingRole::new();
-    groups::set_properties(&role.lab, &format!("/groups/{GROUP}"), json!({ "ResiliencyPeriod": 6 }));
+    groups::set_properties(
+        &role.lab,
+        &format!("/groups/{GROUP}"),
+        json!({ "ResiliencyPeriod": 6 }),
+    );
     role.add_thread("Hung");
     role.bring_online();
     signal(&role, "n1", NodeProcess::Service, Signal::STOP);

@@ -27,7 +27,8 @@ impl Register {
     }
 }
 
-/// An operation on a register. Each value is written once, so a read identifies its writer. `None` is an absent value.
+/// An operation on a register. Each value is written once, so a read identifies its writer. `None`
+/// is an absent value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
     Read,
@@ -93,10 +94,17 @@ impl Op {
 
 impl fmt::Display for Op {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let format_value =
-            |value: &Option<u32>| value.map_or_else(|| "nothing".to_owned(), |number| number.to_string());
+        let format_value = |value: &Option<u32>| {
+            value.map_or_else(|| "nothing".to_owned(), |number| number.to_string())
+        };
         let seconds = |time: u64| time as f64 / 1e6;
-        write!(f, "{:10.4} to {:9.4}  {:<16} ", seconds(self.start_us), seconds(self.end_us), self.client)?;
+        write!(
+            f,
+            "{:10.4} to {:9.4}  {:<16} ",
+            seconds(self.start_us),
+            seconds(self.end_us),
+            self.client
+        )?;
         write!(f, "{}:{} ", self.register.path(), self.register.name())?;
         match &self.action {
             Action::Read => write!(f, "read")?,

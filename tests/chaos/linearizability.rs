@@ -1,10 +1,12 @@
-//! A linearizability checker: can each operation be assigned an instant between its invocation and its completion so
-//! that all outcomes are correct in that order? It uses the search of Wing and Gong with Lowe's memoization, one
-//! register at a time, because a history is linearizable if that of each register is.
+//! A linearizability checker: can each operation be assigned an instant between its invocation and
+//! its completion so that all outcomes are correct in that order? It uses the search of Wing and
+//! Gong with Lowe's memoization, one register at a time, because a history is linearizable if that
+//! of each register is.
 //!
-//! An operation with an unknown outcome may take effect at any later time, or never. Each value is written once. So if
-//! a value was observed, its write took effect before the observer completed; if not, the write matters only to explain
-//! a failed comparison. That leaves nothing to guess, however many such operations there are.
+//! An operation with an unknown outcome may take effect at any later time, or never. Each value is
+//! written once. So if a value was observed, its write took effect before the observer completed;
+//! if not, the write matters only to explain a failed comparison. That leaves nothing to guess,
+//! however many such operations there are.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -13,7 +15,8 @@ use crate::history::{Action, Op, OpOutcome, Register};
 /// What is in a register.
 type Value = Option<u32>;
 
-/// A minimal non-linearizable subhistory of some register, in order of time; `None` if the history is linearizable.
+/// A minimal non-linearizable subhistory of some register, in order of time; `None` if the history
+/// is linearizable.
 #[must_use]
 pub(crate) fn find_violation(history: &[Op]) -> Option<Vec<Op>> {
     let mut registers: BTreeMap<Register, Vec<Op>> = BTreeMap::new();
@@ -23,11 +26,13 @@ pub(crate) fn find_violation(history: &[Op]) -> Option<Vec<Op>> {
     registers.into_values().find(|ops| !is_linearizable(ops)).map(minimize)
 }
 
-/// Removes the operations that the violation does not need. The rest must still prove that the full history is not
-/// linearizable, so a write stays if its value was observed or it could explain a later failed comparison.
+/// Removes the operations that the violation does not need. The rest must still prove that the full
+/// history is not linearizable, so a write stays if its value was observed or it could explain a
+/// later failed comparison.
 fn minimize(mut ops: Vec<Op>) -> Vec<Op> {
-    let (refused, remaining): (Vec<Op>, Vec<Op>) =
-        std::mem::take(&mut ops).into_iter().partition(|op| matches!(op.outcome, OpOutcome::Refused(_)));
+    let (refused, remaining): (Vec<Op>, Vec<Op>) = std::mem::take(&mut ops)
+        .into_iter()
+        .partition(|op| matches!(op.outcome, OpOutcome::Refused(_)));
     ops = remaining;
     loop {
         let before = ops.len();
@@ -36,8 +41,11 @@ fn minimize(mut ops: Vec<Op>) -> Vec<Op> {
             let op = rest.remove(index);
             let changes = op.written_value().filter(|_| op.outcome != OpOutcome::Mismatch);
             let is_needed = changes.is_some_and(|number| {
-                let may_explain = |other: &Op| other.outcome == OpOutcome::Mismatch && op.start_us <= other.end_us;
-                rest.iter().any(|other| other.observed_value() == Some(number) || may_explain(other))
+                let may_explain = |other: &Op| {
+                    other.outcome == OpOutcome::Mismatch && op.start_us <= other.end_us
+                };
+                rest.iter()
+                    .any(|other| other.observed_value() == Some(number) || may_explain(other))
             });
             if !is_needed && !is_linearizable(&rest) {
                 ops = rest;
@@ -49,7 +57,11 @@ fn minimize(mut ops: Vec<Op>) -> Vec<Op> {
     }
     // A refused write changes nothing; if its value was observed anyway, include it as the cause.
     let observed: BTreeSet<u32> = ops.iter().filter_map(Op::observed_value).collect();
-    ops.extend(refused.into_iter().filter(|op| op.written_value().is_some_and(|number| observed.contains(&number))));
+    ops.extend(
+        refused
+            .into_iter()
+            .filter(|op| op.written_value().is_some_and(|number| observed.contains(&number))),
+    );
     ops.sort_by_key(|op| op.start_us);
     ops
 }
@@ -137,24 +149,29 @@ impl Search {
                 (Action::Swap { from, .. }, OpOutcome::Mismatch) => Effect::IsNot(*from),
                 (Action::Read, _) | (_, OpOutcome::Refused(_) | OpOutcome::Mismatch) => continue,
                 (Action::Write(to), OpOutcome::Done | OpOutcome::Unknown(_)) => Effect::Write(*to),
-                (Action::Swap { from, to }, OpOutcome::Done | OpOutcome::Unknown(_)) => Effect::Swap(*from, *to),
+                (Action::Swap { from, to }, OpOutcome::Done | OpOutcome::Unknown(_)) => {
+                    Effect::Swap(*from, *to)
+                }
             };
             match op.outcome {
-                OpOutcome::Unknown(_) => uncertain.push(Step { effect, from: op.start_us, until: u64::MAX }),
+                OpOutcome::Unknown(_) => {
+                    uncertain.push(Step { effect, from: op.start_us, until: u64::MAX })
+                }
                 _ => certain.push(Step { effect, from: op.start_us, until: op.end_us }),
             }
         }
-        // An observed write took effect before its observer completed. Repeat, because it may itself have observed
-        // another.
+        // An observed write took effect before its observer completed. Repeat, because it may
+        // itself have observed another.
         loop {
             let observed_at = |number: u32| {
-                let observers = certain.iter().filter(|step| step.effect.required_value() == Some(Some(number)));
+                let observers = certain
+                    .iter()
+                    .filter(|step| step.effect.required_value() == Some(Some(number)));
                 observers.map(|step| step.until).min()
             };
-            let value = uncertain
-                .iter()
-                .enumerate()
-                .find_map(|(index, step)| Some((index, observed_at(step.effect.written_value()?)?)));
+            let value = uncertain.iter().enumerate().find_map(|(index, step)| {
+                Some((index, observed_at(step.effect.written_value()?)?))
+            });
             let Some((index, until)) = value else { break };
             certain.push(Step { until, ..uncertain.remove(index) });
         }
@@ -167,11 +184,14 @@ impl Search {
         Search { mismatched: mismatched.collect(), certain, uncertain }
     }
 
-    /// The certain steps that may come next, those that start before any remaining step ends, and that earliest end.
+    /// The certain steps that may come next, those that start before any remaining step ends, and
+    /// that earliest end.
     fn candidates(&self, state: &SearchState) -> (Vec<usize>, u64) {
         let mut deadline = u64::MAX;
         let mut candidates = Vec::new();
-        for (index, step) in self.certain.iter().enumerate().filter(|(index, _)| !state.certain[*index]) {
+        for (index, step) in
+            self.certain.iter().enumerate().filter(|(index, _)| !state.certain[*index])
+        {
             if step.from > deadline {
                 break;
             }
@@ -190,7 +210,8 @@ impl Search {
                 Effect::IsNot(value) => value != state.value,
                 Effect::Write(_) | Effect::Swap(..) => false,
             };
-            let matching: Vec<usize> = self.candidates(state).0.into_iter().filter(is_match).collect();
+            let matching: Vec<usize> =
+                self.candidates(state).0.into_iter().filter(is_match).collect();
             if matching.is_empty() {
                 return;
             }
@@ -201,7 +222,9 @@ impl Search {
     /// Pushes every successor state, the one with the earliest deadline last.
     fn push_successors(&self, state: &SearchState, stack: &mut Vec<SearchState>) {
         let (mut candidates, deadline) = self.candidates(state);
-        let is_stuck = candidates.iter().any(|index| self.certain[*index].effect == Effect::IsNot(state.value));
+        let is_stuck = candidates
+            .iter()
+            .any(|index| self.certain[*index].effect == Effect::IsNot(state.value));
         if is_stuck {
             self.push_uncertain_successors(state, deadline, stack);
         }
@@ -218,13 +241,20 @@ impl Search {
         }
     }
 
-    /// Pushes the states in which an unobserved write explains a failed comparison. Writes whose value no comparison
-    /// mentions are interchangeable, so only the first is tried.
-    fn push_uncertain_successors(&self, state: &SearchState, deadline: u64, stack: &mut Vec<SearchState>) {
+    /// Pushes the states in which an unobserved write explains a failed comparison. Writes whose
+    /// value no comparison mentions are interchangeable, so only the first is tried.
+    fn push_uncertain_successors(
+        &self,
+        state: &SearchState,
+        deadline: u64,
+        stack: &mut Vec<SearchState>,
+    ) {
         let mut has_tried = [false; 2];
         for (index, step) in self.uncertain.iter().enumerate() {
             let needed = step.effect.required_value();
-            let (false, Some(to)) = (state.uncertain[index], step.effect.written_value()) else { continue };
+            let (false, Some(to)) = (state.uncertain[index], step.effect.written_value()) else {
+                continue;
+            };
             if step.from > deadline || needed.is_some_and(|needed| needed != state.value) {
                 continue;
             }

@@ -1,5 +1,5 @@
-//! A role whose resources append the name of their node to a log for as long as they run. The logs show where each
-//! resource ran and in what order, whatever the cluster believes.
+//! A role whose resources append the name of their node to a log for as long as they run. The logs
+//! show where each resource ran and in what order, whatever the cluster believes.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -13,7 +13,8 @@ use wolfden_tests::{artifacts, eventually, groups, processes};
 pub(crate) const NODES: [&str; 3] = ["n1", "n2", "n3"];
 pub(crate) const GROUP: &str = "Role";
 
-/// Online starts a daemon that leaves its session and clears its environment. Terminate hangs, and writes to the log too.
+/// Online starts a daemon that leaves its session and clears its environment. Terminate hangs, and
+/// writes to the log too.
 const SCRIPT: &str = r#"#!/bin/sh
 loop="while echo $WOLFDEN_NODE >>'$WOLFDEN_SHARED_DIR/${2:-Script}.log'; do sleep 0.05; done"
 case "$1" in
@@ -87,8 +88,9 @@ impl LoggingRole {
 
     pub(crate) fn bring_online(&self) {
         self.lab.request_ok("POST", &format!("/groups/{GROUP}/online"), json!({}));
-        self.lab
-            .wait_until_timeout(WINE_START_TIMEOUT, &format!("/groups/{GROUP}"), |group| group["State"] == "Online");
+        self.lab.wait_until_timeout(WINE_START_TIMEOUT, &format!("/groups/{GROUP}"), |group| {
+            group["State"] == "Online"
+        });
         self.wait_for_lines_of("n1");
     }
 
@@ -102,12 +104,14 @@ impl LoggingRole {
     }
 
     fn log(&self, resource: &str) -> String {
-        fs::read_to_string(self.test_dir.shared_dir().join(format!("{resource}.log"))).unwrap_or_default()
+        fs::read_to_string(self.test_dir.shared_dir().join(format!("{resource}.log")))
+            .unwrap_or_default()
     }
 
     /// Waits until each resource has written ten more lines on this node.
     pub(crate) fn wait_for_lines_of(&self, node: &str) {
-        let count = |resource: &&str| self.log(resource).lines().filter(|line| *line == node).count();
+        let count =
+            |resource: &&str| self.log(resource).lines().filter(|line| *line == node).count();
         let before: Vec<usize> = self.resources.iter().map(count).collect();
         for (resource, before) in self.resources.iter().zip(before) {
             let describe = || format!("{resource} runs on {node}\n{}", self.lab.logs(&NODES));
@@ -133,8 +137,10 @@ impl LoggingRole {
 
     /// The cluster logs of all nodes.
     pub(crate) fn full_logs(&self) -> String {
-        let read =
-            |node| fs::read_to_string(self.test_dir.lab_dir().join(node).join("log/cluster.log")).expect("a log");
+        let read = |node| {
+            fs::read_to_string(self.test_dir.lab_dir().join(node).join("log/cluster.log"))
+                .expect("a log")
+        };
         NODES.map(read).concat()
     }
 }

@@ -1,5 +1,5 @@
-//! Chaos testing: clients use a cluster of real processes while faults are injected. At the end the run is checked for
-//! lost writes, stale reads and resources that ran twice.
+//! Chaos testing: clients use a cluster of real processes while faults are injected. At the end the
+//! run is checked for lost writes, stale reads and resources that ran twice.
 //!
 //! | module | what it is |
 //! |---|---|
@@ -12,7 +12,8 @@
 //! | `harness`, `tmpfs_disks` | the lab, and the disks of its nodes |
 //! | `preload_shim`, `unsynced_writes` | clock skew, and disks that lose unsynced writes |
 //!
-//! Not covered: directory entries count as durable at once, so a missing directory sync after a rename is not detected.
+//! Not covered: directory entries count as durable at once, so a missing directory sync after a
+//! rename is not detected.
 // No sleeps: see clippy.toml.
 #![deny(clippy::disallowed_methods)]
 

@@ -1,5 +1,5 @@
-//! Fault injection. The nemesis picks one or two faults, lets them last for a while, heals them, and waits until the
-//! cluster is healthy again.
+//! Fault injection. The nemesis picks one or two faults, lets them last for a while, heals them,
+//! and waits until the cluster is healthy again.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -139,7 +139,16 @@ impl<'a> Nemesis<'a> {
     ) -> Nemesis<'a> {
         let faults = faults.to_vec();
         let (events, fault_counts) = (Vec::new(), BTreeMap::new());
-        Nemesis { harness, shared, rng, faults, lab: Some(lab), events, fault_counts, slowest_recovery: Duration::ZERO }
+        Nemesis {
+            harness,
+            shared,
+            rng,
+            faults,
+            lab: Some(lab),
+            events,
+            fault_counts,
+            slowest_recovery: Duration::ZERO,
+        }
     }
 
     /// Injects one or two faults, heals them and waits for recovery.
@@ -182,7 +191,8 @@ impl<'a> Nemesis<'a> {
 
     fn inject(&mut self, fault: Fault) {
         let node = self.random_node();
-        let others: Vec<String> = self.harness.nodes.iter().filter(|other| **other != node).cloned().collect();
+        let others: Vec<String> =
+            self.harness.nodes.iter().filter(|other| **other != node).cloned().collect();
         let other = self.rng.pick(&others).cloned().unwrap_or_default();
         self.log(match fault {
             Fault::CutOneWay => format!("cut from {node} to {other}"),
@@ -190,16 +200,27 @@ impl<'a> Nemesis<'a> {
             Fault::Blackout | Fault::RestartLab => fault.name().to_owned(),
             _ => format!("{} {node}", fault.name()),
         });
-        let link = |both: bool| json!({ "From": &node, "To": &other, "Cut": true, "BothWays": both });
+        let link =
+            |both: bool| json!({ "From": &node, "To": &other, "Cut": true, "BothWays": both });
         match fault {
             Fault::Kill => self.lab_request("POST", &format!("/lab/nodes/{node}/kill"), json!({})),
-            Fault::Freeze => self.lab_request("POST", &format!("/lab/nodes/{node}/freeze"), json!({})),
+            Fault::Freeze => {
+                self.lab_request("POST", &format!("/lab/nodes/{node}/freeze"), json!({}))
+            }
             Fault::CutOneWay => self.lab_request("PUT", "/lab/links", link(false)),
             Fault::Cut => self.lab_request("PUT", "/lab/links", link(true)),
-            Fault::Isolate => self.lab_request("PUT", "/lab/partition", json!({ "Sides": [[&node], others] })),
-            Fault::KillService => self.kill(&node, |process| matches!(process, NodeProcess::Service(_))),
-            Fault::KillMonitor => self.kill(&node, |process| matches!(process, NodeProcess::Monitor(_))),
-            Fault::CutStorage => self.lab_request("PUT", "/lab/storage", json!({ "Node": node, "Cut": true })),
+            Fault::Isolate => {
+                self.lab_request("PUT", "/lab/partition", json!({ "Sides": [[&node], others] }))
+            }
+            Fault::KillService => {
+                self.kill(&node, |process| matches!(process, NodeProcess::Service(_)))
+            }
+            Fault::KillMonitor => {
+                self.kill(&node, |process| matches!(process, NodeProcess::Monitor(_)))
+            }
+            Fault::CutStorage => {
+                self.lab_request("PUT", "/lab/storage", json!({ "Node": node, "Cut": true }))
+            }
             Fault::FullDisk => self.harness.set_disk_full(&node, true),
             Fault::ClockSkew => {
                 let ms = self.rng.pick(&CLOCK_OFFSETS_MS).copied().unwrap_or_default();
@@ -211,7 +232,9 @@ impl<'a> Nemesis<'a> {
             }
             Fault::PowerCut => {
                 self.lab_request("POST", &format!("/lab/nodes/{node}/kill"), json!({}));
-                if process_files::live_processes(&self.harness.node_dir(&node).join("run")).is_empty() {
+                if process_files::live_processes(&self.harness.node_dir(&node).join("run"))
+                    .is_empty()
+                {
                     self.lose_unsynced(std::slice::from_ref(&node));
                 }
             }
@@ -227,7 +250,8 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    /// Restarts the lab. Disks are freed first, because a node that cannot write would block the start.
+    /// Restarts the lab. Disks are freed first, because a node that cannot write would block the
+    /// start.
     fn restart_lab(&mut self) {
         self.free_disks();
         let lab = self.harness.start();
@@ -237,7 +261,8 @@ impl<'a> Nemesis<'a> {
     }
 
     fn lose_unsynced(&mut self, nodes: &[String]) {
-        let loss = if self.rng.chance_permille(500) { LossMode::All } else { LossMode::RandomPages };
+        let loss =
+            if self.rng.chance_permille(500) { LossMode::All } else { LossMode::RandomPages };
         let files = self.harness.lose_unsynced(nodes, loss, &mut self.rng);
         let extent = if loss == LossMode::All { "what" } else { "a part of what" };
         self.log(format!("{} lost {extent} was not synced in {files} files", nodes.join(", ")));
@@ -247,7 +272,8 @@ impl<'a> Nemesis<'a> {
         self.harness.nodes.iter().for_each(|node| self.harness.set_disk_full(node, false));
     }
 
-    /// Sends a fault injection request. A refusal, which an earlier fault can cause, is only logged.
+    /// Sends a fault injection request. A refusal, which an earlier fault can cause, is only
+    /// logged.
     fn lab_request(&mut self, method: &str, path: &str, body: Value) {
         let response = self.lab().request(method, path, body);
         if !response.is_accepted() {
@@ -295,7 +321,9 @@ impl<'a> Nemesis<'a> {
         let nodes = rows(self.lab().get("/lab")["Nodes"].take());
         let count = self.harness.nodes.len();
         let is_node_healthy = |node: &Value| {
-            let Some(address) = node["ApiAddress"].as_str().filter(|_| node["Process"] == "running") else {
+            let Some(address) =
+                node["ApiAddress"].as_str().filter(|_| node["Process"] == "running")
+            else {
                 return false;
             };
             let node = RestClient::with_timeout(address, crate::connection::REQUEST_TIMEOUT);
@@ -304,7 +332,9 @@ impl<'a> Nemesis<'a> {
                 return false;
             }
             let (members, groups) = (rows(node.get("/nodes")), rows(node.get("/groups")));
-            let is_online = |name| groups.iter().any(|group| group["Name"] == name && group["State"] == "Online");
+            let is_online = |name| {
+                groups.iter().any(|group| group["Name"] == name && group["State"] == "Online")
+            };
             members.len() == count
                 && members.iter().all(|member| member["State"] == "Up")
                 && ExclusivityProbes::groups().all(is_online)

@@ -1,4 +1,5 @@
-//! Controls `preload_shim.c`, a library preloaded into a node's processes that logs unsynced writes and skews the wall clock.
+//! Controls `preload_shim.c`, a library preloaded into a node's processes that logs unsynced writes
+//! and skews the wall clock.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -19,14 +20,18 @@ pub(crate) struct Shim {
 }
 
 impl Shim {
-    /// Compiles the library into `folder`. It tracks the files below `files`, which must be a canonical path.
+    /// Compiles the library into `folder`. It tracks the files below `files`, which must be a
+    /// canonical path.
     ///
     /// # Panics
     /// When there is no C compiler, or the folder cannot be written.
     #[must_use]
     pub(crate) fn compile(folder: &Path, files: &Path, nodes: &[String]) -> Shim {
         fs::create_dir_all(folder).expect("the folder can be created");
-        let library = artifacts::c_library(&artifacts::root().join("tests/fixtures/chaos/preload_shim.c"), folder);
+        let library = artifacts::c_library(
+            &artifacts::root().join("tests/fixtures/chaos/preload_shim.c"),
+            folder,
+        );
         let shim = Shim { folder: folder.to_owned(), library, files: files.to_owned() };
         for node in nodes {
             fs::create_dir_all(shim.undo_log_dir(node)).expect("the folder can be created");
@@ -80,7 +85,10 @@ impl Shim {
     }
 
     fn write_setting(&self, node: &str, offset: u64, value: i64) {
-        let file = File::options().write(true).open(self.control_file(node)).expect("the control file exists");
+        let file = File::options()
+            .write(true)
+            .open(self.control_file(node))
+            .expect("the control file exists");
         file.write_all_at(&value.to_ne_bytes(), offset).expect("the file can be written");
     }
 }

@@ -1,4 +1,5 @@
-//! A lab on a computer that pauses, sleeps, has a slow disk or is being debugged. None of that interrupts a role.
+//! A lab on a computer that pauses, sleeps, has a slow disk or is being debugged. None of that
+//! interrupts a role.
 
 use std::fs;
 use std::process::Command;
@@ -18,13 +19,16 @@ use crate::logging_role::{GROUP, LoggingRole, NODES};
 
 /// A resource has failed; a node was removed; a monitor has died; quorum was lost.
 const INTERRUPTION_EVENTS: [u32; 4] = [1069, 1135, 1146, 1177];
-/// Longer than a lab's lease, and than the time for which the disks and witnesses of these tests stay reserved.
+/// Longer than a lab's lease, and than the time for which the disks and witnesses of these tests
+/// stay reserved.
 const PAUSE: Duration = Duration::from_secs(3);
 
-/// Runs `disturb`, and asserts that the role keeps running on n1 and that no resource changes its state.
+/// Runs `disturb`, and asserts that the role keeps running on n1 and that no resource changes its
+/// state.
 #[track_caller]
 fn assert_uninterrupted(role: &LoggingRole, disturb: impl FnOnce()) {
-    let transitions = || role.lab.get("/events?limit=10000").to_string().matches("OnlineCallIssued").count();
+    let transitions =
+        || role.lab.get("/events?limit=10000").to_string().matches("OnlineCallIssued").count();
     let before = transitions();
     assert!(before > 0, "the events show each start of a resource");
     disturb();
@@ -70,9 +74,19 @@ fn pause_of_the_computer_interrupts_nothing() {
     role.add_thread("Thread");
     role.add_programs();
     add_disk(&role);
-    groups::register_type(&role.lab, "Timed Lease", &artifacts::built("libarbitration_algorithms.so"));
+    groups::register_type(
+        &role.lab,
+        "Timed Lease",
+        &artifacts::built("libarbitration_algorithms.so"),
+    );
     groups::create(&role.lab, "Witness");
-    groups::create_resource(&role.lab, "Witness", "Q", "Timed Lease", json!({ "LeaseMs": 2000, "WaitMs": 4000 }));
+    groups::create_resource(
+        &role.lab,
+        "Witness",
+        "Q",
+        "Timed Lease",
+        json!({ "LeaseMs": 2000, "WaitMs": 4000 }),
+    );
     groups::bring_online(&role.lab, "Witness");
     role.lab.request_ok("PUT", "/quorum?wait=60", json!({ "QuorumResource": "Q" }));
     role.bring_online();
@@ -125,7 +139,10 @@ fn breakpoints_interrupt_nothing() {
 /// A running role in a lab that has `slow_host.c` preloaded.
 fn role_on_slow_host() -> LoggingRole {
     let test_dir = TestDir::new();
-    let shim = artifacts::c_library(&artifacts::root().join("tests/fixtures/chaos/slow_host.c"), test_dir.path());
+    let shim = artifacts::c_library(
+        &artifacts::root().join("tests/fixtures/chaos/slow_host.c"),
+        test_dir.path(),
+    );
     let mut command = Command::new(artifacts::cluster());
     command.args(["up", "--port", "0", "--nodes", "3", "--dir"]).arg(test_dir.lab_dir());
     command.env("LD_PRELOAD", shim).env("SLOW_HOST", test_dir.path());
@@ -155,13 +172,19 @@ fn slow_disk_makes_a_move_slow_and_interrupts_nothing() {
 #[test]
 fn incident_after_a_suspend_has_the_time_of_day() {
     let role = role_on_slow_host();
-    assert_uninterrupted(&role, || fs::write(role.test_dir.path().join("slept"), "").expect("written"));
+    assert_uninterrupted(&role, || {
+        fs::write(role.test_dir.path().join("slept"), "").expect("written")
+    });
     let time_in_lab = || SystemTime::UNIX_EPOCH.elapsed().expect("after 1970").as_secs() + 8 * 3600;
     let before = time_in_lab();
     role.lab.node_action("n1", "kill");
-    let is_failover = |incident: &&serde_json::Value| incident["Kind"] == "Killed" && incident["To"].is_u64();
-    let find = |history: &serde_json::Value| history["Incidents"].as_array()?.iter().find(is_failover).cloned();
-    let incident = find(&role.lab.wait_until("/history", |history| find(history).is_some())).expect("it was found");
+    let is_failover =
+        |incident: &&serde_json::Value| incident["Kind"] == "Killed" && incident["To"].is_u64();
+    let find = |history: &serde_json::Value| {
+        history["Incidents"].as_array()?.iter().find(is_failover).cloned()
+    };
+    let incident = find(&role.lab.wait_until("/history", |history| find(history).is_some()))
+        .expect("it was found");
     for end in ["From", "To"] {
         let seconds = incident[end].as_u64().expect("a time") / 1000;
         assert!((before - 1..=time_in_lab()).contains(&seconds), "{incident}");

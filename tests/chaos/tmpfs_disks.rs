@@ -1,5 +1,5 @@
-//! A small disk for each node: a file system in memory, in a mount namespace of the test's own, which is gone when the last
-//! process in it has ended. Only root may make one.
+//! A small disk for each node: a file system in memory, in a mount namespace of the test's own,
+//! which is gone when the last process in it has ended. Only root may make one.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, ErrorKind, Write};
@@ -38,7 +38,10 @@ impl Disks {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut namespace_holder = command.spawn().context("unshare")?;
         let mut line = String::new();
-        let read = namespace_holder.stdout.take().map(|output| BufReader::new(output).read_line(&mut line));
+        let read = namespace_holder
+            .stdout
+            .take()
+            .map(|output| BufReader::new(output).read_line(&mut line));
         let disks = Disks { namespace_holder };
         match read {
             Some(Ok(_)) if line == "mounted\n" => Ok(disks),
@@ -49,7 +52,11 @@ impl Disks {
     /// The command prefix that runs a program in the disks' mount namespace.
     #[must_use]
     pub(crate) fn nsenter_args(&self) -> [String; 3] {
-        ["nsenter".into(), format!("--mount=/proc/{}/ns/mnt", self.namespace_holder.id()), "--".into()]
+        [
+            "nsenter".into(),
+            format!("--mount=/proc/{}/ns/mnt", self.namespace_holder.id()),
+            "--".into(),
+        ]
     }
 
     /// The path by which this process reaches a file in the mount namespace.
@@ -65,7 +72,8 @@ impl Disks {
     /// When it cannot be written for another reason.
     pub(crate) fn fill(&self, folder: &Path) {
         let path = self.host_path(folder).join(BALLAST);
-        let mut file = File::options().create(true).append(true).open(&path).expect("a file on the disk");
+        let mut file =
+            File::options().create(true).append(true).open(&path).expect("a file on the disk");
         for size in [CHUNK_BYTES, 1] {
             let chunk = vec![b'.'; size];
             let error = loop {

@@ -1,4 +1,5 @@
-//! Clients read and write while faults are injected. Their history must be linearizable, and no resource may run twice.
+//! Clients read and write while faults are injected. Their history must be linearizable, and no
+//! resource may run twice.
 //!
 //! | variable | meaning | default |
 //! |---|---|---|
@@ -80,7 +81,11 @@ impl Model {
         };
         groups::create_resource(lab, "Available Storage", "Witness", kind, parameters);
         lab.post_and_wait("/resources/Witness/online", json!({}));
-        lab.request_ok("PUT", "/quorum?wait=60", json!({ "QuorumType": model, "QuorumResource": "Witness" }));
+        lab.request_ok(
+            "PUT",
+            "/quorum?wait=60",
+            json!({ "QuorumType": model, "QuorumResource": "Witness" }),
+        );
         lab.wait_until("/quorum", |quorum| quorum["Votes"] == 3);
     }
 }
@@ -90,7 +95,9 @@ fn env_var(name: &str) -> Option<String> {
 }
 
 fn env_number(name: &str) -> Option<u64> {
-    env_var(name).map(|text| text.parse().unwrap_or_else(|_| panic!("{name} is {text:?}, but must be a number")))
+    env_var(name).map(|text| {
+        text.parse().unwrap_or_else(|_| panic!("{name} is {text:?}, but must be a number"))
+    })
 }
 
 fn enabled_faults() -> Vec<Fault> {
@@ -99,8 +106,9 @@ fn enabled_faults() -> Vec<Fault> {
     };
     let find = |name: &str| {
         let fault_kind = Fault::ALL.into_iter().find(|fault| fault.name() == name);
-        fault_kind
-            .unwrap_or_else(|| panic!("WOLFDEN_CHAOS_FAULTS: '{name}' is none of {:?}", Fault::ALL.map(Fault::name)))
+        fault_kind.unwrap_or_else(|| {
+            panic!("WOLFDEN_CHAOS_FAULTS: '{name}' is none of {:?}", Fault::ALL.map(Fault::name))
+        })
     };
     names.split([' ', ',']).filter(|name| !name.is_empty()).map(find).collect()
 }
@@ -112,10 +120,13 @@ fn history_is_linearizable_and_resources_exclusive_under_faults() {
     let seed = env_number("WOLFDEN_CHAOS_SEED").unwrap_or(0);
     let models = env_var("WOLFDEN_CHAOS_MODELS").unwrap_or_else(|| "3".into());
     for name in models.split([' ', ',']).filter(|name| !name.is_empty()) {
-        let repro_env =
-            format!("WOLFDEN_CHAOS_MODELS={name} WOLFDEN_CHAOS_SECONDS={seconds} WOLFDEN_CHAOS_SEED={seed}");
+        let repro_env = format!(
+            "WOLFDEN_CHAOS_MODELS={name} WOLFDEN_CHAOS_SECONDS={seconds} WOLFDEN_CHAOS_SEED={seed}"
+        );
         report_metric(&format!("chaos: {repro_env}"));
-        if let Err(failure) = run_with_faults(Model::parse(name), Duration::from_secs(seconds), seed) {
+        if let Err(failure) =
+            run_with_faults(Model::parse(name), Duration::from_secs(seconds), seed)
+        {
             panic!("{failure:#}\n\nrepeat with {repro_env}");
         }
     }
@@ -142,8 +153,10 @@ fn run_with_faults(model: Model, duration: Duration, seed: u64) -> Result<()> {
     let mut failure = None;
     while failure.is_none() && started_at.elapsed() < duration {
         failure = nemesis.run_round().err().map(|error| format!("{error:#}"));
-        failure = failure
-            .or_else(|| Some(harness.probes.find_overlaps().1.join("\n")).filter(|overlaps| !overlaps.is_empty()));
+        failure = failure.or_else(|| {
+            Some(harness.probes.find_overlaps().1.join("\n"))
+                .filter(|overlaps| !overlaps.is_empty())
+        });
     }
     let shared = clients.stop();
     if failure.is_none() {
@@ -152,10 +165,11 @@ fn run_with_faults(model: Model, duration: Duration, seed: u64) -> Result<()> {
     let ops = shared.history.ops();
     let violation = linearizability::find_violation(&ops);
     let (instances, overlaps) = harness.probes.find_overlaps();
-    let count_outcomes = |is_wanted: fn(&OpOutcome) -> bool| ops.iter().filter(|op| is_wanted(&op.outcome)).count();
+    let count_outcomes =
+        |is_wanted: fn(&OpOutcome) -> bool| ops.iter().filter(|op| is_wanted(&op.outcome)).count();
     report_metric(&format!(
-        "chaos, {}, {} s: {} operations ({} refused, {} with unknown outcome), {} faults {:?}, {} violations, slowest \
-         recovery {} ms, {instances} resource instances",
+        "chaos, {}, {} s: {} operations ({} refused, {} with unknown outcome), {} faults {:?}, {} \
+         violations, slowest recovery {} ms, {instances} resource instances",
         model.title(),
         started_at.elapsed().as_secs(),
         ops.len(),
@@ -163,7 +177,9 @@ fn run_with_faults(model: Model, duration: Duration, seed: u64) -> Result<()> {
         count_outcomes(|outcome| matches!(outcome, OpOutcome::Unknown(_))),
         nemesis.fault_counts.values().sum::<u32>(),
         nemesis.fault_counts,
-        overlaps.len() + usize::from(violation.is_some()) + usize::from(failure.is_some() && overlaps.is_empty()),
+        overlaps.len()
+            + usize::from(violation.is_some())
+            + usize::from(failure.is_some() && overlaps.is_empty()),
         nemesis.slowest_recovery.as_millis(),
     ));
     let (lab, events) = nemesis.finish();
@@ -199,27 +215,34 @@ fn describe_violation(part: &[Op], events: &[Event]) -> String {
 /// Saves the history, the faults and the nodes' logs. Returns a message that says where.
 fn save_artifacts(harness: &ChaosHarness, seed: u64, ops: &[Op], events: &[Event]) -> String {
     let folder = std::env::temp_dir().join(format!("wolfden-chaos-{seed}"));
-    let mut lines: Vec<(u64, String)> = ops.iter().map(|op| (op.start_us, op.to_string())).collect();
+    let mut lines: Vec<(u64, String)> =
+        ops.iter().map(|op| (op.start_us, op.to_string())).collect();
     lines.extend(events.iter().map(|event| (event.time_us, event.to_string())));
     lines.sort();
     let text: String = lines.into_iter().map(|(_, line)| line + "\n").collect();
-    let written = std::fs::create_dir_all(&folder).and_then(|()| std::fs::write(folder.join("history.txt"), text));
+    let written = std::fs::create_dir_all(&folder)
+        .and_then(|()| std::fs::write(folder.join("history.txt"), text));
     for node in &harness.nodes {
         // A log may be missing.
         for (file, extension) in [("log/cluster.log", "log"), ("log/service.err", "err")] {
-            let _ = std::fs::copy(harness.node_dir(node).join(file), folder.join(format!("{node}.{extension}")));
+            let _ = std::fs::copy(
+                harness.node_dir(node).join(file),
+                folder.join(format!("{node}.{extension}")),
+            );
         }
     }
     match written {
-        Ok(()) => format!("the whole history and the logs of the nodes are in {}", folder.display()),
+        Ok(()) => {
+            format!("the whole history and the logs of the nodes are in {}", folder.display())
+        }
         Err(error) => format!("the history was not kept: {error}"),
     }
 }
 
 /// How long a node may take to sync what it has written.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
-/// Files that need no sync. The sync markers of the store and the journal may lag (docs/internals/witness.md), and address and
-/// name claims are void after a power loss.
+/// Files that need no sync. The sync markers of the store and the journal may lag
+/// (docs/internals/witness.md), and address and name claims are void after a power loss.
 const SYNC_EXEMPT: [&str; 4] = ["/store.flushed", "/journal.synced", "addresses/", "names/"];
 /// How long clients write while syncs are faked.
 const FAKE_SYNC_DURATION: Duration = Duration::from_secs(2);
@@ -233,7 +256,8 @@ fn nodes_sync_their_files_and_faked_syncs_are_detected() {
     for node in &harness.nodes {
         // Everything else must be synced shortly.
         let is_exempt = |file: &String| SYNC_EXEMPT.iter().any(|part| file.contains(part));
-        let is_synced = holds_within(SYNC_TIMEOUT, || harness.unsynced_files(node).iter().all(is_exempt));
+        let is_synced =
+            holds_within(SYNC_TIMEOUT, || harness.unsynced_files(node).iter().all(is_exempt));
         assert!(is_synced, "{node} runs and has not synced {:?}", harness.unsynced_files(node));
     }
 
@@ -249,10 +273,13 @@ fn nodes_sync_their_files_and_faked_syncs_are_detected() {
     let lab = harness.start();
     lab.wait_for_quorum();
     clients::read_all(&shared, &lab, &harness.nodes);
-    let violation = linearizability::find_violation(&shared.history.ops()).expect("acknowledged writes were lost");
+    let violation = linearizability::find_violation(&shared.history.ops())
+        .expect("acknowledged writes were lost");
     let (first, last) = (&violation[0], &violation[violation.len() - 1]);
     assert!(
-        violation.len() == 2 && first.outcome == OpOutcome::Done && last.outcome == OpOutcome::Value(None),
+        violation.len() == 2
+            && first.outcome == OpOutcome::Done
+            && last.outcome == OpOutcome::Value(None),
         "{violation:#?}"
     );
     lab.shutdown();

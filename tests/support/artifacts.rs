@@ -1,19 +1,24 @@
-//! The executables and libraries under test. They belong to other packages, so cargo does not build them for these
-//! tests. The first test that needs one builds them all, unless the variable `WOLFDEN_BUILT` names the folder of a
-//! finished build.
+//! The executables and libraries under test. They belong to other packages, so cargo does not build
+//! them for these tests. The first test that needs one builds them all, unless the variable
+//! `WOLFDEN_BUILT` names the folder of a finished build.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-/// The folder of the build under test, such as `target/debug`. It contains `libclusapi.so` and `libresutils.so`.
+/// The folder of the build under test, such as `target/debug`. It contains `libclusapi.so` and
+/// `libresutils.so`.
 ///
 /// # Panics
 /// If the build fails.
 #[must_use]
 pub fn build_dir() -> PathBuf {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| std::env::var_os("WOLFDEN_BUILT").map_or_else(build_workspace, PathBuf::from)).clone()
+    BUILT
+        .get_or_init(|| {
+            std::env::var_os("WOLFDEN_BUILT").map_or_else(build_workspace, PathBuf::from)
+        })
+        .clone()
 }
 
 /// A program or library of this workspace, by its path in [`build_dir`].
@@ -27,7 +32,8 @@ pub fn built(name: &str) -> PathBuf {
     path
 }
 
-/// The `cluster` command, which is also the service, the monitor and the guard of the labs that it starts.
+/// The `cluster` command, which is also the service, the monitor and the guard of the labs that it
+/// starts.
 #[must_use]
 pub fn cluster() -> PathBuf {
     built("cluster")
@@ -66,7 +72,11 @@ pub fn c_library(source: &Path, folder: &Path) -> PathBuf {
 /// As [`c_library`].
 #[must_use]
 pub fn c_library_with(source: &Path, folder: &Path, flags: &[&str]) -> PathBuf {
-    compile_c(source, folder.join(format!("lib{}.so", stem(source))), &[&["-shared", "-fPIC"], flags].concat())
+    compile_c(
+        source,
+        folder.join(format!("lib{}.so", stem(source))),
+        &[&["-shared", "-fPIC"], flags].concat(),
+    )
 }
 
 /// Compiles a C program into `folder`, with extra compiler flags.
@@ -84,16 +94,23 @@ fn stem(source: &Path) -> String {
 
 fn compile_c(source: &Path, output_path: PathBuf, flags: &[&str]) -> PathBuf {
     let mut command = Command::new("cc");
-    command.args(["-pthread", "-Wall", "-Wextra", "-O1", "-I"]).arg(root().join("resapi-sys-mock/include"));
+    command
+        .args(["-pthread", "-Wall", "-Wextra", "-O1", "-I"])
+        .arg(root().join("resapi-sys-mock/include"));
     // The linker needs libraries after the sources that use them.
     let output = command.arg(source).args(flags).arg("-o").arg(&output_path).output();
     let output = output.expect("a C compiler named cc; install gcc or clang");
-    assert!(output.status.success(), "{}: {}", source.display(), String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{}: {}",
+        source.display(),
+        String::from_utf8_lossy(&output.stderr)
+    );
     output_path
 }
 
-/// Compiles a resource library in C++ that is linked with the cluster API into `folder`. Where it is loaded, `libclusapi.so` and
-/// `libresutils.so` are found beside the executable under test.
+/// Compiles a resource library in C++ that is linked with the cluster API into `folder`. Where it
+/// is loaded, `libclusapi.so` and `libresutils.so` are found beside the executable under test.
 ///
 /// # Panics
 /// If there is no C++ compiler, or compilation fails.
@@ -103,11 +120,18 @@ pub fn cpp_library(source: &Path, folder: &Path) -> PathBuf {
     let lib_dir = build_dir();
     let library = folder.join(format!("lib{stem}.so"));
     let mut command = Command::new("c++");
-    command.args(["-shared", "-fPIC", "-Wall", "-Wextra", "-O1", "-I"]).arg(root().join("resapi-sys-mock/include"));
+    command
+        .args(["-shared", "-fPIC", "-Wall", "-Wextra", "-O1", "-I"])
+        .arg(root().join("resapi-sys-mock/include"));
     command.arg(source).arg("-L").arg(&lib_dir).args(["-lresutils", "-lclusapi"]);
     command.arg(format!("-Wl,-rpath,{}", lib_dir.display())).arg("-o").arg(&library);
     let output = command.output().expect("a C++ compiler named c++; install g++ or clang");
-    assert!(output.status.success(), "{}: {}", source.display(), String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{}: {}",
+        source.display(),
+        String::from_utf8_lossy(&output.stderr)
+    );
     library
 }
 
@@ -121,10 +145,15 @@ pub fn cargo() -> Command {
 fn profile_dir() -> PathBuf {
     let test_exe = std::env::current_exe().expect("the path of this executable");
     let folder = test_exe.parent().expect("the path has a parent");
-    if folder.ends_with("deps") { folder.parent().map(Path::to_owned).unwrap_or_default() } else { folder.to_owned() }
+    if folder.ends_with("deps") {
+        folder.parent().map(Path::to_owned).unwrap_or_default()
+    } else {
+        folder.to_owned()
+    }
 }
 
-/// Builds with this test's profile and with the features of `cargo test --workspace`, so nothing is compiled twice.
+/// Builds with this test's profile and with the features of `cargo test --workspace`, so nothing is
+/// compiled twice.
 fn build_workspace() -> PathBuf {
     let folder = profile_dir();
     let mut command = cargo();

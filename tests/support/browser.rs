@@ -19,9 +19,16 @@ const TIMEOUT: Duration = Duration::from_secs(1500);
 #[must_use]
 pub fn run(test_dir: &TestDir, script: &str, variables: &[(&str, &str)]) -> String {
     let mut command = Command::new("node");
-    command.arg(format!("e2e/{script}")).current_dir(artifacts::root().join("web-ui")).envs(variables.iter().copied());
+    command
+        .arg(format!("e2e/{script}"))
+        .current_dir(artifacts::root().join("web-ui"))
+        .envs(variables.iter().copied());
     // Keep the browser's temporary files in the test directory.
-    command.env("TMPDIR", test_dir.path()).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+        .env("TMPDIR", test_dir.path())
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
     let (succeeded, text) = wait_with_timeout(command.spawn().expect("node can be started"));
     assert!(succeeded, "{text}");
     text
@@ -43,7 +50,8 @@ pub fn wait_with_timeout(mut child: Child) -> (bool, String) {
     };
     let out = read(child.stdout.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>));
     let err = read(child.stderr.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>));
-    let exit_status = wait_for(TIMEOUT, || child.try_wait().expect("the child process can be polled"));
+    let exit_status =
+        wait_for(TIMEOUT, || child.try_wait().expect("the child process can be polled"));
     if exit_status.is_none() {
         child.kill().expect("the child process can be killed");
         child.wait().expect("the child process can be awaited");

@@ -1,9 +1,9 @@
 //! Calls of every function of the cluster API in C, generated from the tables of the reference.
 //!
-//! Each function is called with valid arguments, with nothing but NULL and zero, with each of its handles wrong, and, where
-//! it fills a text or bytes, with a buffer that is too small and with none. The test environment is in
-//! `fixtures/cluster_api/test_environment.h`, the valid arguments in `valid_arguments.txt` beside it. The program prints one line
-//! per call, which the test checks.
+//! Each function is called with valid arguments, with nothing but NULL and zero, with each of its
+//! handles wrong, and, where it fills a text or bytes, with a buffer that is too small and with
+//! none. The test environment is in `fixtures/cluster_api/test_environment.h`, the valid arguments
+//! in `valid_arguments.txt` beside it. The program prints one line per call, which the test checks.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -50,7 +50,8 @@ pub enum CallVariant {
     ShortBytes(usize),
 }
 
-/// The parameter indexes of an output buffer, of its size, and of the one that receives the required size.
+/// The parameter indexes of an output buffer, of its size, and of the one that receives the
+/// required size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct ByteBuffer {
     index: usize,
@@ -84,7 +85,8 @@ impl CallVariant {
 #[must_use]
 pub fn functions(table: &str) -> Vec<Function> {
     let path = artifacts::root().join("docs/reference/data").join(table);
-    let text = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let text =
+        fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     text.lines().skip(1).map(parse_row).collect()
 }
 
@@ -92,11 +94,16 @@ fn parse_row(line: &str) -> Function {
     let (name, rest) = line.split_once(',').expect("a name");
     let (returns, parameters) = rest.split_once(',').expect("a type");
     let parameters = parameters.trim().trim_matches('"');
-    let parameters = parameters.split(", ").filter(|parameter| !parameter.is_empty()).map(|parameter| {
-        let (name, kind) = parameter.split_once(':').expect("name : type");
-        (name.trim().to_owned(), c_type(kind))
-    });
-    Function { name: name.trim().to_owned(), returns: c_type(returns), parameters: parameters.collect() }
+    let parameters =
+        parameters.split(", ").filter(|parameter| !parameter.is_empty()).map(|parameter| {
+            let (name, kind) = parameter.split_once(':').expect("name : type");
+            (name.trim().to_owned(), c_type(kind))
+        });
+    Function {
+        name: name.trim().to_owned(),
+        returns: c_type(returns),
+        parameters: parameters.collect(),
+    }
 }
 
 /// Translates a Rust type of the reference tables to C.
@@ -141,8 +148,9 @@ impl Function {
     /// Indexes of the handle parameters that the library validates.
     #[must_use]
     pub fn handle_params(&self) -> Vec<usize> {
-        let is_handle =
-            |kind: &str| kind == "HANDLE" || kind.starts_with('H') && kind.chars().all(|c| c.is_uppercase());
+        let is_handle = |kind: &str| {
+            kind == "HANDLE" || kind.starts_with('H') && kind.chars().all(|c| c.is_uppercase())
+        };
         let is_checked = |kind: &str| is_handle(kind) && kind != "HRESULT";
         (0..self.parameters.len()).filter(|index| is_checked(&self.parameters[*index].1)).collect()
     }
@@ -150,8 +158,12 @@ impl Function {
     /// Indexes of the string buffers that are followed by a length parameter.
     #[must_use]
     pub fn string_params(&self) -> Vec<usize> {
-        let has_length = |index: usize| self.parameters.get(index + 1).is_some_and(|(_, kind)| kind == "LPDWORD");
-        (0..self.parameters.len()).filter(|index| self.parameters[*index].1 == "LPWSTR" && has_length(*index)).collect()
+        let has_length = |index: usize| {
+            self.parameters.get(index + 1).is_some_and(|(_, kind)| kind == "LPDWORD")
+        };
+        (0..self.parameters.len())
+            .filter(|index| self.parameters[*index].1 == "LPWSTR" && has_length(*index))
+            .collect()
     }
 
     /// Its output parameters that are byte buffers.
@@ -159,16 +171,18 @@ impl Function {
         let kind = |index: usize| self.parameters.get(index).map_or("", |(_, kind)| kind.as_str());
         let is_output = |index: &usize| {
             let (name, kind) = &self.parameters[*index];
-            OUTPUT_BUFFER_NAMES.contains(&name.as_str()) && !kind.starts_with("const") && !kind.ends_with("**")
+            OUTPUT_BUFFER_NAMES.contains(&name.as_str())
+                && !kind.starts_with("const")
+                && !kind.ends_with("**")
         };
         let buffer = |index: usize| {
             let size = index + 1;
             let required = self.parameters.iter().position(|(name, _)| name == "pcbrequired");
             let required_index = match kind(size) {
                 "LPDWORD" => required.unwrap_or(size),
-                "DWORD" => {
-                    required.or_else(|| (size + 1..self.parameters.len()).find(|index| kind(*index) == "LPDWORD"))?
-                }
+                "DWORD" => required.or_else(|| {
+                    (size + 1..self.parameters.len()).find(|index| kind(*index) == "LPDWORD")
+                })?,
                 _ => return None,
             };
             Some(ByteBuffer { index, size_index: size, required_index })
@@ -186,7 +200,9 @@ impl Function {
                 .into_iter()
                 .flat_map(|index| [CallVariant::ShortString(index), CallVariant::SizeQuery(index)]),
         );
-        variants.extend(self.byte_buffers().into_iter().map(|bytes| CallVariant::ShortBytes(bytes.index)));
+        variants.extend(
+            self.byte_buffers().into_iter().map(|bytes| CallVariant::ShortBytes(bytes.index)),
+        );
         variants
     }
 
@@ -212,12 +228,17 @@ struct ArgumentRules {
 
 impl ArgumentRules {
     fn read(folder: &Path) -> ArgumentRules {
-        let text = fs::read_to_string(folder.join("valid_arguments.txt")).expect("valid_arguments.txt is readable");
+        let text = fs::read_to_string(folder.join("valid_arguments.txt"))
+            .expect("valid_arguments.txt is readable");
         let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
         let split = lines.filter_map(|line| line.split_once(' '));
-        let (online, rules): (Vec<_>, Vec<_>) = split.partition(|(_, expression)| *expression == "online");
+        let (online, rules): (Vec<_>, Vec<_>) =
+            split.partition(|(_, expression)| *expression == "online");
         ArgumentRules {
-            rules: rules.into_iter().map(|(name, expression)| (name.to_owned(), expression.to_owned())).collect(),
+            rules: rules
+                .into_iter()
+                .map(|(name, expression)| (name.to_owned(), expression.to_owned()))
+                .collect(),
             wants_online: online.into_iter().map(|(name, _)| name.to_owned()).collect(),
         }
     }
@@ -255,7 +276,9 @@ impl ArgumentRules {
             "LPCWSTR" => "T(\"x\")".into(),
             "DWORD" if name.starts_with("cch") => "ROOM".into(),
             "BOOL" => "FALSE".into(),
-            kind if kind.ends_with('*') || kind == "LPBYTE" || kind == "PHKEY" => "(LPVOID)bytes1".into(),
+            kind if kind.ends_with('*') || kind == "LPBYTE" || kind == "PHKEY" => {
+                "(LPVOID)bytes1".into()
+            }
             _ => "0".into(),
         }
     }
@@ -285,10 +308,19 @@ pub fn generate_program(functions: &[Function]) -> String {
 }
 
 /// Appends a C function that makes one call.
-fn write_call(source: &mut String, arguments: &ArgumentRules, function: &Function, variant: CallVariant) {
+fn write_call(
+    source: &mut String,
+    arguments: &ArgumentRules,
+    function: &Function,
+    variant: CallVariant,
+) {
     let Function { name, returns, parameters } = function;
     let online = u8::from(arguments.wants_online.contains(name) && variant == CallVariant::Valid);
-    let _ = write!(source, "static void {name}_{word}(void) {{\n    set_up({online});\n", word = variant.label());
+    let _ = write!(
+        source,
+        "static void {name}_{word}(void) {{\n    set_up({online});\n",
+        word = variant.label()
+    );
     for (index, (_, kind)) in parameters.iter().enumerate() {
         let is_structure = matches!(kind.as_str(), "GUID" | "FILETIME" | "NOTIFY_FILTER_AND_TYPE");
         let wrong = format!("({kind})(uintptr_t)0xDEADBEEF");
@@ -303,7 +335,9 @@ fn write_call(source: &mut String, arguments: &ArgumentRules, function: &Functio
             | CallVariant::ShortBytes(_) => Some(arguments.valid_argument(function, index)),
         };
         let _ = match (value.filter(|value| !(is_structure && value == "0")), is_structure) {
-            (None, true) => writeln!(source, "    {kind} a{index};\n    memset(&a{index}, 0, sizeof a{index});"),
+            (None, true) => {
+                writeln!(source, "    {kind} a{index};\n    memset(&a{index}, 0, sizeof a{index});")
+            }
             (None, false) => writeln!(source, "    {kind} a{index} = ({kind})0;"),
             (Some(value), true) => writeln!(source, "    {kind} a{index} = {value};"),
             (Some(value), false) => writeln!(source, "    {kind} a{index} = ({kind})({value});"),
@@ -316,10 +350,16 @@ fn write_call(source: &mut String, arguments: &ArgumentRules, function: &Functio
     if let CallVariant::ShortString(index) = variant {
         let _ = writeln!(source, "    *a{} = 1;", index + 1);
     }
-    let bytes = function.byte_buffers().into_iter().find(|bytes| variant == CallVariant::ShortBytes(bytes.index));
+    let bytes = function
+        .byte_buffers()
+        .into_iter()
+        .find(|bytes| variant == CallVariant::ShortBytes(bytes.index));
     if let Some(ByteBuffer { index, size_index: size, required_index }) = bytes {
         // Use a dedicated buffer with a guard pattern, and dedicated size variables.
-        let _ = writeln!(source, "    memset(little, LITTLE_FILL, sizeof little);\n    units3 = units4 = 1;");
+        let _ = writeln!(
+            source,
+            "    memset(little, LITTLE_FILL, sizeof little);\n    units3 = units4 = 1;"
+        );
         let _ = writeln!(source, "    a{index} = ({})(LPVOID)little;", parameters[index].1);
         let size_now = if parameters[size].1 == "DWORD" { "1" } else { "&units3" };
         let _ = writeln!(source, "    a{size} = {size_now};");
@@ -329,7 +369,8 @@ fn write_call(source: &mut String, arguments: &ArgumentRules, function: &Functio
     }
     let list: Vec<String> = (0..parameters.len()).map(|index| format!("a{index}")).collect();
     let list = list.join(", ");
-    let _ = writeln!(source, "    SetLastError(0);\n    begin(\"{name}\", \"{}\");", variant.label());
+    let _ =
+        writeln!(source, "    SetLastError(0);\n    begin(\"{name}\", \"{}\");", variant.label());
     let value = match function.return_kind() {
         ReturnKind::Void => {
             let _ = writeln!(source, "    {name}({list});");
@@ -354,8 +395,10 @@ fn write_call(source: &mut String, arguments: &ArgumentRules, function: &Functio
         let _ = writeln!(source, "    printf(\"# %u\\n\", (unsigned)*a{});", index + 1);
     }
     if let Some(ByteBuffer { required_index, .. }) = bytes {
-        let _ =
-            writeln!(source, "    printf(\"# %u\\n\", (unsigned)*a{required_index});\n    check_little(\"{name}\");");
+        let _ = writeln!(
+            source,
+            "    printf(\"# %u\\n\", (unsigned)*a{required_index});\n    check_little(\"{name}\");"
+        );
     }
     if matches!(variant, CallVariant::Null | CallVariant::WrongHandle(_)) {
         source.push_str("    is_intact = 1;\n");

@@ -1,4 +1,5 @@
-//! A minimal MS-CMRP client: it speaks the protocol of the real clusapi.dll and nothing specific to Wolfden.
+//! A minimal MS-CMRP client: it speaks the protocol of the real clusapi.dll and nothing specific to
+//! Wolfden.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -23,8 +24,9 @@ const BIND: u8 = 11;
 const BIND_ACK: u8 = 12;
 /// The interface of the cluster, version 3, and NDR 2.0.
 const SYNTAXES: [u8; 40] = [
-    0xb2, 0xb8, 0x7d, 0xb9, 0x63, 0x4c, 0xcf, 0x11, 0xbf, 0xf6, 0x08, 0x00, 0x2b, 0xe2, 0x3f, 0x2f, 3, 0, 0, 0, 0x04,
-    0x5d, 0x88, 0x8a, 0xeb, 0x1c, 0xc9, 0x11, 0x9f, 0xe8, 0x08, 0x00, 0x2b, 0x10, 0x48, 0x60, 2, 0, 0, 0,
+    0xb2, 0xb8, 0x7d, 0xb9, 0x63, 0x4c, 0xcf, 0x11, 0xbf, 0xf6, 0x08, 0x00, 0x2b, 0xe2, 0x3f, 0x2f,
+    3, 0, 0, 0, 0x04, 0x5d, 0x88, 0x8a, 0xeb, 0x1c, 0xc9, 0x11, 0x9f, 0xe8, 0x08, 0x00, 0x2b, 0x10,
+    0x48, 0x60, 2, 0, 0, 0,
 ];
 
 /// A bound DCE/RPC connection.
@@ -34,7 +36,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// Connects and binds. `group` is another connection's association group, to share its handles, or 0.
+    /// Connects and binds. `group` is another connection's association group, to share its handles,
+    /// or 0.
     ///
     /// # Panics
     /// If the connection or the bind is refused.
@@ -68,7 +71,8 @@ impl Client {
     pub fn call<T: Decode>(&mut self, method: u16, parameters: &impl Encode) -> T {
         let (kind, response) = self.exchange(REQUEST, &encode_request(method, parameters));
         assert_eq!(kind, RESPONSE, "method {method}: {response:?}");
-        // The results follow the allocation hint, the context id, the cancel count and a reserved byte.
+        // The results follow the allocation hint, the context id, the cancel count and a reserved
+        // byte.
         T::decode(&mut Reader::new(&response[8..])).expect("the results of the method")
     }
 
@@ -110,7 +114,8 @@ impl Client {
     fn receive_fragment(&mut self) -> ([u8; HEADER_BYTES], Vec<u8>) {
         let mut head = [0; HEADER_BYTES];
         self.stream.read_exact(&mut head).expect("an answer");
-        let mut response = vec![0; usize::from(u16::from_le_bytes([head[8], head[9]])) - HEADER_BYTES];
+        let mut response =
+            vec![0; usize::from(u16::from_le_bytes([head[8], head[9]])) - HEADER_BYTES];
         self.stream.read_exact(&mut response).expect("the whole answer");
         (head, response)
     }
@@ -121,7 +126,8 @@ fn encode_request(method: u16, parameters: &impl Encode) -> Vec<u8> {
     let mut stub = Writer::default();
     parameters.encode(&mut stub);
     let mut body = Writer::default();
-    (u32::try_from(stub.bytes.len()).expect("the number is in range"), 0u16, method).encode(&mut body);
+    (u32::try_from(stub.bytes.len()).expect("the number is in range"), 0u16, method)
+        .encode(&mut body);
     body.bytes.extend(stub.bytes);
     body.bytes
 }
@@ -178,7 +184,11 @@ pub fn start_proxy(upstream: SocketAddr, tampering: Tampering) -> SocketAddr {
     address
 }
 
-fn forward_requests(mut client: &TcpStream, mut cluster: &TcpStream, mut tampering: Tampering) -> std::io::Result<()> {
+fn forward_requests(
+    mut client: &TcpStream,
+    mut cluster: &TcpStream,
+    mut tampering: Tampering,
+) -> std::io::Result<()> {
     loop {
         let mut pdu = vec![0; HEADER_BYTES];
         client.read_exact(&mut pdu)?;
@@ -197,7 +207,8 @@ fn forward_requests(mut client: &TcpStream, mut cluster: &TcpStream, mut tamperi
     }
 }
 
-/// Starts `cluster demo` with these arguments, and returns it with the address of its MS-CMRP endpoint.
+/// Starts `cluster demo` with these arguments, and returns it with the address of its MS-CMRP
+/// endpoint.
 ///
 /// # Panics
 /// If it prints no such address.

@@ -1,5 +1,5 @@
-//! A two-node lab with a C resource library that logs the control codes it receives, and a clusapi program that sends
-//! control codes and operations to it.
+//! A two-node lab with a C resource library that logs the control codes it receives, and a clusapi
+//! program that sends control codes and operations to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -19,7 +19,8 @@ use crate::test_dir::TestDir;
 /// Timeout for every wait.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A control code that the library received: process, resource or type name, code, and input as text.
+/// A control code that the library received: process, resource or type name, code, and input as
+/// text.
 pub type ReceivedControl = (String, String, u32, String);
 
 /// The lab, with the group `G`, in it the resource `R` of the type that the library serves.
@@ -32,7 +33,8 @@ pub struct ControlCodeLab {
 }
 
 impl ControlCodeLab {
-    /// Builds the library from `source`, a file in `tests/fixtures/control_codes`, and starts the lab.
+    /// Builds the library from `source`, a file in `tests/fixtures/control_codes`, and starts the
+    /// lab.
     ///
     /// # Panics
     /// If the library does not compile or the lab does not start.
@@ -54,21 +56,27 @@ impl ControlCodeLab {
         groups::create(&lab, "G");
         groups::create_resource(&lab, "G", "R", type_name, json!({}));
         // A network and an interface with ids that the test knows.
-        let (network, interface) = ("00000000-0000-0000-0000-0000000000aa", "00000000-0000-0000-0000-0000000000bb");
-        let text = |name: &str, value: &str| json!({ "Name": name, "Type": "REG_SZ", "Value": value });
+        let (network, interface) =
+            ("00000000-0000-0000-0000-0000000000aa", "00000000-0000-0000-0000-0000000000bb");
+        let text =
+            |name: &str, value: &str| json!({ "Name": name, "Type": "REG_SZ", "Value": value });
         lab.request_ok(
             "PUT",
             &format!("/registry?key=Networks%5C{network}"),
             json!({ "Values": [text("Name", "Net")] }),
         );
         let values = [text("Name", "Card"), text("Node", "1"), text("Network", network)];
-        lab.request_ok("PUT", &format!("/registry?key=NetworkInterfaces%5C{interface}"), json!({ "Values": values }));
+        lab.request_ok(
+            "PUT",
+            &format!("/registry?key=NetworkInterfaces%5C{interface}"),
+            json!({ "Values": values }),
+        );
         let sender = compile_sender(&test_dir);
         ControlCodeLab { test_dir, lab, sender, type_name: type_name.to_owned() }
     }
 
-    /// Sends control codes, one per line as `object code [text]`, with `resource` as the target resource. Returns each
-    /// status by object and code.
+    /// Sends control codes, one per line as `object code [text]`, with `resource` as the target
+    /// resource. Returns each status by object and code.
     ///
     /// # Panics
     /// If the sending program fails.
@@ -88,7 +96,11 @@ impl ControlCodeLab {
         let output = child.wait_with_output().expect("the child process can be awaited");
         writer.join().expect("the thread did not panic").expect("the program reads all its input");
         let output_text = String::from_utf8_lossy(&output.stdout);
-        assert!(output.status.success() && output_text.ends_with("end\n"), "{}: {output_text}", output.status);
+        assert!(
+            output.status.success() && output_text.ends_with("end\n"),
+            "{}: {output_text}",
+            output.status
+        );
         let parse_line = |line: &str| {
             let fields: Vec<&str> = line.split(' ').collect();
             let code = u32::from_str_radix(fields.get(1)?.trim_start_matches("0x"), 16).ok()?;

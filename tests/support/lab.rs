@@ -1,5 +1,5 @@
-//! Runs a lab as a user does, with `cluster up`. Its processes are killed however a test ends, and a clean shutdown
-//! asserts that none is left.
+//! Runs a lab as a user does, with `cluster up`. Its processes are killed however a test ends, and
+//! a clean shutdown asserts that none is left.
 
 use std::io::{BufRead, BufReader};
 use std::ops::Deref;
@@ -43,14 +43,17 @@ impl Deref for Lab {
 }
 
 impl Lab {
-    /// Runs `cluster up` with this many nodes in the test's lab directory. An existing lab is restarted.
+    /// Runs `cluster up` with this many nodes in the test's lab directory. An existing lab is
+    /// restarted.
     ///
     /// # Panics
     /// If it does not become ready; its processes are killed then.
     #[must_use]
     pub fn up(test_dir: &TestDir, nodes: u32) -> Lab {
         let mut command = Command::new(artifacts::cluster());
-        command.args(["up", "--port", "0", "--nodes", &nodes.to_string(), "--dir"]).arg(test_dir.lab_dir());
+        command
+            .args(["up", "--port", "0", "--nodes", &nodes.to_string(), "--dir"])
+            .arg(test_dir.lab_dir());
         Lab::start(test_dir, command)
     }
 
@@ -65,7 +68,8 @@ impl Lab {
         Lab::start(test_dir, command)
     }
 
-    /// Starts any command that runs a lab in the test's lab directory and prints what `cluster up` prints.
+    /// Starts any command that runs a lab in the test's lab directory and prints what `cluster up`
+    /// prints.
     ///
     /// # Panics
     /// When it does not become ready.
@@ -82,23 +86,36 @@ impl Lab {
     pub fn start_in(test_dir: &TestDir, directory: &Path, mut command: Command) -> Lab {
         let _ = std::fs::create_dir_all(directory);
         let directory = directory.canonicalize().expect("the lab directory").display().to_string();
-        let spawned =
-            command.env("XDG_STATE_HOME", test_dir.state_dir()).stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
+        let spawned = command
+            .env("XDG_STATE_HOME", test_dir.state_dir())
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .spawn();
         let mut child = spawned.unwrap_or_else(|error| panic!("{command:?}: {error}"));
         let output = child.stdout.take().expect("the stream is piped");
         let (sender, lines) = mpsc::channel();
         // Reads to the end, so that the pipe never fills.
         std::thread::spawn(move || {
-            BufReader::new(output).lines().map_while(Result::ok).for_each(|text| drop(sender.send(text)));
+            BufReader::new(output)
+                .lines()
+                .map_while(Result::ok)
+                .for_each(|text| drop(sender.send(text)));
         });
-        let mut lab =
-            Lab { child, client: RestClient::new(""), directory, startup_output: Vec::new(), is_detached: false };
+        let mut lab = Lab {
+            child,
+            client: RestClient::new(""),
+            directory,
+            startup_output: Vec::new(),
+            is_detached: false,
+        };
         let started_at = Instant::now();
         loop {
             match lines.recv_timeout(READY_TIMEOUT.saturating_sub(started_at.elapsed())) {
                 Ok(text) if text.starts_with("Press Ctrl-C") => break,
                 Ok(text) => lab.startup_output.push(text),
-                Err(error) => panic!("the lab is not ready ({error}); it printed {:?}", lab.startup_output),
+                Err(error) => {
+                    panic!("the lab is not ready ({error}); it printed {:?}", lab.startup_output)
+                }
             }
         }
         let (url, _) = lab.dashboard_url().split_once("/?").expect("the link has a query");
@@ -142,11 +159,13 @@ impl Lab {
         i32::try_from(self.child.id()).unwrap_or(0)
     }
 
-    /// The file of the lab's clock. `None` if the started command is only a wrapper around the lab's process.
+    /// The file of the lab's clock. `None` if the started command is only a wrapper around the
+    /// lab's process.
     fn clock_file(&self) -> Option<PathBuf> {
         let descriptors = std::fs::read_dir(format!("/proc/{}/fd", self.pid())).ok()?;
         let is_clock = |path: &PathBuf| {
-            path.read_link().is_ok_and(|target| target.to_string_lossy().contains("wolfden-lab-clock"))
+            path.read_link()
+                .is_ok_and(|target| target.to_string_lossy().contains("wolfden-lab-clock"))
         };
         descriptors.flatten().map(|entry| entry.path()).find(is_clock)
     }
@@ -157,17 +176,22 @@ impl Lab {
         processes::referencing(&self.directory)
     }
 
-    /// Shuts the lab down with SIGTERM, and asserts a clean exit with no process left and no panic logged.
+    /// Shuts the lab down with SIGTERM, and asserts a clean exit with no process left and no panic
+    /// logged.
     ///
     /// # Panics
     /// If one of these assertions fails.
     pub fn shutdown(mut self) {
         signal(self.pid(), Signal::TERM);
-        let status = wait_for(SHUTDOWN_TIMEOUT, || self.child.try_wait().expect("the child process can be polled"));
-        let status = status.unwrap_or_else(|| panic!("the lab did not exit: {:?}", self.processes()));
+        let status = wait_for(SHUTDOWN_TIMEOUT, || {
+            self.child.try_wait().expect("the child process can be polled")
+        });
+        let status =
+            status.unwrap_or_else(|| panic!("the lab did not exit: {:?}", self.processes()));
         assert!(status.success(), "the lab ended with {status}");
         assert_eq!(self.processes(), [], "processes are left behind");
-        // A service survives a panic in a request or a command, so no test would notice one otherwise.
+        // A service survives a panic in a request or a command, so no test would notice one
+        // otherwise.
         for node in std::fs::read_dir(&self.directory).into_iter().flatten().flatten() {
             let panic = wolfden_node::lifecycle::panic_record::read(&node.path());
             assert_eq!(panic, None, "{}", node.path().display());
@@ -247,13 +271,14 @@ pub fn signal(process_id: i32, signal: Signal) {
     }
 }
 
-/// Stops the service and the monitors of a node with SIGSTOP, unknown to the lab. Its guards and their programs keep
-/// running. Returns the processes, for [`thaw`].
+/// Stops the service and the monitors of a node with SIGSTOP, unknown to the lab. Its guards and
+/// their programs keep running. Returns the processes, for [`thaw`].
 #[must_use]
 pub fn freeze_service_and_monitors(test_dir: &TestDir, node: &str) -> Vec<i32> {
     use wolfden_node::lifecycle::process_files::{NodeProcess, live_processes};
     let processes = live_processes(&run_dir(test_dir, node)).into_iter();
-    let frozen = processes.filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Monitor(_)));
+    let frozen = processes
+        .filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Monitor(_)));
     frozen.map(NodeProcess::pid).inspect(|pid| signal(*pid, Signal::STOP)).collect()
 }
 

@@ -1,5 +1,6 @@
-//! What the system tests, the chaos tests and the benchmark share: labs of real processes, driven as a user drives
-//! them, and the programs and libraries that run in them. Start with [`lab::Lab`] and [`test_dir::TestDir`].
+//! What the system tests, the chaos tests and the benchmark share: labs of real processes, driven
+//! as a user drives them, and the programs and libraries that run in them. Start with [`lab::Lab`]
+//! and [`test_dir::TestDir`].
 #![forbid(unsafe_code)]
 // No sleeps: see clippy.toml.
 #![deny(clippy::disallowed_methods)]
@@ -42,7 +43,8 @@ pub fn eventually(describe: impl FnOnce() -> String, condition: impl FnMut() -> 
     );
 }
 
-/// How often the verifier runs on each correct type, each time with another seed: `WOLFDEN_VERIFIER_RUNS`, or once.
+/// How often the verifier runs on each correct type, each time with another seed:
+/// `WOLFDEN_VERIFIER_RUNS`, or once.
 #[must_use]
 pub fn verifier_runs() -> u32 {
     std::env::var("WOLFDEN_VERIFIER_RUNS").ok().and_then(|runs| runs.parse().ok()).unwrap_or(1)

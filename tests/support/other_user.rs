@@ -17,7 +17,8 @@ pub struct OtherUser {
 }
 
 impl OtherUser {
-    /// Gives the user `nobody` access to the test directory, the `cluster` command and `libclusapi`. Requires root.
+    /// Gives the user `nobody` access to the test directory, the `cluster` command and
+    /// `libclusapi`. Requires root.
     ///
     /// # Panics
     /// When the programs cannot be copied.
@@ -45,13 +46,17 @@ impl OtherUser {
         &self.bin
     }
 
-    /// Runs a shell script as this user. Its environment has only `variables` and `$BIN`, the folder of the programs.
+    /// Runs a shell script as this user. Its environment has only `variables` and `$BIN`, the
+    /// folder of the programs.
     ///
     /// # Panics
     /// When there is no shell.
     #[must_use]
     pub fn run(&self, script: &str, variables: &[(&str, &str)]) -> Output {
-        self.command(script, variables).stdin(Stdio::null()).output().expect("the command can be started")
+        self.command(script, variables)
+            .stdin(Stdio::null())
+            .output()
+            .expect("the command can be started")
     }
 
     /// The command that [`OtherUser::run`] runs.
@@ -72,5 +77,6 @@ impl OtherUser {
 /// # Panics
 /// If this user does not own it.
 pub fn make_world_readable(path: &Path) {
-    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).expect("the permissions can be set");
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755))
+        .expect("the permissions can be set");
 }

@@ -41,8 +41,8 @@ impl RestResponse {
     }
 }
 
-/// A blocking [`Client`] of one address. It discovers the cluster's token on first use, as any program of its owner
-/// does.
+/// A blocking [`Client`] of one address. It discovers the cluster's token on first use, as any
+/// program of its owner does.
 pub struct RestClient {
     url: String,
     timeout: Duration,
@@ -63,7 +63,10 @@ impl RestClient {
     /// If the event loop cannot be created.
     #[must_use]
     pub fn with_timeout(url: &str, timeout: Duration) -> RestClient {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .expect("an event loop");
         RestClient { url: url.to_owned(), timeout, client: OnceLock::new(), runtime }
     }
 
@@ -98,25 +101,37 @@ impl RestClient {
     }
 
     fn init_client(&self, token: String) -> &Client {
-        self.client.get_or_init(|| Client::new(&self.url, token).expect("a valid address").with_timeout(self.timeout))
+        self.client.get_or_init(|| {
+            Client::new(&self.url, token).expect("a valid address").with_timeout(self.timeout)
+        })
     }
 
-    /// Sends a request with an optional body and extra headers. The token is added unless the headers contain
-    /// credentials.
+    /// Sends a request with an optional body and extra headers. The token is added unless the
+    /// headers contain credentials.
     #[must_use]
-    pub fn send(&self, method: &str, path: &str, body: Option<String>, headers: &[(&str, &str)]) -> RestResponse {
+    pub fn send(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<String>,
+        headers: &[(&str, &str)],
+    ) -> RestResponse {
         let method = Method::from_bytes(method.as_bytes()).expect("an HTTP method");
-        let response =
-            self.client().and_then(|client| Ok(self.runtime.block_on(client.send_raw(method, path, headers, body))?));
+        let response = self.client().and_then(|client| {
+            Ok(self.runtime.block_on(client.send_raw(method, path, headers, body))?)
+        });
         match response {
-            Ok(RawResponse { status, text }) => {
-                RestResponse { status: status.as_u16(), body: serde_json::from_str(&text).unwrap_or(Value::Null), text }
-            }
+            Ok(RawResponse { status, text }) => RestResponse {
+                status: status.as_u16(),
+                body: serde_json::from_str(&text).unwrap_or(Value::Null),
+                text,
+            },
             Err(error) => RestResponse { status: 0, body: Value::Null, text: format!("{error:#}") },
         }
     }
 
-    /// Opens the dashboard as a browser does, and returns the headers that the page sends with its requests.
+    /// Opens the dashboard as a browser does, and returns the headers that the page sends with its
+    /// requests.
     ///
     /// # Panics
     /// If the link does not open the dashboard.
@@ -125,9 +140,19 @@ impl RestClient {
         let link = json_text(&self.request_ok("POST", "/dashboard", json!({}))["Url"]);
         self.runtime.block_on(async {
             let response = reqwest::get(&link).await.expect("the server responds");
-            let cookie = response.headers()["set-cookie"].to_str().expect("text").split(';').next().map(str::to_owned);
+            let cookie = response.headers()["set-cookie"]
+                .to_str()
+                .expect("text")
+                .split(';')
+                .next()
+                .map(str::to_owned);
             let page = response.text().await.expect("a page");
-            let key = page.split_once("#key=").and_then(|(_, rest)| rest.split_once('"')).expect("a key").0.to_owned();
+            let key = page
+                .split_once("#key=")
+                .and_then(|(_, rest)| rest.split_once('"'))
+                .expect("a key")
+                .0
+                .to_owned();
             [("cookie", cookie.expect("a cookie")), ("x-wolfden-key", key)]
         })
     }
@@ -152,7 +177,12 @@ impl RestClient {
     /// When it is refused.
     pub fn request_ok(&self, method: &str, path: &str, body: Value) -> Value {
         let response = self.request(method, path, body.clone());
-        assert!(response.is_accepted(), "{method} {path} {body}: {} {}", response.status, response.text);
+        assert!(
+            response.is_accepted(),
+            "{method} {path} {body}: {} {}",
+            response.status,
+            response.text
+        );
         response.body
     }
 
@@ -163,7 +193,8 @@ impl RestClient {
     pub fn post_and_wait(&self, path: &str, body: Value) -> Value {
         let separator = if path.contains('?') { '&' } else { '?' };
         let body = if body.is_null() { json!({}) } else { body };
-        let response = self.request_ok("POST", &format!("{path}{separator}wait={WAIT_SECONDS}"), body);
+        let response =
+            self.request_ok("POST", &format!("{path}{separator}wait={WAIT_SECONDS}"), body);
         assert!(response["TimedOut"] != true, "{path} did not settle: {response}");
         response
     }
@@ -190,7 +221,9 @@ impl RestClient {
 
     /// Waits until the responding node reports quorum.
     pub fn wait_for_quorum(&self) {
-        self.wait_until("/cluster", |cluster| cluster["Quorate"] == true && cluster["Stale"] == false);
+        self.wait_until("/cluster", |cluster| {
+            cluster["Quorate"] == true && cluster["Stale"] == false
+        });
     }
 
     /// Polls `path` until the body satisfies `predicate`, and returns it.
@@ -205,7 +238,12 @@ impl RestClient {
     ///
     /// # Panics
     /// If the predicate does not hold in time.
-    pub fn wait_until_timeout(&self, timeout: Duration, path: &str, predicate: impl Fn(&Value) -> bool) -> Value {
+    pub fn wait_until_timeout(
+        &self,
+        timeout: Duration,
+        path: &str,
+        predicate: impl Fn(&Value) -> bool,
+    ) -> Value {
         let mut value = Value::Null;
         let is_met = holds_within(timeout, || {
             value = self.get(path);
@@ -220,27 +258,31 @@ impl RestClient {
     pub fn diagnostics(&self) -> String {
         let summarize = |path: &str, names: &[&str]| -> String {
             let list = self.get(path);
-            let rows = list
-                .as_array()
-                .into_iter()
-                .flatten()
-                .map(|row| names.iter().map(|name| row[*name].to_string()).collect::<Vec<_>>().join(" "));
+            let rows = list.as_array().into_iter().flatten().map(|row| {
+                names.iter().map(|name| row[*name].to_string()).collect::<Vec<_>>().join(" ")
+            });
             rows.collect::<Vec<_>>().join("\n  ")
         };
         format!(
             "\nnodes:\n  {}\nresources:\n  {}\nlast events:\n  {}",
             summarize("/nodes", &["Name", "State", "Leader"]),
-            summarize("/resources", &["Name", "State", "OwnerNode", "Failures", "LastError", "Waiting"]),
+            summarize(
+                "/resources",
+                &["Name", "State", "OwnerNode", "Failures", "LastError", "Waiting"]
+            ),
             summarize("/events?limit=40", &["Time", "Node", "Text"]),
         )
     }
 
-    /// Waits until these nodes are in this state. For three nodes that are up it also waits for their votes: dynamic
-    /// quorum restores them a moment later, and losing a node before that may lose quorum.
+    /// Waits until these nodes are in this state. For three nodes that are up it also waits for
+    /// their votes: dynamic quorum restores them a moment later, and losing a node before that may
+    /// lose quorum.
     pub fn wait_for_nodes(&self, names: &[&str], state: &str) {
         self.wait_until("/nodes", |nodes| {
             let rows = nodes.as_array().map(Vec::as_slice).unwrap_or_default();
-            names.iter().all(|name| rows.iter().any(|node| node["Name"] == *name && node["State"] == state))
+            names
+                .iter()
+                .all(|name| rows.iter().any(|node| node["Name"] == *name && node["State"] == state))
         });
         if state == "Up" && names.len() == 3 {
             self.wait_until("/quorum", |quorum| quorum["Votes"].as_u64() >= Some(3));
@@ -255,16 +297,24 @@ impl RestClient {
     /// The leader's name.
     #[must_use]
     pub fn leader(&self) -> String {
-        let cluster =
-            self.wait_until("/cluster", |cluster| cluster["Leader"].is_string() && cluster["Quorate"] == true);
+        let cluster = self.wait_until("/cluster", |cluster| {
+            cluster["Leader"].is_string() && cluster["Quorate"] == true
+        });
         json_text(&cluster["Leader"])
     }
 
-    /// A node's entry in `GET /lab`: its process, address and restarts. `Null` if there is no such node.
+    /// A node's entry in `GET /lab`: its process, address and restarts. `Null` if there is no such
+    /// node.
     #[must_use]
     pub fn lab_node_status(&self, name: &str) -> Value {
         let lab = self.get("/lab");
-        lab["Nodes"].as_array().into_iter().flatten().find(|node| node["Name"] == name).cloned().unwrap_or_default()
+        lab["Nodes"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|node| node["Name"] == name)
+            .cloned()
+            .unwrap_or_default()
     }
 
     /// The process id of a node's service.
@@ -281,7 +331,10 @@ impl RestClient {
     /// The cluster logs of these nodes, concatenated.
     #[must_use]
     pub fn logs(&self, nodes: &[&str]) -> String {
-        nodes.iter().map(|name| self.node(name).request("GET", "/log?tail=10000", Value::Null).text).collect()
+        nodes
+            .iter()
+            .map(|name| self.node(name).request("GET", "/log?tail=10000", Value::Null).text)
+            .collect()
     }
 
     /// A client that talks to one node directly, bypassing the lab's proxy.
@@ -292,7 +345,8 @@ impl RestClient {
     pub fn node(&self, name: &str) -> RestClient {
         let status = self.lab_node_status(name);
         let address = status["ApiAddress"].as_str();
-        let address = address.unwrap_or_else(|| panic!("the lab knows no address of {name}: {status}"));
+        let address =
+            address.unwrap_or_else(|| panic!("the lab knows no address of {name}: {status}"));
         // Reuse the cluster's token, because the node may be frozen.
         RestClient::with_token(address, self.token())
     }
@@ -301,7 +355,8 @@ impl RestClient {
     #[must_use]
     pub fn events_containing(&self, part: &str) -> Vec<Value> {
         let events = self.get("/events?limit=10000");
-        let is_match = |event: &&Value| event["Text"].as_str().is_some_and(|text| text.contains(part));
+        let is_match =
+            |event: &&Value| event["Text"].as_str().is_some_and(|text| text.contains(part));
         events.as_array().into_iter().flatten().filter(is_match).cloned().collect()
     }
 }

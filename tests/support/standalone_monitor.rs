@@ -1,4 +1,5 @@
-//! Drives one Resource Monitor with the test acting as the Cluster service, natively or in a node's Wine environment.
+//! Drives one Resource Monitor with the test acting as the Cluster service, natively or in a node's
+//! Wine environment.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -7,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use resmon::harness::{MonitorConnection, Service};
 use resmon::protocol::{
-    FromMonitor, RegistryCall, RegistryResponse, RequestId, TOKEN_VARIABLE, ToMonitor, WINDOWS_DLL_DIRS_VARIABLE,
+    FromMonitor, RegistryCall, RegistryResponse, RequestId, TOKEN_VARIABLE, ToMonitor,
+    WINDOWS_DLL_DIRS_VARIABLE,
 };
 use wolfden_api::call::{EntryPoint, OpenSpec, Status, Timing, TypeSpec};
 use wolfden_api::codes::control::CLUSCTL_RESOURCE_UNKNOWN;
@@ -46,7 +48,10 @@ impl WineEnvironment {
         let loader = ["/usr/lib/wine/wine64", "/usr/bin/wine64", "/usr/bin/wine"]
             .into_iter()
             .find(|file| Path::new(file).is_file());
-        let loader = std::env::var("WOLFDEN_WINE").ok().or(loader.map(str::to_owned)).expect("Wine is installed");
+        let loader = std::env::var("WOLFDEN_WINE")
+            .ok()
+            .or(loader.map(str::to_owned))
+            .expect("Wine is installed");
         let text = |path: &Path| path.display().to_string();
         let environment = [
             ("WOLFDEN_NODE", "n1".to_owned()),
@@ -56,9 +61,14 @@ impl WineEnvironment {
             ("WOLFDEN_WINE_READY", text(&ready)),
             (WINDOWS_DLL_DIRS_VARIABLE, String::new()),
         ];
-        let environment: Vec<(String, String)> = environment.map(|(name, value)| (name.to_owned(), value)).into();
+        let environment: Vec<(String, String)> =
+            environment.map(|(name, value)| (name.to_owned(), value)).into();
         let mut command = Command::new(artifacts::cluster());
-        command.args(["wine", "world"]).envs(environment.iter().cloned()).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command
+            .args(["wine", "world"])
+            .envs(environment.iter().cloned())
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
         let mut holder = command.spawn().expect("the command can be started");
         let output = holder.stdout.take().expect("the stream is piped");
         let lines = std::io::BufRead::lines(std::io::BufReader::new(output));
@@ -90,19 +100,27 @@ impl WineEnvironment {
     }
 
     fn env_var(&self, name: &str) -> &str {
-        self.environment.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str()).expect("set by `start`")
+        self.environment
+            .iter()
+            .find(|(key, _)| key == name)
+            .map(|(_, value)| value.as_str())
+            .expect("set by `start`")
     }
 }
 
 impl Drop for WineEnvironment {
     fn drop(&mut self) {
-        // Stopping the holder ends the prefix's programs. Wait for wineserver to flush its registry before the folder
-        // is removed.
+        // Stopping the holder ends the prefix's programs. Wait for wineserver to flush its registry
+        // before the folder is removed.
         drop(self.holder.stdin.take());
         let _ = self.holder.wait();
         let (loader, prefix) = (self.env_var("WOLFDEN_WINE"), self.env_var("WOLFDEN_WINE_PREFIX"));
-        let candidates = ["wineserver64", "wineserver"].map(|name| Path::new(loader).with_file_name(name));
-        let server = candidates.into_iter().find(|file| file.is_file()).unwrap_or_else(|| "wineserver".into());
+        let candidates =
+            ["wineserver64", "wineserver"].map(|name| Path::new(loader).with_file_name(name));
+        let server = candidates
+            .into_iter()
+            .find(|file| file.is_file())
+            .unwrap_or_else(|| "wineserver".into());
         let _ = Command::new(&server).arg("-k").env("WINEPREFIX", prefix).status();
         let _ = Command::new(&server).arg("-w").env("WINEPREFIX", prefix).status();
     }
@@ -113,8 +131,12 @@ struct EmptyRegistry;
 impl Service for EmptyRegistry {
     fn call_registry(&self, call: RegistryCall) -> Result<RegistryResponse, Refusal> {
         match call {
-            RegistryCall::Open { .. } | RegistryCall::Create { .. } => Ok(RegistryResponse::Done { created: false }),
-            RegistryCall::List { .. } => Ok(RegistryResponse::Listing { values: Vec::new(), subkeys: Vec::new() }),
+            RegistryCall::Open { .. } | RegistryCall::Create { .. } => {
+                Ok(RegistryResponse::Done { created: false })
+            }
+            RegistryCall::List { .. } => {
+                Ok(RegistryResponse::Listing { values: Vec::new(), subkeys: Vec::new() })
+            }
             _ => Err(Refusal::new(ERROR_FILE_NOT_FOUND, "no value")),
         }
     }
@@ -139,10 +161,17 @@ impl Monitor {
         let address = listener.local_addr().expect("the socket is bound").to_string();
         let mut command = Command::new(artifacts::cluster());
         command.args(args).args(["--connect", &address]).envs(environment.iter().cloned());
-        let process =
-            command.env(TOKEN_VARIABLE, "token").stdin(Stdio::null()).spawn().expect("the command can be started");
-        let connection = MonitorConnection::accept(&listener, "token".into()).expect("the monitor connects");
-        connection.socket.set_read_timeout(Some(READ_TIMEOUT)).expect("the socket option can be set");
+        let process = command
+            .env(TOKEN_VARIABLE, "token")
+            .stdin(Stdio::null())
+            .spawn()
+            .expect("the command can be started");
+        let connection =
+            MonitorConnection::accept(&listener, "token".into()).expect("the monitor connects");
+        connection
+            .socket
+            .set_read_timeout(Some(READ_TIMEOUT))
+            .expect("the socket option can be set");
         connection.welcome(1, run_dir.to_owned(), run_dir.to_owned());
         Monitor { process, connection, next_request: 1 }
     }
@@ -153,10 +182,16 @@ impl Monitor {
 
     /// Requests an entry point call.
     pub fn call(&mut self, resource: u128, entry: EntryPoint) {
-        self.send(ToMonitor::Call { resource: Guid(resource), generation: 1, entry, arguments: Default::default() });
+        self.send(ToMonitor::Call {
+            resource: Guid(resource),
+            generation: 1,
+            entry,
+            arguments: Default::default(),
+        });
     }
 
-    /// Receives the next message, handling lease pings and registry calls (as an empty registry) on the way.
+    /// Receives the next message, handling lease pings and registry calls (as an empty registry) on
+    /// the way.
     ///
     /// # Panics
     /// When the monitor hangs up.
@@ -168,11 +203,18 @@ impl Monitor {
     ///
     /// # Panics
     /// If it does not arrive in time.
-    pub fn receive_until(&mut self, description: &str, predicate: impl Fn(&FromMonitor) -> bool) -> Vec<FromMonitor> {
+    pub fn receive_until(
+        &mut self,
+        description: &str,
+        predicate: impl Fn(&FromMonitor) -> bool,
+    ) -> Vec<FromMonitor> {
         let started_at = Instant::now();
         let mut received = Vec::new();
         loop {
-            assert!(started_at.elapsed() < RESPONSE_TIMEOUT, "timed out waiting for {description}: {received:?}");
+            assert!(
+                started_at.elapsed() < RESPONSE_TIMEOUT,
+                "timed out waiting for {description}: {received:?}"
+            );
             let message = self.receive();
             let is_match = predicate(&message);
             received.push(message);
@@ -196,19 +238,32 @@ impl Monitor {
     ///
     /// # Panics
     /// When it is not opened.
-    pub fn open(&mut self, resource: u128, name: &str, type_name: &str, dll: &Path) -> Vec<FromMonitor> {
+    pub fn open(
+        &mut self,
+        resource: u128,
+        name: &str,
+        type_name: &str,
+        dll: &Path,
+    ) -> Vec<FromMonitor> {
         let timing = Timing {
             looks_alive: Millis(NEVER_MS),
             is_alive: Millis(NEVER_MS),
             pending_timeout: Millis(60_000),
             deadlock_timeout: Millis(60_000),
         };
-        let resource_type = TypeSpec { name: type_name.into(), dll_name: dll.display().to_string() };
-        self.call(resource, EntryPoint::Open(OpenSpec { name: name.into(), resource_type, timing, flags: 0 }.into()));
+        let resource_type =
+            TypeSpec { name: type_name.into(), dll_name: dll.display().to_string() };
+        self.call(
+            resource,
+            EntryPoint::Open(
+                OpenSpec { name: name.into(), resource_type, timing, flags: 0 }.into(),
+            ),
+        );
         self.wait_for_status(resource, &Status::Opened)
     }
 
-    /// Sends CLUSCTL_RESOURCE_UNKNOWN through the monitor to the library and waits for the response.
+    /// Sends CLUSCTL_RESOURCE_UNKNOWN through the monitor to the library and waits for the
+    /// response.
     pub fn round_trip(&mut self, resource: u128) {
         self.control(resource, CLUSCTL_RESOURCE_UNKNOWN);
     }
@@ -219,8 +274,7 @@ impl Monitor {
         self.next_request += 1;
         let (resource, input) = (Guid(resource), Vec::new());
         self.send(ToMonitor::Probe { request, resource, code, input, output_bytes: 16 });
-        let predicate =
-            |message: &FromMonitor| matches!(message, FromMonitor::ProbeResponse { request: id, .. } if *id == request);
+        let predicate = |message: &FromMonitor| matches!(message, FromMonitor::ProbeResponse { request: id, .. } if *id == request);
         self.receive_until("an answer", predicate);
     }
 

@@ -1,5 +1,6 @@
-//! A test's temporary directory, and a lock that serializes tests. Labs use fixed addresses and ports, so only one test
-//! per network namespace may run them. The lock is a UDP port, which works across test processes.
+//! A test's temporary directory, and a lock that serializes tests. Labs use fixed addresses and
+//! ports, so only one test per network namespace may run them. The lock is a UDP port, which works
+//! across test processes.
 
 use std::io::ErrorKind;
 use std::net::UdpSocket;
@@ -29,8 +30,8 @@ impl TestDir {
     /// When the lock times out or the directory cannot be created.
     #[must_use]
     pub fn new() -> TestDir {
-        // `cargo test` runs tests as threads. They queue here, because a thread that polled the socket would always
-        // lose to the next test that starts.
+        // `cargo test` runs tests as threads. They queue here, because a thread that polled the
+        // socket would always lose to the next test that starts.
         static TURN: Mutex<()> = Mutex::new(());
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
 
@@ -40,7 +41,11 @@ impl TestDir {
             Err(error) => panic!("cannot take the test lock: {error}"),
         });
         let lock = lock.expect("another test has kept the lock for too long");
-        TestDir { folder: tempfile::tempdir().expect("a temporary folder can be created"), _lock: lock, _turn: turn }
+        TestDir {
+            folder: tempfile::tempdir().expect("a temporary folder can be created"),
+            _lock: lock,
+            _turn: turn,
+        }
     }
 
     #[must_use]

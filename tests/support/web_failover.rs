@@ -26,7 +26,8 @@ pub enum KillMethod {
     Sigkill,
 }
 
-/// Kills the owner of a web server in a lab of three nodes, and returns how long the client got no answer.
+/// Kills the owner of a web server in a lab of three nodes, and returns how long the client got no
+/// answer.
 ///
 /// # Panics
 /// If no other node answers, or two do.
@@ -68,15 +69,19 @@ fn fail_over(
         KillMethod::LabKill => lab.node_action(&owner, "kill"),
         KillMethod::Sigkill => sigkill_node(test_dir, &owner),
     }
-    let has_moved = holds_within(FAILOVER_TIMEOUT, || poller.has_seen(|sample| sample.node != owner));
+    let has_moved =
+        holds_within(FAILOVER_TIMEOUT, || poller.has_seen(|sample| sample.node != owner));
     assert!(has_moved, "nobody answers at {address} {FAILOVER_TIMEOUT:?} after {owner} was killed");
     // Keep polling for a while, in case the former owner responds again.
     let_time_pass(2 * web_poller::REQUEST_TIMEOUT);
     let probes = poller.stop();
-    let first = probes.iter().find(|sample| sample.node != owner).expect("the poller saw the new owner");
+    let first =
+        probes.iter().find(|sample| sample.node != owner).expect("the poller saw the new owner");
     // From then on only the new owner may respond.
-    let late: Vec<_> =
-        probes.iter().filter(|sample| sample.sent_at > first.received_at && sample.node != first.node).collect();
+    let late: Vec<_> = probes
+        .iter()
+        .filter(|sample| sample.sent_at > first.received_at && sample.node != first.node)
+        .collect();
     assert!(late.is_empty(), "two nodes answer: {late:?}");
     lab.wait_for_state("/groups/Web", "Online");
     lab.restart_node(&owner);

@@ -77,7 +77,11 @@ pub fn probe(address: SocketAddr) -> Option<Probe> {
     let sent_at = Instant::now();
     let mut stream = TcpStream::connect_timeout(&address, REQUEST_TIMEOUT).ok()?;
     stream.set_read_timeout(Some(REQUEST_TIMEOUT)).ok()?;
-    stream.write_all(format!("GET / HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n").as_bytes()).ok()?;
+    stream
+        .write_all(
+            format!("GET / HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n").as_bytes(),
+        )
+        .ok()?;
     let mut response = String::new();
     stream.read_to_string(&mut response).ok()?;
     let body: Value = serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()?;

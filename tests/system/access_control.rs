@@ -1,5 +1,6 @@
-//! Other users of the same computer cannot read a cluster's files, use it, or find its secrets. The owner needs to
-//! enter no credentials. A read-only token allows reads and no changes, through every interface.
+//! Other users of the same computer cannot read a cluster's files, use it, or find its secrets. The
+//! owner needs to enter no credentials. A read-only token allows reads and no changes, through
+//! every interface.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -41,7 +42,10 @@ fn compile_client(other_user: &OtherUser) -> PathBuf {
     let program = other_user.bin().join("client");
     let mut command = Command::new("cc");
     command.args(["-std=c11", "-I"]).arg(artifacts::root().join("resapi-sys-mock/include"));
-    command.arg(artifacts::root().join("examples/clusapi-client/client.c")).arg("-L").arg(other_user.bin());
+    command
+        .arg(artifacts::root().join("examples/clusapi-client/client.c"))
+        .arg("-L")
+        .arg(other_user.bin());
     command.arg("-lclusapi").arg(format!("-Wl,-rpath,{}", other_user.bin().display()));
     let output = command.arg("-o").arg(&program).output().expect("a C compiler named cc");
     assert!(output.status.success(), "{}", combined_output(&output));
@@ -71,8 +75,12 @@ fn collect_exposed_paths(folder: &Path, exposed: &mut Vec<String>) {
             Ok(_) | Err(_) => continue,
         };
         let is_resource_file = RESOURCE_FILES.iter().any(|name| entry.file_name() == *name);
-        // Other accounts may pass through to a disk and look at its root, but not into what the cluster keeps there.
-        let allowed = DISK_FOLDERS.iter().find(|(end, _)| entry.path().ends_with(end)).map_or(0, |(_, bits)| *bits);
+        // Other accounts may pass through to a disk and look at its root, but not into what the
+        // cluster keeps there.
+        let allowed = DISK_FOLDERS
+            .iter()
+            .find(|(end, _)| entry.path().ends_with(end))
+            .map_or(0, |(_, bits)| *bits);
         let allowed = if folder.ends_with("shared/mounts") { SEARCH_ONLY } else { allowed };
         if metadata.mode() & 0o077 & !allowed != 0 && !is_resource_file {
             exposed.push(format!("{:o} {}", metadata.mode() & 0o777, entry.path().display()));
@@ -85,7 +93,8 @@ fn collect_exposed_paths(folder: &Path, exposed: &mut Vec<String>) {
 
 /// The cluster secret and the token.
 fn secrets(test_dir: &TestDir, lab: &Lab) -> Vec<String> {
-    let identity = fs::read_to_string(test_dir.lab_dir().join("n1/identity.json")).expect("the file is readable");
+    let identity = fs::read_to_string(test_dir.lab_dir().join("n1/identity.json"))
+        .expect("the file is readable");
     let identity: Value = serde_json::from_str(&identity).expect("JSON");
     let secret = identity["secret"].as_str().expect("the secret of the cluster").to_owned();
     vec![secret, lab.token().to_owned()]
@@ -116,7 +125,9 @@ fn other_user_cannot_read_or_use_the_cluster() {
 
     // Files.
     let mut exposed = Vec::new();
-    for (folder, mode) in [("n1", 0o700), ("n2", 0o700), ("n3", 0o700), ("shared", 0o700 | SEARCH_ONLY)] {
+    for (folder, mode) in
+        [("n1", 0o700), ("n2", 0o700), ("n3", 0o700), ("shared", 0o700 | SEARCH_ONLY)]
+    {
         let folder = test_dir.lab_dir().join(folder);
         assert_eq!(
             fs::metadata(&folder).expect("the file exists").permissions().mode() & 0o777,
@@ -129,7 +140,8 @@ fn other_user_cannot_read_or_use_the_cluster() {
     collect_exposed_paths(&test_dir.state_dir(), &mut exposed);
     assert_eq!(exposed, [""; 0], "other users have permissions on these");
     // Files that resources write get the owner's umask, like those of this test.
-    let (resource_file, test_file) = (test_dir.shared_dir().join("hello.txt"), test_dir.path().join("ours.txt"));
+    let (resource_file, test_file) =
+        (test_dir.shared_dir().join("hello.txt"), test_dir.path().join("ours.txt"));
     fs::write(&test_file, "").expect("the file can be written");
     let mode = |file: &Path| fs::metadata(file).expect("the file exists").mode();
     assert_eq!(mode(&resource_file), mode(&test_file));
@@ -155,13 +167,18 @@ fn other_user_cannot_read_or_use_the_cluster() {
     }
 
     // Command lines, and what processes have in their environment.
-    let processes = other_user.run("cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | tr '\\0' ' '", &[]);
+    let processes = other_user
+        .run("cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | tr '\\0' ' '", &[]);
     let text = String::from_utf8_lossy(&processes.stdout);
-    assert!(text.contains("monitor --connect") && text.contains(&dir), "the lab's processes are visible: {text}");
+    assert!(
+        text.contains("monitor --connect") && text.contains(&dir),
+        "the lab's processes are visible: {text}"
+    );
     for secret in secrets(&test_dir, &lab) {
         assert!(secret.len() > 20 && !text.contains(&secret), "a secret can be seen by ps");
     }
-    let leaked = ["WOLFDEN_MONITOR_TOKEN", "WOLFDEN_NODE="].into_iter().find(|name| text.contains(name));
+    let leaked =
+        ["WOLFDEN_MONITOR_TOKEN", "WOLFDEN_NODE="].into_iter().find(|name| text.contains(name));
     assert_eq!(leaked, None, "the environment of a process can be read");
 
     // The API endpoints: the lab's proxy and a node.
@@ -169,7 +186,12 @@ fn other_user_cannot_read_or_use_the_cluster() {
     let before = lab.get("/resources");
     for url in [lab.url(), node.url()] {
         let command = format!("$BIN/cluster --cluster {url}");
-        for args in ["status", "token", "dashboard", "resource create Evil --group Web --type 'Generic Application'"] {
+        for args in [
+            "status",
+            "token",
+            "dashboard",
+            "resource create Evil --group Web --type 'Generic Application'",
+        ] {
             let output = other_user.run(&format!("{command} {args}"), &[]);
             let text = combined_output(&output);
             assert!(
@@ -179,16 +201,32 @@ fn other_user_cannot_read_or_use_the_cluster() {
                 "{args}: {text}"
             );
         }
-        let body = json!({ "Name": "Evil", "Group": "Web", "ResourceType": "Generic Application" }).to_string();
+        let body = json!({ "Name": "Evil", "Group": "Web", "ResourceType": "Generic Application" })
+            .to_string();
         for headers in [&[("authorization", "Bearer x")][..], &[("cookie", "a=b")]] {
-            let response = RestClient::new(url).send("POST", "/api/v1/resources", Some(body.clone()), headers);
-            assert_eq!((response.status, response.code()), (401, Some(ERROR_ACCESS_DENIED)), "{}", response.text);
+            let response =
+                RestClient::new(url).send("POST", "/api/v1/resources", Some(body.clone()), headers);
+            assert_eq!(
+                (response.status, response.code()),
+                (401, Some(ERROR_ACCESS_DENIED)),
+                "{}",
+                response.text
+            );
         }
         let output = other_user.run("$BIN/client list", &[("CLUSTER_ENDPOINT", url)]);
-        assert!(combined_output(&output).contains("OpenCluster: error 5\n"), "{}", combined_output(&output));
+        assert!(
+            combined_output(&output).contains("OpenCluster: error 5\n"),
+            "{}",
+            combined_output(&output)
+        );
     }
     let names = |resources: &Value| -> Vec<String> {
-        resources.as_array().into_iter().flatten().map(|resource| resource["Name"].to_string()).collect()
+        resources
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|resource| resource["Name"].to_string())
+            .collect()
     };
     assert_eq!(names(&lab.get("/resources")), names(&before));
     lab.shutdown();
@@ -204,9 +242,16 @@ fn read_only_token_cannot_write_through_any_interface() {
     let cluster = |args: &[&str]| run_as_owner(&artifacts::cluster(), args, &test_dir);
     let created = cluster(&["token", "create", "guest", "--read-only"]);
     let token = String::from_utf8(created.stdout).expect("text").trim().to_owned();
-    assert!(created.status.success() && token.starts_with("wolfden-") && token != lab.token(), "{token}");
+    assert!(
+        created.status.success() && token.starts_with("wolfden-") && token != lab.token(),
+        "{token}"
+    );
     assert!(combined_output(&cluster(&["token", "list"])).contains("guest"));
-    assert_eq!(combined_output(&cluster(&["token"])).trim(), lab.token(), "`cluster token` prints the bearer token");
+    assert_eq!(
+        combined_output(&cluster(&["token"])).trim(),
+        lab.token(),
+        "`cluster token` prints the bearer token"
+    );
 
     let node = lab.node("n2");
     let bearer = format!("Bearer {token}");
@@ -231,7 +276,12 @@ fn read_only_token_cannot_write_through_any_interface() {
             ("PUT", "/lab/links"),
             ("POST", "/lab/cut"),
         ] {
-            let response = api.send(method, &format!("/api/v1{path}"), Some("{\"Name\":\"x\"}".into()), &auth_header);
+            let response = api.send(
+                method,
+                &format!("/api/v1{path}"),
+                Some("{\"Name\":\"x\"}".into()),
+                &auth_header,
+            );
             assert_eq!(
                 (response.status, response.code()),
                 (403, Some(ERROR_ACCESS_DENIED)),
@@ -240,10 +290,13 @@ fn read_only_token_cannot_write_through_any_interface() {
             );
         }
         // The command, and the stream of events.
-        let output =
-            other_user.run("$BIN/cluster status && $BIN/cluster lab show; $BIN/cluster group create Evil", &variables);
+        let output = other_user.run(
+            "$BIN/cluster status && $BIN/cluster lab show; $BIN/cluster group create Evil",
+            &variables,
+        );
         assert!(
-            combined_output(&output).contains("n1") && combined_output(&output).contains("for reading only"),
+            combined_output(&output).contains("n1")
+                && combined_output(&output).contains("for reading only"),
             "{}",
             combined_output(&output)
         );
@@ -262,7 +315,11 @@ fn read_only_token_cannot_write_through_any_interface() {
             combined_output(&output)
         );
         let output = other_user.run("$BIN/client create Evil", &variables);
-        assert!(combined_output(&output).contains("create: error 5\n"), "{}", combined_output(&output));
+        assert!(
+            combined_output(&output).contains("create: error 5\n"),
+            "{}",
+            combined_output(&output)
+        );
     }
     assert_eq!(lab.request("GET", "/groups/Evil", Value::Null).status, 404);
 

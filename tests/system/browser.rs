@@ -1,5 +1,5 @@
-//! The dashboard in a real browser: against a demo lab, without a service, and with a large cluster. The steps are in
-//! `web-ui/e2e`.
+//! The dashboard in a real browser: against a demo lab, without a service, and with a large
+//! cluster. The steps are in `web-ui/e2e`.
 
 use std::process::Stdio;
 
@@ -65,7 +65,8 @@ fn dashboard_has_an_address_for_every_page() {
 fn roles_are_made_and_changed_with_the_mouse() {
     let test_dir = TestDir::new();
     let lab = when_healthy(Lab::up(&test_dir, 3));
-    let programs = artifacts::cluster().parent().expect("a program is in a folder").display().to_string();
+    let programs =
+        artifacts::cluster().parent().expect("a program is in a folder").display().to_string();
     let state_dir = test_dir.state_dir().display().to_string();
     let variables = [
         ("WOLFDEN_URL", lab.dashboard_url()),
@@ -107,13 +108,15 @@ fn dashboard_forecasts_and_says_whether_it_held() {
     lab.shutdown();
 }
 
-/// `cargo xtask book` runs this test with WOLFDEN_PICTURES, and takes the pictures from that folder.
+/// `cargo xtask book` runs this test with WOLFDEN_PICTURES, and takes the pictures from that
+/// folder.
 #[requires(chromium, dashboard)]
 #[test]
 fn pictures_and_film_of_the_book_are_made() {
     let test_dir = TestDir::new();
     let lab = when_healthy(Lab::demo(&test_dir));
-    let folder = std::env::var("WOLFDEN_PICTURES").unwrap_or_else(|_| test_dir.path().display().to_string());
+    let folder =
+        std::env::var("WOLFDEN_PICTURES").unwrap_or_else(|_| test_dir.path().display().to_string());
     let variables = [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_PICTURES", folder.as_str())];
     assert_all_passed("pictures of the book", &run(&test_dir, "pictures.mjs", &variables));
     lab.shutdown();
@@ -138,8 +141,10 @@ fn quorum_pages_test_algorithms_and_draw_a_live_arbitration() {
     let library = artifacts::built("libarbitration_algorithms.so");
     let test_dir = TestDir::new();
     let lab = when_healthy(Lab::demo(&test_dir));
-    let variables =
-        [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_ALGORITHMS", library.to_str().expect("a plain path"))];
+    let variables = [
+        ("WOLFDEN_URL", lab.dashboard_url()),
+        ("WOLFDEN_ALGORITHMS", library.to_str().expect("a plain path")),
+    ];
     assert_all_passed("quorum pages in a lab", &run(&test_dir, "quorum.mjs", &variables));
     lab.shutdown();
 }
@@ -147,7 +152,8 @@ fn quorum_pages_test_algorithms_and_draw_a_live_arbitration() {
 #[requires(chromium, dashboard)]
 #[test]
 fn dashboard_renders_partition_of_large_cluster() {
-    // The script fails on a wrong picture or an error in the page. Its frame rate is for the benchmark.
+    // The script fails on a wrong picture or an error in the page. Its frame rate is for the
+    // benchmark.
     let _ = run(&TestDir::new(), "large-cluster.mjs", &[]);
 }
 
@@ -169,15 +175,26 @@ fn remote_dashboard_opens_over_https() {
     let network = Network::new(test_dir.path());
     let nodes = secret_rotation::form_cluster(&network, 2);
     let token = nodes[0].run_ok("cluster token");
-    let link = format!("CLUSTER_TOKEN={} cluster --cluster https://10.0.0.2:7820 dashboard", token.trim());
+    let link =
+        format!("CLUSTER_TOKEN={} cluster --cluster https://10.0.0.2:7820 dashboard", token.trim());
     let link = network.switch.run_ok(&link);
-    let key = "openssl x509 -in /var/lib/wolfden/node/authority.pem -noout -pubkey | openssl pkey -pubin -outform der | \
-               openssl dgst -sha256 -binary | base64";
+    let key = "openssl x509 -in /var/lib/wolfden/node/authority.pem -noout -pubkey | openssl pkey \
+        -pubin -outform der | openssl dgst -sha256 -binary | base64";
     let key = nodes[0].run_ok(key);
-    let script = format!("cd {}; exec node e2e/remote-https.mjs", artifacts::root().join("web-ui").display());
+    let script = format!(
+        "cd {}; exec node e2e/remote-https.mjs",
+        artifacts::root().join("web-ui").display()
+    );
     let mut browser = network.switch.command(&script);
-    browser.env("WOLFDEN_URL", link.trim()).env("WOLFDEN_AUTHORITY", key.trim()).env("TMPDIR", test_dir.path());
-    let browser = browser.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the command can be started");
+    browser
+        .env("WOLFDEN_URL", link.trim())
+        .env("WOLFDEN_AUTHORITY", key.trim())
+        .env("TMPDIR", test_dir.path());
+    let browser = browser
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("the command can be started");
     let (succeeded, text) = wait_with_timeout(browser);
     assert!(succeeded, "{text}");
     assert_all_passed("dashboard over https", &text);
@@ -185,34 +202,48 @@ fn remote_dashboard_opens_over_https() {
 
 /// Waits until every node is up and every resource is online.
 fn when_healthy(lab: Lab) -> Lab {
-    let all =
-        |list: &Value, is_ready: fn(&Value) -> bool| list.as_array().is_some_and(|list| list.iter().all(is_ready));
+    let all = |list: &Value, is_ready: fn(&Value) -> bool| {
+        list.as_array().is_some_and(|list| list.iter().all(is_ready))
+    };
     lab.wait_until("/nodes", |nodes| all(nodes, |node| node["State"] == "Up"));
-    lab.wait_until("/resources", |resources| all(resources, |resource| resource["State"] == "Online"));
+    lab.wait_until("/resources", |resources| {
+        all(resources, |resource| resource["State"] == "Online")
+    });
     lab
 }
 
 /// Reports the script's summary line, and asserts that all steps passed.
 fn assert_all_passed(description: &str, text: &str) {
-    let summary = text.lines().rev().find(|line| line.contains(" passed, ")).expect("a summary line");
+    let summary =
+        text.lines().rev().find(|line| line.contains(" passed, ")).expect("a summary line");
     report_metric(&format!("{description}: {summary}"));
     assert!(summary.ends_with(" 0 failed") && !summary.starts_with("0 "), "{text}");
 }
 
-/// Browsers request compressed responses. These must include the lab's own events; otherwise a killed node looks as if
-/// it had never run.
+/// Browsers request compressed responses. These must include the lab's own events; otherwise a
+/// killed node looks as if it had never run.
 #[test]
 fn events_include_lab_actions() {
     let test_dir = TestDir::new();
     let lab = Lab::up(&test_dir, 2);
     lab.node_action("n2", "kill");
-    let response = lab.send("GET", "/api/v1/events?limit=1000", None, &[("accept-encoding", "gzip")]);
-    let is_kill_event = |event: &Value| event["Node"] == "lab" && event["Change"]["To"] == "stopped";
-    assert!(response.body.as_array().is_some_and(|events| events.iter().any(is_kill_event)), "{}", response.text);
+    let response =
+        lab.send("GET", "/api/v1/events?limit=1000", None, &[("accept-encoding", "gzip")]);
+    let is_kill_event =
+        |event: &Value| event["Node"] == "lab" && event["Change"]["To"] == "stopped";
+    assert!(
+        response.body.as_array().is_some_and(|events| events.iter().any(is_kill_event)),
+        "{}",
+        response.text
+    );
     // `cluster events` asks for a level.
     for (level, is_expected) in [("information", true), ("error", false)] {
         let events = lab.get(&format!("/events?consistent=false&level={level}"));
-        assert_eq!(events.as_array().is_some_and(|events| events.iter().any(is_kill_event)), is_expected, "{events}");
+        assert_eq!(
+            events.as_array().is_some_and(|events| events.iter().any(is_kill_event)),
+            is_expected,
+            "{events}"
+        );
     }
     lab.shutdown();
 }

@@ -14,7 +14,11 @@ use wolfden_tests::web_poller::{free_address, wait_for_response};
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
 fn free_port(address: &str) -> u16 {
-    TcpListener::bind((address, 0)).expect("the address is free").local_addr().expect("the socket is bound").port()
+    TcpListener::bind((address, 0))
+        .expect("the address is free")
+        .local_addr()
+        .expect("the socket is bound")
+        .port()
 }
 
 /// Kills the owner of a group and waits until the group runs elsewhere.
@@ -35,14 +39,17 @@ fn file_server_fails_over() {
     let lab = Lab::up(&test_dir, 3);
     lab.wait_for_nodes(&NODES, "Up");
     groups::create(&lab, "Files");
-    let create =
-        |name: &str, kind: &str, parameters: Value| groups::create_resource(&lab, "Files", name, kind, parameters);
+    let create = |name: &str, kind: &str, parameters: Value| {
+        groups::create_resource(&lab, "Files", name, kind, parameters)
+    };
     create("Disk", "Physical Disk", json!({ "DiskPath": "files", "ArbitrationIntervalMs": 400 }));
     create("IP", "IP Address", json!({ "Address": address }));
     create("Name", "Network Name", json!({ "Name": "FILES" }));
     create("Server", "File Server", json!({ "Port": port }));
     create("Docs", "File Share", json!({ "ShareName": "docs", "Path": "files/docs" }));
-    for (resource, expression) in [("Name", "[IP]"), ("Server", "[Name]"), ("Docs", "[Server] and [Disk]")] {
+    for (resource, expression) in
+        [("Name", "[IP]"), ("Server", "[Name]"), ("Docs", "[Server] and [Disk]")]
+    {
         groups::set_dependencies(&lab, resource, expression);
     }
     groups::bring_online(&lab, "Files");
@@ -62,7 +69,8 @@ fn file_server_fails_over() {
     lab.shutdown();
 }
 
-/// A Generic Service runs from a unit file without Wine, and a Distributed Network Name lists the nodes that are up.
+/// A Generic Service runs from a unit file without Wine, and a Distributed Network Name lists the
+/// nodes that are up.
 #[test]
 fn native_service_fails_over() {
     let (test_dir, address) = (TestDir::new(), free_address(Ipv4Addr::LOCALHOST));
@@ -71,17 +79,27 @@ fn native_service_fails_over() {
     let services = test_dir.shared_dir().join("services");
     fs::create_dir_all(&services).expect("the folder can be created");
     let command = groups::web_command(address);
-    fs::write(services.join("shop.service"), format!("[Unit]\nDescription=Shop\n[Service]\nExecStart={command}\n"))
-        .expect("the file can be written");
+    fs::write(
+        services.join("shop.service"),
+        format!("[Unit]\nDescription=Shop\n[Service]\nExecStart={command}\n"),
+    )
+    .expect("the file can be written");
     groups::create(&lab, "Shop");
-    groups::create_resource(&lab, "Shop", "Clerk", "Generic Service", json!({ "ServiceName": "shop" }));
+    groups::create_resource(
+        &lab,
+        "Shop",
+        "Clerk",
+        "Generic Service",
+        json!({ "ServiceName": "shop" }),
+    );
     let names = json!({ "Name": "FARM", "NodeAddresses": ["n1=127.0.9.1", "n2=127.0.9.2", "n3=127.0.9.3"] });
     groups::create_resource(&lab, "Shop", "Farm", "Distributed Network Name", names);
     groups::bring_online(&lab, "Shop");
     wait_for_response(address);
     let first = groups::owner(&lab, "Shop");
     let wait_for_farm_addresses = |nodes: &[&str]| {
-        let addresses: Vec<String> = nodes.iter().map(|node| node.replace('n', "127.0.9.")).collect();
+        let addresses: Vec<String> =
+            nodes.iter().map(|node| node.replace('n', "127.0.9.")).collect();
         lab.wait_until("/names", |names| {
             let mut names = names.as_array().into_iter().flatten();
             names.any(|name| name["Name"] == "FARM" && name["Addresses"] == json!(addresses))

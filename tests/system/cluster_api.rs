@@ -1,5 +1,6 @@
-//! The cluster API from C, against a lab of two nodes: every function with valid, missing and wrong arguments and with buffers
-//! that are too small; the headers; the coverage page; and the example client.
+//! The cluster API from C, against a lab of two nodes: every function with valid, missing and wrong
+//! arguments and with buffers that are too small; the headers; the coverage page; and the example
+//! client.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -9,9 +10,10 @@ use std::process::{Command, Stdio};
 use serde_json::json;
 use wolfden_api::codes::win32::{
     ERROR_BAD_ARGUMENTS, ERROR_CLUSTER_INVALID_REQUEST, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED,
-    ERROR_DEPENDENCY_NOT_FOUND, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_INVALID_DATA, ERROR_INVALID_HANDLE,
-    ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS,
-    ERROR_NOT_QUORUM_CAPABLE, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SERVICE_DOES_NOT_EXIST, ERROR_SUCCESS,
+    ERROR_DEPENDENCY_NOT_FOUND, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_INVALID_DATA,
+    ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_IO_PENDING,
+    ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_NOT_QUORUM_CAPABLE,
+    ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SERVICE_DOES_NOT_EXIST, ERROR_SUCCESS,
 };
 use wolfden_test_requirements::requires;
 use wolfden_tests::artifacts;
@@ -32,27 +34,57 @@ const MISSING_ARGUMENT_CODES: [u32; 5] = [
 /// Functions for which all-NULL arguments are valid, or have a different documented error.
 const NULL_EXCEPTIONS: &[(&str, &str)] = &[
     ("OpenCluster", "NULL is the local cluster"),
-    ("ClusapiSetReasonHandler", "NULL removes the handler, and there was no previous one to return"),
+    (
+        "ClusapiSetReasonHandler",
+        "NULL removes the handler, and there was no previous one to return",
+    ),
     ("CreateClusterNotifyPort", "0 is not a port handle: ERROR_INVALID_HANDLE"),
-    ("ResUtilEnumResources", "the calling resource is optional, the callback is not: ERROR_INVALID_PARAMETER"),
+    (
+        "ResUtilEnumResources",
+        "the calling resource is optional, the callback is not: ERROR_INVALID_PARAMETER",
+    ),
 ];
 
 /// Functions whose valid call is refused in this lab, with the code that says why.
 const EXPECTED_FAILURES: &[(&str, u32, &str)] = &[
-    ("EvictClusterNode", ERROR_HOST_NODE_NOT_AVAILABLE, "its groups can go nowhere, because the other node is paused"),
+    (
+        "EvictClusterNode",
+        ERROR_HOST_NODE_NOT_AVAILABLE,
+        "its groups can go nowhere, because the other node is paused",
+    ),
     ("EvictClusterNodeEx", ERROR_HOST_NODE_NOT_AVAILABLE, "as above"),
     ("EvictClusterNodeEx2", ERROR_HOST_NODE_NOT_AVAILABLE, "as above"),
     ("CancelClusterGroupOperation", ERROR_INVALID_STATE, "the group is not moving"),
     ("SetClusterQuorumResource", ERROR_NOT_QUORUM_CAPABLE, "a Generic Application is no witness"),
     ("SetClusterQuorumResourceEx", ERROR_NOT_QUORUM_CAPABLE, "as above"),
-    ("AddResourceToClusterSharedVolumes", ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, "the resource is not a disk"),
-    ("RemoveResourceFromClusterSharedVolumes", ERROR_CLUSTER_INVALID_REQUEST, "the resource is not a shared volume"),
+    (
+        "AddResourceToClusterSharedVolumes",
+        ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED,
+        "the resource is not a disk",
+    ),
+    (
+        "RemoveResourceFromClusterSharedVolumes",
+        ERROR_CLUSTER_INVALID_REQUEST,
+        "the resource is not a shared volume",
+    ),
     ("SetClusterName", ERROR_RESOURCE_PROPERTIES_STORED, "the documented code for success"),
     ("SetClusterNameEx", ERROR_RESOURCE_PROPERTIES_STORED, "as above"),
-    ("GetClusterResourceNetworkName", ERROR_DEPENDENCY_NOT_FOUND, "the resource depends on no name"),
+    (
+        "GetClusterResourceNetworkName",
+        ERROR_DEPENDENCY_NOT_FOUND,
+        "the resource depends on no name",
+    ),
     ("ResUtilGetEnvironmentWithNetName", ERROR_DEPENDENCY_NOT_FOUND, "as above"),
-    ("ResUtilGetResourceDependentIPAddressProps", ERROR_NO_MORE_ITEMS, "the resource depends on no address"),
-    ("ResUtilFindDependentDiskResourceDriveLetter", ERROR_NO_MORE_ITEMS, "the resource depends on no disk"),
+    (
+        "ResUtilGetResourceDependentIPAddressProps",
+        ERROR_NO_MORE_ITEMS,
+        "the resource depends on no address",
+    ),
+    (
+        "ResUtilFindDependentDiskResourceDriveLetter",
+        ERROR_NO_MORE_ITEMS,
+        "the resource depends on no disk",
+    ),
     ("ClusterDecrypt", ERROR_INVALID_DATA, "its input is not encrypted data"),
     ("ClusWorkerCheckTerminate", ERROR_SUCCESS, "the worker was not asked to terminate"),
     ("IsFileOnClusterSharedVolume", ERROR_SUCCESS, "the path is not on a shared volume"),
@@ -69,30 +101,53 @@ struct CallResult {
 }
 
 fn all_functions() -> Vec<Function> {
-    [c_call_generator::functions("clusapi-functions.csv"), c_call_generator::functions("resutil-functions.csv")]
-        .concat()
+    [
+        c_call_generator::functions("clusapi-functions.csv"),
+        c_call_generator::functions("resutil-functions.csv"),
+    ]
+    .concat()
 }
 
 /// Compiles C or C++ with warnings as errors.
 fn compile(compiler: &str, standard: &str, source: &Path, arguments: &[&std::ffi::OsStr]) {
     let mut command = Command::new(compiler);
-    command.arg(format!("-std={standard}")).args(["-Wall", "-Wextra", "-Werror", "-D_POSIX_C_SOURCE=200809L", "-I"]);
+    command.arg(format!("-std={standard}")).args([
+        "-Wall",
+        "-Wextra",
+        "-Werror",
+        "-D_POSIX_C_SOURCE=200809L",
+        "-I",
+    ]);
     command.arg(artifacts::root().join("resapi-sys-mock/include")).arg("-I");
     command.arg(artifacts::root().join("tests/fixtures/cluster_api")).arg(source).args(arguments);
     let output = command.output().unwrap_or_else(|error| {
-        panic!("{compiler}: {error}; install it (packages gcc, g++, clang, gcc-mingw-w64-x86-64, g++-mingw-w64-x86-64)")
+        panic!(
+            "{compiler}: {error}; install it (packages gcc, g++, clang, gcc-mingw-w64-x86-64, \
+             g++-mingw-w64-x86-64)"
+        )
     });
-    assert!(output.status.success(), "{compiler} {standard}: {}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{compiler} {standard}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
 }
 
 /// Runs a C program that links the cluster API, with the lab as its local cluster.
 fn run_against_lab(program: &Path, lab: &Lab, arguments: &[&str]) -> std::process::Output {
     let mut command = Command::new(program);
-    command.args(arguments).env("LD_LIBRARY_PATH", artifacts::build_dir()).env("CLUSTER_ENDPOINT", lab.url());
-    command.stdin(Stdio::null()).output().unwrap_or_else(|error| panic!("{}: {error}", program.display()))
+    command
+        .args(arguments)
+        .env("LD_LIBRARY_PATH", artifacts::build_dir())
+        .env("CLUSTER_ENDPOINT", lab.url());
+    command
+        .stdin(Stdio::null())
+        .output()
+        .unwrap_or_else(|error| panic!("{}: {error}", program.display()))
 }
 
-/// Parses the program's output into results by function and variant, and the last call that was started.
+/// Parses the program's output into results by function and variant, and the last call that was
+/// started.
 fn parse_results(output: &str) -> (BTreeMap<(String, String), CallResult>, String) {
     let (mut results, mut last_started) = (BTreeMap::new(), String::new());
     let mut last = None;
@@ -102,7 +157,11 @@ fn parse_results(output: &str) -> (BTreeMap<(String, String), CallResult>, Strin
             [">", name, variant] => last_started = format!("{name} {variant}"),
             ["=", name, variant, _kind, value, last_error] => {
                 let number = |text: &str| text.parse().unwrap_or(i64::MIN);
-                let result = CallResult { value: number(value), last_error: number(last_error), units: None };
+                let result = CallResult {
+                    value: number(value),
+                    last_error: number(last_error),
+                    units: None,
+                };
                 last = Some(((*name).to_owned(), (*variant).to_owned()));
                 results.insert(last.clone().unwrap_or_default(), result);
             }
@@ -123,7 +182,9 @@ fn error_code(function: &Function, result: &CallResult) -> Option<u32> {
         ReturnKind::ErrorCode => return (result.value != 0).then(|| to_code(result.value)),
         ReturnKind::State => result.value == -1,
         ReturnKind::Void => return None,
-        ReturnKind::Count | ReturnKind::Bool | ReturnKind::String | ReturnKind::Handle => result.value == 0,
+        ReturnKind::Count | ReturnKind::Bool | ReturnKind::String | ReturnKind::Handle => {
+            result.value == 0
+        }
     };
     failed.then(|| to_code(result.last_error))
 }
@@ -152,12 +213,15 @@ fn check_result(
             is_listed(NULL_EXCEPTIONS)
                 || function.return_kind() == ReturnKind::Void
                 || match code {
-                    Some(code) => MISSING_ARGUMENT_CODES.contains(&code) || is_unsupported && code != 0,
+                    Some(code) => {
+                        MISSING_ARGUMENT_CODES.contains(&code) || is_unsupported && code != 0
+                    }
                     None => false,
                 }
         }
         CallVariant::WrongHandle(_) => {
-            is_unsupported && code.is_some_and(|code| code != 0) || code == Some(ERROR_INVALID_HANDLE)
+            is_unsupported && code.is_some_and(|code| code != 0)
+                || code == Some(ERROR_INVALID_HANDLE)
         }
         // An unsupported function returns its error before it looks at buffers.
         CallVariant::ShortString(_)
@@ -165,20 +229,27 @@ fn check_result(
         {
             code.is_some()
         }
-        CallVariant::SizeQuery(_) if is_unsupported || EXPECTED_FAILURES.iter().any(|(listed, ..)| *listed == name) => {
+        CallVariant::SizeQuery(_)
+            if is_unsupported || EXPECTED_FAILURES.iter().any(|(listed, ..)| *listed == name) =>
+        {
             true
         }
         CallVariant::ShortBytes(_) if is_unsupported => code.is_some(),
         CallVariant::ShortString(_) => reports_short_buffer(result, code),
         CallVariant::SizeQuery(_) => code.is_none(),
         // This function appends to a property list in the buffer, and one byte cannot hold a list.
-        CallVariant::ShortBytes(_) if name == "ResUtilAddUnknownProperties" => code == Some(ERROR_INVALID_DATA),
-        CallVariant::ShortBytes(_) => code == Some(ERROR_MORE_DATA) && result.units.is_some_and(|units| units > 1),
+        CallVariant::ShortBytes(_) if name == "ResUtilAddUnknownProperties" => {
+            code == Some(ERROR_INVALID_DATA)
+        }
+        CallVariant::ShortBytes(_) => {
+            code == Some(ERROR_MORE_DATA) && result.units.is_some_and(|units| units > 1)
+        }
     };
     (!is_expected).then(|| format!("{name} {}: {result:?}", variant.label()))
 }
 
-/// Whether a one-character buffer gave `ERROR_MORE_DATA` and the required length, or an empty string.
+/// Whether a one-character buffer gave `ERROR_MORE_DATA` and the required length, or an empty
+/// string.
 fn reports_short_buffer(result: &CallResult, code: Option<u32>) -> bool {
     match code {
         Some(code) => code == ERROR_MORE_DATA && result.units.is_some_and(|units| units > 0),
@@ -202,10 +273,17 @@ fn every_function_handles_valid_null_invalid_and_short_arguments() {
     let functions = all_functions();
     assert_eq!(functions.len(), 405);
     let (source, program) = (test_dir.path().join("calls.c"), test_dir.path().join("calls"));
-    std::fs::write(&source, c_call_generator::generate_program(&functions)).expect("the file can be written");
+    std::fs::write(&source, c_call_generator::generate_program(&functions))
+        .expect("the file can be written");
     let libraries = artifacts::build_dir();
     let search = format!("-L{}", libraries.display());
-    let args = ["-o".as_ref(), program.as_os_str(), search.as_ref(), "-lresutils".as_ref(), "-lclusapi".as_ref()];
+    let args = [
+        "-o".as_ref(),
+        program.as_os_str(),
+        search.as_ref(),
+        "-lresutils".as_ref(),
+        "-lclusapi".as_ref(),
+    ];
     compile("cc", "c11", &source, &args);
     let lab = Lab::up(&test_dir, 2);
     lab.wait_for_nodes(&["n1", "n2"], "Up");
@@ -229,8 +307,12 @@ fn every_function_handles_valid_null_invalid_and_short_arguments() {
         let is_unsupported = unsupported.contains_key(function.name.as_str());
         for variant in function.variants() {
             match results.get(&(function.name.clone(), variant.label())) {
-                Some(result) => failures.extend(check_result(function, variant, result, is_unsupported)),
-                None => failures.push(format!("{} {}: was not called", function.name, variant.label())),
+                Some(result) => {
+                    failures.extend(check_result(function, variant, result, is_unsupported))
+                }
+                None => {
+                    failures.push(format!("{} {}: was not called", function.name, variant.label()))
+                }
             }
         }
     }
@@ -247,11 +329,21 @@ fn header_signatures_match_reference() {
         let kinds: Vec<&str> = function.parameters.iter().map(|(_, kind)| kind.as_str()).collect();
         let list = if kinds.is_empty() { "void".to_owned() } else { kinds.join(", ") };
         let _ = writeln!(source, "extern {} (WINAPI *f{number})({list});", function.returns);
-        let _ = writeln!(source, "{} (WINAPI *f{number})({list}) = {};", function.returns, function.name);
+        let _ = writeln!(
+            source,
+            "{} (WINAPI *f{number})({list}) = {};",
+            function.returns, function.name
+        );
     }
-    let compilers = [("gcc", "g++"), ("clang", "clang++"), ("x86_64-w64-mingw32-gcc", "x86_64-w64-mingw32-g++")];
+    let compilers = [
+        ("gcc", "g++"),
+        ("clang", "clang++"),
+        ("x86_64-w64-mingw32-gcc", "x86_64-w64-mingw32-g++"),
+    ];
     for (c, cpp) in compilers {
-        for (compiler, standard, name) in [(c, "c11", "signatures.c"), (cpp, "c++11", "signatures.cpp")] {
+        for (compiler, standard, name) in
+            [(c, "c11", "signatures.c"), (cpp, "c++11", "signatures.cpp")]
+        {
             let file = test_dir.path().join(name);
             std::fs::write(&file, &source).expect("the file can be written");
             let object = file.with_extension("o");
@@ -265,10 +357,11 @@ fn coverage_page() -> String {
     let mut text = String::from(
         "# clusapi and resutils coverage\n\n\
          <!-- Generated by tests/system/cluster_api.rs. -->\n\n\
-         Wolfden exports every clusapi and resutils function with its Windows name and C signature. \
-         Each function has one of three support levels:\n\n\
+         Wolfden exports every clusapi and resutils function with its Windows name and C \
+         signature. Each function has one of three support levels:\n\n\
          - *works*: The function is implemented.\n\
-         - *under Wine*: The function works in Windows programs, and returns a documented error in native programs.\n\
+         - *under Wine*: The function works in Windows programs, and returns a documented error in \
+         native programs.\n\
          - *error*: The function validates its arguments and returns a documented error.\n",
     );
     for (library, exports) in [("clusapi", clusapi::exports()), ("resutils", resutils::exports())] {
@@ -278,7 +371,8 @@ fn coverage_page() -> String {
         let windows = exports.iter().filter(|export| !export.refuses_elsewhere.is_empty()).count();
         let _ = write!(
             text,
-            "\n## {library}\n\nOf {} functions, {} work everywhere, {windows} work only under Wine, and \
+            "\n## {library}\n\n\
+             Of {} functions, {} work everywhere, {windows} work only under Wine, and \
              {unsupported} return an error.\n\n| Function | Support | Notes |\n|---|---|---|\n",
             exports.len(),
             exports.len() - unsupported - windows
@@ -291,7 +385,8 @@ fn coverage_page() -> String {
             };
             let reason = [export.refuses, export.refuses_elsewhere].concat();
             let colon = if reason.is_empty() || export.note.is_empty() { "" } else { "; " };
-            let _ = writeln!(text, "| {} | {class} | {reason}{colon}{} |", export.name, export.note);
+            let _ =
+                writeln!(text, "| {} | {class} | {reason}{colon}{} |", export.name, export.note);
         }
     }
     text
@@ -314,7 +409,11 @@ fn exports_match_reference_and_coverage_page() {
         std::fs::write(&path, coverage_page()).expect("the page can be written");
     }
     let written = std::fs::read_to_string(&path).unwrap_or_default();
-    assert_eq!(written, coverage_page(), "docs/reference/api-coverage.md is out of date; UPDATE_EXPECT=1 writes it");
+    assert_eq!(
+        written,
+        coverage_page(),
+        "docs/reference/api-coverage.md is out of date; UPDATE_EXPECT=1 writes it"
+    );
 }
 
 #[test]
@@ -323,13 +422,22 @@ fn example_client_lists_and_controls_cluster() {
     let program = test_dir.path().join("client");
     let source = artifacts::root().join("examples/clusapi-client/client.c");
     let search = format!("-L{}", artifacts::build_dir().display());
-    compile("cc", "c11", &source, &["-o".as_ref(), program.as_os_str(), search.as_ref(), "-lclusapi".as_ref()]);
+    compile(
+        "cc",
+        "c11",
+        &source,
+        &["-o".as_ref(), program.as_os_str(), search.as_ref(), "-lclusapi".as_ref()],
+    );
     let lab = Lab::up(&test_dir, 2);
     lab.wait_for_nodes(&["n1", "n2"], "Up");
     let client = |args: &[&str]| {
         let output = run_against_lab(&program, &lab, args);
         let output_text = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.status.success(), "{args:?}: {output_text}{}", String::from_utf8_lossy(&output.stderr));
+        assert!(
+            output.status.success(),
+            "{args:?}: {output_text}{}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         output_text
     };
     client(&["create", "Café"]);
@@ -349,7 +457,13 @@ fn example_client_lists_and_controls_cluster() {
     assert_eq!(client(&["online", "Café"]), "Online\n");
     assert_eq!(client(&["move", "Café", "n2"]), "Online\n");
     let listed = client(&["list"]);
-    for part in ["node n1 Up", "node n2 Up", "group Café Online on n2", "resource App Online", "type Generic Script"] {
+    for part in [
+        "node n1 Up",
+        "node n2 Up",
+        "group Café Online on n2",
+        "resource App Online",
+        "type Generic Script",
+    ] {
         assert!(listed.contains(part), "{part}: {listed}");
     }
     let properties = client(&["properties", "App"]);
@@ -375,13 +489,18 @@ fn library_linked_with_clusapi_and_resutils_runs_in_monitor() {
     let source = artifacts::root().join("tests/fixtures/cluster_api/library_linked_with_clusapi.c");
     let library = test_dir.path().join("liblinked.so");
     let search = format!("-L{}", artifacts::build_dir().display());
-    let args = ["-shared", "-fPIC", search.as_str(), "-lresutils", "-lclusapi", "-o"].map(std::ffi::OsStr::new);
+    let args = ["-shared", "-fPIC", search.as_str(), "-lresutils", "-lclusapi", "-o"]
+        .map(std::ffi::OsStr::new);
     // The linker needs libraries after the sources that use them.
     let args = [&args[..3], &[args[5], library.as_os_str()], &args[3..5]].concat();
     compile("cc", "c11", &source, &args);
     let lab = Lab::up(&test_dir, 2);
     lab.wait_for_nodes(&["n1", "n2"], "Up");
-    lab.request_ok("POST", "/resource-types/Linked", json!({ "DllName": library.display().to_string() }));
+    lab.request_ok(
+        "POST",
+        "/resource-types/Linked",
+        json!({ "DllName": library.display().to_string() }),
+    );
     lab.request_ok("POST", "/groups", json!({ "Name": "G" }));
     let body = json!({ "Name": "R", "Group": "G", "ResourceType": "Linked", "Parameters": { "Greeting": "hello" } });
     lab.request_ok("POST", "/resources", body);
@@ -391,7 +510,11 @@ fn library_linked_with_clusapi_and_resutils_runs_in_monitor() {
     groups::set_dependencies(&lab, "R", "[Name]");
     let refused = lab.request("PATCH", "/resources/R/parameters", json!({ "Count": 101 }));
     assert_eq!(refused.code(), Some(ERROR_INVALID_PARAMETER), "{}", refused.text);
-    assert!(refused.text.contains("Count is 101: choose"), "the range is that of its table: {}", refused.text);
+    assert!(
+        refused.text.contains("Count is 101: choose"),
+        "the range is that of its table: {}",
+        refused.text
+    );
     for (node, other) in [("n1", "n2"), ("n2", "n1")] {
         lab.post_and_wait("/groups/G/move", json!({ "Node": node }));
         lab.post_and_wait("/groups/G/online", json!({}));
@@ -414,7 +537,10 @@ fn library_linked_with_clusapi_and_resutils_runs_in_monitor() {
         lab.post_and_wait("/groups/G/offline", json!({}));
     }
     let stored = lab.get("/resources/R/parameters")["Password"]["Value"].to_string();
-    assert!(stored.len() > 40 && !stored.contains("sesame") && !stored.contains("6f70656e"), "{stored}");
+    assert!(
+        stored.len() > 40 && !stored.contains("sesame") && !stored.contains("6f70656e"),
+        "{stored}"
+    );
     lab.shutdown();
 }
 
@@ -424,15 +550,26 @@ fn buffers_enumerations_batches_and_ports_follow_windows_conventions() {
     let program = test_dir.path().join("conventions");
     let source = artifacts::root().join("tests/fixtures/cluster_api/api_conventions.c");
     let search = format!("-L{}", artifacts::build_dir().display());
-    let args = ["-o".as_ref(), program.as_os_str(), search.as_ref(), "-lresutils".as_ref(), "-lclusapi".as_ref()];
+    let args = [
+        "-o".as_ref(),
+        program.as_os_str(),
+        search.as_ref(),
+        "-lresutils".as_ref(),
+        "-lclusapi".as_ref(),
+    ];
     compile("cc", "c11", &source, &args);
     let mut up = Command::new(artifacts::cluster());
     up.args(["up", "--port", "0", "--nodes", "2", "--disks", "0", "--dir"]).arg(test_dir.lab_dir());
     let lab = Lab::start(&test_dir, up);
     lab.wait_for_nodes(&["n1", "n2"], "Up");
-    std::fs::create_dir_all(test_dir.shared_dir().join("disks/0000004d")).expect("the folder can be created");
+    std::fs::create_dir_all(test_dir.shared_dir().join("disks/0000004d"))
+        .expect("the folder can be created");
     let output = run_against_lab(&program, &lab, &[]);
     let output_text = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && output_text.ends_with("end\n"), "{}: {output_text}", output.status);
+    assert!(
+        output.status.success() && output_text.ends_with("end\n"),
+        "{}: {output_text}",
+        output.status
+    );
     lab.shutdown();
 }

@@ -1,12 +1,14 @@
-//! Third-party MS-CMRP clients: Samba's smbtorture suite, its rpcclient, and a client that waits for notifications on
-//! one connection while another makes changes.
+//! Third-party MS-CMRP clients: Samba's smbtorture suite, its rpcclient, and a client that waits
+//! for notifications on one connection while another makes changes.
 
 use std::process::Command;
 use std::time::Duration;
 
 use msrpc::ndr::{Bytes, Handle};
 use resapi_sys_mock::wide;
-use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_IO_PENDING, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{
+    ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_IO_PENDING, ERROR_SUCCESS,
+};
 use wolfden_api::rpc::{RegCommand, RegValue, batch};
 use wolfden_test_requirements::requires;
 use wolfden_test_wait::let_time_pass;
@@ -18,22 +20,31 @@ use wolfden_tests::test_dir::TestDir;
 const SUITE: [(&str, &str); 9] = [
     (
         "cluster",
-        "OpenCluster OpenClusterEx CloseCluster SetClusterName GetClusterName GetClusterVersion CreateEnum CreateEnumEx \
-         GetClusterVersion2 BackupClusterDatabase SetServiceAccountPassword ClusterControl CreateResTypeEnum CreateGroupEnum",
+        "OpenCluster OpenClusterEx CloseCluster SetClusterName GetClusterName GetClusterVersion \
+         CreateEnum CreateEnumEx GetClusterVersion2 BackupClusterDatabase \
+         SetServiceAccountPassword ClusterControl CreateResTypeEnum CreateGroupEnum",
     ),
     (
         "resource",
-        "GetQuorumResource OpenResource OpenResourceEx CloseResource CreateResource DeleteResource SetResourceName \
-         GetResourceState GetResourceId GetResourceType CreateResEnum OnlineResource GetResourceDependencyExpression \
-         GetResourceNetworkName all_resources",
+        "GetQuorumResource OpenResource OpenResourceEx CloseResource CreateResource DeleteResource \
+         SetResourceName GetResourceState GetResourceId GetResourceType CreateResEnum \
+         OnlineResource GetResourceDependencyExpression GetResourceNetworkName all_resources",
     ),
     ("resourcetype", "all_resourcetypes"),
-    ("node", "OpenNode OpenNodeEx CloseNode GetNodeState GetNodeId NodeControl ResumeNode all_nodes"),
-    ("group", "OpenGroup OpenGroupEx CloseGroup GetGroupState GetGroupId GroupControl OnlineGroup all_groups"),
+    (
+        "node",
+        "OpenNode OpenNodeEx CloseNode GetNodeState GetNodeId NodeControl ResumeNode all_nodes",
+    ),
+    (
+        "group",
+        "OpenGroup OpenGroupEx CloseGroup GetGroupState GetGroupId GroupControl OnlineGroup \
+         all_groups",
+    ),
     ("network", "OpenNetwork OpenNetworkEx CloseNetwork GetNetworkState GetNetworkId all_networks"),
     (
         "netinterface",
-        "OpenNetInterface OpenNetInterfaceEx CloseNetInterface GetNetInterfaceState GetNetInterfaceId all_netinterfaces",
+        "OpenNetInterface OpenNetInterfaceEx CloseNetInterface GetNetInterfaceState \
+         GetNetInterfaceId all_netinterfaces",
     ),
     ("registry", "GetRootKey CloseKey EnumKey QueryValue all_keys"),
     ("groupset", "OpenGroupSet CloseGroupSet all_groupsets"),
@@ -81,7 +92,8 @@ fn assert_suite_passes(auth_args: &[&str], binding: &str) {
         .output()
         .expect("the command can be started");
     let text = String::from_utf8_lossy(&output.stdout);
-    let passed: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("success: ")).collect();
+    let passed: Vec<&str> =
+        text.lines().filter_map(|line| line.strip_prefix("success: ")).collect();
     let mut expected: Vec<String> = Vec::new();
     for (case, tests) in SUITE {
         expected.extend(tests.split_whitespace().map(|test| format!("{case}.{test}")));
@@ -89,8 +101,10 @@ fn assert_suite_passes(auth_args: &[&str], binding: &str) {
     let is_missing = |test: &&String| !passed.contains(&test.as_str());
     let (missing, extra): (Vec<_>, _) =
         (expected.iter().filter(is_missing).collect(), passed.len().checked_sub(expected.len()));
-    let first_failure =
-        text.lines().skip_while(|line| !line.starts_with("failure") && !line.starts_with("error")).take(3);
+    let first_failure = text
+        .lines()
+        .skip_while(|line| !line.starts_with("failure") && !line.starts_with("error"))
+        .take(3);
     assert!(
         missing.is_empty() && extra == Some(0),
         "{binding}: {missing:?} did not pass:\n{}",
@@ -102,8 +116,12 @@ fn assert_suite_passes(auth_args: &[&str], binding: &str) {
 #[test]
 fn smbtorture_suite_passes() {
     let test_dir = TestDir::new();
-    let (lab, address) = start_cmrp_demo(&test_dir, &[NODE_PREFIX_ARG, "--cmrp=127.0.0.1:0", "--cmrp-open"]);
-    assert_suite_passes(&["-N", "-U%"], &format!("ncacn_ip_tcp:{}[{}]", address.ip(), address.port()));
+    let (lab, address) =
+        start_cmrp_demo(&test_dir, &[NODE_PREFIX_ARG, "--cmrp=127.0.0.1:0", "--cmrp-open"]);
+    assert_suite_passes(
+        &["-N", "-U%"],
+        &format!("ncacn_ip_tcp:{}[{}]", address.ip(), address.port()),
+    );
     lab.shutdown();
 }
 
@@ -113,7 +131,8 @@ fn only_authenticated_sealed_connections_are_accepted() {
     let test_dir = TestDir::new();
     let (lab, address) = start_cmrp_demo(&test_dir, &[NODE_PREFIX_ARG, "--cmrp=127.0.0.1:0"]);
     let user = format!("admin%{}", lab.token());
-    let binding = |options: &str| format!("ncacn_ip_tcp:{}[{}{options}]", address.ip(), address.port());
+    let binding =
+        |options: &str| format!("ncacn_ip_tcp:{}[{}{options}]", address.ip(), address.port());
     assert_suite_passes(&["-U", &user], &binding(",ntlm,seal"));
     assert_suite_passes(&["-U", &user], &binding(",spnego,seal"));
     let rejected_clients: [(&str, &str, &[&str]); 6] = [
@@ -140,7 +159,9 @@ fn only_authenticated_sealed_connections_are_accepted() {
         );
     }
     // A proxy may forward requests, but not replay or modify them.
-    for (tampering, is_accepted) in [(Tampering::None, true), (Tampering::Replay, false), (Tampering::FlipBit, false)] {
+    for (tampering, is_accepted) in
+        [(Tampering::None, true), (Tampering::Replay, false), (Tampering::FlipBit, false)]
+    {
         let proxy = cmrp_client::start_proxy(address, tampering);
         let binding = format!("ncacn_ip_tcp:{}[{},ntlm,seal]", proxy.ip(), proxy.port());
         let test = ["rpc.clusapi.cluster.GetClusterName"];
@@ -150,7 +171,12 @@ fn only_authenticated_sealed_connections_are_accepted() {
             .args(test)
             .output()
             .expect("the command can be started");
-        assert_eq!(output.status.success(), is_accepted, "{tampering:?}: {}", String::from_utf8_lossy(&output.stdout));
+        assert_eq!(
+            output.status.success(),
+            is_accepted,
+            "{tampering:?}: {}",
+            String::from_utf8_lossy(&output.stdout)
+        );
     }
     lab.shutdown();
 }
@@ -160,7 +186,8 @@ fn only_authenticated_sealed_connections_are_accepted() {
 fn rpcclient_connects_through_endpoint_mapper() {
     let test_dir = TestDir::new();
     // A separate loopback address, in case something else listens on port 135.
-    let (lab, _) = start_cmrp_demo(&test_dir, &["--cmrp=127.135.0.1:0", "--cmrp-mapper=127.135.0.1:135"]);
+    let (lab, _) =
+        start_cmrp_demo(&test_dir, &["--cmrp=127.135.0.1:0", "--cmrp-mapper=127.135.0.1:135"]);
     let user = format!("admin%{}", lab.token());
     let calls = "clusapi_get_cluster_name;clusapi_pause_node n2";
     let mut command = Command::new("rpcclient");
@@ -173,7 +200,8 @@ fn rpcclient_connects_through_endpoint_mapper() {
     assert!(text.contains("ClusterName: WOLFDEN"), "{text}");
     lab.wait_for_state("/nodes/n2", "Paused");
     // The mapper lists the interface to anybody, also over a signed or a sealed connection.
-    for (credentials, options) in [("%", ""), (user.as_str(), "[sign]"), (user.as_str(), "[seal]")] {
+    for (credentials, options) in [("%", ""), (user.as_str(), "[sign]"), (user.as_str(), "[seal]")]
+    {
         let binding = format!("ncacn_ip_tcp:127.135.0.1{options}");
         let output = Command::new("rpcclient")
             .args(["-U", credentials, &binding, "-c", "epmlookup"])
@@ -194,8 +222,10 @@ fn blocked_get_notify_sees_change_from_another_connection() {
     assert_eq!(code, ERROR_SUCCESS);
     let (code, _, group): (u32, u32, Handle) = first.call(OPEN_GROUP, &(Text("Backup"),));
     assert_eq!(code, ERROR_SUCCESS);
-    let (_, code): (u32, u32) = first
-        .call(ADD_NOTIFY, &(port, group, CLUSTER_OBJECT_TYPE_GROUP, CLUSTER_CHANGE_GROUP_STATE_V2, 7u32, 2u32, 1i32));
+    let (_, code): (u32, u32) = first.call(
+        ADD_NOTIFY,
+        &(port, group, CLUSTER_OBJECT_TYPE_GROUP, CLUSTER_CHANGE_GROUP_STATE_V2, 7u32, 2u32, 1i32),
+    );
     assert_eq!(code, ERROR_SUCCESS);
 
     // The second connection uses a handle of the first.
@@ -231,7 +261,8 @@ fn implemented_methods_match_reference() {
     let rows: Vec<&str> = table.lines().skip(1).collect();
     assert!(!rows.is_empty());
     let failures = rows.iter().filter(|row| {
-        let number = row.split(',').next().and_then(|number| number.parse().ok()).expect("a number");
+        let number =
+            row.split(',').next().and_then(|number| number.parse().ok()).expect("a number");
         client.is_served(number) != row.ends_with(",yes")
     });
     assert_eq!(failures.collect::<Vec<_>>(), Vec::<&&str>::new());
@@ -249,7 +280,8 @@ fn group_sets_batches_enumerations_and_v1_notifications_work() {
         assert_eq!(code, ERROR_SUCCESS, "{name}");
         handle
     };
-    let (script, hello) = (open(&mut client, OPEN_GROUP, "Backup"), open(&mut client, OPEN_GROUP, "Reports"));
+    let (script, hello) =
+        (open(&mut client, OPEN_GROUP, "Backup"), open(&mut client, OPEN_GROUP, "Reports"));
 
     // A set, and a group that waits for it.
     let set = open(&mut client, CREATE_GROUP_SET, "First");
@@ -259,7 +291,10 @@ fn group_sets_batches_enumerations_and_v1_notifications_work() {
     ];
     assert_eq!(results, [(0, 0); 2]);
     assert!(lab.get("/group-sets/First")["Groups"].to_string().contains("Backup"));
-    assert_eq!(client.call::<(u32, u32)>(REMOVE_GROUP_TO_GROUP_SET_DEPENDENCY, &(hello, set)), (0, 0));
+    assert_eq!(
+        client.call::<(u32, u32)>(REMOVE_GROUP_TO_GROUP_SET_DEPENDENCY, &(hello, set)),
+        (0, 0)
+    );
     assert_eq!(client.call::<(u32, u32)>(DELETE_GROUP_SET, &(set,)), (0, 0));
 
     // Batches are atomic, and are delivered to the notification port.
@@ -278,9 +313,13 @@ fn group_sets_batches_enumerations_and_v1_notifications_work() {
             &(root, u32::try_from(bytes.len()).expect("the number is in range"), Bytes(bytes)),
         )
     };
-    let good = [command(CLUSREG_CREATE_KEY, "Batch", 0, &[]), command(CLUSREG_SET_VALUE, "Word", REG_SZ, b"a\0\0\0")];
+    let good = [
+        command(CLUSREG_CREATE_KEY, "Batch", 0, &[]),
+        command(CLUSREG_SET_VALUE, "Word", REG_SZ, b"a\0\0\0"),
+    ];
     assert_eq!(send(&mut client, &good), (-1, 0, 0));
-    let (failed, _, code) = send(&mut client, &[good[0].clone(), command(CLUSREG_CONDITION_EXISTS, "Missing", 0, &[])]);
+    let (failed, _, code) =
+        send(&mut client, &[good[0].clone(), command(CLUSREG_CONDITION_EXISTS, "Missing", 0, &[])]);
     assert!(failed == 2 && code != 0, "{failed} {code}");
     let (_, notification): (u32, Option<Bytes>) = client.call(GET_BATCH_NOTIFICATION, &(port,));
     assert_eq!(batch::parse(&notification.expect("a batch").0).as_deref(), Ok(&good[..]));
@@ -290,13 +329,19 @@ fn group_sets_batches_enumerations_and_v1_notifications_work() {
         command(CLUSREG_READ_VALUE, "No", 0, &[]),
     ]);
     let size = u32::try_from(read_batch.len()).expect("the number is in range");
-    let (_, read): (u32, Option<Bytes>) = client.call(EXECUTE_READ_BATCH, &(root, size, Bytes(read_batch)));
+    let (_, read): (u32, Option<Bytes>) =
+        client.call(EXECUTE_READ_BATCH, &(root, size, Bytes(read_batch)));
     let read = batch::parse(&read.expect("a batch").0).expect("a valid batch");
-    let summary: Vec<(u32, u32)> = read.iter().map(|response| (response.command, response.value.kind)).collect();
+    let summary: Vec<(u32, u32)> =
+        read.iter().map(|response| (response.command, response.value.kind)).collect();
     assert_eq!(
         (summary, read[1].value.bytes.as_slice()),
         (
-            vec![(CLUSREG_READ_KEY, 0), (CLUSREG_READ_VALUE, REG_SZ), (CLUSREG_READ_ERROR, ERROR_FILE_NOT_FOUND)],
+            vec![
+                (CLUSREG_READ_KEY, 0),
+                (CLUSREG_READ_VALUE, REG_SZ),
+                (CLUSREG_READ_ERROR, ERROR_FILE_NOT_FOUND)
+            ],
             &b"a\0\0\0"[..]
         )
     );
@@ -324,7 +369,8 @@ fn group_sets_batches_enumerations_and_v1_notifications_work() {
     assert_eq!(code, ERROR_SUCCESS);
     let (_, code): (u32, u32) = client.call(OFFLINE_GROUP, &(script,));
     assert!(matches!(code, ERROR_SUCCESS | ERROR_IO_PENDING), "{code}");
-    let (key, filter, _, name): (u32, u32, u32, Option<String>) = client.call(GET_NOTIFY_V1, &(port,));
+    let (key, filter, _, name): (u32, u32, u32, Option<String>) =
+        client.call(GET_NOTIFY_V1, &(port,));
     assert_eq!((key, filter, name.as_deref()), (7, CLUSTER_CHANGE_GROUP_STATE, Some("Backup")));
     lab.shutdown();
 }

@@ -25,12 +25,16 @@ struct CommandOutput {
 impl Shell {
     fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(artifacts::cluster());
-        command.args(args).env("XDG_STATE_HOME", self.test_dir.state_dir()).env_remove("CLUSTER_ENDPOINT");
+        command
+            .args(args)
+            .env("XDG_STATE_HOME", self.test_dir.state_dir())
+            .env_remove("CLUSTER_ENDPOINT");
         command
     }
 
     fn run(&self, args: &[&str]) -> CommandOutput {
-        let Output { status, stdout, stderr } = self.command(args).output().expect("the command can be started");
+        let Output { status, stdout, stderr } =
+            self.command(args).output().expect("the command can be started");
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
         CommandOutput {
             args: args.join(" "),
@@ -42,7 +46,13 @@ impl Shell {
 
     fn run_ok(&self, args: &[&str]) -> CommandOutput {
         let outcome = self.run(args);
-        assert_eq!((outcome.code, outcome.stderr.as_str()), (0, ""), "cluster {}: {}", outcome.args, outcome.stdout);
+        assert_eq!(
+            (outcome.code, outcome.stderr.as_str()),
+            (0, ""),
+            "cluster {}: {}",
+            outcome.args,
+            outcome.stdout
+        );
         outcome
     }
 
@@ -57,7 +67,11 @@ impl CommandOutput {
     fn assert_contains(&self, parts: &[&str]) {
         for part in parts {
             let is_present = self.stdout.contains(part) || self.stderr.contains(part);
-            assert!(is_present, "cluster {}: no {part:?} in {:?} {:?}", self.args, self.stdout, self.stderr);
+            assert!(
+                is_present,
+                "cluster {}: no {part:?} in {:?} {:?}",
+                self.args, self.stdout, self.stderr
+            );
         }
     }
 }
@@ -81,7 +95,10 @@ fn cli_discovers_and_controls_lab() {
     lab.shutdown();
     let outcome = shell.run(&["node", "list", "--cluster", &format!("http://{unused_address}")]);
     assert_eq!(outcome.code, 1);
-    assert!(!shell.test_dir.state_dir().join("wolfden/lab.json").exists(), "the lab removes its discovery file");
+    assert!(
+        !shell.test_dir.state_dir().join("wolfden/lab.json").exists(),
+        "the lab removes its discovery file"
+    );
 }
 
 #[test]
@@ -89,11 +106,22 @@ fn newest_of_two_labs_is_named_and_the_other_is_found_again() {
     let shell = Shell { test_dir: TestDir::new() };
     let older = Lab::up(&shell.test_dir, 1);
     let folder = shell.test_dir.path().join("newer");
-    let up = shell.command(&["up", "--nodes", "1", "--port", "0", "--dir", &folder.display().to_string()]);
+    let up = shell.command(&[
+        "up",
+        "--nodes",
+        "1",
+        "--port",
+        "0",
+        "--dir",
+        &folder.display().to_string(),
+    ]);
     let newer = Lab::start_in(&shell.test_dir, &folder, up);
     let outcome = shell.run(&["lab", "show", "--json"]);
     assert!(outcome.stdout.contains(&format!("\"{}\"", newer.url())), "{}", outcome.stdout);
-    outcome.assert_contains(&[&format!("using the newest, {}.", newer.url()), &format!("--cluster: {}", older.url())]);
+    outcome.assert_contains(&[
+        &format!("using the newest, {}.", newer.url()),
+        &format!("--cluster: {}", older.url()),
+    ]);
     newer.shutdown();
     assert_eq!(shell.json(&["lab", "show"])["Url"], older.url());
     older.shutdown();
@@ -104,7 +132,11 @@ fn check_read_commands(shell: &Shell) {
     shell.run_ok(&["node", "list"]).assert_contains(&["n1", "Up"]);
     shell.run_ok(&["group", "list"]).assert_contains(&["Web", "Online", "Backup"]);
     shell.run_ok(&["resource", "list"]).assert_contains(&["Web IP", "IP Address"]);
-    shell.run_ok(&["quorum", "show"]).assert_contains(&["NodeAndDiskMajority", "Cluster Disk 1", "votes on n"]);
+    shell.run_ok(&["quorum", "show"]).assert_contains(&[
+        "NodeAndDiskMajority",
+        "Cluster Disk 1",
+        "votes on n",
+    ]);
     shell.run_ok(&["quorum", "explain"]).assert_contains(&["votes are counted"]);
     shell.run_ok(&["log", "--tail", "20"]).assert_contains(&["INFO"]);
     let line = shell.json(&["log", "--node", "n3", "--tail", "1"]);
@@ -132,7 +164,9 @@ fn check_read_commands(shell: &Shell) {
 fn check_write_commands(shell: &Shell, lab: &Lab) {
     // With --wait the command returns when the group has arrived, and shows it there.
     for target in ["n2", "n3", "n1"] {
-        shell.run_ok(&["group", "move", "Web", "--node", target, "--wait"]).assert_contains(&["Web", target, "Online"]);
+        shell
+            .run_ok(&["group", "move", "Web", "--node", target, "--wait"])
+            .assert_contains(&["Web", target, "Online"]);
         assert_eq!(lab.get("/groups/Web")["OwnerNode"], target);
     }
     let response = shell.json(&["resource", "offline", "Web Server", "--wait", "30"]);
@@ -142,13 +176,19 @@ fn check_write_commands(shell: &Shell, lab: &Lab) {
         "{response}"
     );
     shell.run_ok(&["resource", "online", "Web Server", "--wait"]).assert_contains(&["Online"]);
-    shell.run_ok(&["resource", "fail", "Web Server", "--wait"]).assert_contains(&["Its group 'Web' is on n"]);
+    shell
+        .run_ok(&["resource", "fail", "Web Server", "--wait"])
+        .assert_contains(&["Its group 'Web' is on n"]);
     shell.run_ok(&["registry", "set", "Test\\Command", "Colour", "blue"]);
     shell.run_ok(&["registry", "get", "Test\\Command", "Colour"]).assert_contains(&["blue"]);
     let file = shell.test_dir.path().join("test.reg");
     shell.run_ok(&["registry", "export", "Test", "--output", &file.display().to_string()]);
     shell.run_ok(&["registry", "delete", "Test", "--tree"]);
-    assert_eq!(shell.run(&["registry", "get", "Test\\Command"]).code, 2, "ERROR_FILE_NOT_FOUND fits into an exit code");
+    assert_eq!(
+        shell.run(&["registry", "get", "Test\\Command"]).code,
+        2,
+        "ERROR_FILE_NOT_FOUND fits into an exit code"
+    );
     shell.run_ok(&["registry", "import", &file.display().to_string()]);
     shell.run_ok(&["registry", "get", "Test\\Command", "Colour"]).assert_contains(&["blue"]);
     shell.run_ok(&["group", "set", "Web", "Priority=1000"]);
@@ -174,22 +214,35 @@ fn check_legacy_syntax(shell: &Shell, lab: &Lab) {
     shell.run_ok(&["group", "Renamed", "/prop", "Description=by hand"]);
     assert_eq!(lab.get("/groups/Renamed/properties")["Description"]["Value"], "by hand");
     shell.run_ok(&["group", "Renamed", "/delete"]);
-    assert_eq!(lab.request("GET", "/groups/Renamed", Value::Null).code(), Some(ERROR_GROUP_NOT_FOUND));
+    assert_eq!(
+        lab.request("GET", "/groups/Renamed", Value::Null).code(),
+        Some(ERROR_GROUP_NOT_FOUND)
+    );
 }
 
 fn check_quorum_commands(shell: &Shell, lab: &Lab) {
     shell.run_ok(&["quorum", "set", "--node-majority"]).assert_contains(&["NodeMajority"]);
     assert_eq!(lab.get("/quorum")["Witness"], Value::Null);
-    shell.run_ok(&["/quorum:Cluster Disk 1", "/path:MSCS"]).assert_contains(&["NodeAndDiskMajority", "votes on n"]);
+    shell
+        .run_ok(&["/quorum:Cluster Disk 1", "/path:MSCS"])
+        .assert_contains(&["NodeAndDiskMajority", "votes on n"]);
     assert_eq!(lab.get("/quorum")["QuorumResource"], "Cluster Disk 1");
     shell
         .run_ok(&["quorum", "set", "-NodeAndDiskMajority", "Cluster Disk 1"])
         .assert_contains(&["NodeAndDiskMajority"]);
     // Cutting a node that does not host the witness off from it changes nothing.
-    let host = lab.get("/quorum")["Witness"]["HostNode"].as_str().expect("the witness has a host").to_owned();
-    let other = ["n1", "n2", "n3"].into_iter().find(|name| *name != host).expect("one of three nodes is not the host");
+    let host = lab.get("/quorum")["Witness"]["HostNode"]
+        .as_str()
+        .expect("the witness has a host")
+        .to_owned();
+    let other = ["n1", "n2", "n3"]
+        .into_iter()
+        .find(|name| *name != host)
+        .expect("one of three nodes is not the host");
     shell.run_ok(&["lab", "cut", "storage", "of", other]);
-    shell.run_ok(&["lab", "show"]).assert_contains(&[&format!("Cut off from the storage: {other}.")]);
+    shell
+        .run_ok(&["lab", "show"])
+        .assert_contains(&[&format!("Cut off from the storage: {other}.")]);
     shell.run_ok(&["lab", "restore", "storage", "of", other]);
     assert_eq!(lab.get("/quorum")["Witness"]["HostNode"], host);
     // `node start` accepts the options of the PowerShell cmdlet.
@@ -197,13 +250,19 @@ fn check_quorum_commands(shell: &Shell, lab: &Lab) {
     lab.wait_for_state(&format!("/nodes/{other}"), "Down");
     shell.run_ok(&["node", "start", other, "-PQ"]).assert_contains(&["was started"]);
     lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
-    shell.run_ok(&["node", "start", other, "--clear-quarantine"]).assert_contains(&["not in quarantine"]);
+    shell
+        .run_ok(&["node", "start", other, "--clear-quarantine"])
+        .assert_contains(&["not in quarantine"]);
 }
 
 fn check_exit_codes(shell: &Shell) {
     let check = |args: &[&str], code: i32, parts: &[&str]| {
         let outcome = shell.run(args);
-        assert_eq!(outcome.code, code, "cluster {}: {} {}", outcome.args, outcome.stdout, outcome.stderr);
+        assert_eq!(
+            outcome.code, code,
+            "cluster {}: {} {}",
+            outcome.args, outcome.stdout, outcome.stderr
+        );
         assert!(!outcome.stderr.is_empty(), "cluster {} fails without a message", outcome.args);
         outcome.assert_contains(parts);
     };
@@ -221,7 +280,11 @@ fn check_exit_codes(shell: &Shell) {
     check(&["lab", "cut", "storage", "of", "n9"], 2, &["'n9'", "n1, n2"]);
     check(&["lab", "kill", "n9"], 2, &["'n9'", "n1, n2"]);
     check(&["lab", "kill", "n1", "n9"], 2, &["'n9'", "n1, n2"]);
-    assert_eq!(shell.json(&["lab", "show"])["Nodes"][0]["Process"], "running", "none is killed if one is refused");
+    assert_eq!(
+        shell.json(&["lab", "show"])["Nodes"][0]["Process"],
+        "running",
+        "none is killed if one is refused"
+    );
     let outcome = shell.run(&["group", "show", "nobody", "--json"]);
     let refusal: Value = serde_json::from_str(&outcome.stderr).expect("a refusal is JSON as well");
     assert_eq!(refusal["Error"]["Code"], ERROR_GROUP_NOT_FOUND, "{refusal}");
@@ -230,16 +293,22 @@ fn check_exit_codes(shell: &Shell) {
 #[test]
 fn mistakes_in_a_lab_with_real_timing_are_explained() {
     let shell = Shell { test_dir: TestDir::new() };
-    let mut up = shell.command(&["up", "--port", "0", "--nodes", "3", "--name", "DEN", "--timing", "real", "--dir"]);
+    let mut up = shell.command(&[
+        "up", "--port", "0", "--nodes", "3", "--name", "DEN", "--timing", "real", "--dir",
+    ]);
     up.arg(shell.test_dir.lab_dir());
     let lab = Lab::start(&shell.test_dir, up);
     let logs = lab.logs(&["n2", "n3"]);
-    assert!(!logs.contains("event 1177"), "a joining node does not use a lab's short lease:\n{logs}");
+    assert!(
+        !logs.contains("event 1177"),
+        "a joining node does not use a lab's short lease:\n{logs}"
+    );
     let run = |args: &[&str]| combined_output(&shell.command(args).output().expect("it starts"));
 
     let refusal = run(&["lab", "add", "den"]);
     assert!(refusal.contains("is the name of the cluster"), "{refusal}");
-    let set_delay = |value| run(&["registry", "set", "", "SameSubnetDelay", value, "--type", "REG_DWORD"]);
+    let set_delay =
+        |value| run(&["registry", "set", "", "SameSubnetDelay", value, "--type", "REG_DWORD"]);
     assert!(set_delay("0").contains("not valid for this property"));
     assert!(!set_delay("1000").contains("warning"));
     lab.shutdown();
@@ -257,7 +326,9 @@ fn output_file_does_not_overwrite_the_input() {
         "scenario run s.scenario --junit s.scenario",
     ] {
         let mut command = shell.command(&line.split(' ').collect::<Vec<_>>());
-        let output = combined_output(&command.current_dir(shell.test_dir.path()).output().expect("it starts"));
+        let output = combined_output(
+            &command.current_dir(shell.test_dir.path()).output().expect("it starts"),
+        );
         assert!(output.contains("is an input of this command"), "{line}: {output}");
         assert_eq!(std::fs::read_to_string(&input).expect("read"), "nodes 3\n", "{line}");
     }

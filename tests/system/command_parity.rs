@@ -1,4 +1,5 @@
-//! A command has the same effect in a shell, in the dashboard's search field, and in simulated and real scenarios.
+//! A command has the same effect in a shell, in the dashboard's search field, and in simulated and
+//! real scenarios.
 
 use serde_json::json;
 use wolfden_tests::lab::{Lab, run_cli};
@@ -44,7 +45,11 @@ const CASES: [Case; 7] = [
         fact: ("/quorum", "QuorumType", "NodeMajority"),
         check: "until witness nowhere",
     },
-    Case { command: "lab kill n3", fact: ("/nodes/n3", "State", "Down"), check: "until n3 is Down" },
+    Case {
+        command: "lab kill n3",
+        fact: ("/nodes/n3", "State", "Down"),
+        check: "until n3 is Down",
+    },
 ];
 
 fn check_in_a_lab(run: impl Fn(&TestDir, &Lab, &[&str]) -> Result<(), String>) {
@@ -53,7 +58,9 @@ fn check_in_a_lab(run: impl Fn(&TestDir, &Lab, &[&str]) -> Result<(), String>) {
     let run = |command: &str| run(&test_dir, &lab, &command.split(' ').collect::<Vec<_>>());
     let witness = json!({ "DiskPath": "witness", "ArbitrationIntervalMs": 150 });
     wolfden_tests::groups::create_resource(&lab, "Cluster Group", "Q", "Physical Disk", witness);
-    for command in ["resource online Q --wait", "quorum set --disk-witness Q --wait"].into_iter().chain(SETUP) {
+    for command in
+        ["resource online Q --wait", "quorum set --disk-witness Q --wait"].into_iter().chain(SETUP)
+    {
         assert_eq!(run(command), Ok(()), "{command}");
     }
     lab.wait_until("/quorum", |quorum| quorum["QuorumType"] == "NodeAndDiskMajority");
@@ -62,7 +69,9 @@ fn check_in_a_lab(run: impl Fn(&TestDir, &Lab, &[&str]) -> Result<(), String>) {
         assert_eq!(run(command), Ok(()), "{command}");
         lab.wait_until(path, |object| object[field] == value);
     }
-    for (mistake, suggestion) in [("node pause n1 --drian", "'--drain'"), ("group drain n1", "`cluster node drain`")] {
+    for (mistake, suggestion) in
+        [("node pause n1 --drian", "'--drain'"), ("group drain n1", "`cluster node drain`")]
+    {
         let message = run(mistake).expect_err(mistake);
         assert!(message.contains(suggestion), "{message}");
     }
@@ -95,7 +104,10 @@ fn commands_work_in_simulated_and_real_scenarios() {
     std::fs::write(&file, text).expect("the file can be written");
 
     for options in [&[][..], &["--real"]] {
-        let output = run_cli(&test_dir, &[&["scenario", "run", &file.display().to_string()], options].concat());
+        let output = run_cli(
+            &test_dir,
+            &[&["scenario", "run", &file.display().to_string()], options].concat(),
+        );
         assert!(output.status.success(), "{options:?}: {}", combined_output(&output));
     }
 }

@@ -11,7 +11,8 @@ use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, report_metric};
 use wolfden_view::history::{History, RoleLane, RoleStatus};
 
-/// Waits until the client has had entries acknowledged by a node other than `not`, and has read them back. Returns that node.
+/// Waits until the client has had entries acknowledged by a node other than `not`, and has read
+/// them back. Returns that node.
 fn wait_for_server(lab: &Lab, not: &str) -> (String, Value) {
     let server = |client: &Value| {
         let requests = client["Requests"].as_array()?;
@@ -19,7 +20,8 @@ fn wait_for_server(lab: &Lab, not: &str) -> (String, Value) {
         let recent = requests.get(requests.len().checked_sub(15)?..)?;
         let node = recent[0]["Node"].as_str().filter(|node| *node != not)?;
         let is_verified = client["Unverified"].as_u64()? < 10;
-        (is_verified && recent.iter().all(|request| request["Node"] == node)).then(|| node.to_owned())
+        (is_verified && recent.iter().all(|request| request["Node"] == node))
+            .then(|| node.to_owned())
     };
     let client = lab.wait_until("/lab/client", |client| server(client).is_some());
     (server(&client).expect("it was waited for"), client)
@@ -33,9 +35,11 @@ fn start_demo(test_dir: &TestDir) -> Lab {
 }
 
 fn stored_entries(test_dir: &TestDir) -> Vec<u64> {
-    let text =
-        std::fs::read_to_string(test_dir.lab_dir().join("shared/disks/ledger/ledger.jsonl")).expect("the ledger");
-    text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["Sequence"].as_u64().unwrap()).collect()
+    let text = std::fs::read_to_string(test_dir.lab_dir().join("shared/disks/ledger/ledger.jsonl"))
+        .expect("the ledger");
+    text.lines()
+        .map(|line| serde_json::from_str::<Value>(line).unwrap()["Sequence"].as_u64().unwrap())
+        .collect()
 }
 
 #[test]
@@ -47,7 +51,8 @@ fn ledger_keeps_each_entry_once_through_failovers() {
     let (second, after) = wait_for_server(&lab, &first);
     assert!(after["Failed"].as_u64() > before["Failed"].as_u64(), "{after}");
     let outages = after["Outages"].as_array().unwrap();
-    // The others miss the node 1 s after its last heartbeat, which it may have sent 250 ms before the kill.
+    // The others miss the node 1 s after its last heartbeat, which it may have sent 250 ms before
+    // the kill.
     assert!(outages.iter().any(|outage| outage["DurationMs"].as_u64() > Some(750)), "{outages:?}");
 
     lab.restart_node(&first);
@@ -65,7 +70,8 @@ fn ledger_keeps_each_entry_once_through_failovers() {
     assert!(stored.iter().copied().eq(0..stored.len() as u64), "{stored:?}");
 }
 
-/// How closely the three figures agree depends on the load of the machine, so only the long run judges that.
+/// How closely the three figures agree depends on the load of the machine, so only the long run
+/// judges that.
 #[test]
 fn reported_and_forecast_downtime_match_the_client() {
     const SLOW_MS: u64 = 2_000;
@@ -81,20 +87,32 @@ fn reported_and_forecast_downtime_match_the_client() {
     // The sums of all outages so far: as the client measured them, and as the history reports them.
     let totals = || -> [u64; 2] {
         let client = lab.get("/lab/client");
-        let measured =
-            client["Outages"].as_array().unwrap().iter().map(|outage| outage["DurationMs"].as_u64().unwrap());
+        let measured = client["Outages"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|outage| outage["DurationMs"].as_u64().unwrap());
         let history: History = serde_json::from_value(lab.get("/history")).unwrap();
         let lane = history.roles.iter().find(|lane| lane.name == "Ledger").unwrap();
         [measured.sum(), lane.outages.iter().map(|outage| outage.length(history.to)).sum()]
     };
     cli(&["properties", "QuarantineThreshold=0"]);
 
-    let mut table = "| delay | command | client | reported | forecast |\n|---|---|---|---|---|\n".to_owned();
+    let mut table =
+        "| delay | command | client | reported | forecast |\n|---|---|---|---|---|\n".to_owned();
     let mut is_as_expected = true;
     for delay_ms in [0, SLOW_MS] {
-        // A delayed call does its work and then returns late, so the start is slowed down in a provider of the server.
+        // A delayed call does its work and then returns late, so the start is slowed down in a
+        // provider of the server.
         for (resource, entry_point) in [("Ledger IP", "Online"), ("Ledger Server", "Offline")] {
-            cli(&["resource", "fault", resource, entry_point, "delay", &format!("{}ms", delay_ms.max(1))]);
+            cli(&[
+                "resource",
+                "fault",
+                resource,
+                entry_point,
+                "delay",
+                &format!("{}ms", delay_ms.max(1)),
+            ]);
         }
         for (command, undo) in [
             ("group,move,Ledger", "status"),
@@ -109,15 +127,21 @@ fn reported_and_forecast_downtime_match_the_client() {
                 text.split(',').map(|word| if word == "OWNER" { &owner } else { word }).collect()
             };
             let line = format!("cluster '{}'", words(command).join("' '"));
-            let forecast: Forecast = serde_json::from_slice(&cli(&["what-if", &line, "--json"])).unwrap();
-            let range =
-                forecast.groups.iter().find(|group| group.name == "Ledger").and_then(|group| group.outage.clone());
+            let forecast: Forecast =
+                serde_json::from_slice(&cli(&["what-if", &line, "--json"])).unwrap();
+            let range = forecast
+                .groups
+                .iter()
+                .find(|group| group.name == "Ledger")
+                .and_then(|group| group.outage.clone());
             let range = range.unwrap_or_else(|| panic!("{forecast:#?}"));
 
             let before = totals();
             cli(&[words(command), vec!["--wait"]].concat());
             let acknowledged = lab.get("/lab/client")["Acknowledged"].as_u64().unwrap();
-            lab.wait_until("/lab/client", |client| client["Acknowledged"].as_u64() > Some(acknowledged + 15));
+            lab.wait_until("/lab/client", |client| {
+                client["Acknowledged"].as_u64() > Some(acknowledged + 15)
+            });
             let after = totals();
             let [client, reported] = [after[0] - before[0], after[1].saturating_sub(before[1])];
             table += &format!(
@@ -129,9 +153,11 @@ fn reported_and_forecast_downtime_match_the_client() {
             // Every failover has to start the server, and a planned one has to stop it too.
             let least_ms = if command.starts_with("lab") { delay_ms } else { 2 * delay_ms };
             is_as_expected &= reported >= least_ms && range.min_ms >= least_ms;
-            let is_forecast =
-                (range.min_ms.saturating_sub(TOLERANCE_MS)..=range.max_ms + TOLERANCE_MS).contains(&client);
-            is_as_expected &= !is_long_run || (client.abs_diff(reported) <= TOLERANCE_MS && is_forecast);
+            let is_forecast = (range.min_ms.saturating_sub(TOLERANCE_MS)
+                ..=range.max_ms + TOLERANCE_MS)
+                .contains(&client);
+            is_as_expected &=
+                !is_long_run || (client.abs_diff(reported) <= TOLERANCE_MS && is_forecast);
 
             cli(&words(undo));
             lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
@@ -153,7 +179,9 @@ fn stopping_or_unplugged_ledger_counts_as_down() {
     let wait_for_lane = |predicate: &dyn Fn(&RoleLane) -> bool| {
         lab.wait_until("/history", |json| {
             let history = serde_json::from_value::<History>(json.clone());
-            history.is_ok_and(|history| history.roles.iter().any(|lane| lane.name == "Ledger" && predicate(lane)))
+            history.is_ok_and(|history| {
+                history.roles.iter().any(|lane| lane.name == "Ledger" && predicate(lane))
+            })
         });
     };
     let (first, _) = wait_for_server(&lab, "");
@@ -202,7 +230,9 @@ fn second_demo_leaves_the_port_of_a_role_that_is_away_to_the_first() {
     let start = |name: &str| {
         let folder = test_dir.path().join(name);
         let mut command = Command::new(artifacts::cluster());
-        command.args(["demo", "--port", "0", "--nodes", "1", "--timing", "real", "--dir"]).arg(&folder);
+        command
+            .args(["demo", "--port", "0", "--nodes", "1", "--timing", "real", "--dir"])
+            .arg(&folder);
         Lab::start_in(&test_dir, &folder, command)
     };
     let first = start("first");
@@ -211,8 +241,11 @@ fn second_demo_leaves_the_port_of_a_role_that_is_away_to_the_first() {
     let second = start("second");
     let (_, of_second) = wait_for_server(&second, "");
     first.post_and_wait("/groups/Ledger/online", json!({}));
-    let acknowledged = first.request_ok("GET", "/lab/client", Value::Null)["Acknowledged"].as_u64().unwrap();
-    let of_first = first.wait_until("/lab/client", |client| client["Acknowledged"].as_u64() > Some(acknowledged + 20));
+    let acknowledged =
+        first.request_ok("GET", "/lab/client", Value::Null)["Acknowledged"].as_u64().unwrap();
+    let of_first = first.wait_until("/lab/client", |client| {
+        client["Acknowledged"].as_u64() > Some(acknowledged + 20)
+    });
     assert_ne!(of_first["Url"].as_str().unwrap(), of_second["Url"].as_str().unwrap());
     assert_eq!((&of_first["Lost"], &of_first["Duplicated"]), (&json!(0), &json!(0)));
     first.shutdown();
@@ -224,12 +257,19 @@ fn second_demo_leaves_the_port_of_a_role_that_is_away_to_the_first() {
 fn banner_has_one_link_and_without_socket_owners_open_passes_another_in_a_private_file() {
     let test_dir = TestDir::new();
     let (opener, arguments) = (test_dir.path().join("xdg-open"), test_dir.path().join("opened"));
-    std::fs::write(&opener, format!("#!/bin/sh\necho \"$@\" >{0}.new && mv {0}.new {0}\n", arguments.display()))
-        .unwrap();
+    std::fs::write(
+        &opener,
+        format!("#!/bin/sh\necho \"$@\" >{0}.new && mv {0}.new {0}\n", arguments.display()),
+    )
+    .unwrap();
     std::fs::set_permissions(&opener, std::fs::Permissions::from_mode(0o700)).unwrap();
     let mut command = Command::new(artifacts::cluster());
-    command.args(["demo", "--open", "--port=0", "--dir"]).arg(test_dir.lab_dir()).env("WOLFDEN_PORTABLE", "1");
-    command.env("PATH", format!("{}:{}", test_dir.path().display(), std::env::var("PATH").unwrap()));
+    command
+        .args(["demo", "--open", "--port=0", "--dir"])
+        .arg(test_dir.lab_dir())
+        .env("WOLFDEN_PORTABLE", "1");
+    command
+        .env("PATH", format!("{}:{}", test_dir.path().display(), std::env::var("PATH").unwrap()));
     let lab = Lab::start(&test_dir, command);
 
     let banner = lab.startup_output();
@@ -240,7 +280,8 @@ fn banner_has_one_link_and_without_socket_owners_open_passes_another_in_a_privat
     let page = std::fs::read_to_string(&arguments).unwrap().trim().to_owned();
     assert_eq!(std::fs::metadata(&page).unwrap().permissions().mode() & 0o077, 0);
     let page = std::fs::read_to_string(page).unwrap();
-    let opened = page.split_once("url=").and_then(|(_, rest)| rest.split_once('"')).expect("a redirect").0;
+    let opened =
+        page.split_once("url=").and_then(|(_, rest)| rest.split_once('"')).expect("a redirect").0;
     for link in [opened, lab.dashboard_url()] {
         let curl = Command::new("curl")
             .args(["--silent", "--include", "--noproxy", "*", "-HAccept: text/html", link])

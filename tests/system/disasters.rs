@@ -1,4 +1,5 @@
-//! Stages each disaster of `docs/guides/disaster-recovery.md` on machines in network namespaces, and runs the page's commands.
+//! Stages each disaster of `docs/guides/disaster-recovery.md` on machines in network namespaces,
+//! and runs the page's commands.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ use crate::several_machines::commands_of;
 const TIMEOUT: Duration = Duration::from_secs(240);
 const LOG: &str = "cat /var/lib/wolfden/node/log/cluster.log";
 /// Ends the processes of a machine's node as a power failure would, and leaves its disk.
-const CRASH: &str = "while pkill -KILL -f '[c]luster (service|monitor|guard)|^[^ ]*sleep 100000'; do sleep 0.1; done";
+const CRASH: &str = "while pkill -KILL -f '[c]luster (service|monitor|guard)|^[^ ]*sleep 100000'; \
+    do sleep 0.1; done";
 /// Prints the process id of the group's application, if it runs on this machine.
 const APPLICATION: &str = "pgrep -f '^[^ ]*sleep 100000' || true";
 /// The sections of the page. Each has a test.
@@ -40,16 +42,22 @@ impl Cluster {
     fn boot(count: u8) -> Cluster {
         let test_dir = TestDir::new();
         let network = Network::new(test_dir.path());
-        Cluster { machines: (1..=count).map(|number| network.boot(number)).collect(), network, test_dir }
+        Cluster {
+            machines: (1..=count).map(|number| network.boot(number)).collect(),
+            network,
+            test_dir,
+        }
     }
 
     /// The cluster of the page.
     fn start() -> Cluster {
         let cluster = Cluster::boot(3);
-        cluster.form("--cluster-address 10.0.0.100/24", |number| format!("--listen 10.0.0.{number}"));
+        cluster
+            .form("--cluster-address 10.0.0.100/24", |number| format!("--listen 10.0.0.{number}"));
         cluster.machines[0].run_ok(
             "cluster properties SameSubnetThreshold=8\ncluster group create App\n\
-             cluster resource create Sleeper --group App --type 'Generic Application' --param 'CommandLine=sleep 100000'\n\
+             cluster resource create Sleeper --group App --type 'Generic Application' --param \
+             'CommandLine=sleep 100000'\n\
              cluster group online App --wait 240",
         );
         cluster
@@ -61,33 +69,50 @@ impl Cluster {
         first.run_ok(&format!("cluster node run --setup {} {options}\n{start}", listen(1)));
         let token = first.run_ok("cluster node start n1 --wait 240 >&2; cluster node token");
         for (number, machine) in (1..).zip(&self.machines).skip(1) {
-            machine.run_ok(&format!("cluster node join {} --setup {}\n{start}", token.trim(), listen(number)));
+            machine.run_ok(&format!(
+                "cluster node join {} --setup {}\n{start}",
+                token.trim(),
+                listen(number)
+            ));
         }
         self.wait_until_all_are_up();
     }
 
-    /// Waits until every machine has quorum and shows all nodes up, and three nodes have three votes.
+    /// Waits until every machine has quorum and shows all nodes up, and three nodes have three
+    /// votes.
     fn wait_until_all_are_up(&self) {
         let names: Vec<&str> = self.machines.iter().map(|machine| machine.name.as_str()).collect();
         for machine in &self.machines {
-            machine.wait_for_output("cluster --consistent node list", TIMEOUT, |list| are_up(list, &names));
+            machine.wait_for_output("cluster --consistent node list", TIMEOUT, |list| {
+                are_up(list, &names)
+            });
             if names.len() == 3 {
-                machine.wait_for_output("cluster quorum show", TIMEOUT, |text| text.contains("Quorum requires 2 of 3"));
+                machine.wait_for_output("cluster quorum show", TIMEOUT, |text| {
+                    text.contains("Quorum requires 2 of 3")
+                });
             }
         }
     }
 
-    /// Waits until all nodes are up and the group is online, and checks that its application runs once.
+    /// Waits until all nodes are up and the group is online, and checks that its application runs
+    /// once.
     fn assert_recovered(&self) {
         self.wait_until_all_are_up();
         wait_until_online(&self.machines[0]);
-        let running = self.machines.iter().flat_map(|machine| machine.run_ok(APPLICATION).lines().next().map(drop));
+        let running = self
+            .machines
+            .iter()
+            .flat_map(|machine| machine.run_ok(APPLICATION).lines().next().map(drop));
         assert_eq!(running.count(), 1, "machines that run the application");
     }
 
-    /// Runs the commands of a section, each once. `before` is called with the machine and the command.
+    /// Runs the commands of a section, each once. `before` is called with the machine and the
+    /// command.
     fn run_section(&mut self, heading: &str, mut before: impl FnMut(&mut Cluster, &str, &str)) {
-        let (_, text) = sections().into_iter().find(|(title, _)| title == heading).expect("the page has this section");
+        let (_, text) = sections()
+            .into_iter()
+            .find(|(title, _)| title == heading)
+            .expect("the page has this section");
         let commands = commands_of(&text);
         assert!(!commands.is_empty(), "{heading}");
         let mut join_token = String::new();
@@ -95,7 +120,9 @@ impl Cluster {
             before(self, &name, &line);
             let line = line.replace("echo TOKEN", &format!("echo {join_token}"));
             let output: String = match name.as_str() {
-                "elsewhere" => self.network.switch.run_ok(&line.replace("CLUSTER-TOKEN", &self.token())),
+                "elsewhere" => {
+                    self.network.switch.run_ok(&line.replace("CLUSTER-TOKEN", &self.token()))
+                }
                 "each" => self.machines.iter().map(|machine| machine.run_ok(&line)).collect(),
                 name => self.machine(name).run_ok(&line),
             };
@@ -120,8 +147,11 @@ impl Cluster {
 
     /// Waits until this node answers another computer at this host.
     fn wait_for_answer(&self, host: &str, node: &str) {
-        let status = format!("CLUSTER_TOKEN={} cluster --cluster https://{host}:7820 status", self.token());
-        self.network.switch.wait_for_output(&status, TIMEOUT, |text| text.contains(&format!("Answered by {node}")));
+        let status =
+            format!("CLUSTER_TOKEN={} cluster --cluster https://{host}:7820 status", self.token());
+        self.network.switch.wait_for_output(&status, TIMEOUT, |text| {
+            text.contains(&format!("Answered by {node}"))
+        });
     }
 
     /// Puts a new machine with an empty disk in the place of this one.
@@ -136,19 +166,26 @@ impl Cluster {
     fn readdress(&self, interface: &str, from: u8, to: u8) {
         for (number, machine) in (1..).zip(&self.machines) {
             machine.run_ok(&format!(
-                "ip addr del 10.{from}.0.{number}/24 dev {interface}; ip addr add 10.{to}.0.{number}/24 dev {interface}"
+                "ip addr del 10.{from}.0.{number}/24 dev {interface}; ip addr add \
+                 10.{to}.0.{number}/24 dev {interface}"
             ));
         }
     }
 
-    /// Waits until no Cluster service is left: every process is in standby, and nothing answers clients.
+    /// Waits until no Cluster service is left: every process is in standby, and nothing answers
+    /// clients.
     fn wait_until_stopped(&self) {
         for machine in &self.machines {
-            machine.wait_for_output("pgrep -af '[c]luster (service|monitor|guard)'", TIMEOUT, |list| {
-                list.lines().count() == 1 && list.contains("--standby")
-            });
+            machine.wait_for_output(
+                "pgrep -af '[c]luster (service|monitor|guard)'",
+                TIMEOUT,
+                |list| list.lines().count() == 1 && list.contains("--standby"),
+            );
             let error = run_failing(machine, "cluster status");
-            assert!(error.contains("`cluster start`") && !error.contains("cluster demo"), "{error}");
+            assert!(
+                error.contains("`cluster start`") && !error.contains("cluster demo"),
+                "{error}"
+            );
             assert_eq!(machine.run_ok(APPLICATION), "", "{}", machine.name);
         }
     }
@@ -158,7 +195,9 @@ impl Cluster {
 fn sections() -> Vec<(String, String)> {
     let page = std::fs::read_to_string(artifacts::root().join("docs/guides/disaster-recovery.md"))
         .expect("the file is readable");
-    let split = |section: &str| section.split_once('\n').map(|(title, text)| (title.to_owned(), text.to_owned()));
+    let split = |section: &str| {
+        section.split_once('\n').map(|(title, text)| (title.to_owned(), text.to_owned()))
+    };
     page.split("\n## ").filter_map(split).collect()
 }
 
@@ -182,7 +221,9 @@ fn run_failing(machine: &Machine, line: &str) -> String {
 
 /// The command in backticks that begins like this.
 fn advised<'a>(text: &'a str, beginning: &str) -> &'a str {
-    text.split('`').find(|part| part.starts_with(beginning)).unwrap_or_else(|| panic!("no `{beginning}` in: {text}"))
+    text.split('`')
+        .find(|part| part.starts_with(beginning))
+        .unwrap_or_else(|| panic!("no `{beginning}` in: {text}"))
 }
 
 #[test]
@@ -202,7 +243,8 @@ fn cluster_answers_at_its_own_address_wherever_that_is() {
     let curl = "curl --fail --silent --cacert /var/lib/wolfden/node/authority.pem \
                 -H \"Authorization: Bearer $(cluster token)\" https://10.0.0.100:7820/api/v1/nodes";
     cluster.machines[2].wait_for_output(curl, TIMEOUT, |nodes| nodes.contains("n3"));
-    let stranger = "curl --silent --insecure -o /dev/null -w '%{http_code}' https://10.0.0.100:7820/api/v1/nodes";
+    let stranger = "curl --silent --insecure -o /dev/null -w '%{http_code}' \
+        https://10.0.0.100:7820/api/v1/nodes";
     assert_eq!(cluster.network.switch.run_ok(stranger), "401");
 
     cluster.machines[0].run_ok("cluster group move 'Cluster Group' n2 --wait 240");
@@ -260,7 +302,9 @@ fn stop_reaches_a_node_without_a_vote_even_if_the_last_messages_are_lost() {
     );
     n1.run_ok("cluster stop --wait 240");
     cluster.wait_until_stopped();
-    n2.wait_for_output(LOG, TIMEOUT, |log| log.contains("another node reports that the cluster has stopped"));
+    n2.wait_for_output(LOG, TIMEOUT, |log| {
+        log.contains("another node reports that the cluster has stopped")
+    });
 }
 
 #[requires(namespaces, network_tools)]
@@ -270,9 +314,11 @@ fn survivor_forces_quorum_and_the_others_return() {
     let refusal = run_failing(&cluster.machines[0], "cluster node start n1 --force-quorum");
     assert!(refusal.contains("has quorum"), "{refusal}");
     // With dynamic quorum, n1 could survive if the two did not fail at the same moment.
-    cluster.machines[0].run_ok("cluster properties DynamicQuorum=0\ncluster group move App n2 --wait 240");
+    cluster.machines[0]
+        .run_ok("cluster properties DynamicQuorum=0\ncluster group move App n2 --wait 240");
     cluster.machines[1..].iter().for_each(|machine| drop(machine.run_ok(CRASH)));
-    cluster.machines[0].wait_for_output("cluster status", TIMEOUT, |text| text.contains("NO QUORUM;"));
+    cluster.machines[0]
+        .wait_for_output("cluster status", TIMEOUT, |text| text.contains("NO QUORUM;"));
     cluster.run_section("Force quorum", |cluster, name, _| {
         if name == "n2" {
             wait_until_online(&cluster.machines[0]);
@@ -280,7 +326,11 @@ fn survivor_forces_quorum_and_the_others_return() {
         }
     });
     cluster.assert_recovered();
-    assert!(cluster.machines[2].run_ok("cluster registry get 'Software\\App'").contains("written-alone"));
+    assert!(
+        cluster.machines[2]
+            .run_ok("cluster registry get 'Software\\App'")
+            .contains("written-alone")
+    );
 }
 
 /// Two of three nodes would have quorum, were it not prevented. They log what to do then.
@@ -300,9 +350,12 @@ fn prevented_nodes_form_no_cluster_until_the_advice_of_their_log_is_followed() {
         assert!(machine.run_ok("cluster status").contains("NO QUORUM"), "{}", machine.name);
     }
     let (_, advice) = log.rsplit_once(marker).expect("it was just found");
-    let advice: String = advice.chars().take_while(|c| c.is_ascii_alphanumeric() || " -".contains(*c)).collect();
+    let advice: String =
+        advice.chars().take_while(|c| c.is_ascii_alphanumeric() || " -".contains(*c)).collect();
     n3.run_ok(&advice.replace("NAME", "n3"));
-    n3.wait_for_output("cluster --consistent node list", TIMEOUT, |list| are_up(list, &["n2", "n3"]));
+    n3.wait_for_output("cluster --consistent node list", TIMEOUT, |list| {
+        are_up(list, &["n2", "n3"])
+    });
 }
 
 #[requires(namespaces, network_tools)]
@@ -314,7 +367,10 @@ fn machines_with_new_addresses_find_each_other() {
     cluster.run_section("Change node addresses", |cluster, name, line| {
         if name == "n2" && line.contains("--listen") {
             let error = run_failing(cluster.machine(name), "cluster node run");
-            assert!(error.contains("cluster node run --setup --listen") && error.contains("--peer"), "{error}");
+            assert!(
+                error.contains("cluster node run --setup --listen") && error.contains("--peer"),
+                "{error}"
+            );
         }
     });
     cluster.assert_recovered();
@@ -342,13 +398,15 @@ fn machines_get_new_addresses_on_two_networks() {
     for (number, machine) in (1..).zip(&cluster.machines) {
         machine.run_ok(&format!(
             "systemctl stop wolfden\n\
-             cluster node run --setup --listen 10.2.0.{number} --listen 10.3.0.{number} --peer 10.2.0.1\n\
+             cluster node run --setup --listen 10.2.0.{number} --listen 10.3.0.{number} --peer \
+             10.2.0.1\n\
              systemctl start wolfden"
         ));
     }
     cluster.wait_until_all_are_up();
     n1.wait_for_output("cluster --json interface list", TIMEOUT, |list| {
-        (1..=3).all(|number| list.contains(&format!("10.3.0.{number}"))) && !list.contains("10.1.0.")
+        (1..=3).all(|number| list.contains(&format!("10.3.0.{number}")))
+            && !list.contains("10.1.0.")
     });
     n1.wait_for_output("cluster interface list", TIMEOUT, |list| list.matches(" Up").count() == 6);
 }
@@ -362,7 +420,9 @@ fn new_machine_replaces_a_dead_one() {
     cluster.exchange_machine(3);
     cluster.run_section("Replace a dead machine", |_, _, _| {});
     cluster.assert_recovered();
-    assert!(cluster.admits("10.0.0.3", &cluster.token()) && !cluster.admits("10.0.0.3", &old_token));
+    assert!(
+        cluster.admits("10.0.0.3", &cluster.token()) && !cluster.admits("10.0.0.3", &old_token)
+    );
 }
 
 #[requires(namespaces, network_tools)]
@@ -394,15 +454,22 @@ fn restore_brings_back_the_configuration_and_no_credential() {
     let mut cluster = Cluster::start();
     let backups = cluster.test_dir.path().join("backups");
     let mount = format!("mkdir -p {0}; mount --bind {0} /mnt", backups.display());
-    cluster.machines[0].run_ok(&format!("{mount}\ncluster registry set 'Software\\App' Note before-the-backup"));
+    cluster.machines[0]
+        .run_ok(&format!("{mount}\ncluster registry set 'Software\\App' Note before-the-backup"));
     let created = cluster.machines[0].run_ok("cluster token create guest --read-only");
-    let guest = created.split_whitespace().find(|word| word.starts_with("wolfden-")).expect("a token").to_owned();
+    let guest = created
+        .split_whitespace()
+        .find(|word| word.starts_with("wolfden-"))
+        .expect("a token")
+        .to_owned();
     let old_token = cluster.token();
     assert!(cluster.admits("10.0.0.1", &guest));
     cluster.run_section("Back up and restore", |cluster, _, line| {
         if line == "systemctl stop wolfden" {
-            cluster.machines[0]
-                .run_ok("cluster token revoke guest\ncluster registry set 'Software\\App' Note after-the-backup");
+            cluster.machines[0].run_ok(
+                "cluster token revoke guest\n\
+                 cluster registry set 'Software\\App' Note after-the-backup",
+            );
             cluster.exchange_machine(1);
             cluster.exchange_machine(3);
             cluster.machines[0].run_ok(&mount);
@@ -414,7 +481,11 @@ fn restore_brings_back_the_configuration_and_no_credential() {
         }
     });
     cluster.assert_recovered();
-    assert!(cluster.machines[1].run_ok("cluster registry get 'Software\\App'").contains("before-the-backup"));
+    assert!(
+        cluster.machines[1]
+            .run_ok("cluster registry get 'Software\\App'")
+            .contains("before-the-backup")
+    );
     assert!(cluster.admits("10.0.0.2", &cluster.token()));
     assert!(!cluster.admits("10.0.0.2", &old_token) && !cluster.admits("10.0.0.2", &guest));
     assert!(!cluster.machines[0].run_ok("cluster token list").contains("guest"));
@@ -426,16 +497,20 @@ fn machine_keeps_its_ports_and_serves_the_real_protocol() {
     let cluster = Cluster::boot(1);
     let (n1, client) = (&cluster.machines[0], &cluster.network.switch);
     n1.run_ok(
-        "cluster node run --setup --listen 10.0.0.1 --cluster-name SHOP --port 7900 --cmrp 10.0.0.1:4990 \
-         --cmrp-mapper 10.0.0.1:135\n\
+        "cluster node run --setup --listen 10.0.0.1 --cluster-name SHOP --port 7900 --cmrp \
+         10.0.0.1:4990 --cmrp-mapper 10.0.0.1:135\n\
          cluster node start n1 --wait 240",
     );
     let token = n1.run_ok("cluster --cluster http://127.0.0.1:7900 node list >&2; cluster token");
     let ask = format!(
-        "mkdir -p /var/lib/samba; rpcclient 'ncacn_ip_tcp:10.0.0.1[seal]' -U 'admin%{}' -c clusapi_get_cluster_name",
+        "mkdir -p /var/lib/samba; rpcclient 'ncacn_ip_tcp:10.0.0.1[seal]' -U 'admin%{}' -c \
+         clusapi_get_cluster_name",
         token.trim()
     );
     assert!(client.run_ok(&ask).contains("SHOP"));
-    n1.run_ok("systemctl stop wolfden\ncluster node run --setup --no-cmrp\ncluster node start n1 --wait 240");
+    n1.run_ok(
+        "systemctl stop wolfden\ncluster node run --setup --no-cmrp\n\
+         cluster node start n1 --wait 240",
+    );
     assert!(!client.run(&ask).status.success(), "it is no longer served");
 }

@@ -14,8 +14,9 @@ use wolfden_tests::{eventually, groups};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
-/// A lab whose group G has a disk, an address with a name, and programs. The application Writer has a file of the disk
-/// open. The application Idler, the service Clerk and the daemon of the script Starter have nothing to do with it.
+/// A lab whose group G has a disk, an address with a name, and programs. The application Writer has
+/// a file of the disk open. The application Idler, the service Clerk and the daemon of the script
+/// Starter have nothing to do with it.
 struct Role {
     lab: Lab,
     test_dir: TestDir,
@@ -28,8 +29,13 @@ impl Role {
         lab.wait_for_nodes(&NODES, "Up");
         groups::create(&lab, "G");
         groups::set_properties(&lab, "/groups/G", json!({ "FailoverThreshold": 100 }));
-        let create = |name, kind, parameters| groups::create_resource(&lab, "G", name, kind, parameters);
-        create("Disk", "Physical Disk", json!({ "DiskPath": "data", "ArbitrationIntervalMs": 700 }));
+        let create =
+            |name, kind, parameters| groups::create_resource(&lab, "G", name, kind, parameters);
+        create(
+            "Disk",
+            "Physical Disk",
+            json!({ "DiskPath": "data", "ArbitrationIntervalMs": 700 }),
+        );
         create("IP", "IP Address", json!({ "Address": "127.78.9.2" }));
         create("Name", "Network Name", json!({ "Name": "DATA" }));
         let idle = test_dir.path().join("idle.sh");
@@ -38,16 +44,27 @@ impl Role {
         let script = test_dir.path().join("starter.sh");
         let unit = test_dir.shared_dir().join("services/clerk.service");
         for (file, text) in [
-            (&idle, format!("echo $$ >{}/$1-$WOLFDEN_NODE\nexec sleep 600\n", test_dir.path().display())),
+            (
+                &idle,
+                format!(
+                    "echo $$ >{}/$1-$WOLFDEN_NODE\nexec sleep 600\n",
+                    test_dir.path().display()
+                ),
+            ),
             (&script, format!("#!/bin/sh\n[ $1 != Online ] || setsid -f {}\n", command("Starter"))),
             (&unit, format!("[Service]\nExecStart={}\n", command("Clerk"))),
         ] {
-            fs::create_dir_all(file.parent().expect("it is in a folder")).expect("the folder can be created");
+            fs::create_dir_all(file.parent().expect("it is in a folder"))
+                .expect("the folder can be created");
             fs::write(file, text).expect("the file can be written");
             make_world_readable(file);
         }
         let directory = "%WOLFDEN_MOUNT_DIR%/data";
-        create("Writer", "Generic Application", json!({ "CommandLine": writer, "CurrentDirectory": directory }));
+        create(
+            "Writer",
+            "Generic Application",
+            json!({ "CommandLine": writer, "CurrentDirectory": directory }),
+        );
         create("Idler", "Generic Application", json!({ "CommandLine": command("Idler") }));
         create("Clerk", "Generic Service", json!({ "ServiceName": "clerk" }));
         create("Starter", "Generic Script", json!({ "ScriptFilepath": script }));
@@ -72,17 +89,25 @@ impl Role {
         eventually(
             || format!("{application} runs on {node}"),
             || {
-                process = fs::read_to_string(&pid_file).ok().and_then(|text| Process::find(text.trim().parse().ok()?));
+                process = fs::read_to_string(&pid_file)
+                    .ok()
+                    .and_then(|text| Process::find(text.trim().parse().ok()?));
                 process.is_some()
             },
         );
         process.expect("it was found above")
     }
 
-    /// Waits until the group is online on another node than `former`, which is not asked. Returns that node.
-    fn wait_for_failover(&self, observer: &wolfden_tests::rest_client::RestClient, former: &str) -> String {
-        let group =
-            observer.wait_until("/groups/G", |group| group["State"] == "Online" && group["OwnerNode"] != former);
+    /// Waits until the group is online on another node than `former`, which is not asked. Returns
+    /// that node.
+    fn wait_for_failover(
+        &self,
+        observer: &wolfden_tests::rest_client::RestClient,
+        former: &str,
+    ) -> String {
+        let group = observer.wait_until("/groups/G", |group| {
+            group["State"] == "Online" && group["OwnerNode"] != former
+        });
         let owner = wolfden_tests::rest_client::json_text(&group["OwnerNode"]);
         assert_eq!(self.mounted_on(), [owner.as_str()]);
         owner
@@ -101,13 +126,18 @@ fn programs_end_while_their_service_and_monitor_are_frozen() {
     // The watchdog alone kills the programs of which the disk's next owner knows nothing.
     let owner = groups::owner(lab, "G");
     let observer = lab.node(another_node(&owner));
-    let programs = ["Writer", "Idler", "Clerk", "Starter"].map(|application| role.process(application, &owner));
+    let programs = ["Writer", "Idler", "Clerk", "Starter"]
+        .map(|application| role.process(application, &owner));
     let frozen = lab::freeze_service_and_monitors(&role.test_dir, &owner);
     let next_owner = role.wait_for_failover(&observer, &owner);
     assert!(!programs.iter().any(Process::is_alive), "{programs:?} still run on {owner}");
     lab::thaw(&frozen);
     lab.wait_for_nodes(&NODES, "Up");
-    assert_eq!(role.mounted_on(), [next_owner.as_str()], "the node that woke up has left the disk alone");
+    assert_eq!(
+        role.mounted_on(),
+        [next_owner.as_str()],
+        "the node that woke up has left the disk alone"
+    );
 
     // With the watchdog and the guards frozen too, the disk's next owner alone ends Writer.
     let (owner, observer) = (&next_owner, lab.node(another_node(&next_owner)));
@@ -163,20 +193,32 @@ fn disk_has_one_path_and_each_node_a_temporary_folder_that_a_boot_empties() {
     };
     let volume = test_dir.shared_dir().join("volumes/data");
     let log = volume.join("log");
-    let command = format!("sh -c 'touch $TMPDIR/mine; echo $TMPDIR >>{}; exec sleep 600'", log.display());
+    let command =
+        format!("sh -c 'touch $TMPDIR/mine; echo $TMPDIR >>{}; exec sleep 600'", log.display());
     groups::create(&lab, "G");
     groups::create_resource(&lab, "G", "Disk", "Physical Disk", json!({ "DiskPath": "data" }));
-    groups::create_resource(&lab, "G", "App", "Generic Application", json!({ "CommandLine": command }));
+    groups::create_resource(
+        &lab,
+        "G",
+        "App",
+        "Generic Application",
+        json!({ "CommandLine": command }),
+    );
     groups::set_dependencies(&lab, "App", "[Disk]");
     groups::bring_online(&lab, "G");
     assert!(cluster(&["disk", "list"]).contains(&*volume.to_string_lossy()));
 
-    let folders = || fs::read_to_string(&log).unwrap_or_default().lines().map(PathBuf::from).collect::<Vec<_>>();
+    let folders = || {
+        fs::read_to_string(&log).unwrap_or_default().lines().map(PathBuf::from).collect::<Vec<_>>()
+    };
     eventually(|| "the first owner writes".to_owned(), || folders().len() == 1);
     let owner = groups::owner(&lab, "G");
     cluster(&["lab", "kill", &owner]);
     eventually(|| "the second owner writes".to_owned(), || folders().len() == 2);
     cluster(&["lab", "start", &owner]);
     lab.wait_for_nodes(&NODES, "Up");
-    assert_eq!(folders().iter().map(|folder| folder.join("mine").exists()).collect::<Vec<_>>(), [false, true]);
+    assert_eq!(
+        folders().iter().map(|folder| folder.join("mine").exists()).collect::<Vec<_>>(),
+        [false, true]
+    );
 }

@@ -31,23 +31,35 @@ fn export_then_apply_reproduces_configuration() {
     lab.wait_for_nodes(&ALL_NODES, "Up");
     crate::registry_import::create_sample_config(&test_dir, &lab);
     groups::create(&lab, "Quorum Group");
-    groups::create_resource(&lab, "Quorum Group", "Witness", "Physical Disk", json!({ "DiskPath": "witness" }));
+    groups::create_resource(
+        &lab,
+        "Quorum Group",
+        "Witness",
+        "Physical Disk",
+        json!({ "DiskPath": "witness" }),
+    );
     groups::bring_online(&lab, "Quorum Group");
     let model = json!({ "QuorumType": "NodeAndDiskMajority", "QuorumResource": "Witness" });
     lab.request_ok("PUT", "/quorum?wait=60", model);
     run_cli(&test_dir, &lab, &["export", "first.toml"]);
     lab.shutdown();
 
-    std::fs::rename(test_dir.lab_dir(), test_dir.path().join("first")).expect("the path can be renamed");
+    std::fs::rename(test_dir.lab_dir(), test_dir.path().join("first"))
+        .expect("the path can be renamed");
     let lab = Lab::up(&test_dir, 3);
     lab.wait_for_nodes(&ALL_NODES, "Up");
     let output = run_cli(&test_dir, &lab, &["apply", "first.toml", "--dry-run"]);
-    assert!(output.contains("+ group 'Shop'") && output.ends_with("Nothing was changed.\n"), "{output}");
+    assert!(
+        output.contains("+ group 'Shop'") && output.ends_with("Nothing was changed.\n"),
+        "{output}"
+    );
     run_cli(&test_dir, &lab, &["apply", "first.toml"]);
     lab.wait_until("/groups/Shop", |group| group["State"] == "Online");
     assert_eq!(lab.get("/quorum")["QuorumResource"], "Witness");
     run_cli(&test_dir, &lab, &["export", "second.toml"]);
-    let read = |name: &str| std::fs::read_to_string(test_dir.path().join(name)).expect("the file is readable");
+    let read = |name: &str| {
+        std::fs::read_to_string(test_dir.path().join(name)).expect("the file is readable")
+    };
     assert_eq!(read("first.toml"), read("second.toml"));
     let output = run_cli(&test_dir, &lab, &["apply", "first.toml", "--exact"]);
     assert_eq!(output, "The cluster already matches the configuration.\n");
@@ -63,10 +75,15 @@ fn imported_windows_roles_run_and_fail_over() {
     run_cli(&test_dir, &lab, &["import", &export]);
     let path = "/groups/SQL%20Server%20(STORES)";
     lab.wait_until(path, |group| group["State"] == "Online");
-    assert_eq!(lab.get("/resources/SQL%20Server%20(STORES)")["ResourceType"], "SQL Server (simulated)");
+    assert_eq!(
+        lab.get("/resources/SQL%20Server%20(STORES)")["ResourceType"],
+        "SQL Server (simulated)"
+    );
     let owner = groups::owner(&lab, "SQL Server (STORES)");
     lab.node_action(&owner, "kill");
-    lab.wait_until(path, |group| group["State"] == "Online" && group["OwnerNode"] != owner.as_str());
+    lab.wait_until(path, |group| {
+        group["State"] == "Online" && group["OwnerNode"] != owner.as_str()
+    });
     lab.shutdown();
 }
 
@@ -77,17 +94,27 @@ fn imported_logs_of_a_lab_give_its_history() {
     lab.wait_for_nodes(&ALL_NODES, "Up");
     lab.wait_until("/quorum", |quorum| quorum["Votes"] == 3);
     groups::create(&lab, "Jobs");
-    groups::create_resource(&lab, "Jobs", "Worker", "Generic Application", json!({ "CommandLine": "sleep 600" }));
+    groups::create_resource(
+        &lab,
+        "Jobs",
+        "Worker",
+        "Generic Application",
+        json!({ "CommandLine": "sleep 600" }),
+    );
     groups::bring_online(&lab, "Jobs");
     let victim = if groups::owner(&lab, "Jobs") == "n3" { "n2" } else { "n3" };
     groups::move_to(&lab, "Jobs", victim);
     lab.node_action(victim, "kill");
-    let group = lab.wait_until("/groups/Jobs", |group| group["State"] == "Online" && group["OwnerNode"] != victim);
+    let group = lab.wait_until("/groups/Jobs", |group| {
+        group["State"] == "Online" && group["OwnerNode"] != victim
+    });
     lab.restart_node(victim);
     lab.wait_for_nodes(&ALL_NODES, "Up");
     let events = lab.events_containing("");
     // A thread writes each log, a moment after the event.
-    lab.wait_until("/quorum", |_| lab.logs(&["n1"]).matches(&format!("Node '{victim}' is up")).count() == 2);
+    lab.wait_until("/quorum", |_| {
+        lab.logs(&["n1"]).matches(&format!("Node '{victim}' is up")).count() == 2
+    });
     run_cli(&test_dir, &lab, &["log", "--destination", "."]);
     let logs = ["n1_cluster.log", "n2_cluster.log", "n3_cluster.log"];
     run_cli(
@@ -97,19 +124,28 @@ fn imported_logs_of_a_lab_give_its_history() {
     );
     lab.shutdown();
 
-    let read = |name: &str| std::fs::read_to_string(test_dir.path().join(name)).expect("the file is readable");
+    let read = |name: &str| {
+        std::fs::read_to_string(test_dir.path().join(name)).expect("the file is readable")
+    };
     let history = read("history.json");
     let imported = |name: &str, values: &[&str]| -> Vec<Value> {
         let events = history.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
-        let events = events.filter(|event| event["name"] == name && values.iter().any(|value| event["to"] == *value));
+        let events = events.filter(|event| {
+            event["name"] == name && values.iter().any(|value| event["to"] == *value)
+        });
         events.map(|event| event["to"].clone()).collect()
     };
     let in_lab = |name: &str, aspect: &str| -> Vec<Value> {
-        let events =
-            events.iter().filter(|event| event["Subject"]["Name"] == name && event["Change"]["What"] == aspect);
+        let events = events
+            .iter()
+            .filter(|event| event["Subject"]["Name"] == name && event["Change"]["What"] == aspect);
         events.map(|event| event["Change"]["To"].clone()).collect()
     };
-    assert_eq!(imported("Jobs", &ALL_NODES), [json!(victim), group["OwnerNode"].clone()], "{history}");
+    assert_eq!(
+        imported("Jobs", &ALL_NODES),
+        [json!(victim), group["OwnerNode"].clone()],
+        "{history}"
+    );
     assert_eq!(imported("Jobs", &ALL_NODES), in_lab("Jobs", "Owner"), "{history}");
     assert_eq!(imported(victim, &["Up", "Down", "Unreachable"]), ["Up", "Down", "Up"], "{history}");
     assert_eq!(imported("n1", &["Down", "Unreachable"]), [""; 0], "{history}");

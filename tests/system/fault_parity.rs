@@ -1,16 +1,19 @@
 //! A fault means the same in the simulator and in a lab.
 //!
-//! A case is a cluster and some steps, which inject faults and undo them. After each step, the cluster settles. The lab must
-//! then have the simulator's quorum, owners and states, and must have logged the same event IDs. No expected value is
-//! written down here.
+//! A case is a cluster and some steps, which inject faults and undo them. After each step, the
+//! cluster settles. The lab must then have the simulator's quorum, owners and states, and must have
+//! logged the same event IDs. No expected value is written down here.
 //!
-//! The clusters avoid two known sources of differences. Placement breaks ties by GUID, so the role has preferred owners,
-//! and the owner of the witness is not compared. Outcomes can depend on the Raft leader, so most faults spare n1.
+//! The clusters avoid two known sources of differences. Placement breaks ties by GUID, so the role
+//! has preferred owners, and the owner of the witness is not compared. Outcomes can depend on the
+//! Raft leader, so most faults spare n1.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use wolfden_sim::fault::{Behaviour, DeviceFault, Fault, NetworkPart, ServiceFault, SiteFault, StoreFault};
+use wolfden_sim::fault::{
+    Behaviour, DeviceFault, Fault, NetworkPart, ServiceFault, SiteFault, StoreFault,
+};
 use wolfden_sim::scenario::script::{Action, StepKind};
 use wolfden_test_requirements::requires;
 use wolfden_tests::lab::run_cli;
@@ -19,9 +22,9 @@ use wolfden_tests::test_dir::TestDir;
 /// A step is followed by these lines. The first waits longer than failure detection takes.
 const SETTLE: &str = "wait 2s\nuntil settled within 60s";
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
-/// The events that are not compared. Which states a network passes through (1125 to 1130) depends on the order in which the
-/// nodes' reports reach the Raft leader; its final state is compared. Whether a node that is cut off from only one other
-/// node logs 1572 depends on which node leads.
+/// The events that are not compared. Which states a network passes through (1125 to 1130) depends
+/// on the order in which the nodes' reports reach the Raft leader; its final state is compared.
+/// Whether a node that is cut off from only one other node logs 1572 depends on which node leads.
 const EXCEPTIONS: [&str; 7] = ["1125", "1126", "1127", "1128", "1129", "1130", "1572"];
 
 /// Every cluster has this role.
@@ -32,7 +35,8 @@ const ROLE: &str = "set QuarantineThreshold 0 ClusterGroupWaitDelay 1
 const PLAIN: &str = "nodes 3\n{role}";
 const TWO_NETWORKS: &str = "nodes 3 networks 2\n{role}";
 /// The timeout is set first, because fencing waits for a longer one that has just been in force.
-const SITES: &str = "nodes 3\nset CrossSiteDelay 250 CrossSiteThreshold 10\nsite A n1 n2\nsite B n3\n{role}";
+const SITES: &str =
+    "nodes 3\nset CrossSiteDelay 250 CrossSiteThreshold 10\nsite A n1 n2\nsite B n3\n{role}";
 const DISK_WITNESS: &str = "nodes 3\n{role}\n{disk}\ndisk Q\nquorum node and disk Q";
 const SHARE_WITNESS: &str = "nodes 3\n{role}\n{disk}\nshare Q\nquorum node and share Q";
 const CLOUD_WITNESS: &str = "nodes 3\n{role}\n{disk}\ncloud Q\nquorum node and cloud Q";
@@ -44,8 +48,8 @@ const DISK: &str = "disk Data
     move Web to n3
     until settled";
 
-/// Defines a test for each row, which names the faults that its steps must contain. Together, the rows must match every
-/// [`Fault`], or this file does not compile.
+/// Defines a test for each row, which names the faults that its steps must contain. Together, the
+/// rows must match every [`Fault`], or this file does not compile.
 macro_rules! cases {
     (
         compared { $($name:ident: $cluster:expr, $steps:literal, [$($fault:pat),*];)+ }
@@ -187,8 +191,10 @@ fn simulated_cloud_witness_has_the_type_of_a_real_one() {
 
 fn compare(cluster: &str, steps: &str) {
     let test_dir = TestDir::new();
-    let expectations: String = possible_facts(cluster).iter().map(|fact| format!("expect {fact}\n")).collect();
-    let mut lines: Vec<String> = script(cluster, steps, &expectations).lines().map(str::to_owned).collect();
+    let expectations: String =
+        possible_facts(cluster).iter().map(|fact| format!("expect {fact}\n")).collect();
+    let mut lines: Vec<String> =
+        script(cluster, steps, &expectations).lines().map(str::to_owned).collect();
 
     // Expectations that fail in the simulator are dropped. Those that remain describe its state.
     let simulated = run(&test_dir, &lines.join("\n"), &[]);
@@ -203,8 +209,11 @@ fn compare(cluster: &str, steps: &str) {
         real.failures.iter().map(|(line, text)| format!("line {line}: {text}")).collect();
     let in_simulator = simulated.events(steps);
     let in_lab = real.events(steps);
-    differences.extend(in_simulator.difference(&in_lab).map(|event| format!("only in the simulator: {event}")));
-    differences.extend(in_lab.difference(&in_simulator).map(|event| format!("only in the lab: {event}")));
+    differences.extend(
+        in_simulator.difference(&in_lab).map(|event| format!("only in the simulator: {event}")),
+    );
+    differences
+        .extend(in_lab.difference(&in_simulator).map(|event| format!("only in the lab: {event}")));
     assert!(
         differences.is_empty(),
         "{}\n\nsimulator:\n{}\n\nlab:\n{}",
@@ -217,17 +226,25 @@ fn compare(cluster: &str, steps: &str) {
 fn assert_refused(line: &str) {
     let outcome = run(&TestDir::new(), &script(CUSTOM_WITNESS, line, ""), &["--real"]);
     let is_explained = |text: &str| text.starts_with(line) && text.contains("run the scenario");
-    assert!(matches!(&outcome.failures[..], [(_, text)] if is_explained(text)), "{line}: {:?}", outcome.failures);
+    assert!(
+        matches!(&outcome.failures[..], [(_, text)] if is_explained(text)),
+        "{line}: {:?}",
+        outcome.failures
+    );
 }
 
 /// Everything that can be true of a settled cluster, as conditions of the scenario language.
 fn possible_facts(cluster: &str) -> Vec<String> {
     let mut facts = Vec::new();
-    let objects: &[&str] = if cluster.contains("{disk}") { &["Web", "App", "Data"] } else { &["Web", "App"] };
+    let objects: &[&str] =
+        if cluster.contains("{disk}") { &["Web", "App", "Data"] } else { &["Web", "App"] };
     let states = ["Online", "Offline", "Failed"];
     for node in NODES {
         facts.extend(["kept", "lost"].map(|state| format!("quorum {state} at {node}")));
-        facts.extend(["Up", "Down", "Joining", "runs App", "runs nothing"].map(|state| format!("{node} {state}")));
+        facts.extend(
+            ["Up", "Down", "Joining", "runs App", "runs nothing"]
+                .map(|state| format!("{node} {state}")),
+        );
         for object in objects {
             facts.extend(states.map(|state| format!("{object} {state} on {node}")));
         }
@@ -240,13 +257,16 @@ fn possible_facts(cluster: &str) -> Vec<String> {
     }
     if cluster == TWO_NETWORKS {
         facts.extend(["Up", "Partitioned", "Down"].map(|state| format!("network 2 {state}")));
-        facts.extend(["Up", "Unreachable", "Failed"].map(|state| format!("network 2 of n3 {state}")));
+        facts.extend(
+            ["Up", "Unreachable", "Failed"].map(|state| format!("network 2 of n3 {state}")),
+        );
     }
     facts
 }
 
 fn script(cluster: &str, steps: &str, after_each_step: &str) -> String {
-    let mut script = format!("{}\nbegin\n", cluster.replace("{role}", ROLE).replace("{disk}", DISK));
+    let mut script =
+        format!("{}\nbegin\n", cluster.replace("{role}", ROLE).replace("{disk}", DISK));
     for step in steps.split("; ") {
         script += &format!("{}\n{SETTLE}\n{after_each_step}", step.replace(", ", "\n"));
     }
@@ -254,8 +274,10 @@ fn script(cluster: &str, steps: &str, after_each_step: &str) -> String {
 }
 
 fn faults_in(cluster: &str, steps: &str) -> Vec<Fault> {
-    let script = wolfden_sim::scenario::parse(&script(cluster, steps, "")).expect("a valid scenario");
-    let fault = |kind| if let StepKind::Action(Action::Fault(fault)) = kind { Some(fault) } else { None };
+    let script =
+        wolfden_sim::scenario::parse(&script(cluster, steps, "")).expect("a valid scenario");
+    let fault =
+        |kind| if let StepKind::Action(Action::Fault(fault)) = kind { Some(fault) } else { None };
     script.steps.into_iter().filter_map(|step| fault(step.kind)).collect()
 }
 
@@ -270,10 +292,13 @@ fn run(test_dir: &TestDir, script: &str, options: &[&str]) -> Outcome {
     std::fs::write(&file, script).expect("the file can be written");
     let output = run_cli(test_dir, &[&["scenario", "run", "--json", &file], options].concat());
     let stdout = String::from_utf8_lossy(&output.stdout);
-    let report: Value = stdout.lines().find_map(|line| serde_json::from_str(line).ok()).expect("a report");
+    let report: Value =
+        stdout.lines().find_map(|line| serde_json::from_str(line).ok()).expect("a report");
 
     let text = |value: &Value| value.as_str().expect("text").to_owned();
-    let failure = |failure: &Value| (failure["Line"].as_u64().expect("a number") as usize, text(&failure["Text"]));
+    let failure = |failure: &Value| {
+        (failure["Line"].as_u64().expect("a number") as usize, text(&failure["Text"]))
+    };
     Outcome {
         failures: report["Failures"].as_array().expect("a list").iter().map(failure).collect(),
         log: report["Log"].as_array().expect("a list").iter().map(text).collect(),
@@ -289,7 +314,9 @@ impl Outcome {
         for line in self.log.iter().filter(|line| line.starts_with('+')) {
             match &line.split_whitespace().collect::<Vec<_>>()[1..] {
                 [">", action @ ..] => {
-                    if let Some(next) = remaining.next_if(|(step, _)| step.starts_with(&action.join(" "))) {
+                    if let Some(next) =
+                        remaining.next_if(|(step, _)| step.starts_with(&action.join(" ")))
+                    {
                         (step, number) = next;
                     }
                 }

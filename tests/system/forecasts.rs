@@ -1,6 +1,7 @@
-//! Forecasts against reality. A lab is brought into a degraded state, `cluster what-if` forecasts one more fault, and then
-//! that fault is injected. Quorum and owners must be as forecast. A client's outage is printed beside the forecast range.
-//! It depends on the load of the machine, so only the long run judges it.
+//! Forecasts against reality. A lab is brought into a degraded state, `cluster what-if` forecasts
+//! one more fault, and then that fault is injected. Quorum and owners must be as forecast. A
+//! client's outage is printed beside the forecast range. It depends on the load of the machine, so
+//! only the long run judges it.
 //!
 //! `WOLFDEN_FORECAST_LABS` is `all`, which is the long run, or the numbers of some cases.
 
@@ -32,14 +33,15 @@ const THRESHOLD: u32 = 20;
 const ARBITRATION_MS: u32 = 600;
 /// The pause between two requests of the client.
 const CLIENT_PAUSE: Duration = Duration::from_millis(20);
-/// A client's outage is near its range if it misses it by at most this much and a tenth. A forecast leaves out the time that the
-/// web server needs to listen, and the client's pauses.
+/// A client's outage is near its range if it misses it by at most this much and a tenth. A forecast
+/// leaves out the time that the web server needs to listen, and the client's pauses.
 const CLIENT_TOLERANCE_MS: u64 = 1_000;
 /// How much longer than forecast the cluster may take.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The nodes, what else the lab has, the steps that degrade it, and the fault. Web and the witness begin on n1, and Web
-/// prefers the nodes in their order. `data` gives Web a disk, `slow` a script that takes 4 s to start and 1 s to stop.
+/// The nodes, what else the lab has, the steps that degrade it, and the fault. Web and the witness
+/// begin on n1, and Web prefers the nodes in their order. `data` gives Web a disk, `slow` a script
+/// that takes 4 s to start and 1 s to stop.
 type Case = (u32, &'static str, &'static [&'static str], &'static str);
 
 const CASES: [Case; 30] = [
@@ -98,7 +100,10 @@ enum ClientOutage {
 fn forecasts_agree_with_degraded_labs() {
     let numbers: Vec<usize> = match std::env::var("WOLFDEN_FORECAST_LABS").as_deref() {
         Ok("all") => (1..=CASES.len()).collect(),
-        Ok(list) => list.split([' ', ',']).map(|number| number.parse().expect("the number of a case")).collect(),
+        Ok(list) => list
+            .split([' ', ','])
+            .map(|number| number.parse().expect("the number of a case"))
+            .collect(),
         Err(_) => ORDINARY.to_vec(),
     };
     let (test_dir, is_long_run) = (TestDir::new(), numbers.len() == CASES.len());
@@ -106,8 +111,9 @@ fn forecasts_agree_with_degraded_labs() {
     let next = || queue.lock().expect("nothing panics under it").next();
     let work = || {
         while let Some(number) = next() {
-            let row =
-                std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| run_case(&test_dir, number, is_long_run)));
+            let row = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+                run_case(&test_dir, number, is_long_run)
+            }));
             let (agrees, text) = row.unwrap_or_else(|_| (false, "the lab failed".to_owned()));
             rows.lock().expect("nothing panics under it").push((number, agrees, text));
         }
@@ -117,13 +123,18 @@ fn forecasts_agree_with_degraded_labs() {
     let mut rows = rows.into_inner().expect("nothing panics under it");
     rows.sort();
     let mut table =
-        "| | lab | degraded by | fault | forecast | reality | agree | forecast outage | client's outage | verdict |\n"
+        "| | lab | degraded by | fault | forecast | reality | agree | forecast outage | client's \
+         outage | verdict |\n"
             .to_owned();
     table += "|---|---|---|---|---|---|---|---|---|---|\n";
     rows.iter().for_each(|(number, _, text)| table += &format!("| {number} | {text} |\n"));
     let agreed = rows.iter().filter(|(_, agrees, _)| *agrees).count();
-    let judged = if is_long_run { "quorum, owners and the client's outage" } else { "quorum and owners" };
-    report_metric(&format!("{judged} are as forecast in {agreed} of {} labs\n{table}", numbers.len()));
+    let judged =
+        if is_long_run { "quorum, owners and the client's outage" } else { "quorum and owners" };
+    report_metric(&format!(
+        "{judged} are as forecast in {agreed} of {} labs\n{table}",
+        numbers.len()
+    ));
     assert_eq!(agreed, numbers.len(), "{table}");
 }
 
@@ -143,25 +154,35 @@ fn run_case(test_dir: &TestDir, number: usize, is_long_run: bool) -> (bool, Stri
         trial.check_validation_has_measured_times();
     }
     let saved = trial.forecast(fault);
-    let forecast: Forecast = serde_json::from_str(&saved).unwrap_or_else(|error| panic!("{error}: {saved}"));
+    let forecast: Forecast =
+        serde_json::from_str(&saved).unwrap_or_else(|error| panic!("{error}: {saved}"));
     let web = forecast.groups.iter().find(|group| group.name == "Web");
-    if let Some(range) = web.and_then(|web| web.outage.as_ref()).filter(|_| features.contains("slow"))
+    if let Some(range) =
+        web.and_then(|web| web.outage.as_ref()).filter(|_| features.contains("slow"))
         && !fault.starts_with("fail")
     {
         assert!(range.min_ms >= SLOW_START_MS, "the script's start is missing from {forecast:#?}");
     }
     let (_, before) = trial.outcome();
     let (outcome, outage) = trial.inject_and_watch(fault, &forecast, &before);
-    let agrees = is_as_forecast(&outcome, &forecast, &before) && (!is_long_run || outage.is_as_forecast(web));
+    let agrees = is_as_forecast(&outcome, &forecast, &before)
+        && (!is_long_run || outage.is_as_forecast(web));
     let file = test_dir.path().join(format!("forecast-{number}.json"));
     std::fs::write(&file, saved).expect("the file can be written");
     let verdict: Value = {
         let printed = trial.cli(&["what-if", "--check", &file.display().to_string(), "--json"]);
-        serde_json::Deserializer::from_str(&printed).into_iter().next().and_then(Result::ok).unwrap_or_default()
+        serde_json::Deserializer::from_str(&printed)
+            .into_iter()
+            .next()
+            .and_then(Result::ok)
+            .unwrap_or_default()
     };
     if !agrees || verdict["Kind"] != "Held" {
         let history = trial.cli(&["events", "--why"]);
-        eprintln!("case {number}: {:?} {:?}\n{verdict}\n{history}", forecast.cause, forecast.assumed);
+        eprintln!(
+            "case {number}: {:?} {:?}\n{verdict}\n{history}",
+            forecast.cause, forecast.assumed
+        );
     }
     if !agrees {
         eprintln!("{}\n{}", json!(forecast), trial.lab.diagnostics());
@@ -187,9 +208,14 @@ fn run_case(test_dir: &TestDir, number: usize, is_long_run: bool) -> (bool, Stri
     (agrees, cells.join(" | "))
 }
 
-fn is_as_forecast((has_quorum, owners): &Outcome, forecast: &Forecast, before: &[(String, String)]) -> bool {
-    let owner =
-        |list: &[(String, String)], name: &str| list.iter().find(|(group, _)| group == name).map(|o| o.1.clone());
+fn is_as_forecast(
+    (has_quorum, owners): &Outcome,
+    forecast: &Forecast,
+    before: &[(String, String)],
+) -> bool {
+    let owner = |list: &[(String, String)], name: &str| {
+        list.iter().find(|(group, _)| group == name).map(|o| o.1.clone())
+    };
     let is_quorum_right = match forecast.quorum {
         QuorumForecast::Kept | QuorumForecast::Interrupted => *has_quorum,
         QuorumForecast::Lost => !has_quorum,
@@ -209,19 +235,24 @@ impl ClientOutage {
         let tolerance = |ms: u64| CLIENT_TOLERANCE_MS + ms / 10;
         match self {
             ClientOutage::None => web.is_none(),
-            ClientOutage::Ended(ms) => web.and_then(|web| web.outage.as_ref()).is_some_and(|range| {
-                ms + tolerance(range.min_ms) >= range.min_ms && ms <= range.max_ms + tolerance(range.max_ms)
-            }),
+            ClientOutage::Ended(ms) => {
+                web.and_then(|web| web.outage.as_ref()).is_some_and(|range| {
+                    ms + tolerance(range.min_ms) >= range.min_ms
+                        && ms <= range.max_ms + tolerance(range.max_ms)
+                })
+            }
             ClientOutage::Endless => web.is_some_and(|web| web.may_end_on(None)),
         }
     }
 }
 
 fn describe_forecast(forecast: &Forecast) -> String {
-    let groups = forecast.groups.iter().filter(|_| forecast.quorum != QuorumForecast::Lost).map(|group| {
-        let nodes: Vec<&str> = group.to.iter().map(|to| to.node.as_deref().unwrap_or("down")).collect();
-        format!("; {} {}", group.name, nodes.join(" or "))
-    });
+    let groups =
+        forecast.groups.iter().filter(|_| forecast.quorum != QuorumForecast::Lost).map(|group| {
+            let nodes: Vec<&str> =
+                group.to.iter().map(|to| to.node.as_deref().unwrap_or("down")).collect();
+            format!("; {} {}", group.name, nodes.join(" or "))
+        });
     format!("{:?}{}", forecast.quorum, groups.collect::<String>())
 }
 
@@ -236,19 +267,28 @@ impl Trial<'_> {
         let mut command = Command::new(artifacts::cluster());
         command.args(["up", "--port", "0", "--nodes", &nodes.to_string(), "--dir"]).arg(&directory);
         let lab = Lab::start_in(test_dir, &directory, command);
-        let address = web_poller::free_address(Ipv4Addr::new(127, 77, 9, u8::try_from(number).expect("a few cases")));
+        let address = web_poller::free_address(Ipv4Addr::new(
+            127,
+            77,
+            9,
+            u8::try_from(number).expect("a few cases"),
+        ));
         let has = |feature: &str| features.split(' ').any(|word| word == feature);
         let properties = json!({ "SameSubnetThreshold": THRESHOLD, "QuarantineThreshold": 0, "DynamicQuorum": u32::from(!has("static")) });
         // Until then a busy machine may cost the cluster its quorum.
         let body = json!({ "Properties": properties });
-        eventually(|| lab.diagnostics(), || lab.request("PATCH", "/cluster", body.clone()).is_accepted());
+        eventually(
+            || lab.diagnostics(),
+            || lab.request("PATCH", "/cluster", body.clone()).is_accepted(),
+        );
         let names: Vec<String> = (1..=nodes).map(|node| format!("n{node}")).collect();
         lab.wait_for_nodes(&names.iter().map(String::as_str).collect::<Vec<_>>(), "Up");
         let trial = Trial { test_dir, lab, address };
         trial.create_web(&directory, has("data"), has("slow"));
         trial.lab.request_ok("PUT", "/groups/Web/owners", json!(names));
         if has("disk") {
-            let parameters = json!({ "DiskPath": "quorum", "ArbitrationIntervalMs": ARBITRATION_MS });
+            let parameters =
+                json!({ "DiskPath": "quorum", "ArbitrationIntervalMs": ARBITRATION_MS });
             trial.create_witness("Physical Disk", parameters, "NodeAndDiskMajority");
         } else if has("share") {
             let parameters = json!({ "SharePath": "quorum", "ArbitrationDelayMs": ARBITRATION_MS });
@@ -263,12 +303,25 @@ impl Trial<'_> {
         if groups::owner(lab, "Web") != "n1" {
             groups::move_empty(lab, "Web", "n1");
         }
-        let create = |name, kind, parameters| groups::create_resource(lab, "Web", name, kind, parameters);
-        create("Web-IP", "IP Address", json!({ "Address": self.address.ip(), "SubnetMask": "255.0.0.0" }));
-        create("Web-Server", "Generic Application", json!({ "CommandLine": groups::web_command(self.address) }));
+        let create =
+            |name, kind, parameters| groups::create_resource(lab, "Web", name, kind, parameters);
+        create(
+            "Web-IP",
+            "IP Address",
+            json!({ "Address": self.address.ip(), "SubnetMask": "255.0.0.0" }),
+        );
+        create(
+            "Web-Server",
+            "Generic Application",
+            json!({ "CommandLine": groups::web_command(self.address) }),
+        );
         let mut providers = vec!["[Web-IP]"];
         if has_disk {
-            create("Web-Disk", "Physical Disk", json!({ "DiskPath": "data", "ArbitrationIntervalMs": ARBITRATION_MS }));
+            create(
+                "Web-Disk",
+                "Physical Disk",
+                json!({ "DiskPath": "data", "ArbitrationIntervalMs": ARBITRATION_MS }),
+            );
             providers.push("[Web-Disk]");
         }
         if is_slow {
@@ -295,7 +348,11 @@ impl Trial<'_> {
         if groups::owner(lab, "Cluster Group") != "n1" {
             groups::move_to(lab, "Cluster Group", "n1");
         }
-        lab.request_ok("PUT", "/quorum", json!({ "QuorumType": model, "QuorumResource": "Witness" }));
+        lab.request_ok(
+            "PUT",
+            "/quorum",
+            json!({ "QuorumType": model, "QuorumResource": "Witness" }),
+        );
         lab.wait_until("/quorum", |quorum| quorum["Witness"]["Healthy"] == true);
     }
 
@@ -304,14 +361,25 @@ impl Trial<'_> {
         let lab = &self.lab;
         let (method, path, body) = match line.split(' ').collect::<Vec<_>>()[..] {
             [action @ ("kill" | "freeze"), node] => return lab.node_action(node, action),
-            ["cut", from, to] => ("PUT", "/lab/links".to_owned(), json!({ "From": from, "To": to, "Cut": true })),
-            ["cut", "storage", "of", node] => ("PUT", "/lab/storage".to_owned(), json!({ "Node": node, "Cut": true })),
+            ["cut", from, to] => {
+                ("PUT", "/lab/links".to_owned(), json!({ "From": from, "To": to, "Cut": true }))
+            }
+            ["cut", "storage", "of", node] => {
+                ("PUT", "/lab/storage".to_owned(), json!({ "Node": node, "Cut": true }))
+            }
             ["pause", node] => ("POST", format!("/nodes/{node}/pause"), json!({})),
-            ["pause", node, "drain"] => ("POST", format!("/nodes/{node}/pause"), json!({ "Drain": true })),
-            ["move", group, "to", node] => ("POST", format!("/groups/{group}/move"), json!({ "Node": node })),
-            ["fail", resource, "on", "request"] => ("POST", format!("/resources/{resource}/fail"), json!({})),
+            ["pause", node, "drain"] => {
+                ("POST", format!("/nodes/{node}/pause"), json!({ "Drain": true }))
+            }
+            ["move", group, "to", node] => {
+                ("POST", format!("/groups/{group}/move"), json!({ "Node": node }))
+            }
+            ["fail", resource, "on", "request"] => {
+                ("POST", format!("/resources/{resource}/fail"), json!({}))
+            }
             ["fault", resource, entry, kind, number, "on", node] => {
-                let (fault, field) = if kind == "fail" { ("Fail", "Code") } else { ("Delay", "DelayMs") };
+                let (fault, field) =
+                    if kind == "fail" { ("Fail", "Code") } else { ("Delay", "DelayMs") };
                 let mut body = json!({ "EntryPoint": entry, "Fault": fault, "Nodes": [node] });
                 body[field] = number.parse::<u32>().expect("a number").into();
                 ("POST", format!("/resources/{resource}/faults"), body)
@@ -322,7 +390,10 @@ impl Trial<'_> {
     }
 
     fn cli(&self, args: &[&str]) -> String {
-        combined_output(&lab::run_cli(self.test_dir, &[&["--cluster", self.lab.url()][..], args].concat()))
+        combined_output(&lab::run_cli(
+            self.test_dir,
+            &[&["--cluster", self.lab.url()][..], args].concat(),
+        ))
     }
 
     /// The JSON of a forecast, from a state that the cluster is still in.
@@ -340,7 +411,8 @@ impl Trial<'_> {
         saved
     }
 
-    /// Waits until a copy of the cluster, left alone, stays as the cluster is, and the web server answers.
+    /// Waits until a copy of the cluster, left alone, stays as the cluster is, and the web server
+    /// answers.
     fn wait_until_settled(&self) {
         let ask = || self.cli(&["what-if", "wait 1ms", "--runs", "1"]);
         eventually(
@@ -357,29 +429,44 @@ impl Trial<'_> {
 
     /// With fixed votes and the link between n1 and n3 cut, only n2 is in touch with a majority.
     fn check_other_commands(&self) {
-        let study = self.cli(&["study", "kill n2", "--vary", "SameSubnetThreshold=8", "--runs", "2"]);
+        let study =
+            self.cli(&["study", "kill n2", "--vary", "SameSubnetThreshold=8", "--runs", "2"]);
         assert!(study.contains("no recovery in 2"), "{study}");
         let text = self.cli(&["what-if", "kill", "n2", "--runs", "2"]);
-        assert!(text.contains("quorum is lost") && text.contains("The link between n1 and n3 is cut."), "{text}");
+        assert!(
+            text.contains("quorum is lost") && text.contains("The link between n1 and n3 is cut."),
+            "{text}"
+        );
         assert!(self.cli(&["what-if", "kill n9"]).contains("n9"));
         let report = self.cli(&["validate"]);
-        let findings = ["Warning: kill n2: the cluster loses quorum", "Warning: A link between n1 and n3 is cut"];
+        let findings = [
+            "Warning: kill n2: the cluster loses quorum",
+            "Warning: A link between n1 and n3 is cut",
+        ];
         assert!(findings.iter().all(|finding| report.contains(finding)), "{report}");
     }
 
     fn check_validation_has_measured_times(&self) {
         let report = self.cli(&["validate"]);
-        let seconds = report.split_once("kill n1: the longest outage is ").and_then(|(_, rest)| rest.split(' ').next());
-        let seconds: f64 = seconds.and_then(|text| text.parse().ok()).unwrap_or_else(|| panic!("{report}"));
+        let seconds = report
+            .split_once("kill n1: the longest outage is ")
+            .and_then(|(_, rest)| rest.split(' ').next());
+        let seconds: f64 =
+            seconds.and_then(|text| text.parse().ok()).unwrap_or_else(|| panic!("{report}"));
         assert!(seconds * 1_000.0 >= SLOW_START_MS as f64, "{report}");
     }
 
     fn outcome(&self) -> Outcome {
         let has_quorum = self.lab.get("/cluster?consistent=false")["Quorate"] == true;
-        let groups = if has_quorum { self.lab.get("/groups?consistent=false") } else { Value::Null };
-        let online = groups.as_array().into_iter().flatten().filter(|group| group["State"] == "Online");
+        let groups =
+            if has_quorum { self.lab.get("/groups?consistent=false") } else { Value::Null };
+        let online =
+            groups.as_array().into_iter().flatten().filter(|group| group["State"] == "Online");
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        (has_quorum, online.map(|group| (text(&group["Name"]), text(&group["OwnerNode"]))).collect())
+        (
+            has_quorum,
+            online.map(|group| (text(&group["Name"]), text(&group["OwnerNode"]))).collect(),
+        )
     }
 
     /// Injects the fault while a client polls Web. Returns how it ended, and the client's outage.
@@ -389,8 +476,10 @@ impl Trial<'_> {
         forecast: &Forecast,
         before: &[(String, String)],
     ) -> (Outcome, ClientOutage) {
-        let (first, is_done) = (web_poller::wait_for_response(self.address), AtomicBool::new(false));
-        let due = Duration::from_millis(forecast.duration_ms) + Duration::from_millis(250 * u64::from(THRESHOLD));
+        let (first, is_done) =
+            (web_poller::wait_for_response(self.address), AtomicBool::new(false));
+        let due = Duration::from_millis(forecast.duration_ms)
+            + Duration::from_millis(250 * u64::from(THRESHOLD));
         let (address, started_at) = (self.address, Instant::now());
         let (outcome, probes) = std::thread::scope(|scope| {
             let client = scope.spawn(|| {
@@ -408,7 +497,11 @@ impl Trial<'_> {
             let_time_pass(due.saturating_sub(stopwatch.elapsed()));
             let outcome = wait_for(TIMEOUT, || {
                 let outcome = self.outcome();
-                let owner = outcome.1.iter().find(|(group, _)| group == "Web").map(|(_, node)| node.clone());
+                let owner = outcome
+                    .1
+                    .iter()
+                    .find(|(group, _)| group == "Web")
+                    .map(|(_, node)| node.clone());
                 let is_final = is_as_forecast(&outcome, forecast, before)
                     && web_poller::probe(address).map(|answer| answer.node) == owner;
                 is_final.then_some(outcome)
@@ -419,7 +512,9 @@ impl Trial<'_> {
         });
         let last_old = probes.iter().rfind(|probe| probe.pid == first.pid).unwrap_or(&first);
         let outage = match probes.iter().find(|probe| probe.pid != first.pid) {
-            Some(new) => ClientOutage::Ended(new.received_at.duration_since(last_old.received_at).as_millis() as u64),
+            Some(new) => ClientOutage::Ended(
+                new.received_at.duration_since(last_old.received_at).as_millis() as u64,
+            ),
             None if outcome.1.iter().any(|(group, _)| group == "Web") => ClientOutage::None,
             None => ClientOutage::Endless,
         };

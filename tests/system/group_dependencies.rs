@@ -1,4 +1,5 @@
-//! Groups that wait for groups and group sets, as programs of the cluster API set them up (reference 03.6).
+//! Groups that wait for groups and group sets, as programs of the cluster API set them up
+//! (reference 03.6).
 
 use serde_json::json;
 use wolfden_api::codes::win32::ERROR_SUCCESS;
@@ -30,7 +31,9 @@ fn group_waits_for_provider_groups_and_sets() {
     assert_waiting("it depends on group 'A'");
     groups::bring_online(lab, "A");
     lab.wait_for_state("/groups/G", "Online");
-    lab.wait_until("/groups/G/properties", |properties| properties["StatusInformation"]["Value"] == 0);
+    lab.wait_until("/groups/G/properties", |properties| {
+        properties["StatusInformation"]["Value"] == 0
+    });
     // Taking the provider offline does not stop a running dependent.
     lab.post_and_wait("/groups/A/offline", json!({}));
     assert_eq!(lab.get("/groups/G")["State"], "Online");
@@ -43,13 +46,16 @@ fn group_waits_for_provider_groups_and_sets() {
     let set = sets["Keys"][0].as_str().unwrap_or_else(|| panic!("no set: {sets}")).to_owned();
     // The delay counts from the moment at which the set is online.
     let values = [("StartupDelay", DELAY_S), ("StartupSetting", 2)];
-    let values = values.map(|(name, value)| json!({ "Name": name, "Type": "REG_DWORD", "Value": value }));
+    let values =
+        values.map(|(name, value)| json!({ "Name": name, "Type": "REG_DWORD", "Value": value }));
     lab.request_ok("PUT", &format!("/registry?key=GroupSets%5C{set}"), json!({ "Values": values }));
     lab.request_ok("POST", "/groups/G/online", json!({}));
     assert_waiting("it depends on group set 'R'");
     groups::bring_online(lab, "B");
     lab.wait_for_state("/groups/G", "Online");
-    let age = |resource: &str| lab.get(&format!("/resources/{resource}"))["SinceMs"].as_u64().expect("a number");
+    let age = |resource: &str| {
+        lab.get(&format!("/resources/{resource}"))["SinceMs"].as_u64().expect("a number")
+    };
     // R is queried first, so the delay between the two queries can only widen the measured gap.
     let (dependent_ms, provider_ms) = (age("R"), age("RB"));
     assert!(

@@ -1,8 +1,9 @@
-//! Every interface gives the same answers about one lab, both when it is healthy and when a node is down.
+//! Every interface gives the same answers about one lab, both when it is healthy and when a node is
+//! down.
 //!
-//! Each reader reports facts such as `group/Cluster Group/OwnerNode`, and all answers for a fact must be equal. In
-//! `tests/fixtures/interface_parity`, `configure.sh` builds the cluster, and `rules.txt` defines the expected values and
-//! the facts that each reader must supply.
+//! Each reader reports facts such as `group/Cluster Group/OwnerNode`, and all answers for a fact
+//! must be equal. In `tests/fixtures/interface_parity`, `configure.sh` builds the cluster, and
+//! `rules.txt` defines the expected values and the facts that each reader must supply.
 
 mod cmrp;
 mod control_codes;
@@ -37,7 +38,8 @@ const NAMES: [&str; 9] = [
     "UNKNOWN",
     "UNKNOWN.corp.example.com",
 ];
-/// Only one resource type is read, because controls on all of them would take most of the test's time.
+/// Only one resource type is read, because controls on all of them would take most of the test's
+/// time.
 const TYPE: &str = "Physical Disk";
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -58,15 +60,20 @@ fn every_interface_gives_the_same_answers() {
     lab.wait_until("/lab", |status| status["Nodes"][2]["Process"] == "stopped");
     let mut expected = rules.expected("node down");
     wait_until_settled(&lab, &NODES[..2], &rules, &expected);
-    // An available disk keeps its identity when it is added, and its resource gets the name that was announced.
-    for (before, after) in [("ResourceName", "Resource"), ("Id", "Id"), ("Signature", "Signature")] {
+    // An available disk keeps its identity when it is added, and its resource gets the name that
+    // was announced.
+    for (before, after) in [("ResourceName", "Resource"), ("Id", "Id"), ("Signature", "Signature")]
+    {
         let announced = healthy.first_answer(&format!("disk/5/{before}"));
         expected.about("announced", "disk", "5").add(after, announced);
     }
     let node_down = read_everything(&test_dir, &lab, &mut programs, expected);
 
     let [healthy, node_down] = [healthy, node_down].map(|facts| rules.problems(&facts).join("\n"));
-    assert!(healthy.is_empty() && node_down.is_empty(), "Healthy:\n{healthy}\n\nWith a node down:\n{node_down}");
+    assert!(
+        healthy.is_empty() && node_down.is_empty(),
+        "Healthy:\n{healthy}\n\nWith a node down:\n{node_down}"
+    );
     lab.shutdown();
 }
 
@@ -78,11 +85,15 @@ fn start_lab(test_dir: &TestDir) -> Lab {
     up.args(["--cmrp=127.0.0.1:0", "--cmrp-open", "--dir"]).arg(test_dir.lab_dir());
     let lab = Lab::start(test_dir, up);
     lab.wait_for_nodes(&NODES, "Up");
-    run(command(test_dir, Path::new("bash")).arg("-eux").arg(fixture("configure.sh")).arg(artifacts::cluster()));
+    run(command(test_dir, Path::new("bash"))
+        .arg("-eux")
+        .arg(fixture("configure.sh"))
+        .arg(artifacts::cluster()));
     lab
 }
 
-/// Waits for the expected states, owners and votes, and then for every running node to learn of them.
+/// Waits for the expected states, owners and votes, and then for every running node to learn of
+/// them.
 fn wait_until_settled(lab: &Lab, nodes: &[&str], rules: &Rules, expected: &Facts) {
     let mut unmet = Vec::new();
     let has_settled = holds_within(SETTLE_TIMEOUT, || {
@@ -99,17 +110,24 @@ fn wait_until_settled(lab: &Lab, nodes: &[&str], rules: &Rules, expected: &Facts
     }
 }
 
-fn read_everything(test_dir: &TestDir, lab: &Lab, programs: &mut [Command], mut facts: Facts) -> Facts {
+fn read_everything(
+    test_dir: &TestDir,
+    lab: &Lab,
+    programs: &mut [Command],
+    mut facts: Facts,
+) -> Facts {
     json::read_rest("REST", lab, &mut facts);
     json::read_command_line(test_dir, &mut facts);
     cmrp::read(lab.cmrp_address(), &mut facts);
     for program in programs {
         for line in run(program).lines() {
             let (reader, kind, name, fact, value): (String, String, String, String, Value) =
-                serde_json::from_str(line).unwrap_or_else(|error| panic!("{program:?} printed {line}: {error}"));
+                serde_json::from_str(line)
+                    .unwrap_or_else(|error| panic!("{program:?} printed {line}: {error}"));
             let mut object = facts.about(&reader, &kind, &name);
             if let Ok(operation) = fact.parse() {
-                let output: Vec<u8> = serde_json::from_value(value).expect("the output of a control code");
+                let output: Vec<u8> =
+                    serde_json::from_value(value).expect("the output of a control code");
                 control_codes::decode(&mut object, operation, &output);
             } else {
                 object.add(&fact, value);
@@ -125,7 +143,11 @@ fn read_everything(test_dir: &TestDir, lab: &Lab, programs: &mut [Command], mut 
 fn reader_programs(test_dir: &TestDir) -> [Command; 3] {
     let source = fixture("read.c");
     let libraries = artifacts::build_dir();
-    let program = artifacts::c_program(&source, test_dir.path(), &[&format!("-L{}", libraries.display()), "-lclusapi"]);
+    let program = artifacts::c_program(
+        &source,
+        test_dir.path(),
+        &[&format!("-L{}", libraries.display()), "-lclusapi"],
+    );
     let mut native = command(test_dir, &program);
     native.args(NAMES).env("LD_LIBRARY_PATH", libraries);
 
@@ -137,8 +159,13 @@ fn reader_programs(test_dir: &TestDir) -> [Command; 3] {
     pwsh.args(["pwsh", "--node", NODES[0], "-NoProfile", "-NonInteractive", "-File"]);
     pwsh.arg(fixture("Read.ps1")).args(NAMES);
     pwsh.env("PSModulePath", artifacts::root().join("cluster-svc/powershell"));
-    pwsh.env("HOME", test_dir.path()).env("XDG_CACHE_HOME", crate::powershell::create_cache(test_dir));
-    pwsh.envs([("DOTNET_MultiCoreJitNoProfileGather", "1"), ("NO_COLOR", "1"), ("POWERSHELL_TELEMETRY_OPTOUT", "1")]);
+    pwsh.env("HOME", test_dir.path())
+        .env("XDG_CACHE_HOME", crate::powershell::create_cache(test_dir));
+    pwsh.envs([
+        ("DOTNET_MultiCoreJitNoProfileGather", "1"),
+        ("NO_COLOR", "1"),
+        ("POWERSHELL_TELEMETRY_OPTOUT", "1"),
+    ]);
     [native, wine, pwsh]
 }
 
@@ -149,7 +176,10 @@ fn cluster(test_dir: &TestDir) -> Command {
 /// A command that discovers the test's lab.
 fn command(test_dir: &TestDir, program: &Path) -> Command {
     let mut command = Command::new(program);
-    command.env("XDG_STATE_HOME", test_dir.state_dir()).env("USERDNSDOMAIN", DOMAIN).env_remove("CLUSTER_ENDPOINT");
+    command
+        .env("XDG_STATE_HOME", test_dir.state_dir())
+        .env("USERDNSDOMAIN", DOMAIN)
+        .env_remove("CLUSTER_ENDPOINT");
     command
 }
 

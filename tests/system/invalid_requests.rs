@@ -1,12 +1,14 @@
-//! Invalid requests against a live cluster: each is refused with its status, code and a message, and changes nothing.
+//! Invalid requests against a live cluster: each is refused with its status, code and a message,
+//! and changes nothing.
 
 use serde_json::{Value, json};
 use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_CIRCULAR_DEPENDENCY, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED,
-    ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_PAUSED, ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
-    ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, ERROR_DEPENDENCY_ALREADY_EXISTS, ERROR_DEPENDENCY_NOT_FOUND,
-    ERROR_DEPENDENT_RESOURCE_EXISTS, ERROR_DIR_NOT_EMPTY, ERROR_FILE_NOT_FOUND, ERROR_GROUP_NOT_FOUND,
-    ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_OBJECT_ALREADY_EXISTS,
+    ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_PAUSED,
+    ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND,
+    ERROR_DEPENDENCY_ALREADY_EXISTS, ERROR_DEPENDENCY_NOT_FOUND, ERROR_DEPENDENT_RESOURCE_EXISTS,
+    ERROR_DIR_NOT_EMPTY, ERROR_FILE_NOT_FOUND, ERROR_GROUP_NOT_FOUND, ERROR_INVALID_DATA,
+    ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_OBJECT_ALREADY_EXISTS,
     ERROR_RESOURCE_NOT_FOUND, ERROR_RESOURCE_PROPERTY_UNCHANGEABLE,
 };
 use wolfden_test_wait::let_time_pass;
@@ -32,8 +34,10 @@ fn raw_case(method: &'static str, path: &str, body: &str, status: u16, code: u32
 #[derive(PartialEq, Debug)]
 struct StateSnapshot(Vec<(&'static str, String)>);
 
-/// Fields that change without any request. The log's leader does when a busy machine delays a heartbeat.
-const VOLATILE_FIELDS: [&str; 7] = ["Time", "Applied", "SinceMs", "LastHeardMs", "HeardMs", "AnsweredBy", "Leader"];
+/// Fields that change without any request. The log's leader does when a busy machine delays a
+/// heartbeat.
+const VOLATILE_FIELDS: [&str; 7] =
+    ["Time", "Applied", "SinceMs", "LastHeardMs", "HeardMs", "AnsweredBy", "Leader"];
 
 impl StateSnapshot {
     fn capture(client: &RestClient) -> StateSnapshot {
@@ -92,10 +96,16 @@ fn invalid_requests_are_refused_and_change_nothing() {
     let address = wolfden_tests::web_poller::free_address(std::net::Ipv4Addr::new(127, 77, 1, 30));
     groups::create_web(&lab, "Web", address);
     groups::create(&lab, "Empty");
-    lab.request_ok("PUT", "/registry?key=Test", json!({ "Values": [{ "Name": "a", "Type": "REG_SZ", "Value": "b" }] }));
+    lab.request_ok(
+        "PUT",
+        "/registry?key=Test",
+        json!({ "Values": [{ "Name": "a", "Type": "REG_SZ", "Value": "b" }] }),
+    );
     // Wait for the writes that resources and nodes make after coming online.
     lab.wait_for_state("/groups/Web", "Online");
-    lab.wait_until("/nodes", |nodes| nodes.as_array().into_iter().flatten().all(|node| node["ProcessId"].is_number()));
+    lab.wait_until("/nodes", |nodes| {
+        nodes.as_array().into_iter().flatten().all(|node| node["ProcessId"].is_number())
+    });
     let_time_pass(std::time::Duration::from_millis(500));
     let before = StateSnapshot::capture(&lab);
 
@@ -137,9 +147,16 @@ fn invalid_requests_are_refused_and_change_nothing() {
     for name in ["n1", "n2", "n3"] {
         let node = lab.node(name);
         node.wait_until("/registry?key=Test", |key| key["Values"][0]["Value"] == "b");
-        assert_eq!(StateSnapshot::capture(&node).0.last(), before.0.last(), "the registry of {name}");
+        assert_eq!(
+            StateSnapshot::capture(&node).0.last(),
+            before.0.last(),
+            "the registry of {name}"
+        );
     }
-    assert!(wolfden_tests::web_poller::probe(address).is_some(), "the web server was not disturbed");
+    assert!(
+        wolfden_tests::web_poller::probe(address).is_some(),
+        "the web server was not disturbed"
+    );
     wolfden_tests::report_metric(&format!("{count} bad requests refused, nothing changed"));
     lab.shutdown();
 }
@@ -162,7 +179,8 @@ fn unknown_name_cases() -> Vec<Case> {
         cases.push(case("GET", &format!("/{kind}/nobody/properties"), Value::Null, 404, code));
         cases.push(case("GET", &format!("/{kind}/%FF"), Value::Null, 400, ERROR_INVALID_NAME));
     }
-    let new = |group: &str, kind: &str| json!({ "Name": "X", "Group": group, "ResourceType": kind });
+    let new =
+        |group: &str, kind: &str| json!({ "Name": "X", "Group": group, "ResourceType": kind });
     cases.extend([
         case("POST", "/nodes/nobody/pause", Value::Null, 404, ERROR_CLUSTER_NODE_NOT_FOUND),
         case("POST", "/nodes/nobody/resume", Value::Null, 404, ERROR_CLUSTER_NODE_NOT_FOUND),
@@ -174,15 +192,57 @@ fn unknown_name_cases() -> Vec<Case> {
             ERROR_CLUSTER_NODE_NOT_FOUND,
         ),
         case("POST", "/groups/nobody/online", Value::Null, 404, ERROR_GROUP_NOT_FOUND),
-        case("POST", "/groups/Web/move", json!({ "Node": "nobody" }), 404, ERROR_CLUSTER_NODE_NOT_FOUND),
-        case("PUT", "/groups/Web/owners", json!(["n1", "nobody"]), 404, ERROR_CLUSTER_NODE_NOT_FOUND),
+        case(
+            "POST",
+            "/groups/Web/move",
+            json!({ "Node": "nobody" }),
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
+        case(
+            "PUT",
+            "/groups/Web/owners",
+            json!(["n1", "nobody"]),
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
         case("POST", "/resources", new("nobody", "IP Address"), 404, ERROR_GROUP_NOT_FOUND),
-        case("POST", "/resources", new("Web", "nobody"), 404, ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND),
+        case(
+            "POST",
+            "/resources",
+            new("Web", "nobody"),
+            404,
+            ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND,
+        ),
         case("POST", "/resources/nobody/fail", Value::Null, 404, ERROR_RESOURCE_NOT_FOUND),
-        case("POST", "/resources/Web%20IP/group", json!({ "Group": "nobody" }), 404, ERROR_GROUP_NOT_FOUND),
-        case("PUT", "/resources/Web%20IP/owners/nobody", Value::Null, 404, ERROR_CLUSTER_NODE_NOT_FOUND),
-        case("PATCH", "/resources/nobody/parameters", json!({ "Address": "127.0.0.1" }), 404, ERROR_RESOURCE_NOT_FOUND),
-        case("POST", "/resources/nobody/control", json!({ "Code": 1 }), 404, ERROR_RESOURCE_NOT_FOUND),
+        case(
+            "POST",
+            "/resources/Web%20IP/group",
+            json!({ "Group": "nobody" }),
+            404,
+            ERROR_GROUP_NOT_FOUND,
+        ),
+        case(
+            "PUT",
+            "/resources/Web%20IP/owners/nobody",
+            Value::Null,
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
+        case(
+            "PATCH",
+            "/resources/nobody/parameters",
+            json!({ "Address": "127.0.0.1" }),
+            404,
+            ERROR_RESOURCE_NOT_FOUND,
+        ),
+        case(
+            "POST",
+            "/resources/nobody/control",
+            json!({ "Code": 1 }),
+            404,
+            ERROR_RESOURCE_NOT_FOUND,
+        ),
         case("GET", "/registry?key=Nothing%5CHere", Value::Null, 404, ERROR_FILE_NOT_FOUND),
         case("DELETE", "/registry?key=Test&value=nothing", Value::Null, 404, ERROR_FILE_NOT_FOUND),
         case("POST", "/no/such/route", json!({}), 404, ERROR_FILE_NOT_FOUND),
@@ -208,17 +268,53 @@ fn malformed_body_cases() -> Vec<Case> {
         case("POST", "/groups", json!({ "Name": 7 }), 400, ERROR_INVALID_PARAMETER),
         case("POST", "/groups", json!({ "Name": null }), 400, ERROR_INVALID_PARAMETER),
         case("POST", "/groups", json!({ "name": "A" }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/groups", json!({ "Name": "A", "Colour": "red" }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/groups", json!({ "Name": "A", "GroupType": 4_294_967_296_u64 }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/resources", json!({ "Name": "A", "Group": "Web" }), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "POST",
+            "/groups",
+            json!({ "Name": "A", "Colour": "red" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "POST",
+            "/groups",
+            json!({ "Name": "A", "GroupType": 4_294_967_296_u64 }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "POST",
+            "/resources",
+            json!({ "Name": "A", "Group": "Web" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("POST", "/nodes/n1/pause", json!({ "Drain": "yes" }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/nodes/n1/resume", json!({ "Failback": "Perhaps" }), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "POST",
+            "/nodes/n1/resume",
+            json!({ "Failback": "Perhaps" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("PUT", "/groups/Web/owners", json!([1, 2]), 400, ERROR_INVALID_PARAMETER),
         case("POST", "/groups/Web/online", json!({ "Node": ["n1"] }), 400, ERROR_INVALID_PARAMETER),
         case("POST", "/groups/Web/online?wait=soon", json!({}), 400, ERROR_INVALID_PARAMETER),
         case("POST", "/groups/Web/online?wait=601", json!({}), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/resources/Web%20Server/control", json!({ "Code": "one" }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/resources/Web%20Server/control", json!({ "Code": 1, "Input": "***" }), 400, ERROR_INVALID_DATA),
+        case(
+            "POST",
+            "/resources/Web%20Server/control",
+            json!({ "Code": "one" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "POST",
+            "/resources/Web%20Server/control",
+            json!({ "Code": 1, "Input": "***" }),
+            400,
+            ERROR_INVALID_DATA,
+        ),
         case("GET", "/events?limit=many", Value::Null, 400, ERROR_INVALID_PARAMETER),
         case("GET", "/events?after=yesterday", Value::Null, 400, ERROR_INVALID_PARAMETER),
         case("GET", "/cluster?colour=red", Value::Null, 400, ERROR_INVALID_PARAMETER),
@@ -246,11 +342,35 @@ fn size_limit_cases() -> Vec<Case> {
             400,
             ERROR_INVALID_NAME,
         ),
-        case("PUT", &format!("/registry?key={}", "k".repeat(256)), value("a", "b"), 400, ERROR_INVALID_PARAMETER),
-        case("PUT", &format!("/registry?key={deep}"), value("a", "b"), 400, ERROR_INVALID_PARAMETER),
-        case("PUT", "/registry?key=Test", value(&"n".repeat(16_384), "b"), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PUT",
+            &format!("/registry?key={}", "k".repeat(256)),
+            value("a", "b"),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "PUT",
+            &format!("/registry?key={deep}"),
+            value("a", "b"),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "PUT",
+            "/registry?key=Test",
+            value(&"n".repeat(16_384), "b"),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("PUT", "/registry?key=Test", value("a\u{7}", "b"), 400, ERROR_INVALID_NAME),
-        case("PUT", "/registry?key=Test", value("big", &"v".repeat(600_000)), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PUT",
+            "/registry?key=Test",
+            value("big", &"v".repeat(600_000)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
     ]
 }
 
@@ -260,9 +380,21 @@ fn property_cases() -> Vec<Case> {
     vec![
         case("PATCH", "/groups/Web", set("Colour", json!("red")), 400, ERROR_INVALID_PARAMETER),
         case("PATCH", "/groups/Web", set("Priority", json!(3001)), 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/groups/Web", set("Priority", json!("high")), 400, ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH),
+        case(
+            "PATCH",
+            "/groups/Web",
+            set("Priority", json!("high")),
+            400,
+            ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
+        ),
         case("PATCH", "/groups/Web", set("Priority", json!(-1)), 400, ERROR_INVALID_DATA),
-        case("PATCH", "/groups/Web", set("FailbackWindowStart", json!(24)), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PATCH",
+            "/groups/Web",
+            set("FailbackWindowStart", json!(24)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case(
             "PATCH",
             "/groups/Web",
@@ -285,9 +417,21 @@ fn property_cases() -> Vec<Case> {
             ERROR_INVALID_PARAMETER,
         ),
         case("PATCH", "/cluster", set("SameSubnetDelay", json!(10)), 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/cluster", set("SameSubnetThreshold", json!(2)), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PATCH",
+            "/cluster",
+            set("SameSubnetThreshold", json!(2)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("PATCH", "/nodes/n1", set("NodeWeight", json!(2)), 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/resources/Web%20IP", set("RestartAction", json!(9)), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PATCH",
+            "/resources/Web%20IP",
+            set("RestartAction", json!(9)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case(
             "PATCH",
             "/resource-types/IP%20Address",
@@ -302,8 +446,20 @@ fn property_cases() -> Vec<Case> {
             400,
             ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
         ),
-        case("PATCH", "/resources/Web%20IP/parameters", json!({ "ProbePort": 65_536 }), 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/resources/Web%20IP/parameters", json!({ "DhcpServer": "x" }), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PATCH",
+            "/resources/Web%20IP/parameters",
+            json!({ "ProbePort": 65_536 }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "PATCH",
+            "/resources/Web%20IP/parameters",
+            json!({ "DhcpServer": "x" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("PATCH", "/resources/Web%20IP/parameters", json!([]), 400, ERROR_INVALID_PARAMETER),
         // Invalid parameters refuse the whole creation; no resource is left behind.
         case(
@@ -349,7 +505,13 @@ fn dependency_cases() -> Vec<Case> {
             409,
             ERROR_DEPENDENCY_ALREADY_EXISTS,
         ),
-        case("DELETE", "/resources/Web%20IP/dependencies/Web%20Server", Value::Null, 404, ERROR_DEPENDENCY_NOT_FOUND),
+        case(
+            "DELETE",
+            "/resources/Web%20IP/dependencies/Web%20Server",
+            Value::Null,
+            404,
+            ERROR_DEPENDENCY_NOT_FOUND,
+        ),
     ];
     for bad in [
         "[Web IP",
@@ -416,10 +578,28 @@ fn registry_cases() -> Vec<Case> {
             400,
             ERROR_INVALID_DATA,
         ),
-        case("PUT", "/registry?key=Test", put(json!({ "Name": "a" })), 400, ERROR_INVALID_PARAMETER),
-        case("DELETE", "/registry?key=Test&tree=perhaps", Value::Null, 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PUT",
+            "/registry?key=Test",
+            put(json!({ "Name": "a" })),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "DELETE",
+            "/registry?key=Test&tree=perhaps",
+            Value::Null,
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("GET", "/registry?format=xml", Value::Null, 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/registry", batch(json!([{ "Command": "EXPLODE" }])), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "POST",
+            "/registry",
+            batch(json!([{ "Command": "EXPLODE" }])),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         // All or nothing: the first command alone could be carried out.
         case(
             "POST",
@@ -440,7 +620,13 @@ fn trace_and_fault_cases() -> Vec<Case> {
         case(method, &format!("/resources/Web%20IP/{rest}"), body, 400, ERROR_INVALID_PARAMETER)
     };
     let unknown = |method, rest: &str| {
-        case(method, &format!("/resources/nobody/{rest}"), Value::Null, 404, ERROR_RESOURCE_NOT_FOUND)
+        case(
+            method,
+            &format!("/resources/nobody/{rest}"),
+            Value::Null,
+            404,
+            ERROR_RESOURCE_NOT_FOUND,
+        )
     };
     let on_nobody = json!({ "EntryPoint": "IsAlive", "Fault": "Hang", "Nodes": ["n1", "nobody"] });
     vec![
@@ -465,8 +651,20 @@ fn lab_action_cases() -> Vec<Case> {
         case("POST", "/lab/nodes/n9/kill", json!({}), 404, ERROR_CLUSTER_NODE_NOT_FOUND),
         case("POST", "/lab/nodes/n1/explode", json!({}), 404, ERROR_FILE_NOT_FOUND),
         case("POST", "/lab/nodes/n1/start", json!({}), 409, ERROR_INVALID_STATE),
-        case("PUT", "/lab/links", json!({ "From": "n1", "To": "n1", "Cut": true }), 400, ERROR_INVALID_PARAMETER),
-        case("PUT", "/lab/links", json!({ "From": "n1", "To": "n9", "Cut": true }), 404, ERROR_CLUSTER_NODE_NOT_FOUND),
+        case(
+            "PUT",
+            "/lab/links",
+            json!({ "From": "n1", "To": "n1", "Cut": true }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "PUT",
+            "/lab/links",
+            json!({ "From": "n1", "To": "n9", "Cut": true }),
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
         case("PUT", "/lab/links", json!({ "From": "n1" }), 400, ERROR_INVALID_DATA),
         raw_case("PUT", "/lab/links", "{", 400, ERROR_INVALID_DATA),
     ]
@@ -494,7 +692,12 @@ fn check_cross_origin_requests(lab: &Lab) {
                 ("DELETE", "/api/v1/registry?key=Test&tree=true"),
                 ("GET", "/api/v1/cluster"),
             ] {
-                let response = client.send(method, path, None, &[credentials[0], credentials[1], (name, value)]);
+                let response = client.send(
+                    method,
+                    path,
+                    None,
+                    &[credentials[0], credentials[1], (name, value)],
+                );
                 assert_eq!(
                     (response.status, response.code()),
                     (403, Some(ERROR_ACCESS_DENIED)),
@@ -502,11 +705,21 @@ fn check_cross_origin_requests(lab: &Lab) {
                 );
             }
         }
-        let same_origin = client.send("GET", "/api/v1/cluster", None, &[credentials[0], ("origin", client.url())]);
-        assert_eq!(same_origin.status, 200, "a same-origin request is accepted: {}", same_origin.text);
+        let same_origin = client.send(
+            "GET",
+            "/api/v1/cluster",
+            None,
+            &[credentials[0], ("origin", client.url())],
+        );
+        assert_eq!(
+            same_origin.status, 200,
+            "a same-origin request is accepted: {}",
+            same_origin.text
+        );
     }
     let [cookie, key] = lab.open_dashboard();
-    let headers = [(cookie.0, cookie.1.as_str()), (key.0, &key.1), ("origin", "http://evil.example")];
+    let headers =
+        [(cookie.0, cookie.1.as_str()), (key.0, &key.1), ("origin", "http://evil.example")];
     let kill_response = lab.send("POST", "/api/v1/lab/nodes/n1/kill", None, &headers);
     assert_eq!(kill_response.status, 403, "{}", kill_response.text);
 }

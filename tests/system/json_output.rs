@@ -23,9 +23,14 @@ fn is_pascal_case(key: &str) -> bool {
 
 #[test]
 fn rest_schemas_use_pascal_case() {
-    let text = std::fs::read_to_string(artifacts::root().join("web-ui/openapi.json")).expect("the file is readable");
+    let text = std::fs::read_to_string(artifacts::root().join("web-ui/openapi.json"))
+        .expect("the file is readable");
     let mut fields = BTreeSet::new();
-    collect_keys(&serde_json::from_str(&text).expect("JSON"), |schema| &schema["properties"], &mut fields);
+    collect_keys(
+        &serde_json::from_str(&text).expect("JSON"),
+        |schema| &schema["properties"],
+        &mut fields,
+    );
 
     assert!(fields.contains("OwnerNode"));
     fields.retain(|field| !is_pascal_case(field));
@@ -63,7 +68,8 @@ fn commands_print_pascal_case() {
         let json = if output.stdout.is_empty() { &output.stderr } else { &output.stdout };
         let mut keys = BTreeSet::new();
         for value in serde_json::Deserializer::from_slice(json).into_iter() {
-            let value = value.unwrap_or_else(|_| panic!("{command:?}: {}", combined_output(&output)));
+            let value =
+                value.unwrap_or_else(|_| panic!("{command:?}: {}", combined_output(&output)));
             collect_keys(&value, |object| object, &mut keys);
         }
         // Some maps are keyed by the names of nodes.

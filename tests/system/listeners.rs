@@ -1,4 +1,5 @@
-//! Every port of a lab and its node under clients that never authenticate, and under a read-only client that takes what it can.
+//! Every port of a lab and its node under clients that never authenticate, and under a read-only
+//! client that takes what it can.
 
 use std::fs;
 use std::io::{ErrorKind, Read, Write};
@@ -15,7 +16,8 @@ use wolfden_tests::rest_client::WAIT_TIMEOUT;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, groups};
 
-/// More connections than any listener keeps without authentication, or for one kind of client that calls clusapi.
+/// More connections than any listener keeps without authentication, or for one kind of client that
+/// calls clusapi.
 const FLOOD: usize = 520;
 
 fn raise_open_file_limit() {
@@ -27,15 +29,22 @@ fn raise_open_file_limit() {
 /// Where the lab and its processes listen (`man 5 proc_net`).
 fn listening_addresses(lab: &Lab) -> Vec<SocketAddr> {
     const LISTEN: &str = "0A";
-    let descriptors =
-        lab.processes().into_iter().filter_map(|process| fs::read_dir(format!("/proc/{}/fd", process.id)).ok());
-    let files: Vec<_> = descriptors.flatten().flatten().filter_map(|entry| fs::read_link(entry.path()).ok()).collect();
+    let descriptors = lab
+        .processes()
+        .into_iter()
+        .filter_map(|process| fs::read_dir(format!("/proc/{}/fd", process.id)).ok());
+    let files: Vec<_> = descriptors
+        .flatten()
+        .flatten()
+        .filter_map(|entry| fs::read_link(entry.path()).ok())
+        .collect();
     let parse = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let (host, port) = fields[1].split_once(':')?;
         let host = Ipv4Addr::from(u32::from_str_radix(host, 16).ok()?.to_ne_bytes());
         let is_ours = files.contains(&format!("socket:[{}]", fields[9]).into());
-        (fields[3] == LISTEN && is_ours).then_some(SocketAddr::from((host, u16::from_str_radix(port, 16).ok()?)))
+        (fields[3] == LISTEN && is_ours)
+            .then_some(SocketAddr::from((host, u16::from_str_radix(port, 16).ok()?)))
     };
     fs::read_to_string("/proc/net/tcp").expect("this is Linux").lines().filter_map(parse).collect()
 }
@@ -47,17 +56,22 @@ fn connect(address: SocketAddr) -> TcpStream {
 }
 
 fn wait_until_closed(mut streams: Vec<TcpStream>) {
-    streams.iter().for_each(|stream| stream.set_nonblocking(true).expect("the socket option can be set"));
+    streams
+        .iter()
+        .for_each(|stream| stream.set_nonblocking(true).expect("the socket option can be set"));
     eventually(
         || "the server closes the connections".into(),
         || {
-            streams.retain(|stream| stream.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock));
+            streams.retain(|stream| {
+                stream.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+            });
             streams.is_empty()
         },
     );
 }
 
-/// An AUTH3 PDU with an NTLM AUTHENTICATE_MESSAGE (MS-NLMP 2.2.1.3) of this user, whose response is wrong.
+/// An AUTH3 PDU with an NTLM AUTHENTICATE_MESSAGE (MS-NLMP 2.2.1.3) of this user, whose response is
+/// wrong.
 fn failed_logon(user: &str) -> Vec<u8> {
     const PAYLOAD: u8 = 64;
     const RESPONSE_BYTES: u8 = 64;
@@ -67,10 +81,16 @@ fn failed_logon(user: &str) -> Vec<u8> {
     let user = field(u8::try_from(name.len()).expect("a short name"), PAYLOAD + RESPONSE_BYTES);
     let fields = [none, response, none, user, none, none].concat();
     let extended_session_security = 0x0008_0000u32.to_le_bytes();
-    let message =
-        [&b"NTLMSSP\0\x03\0\0\0"[..], &fields, &extended_session_security, &[1; RESPONSE_BYTES as usize], &name]
-            .concat();
-    let lengths = [16 + message.len(), message.len()].map(|length| (length as u16).to_le_bytes()).concat();
+    let message = [
+        &b"NTLMSSP\0\x03\0\0\0"[..],
+        &fields,
+        &extended_session_security,
+        &[1; RESPONSE_BYTES as usize],
+        &name,
+    ]
+    .concat();
+    let lengths =
+        [16 + message.len(), message.len()].map(|length| (length as u16).to_le_bytes()).concat();
     [&[5, 0, 16, 3, 0x10, 0, 0, 0][..], &lengths, &[1, 0, 0, 0], &message].concat()
 }
 
@@ -81,8 +101,17 @@ fn silent_connections_lock_nobody_out_and_are_closed_at_every_port() {
     let test_dir = TestDir::new();
     let errors = test_dir.path().join("stderr");
     let mut command = Command::new(artifacts::cluster());
-    command.args(["up", "--port=0", "--nodes=1", "--cmrp=127.0.0.1:0", "--cmrp-mapper=127.0.0.1:0", "--dir"]);
-    command.arg(test_dir.lab_dir()).stderr(fs::File::create(&errors).expect("the file can be created"));
+    command.args([
+        "up",
+        "--port=0",
+        "--nodes=1",
+        "--cmrp=127.0.0.1:0",
+        "--cmrp-mapper=127.0.0.1:0",
+        "--dir",
+    ]);
+    command
+        .arg(test_dir.lab_dir())
+        .stderr(fs::File::create(&errors).expect("the file can be created"));
     let lab = Lab::start(&test_dir, command);
     lab.wait_for_state("/groups/Cluster%20Group", "Online");
     let cmrp = lab.cmrp_address();
@@ -94,8 +123,13 @@ fn silent_connections_lock_nobody_out_and_are_closed_at_every_port() {
     assert!(output().contains("'x forged [2J'"), "{}", output());
 
     let addresses = listening_addresses(&lab);
-    assert!(addresses.len() >= 5, "the lab's REST, MS-CMRP and mapper, the node's REST and node port: {addresses:?}");
-    let flood = addresses.iter().flat_map(|address| (0..FLOOD).filter_map(move |_| TcpStream::connect(address).ok()));
+    assert!(
+        addresses.len() >= 5,
+        "the lab's REST, MS-CMRP and mapper, the node's REST and node port: {addresses:?}"
+    );
+    let flood = addresses
+        .iter()
+        .flat_map(|address| (0..FLOOD).filter_map(move |_| TcpStream::connect(address).ok()));
     let silent: Vec<TcpStream> = flood.collect();
     assert!(silent.len() >= 5 * FLOOD);
 
@@ -107,8 +141,11 @@ fn silent_connections_lock_nobody_out_and_are_closed_at_every_port() {
         &format!("admin%{}", lab.token()),
         &format!("ncacn_ip_tcp:{}[{},ntlm,seal]", cmrp.ip(), cmrp.port()),
     ]);
-    let answer =
-        client.arg("rpc.clusapi.cluster.GetClusterName").current_dir(test_dir.path()).output().expect("it starts");
+    let answer = client
+        .arg("rpc.clusapi.cluster.GetClusterName")
+        .current_dir(test_dir.path())
+        .output()
+        .expect("it starts");
     assert!(answer.status.success(), "{}", combined_output(&answer));
     wait_until_closed(silent);
     lab.shutdown();
@@ -119,7 +156,8 @@ fn upgrade(address: SocketAddr, token: &str) -> Result<TcpStream, String> {
     let mut stream = connect(address);
     let (path, protocol) = (rpc::PATH, rpc::UPGRADE);
     let request = format!(
-        "GET {path} HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {token}\r\nconnection: upgrade\r\nupgrade: {protocol}\r\n\r\n"
+        "GET {path} HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {token}\r\n\
+         connection: upgrade\r\nupgrade: {protocol}\r\n\r\n"
     );
     stream.write_all(request.as_bytes()).expect("sent");
     let mut head = String::new();
@@ -144,10 +182,18 @@ fn reader_cannot_take_the_connections_of_resource_libraries_nor_keep_its_own() {
 
     let held: Vec<TcpStream> = (0..FLOOD).map_while(|_| upgrade(address, &token).ok()).collect();
     let refusal = upgrade(address, &token).expect_err("a reader's connections are limited");
-    assert!(!held.is_empty() && refusal.starts_with("HTTP/1.1 503"), "{} connections, then {refusal}", held.len());
+    assert!(
+        !held.is_empty() && refusal.starts_with("HTTP/1.1 503"),
+        "{} connections, then {refusal}",
+        held.len()
+    );
     let bearer = format!("Bearer {token}");
     let through_lab = lab.send("GET", "/api/v1/groups", None, &[("authorization", &bearer)]);
-    assert_eq!(through_lab.status, 503, "the lab does not lend it the owner's connections: {}", through_lab.text);
+    assert_eq!(
+        through_lab.status, 503,
+        "the lab does not lend it the owner's connections: {}",
+        through_lab.text
+    );
 
     Session::open(node.url(), None).expect("the owner's OpenCluster succeeds");
     groups::create(&node, "Web");

@@ -1,4 +1,5 @@
-//! The whole system from outside: processes, libraries, faults, the browser. One program, so that it is linked once.
+//! The whole system from outside: processes, libraries, faults, the browser. One program, so that
+//! it is linked once.
 // No sleeps: see clippy.toml.
 #![deny(clippy::disallowed_methods)]
 

@@ -18,7 +18,11 @@ fn promtool_accepts_the_metrics() {
     let path = test_dir.path().join("metrics.txt");
     fs::write(&path, scrape.text).expect("the file can be written");
     let input = File::open(&path).expect("it was just written");
-    let output = Command::new("promtool").args(["check", "metrics"]).stdin(input).output().expect("promtool starts");
+    let output = Command::new("promtool")
+        .args(["check", "metrics"])
+        .stdin(input)
+        .output()
+        .expect("promtool starts");
     assert!(output.status.success(), "{output:?}");
     lab.shutdown();
 }

@@ -1,6 +1,8 @@
-//! Computers that differ from a Linux desktop: containers, proxies, hardened mounts, and an imitation of macOS.
+//! Computers that differ from a Linux desktop: containers, proxies, hardened mounts, and an
+//! imitation of macOS.
 //!
-//! Each test is a script in its own network, mount and process namespaces, so it can name any address.
+//! Each test is a script in its own network, mount and process namespaces, so it can name any
+//! address.
 
 use std::process::Command;
 
@@ -64,12 +66,27 @@ cluster down
 pub(crate) fn run(parts: &[&str]) {
     let test_dir = TestDir::new();
     let mut command = Command::new("unshare");
-    command.args(["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c"]);
+    command.args([
+        "--net",
+        "--mount",
+        "--pid",
+        "--fork",
+        "--kill-child",
+        "--mount-proc",
+        "bash",
+        "-c",
+    ]);
     // The final command keeps the shell alive as process 1.
     command.arg(format!("{PRELUDE}{}\ntrue", parts.join("\n"))).current_dir(test_dir.path());
-    command.env("PATH", format!("{}:{}", artifacts::build_dir().display(), std::env::var("PATH").unwrap()));
+    command.env(
+        "PATH",
+        format!("{}:{}", artifacts::build_dir().display(), std::env::var("PATH").unwrap()),
+    );
     command.env("BUILT", artifacts::build_dir()).env("SOURCE", artifacts::root());
-    let output = command.env("XDG_STATE_HOME", test_dir.state_dir()).output().expect("unshare can be started");
+    let output = command
+        .env("XDG_STATE_HOME", test_dir.state_dir())
+        .output()
+        .expect("unshare can be started");
     assert!(output.status.success(), "{}", combined_output(&output));
 }
 

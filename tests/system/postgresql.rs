@@ -1,5 +1,6 @@
-//! PostgreSQL (`examples/postgresql-resource`) under kills, freezes and partitions: no acknowledged row is lost, and there are
-//! never two servers. The type removes PostgreSQL's own lock file, so it is the cluster that keeps a second one out.
+//! PostgreSQL (`examples/postgresql-resource`) under kills, freezes and partitions: no acknowledged
+//! row is lost, and there are never two servers. The type removes PostgreSQL's own lock file, so it
+//! is the cluster that keeps a second one out.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -41,49 +42,88 @@ enum Fault {
     Move,
 }
 
-const FAULTS: [Fault; 5] =
-    [Fault::Kill, Fault::Freeze, Fault::FreezeServiceAndMonitors, Fault::Partition, Fault::CutStorage];
+const FAULTS: [Fault; 5] = [
+    Fault::Kill,
+    Fault::Freeze,
+    Fault::FreezeServiceAndMonitors,
+    Fault::Partition,
+    Fault::CutStorage,
+];
 
 #[requires(postgresql)]
 #[test]
 fn no_acknowledged_row_is_lost_and_no_second_server_runs() {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let bin = versions.map(|version| version.path().join("bin")).find(|bin| bin.join("postgres").exists());
+    let bin = versions
+        .map(|version| version.path().join("bin"))
+        .find(|bin| bin.join("postgres").exists());
     let bin = bin.expect("PostgreSQL is installed");
     let test_dir = TestDir::new();
     make_world_readable(test_dir.path());
     let lab = Lab::up(&test_dir, 3);
     let psql = Psql { program: bin.join("psql"), port: create_role(&lab) };
-    let account =
-        psql.query("create table inserted (id bigint primary key); copy inserted from program 'id -u'; table inserted");
+    let account = psql.query(
+        "create table inserted (id bigint primary key); copy inserted from program 'id -u'; table \
+         inserted",
+    );
     assert_ne!(account.trim(), "0", "the server runs as root");
     psql.query("truncate inserted");
 
-    let data = test_dir.shared_dir().join("disks/database/pgdata").canonicalize().expect("the data is on the disk");
+    let data = test_dir
+        .shared_dir()
+        .join("disks/database/pgdata")
+        .canonicalize()
+        .expect("the data is on the disk");
     let workload = Workload::start(&psql, data.clone());
-    let rounds = std::env::var("WOLFDEN_POSTGRESQL_ROUNDS").map_or(1, |text| text.parse().expect("a number"));
+    let rounds = std::env::var("WOLFDEN_POSTGRESQL_ROUNDS")
+        .map_or(1, |text| text.parse().expect("a number"));
     workload.wait_for_more_rows(|| "the first rows".into());
     for fault in FAULTS.repeat(rounds) {
         inject(fault, &lab, &test_dir, &workload);
     }
-    // Shows that an overlap is noticed: this process looks like one of the old server's that outlives the move.
-    let mut decoy = Command::new("cat").current_dir(&data).stdin(Stdio::piped()).spawn().expect("cat starts");
+    // Shows that an overlap is noticed: this process looks like one of the old server's that
+    // outlives the move.
+    let mut decoy =
+        Command::new("cat").current_dir(&data).stdin(Stdio::piped()).spawn().expect("cat starts");
     inject(Fault::Move, &lab, &test_dir, &workload);
     let Observed { acknowledged, servers, overlaps } = workload.finish();
     decoy.wait().expect("it ends with its input");
 
-    let survivors: BTreeSet<u32> = overlaps.iter().map(|(_, earlier)| earlier.id.unsigned_abs()).collect();
-    assert_eq!(survivors, BTreeSet::from([decoy.id()]), "processes of two servers at once: {overlaps:?}");
+    let survivors: BTreeSet<u32> =
+        overlaps.iter().map(|(_, earlier)| earlier.id.unsigned_abs()).collect();
+    assert_eq!(
+        survivors,
+        BTreeSet::from([decoy.id()]),
+        "processes of two servers at once: {overlaps:?}"
+    );
     // On one computer PostgreSQL also notices an earlier server, and exits too quickly to be seen.
-    let logs = NODES.map(|node| fs::read_to_string(test_dir.lab_dir().join(node).join("log/cluster.log")));
+    let logs =
+        NODES.map(|node| fs::read_to_string(test_dir.lab_dir().join(node).join("log/cluster.log")));
     let logs = logs.map(|log| log.expect("each node has a log")).concat();
-    assert!(logs.contains("database system is ready to accept connections"), "the server's output is in the log");
-    assert!(!logs.contains("pre-existing shared memory block"), "a server was started beside another");
-    assert!(!logs.contains("of the former owner still used the disk"), "a server outlived its node's lease");
-    assert!(servers.len() >= FAULTS.len() * rounds + 2, "each fault starts a server, but only {servers:?} were seen");
-    let stored: BTreeSet<u64> = psql.query("table inserted").lines().map(|id| id.parse().expect("a number")).collect();
+    assert!(
+        logs.contains("database system is ready to accept connections"),
+        "the server's output is in the log"
+    );
+    assert!(
+        !logs.contains("pre-existing shared memory block"),
+        "a server was started beside another"
+    );
+    assert!(
+        !logs.contains("of the former owner still used the disk"),
+        "a server outlived its node's lease"
+    );
+    assert!(
+        servers.len() >= FAULTS.len() * rounds + 2,
+        "each fault starts a server, but only {servers:?} were seen"
+    );
+    let stored: BTreeSet<u64> =
+        psql.query("table inserted").lines().map(|id| id.parse().expect("a number")).collect();
     assert_eq!(&acknowledged - &stored, BTreeSet::new(), "acknowledged rows are lost");
-    report_metric(&format!("PostgreSQL: {} rows acknowledged by {} servers", acknowledged.len(), servers.len()));
+    report_metric(&format!(
+        "PostgreSQL: {} rows acknowledged by {} servers",
+        acknowledged.len(),
+        servers.len()
+    ));
     lab.shutdown();
 }
 
@@ -99,22 +139,32 @@ fn create_role(lab: &Lab) -> u16 {
     lab.request_ok("POST", "/resource-types/PostgreSQL", registration);
     groups::create(lab, "Database");
     groups::set_properties(lab, "/groups/Database", json!({ "FailoverThreshold": 10_000 }));
-    let mut server =
-        json!({ "Port": port, "InitialPassword": PASSWORD, "ProbeTimeout": 20, "Settings": ["shared_buffers=8MB"] });
+    let mut server = json!({ "Port": port, "InitialPassword": PASSWORD, "ProbeTimeout": 20, "Settings": ["shared_buffers=8MB"] });
     if !rustix::process::geteuid().is_root() {
-        server["Account"] = combined_output(&Command::new("id").arg("-un").output().expect("id starts")).trim().into();
+        server["Account"] =
+            combined_output(&Command::new("id").arg("-un").output().expect("id starts"))
+                .trim()
+                .into();
     }
-    let create = |name, kind, parameters| groups::create_resource(lab, "Database", name, kind, parameters);
-    create("Disk", "Physical Disk", json!({ "DiskPath": "database", "ArbitrationIntervalMs": 700 }));
+    let create =
+        |name, kind, parameters| groups::create_resource(lab, "Database", name, kind, parameters);
+    create(
+        "Disk",
+        "Physical Disk",
+        json!({ "DiskPath": "database", "ArbitrationIntervalMs": 700 }),
+    );
     create("IP", "IP Address", json!({ "Address": ADDRESS }));
     create("Server", "PostgreSQL", server);
     groups::set_dependencies(lab, "Server", "[Disk] and [IP]");
     lab.request_ok("POST", "/groups/Database/online", json!({}));
-    lab.wait_until_timeout(Duration::from_secs(180), "/groups/Database", |group| group["State"] == "Online");
+    lab.wait_until_timeout(Duration::from_secs(180), "/groups/Database", |group| {
+        group["State"] == "Online"
+    });
     port
 }
 
-/// Injects a fault, waits until another node takes rows, repairs it, and waits until the role still does.
+/// Injects a fault, waits until another node takes rows, repairs it, and waits until the role still
+/// does.
 fn inject(fault: Fault, lab: &Lab, test_dir: &TestDir, workload: &Workload) {
     lab.wait_for_state("/groups/Database", "Online");
     let owner = groups::owner(lab, "Database");
@@ -124,13 +174,25 @@ fn inject(fault: Fault, lab: &Lab, test_dir: &TestDir, workload: &Workload) {
     match fault {
         Fault::Kill => lab.node_action(&owner, "kill"),
         Fault::Freeze => lab.node_action(&owner, "freeze"),
-        Fault::FreezeServiceAndMonitors => frozen = lab::freeze_service_and_monitors(test_dir, &owner),
-        Fault::Partition => _ = lab.request_ok("PUT", "/lab/partition", json!({ "Sides": [[&owner], others] })),
-        Fault::CutStorage => _ = lab.request_ok("PUT", "/lab/storage", json!({ "Node": owner, "Cut": true })),
-        Fault::Move => _ = lab.request_ok("POST", "/groups/Database/move", json!({ "Node": others[0] })),
+        Fault::FreezeServiceAndMonitors => {
+            frozen = lab::freeze_service_and_monitors(test_dir, &owner)
+        }
+        Fault::Partition => {
+            _ = lab.request_ok("PUT", "/lab/partition", json!({ "Sides": [[&owner], others] }))
+        }
+        Fault::CutStorage => {
+            _ = lab.request_ok("PUT", "/lab/storage", json!({ "Node": owner, "Cut": true }))
+        }
+        Fault::Move => {
+            _ = lab.request_ok("POST", "/groups/Database/move", json!({ "Node": others[0] }))
+        }
     }
-    observer.wait_until("/groups/Database", |group| group["State"] == "Online" && group["OwnerNode"] != owner.as_str());
-    workload.wait_for_more_rows(|| format!("rows after {fault:?} of {owner}{}", observer.diagnostics()));
+    observer.wait_until("/groups/Database", |group| {
+        group["State"] == "Online" && group["OwnerNode"] != owner.as_str()
+    });
+    workload.wait_for_more_rows(|| {
+        format!("rows after {fault:?} of {owner}{}", observer.diagnostics())
+    });
     match fault {
         Fault::Kill => lab.restart_node(&owner),
         Fault::Freeze => lab.node_action(&owner, "thaw"),
@@ -139,7 +201,9 @@ fn inject(fault: Fault, lab: &Lab, test_dir: &TestDir, workload: &Workload) {
         Fault::Move => {}
     }
     observer.wait_for_nodes(&NODES, "Up");
-    workload.wait_for_more_rows(|| format!("rows after the end of {fault:?} of {owner}{}", observer.diagnostics()));
+    workload.wait_for_more_rows(|| {
+        format!("rows after the end of {fault:?} of {owner}{}", observer.diagnostics())
+    });
 }
 
 /// PostgreSQL's client, which knows nothing of the cluster.
@@ -152,7 +216,17 @@ struct Psql {
 impl Psql {
     fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
-        command.args(["-XqAt", "-v", "ON_ERROR_STOP=1", "-U", "postgres", "-h", ADDRESS, "-p", &self.port.to_string()]);
+        command.args([
+            "-XqAt",
+            "-v",
+            "ON_ERROR_STOP=1",
+            "-U",
+            "postgres",
+            "-h",
+            ADDRESS,
+            "-p",
+            &self.port.to_string(),
+        ]);
         command.env("PGPASSWORD", PASSWORD).env("PGCONNECT_TIMEOUT", "30");
         command
     }
@@ -199,9 +273,15 @@ impl Workload {
                 }
             })
         };
-        let mut threads = vec![repeat(SAMPLE_INTERVAL, Box::new(move |shared: &Shared| shared.sample_servers(&data)))];
+        let mut threads = vec![repeat(
+            SAMPLE_INTERVAL,
+            Box::new(move |shared: &Shared| shared.sample_servers(&data)),
+        )];
         for psql in vec![psql.clone(); CLIENTS] {
-            threads.push(repeat(RECONNECT_INTERVAL, Box::new(move |shared: &Shared| shared.insert_rows(&psql))));
+            threads.push(repeat(
+                RECONNECT_INTERVAL,
+                Box::new(move |shared: &Shared| shared.insert_rows(&psql)),
+            ));
         }
         Workload { shared, threads }
     }
@@ -230,12 +310,19 @@ impl Shared {
         self.observed.lock().expect("no panic")
     }
 
-    /// Inserts rows until the connection ends. psql prints a result only when its transaction has been committed.
+    /// Inserts rows until the connection ends. psql prints a result only when its transaction has
+    /// been committed.
     fn insert_rows(&self, psql: &Psql) {
-        let client = psql.command().stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
+        let client = psql
+            .command()
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn();
         let mut client = client.expect("psql starts");
         let mut input = client.stdin.take().expect("the stream is piped");
-        let mut results = BufReader::new(client.stdout.take().expect("the stream is piped")).lines();
+        let mut results =
+            BufReader::new(client.stdout.take().expect("the stream is piped")).lines();
         while !self.is_done.load(Ordering::SeqCst) {
             let id = self.next_id.fetch_add(1, Ordering::SeqCst);
             let sent = writeln!(input, "insert into inserted values ({id}) returning id;");
@@ -249,19 +336,22 @@ impl Shared {
         client.wait().expect("psql ends");
     }
 
-    /// A server's processes work in its data directory, and all are younger than its main process. So an older process
-    /// there belongs to another server.
+    /// A server's processes work in its data directory, and all are younger than its main process.
+    /// So an older process there belongs to another server.
     fn sample_servers(&self, data: &Path) {
         let start = |process: &Process| process.start_time.parse::<u64>().expect("a number");
         let found = processes_in(data);
         let is_main = |process: &&Process| {
-            let parent = status_field(process, "PPid").and_then(|parent| Process::find(parent.parse().ok()?));
+            let parent = status_field(process, "PPid")
+                .and_then(|parent| Process::find(parent.parse().ok()?));
             // A child has the same command line until it has set its title.
-            let is_server = |process: &Process| process.args.get(1).is_some_and(|first| first == "-D");
+            let is_server =
+                |process: &Process| process.args.get(1).is_some_and(|first| first == "-D");
             is_server(process) && parent.is_some_and(|parent| !is_server(&parent))
         };
         for server in found.iter().filter(is_main) {
-            let earlier = found.iter().filter(|other| start(other) < start(server) && can_run_again(other));
+            let earlier =
+                found.iter().filter(|other| start(other) < start(server) && can_run_again(other));
             self.observed().overlaps.extend(earlier.map(|other| (server.clone(), other.clone())));
             self.observed().servers.insert(server.clone());
         }
@@ -270,18 +360,23 @@ impl Shared {
 
 /// The processes whose working directory is this one.
 fn processes_in(folder: &Path) -> Vec<Process> {
-    let is_in_folder = |id: &i32| fs::read_link(format!("/proc/{id}/cwd")).is_ok_and(|path| path == folder);
+    let is_in_folder =
+        |id: &i32| fs::read_link(format!("/proc/{id}/cwd")).is_ok_and(|path| path == folder);
     processes::ids().filter(is_in_folder).filter_map(Process::find).collect()
 }
 
-/// A process that is frozen can; one that has been sent SIGKILL cannot, even if it has not exited yet.
+/// A process that is frozen can; one that has been sent SIGKILL cannot, even if it has not exited
+/// yet.
 fn can_run_again(process: &Process) -> bool {
     const SIGKILL_BIT: u64 = 1 << 8;
-    let pending = status_field(process, "ShdPnd").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
+    let pending =
+        status_field(process, "ShdPnd").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
     pending.is_some_and(|mask| mask & SIGKILL_BIT == 0) && process.is_alive()
 }
 
 fn status_field(process: &Process, name: &str) -> Option<String> {
     let status = fs::read_to_string(format!("/proc/{}/status", process.id)).ok()?;
-    status.lines().find_map(|line| Some(line.strip_prefix(name)?.strip_prefix(':')?.trim().to_owned()))
+    status
+        .lines()
+        .find_map(|line| Some(line.strip_prefix(name)?.strip_prefix(':')?.trim().to_owned()))
 }

@@ -1,4 +1,5 @@
-//! The PowerShell modules of `cluster-svc/powershell`. The checks are the scripts of `tests/fixtures/powershell`.
+//! The PowerShell modules of `cluster-svc/powershell`. The checks are the scripts of
+//! `tests/fixtures/powershell`.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -12,7 +13,8 @@ use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::{self, combined_output};
 use wolfden_tests::test_dir::TestDir;
 
-/// Runs its arguments where no computer can be restarted: without privileges outside, and without a way to reach init.
+/// Runs its arguments where no computer can be restarted: without privileges outside, and without a
+/// way to reach init.
 const SANDBOX: [&str; 10] = [
     "unshare",
     "--map-root-user",
@@ -41,7 +43,8 @@ impl Shell {
         let words = [wrapper, &["pwsh", "-NoProfile", "-NonInteractive", "-File"]].concat();
         let program = artifacts::cluster();
         let folders = [self.0.path().join("bin"), program.parent().expect("a folder").to_owned()];
-        let path = std::env::join_paths(folders.into_iter().chain(std::env::split_paths(&search_path())));
+        let path =
+            std::env::join_paths(folders.into_iter().chain(std::env::split_paths(&search_path())));
         let output = Command::new(words[0])
             .args(&words[1..])
             .arg(script)
@@ -65,11 +68,16 @@ impl Shell {
     }
 
     fn check(&self, wrapper: &[&str], fixture: &str, arguments: &[&Path]) {
-        let output = self.run(wrapper, &artifacts::root().join("tests/fixtures/powershell").join(fixture), arguments);
+        let output = self.run(
+            wrapper,
+            &artifacts::root().join("tests/fixtures/powershell").join(fixture),
+            arguments,
+        );
         assert!(output.lines().any(|line| line == "0 checks failed"), "{output}");
     }
 
-    /// Starts `cluster up` or `cluster demo` with the times of Windows, with which a busy machine loses no node.
+    /// Starts `cluster up` or `cluster demo` with the times of Windows, with which a busy machine
+    /// loses no node.
     fn start_lab(&self, verb: &str) -> Lab {
         let mut command = Command::new(artifacts::cluster());
         command.args([verb, "--port", "0", "--timing", "real", "--dir"]).arg(self.0.lab_dir());
@@ -96,10 +104,11 @@ impl Drop for Shell {
     }
 }
 
-/// Creates a test's `XDG_CACHE_HOME`. The tests share the compiled module, but not the caches of pwsh, which two
-/// processes must not write at once.
+/// Creates a test's `XDG_CACHE_HOME`. The tests share the compiled module, but not the caches of
+/// pwsh, which two processes must not write at once.
 pub(crate) fn create_cache(test_dir: &TestDir) -> PathBuf {
-    let (shared, cache) = (Path::new(env!("CARGO_TARGET_TMPDIR")).join("powershell"), test_dir.path().join("cache"));
+    let (shared, cache) =
+        (Path::new(env!("CARGO_TARGET_TMPDIR")).join("powershell"), test_dir.path().join("cache"));
     for folder in [&shared, &cache] {
         fs::create_dir_all(folder).expect("the folder can be created");
     }
@@ -115,8 +124,10 @@ fn search_path() -> std::ffi::OsString {
 #[test]
 fn no_parameter_is_ignored_and_the_page_of_cmdlets_is_current() {
     let shell = Shell::new();
-    let (made, committed) =
-        (shell.0.path().join("page.md"), artifacts::root().join("docs/reference/powershell-cmdlets.md"));
+    let (made, committed) = (
+        shell.0.path().join("page.md"),
+        artifacts::root().join("docs/reference/powershell-cmdlets.md"),
+    );
     shell.check(&[], "Definitions.ps1", &[&made]);
     let text = fs::read_to_string(made).expect("the script writes the page");
     if std::env::var_os("UPDATE_EXPECT").is_some() {
@@ -125,7 +136,8 @@ fn no_parameter_is_ignored_and_the_page_of_cmdlets_is_current() {
     let is_current = fs::read_to_string(committed).is_ok_and(|page| page == text);
     assert!(
         is_current,
-        "docs/reference/powershell-cmdlets.md is stale: run this test with UPDATE_EXPECT=1, and commit it"
+        "docs/reference/powershell-cmdlets.md is stale: run this test with UPDATE_EXPECT=1, and \
+         commit it"
     );
 }
 
@@ -198,11 +210,16 @@ fn cmdlets_administer_nodes_outside_a_lab() {
 fn commands_of_the_guide_work() {
     let shell = Shell::new();
     let lab = shell.start_lab("demo");
-    let page = fs::read_to_string(artifacts::root().join("docs/guides/powershell.md")).expect("the guide");
-    let lines = page.split("```").filter_map(|block| block.strip_prefix("powershell\n")).flat_map(str::lines);
+    let page =
+        fs::read_to_string(artifacts::root().join("docs/guides/powershell.md")).expect("the guide");
+    let lines = page
+        .split("```")
+        .filter_map(|block| block.strip_prefix("powershell\n"))
+        .flat_map(str::lines);
     // Each line is formatted by itself, as at a prompt.
     let commands: Vec<String> = lines.map(|line| format!(". {{ {line} }} | Out-Host")).collect();
-    let script = shell.write("guide.ps1", &format!("$ErrorActionPreference = 'Stop'\n{}\n", commands.join("\n")));
+    let script = shell
+        .write("guide.ps1", &format!("$ErrorActionPreference = 'Stop'\n{}\n", commands.join("\n")));
     let output = shell.run(&[], &script, &[]);
     let is_row = |line: &str| line.split_whitespace().eq(["Web", "n2", "Online"]);
     assert!(output.lines().any(is_row), "{output}");

@@ -1,5 +1,5 @@
-//! The quorum scenarios and some conformance cases reach the same verdict in virtual time and with real processes, and leave nothing behind
-//! however they end.
+//! The quorum scenarios and some conformance cases reach the same verdict in virtual time and with
+//! real processes, and leave nothing behind however they end.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long an interrupted scenario may take to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The TMPDIR for scenarios. Every process that they start has it in its command line or environment.
+/// The TMPDIR for scenarios. Every process that they start has it in its command line or
+/// environment.
 fn scenario_tmp_dir(test_dir: &TestDir) -> PathBuf {
     let tmp_dir = test_dir.path().canonicalize().expect("the path exists").join("scenarios");
     fs::create_dir_all(&tmp_dir).expect("the folder can be created");
@@ -53,9 +54,16 @@ fn run_scenario(test_dir: &TestDir, args: &[&str]) -> (Option<i32>, String) {
 /// Asserts that no process or directory is left.
 fn assert_nothing_left(test_dir: &TestDir) {
     let tmp_dir = scenario_tmp_dir(test_dir);
-    assert_eq!(processes::referencing(&tmp_dir.display().to_string()), [], "processes are left behind");
-    let leftovers: Vec<_> =
-        fs::read_dir(&tmp_dir).expect("the folder is readable").flatten().map(|entry| entry.path()).collect();
+    assert_eq!(
+        processes::referencing(&tmp_dir.display().to_string()),
+        [],
+        "processes are left behind"
+    );
+    let leftovers: Vec<_> = fs::read_dir(&tmp_dir)
+        .expect("the folder is readable")
+        .flatten()
+        .map(|entry| entry.path())
+        .collect();
     assert!(leftovers.is_empty(), "left behind: {leftovers:?}");
 }
 
@@ -70,13 +78,15 @@ fn quorum_scenario_dir() -> PathBuf {
     artifacts::root().join("examples/scenarios/quorum")
 }
 
-/// Runs a scenario without its expected log, which holds only in virtual time. Returns the exit code and the report.
+/// Runs a scenario without its expected log, which holds only in virtual time. Returns the exit
+/// code and the report.
 fn run_for_verdict(test_dir: &TestDir, file: &Path, real: bool) -> (Option<i32>, Value) {
     let text = fs::read_to_string(file).expect("a readable file");
     let file = write_scenario(test_dir, text.split("\n---\n").next().unwrap_or_default());
     let args = [&[file.as_str(), "--json"][..], if real { &["--real"] } else { &[] }].concat();
     let (code, out) = run_scenario(test_dir, &args);
-    let line = out.lines().find(|line| line.starts_with('{')).unwrap_or_else(|| panic!("{file}: {out}"));
+    let line =
+        out.lines().find(|line| line.starts_with('{')).unwrap_or_else(|| panic!("{file}: {out}"));
     (code, serde_json::from_str(line).expect("JSON"))
 }
 
@@ -86,9 +96,17 @@ fn assert_passes_in_both_modes(folder: &Path, name: &str) {
     let file = folder.join(format!("{name}.scenario"));
     let (in_virtual_time, started_at) = (run_for_verdict(&test_dir, &file, false), Instant::now());
     let with_processes = run_for_verdict(&test_dir, &file, true);
-    report_metric(&format!("scenario {name} with real processes: {} ms", started_at.elapsed().as_millis()));
+    report_metric(&format!(
+        "scenario {name} with real processes: {} ms",
+        started_at.elapsed().as_millis()
+    ));
     for (code, report) in [in_virtual_time, with_processes] {
-        assert!(code == Some(0) && report["Verdict"] == "passed", "{}: {}", report["Stage"], report["Failures"]);
+        assert!(
+            code == Some(0) && report["Verdict"] == "passed",
+            "{}: {}",
+            report["Stage"],
+            report["Failures"]
+        );
     }
     assert_nothing_left(&test_dir);
 }
@@ -127,22 +145,34 @@ quorum_scenario_tests! {
 
 #[test]
 fn cloud_witness_passes_simulated_and_real() {
-    assert_passes_in_both_modes(&artifacts::root().join("examples/scenarios"), "witness-in-the-cloud");
+    assert_passes_in_both_modes(
+        &artifacts::root().join("examples/scenarios"),
+        "witness-in-the-cloud",
+    );
 }
 
 #[test]
 fn witness_falls_with_its_site_simulated_and_real() {
-    assert_passes_in_both_modes(&artifacts::root().join("examples/scenarios"), "sites-witness-falls-with-its-site");
+    assert_passes_in_both_modes(
+        &artifacts::root().join("examples/scenarios"),
+        "sites-witness-falls-with-its-site",
+    );
 }
 
 #[test]
 fn split_brain_is_measured_simulated_and_real() {
-    assert_passes_in_both_modes(&artifacts::root().join("examples/scenarios"), "split-brain-after-forced-quorum");
+    assert_passes_in_both_modes(
+        &artifacts::root().join("examples/scenarios"),
+        "split-brain-after-forced-quorum",
+    );
 }
 
 #[test]
 fn failover_between_subnets_passes_simulated_and_real() {
-    assert_passes_in_both_modes(&artifacts::root().join("tests/conformance/subnets"), "role-moves-between-subnets");
+    assert_passes_in_both_modes(
+        &artifacts::root().join("tests/conformance/subnets"),
+        "role-moves-between-subnets",
+    );
 }
 
 #[test]
@@ -156,10 +186,12 @@ fn pulled_client_cable_passes_simulated_and_real() {
 #[test]
 fn dependencies_and_permanent_faults_pass_simulated_and_real() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
-    let text = "nodes 2\ndisk Q\nquorum node and disk Q\ngroup A on n1\ngroup B on n1\ngroup C on n1\nresource R in A\nonline A\nbegin\n\
-                depend C on A\ndepend C on B\nexpect refused 87: depend A on C\n\
-                cluster group create 'D E'\ncluster group move 'D E' --node n2 --wait\nexpect \"D E\" Offline on n2\n\
-                fail R permanently\nuntil event 1254\ncut witness\nuntil witness nowhere\n";
+    let text = "nodes 2\ndisk Q\nquorum node and disk Q\ngroup A on n1\ngroup B on n1\n\
+        group C on n1\nresource R in A\nonline A\nbegin\n\
+        depend C on A\ndepend C on B\nexpect refused 87: depend A on C\n\
+        cluster group create 'D E'\ncluster group move 'D E' --node n2 --wait\n\
+        expect \"D E\" Offline on n2\n\
+        fail R permanently\nuntil event 1254\ncut witness\nuntil witness nowhere\n";
     fs::write(folder.path().join("test.scenario"), text).expect("the file can be written");
     assert_passes_in_both_modes(folder.path(), "test");
 }
@@ -167,18 +199,28 @@ fn dependencies_and_permanent_faults_pass_simulated_and_real() {
 #[test]
 fn failing_scenario_is_reported_and_cleaned_up() {
     let test_dir = TestDir::new();
-    let source = "nodes 1\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\nfail App\nuntil event 1069\n\
-                 expect Web Failed\nuntil Web is Online\nexpect n1 Down\n";
+    let source = "nodes 1\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\nfail App\n\
+        until event 1069\n\
+        expect Web Failed\nuntil Web is Online\nexpect n1 Down\n";
     let (junit, html) = (test_dir.path().join("x.xml"), test_dir.path().join("x.html"));
     let (junit, html) = (junit.display().to_string(), html.display().to_string());
-    let (code, out) =
-        run_scenario(&test_dir, &[&write_scenario(&test_dir, source), "--real", "--junit", &junit, "--html", &html]);
+    let (code, out) = run_scenario(
+        &test_dir,
+        &[&write_scenario(&test_dir, source), "--real", "--junit", &junit, "--html", &html],
+    );
     assert_eq!(code, Some(1), "{out}");
-    for part in ["FAILED", "line 8: expect Web Failed: Web is Online on n1", "line 10: expect n1 Down: n1 is Up"] {
+    for part in [
+        "FAILED",
+        "line 8: expect Web Failed: Web is Online on n1",
+        "line 10: expect n1 Down: n1 is Up",
+    ] {
         assert!(out.contains(part), "'{part}' is not in:\n{out}");
     }
     let text = |path: &str| fs::read_to_string(path).expect("the file is readable");
-    assert!(text(&junit).contains("classname=\"scenarios.real\"") && text(&junit).contains("failures=\"1\""));
+    assert!(
+        text(&junit).contains("classname=\"scenarios.real\"")
+            && text(&junit).contains("failures=\"1\"")
+    );
     assert!(text(&html).contains("with real processes") && text(&html).contains("<td>1069</td>"));
     assert_nothing_left(&test_dir);
 }
@@ -187,8 +229,14 @@ fn failing_scenario_is_reported_and_cleaned_up() {
 fn unsupported_steps_are_rejected_before_starting() {
     let test_dir = TestDir::new();
     for (source, part) in [
-        ("nodes 1 clock 12:00\nbegin\n", "line 1: nodes 1 clock 12:00: real processes use this computer's clock"),
-        ("nodes 1\nbegin\nat 21:58\n", "line 3: at 21:58: real processes use this computer's clock"),
+        (
+            "nodes 1 clock 12:00\nbegin\n",
+            "line 1: nodes 1 clock 12:00: real processes use this computer's clock",
+        ),
+        (
+            "nodes 1\nbegin\nat 21:58\n",
+            "line 3: at 21:58: real processes use this computer's clock",
+        ),
         ("nodes 1\nbegin\nafter 3h\n", "line 3: after 3h: this step exceeds the real-time limit"),
         ("nodes 1\nbegin\nuntil n1 is Up within 11min\n", "limit of 10 min"),
         ("nodes 1\njump\n", "line 2, column 1: 'jump' is neither"),
@@ -209,7 +257,12 @@ fn signals_clean_up_and_keep_flag_preserves_logs() {
         let child = spawn_scenario(&test_dir, &[&source, "--real"]);
         let runner_pid = i32::try_from(child.id()).expect("a number");
         // The services of both nodes.
-        let count = || processes::referencing(&tmp_dir).iter().filter(|process| process.id != runner_pid).count();
+        let count = || {
+            processes::referencing(&tmp_dir)
+                .iter()
+                .filter(|process| process.id != runner_pid)
+                .count()
+        };
         let has_started = holds_within(START_TIMEOUT, || count() >= 2);
         assert!(has_started, "the lab did not start: {:?}", processes::referencing(&tmp_dir));
         lab::signal(runner_pid, signal);
@@ -220,10 +273,15 @@ fn signals_clean_up_and_keep_flag_preserves_logs() {
         assert_nothing_left(&test_dir);
     }
 
-    let (code, out) = run_scenario(&test_dir, &[&write_scenario(&test_dir, "nodes 1\nbegin\n"), "--real", "--keep"]);
+    let (code, out) = run_scenario(
+        &test_dir,
+        &[&write_scenario(&test_dir, "nodes 1\nbegin\n"), "--real", "--keep"],
+    );
     assert_eq!(code, Some(0), "{out}");
-    let kept_dir = out.lines().find_map(|line| line.strip_prefix("kept: ")).unwrap_or_else(|| panic!("{out}"));
-    let log = fs::read_to_string(Path::new(kept_dir).join("n1/log/cluster.log")).expect("the log of the node");
+    let kept_dir =
+        out.lines().find_map(|line| line.strip_prefix("kept: ")).unwrap_or_else(|| panic!("{out}"));
+    let log = fs::read_to_string(Path::new(kept_dir).join("n1/log/cluster.log"))
+        .expect("the log of the node");
     assert!(log.contains("Starting the Cluster service"), "{log}");
     assert_eq!(processes::referencing(&tmp_dir), [], "processes are left behind");
 }

@@ -1,5 +1,5 @@
-//! `cluster registry export` and `import` with real processes: restoring deleted groups, and migrating to another
-//! cluster.
+//! `cluster registry export` and `import` with real processes: restoring deleted groups, and
+//! migrating to another cluster.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,16 +16,29 @@ const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
 /// `cluster registry ...` on the lab; what it prints.
 fn run_registry_command(test_dir: &TestDir, lab: &Lab, args: &[&str], file: &Path) -> String {
     let mut command = Command::new(artifacts::cluster());
-    command.args(["--cluster", lab.url(), "registry"]).args(args).arg(file).env("XDG_STATE_HOME", test_dir.state_dir());
+    command
+        .args(["--cluster", lab.url(), "registry"])
+        .args(args)
+        .arg(file)
+        .env("XDG_STATE_HOME", test_dir.state_dir());
     let output = command.output().expect("the command can be started");
     let message = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(output.status.success(), "{command:?}: {message}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{command:?}: {message}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     message
 }
 
-/// Creates an online group of two dependent resources, an offline group, and an application's registry key.
+/// Creates an online group of two dependent resources, an offline group, and an application's
+/// registry key.
 pub(crate) fn create_sample_config(test_dir: &TestDir, lab: &Lab) {
-    lab.request_ok("POST", "/resource-types/Hello", json!({ "DllName": artifacts::hello_library() }));
+    lab.request_ok(
+        "POST",
+        "/resource-types/Hello",
+        json!({ "DllName": artifacts::hello_library() }),
+    );
     let path = |name: &str| test_dir.shared_dir().join(name);
     for (group, resources) in [("Shop", ["First", "Second"]), ("Quiet", ["Third", "Fourth"])] {
         groups::create(lab, group);
@@ -40,7 +53,11 @@ pub(crate) fn create_sample_config(test_dir: &TestDir, lab: &Lab) {
         }
     }
     groups::set_dependencies(lab, "Second", "[First]");
-    groups::set_properties(lab, "/groups/Shop", json!({ "Description": "set before the export", "Priority": 3000 }));
+    groups::set_properties(
+        lab,
+        "/groups/Shop",
+        json!({ "Description": "set before the export", "Priority": 3000 }),
+    );
     lab.request_ok("PUT", "/groups/Shop/owners", json!(["n2", "n3"]));
     let value = json!({ "Name": "Site", "Type": "REG_SZ", "Value": "x" });
     lab.request_ok("PUT", "/registry?key=Program%5Cof%20mine", json!({ "Values": [value] }));
@@ -50,7 +67,9 @@ pub(crate) fn create_sample_config(test_dir: &TestDir, lab: &Lab) {
 /// Asserts that everything from `create_sample_config` exists and works.
 fn assert_sample_config(test_dir: &TestDir, lab: &Lab) {
     let read_greeting = |name: &str| std::fs::read_to_string(test_dir.shared_dir().join(name)).ok();
-    lab.wait_until("/groups/Shop", |group| group["State"] == "Online" && read_greeting("Second").is_some());
+    lab.wait_until("/groups/Shop", |group| {
+        group["State"] == "Online" && read_greeting("Second").is_some()
+    });
     assert_eq!(read_greeting("First").as_deref(), Some("I am First"));
     assert_eq!(lab.get("/resources/Second")["DependsOn"], json!(["First"]));
     assert_eq!(lab.get("/groups/Shop/properties")["Description"]["Value"], "set before the export");
@@ -64,9 +83,15 @@ fn cluster_identity(lab: &Lab) -> Value {
     lab.wait_until("/quorum", |quorum| quorum["Quorate"] == true && quorum["Votes"] == 3);
     let nodes = lab.get("/nodes");
     let nodes = nodes.as_array().into_iter().flatten();
-    let node_identity =
-        |node: &Value| ["Name", "Id", "Address", "NodeWeight", "DynamicWeight", "State"].map(|name| node[name].clone());
-    json!([lab.get("/cluster")["Id"], lab.get("/cluster")["Name"], nodes.map(node_identity).collect::<Vec<_>>()])
+    let node_identity = |node: &Value| {
+        ["Name", "Id", "Address", "NodeWeight", "DynamicWeight", "State"]
+            .map(|name| node[name].clone())
+    };
+    json!([
+        lab.get("/cluster")["Id"],
+        lab.get("/cluster")["Name"],
+        nodes.map(node_identity).collect::<Vec<_>>()
+    ])
 }
 
 #[test]
@@ -93,7 +118,8 @@ fn export_reads_the_folder_of_a_node_once_it_has_stopped() {
     assert!(code == Some(0) && message.contains("as of log entry"), "{code:?}: {message}");
     assert_eq!(
         text,
-        "Windows Registry Editor Version 5.00\r\n\r\n[HKEY_LOCAL_MACHINE\\Cluster\\Software\\App]\r\n\"Colour\"=\"blue\"\r\n\r\n"
+        "Windows Registry Editor Version 5.00\r\n\r\n\
+         [HKEY_LOCAL_MACHINE\\Cluster\\Software\\App]\r\n\"Colour\"=\"blue\"\r\n\r\n"
     );
     let (code, _, message) = export("Software/Other");
     assert!(code == Some(2) && message.contains("there is no key"), "{code:?}: {message}");
@@ -106,8 +132,10 @@ fn import_restores_and_migrates_configuration() {
     create_sample_config(&test_dir, &lab);
     let file = test_dir.path().join("cluster.reg");
     run_registry_command(&test_dir, &lab, &["export", "--output"], &file);
-    let (before, ids) =
-        (cluster_identity(&lab), [lab.get("/groups/Shop")["Id"].clone(), lab.get("/resources/First")["Id"].clone()]);
+    let (before, ids) = (
+        cluster_identity(&lab),
+        [lab.get("/groups/Shop")["Id"].clone(), lab.get("/resources/First")["Id"].clone()],
+    );
 
     // A deleted group is restored with the same ids, without restarting the others.
     lab.request_ok("DELETE", "/groups/Quiet?force=true", Value::Null);
@@ -125,12 +153,16 @@ fn import_restores_and_migrates_configuration() {
     });
     run_registry_command(&test_dir, &lab, &["import"], &file);
     assert_sample_config(&test_dir, &lab);
-    assert_eq!([&lab.get("/groups/Shop")["Id"], &lab.get("/resources/First")["Id"]], [&ids[0], &ids[1]]);
+    assert_eq!(
+        [&lab.get("/groups/Shop")["Id"], &lab.get("/resources/First")["Id"]],
+        [&ids[0], &ids[1]]
+    );
     assert_eq!(cluster_identity(&lab), before);
     lab.shutdown();
 
     // Another cluster, whose nodes have the same names, but other addresses and another history.
-    std::fs::rename(test_dir.lab_dir(), test_dir.path().join("first")).expect("the path can be renamed");
+    std::fs::rename(test_dir.lab_dir(), test_dir.path().join("first"))
+        .expect("the path can be renamed");
     for name in ["First", "Second"] {
         let _ = std::fs::remove_file(test_dir.shared_dir().join(name));
     }
@@ -144,7 +176,9 @@ fn import_restores_and_migrates_configuration() {
     // The cluster still survives a node failure and a restart.
     let owner = groups::owner(&lab, "Shop");
     lab.node_action(&owner, "kill");
-    lab.wait_until("/groups/Shop", |group| group["State"] == "Online" && group["OwnerNode"] != owner.as_str());
+    lab.wait_until("/groups/Shop", |group| {
+        group["State"] == "Online" && group["OwnerNode"] != owner.as_str()
+    });
     lab.restart_node(&owner);
     lab.wait_for_nodes(&ALL_NODES, "Up");
     lab.shutdown();

@@ -5,7 +5,8 @@ use wolfden_tests::windows;
 
 const GUIDE: &str = include_str!("../../docs/guides/shared-volumes.md");
 
-/// Starts a writer on each node. It keeps one file open on the volume, and acknowledges each line in a file outside it.
+/// Starts a writer on each node. It keeps one file open on the volume, and acknowledges each line
+/// in a file outside it.
 const WRITERS: &str = r#"
 mkdir acks
 cat >writer <<END
@@ -25,7 +26,9 @@ eventually has_started n 3
 
 fn run_after_guide(script: &[&str]) {
     let blocks = GUIDE.split("```").filter_map(|block| block.strip_prefix("sh\n"));
-    crate::platforms::run(&blocks.chain(script.iter().copied()).chain(["cluster down"]).collect::<Vec<_>>());
+    crate::platforms::run(
+        &blocks.chain(script.iter().copied()).chain(["cluster down"]).collect::<Vec<_>>(),
+    );
 }
 
 #[requires(namespaces, ip)]

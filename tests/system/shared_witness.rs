@@ -1,5 +1,5 @@
-//! The witness of two machines: on a third one without a common file system, on storage that is only called shared, and on
-//! storage that hangs.
+//! The witness of two machines: on a third one without a common file system, on storage that is
+//! only called shared, and on storage that hangs.
 
 use std::fs;
 use std::path::Path;
@@ -40,13 +40,17 @@ fn form_cluster(first: &Machine, second: &Machine) {
     first.run_ok(&format!("cluster node run --setup --listen 10.0.0.1\n{START}"));
     first.run_with_retry("cluster properties SameSubnetThreshold=5");
     let token = first.run_with_retry("cluster node token");
-    second.run_ok(&format!("cluster node join {} --setup --listen 10.0.0.2\n{START}", token.trim()));
+    second
+        .run_ok(&format!("cluster node join {} --setup --listen 10.0.0.2\n{START}", token.trim()));
     first.wait_for_output("cluster node list", TIMEOUT, |list| are_up(list, &["n1", "n2"]));
 }
 
 fn wait_for_quorum(machine: &Machine, condition: impl Fn(&Value) -> bool) -> Value {
     let parse = |text: &str| serde_json::from_str::<Value>(text).unwrap_or_default();
-    parse(&machine.wait_for_output("cluster quorum show --json", TIMEOUT, |text| condition(&parse(text))))
+    parse(
+        &machine
+            .wait_for_output("cluster quorum show --json", TIMEOUT, |text| condition(&parse(text))),
+    )
 }
 
 fn has_three_votes(quorum: &Value) -> bool {
@@ -56,7 +60,10 @@ fn has_three_votes(quorum: &Value) -> bool {
 /// Whether this node is said not to reach the witness, for a reason that contains `part`.
 fn has_problem(quorum: &Value, node: &str, part: &str) -> bool {
     let mut nodes = quorum["Witness"]["NotReachedBy"].as_array().into_iter().flatten();
-    nodes.any(|entry| entry["Node"] == node && entry["Problem"].as_str().is_some_and(|problem| problem.contains(part)))
+    nodes.any(|entry| {
+        entry["Node"] == node
+            && entry["Problem"].as_str().is_some_and(|problem| problem.contains(part))
+    })
 }
 
 fn lines(file: &Path) -> Vec<String> {
@@ -69,11 +76,15 @@ fn documented(start: &str) -> String {
     page.into_iter().find(|line| line.starts_with(start)).expect(start)
 }
 
-/// Starts an application in the cluster that appends the name of its run to `runs`, and a client outside that writes values
-/// through both nodes in turn and appends the names of those that were acknowledged to `acknowledged`.
+/// Starts an application in the cluster that appends the name of its run to `runs`, and a client
+/// outside that writes values through both nodes in turn and appends the names of those that were
+/// acknowledged to `acknowledged`.
 fn start_workload(network: &Network, node: &Machine, runs: &Path, acknowledged: &Path) {
     let script = runs.with_extension("sh");
-    let text = format!("run=$(hostname)-$(date +%s%N)\nwhile :; do echo $run >>{}; sleep 0.1; done\n", runs.display());
+    let text = format!(
+        "run=$(hostname)-$(date +%s%N)\nwhile :; do echo $run >>{}; sleep 0.1; done\n",
+        runs.display()
+    );
     fs::write(&script, text).expect("the file can be written");
     node.run_ok(&format!(
         "cluster group create App
@@ -98,10 +109,16 @@ fn start_workload(network: &Network, node: &Machine, runs: &Path, acknowledged: 
 fn each_of_two_nodes_and_their_witness_server_dies_in_turn() {
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
-    let mut machines: Vec<Machine> = (1..=3).map(|number| boot(&network, &test_dir, number)).collect();
+    let mut machines: Vec<Machine> =
+        (1..=3).map(|number| boot(&network, &test_dir, number)).collect();
     let serve = |machine: &Machine| {
-        machine.run_ok(&format!("{} >/var/lib/wolfden.out 2>&1 &", documented("cluster witness serve")));
-        machine.wait_for_output("curl -si http://10.0.0.3:10000/", TIMEOUT, |text| text.contains("403"));
+        machine.run_ok(&format!(
+            "{} >/var/lib/wolfden.out 2>&1 &",
+            documented("cluster witness serve")
+        ));
+        machine.wait_for_output("curl -si http://10.0.0.3:10000/", TIMEOUT, |text| {
+            text.contains("403")
+        });
     };
     serve(&machines[2]);
     form_cluster(&machines[0], &machines[1]);
@@ -123,21 +140,29 @@ fn each_of_two_nodes_and_their_witness_server_dies_in_turn() {
         if number != 3 {
             let (node, name) = (&machines[index], &machines[index].name);
             node.run_with_retry(&format!(
-                "cluster group move App {name} --wait; cluster group move 'Cluster Group' {name} --wait"
+                "cluster group move App {name} --wait; cluster group move 'Cluster Group' {name} \
+                 --wait"
             ));
-            wait_for_quorum(node, |quorum| has_three_votes(quorum) && quorum["Witness"]["HostNode"] == *name);
+            wait_for_quorum(node, |quorum| {
+                has_three_votes(quorum) && quorum["Witness"]["HostNode"] == *name
+            });
         }
         wait_for_progress("with all three");
         machines.remove(index).power_off();
         if number == 3 {
-            wait_for_quorum(&machines[0], |quorum| has_problem(quorum, "n1", "") && quorum["Present"] == 2);
+            wait_for_quorum(&machines[0], |quorum| {
+                has_problem(quorum, "n1", "") && quorum["Present"] == 2
+            });
         }
         wait_for_progress(&format!("without n{number}"));
         machines.insert(index, boot(&network, &test_dir, number));
         if number == 3 {
             serve(&machines[2]);
-            wait_for_quorum(&machines[0], |quorum| !has_problem(quorum, "n1", "") && !has_problem(quorum, "n2", ""));
-            let online = "cluster resource online 'Cloud Witness' --wait; cluster quorum show --json";
+            wait_for_quorum(&machines[0], |quorum| {
+                !has_problem(quorum, "n1", "") && !has_problem(quorum, "n2", "")
+            });
+            let online =
+                "cluster resource online 'Cloud Witness' --wait; cluster quorum show --json";
             let is_back = |text: &str| text.contains("\"Healthy\": true");
             machines[0].wait_for_output(online, TIMEOUT, is_back);
         } else {
@@ -156,7 +181,10 @@ fn each_of_two_nodes_and_their_witness_server_dies_in_turn() {
     turns.dedup();
     assert!(turns.len() >= 3, "it has failed over twice: {turns:?}");
     let is_first = |(index, run): (usize, &String)| !turns[..index].contains(run);
-    assert!(turns.iter().enumerate().all(is_first), "a run wrote after the next had begun: {turns:?}");
+    assert!(
+        turns.iter().enumerate().all(is_first),
+        "a run wrote after the next had begun: {turns:?}"
+    );
 }
 
 #[requires(namespaces, network_tools)]
@@ -171,16 +199,23 @@ fn witness_that_is_not_shared_gets_no_vote_wherever_it_is_hosted() {
     assert!(quorum["Votes"] == 1 && quorum["Witness"]["Healthy"] == false, "{quorum}");
     let shown = first.run_ok("cluster quorum show");
     assert!(
-        shown.contains("n2 cannot count on the witness") && shown.contains("not reachable from every node"),
+        shown.contains("n2 cannot count on the witness")
+            && shown.contains("not reachable from every node"),
         "{shown}"
     );
-    second.wait_for_output(LOG, TIMEOUT, |log| log.contains("This node cannot count on the witness"));
+    second
+        .wait_for_output(LOG, TIMEOUT, |log| log.contains("This node cannot count on the witness"));
 
     // Now each machine has a store of the witness, and has seen a host write there.
     first.run_ok("cluster group move 'Cluster Group' n2 --wait");
-    wait_for_quorum(&first, |quorum| quorum["Witness"]["HostNode"] == "n2" && has_problem(quorum, "n1", "is shared"));
+    wait_for_quorum(&first, |quorum| {
+        quorum["Witness"]["HostNode"] == "n2" && has_problem(quorum, "n1", "is shared")
+    });
     let log = first.run_ok(LOG);
-    assert!(log.contains("witness votes on node 'n2'") && !log.contains("witness has a vote now"), "{log}");
+    assert!(
+        log.contains("witness votes on node 'n2'") && !log.contains("witness has a vote now"),
+        "{log}"
+    );
 }
 
 #[requires(namespaces, network_tools, fuse)]
@@ -191,26 +226,38 @@ fn storage_that_hangs_is_reported_and_blocks_neither_commands_nor_a_start() {
     let (first, second) = (boot(&network, &test_dir, 1), boot(&network, &test_dir, 2));
     for machine in [&first, &second] {
         machine.run_ok(&format!(
-            "mkdir -p -m 700 {0} /var/lib/wolfden /var/lib/wolfden/shared; mount --bind {0} /var/lib/wolfden/shared",
+            "mkdir -p -m 700 {0} /var/lib/wolfden /var/lib/wolfden/shared; mount --bind {0} \
+             /var/lib/wolfden/shared",
             test_dir.path().join("common").display()
         ));
     }
     form_cluster(&first, &second);
     first.run_ok(SHARE_WITNESS);
-    wait_for_quorum(&first, |quorum| has_three_votes(quorum) && quorum["Witness"]["HostNode"] == "n1");
+    wait_for_quorum(&first, |quorum| {
+        has_three_votes(quorum) && quorum["Witness"]["HostNode"] == "n1"
+    });
     let warnings = |log: &str| log.matches("/var/lib/wolfden/shared hangs on this node").count();
 
     first.run_ok(HANG);
-    first.wait_for_output(LOG, TIMEOUT, |log| warnings(log) == 1 && log.contains("cannot count on the witness"));
+    first.wait_for_output(LOG, TIMEOUT, |log| {
+        warnings(log) == 1 && log.contains("cannot count on the witness")
+    });
     let quorum = wait_for_quorum(&second, |quorum| has_problem(quorum, "n1", "does not answer"));
-    assert!(quorum["Witness"]["HostNode"] != "n1" || quorum["Witness"]["Healthy"] == false, "{quorum}");
-    first.run_with_retry("timeout 20 cluster node list; timeout 20 cluster registry set 'Software\\App' Before 1");
+    assert!(
+        quorum["Witness"]["HostNode"] != "n1" || quorum["Witness"]["Healthy"] == false,
+        "{quorum}"
+    );
+    first.run_with_retry(
+        "timeout 20 cluster node list; timeout 20 cluster registry set 'Software\\App' Before 1",
+    );
 
     first.power_off();
     let first = boot(&network, &test_dir, 1);
     first.run_ok(HANG);
     first.run_ok(START);
     first.wait_for_output(LOG, TIMEOUT, |log| warnings(log) == 2);
-    first.wait_for_output("timeout 20 cluster node list", TIMEOUT, |list| are_up(list, &["n1", "n2"]));
+    first.wait_for_output("timeout 20 cluster node list", TIMEOUT, |list| {
+        are_up(list, &["n1", "n2"])
+    });
     first.run_with_retry("timeout 20 cluster registry set 'Software\\App' After 1");
 }

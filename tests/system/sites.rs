@@ -1,4 +1,5 @@
-//! The commands of docs/guides/sites.md: sites in a lab, and advice and validation for a file and for a live cluster.
+//! The commands of docs/guides/sites.md: sites in a lab, and advice and validation for a file and
+//! for a live cluster.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -14,9 +15,13 @@ const GAP: &str = "...";
 
 /// The code blocks of the page in this language.
 fn blocks(language: &str) -> Vec<String> {
-    let page = std::fs::read_to_string(artifacts::root().join("docs/guides/sites.md")).expect("the page is readable");
+    let page = std::fs::read_to_string(artifacts::root().join("docs/guides/sites.md"))
+        .expect("the page is readable");
     let blocks = page.split("```").skip(1).step_by(2);
-    blocks.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).map(str::to_owned).collect()
+    blocks
+        .filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n'))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// A block `console` is a command that needs no cluster, and lines of what it prints, in order.
@@ -27,13 +32,19 @@ fn commands_for_files_print_what_the_page_shows() {
     for block in blocks {
         let (command, shown) = block.split_once('\n').expect("a command and its output");
         let args = command.strip_prefix("$ cluster ").expect("a command").split(' ');
-        let output =
-            Command::new(artifacts::cluster()).args(args).current_dir(artifacts::root()).output().expect("it starts");
+        let output = Command::new(artifacts::cluster())
+            .args(args)
+            .current_dir(artifacts::root())
+            .output()
+            .expect("it starts");
         let text = combined_output(&output);
         assert!(output.status.success(), "{command}: {text}");
         let mut printed = text.lines();
         for line in shown.lines().filter(|line| line.trim() != GAP) {
-            assert!(printed.any(|printed| printed == line), "{command} does not print '{line}':\n{text}");
+            assert!(
+                printed.any(|printed| printed == line),
+                "{command} does not print '{line}':\n{text}"
+            );
         }
     }
 }
@@ -43,7 +54,8 @@ fn lab_has_sites_and_its_cluster_is_advised_and_validated() {
     let test_dir = TestDir::new();
     let lab = Lab::up(&test_dir, 3);
     let run = |line: &str| {
-        let args: Vec<&str> = ["--cluster", lab.url()].into_iter().chain(line.split_whitespace()).collect();
+        let args: Vec<&str> =
+            ["--cluster", lab.url()].into_iter().chain(line.split_whitespace()).collect();
         let output = lab::run_cli(&test_dir, &args);
         (output.status.code(), combined_output(&output))
     };
@@ -51,43 +63,68 @@ fn lab_has_sites_and_its_cluster_is_advised_and_validated() {
         let (actual, text) = run(line);
         assert!(actual == Some(code) && text.contains(part), "cluster {line}: {actual:?}\n{text}");
     };
-    let [setup, faults] = &blocks("sh")[..] else { panic!("the page has two blocks of commands for a lab") };
+    let [setup, faults] = &blocks("sh")[..] else {
+        panic!("the page has two blocks of commands for a lab")
+    };
     let commands = |block: &str| -> Vec<String> {
-        block.lines().filter_map(|line| Some(line.strip_prefix("cluster ")?.split('#').next()?.to_owned())).collect()
+        block
+            .lines()
+            .filter_map(|line| Some(line.strip_prefix("cluster ")?.split('#').next()?.to_owned()))
+            .collect()
     };
     check("properties SameSubnetThreshold=20 CrossSiteDelay=500 CrossSiteThreshold=10", 0, "");
     commands(setup).iter().for_each(|line| check(line, 0, ""));
     check(
         "lab show",
         0,
-        "Site A: n1, n2.\nSite B: n3.\nSite C: the witness.\nA <-> B: latency 40ms jitter 5ms loss 1%.",
+        "Site A: n1, n2.\nSite B: n3.\nSite C: the witness.\n\
+         A <-> B: latency 40ms jitter 5ms loss 1%.",
     );
     check("node properties n3 FaultDomain", 0, "Site:B");
     check("lab kill site X", 2, "A, B, C");
     check("lab link A B loss 100%", 2, "cut the link");
     check("validate", 0, "Losing site A stops the cluster.");
     check("validate --witness-site A", 2, "this cluster has no witness");
-    let example = artifacts::root().join("examples/scenarios/sites-witness-falls-with-its-site.scenario");
+    let example =
+        artifacts::root().join("examples/scenarios/sites-witness-falls-with-its-site.scenario");
     let misspelt = format!("validate {} --witness-site Aa", example.display());
     check(&misspelt, 0, "site 'Aa' has no nodes, so it is treated as separate from 'A' and 'B'.");
-    let (finding, page) = ("kill site A: the cluster loses quorum.", test_dir.path().join("report.html"));
+    let (finding, page) =
+        ("kill site A: the cluster loses quorum.", test_dir.path().join("report.html"));
     check(&format!("validate --html {}", page.display()), 0, &format!("Warning: {finding}"));
-    assert!(std::fs::read_to_string(&page).expect("a page").contains(&format!("Warning</span> {finding}")));
+    assert!(
+        std::fs::read_to_string(&page)
+            .expect("a page")
+            .contains(&format!("Warning</span> {finding}"))
+    );
     let (code, json) = run("validate --details --json");
     assert!(
-        code == Some(0) && json.contains(r#""Outcome": "Warning""#) && json.contains(r#""IsCurrent": true"#),
+        code == Some(0)
+            && json.contains(r#""Outcome": "Warning""#)
+            && json.contains(r#""IsCurrent": true"#),
         "{json}"
     );
 
     check("lab link A B latency 150ms", 0, "");
     let started_at = Instant::now();
-    lab.node("n3").request_ok("PATCH", "/cluster", json!({ "Properties": { "Description": "from afar" } }));
-    assert!(started_at.elapsed() >= Duration::from_millis(300), "a change at B needs a round trip to A");
+    lab.node("n3").request_ok(
+        "PATCH",
+        "/cluster",
+        json!({ "Properties": { "Description": "from afar" } }),
+    );
+    assert!(
+        started_at.elapsed() >= Duration::from_millis(300),
+        "a change at B needs a round trip to A"
+    );
 
-    let [cut, restore, kill, start] = &commands(faults)[..] else { panic!("the page shows four faults") };
+    let [cut, restore, kill, start] = &commands(faults)[..] else {
+        panic!("the page shows four faults")
+    };
     let majority = lab.node("n1");
     let wait_for_n3 = |state: &str| {
-        majority.wait_until_timeout(Duration::from_secs(120), "/nodes/n3", |node: &Value| node["State"] == state)
+        majority.wait_until_timeout(Duration::from_secs(120), "/nodes/n3", |node: &Value| {
+            node["State"] == state
+        })
     };
     check(cut, 0, "");
     wait_for_n3("Down");
@@ -101,7 +138,11 @@ fn lab_has_sites_and_its_cluster_is_advised_and_validated() {
 
     // These changes bypass the lab, and the next command must already see them.
     let set_domain = |node: &str, domain: &str| {
-        majority.request_ok("PATCH", &format!("/nodes/{node}"), json!({ "Properties": { "FaultDomainId": domain } }));
+        majority.request_ok(
+            "PATCH",
+            &format!("/nodes/{node}"),
+            json!({ "Properties": { "FaultDomainId": domain } }),
+        );
     };
     check("lab link A B", 0, "");
     set_domain("n3", "East/Rack 1");

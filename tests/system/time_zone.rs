@@ -21,9 +21,9 @@ fn failback_window_is_in_the_local_time_of_the_nodes() {
     groups::create(&lab.node("n1"), "Home");
     assert!(run_cli(&test_dir, &["group", "owners", "Home", "n3", "n1"]).status.success());
     // Two hours from this local hour on, which UTC reaches nine hours later.
-    let hour = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs() / 3_600 + HOURS_EAST;
-    let window =
-        json!({ "AutoFailbackType": 1, "FailbackWindowStart": hour % 24, "FailbackWindowEnd": (hour + 2) % 24 });
+    let hour = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs() / 3_600
+        + HOURS_EAST;
+    let window = json!({ "AutoFailbackType": 1, "FailbackWindowStart": hour % 24, "FailbackWindowEnd": (hour + 2) % 24 });
     groups::set_properties(&lab, "/groups/Home", window);
     lab.node_action("n3", "stop");
     lab.wait_for_nodes(&["n3"], "Down");

@@ -19,7 +19,8 @@ fn disk_does_not_fail_over_to_an_empty_folder() {
     let machines = form_cluster(&network, 2);
     let (first, second) = (&machines[0], &machines[1]);
     first.run_ok(
-        "cluster group create Data\ncluster resource create Disk --group Data --type 'Physical Disk' --param DiskPath=data\n\
+        "cluster group create Data\n\
+         cluster resource create Disk --group Data --type 'Physical Disk' --param DiskPath=data\n\
          cluster resource properties Disk RestartAction=0\n\
          cluster group move Data n1 --wait || true\ncluster group online Data --wait\n\
          echo kept >/var/lib/wolfden/shared/mounts/n1/data/file",
@@ -27,14 +28,19 @@ fn disk_does_not_fail_over_to_an_empty_folder() {
     assert!(!first.run("cluster group move Data n2 --wait").status.success());
     let log = second.wait_for_output(LOG, TIMEOUT, |log| log.contains("has no signature"));
     assert!(log.contains("event 1034") && !log.contains("the disk is mounted"), "{log}");
-    first.run_ok("cluster group offline Data --wait\ncluster group move Data n1 --wait || true\ncluster group online Data --wait");
+    first.run_ok(
+        "cluster group offline Data --wait\ncluster group move Data n1 --wait || true\n\
+         cluster group online Data --wait",
+    );
     assert_eq!(first.run_ok("cat /var/lib/wolfden/shared/mounts/n1/data/file"), "kept\n");
 
     // The command that the message names accepts the other disk.
-    let accept =
-        log.split_once("accept the new one: ").and_then(|(_, rest)| rest.split_inclusive("DeviceSignature").next());
+    let accept = log
+        .split_once("accept the new one: ")
+        .and_then(|(_, rest)| rest.split_inclusive("DeviceSignature").next());
     first.run_ok(&format!(
-        "cluster group offline Data --wait\n{}\ncluster group move Data n2 --wait\ncluster group online Data --wait",
+        "cluster group offline Data --wait\n{}\ncluster group move Data n2 --wait\n\
+         cluster group online Data --wait",
         accept.expect("the message has advice")
     ));
     second.run_ok("test -d /var/lib/wolfden/shared/mounts/n2/data/");
@@ -49,13 +55,16 @@ fn disk_that_hangs_is_reported_and_blocks_no_command() {
     let machine = &machines[0];
     machine.run_ok(
         "mkdir /var/lib/disk\ncluster group create Data\n\
-         cluster resource create Disk --group Data --type 'Physical Disk' --param DiskPath=/var/lib/disk\n\
-         cluster resource properties Disk LooksAlivePollInterval=1000 IsAlivePollInterval=1000 RestartAction=0\n\
+         cluster resource create Disk --group Data --type 'Physical Disk' --param \
+         DiskPath=/var/lib/disk\n\
+         cluster resource properties Disk LooksAlivePollInterval=1000 IsAlivePollInterval=1000 \
+         RestartAction=0\n\
          cluster group online Data --wait",
     );
     // A FUSE file system whose server never answers.
     machine.run_ok(
-        "exec 3<>/dev/fuse\nmount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 hung /var/lib/disk\n\
+        "exec 3<>/dev/fuse\n\
+         mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 hung /var/lib/disk\n\
          setsid sleep infinity >/dev/null 2>&1 &",
     );
     machine.wait_for_output(LOG, TIMEOUT, |log| log.contains("the disk hangs on n1"));
@@ -64,7 +73,8 @@ fn disk_that_hangs_is_reported_and_blocks_no_command() {
     });
     machine.run_ok(
         "cluster group offline Data --wait\ncluster group create Other\n\
-         cluster resource create Second --group Other --type 'Physical Disk' --param DiskPath=second\n\
+         cluster resource create Second --group Other --type 'Physical Disk' --param \
+         DiskPath=second\n\
          cluster group online Other --wait",
     );
     assert!(!machine.run("cluster group online Data --wait").status.success());

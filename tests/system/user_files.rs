@@ -6,7 +6,8 @@ use crate::platforms::run;
 
 /// Fills the folder `project` with decoys that have Wolfden's own file names, and enters it.
 ///
-/// `succeeds` and `is_refused` run a command, and then check that every decoy still has its content and its mode.
+/// `succeeds` and `is_refused` run a command, and then check that every decoy still has its content
+/// and its mode.
 const PROJECT_WITH_DECOYS: &str = r#"
 export RUSTUP_HOME=${RUSTUP_HOME:-$HOME/.rustup}
 export HOME=$PWD/home XDG_DATA_HOME=$PWD/home XDG_CACHE_HOME=$PWD/home

@@ -1,6 +1,7 @@
 /**
- * An author finds out why IsAlive fails, without a terminal: `tests/fixtures/lock_checking.c` in a lab of two nodes.
- * Outside the page, the script only compiles the library and removes the file whose absence makes it fail.
+ * An author finds out why IsAlive fails, without a terminal: `tests/fixtures/lock_checking.c` in a
+ * lab of two nodes. Outside the page, the script only compiles the library and removes the file
+ * whose absence makes it fail.
  *
  *   WOLFDEN_URL=$(cluster dashboard) node e2e/author.mjs
  */
@@ -27,7 +28,14 @@ const folder = mkdtempSync(join(tmpdir(), 'wolfden-author-'));
 const [library, lockFile] = [join(folder, 'libbox.so'), join(folder, 'box.lock')];
 function compile(build) {
   const flags = ['-g', '-shared', '-fPIC', '-I', join(ROOT, 'resapi-sys-mock/include')];
-  execFileSync('cc', [...flags, `-DLOCK_FILE="${lockFile}"`, `-DBUILD="${build}"`, SOURCE, '-o', `${library}.new`]);
+  execFileSync('cc', [
+    ...flags,
+    `-DLOCK_FILE="${lockFile}"`,
+    `-DBUILD="${build}"`,
+    SOURCE,
+    '-o',
+    `${library}.new`,
+  ]);
   renameSync(`${library}.new`, library);
 }
 
@@ -35,8 +43,10 @@ const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, brow
 const steps = new StepRunner(page);
 const byTestId = (id) => page.getByTestId(id);
 const sees = (id, hasText) => byTestId(id).filter({ hasText }).first().waitFor();
-const traceRow = (kind, hasText) => page.locator(`[data-testid="trace-row"][data-kind="${kind}"]`, { hasText }).first();
-const openTab = (name) => page.getByRole('navigation', { name: 'Tabs' }).getByRole('link', { name }).click();
+const traceRow = (kind, hasText) =>
+  page.locator(`[data-testid="trace-row"][data-kind="${kind}"]`, { hasText }).first();
+const openTab = (name) =>
+  page.getByRole('navigation', { name: 'Tabs' }).getByRole('link', { name }).click();
 async function typeCommand(line) {
   await byTestId('find').fill(line);
   await page.keyboard.press('Enter');
@@ -61,27 +71,33 @@ await steps.step('the type is registered, and its verifier turned on', async () 
   await byTestId('type-library').fill(library);
   await byTestId('type-register').click();
   await sees('type-problem', 'IP Address');
-  check((await byTestId('type-library').inputValue()) === library, 'the refusal lost what was typed');
+  check(
+    (await byTestId('type-library').inputValue()) === library,
+    'the refusal lost what was typed',
+  );
   await byTestId('type-name').fill('Lock Box');
   await byTestId('type-register').click();
   await byTestId('verifier-toggle').click();
   await sees('verifier-state', 'The verifier is on');
 });
 
-await steps.step('a resource comes online, and its trace has the worker and its log line', async () => {
-  await typeCommand('group create Mail');
-  await page.waitForURL(/#\/roles\/Mail/);
-  await typeCommand('resource create Box --group Mail --type "Lock Box"');
-  await page.waitForURL(/#\/resources\/Box/);
-  await choose('online');
-  await sees('page-title', /^Box is online on n\d/);
-  await sees('trace-thread', 'Workers');
-  await byTestId('trace-show-log').click();
-  await traceRow('Log', 'the first build is ready').waitFor();
-  await byTestId('trace-show-all').click();
-  await byTestId('call-IsAlive').click();
-  await sees('call-result', 'IsAlive returned TRUE.');
-});
+await steps.step(
+  'a resource comes online, and its trace has the worker and its log line',
+  async () => {
+    await typeCommand('group create Mail');
+    await page.waitForURL(/#\/roles\/Mail/);
+    await typeCommand('resource create Box --group Mail --type "Lock Box"');
+    await page.waitForURL(/#\/resources\/Box/);
+    await choose('online');
+    await sees('page-title', /^Box is online on n\d/);
+    await sees('trace-thread', 'Workers');
+    await byTestId('trace-show-log').click();
+    await traceRow('Log', 'the first build is ready').waitFor();
+    await byTestId('trace-show-all').click();
+    await byTestId('call-IsAlive').click();
+    await sees('call-result', 'IsAlive returned TRUE.');
+  },
+);
 
 await steps.step('IsAlive fails, and the page says where and why', async () => {
   const node = (await byTestId('page-title').innerText()).split(' ').at(-1).trim();
@@ -102,30 +118,33 @@ await steps.step('IsAlive fails, and the page says where and why', async () => {
   }
 });
 
-await steps.step('the guard names the line of the forbidden call, and the verifier the stray report', async () => {
-  const line =
-    readFileSync(SOURCE, 'utf8')
-      .split('\n')
-      .findIndex((text) => text.includes('GetClusterResourceState(')) + 1;
-  await openTab(/^Findings/);
-  const finding = (kind) => byTestId('trace-findings').locator(`[data-kind="${kind}"]`);
-  const guard = finding('Guard').filter({ hasText: `lock_checking.c:${line}` });
-  await guard.waitFor();
-  await finding('Finding').filter({ hasText: 'lock_checking.c:' }).first().waitFor();
-  await byTestId('nav-Types').locator('.badge').waitFor();
-  await savePicture(page, 'resource-findings');
-  await checkAccessibility();
-  await guard.getByRole('link').click();
-  await sees('trace-detail', `lock_checking.c:${line}`);
-  await page.reload();
-  await sees('trace-detail', `lock_checking.c:${line}`);
-  await expectText(
-    byTestId('source-listing').locator('[aria-current="true"]'),
-    new RegExp(`^${line} ?GetClusterResourceState\\(box`),
-  );
-  await savePicture(page, 'resource-source');
-  await checkAccessibility();
-});
+await steps.step(
+  'the guard names the line of the forbidden call, and the verifier the stray report',
+  async () => {
+    const line =
+      readFileSync(SOURCE, 'utf8')
+        .split('\n')
+        .findIndex((text) => text.includes('GetClusterResourceState(')) + 1;
+    await openTab(/^Findings/);
+    const finding = (kind) => byTestId('trace-findings').locator(`[data-kind="${kind}"]`);
+    const guard = finding('Guard').filter({ hasText: `lock_checking.c:${line}` });
+    await guard.waitFor();
+    await finding('Finding').filter({ hasText: 'lock_checking.c:' }).first().waitFor();
+    await byTestId('nav-Types').locator('.badge').waitFor();
+    await savePicture(page, 'resource-findings');
+    await checkAccessibility();
+    await guard.getByRole('link').click();
+    await sees('trace-detail', `lock_checking.c:${line}`);
+    await page.reload();
+    await sees('trace-detail', `lock_checking.c:${line}`);
+    await expectText(
+      byTestId('source-listing').locator('[aria-current="true"]'),
+      new RegExp(`^${line} ?GetClusterResourceState\\(box`),
+    );
+    await savePicture(page, 'resource-source');
+    await checkAccessibility();
+  },
+);
 
 await steps.step('an injected fault is shown until it is removed', async () => {
   await byTestId('inject-open').click();
@@ -150,30 +169,39 @@ await steps.step('an injected fault is shown until it is removed', async () => {
   await sees('call-result', 'ResourceControl returned 1 (ERROR_INVALID_FUNCTION)');
 });
 
-await steps.step('a new build is noticed and loaded, and the log lines of both nodes are shown', async () => {
-  await byTestId('trace-show-log').click();
-  const firstNode = await traceRow('Log', 'the first build is ready').getAttribute('data-node');
-  compile('the second build');
-  await sees('library-build', 'A different build is on disk');
-  await byTestId('reload-library').click();
-  await sees('reload-outcome', 'Reloaded after moving Mail');
-  const secondNode = await traceRow('Log', 'the second build is ready').getAttribute('data-node');
-  check(secondNode !== firstNode, `both builds ran on ${firstNode}`);
-  await byTestId('library-build').filter({ hasNotText: 'A different build' }).waitFor();
-});
+await steps.step(
+  'a new build is noticed and loaded, and the log lines of both nodes are shown',
+  async () => {
+    await byTestId('trace-show-log').click();
+    const firstNode = await traceRow('Log', 'the first build is ready').getAttribute('data-node');
+    compile('the second build');
+    await sees('library-build', 'A different build is on disk');
+    await byTestId('reload-library').click();
+    await sees('reload-outcome', 'Reloaded after moving Mail');
+    const secondNode = await traceRow('Log', 'the second build is ready').getAttribute('data-node');
+    check(secondNode !== firstNode, `both builds ran on ${firstNode}`);
+    await byTestId('library-build').filter({ hasNotText: 'A different build' }).waitFor();
+  },
+);
 
 await steps.step('a button terminates the resource, and has its what-if', async () => {
   await byTestId('whatif-offline Box force').waitFor();
   await byTestId('trace-show-all').click();
-  const node = await page.evaluate(async () => (await (await fetch('/api/v1/resources/Box')).json()).OwnerNode);
-  const calls = page.locator(`[data-testid="trace-row"][data-name="Terminate"][data-node="${node}"]`);
+  const node = await page.evaluate(
+    async () => (await (await fetch('/api/v1/resources/Box')).json()).OwnerNode,
+  );
+  const calls = page.locator(
+    `[data-testid="trace-row"][data-name="Terminate"][data-node="${node}"]`,
+  );
   const before = await calls.count();
   await byTestId('call-Terminate').click();
   await eventually('the trace has the call', async () => (await calls.count()) > before);
   await byTestId('call-Terminate').waitFor({ state: 'detached' });
 });
 
-await steps.step('the page threw no errors', async () => check(problems.length === 0, problems.join(' | ')));
+await steps.step('the page threw no errors', async () =>
+  check(problems.length === 0, problems.join(' | ')),
+);
 
 await browser.close();
 rmSync(folder, { recursive: true });

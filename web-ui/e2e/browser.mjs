@@ -7,8 +7,9 @@ import { chromium } from 'playwright-core';
 export const TIMEOUT_MS = Number(process.env.WOLFDEN_SETTLE_MS ?? 120_000);
 
 /**
- * Searched unless the CHROMIUM variable is set. The headless shell, Playwright's own default, comes first: it has no windows
- * or native popups, and needs less processor time. On a busy machine the full browser has stopped drawing frames.
+ * Searched unless the CHROMIUM variable is set. The headless shell, Playwright's own default, comes
+ * first: it has no windows or native popups, and needs less processor time. On a busy machine the
+ * full browser has stopped drawing frames.
  */
 const USUAL_PATHS = [
   '/usr/bin/chromium-headless-shell',
@@ -28,7 +29,10 @@ export function browserPath() {
 }
 
 export function launch(executablePath, extraArgs = []) {
-  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-background-networking', ...extraArgs] });
+  return chromium.launch({
+    executablePath,
+    args: ['--disable-gpu', '--disable-background-networking', ...extraArgs],
+  });
 }
 
 /** Opens `url` in a new browser. Uncaught page errors are collected in `problems`. */
@@ -70,33 +74,48 @@ export async function accessibilityErrors(page) {
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .flatMap(({ id, nodes }) =>
       nodes.map(
-        (node) => `${id}: ${node.html.slice(0, 160)} ${node.failureSummary.replace(/\s+/g, ' ').slice(0, 240)}`,
+        (node) =>
+          `${id}: ${node.html.slice(0, 160)} ${node.failureSummary.replace(/\s+/g, ' ').slice(0, 240)}`,
       ),
     );
 }
 
-/** Waits until the page is no wider than its window. Drawings that measure themselves follow a resize a frame later. */
+/**
+ * Waits until the page is no wider than its window. Drawings that measure themselves follow a
+ * resize a frame later.
+ */
 export const expectToFit = (page) =>
   eventually(`the page fits ${page.viewportSize().width} px`, () =>
-    page.evaluate(() => document.documentElement.scrollWidth <= document.documentElement.clientWidth),
+    page.evaluate(
+      () => document.documentElement.scrollWidth <= document.documentElement.clientWidth,
+    ),
   );
 
 /** The text of all matches, on one line. It does not wait, so an element may come and go. */
-export const textOf = async (locator) => (await locator.allInnerTexts()).join(' ').replace(/\s+/g, ' ');
+export const textOf = async (locator) =>
+  (await locator.allInnerTexts()).join(' ').replace(/\s+/g, ' ');
 
 /** Waits until `textOf` matches the pattern, and returns the match. */
 export const expectText = (locator, pattern) =>
-  eventually(`the text matches ${pattern}`, async () => pattern.exec(await textOf(locator))).catch(async (error) => {
-    throw new Error(`${error.message}; it is "${await textOf(locator)}"`);
-  });
+  eventually(`the text matches ${pattern}`, async () => pattern.exec(await textOf(locator))).catch(
+    async (error) => {
+      throw new Error(`${error.message}; it is "${await textOf(locator)}"`);
+    },
+  );
 
 /** Saves a screenshot as NAME.png, if WOLFDEN_PICTURES names a folder. */
 export async function savePicture(page, name) {
   if (process.env.WOLFDEN_PICTURES)
-    await page.screenshot({ path: join(process.env.WOLFDEN_PICTURES, `${name}.png`), animations: 'disabled' });
+    await page.screenshot({
+      path: join(process.env.WOLFDEN_PICTURES, `${name}.png`),
+      animations: 'disabled',
+    });
 }
 
-/** Runs named steps one after the other and counts how they end. A step that fails does not stop those after it. */
+/**
+ * Runs named steps one after the other and counts how they end. A step that fails does not stop
+ * those after it.
+ */
 export class StepRunner {
   passed = 0;
   failed = 0;
@@ -116,10 +135,14 @@ export class StepRunner {
       this.failed += 1;
       // The end of Playwright's call log is the most informative part.
       const lines = String(error?.message ?? error).split('\n');
-      console.log(`FAIL  ${name}: ${[...lines.slice(0, 4), ...lines.slice(4).slice(-8)].join(' | ')}`);
+      console.log(
+        `FAIL  ${name}: ${[...lines.slice(0, 4), ...lines.slice(4).slice(-8)].join(' | ')}`,
+      );
       if (this.page !== undefined) {
         const head = await textOf(this.page.locator('main .state')).catch(() => '');
-        console.log(`      at ${new URL(this.page.url()).hash.slice(0, 80)}: ${head.slice(0, 400)}`);
+        console.log(
+          `      at ${new URL(this.page.url()).hash.slice(0, 80)}: ${head.slice(0, 400)}`,
+        );
         await savePicture(this.page, `failure-${this.failed}`);
       }
     }

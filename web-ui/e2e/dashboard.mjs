@@ -1,10 +1,12 @@
 /**
- * The dashboard against a running demo of three nodes, as a person would use it: only by what the page shows and offers.
+ * The dashboard against a running demo of three nodes, as a person would use it: only by what the
+ * page shows and offers.
  *
  *   WOLFDEN_URL=$(cluster dashboard) node e2e/dashboard.mjs
  *
- * The demo must be fresh and its own: nodes are killed and links are cut. Everything is healed at the end. Prints
- * `N passed, M failed`; exit code 0 when all passed, 1 when not, 2 when it could not start (no address, no browser).
+ * The demo must be fresh and its own: nodes are killed and links are cut. Everything is healed at
+ * the end. Prints `N passed, M failed`; exit code 0 when all passed, 1 when not, 2 when it could
+ * not start (no address, no browser).
  */
 import {
   accessibilityErrors,
@@ -38,18 +40,21 @@ const byTestId = (id) => page.locator(`[data-testid="${id}"]`);
 
 /** The data attributes of all elements whose test id has this prefix. */
 const rowsWithPrefix = (prefix) =>
-  page
-    .locator(`[data-testid^="${prefix}-"][data-state]`)
-    .evaluateAll(
-      (elements, start) =>
-        elements.map((element) => ({ ...element.dataset, name: element.dataset.testid.slice(start) })),
-      prefix.length + 1,
-    );
+  page.locator(`[data-testid^="${prefix}-"][data-state]`).evaluateAll(
+    (elements, start) =>
+      elements.map((element) => ({
+        ...element.dataset,
+        name: element.dataset.testid.slice(start),
+      })),
+    prefix.length + 1,
+  );
 const nodes = () => rowsWithPrefix('node');
 const groups = () => rowsWithPrefix('group');
 const group = async (name) => (await groups()).find((group) => group.name === name);
-const resource = async (name) => (await rowsWithPrefix('resource')).find((row) => row.name === name);
-const inColumn = async (node, name) => (await byTestId(`token-${name}`).getAttribute('data-node')) === node;
+const resource = async (name) =>
+  (await rowsWithPrefix('resource')).find((row) => row.name === name);
+const inColumn = async (node, name) =>
+  (await byTestId(`token-${name}`).getAttribute('data-node')) === node;
 const allUp = async () => (await nodes()).every((node) => node.state === 'Up');
 const allSettled = async () => (await groups()).every((group) => group.state !== 'Pending');
 
@@ -58,7 +63,9 @@ const expect = (id, pattern) => expectText(byTestId(id), pattern);
 const showBoard = () => page.getByRole('link', { name: 'Board', exact: true }).first().click();
 const hasQuorum = async () => (await byTestId('head').getAttribute('data-quorum')) === 'kept';
 
-/** Clicks a row's button, which is visible only on hover. Retries, because updates may move the row. */
+/**
+ * Clicks a row's button, which is visible only on hover. Retries, because updates may move the row.
+ */
 async function press(id) {
   const row = page.locator('.board-row', { has: byTestId(id) });
   for (let retries = 4; ; retries -= 1) {
@@ -71,17 +78,23 @@ async function press(id) {
   }
 }
 
-/** Waits until the cluster has got over the faults of earlier steps, so that the next one makes an incident of its own. */
+/**
+ * Waits until the cluster has got over the faults of earlier steps, so that the next one makes an
+ * incident of its own.
+ */
 async function waitUntilWhole() {
   await eventually('all nodes are up', allUp);
   await findOrdinaryGroup();
   await eventually('no group is pending', allSettled);
   await eventually(
     'the witness is not needed for the majority',
-    // Three votes alone do not tell that: for a moment after a node has joined, the third is still the witness's.
+    // Three votes alone do not tell that: for a moment after a node has joined, the third is still
+    // the witness's.
     async () =>
       (await byTestId('vote-meter').getAttribute('data-votes')) === '3' &&
-      (await page.locator('[data-testid^="vote-n"][data-vote="1"][data-present="true"]').count()) === 3,
+      (await page
+        .locator('[data-testid^="vote-n"][data-vote="1"][data-present="true"]')
+        .count()) === 3,
   );
 }
 
@@ -99,12 +112,17 @@ async function loseQuorum(first, second) {
 /** The role that the demo's client writes to, once it is online. */
 const findOrdinaryGroup = () =>
   eventually('Ledger is online', async () =>
-    (await groups()).find((row) => row.name === 'Ledger' && row.state === 'Online' && row.status === 'Online'),
+    (await groups()).find(
+      (row) => row.name === 'Ledger' && row.state === 'Online' && row.status === 'Online',
+    ),
   );
 
 async function checkAccessibility() {
   const errors = await accessibilityErrors(page);
-  check(errors.length === 0, `${errors.length} accessibility errors: ${errors.slice(0, 3).join(' | ')}`);
+  check(
+    errors.length === 0,
+    `${errors.length} accessibility errors: ${errors.slice(0, 3).join(' | ')}`,
+  );
 }
 
 /** Saves a screenshot for the documentation, if WOLFDEN_PICTURES is set. */
@@ -115,7 +133,9 @@ async function screenshot(name) {
 }
 
 async function expectAccepted() {
-  const outcome = await page.locator('[data-testid="outcome"]:not([data-outcome="sent"])').getAttribute('data-outcome');
+  const outcome = await page
+    .locator('[data-testid="outcome"]:not([data-outcome="sent"])')
+    .getAttribute('data-outcome');
   check(
     outcome === 'accepted',
     `not accepted but ${outcome}: ${(await byTestId('toast').allInnerTexts()).join(' / ')}`,
@@ -123,7 +143,8 @@ async function expectAccepted() {
 }
 const shownCommand = async () => (await byTestId('command').innerText()).trim();
 /** The command bar shows the last command only while no button is hovered or focused. */
-const movePointerAway = () => page.mouse.move(640, 22).then(() => page.evaluate(() => document.activeElement?.blur()));
+const movePointerAway = () =>
+  page.mouse.move(640, 22).then(() => page.evaluate(() => document.activeElement?.blur()));
 
 async function click(id) {
   await press(id);
@@ -134,13 +155,18 @@ await runFirstVisit({ page, steps, byTestId, startedAt });
 const timelineChecks = createTimelineChecks({ page, steps, byTestId, press, screenshot });
 
 await steps.step('the page shows three nodes, all up, and quorum', async () => {
-  await eventually('three nodes are up', async () => (await nodes()).length === 3 && (await allUp()));
+  await eventually(
+    'three nodes are up',
+    async () => (await nodes()).length === 3 && (await allUp()),
+  );
   await eventually(
     'the stream is live',
     async () => (await byTestId('connection').getAttribute('data-kind')) === 'live',
   );
   check(await hasQuorum(), 'the page does not say that there is quorum');
-  await eventually('some group is online', async () => (await groups()).some((group) => group.state === 'Online'));
+  await eventually('some group is online', async () =>
+    (await groups()).some((group) => group.state === 'Online'),
+  );
   await eventually('no group is pending', allSettled);
   await expect('headline', /^Healthy$/);
   await screenshot('dashboard');
@@ -152,7 +178,8 @@ await checkLibraryReports({ page, steps, byTestId, screenshot, checkAccessibilit
 await steps.step('a group moves to another node by keyboard', async () => {
   const { name, owner } = await findOrdinaryGroup();
   const target = (await nodes()).map((node) => node.name).find((node) => node !== owner);
-  // The row's first button. Before it stands a warning sign if a call has been slow, as on a busy machine.
+  // The row's first button. Before it stands a warning sign if a call has been slow, as on a busy
+  // machine.
   await byTestId(`expand-${name}`).press('Shift+Tab');
   await byTestId(`move-${name}`).waitFor();
   await byTestId(`expand-${name}`).press('Tab');
@@ -166,7 +193,8 @@ await steps.step('a group moves to another node by keyboard', async () => {
   await movePointerAway();
   await expectAccepted();
   check(
-    (await shownCommand()).startsWith('cluster group move ') && (await shownCommand()).endsWith(`--node ${target}`),
+    (await shownCommand()).startsWith('cluster group move ') &&
+      (await shownCommand()).endsWith(`--node ${target}`),
     `the command bar shows "${await shownCommand()}"`,
   );
   await eventually(`${name} is online there`, async () => (await group(name))?.state === 'Online');
@@ -216,7 +244,10 @@ await steps.step('a failed resource is restarted and the event gives the reason'
   const resourceEvents = page.locator(`[data-testid="event"][data-subject="${target.name}"]`);
   const failure = resourceEvents.and(page.locator('[data-event="1069"]')).first();
   await failure.waitFor();
-  check(/failed: \S/.test(await failure.innerText()), `event 1069 names no cause: "${await failure.innerText()}"`);
+  check(
+    /failed: \S/.test(await failure.innerText()),
+    `event 1069 names no cause: "${await failure.innerText()}"`,
+  );
   const decision = resourceEvents.filter({ hasText: /will be restarted/i }).first();
   await decision.getByTestId('why').click();
   const reasons = await decision.getByTestId('why-list').locator('li').allInnerTexts();
@@ -225,8 +256,14 @@ await steps.step('a failed resource is restarted and the event gives the reason'
     `the decision to restart gives no reason: ${JSON.stringify(reasons)}`,
   );
   await page.goBack();
-  await eventually(`${target.name} is online again`, async () => (await resource(target.name))?.state === 'Online');
-  check((await group(name)).owner === owner, `${name} left ${owner}: the first failure was not answered by a restart`);
+  await eventually(
+    `${target.name} is online again`,
+    async () => (await resource(target.name))?.state === 'Online',
+  );
+  check(
+    (await group(name)).owner === owner,
+    `${name} left ${owner}: the first failure was not answered by a restart`,
+  );
   await click(`expand-${name}`);
 });
 
@@ -234,7 +271,10 @@ await steps.step('a row expands to show resources, placement and commands', asyn
   const { name } = await findOrdinaryGroup();
   await byTestId(`expand-${name}`).click();
   const panel = byTestId('panel');
-  check((await panel.innerText()).includes(`cluster group offline ${name}`), 'the panel does not show commands');
+  check(
+    (await panel.innerText()).includes(`cluster group offline ${name}`),
+    'the panel does not show commands',
+  );
   await checkAccessibility();
   await eventually(
     'the placement preview is shown',
@@ -264,8 +304,14 @@ await steps.step('a what-if runs on one click and sends no API requests', async 
   const [other] = (await nodes()).map((node) => node.name).filter((node) => node !== owner);
   await timelineChecks.forks(owner, other);
   await click(`kill-${other}`);
-  await eventually('a click adds a line to the scenario', async () => (await shownCommand()) === `kill ${other}`);
-  check(!requestedUrls.some((url) => url.includes('/api/')), `the page requested ${requestedUrls.join(' ')}`);
+  await eventually(
+    'a click adds a line to the scenario',
+    async () => (await shownCommand()) === `kill ${other}`,
+  );
+  check(
+    !requestedUrls.some((url) => url.includes('/api/')),
+    `the page requested ${requestedUrls.join(' ')}`,
+  );
   await byTestId('sim-leave').click();
   await eventually(
     'the live cluster is back, and nothing has happened to it',
@@ -288,7 +334,10 @@ await steps.step('a node that is killed goes down and its groups move', async ()
     async () => (await byTestId(`node-${owner}`).getAttribute('data-state')) === 'Down',
   );
   await eventually(`${name} has left ${owner}`, async () => (await group(name))?.owner !== owner);
-  await eventually(`${name} is online elsewhere`, async () => (await group(name))?.state === 'Online');
+  await eventually(
+    `${name} is online elsewhere`,
+    async () => (await group(name))?.state === 'Online',
+  );
   await eventually(`${name} is shown in the column of its owner`, async () =>
     inColumn((await group(name)).owner, name),
   );
@@ -332,14 +381,16 @@ await steps.step('the node is started again and comes up', async () => {
 await steps.step('the vote meter is shown and explained', async () => {
   await eventually('all nodes are up', allUp);
   const votes = () =>
-    page
-      .locator('[data-testid^="vote-"][data-vote]')
-      .evaluateAll((elements) =>
-        elements.map((element) => ({ ...element.dataset, name: element.dataset.testid.slice('vote-'.length) })),
-      );
+    page.locator('[data-testid^="vote-"][data-vote]').evaluateAll((elements) =>
+      elements.map((element) => ({
+        ...element.dataset,
+        name: element.dataset.testid.slice('vote-'.length),
+      })),
+    );
   await eventually(
     'each node has its vote',
-    async () => (await votes()).filter((vote) => vote.vote === '1' && vote.present === 'true').length >= 3,
+    async () =>
+      (await votes()).filter((vote) => vote.vote === '1' && vote.present === 'true').length >= 3,
   );
   const meter = await byTestId('vote-meter').evaluate((element) => ({ ...element.dataset }));
   check(
@@ -356,7 +407,10 @@ await steps.step('the vote meter is shown and explained', async () => {
 
 await steps.step('the quorum model is changed and changed back', async () => {
   const quorumModel = () => byTestId('quorum-board').getAttribute('data-model');
-  await eventually('the demo has a disk as its witness', async () => (await quorumModel()) === 'NodeAndDiskMajority');
+  await eventually(
+    'the demo has a disk as its witness',
+    async () => (await quorumModel()) === 'NodeAndDiskMajority',
+  );
   await byTestId('quorum-set').click();
   await page.getByLabel('No witness').check();
   await page.getByRole('button', { name: 'Apply' }).click();
@@ -366,54 +420,71 @@ await steps.step('the quorum model is changed and changed back', async () => {
     (await shownCommand()) === 'cluster quorum set --node-majority',
     `the command bar shows "${await shownCommand()}"`,
   );
-  await eventually('the model is node majority', async () => (await quorumModel()) === 'NodeMajority');
+  await eventually(
+    'the model is node majority',
+    async () => (await quorumModel()) === 'NodeMajority',
+  );
   await byTestId('quorum-set').click();
   await page.getByRole('button', { name: 'Apply' }).click();
   await byTestId('quorum-settings').waitFor({ state: 'detached' });
   await movePointerAway();
   await expectAccepted();
-  await eventually('the disk is the witness again', async () => (await quorumModel()) === 'NodeAndDiskMajority');
+  await eventually(
+    'the disk is the witness again',
+    async () => (await quorumModel()) === 'NodeAndDiskMajority',
+  );
   await page.goBack();
   await eventually('it has a host', async () => Boolean(await witnessHost()));
 });
 
-await steps.step('the witness moves to another host and each arbitration step is shown', async () => {
-  await waitUntilWhole();
-  const before = await eventually('the witness has a host', witnessHost);
-  await click(`kill-${before}`);
-  await expectAccepted();
-  const after = await eventually('another node hosts it', async () => {
-    // There is briefly no host during the takeover.
-    const now = await witnessHost();
-    return now && now !== before ? now : null;
-  });
-  await page.goto(new URL('#/quorum/arbitration', page.url()).href);
-  for (const text of ['calls Arbitrate', 'wins', 'hosts the witness'])
-    await byTestId('step')
-      .filter({ hasText: `${after} ${text}` })
-      .first()
-      .waitFor();
-  const lines = await byTestId('step').evaluateAll((elements) =>
-    elements.map((element) =>
-      [...element.children].map((cell) => [cell.offsetLeft, cell.offsetLeft + cell.scrollWidth]),
-    ),
-  );
-  const overlapping = lines.find((cells) => cells.some(([left], i) => i > 0 && left < cells[i - 1][1]));
-  check(overlapping === undefined, `the columns of a step overlap: ${JSON.stringify(overlapping)}`);
-  await page.goBack();
-  await eventually(
-    'the vote of the dead node does not count',
-    async () => (await byTestId(`vote-${before}`).getAttribute('data-present')) === 'false',
-  );
-  await click(`start-${before}`);
-  await expectAccepted();
-  await eventually('all nodes are up', allUp);
-});
+await steps.step(
+  'the witness moves to another host and each arbitration step is shown',
+  async () => {
+    await waitUntilWhole();
+    const before = await eventually('the witness has a host', witnessHost);
+    await click(`kill-${before}`);
+    await expectAccepted();
+    const after = await eventually('another node hosts it', async () => {
+      // There is briefly no host during the takeover.
+      const now = await witnessHost();
+      return now && now !== before ? now : null;
+    });
+    await page.goto(new URL('#/quorum/arbitration', page.url()).href);
+    for (const text of ['calls Arbitrate', 'wins', 'hosts the witness'])
+      await byTestId('step')
+        .filter({ hasText: `${after} ${text}` })
+        .first()
+        .waitFor();
+    const lines = await byTestId('step').evaluateAll((elements) =>
+      elements.map((element) =>
+        [...element.children].map((cell) => [cell.offsetLeft, cell.offsetLeft + cell.scrollWidth]),
+      ),
+    );
+    const overlapping = lines.find((cells) =>
+      cells.some(([left], i) => i > 0 && left < cells[i - 1][1]),
+    );
+    check(
+      overlapping === undefined,
+      `the columns of a step overlap: ${JSON.stringify(overlapping)}`,
+    );
+    await page.goBack();
+    await eventually(
+      'the vote of the dead node does not count',
+      async () => (await byTestId(`vote-${before}`).getAttribute('data-present')) === 'false',
+    );
+    await click(`start-${before}`);
+    await expectAccepted();
+    await eventually('all nodes are up', allUp);
+  },
+);
 
 await steps.step('a storage path is cut and repaired', async () => {
   await waitUntilWhole();
   // A node that needs no disk, so that no role fails for as long as the path is cut.
-  const users = [await eventually('the witness has a host', witnessHost), (await findOrdinaryGroup()).owner];
+  const users = [
+    await eventually('the witness has a host', witnessHost),
+    (await findOrdinaryGroup()).owner,
+  ];
   const { name } = (await nodes()).find((node) => !users.includes(node.name));
   await byTestId(`storage-path-${name}`).focus();
   await page.keyboard.press('Enter');
@@ -429,7 +500,10 @@ await steps.step('a storage path is cut and repaired', async () => {
   );
   await expect(`node-${name}`, /storage cut/i);
   await expect('state', new RegExp(`${name}.* storage`));
-  check((await byTestId('state').getAttribute('data-severity')) !== 'Well', 'the headline is green');
+  check(
+    (await byTestId('state').getAttribute('data-severity')) !== 'Well',
+    'the headline is green',
+  );
   await byTestId(`node-menu-${name}`).click();
   await byTestId(`node-menu-${name}-storage`).click();
   await movePointerAway();
@@ -451,13 +525,17 @@ await steps.step('cut links partition the network, and healing restores it', asy
     await page.keyboard.press('Enter');
     await movePointerAway();
     await expectAccepted();
-    await eventually('the link is shown as cut', async () => (await byTestId(id).getAttribute('data-cut')) === 'both');
+    await eventually(
+      'the link is shown as cut',
+      async () => (await byTestId(id).getAttribute('data-cut')) === 'both',
+    );
   };
-  const downNodes = async () => (await nodes()).filter((node) => node.state === 'Down').map((node) => node.name);
+  const downNodes = async () =>
+    (await nodes()).filter((node) => node.state === 'Down').map((node) => node.name);
   const connects = (id, name) => id.split('-').includes(name);
 
-  // The cluster reacts to the first cut by removing one end of the link. Isolate that node: the other end may own the
-  // witness, and would then win the partition that isolates it.
+  // The cluster reacts to the first cut by removing one end of the link. Isolate that node: the
+  // other end may own the witness, and would then win the partition that isolates it.
   await cutLink(links[0]);
   const isolated = await eventually('one node is removed', async () => (await downNodes())[0]);
   check(connects(links[0], isolated), `${isolated} was removed, but the cut link is ${links[0]}`);
@@ -465,10 +543,16 @@ await steps.step('cut links partition the network, and healing restores it', asy
   await eventually('the partitions are named', async () =>
     (await byTestId('partitions').innerText()).includes(isolated),
   );
-  await eventually(`${isolated} alone is down`, async () => (await downNodes()).join() === isolated);
+  await eventually(
+    `${isolated} alone is down`,
+    async () => (await downNodes()).join() === isolated,
+  );
   await expect(`node-${isolated}`, /No quorum/);
   await expect('cuts-row', new RegExp(`${isolated} is cut off`));
-  check(!/killed|died/.test(await byTestId('what-happened').innerText()), 'the partition is told as a death');
+  check(
+    !/killed|died/.test(await byTestId('what-happened').innerText()),
+    'the partition is told as a death',
+  );
   await screenshot('partition');
   await click('heal-all');
   await expectAccepted();
@@ -479,57 +563,72 @@ await steps.step('cut links partition the network, and healing restores it', asy
   await eventually('all nodes are up again', allUp);
 });
 
-await steps.step('quorum loss is shown, actions are refused, and the lab restores the cluster', async () => {
-  const [first, second] = (await nodes()).map((node) => node.name);
-  const { name } = await findOrdinaryGroup();
-  await loseQuorum(first, second);
-  await expect('headline', /^Quorum is lost\. No roles are running/);
-  await expect(`token-${name}`, /Last owner/);
-  await checkAccessibility();
-  await click(`offline-${name}`);
-  await expect('toast', /^Refused.*\(\d+\)/);
-  await screenshot('quorum-lost');
-  await click('heal-all');
-  await eventually('all nodes are up', allUp);
-  await eventually('quorum is back', hasQuorum);
-  await eventually(`${name} is online again`, async () => (await group(name))?.state === 'Online');
-});
+await steps.step(
+  'quorum loss is shown, actions are refused, and the lab restores the cluster',
+  async () => {
+    const [first, second] = (await nodes()).map((node) => node.name);
+    const { name } = await findOrdinaryGroup();
+    await loseQuorum(first, second);
+    await expect('headline', /^Quorum is lost\. No roles are running/);
+    await expect(`token-${name}`, /Last owner/);
+    await checkAccessibility();
+    await click(`offline-${name}`);
+    await expect('toast', /^Refused.*\(\d+\)/);
+    await screenshot('quorum-lost');
+    await click('heal-all');
+    await eventually('all nodes are up', allUp);
+    await eventually('quorum is back', hasQuorum);
+    await eventually(
+      `${name} is online again`,
+      async () => (await group(name))?.state === 'Online',
+    );
+  },
+);
 
-await steps.step('quorum is forced on the last node, with a warning, and the others join it', async () => {
-  const [first, second, third] = (await nodes()).map((node) => node.name);
-  const { name } = await findOrdinaryGroup();
-  await loseQuorum(first, second);
-  await byTestId('force-open').click();
-  check(
-    (await byTestId('force-node').inputValue()) === third,
-    `${await byTestId('force-node').inputValue()} is proposed, and not ${third}, which runs`,
-  );
-  check(/is lost/.test(await byTestId('force-dialog').innerText()), 'the dialog does not warn of data loss');
-  await byTestId('force-quorum').click();
-  await movePointerAway();
-  await expectAccepted();
-  check(
-    (await shownCommand()).endsWith(`cluster node start ${third} --force-quorum`),
-    `the command bar shows "${await shownCommand()}"`,
-  );
-  await eventually('there is quorum again', hasQuorum);
-  await expect('headline', new RegExp(`Quorum is forced on ${third}`));
-  await expect('vote-meter', /None to spare/);
-  await screenshot('forced');
-  await byTestId('quorum-open').click();
-  await eventually('the page of the votes says that it was forced', async () =>
-    /forced on/.test(await byTestId('quorum-board').innerText()),
-  );
-  await page.goBack();
-  await eventually(`${name} is online there`, async () => (await group(name))?.state === 'Online');
-  await click('heal-all');
-  await eventually('the others have joined', allUp);
-  await byTestId('quorum-open').click();
-  await eventually(
-    'it is not forced any more',
-    async () => !/forced on/.test(await byTestId('quorum-board').innerText()),
-  );
-});
+await steps.step(
+  'quorum is forced on the last node, with a warning, and the others join it',
+  async () => {
+    const [first, second, third] = (await nodes()).map((node) => node.name);
+    const { name } = await findOrdinaryGroup();
+    await loseQuorum(first, second);
+    await byTestId('force-open').click();
+    check(
+      (await byTestId('force-node').inputValue()) === third,
+      `${await byTestId('force-node').inputValue()} is proposed, and not ${third}, which runs`,
+    );
+    check(
+      /is lost/.test(await byTestId('force-dialog').innerText()),
+      'the dialog does not warn of data loss',
+    );
+    await byTestId('force-quorum').click();
+    await movePointerAway();
+    await expectAccepted();
+    check(
+      (await shownCommand()).endsWith(`cluster node start ${third} --force-quorum`),
+      `the command bar shows "${await shownCommand()}"`,
+    );
+    await eventually('there is quorum again', hasQuorum);
+    await expect('headline', new RegExp(`Quorum is forced on ${third}`));
+    await expect('vote-meter', /None to spare/);
+    await screenshot('forced');
+    await byTestId('quorum-open').click();
+    await eventually('the page of the votes says that it was forced', async () =>
+      /forced on/.test(await byTestId('quorum-board').innerText()),
+    );
+    await page.goBack();
+    await eventually(
+      `${name} is online there`,
+      async () => (await group(name))?.state === 'Online',
+    );
+    await click('heal-all');
+    await eventually('the others have joined', allUp);
+    await byTestId('quorum-open').click();
+    await eventually(
+      'it is not forced any more',
+      async () => !/forced on/.test(await byTestId('quorum-board').innerText()),
+    );
+  },
+);
 
 await steps.step('the page threw no errors', async () => {
   check(problems.length === 0, problems.join(' | '));

@@ -1,6 +1,6 @@
 /**
- * A trainer's demo on a laptop screen: everything is visible without scrolling, nothing moves, and the terms are those of
- * Windows. It needs a fresh demo of its own.
+ * A trainer's demo on a laptop screen: everything is visible without scrolling, nothing moves, and
+ * the terms are those of Windows. It needs a fresh demo of its own.
  *
  *   WOLFDEN_URL=$(cluster dashboard) node e2e/demo.mjs
  */
@@ -24,7 +24,10 @@ const button = (name) => page.getByRole('button', { name, exact: true });
 const expect = (id, pattern) => expectText(byTestId(id), pattern);
 const get = (path) => page.evaluate(async (path) => (await fetch(`/api/v1${path}`)).json(), path);
 
-/** Each element lies within the window, and neither its top nor its bottom edge is covered or clipped. */
+/**
+ * Each element lies within the window, and neither its top nor its bottom edge is covered or
+ * clipped.
+ */
 async function expectOnScreen(...ids) {
   await page.mouse.move(0, 0);
   for (const id of ids)
@@ -33,8 +36,15 @@ async function expectOnScreen(...ids) {
         .first()
         .evaluate((element) => {
           const { left, right, top, bottom } = element.getBoundingClientRect();
-          const isVisibleAt = (y) => element.contains(document.elementFromPoint((left + right) / 2, y));
-          return scrollY === 0 && left >= 0 && right <= innerWidth && isVisibleAt(top + 2) && isVisibleAt(bottom - 2);
+          const isVisibleAt = (y) =>
+            element.contains(document.elementFromPoint((left + right) / 2, y));
+          return (
+            scrollY === 0 &&
+            left >= 0 &&
+            right <= innerWidth &&
+            isVisibleAt(top + 2) &&
+            isVisibleAt(bottom - 2)
+          );
         }),
     );
 }
@@ -53,59 +63,83 @@ async function waitUntilHealthy() {
   );
 }
 
-await steps.step('the first screen shows the controls, the board, the client and the explanation', async () => {
-  await waitUntilHealthy();
-  await expect('tolerance', /^Survives/);
-  await expectOnScreen(
-    'kill-n1',
-    'freeze-n2',
-    'connect-n3',
-    'replay',
-    'heal-all',
-    'board',
-    'client-row',
-    'what-happened',
-  );
-  await checkBothThemes('start');
-});
+await steps.step(
+  'the first screen shows the controls, the board, the client and the explanation',
+  async () => {
+    await waitUntilHealthy();
+    await expect('tolerance', /^Survives/);
+    await expectOnScreen(
+      'kill-n1',
+      'freeze-n2',
+      'connect-n3',
+      'replay',
+      'heal-all',
+      'board',
+      'client-row',
+      'what-happened',
+    );
+    await checkBothThemes('start');
+  },
+);
 
 const owner = (await get('/groups/Ledger')).OwnerNode;
-await steps.step('a what-if fits the screen with its player, and keeps the order of the roles', async () => {
-  const order = async () => (await page.locator('.role-row .name-link').allInnerTexts()).join();
-  const before = await order();
-  await byTestId(`what-if-kill ${owner}`).click();
-  await expect('forecast-said', /Ledger moves/);
-  await expect('sim-play', /Play/);
-  await expectOnScreen('board', 'sim-play', 'what-happened', 'forecast');
-  check(before.includes('Ledger') && (await order()) === before, `${before} became ${await order()}`);
-  await checkBothThemes('what-if');
-  await byTestId('sim-leave').click();
-  await expect('tolerance', /^Survives/);
-});
+await steps.step(
+  'a what-if fits the screen with its player, and keeps the order of the roles',
+  async () => {
+    const order = async () => (await page.locator('.role-row .name-link').allInnerTexts()).join();
+    const before = await order();
+    await byTestId(`what-if-kill ${owner}`).click();
+    await expect('forecast-said', /Ledger moves/);
+    await expect('sim-play', /Play/);
+    await expectOnScreen('board', 'sim-play', 'what-happened', 'forecast');
+    check(
+      before.includes('Ledger') && (await order()) === before,
+      `${before} became ${await order()}`,
+    );
+    await checkBothThemes('what-if');
+    await byTestId('sim-leave').click();
+    await expect('tolerance', /^Survives/);
+  },
+);
 
-await steps.step('no row moves during a failover, and its explanation is on the screen', async () => {
-  await byTestId('client-row').evaluate((row) => {
-    window.rowPositions = new Set();
-    const record = () => window.rowPositions.add(row.getBoundingClientRect().top);
-    new MutationObserver(record).observe(document.body, { subtree: true, childList: true, attributes: true });
-    record();
-  });
-  await button(`Kill ${owner}`).click();
-  await expect('subline', /lost no data/);
-  await expect('headline', /back/);
-  await expect('forecast-happened', /Ledger was back/);
-  await expect('step-reasons', /SameSubnetThreshold/);
-  await expectOnScreen('board', 'what-happened', 'forecast', `start-${owner}`);
-  const positions = await page.evaluate(() => [...window.rowPositions]);
-  check(positions.length === 1, `the client's row was at ${positions}`);
-  await checkBothThemes('failover');
-});
+await steps.step(
+  'no row moves during a failover, and its explanation is on the screen',
+  async () => {
+    await byTestId('client-row').evaluate((row) => {
+      window.rowPositions = new Set();
+      const record = () => window.rowPositions.add(row.getBoundingClientRect().top);
+      new MutationObserver(record).observe(document.body, {
+        subtree: true,
+        childList: true,
+        attributes: true,
+      });
+      record();
+    });
+    await button(`Kill ${owner}`).click();
+    await expect('subline', /lost no data/);
+    await expect('headline', /back/);
+    await expect('forecast-happened', /Ledger was back/);
+    await expect('step-reasons', /SameSubnetThreshold/);
+    await expectOnScreen('board', 'what-happened', 'forecast', `start-${owner}`);
+    const positions = await page.evaluate(() => [...window.rowPositions]);
+    check(positions.length === 1, `the client's row was at ${positions}`);
+    await checkBothThemes('failover');
+  },
+);
 
 await steps.step('presentation mode fits too, and keeps Replay, Reset and a way out', async () => {
   await button('Present').click();
   for (const size of [{ width: 1920, height: 1080 }, LAPTOP]) {
     await page.setViewportSize(size);
-    await expectOnScreen('board', 'what-happened', 'forecast', 'replay', 'heal-all', 'present', `start-${owner}`);
+    await expectOnScreen(
+      'board',
+      'what-happened',
+      'forecast',
+      'replay',
+      'heal-all',
+      'present',
+      `start-${owner}`,
+    );
     await savePicture(page, `demo-present-${size.width}`);
   }
   await checkBothThemes('present');
@@ -147,7 +181,10 @@ await steps.step('a node is stopped in one dialog, which shows the cmdlet', asyn
   await button('PowerShell').click();
   await byTestId('find').fill('stop n3');
   await page.keyboard.press('Enter');
-  await expectText(page.getByRole('dialog'), /Stop the Cluster service on n3\?.*Stop-ClusterNode -Name 'n3'/);
+  await expectText(
+    page.getByRole('dialog'),
+    /Stop the Cluster service on n3\?.*Stop-ClusterNode -Name 'n3'/,
+  );
   await savePicture(page, 'demo-stop');
   await button('Stop Cluster Service').click();
   await expect('node-row-n3', /Down.*n3 was stopped/);
@@ -193,7 +230,9 @@ await steps.step(
     check(!/ledger/i.test(disks.input), "a role's disk is offered");
     await dialog.locator('select').selectOption(disks[1]);
     await applyWitness('Witness Disk');
-    const leftOver = (await get('/resources')).filter(({ ResourceType }) => ResourceType.endsWith('Witness'));
+    const leftOver = (await get('/resources')).filter(({ ResourceType }) =>
+      ResourceType.endsWith('Witness'),
+    );
     check(leftOver.length === 0, `left over: ${leftOver.map(({ Name }) => Name)}`);
     await checkBothThemes('quorum');
   },
@@ -220,6 +259,8 @@ await steps.step('a node keeps its colour when another is evicted', async () => 
   await eventually('n3 has the same colour', async () => (await colour()).includes('--n3'));
 });
 
-await steps.step('the page threw no errors', () => check(problems.length === 0, problems.join(' | ')));
+await steps.step('the page threw no errors', () =>
+  check(problems.length === 0, problems.join(' | ')),
+);
 await browser.close();
 process.exit(steps.summary());

@@ -1,6 +1,6 @@
 /**
- * Models a first-time visitor who reads the page from the top, clicks a what-if question and reads the answer, at
- * human speed. More words or clicks make the measured time longer.
+ * Models a first-time visitor who reads the page from the top, clicks a what-if question and reads
+ * the answer, at human speed. More words or clicks make the measured time longer.
  */
 import { eventually } from './browser.mjs';
 

@@ -37,7 +37,9 @@ const isOnline = async (role, node) => {
 };
 
 const owner = (await get('/groups/Ledger')).OwnerNode;
-const [second, third] = (await get('/nodes')).map((node) => node.Name).filter((name) => name !== owner);
+const [second, third] = (await get('/nodes'))
+  .map((node) => node.Name)
+  .filter((name) => name !== owner);
 let destinations = [];
 
 await steps.step('that any one node may fail is a result of simulation', () =>
@@ -50,7 +52,13 @@ await steps.step('every dangerous action in a menu has its what-if', async () =>
     [
       'nodes',
       owner,
-      [`kill ${owner}`, `freeze ${owner}`, `pause ${owner} drain`, `evict ${owner}`, `cut storage of ${owner}`],
+      [
+        `kill ${owner}`,
+        `freeze ${owner}`,
+        `pause ${owner} drain`,
+        `evict ${owner}`,
+        `cut storage of ${owner}`,
+      ],
     ],
   ]) {
     await page.evaluate((address) => (location.hash = `#/${address}`), address);
@@ -59,7 +67,8 @@ await steps.step('every dangerous action in a menu has its what-if', async () =>
       .first()
       .locator('[aria-haspopup]')
       .click();
-    for (const line of expected) await page.locator(`:popover-open [data-testid^="whatif-${line}"]`).first().waitFor();
+    for (const line of expected)
+      await page.locator(`:popover-open [data-testid^="whatif-${line}"]`).first().waitFor();
     if (address === 'roles') await page.keyboard.press('Escape');
   }
   await page.locator(`:popover-open [data-testid="whatif-pause ${owner} drain"]`).press('Enter');
@@ -68,112 +77,152 @@ await steps.step('every dangerous action in a menu has its what-if', async () =>
   check(await isOnline('Ledger', owner), 'the live cluster has changed');
 });
 
-await steps.step('a link has its what-if, and so have the actions in the panel of a node', async () => {
-  await byTestId('link-menu').click();
-  await savePicture(page, 'what-if-links');
-  check(
-    /^If n1 and n2 cannot reach each other, /.test(await ask('whatif-cut n1 n2')),
-    await textOf(byTestId('headline')),
-  );
-  await leave();
-  await page.getByRole('button', { name: owner, exact: true }).first().click();
-  await page.locator(`.command-list [data-testid="whatif-freeze ${owner}"]`).waitFor();
-  await savePicture(page, 'what-if-panel');
-  await page.keyboard.press('Escape');
-});
+await steps.step(
+  'a link has its what-if, and so have the actions in the panel of a node',
+  async () => {
+    await byTestId('link-menu').click();
+    await savePicture(page, 'what-if-links');
+    check(
+      /^If n1 and n2 cannot reach each other, /.test(await ask('whatif-cut n1 n2')),
+      await textOf(byTestId('headline')),
+    );
+    await leave();
+    await page.getByRole('button', { name: owner, exact: true }).first().click();
+    await page.locator(`.command-list [data-testid="whatif-freeze ${owner}"]`).waitFor();
+    await savePicture(page, 'what-if-panel');
+    await page.keyboard.press('Escape');
+  },
+);
 
-await steps.step('the page of a node has its links, each with a what-if, also on a phone', async () => {
-  await page.setViewportSize({ width: 390, height: 844 });
-  await page.evaluate(() => (location.hash = '#/nodes/n3'));
-  await page.getByRole('button', { name: 'Links for n3' }).click();
-  await byTestId('whatif-cut n2 n3').waitFor();
-  check((await byTestId('whatif-cut n1 n2').count()) === 0, 'a link of other nodes is offered');
-  await savePicture(page, 'what-if-links-narrow');
-  check(
-    /^If n1 and n3 cannot reach each other, /.test(await ask('whatif-cut n1 n3')),
-    await textOf(byTestId('headline')),
-  );
-  await page.setViewportSize({ width: 1440, height: 900 });
-  await leave();
-});
+await steps.step(
+  'the page of a node has its links, each with a what-if, also on a phone',
+  async () => {
+    await page.setViewportSize({ width: 390, height: 844 });
+    await page.evaluate(() => (location.hash = '#/nodes/n3'));
+    await page.getByRole('button', { name: 'Links for n3' }).click();
+    await byTestId('whatif-cut n2 n3').waitFor();
+    check((await byTestId('whatif-cut n1 n2').count()) === 0, 'a link of other nodes is offered');
+    await savePicture(page, 'what-if-links-narrow');
+    check(
+      /^If n1 and n3 cannot reach each other, /.test(await ask('whatif-cut n1 n3')),
+      await textOf(byTestId('headline')),
+    );
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await leave();
+  },
+);
 
-await steps.step('an action among the search results has its what-if, by pointer and by keyboard', async () => {
-  await byTestId('find').fill('Ledger Server: Restart');
-  await byTestId('search-what-if').waitFor();
-  await savePicture(page, 'what-if-search');
-  await checkAccessibility();
-  check(/^If Ledger Server is restarted, /.test(await ask('search-what-if')), await textOf(byTestId('headline')));
-  await waitForText('forecast-said', /Ledger .*is unavailable for/);
-  await savePicture(page, 'what-if-restart');
-  await leave();
-  await byTestId('find').fill('cut n2 n3');
-  await byTestId('search-what-if').waitFor();
-  await page.keyboard.press('Shift+Enter');
-  await waitForText('headline', /^If n2 and n3 cannot reach each other, /);
-  await leave();
-  check((await byTestId('outcome').count()) === 0, 'a command was sent');
-});
+await steps.step(
+  'an action among the search results has its what-if, by pointer and by keyboard',
+  async () => {
+    await byTestId('find').fill('Ledger Server: Restart');
+    await byTestId('search-what-if').waitFor();
+    await savePicture(page, 'what-if-search');
+    await checkAccessibility();
+    check(
+      /^If Ledger Server is restarted, /.test(await ask('search-what-if')),
+      await textOf(byTestId('headline')),
+    );
+    await waitForText('forecast-said', /Ledger .*is unavailable for/);
+    await savePicture(page, 'what-if-restart');
+    await leave();
+    await byTestId('find').fill('cut n2 n3');
+    await byTestId('search-what-if').waitFor();
+    await page.keyboard.press('Shift+Enter');
+    await waitForText('headline', /^If n2 and n3 cannot reach each other, /);
+    await leave();
+    check((await byTestId('outcome').count()) === 0, 'a command was sent');
+  },
+);
 
 await steps.step('two nodes that die together lose quorum and every role', async () => {
-  check(/die together, quorum is lost/.test(await ask('what-if-kill n1 n2')), await textOf(byTestId('headline')));
-  for (const role of ['Ledger', 'Web', 'Backup']) await waitForText('forecast-said', new RegExp(`${role} stops`));
+  check(
+    /die together, quorum is lost/.test(await ask('what-if-kill n1 n2')),
+    await textOf(byTestId('headline')),
+  );
+  for (const role of ['Ledger', 'Web', 'Backup'])
+    await waitForText('forecast-said', new RegExp(`${role} stops`));
   await waitForText('subline', /The forecast lists [23] more roles\.$/);
   await leave();
 });
 
-await steps.step('the answer says where each role goes, what it assumed and what it left out', async () => {
-  check(/quorum is kept$/.test(await ask(`what-if-kill ${owner}`)), await textOf(byTestId('headline')));
-  const [, nodes] = await waitForText('forecast-said', /Ledger moves to (.+?) and is unavailable for [\d.]+/);
-  destinations = nodes.match(/n\d/g);
-  await waitForText('forecast-assumed', /No link or storage path is cut.*as last measured/);
-  await waitForText('forecast-left-out', /Other load/);
-  await eventually('the other faults are compared', async () => (await byTestId('fault').count()) === 5);
-  await waitForText('sim-play', /Play/);
-  await savePicture(page, 'what-if');
-  await checkAccessibility();
-  await page.setViewportSize({ width: 390, height: 1600 });
-  await expectToFit(page);
-  await savePicture(page, 'what-if-narrow');
-  const bottomOf = (selector) =>
-    byTestId('forecast-Ledger').evaluate(
-      (marks, outer) => marks.closest(outer).getBoundingClientRect().bottom,
-      selector,
+await steps.step(
+  'the answer says where each role goes, what it assumed and what it left out',
+  async () => {
+    check(
+      /quorum is kept$/.test(await ask(`what-if-kill ${owner}`)),
+      await textOf(byTestId('headline')),
     );
-  await eventually(
-    'the lane stays in its row',
-    async () => (await bottomOf('.time')) <= (await bottomOf('.board-row')),
-  );
-  await page.setViewportSize({ width: 1440, height: 900 });
-  await leave();
-});
+    const [, nodes] = await waitForText(
+      'forecast-said',
+      /Ledger moves to (.+?) and is unavailable for [\d.]+/,
+    );
+    destinations = nodes.match(/n\d/g);
+    await waitForText('forecast-assumed', /No link or storage path is cut.*as last measured/);
+    await waitForText('forecast-left-out', /Other load/);
+    await eventually(
+      'the other faults are compared',
+      async () => (await byTestId('fault').count()) === 5,
+    );
+    await waitForText('sim-play', /Play/);
+    await savePicture(page, 'what-if');
+    await checkAccessibility();
+    await page.setViewportSize({ width: 390, height: 1600 });
+    await expectToFit(page);
+    await savePicture(page, 'what-if-narrow');
+    const bottomOf = (selector) =>
+      byTestId('forecast-Ledger').evaluate(
+        (marks, outer) => marks.closest(outer).getBoundingClientRect().bottom,
+        selector,
+      );
+    await eventually(
+      'the lane stays in its row',
+      async () => (await bottomOf('.time')) <= (await bottomOf('.board-row')),
+    );
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await leave();
+  },
+);
 
-await steps.step('when it happens, the forecast stands beside it with a verdict, also after a reload', async () => {
-  await kill(owner);
-  // Whether the times held depends on the load of this machine.
-  const [, node] = await waitForText('forecast-happened', /Ledger was back on (n\d) after/);
-  check(destinations.includes(node), `Ledger went to ${node}, not to ${destinations}`);
-  await waitForText('forecast', /The forecast was (correct|wrong)|Placement as forecast/);
-  await byTestId('forecast-Ledger').waitFor();
-  await waitForText('tolerance', /\w/);
-  await savePicture(page, 'verdict');
-  await checkAccessibility();
-  await page.reload();
-  await waitForText('forecast-happened', /Ledger was back/);
-});
+await steps.step(
+  'when it happens, the forecast stands beside it with a verdict, also after a reload',
+  async () => {
+    await kill(owner);
+    // Whether the times held depends on the load of this machine.
+    const [, node] = await waitForText('forecast-happened', /Ledger was back on (n\d) after/);
+    check(destinations.includes(node), `Ledger went to ${node}, not to ${destinations}`);
+    await waitForText('forecast', /The forecast was (correct|wrong)|Placement as forecast/);
+    await byTestId('forecast-Ledger').waitFor();
+    await waitForText('tolerance', /\w/);
+    await savePicture(page, 'verdict');
+    await checkAccessibility();
+    await page.reload();
+    await waitForText('forecast-happened', /Ledger was back/);
+  },
+);
 
-await steps.step('with cut storage the loss of the witness holder costs quorum, and the page says so', async () => {
-  const holder = await eventually('the witness votes on a survivor', async () => {
-    const { Witness } = await get('/quorum');
-    return Witness.Healthy && Witness.DynamicWeight === 1 && Witness.HostNode;
-  });
-  const other = holder === second ? third : second;
-  await byTestId(`storage-path-${other}`).dispatchEvent('click');
-  await waitForText('tolerance', new RegExp(`If ${holder} fails, quorum is lost`));
-  await savePicture(page, 'tolerance');
-  check(/quorum is lost/.test(await ask(`what-if-kill ${holder}`)), await textOf(byTestId('headline')));
-  await waitForText('forecast-assumed', new RegExp(`${owner} stays down.*${other} cannot reach the storage`));
-  await leave();
-});
+await steps.step(
+  'with cut storage the loss of the witness holder costs quorum, and the page says so',
+  async () => {
+    const holder = await eventually('the witness votes on a survivor', async () => {
+      const { Witness } = await get('/quorum');
+      return Witness.Healthy && Witness.DynamicWeight === 1 && Witness.HostNode;
+    });
+    const other = holder === second ? third : second;
+    await byTestId(`storage-path-${other}`).dispatchEvent('click');
+    await waitForText('tolerance', new RegExp(`If ${holder} fails, quorum is lost`));
+    await savePicture(page, 'tolerance');
+    check(
+      /quorum is lost/.test(await ask(`what-if-kill ${holder}`)),
+      await textOf(byTestId('headline')),
+    );
+    await waitForText(
+      'forecast-assumed',
+      new RegExp(`${owner} stays down.*${other} cannot reach the storage`),
+    );
+    await leave();
+  },
+);
 
 await steps.step('a forecast is not laid over the same fault from another state', async () => {
   const { Witness } = await get('/quorum');
@@ -184,11 +233,15 @@ await steps.step('a forecast is not laid over the same fault from another state'
   await eventually('no forecast is shown', async () => (await byTestId('forecast').count()) === 0);
   await eventually(
     'it is removed',
-    async () => (await get(`/nodes/${Witness.HostNode}`)).State === 'Down' || !(await get('/cluster')).Quorate,
+    async () =>
+      (await get(`/nodes/${Witness.HostNode}`)).State === 'Down' ||
+      !(await get('/cluster')).Quorate,
   );
   check((await byTestId('forecast').count()) === 0, await textOf(byTestId('forecast')));
 });
 
-await steps.step('the page has thrown no error', () => check(problems.length === 0, problems.join('\n')));
+await steps.step('the page has thrown no error', () =>
+  check(problems.length === 0, problems.join('\n')),
+);
 await browser.close();
 process.exit(steps.summary());

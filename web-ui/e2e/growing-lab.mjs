@@ -1,9 +1,17 @@
 /**
- * Nodes are added, evicted, added again and removed, and a disk is put to use, in a new lab of two nodes.
+ * Nodes are added, evicted, added again and removed, and a disk is put to use, in a new lab of two
+ * nodes.
  *
  *   WOLFDEN_URL=$(cluster dashboard) node e2e/growing-lab.mjs
  */
-import { accessibilityErrors, browserPath, check, openPage, savePicture, StepRunner } from './browser.mjs';
+import {
+  accessibilityErrors,
+  browserPath,
+  check,
+  openPage,
+  savePicture,
+  StepRunner,
+} from './browser.mjs';
 
 const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, browserPath());
 const steps = new StepRunner(page);
@@ -67,7 +75,9 @@ await steps.step('the disk becomes a shared volume, and an ordinary disk again',
   await byTestId('share-disk-disk4').waitFor();
 });
 
-await steps.step('the page threw no errors', async () => check(problems.length === 0, problems.join(' | ')));
+await steps.step('the page threw no errors', async () =>
+  check(problems.length === 0, problems.join(' | ')),
+);
 
 await browser.close();
 process.exit(steps.summary());

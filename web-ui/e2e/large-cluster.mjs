@@ -1,6 +1,7 @@
 /**
- * Load test: 64 nodes, 1,000 groups and 100 events a second from a mock server, while a rack is cut off. Exits with 1
- * if the page throws or shows a wrong state; prints its frame rate and heap size for the benchmark.
+ * Load test: 64 nodes, 1,000 groups and 100 events a second from a mock server, while a rack is cut
+ * off. Exits with 1 if the page throws or shows a wrong state; prints its frame rate and heap size
+ * for the benchmark.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { browserPath, openPage, savePicture } from './browser.mjs';
@@ -19,7 +20,9 @@ const isCut = (i) => i % NODES >= 40 && i % NODES < 48;
 let applied = 1;
 let isDown = false;
 let clusterName = 'Hall C';
-const links = Array.from({ length: NODES }, (_, to) => Array.from({ length: to }, (_, from) => ({ from, to }))).flat();
+const links = Array.from({ length: NODES }, (_, to) =>
+  Array.from({ length: to }, (_, from) => ({ from, to })),
+).flat();
 const owners = Array.from({ length: GROUPS }, (_, i) => node(i));
 
 function snapshot() {
@@ -33,7 +36,11 @@ function snapshot() {
       Time: new Date().toISOString(),
       DetectionMs: 1000,
     },
-    Nodes: nodes.map((i) => ({ Name: node(i), Id: String(i + 1), State: isDown && isCut(i) ? 'Down' : 'Up' })),
+    Nodes: nodes.map((i) => ({
+      Name: node(i),
+      Id: String(i + 1),
+      State: isDown && isCut(i) ? 'Down' : 'Up',
+    })),
     Groups: owners.map((owner, i) => ({
       Name: `SQL ${i}`,
       Id: `g${i}`,
@@ -83,10 +90,16 @@ const notice = (subject, change, text) => ({
   Change: change,
 });
 
-/** The history that a service would tell of these events. Incident 1 is the restarts, incident 2 the rack. */
+/**
+ * The history that a service would tell of these events. Incident 1 is the restarts, incident 2 the
+ * rack.
+ */
 const startedAt = Date.now() - 60_000;
 const firstSpan = (fields) => [{ From: startedAt, ...fields }];
-const nodeLanes = Array.from({ length: NODES }, (_, i) => ({ Name: node(i), Spans: firstSpan({ State: 'Up' }) }));
+const nodeLanes = Array.from({ length: NODES }, (_, i) => ({
+  Name: node(i),
+  Spans: firstSpan({ State: 'Up' }),
+}));
 const roleLanes = owners.map((Node, i) => ({
   Name: `SQL ${i}`,
   Id: `g${i}`,
@@ -97,7 +110,9 @@ const incidents = [];
 const headlines = firstSpan({ Severity: 'Well', Title: 'Healthy', Text: [] });
 function beginIncident(Kind, Title) {
   const From = Date.now();
-  const Steps = [{ At: From, Phase: 'Cause', Label: Title, Text: [{ Text: Title }], Reasons: [], Why: [] }];
+  const Steps = [
+    { At: From, Phase: 'Cause', Label: Title, Text: [{ Text: Title }], Reasons: [], Why: [] },
+  ];
   incidents.push({
     Number: incidents.length + 1,
     From,
@@ -114,7 +129,15 @@ function beginIncident(Kind, Title) {
 function changeRole(i, State, Incident) {
   const [{ Spans, Outages }, now] = [roleLanes[i], Date.now()];
   if (State === 'Online') Object.assign(Outages.at(-1), { To: now, ToNode: owners[i] });
-  else Outages.push({ From: now, To: null, IsExact: true, FromNode: owners[i], ToNode: null, Incident });
+  else
+    Outages.push({
+      From: now,
+      To: null,
+      IsExact: true,
+      FromNode: owners[i],
+      ToNode: null,
+      Incident,
+    });
   Spans.push({ From: now, State, Node: owners[i], AlsoOn: [] });
 }
 function history() {
@@ -127,7 +150,13 @@ function history() {
     Nodes: nodeLanes.map((lane) => ({ ...lane, Spans: close(lane.Spans) })),
     Roles: roleLanes.map((lane) => ({ ...lane, Spans: close(lane.Spans) })),
     Quorum: close(
-      firstSpan({ State: 'Kept', Votes: NODES, Needed: 33, Voters: nodeLanes.map(({ Name }) => Name), Present }),
+      firstSpan({
+        State: 'Kept',
+        Votes: NODES,
+        Needed: 33,
+        Voters: nodeLanes.map(({ Name }) => Name),
+        Present,
+      }),
     ),
     Witness: [],
     Cuts: [],
@@ -143,7 +172,8 @@ const broadcast = (kind, value) =>
 let historyDueAt = 0;
 function broadcastHistory() {
   const value = history();
-  historyDueAt = Date.now() + Math.max(HISTORY_INTERVAL_MS, JSON.stringify(value).length / HISTORY_BYTES_PER_MS);
+  historyDueAt =
+    Date.now() + Math.max(HISTORY_INTERVAL_MS, JSON.stringify(value).length / HISTORY_BYTES_PER_MS);
   broadcast('history', value);
 }
 const { server, url } = await servePage('/', (request, response) => {
@@ -156,7 +186,11 @@ const { server, url } = await servePage('/', (request, response) => {
     return true;
   }
   if (path.startsWith('/api/')) {
-    const answers = { '/events': () => [], '/cluster': () => snapshot().Cluster, '/history': history };
+    const answers = {
+      '/events': () => [],
+      '/cluster': () => snapshot().Cluster,
+      '/history': history,
+    };
     const answer = answers[path.slice('/api/v1'.length)];
     response.writeHead(answer === undefined ? 404 : 200, { 'content-type': 'application/json' });
     return response.end(JSON.stringify(answer?.() ?? {}));
@@ -179,7 +213,8 @@ const events = setInterval(() => {
   for (let i = 0; i < EVENTS / 10; i++) {
     // Each resource goes to OnlinePending and back to Online.
     const index = restarting[(counter++ >> 1) % restarting.length];
-    const [from, to] = counter % 2 === 1 ? ['Online', 'OnlinePending'] : ['OnlinePending', 'Online'];
+    const [from, to] =
+      counter % 2 === 1 ? ['Online', 'OnlinePending'] : ['OnlinePending', 'Online'];
     changeRole(index, to === 'Online' ? 'Online' : 'Starting', 1);
     broadcast(
       'notice',
@@ -202,7 +237,11 @@ const failedOver = (async () => {
   for (const i of [...owners.keys()].filter(isCut)) changeRole(i, 'Away', 2);
   for (let i = 40; i < 48; i++)
     broadcast('notice', {
-      ...notice({ Kind: 'Node', Name: node(i) }, { What: 'Member', From: null, To: 'Down' }, `${node(i)} was removed`),
+      ...notice(
+        { Kind: 'Node', Name: node(i) },
+        { What: 'Member', From: null, To: 'Down' },
+        `${node(i)} was removed`,
+      ),
       EventId: NODE_REMOVED_EVENT,
     });
   for (const i of [...owners.keys()].filter(isCut)) {
@@ -210,7 +249,11 @@ const failedOver = (async () => {
     const to = node((i * 7) % 40);
     broadcast(
       'notice',
-      notice({ Kind: 'Group', Name: `SQL ${i}` }, { What: 'Owner', From: owners[i], To: to }, `SQL ${i} moved`),
+      notice(
+        { Kind: 'Group', Name: `SQL ${i}` },
+        { What: 'Owner', From: owners[i], To: to },
+        `SQL ${i} moved`,
+      ),
     );
     owners[i] = to;
     changeRole(i, 'Online', 2);
@@ -230,7 +273,8 @@ const framesPerSecond = await page.evaluate(
     }),
   SECONDS * 1000,
 );
-// On a busy machine the page lags behind the stream, so check it only once it has reached the last event.
+// On a busy machine the page lags behind the stream, so check it only once it has reached the last
+// event.
 clearInterval(events);
 await failedOver;
 broadcastHistory();
@@ -242,7 +286,10 @@ await session.send('HeapProfiler.collectGarbage');
 const heap = (await session.send('Runtime.getHeapUsage')).usedSize / 1e6;
 const cut = Number(await page.locator('[data-testid="matrix"]').getAttribute('data-cut'));
 if (cut !== 8 * (NODES - 8)) problems.push(`the matrix shows ${cut} links as cut`);
-const moved = (await page.locator('[data-testid="summary-moved"]').innerText()).replace(/\s+/g, ' ');
+const moved = (await page.locator('[data-testid="summary-moved"]').innerText()).replace(
+  /\s+/g,
+  ' ',
+);
 if (!moved.startsWith(`${GROUPS - restarting.length} from n41 to n48 Online`))
   problems.push(`the board shows "${moved}"`);
 await savePicture(page, 'many');

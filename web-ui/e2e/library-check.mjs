@@ -33,7 +33,10 @@ export async function checkLibraryReports({ steps, byTestId, screenshot, checkAc
     await byTestId('inspect-library').click();
     const report = byTestId('library-report');
     await report.waitFor();
-    check(/It can be used. Resource types: .*Counter/.test(await report.innerText()), await report.innerText());
+    check(
+      /It can be used. Resource types: .*Counter/.test(await report.innerText()),
+      await report.innerText(),
+    );
   });
 
   await steps.step('a library test reports progress and can be cancelled', async () => {
@@ -41,7 +44,10 @@ export async function checkLibraryReports({ steps, byTestId, screenshot, checkAc
     await expectText(byTestId('check-progress'), /^\d+ of \d+: /);
     await screenshot('library-test');
     await byTestId('stop-check').click();
-    await eventually('the test is cancelled', async () => (await byTestId('check-problem').innerText()) === 'Stopped.');
+    await eventually(
+      'the test is cancelled',
+      async () => (await byTestId('check-problem').innerText()) === 'Stopped.',
+    );
     // The lab notices the disconnect a moment later.
     await eventually('a second test starts', async () => {
       if ((await byTestId('test-library').count()) > 0) await byTestId('test-library').click();

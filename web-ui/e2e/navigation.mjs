@@ -1,5 +1,6 @@
 /**
- * Every address of the dashboard, the lists with their menus, and the search field, against a fresh demo of its own.
+ * Every address of the dashboard, the lists with their menus, and the search field, against a fresh
+ * demo of its own.
  *
  *   WOLFDEN_URL=$(cluster dashboard) node e2e/navigation.mjs
  */
@@ -15,7 +16,10 @@ import {
 } from './browser.mjs';
 
 const WIDTHS = [390, 768, 1101, 3840, 1440];
-/** Each address, its section, and a text that its page has once it is complete. n3 has been killed by then. */
+/**
+ * Each address, its section, and a text that its page has once it is complete. n3 has been killed
+ * by then.
+ */
 const ADDRESSES = [
   ['', 'Board', 'n3 was killed'],
   ['incidents/1', 'Board', 'Incident 1'],
@@ -40,7 +44,11 @@ const ADDRESSES = [
   ['quorum/studies', 'Quorum', /./],
   ['quorum/validate', 'Quorum', /./],
   ['types', 'Types', 'Virtual Machine'],
-  ['types/Virtual%20Machine', 'Types', /Virtual Machine is a stand-in.*DeadlockTimeout\s*300000 ms/s],
+  [
+    'types/Virtual%20Machine',
+    'Types',
+    /Virtual Machine is a stand-in.*DeadlockTimeout\s*300000 ms/s,
+  ],
   ['new/type', 'Types', 'cluster restype register'],
   ['registry/keys/ResourceTypes/IP%20Address', 'Registry', 'clusres.dll'],
   ['registry/files', 'Registry', 'Restore exactly'],
@@ -57,8 +65,11 @@ const byTestId = (id) => page.getByTestId(id);
 const sees = (id, hasText) => byTestId(id).filter({ hasText }).first().waitFor();
 const go = (address) => page.evaluate((hash) => (location.hash = hash), `#/${address}`);
 const focused = () =>
-  page.evaluate(() => document.activeElement.dataset.testid ?? document.activeElement.textContent.trim());
-const hasFocus = (wanted) => eventually(`${wanted} has the focus`, async () => (await focused()) === wanted);
+  page.evaluate(
+    () => document.activeElement.dataset.testid ?? document.activeElement.textContent.trim(),
+  );
+const hasFocus = (wanted) =>
+  eventually(`${wanted} has the focus`, async () => (await focused()) === wanted);
 
 async function shows(tab, [address, section, text]) {
   await tab.waitForURL((url) => url.hash.startsWith(`#/${address}`));
@@ -77,18 +88,21 @@ async function checkAccessibility() {
   check(errors.length === 0, `${errors.length} errors: ${errors.slice(0, 3).join(' | ')}`);
 }
 
-await steps.step('a right click opens the menu of a node, which kills it; the navigation counts it', async () => {
-  await byTestId('nav-Nodes').click();
-  await sees('node-row-n3', /Up/);
-  await byTestId('node-row-n3').click({ button: 'right' });
-  await sees('node-menu-n3-thaw', 'not frozen');
-  await byTestId('whatif-kill n3').waitFor();
-  await checkAccessibility();
-  await byTestId('node-menu-n3-kill').click();
-  await sees('command', 'cluster lab kill n3');
-  await sees('node-row-n3', 'Down');
-  await byTestId('nav-Nodes').locator('.badge').waitFor();
-});
+await steps.step(
+  'a right click opens the menu of a node, which kills it; the navigation counts it',
+  async () => {
+    await byTestId('nav-Nodes').click();
+    await sees('node-row-n3', /Up/);
+    await byTestId('node-row-n3').click({ button: 'right' });
+    await sees('node-menu-n3-thaw', 'not frozen');
+    await byTestId('whatif-kill n3').waitFor();
+    await checkAccessibility();
+    await byTestId('node-menu-n3-kill').click();
+    await sees('command', 'cluster lab kill n3');
+    await sees('node-row-n3', 'Down');
+    await byTestId('nav-Nodes').locator('.badge').waitFor();
+  },
+);
 
 await steps.step('an impossible move says why, and sends nothing', async () => {
   await byTestId('nav-Roles').click();
@@ -106,21 +120,24 @@ await steps.step('an impossible move says why, and sends nothing', async () => {
 });
 
 for (const entry of ADDRESSES)
-  await steps.step(`#/${entry[0]} opens, is accessible in light and dark, and fits every width`, async () => {
-    await go(entry[0]);
-    await shows(page, entry);
-    const name = `page-${entry[0].replace(/\W+/g, '-')}`;
-    for (const width of WIDTHS) {
-      await page.setViewportSize({ width, height: 900 });
-      await expectToFit(page);
-      if (width === 390) await savePicture(page, `${name}-narrow`);
-    }
-    for (const colorScheme of ['dark', 'light']) {
-      await page.emulateMedia({ colorScheme });
-      await checkAccessibility();
-    }
-    await savePicture(page, name);
-  });
+  await steps.step(
+    `#/${entry[0]} opens, is accessible in light and dark, and fits every width`,
+    async () => {
+      await go(entry[0]);
+      await shows(page, entry);
+      const name = `page-${entry[0].replace(/\W+/g, '-')}`;
+      for (const width of WIDTHS) {
+        await page.setViewportSize({ width, height: 900 });
+        await expectToFit(page);
+        if (width === 390) await savePicture(page, `${name}-narrow`);
+      }
+      for (const colorScheme of ['dark', 'light']) {
+        await page.emulateMedia({ colorScheme });
+        await checkAccessibility();
+      }
+      await savePicture(page, name);
+    },
+  );
 
 await steps.step('Back returns through all of them, and each survives a reload', async () => {
   for (const entry of ADDRESSES.toReversed()) {
@@ -176,85 +193,91 @@ await steps.step('unknown names get a page that helps', async () => {
   await sees('page-title', 'There is no page at this address');
 });
 
-await steps.step('the empty search field offers something, and finds what administrators ask for', async () => {
-  await go('nodes');
-  await byTestId('find').click();
-  await page
-    .getByRole('group', { name: 'Needs attention' })
-    .getByRole('option', { name: /^n3 node, down/ })
-    .waitFor();
-  await page
-    .getByRole('group', { name: 'Tasks' })
-    .getByRole('option', { name: /^Configure Role/ })
-    .waitFor();
-  await page.getByRole('option', { name: /the latest incident/ }).waitFor();
-  await page.keyboard.press('Escape');
-  await byTestId('find').click();
-  await byTestId('search-results').waitFor();
-  await savePicture(page, 'search');
-  await checkAccessibility();
-  for (const [word, address] of Object.entries({
-    create: 'new/role',
-    new: 'new/role',
-    role: 'roles',
-    group: 'roles',
-    depend: 'roles/Web',
-    preferred: 'roles/Web?policy=',
-    owner: 'roles/Web?policy=',
-    properties: 'cluster',
-    quorum: 'quorum',
-    witness: 'quorum',
-    log: 'log',
-    validate: 'quorum/validate',
-    help: 'help',
-    'RestartThreshold web server': 'resources/Web%20Server/properties',
-    1135: 'log?text=1135',
-  })) {
-    await byTestId('find').fill(word);
-    await page.locator(`[role="option"][data-href="#/${address}"]`).first().waitFor();
-  }
-  await byTestId('find').fill('drain n1');
-  await page.getByRole('option').first().filter({ hasText: 'Pause: Drain Roles' }).waitFor();
-  await page.keyboard.press('Escape');
-});
+await steps.step(
+  'the empty search field offers something, and finds what administrators ask for',
+  async () => {
+    await go('nodes');
+    await byTestId('find').click();
+    await page
+      .getByRole('group', { name: 'Needs attention' })
+      .getByRole('option', { name: /^n3 node, down/ })
+      .waitFor();
+    await page
+      .getByRole('group', { name: 'Tasks' })
+      .getByRole('option', { name: /^Configure Role/ })
+      .waitFor();
+    await page.getByRole('option', { name: /the latest incident/ }).waitFor();
+    await page.keyboard.press('Escape');
+    await byTestId('find').click();
+    await byTestId('search-results').waitFor();
+    await savePicture(page, 'search');
+    await checkAccessibility();
+    for (const [word, address] of Object.entries({
+      create: 'new/role',
+      new: 'new/role',
+      role: 'roles',
+      group: 'roles',
+      depend: 'roles/Web',
+      preferred: 'roles/Web?policy=',
+      owner: 'roles/Web?policy=',
+      properties: 'cluster',
+      quorum: 'quorum',
+      witness: 'quorum',
+      log: 'log',
+      validate: 'quorum/validate',
+      help: 'help',
+      'RestartThreshold web server': 'resources/Web%20Server/properties',
+      1135: 'log?text=1135',
+    })) {
+      await byTestId('find').fill(word);
+      await page.locator(`[role="option"][data-href="#/${address}"]`).first().waitFor();
+    }
+    await byTestId('find').fill('drain n1');
+    await page.getByRole('option').first().filter({ hasText: 'Pause: Drain Roles' }).waitFor();
+    await page.keyboard.press('Escape');
+  },
+);
 
-await steps.step('by keyboard alone a role is created, put into a new set, and deleted', async () => {
-  await go('help');
-  await page.reload();
-  await sees('connection', 'Live');
-  await page.keyboard.press('/');
-  await page.keyboard.type('group create Spare\n');
-  await page.waitForURL(/#\/roles\/Spare/);
-  await page.keyboard.press('/');
-  await page.keyboard.type('group sets\n');
-  await byTestId('collection-name').waitFor();
-  await tabTo('collection-name');
-  await page.keyboard.type('Extras\n');
-  await byTestId('collection-Extras').waitFor();
-  await tabTo('menu-Extras');
-  await page.keyboard.press('Enter');
-  await page.locator('[role="menuitem"]:focus').waitFor();
-  for (let presses = 0; presses < 30 && (await focused()) !== 'menu-Extras-role-Spare'; presses++)
-    await page.keyboard.press('ArrowDown');
-  await page.keyboard.press('Enter');
-  await sees('collection-Extras', 'Spare');
-  await tabTo('nav-Roles');
-  await page.keyboard.press('Enter');
-  await byTestId('role-row-Spare').waitFor();
-  await tabTo('role-menu-Spare');
-  await page.keyboard.press('Enter');
-  await page.locator('[role="menuitem"]:focus').waitFor();
-  for (let presses = 0; presses < 30 && (await focused()) !== 'role-menu-Spare-delete'; presses++)
-    await page.keyboard.press('ArrowUp');
-  await page.keyboard.press('Enter');
-  await hasFocus('Cancel');
-  await checkAccessibility();
-  await tabTo('confirm');
-  await page.keyboard.press('Enter');
-  await byTestId('role-row-Spare').waitFor({ state: 'detached' });
-  await go('roles/Spare');
-  await sees('page-title', 'There is no role “Spare”');
-});
+await steps.step(
+  'by keyboard alone a role is created, put into a new set, and deleted',
+  async () => {
+    await go('help');
+    await page.reload();
+    await sees('connection', 'Live');
+    await page.keyboard.press('/');
+    await page.keyboard.type('group create Spare\n');
+    await page.waitForURL(/#\/roles\/Spare/);
+    await page.keyboard.press('/');
+    await page.keyboard.type('group sets\n');
+    await byTestId('collection-name').waitFor();
+    await tabTo('collection-name');
+    await page.keyboard.type('Extras\n');
+    await byTestId('collection-Extras').waitFor();
+    await tabTo('menu-Extras');
+    await page.keyboard.press('Enter');
+    await page.locator('[role="menuitem"]:focus').waitFor();
+    for (let presses = 0; presses < 30 && (await focused()) !== 'menu-Extras-role-Spare'; presses++)
+      await page.keyboard.press('ArrowDown');
+    await page.keyboard.press('Enter');
+    await sees('collection-Extras', 'Spare');
+    await tabTo('nav-Roles');
+    await page.keyboard.press('Enter');
+    await byTestId('role-row-Spare').waitFor();
+    await tabTo('role-menu-Spare');
+    await page.keyboard.press('Enter');
+    await page.locator('[role="menuitem"]:focus').waitFor();
+    for (let presses = 0; presses < 30 && (await focused()) !== 'role-menu-Spare-delete'; presses++)
+      await page.keyboard.press('ArrowUp');
+    await page.keyboard.press('Enter');
+    await hasFocus('Cancel');
+    await checkAccessibility();
+    await tabTo('confirm');
+    await page.keyboard.press('Enter');
+    await byTestId('role-row-Spare').waitFor({ state: 'detached' });
+    await go('roles/Spare');
+    await sees('page-title', 'There is no role “Spare”');
+  },
+);
 
 await steps.step('a test of a library asks for its required property first', async () => {
   await go('types');
@@ -300,30 +323,35 @@ await steps.step(
   },
 );
 
-await steps.step('when no node is left to report it, the lists still say that nothing runs', async () => {
-  await go('nodes');
-  for (const [node, item, word] of [
-    ['n2', 'freeze', 'Frozen'],
-    ['n1', 'kill', 'Down'],
-    ['n2', 'kill', 'Down'],
-  ]) {
-    await byTestId(`node-menu-${node}`).click();
-    await byTestId(`node-menu-${node}-${item}`).click();
-    await sees(`node-row-${node}`, word);
-  }
-  await go('roles?open=Ledger');
-  await sees('role-row-Ledger', 'Unavailable');
-  await byTestId('role-row-Web').filter({ hasNotText: 'Online' }).waitFor();
-  await page.getByRole('row', { name: /^Ledger Server Last known/ }).waitFor();
-  await savePicture(page, 'roles-no-node');
-  await checkAccessibility();
-  await go('roles?filter=unavailable');
-  await byTestId('role-row-Ledger').waitFor();
-  await go('nodes/n1');
-  await sees('page-title', 'n1 is down');
-});
+await steps.step(
+  'when no node is left to report it, the lists still say that nothing runs',
+  async () => {
+    await go('nodes');
+    for (const [node, item, word] of [
+      ['n2', 'freeze', 'Frozen'],
+      ['n1', 'kill', 'Down'],
+      ['n2', 'kill', 'Down'],
+    ]) {
+      await byTestId(`node-menu-${node}`).click();
+      await byTestId(`node-menu-${node}-${item}`).click();
+      await sees(`node-row-${node}`, word);
+    }
+    await go('roles?open=Ledger');
+    await sees('role-row-Ledger', 'Unavailable');
+    await byTestId('role-row-Web').filter({ hasNotText: 'Online' }).waitFor();
+    await page.getByRole('row', { name: /^Ledger Server Last known/ }).waitFor();
+    await savePicture(page, 'roles-no-node');
+    await checkAccessibility();
+    await go('roles?filter=unavailable');
+    await byTestId('role-row-Ledger').waitFor();
+    await go('nodes/n1');
+    await sees('page-title', 'n1 is down');
+  },
+);
 
-await steps.step('the page threw no errors', async () => check(problems.length === 0, problems.join(' | ')));
+await steps.step('the page threw no errors', async () =>
+  check(problems.length === 0, problems.join(' | ')),
+);
 
 await browser.close();
 process.exit(steps.summary());

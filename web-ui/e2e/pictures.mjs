@@ -1,6 +1,7 @@
 /**
- * Makes the pictures and the film of the book and the README, each once the page shows what its caption says.
- * WOLFDEN_URL is the dashboard link of a demo, and WOLFDEN_PICTURES the folder to write to.
+ * Makes the pictures and the film of the book and the README, each once the page shows what its
+ * caption says. WOLFDEN_URL is the dashboard link of a demo, and WOLFDEN_PICTURES the folder to
+ * write to.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,7 +29,8 @@ await page.evaluate(
 
 const steps = new StepRunner(page);
 const byTestId = (id) => page.locator(`[data-testid="${id}"]`).first();
-const sees = (id, text) => page.locator(`[data-testid="${id}"]`).filter({ hasText: text }).first().waitFor();
+const sees = (id, text) =>
+  page.locator(`[data-testid="${id}"]`).filter({ hasText: text }).first().waitFor();
 const go = (address) => page.evaluate((address) => (location.hash = address), address);
 const get = (path) => page.evaluate(async (path) => (await fetch(`/api/v1${path}`)).json(), path);
 async function save(name) {
@@ -84,7 +86,10 @@ await steps.step('the editor of a role', async () => {
 });
 
 await steps.step('the votes, when the witness has become one', async () => {
-  await eventually('the witness votes', async () => (await get('/quorum')).Witness?.DynamicWeight === 1);
+  await eventually(
+    'the witness votes',
+    async () => (await get('/quorum')).Witness?.DynamicWeight === 1,
+  );
   await go('#/quorum');
   await byTestId('candidate').waitFor();
   await save('votes');
@@ -102,10 +107,14 @@ await steps.step('a lesson after its answer', async () => {
 
 await steps.step('no picture in docs/images comes from anywhere else', () => {
   // The plot is the benchmark's.
-  const others = readdirSync(COMMITTED).filter((name) => name !== 'growth.svg' && !readdirSync(FOLDER).includes(name));
+  const others = readdirSync(COMMITTED).filter(
+    (name) => name !== 'growth.svg' && !readdirSync(FOLDER).includes(name),
+  );
   check(others.length === 0, `not made here: ${others}`);
 });
 
-await steps.step('the page has thrown no error', () => check(problems.length === 0, problems.join('\n')));
+await steps.step('the page has thrown no error', () =>
+  check(problems.length === 0, problems.join('\n')),
+);
 await browser.close();
 process.exit(steps.summary());

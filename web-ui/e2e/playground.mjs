@@ -1,6 +1,6 @@
 /**
- * The page as static files, without a service: every lesson to its end, the gallery, the editor, shared links, and the
- * files of a real cluster. Prints `N passed, M failed`.
+ * The page as static files, without a service: every lesson to its end, the gallery, the editor,
+ * shared links, and the files of a real cluster. Prints `N passed, M failed`.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,10 @@ import {
 } from './browser.mjs';
 import { servePage } from './static-server.mjs';
 
-/** For each lesson: the index of the right answer, and where Web runs at the end of the question's run. */
+/**
+ * For each lesson: the index of the right answer, and where Web runs at the end of the question's
+ * run.
+ */
 const OUTCOMES = [
   [1, ''],
   [0, 'n2'],
@@ -48,9 +51,14 @@ if (executablePath === null) {
 }
 const browser = await launch(executablePath);
 const problems = [];
-/** A page in a browser of its own. With reduced motion a lesson shows the end of each run at once. */
+/**
+ * A page in a browser of its own. With reduced motion a lesson shows the end of each run at once.
+ */
 async function newPage() {
-  const opened = await browser.newPage({ viewport: { width: 1440, height: 900 }, reducedMotion: 'reduce' });
+  const opened = await browser.newPage({
+    viewport: { width: 1440, height: 900 },
+    reducedMotion: 'reduce',
+  });
   opened.setDefaultTimeout(TIMEOUT_MS);
   opened.on('pageerror', (error) => problems.push(error.message));
   return opened;
@@ -59,7 +67,8 @@ const page = await newPage();
 const steps = new StepRunner(page);
 const byTestId = (id, on = page) => on.locator(`[data-testid="${id}"]`);
 const screenshot = (name) => savePicture(page, name);
-const waitForText = (id, text, on = page) => byTestId(id, on).filter({ hasText: text }).first().waitFor();
+const waitForText = (id, text, on = page) =>
+  byTestId(id, on).filter({ hasText: text }).first().waitFor();
 const lessonIsShown = () => page.locator('[data-testid="lesson"][data-ready="true"]').waitFor();
 const chooseAction = (name) => byTestId('task').getByRole('button', { name, exact: true }).click();
 
@@ -70,7 +79,9 @@ async function checkAccessibility() {
 }
 async function waitForWebOn(nodes) {
   const owners = () =>
-    byTestId('picture-role-Web').evaluateAll((all) => all.map((role) => role.dataset.node).join(' '));
+    byTestId('picture-role-Web').evaluateAll((all) =>
+      all.map((role) => role.dataset.node).join(' '),
+    );
   await byTestId('picture-n1').waitFor();
   await eventually(`the picture shows Web on "${nodes}"`, async () => (await owners()) === nodes);
 }
@@ -102,7 +113,10 @@ await steps.step('the gallery opens by itself, and the simulator is not fetched 
   await page.goto(url);
   await byTestId('gallery').waitFor();
   check(!requestedUrls.some((path) => path.endsWith('.wasm')), 'the simulator was fetched eagerly');
-  check(await page.getByText('This page needs a file server').isHidden(), 'the advice for file: addresses is shown');
+  check(
+    await page.getByText('This page needs a file server').isHidden(),
+    'the advice for file: addresses is shown',
+  );
   await screenshot('gallery');
   await checkAccessibility();
 });
@@ -147,44 +161,47 @@ await steps.step('a missing simulator is explained', async () => {
 
 for (const [index, [rightAnswer, owners]] of OUTCOMES.entries()) {
   const number = index + 1;
-  await steps.step(`lesson ${number}: question, answer, reason, a wrong attempt, and the task solved`, async () => {
-    await page.goto(`${url}#/learn/${number}`);
-    await byTestId('answer-0').waitFor();
-    await lessonIsShown();
-    for (const id of ['lesson-reason', 'task', 'details-Script', 'headline', 'sim-play'])
-      check((await byTestId(id).count()) === 0, `${id} is shown before the answer`);
-    await screenshot(`lesson-${number}-ask`);
-    if (number === 1) await checkAccessibility();
+  await steps.step(
+    `lesson ${number}: question, answer, reason, a wrong attempt, and the task solved`,
+    async () => {
+      await page.goto(`${url}#/learn/${number}`);
+      await byTestId('answer-0').waitFor();
+      await lessonIsShown();
+      for (const id of ['lesson-reason', 'task', 'details-Script', 'headline', 'sim-play'])
+        check((await byTestId(id).count()) === 0, `${id} is shown before the answer`);
+      await screenshot(`lesson-${number}-ask`);
+      if (number === 1) await checkAccessibility();
 
-    await byTestId('answer-0').check();
-    await byTestId('answer-submit').click();
-    await waitForText('result-0', /your answer/);
-    await waitForText(`result-${rightAnswer}`, /correct/);
-    await byTestId('lesson-reason').waitFor();
-    await lessonIsShown();
-    await waitForWebOn(owners);
-    await screenshot(`lesson-${number}`);
+      await byTestId('answer-0').check();
+      await byTestId('answer-submit').click();
+      await waitForText('result-0', /your answer/);
+      await waitForText(`result-${rightAnswer}`, /correct/);
+      await byTestId('lesson-reason').waitFor();
+      await lessonIsShown();
+      await waitForWebOn(owners);
+      await screenshot(`lesson-${number}`);
 
-    // This action alone does not solve the task.
-    await byTestId('task-begin').click();
-    await byTestId('task')
-      .getByRole('group')
-      .getByRole('button')
-      .nth(number === 1 ? 0 : 1)
-      .click();
-    await finishTask();
-    await waitForText('task-verdict', /Not yet/);
-    await byTestId('task-reset').click();
+      // This action alone does not solve the task.
+      await byTestId('task-begin').click();
+      await byTestId('task')
+        .getByRole('group')
+        .getByRole('button')
+        .nth(number === 1 ? 0 : 1)
+        .click();
+      await finishTask();
+      await waitForText('task-verdict', /Not yet/);
+      await byTestId('task-reset').click();
 
-    await byTestId('task-help').click();
-    await byTestId('task-help').click();
-    const solution = /One solution: (.+)\.$/.exec(await byTestId('task-hint').innerText())[1];
-    for (const action of solution.split(' → ')) await chooseAction(action);
-    await finishTask();
-    await waitForText('task-verdict', /Solved/);
-    await screenshot(`lesson-${number}-solved`);
-    await checkAccessibility();
-  });
+      await byTestId('task-help').click();
+      await byTestId('task-help').click();
+      const solution = /One solution: (.+)\.$/.exec(await byTestId('task-hint').innerText())[1];
+      for (const action of solution.split(' → ')) await chooseAction(action);
+      await finishTask();
+      await waitForText('task-verdict', /Solved/);
+      await screenshot(`lesson-${number}-solved`);
+      await checkAccessibility();
+    },
+  );
 }
 
 await steps.step('progress survives a reload, and a lesson is shared by its number', async () => {
@@ -196,7 +213,10 @@ await steps.step('progress survives a reload, and a lesson is shared by its numb
   await page.keyboard.press('Escape');
   await byTestId('nav-Learn').click();
   await byTestId('gallery').waitFor();
-  check((await page.getByText('Solved', { exact: true }).count()) === 10, 'the gallery does not show ten solved');
+  check(
+    (await page.getByText('Solved', { exact: true }).count()) === 10,
+    'the gallery does not show ten solved',
+  );
 });
 
 await steps.step("a lesson's run can be looked at on the board, also after a reload", async () => {
@@ -210,31 +230,34 @@ await steps.step("a lesson's run can be looked at on the board, also after a rel
   await byTestId('nav-Learn').click();
 });
 
-await steps.step('a lesson is played, and solved in the picture, by keyboard, on a dark phone', async () => {
-  const pressOn = async (id, key) => (await byTestId(id).focus(), page.keyboard.press(key));
-  await page.setViewportSize({ width: 390, height: 844 });
-  await page.emulateMedia({ colorScheme: 'dark', reducedMotion: 'no-preference' });
-  try {
-    await pressOn('lesson-4', 'Enter');
-    await pressOn('lesson-restart', 'Enter');
-    for (const key of ['Tab', 'ArrowDown', 'Enter']) await page.keyboard.press(key);
-    await waitForText('result-1', /your answer: correct/);
-    await waitForWebOn('n2');
-    await pressOn('task-begin', 'Enter');
-    await waitForWebOn('n3');
-    await pressOn('picture-witness', 'Enter');
-    await byTestId('picture-menu').locator(':focus').waitFor();
-    await screenshot('lesson-phone');
-    for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
-    await waitForText('attempt', /Move the disk to n4/);
-    await pressOn('task-finish', 'Enter');
-    await waitForText('task-verdict', /Solved/);
-    await checkAccessibility();
-  } finally {
-    await page.setViewportSize({ width: 1440, height: 900 });
-    await page.emulateMedia({ colorScheme: 'light', reducedMotion: 'reduce' });
-  }
-});
+await steps.step(
+  'a lesson is played, and solved in the picture, by keyboard, on a dark phone',
+  async () => {
+    const pressOn = async (id, key) => (await byTestId(id).focus(), page.keyboard.press(key));
+    await page.setViewportSize({ width: 390, height: 844 });
+    await page.emulateMedia({ colorScheme: 'dark', reducedMotion: 'no-preference' });
+    try {
+      await pressOn('lesson-4', 'Enter');
+      await pressOn('lesson-restart', 'Enter');
+      for (const key of ['Tab', 'ArrowDown', 'Enter']) await page.keyboard.press(key);
+      await waitForText('result-1', /your answer: correct/);
+      await waitForWebOn('n2');
+      await pressOn('task-begin', 'Enter');
+      await waitForWebOn('n3');
+      await pressOn('picture-witness', 'Enter');
+      await byTestId('picture-menu').locator(':focus').waitFor();
+      await screenshot('lesson-phone');
+      for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+      await waitForText('attempt', /Move the disk to n4/);
+      await pressOn('task-finish', 'Enter');
+      await waitForText('task-verdict', /Solved/);
+      await checkAccessibility();
+    } finally {
+      await page.setViewportSize({ width: 1440, height: 900 });
+      await page.emulateMedia({ colorScheme: 'light', reducedMotion: 'reduce' });
+    }
+  },
+);
 
 await steps.step('a scenario is found by a word, and opens under its title', async () => {
   await byTestId('nav-Learn').click();
@@ -245,59 +268,80 @@ await steps.step('a scenario is found by a word, and opens under its title', asy
   await page.getByRole('heading', { name: 'The owner freezes and wakes up' }).waitFor();
   await waitForText('sim-text', /freeze service of n2/);
   await byTestId('sim-play').waitFor();
-  check((await sharedLink()).endsWith('#/learn/scenarios/node-loss-frozen-owner-wakes'), 'the link is not its name');
+  check(
+    (await sharedLink()).endsWith('#/learn/scenarios/node-loss-frozen-owner-wakes'),
+    'the link is not its name',
+  );
   await page.keyboard.press('Escape');
 });
 
-await steps.step('the editor completes a line, explains it, and shows a mistake at its line', async () => {
-  await byTestId('nav-Learn').click();
-  await byTestId('scenario-own').click();
-  await waitForText('sim-text', /outage of Web/);
-  await byTestId('sim-play').waitFor();
-  await byTestId('sim-text').focus();
-  await page.keyboard.press('Control+End');
-  await page.keyboard.insertText('freeze n9');
-  await waitForText('sim-problem', /^Line 18: 'n9' is not the name of a node/);
-  await waitForText('line-help', /freeze NODE.*suspended/s);
-  check((await page.locator('.cm-lintRange-error').innerText()) === 'n9', 'the mistake is not underlined');
-  for (const key of ['Backspace', 'Backspace', 'Control+Space']) await page.keyboard.press(key);
-  const options = page.locator('.cm-tooltip-autocomplete [role="option"]');
-  await eventually('nodes are offered', async () => (await options.allInnerTexts()).join() === 'n1,n2,n3,service');
-  await screenshot('editor');
-  await options.nth(2).click();
-  await byTestId('sim-problem').waitFor({ state: 'detached' });
-  await byTestId('details-Log').click();
-  await waitForText('sim-log', /> freeze n3/);
-  await checkAccessibility();
-});
+await steps.step(
+  'the editor completes a line, explains it, and shows a mistake at its line',
+  async () => {
+    await byTestId('nav-Learn').click();
+    await byTestId('scenario-own').click();
+    await waitForText('sim-text', /outage of Web/);
+    await byTestId('sim-play').waitFor();
+    await byTestId('sim-text').focus();
+    await page.keyboard.press('Control+End');
+    await page.keyboard.insertText('freeze n9');
+    await waitForText('sim-problem', /^Line 18: 'n9' is not the name of a node/);
+    await waitForText('line-help', /freeze NODE.*suspended/s);
+    check(
+      (await page.locator('.cm-lintRange-error').innerText()) === 'n9',
+      'the mistake is not underlined',
+    );
+    for (const key of ['Backspace', 'Backspace', 'Control+Space']) await page.keyboard.press(key);
+    const options = page.locator('.cm-tooltip-autocomplete [role="option"]');
+    await eventually(
+      'nodes are offered',
+      async () => (await options.allInnerTexts()).join() === 'n1,n2,n3,service',
+    );
+    await screenshot('editor');
+    await options.nth(2).click();
+    await byTestId('sim-problem').waitFor({ state: 'detached' });
+    await byTestId('details-Log').click();
+    await waitForText('sim-log', /> freeze n3/);
+    await checkAccessibility();
+  },
+);
 
-await steps.step('a click on the board becomes a line, and the former course stays as a branch', async () => {
-  await page.getByLabel('Simulated time').fill('500');
-  await waitForText('sim-now', '+0.50 s');
-  await byTestId('open-n2').focus();
-  await page.keyboard.press('Tab');
-  check((await page.locator('[data-testid="kill-n2"]:focus').count()) === 1, "Tab does not reach the row's actions");
-  await byTestId('kill-n2').press('Enter');
-  await waitForText('sim-text', /at 500ms\s*kill n2/);
-  await waitForText('branches', /n2 dies.*n1 dies/s);
-  await screenshot('branches');
-  await checkAccessibility();
-});
+await steps.step(
+  'a click on the board becomes a line, and the former course stays as a branch',
+  async () => {
+    await page.getByLabel('Simulated time').fill('500');
+    await waitForText('sim-now', '+0.50 s');
+    await byTestId('open-n2').focus();
+    await page.keyboard.press('Tab');
+    check(
+      (await page.locator('[data-testid="kill-n2"]:focus').count()) === 1,
+      "Tab does not reach the row's actions",
+    );
+    await byTestId('kill-n2').press('Enter');
+    await waitForText('sim-text', /at 500ms\s*kill n2/);
+    await waitForText('branches', /n2 dies.*n1 dies/s);
+    await screenshot('branches');
+    await checkAccessibility();
+  },
+);
 
-await steps.step('a short link opens the edited scenario elsewhere, even if it is pasted there', async () => {
-  const link = await sharedLink();
-  await page.keyboard.press('Escape');
-  check(link.length < 500, `the link has ${link.length} characters`);
-  await inAnotherBrowser(link, async (other) => {
-    await waitForText('sim-text', /kill n2/, other);
-    await other.goto(link.slice(0, -40));
-    await waitForText('link-problem', /damaged/, other);
-    await byTestId('nav-Learn', other).click();
-    await byTestId('shared-link', other).fill(link.replace(url, 'http://another.example/'));
-    await other.keyboard.press('Enter');
-    await waitForText('sim-text', /kill n2/, other);
-  });
-});
+await steps.step(
+  'a short link opens the edited scenario elsewhere, even if it is pasted there',
+  async () => {
+    const link = await sharedLink();
+    await page.keyboard.press('Escape');
+    check(link.length < 500, `the link has ${link.length} characters`);
+    await inAnotherBrowser(link, async (other) => {
+      await waitForText('sim-text', /kill n2/, other);
+      await other.goto(link.slice(0, -40));
+      await waitForText('link-problem', /damaged/, other);
+      await byTestId('nav-Learn', other).click();
+      await byTestId('shared-link', other).fill(link.replace(url, 'http://another.example/'));
+      await other.keyboard.press('Enter');
+      await waitForText('sim-text', /kill n2/, other);
+    });
+  },
+);
 
 await steps.step('a script that would run for hours is ended by the next edit', async () => {
   await byTestId('sim-text').focus();
@@ -321,7 +365,9 @@ await steps.step('the log of a real cluster is drawn where it is dropped', async
   await page.evaluate((text) => {
     const transfer = new DataTransfer();
     transfer.items.add(new File([text], 'farm1_cluster.log'));
-    document.body.dispatchEvent(new DragEvent('drop', { dataTransfer: transfer, bubbles: true, cancelable: true }));
+    document.body.dispatchEvent(
+      new DragEvent('drop', { dataTransfer: transfer, bubbles: true, cancelable: true }),
+    );
   }, log);
   await byTestId('log-summary').waitFor();
   // From 20 missed heartbeats before the view of 13:40:05.180 to 13:40:09.150.
@@ -373,7 +419,9 @@ await steps.step('a copy of that cluster answers "what if", and can be shared', 
 await steps.step('the page threw no errors and made no foreign requests', async () => {
   check(problems.length === 0, problems.join(' | '));
   check(
-    requestedUrls.every((path) => path.startsWith('/wolfden/') || path.startsWith('/api/') || path === '/favicon.ico'),
+    requestedUrls.every(
+      (path) => path.startsWith('/wolfden/') || path.startsWith('/api/') || path === '/favicon.ico',
+    ),
     requestedUrls.join(' '),
   );
 });

@@ -1,5 +1,6 @@
 /**
- * The dashboard of a demo in a container, through a published port. tests/release/check-image.sh runs it.
+ * The dashboard of a demo in a container, through a published port. tests/release/check-image.sh
+ * runs it.
  *
  *   node e2e/published-port.mjs LINK
  */

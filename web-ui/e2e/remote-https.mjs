@@ -3,8 +3,9 @@
  *
  *   WOLFDEN_URL=$(cluster --cluster https://10.0.0.2:7820 dashboard) WOLFDEN_AUTHORITY=KEY node e2e/remote-https.mjs
  *
- * KEY is the fingerprint of the key in authority.pem. Passing it to Chromium replaces importing that file: certificates
- * of other authorities are still rejected. Prints `N passed, M failed`; the exit code is 0 if all passed.
+ * KEY is the fingerprint of the key in authority.pem. Passing it to Chromium replaces importing
+ * that file: certificates of other authorities are still rejected. Prints `N passed, M failed`; the
+ * exit code is 0 if all passed.
  */
 import { browserPath, check, eventually, openPage, StepRunner } from './browser.mjs';
 

@@ -1,4 +1,7 @@
-/** The built site in a browser, served below a prefix: `node e2e/site.mjs FOLDER`. Prints `N passed, M failed`. */
+/**
+ * The built site in a browser, served below a prefix: `node e2e/site.mjs FOLDER`. Prints
+ * `N passed, M failed`.
+ */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
@@ -20,7 +23,11 @@ if (executablePath === null) {
   console.error('No Chromium was found. Set CHROMIUM to its path.');
   process.exit(2);
 }
-const { server, url } = await servePage('/wolfden/', undefined, resolve(process.argv[2] ?? join(ROOT, 'target/site')));
+const { server, url } = await servePage(
+  '/wolfden/',
+  undefined,
+  resolve(process.argv[2] ?? join(ROOT, 'target/site')),
+);
 const browser = await launch(executablePath);
 const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
 page.setDefaultTimeout(TIMEOUT_MS);
@@ -32,15 +39,19 @@ page.on('request', (request) => {
 });
 page.on('response', (response) => {
   // The dashboard asks whether there is a service.
-  if (response.status() >= 400 && !response.url().includes('/api/')) problems.push(`${response.url()} is missing`);
+  if (response.status() >= 400 && !response.url().includes('/api/'))
+    problems.push(`${response.url()} is missing`);
 });
 
 const steps = new StepRunner(page);
-const sees = (id, text) => page.locator(`[data-testid="${id}"]`).filter({ hasText: text }).first().waitFor();
+const sees = (id, text) =>
+  page.locator(`[data-testid="${id}"]`).filter({ hasText: text }).first().waitFor();
 const link = (name) => page.getByRole('link', { name, exact: true }).first();
 const heading = (name) => page.getByRole('heading', { name }).first();
 const ledgerIsOn = (node) =>
-  page.locator(`[data-status="Online"] [data-testid="token-Ledger"][data-node="${node}"]`).waitFor();
+  page
+    .locator(`[data-status="Online"] [data-testid="token-Ledger"][data-node="${node}"]`)
+    .waitFor();
 async function press(name) {
   await page.locator('[data-testid="playground-head"][aria-busy="false"]').waitFor();
   await page.getByRole('button', { name }).press('Enter');
@@ -57,36 +68,46 @@ async function checkLooks(name) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 1700 });
     await expectToFit(page);
-    await page.evaluate(() => new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn))));
+    await page.evaluate(
+      () => new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn))),
+    );
     await savePicture(page, `${name}-${width}`);
     const errors = width === 3840 ? [] : await accessibilityErrors(page);
     check(errors.length === 0, `${colorScheme}, ${width} px: ${errors.slice(0, 3).join(' | ')}`);
   }
 }
 
-await steps.step('the playground opens healthy, and Ledger moves when its node is killed', async () => {
-  await page.goto(url);
-  await ledgerIsOn('n1');
-  await page.locator('[data-testid="state"][data-severity="Well"]').waitFor();
-  await savePicture(page, 'front-page-healthy');
-  await press('Kill n1');
-  await sees('headline', /n1 is down.*back/s);
-  await page.locator('[data-status="Online"] [data-testid="token-Ledger"]:not([data-node="n1"])').waitFor();
-  await page.locator('[data-testid="time-slider"][aria-valuetext="the latest"]').waitFor();
-  await checkLooks('front-page');
-  await press('Why?');
-  await sees('incident-step', /n1 was killed/);
-});
+await steps.step(
+  'the playground opens healthy, and Ledger moves when its node is killed',
+  async () => {
+    await page.goto(url);
+    await ledgerIsOn('n1');
+    await page.locator('[data-testid="state"][data-severity="Well"]').waitFor();
+    await savePicture(page, 'front-page-healthy');
+    await press('Kill n1');
+    await sees('headline', /n1 is down.*back/s);
+    await page
+      .locator('[data-status="Online"] [data-testid="token-Ledger"]:not([data-node="n1"])')
+      .waitFor();
+    await page.locator('[data-testid="time-slider"][aria-valuetext="the latest"]').waitFor();
+    await checkLooks('front-page');
+    await press('Why?');
+    await sees('incident-step', /n1 was killed/);
+  },
+);
 
-await steps.step('the last node goes on with the witness; without any the cluster starts over', async () => {
-  await page.emulateMedia({ reducedMotion: 'reduce' });
-  await press(/^Kill n\d, too/);
-  await page.getByRole('button', { name: 'Start all' }).waitFor();
-  await ledgerIsOn(/n\d/.exec(await page.getByRole('button', { name: /^Kill/ }).innerText())[0]);
-  await press(/^Kill n\d, too/);
-  await press('Start over');
-  await ledgerIsOn('n1');
-});
+await steps.step(
+  'the last node goes on with the witness; without any the cluster starts over',
+  async () => {
+    await page.emulateMedia({ reducedMotion: 'reduce' });
+    await press(/^Kill n\d, too/);
+    await page.getByRole('button', { name: 'Start all' }).waitFor();
+    await ledgerIsOn(/n\d/.exec(await page.getByRole('button', { name: /^Kill/ }).innerText())[0]);
+    await press(/^Kill n\d, too/);
+    await press('Start over');
+    await ledgerIsOn('n1');
+  },
+);
 
 await steps.step('a link is cut and mended, and the run goes on in the dashboard', async () => {
   await press('Cut a link');
@@ -107,7 +128,8 @@ await steps.step('all code on the front page is taken from files that tests run'
   check(samples.length > 0, 'there is no code');
   const compact = (text) => text.replace(/\s/g, '');
   for (const [path, text] of samples) {
-    // Templates are shown as `cluster restype new Hello` fills them in. A comment stands for what is left out.
+    // Templates are shown as `cluster restype new Hello` fills them in. A comment stands for what
+    // is left out.
     let rest = compact(readFileSync(join(ROOT, path), 'utf8').replace(/@(Ident|type)@/g, 'Hello'));
     for (const part of text.split(/^ *(?:\/\/|\/\*|#) .*$|\n\n/m).map(compact)) {
       check(rest.includes(part), `${path} does not have this, or not in this order: ${part}`);
@@ -119,16 +141,19 @@ await steps.step('all code on the front page is taken from files that tests run'
   check(await page.getByText('src/lib.rs').isHidden(), 'Rust is still shown');
 });
 
-await steps.step('the search of the front page finds a word of the glossary in the book', async () => {
-  await page.keyboard.press('/');
-  await page.keyboard.type('nemesis');
-  await page.keyboard.press('Enter');
-  await page
-    .locator('#mdbook-searchresults')
-    .getByRole('link', { name: /Glossary/ })
-    .click();
-  await heading('Glossary').waitFor();
-});
+await steps.step(
+  'the search of the front page finds a word of the glossary in the book',
+  async () => {
+    await page.keyboard.press('/');
+    await page.keyboard.type('nemesis');
+    await page.keyboard.press('Enter');
+    await page
+      .locator('#mdbook-searchresults')
+      .getByRole('link', { name: /Glossary/ })
+      .click();
+    await heading('Glossary').waitFor();
+  },
+);
 
 await steps.step('the search puts the guide among the first three results', async () => {
   for (const [words, guide] of [
@@ -163,24 +188,32 @@ await steps.step('each of the three uses is one click from the front page', asyn
 await steps.step('the book shows the film, and leads back to the front page', async () => {
   await page.goto(url);
   await link('Guides').click();
-  await page.waitForFunction(() => document.querySelector('img[src$="failover.gif"]')?.naturalWidth > 0);
+  await page.waitForFunction(
+    () => document.querySelector('img[src$="failover.gif"]')?.naturalWidth > 0,
+  );
   await checkLooks('book');
   await link('Home').click();
   await heading(/without Windows/).waitFor();
 });
 
-await steps.step('the references have the commands of the program and the routes of the service', async () => {
-  await page.goto(url);
-  await link('Reference').click();
-  await page.locator('main').getByRole('link', { name: 'group', exact: true }).click();
-  await heading('cluster group move').waitFor();
-  await page.locator('pre', { hasText: '--ignore-locked' }).first().waitFor();
-  await checkLooks('commands');
-  await page.goto(`${url}book/rest/`);
-  await savePicture(page, 'rest');
-  await page.locator('tr', { hasText: 'POST /groups' }).getByRole('link', { name: 'NewGroup' }).click();
-  await heading('NewGroup').waitFor();
-});
+await steps.step(
+  'the references have the commands of the program and the routes of the service',
+  async () => {
+    await page.goto(url);
+    await link('Reference').click();
+    await page.locator('main').getByRole('link', { name: 'group', exact: true }).click();
+    await heading('cluster group move').waitFor();
+    await page.locator('pre', { hasText: '--ignore-locked' }).first().waitFor();
+    await checkLooks('commands');
+    await page.goto(`${url}book/rest/`);
+    await savePicture(page, 'rest');
+    await page
+      .locator('tr', { hasText: 'POST /groups' })
+      .getByRole('link', { name: 'NewGroup' })
+      .click();
+    await heading('NewGroup').waitFor();
+  },
+);
 
 await steps.step('the site has thrown no error, lacks no file, and asks no other server', () =>
   check(problems.length === 0, problems.join('\n')),

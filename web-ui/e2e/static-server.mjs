@@ -13,15 +13,22 @@ const TYPES = {
 };
 
 /**
- * Serves the files of `root` below `folder`. `intercept(request, response)` sees each request first, and returns true if it
- * has answered.
+ * Serves the files of `root` below `folder`. `intercept(request, response)` sees each request
+ * first, and returns true if it has answered.
  */
 export async function servePage(folder, intercept = () => false, root = DIST) {
   const server = createServer((request, response) => {
     if (intercept(request, response)) return;
     const path = new URL(request.url, 'http://here').pathname;
-    const file = normalize(join(root, path.slice(folder.length), path.endsWith('/') ? 'index.html' : ''));
-    if (!path.startsWith(folder) || !file.startsWith(root) || !existsSync(file) || !statSync(file).isFile()) {
+    const file = normalize(
+      join(root, path.slice(folder.length), path.endsWith('/') ? 'index.html' : ''),
+    );
+    if (
+      !path.startsWith(folder) ||
+      !file.startsWith(root) ||
+      !existsSync(file) ||
+      !statSync(file).isFile()
+    ) {
       return void response.writeHead(404, { 'content-type': 'text/html' }).end('nothing here');
     }
     response.writeHead(200, { 'content-type': TYPES[extname(file)] ?? 'application/octet-stream' });

@@ -1,4 +1,7 @@
-<!-- A small simulated cluster with a few buttons. Each action is added to the end of its timeline, and then played. -->
+<!--
+  A small simulated cluster with a few buttons. Each action is added to the end of its timeline, and
+  then played.
+-->
 <script lang="ts">
   import { onMount } from 'svelte';
   import { errorText } from '../src/api/error-text';
@@ -34,12 +37,17 @@
   let showsSteps = $state(false);
   let frame = 0;
 
-  const roles = $derived(view?.roles.filter((lane) => lane.Spans.some((span) => span.State !== 'Empty')) ?? []);
-  const stopped = $derived(lab?.Nodes.filter((node) => node.Process === 'stopped').map((node) => node.Name) ?? []);
+  const roles = $derived(
+    view?.roles.filter((lane) => lane.Spans.some((span) => span.State !== 'Empty')) ?? [],
+  );
+  const stopped = $derived(
+    lab?.Nodes.filter((node) => node.Process === 'stopped').map((node) => node.Name) ?? [],
+  );
   /** The owner of the main role comes first. */
   const running = $derived.by(() => {
     const owner = spanAt(view?.role(MAIN_ROLE)?.Spans, Infinity)?.Node;
-    const names = lab?.Nodes.map((node) => node.Name).filter((name) => !stopped.includes(name)) ?? [];
+    const names =
+      lab?.Nodes.map((node) => node.Name).filter((name) => !stopped.includes(name)) ?? [];
     return names.toSorted((a, b) => Number(b === owner) - Number(a === owner));
   });
   const isCut = $derived(lab?.Links.some((link) => link.Cut) ?? false);
@@ -61,7 +69,8 @@
       const from = 'perform' in job ? view?.end : undefined;
       const timeline = await engine.call<SimTimeline>(job);
       const snapshot = await engine.call<{ Lab?: unknown }>({ seek: timeline.end });
-      fullSizeLink = DASHBOARD + href(['learn', 'editor'], { script: await encodeLink(timeline.text) });
+      fullSizeLink =
+        DASHBOARD + href(['learn', 'editor'], { script: await encodeLink(timeline.text) });
       const source = new ReportSource({ History: timeline.history, Began: timeline.startedAt });
       source.range = 'incident';
       const next = new HistoryView(source);
@@ -76,9 +85,15 @@
     }
   }
 
-  /** Shows the time from `from` on as it passes, until nothing more happens or the reader moves the handle. */
+  /**
+   * Shows the time from `from` on as it passes, until nothing more happens or the reader moves the
+   * handle.
+   */
   function play(played: HistoryView, from: number): void {
-    const [startedAt, until] = [performance.now(), Math.min(played.incident?.To ?? Infinity, played.end)];
+    const [startedAt, until] = [
+      performance.now(),
+      Math.min(played.incident?.To ?? Infinity, played.end),
+    ];
     const advance = () => {
       const time = from + performance.now() - startedAt;
       played.showTime(time > until ? Infinity : time);
@@ -111,7 +126,12 @@
     <HeadlineText view={shown} heading="h3">
       {#snippet more()}
         {#if hasIncident}
-          <button type="button" class="link" aria-expanded={showsSteps} onclick={() => (showsSteps = !showsSteps)}>
+          <button
+            type="button"
+            class="link"
+            aria-expanded={showsSteps}
+            onclick={() => (showsSteps = !showsSteps)}
+          >
             Why?
           </button>
         {/if}
@@ -119,7 +139,11 @@
     </HeadlineText>
     <div class="page-actions">
       {#if stopped.length > 0}
-        {@render action(`Start ${stopped.length > 1 ? 'all' : stopped[0]}`, `start ${stopped.join(' ')}`, 'play')}
+        {@render action(
+          `Start ${stopped.length > 1 ? 'all' : stopped[0]}`,
+          `start ${stopped.join(' ')}`,
+          'play',
+        )}
       {/if}
       {#if isCut || running.length > 1}
         {@render action(
@@ -142,10 +166,18 @@
   </div>
   <HistoryBoard view={shown}>
     {#snippet nodeRows()}
-      {#each shown.nodes as lane (lane.Name)}<NodeLaneRow view={shown} {lane} data-testid="node-{lane.Name}" />{/each}
+      {#each shown.nodes as lane (lane.Name)}<NodeLaneRow
+          view={shown}
+          {lane}
+          data-testid="node-{lane.Name}"
+        />{/each}
     {/snippet}
     {#snippet roleRows()}
-      {#each roles as lane (lane.Id)}<RoleLaneRow view={shown} {lane} data-testid="group-{lane.Name}" />{/each}
+      {#each roles as lane (lane.Id)}<RoleLaneRow
+          view={shown}
+          {lane}
+          data-testid="group-{lane.Name}"
+        />{/each}
     {/snippet}
   </HistoryBoard>
   {#if showsSteps && hasIncident}<IncidentSteps view={shown} />{/if}

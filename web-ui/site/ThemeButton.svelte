@@ -17,6 +17,11 @@
   }
 </script>
 
-<button type="button" class="btn bare" aria-label="Change theme (currently {appearance.theme})" onclick={cycle}>
+<button
+  type="button"
+  class="btn bare"
+  aria-label="Change theme (currently {appearance.theme})"
+  onclick={cycle}
+>
   <Icon name={ICONS[appearance.theme]} />
 </button>

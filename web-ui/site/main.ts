@@ -1,4 +1,6 @@
-/** The front page of the site: static HTML, to which this adds the playground and a few controls. */
+/**
+ * The front page of the site: static HTML, to which this adds the playground and a few controls.
+ */
 import { mount } from 'svelte';
 import { appearance } from '../src/stores/appearance.svelte';
 import CopyButton from '../src/ui/CopyButton.svelte';
@@ -15,7 +17,11 @@ appearance.applyTheme();
 mount(ThemeButton, { target: element('theme') });
 mount(CopyButton, {
   target: element('copy-demo'),
-  props: { text: () => element('demo-command').innerText, label: 'Copy the command for the demo', caption: 'Copy' },
+  props: {
+    text: () => element('demo-command').innerText,
+    label: 'Copy the command for the demo',
+    caption: 'Copy',
+  },
 });
 element('playground').replaceChildren();
 mount(Playground, { target: element('playground') });

@@ -1,4 +1,7 @@
-<!-- The frame around every page: top bar, the page for the current address, the last command, and error messages. -->
+<!--
+  The frame around every page: top bar, the page for the current address, the last command, and
+  error messages.
+-->
 <script lang="ts">
   import { onMount, untrack } from 'svelte';
   import Player from './sim/components/Player.svelte';
@@ -24,7 +27,8 @@
   const isLive = $derived(!sim.isActive);
   const hasCluster = $derived(sim.isActive || playground.isStandalone !== true);
   const title = $derived.by(() => {
-    const isQuorumLost = cluster.connection.kind === 'live' && cluster.quorumLost && !cluster.info?.InGrace;
+    const isQuorumLost =
+      cluster.connection.kind === 'live' && cluster.quorumLost && !cluster.info?.InGrace;
     const prefix = sim.isActive ? 'Simulation: ' : isQuorumLost ? 'Quorum lost: ' : '';
     const place = router.path.length === 0 ? '' : `${router.path.join(' / ')} · `;
     return `${prefix}${place}${cluster.info?.Name ?? 'Wolfden'}`;
@@ -50,7 +54,8 @@
   $effect(() => {
     document.body.classList.toggle('simulated', sim.isActive);
   });
-  // A new page starts at its top. If the link that led to it is gone, the keyboard continues from there too.
+  // A new page starts at its top. If the link that led to it is gone, the keyboard continues from
+  // there too.
   let previousAddress = router.pathHref;
   $effect(() => {
     if (router.pathHref === previousAddress) return;

@@ -26,7 +26,11 @@ interface Case {
 }
 
 const CASES: Case[] = [
-  { action: actions.stopNode('n1'), command: 'cluster node stop n1', requests: ['POST /nodes/n1/stop'] },
+  {
+    action: actions.stopNode('n1'),
+    command: 'cluster node stop n1',
+    requests: ['POST /nodes/n1/stop'],
+  },
   {
     action: actions.combine('Reset', 'Undo all faults', [
       actions.waiting(actions.healAll()),
@@ -70,13 +74,21 @@ const CASES: Case[] = [
     command: 'cluster properties SameSubnetDelay=500',
     requests: ['PATCH /cluster {"Properties":{"SameSubnetDelay":500}}'],
   },
-  { action: actions.onlineGroup('Web'), command: 'cluster group online Web', requests: ['POST /groups/Web/online {}'] },
+  {
+    action: actions.onlineGroup('Web'),
+    command: 'cluster group online Web',
+    requests: ['POST /groups/Web/online {}'],
+  },
   {
     action: actions.offlineGroup('My Web'),
     command: "cluster group offline 'My Web'",
     requests: ['POST /groups/My%20Web/offline {}'],
   },
-  { action: actions.moveGroup('Web'), command: 'cluster group move Web', requests: ['POST /groups/Web/move {}'] },
+  {
+    action: actions.moveGroup('Web'),
+    command: 'cluster group move Web',
+    requests: ['POST /groups/Web/move {}'],
+  },
   {
     action: actions.moveGroup('a/b', 'n2'),
     command: 'cluster group move a/b --node n2',
@@ -97,16 +109,26 @@ const CASES: Case[] = [
     command: 'cluster resource offline IP',
     requests: ['POST /resources/IP/offline {}'],
   },
-  { action: actions.failResource('IP'), command: 'cluster resource fail IP', requests: ['POST /resources/IP/fail {}'] },
+  {
+    action: actions.failResource('IP'),
+    command: 'cluster resource fail IP',
+    requests: ['POST /resources/IP/fail {}'],
+  },
   {
     action: actions.restartResource('IP'),
     command: 'cluster resource restart IP',
-    requests: ['POST /resources/IP/offline?wait=60 {"Temporary":true}', 'POST /resources/IP/online {}'],
+    requests: [
+      'POST /resources/IP/offline?wait=60 {"Temporary":true}',
+      'POST /resources/IP/online {}',
+    ],
   },
   {
     action: actions.restartForNewProperties('Web IP'),
     command: "cluster resource restart 'Web IP'",
-    requests: ['POST /resources/Web%20IP/offline?wait=60 {"Temporary":true}', 'POST /resources/Web%20IP/online {}'],
+    requests: [
+      'POST /resources/Web%20IP/offline?wait=60 {"Temporary":true}',
+      'POST /resources/Web%20IP/online {}',
+    ],
   },
   {
     action: actions.setResourceProperty('IP', 'RestartThreshold', 3),
@@ -116,7 +138,9 @@ const CASES: Case[] = [
   {
     action: actions.setTypeProperty('Generic Application', 'IsAlivePollInterval', 500),
     command: "cluster restype properties 'Generic Application' IsAlivePollInterval=500",
-    requests: ['PATCH /resource-types/Generic%20Application {"Properties":{"IsAlivePollInterval":500}}'],
+    requests: [
+      'PATCH /resource-types/Generic%20Application {"Properties":{"IsAlivePollInterval":500}}',
+    ],
   },
   {
     action: actions.setResourceParameter('IP', 'Address', '127.0.0.9'),
@@ -128,15 +152,31 @@ const CASES: Case[] = [
     command: "cluster resource params App 'Hosts=a,b c'",
     requests: ['PATCH /resources/App/parameters {"Hosts":["a","b c"]}'],
   },
-  { action: actions.killNode('n1'), command: 'cluster lab kill n1', requests: ['POST /lab/nodes/n1/kill'] },
-  { action: actions.freezeNode('n1'), command: 'cluster lab freeze n1', requests: ['POST /lab/nodes/n1/freeze'] },
-  { action: actions.thawNode('n1'), command: 'cluster lab thaw n1', requests: ['POST /lab/nodes/n1/thaw'] },
+  {
+    action: actions.killNode('n1'),
+    command: 'cluster lab kill n1',
+    requests: ['POST /lab/nodes/n1/kill'],
+  },
+  {
+    action: actions.freezeNode('n1'),
+    command: 'cluster lab freeze n1',
+    requests: ['POST /lab/nodes/n1/freeze'],
+  },
+  {
+    action: actions.thawNode('n1'),
+    command: 'cluster lab thaw n1',
+    requests: ['POST /lab/nodes/n1/thaw'],
+  },
   {
     action: actions.rebuildNode('n1'),
     command: 'cluster lab start n1 --rebuild',
     requests: ['POST /lab/nodes/n1/start {"Rebuild":true}'],
   },
-  { action: actions.startNode('n1'), command: 'cluster lab start n1', requests: ['POST /lab/nodes/n1/start'] },
+  {
+    action: actions.startNode('n1'),
+    command: 'cluster lab start n1',
+    requests: ['POST /lab/nodes/n1/start'],
+  },
   {
     action: actions.setLink('n1', 'n2', true),
     command: 'cluster lab cut n1 n2',
@@ -203,13 +243,18 @@ describe('actions', () => {
     expect(action.hint).not.toBe('');
   });
 
-  const engine = new WebAssembly.Module(readFileSync(join(import.meta.dirname, '../public/engine.wasm')));
-  test.each(CASES.flatMap(({ command }) => command.split(' && ')))('the cluster can parse %s', (command) => {
-    const text = `nodes 3\ncluster lab add 'n 2'\nbegin\n${command}\n`;
-    // The last line has a mistake, so that nothing runs.
-    const open = () => new SimRun(engine).call({ Open: { text: `${text}mistake\n` } });
-    expect(open).toThrow(command.endsWith('--rebuild') ? /run it in a shell/ : /^line 5/);
-  });
+  const engine = new WebAssembly.Module(
+    readFileSync(join(import.meta.dirname, '../public/engine.wasm')),
+  );
+  test.each(CASES.flatMap(({ command }) => command.split(' && ')))(
+    'the cluster can parse %s',
+    (command) => {
+      const text = `nodes 3\ncluster lab add 'n 2'\nbegin\n${command}\n`;
+      // The last line has a mistake, so that nothing runs.
+      const open = () => new SimRun(engine).call({ Open: { text: `${text}mistake\n` } });
+      expect(open).toThrow(command.endsWith('--rebuild') ? /run it in a shell/ : /^line 5/);
+    },
+  );
 
   test('every kind of action is in the table', () => {
     const kinds = Object.entries(allActions).filter(([, value]) => typeof value === 'function');

@@ -48,31 +48,49 @@ describe('Refusal', () => {
     [404, 'null', 'HTTP 404', 'null'],
   ])('status %i with body %j becomes %s: %s', async (status, body, symbol, message) => {
     const refusal = await expectRefusal(status, body);
-    expect([refusal.symbol, refusal.message, refusal.code, refusal.facts]).toEqual([symbol, message, null, {}]);
+    expect([refusal.symbol, refusal.message, refusal.code, refusal.facts]).toEqual([
+      symbol,
+      message,
+      null,
+      {},
+    ]);
   });
 });
 
 describe('send', () => {
   test('returns the JSON of the response', async () =>
-    expect(await send({ method: 'GET', path: '/x' }, fakeFetch(202, '{"Accepted":true}'))).toEqual({ Accepted: true }));
+    expect(await send({ method: 'GET', path: '/x' }, fakeFetch(202, '{"Accepted":true}'))).toEqual({
+      Accepted: true,
+    }));
   test('returns null for an empty response', async () =>
     expect(await send({ method: 'GET', path: '/x' }, fakeFetch(202, ''))).toBeNull());
 
   test('throws UnreachableError when the connection fails', async () => {
     const failingFetch: typeof fetch = () => Promise.reject(new TypeError('Failed to fetch'));
-    await expect(send({ method: 'GET', path: '/x' }, failingFetch)).rejects.toThrow(/Is the lab still running/);
-    await expect(send({ method: 'GET', path: '/x' }, failingFetch)).rejects.toBeInstanceOf(UnreachableError);
+    await expect(send({ method: 'GET', path: '/x' }, failingFetch)).rejects.toThrow(
+      /Is the lab still running/,
+    );
+    await expect(send({ method: 'GET', path: '/x' }, failingFetch)).rejects.toBeInstanceOf(
+      UnreachableError,
+    );
   });
 
   test('warns on timeout that the change may still happen', async () => {
     const hangingFetch: typeof fetch = (_, init) =>
-      new Promise((_, reject) => init?.signal?.addEventListener('abort', () => reject(init.signal?.reason)));
-    await expect(send({ method: 'GET', path: '/x', timeoutMs: 5 }, hangingFetch)).rejects.toThrow(/may still happen/);
+      new Promise((_, reject) =>
+        init?.signal?.addEventListener('abort', () => reject(init.signal?.reason)),
+      );
+    await expect(send({ method: 'GET', path: '/x', timeoutMs: 5 }, hangingFetch)).rejects.toThrow(
+      /may still happen/,
+    );
   });
 
   test('sends a body only when there is one', async () => {
     const requests: (RequestInit | undefined)[] = [];
-    const recordingFetch: typeof fetch = (_, init) => (requests.push(init), Promise.resolve(new Response('')));
+    const recordingFetch: typeof fetch = (_, init) => (
+      requests.push(init),
+      Promise.resolve(new Response(''))
+    );
     await send({ method: 'POST', path: '/x' }, recordingFetch);
     await send({ method: 'POST', path: '/x', body: {} }, recordingFetch);
     expect(requests.map((init) => [init?.body, init?.headers])).toEqual([
@@ -86,5 +104,7 @@ describe('send', () => {
     ['a/b', 'a%2Fb'],
     ['../x?y#z', '..%2Fx%3Fy%23z'],
     ['50 %', '50%20%25'],
-  ])('the name %s goes into a path as %s', (name, expected) => expect(encodeSegment(name)).toBe(expected));
+  ])('the name %s goes into a path as %s', (name, expected) =>
+    expect(encodeSegment(name)).toBe(expected),
+  );
 });

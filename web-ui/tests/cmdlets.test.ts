@@ -11,21 +11,28 @@ const SYNTAX = readFileSync(
   'utf8',
 ).split('\n');
 
-test.each(CMDLETS)('%s uses only cmdlets and parameters that Microsoft documents', (_, statement) => {
-  const calls = [...statement.matchAll(/(\w+-Cluster\w*)([^|()]*)/g)];
-  expect(calls).not.toEqual([]);
-  for (const [, name, args = ''] of calls) {
-    const syntax = SYNTAX.filter((line) => line.startsWith(`${name},`)).join();
-    expect(syntax, name).not.toBe('');
-    for (const parameter of args.match(/-\w+/g) ?? []) expect(syntax).toMatch(new RegExp(`${parameter}\\b`));
-  }
-});
+test.each(CMDLETS)(
+  '%s uses only cmdlets and parameters that Microsoft documents',
+  (_, statement) => {
+    const calls = [...statement.matchAll(/(\w+-Cluster\w*)([^|()]*)/g)];
+    expect(calls).not.toEqual([]);
+    for (const [, name, args = ''] of calls) {
+      const syntax = SYNTAX.filter((line) => line.startsWith(`${name},`)).join();
+      expect(syntax, name).not.toBe('');
+      for (const parameter of args.match(/-\w+/g) ?? [])
+        expect(syntax).toMatch(new RegExp(`${parameter}\\b`));
+    }
+  },
+);
 
 test.each([
   [pauseNode('n1', true).command, "Suspend-ClusterNode -Name 'n1' -Drain"],
   [moveGroup("Bob's $SQL", 'n2').command, "Move-ClusterGroup -Name 'Bob''s $SQL' -Node 'n2'"],
   ['cluster group owners Web n2 n1', "Set-ClusterOwnerNode -Group 'Web' -Owners 'n2','n1'"],
-  ['cluster group set Web FailoverThreshold=4', "(Get-ClusterGroup -Name 'Web').FailoverThreshold = 4"],
+  [
+    'cluster group set Web FailoverThreshold=4',
+    "(Get-ClusterGroup -Name 'Web').FailoverThreshold = 4",
+  ],
   [
     'cluster resource create IP --group Web --type "IP Address" --param Address=127.0.0.9',
     "Add-ClusterResource -Name 'IP' -Group 'Web' -ResourceType 'IP Address' | Set-ClusterParameter -Multiple @{ Address = '127.0.0.9' }",
@@ -34,7 +41,10 @@ test.each([
     'cluster resource create App --group Web --type Hello --property RestartDelay=5',
     "Add-ClusterResource -Name 'App' -Group 'Web' -ResourceType 'Hello'; (Get-ClusterResource -Name 'App').RestartDelay = 5",
   ],
-  [createShare('/srv/a b', 'Cluster Group').action.command, "Set-ClusterQuorum -FileShareWitness '/srv/a b'"],
+  [
+    createShare('/srv/a b', 'Cluster Group').action.command,
+    "Set-ClusterQuorum -FileShareWitness '/srv/a b'",
+  ],
   [
     'cluster lab heal --wait && cluster group online Web --wait',
     "cluster lab heal --wait; Start-ClusterGroup -Name 'Web'",

@@ -12,10 +12,14 @@ const rows = page
   .filter((cells) => cells.length === 8 && cells[6] === '(a)');
 
 describe('a typed command', () => {
-  test('is described in docs/internals/interfaces.md', () => expect(rows.length).toBeGreaterThan(20));
+  test('is described in docs/internals/interfaces.md', () =>
+    expect(rows.length).toBeGreaterThan(20));
   test.each(rows.map((cells) => cells[3] ?? ''))('%s is sent as it was typed', (line) => {
     const request = { method: 'POST', path: '/commands', body: { Words: splitArgs(line) } };
-    expect(parseCommand(`cluster ${line}`, false)).toMatchObject({ action: { requests: [request] }, isCertain: true });
+    expect(parseCommand(`cluster ${line}`, false)).toMatchObject({
+      action: { requests: [request] },
+      isCertain: true,
+    });
   });
   test.each([
     ['cluster group create "My SQL"', ['group', 'create', 'My SQL'], true],
@@ -30,23 +34,34 @@ describe('a typed command', () => {
     const request = { path: '/lab/commands', body: { Words } };
     expect(parseCommand(line, true)).toMatchObject({ action: { requests: [request] }, isCertain });
   });
-  test.each(['', 'group', 'group create', 'stop', 'cluster', 'cluster properties', 'add disk', 'group vanish SQL'])(
-    '“%s” is incomplete or a search',
-    (line) => expect(parseCommand(line, true)).toBeNull(),
-  );
+  test.each([
+    '',
+    'group',
+    'group create',
+    'stop',
+    'cluster',
+    'cluster properties',
+    'add disk',
+    'group vanish SQL',
+  ])('“%s” is incomplete or a search', (line) => expect(parseCommand(line, true)).toBeNull());
   test('names the object that it creates', () => {
-    expect(createdObject('cluster group create "My SQL"')).toEqual({ Kind: 'Group', Name: 'My SQL' });
-    expect(['group delete SQL', 'group create', 'group-set create Backend'].map(createdObject)).toEqual([
-      null,
-      null,
-      null,
-    ]);
+    expect(createdObject('cluster group create "My SQL"')).toEqual({
+      Kind: 'Group',
+      Name: 'My SQL',
+    });
+    expect(
+      ['group delete SQL', 'group create', 'group-set create Backend'].map(createdObject),
+    ).toEqual([null, null, null]);
   });
   test('is completed', () => {
     expect(completeCommand('group c')).toEqual(['group create NAME', 'group cancel NAME']);
-    expect(completeCommand('cluster resource create IP')).toEqual(['resource create --group GROUP --type TYPE NAME']);
+    expect(completeCommand('cluster resource create IP')).toEqual([
+      'resource create --group GROUP --type TYPE NAME',
+    ]);
     expect(completeCommand('Web')).toEqual([]);
   });
-  test('keeps an apostrophe in a name', () => expect(splitArgs(`delete "Bob's DB"`)).toEqual(['delete', "Bob's DB"]));
-  test('is split as in a shell', () => expect(splitArgs(`a "b c" d'e f' "g`)).toEqual(['a', 'b c', 'de f', 'g']));
+  test('keeps an apostrophe in a name', () =>
+    expect(splitArgs(`delete "Bob's DB"`)).toEqual(['delete', "Bob's DB"]));
+  test('is split as in a shell', () =>
+    expect(splitArgs(`a "b c" d'e f' "g`)).toEqual(['a', 'b c', 'de f', 'g']));
 });

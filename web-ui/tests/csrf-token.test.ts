@@ -3,13 +3,19 @@ import { expect, test } from 'vitest';
 import { send, setCsrfToken } from '../src/api/client';
 import { takeCsrfToken, type KeyWindow } from '../src/api/csrf-token';
 
-function fakeWindow(hash: string, storage: Record<string, string> = {}): KeyWindow & { urls: string[] } {
+function fakeWindow(
+  hash: string,
+  storage: Record<string, string> = {},
+): KeyWindow & { urls: string[] } {
   const urls: string[] = [];
   return {
     urls,
     location: { hash, pathname: '/' },
     history: { replaceState: (_data, _unused, url) => void urls.push(url) },
-    localStorage: { getItem: (name) => storage[name] ?? null, setItem: (name, value) => void (storage[name] = value) },
+    localStorage: {
+      getItem: (name) => storage[name] ?? null,
+      setItem: (name, value) => void (storage[name] = value),
+    },
   };
 }
 

@@ -58,9 +58,10 @@ describe('mergeNotices', () => {
   });
 
   test('sorts in an old notice that arrives late', () => {
-    const list = mergeNotices(mergeNotices([], [notice({ Id: '5.0', Time: isoTime(5), Text: 'late' })]), [
-      notice({ Id: '2.0', Time: isoTime(2), Text: 'early' }),
-    ]);
+    const list = mergeNotices(
+      mergeNotices([], [notice({ Id: '5.0', Time: isoTime(5), Text: 'late' })]),
+      [notice({ Id: '2.0', Time: isoTime(2), Text: 'early' })],
+    );
     expect(texts(list)).toEqual(['late', 'early']);
   });
 
@@ -74,14 +75,21 @@ describe('mergeNotices', () => {
   });
 
   test('accepts a notice without a time', () =>
-    expect(mergeNotices([], [notice({ Id: '1.0', Time: '' }), notice({ Id: '2.0' })]).length).toBe(2));
+    expect(mergeNotices([], [notice({ Id: '1.0', Time: '' }), notice({ Id: '2.0' })]).length).toBe(
+      2,
+    ));
 });
 
 const SAMPLE = mergeNotices(
   [],
   [
     notice({ Id: '1.0', Time: isoTime(1), Level: 'Debug', Text: 'detail' }),
-    notice({ Id: '2.0', Time: isoTime(2), Text: 'Group Web moved to n2', Subject: { Kind: 'Group', Name: 'Web' } }),
+    notice({
+      Id: '2.0',
+      Time: isoTime(2),
+      Text: 'Group Web moved to n2',
+      Subject: { Kind: 'Group', Name: 'Web' },
+    }),
     notice({
       Id: '3.0',
       Time: isoTime(3),
@@ -105,7 +113,11 @@ const SAMPLE = mergeNotices(
 describe('filterEntries', () => {
   test.each<[string, Partial<EventFilter>, string[]]>([
     ['the default filter', {}, ['lost', 'Resource App failed', 'Group Web moved to n2']],
-    ['with debug', { level: 'Debug' }, ['lost', 'Resource App failed', 'Group Web moved to n2', 'detail']],
+    [
+      'with debug',
+      { level: 'Debug' },
+      ['lost', 'Resource App failed', 'Group Web moved to n2', 'detail'],
+    ],
     ['errors', { level: 'Error' }, ['lost', 'Resource App failed']],
     ['an object, any case', { subject: { Kind: 'Group', Name: 'WEB' } }, ['Group Web moved to n2']],
     ['a group is not a resource of the same name', { subject: { Kind: 'Group', Name: 'App' } }, []],

@@ -20,7 +20,9 @@ class FakeSource implements EventSourceLike {
     this.isClosed = true;
   }
   emit(type: string, data: unknown): void {
-    this.listeners.get(type)?.({ data: typeof data === 'string' ? data : JSON.stringify(data) } as MessageEvent);
+    this.listeners.get(type)?.({
+      data: typeof data === 'string' ? data : JSON.stringify(data),
+    } as MessageEvent);
   }
 }
 
@@ -99,7 +101,11 @@ describe('EventStream', () => {
   test('backs off up to a maximum delay', async () => {
     for (const [i, delayMs] of [...BACKOFF_MS, BACKOFF_MS.at(-1) ?? 0].entries()) {
       environment.source.emit('error', '');
-      expect(lastState()).toEqual({ kind: 'waiting', attempt: i + 1, retryAt: environment.time + delayMs });
+      expect(lastState()).toEqual({
+        kind: 'waiting',
+        attempt: i + 1,
+        retryAt: environment.time + delayMs,
+      });
       const opened = environment.sources.length;
       await environment.advance(delayMs - 1);
       expect(environment.sources.length).toBe(opened);
@@ -157,14 +163,19 @@ describe('EventStream', () => {
     expect(lastState()).toMatchObject({ kind: 'waiting', attempt: 1 });
   });
 
-  test.each([['not json'], ['null'], ['[]'], ['{}'], ['{"Cluster":{}}'], ['{"Cluster":{"Name":""}}'], ['"text"']])(
-    'ignores the malformed snapshot %s',
-    (body) => {
-      environment.source.emit('snapshot', body);
-      expect(received).toEqual([]);
-      expect(lastState()).toEqual({ kind: 'connecting', attempt: 0 });
-    },
-  );
+  test.each([
+    ['not json'],
+    ['null'],
+    ['[]'],
+    ['{}'],
+    ['{"Cluster":{}}'],
+    ['{"Cluster":{"Name":""}}'],
+    ['"text"'],
+  ])('ignores the malformed snapshot %s', (body) => {
+    environment.source.emit('snapshot', body);
+    expect(received).toEqual([]);
+    expect(lastState()).toEqual({ kind: 'connecting', attempt: 0 });
+  });
 
   test('does not reopen after close', async () => {
     stream.close();

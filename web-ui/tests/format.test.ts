@@ -56,11 +56,15 @@ describe('formatting', () => {
     [null, null],
     [undefined, null],
     [NaN, null],
-  ])('%s received at 10000 is due at %s', (value, expected) => expect(dueTime(value, 10_000)).toBe(expected));
+  ])('%s received at 10000 is due at %s', (value, expected) =>
+    expect(dueTime(value, 10_000)).toBe(expected),
+  );
   test.each([
     [1500, 8_500],
     [null, null],
-  ])('%s received at 10000 started at %s', (value, expected) => expect(sinceTime(value, 10_000)).toBe(expected));
+  ])('%s received at 10000 started at %s', (value, expected) =>
+    expect(sinceTime(value, 10_000)).toBe(expected),
+  );
 });
 
 describe('a property value', () => {
@@ -90,8 +94,12 @@ test('a property is shown with its unit or the name of its value', () => {
   const plain = { Type: 'REG_DWORD', Default: null, ReadOnly: false };
   expect(formatProperty({ ...plain, Value: 0, Unit: 'ms' })).toBe('0 ms');
   expect(formatProperty({ ...plain, Value: null, Unit: 'ms' })).toBe('–');
-  expect(formatProperty({ ...plain, Value: 1, Choices: [{ Name: 'on', Value: 1 }] })).toBe('1 (on)');
-  expect(formatProperty({ ...plain, Value: 'fast', Choices: [{ Name: 'fast', Value: 'fast' }] })).toBe('fast');
+  expect(formatProperty({ ...plain, Value: 1, Choices: [{ Name: 'on', Value: 1 }] })).toBe(
+    '1 (on)',
+  );
+  expect(
+    formatProperty({ ...plain, Value: 'fast', Choices: [{ Name: 'fast', Value: 'fast' }] }),
+  ).toBe('fast');
 });
 
 test('writes dependencies without brackets, and keeps the parentheses that matter', () => {

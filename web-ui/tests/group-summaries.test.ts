@@ -1,6 +1,11 @@
 /** Summaries of many groups by outcome. */
 import { describe, expect, test } from 'vitest';
-import { classifyRole, summarizeGroups, formatNodeRange, recoveryTimeMs } from '../src/board/group-summaries';
+import {
+  classifyRole,
+  summarizeGroups,
+  formatNodeRange,
+  recoveryTimeMs,
+} from '../src/board/group-summaries';
 import { INCIDENT, roleLane } from './history-fixtures';
 
 const failover = (name: string, from: string, to: string, downAt: number, upAt: number) =>
@@ -42,14 +47,16 @@ describe('summarizeGroups', () => {
     expect([recoveryTimeMs(moved, 0.5), recoveryTimeMs(moved, 1)]).toEqual([2000, 4200]);
   });
   test('counts the groups that are still down', () => {
-    const early = summarizeGroups(lanes, INCIDENT, 12_500).find((summary) => summary.key === 'moved');
+    const early = summarizeGroups(lanes, INCIDENT, 12_500).find(
+      (summary) => summary.key === 'moved',
+    );
     expect(early).toMatchObject({ state: '1 unavailable', isBad: true });
     expect(recoveryTimeMs(early?.members ?? [], 1)).toBeNull();
   });
   test('gives a single row without an incident', () =>
-    expect(summarizeGroups(lanes.slice(3, 5), undefined, Infinity).map((summary) => summary.title)).toEqual([
-      '2 roles',
-    ]));
+    expect(
+      summarizeGroups(lanes.slice(3, 5), undefined, Infinity).map((summary) => summary.title),
+    ).toEqual(['2 roles']));
   test.each([
     [['n1'], 'n1'],
     [['n3', 'n1', 'n2'], 'n1 to n3'],

@@ -3,7 +3,10 @@ import type { History, Incident, Outage, RoleLane, RoleStatus } from '../src/tim
 
 export const END = 60_000;
 
-/** Each span is its start, state and node; each outage its start and end, and it belongs to incident 1. */
+/**
+ * Each span is its start, state and node; each outage its start and end, and it belongs to
+ * incident 1.
+ */
 export function roleLane(
   name: string,
   spans: [number, RoleStatus, string][],
@@ -13,7 +16,13 @@ export function roleLane(
   return {
     Name: name,
     Id: name,
-    Spans: spans.map(([From, State, Node], i) => ({ From, To: spans[i + 1]?.[0] ?? END, State, Node, AlsoOn: [] })),
+    Spans: spans.map(([From, State, Node], i) => ({
+      From,
+      To: spans[i + 1]?.[0] ?? END,
+      State,
+      Node,
+      AlsoOn: [],
+    })),
     Outages: outages.map(([From, To, IsExact = true]): Outage => ({
       From,
       To,

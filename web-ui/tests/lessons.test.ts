@@ -1,12 +1,20 @@
 /**
- * The lessons against the simulator: the answer that is marked correct is what happens, and tasks are judged as a
- * teacher would judge them. Also writes their part of docs/guides/lessons.md. Needs `public/engine.wasm`.
+ * The lessons against the simulator: the answer that is marked correct is what happens, and tasks
+ * are judged as a teacher would judge them. Also writes their part of docs/guides/lessons.md. Needs
+ * `public/engine.wasm`.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { scenarioText } from '../src/learn/bundled-scenarios';
-import { allPassed, answerScript, goalsOf, questionScript, taskScript, type Lesson } from '../src/learn/lesson';
+import {
+  allPassed,
+  answerScript,
+  goalsOf,
+  questionScript,
+  taskScript,
+  type Lesson,
+} from '../src/learn/lesson';
 import { LESSONS } from '../src/learn/lessons';
 import type { NodeVotes } from '../src/learn/node-votes';
 import { SimRun } from '../src/sim/wasm-run';
@@ -18,7 +26,9 @@ const simulate = (text: string) => new SimRun(module).open({ Open: { text } }, t
 
 /** The goals that an attempt misses. */
 function missedGoals(lesson: Lesson, labels: readonly string[]): string[] {
-  const actions = labels.flatMap((label) => lesson.task.actions.filter((action) => action.label === label));
+  const actions = labels.flatMap((label) =>
+    lesson.task.actions.filter((action) => action.label === label),
+  );
   expect(actions, 'every label is an action of the task').toHaveLength(labels.length);
   const script = taskScript(lesson.task, sourceOf(lesson), actions);
   const { steps } = simulate(script.text);
@@ -26,7 +36,10 @@ function missedGoals(lesson: Lesson, labels: readonly string[]): string[] {
 }
 
 const [FORCE, SWITCH_OFF] = ['Force quorum on n1', 'Switch n2 and n3 off'];
-/** Attempts, with the numbers of the goals that they must miss by the rules of docs/internals/membership.md and witness.md. */
+/**
+ * Attempts, with the numbers of the goals that they must miss by the rules of
+ * docs/internals/membership.md and witness.md.
+ */
 const ATTEMPTS: Record<string, [actions: string[], missed: number[]][]> = {
   'quorum/two-nodes-without-witness': [
     [[], [0]],
@@ -112,30 +125,39 @@ const ATTEMPTS: Record<string, [actions: string[], missed: number[]][]> = {
   ],
 };
 
-/** What the texts state beyond answers and goals, as lines that run on the lesson's cluster, separated by semicolons. */
+/**
+ * What the texts state beyond answers and goals, as lines that run on the lesson's cluster,
+ * separated by semicolons.
+ */
 const STATEMENTS: Record<string, Record<string, string>> = {
   'quorum/two-nodes-without-witness': {
     'n2 has the only vote, and Web runs on n1': 'expect votes n2; expect n1 runs App',
-    'with a broken cable n2 starts Web': 'cut n1 n2; after 2s; expect n2 runs App; expect n1 runs nothing',
+    'with a broken cable n2 starts Web':
+      'cut n1 n2; after 2s; expect n2 runs App; expect n1 runs nothing',
     'a crash of n1 is survived': 'kill n1; after 2s; expect n2 runs App',
     'a clean stop hands the vote over': 'stop n2; after 2s; expect votes n1',
   },
   'quorum/two-nodes-with-disk': {
-    'n1 holds the disk and runs Web': 'expect votes n1 n2 witness; expect witness on n1; expect n1 runs App',
-    'a living node defends the disk': 'cut n1 n2; after 3s; expect step Lost at n2; expect witness on n1',
+    'n1 holds the disk and runs Web':
+      'expect votes n1 n2 witness; expect witness on n1; expect n1 runs App',
+    'a living node defends the disk':
+      'cut n1 n2; after 3s; expect step Lost at n2; expect witness on n1',
     'a thawed node joins, and leaves the disk where it is':
       'freeze n1; after 3s; thaw n1; after 3s; expect n1 Up; expect witness on n2; expect no split brain',
     'a node that has missed decisions reads them from a disk':
       'move Web to n2; after 1s; cut n1 n2; after 3s; expect n1 runs App; kill n1; after 3s; expect n2 runs App',
   },
   'quorum/two-nodes-with-share': {
-    'n1 holds the share, and Web runs on n2': 'expect votes n1 n2 witness; expect witness on n1; expect n2 runs App',
-    'n2 challenges and loses': 'cut n1 n2; after 2s; expect step Challenge at n2; expect step Lost at n2',
+    'n1 holds the share, and Web runs on n2':
+      'expect votes n1 n2 witness; expect witness on n1; expect n2 runs App',
+    'n2 challenges and loses':
+      'cut n1 n2; after 2s; expect step Challenge at n2; expect step Lost at n2',
     'a node that is out of date waits for the other':
       'cut n1 n2; after 3s; kill n1; after 20s; expect n2 runs nothing; heal; start n1; until Web is Online within 30s',
   },
   'quorum/four-nodes-split-in-half': {
-    'there are five votes': 'expect votes n1 n2 n3 n4 witness; expect n3 runs App; expect Mail Online on n1',
+    'there are five votes':
+      'expect votes n1 n2 n3 n4 witness; expect n3 runs App; expect Mail Online on n1',
     'n3 stops Web before n2 starts it':
       'partition n1 n2 | n3 n4; until n3 runs nothing; expect not n2 runs App; until n2 runs App',
     'the right half loses its challenge, and its votes':
@@ -143,8 +165,10 @@ const STATEMENTS: Record<string, Record<string, string>> = {
   },
   'quorum/last-man-standing': {
     'n1 has no vote': 'expect votes n2 n3 n4; expect n4 runs App',
-    'two crashes at once are not survived': 'kill n1; after 2s; kill n2 n3; after 3s; expect quorum lost at n4',
-    'n1 gets a vote and loses it': 'kill n4; after 3s; expect votes n1 n2 n3; kill n3; after 3s; expect votes n2',
+    'two crashes at once are not survived':
+      'kill n1; after 2s; kill n2 n3; after 3s; expect quorum lost at n4',
+    'n1 gets a vote and loses it':
+      'kill n4; after 3s; expect votes n1 n2 n3; kill n3; after 3s; expect votes n2',
   },
   'quorum/witness-lost': {
     'three votes stay, and a crash of n2 stops the cluster too':
@@ -168,7 +192,8 @@ const STATEMENTS: Record<string, Record<string, string>> = {
   },
   'role-stays-failed': {
     'Simulate Failure uses up the thresholds, and Start Role recovers the role':
-      'fail App on request; after 2s; '.repeat(4) + 'expect Web Failed; online Web; after 1s; expect Web Online',
+      'fail App on request; after 2s; '.repeat(4) +
+      'expect Web Failed; online Web; after 1s; expect Web Online',
   },
 };
 
@@ -184,15 +209,20 @@ describe.each(LESSONS)('$title', (lesson) => {
       lesson.answers.map((answer) => answer.isCorrect),
     );
     const claimLines = script.claims.flatMap((claim) => claim.lines);
-    expect(steps.filter((step) => step.Failure !== null && !claimLines.includes(step.Line))).toEqual([]);
+    expect(
+      steps.filter((step) => step.Failure !== null && !claimLines.includes(step.Line)),
+    ).toEqual([]);
   });
   test('before the answer nothing is simulated but a healthy cluster', () =>
     expect(simulate(questionScript(sourceOf(lesson)).text).log).toEqual([]));
   test.each(Object.entries(STATEMENTS[lesson.scenario] ?? {}))('%s', (_, lines) => {
-    const { failures } = simulate(`${questionScript(sourceOf(lesson)).text}${lines.replaceAll('; ', '\n')}\n`);
+    const { failures } = simulate(
+      `${questionScript(sourceOf(lesson)).text}${lines.replaceAll('; ', '\n')}\n`,
+    );
     expect(failures).toEqual([]);
   });
-  test('the solution meets every goal', () => expect(missedGoals(lesson, lesson.task.solution)).toEqual([]));
+  test('the solution meets every goal', () =>
+    expect(missedGoals(lesson, lesson.task.solution)).toEqual([]));
 
   const attempts = ATTEMPTS[lesson.scenario] ?? [];
   const goals = goalsOf(lesson.task).map((goal) => goal.text);
@@ -200,7 +230,9 @@ describe.each(LESSONS)('$title', (lesson) => {
     expect(missedGoals(lesson, actions)).toEqual(missed.map((index) => goals[index])),
   );
   test('doing nothing is tried and fails, and every goal is missed by some attempt', () => {
-    expect(attempts.some(([actions, missed]) => actions.length === 0 && missed.length > 0)).toBe(true);
+    expect(attempts.some(([actions, missed]) => actions.length === 0 && missed.length > 0)).toBe(
+      true,
+    );
     expect(new Set(attempts.flatMap(([, missed]) => missed)).size).toBe(goals.length);
   });
 });
@@ -219,10 +251,13 @@ test('the picture has the votes of both sides of a partition', () => {
   const [n1, , n3] = nodesAt(1200);
   expect(n1).toBe('HasQuorum: n1 n2 disk of 5, 3 needed; runs Mail');
   expect(n3).toBe('NotNoticed: n3 n4 of 5, 3 needed; runs Web');
-  // The cut is noticed after about a second. Of the side without the disk, the node with the lowest id challenges.
+  // The cut is noticed after about a second. Of the side without the disk, the node with the lowest
+  // id challenges.
   const challengers = [1900, 1950, 2000, 2050, 2100].flatMap((time) => {
     run.seek(time);
-    return run.call<NodeVotes[]>('NodeVotes').flatMap((node) => (node.IsArbitrating ? [node.Name] : []));
+    return run
+      .call<NodeVotes[]>('NodeVotes')
+      .flatMap((node) => (node.IsArbitrating ? [node.Name] : []));
   });
   expect(new Set(challengers)).toEqual(new Set(['n3']));
   const [, n2Later, n3Later] = nodesAt(end);
@@ -230,7 +265,10 @@ test('the picture has the votes of both sides of a partition', () => {
   expect(n3Later).toBe('NoQuorum: n3 n4 of 5, 3 needed; runs ');
 });
 
-function toMarkdown({ title, scenario, introduction, question, answers, reason }: Lesson, number: number): string {
+function toMarkdown(
+  { title, scenario, introduction, question, answers, reason }: Lesson,
+  number: number,
+): string {
   return [
     `## ${number}. ${title}`,
     ...introduction,
@@ -239,7 +277,9 @@ function toMarkdown({ title, scenario, introduction, question, answers, reason }
     ...answers.filter((answer) => answer.isCorrect).map((answer) => answer.text),
     ...reason,
     '</details>',
-    ['```sh', `cluster scenario run examples/scenarios/${scenario}.scenario --log`, '```'].join('\n'),
+    ['```sh', `cluster scenario run examples/scenarios/${scenario}.scenario --log`, '```'].join(
+      '\n',
+    ),
   ].join('\n\n');
 }
 
@@ -247,8 +287,13 @@ test('docs/guides/lessons.md has the same lessons in the same order', async () =
   const path = join(ROOT, 'docs/guides/lessons.md');
   const generatedParts = /(<!-- lesson: (\S+) -->\n)[^]*?(<!-- end of lesson -->)/g;
   const page = readFileSync(path, 'utf8');
-  expect([...page.matchAll(generatedParts)].map((match) => match[2])).toEqual(LESSONS.map(({ scenario }) => scenario));
+  expect([...page.matchAll(generatedParts)].map((match) => match[2])).toEqual(
+    LESSONS.map(({ scenario }) => scenario),
+  );
   const texts = LESSONS.map((lesson, i) => toMarkdown(lesson, i + 1));
-  const expected = page.replace(generatedParts, (_, begin, _name, end) => `${begin}${texts.shift()}\n${end}`);
+  const expected = page.replace(
+    generatedParts,
+    (_, begin, _name, end) => `${begin}${texts.shift()}\n${end}`,
+  );
   await expect(expected).toMatchFileSnapshot(path);
 });

@@ -1,4 +1,7 @@
-/** Reports of resource libraries, as `cluster dll inspect --json` and `cluster dll test --json` write them. */
+/**
+ * Reports of resource libraries, as `cluster dll inspect --json` and `cluster dll test --json`
+ * write them.
+ */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { checkLibrary, parseLibraryReport, summarizeReport } from '../src/api/library-report';
 
@@ -52,14 +55,23 @@ describe('parseLibraryReport', () => {
         ['Needs', 'libc.so.6'],
       ],
     });
-    expect(good && summarizeReport(good)).toEqual({ isGood: true, text: 'It can be used. Resource types: Hello.' });
+    expect(good && summarizeReport(good)).toEqual({
+      isGood: true,
+      text: 'It can be used. Resource types: Hello.',
+    });
     const bad = parse({ ...inspection, Problems: ['it needs libx.so, which is not there'] });
     expect(bad && summarizeReport(bad).isGood).toBe(false);
   });
   test('distinguishes skipped cases from a library that could not be tested', () => {
     const Cases = [{ Verdict: 'passed' }, { Verdict: 'not run' }];
-    const reports = [parse({ ...testReport, Cases }), parse({ ...testReport, Cases, Question: 'Set Path.' })];
-    expect(reports.map((report) => report && summarizeReport(report).isGood)).toEqual([true, false]);
+    const reports = [
+      parse({ ...testReport, Cases }),
+      parse({ ...testReport, Cases, Question: 'Set Path.' }),
+    ];
+    expect(reports.map((report) => report && summarizeReport(report).isGood)).toEqual([
+      true,
+      false,
+    ]);
   });
   test('counts passed and failed cases', () => {
     const report = parse(testReport);
@@ -68,8 +80,9 @@ describe('parseLibraryReport', () => {
       text: 'Hello breaks rules of the Resource API: 1 passed, 1 failed, 0 not run.',
     });
   });
-  test.each(['', 'no JSON', '[]', '3', 'null', '{}', '{"File":3,"Cases":[]}', '{"File":"a"}'])('rejects %j', (text) =>
-    expect(parseLibraryReport(text)).toBeNull(),
+  test.each(['', 'no JSON', '[]', '3', 'null', '{}', '{"File":3,"Cases":[]}', '{"File":"a"}'])(
+    'rejects %j',
+    (text) => expect(parseLibraryReport(text)).toBeNull(),
   );
   test('tolerates malformed cases', () =>
     expect(parse({ File: 'a', Cases: [null, 3, {}] })).toMatchObject({
@@ -86,16 +99,19 @@ describe('checkLibrary', () => {
     const chunks = text.match(/[^]{1,7}/g) ?? [];
     const body = new ReadableStream({
       pull: (controller) =>
-        chunks.length > 0 ? controller.enqueue(new TextEncoder().encode(chunks.shift())) : controller.close(),
+        chunks.length > 0
+          ? controller.enqueue(new TextEncoder().encode(chunks.shift()))
+          : controller.close(),
     });
     vi.stubGlobal('fetch', () => Promise.resolve(new Response(body, { status })));
   }
-  const event = (kind: string, data: unknown) => `event: ${kind}\ndata: ${JSON.stringify(data)}\n\n`;
+  const event = (kind: string, data: unknown) =>
+    `event: ${kind}\ndata: ${JSON.stringify(data)}\n\n`;
   async function runCheck(): Promise<[string[], unknown]> {
     const lines: string[] = [];
-    const result: unknown = await checkLibrary(request, new AbortController().signal, (line) => lines.push(line)).catch(
-      (error: Error) => error.message,
-    );
+    const result: unknown = await checkLibrary(request, new AbortController().signal, (line) =>
+      lines.push(line),
+    ).catch((error: Error) => error.message);
     return [lines, result];
   }
 

@@ -23,7 +23,9 @@ describe('parsing an incomplete response', () => {
     expect(result?.Lab).toBeNull();
   });
   test('a notice requires only a text', () =>
-    expect(parseNotice({ Text: 't', Level: 'Loud', Subject: { Name: 'x' }, Why: 'no' })).toMatchObject({
+    expect(
+      parseNotice({ Text: 't', Level: 'Loud', Subject: { Name: 'x' }, Why: 'no' }),
+    ).toMatchObject({
       Level: 'Information',
       Subject: null,
       Why: [],

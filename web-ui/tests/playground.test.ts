@@ -1,4 +1,7 @@
-/** The gallery, the editor's reference and errors, and what a share link says. Needs `public/engine.wasm`. */
+/**
+ * The gallery, the editor's reference and errors, and what a share link says. Needs
+ * `public/engine.wasm`.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -23,17 +26,23 @@ describe('the gallery', () => {
   });
   test('gives each a title of its own, and its script without the log', () => {
     expect(new Set(scenarios.map(({ title }) => title)).size).toBe(scenarios.length);
-    expect(scenarios.filter(({ text }) => !/^begin$/m.test(text) || /^---$/m.test(text))).toEqual([]);
+    expect(scenarios.filter(({ text }) => !/^begin$/m.test(text) || /^---$/m.test(text))).toEqual(
+      [],
+    );
   });
   test('describes a scenario by its first comment', () =>
-    expect(descriptionOf('# One\n# two (reference\n# 07.5).\nnodes 1\n# three\n')).toBe('One two.'));
+    expect(descriptionOf('# One\n# two (reference\n# 07.5).\nnodes 1\n# three\n')).toBe(
+      'One two.',
+    ));
 });
 
 describe('the editor', () => {
   const reference = buildReference(call<Keyword[]>('Keywords'));
   test('explains every word that the parser knows (in the tables of docs/reference/scenario-language.md)', () => {
     expect(reference.length).toBeGreaterThan(40);
-    expect(reference.filter((entry) => entry.description === '').map((entry) => entry.word)).toEqual([]);
+    expect(
+      reference.filter((entry) => entry.description === '').map((entry) => entry.word),
+    ).toEqual([]);
   });
   test.each([
     [
@@ -49,7 +58,9 @@ describe('the editor', () => {
     ['partition n1 | n2', ['partition NODE... | NODE... [| NODE...]...']],
     ['"Web Server" crashes', ['RESOURCE crashes']],
     ['# kill n1', undefined],
-  ])('shows the forms of the line %s', (line, forms) => expect(entryForLine(reference, line)?.forms).toEqual(forms));
+  ])('shows the forms of the line %s', (line, forms) =>
+    expect(entryForLine(reference, line)?.forms).toEqual(forms),
+  );
   test.each([
     ['nodes 2\nbegin\nkill n3\n', 3, 6, /'n3' is not the name of a node/],
     ['nodes 2\ngroup Web on n1 set Prioritty 1\nbegin\n', 2, null, /Prioritty/],
@@ -65,9 +76,17 @@ describe('the editor', () => {
 });
 
 test.each([
-  ['http://127.0.0.1:7820/', true, /only on this computer, in a browser that has opened this dashboard/],
+  [
+    'http://127.0.0.1:7820/',
+    true,
+    /only on this computer, in a browser that has opened this dashboard/,
+  ],
   ['http://[::1]:8000/', false, /only on this computer, while its file server runs/],
-  ['https://node1.example:7820/', true, /anyone who has access to the dashboard at node1.example:7820/],
+  [
+    'https://node1.example:7820/',
+    true,
+    /anyone who has access to the dashboard at node1.example:7820/,
+  ],
   ['https://localhost.example/play/', false, /everybody who can reach localhost.example/],
 ])('a link to %s says for whom it works', (url, needsToken, expected) =>
   expect(describeAudience(new URL(url), needsToken)).toMatch(expected),

@@ -6,7 +6,12 @@ import { findPartitions } from '../src/quorum/partitions';
 import { voteTokens, votesAt } from '../src/quorum/votes';
 import { END, historyWith } from './history-fixtures';
 
-const voter = (Node: string, Vote: number, Up = true, Why: string | null = null) => ({ Node, Vote, Up, Why });
+const voter = (Node: string, Vote: number, Up = true, Why: string | null = null) => ({
+  Node,
+  Vote,
+  Up,
+  Why,
+});
 const WITNESS = {
   Kind: 'Disk',
   Resource: 'Disk 1',
@@ -32,7 +37,9 @@ const quorumWith = (fields: Record<string, unknown>): Quorum => {
 describe('voteTokens', () => {
   test('shows who votes, who is missing and why', () => {
     const tokens = voteTokens(
-      quorumWith({ Voters: [voter('n1', 1), voter('n2', 1, false), voter('n3', 0, true, 'given up')] }),
+      quorumWith({
+        Voters: [voter('n1', 1), voter('n2', 1, false), voter('n3', 0, true, 'given up')],
+      }),
     );
     expect(tokens.map((token) => [token.name, token.counts, token.isPresent, token.note])).toEqual([
       ['n1', true, true, ''],
@@ -43,7 +50,14 @@ describe('voteTokens', () => {
   });
   test.each([
     [
-      { ...WITNESS, HostNode: null, Epoch: null, DynamicWeight: 0, Healthy: false, Why: 'not usable' },
+      {
+        ...WITNESS,
+        HostNode: null,
+        Epoch: null,
+        DynamicWeight: 0,
+        Healthy: false,
+        Why: 'not usable',
+      },
       'not held by any node; not usable',
     ],
     [{ ...WITNESS, Healthy: false }, 'last on n1, epoch 4'],
@@ -52,7 +66,9 @@ describe('voteTokens', () => {
     expect(voteTokens(quorumWith({ Witness: witness })).at(-1)?.note).toBe(note),
   );
   test('has no witness token without a witness', () =>
-    expect(voteTokens(quorumWith({ Witness: null })).every((token) => token.kind === 'node')).toBe(true));
+    expect(voteTokens(quorumWith({ Witness: null })).every((token) => token.kind === 'node')).toBe(
+      true,
+    ));
 });
 
 describe('votesAt', () => {
@@ -75,7 +91,9 @@ describe('votesAt', () => {
   });
   test('shows the newest votes to a node that has slept through their change', () => {
     const lost = historyWith({
-      Quorum: [{ From: 0, To: END, State: 'Lost', ...votes, Voters: ['n2', 'n3', 'witness'], Present: [] }],
+      Quorum: [
+        { From: 0, To: END, State: 'Lost', ...votes, Voters: ['n2', 'n3', 'witness'], Present: [] },
+      ],
       Witness: [{ From: 0, To: END, State: 'Free', Node: null }],
     });
     const reportOfN1 = quorumWith({
@@ -89,11 +107,19 @@ describe('votesAt', () => {
       [1, false],
       [1, false],
     ]);
-    expect(quorum.Witness).toMatchObject({ DynamicWeight: 1, Healthy: false, HostNode: null, Why: null });
+    expect(quorum.Witness).toMatchObject({
+      DynamicWeight: 1,
+      Healthy: false,
+      HostNode: null,
+      Why: null,
+    });
   });
   test('drops the explanation of a node that still counts a dead voter', () => {
     const report = quorumWith({ Quorate: true, Explanation: ['Quorum is kept.'] });
-    expect([999, 1000].map((time) => votesAt(report, history, time).Explanation)).toEqual([['Quorum is kept.'], []]);
+    expect([999, 1000].map((time) => votesAt(report, history, time).Explanation)).toEqual([
+      ['Quorum is kept.'],
+      [],
+    ]);
   });
   test('drops the explanation of a forced node while another side runs', () => {
     const report = quorumWith({
@@ -103,21 +129,34 @@ describe('votesAt', () => {
     });
     const explanationWhile = (State: 'Up' | 'Down') => {
       const forced = historyWith({
-        Quorum: [{ From: 0, To: END, State: 'Forced', Votes: 1, Needed: 1, Voters: ['n1'], Present: ['n1'] }],
+        Quorum: [
+          {
+            From: 0,
+            To: END,
+            State: 'Forced',
+            Votes: 1,
+            Needed: 1,
+            Voters: ['n1'],
+            Present: ['n1'],
+          },
+        ],
         Nodes: [{ Name: 'n2', Spans: [{ From: 0, To: END, State }] }],
       });
       return votesAt(report, forced, Infinity).Explanation;
     };
     expect([explanationWhile('Down'), explanationWhile('Up')]).toEqual([['n2 is not up.'], []]);
   });
-  test('shows an earlier time', () => expect(votesAt(quorumWith({ Present: 2 }), history, 999).Present).toBe(3));
+  test('shows an earlier time', () =>
+    expect(votesAt(quorumWith({ Present: 2 }), history, 999).Present).toBe(3));
 });
 
 describe('partitions', () => {
   const lab = (cut: string[], processes: Record<string, string> = {}): Lab => {
     const names = ['n1', 'n2', 'n3', 'n4'];
     const links = names.flatMap((From) =>
-      names.filter((To) => To !== From).map((To) => ({ From, To, Cut: cut.includes(`${From}${To}`) })),
+      names
+        .filter((To) => To !== From)
+        .map((To) => ({ From, To, Cut: cut.includes(`${From}${To}`) })),
     );
     const result = parseLab({
       Nodes: names.map((Name) => ({ Name, Process: processes[Name] ?? 'running' })),
@@ -129,28 +168,51 @@ describe('partitions', () => {
   test.each<[string, Lab, string]>([
     ['nothing cut', lab([]), 'n1+n2+n3+n4 3*'],
     ['a cut in one direction separates', lab(['n1n4', 'n4n2', 'n3n4']), 'n1+n2+n3 3* | n4 0'],
-    ['nodes connected through a third are one partition', lab(['n1n3', 'n1n4', 'n2n4']), 'n1+n2+n3+n4 3*'],
+    [
+      'nodes connected through a third are one partition',
+      lab(['n1n3', 'n1n4', 'n2n4']),
+      'n1+n2+n3+n4 3*',
+    ],
     ['two and two', lab(['n1n3', 'n1n4', 'n2n3', 'n2n4']), 'n1+n2 3* | n3+n4 0'],
-    ['frozen and stopped nodes are in no partition', lab([], { n1: 'frozen', n4: 'stopped' }), 'n2+n3 1'],
+    [
+      'frozen and stopped nodes are in no partition',
+      lab([], { n1: 'frozen', n4: 'stopped' }),
+      'n2+n3 1',
+    ],
     ['nobody runs', lab([], { n1: 'stopped', n2: 'stopped', n3: 'stopped', n4: 'stopped' }), ''],
   ])('%s', (_, labState, expected) =>
     expect(
       findPartitions(labState, quorumWith({}))
-        .map((partition) => `${partition.nodes.join('+')} ${partition.votes}${partition.hasWitness ? '*' : ''}`)
+        .map(
+          (partition) =>
+            `${partition.nodes.join('+')} ${partition.votes}${partition.hasWitness ? '*' : ''}`,
+        )
         .join(' | '),
     ).toBe(expected),
   );
 });
 
 describe('parsing an incomplete quorum response', () => {
-  test.each([[null], [3], [{}], [{ Voters: 'many' }]])('rejects %j', (value) => expect(parseQuorum(value)).toBeNull());
+  test.each([[null], [3], [{}], [{ Voters: 'many' }]])('rejects %j', (value) =>
+    expect(parseQuorum(value)).toBeNull(),
+  );
   test('fills in defaults', () => {
-    const result = parseQuorum({ Voters: [{ Node: 'n1' }, {}, null], Witness: {}, Explanation: 'none' });
+    const result = parseQuorum({
+      Voters: [{ Node: 'n1' }, {}, null],
+      Witness: {},
+      Explanation: 'none',
+    });
     expect(result?.Voters).toEqual([{ Node: 'n1', Vote: 0, Up: false, Why: null }]);
     expect(result?.Witness).toMatchObject({ Resource: '', DynamicWeight: 0, Healthy: false });
-    expect([result?.Votes, result?.Needed, result?.Present, result?.Explanation]).toEqual([0, 1, 0, []]);
+    expect([result?.Votes, result?.Needed, result?.Present, result?.Explanation]).toEqual([
+      0,
+      1,
+      0,
+      [],
+    ]);
   });
-  test('an unknown step becomes null', () => expect(parseNotice({ Text: 't', Step: 'Dance' })?.Step).toBeNull());
+  test('an unknown step becomes null', () =>
+    expect(parseNotice({ Text: 't', Step: 'Dance' })?.Step).toBeNull());
   test.each([[null], [7], [{}]])('%j has no steps', (value) =>
     expect(parseSteps(value)).toEqual({ Steps: [], Silent: [] }),
   );

@@ -6,7 +6,9 @@ import { linkPairs, ringPositions } from '../src/quorum/ring-layout';
 describe('the ring of links', () => {
   test('begins at the top', () => {
     const [first, second] = ringPositions(['a', 'b'], 50, 50, 40);
-    expect([first?.x, first?.y, second?.x, second?.y].map((n) => Math.round(n ?? NaN))).toEqual([50, 10, 50, 90]);
+    expect([first?.x, first?.y, second?.x, second?.y].map((n) => Math.round(n ?? NaN))).toEqual([
+      50, 10, 50, 90,
+    ]);
   });
   test.each([
     ['no link reported', [], 'none'],
@@ -28,6 +30,8 @@ describe('the ring of links', () => {
       ],
       'both',
     ],
-  ])('%s: %s', (_, links, cut) => expect(linkPairs(['a', 'b'], links)).toEqual([{ from: 'a', to: 'b', cut }]));
+  ])('%s: %s', (_, links, cut) =>
+    expect(linkPairs(['a', 'b'], links)).toEqual([{ from: 'a', to: 'b', cut }]),
+  );
   test('has each pair once', () => expect(linkPairs(['a', 'b', 'c', 'd'], []).length).toBe(6));
 });

@@ -40,12 +40,17 @@ describe('dependencies', () => {
       (point) => point?.x ?? NaN,
     );
     order.slice(1).forEach((x, i) => expect(x).toBeGreaterThan(order[i] ?? NaN));
-    expect(lines.filter((line) => line.isAlternative).map((line) => line.provider)).toEqual(['a', 'b']);
+    expect(lines.filter((line) => line.isAlternative).map((line) => line.provider)).toEqual([
+      'a',
+      'b',
+    ]);
     for (const one of boxes.values())
       for (const other of boxes.values())
-        expect(one === other || Math.abs(one.x - other.x) >= BOX.width || Math.abs(one.y - other.y) >= BOX.height).toBe(
-          true,
-        );
+        expect(
+          one === other ||
+            Math.abs(one.x - other.x) >= BOX.width ||
+            Math.abs(one.y - other.y) >= BOX.height,
+        ).toBe(true);
   });
   it('tolerates a cycle, and keeps boxes in bounds', () => {
     const { boxes, width } = layoutGraph([
@@ -53,7 +58,8 @@ describe('dependencies', () => {
       { Id: 'b', DependsOn: [['a']] },
     ]);
     expect(boxes.size).toBe(2);
-    for (const { x } of boxes.values()) expect(x >= BOX.width / 2 && x <= width - BOX.width / 2).toBe(true);
+    for (const { x } of boxes.values())
+      expect(x >= BOX.width / 2 && x <= width - BOX.width / 2).toBe(true);
   });
   it('draws nothing for no resources, and skips a provider that is not there', () => {
     expect(layoutGraph([]).width).toBe(0);
@@ -64,7 +70,8 @@ describe('dependencies', () => {
 describe('a draft', () => {
   const fileServer = () => {
     const role = emptyRole('Files');
-    for (const template of TEMPLATES.filter(({ title }) => title === 'File server')) applyTemplate(role, template);
+    for (const template of TEMPLATES.filter(({ title }) => title === 'File server'))
+      applyTemplate(role, template);
     return role;
   };
   it('loses the dependencies on a resource with that resource', () => {
@@ -90,7 +97,10 @@ describe('a draft', () => {
     placeOwner(role, nodes, 'n3', 'prefer', 'n2');
     placeOwner(role, nodes, 'n1', 'never');
     addResource(role, 'Share', 'File Share');
-    expect([role.PreferredOwners, role.Resources.at(-1)?.ExcludedOwners]).toEqual([['n3', 'n2'], ['n1']]);
+    expect([role.PreferredOwners, role.Resources.at(-1)?.ExcludedOwners]).toEqual([
+      ['n3', 'n2'],
+      ['n1'],
+    ]);
   });
   it('counts an emptied field as unchanged', () => {
     const role = emptyRole('A');

@@ -12,13 +12,19 @@ describe('an address', () => {
     expect(href(['incidents', 1], { seed: 2, range: null })).toBe('#/incidents/1?seed=2');
   });
 
-  it.each(['', '#', '#play=abc/def', '#key=12'])('is the board for the fragment "%s"', (fragment) => {
-    expect(parseAddress(fragment).path).toEqual([]);
-  });
+  it.each(['', '#', '#play=abc/def', '#key=12'])(
+    'is the board for the fragment "%s"',
+    (fragment) => {
+      expect(parseAddress(fragment).path).toEqual([]);
+    },
+  );
 });
 
 it('a cluster log is read as UTC, and a continuation line stays with its line', () => {
-  const lines = parseLog('n1', '00000e4c.00001f50::1970/01/01-00:00:01.500 ERR   [RES] first\r\n  second\r\n');
+  const lines = parseLog(
+    'n1',
+    '00000e4c.00001f50::1970/01/01-00:00:01.500 ERR   [RES] first\r\n  second\r\n',
+  );
   expect(lines).toEqual([
     { node: 'n1', at: 1500, level: 'ERR', text: '[RES] first' },
     { node: 'n1', at: 1500, level: '', text: '  second' },

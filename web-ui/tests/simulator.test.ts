@@ -1,12 +1,18 @@
 /**
- * The WebAssembly simulator: every scenario gives the native simulator's log for any time slice, rewinding changes
- * nothing, and every button has a scenario line. Needs `public/engine.wasm` (`cargo xtask web`).
+ * The WebAssembly simulator: every scenario gives the native simulator's log for any time slice,
+ * rewinding changes nothing, and every button has a scenario line. Needs `public/engine.wasm`
+ * (`cargo xtask web`).
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import * as actions from '../src/api/actions';
-import { deleteGroup, deleteResource, evictNode, terminateResource } from '../src/api/admin-actions';
+import {
+  deleteGroup,
+  deleteResource,
+  evictNode,
+  terminateResource,
+} from '../src/api/admin-actions';
 import { summarizeTimeline, divergence, describeActions } from '../src/sim/timeline-branches';
 import { describeFault, suggestFaults } from '../src/sim/suggested-faults';
 import { SimRun, type Progress } from '../src/sim/wasm-run';
@@ -25,12 +31,22 @@ const script = (file: string) => readScenario(file).split(/^---$/m)[0] ?? '';
 const THREE_NODES =
   'nodes 3\ngroup Web on n1\nresource App in Web\ngroup Files on n2\nresource Share in Files\nonline Web\nonline Files\nbegin\n';
 
-/** Runs a scenario in slices of `sliceMs`. `end` is when its last line finished; the last slice may go beyond it. */
-function runToEnd(file: string, sliceMs: number): { log: string[]; failures: string[]; end: number } {
+/**
+ * Runs a scenario in slices of `sliceMs`. `end` is when its last line finished; the last slice may
+ * go beyond it.
+ */
+function runToEnd(
+  file: string,
+  sliceMs: number,
+): { log: string[]; failures: string[]; end: number } {
   const run = new SimRun(module);
   let progress = run.call<Progress>({ Open: { text: readScenario(file) } });
   let end = 0;
-  for (let to = 0; !progress.Ended; to = Math.max(to, progress.Now) + (progress.Now > 100_000 ? 60_000 : sliceMs)) {
+  for (
+    let to = 0;
+    !progress.Ended;
+    to = Math.max(to, progress.Now) + (progress.Now > 100_000 ? 60_000 : sliceMs)
+  ) {
     progress = run.call<Progress>({ Run: { to } });
     end = progress.Steps.at(-1)?.To ?? end;
   }
@@ -47,10 +63,14 @@ describe('every scenario', () => {
     const expected = (readScenario(file).split(/^---$/m)[1] ?? '').trim().split('\n');
     const { log, failures, end } = runToEnd(file, sliceMs);
     expect(failures).toEqual([]);
-    expect(log.slice(0, expected.length).map((line) => line.trimEnd())).toEqual(expected.map((line) => line.trimEnd()));
-    // The page lets time go on after the last line, and the native run does not. Nothing else may have been added.
+    expect(log.slice(0, expected.length).map((line) => line.trimEnd())).toEqual(
+      expected.map((line) => line.trimEnd()),
+    );
+    // The page lets time go on after the last line, and the native run does not. Nothing else may
+    // have been added.
     const added = log[expected.length];
-    if (added !== undefined) expect(Math.round(parseFloat(added) * 1000), added).toBeGreaterThanOrEqual(end);
+    if (added !== undefined)
+      expect(Math.round(parseFloat(added) * 1000), added).toBeGreaterThanOrEqual(end);
   });
 });
 
@@ -101,7 +121,11 @@ describe('what-if questions', () => {
     expect(describeFault(dangerousLines(action.lines) ?? [])).toBe(expected),
   );
   test('do not stand beside repairs', () => {
-    for (const action of [actions.startNode('n1'), actions.setLink('n1', 'n2', false), actions.onlineGroup('Web')])
+    for (const action of [
+      actions.startNode('n1'),
+      actions.setLink('n1', 'n2', false),
+      actions.onlineGroup('Web'),
+    ])
       expect(dangerousLines(action.lines)).toBeNull();
   });
   test('cut a node off from those that are down too', () => {
@@ -170,14 +194,22 @@ describe('scenario lines', () => {
 });
 
 describe('the history of a run', () => {
-  const { history } = new SimRun(module).open({ Open: { text: script('quorum/two-nodes-with-disk.scenario') } });
+  const { history } = new SimRun(module).open({
+    Open: { text: script('quorum/two-nodes-with-disk.scenario') },
+  });
   test('the witness moves from its dead host to the arbitration winner', () =>
-    expect(history.Witness.map((span) => (span.State === 'Held' ? span.Node : null))).toEqual(['n1', null, 'n2']));
+    expect(history.Witness.map((span) => (span.State === 'Held' ? span.Node : null))).toEqual([
+      'n1',
+      null,
+      'n2',
+    ]));
   test('the survivor keeps quorum and all three votes still count', () => {
     expect(history.Quorum.map((span) => span.State)).not.toContain('Lost');
     expect(new Set(history.Quorum.map((span) => span.Votes))).toEqual(new Set([3]));
     // Spans also change with the state, which is in doubt while n2 arbitrates.
-    const voters = history.Quorum.map((span) => span.Present.join(' ')).filter((names, i, all) => names !== all[i - 1]);
+    const voters = history.Quorum.map((span) => span.Present.join(' ')).filter(
+      (names, i, all) => names !== all[i - 1],
+    );
     expect(voters).toEqual(['n1 n2 witness', 'n2', 'n2 witness', 'n1 n2 witness']);
   });
 });
@@ -189,7 +221,11 @@ describe('branches', () => {
   const [killN1, killN2] = [run.perform(['kill n1']), (run.seek(699), run.perform(['kill n2']))];
   const [first, second] = [[{ at: 700, text: 'kill n1' }], [{ at: 700, text: 'kill n2' }]];
   test('diverge at the first differing action', () => {
-    expect(divergence([...first, ...second], first)).toEqual({ at: 700, actions: second, hasSharedPrefix: true });
+    expect(divergence([...first, ...second], first)).toEqual({
+      at: 700,
+      actions: second,
+      hasSharedPrefix: true,
+    });
     expect(describeActions(divergence(first, second))).toBe('n1 dies');
     expect(describeActions(divergence(first, [...first, ...second]))).toBe('nothing more happens');
   });

@@ -4,7 +4,13 @@ import { inlineMarkdown, linkTargets, rewriteLinks } from '../site/build/pages.m
 import { restPages } from '../site/build/rest-reference.mjs';
 
 describe('links', () => {
-  const pages = ['docs/README.md', 'docs/api.md', 'docs/authors/c.md', 'docs/reference/README.md', 'SECURITY.md'];
+  const pages = [
+    'docs/README.md',
+    'docs/api.md',
+    'docs/authors/c.md',
+    'docs/reference/README.md',
+    'SECURITY.md',
+  ];
 
   test.each([
     ['docs/authors/c.md', '../api.md#metrics', '../api.md#metrics'],
@@ -20,7 +26,8 @@ describe('links', () => {
   });
 
   test('code holds no links, but may be the text of one', () => {
-    const text = '`table[0](x)` and [`c`](authors/c.md)\n```c\ntable[1](y); // `\n```\n[d](../deny.toml)';
+    const text =
+      '`table[0](x)` and [`c`](authors/c.md)\n```c\ntable[1](y); // `\n```\n[d](../deny.toml)';
     expect(linkTargets(text, 'docs/api.md')).toEqual(['docs/authors/c.md', 'deny.toml']);
   });
 
@@ -37,14 +44,22 @@ describe('commands', () => {
     subcommands: [],
   };
   const group = { words: ['group'], help: `Groups\n\nOptions:\n${common}`, subcommands: [move] };
-  const root = { words: [], help: `Cluster\n\nOptions:\n${common}`, sections: [], subcommands: [group] };
+  const root = {
+    words: [],
+    help: `Cluster\n\nOptions:\n${common}`,
+    sections: [],
+    subcommands: [group],
+  };
 
   test.each([
     ['`cluster group move "A --b" --node n1 --json | grep --count n1`', []],
     ['`cluster group "Web" /moveto:n3`', []],
     ['The cluster moves it.', []],
     ['`cluster group shove Web`', ['there is no `cluster group shove`']],
-    ['```sh\ncluster group move Web \\\n  --to n1  # --or\n```', ['`cluster group move` has no option --to']],
+    [
+      '```sh\ncluster group move Web \\\n  --to n1  # --or\n```',
+      ['`cluster group move` has no option --to'],
+    ],
   ])('%s', (text, problems) => {
     // A program that refuses whatever its help does not list.
     expect(unknownCommands(text, root, 'false')).toEqual(problems);
@@ -62,8 +77,16 @@ test('a route links to the types of its bodies', () => {
   const json = (schema) => ({ content: { 'application/json': { schema } } });
   const node = { $ref: '#/components/schemas/NodeView' };
   const get = { summary: 'All nodes', responses: { 200: json({ type: 'array', items: node }) } };
-  const NodeView = { type: 'object', properties: { Site: { type: ['string', 'null'], description: 'Where' } } };
-  const [routes, types] = restPages({ paths: { '/api/v1/nodes': { get } }, components: { schemas: { NodeView } } });
-  expect(routes.text).toContain('| `GET /nodes` | All nodes |  | list of [NodeView](types.md#nodeview) |');
+  const NodeView = {
+    type: 'object',
+    properties: { Site: { type: ['string', 'null'], description: 'Where' } },
+  };
+  const [routes, types] = restPages({
+    paths: { '/api/v1/nodes': { get } },
+    components: { schemas: { NodeView } },
+  });
+  expect(routes.text).toContain(
+    '| `GET /nodes` | All nodes |  | list of [NodeView](types.md#nodeview) |',
+  );
   expect(types.text).toContain('| `Site` (optional) | string or null | Where |');
 });

@@ -2,7 +2,12 @@
 
 import { describe, expect, test } from 'vitest';
 import type { Snapshot } from '../src/api/types';
-import { snapshotAt, MAX_SNAPSHOTS, appendSnapshot, type TimedSnapshot } from '../src/stores/snapshot-history';
+import {
+  snapshotAt,
+  MAX_SNAPSHOTS,
+  appendSnapshot,
+  type TimedSnapshot,
+} from '../src/stores/snapshot-history';
 
 describe('the snapshot history', () => {
   const snapshotEntry = (at: number): TimedSnapshot => ({ at, snapshot: {} as Snapshot });

@@ -7,11 +7,26 @@ const lane = (...states: RoleStatus[]) =>
   states.map((State, i) => ({ From: 100 * i, To: 100 * (i + 1), State, Node: 'n1', AlsoOn: [] }));
 
 test.each<[string, RoleStatus[], number, [number, number | null] | undefined]>([
-  ['the later of two starts', ['Starting', 'Online', 'Away', 'Starting', 'Online'], Infinity, [300, 400]],
+  [
+    'the later of two starts',
+    ['Starting', 'Online', 'Away', 'Starting', 'Online'],
+    Infinity,
+    [300, 400],
+  ],
   ['a start in progress at the time shown', ['Away', 'Starting', 'Online'], 150, [100, null]],
-  ['not a start that failed', ['Starting', 'Online', 'Away', 'Starting', 'Failed'], Infinity, [0, 100]],
+  [
+    'not a start that failed',
+    ['Starting', 'Online', 'Away', 'Starting', 'Failed'],
+    Infinity,
+    [0, 100],
+  ],
   ['a start without a span', ['Offline', 'Online'], Infinity, [100, 100]],
-  ['no start when a silent node reports again', ['Online', 'Unknown', 'Online'], Infinity, undefined],
+  [
+    'no start when a silent node reports again',
+    ['Online', 'Unknown', 'Online'],
+    Infinity,
+    undefined,
+  ],
 ])('finds %s', (_, states, at, expected) => {
   const start = latestStart(lane(...states), at);
   expect(start && [start.from, start.to]).toEqual(expected);

@@ -1,4 +1,6 @@
-/** How a history is drawn: the time axis, its marks, the shapes of lanes, and the client's requests. */
+/**
+ * How a history is drawn: the time axis, its marks, the shapes of lanes, and the client's requests.
+ */
 import { describe, expect, test } from 'vitest';
 import {
   describeDamage,
@@ -23,7 +25,10 @@ describe('the time axis', () => {
     expect([axis.x(0), axis.x(3_600_000)]).toEqual([0, expect.closeTo(1)]);
   });
   test('gives equal times equal lengths, within an incident and across incidents', () => {
-    const axis = buildAxis(HOUR, [...busyPeriods([10_000, 11_200], null), ...busyPeriods([900_000, 909_300], null)]);
+    const axis = buildAxis(HOUR, [
+      ...busyPeriods([10_000, 11_200], null),
+      ...busyPeriods([900_000, 909_300], null),
+    ]);
     const length = (from: number, ms: number) => axis.x(from + ms) - axis.x(from);
     expect(length(900_000, 9300) / length(10_000, 1200)).toBeCloseTo(9300 / 1200);
     expect(length(908_000, 1200)).toBeCloseTo(length(900_000, 1200));
@@ -39,13 +44,18 @@ describe('the time axis', () => {
     expect(busyPeriods([0, 1000, 600_000, 602_000], null)).toHaveLength(2);
   });
   test('leaves most of its width to a hundred incidents', () => {
-    const busy = Array.from({ length: 100 }, (_, i) => busyPeriods([30_000 * (i + 1)], null)).flat();
-    const widths = buildAxis(HOUR, busy).segments.map((segment) => (segment.isFold ? 0 : segment.right - segment.left));
+    const busy = Array.from({ length: 100 }, (_, i) =>
+      busyPeriods([30_000 * (i + 1)], null),
+    ).flat();
+    const widths = buildAxis(HOUR, busy).segments.map((segment) =>
+      segment.isFold ? 0 : segment.right - segment.left,
+    );
     expect(widths.reduce((a, b) => a + b)).toBeGreaterThan(0.69);
   });
   test('has an inverse', () => {
     const axis = buildAxis(HOUR, busyPeriods([600_000, 601_600], null));
-    for (const time of [0, 5000, 600_700, 2_000_000]) expect(axis.timeAt(axis.x(time))).toBeCloseTo(time, 3);
+    for (const time of [0, 5000, 600_700, 2_000_000])
+      expect(axis.timeAt(axis.x(time))).toBeCloseTo(time, 3);
   });
 });
 
@@ -63,15 +73,18 @@ describe('marks', () => {
       [475, null],
     ]);
   });
-  test.each([[[0, 0, 0, 0]], [[500, 500, 500]], [[90, 95, 100, 170, 171, 300, 499]]])('at %j never overprint', (xs) => {
-    const places = placeMarks(
-      xs.map((x) => ({ x, labelWidth: 60 })),
-      20,
-      500,
-    );
-    const edges = [0, ...places.flatMap(({ left, right }) => [left, right]), 500];
-    expect(edges).toEqual(edges.toSorted((a, b) => a - b));
-  });
+  test.each([[[0, 0, 0, 0]], [[500, 500, 500]], [[90, 95, 100, 170, 171, 300, 499]]])(
+    'at %j never overprint',
+    (xs) => {
+      const places = placeMarks(
+        xs.map((x) => ({ x, labelWidth: 60 })),
+        20,
+        500,
+      );
+      const edges = [0, ...places.flatMap(({ left, right }) => [left, right]), 500];
+      expect(edges).toEqual(edges.toSorted((a, b) => a - b));
+    },
+  );
 });
 
 describe('lanes', () => {
@@ -120,33 +133,59 @@ describe('lanes', () => {
       { ...lost, From: 0, To: 500, Present: ['n3'] },
       { ...lost, From: 500, To: END, Present: [] },
     ];
-    expect(quorumShapes(historyWith({ Quorum })).gaps).toEqual([{ from: 0, to: null, word: 'lost', isExact: true }]);
+    expect(quorumShapes(historyWith({ Quorum })).gaps).toEqual([
+      { from: 0, to: null, word: 'lost', isExact: true },
+    ]);
   });
   test('a silent node is drawn as unknown, not as down', () => {
-    const { bars, gaps } = nodeShapes({ Name: 'n1', Spans: [{ From: 0, To: END, State: 'Unknown' }] });
+    const { bars, gaps } = nodeShapes({
+      Name: 'n1',
+      Spans: [{ From: 0, To: END, State: 'Unknown' }],
+    });
     expect([gaps, bars.map((bar) => bar.style)]).toEqual([[], ['unknown']]);
   });
   test('look-ups give nothing before the first span, and the last span for the present', () => {
-    expect([-1, 10_000, Infinity].map((time) => spanAt(web.Spans, time)?.State)).toEqual([undefined, 'Away', 'Online']);
-    expect([9999, 10_000, 19_300].map((time) => outageAt(web, time)?.From)).toEqual([undefined, 10_000, undefined]);
+    expect([-1, 10_000, Infinity].map((time) => spanAt(web.Spans, time)?.State)).toEqual([
+      undefined,
+      'Away',
+      'Online',
+    ]);
+    expect([9999, 10_000, 19_300].map((time) => outageAt(web, time)?.From)).toEqual([
+      undefined,
+      10_000,
+      undefined,
+    ]);
   });
 });
 
 describe('the client', () => {
-  const client = (fields: Partial<LabClient>) => ({ Group: 'Ledger', Lost: 0, Duplicated: 0, ...fields }) as LabClient;
+  const client = (fields: Partial<LabClient>) =>
+    ({ Group: 'Ledger', Lost: 0, Duplicated: 0, ...fields }) as LabClient;
   test.each([
     [{}, null],
     [{ Lost: 1 }, 'Ledger lost 1 acknowledged entry.'],
     [{ Lost: 3, Duplicated: 2 }, 'Ledger lost 3 acknowledged entries and stored 2 entries twice.'],
-  ])('with %j the headline says %s', (fields, text) => expect(describeDamage(client(fields))).toBe(text));
+  ])('with %j the headline says %s', (fields, text) =>
+    expect(describeDamage(client(fields))).toBe(text),
+  );
   test('has lost no data only once the entries from before the outage are read back', () => {
     const requests = ['n1', null, 'n2'].map((node, at) => ({ at, node }));
     const isVerified = (To: string | null, Unverified: number) =>
-      isVerifiedAfterOutage(client({ Unverified, Outages: [{ From: '', To, DurationMs: 2, Failed: 1 }] }), requests);
-    expect([isVerified(null, 0), isVerified('then', 2), isVerified('then', 1)]).toEqual([false, false, true]);
+      isVerifiedAfterOutage(
+        client({ Unverified, Outages: [{ From: '', To, DurationMs: 2, Failed: 1 }] }),
+        requests,
+      );
+    expect([isVerified(null, 0), isVerified('then', 2), isVerified('then', 1)]).toEqual([
+      false,
+      false,
+      true,
+    ]);
   });
   test('a single failure is drawn among a thousand acknowledgements', () => {
-    const requests = Array.from({ length: 1001 }, (_, at) => ({ at, node: at === 501 ? null : 'n1' }));
+    const requests = Array.from({ length: 1001 }, (_, at) => ({
+      at,
+      node: at === 501 ? null : 'n1',
+    }));
     const positions = placeRequests(requests, buildAxis({ from: 0, to: 1000 }, []), 100);
     expect(positions.get(null)).toEqual([expect.closeTo(50.1)]);
     expect(positions.get('n1')?.length).toBeLessThanOrEqual(26);
@@ -159,13 +198,19 @@ test.each([
   [6, '2026-01-01T00:00:01Z', 'verifying writes'],
   [1200, '2026-01-01T00:00:01Z', '1,200 not yet verified'],
 ])('%i unverified entries after an outage that ends at %s are "%s"', (Unverified, To, text) =>
-  expect(describeReadBack({ Unverified, IntervalMs: 50, Outages: [{ To }] } as LabClient)).toBe(text),
+  expect(describeReadBack({ Unverified, IntervalMs: 50, Outages: [{ To }] } as LabClient)).toBe(
+    text,
+  ),
 );
 
 test('an incident is shown with what earlier ones did until the next begins', () => {
   const incident = (Number: number, times: number[]) =>
     ({ Number, From: times[0], Steps: times.map((At) => ({ At })) }) as Incident;
-  const [first, second, third] = [incident(1, [10, 25, 45]), incident(2, [20, 40]), incident(3, [30])];
+  const [first, second, third] = [
+    incident(1, [10, 25, 45]),
+    incident(2, [20, 40]),
+    incident(3, [30]),
+  ];
   const shown = (each: Incident) =>
     concurrentSteps([first, second, third], each).map((step) => `${step.At} of ${step.Incident}`);
   expect([first, second, third].map(shown)).toEqual([[], ['25 of 1'], ['40 of 2', '45 of 1']]);

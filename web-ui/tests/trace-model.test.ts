@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { TraceRecord } from '../src/api/types';
-import { buildTree, groupFindings, groupRepeats, latestFailure, mergeRecords } from '../src/trace/trace-model';
+import {
+  buildTree,
+  groupFindings,
+  groupRepeats,
+  latestFailure,
+  mergeRecords,
+} from '../src/trace/trace-model';
 
 const SECOND = 1_000_000;
 const record = (Id: string, seconds: number, fields: Partial<TraceRecord>): TraceRecord => ({
@@ -15,8 +21,10 @@ const record = (Id: string, seconds: number, fields: Partial<TraceRecord>): Trac
 });
 const poll = (id: string, seconds: number, Name = 'IsAlive', fields: Partial<TraceRecord> = {}) =>
   record(id, seconds, { Name, Result: 'TRUE', DurationUs: 100, ...fields });
-const failedPoll = (id: string, seconds: number) => poll(id, seconds, 'IsAlive', { Result: 'FALSE', Level: 'Error' });
-const failedEvent = (id: string, seconds: number) => record(id, seconds, { Kind: 'Event', Name: '1069', Node: null });
+const failedPoll = (id: string, seconds: number) =>
+  poll(id, seconds, 'IsAlive', { Result: 'FALSE', Level: 'Error' });
+const failedEvent = (id: string, seconds: number) =>
+  record(id, seconds, { Kind: 'Event', Name: '1069', Node: null });
 const logLine = (id: string, Parent: string, Detail: string, Level = 'Error') =>
   record(id, 1, { Kind: 'Log', Parent, Detail, Level });
 const failureOf = (...records: TraceRecord[]) => latestFailure(buildTree(records));
@@ -48,14 +56,19 @@ describe('a trace', () => {
       poll('f', 6),
       logLine('l', 'f', 'odd'),
     ];
-    const rows = groupRepeats(buildTree(records)).map(({ calls }) => calls.map(({ Id }) => Id).join(''));
+    const rows = groupRepeats(buildTree(records)).map(({ calls }) =>
+      calls.map(({ Id }) => Id).join(''),
+    );
     expect(rows).toEqual(['ac', 'b', 'd', 'e', 'f']);
   });
 
   it('counts a finding that repeats, and keeps two places apart', () => {
-    const guard = (id: string, Location: string) => record(id, 1, { Kind: 'Guard', Detail: 'avoid it', Location });
+    const guard = (id: string, Location: string) =>
+      record(id, 1, { Kind: 'Guard', Detail: 'avoid it', Location });
     expect(
-      groupFindings([guard('a', 'x.c:1'), guard('b', 'x.c:1'), guard('c', 'x.c:2')]).map(({ count }) => count),
+      groupFindings([guard('a', 'x.c:1'), guard('b', 'x.c:1'), guard('c', 'x.c:2')]).map(
+        ({ count }) => count,
+      ),
     ).toEqual([2, 1]);
   });
 });

@@ -11,8 +11,9 @@ use crate::workspace::{cargo, path_with_tools, root, run, stdout, succeeds, targ
 
 /// The browser test that makes the pictures and the film.
 const PICTURES_TEST: &str = "browser::pictures_and_film_of_the_book_are_made";
-const HOW_TO_GET_TOOLS: &str = "the site needs mdbook 0.5 and lychee on the PATH. Where micromamba is installed, \
-    `./test.sh --full book` fetches them from conda-forge; `cargo install --locked mdbook@0.5.2 lychee` compiles them";
+const HOW_TO_GET_TOOLS: &str = "the site needs mdbook 0.5 and lychee on the PATH. Where micromamba \
+    is installed, `./test.sh --full book` fetches them from conda-forge; `cargo install --locked \
+    mdbook@0.5.2 lychee` compiles them";
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -44,7 +45,8 @@ pub(crate) fn build(options: &Options) -> Result<PathBuf> {
         let files = make_pictures(&folder)?;
         for file in files.iter().filter(|_| pictures == Pictures::Update) {
             let committed = root().join("docs/images").join(file.strip_prefix(&folder)?);
-            fs::copy(file, &committed).with_context(|| format!("cannot write {}", committed.display()))?;
+            fs::copy(file, &committed)
+                .with_context(|| format!("cannot write {}", committed.display()))?;
         }
         build.arg("--pictures").arg(folder);
     }
@@ -52,7 +54,8 @@ pub(crate) fn build(options: &Options) -> Result<PathBuf> {
     Ok(site)
 }
 
-/// For `cargo xtask ci`: builds the site, and tries it in a browser. The step `test` shows that the pictures can be made.
+/// For `cargo xtask ci`: builds the site, and tries it in a browser. The step `test` shows that the
+/// pictures can be made.
 pub(crate) fn test() -> Result<()> {
     let site = build(&Options { pictures: Pictures::Committed })?;
     run(node("e2e/site.mjs").arg(site))
@@ -74,10 +77,15 @@ fn make_pictures(folder: &Path) -> Result<Vec<PathBuf>> {
         fs::remove_dir_all(folder).with_context(context)?;
     }
     fs::create_dir_all(folder).with_context(context)?;
-    let mut test = cargo(&format!("test --locked --workspace --test system -- --exact {PICTURES_TEST}"));
+    let mut test =
+        cargo(&format!("test --locked --workspace --test system -- --exact {PICTURES_TEST}"));
     run(test.env("WOLFDEN_PICTURES", folder))?;
-    let files: Vec<PathBuf> = fs::read_dir(folder).with_context(context)?.flatten().map(|entry| entry.path()).collect();
-    ensure!(!files.is_empty(), "no picture was made: install Chromium or set CHROMIUM, or pass `--pictures committed`");
+    let files: Vec<PathBuf> =
+        fs::read_dir(folder).with_context(context)?.flatten().map(|entry| entry.path()).collect();
+    ensure!(
+        !files.is_empty(),
+        "no picture was made: install Chromium or set CHROMIUM, or pass `--pictures committed`"
+    );
     Ok(files)
 }
 

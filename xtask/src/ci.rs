@@ -1,5 +1,5 @@
-//! `cargo xtask ci`: the lints and tests, in three suites. Every step runs even if an earlier one has failed, and the last
-//! line counts the tests of all of them.
+//! `cargo xtask ci`: the lints and tests, in three suites. Every step runs even if an earlier one
+//! has failed, and the last line counts the tests of all of them.
 
 use std::process::{Command, Stdio};
 use std::thread::{self, JoinHandle};
@@ -10,7 +10,10 @@ use clap::ValueEnum;
 use wolfden_prerequisites::{BUILD_DEMO, ensure_target};
 
 use self::test_counts::{Tally, run_junit, run_libtest};
-use crate::workspace::{cargo, ensure_cargo_plugin, host_triple, path_with_tools, root, run, stdout, succeeds, target_dir};
+use crate::workspace::{
+    cargo, ensure_cargo_plugin, host_triple, path_with_tools, root, run, stdout, succeeds,
+    target_dir,
+};
 use crate::{book, codegen, dist, fuzz, target, web, windows};
 
 mod rebuilds;
@@ -23,8 +26,8 @@ pub(crate) struct Options {
     /// Run every test and lint. `./test.sh --full` installs the tools that they need
     #[arg(long)]
     full: bool,
-    /// Run everything in --full, plus soak tests, fuzzing, the benchmark, Miri, cross-builds and release checks. Takes
-    /// hours
+    /// Run everything in --full, plus soak tests, fuzzing, the benchmark, Miri, cross-builds and
+    /// release checks. Takes hours
     #[arg(long)]
     long: bool,
 }
@@ -65,36 +68,41 @@ enum Step {
     Doc,
     /// (long) Check that the workspace and the templates link for macOS. Needs cargo-zigbuild
     Macos,
-    /// (long) Test a lab against openapi.json with schemathesis. Needs Python 3 with venv, jq and user namespaces
+    /// (long) Test a lab against openapi.json with schemathesis. Needs Python 3 with venv, jq and
+    /// user namespaces
     Openapi,
     /// (long) Test resapi's FFI layer under Miri; skipped without a nightly toolchain
     Miri,
-    /// (long) Fuzz each target for 10 seconds, or 2 minutes with --long. The `test` step replays the corpus
+    /// (long) Fuzz each target for 10 seconds, or 2 minutes with --long. The `test` step replays
+    /// the corpus
     Fuzz,
     /// (long) Run the benchmark. This step fails only if a measurement cannot be taken
     Bench,
-    /// (long) Package the release build and test it on clean Debian 12 and 13 systems. Needs root and mmdebstrap
+    /// (long) Package the release build and test it on clean Debian 12 and 13 systems. Needs root
+    /// and mmdebstrap
     Dist,
-    /// (long) Smoke-test the arm64 package in a virtual machine. Needs root, mmdebstrap and a cross compiler
+    /// (long) Smoke-test the arm64 package in a virtual machine. Needs root, mmdebstrap and a cross
+    /// compiler
     Arm64,
     /// (long) Build and smoke-test the container image. Needs root, mmdebstrap, podman and Chromium
     Image,
     /// (long) Run `cargo publish --dry-run` for every crate that resource authors depend on
     Publish,
-    /// (long) Run `cargo demo` and `./test.sh` in a clone of HEAD, as an ordinary user on a clean Debian system. Needs
-    /// root and mmdebstrap
+    /// (long) Run `cargo demo` and `./test.sh` in a clone of HEAD, as an ordinary user on a clean
+    /// Debian system. Needs root and mmdebstrap
     Clone,
 }
 
-/// Builds the tests, and the programs and libraries that they run. `--all-targets` would also link a benchmark harness
-/// for each library and program that has no tests.
+/// Builds the tests, and the programs and libraries that they run. `--all-targets` would also link
+/// a benchmark harness for each library and program that has no tests.
 const BUILD_TESTS: &str = "build --locked --workspace --lib --bins --examples --tests";
 /// Builds the system tests, and the programs and libraries that the default suite runs.
 const BUILD_SMOKE_TESTS: &str = "build --locked --workspace --lib --bins --test system";
 /// The tests of the default suite. Those of the excluded packages run real processes.
-const QUICK_TESTS: &str =
-    "test --locked --workspace --tests --exclude cluster-svc --exclude wolfden-testing --exclude wolfden-tests";
-/// The default suite also skips the tests whose names contain one of these: more real processes, and long searches.
+const QUICK_TESTS: &str = "test --locked --workspace --tests --exclude cluster-svc --exclude \
+    wolfden-testing --exclude wolfden-tests";
+/// The default suite also skips the tests whose names contain one of these: more real processes,
+/// and long searches.
 const SLOW_TESTS: &[&str] = &[
     "with_processes::",
     "crash_recovery",
@@ -112,7 +120,8 @@ const SMOKE_TESTS: [&str; 3] = [
     "resource_libraries::hosting::rust_and_c_libraries_complete_the_resource_lifecycle",
 ];
 /// What `--full` sets for the tests, unless the caller has set it (docs/internals/testing.md).
-const FULL_ENVIRONMENT: [(&str, &str); 2] = [("WOLFDEN_SEEDS", "100"), ("WOLFDEN_HISTORY_STORMS", "500")];
+const FULL_ENVIRONMENT: [(&str, &str); 2] =
+    [("WOLFDEN_SEEDS", "100"), ("WOLFDEN_HISTORY_STORMS", "500")];
 /// The same for `--long`.
 const LONG_ENVIRONMENT: [(&str, &str); 11] = [
     ("WOLFDEN_HISTORY_STORMS", "2000"),
@@ -127,7 +136,8 @@ const LONG_ENVIRONMENT: [(&str, &str); 11] = [
     ("WOLFDEN_LAB_NODES", "64"),
     ("WOLFDEN_FORECAST_LABS", "all"),
 ];
-/// The variables that choose seeds. They have fixed defaults, and `--long` sets them all to a new number.
+/// The variables that choose seeds. They have fixed defaults, and `--long` sets them all to a new
+/// number.
 const SEED_VARIABLES: [&str; 4] =
     ["WOLFDEN_FIRST_SEED", "WOLFDEN_CHAOS_SEED", "CLUSREG_KILL_SEED", "PROPTEST_RNG_SEED"];
 const MIN_TEST_THREADS: usize = 4;
@@ -154,8 +164,11 @@ pub(crate) fn run_steps(options: &Options) -> ! {
             eprintln!("error: {error:#}");
             Tally::FAILED
         });
-        let hint =
-            if tally.failed > 0 { format!("; FAILED, repeat with: ./test.sh {name}{flag}") } else { String::new() };
+        let hint = if tally.failed > 0 {
+            format!("; FAILED, repeat with: ./test.sh {name}{flag}")
+        } else {
+            String::new()
+        };
         summary.push(format!("{name:<11}{:>5} s  ({tally}){hint}", start.elapsed().as_secs()));
         total += tally;
     }
@@ -163,7 +176,10 @@ pub(crate) fn run_steps(options: &Options) -> ! {
         let _ = build.join();
     }
     if suite == Suite::Default && options.steps.is_empty() {
-        summary.push("`./test.sh --full` adds the lints, the other real-process tests and longer searches.".to_owned());
+        summary.push(
+            "`./test.sh --full` adds the lints, the other real-process tests and longer searches."
+                .to_owned(),
+        );
     }
     println!("\n{}\n{total}", summary.join("\n"));
     std::process::exit(i32::from(total.failed > 0))
@@ -204,7 +220,10 @@ impl Step {
             Step::Deny => run(&mut deny("check bans licenses sources")?)?,
             Step::Advisories => {
                 if !succeeds(&mut deny("fetch db")?) {
-                    println!("SKIPPED: the advisory database cannot be fetched (`cargo deny fetch db` says why)");
+                    println!(
+                        "SKIPPED: the advisory database cannot be fetched (`cargo deny fetch db` \
+                         says why)"
+                    );
                     return Ok(Tally::SKIPPED);
                 }
                 run(&mut deny("check advisories")?)?;
@@ -212,13 +231,18 @@ impl Step {
             Step::Web => return test_web(suite),
             Step::Clippy => {
                 ensure_component("clippy", "clippy")?;
-                run(&mut cargo("clippy --locked --workspace --all-targets --keep-going -- -D warnings"))?;
+                run(&mut cargo(
+                    "clippy --locked --workspace --all-targets --keep-going -- -D warnings",
+                ))?;
             }
             Step::Rebuilds => {
                 web::build()?;
                 let quick_tests = format!("{QUICK_TESTS} --no-run");
                 let all_tests = "test --locked --workspace --no-run";
-                rebuilds::check(BUILD_TESTS, &[BUILD_DEMO, BUILD_SMOKE_TESTS, &quick_tests, all_tests])?;
+                rebuilds::check(
+                    BUILD_TESTS,
+                    &[BUILD_DEMO, BUILD_SMOKE_TESTS, &quick_tests, all_tests],
+                )?;
             }
             Step::Test => {
                 return match suite {
@@ -234,15 +258,18 @@ impl Step {
                 }
                 tools => tools.and_then(|()| book::test())?,
             },
-            Step::Doctest => return run_libtest(&mut cargo("test --locked --workspace --doc --no-fail-fast")),
-            Step::Doc => {
-                run(cargo("doc --locked --workspace --no-deps --keep-going").env("RUSTDOCFLAGS", "-D warnings"))?
+            Step::Doctest => {
+                return run_libtest(&mut cargo("test --locked --workspace --doc --no-fail-fast"));
             }
+            Step::Doc => run(cargo("doc --locked --workspace --no-deps --keep-going")
+                .env("RUSTDOCFLAGS", "-D warnings"))?,
             Step::Macos => {
                 ensure_target(target::MACOS)?;
                 run(release_script("check-macos.sh").arg(crate::build_cluster()?))?;
             }
-            Step::Arm64 => check_package("check-arm64.sh", &dist::Options::for_target(target::LINUX_ARM64))?,
+            Step::Arm64 => {
+                check_package("check-arm64.sh", &dist::Options::for_target(target::LINUX_ARM64))?
+            }
             Step::Image => {
                 web::install_packages(&root().join("web-ui"))?;
                 run(&mut release_script("check-image.sh"))?;
@@ -255,7 +282,9 @@ impl Step {
             }
             Step::Bench => crate::bench(&[])?,
             Step::Dist => check_package("check-package.sh", &dist::Options::default())?,
-            Step::Publish => run(&mut cargo("publish --dry-run --locked --allow-dirty --workspace"))?,
+            Step::Publish => {
+                run(&mut cargo("publish --dry-run --locked --allow-dirty --workspace"))?
+            }
             Step::Clone => run(&mut release_script("check-clone.sh"))?,
         }
         Ok(Tally::PASSED)
@@ -284,7 +313,8 @@ fn check_formatting() -> Result<Tally> {
     Ok(tally)
 }
 
-/// Runs `program` on the tracked files that match `pathspecs`. If the program is missing, the check is skipped, or fails in CI.
+/// Runs `program` on the tracked files that match `pathspecs`. If the program is missing, the check
+/// is skipped, or fails in CI.
 fn lint(program: &str, options: &[&str], pathspecs: &[&str]) -> Result<Tally> {
     let command = || {
         let mut command = Command::new(program);
@@ -293,7 +323,10 @@ fn lint(program: &str, options: &[&str], pathspecs: &[&str]) -> Result<Tally> {
     };
 
     if !succeeds(command().arg("--version")) {
-        let hint = format!("{program} is missing; `./test.sh --full` gets it from conda-forge if micromamba is installed");
+        let hint = format!(
+            "{program} is missing; `./test.sh --full` gets it from conda-forge if micromamba is \
+             installed"
+        );
         if std::env::var_os("CI").is_some_and(|value| !value.is_empty()) {
             bail!(hint);
         }
@@ -309,7 +342,8 @@ fn lint(program: &str, options: &[&str], pathspecs: &[&str]) -> Result<Tally> {
 /// Builds the packages, and runs a script with the Debian package.
 fn check_package(script: &str, options: &dist::Options) -> Result<()> {
     let files = dist::make(options)?;
-    let deb = files.iter().filter(|file| file.extension().is_some_and(|extension| extension == "deb"));
+    let deb =
+        files.iter().filter(|file| file.extension().is_some_and(|extension| extension == "deb"));
     run(release_script(script).args(deb))
 }
 
@@ -330,15 +364,19 @@ fn test_web(suite: Suite) -> Result<Tally> {
     run_junit(vitest.arg(&report), &report)
 }
 
-/// Runs [`QUICK_TESTS`] and [`SMOKE_TESTS`] with `cargo test`, so that no test runner has to be installed.
+/// Runs [`QUICK_TESTS`] and [`SMOKE_TESTS`] with `cargo test`, so that no test runner has to be
+/// installed.
 fn test_crates() -> Result<Tally> {
     web::build()?;
     run(&mut cargo(BUILD_SMOKE_TESTS))?;
 
     let mut crate_tests = cargo(QUICK_TESTS);
-    crate_tests.args(["--no-fail-fast", "--"]).args(SLOW_TESTS.iter().map(|name| format!("--skip={name}")));
+    crate_tests
+        .args(["--no-fail-fast", "--"])
+        .args(SLOW_TESTS.iter().map(|name| format!("--skip={name}")));
     if std::env::var_os("RUST_TEST_THREADS").is_none() {
-        // Many tests wait for processes or timers, so a small machine runs more of them than it has cores.
+        // Many tests wait for processes or timers, so a small machine runs more of them than it has
+        // cores.
         let cores = std::thread::available_parallelism()?.get();
         crate_tests.env("RUST_TEST_THREADS", cores.max(MIN_TEST_THREADS).to_string());
     }
@@ -351,14 +389,24 @@ fn test_crates() -> Result<Tally> {
         return Ok(tally);
     }
     let mut smoke_tests = cargo("test --locked --workspace --test system -- --exact");
-    let smoke = run_libtest(smoke_tests.args(SMOKE_TESTS).env("WOLFDEN_BUILT", target_dir().join("debug")))?;
-    ensure!((smoke.passed + smoke.failed) as usize == SMOKE_TESTS.len(), "one of {SMOKE_TESTS:?} was not run");
+    let smoke = run_libtest(
+        smoke_tests.args(SMOKE_TESTS).env("WOLFDEN_BUILT", target_dir().join("debug")),
+    )?;
+    ensure!(
+        (smoke.passed + smoke.failed) as usize == SMOKE_TESTS.len(),
+        "one of {SMOKE_TESTS:?} was not run"
+    );
     tally += smoke;
     Ok(tally)
 }
 
-/// Runs all tests with nextest, which gives each test its own process and can therefore run several labs at once.
-fn test_everything(profile: &str, environment: &[(&str, &str)], seed: Option<String>) -> Result<Tally> {
+/// Runs all tests with nextest, which gives each test its own process and can therefore run several
+/// labs at once.
+fn test_everything(
+    profile: &str,
+    environment: &[(&str, &str)],
+    seed: Option<String>,
+) -> Result<Tally> {
     ensure_cargo_plugin("nextest", "0.9.143")?;
     web::install_packages(&root().join("tests/azurite"))?;
     web::build()?;
@@ -375,9 +423,14 @@ fn test_everything(profile: &str, environment: &[(&str, &str)], seed: Option<Str
     }
     let runner = root().join("tests/support/run-in-network-namespace.sh");
     if succeeds(Command::new(&runner).arg("true")) {
-        nextest.env(format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_")), runner);
+        nextest.env(
+            format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_")),
+            runner,
+        );
     } else {
-        eprintln!("warning: network namespaces are not available, so the system tests run one at a time");
+        eprintln!(
+            "warning: network namespaces are not available, so the system tests run one at a time"
+        );
     }
     run_junit(&mut nextest, &root().join(format!("target/nextest/{profile}/junit.xml")))
 }
@@ -390,9 +443,11 @@ fn search_seed() -> Result<String> {
     }
 }
 
-/// Compiles the tests during the first steps, which use only one core. Later cargo commands wait for its lock.
+/// Compiles the tests during the first steps, which use only one core. Later cargo commands wait
+/// for its lock.
 fn start_building_tests(suite: Suite) -> Result<JoinHandle<()>> {
-    // The tests embed the dashboard, whose build leaves cores idle. Meanwhile, compile what they share with the demo.
+    // The tests embed the dashboard, whose build leaves cores idle. Meanwhile, compile what they
+    // share with the demo.
     thread::scope(|scope| {
         scope.spawn(|| run(&mut cargo(BUILD_DEMO)));
         web::build()
@@ -417,7 +472,9 @@ fn miri() -> Result<Tally> {
         rustup
     };
     if !succeeds(&mut rustup("run nightly rustc --version")) {
-        println!("SKIPPED: Miri needs `rustup toolchain install nightly --component miri,rust-src`");
+        println!(
+            "SKIPPED: Miri needs `rustup toolchain install nightly --component miri,rust-src`"
+        );
         return Ok(Tally::SKIPPED);
     }
     if !succeeds(&mut rustup("run nightly cargo miri --version"))
@@ -425,8 +482,13 @@ fn miri() -> Result<Tally> {
     {
         bail!("Miri is missing: `rustup toolchain install nightly --component miri,rust-src`");
     }
-    // Handles cross the ABI as integers, so provenance is permissive. The tests of control codes take the same paths.
-    let mut miri = rustup("run nightly cargo miri test --locked -p resapi --lib --test all -- --skip controls::");
+    // Handles cross the ABI as integers, so provenance is permissive. The tests of control codes
+    // take the same paths.
+    let mut miri = rustup(
+        "run nightly cargo miri test --locked -p resapi --lib --test all -- --skip controls::",
+    );
     // Miri hides the environment, but one test expands this variable in a property.
-    run_libtest(miri.env("MIRIFLAGS", "-Zmiri-permissive-provenance -Zmiri-env-forward=CARGO_PKG_NAME"))
+    run_libtest(
+        miri.env("MIRIFLAGS", "-Zmiri-permissive-provenance -Zmiri-env-forward=CARGO_PKG_NAME"),
+    )
 }

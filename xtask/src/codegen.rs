@@ -1,6 +1,7 @@
 //! `cargo xtask codegen`: generates code, headers and pages from the reference tables.
 //!
-//! After editing `docs/reference` or `tests/conformance`, run this and commit the result; `./test.sh --full` fails while a file is stale.
+//! After editing `docs/reference` or `tests/conformance`, run this and commit the result;
+//! `./test.sh --full` fails while a file is stale.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -16,7 +17,8 @@ mod constants;
 mod properties;
 mod simulated_types;
 
-/// Objects with control codes, in numeric order: their name in the CSV, the name of the Rust table, the heading in C.
+/// Objects with control codes, in numeric order: their name in the CSV, the name of the Rust table,
+/// the heading in C.
 const OBJECTS: [(&str, &str, &str); 9] = [
     ("resource", "RESOURCE", "Resources"),
     ("resource_type", "RESOURCE_TYPE", "Resource types"),
@@ -38,17 +40,30 @@ fn generate(root: &Path) -> Result<Vec<(PathBuf, String)>> {
     let codes = read_csv(root, "control-codes.csv")?;
     let common = read_csv(root, "common-properties.csv")?;
     let common = properties::parse(&common)?;
-    let (types, private) = (read_csv(root, "resource-types.csv")?, read_csv(root, "private-properties.csv")?);
+    let (types, private) =
+        (read_csv(root, "resource-types.csv")?, read_csv(root, "private-properties.csv")?);
     let constants = read_csv(root, "header-constants.csv")?;
     let files = [
-        ("crates/clusres/src/types/simulated/table.rs", simulated_types::render_table(&types, &private)),
-        ("crates/wolfden-view/src/implemented_types.rs", simulated_types::render_implemented(&types)),
-        ("crates/wolfden-api/src/codes/events.rs", render_events_rs(&read_csv(root, "events.csv")?)),
+        (
+            "crates/clusres/src/types/simulated/table.rs",
+            simulated_types::render_table(&types, &private),
+        ),
+        (
+            "crates/wolfden-view/src/implemented_types.rs",
+            simulated_types::render_implemented(&types),
+        ),
+        (
+            "crates/wolfden-api/src/codes/events.rs",
+            render_events_rs(&read_csv(root, "events.csv")?),
+        ),
         ("crates/wolfden-api/src/codes/win32.rs", render_errors_rs(&errors)),
         ("crates/wolfden-api/src/codes/control_table.rs", render_control_codes_rs(&codes)),
         ("crates/wolfden-engine/src/state/properties/table.rs", properties::render_table(&common)),
         ("crates/wolfden-engine/src/state/properties/common.rs", properties::render_names(&common)),
-        ("docs/reference/cmrp-rules.md", cmrp_rules::render_page(&read_csv(root, "cmrp-rules.csv")?)?),
+        (
+            "docs/reference/cmrp-rules.md",
+            cmrp_rules::render_page(&read_csv(root, "cmrp-rules.csv")?)?,
+        ),
         ("docs/reference/conformance.md", conformance::render_page(root)?),
         ("docs/reference/properties.md", properties::render_page(&common)),
         ("resapi-sys-mock/include/clusapi_errors.h", render_errors_h(&errors)),
@@ -57,8 +72,14 @@ fn generate(root: &Path) -> Result<Vec<(PathBuf, String)>> {
         ("resapi-sys-mock/include/clusapi_filters.h", constants::filters(&constants)),
         ("resapi-sys-mock/include/clusapi_numbers.h", constants::numbers(&constants)),
         ("resapi-sys-mock/include/clusapi_names.h", constants::names(&constants)),
-        ("resapi-sys-mock/tests/headers/numeric_constants.rs", constants::render_test_list(&constants, false)),
-        ("resapi-sys-mock/tests/headers/string_constants.rs", constants::render_test_list(&constants, true)),
+        (
+            "resapi-sys-mock/tests/headers/numeric_constants.rs",
+            constants::render_test_list(&constants, false),
+        ),
+        (
+            "resapi-sys-mock/tests/headers/string_constants.rs",
+            constants::render_test_list(&constants, true),
+        ),
     ];
     Ok(files.into_iter().map(|(path, text)| (root.join(path), text)).collect())
 }
@@ -81,7 +102,9 @@ pub(crate) fn write() -> Result<Vec<PathBuf>> {
 
 pub(crate) fn check() -> Result<()> {
     match stale_files()?.first() {
-        Some((path, _)) => bail!("{} is stale: run `cargo xtask codegen` and commit the result", path.display()),
+        Some((path, _)) => {
+            bail!("{} is stale: run `cargo xtask codegen` and commit the result", path.display())
+        }
         None => Ok(()),
     }
 }
@@ -98,14 +121,19 @@ fn render_errors_rs(rows: &Rows) -> String {
     const NAME: usize = 0;
     const VALUE: usize = 1;
     let mut text = String::from(
-        "//! Win32 error numbers that a cluster speaks. Made from docs/reference/data/errors.csv by `cargo xtask codegen`.\n\n\
-         super::table! {\n    /// Name and number of every error of this module, in ascending order.\n    ALL {\n",
+        "//! Win32 error numbers that a cluster speaks. Made from docs/reference/data/errors.csv \
+         by `cargo xtask codegen`.\n\n\
+         super::table! {\n    /// Name and number of every error of this module, in ascending \
+         order.\n    ALL {\n",
     );
-    rows.iter().for_each(|row| push_line(&mut text, format_args!("        {} = {};", row[NAME], row[VALUE])));
+    rows.iter().for_each(|row| {
+        push_line(&mut text, format_args!("        {} = {};", row[NAME], row[VALUE]))
+    });
     text.push_str(
-        "    }\n}\n\n/// Name of an error number, for logs and answers; `None` when this crate does not know it.\n\
-         pub fn name(code: u32) -> Option<&'static str> {\n    \
-         ALL.iter().find(|(_, value)| *value == code).map(|(name, _)| *name)\n}\n",
+        "    }\n}\n\n/// Name of an error number, for logs and answers; `None` when this crate \
+         does not know it.\n\
+         pub fn name(code: u32) -> Option<&'static str> {\n    ALL.iter().find(|(_, value)| *value \
+         == code).map(|(name, _)| *name)\n}\n",
     );
     text
 }
@@ -115,14 +143,17 @@ fn render_events_rs(rows: &Rows) -> String {
     const SYMBOL: usize = 2;
     const PARAMETERS: usize = 4;
     let mut text = String::from(
-        "//! Events of the source FailoverClustering. Made from docs/reference/data/events.csv by `cargo xtask codegen`.\n\n\
-         /// One event.\n#[derive(Clone, Copy, Debug, PartialEq, Eq)]\npub struct Event {\n    \
-         /// Its id.\n    pub id: u32,\n    /// Its symbol in the message file.\n    pub symbol: &'static str,\n    \
-         /// What is inserted into its sentence, in order.\n    pub parameters: &'static [&'static str],\n}\n\n\
-         /// The event with an id.\n#[must_use]\npub fn find(id: u32) -> Option<&'static Event> {\n    \
-         ALL.iter().find(|event| event.id == id)\n}\n\n\
-         const fn row(id: u32, symbol: &'static str, parameters: &'static [&'static str]) -> Event {\n    \
-         Event { id, symbol, parameters }\n}\n\n\
+        "//! Events of the source FailoverClustering. Made from docs/reference/data/events.csv by \
+         `cargo xtask codegen`.\n\n\
+         /// One event.\n#[derive(Clone, Copy, Debug, PartialEq, Eq)]\n\
+         pub struct Event {\n    /// Its id.\n    pub id: u32,\n    /// Its symbol in the message \
+         file.\n    pub symbol: &'static str,\n    /// What is inserted into its sentence, in \
+         order.\n    pub parameters: &'static [&'static str],\n}\n\n\
+         /// The event with an id.\n#[must_use]\n\
+         pub fn find(id: u32) -> Option<&'static Event> {\n    ALL.iter().find(|event| event.id == \
+         id)\n}\n\n\
+         const fn row(id: u32, symbol: &'static str, parameters: &'static [&'static str]) -> Event \
+         {\n    Event { id, symbol, parameters }\n}\n\n\
          /// All of them.\n#[rustfmt::skip]\npub const ALL: &[Event] = &[\n",
     );
     // Remarks in brackets are for readers of the table.
@@ -136,14 +167,23 @@ fn render_events_rs(rows: &Rows) -> String {
             .collect();
         push_line(
             &mut text,
-            format_args!("    row({}, \"{}\", &[{}]),", row[ID], strip_remark(&row[SYMBOL]), parameters.join(", ")),
+            format_args!(
+                "    row({}, \"{}\", &[{}]),",
+                row[ID],
+                strip_remark(&row[SYMBOL]),
+                parameters.join(", ")
+            ),
         );
     }
     text.push_str("];\n\n");
     for row in rows {
         push_line(
             &mut text,
-            format_args!("/// Event {0}.\npub const {1}: u32 = {0};", row[ID], strip_remark(&row[SYMBOL])),
+            format_args!(
+                "/// Event {0}.\npub const {1}: u32 = {0};",
+                row[ID],
+                strip_remark(&row[SYMBOL])
+            ),
         );
     }
     text
@@ -154,12 +194,15 @@ fn render_control_codes_rs(rows: &Rows) -> String {
     const OBJECT: usize = 1;
     const VALUE: usize = 2;
     let mut text = String::from(
-        "//! Control codes of every object. Made from docs/reference/data/control-codes.csv by `cargo xtask codegen`.\n",
+        "//! Control codes of every object. Made from docs/reference/data/control-codes.csv by \
+         `cargo xtask codegen`.\n",
     );
     for (object, table, _) in OBJECTS {
         push_line(
             &mut text,
-            format_args!("\nsuper::table! {{\n    /// Codes of the object \"{object}\": name and number."),
+            format_args!(
+                "\nsuper::table! {{\n    /// Codes of the object \"{object}\": name and number."
+            ),
         );
         push_line(&mut text, format_args!("    {table} {{"));
         for row in rows.iter().filter(|row| row[OBJECT] == object) {
@@ -187,7 +230,10 @@ fn render_errors_h(rows: &Rows) -> String {
     }
     text.push_str("#endif\n\n/* Younger than the <winerror.h> of some toolchains. */\n");
     for row in rows.iter().filter(|row| !is_in_all_toolchains(row)) {
-        push_line(&mut text, format_args!("#ifndef {0}\n#define {0} {1}\n#endif", row[NAME], row[VALUE]));
+        push_line(
+            &mut text,
+            format_args!("#ifndef {0}\n#define {0} {1}\n#endif", row[NAME], row[VALUE]),
+        );
     }
     text.push_str("\n#endif\n");
     text
@@ -199,11 +245,17 @@ fn render_control_codes_h(rows: &Rows, constants: &Rows) -> String {
     const VALUE: usize = 2;
     let mut text = constants::plain_codes(constants);
     for (object, table, heading) in OBJECTS {
-        let codes =
-            rows.iter().filter(|row| row[OBJECT] == object).map(|row| [row[NAME].as_str(), row[VALUE].as_str(), ""]);
+        let codes = rows
+            .iter()
+            .filter(|row| row[OBJECT] == object)
+            .map(|row| [row[NAME].as_str(), row[VALUE].as_str(), ""]);
         let name = format!("CLUSCTL_{table}_CODES");
         text.push('\n');
-        text.push_str(&constants::enumeration(&name, &format!("{heading}."), &codes.collect::<Vec<_>>()));
+        text.push_str(&constants::enumeration(
+            &name,
+            &format!("{heading}."),
+            &codes.collect::<Vec<_>>(),
+        ));
     }
     text.push_str("\n#include \"clusapi_errors.h\"\n");
     constants::header("CLUSAPI_CODES", "Control codes of every object.", "control-codes.csv", &text)

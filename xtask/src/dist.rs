@@ -1,4 +1,5 @@
-//! `cargo xtask dist`: the files of a release. A tarball and a Debian package hold the tree of [`crate::install`].
+//! `cargo xtask dist`: the files of a release. A tarball and a Debian package hold the tree of
+//! [`crate::install`].
 //!
 //! It needs tar, for Linux also binutils, and for the Debian package dpkg-deb.
 
@@ -52,8 +53,13 @@ impl Options {
 /// Makes the packages and the list of their checksums, and returns these files.
 pub(crate) fn make(options: &Options) -> Result<Vec<PathBuf>> {
     let target = &Target::new(options.target.as_deref())?;
-    ensure!(!(target.is_macos() && target.is_cross), "the package for macOS is built on a Mac with Apple silicon");
-    let is_wanted = |format| options.only.map_or(format == Format::Tar || !target.is_macos(), |only| only == format);
+    ensure!(
+        !(target.is_macos() && target.is_cross),
+        "the package for macOS is built on a Mac with Apple silicon"
+    );
+    let is_wanted = |format| {
+        options.only.map_or(format == Format::Tar || !target.is_macos(), |only| only == format)
+    };
     ensure!(
         !is_wanted(Format::Deb) || succeeds(Command::new("dpkg-deb").arg("--version")),
         "a Debian package needs dpkg-deb. Without it, use `--only tar`."
@@ -69,9 +75,13 @@ pub(crate) fn make(options: &Options) -> Result<Vec<PathBuf>> {
     };
     check_complete(&built, target)?;
 
-    let out = std::path::absolute(options.out.clone().unwrap_or_else(|| target_dir().join("dist")))?;
-    let name =
-        format!("wolfden-{VERSION}-{}-{}", target.architecture(), if target.is_macos() { "macos" } else { "linux" });
+    let out =
+        std::path::absolute(options.out.clone().unwrap_or_else(|| target_dir().join("dist")))?;
+    let name = format!(
+        "wolfden-{VERSION}-{}-{}",
+        target.architecture(),
+        if target.is_macos() { "macos" } else { "linux" }
+    );
     let staging = out.join(format!("{name}.staging"));
     // Leftovers of an attempt that failed.
     let _ = fs::remove_dir_all(&staging);
@@ -80,13 +90,15 @@ pub(crate) fn make(options: &Options) -> Result<Vec<PathBuf>> {
 
     let mut files = Vec::new();
     if is_wanted(Format::Tar) {
-        let file = out.join(format!("{name}.{}", if options.uncompressed { "tar" } else { "tar.gz" }));
+        let file =
+            out.join(format!("{name}.{}", if options.uncompressed { "tar" } else { "tar.gz" }));
         let mut tar = Command::new("tar");
         tar.args(["--create", "--auto-compress", "--numeric-owner"]);
         if stdout(Command::new("tar").arg("--version"))?.contains("GNU") {
             tar.args(["--sort=name", "--owner=0", "--group=0"]);
         } else {
-            // The variable keeps macOS from adding a `._` file beside each one with extended attributes.
+            // The variable keeps macOS from adding a `._` file beside each one with extended
+            // attributes.
             tar.args(["--uid", "0", "--gid", "0"]).env("COPYFILE_DISABLE", "1");
         }
         run(tar.arg("--file").arg(&file).arg(&name).current_dir(&staging))?;
@@ -109,15 +121,23 @@ pub(crate) fn make(options: &Options) -> Result<Vec<PathBuf>> {
 /// Refuses a build that lacks something which an installation from source may do without.
 fn check_complete(built: &Path, target: &Target) -> Result<()> {
     let cluster = built.join("cluster");
-    ensure!(cluster.is_file(), "{} is missing; without --built, this task builds it", cluster.display());
+    ensure!(
+        cluster.is_file(),
+        "{} is missing; without --built, this task builds it",
+        cluster.display()
+    );
     ensure!(
         !target.has_wine() || built.join("windows/resmon.exe").is_file(),
-        "{} lacks the Windows parts; `cargo xtask windows` builds them, with --release for a release build",
+        "{} lacks the Windows parts; `cargo xtask windows` builds them, with --release for a \
+         release build",
         built.display()
     );
-    // The name of the page's script has a digest of its content, and the program lists its files by name.
+    // The name of the page's script has a digest of its content, and the program lists its files by
+    // name.
     let page = fs::read_to_string(root().join("web-ui/dist/index.html")).unwrap_or_default();
-    let script = page.split('"').find_map(|word| word.strip_prefix("./").filter(|path| path.starts_with("assets/")));
+    let script = page
+        .split('"')
+        .find_map(|word| word.strip_prefix("./").filter(|path| path.starts_with("assets/")));
     ensure!(
         script.is_some_and(|script| succeeds(
             Command::new("grep").env("LC_ALL", "C").args(["-qF", script]).arg(&cluster)
@@ -140,7 +160,13 @@ fn stage(tree: &Path, built: &Path, target: &Target) -> Result<()> {
 }
 
 /// Moves `tree` to the `/usr` of a package in `staging`, and packs that into `out`.
-fn make_deb(staging: &Path, tree: &Path, out: &Path, target: &Target, is_uncompressed: bool) -> Result<PathBuf> {
+fn make_deb(
+    staging: &Path,
+    tree: &Path,
+    out: &Path,
+    target: &Target,
+    is_uncompressed: bool,
+) -> Result<PathBuf> {
     let package = staging.join("deb");
     let (usr, metadata) = (package.join("usr"), package.join("DEBIAN"));
     fs::create_dir_all(&metadata)?;
@@ -168,15 +194,24 @@ fn make_deb(staging: &Path, tree: &Path, out: &Path, target: &Target, is_uncompr
 
     let file = out.join(format!("wolfden_{version}_{architecture}.deb"));
     let compression = if is_uncompressed { "-Znone" } else { "-Zxz" };
-    stdout(Command::new("dpkg-deb").args(["--root-owner-group", compression, "--build"]).arg(&package).arg(&file))?;
+    stdout(
+        Command::new("dpkg-deb")
+            .args(["--root-owner-group", compression, "--build"])
+            .arg(&package)
+            .arg(&file),
+    )?;
     Ok(file)
 }
 
-/// The oldest glibc that has every symbol which the programs use. dpkg-shlibdeps would need the target's libraries installed.
+/// The oldest glibc that has every symbol which the programs use. dpkg-shlibdeps would need the
+/// target's libraries installed.
 fn required_glibc(prefix: &Path, target: &Target) -> Result<String> {
-    let headers = stdout(Command::new(target.tool("objdump")).arg("--private-headers").args(elf_files(prefix)?))?;
-    let minor_versions =
-        headers.split_whitespace().filter_map(|word| word.strip_prefix("GLIBC_2.")?.parse::<u32>().ok());
+    let headers = stdout(
+        Command::new(target.tool("objdump")).arg("--private-headers").args(elf_files(prefix)?),
+    )?;
+    let minor_versions = headers
+        .split_whitespace()
+        .filter_map(|word| word.strip_prefix("GLIBC_2.")?.parse::<u32>().ok());
     Ok(format!("2.{}", minor_versions.max().context("the programs are not linked with glibc")?))
 }
 
@@ -184,13 +219,18 @@ fn required_glibc(prefix: &Path, target: &Target) -> Result<String> {
 fn adapt_to_debian(usr: &Path) -> Result<()> {
     fs::rename(usr.join("share/zsh/site-functions"), usr.join("share/zsh/vendor-completions"))?;
     fs::copy(root().join("xtask/debian/copyright"), usr.join("share/doc/wolfden/copyright"))?;
-    run(Command::new("gzip").args(["--recursive", "--best", "--no-name"]).arg(usr.join("share/man")))?;
+    run(Command::new("gzip")
+        .args(["--recursive", "--best", "--no-name"])
+        .arg(usr.join("share/man")))?;
     // pwsh looks below /usr/local, and not in /usr/share.
     let local = usr.join("local").join(POWERSHELL_MODULES);
     fs::create_dir_all(&local)?;
     for module in fs::read_dir(usr.join(POWERSHELL_MODULES))? {
         let name = module?.file_name();
-        std::os::unix::fs::symlink(Path::new("/usr").join(POWERSHELL_MODULES).join(&name), local.join(&name))?;
+        std::os::unix::fs::symlink(
+            Path::new("/usr").join(POWERSHELL_MODULES).join(&name),
+            local.join(&name),
+        )?;
     }
     Ok(())
 }
@@ -199,17 +239,21 @@ fn adapt_to_debian(usr: &Path) -> Result<()> {
 fn elf_files(prefix: &Path) -> Result<Vec<PathBuf>> {
     let private_dir = prefix.join(install::PRIVATE_DIR);
     let mut files = install::PROGRAMS.map(|name| private_dir.join(name)).to_vec();
-    let libraries = stdout(Command::new("find").arg(&private_dir).args(["-type", "f", "-name", "*.so"]))?;
+    let libraries =
+        stdout(Command::new("find").arg(&private_dir).args(["-type", "f", "-name", "*.so"]))?;
     files.extend(libraries.lines().map(PathBuf::from));
     Ok(files)
 }
 
-/// Whatever the umask of whoever builds, every user can read what is installed, and only its owner can write.
+/// Whatever the umask of whoever builds, every user can read what is installed, and only its owner
+/// can write.
 fn make_readable(folder: &Path) -> Result<()> {
     run(Command::new("chmod").args(["-R", "u=rwX,go=rX,a-s"]).arg(folder))
 }
 
 fn write(file: &Path, text: &str) -> Result<()> {
     let folder = file.parent().expect("the path has a folder");
-    fs::create_dir_all(folder).and_then(|()| fs::write(file, text)).with_context(|| file.display().to_string())
+    fs::create_dir_all(folder)
+        .and_then(|()| fs::write(file, text))
+        .with_context(|| file.display().to_string())
 }

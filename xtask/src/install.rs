@@ -1,7 +1,8 @@
-//! `cargo xtask install`: the tree of an installation, which the packages of [`crate::dist`] hold too.
+//! `cargo xtask install`: the tree of an installation, which the packages of [`crate::dist`] hold
+//! too.
 //!
-//! All programs and libraries go in `lib/wolfden`, because a monitor looks for libraries next to the executable; files
-//! expected elsewhere are links to it. The tree is relocatable.
+//! All programs and libraries go in `lib/wolfden`, because a monitor looks for libraries next to
+//! the executable; files expected elsewhere are links to it. The tree is relocatable.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -37,14 +38,15 @@ const DOCUMENTS: [&str; 8] = [
 ];
 /// The Windows parts, when `cargo xtask windows` has built them.
 const WINDOWS: &str = "windows";
-/// The manual pages that are made from `--help`: program, summary, arguments. `cluster` writes its own.
+/// The manual pages that are made from `--help`: program, summary, arguments. `cluster` writes its
+/// own.
 const HELP_PAGES: [(&str, &str, &[&str]); 2] = [
     ("cluster-svc", "run the Cluster service of one node", &["run", "--help"]),
     ("wolfden-test", "test resource types in a simulated cluster", &["--help"]),
 ];
 
-/// Installs everything below `root`, and returns the files. `built` is a directory of finished binaries; without it a
-/// release build is made.
+/// Installs everything below `root`, and returns the files. `built` is a directory of finished
+/// binaries; without it a release build is made.
 pub(crate) fn install(root: &Path, built: Option<&Path>, target: &Target) -> Result<Vec<PathBuf>> {
     let built = built.map_or_else(|| build(target), |folder| Ok(folder.to_owned()))?;
     let source = workspace::root();
@@ -67,8 +69,10 @@ pub(crate) fn install(root: &Path, built: Option<&Path>, target: &Target) -> Res
     installer.copy_dir(&built.join(WINDOWS), &private_dir.join(WINDOWS))?;
     installer.copy_dir(&source.join("resapi-sys-mock/include"), &root.join("include/wolfden"))?;
     install_documents(&mut installer, source, &root.join("share/doc/wolfden"))?;
-    installer
-        .copy(&source.join("cluster-svc/systemd/wolfden.service"), &root.join("lib/systemd/system/wolfden.service"))?;
+    installer.copy(
+        &source.join("cluster-svc/systemd/wolfden.service"),
+        &root.join("lib/systemd/system/wolfden.service"),
+    )?;
     installer.write(&root.join("lib/pkgconfig/wolfden.pc"), &pkg_config())?;
     install_powershell_modules(&mut installer, &source.join("cluster-svc/powershell"), root)?;
     // The programs write their own manual pages, so a cross build needs programs that run here too.
@@ -77,23 +81,30 @@ pub(crate) fn install(root: &Path, built: Option<&Path>, target: &Target) -> Res
     Ok(installer.files)
 }
 
-/// The modules go beside the programs, where they look for `cluster`, and get links where pwsh looks for them.
+/// The modules go beside the programs, where they look for `cluster`, and get links where pwsh
+/// looks for them.
 fn install_powershell_modules(installer: &mut Installer, source: &Path, root: &Path) -> Result<()> {
     for entry in fs::read_dir(source).with_context(|| source.display().to_string())? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         if entry.path().join(format!("{name}.psd1")).is_file() {
             let folder = format!("{PRIVATE_DIR}/powershell/{name}");
-            // A module compiles all the sources in its folder, so none of an earlier version may stay.
+            // A module compiles all the sources in its folder, so none of an earlier version may
+            // stay.
             let _ = fs::remove_dir_all(root.join(&folder));
             installer.copy_dir(&entry.path(), &root.join(&folder))?;
-            installer.link(&format!("../../../{folder}"), &root.join(POWERSHELL_MODULES).join(&name))?;
+            installer
+                .link(&format!("../../../{folder}"), &root.join(POWERSHELL_MODULES).join(&name))?;
         }
     }
     Ok(())
 }
 
-fn install_manuals_and_completions(installer: &mut Installer, root: &Path, programs: &Path) -> Result<()> {
+fn install_manuals_and_completions(
+    installer: &mut Installer,
+    root: &Path,
+    programs: &Path,
+) -> Result<()> {
     let cluster = programs.join("cluster");
     let completions = [
         ("bash", "share/bash-completion/completions/cluster"),
@@ -109,7 +120,8 @@ fn install_manuals_and_completions(installer: &mut Installer, root: &Path, progr
     stdout(Command::new(&cluster).arg("manual").arg(&manual))?;
     for (program, summary, arguments) in HELP_PAGES {
         let help = stdout(Command::new(programs.join(program)).args(arguments))?;
-        installer.write(&manual.join(format!("{program}.1")), &manual_page(program, summary, &help))?;
+        installer
+            .write(&manual.join(format!("{program}.1")), &manual_page(program, summary, &help))?;
     }
     Ok(())
 }
@@ -118,17 +130,21 @@ fn install_manuals_and_completions(installer: &mut Installer, root: &Path, progr
 fn manual_page(program: &str, summary: &str, help: &str) -> String {
     let escape = |line: &str| format!("\\&{}", line.replace('\\', "\\e").replace('-', "\\-"));
     format!(
-        ".TH {program} 1\n.SH NAME\n{program} \\- {summary}\n.SH DESCRIPTION\n.nf\n{}\n.fi\n.SH SEE ALSO\n.BR cluster (1)\n",
+        ".TH {program} 1\n.SH NAME\n{program} \\- {summary}\n.SH DESCRIPTION\n.nf\n{}\n.fi\n\
+         .SH SEE ALSO\n.BR cluster (1)\n",
         help.lines().map(escape).collect::<Vec<_>>().join("\n")
     )
 }
 
-/// Installs the guides and the examples that they name, in the places that the links between them lead to.
+/// Installs the guides and the examples that they name, in the places that the links between them
+/// lead to.
 fn install_documents(installer: &mut Installer, source: &Path, folder: &Path) -> Result<()> {
     for name in DOCUMENTS {
         installer.copy(&source.join(name), &folder.join(name))?;
     }
-    ["docs", "examples"].iter().try_for_each(|name| installer.copy_dir(&source.join(name), &folder.join(name)))
+    ["docs", "examples"]
+        .iter()
+        .try_for_each(|name| installer.copy_dir(&source.join(name), &folder.join(name)))
 }
 
 /// Makes a release build with the dashboard, and returns its folder.
@@ -142,16 +158,20 @@ pub(crate) fn build(target: &Target) -> Result<PathBuf> {
 
 /// Makes a debug build of the programs, reusing that of `cargo demo`, and returns its folder.
 pub(crate) fn build_for_host() -> Result<PathBuf> {
-    run(cargo("build --locked --workspace --test demo").args(PROGRAMS.iter().flat_map(|program| ["--bin", program])))?;
+    run(cargo("build --locked --workspace --test demo")
+        .args(PROGRAMS.iter().flat_map(|program| ["--bin", program])))?;
     Ok(target_dir().join("debug"))
 }
 
 /// The pkg-config file. Its prefix is relative to its own location, so the tree is relocatable.
 fn pkg_config() -> String {
     format!(
-        "prefix=${{pcfiledir}}/../..\nincludedir=${{prefix}}/include/wolfden\nlibdir=${{prefix}}/lib\n\n\
-         Name: wolfden\nDescription: The cluster API and the Resource API, as in the Windows SDK\nVersion: {}\n\
-         Cflags: -I${{includedir}}\nLibs: -L${{libdir}} -Wl,-rpath,${{libdir}} -lresutils -lclusapi\n",
+        "prefix=${{pcfiledir}}/../..\nincludedir=${{prefix}}/include/wolfden\n\
+         libdir=${{prefix}}/lib\n\n\
+         Name: wolfden\nDescription: The cluster API and the Resource API, as in the Windows SDK\n\
+         Version: {}\n\
+         Cflags: -I${{includedir}}\n\
+         Libs: -L${{libdir}} -Wl,-rpath,${{libdir}} -lresutils -lclusapi\n",
         env!("CARGO_PKG_VERSION")
     )
 }
@@ -192,7 +212,8 @@ impl Installer {
 
     fn link(&mut self, target: &str, to: &Path) -> Result<()> {
         // Graphviz also has a program named `cluster`.
-        let is_foreign = to.symlink_metadata().is_ok() && fs::read_link(to).ok().as_deref() != Some(Path::new(target));
+        let is_foreign = to.symlink_metadata().is_ok()
+            && fs::read_link(to).ok().as_deref() != Some(Path::new(target));
         anyhow::ensure!(
             !is_foreign,
             "{} does not belong to Wolfden; remove it, or choose another --root",

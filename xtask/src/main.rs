@@ -51,7 +51,8 @@ enum Task {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
-    /// Install programs, headers, libraries, PowerShell modules, guides, manual pages and completions
+    /// Install programs, headers, libraries, PowerShell modules, guides, manual pages and
+    /// completions
     Install {
         /// The prefix, such as /usr/local
         #[arg(long, value_name = "DIR")]
@@ -66,7 +67,8 @@ enum Task {
 
 fn main() {
     if let Err(error) = Task::parse().run() {
-        // Print the error here: returning it from `main` would append a backtrace, even when only a tool is missing.
+        // Print the error here: returning it from `main` would append a backtrace, even when only a
+        // tool is missing.
         eprintln!("error: {error:#}");
         std::process::exit(1);
     }
@@ -83,7 +85,9 @@ impl Task {
             Task::Codegen { check: true } => return codegen::check(),
             Task::Codegen { check: false } => codegen::write()?,
             Task::Windows { release } => windows::build(release)?,
-            Task::Install { root, built } => install::install(&root, built.as_deref(), &target::Target::new(None)?)?,
+            Task::Install { root, built } => {
+                install::install(&root, built.as_deref(), &target::Target::new(None)?)?
+            }
             Task::Dist(options) => dist::make(&options)?,
         };
         files.iter().for_each(|file| println!("{}", file.display()));
@@ -102,10 +106,12 @@ fn bench(arguments: &[OsString]) -> Result<()> {
     if let Err(error) = windows::build(true) {
         eprintln!("warning: nothing can be measured under Wine: {error:#}");
     }
-    // The same programs as in a package. Built together with the example, they would get the features of dev-dependencies.
+    // The same programs as in a package. Built together with the example, they would get the
+    // features of dev-dependencies.
     let packages = install::PACKAGES.join(" -p ");
     run(&mut cargo(&format!(
-        "build --release --locked -p {packages} -p arbitration-algorithms -p hello-resource -p wolfden-tests --lib --bin cluster --bin bench"
+        "build --release --locked -p {packages} -p arbitration-algorithms -p hello-resource -p \
+         wolfden-tests --lib --bin cluster --bin bench"
     )))?;
     run(&mut cargo("build --release --locked -p wolfden-sim --example large_cluster"))?;
     let built = target_dir().join("release");

@@ -54,7 +54,11 @@ impl Target {
 
     /// The name of a GNU tool, such as `gcc` or `strip`, for this target.
     pub(crate) fn tool(&self, name: &str) -> String {
-        if self.is_cross { format!("{}-linux-gnu-{name}", self.architecture()) } else { name.to_owned() }
+        if self.is_cross {
+            format!("{}-linux-gnu-{name}", self.architecture())
+        } else {
+            name.to_owned()
+        }
     }
 
     /// Makes a cargo command build for this target, and returns the parent of its `release` folder.
@@ -65,11 +69,17 @@ impl Target {
         let gcc = self.tool("gcc");
         ensure!(
             succeeds(Command::new(&gcc).arg("--version")),
-            "the cross compiler {gcc} is missing. On Debian or Ubuntu: apt-get install crossbuild-essential-{}",
+            "the cross compiler {gcc} is missing. On Debian or Ubuntu: apt-get install \
+             crossbuild-essential-{}",
             self.debian_architecture()?
         );
         wolfden_prerequisites::ensure_target(&self.triple)?;
-        cargo.args(["--target", &self.triple, "--config", &format!("target.{}.linker='{gcc}'", self.triple)]);
+        cargo.args([
+            "--target",
+            &self.triple,
+            "--config",
+            &format!("target.{}.linker='{gcc}'", self.triple),
+        ]);
         Ok(target_dir().join(&self.triple))
     }
 }

@@ -1,5 +1,5 @@
-//! `cargo xtask windows`: checks the toolchain, builds the Windows binaries, and copies them to where the service looks
-//! for them.
+//! `cargo xtask windows`: checks the toolchain, builds the Windows binaries, and copies them to
+//! where the service looks for them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,19 +26,24 @@ pub(crate) const ARTIFACTS: [(&str, &str); 4] = [
 /// Wine before version 9 lacks this DLL; the service copies it into a prefix that does not have it.
 const COMPATIBILITY_DLL: &str = "bcryptprimitives.dll";
 
-/// Builds everything into `windows` beside the executable `cluster`, where the service looks, and returns the files.
+/// Builds everything into `windows` beside the executable `cluster`, where the service looks, and
+/// returns the files.
 pub(crate) fn build(is_release: bool) -> Result<Vec<PathBuf>> {
     ensure!(
         succeeds(Command::new(GCC).arg("--version")),
         "the mingw-w64 compiler {GCC} is missing.\n\
-         On Debian or Ubuntu: apt-get install gcc-mingw-w64-x86-64. On Fedora: dnf install mingw64-gcc. On macOS: brew install mingw-w64."
+         On Debian or Ubuntu: apt-get install gcc-mingw-w64-x86-64. On Fedora: dnf install \
+         mingw64-gcc. On macOS: brew install mingw-w64."
     );
     wolfden_prerequisites::ensure_target(TARGET)?;
     let mut cargo = cargo(&format!("build --locked --target {TARGET}"));
-    run(cargo.args(is_release.then_some("--release")).args(ARTIFACTS.iter().flat_map(|(package, _)| ["-p", package])))?;
+    run(cargo
+        .args(is_release.then_some("--release"))
+        .args(ARTIFACTS.iter().flat_map(|(package, _)| ["-p", package])))?;
 
     let (root, profile) = (root(), if is_release { "release" } else { "debug" });
-    let (from, to) = (target_dir().join(TARGET).join(profile), target_dir().join(profile).join("windows"));
+    let (from, to) =
+        (target_dir().join(TARGET).join(profile), target_dir().join(profile).join("windows"));
     fs::create_dir_all(to.join("compat")).with_context(|| to.display().to_string())?;
     let mut files = Vec::new();
     for (_, file) in ARTIFACTS {
@@ -57,8 +62,8 @@ pub(crate) fn build(is_release: bool) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// A temporary path from which a file is renamed to `path`. It contains the process id, because builds may run
-/// concurrently.
+/// A temporary path from which a file is renamed to `path`. It contains the process id, because
+/// builds may run concurrently.
 fn temp_path_for(path: &Path) -> PathBuf {
     path.with_extension(format!("new-{}", std::process::id()))
 }

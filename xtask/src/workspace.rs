@@ -44,7 +44,8 @@ pub(crate) fn succeeds(command: &mut Command) -> bool {
     command.output().is_ok_and(|output| output.status.success())
 }
 
-/// The `PATH`, including the tools that `./test.sh --full` and [`ensure_cargo_plugin`] install in the target folder.
+/// The `PATH`, including the tools that `./test.sh --full` and [`ensure_cargo_plugin`] install in
+/// the target folder.
 pub(crate) fn path_with_tools() -> OsString {
     let tools = root().join(TOOLS_PREFIX).join("bin");
     let mut path = std::env::var_os("PATH").unwrap_or_default();
@@ -55,13 +56,16 @@ pub(crate) fn path_with_tools() -> OsString {
     path
 }
 
-/// Installs this version of the subcommand `cargo NAME` in the target folder, unless some version is available.
+/// Installs this version of the subcommand `cargo NAME` in the target folder, unless some version
+/// is available.
 pub(crate) fn ensure_cargo_plugin(name: &str, version: &str) -> Result<()> {
     if succeeds(&mut cargo(&format!("{name} --version"))) {
         return Ok(());
     }
     // These tools mostly wait for cargo; optimizing them takes longer than it saves.
-    run(&mut cargo(&format!("install --locked --debug --root {TOOLS_PREFIX} cargo-{name}@{version}")))
+    run(&mut cargo(&format!(
+        "install --locked --debug --root {TOOLS_PREFIX} cargo-{name}@{version}"
+    )))
 }
 
 /// The target triple of this machine.

@@ -17,20 +17,26 @@ pub struct RegTextError {
 /// The faults of a `.reg` text. Each message says how to correct it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RegTextErrorKind {
-    #[error("this is not {encoding} text; save the file as UTF-8, or as the registry editor exports it")]
+    #[error(
+        "this is not {encoding} text; save the file as UTF-8, or as the registry editor exports it"
+    )]
     BadEncoding { encoding: &'static str },
     #[error("the text has {bytes} bytes; split it; the limit is {}", limits::MAX_REG_TEXT_BYTES)]
     TextTooLarge { bytes: usize },
     #[error("more than {} keys and values; split the file", limits::MAX_BATCH_COMMANDS)]
     TooManyCommands,
-    #[error("the value is larger than {} bytes; keep large data in a file and store its path", limits::MAX_VALUE_BYTES)]
+    #[error(
+        "the value is larger than {} bytes; keep large data in a file and store its path",
+        limits::MAX_VALUE_BYTES
+    )]
     ValueTooLarge,
     #[error("the first line must be: {HEADER}")]
     MissingHeader,
     #[error("REGEDIT4 is the format of Windows 98; export again in the format of \"{HEADER}\"")]
     ObsoleteFormat,
     #[error(
-        "only keys in {root} can be imported; write {root} or {root}\\Groups, without a backslash at the end",
+        "only keys in {root} can be imported; write {root} or {root}\\Groups, without a backslash \
+         at the end",
         root = ROOTS[0]
     )]
     KeyOutsideCluster,
@@ -41,7 +47,10 @@ pub enum RegTextErrorKind {
     UnclosedQuotes,
     #[error("there is a NUL in the text; write it as hex(1):")]
     NulInText,
-    #[error("this value belongs to no key; put a line such as [HKEY_LOCAL_MACHINE\\Cluster\\Groups] above it")]
+    #[error(
+        "this value belongs to no key; put a line such as [HKEY_LOCAL_MACHINE\\Cluster\\Groups] \
+         above it"
+    )]
     ValueWithoutKey,
     #[error("expected [a key], \"a value\"=..., @=... or a comment that starts with ;")]
     UnexpectedLine,

@@ -14,7 +14,8 @@ const LINE_END: &str = "\r\n";
 /// Bytes are broken into lines of about this many characters, as the registry editor does.
 const LINE_CHARS: usize = 80;
 
-/// The key at `path` and its subtree, as `.reg` text. If the key does not exist, the text has no keys.
+/// The key at `path` and its subtree, as `.reg` text. If the key does not exist, the text has no
+/// keys.
 ///
 /// Keys and values come in the order of the hive, so equal hives give equal texts.
 pub fn export(hive: &Hive, path: &str) -> String {
@@ -45,7 +46,11 @@ fn write_value(name: &str, value: &Value, text: &mut String) {
     } else if let (ValueType::DWORD, Some(number)) = (value.kind, value.as_dword()) {
         let _ = write!(text, "{name}=dword:{number:08x}{LINE_END}");
     } else {
-        let kind = if value.kind == ValueType::BINARY { String::new() } else { format!("({:x})", value.kind.0) };
+        let kind = if value.kind == ValueType::BINARY {
+            String::new()
+        } else {
+            format!("({:x})", value.kind.0)
+        };
         let start = format!("{name}=hex{kind}:");
         let mut column = start.chars().count();
         text.push_str(&start);

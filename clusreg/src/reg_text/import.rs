@@ -7,12 +7,15 @@ use crate::{limits, name};
 
 /// Turns `.reg` text into a batch that is relative to the root.
 ///
-/// `[key]` creates or opens a key and its values follow; `[-key]` deletes a key and its subtree; `"name"=-` deletes a
-/// value. Keys must be below `HKEY_LOCAL_MACHINE\Cluster`. Names and sizes are checked here, so that the message can
-/// name the line. Never panics, whatever the text.
+/// `[key]` creates or opens a key and its values follow; `[-key]` deletes a key and its subtree;
+/// `"name"=-` deletes a value. Keys must be below `HKEY_LOCAL_MACHINE\Cluster`. Names and sizes are
+/// checked here, so that the message can name the line. Never panics, whatever the text.
 pub fn import(text: &str) -> Result<Batch, RegTextError> {
     if text.len() > limits::MAX_REG_TEXT_BYTES {
-        return Err(RegTextError { line: 1, kind: RegTextErrorKind::TextTooLarge { bytes: text.len() } });
+        return Err(RegTextError {
+            line: 1,
+            kind: RegTextErrorKind::TextTooLarge { bytes: text.len() },
+        });
     }
     let mut reader = Reader { rest: text.strip_prefix('\u{FEFF}').unwrap_or(text), line: 1 };
     reader.read_header()?;
@@ -74,7 +77,8 @@ impl<'a> Reader<'a> {
             return Err(self.error(RegTextErrorKind::UnclosedKey));
         };
         let inside = &line[1..end];
-        let (inside, deletes) = inside.strip_prefix('-').map_or((inside, false), |path| (path, true));
+        let (inside, deletes) =
+            inside.strip_prefix('-').map_or((inside, false), |path| (path, true));
         let Some(path) = strip_root(inside) else {
             return Err(self.error(RegTextErrorKind::KeyOutsideCluster));
         };
@@ -135,13 +139,15 @@ impl<'a> Reader<'a> {
         if self.consume("hex(") {
             let digits = self.hex_digits();
             let kind = u32::from_str_radix(digits, 16).ok().filter(|_| self.consume("):"));
-            let kind = kind.map(ValueType).ok_or_else(|| self.error(RegTextErrorKind::BadTypeNumber))?;
+            let kind =
+                kind.map(ValueType).ok_or_else(|| self.error(RegTextErrorKind::BadTypeNumber))?;
             return Ok(Value { kind, data: self.read_bytes()? });
         }
         Err(self.error(RegTextErrorKind::UnknownDataForm))
     }
 
-    /// Text in quotes. A text may run over several lines, as the registry editor writes line ends inside a string.
+    /// Text in quotes. A text may run over several lines, as the registry editor writes line ends
+    /// inside a string.
     fn read_quoted(&mut self) -> Result<String, RegTextError> {
         let start = self.line;
         let unclosed = || RegTextError { line: start, kind: RegTextErrorKind::UnclosedQuotes };
@@ -260,7 +266,11 @@ fn strip_root(key: &str) -> Option<&str> {
         if !wolfden_api::names::same(start, root) {
             return None;
         }
-        if rest.is_empty() { Some(rest) } else { rest.strip_prefix('\\').filter(|path| !path.is_empty()) }
+        if rest.is_empty() {
+            Some(rest)
+        } else {
+            rest.strip_prefix('\\').filter(|path| !path.is_empty())
+        }
     })
 }
 

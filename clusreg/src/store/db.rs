@@ -1,13 +1,19 @@
-//! Named trees of keys and bytes on sled 0.34.7, with the care that it needs (docs/internals/witness.md, "sled facts").
+//! Named trees of keys and bytes on sled 0.34.7, with the care that it needs
+//! (docs/internals/witness.md, "sled facts").
 //!
-//! - All trees share one sled tree, told apart by a prefix: one batch is then atomic over all of them.
-//! - A long record is kept in chunks. sled would put a large page into a file of its own, which it never syncs.
+//! - All trees share one sled tree, told apart by a prefix: one batch is then atomic over all of
+//!   them.
+//! - A long record is kept in chunks. sled would put a large page into a file of its own, which it
+//!   never syncs.
 //! - sled's `flush` does not sync; [`Db::commit`] does, through its own handle to sled's file.
-//! - sled may panic on damaged files. Every call into it goes through one wrapper that turns this into an error.
-//! - An empty store and one that lost everything look alike to sled. A marker file tells them apart.
-//! - After damage sled may silently revert to an earlier state. Writes are counted in the store, and the flushed count
-//!   is recorded in a small side file; a store that is behind that count is damaged. The file is written after the sync
-//!   and not synced itself: it may lag after a power loss, but is never ahead.
+//! - sled may panic on damaged files. Every call into it goes through one wrapper that turns this
+//!   into an error.
+//! - An empty store and one that lost everything look alike to sled. A marker file tells them
+//!   apart.
+//! - After damage sled may silently revert to an earlier state. Writes are counted in the store,
+//!   and the flushed count is recorded in a small side file; a store that is behind that count is
+//!   damaged. The file is written after the sync and not synced itself: it may lag after a power
+//!   loss, but is never ahead.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -17,20 +23,24 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use super::{CACHE_BYTES, MAX_RECORD_BYTES, MAX_RECORD_KEY_BYTES, MAX_TREE_NAME_BYTES, StoreError, checksum};
+use super::{
+    CACHE_BYTES, MAX_RECORD_BYTES, MAX_RECORD_KEY_BYTES, MAX_TREE_NAME_BYTES, StoreError, checksum,
+};
 
-/// Longest piece of a record that is kept in one piece, in bytes. sled keeps up to 17 pieces in a page, and puts a
-/// page beyond 128 KiB into a file of its own.
+/// Longest piece of a record that is kept in one piece, in bytes. sled keeps up to 17 pieces in a
+/// page, and puts a page beyond 128 KiB into a file of its own.
 const CHUNK_BYTES: usize = 3 << 10;
 
 /// How long closing a store waits for sled to let go of its file.
 const CLOSE_WAIT_MS: u64 = 2_000;
-/// Each round frees up to about 500 of sled's objects; the largest registry leaves fewer than half a million.
+/// Each round frees up to about 500 of sled's objects; the largest registry leaves fewer than half
+/// a million.
 const GARBAGE_COLLECTION_ROUNDS: usize = 1_000;
 
 /// The file of sled that holds the records.
 const SLED_FILE: &str = "db";
-/// The file in which sled keeps its settings. It never syncs it, and takes a damaged one for a damaged store.
+/// The file in which sled keeps its settings. It never syncs it, and takes a damaged one for a
+/// damaged store.
 const SLED_SETTINGS: &str = "conf";
 /// The folder in which sled puts pages that are too large for its file.
 const SLED_PAGES: &str = "blobs";
@@ -42,13 +52,15 @@ const FORMAT: &str = "wolfden store 1\n";
 /// Holds the number of writes that were flushed, and a checksum.
 const FLUSH_COUNT_FILE: &str = "store.flushed";
 
-/// First byte of a sled key: the head of a record, a chunk of one, the marker, or the number of writes.
+/// First byte of a sled key: the head of a record, a chunk of one, the marker, or the number of
+/// writes.
 const HEAD: u8 = 0;
 const CHUNK: u8 = 1;
 const MARKER_KEY: [u8; 1] = [2];
 const COUNT_KEY: [u8; 1] = [3];
 
-/// First byte of a head: the record follows, or its length and checksum do and the record is in chunks.
+/// First byte of a head: the record follows, or its length and checksum do and the record is in
+/// chunks.
 const INLINE: u8 = 0;
 const CHUNKED: u8 = 1;
 
@@ -68,7 +80,11 @@ pub struct TreeOp {
 
 impl TreeOp {
     /// Writes a record.
-    pub fn put(tree: impl Into<String>, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) -> TreeOp {
+    pub fn put(
+        tree: impl Into<String>,
+        key: impl Into<Vec<u8>>,
+        value: impl Into<Vec<u8>>,
+    ) -> TreeOp {
         TreeOp { tree: tree.into(), key: key.into(), value: Some(value.into()) }
     }
 
@@ -78,7 +94,8 @@ impl TreeOp {
     }
 }
 
-/// An open store. Clones are handles to the same store, which is closed when the last one is dropped.
+/// An open store. Clones are handles to the same store, which is closed when the last one is
+/// dropped.
 #[derive(Clone)]
 pub struct Db {
     inner: Arc<Inner>,
@@ -112,14 +129,21 @@ impl std::fmt::Debug for Db {
 impl Db {
     /// Opens the store in the folder `path`, which is created when it is missing.
     ///
-    /// Only one process can have a store open. A damaged store is an error, never a panic; see [`StoreError`].
+    /// Only one process can have a store open. A damaged store is an error, never a panic; see
+    /// [`StoreError`].
     pub fn open(path: impl AsRef<Path>) -> Result<Db, StoreError> {
         let folder = path.as_ref().to_owned();
         let is_set_up = check_marker(&folder)?;
-        let config = sled::Config::new().path(&folder).cache_capacity(CACHE_BYTES).flush_every_ms(None);
-        let sled = catch_sled_errors(&folder, || config.open()).map_err(|error| map_lock_error(&folder, error))?;
+        let config =
+            sled::Config::new().path(&folder).cache_capacity(CACHE_BYTES).flush_every_ms(None);
+        let sled = catch_sled_errors(&folder, || config.open())
+            .map_err(|error| map_lock_error(&folder, error))?;
         let file = folder.join(SLED_FILE);
-        let file = File::options().read(true).write(true).open(&file).map_err(io_error("opening", &file))?;
+        let file = File::options()
+            .read(true)
+            .write(true)
+            .open(&file)
+            .map_err(io_error("opening", &file))?;
         let progress = Mutex::new(Progress { writes: 0, flush_count_file: None, failure: None });
         let db = Db { inner: Arc::new(Inner { folder, sled: Some(sled), file, progress }) };
         if is_set_up {
@@ -130,8 +154,8 @@ impl Db {
         Ok(db)
     }
 
-    /// Writes `ops` atomically, across any trees; the last write to a record wins. Blocks until they are durable, even
-    /// across a power failure.
+    /// Writes `ops` atomically, across any trees; the last write to a record wins. Blocks until
+    /// they are durable, even across a power failure.
     ///
     /// If the disk fails, its state is unknown, so the store rejects writes until it is reopened.
     pub fn commit(&self, ops: &[TreeOp]) -> Result<(), StoreError> {
@@ -163,7 +187,8 @@ impl Db {
     /// All records of a tree in the order of their keys; none for a tree that was never written.
     pub fn scan(&self, tree: &str) -> Result<Vec<Record>, StoreError> {
         let prefix = head_key(tree, &[]);
-        let heads = self.with_sled(|sled| sled.scan_prefix(&prefix).collect::<sled::Result<Vec<_>>>())?;
+        let heads =
+            self.with_sled(|sled| sled.scan_prefix(&prefix).collect::<sled::Result<Vec<_>>>())?;
         let record = |(key, head): (sled::IVec, sled::IVec)| {
             let key = key[prefix.len()..].to_vec();
             let value = self.read_record(tree, &key, &head)?;
@@ -177,7 +202,8 @@ impl Db {
         StoreError::Damaged { folder: self.inner.folder.clone(), reason: reason.into() }
     }
 
-    /// First use of a new store. A crash during the setup leaves no marker file, so the next start repeats the setup.
+    /// First use of a new store. A crash during the setup leaves no marker file, so the next start
+    /// repeats the setup.
     fn set_up(&self) -> Result<(), StoreError> {
         let folder = &self.inner.folder;
         let marked = self.with_sled(|sled| sled.contains_key(MARKER_KEY))?;
@@ -188,7 +214,9 @@ impl Db {
         self.lock_progress()?.writes = self.count_writes()?.unwrap_or(0);
         self.flush_to_disk()?;
         let settings = folder.join(SLED_SETTINGS);
-        File::open(&settings).and_then(|file| file.sync_all()).map_err(io_error("syncing", &settings))?;
+        File::open(&settings)
+            .and_then(|file| file.sync_all())
+            .map_err(io_error("syncing", &settings))?;
         sync_folder(&folder.join(SLED_PAGES))?;
         let count_path = folder.join(FLUSH_COUNT_FILE);
         replace_file(&count_path, &encode_flush_count(0))?;
@@ -211,7 +239,9 @@ impl Db {
         }
         let writes = self.count_writes()?.unwrap_or(0);
         if writes < flushed {
-            return Err(self.damaged(format!("{flushed} writes were flushed and only {writes} are there")));
+            return Err(
+                self.damaged(format!("{flushed} writes were flushed and only {writes} are there"))
+            );
         }
         let mut progress = self.lock_progress()?;
         progress.writes = writes;
@@ -222,24 +252,31 @@ impl Db {
     /// Number of writes that the store contains; none in a new one.
     fn count_writes(&self) -> Result<Option<u64>, StoreError> {
         let Some(count) = self.with_sled(|sled| sled.get(COUNT_KEY))? else { return Ok(None) };
-        let count = <[u8; 8]>::try_from(&*count).map_err(|_| self.damaged("its number of writes is unreadable"))?;
+        let count = <[u8; 8]>::try_from(&*count)
+            .map_err(|_| self.damaged("its number of writes is unreadable"))?;
         Ok(Some(u64::from_be_bytes(count)))
     }
 
     /// Records that all writes so far were flushed.
     fn write_flush_count(&self, progress: &Progress) -> Result<(), StoreError> {
         let Some(mut file) = progress.flush_count_file.as_ref() else { return Ok(()) };
-        let written = file.rewind().and_then(|()| file.write_all(&encode_flush_count(progress.writes)));
+        let written =
+            file.rewind().and_then(|()| file.write_all(&encode_flush_count(progress.writes)));
         written.map_err(io_error("writing", &self.inner.folder.join(FLUSH_COUNT_FILE)))
     }
 
-    fn write_batch(&self, ops: &BTreeMap<(&String, &Vec<u8>), Option<&[u8]>>, count: u64) -> Result<(), StoreError> {
+    fn write_batch(
+        &self,
+        ops: &BTreeMap<(&String, &Vec<u8>), Option<&[u8]>>,
+        count: u64,
+    ) -> Result<(), StoreError> {
         let mut batch = sled::Batch::default();
         batch.insert(&COUNT_KEY, &count.to_be_bytes());
         for ((tree, key), value) in ops {
             let old = self.with_sled(|sled| sled.get(head_key(tree, key)))?;
-            let old_chunks =
-                old.and_then(|head| parse_chunked_head(&head)).map_or(0, |(length, _)| length.div_ceil(CHUNK_BYTES));
+            let old_chunks = old
+                .and_then(|head| parse_chunked_head(&head))
+                .map_or(0, |(length, _)| length.div_ceil(CHUNK_BYTES));
             let mut new_chunks = 0;
             match value {
                 None => batch.remove(head_key(tree, key)),
@@ -247,7 +284,11 @@ impl Db {
                     batch.insert(head_key(tree, key), [&[INLINE], *value].concat());
                 }
                 Some(value) => {
-                    let head = [&[CHUNKED][..], &(value.len() as u64).to_be_bytes(), &checksum([*value]).to_be_bytes()];
+                    let head = [
+                        &[CHUNKED][..],
+                        &(value.len() as u64).to_be_bytes(),
+                        &checksum([*value]).to_be_bytes(),
+                    ];
                     batch.insert(head_key(tree, key), head.concat());
                     for chunk in value.chunks(CHUNK_BYTES) {
                         batch.insert(chunk_key(tree, key, new_chunks), chunk);
@@ -265,7 +306,8 @@ impl Db {
     fn flush_to_disk(&self) -> Result<(), StoreError> {
         self.with_sled(|sled| sled.flush())?;
         let folder = &self.inner.folder;
-        // Only an index over thousands of very long keys can make a page so large that it becomes a file.
+        // Only an index over thousands of very long keys can make a page so large that it becomes a
+        // file.
         let pages = folder.join(SLED_PAGES);
         for page in std::fs::read_dir(&pages).map_err(io_error("reading", &pages))? {
             let page = page.map_err(io_error("reading", &pages))?.path();
@@ -283,8 +325,8 @@ impl Db {
         if let Some((INLINE, value)) = head.split_first().map(|(kind, value)| (*kind, value)) {
             return Ok(value.to_vec());
         }
-        let (length, expected_checksum) =
-            parse_chunked_head(head).ok_or_else(|| self.damaged("the head of a record is unreadable"))?;
+        let (length, expected_checksum) = parse_chunked_head(head)
+            .ok_or_else(|| self.damaged("the head of a record is unreadable"))?;
         let mut value = Vec::new();
         for index in 0..length.div_ceil(CHUNK_BYTES) {
             match self.with_sled(|sled| sled.get(chunk_key(tree, key, index)))? {
@@ -302,11 +344,17 @@ impl Db {
         let progress = self.inner.progress.lock().unwrap_or_else(PoisonError::into_inner);
         match &progress.failure {
             None => Ok(progress),
-            Some(reason) => Err(StoreError::Stopped { folder: self.inner.folder.clone(), reason: reason.clone() }),
+            Some(reason) => Err(StoreError::Stopped {
+                folder: self.inner.folder.clone(),
+                reason: reason.clone(),
+            }),
         }
     }
 
-    fn with_sled<T>(&self, call: impl FnOnce(&sled::Db) -> sled::Result<T>) -> Result<T, StoreError> {
+    fn with_sled<T>(
+        &self,
+        call: impl FnOnce(&sled::Db) -> sled::Result<T>,
+    ) -> Result<T, StoreError> {
         let inner = &self.inner;
         let sled = inner.sled.as_ref().ok_or_else(|| self.damaged("it is closed"))?;
         catch_sled_errors(&inner.folder, || call(sled))
@@ -318,8 +366,9 @@ impl Drop for Inner {
         let sled = self.sled.take();
         // Closing a damaged store may fail once more; whatever was flushed is safe all the same.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(sled)));
-        // Background work of sled may hold its file, and with it the lock, a moment longer. Wait until the lock is
-        // free, so that the store can be reopened at once. Our own lock is released with our handle.
+        // Background work of sled may hold its file, and with it the lock, a moment longer. Wait
+        // until the lock is free, so that the store can be reopened at once. Our own lock is
+        // released with our handle.
         for _ in 0..CLOSE_WAIT_MS {
             if self.file.try_lock().is_ok() {
                 break;
@@ -334,7 +383,10 @@ impl Drop for Inner {
 }
 
 /// Wraps every call into sled, converting its errors and panics to [`StoreError`].
-fn catch_sled_errors<T>(folder: &Path, call: impl FnOnce() -> sled::Result<T>) -> Result<T, StoreError> {
+fn catch_sled_errors<T>(
+    folder: &Path,
+    call: impl FnOnce() -> sled::Result<T>,
+) -> Result<T, StoreError> {
     let damaged = |reason: String| StoreError::Damaged { folder: folder.to_owned(), reason };
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(Ok(result)) => Ok(result),
@@ -344,7 +396,8 @@ fn catch_sled_errors<T>(folder: &Path, call: impl FnOnce() -> sled::Result<T>) -
         Ok(Err(error)) => Err(damaged(error.to_string())),
         Err(panic) => {
             let text = panic.downcast_ref::<String>().map(String::as_str);
-            let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no reason given");
+            let text =
+                text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no reason given");
             Err(damaged(format!("reading it was aborted: {text}")))
         }
     }
@@ -390,11 +443,21 @@ fn open_flush_count(path: &Path) -> Result<File, StoreError> {
     File::options().write(true).open(path).map_err(io_error("opening", path))
 }
 
-fn check_size(item: &'static str, bytes: usize, min: usize, limit: usize) -> Result<(), StoreError> {
-    if (min..=limit).contains(&bytes) { Ok(()) } else { Err(StoreError::BadSize { item, bytes, limit }) }
+fn check_size(
+    item: &'static str,
+    bytes: usize,
+    min: usize,
+    limit: usize,
+) -> Result<(), StoreError> {
+    if (min..=limit).contains(&bytes) {
+        Ok(())
+    } else {
+        Err(StoreError::BadSize { item, bytes, limit })
+    }
 }
 
-/// The key under which sled has the head of a record. Heads of one tree are in the order of their keys.
+/// The key under which sled has the head of a record. Heads of one tree are in the order of their
+/// keys.
 fn head_key(tree: &str, key: &[u8]) -> Vec<u8> {
     [&[HEAD], tree.as_bytes(), &[0], key].concat()
 }

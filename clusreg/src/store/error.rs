@@ -7,7 +7,8 @@ use std::path::PathBuf;
 #[non_exhaustive]
 pub enum StoreError {
     /// Another process has the store open.
-    #[error("the store in {folder} is in use by another process; stop that one first, or use another folder", folder = .folder.display())]
+    #[error("the store in {folder} is in use by another process; stop that one first, or use \
+        another folder", folder = .folder.display())]
     InUse { folder: PathBuf },
     /// The data on disk is corrupt.
     #[error("the store in {folder} is damaged ({reason})", folder = .folder.display())]
@@ -18,8 +19,8 @@ pub enum StoreError {
     },
     /// The store was written by another version.
     #[error(
-        "the store in {folder} has the format \"{found}\" and this program knows \"{supported}\"; start the version that wrote \
-         it",
+        "the store in {folder} has the format \"{found}\" and this program knows \"{supported}\"; \
+         start the version that wrote it",
         folder = .folder.display()
     )]
     OtherFormat {
@@ -29,7 +30,8 @@ pub enum StoreError {
         supported: String,
     },
     /// The operating system refused something.
-    #[error("{operation} {path} failed: {reason}; check that the path is right, that it may be written and that the disk has room", path = .path.display())]
+    #[error("{operation} {path} failed: {reason}; check that the path is right, that it may be \
+        written and that the disk has room", path = .path.display())]
     Io {
         /// The file or folder.
         path: PathBuf,
@@ -38,8 +40,10 @@ pub enum StoreError {
         /// The operating system's error.
         reason: String,
     },
-    /// An earlier write or flush failed, so the on-disk state is unknown. The store rejects writes until reopened.
-    #[error("the store in {folder} stopped after a failure ({reason}); remove the cause and start the node again", folder = .folder.display())]
+    /// An earlier write or flush failed, so the on-disk state is unknown. The store rejects writes
+    /// until reopened.
+    #[error("the store in {folder} stopped after a failure ({reason}); remove the cause and start \
+        the node again", folder = .folder.display())]
     Stopped {
         folder: PathBuf,
         /// The failure that stopped it.

@@ -1,10 +1,11 @@
 //! A hive in a store: one record per registry key, and one with a digest of them all.
 //!
-//! The store keeps a structurally shared copy of the hive as last written (see [`Hive::diff`]) and writes only the keys
-//! that differ, however many batches were applied since. The digest, written with the records, holds their count and
-//! the sum of their checksums. If records are lost or corrupted, the digest no longer matches and opening fails, rather
-//! than running a cluster on half a configuration. The digest cannot detect a rollback to an earlier consistent state;
-//! a caller that stores an index with the hive (see [`HiveStore::commit`]) can.
+//! The store keeps a structurally shared copy of the hive as last written (see [`Hive::diff`]) and
+//! writes only the keys that differ, however many batches were applied since. The digest, written
+//! with the records, holds their count and the sum of their checksums. If records are lost or
+//! corrupted, the digest no longer matches and opening fails, rather than running a cluster on half
+//! a configuration. The digest cannot detect a rollback to an earlier consistent state; a caller
+//! that stores an index with the hive (see [`HiveStore::commit`]) can.
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::names;
@@ -19,7 +20,8 @@ use crate::name;
 /// The tree of the store that holds the hive. Other trees are free for the owner of the store.
 pub const HIVE_TREE: &str = "hive";
 
-/// First byte of the records of keys; the folded path follows, so that a key comes before its subkeys.
+/// First byte of the records of keys; the folded path follows, so that a key comes before its
+/// subkeys.
 const KEY_RECORD: u8 = b'k';
 /// The key of the digest record.
 const DIGEST_RECORD: &[u8] = b"s";
@@ -59,7 +61,8 @@ impl HiveStore {
     ///
     /// Anything that is not exactly what was written is [`StoreError::Damaged`].
     pub fn open(db: Db) -> Result<(HiveStore, Hive), StoreError> {
-        let (mut hive, mut computed, mut stored) = (Hive::new(), RecordDigest::default(), RecordDigest::default());
+        let (mut hive, mut computed, mut stored) =
+            (Hive::new(), RecordDigest::default(), RecordDigest::default());
         let mut times = Vec::new();
         for (key, record) in db.scan(HIVE_TREE)? {
             if key == DIGEST_RECORD {
@@ -89,10 +92,11 @@ impl HiveStore {
         &self.db
     }
 
-    /// Writes the changes since the last write, and the caller's records in the same atomic write. Those must not be in
-    /// [`HIVE_TREE`]. Durable on return, even across a power failure.
+    /// Writes the changes since the last write, and the caller's records in the same atomic write.
+    /// Those must not be in [`HIVE_TREE`]. Durable on return, even across a power failure.
     ///
-    /// After an error the hive on the disk is the old one or the new one, and the store must be opened again.
+    /// After an error the hive on the disk is the old one or the new one, and the store must be
+    /// opened again.
     pub fn commit(&mut self, hive: &Hive, extra_ops: &[TreeOp]) -> Result<(), StoreError> {
         let (mut ops, digest) = self.pending_operations(hive);
         ops.extend_from_slice(extra_ops);
@@ -155,15 +159,20 @@ fn record_key(path: &str) -> Vec<u8> {
 /// The record of a key. A root that was never touched has none, as in a new store.
 fn encode_key(hive: &Hive, path: &str) -> Option<Vec<u8>> {
     let key = hive.key(path)?;
-    let out = KeyOut { name: key.name(), last_write: key.last_write(), values: key.values().collect() };
+    let out =
+        KeyOut { name: key.name(), last_write: key.last_write(), values: key.values().collect() };
     if path.is_empty() && out.values.is_empty() && out.last_write == FileTime::default() {
         return None;
     }
     // postcard refuses only sequences that do not know their length, and a Vec does.
-    Some(postcard::to_stdvec(&out).expect("names, numbers and bytes can always be written to memory"))
+    Some(
+        postcard::to_stdvec(&out)
+            .expect("names, numbers and bytes can always be written to memory"),
+    )
 }
 
-/// Puts a stored key into the hive and returns its path and time; `None` for a record that is no key.
+/// Puts a stored key into the hive and returns its path and time; `None` for a record that is no
+/// key.
 fn restore_record(hive: &mut Hive, key: &[u8], record: &[u8]) -> Option<(String, FileTime)> {
     let folded = std::str::from_utf8(key.strip_prefix(&[KEY_RECORD])?).ok()?;
     let KeyIn { name, last_write, values } = postcard::from_bytes(record).ok()?;
@@ -191,13 +200,16 @@ mod tests {
     #[test]
     fn only_what_changed_is_written() {
         let folder = tempfile::tempdir().expect("temp dir");
-        let (mut store, mut hive) = Db::open(folder.path()).and_then(HiveStore::open).expect("opens");
+        let (mut store, mut hive) =
+            Db::open(folder.path()).and_then(HiveStore::open).expect("opens");
         let batch = Batch::at("").create_key("Groups\\G1").create_key("Groups\\G2");
         hive.apply(&batch, FileTime(3)).expect("valid input");
         store.commit(&hive, &[]).expect("commits");
         assert_eq!(store.pending_operations(&hive).0, []);
-        hive.apply(&Batch::at("Groups\\G1").set_value("Name", Value::sz("new")), FileTime(4)).expect("valid input");
-        let written: Vec<_> = store.pending_operations(&hive).0.into_iter().map(|op| op.key).collect();
+        hive.apply(&Batch::at("Groups\\G1").set_value("Name", Value::sz("new")), FileTime(4))
+            .expect("valid input");
+        let written: Vec<_> =
+            store.pending_operations(&hive).0.into_iter().map(|op| op.key).collect();
         assert_eq!(written, [&b"kGROUPS\\G1"[..], b"s"]);
     }
 }

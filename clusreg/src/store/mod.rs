@@ -1,8 +1,8 @@
 //! The durable store: records on disk, including the hive. The only module that uses sled.
 //!
-//! [`Db`] holds named trees of keys and bytes. A write of several records, across trees, is crash-atomic. Once
-//! [`Db::commit`] returns, it also survives a power loss. [`HiveStore`] keeps a hive in such a store, writes only
-//! changed keys, and detects partial loss.
+//! [`Db`] holds named trees of keys and bytes. A write of several records, across trees, is
+//! crash-atomic. Once [`Db::commit`] returns, it also survives a power loss. [`HiveStore`] keeps a
+//! hive in such a store, writes only changed keys, and detects partial loss.
 //!
 //! A damaged store is reported with its folder and a remedy; no disk content causes a panic.
 
@@ -14,8 +14,8 @@ pub use db::{Db, Record, TreeOp};
 pub use error::StoreError;
 pub use hive_store::{HIVE_TREE, HiveStore};
 
-/// Memory that a store uses for its cache, in bytes. Small, because a hive is in memory already and three nodes with
-/// their monitors share a laptop.
+/// Memory that a store uses for its cache, in bytes. Small, because a hive is in memory already and
+/// three nodes with their monitors share a laptop.
 pub const CACHE_BYTES: u64 = 2 << 20;
 
 /// Longest name of a tree, in bytes.
@@ -31,5 +31,8 @@ pub const MAX_RECORD_BYTES: usize = crate::limits::MAX_BATCH_BYTES + (16 << 20);
 fn checksum<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> u64 {
     const OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
     const PRIME: u64 = 0x0000_0100_0000_01b3;
-    parts.into_iter().flatten().fold(OFFSET, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(PRIME))
+    parts
+        .into_iter()
+        .flatten()
+        .fold(OFFSET, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(PRIME))
 }

@@ -1,6 +1,7 @@
 //! The message and the exit code of a failed command.
 //!
-//! Commands return [`anyhow::Error`]. Its exit code is 1 unless it is a [`CliError`] or a [`rest::Error`].
+//! Commands return [`anyhow::Error`]. Its exit code is 1 unless it is a [`CliError`] or a
+//! [`rest::Error`].
 
 use std::io;
 use std::path::Path;
@@ -49,13 +50,19 @@ pub(crate) fn invalid_usage(refusal: wolfden_api::Refusal) -> anyhow::Error {
     usage_error(refusal.message)
 }
 
-/// Refuses an output file that is also an input, under whatever name, because writing it would destroy the input.
-pub(super) fn refuse_overwriting_input(input: &Path, outputs: &[&Option<std::path::PathBuf>]) -> anyhow::Result<()> {
+/// Refuses an output file that is also an input, under whatever name, because writing it would
+/// destroy the input.
+pub(super) fn refuse_overwriting_input(
+    input: &Path,
+    outputs: &[&Option<std::path::PathBuf>],
+) -> anyhow::Result<()> {
     use std::os::unix::fs::MetadataExt;
-    let identity =
-        |path: &Path| path.metadata().ok().filter(|file| file.is_file()).map(|file| (file.dev(), file.ino()));
+    let identity = |path: &Path| {
+        path.metadata().ok().filter(|file| file.is_file()).map(|file| (file.dev(), file.ino()))
+    };
     let Some(input_identity) = identity(input) else { return Ok(()) };
-    match outputs.iter().copied().flatten().find(|output| identity(output) == Some(input_identity)) {
+    match outputs.iter().copied().flatten().find(|output| identity(output) == Some(input_identity))
+    {
         Some(output) => Err(usage_error(format!(
             "{} is an input of this command. Choose another file for the output.",
             output.display()
@@ -110,13 +117,15 @@ fn request_exit_code(error: &rest::Error) -> u8 {
         rest::Error::Refused(refusal) => win32_exit_code(refusal.code),
         rest::Error::OutcomeUnknown { .. } | rest::Error::Interrupted { .. } => EXIT_UNKNOWN,
         rest::Error::TokenWithoutAuthority => win32_exit_code(win32::ERROR_ACCESS_DENIED),
-        rest::Error::NameNotUsableInUrl(_) | rest::Error::InvalidAddress { .. } | rest::Error::Setup(_) => EXIT_USAGE,
+        rest::Error::NameNotUsableInUrl(_)
+        | rest::Error::InvalidAddress { .. }
+        | rest::Error::Setup(_) => EXIT_USAGE,
         rest::Error::NoResponse(_) | rest::Error::UnexpectedResponse { .. } => EXIT_OTHER,
     }
 }
 
-/// The Win32 code if it fits into the 8 bits of an exit code and is not reserved; otherwise 1. cluster.exe exits with
-/// the code itself.
+/// The Win32 code if it fits into the 8 bits of an exit code and is not reserved; otherwise 1.
+/// cluster.exe exits with the code itself.
 fn win32_exit_code(code: u32) -> u8 {
     u8::try_from(code).ok().filter(|code| ![0, EXIT_UNKNOWN].contains(code)).unwrap_or(EXIT_OTHER)
 }
@@ -133,6 +142,9 @@ mod tests {
 
         let failed: Result<(), _> = Err(QuotesItsCause(io::Error::other("disk full")));
         let error = failed.with_path(Path::new("a.toml")).expect_err("it failed");
-        assert_eq!((error_text(&error).as_str(), exit_code(&error)), ("a.toml: cannot load: disk full", 1));
+        assert_eq!(
+            (error_text(&error).as_str(), exit_code(&error)),
+            ("a.toml: cannot load: disk full", 1)
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! Examples for the help page of every command.
 //!
-//! An example is an ordinary command line. Its first words select its help page, and it also appears on the parent
-//! commands' pages. Most come from the cmdlet table.
+//! An example is an ordinary command line. Its first words select its help page, and it also
+//! appears on the parent commands' pages. Most come from the cmdlet table.
 
 use std::ffi::OsString;
 
@@ -132,8 +132,10 @@ const EXTRA_EXAMPLES: &[&str] = &[
     "study availability cluster.toml --node-failures 90d/4h --site-failures 1825d/8h --runs 120",
     "study heartbeats cluster.toml --dropouts-per-day 10 --dropout-length 3s --max-outage 45s",
     "study \"kill n1\" --vary SameSubnetThreshold=5,10,20",
-    "study stretch.scenario --vary CrossSiteThreshold=10,20,40 --runs 200 --csv runs.csv --html study.html",
-    "study stretch.scenario --vary \"loss A B=0..30%:5\" --runs 2000 --shard 3/16 --csv shard-3.csv",
+    "study stretch.scenario --vary CrossSiteThreshold=10,20,40 --runs 200 --csv runs.csv --html \
+     study.html",
+    "study stretch.scenario --vary \"loss A B=0..30%:5\" --runs 2000 --shard 3/16 --csv \
+     shard-3.csv",
     "study merge shard-1.csv shard-2.csv --html study.html",
     "pwsh",
     "pwsh --node n1 ./Patch-Node.ps1",
@@ -142,8 +144,8 @@ const EXTRA_EXAMPLES: &[&str] = &[
     "manual man",
 ];
 
-/// For the examples of the common verbs: the noun, an object name, a new name for it, and its object number in control
-/// codes.
+/// For the examples of the common verbs: the noun, an object name, a new name for it, and its
+/// object number in control codes.
 const NOUNS: &[(&str, &str, &str, u8)] = &[
     ("node", "n1", "", 0x04),
     ("group", "Web", "Shop", 0x03),
@@ -166,7 +168,9 @@ pub(super) fn grammar() -> Command {
     let top_level = TOP_LEVEL_EXAMPLES.iter().map(|line| (*line).to_owned()).collect();
     let grammar = with_examples(super::help_sections::with_sections(grammar), &[], &lines);
     let after_help = format!("{}\n\n{}", format_examples(top_level), super::args::AFTER_HELP);
-    super::help_options::hide_unused_options(super::help_glossary::with_definitions(grammar.after_help(after_help)))
+    super::help_options::hide_unused_options(super::help_glossary::with_definitions(
+        grammar.after_help(after_help),
+    ))
 }
 
 /// Adds the examples if clap's error is a help page; returns other errors unchanged.
@@ -190,7 +194,10 @@ fn all_examples() -> Vec<String> {
             format!("{noun} properties {object} \"Description=by hand\""),
             format!("{noun} params {object}"),
             format!("{noun} control {object} 0x{number:02x}000059"),
-            format!("{noun} rename {object} {}", if new_name.is_empty() { "NAME" } else { new_name }),
+            format!(
+                "{noun} rename {object} {}",
+                if new_name.is_empty() { "NAME" } else { new_name }
+            ),
         ]
     });
     listed.chain(common_verbs).collect()
@@ -208,7 +215,11 @@ fn command_path(grammar: &Command, line: &str) -> Vec<String> {
     path
 }
 
-fn with_examples(mut command: Command, path: &[String], lines: &[(Vec<String>, String)]) -> Command {
+fn with_examples(
+    mut command: Command,
+    path: &[String],
+    lines: &[(Vec<String>, String)],
+) -> Command {
     let names: Vec<String> = command.get_subcommands().map(|c| c.get_name().to_owned()).collect();
     for name in names {
         let path = [path, std::slice::from_ref(&name)].concat();
@@ -217,8 +228,11 @@ fn with_examples(mut command: Command, path: &[String], lines: &[(Vec<String>, S
     // A noun's page shows one example of each verb.
     let mut covered_paths: Vec<&[String]> = Vec::new();
     let mut chosen = Vec::new();
-    for (example_path, line) in lines.iter().filter(|(example_path, _)| example_path.starts_with(path)) {
-        let is_new = example_path.len() == path.len() || !covered_paths.contains(&example_path.as_slice());
+    for (example_path, line) in
+        lines.iter().filter(|(example_path, _)| example_path.starts_with(path))
+    {
+        let is_new =
+            example_path.len() == path.len() || !covered_paths.contains(&example_path.as_slice());
         if is_new && chosen.len() < MAX_EXAMPLES && !chosen.contains(line) {
             covered_paths.push(example_path);
             chosen.push(line.clone());
@@ -235,7 +249,8 @@ fn format_examples(lines: Vec<String>) -> String {
 /// Parses a command line, without the program name, as a user would type it.
 #[cfg(test)]
 pub(super) fn parse_line(line: &str) -> anyhow::Result<Cluster> {
-    let args = crate::interface_coverage_tests::split_args(line).into_iter().map(OsString::from).collect();
+    let args =
+        crate::interface_coverage_tests::split_args(line).into_iter().map(OsString::from).collect();
     let args = crate::to_current_syntax(args)?;
     let line = std::iter::once("cluster".into()).chain(args);
     Ok(<Cluster as clap::Parser>::try_parse_from(line)?)
@@ -247,7 +262,9 @@ mod tests {
 
     #[test]
     fn every_help_page_has_valid_examples() {
-        for line in all_examples().iter().map(String::as_str).chain(TOP_LEVEL_EXAMPLES.iter().copied()) {
+        for line in
+            all_examples().iter().map(String::as_str).chain(TOP_LEVEL_EXAMPLES.iter().copied())
+        {
             parse_line(line).unwrap_or_else(|error| panic!("cluster {line}: {error}"));
         }
         let grammar = grammar();
@@ -258,13 +275,16 @@ mod tests {
             let subcommands = command.get_subcommands().filter(|c| !c.is_hide_set());
             pages.extend(subcommands.map(|c| (format!("{name} {}", c.get_name()), c)));
         }
-        let help = grammar.find_subcommand("group").and_then(|c| c.find_subcommand("move")?.get_after_help());
+        let help = grammar
+            .find_subcommand("group")
+            .and_then(|c| c.find_subcommand("move")?.get_after_help());
         assert_eq!(
             help.map(ToString::to_string).as_deref(),
             Some("Examples:\n  cluster group move Web n3\n  cluster group move Volume1 n2")
         );
         let line = ["cluster", "group", "move", "--help"].map(OsString::from);
-        let help_error = <Cluster as clap::Parser>::try_parse_from(&line).expect_err("clap returns help as an error");
+        let help_error = <Cluster as clap::Parser>::try_parse_from(&line)
+            .expect_err("clap returns help as an error");
         assert!(
             add_examples_to_help(help_error, &line).to_string().contains("Examples:"),
             "the printed help has examples"

@@ -1,10 +1,12 @@
-//! Explains Wolfden's own words on each help page that uses them, as `docs/concepts/glossary.md` defines them.
+//! Explains Wolfden's own words on each help page that uses them, as `docs/concepts/glossary.md`
+//! defines them.
 
 use clap::Command;
 
 const GLOSSARY: &str = include_str!("../../../docs/concepts/glossary.md");
 
-/// Entries of the glossary, each with its forms. The other entries are not used in help, or in their everyday sense.
+/// Entries of the glossary, each with its forms. The other entries are not used in help, or in
+/// their everyday sense.
 const TERMS: &[(&str, &[&str])] = &[
     ("counterexample", &["counterexample"]),
     ("fenced", &["fence", "fenced"]),
@@ -19,14 +21,16 @@ const TERMS: &[(&str, &[&str])] = &[
 
 /// Adds the definitions to the page of this command and to those below it, above their examples.
 pub(super) fn with_definitions(mut command: Command) -> Command {
-    let names: Vec<String> = command.get_subcommands().map(|verb| verb.get_name().to_owned()).collect();
+    let names: Vec<String> =
+        command.get_subcommands().map(|verb| verb.get_name().to_owned()).collect();
     for name in names {
         command = command.mut_subcommand(name, with_definitions);
     }
     let text = page_text(&command).to_lowercase();
     let words: Vec<&str> = text.split(|character: char| !character.is_alphabetic()).collect();
     let used = TERMS.iter().filter(|(_, forms)| forms.iter().any(|form| words.contains(form)));
-    let lines: String = used.filter_map(|(term, _)| Some(format!("  {term}: {}\n", definition(term)?))).collect();
+    let lines: String =
+        used.filter_map(|(term, _)| Some(format!("  {term}: {}\n", definition(term)?))).collect();
     if lines.is_empty() {
         return command;
     }
@@ -47,7 +51,9 @@ fn page_text(command: &Command) -> String {
 
 /// Without the link that may end it.
 fn definition(term: &str) -> Option<&'static str> {
-    let row = GLOSSARY.lines().find_map(|line| line.strip_prefix("| ")?.strip_prefix(term)?.strip_prefix(" | "))?;
+    let row = GLOSSARY
+        .lines()
+        .find_map(|line| line.strip_prefix("| ")?.strip_prefix(term)?.strip_prefix(" | "))?;
     Some(row.split(" (see [").next()?.trim_end_matches([' ', '|', '.']))
 }
 
@@ -66,9 +72,15 @@ mod tests {
     fn page_explains_the_words_that_it_uses_and_no_others() {
         let grammar = crate::help_examples::grammar();
         let explained = |path: &[&str]| -> Vec<&str> {
-            let command = path.iter().fold(&grammar, |command, name| command.find_subcommand(name).expect("a command"));
+            let command = path
+                .iter()
+                .fold(&grammar, |command, name| command.find_subcommand(name).expect("a command"));
             let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-            TERMS.iter().map(|(term, _)| *term).filter(|term| text.contains(&format!("\n  {term}: "))).collect()
+            TERMS
+                .iter()
+                .map(|(term, _)| *term)
+                .filter(|term| text.contains(&format!("\n  {term}: ")))
+                .collect()
         };
         assert_eq!(explained(&[]), ["incident", "lab", "scenario", "seed", "storm"]);
         assert!(

@@ -1,10 +1,12 @@
 //! Hides each global option on the help pages of the commands that do not use it.
 //!
-//! The options stay global for parsing, so that an alias such as `cluster --cluster LAB` works with every command.
+//! The options stay global for parsing, so that an alias such as `cluster --cluster LAB` works with
+//! every command.
 
 use clap::{Arg, Command};
 
-/// Commands that do not connect to a cluster. In all these lists, a command includes its subcommands.
+/// Commands that do not connect to a cluster. In all these lists, a command includes its
+/// subcommands.
 const OFFLINE: &[&str] = &[
     "demo",
     "up",
@@ -59,7 +61,8 @@ const WAITING: &[&str] = &[
 ];
 /// Verbs that only read, even below a command in [`WAITING`].
 const READING_VERBS: &[&str] = &["list", "show", "client"];
-/// The last words of the commands that display the cluster's state, which may be stale without `--consistent`.
+/// The last words of the commands that display the cluster's state, which may be stale without
+/// `--consistent`.
 const STATE_QUERIES: &[&str] = &[
     "status",
     "names",
@@ -78,12 +81,16 @@ const STATE_QUERIES: &[&str] = &[
 const DISPLAY_ORDER: usize = 900;
 
 pub(super) fn hide_unused_options(grammar: Command) -> Command {
-    let options: Vec<Arg> =
-        grammar.get_arguments().filter(|option| option.is_global_set() && !option.is_hide_set()).cloned().collect();
+    let options: Vec<Arg> = grammar
+        .get_arguments()
+        .filter(|option| option.is_global_set() && !option.is_hide_set())
+        .cloned()
+        .collect();
     grammar.mut_subcommands(|command| with_options(command, &[], &options))
 }
 
-/// Gives a command its own copy of each global option, which clap then uses instead of the inherited one.
+/// Gives a command its own copy of each global option, which clap then uses instead of the
+/// inherited one.
 fn with_options(command: Command, parent: &[&str], options: &[Arg]) -> Command {
     let name = command.get_name().to_owned();
     let path = [parent, &[&name]].concat();
@@ -95,8 +102,9 @@ fn with_options(command: Command, parent: &[&str], options: &[Arg]) -> Command {
 }
 
 fn is_used_by(option: &str, path: &[&str]) -> bool {
-    let is_in =
-        |commands: &[&str]| commands.iter().any(|command| path.starts_with(&command.split(' ').collect::<Vec<_>>()));
+    let is_in = |commands: &[&str]| {
+        commands.iter().any(|command| path.starts_with(&command.split(' ').collect::<Vec<_>>()))
+    };
     let ends_in = |verbs: &[&str]| path.last().is_some_and(|verb| verbs.contains(verb));
     match option {
         "json" => !is_in(WITHOUT_JSON),
@@ -112,7 +120,9 @@ mod tests {
 
     fn listed_options(command: &str) -> Vec<&'static str> {
         let line = format!("cluster {command} -h");
-        let help = crate::help_examples::grammar().try_get_matches_from(line.split(' ')).expect_err("help is an error");
+        let help = crate::help_examples::grammar()
+            .try_get_matches_from(line.split(' '))
+            .expect_err("help is an error");
         assert_eq!(help.kind(), clap::error::ErrorKind::DisplayHelp, "{help}");
         let page = help.to_string();
         ["--cluster", "--consistent", "--json", "--wait"]

@@ -11,14 +11,35 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Monitor and diagnose", &["status", "events", "log", "names", "validate", "what-if"]),
     (
         "Manage cluster objects",
-        &["group", "resource", "node", "quorum", "disk", "network", "interface", "group-set", "affinity-rule"],
+        &[
+            "group",
+            "resource",
+            "node",
+            "quorum",
+            "disk",
+            "network",
+            "interface",
+            "group-set",
+            "affinity-rule",
+        ],
     ),
     ("Develop resource types", &["restype", "dll", "arbitration"]),
     ("Simulate a cluster", &["scenario", "study", "sim"]),
-    ("Configure the cluster", &["properties", "params", "rename", "control", "registry", "export", "apply", "import"]),
+    (
+        "Configure the cluster",
+        &["properties", "params", "rename", "control", "registry", "export", "apply", "import"],
+    ),
     (
         "Operate the cluster",
-        &["start", "stop", "token", "rotate-secret", "witness", "update-functional-level", "repair"],
+        &[
+            "start",
+            "stop",
+            "token",
+            "rotate-secret",
+            "witness",
+            "update-functional-level",
+            "repair",
+        ],
     ),
     ("Integrate with your shell", &["pwsh", "completions", "manual"]),
 ];
@@ -27,12 +48,13 @@ const SECTIONS: &[(&str, &[&str])] = &[
 const LAB_HINTS: &[(&[&str], &str)] = &[
     (
         &["pause", "suspend", "hang"],
-        "use `cluster lab freeze NODE` to suspend a node's processes, or `cluster node pause NODE` to stop it from \
-         accepting groups",
+        "use `cluster lab freeze NODE` to suspend a node's processes, or `cluster node pause NODE` \
+         to stop it from accepting groups",
     ),
     (
         &["continue", "resume", "unfreeze"],
-        "use `cluster lab thaw NODE` for a frozen node, or `cluster node resume NODE` for a paused node",
+        "use `cluster lab thaw NODE` for a frozen node, or `cluster node resume NODE` for a paused \
+         node",
     ),
 ];
 
@@ -41,8 +63,10 @@ pub(super) fn with_sections(grammar: Command) -> Command {
     let section = |(heading, names): &(&str, &[&str])| {
         let commands = names.iter().filter_map(|name| grammar.find_subcommand(name)).enumerate();
         let commands = commands.map(|(order, command)| command.clone().display_order(order));
-        let mut list =
-            Command::new("cluster").disable_help_subcommand(true).subcommands(commands).help_template("{subcommands}");
+        let mut list = Command::new("cluster")
+            .disable_help_subcommand(true)
+            .subcommands(commands)
+            .help_template("{subcommands}");
         format!("{heading}:\n{}\n\n", list.render_help().to_string().trim_end())
     };
     let sections: String = SECTIONS.iter().map(section).collect();
@@ -70,14 +94,21 @@ pub(super) fn overview() -> String {
         "pwsh",
     ];
     let grammar = crate::args::Cluster::command();
-    let mut lines =
-        vec!["Wolfden emulates a Windows failover cluster.\n\nUsage: cluster <COMMAND>\n\nCommon commands:".to_owned()];
+    let mut lines = vec![
+        "Wolfden emulates a Windows failover cluster.\n\nUsage: cluster <COMMAND>\n\n\
+         Common commands:"
+            .to_owned(),
+    ];
     for name in COMMON {
-        let about = grammar.find_subcommand(name).and_then(Command::get_about).expect("the command exists");
+        let about =
+            grammar.find_subcommand(name).and_then(Command::get_about).expect("the command exists");
         lines.push(format!("  {name:<10} {about}"));
     }
     lines.push("\nTo get started, run `cluster demo --open`.".to_owned());
-    lines.push("Run `cluster help` to list all commands, or `cluster help COMMAND` for details.\n".to_owned());
+    lines.push(
+        "Run `cluster help` to list all commands, or `cluster help COMMAND` for details.\n"
+            .to_owned(),
+    );
     lines.join("\n")
 }
 
@@ -117,7 +148,8 @@ mod tests {
     fn help_page(line: &str) -> String {
         let arguments = crate::to_current_syntax(words(line)).expect("the line is understood");
         let line = std::iter::once("cluster".into()).chain(arguments);
-        let error = grammar().try_get_matches_from(line).expect_err("clap returns help as an error");
+        let error =
+            grammar().try_get_matches_from(line).expect_err("clap returns help as an error");
         assert_eq!(error.kind(), clap::error::ErrorKind::DisplayHelp, "{error}");
         error.to_string()
     }
@@ -125,16 +157,25 @@ mod tests {
     #[test]
     fn every_command_is_in_one_section_and_demo_comes_first() {
         let grammar = grammar();
-        let mut visible: Vec<&str> =
-            grammar.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name).collect();
-        let mut listed: Vec<&str> = SECTIONS.iter().flat_map(|(_, names)| names.iter().copied()).collect();
+        let mut visible: Vec<&str> = grammar
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set())
+            .map(Command::get_name)
+            .collect();
+        let mut listed: Vec<&str> =
+            SECTIONS.iter().flat_map(|(_, names)| names.iter().copied()).collect();
         let page = help_page("--help");
         let offsets: Vec<usize> = listed
             .iter()
-            .map(|name| page.find(&format!("\n  {name} ")).unwrap_or_else(|| panic!("{name}: {page}")))
+            .map(|name| {
+                page.find(&format!("\n  {name} ")).unwrap_or_else(|| panic!("{name}: {page}"))
+            })
             .collect();
         assert!(offsets.is_sorted() && listed[0] == "demo", "{page}");
-        assert!(SECTIONS.iter().all(|(heading, _)| page.contains(heading)) && page.contains("--json"), "{page}");
+        assert!(
+            SECTIONS.iter().all(|(heading, _)| page.contains(heading)) && page.contains("--json"),
+            "{page}"
+        );
         visible.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, visible);
@@ -155,22 +196,32 @@ mod tests {
     fn help_command_prints_the_page_of_what_follows() {
         assert_eq!(help_page("help"), help_page("--help"));
         for command in ["group", "group move", "log", "lab freeze"] {
-            assert!(help_page(&format!("help {command}")).contains(&format!("Usage: cluster {command} ")), "{command}");
+            assert!(
+                help_page(&format!("help {command}"))
+                    .contains(&format!("Usage: cluster {command} ")),
+                "{command}"
+            );
         }
     }
 
     #[test]
     fn other_words_for_freeze_and_thaw_get_a_hint() {
         assert!(hint(&words("lab pause n1")).is_some_and(|hint| hint.contains("lab freeze")));
-        assert!(hint(&words("--json lab continue n1")).is_some_and(|hint| hint.contains("lab thaw")));
+        assert!(
+            hint(&words("--json lab continue n1")).is_some_and(|hint| hint.contains("lab thaw"))
+        );
         assert_eq!(hint(&words("node pause")), None);
     }
 
     #[test]
     fn guessed_commands_lead_to_the_right_ones() {
-        assert_eq!(hint(&words("node kill n1")).as_deref(), Some("did you mean `cluster lab kill`?"));
+        assert_eq!(
+            hint(&words("node kill n1")).as_deref(),
+            Some("did you mean `cluster lab kill`?")
+        );
         assert!(hint(&words("why Web")).is_some_and(|hint| hint.contains("events --why")));
-        let error = crate::to_current_syntax(words("node kill n2")).expect_err("there is no such verb");
+        let error =
+            crate::to_current_syntax(words("node kill n2")).expect_err("there is no such verb");
         assert!(error.to_string().contains("`cluster lab kill n2`"), "{error}");
     }
 }

@@ -1,5 +1,6 @@
-//! Checks `docs/internals/interfaces.md`: every operation and query has a row, and each interface supports what the row says.
-//! That a REST route submits the operation of its row is checked in the server (`rest/tests/documented_operations.rs`).
+//! Checks `docs/internals/interfaces.md`: every operation and query has a row, and each interface
+//! supports what the row says. That a REST route submits the operation of its row is checked in the
+//! server (`rest/tests/documented_operations.rs`).
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -21,8 +22,12 @@ fn read_repo_file(path: &str) -> String {
 
 /// The rows of the table below a heading, without their header.
 fn table_rows<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
-    let (_, rest) = page.split_once(heading).unwrap_or_else(|| panic!("there is no heading {heading}"));
-    let table = rest.lines().skip_while(|line| !line.starts_with('|')).take_while(|line| line.starts_with('|'));
+    let (_, rest) =
+        page.split_once(heading).unwrap_or_else(|| panic!("there is no heading {heading}"));
+    let table = rest
+        .lines()
+        .skip_while(|line| !line.starts_with('|'))
+        .take_while(|line| line.starts_with('|'));
     table.skip(2).map(|line| line.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
@@ -59,7 +64,8 @@ pub(super) fn split_args(line: &str) -> Vec<String> {
 #[test]
 fn every_operation_and_query_is_documented_for_every_interface() {
     let page = read_repo_file("docs/internals/interfaces.md");
-    let api: serde_json::Value = serde_json::from_str(&read_repo_file("web-ui/openapi.json")).expect("JSON");
+    let api: serde_json::Value =
+        serde_json::from_str(&read_repo_file("web-ui/openapi.json")).expect("JSON");
     let functions = read_repo_file("docs/reference/api-coverage.md");
     for (heading, name, variants) in [
         ("## Operations", "Operation", variant_names::<Operation>()),
@@ -74,7 +80,10 @@ fn every_operation_and_query_is_documented_for_every_interface() {
             };
             let is_footnote = |cell: &str| {
                 let is_marker = cell.starts_with('(') && cell.ends_with(')');
-                assert!(!is_marker || page.contains(&format!("\n- {cell} ")), "{variant}: {cell} is not explained");
+                assert!(
+                    !is_marker || page.contains(&format!("\n- {cell} ")),
+                    "{variant}: {cell} is not explained"
+                );
                 is_marker
             };
             if !is_footnote(rest) {
@@ -87,13 +96,18 @@ fn every_operation_and_query_is_documented_for_every_interface() {
                 assert!(Cluster::try_parse_from(line).is_ok(), "{variant}: cluster {current}");
             }
             if !is_footnote(legacy_line) {
-                let translated = cluster_exe_syntax::translate(&split_args(legacy_line), subcommand_names)
-                    .expect("cluster.exe syntax");
-                let line = std::iter::once("cluster".to_owned()).chain(translated.expect("a supported option").args);
+                let translated =
+                    cluster_exe_syntax::translate(&split_args(legacy_line), subcommand_names)
+                        .expect("cluster.exe syntax");
+                let line = std::iter::once("cluster".to_owned())
+                    .chain(translated.expect("a supported option").args);
                 assert!(Cluster::try_parse_from(line).is_ok(), "{variant}: cluster {legacy_line}");
             }
             if !is_footnote(function) {
-                assert!(functions.contains(&format!("| {function} | works |")), "{variant}: {function} does not work");
+                assert!(
+                    functions.contains(&format!("| {function} | works |")),
+                    "{variant}: {function} does not work"
+                );
             }
             // The dashboard's own tests check that the buttons exist.
             is_footnote(button);
@@ -117,10 +131,21 @@ fn scenarios_read_every_documented_operation_as_the_shell_does() {
             let words = split_args(&line);
             let shell = Cluster::try_parse_from(&words).expect("the shell accepts it");
             let shared = CommandLine::parse(&words[1..]).expect("the scenario has accepted it");
-            assert_eq!((shell.command, shell.common.wait), (shared.command.into(), shared.wait), "{line}");
+            assert_eq!(
+                (shell.command, shell.common.wait),
+                (shared.command.into(), shared.wait),
+                "{line}"
+            );
         }
     }
-    let expected = ["AddCheckpoint", "CreateType", "DeleteCheckpoint", "DeleteRegistryValue", "Import", "Registry"];
+    let expected = [
+        "AddCheckpoint",
+        "CreateType",
+        "DeleteCheckpoint",
+        "DeleteRegistryValue",
+        "Import",
+        "Registry",
+    ];
     assert_eq!(refused, expected.into());
 }
 
@@ -129,15 +154,24 @@ fn every_command_is_shared_or_refused_with_a_reason() {
     let shared = admin_command::grammar();
     for noun in Cluster::command().get_subcommands().filter(|noun| !noun.is_hide_set()) {
         for name in noun.get_all_aliases().chain([noun.get_name()]) {
-            let mut lines: Vec<Vec<String>> =
-                noun.get_subcommands().map(|verb| vec![name.into(), verb.get_name().into()]).collect();
+            let mut lines: Vec<Vec<String>> = noun
+                .get_subcommands()
+                .map(|verb| vec![name.into(), verb.get_name().into()])
+                .collect();
             if lines.is_empty() {
                 lines.push(vec![name.into()]);
             }
             for words in lines {
-                let is_shared = words.iter().try_fold(&shared, |command, word| command.find_subcommand(word)).is_some();
-                let has_reason = matches!(CommandLine::parse(&words), Err(CommandError::ShellOnly { .. }));
-                assert!(is_shared || has_reason, "add {words:?} to the shared verbs or to SHELL_ONLY");
+                let is_shared = words
+                    .iter()
+                    .try_fold(&shared, |command, word| command.find_subcommand(word))
+                    .is_some();
+                let has_reason =
+                    matches!(CommandLine::parse(&words), Err(CommandError::ShellOnly { .. }));
+                assert!(
+                    is_shared || has_reason,
+                    "add {words:?} to the shared verbs or to SHELL_ONLY"
+                );
             }
         }
     }
@@ -149,12 +183,17 @@ fn dashboard_lists_the_shared_commands() {
     let mut grammar = admin_command::grammar();
     grammar.build();
     let names = |command: &clap::Command| -> Vec<String> {
-        [command.get_name()].into_iter().chain(command.get_all_aliases()).map(str::to_owned).collect()
+        [command.get_name()]
+            .into_iter()
+            .chain(command.get_all_aliases())
+            .map(str::to_owned)
+            .collect()
     };
 
     let mut entries = Vec::new();
     for noun in grammar.get_subcommands() {
-        let verbs = noun.get_subcommands().map(Some).chain((!noun.has_subcommands()).then_some(None));
+        let verbs =
+            noun.get_subcommands().map(Some).chain((!noun.has_subcommands()).then_some(None));
         for verb in verbs {
             let usage = verb
                 .unwrap_or(noun)

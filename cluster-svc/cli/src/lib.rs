@@ -1,9 +1,10 @@
 //! The `cluster` command.
 //!
-//! It is a client of the REST API with no clustering logic: it reads the command line (the current syntax in `args`,
-//! that of cluster.exe in `cluster_exe_syntax`), asks the cluster that it finds, and prints tables as the FailoverClusters cmdlets
-//! do, or the JSON response. Some of its commands are not requests: `demo` and `up` run a lab, `scenario` and `sim` run
-//! the simulator, and the hidden ones are the processes that a lab is made of.
+//! It is a client of the REST API with no clustering logic: it reads the command line (the current
+//! syntax in `args`, that of cluster.exe in `cluster_exe_syntax`), asks the cluster that it finds,
+//! and prints tables as the FailoverClusters cmdlets do, or the JSON response. Some of its commands
+//! are not requests: `demo` and `up` run a lab, `scenario` and `sim` run the simulator, and the
+//! hidden ones are the processes that a lab is made of.
 #![forbid(unsafe_code)]
 
 mod arbitration;
@@ -44,13 +45,16 @@ use self::error::{CliError, EXIT_USAGE, PathContext, error_text, exit_code, outp
 use self::session::Session;
 
 /// Internal subcommands that run the processes of a lab. They are not listed in the help.
-const INTERNAL_COMMANDS: &[&str] = &["service", "monitor", "wine", "guard", "watchdog", "sample-ledger", "sample-web"];
+const INTERNAL_COMMANDS: &[&str] =
+    &["service", "monitor", "wine", "guard", "watchdog", "sample-ledger", "sample-web"];
 
 /// Runs the command line `arguments`, without the program's name.
 #[must_use]
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    if let Some(name) = arguments.first().and_then(|w| w.to_str()).filter(|w| INTERNAL_COMMANDS.contains(w)) {
+    if let Some(name) =
+        arguments.first().and_then(|w| w.to_str()).filter(|w| INTERNAL_COMMANDS.contains(w))
+    {
         return run_internal_command(name, &arguments);
     }
     if arguments.is_empty() {
@@ -68,7 +72,8 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             return ExitCode::from(EXIT_USAGE);
         }
     };
-    let argv: Vec<OsString> = std::iter::once(OsString::from("cluster")).chain(translated_args).collect();
+    let argv: Vec<OsString> =
+        std::iter::once(OsString::from("cluster")).chain(translated_args).collect();
     let cluster = match Cluster::try_parse_from(&argv) {
         Ok(cluster) => cluster,
         Err(error) if error.kind() == clap::error::ErrorKind::DisplayHelp => {
@@ -89,7 +94,8 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     run(cluster)
 }
 
-/// Translates the arguments into the current syntax if they are in that of cluster.exe or use cmdlet switches.
+/// Translates the arguments into the current syntax if they are in that of cluster.exe or use
+/// cmdlet switches.
 fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
     let arguments = help_sections::expand_help_command(arguments);
     // What follows belongs to PowerShell.
@@ -97,7 +103,8 @@ fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
         return Ok(arguments);
     }
     // Arguments that are not valid Unicode cannot be cluster.exe syntax.
-    let texts: Option<Vec<String>> = arguments.iter().map(|a| a.to_str().map(str::to_owned)).collect();
+    let texts: Option<Vec<String>> =
+        arguments.iter().map(|a| a.to_str().map(str::to_owned)).collect();
     match texts.and_then(|texts| cluster_exe_syntax::translate(&texts, subcommand_names)) {
         Some(translated) => {
             let translated = translated?;
@@ -108,7 +115,8 @@ fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
     }
 }
 
-/// The verbs of `noun`, or all nouns for "". Used to distinguish the current syntax from that of cluster.exe.
+/// The verbs of `noun`, or all nouns for "". Used to distinguish the current syntax from that of
+/// cluster.exe.
 fn subcommand_names(noun: &str) -> Vec<String> {
     static GRAMMAR: OnceLock<clap::Command> = OnceLock::new();
     let command = GRAMMAR.get_or_init(Cluster::command);
@@ -119,7 +127,9 @@ fn subcommand_names(noun: &str) -> Vec<String> {
             .map(str::to_owned)
             .collect();
     }
-    let names = |c: &clap::Command| c.get_all_aliases().chain([c.get_name()]).map(str::to_owned).collect::<Vec<_>>();
+    let names = |c: &clap::Command| {
+        c.get_all_aliases().chain([c.get_name()]).map(str::to_owned).collect::<Vec<_>>()
+    };
     let noun = command.get_subcommands().find(|c| names(c).iter().any(|n| n == noun));
     noun.into_iter().flat_map(clap::Command::get_subcommands).flat_map(names).collect()
 }
@@ -151,40 +161,68 @@ fn run(cluster: Cluster) -> ExitCode {
     match command {
         Command::Completions { shell } => {
             let script = commands::completions::script(shell);
-            finish(std::io::stdout().write_all(script.as_bytes()).map_err(output_closed), common.json)
+            finish(
+                std::io::stdout().write_all(script.as_bytes()).map_err(output_closed),
+                common.json,
+            )
         }
-        Command::Pwsh(options) => finish(commands::pwsh::run(&options, common.endpoint.as_deref()), common.json),
+        Command::Pwsh(options) => {
+            finish(commands::pwsh::run(&options, common.endpoint.as_deref()), common.json)
+        }
         Command::Manual { dir } => {
             let written = clap_mangen::generate_to(help_examples::grammar(), &dir);
             finish(written.with_path(&dir), common.json)
         }
         Command::Restype(args::Restype::New(options)) => finish_with_code(
-            commands::resource_types::new_project::run(&options, common.json, &mut std::io::stdout().lock()),
+            commands::resource_types::new_project::run(
+                &options,
+                common.json,
+                &mut std::io::stdout().lock(),
+            ),
             common.json,
         ),
         Command::Restype(args::Restype::Link { project, copy }) => finish(
-            commands::resource_types::new_project::link(&project, copy, common.json, &mut std::io::stdout().lock()),
+            commands::resource_types::new_project::link(
+                &project,
+                copy,
+                common.json,
+                &mut std::io::stdout().lock(),
+            ),
             common.json,
         ),
-        Command::Node(args::Node::Run(options)) => finish(commands::node_run_and_join::run(&options), common.json),
-        Command::Node(args::Node::Join(options)) => finish(commands::node_run_and_join::join(&options), common.json),
+        Command::Node(args::Node::Run(options)) => {
+            finish(commands::node_run_and_join::run(&options), common.json)
+        }
+        Command::Node(args::Node::Join(options)) => {
+            finish(commands::node_run_and_join::join(&options), common.json)
+        }
         Command::Node(args::Node::Token(options)) => finish(
-            commands::node_run_and_join::token(&options, common.json, &mut std::io::stdout().lock()),
+            commands::node_run_and_join::token(
+                &options,
+                common.json,
+                &mut std::io::stdout().lock(),
+            ),
             common.json,
         ),
         Command::Node(args::Node::Backup(options)) => finish(
-            commands::node_run_and_join::back_up(&options, common.json, &mut std::io::stdout().lock()),
+            commands::node_run_and_join::back_up(
+                &options,
+                common.json,
+                &mut std::io::stdout().lock(),
+            ),
             common.json,
         ),
         Command::Node(args::Node::Restore(options)) => {
             finish(commands::node_run_and_join::restore(&options), common.json)
         }
-        Command::Dll(args::Dll::Build(options)) => {
-            finish(dll::build::run(&options, common.json, &mut std::io::stdout().lock()), common.json)
-        }
-        Command::Dll(args::Dll::Inspect(options)) => {
-            finish_with_code(dll::inspect::run(&options, common.json, &mut std::io::stdout().lock()), common.json)
-        }
+        Command::Dll(args::Dll::Build(options)) => finish(
+            dll::build::run(&options, common.json, &mut std::io::stdout().lock()),
+            common.json,
+        ),
+        Command::Dll(args::Dll::Inspect(options)) => finish_with_code(
+            dll::inspect::run(&options, common.json, &mut std::io::stdout().lock()),
+            common.json,
+        ),
         Command::Dll(args::Dll::Test(options)) => {
             let mut out = |text: &str| output::write_text(&mut std::io::stdout(), text);
             let mut err = |text: &str| output::write_text(&mut std::io::stderr(), text);
@@ -196,36 +234,54 @@ fn run(cluster: Cluster) -> ExitCode {
             let text = cluster_exe_syntax::help(noun.as_deref().unwrap_or_default());
             finish(std::io::stdout().write_all(text.as_bytes()).map_err(output_closed), common.json)
         }
-        Command::Repair(options) => {
-            finish_with_code(commands::repair::run(&options, common.json, &mut std::io::stdout().lock()), common.json)
-        }
+        Command::Repair(options) => finish_with_code(
+            commands::repair::run(&options, common.json, &mut std::io::stdout().lock()),
+            common.json,
+        ),
         Command::Registry(args::Registry::Export { path, output, dir: Some(dir) }) => {
             let (mut out, mut err) = (std::io::stdout().lock(), std::io::stderr());
-            finish(commands::registry::export_from_dir(&dir, &path, output.as_deref(), &mut out, &mut err), common.json)
+            finish(
+                commands::registry::export_from_dir(
+                    &dir,
+                    &path,
+                    output.as_deref(),
+                    &mut out,
+                    &mut err,
+                ),
+                common.json,
+            )
         }
         Command::Witness(args::Witness::Serve { dir, listen }) => {
             finish(commands::quorum::cloud_witness::serve(&dir, listen, common.json), common.json)
         }
-        Command::Demo(demo) => {
-            lab_lifecycle::demo(demo, common.json).unwrap_or_else(|error| finish(Err(error), common.json))
-        }
-        Command::Up(up) => lab_lifecycle::up(up, common.json).unwrap_or_else(|error| finish(Err(error), common.json)),
+        Command::Demo(demo) => lab_lifecycle::demo(demo, common.json)
+            .unwrap_or_else(|error| finish(Err(error), common.json)),
+        Command::Up(up) => lab_lifecycle::up(up, common.json)
+            .unwrap_or_else(|error| finish(Err(error), common.json)),
         Command::Lab(args::Lab::List) => {
             finish(lab_lifecycle::list(common.json, &mut std::io::stdout().lock()), common.json)
         }
-        Command::Arbitration(args::Arbitration::Test(options)) => {
-            finish_with_code(arbitration::run(&options, common.json, &mut std::io::stdout().lock()), common.json)
-        }
-        Command::Scenario(verb) => {
-            finish_with_code(scenario::run(&verb, common.json, &mut std::io::stdout().lock()), common.json)
-        }
+        Command::Arbitration(args::Arbitration::Test(options)) => finish_with_code(
+            arbitration::run(&options, common.json, &mut std::io::stdout().lock()),
+            common.json,
+        ),
+        Command::Scenario(verb) => finish_with_code(
+            scenario::run(&verb, common.json, &mut std::io::stdout().lock()),
+            common.json,
+        ),
         Command::Sim(options) => {
             let (mut out, mut err) = (std::io::stdout().lock(), std::io::stderr());
             finish_with_code(sim::run(&options, common.json, &mut out, &mut err), common.json)
         }
-        Command::Import(options) if options.output.is_some() || options.history.is_some() || options.html.is_some() => {
+        Command::Import(options)
+            if options.output.is_some() || options.history.is_some() || options.html.is_some() =>
+        {
             finish_with_code(
-                commands::configuration::import_to_file(&options, common.json, &mut std::io::stdout().lock()),
+                commands::configuration::import_to_file(
+                    &options,
+                    common.json,
+                    &mut std::io::stdout().lock(),
+                ),
                 common.json,
             )
         }
@@ -235,9 +291,10 @@ fn run(cluster: Cluster) -> ExitCode {
         Command::WhatIf(options) => {
             finish(commands::what_if::run(&common, &options, &mut std::io::stdout()), common.json)
         }
-        Command::Study(options) => {
-            finish_with_code(study::run(&common, &options, &mut std::io::stdout().lock()), common.json)
-        }
+        Command::Study(options) => finish_with_code(
+            study::run(&common, &options, &mut std::io::stdout().lock()),
+            common.json,
+        ),
         command => finish(block_on(send_to_cluster(&common, command)), common.json),
     }
 }
@@ -252,7 +309,8 @@ fn query_cluster<T>(common: &Common, query: impl AsyncFnOnce(&Session) -> Result
     block_on(with_session(common, query))
 }
 
-/// Runs a command that talks to a cluster. On a machine of one, starting its services needs no REST API.
+/// Runs a command that talks to a cluster. On a machine of one, starting its services needs no REST
+/// API.
 async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
     if let Command::Down { .. } = &command {
         lab_lifecycle::ensure_unambiguous_lab(common)?;
@@ -270,12 +328,18 @@ async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
     with_session(common, async |session| execute(session, command).await).await
 }
 
-async fn with_session<T>(common: &Common, task: impl AsyncFnOnce(&Session) -> Result<T>) -> Result<T> {
+async fn with_session<T>(
+    common: &Common,
+    task: impl AsyncFnOnce(&Session) -> Result<T>,
+) -> Result<T> {
     let Ok(Some(node)) = LocalNode::find(common, &args::Folder::default()) else {
-        return task(&Session::new(common, Box::new(std::io::stdout()))?.on_standard_output()).await;
+        return task(&Session::new(common, Box::new(std::io::stdout()))?.on_standard_output())
+            .await;
     };
     match task(&node.session(common)?.on_standard_output()).await {
-        Err(error) if error::is_no_response(&error) => Err(anyhow::Error::msg(node.not_running_text())),
+        Err(error) if error::is_no_response(&error) => {
+            Err(anyhow::Error::msg(node.not_running_text()))
+        }
         result => result,
     }
 }
@@ -283,7 +347,8 @@ async fn with_session<T>(common: &Common, task: impl AsyncFnOnce(&Session) -> Re
 async fn execute(session: &Session, command: Command) -> Result<()> {
     if session.is_legacy
         && !session.json
-        && let Some(text) = cluster_exe_syntax::output_format::render_query(session, &command).await?
+        && let Some(text) =
+            cluster_exe_syntax::output_format::render_query(session, &command).await?
     {
         return session.print_text(&text);
     }
@@ -299,7 +364,9 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         Command::Network(verb) => commands::objects::network(session, verb).await,
         Command::Interface(verb) => commands::objects::interface(session, verb).await,
         Command::Quorum(args::Quorum::Show) => commands::quorum::show(session).await,
-        Command::Quorum(args::Quorum::Set(options)) => commands::quorum::set(session, options).await,
+        Command::Quorum(args::Quorum::Set(options)) => {
+            commands::quorum::set(session, options).await
+        }
         Command::Quorum(args::Quorum::Explain) => commands::quorum::explain(session).await,
         Command::Names => commands::cluster_wide::list_network_names(session).await,
         Command::Properties(options) => {
@@ -312,7 +379,10 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
             commands::objects::control(session, Kind::Cluster, "", &code, input.as_deref()).await
         }
         Command::Rename { new_name } => {
-            let verb = args::CommonVerb::Change(args::ObjectChange::Rename { name: String::new(), new_name });
+            let verb = args::CommonVerb::Change(args::ObjectChange::Rename {
+                name: String::new(),
+                new_name,
+            });
             commands::objects::run_common_verb(session, Kind::Cluster, verb).await
         }
         Command::Registry(verb) => commands::registry::run(session, verb).await,
@@ -327,11 +397,17 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         Command::Dashboard => commands::token::dashboard(session).await,
         Command::Token { curl, verb } => commands::token::run(session, curl, verb).await,
         Command::Stop => commands::lab::stop_cluster(session).await,
-        Command::UpdateFunctionalLevel => commands::cluster_wide::update_functional_level(session).await,
-        Command::RotateSecret { leave_out } => commands::token::rotate_secret(session, leave_out).await,
+        Command::UpdateFunctionalLevel => {
+            commands::cluster_wide::update_functional_level(session).await
+        }
+        Command::RotateSecret { leave_out } => {
+            commands::token::rotate_secret(session, leave_out).await
+        }
         Command::Start(_) => commands::lab::start_cluster(session).await,
         Command::Dll(args::Dll::Findings) => dll::findings::findings(session).await,
-        Command::Dll(args::Dll::Verifier(options)) => dll::findings::verifier(session, &options).await,
+        Command::Dll(args::Dll::Verifier(options)) => {
+            dll::findings::verifier(session, &options).await
+        }
         Command::Dll(args::Dll::Guard(options)) => dll::findings::guard(session, &options).await,
         Command::Dll(args::Dll::Build(_) | args::Dll::Inspect(_) | args::Dll::Test(_)) => Ok(()),
         Command::Complete { words: args_before_cursor } => {
@@ -362,14 +438,17 @@ fn finish_with_code(result: Result<u8>, is_json: bool) -> ExitCode {
     }
 }
 
-/// Prints the error, if any, and returns the exit code. With `--json`, an error of the cluster is printed as JSON.
+/// Prints the error, if any, and returns the exit code. With `--json`, an error of the cluster is
+/// printed as JSON.
 fn finish(result: Result<()>, is_json: bool) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
     if matches!(error.downcast_ref(), Some(CliError::OutputClosed)) {
         return ExitCode::SUCCESS;
     }
     let view = match error.downcast_ref() {
-        Some(rest::Error::Refused(error) | rest::Error::OutcomeUnknown { error, .. }) => Some(error.clone()),
+        Some(rest::Error::Refused(error) | rest::Error::OutcomeUnknown { error, .. }) => {
+            Some(error.clone())
+        }
         Some(rest::Error::Interrupted { error, .. }) => Some(error.to_unknown_outcome()),
         Some(_) | None => None,
     };

@@ -1,4 +1,5 @@
-//! Loads the cluster of `what-if`, `validate` and `study`: the running one, that of a file, or new ones.
+//! Loads the cluster of `what-if`, `validate` and `study`: the running one, that of a file, or new
+//! ones.
 
 use std::path::Path;
 
@@ -18,18 +19,29 @@ use crate::args::{Common, Examined, ModelArg};
 use crate::commands::configuration;
 use crate::error::{PathContext, into_usage_error, usage_error};
 
-/// The clusters that the command line describes. Only `--nodes` and `--model` can describe more than one.
-pub(crate) fn load_all(common: &Common, file: Option<&Path>, options: &Examined) -> Result<Vec<Template>> {
+/// The clusters that the command line describes. Only `--nodes` and `--model` can describe more
+/// than one.
+pub(crate) fn load_all(
+    common: &Common,
+    file: Option<&Path>,
+    options: &Examined,
+) -> Result<Vec<Template>> {
     let profile = Profile { windows: options.windows, timing: options.timing };
     let mut clusters = Vec::new();
     let models = if options.model.is_empty() { ModelArg::value_variants() } else { &options.model };
     for nodes in &options.nodes {
-        clusters.extend(models.iter().map(|model| Template::of_model(*nodes, (*model).into(), profile)));
+        clusters.extend(
+            models.iter().map(|model| Template::of_model(*nodes, (*model).into(), profile)),
+        );
     }
     match file {
-        Some(_) if !clusters.is_empty() => return Err(usage_error("specify either a file or --nodes")),
+        Some(_) if !clusters.is_empty() => {
+            return Err(usage_error("specify either a file or --nodes"));
+        }
         Some(path) => clusters.push(Template::new(read_file(path, profile)?)),
-        None if clusters.is_empty() => clusters.push(Template::new(copy_running_cluster(common, profile)?)),
+        None if clusters.is_empty() => {
+            clusters.push(Template::new(copy_running_cluster(common, profile)?))
+        }
         None => {}
     }
     for cluster in &mut clusters {
@@ -44,9 +56,10 @@ pub(crate) fn load_all(common: &Common, file: Option<&Path>, options: &Examined)
 pub(crate) fn load(common: &Common, file: Option<&Path>, options: &Examined) -> Result<Template> {
     match <[Template; 1]>::try_from(load_all(common, file, options)?) {
         Ok([cluster]) => Ok(cluster),
-        Err(_) => {
-            Err(usage_error("specify a single value each for --nodes and --model, as in --nodes 4 --model node-share"))
-        }
+        Err(_) => Err(usage_error(
+            "specify a single value each for --nodes and --model, as in --nodes 4 --model \
+             node-share",
+        )),
     }
 }
 
@@ -64,25 +77,37 @@ fn read_file(path: &Path, profile: Profile) -> Result<Origin> {
         Some(_) if profile.timing.is_some() => {
             Err(usage_error("a configuration file defines its own timing; omit --timing"))
         }
-        Some(state) => Ok(Origin::Cluster(match load_witness(path.parent().unwrap_or(path), &state) {
-            None => Source::State(Box::new(state)),
-            witness => {
-                let conditions = Conditions { source: ConditionSource::Configuration, ..Conditions::default() };
-                Source::Copy(Box::new(ClusterCopy { state, conditions, witness }))
-            }
-        })),
-        None => Ok(Origin::Scenario { text: crate::scenario::read_scenario(path).with_path(path)?, profile }),
+        Some(state) => {
+            Ok(Origin::Cluster(match load_witness(path.parent().unwrap_or(path), &state) {
+                None => Source::State(Box::new(state)),
+                witness => {
+                    let conditions = Conditions {
+                        source: ConditionSource::Configuration,
+                        ..Conditions::default()
+                    };
+                    Source::Copy(Box::new(ClusterCopy { state, conditions, witness }))
+                }
+            }))
+        }
+        None => Ok(Origin::Scenario {
+            text: crate::scenario::read_scenario(path).with_path(path)?,
+            profile,
+        }),
     }
 }
 
 /// The copy has the faults that are in force, and the measured times of the resources.
 fn copy_running_cluster(common: &Common, profile: Profile) -> Result<Origin> {
     if profile != Profile::default() {
-        return Err(usage_error("--windows and --timing apply to a file or to --nodes, not to the running cluster"));
+        return Err(usage_error(
+            "--windows and --timing apply to a file or to --nodes, not to the running cluster",
+        ));
     }
-    let response = crate::query_cluster(common, async |session| Ok(session.client.simulation_state().await?))?;
-    let mut copy =
-        ClusterCopy::decode(&response.state, response.conditions).map_err(|refusal| anyhow!(refusal.message))?;
+    let response = crate::query_cluster(common, async |session| {
+        Ok(session.client.simulation_state().await?)
+    })?;
+    let mut copy = ClusterCopy::decode(&response.state, response.conditions)
+        .map_err(|refusal| anyhow!(refusal.message))?;
     copy.witness = load_witness(Path::new(""), &copy.state);
     Ok(Origin::Cluster(Source::Copy(Box::new(copy))))
 }
@@ -97,10 +122,12 @@ fn load_witness(folder: &Path, state: &ClusterState) -> Option<Algorithm> {
 
 /// Separates the arguments `[FILE] LINE...`.
 pub(crate) fn split_file(arguments: &[String]) -> (Option<&Path>, Vec<String>) {
-    let is_verb = |word: &str| wolfden_sim::scenario::keywords().any(|keyword| keyword.word == word);
+    let is_verb =
+        |word: &str| wolfden_sim::scenario::keywords().any(|keyword| keyword.word == word);
     // A misspelt file is recognized by its dot or slash.
     let is_file = |first: &str| {
-        Path::new(first).is_file() && !is_verb(first) || first.contains(['.', '/']) && !first.contains(' ')
+        Path::new(first).is_file() && !is_verb(first)
+            || first.contains(['.', '/']) && !first.contains(' ')
     };
     match arguments {
         [first, rest @ ..] if is_file(first) => (Some(Path::new(first)), scenario_lines(rest)),

@@ -1,5 +1,5 @@
-//! docs/reference/parity.md compares Wolfden with the real cluster. It is generated from tables in the code, and this test checks
-//! that it is current: `UPDATE_EXPECT=1` regenerates it.
+//! docs/reference/parity.md compares Wolfden with the real cluster. It is generated from tables in
+//! the code, and this test checks that it is current: `UPDATE_EXPECT=1` regenerates it.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -30,7 +30,10 @@ fn parity_page_is_up_to_date() {
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         return std::fs::write(&path, text).expect("docs can be written");
     }
-    assert!(committed == text, "docs/reference/parity.md is stale: run this test with UPDATE_EXPECT=1, and commit it");
+    assert!(
+        committed == text,
+        "docs/reference/parity.md is stale: run this test with UPDATE_EXPECT=1, and commit it"
+    );
 }
 
 #[test]
@@ -38,35 +41,47 @@ fn views_tell_working_types_from_stand_ins() {
     use wolfden_view::TypeImplementation::{self, BuiltIn, Library, StandIn};
     for info in clusres::TYPES {
         let of = |dll_name: &str| TypeImplementation::of(info.name, dll_name);
-        assert_eq!(of(info.dll_name), if info.simulated.is_some() { StandIn } else { BuiltIn }, "{}", info.name);
+        assert_eq!(
+            of(info.dll_name),
+            if info.simulated.is_some() { StandIn } else { BuiltIn },
+            "{}",
+            info.name
+        );
         assert_eq!(of(clusres::SIMULATED_DLL_NAME), StandIn, "{}", info.name);
         assert_eq!(of("/opt/libown.so"), Library, "{}", info.name);
     }
 }
 
 fn write_resource_types(text: &mut String) {
-    let implemented = clusres::TYPES.iter().filter(|info| info.simulated.is_none()).map(|info| info.name);
+    let implemented =
+        clusres::TYPES.iter().filter(|info| info.simulated.is_none()).map(|info| info.name);
     let implemented: Vec<&str> = implemented.collect();
     let _ = write!(
         text,
-        "\n## Resource types\n{} of {} resource types work: {}. \
-         See [Using the built-in resource types](../guides/built-in-types.md) for examples.\n\n\
-         The other types are simulated. They have the same class, required dependencies and private properties as \
-         on Windows. You can start, stop, fail and move resources of these types, but the resources do not run a \
-         real workload.\n\n\
+        "\n## Resource types\n\
+         {} of {} resource types work: {}. See [Using the built-in resource \
+         types](../guides/built-in-types.md) for examples.\n\n\
+         The other types are simulated. They have the same class, required dependencies and \
+         private properties as on Windows. You can start, stop, fail and move resources of these \
+         types, but the resources do not run a real workload.\n\n\
          | Simulated type | Reason |\n|---|---|\n",
         implemented.len(),
         clusres::TYPES.len(),
         implemented.join(", "),
     );
-    for (name, reason) in clusres::TYPES.iter().filter_map(|info| Some((info.name, info.simulated?))) {
+    for (name, reason) in
+        clusres::TYPES.iter().filter_map(|info| Some((info.name, info.simulated?)))
+    {
         let _ = writeln!(text, "| {name} | {reason} |");
     }
-    text.push_str("\nIf a third-party type's library is unavailable, `simulated.dll` can simulate the type.\n");
+    text.push_str(
+        "\nIf a third-party type's library is unavailable, `simulated.dll` can simulate the type.\n",
+    );
 }
 
 fn write_cmdlets(text: &mut String) {
-    let supported = powershell_cmdlets::TABLE.iter().filter(|cmdlet| !cmdlet.lines.is_empty()).count();
+    let supported =
+        powershell_cmdlets::TABLE.iter().filter(|cmdlet| !cmdlet.lines.is_empty()).count();
     let _ = write!(
         text,
         "\n## Cmdlets\n{supported} of {} cmdlets have an equivalent `cluster` command.\n\n\
@@ -74,19 +89,29 @@ fn write_cmdlets(text: &mut String) {
         powershell_cmdlets::TABLE.len()
     );
     for cmdlet in powershell_cmdlets::TABLE {
-        let lines: Vec<String> = cmdlet.lines.iter().map(|line| format!("`{}`", escape_cell(line))).collect();
-        let _ = writeln!(text, "| {} | {} | {} |", cmdlet.name, lines.join("<br>"), escape_cell(cmdlet.note));
+        let lines: Vec<String> =
+            cmdlet.lines.iter().map(|line| format!("`{}`", escape_cell(line))).collect();
+        let _ = writeln!(
+            text,
+            "| {} | {} | {} |",
+            cmdlet.name,
+            lines.join("<br>"),
+            escape_cell(cmdlet.note)
+        );
     }
 }
 
 fn write_legacy_lines(text: &mut String) {
-    let same =
-        example_lines::LINES.iter().filter(|line| line.compatibility == example_lines::Compatibility::Same).count();
+    let same = example_lines::LINES
+        .iter()
+        .filter(|line| line.compatibility == example_lines::Compatibility::Same)
+        .count();
     let _ = write!(
         text,
-        "\n## cluster.exe commands\n{same} of {} commands behave as documented for Windows. Node, group and resource \
-         listings use the same columns as published cluster.exe output. No published output was available for \
-         comparison with the property, owner and network listings.\n\n\
+        "\n## cluster.exe commands\n\
+         {same} of {} commands behave as documented for Windows. Node, group and resource listings \
+         use the same columns as published cluster.exe output. No published output was available \
+         for comparison with the property, owner and network listings.\n\n\
          | `cluster ...` | Modern equivalent | Differences |\n|---|---|---|\n",
         example_lines::LINES.len()
     );

@@ -1,4 +1,5 @@
-//! The cmdlets of the PowerShell module FailoverClusters (reference 10.2), each with its equivalent here.
+//! The cmdlets of the PowerShell module FailoverClusters (reference 10.2), each with its equivalent
+//! here.
 //!
 //! `docs/reference/parity.md` and the help page examples are generated from this table.
 
@@ -6,7 +7,8 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cmdlet {
     pub name: &'static str,
-    /// Equivalent command lines, in order and without the program name; empty if the cmdlet is unsupported.
+    /// Equivalent command lines, in order and without the program name; empty if the cmdlet is
+    /// unsupported.
     pub lines: &'static [&'static str],
     /// What differs, or why the cmdlet is unsupported; empty for a full equivalent.
     pub note: &'static str,
@@ -25,11 +27,12 @@ const fn unsupported(name: &'static str, note: &'static str) -> Cmdlet {
 }
 
 const NO_VOLUMES: &str = "affinity rules do not apply to shared volumes";
-const NO_HYPER_V: &str = "there is no Hyper-V; virtual machines imported from a Windows cluster are simulated";
+const NO_HYPER_V: &str =
+    "there is no Hyper-V; virtual machines imported from a Windows cluster are simulated";
 const NO_SPACES: &str = "there is no Storage Spaces Direct";
 const NO_AZURE: &str = "Azure Stack accelerated networking is not supported";
-const NO_ACCOUNTS: &str =
-    "nodes authenticate with the cluster secret instead of accounts, so every cluster is a workgroup cluster";
+const NO_ACCOUNTS: &str = "nodes authenticate with the cluster secret instead of accounts, so \
+    every cluster is a workgroup cluster";
 const NO_DIRECTORY: &str = "there is no Active Directory";
 const NO_ADAPTERS: &str = "networks are not derived from a machine's adapters";
 
@@ -40,9 +43,12 @@ pub const TABLE: &[Cmdlet] = &[
     supported("Add-ClusterDisk", &["disk add 1 --wait"]),
     unsupported("Add-ClusterExcludedAdapter", NO_ADAPTERS),
     partial("Add-ClusterFileServerRole", &["group create Role", "resource create \"Role IP\" --group Role --type \"IP Address\" --param Address=127.0.9.1", "resource create \"Role Name\" --group Role --type \"Network Name\" --param Name=ROLE", "resource create \"Role Resource\" --group Role --type \"File Server\"", "resource add-dependency \"Role Name\" \"Role IP\"", "resource add-dependency \"Role Resource\" \"Role Name\"", "group online Role --wait"], "uses Samba; each share is a File Share resource"),
-    supported("Add-ClusterGenericApplicationRole", &["group create Role", "resource create \"Role Resource\" --group Role --type \"Generic Application\" --param CommandLine=/usr/bin/app", "group online Role --wait"]),
-    supported("Add-ClusterGenericScriptRole", &["group create Role", "resource create \"Role Resource\" --group Role --type \"Generic Script\" --param ScriptFilepath=/srv/role.sh", "group online Role --wait"]),
-    partial("Add-ClusterGenericServiceRole", &["group create Role", "resource create \"Role Resource\" --group Role --type \"Generic Service\" --param ServiceName=App", "group online Role --wait"], "a service is a program with a unit file; Windows services need Wine"),
+    supported("Add-ClusterGenericApplicationRole", &["group create Role", "resource create \"Role \
+        Resource\" --group Role --type \"Generic Application\" --param CommandLine=/usr/bin/app", "group online Role --wait"]),
+    supported("Add-ClusterGenericScriptRole", &["group create Role", "resource create \"Role \
+        Resource\" --group Role --type \"Generic Script\" --param ScriptFilepath=/srv/role.sh", "group online Role --wait"]),
+    partial("Add-ClusterGenericServiceRole", &["group create Role", "resource create \"Role \
+        Resource\" --group Role --type \"Generic Service\" --param ServiceName=App", "group online Role --wait"], "a service is a program with a unit file; Windows services need Wine"),
     supported("Add-ClusterGroup", &["group create Web"]),
     supported("Add-ClusterGroupSetDependency", &["group-set add-dependency Frontend Backend"]),
     supported("Add-ClusterGroupToAffinityRule", &["affinity-rule add Apart Web"]),
@@ -93,7 +99,8 @@ pub const TABLE: &[Cmdlet] = &[
     supported("Get-ClusterQuorum", &["quorum show"]),
     supported("Get-ClusterResource", &["resource list"]),
     supported("Get-ClusterResourceDependency", &["resource depend \"Web Name\""]),
-    unsupported("Get-ClusterResourceDependencyReport", "the dashboard shows each group's dependencies, and `cluster resource list --json` lists them all"),
+    unsupported("Get-ClusterResourceDependencyReport", "the dashboard shows each group's \
+        dependencies, and `cluster resource list --json` lists them all"),
     supported("Get-ClusterResourceType", &["restype list"]),
     supported("Get-ClusterSharedVolume", &["disk list"]),
     supported("Get-ClusterSharedVolumeState", &["disk list"]),
@@ -167,7 +174,8 @@ pub const TABLE: &[Cmdlet] = &[
     unsupported("Test-WorkgroupClusterRemoting", NO_ACCOUNTS),
     supported("Update-ClusterFunctionalLevel", &["update-functional-level"]),
     unsupported("Update-ClusterIPResource", "a lab's DHCP leases never expire"),
-    unsupported("Update-ClusterNetworkNameResource", "names are resolved only within the cluster (`cluster names`); there is no DNS server to update"),
+    unsupported("Update-ClusterNetworkNameResource", "names are resolved only within the cluster \
+        (`cluster names`); there is no DNS server to update"),
     unsupported("Update-ClusterVirtualMachineConfiguration", NO_HYPER_V),
 ];
 
@@ -180,15 +188,25 @@ mod tests {
 
     #[test]
     fn every_cmdlet_has_a_valid_equivalent_or_a_note() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/data/powershell-cmdlets.csv");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../../docs/reference/data/powershell-cmdlets.csv");
         let text = std::fs::read_to_string(path).expect("the table of cmdlets");
-        let reference_names: Vec<&str> = text.lines().skip(1).filter_map(|line| line.split(',').next()).collect();
+        let reference_names: Vec<&str> =
+            text.lines().skip(1).filter_map(|line| line.split(',').next()).collect();
         let table_names: Vec<&str> = TABLE.iter().map(|cmdlet| cmdlet.name).collect();
-        assert_eq!(table_names, reference_names, "one row for each row of the reference, in its order");
+        assert_eq!(
+            table_names, reference_names,
+            "one row for each row of the reference, in its order"
+        );
         for cmdlet in TABLE {
-            assert!(!cmdlet.lines.is_empty() || !cmdlet.note.is_empty(), "{} has neither", cmdlet.name);
+            assert!(
+                !cmdlet.lines.is_empty() || !cmdlet.note.is_empty(),
+                "{} has neither",
+                cmdlet.name
+            );
             for line in cmdlet.lines {
-                parse_line(line).unwrap_or_else(|error| panic!("{}: cluster {line}: {error}", cmdlet.name));
+                parse_line(line)
+                    .unwrap_or_else(|error| panic!("{}: cluster {line}: {error}", cmdlet.name));
             }
         }
     }

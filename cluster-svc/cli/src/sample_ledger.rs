@@ -1,7 +1,9 @@
-//! `sample-ledger`: the server of the sample group "Ledger", run by a Generic Application resource on a disk.
+//! `sample-ledger`: the server of the sample group "Ledger", run by a Generic Application resource
+//! on a disk.
 //!
-//! It shows what a clustered application has to do: write an entry through to the disk before it acknowledges it, and
-//! recognize an entry that a client sends again because the acknowledgement was lost.
+//! It shows what a clustered application has to do: write an entry through to the disk before it
+//! acknowledges it, and recognize an entry that a client sends again because the acknowledgement
+//! was lost.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -37,7 +39,8 @@ struct Options {
     /// Port to listen on.
     #[arg(long)]
     port: u16,
-    /// Acknowledge entries before writing them to disk in batches. A failover can then lose entries.
+    /// Acknowledge entries before writing them to disk in batches. A failover can then lose
+    /// entries.
     #[arg(long)]
     write_back: bool,
 }
@@ -56,14 +59,22 @@ struct Ledger {
 impl Ledger {
     /// Discards a last line that a crash has left incomplete: it was never acknowledged.
     fn open(path: &Path, write_back: bool) -> io::Result<Ledger> {
-        let mut file = File::options().read(true).append(true).create(true).mode(0o600).open(path)?;
+        let mut file =
+            File::options().read(true).append(true).create(true).mode(0o600).open(path)?;
         let mut text = String::new();
         file.read_to_string(&mut text)?;
         let complete = text.rfind('\n').map_or(0, |end| end + 1);
-        let entries: Vec<LedgerEntry> = text[..complete].lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
+        let entries: Vec<LedgerEntry> =
+            text[..complete].lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
         file.set_len(complete as u64)?;
         let latest = entries.iter().map(|entry| (entry.client, entry.sequence)).collect();
-        Ok(Ledger { file, written: entries.len(), entries, latest, max_unwritten: if write_back { 200 } else { 0 } })
+        Ok(Ledger {
+            file,
+            written: entries.len(),
+            entries,
+            latest,
+            max_unwritten: if write_back { 200 } else { 0 },
+        })
     }
 
     fn append(&mut self, entry: LedgerEntry) -> io::Result<()> {
@@ -89,12 +100,16 @@ type SharedLedger = Arc<Mutex<Ledger>>;
 
 /// Runs the sample until it is killed.
 pub(super) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let options = Options::parse_from(std::iter::once(OsString::from("sample-ledger")).chain(arguments));
+    let options =
+        Options::parse_from(std::iter::once(OsString::from("sample-ledger")).chain(arguments));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     match runtime.and_then(|runtime| runtime.block_on(serve(&options))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("sample-ledger: cannot serve {FILE_NAME} at {}:{}: {error}", options.address, options.port);
+            eprintln!(
+                "sample-ledger: cannot serve {FILE_NAME} at {}:{}: {error}",
+                options.address, options.port
+            );
             ExitCode::FAILURE
         }
     }
@@ -103,14 +118,22 @@ pub(super) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 async fn serve(options: &Options) -> io::Result<()> {
     let ledger = Ledger::open(Path::new(FILE_NAME), options.write_back)?;
     let listener = tokio::net::TcpListener::bind((options.address, options.port)).await?;
-    println!("serving {} entries at http://{}/entries", ledger.entries.len(), listener.local_addr()?);
+    println!(
+        "serving {} entries at http://{}/entries",
+        ledger.entries.len(),
+        listener.local_addr()?
+    );
     let routes = Router::new().route("/entries", get(read).post(append));
     axum::serve(listener, routes.with_state(Arc::new(Mutex::new(ledger)))).await
 }
 
-async fn append(State(ledger): State<SharedLedger>, Json(entry): Json<LedgerEntry>) -> Json<LedgerReceipt> {
+async fn append(
+    State(ledger): State<SharedLedger>,
+    Json(entry): Json<LedgerEntry>,
+) -> Json<LedgerReceipt> {
     if let Err(error) = ledger.lock().unwrap_or_else(PoisonError::into_inner).append(entry) {
-        // What the file holds is not known now. The cluster restarts the server, which reads it again.
+        // What the file holds is not known now. The cluster restarts the server, which reads it
+        // again.
         eprintln!("sample-ledger: cannot write {FILE_NAME}: {error}");
         std::process::exit(1);
     }
@@ -122,10 +145,16 @@ async fn read(
     Query(query): Query<BTreeMap<String, usize>>,
 ) -> Result<Json<LedgerPage>, StatusCode> {
     let ledger = ledger.lock().unwrap_or_else(PoisonError::into_inner);
-    let rest =
-        ledger.entries.get(query.get("from").copied().unwrap_or(0)..).ok_or(StatusCode::RANGE_NOT_SATISFIABLE)?;
+    let rest = ledger
+        .entries
+        .get(query.get("from").copied().unwrap_or(0)..)
+        .ok_or(StatusCode::RANGE_NOT_SATISFIABLE)?;
     let entries = rest.iter().take(PAGE_ENTRIES).copied().collect();
-    Ok(Json(LedgerPage { process_id: std::process::id(), entries, is_last: rest.len() <= PAGE_ENTRIES }))
+    Ok(Json(LedgerPage {
+        process_id: std::process::id(),
+        entries,
+        is_last: rest.len() <= PAGE_ENTRIES,
+    }))
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
-//! `sample-web`: the small web service of the sample group "Web", run by a Generic Application resource.
+//! `sample-web`: the small web service of the sample group "Web", run by a Generic Application
+//! resource.
 //!
-//! It shows its node, process and start time, and counts visitors. Reload the page during a failover to see the node
-//! and process change and the counter reset.
+//! It shows its node, process and start time, and counts visitors. Reload the page during a
+//! failover to see the node and process change and the counter reset.
 
 use std::ffi::OsString;
 use std::net::IpAddr;
@@ -51,8 +52,10 @@ pub(super) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(options) => options,
         Err(error) => error.exit(),
     };
-    let result =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().and_then(|r| r.block_on(serve(&options)));
+    let result = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .and_then(|r| r.block_on(serve(&options)));
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -64,9 +67,14 @@ pub(super) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 async fn serve(options: &Options) -> std::io::Result<()> {
     let listener = tokio::net::TcpListener::bind((options.address, options.port)).await?;
-    let state = AppState { node: node_name(), started: Clock::start().wall_time(), visitors: AtomicU64::new(0) };
+    let state = AppState {
+        node: node_name(),
+        started: Clock::start().wall_time(),
+        visitors: AtomicU64::new(0),
+    };
     println!("serving http://{}/", listener.local_addr()?);
-    axum::serve(listener, Router::new().fallback(get(handle_request)).with_state(Arc::new(state))).await
+    axum::serve(listener, Router::new().fallback(get(handle_request)).with_state(Arc::new(state)))
+        .await
 }
 
 async fn handle_request(State(state): State<Arc<AppState>>) -> Json<Value> {

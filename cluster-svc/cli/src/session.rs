@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use serde::Serialize;
 use wolfden_api::RequestError;
-use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED};
+use wolfden_api::codes::win32::{
+    ERROR_ACCESS_DENIED, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED,
+};
 use wolfden_api::rpc::Kind;
 use wolfden_client::discovery::{default_address, local_endpoint};
 use wolfden_client::resolver::{self, Destination};
@@ -49,7 +51,8 @@ pub(super) const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 /// Maximum duration of one long poll, in seconds.
 const MAX_LONG_POLL_S: u32 = 60;
 
-/// How long the cluster may be unreachable before a waiting command gives up, regardless of `--wait`.
+/// How long the cluster may be unreachable before a waiting command gives up, regardless of
+/// `--wait`.
 const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
 /// Tracks since when polls have been failing.
@@ -57,8 +60,8 @@ const MAX_OUTAGE: Duration = Duration::from_secs(60);
 pub(super) struct Outage(Option<Instant>);
 
 impl Outage {
-    /// Whether to retry: the error is transient and the outage shorter than `MAX_OUTAGE`. `due` is when the failed
-    /// response was expected.
+    /// Whether to retry: the error is transient and the outage shorter than `MAX_OUTAGE`. `due` is
+    /// when the failed response was expected.
     pub(super) fn should_retry(&mut self, error: &rest::Error, due: Instant) -> bool {
         let since = *self.0.get_or_insert_with(|| due.min(Instant::now()));
         error.is_transient() && since.elapsed() < MAX_OUTAGE
@@ -74,10 +77,13 @@ pub(super) fn result_unreadable(error: &rest::Error) -> anyhow::Error {
 impl Session {
     /// A session with the named or discovered cluster, with its token looked up.
     pub(super) fn new(common: &Common, out: Box<dyn Write>) -> Result<Session> {
-        let destination = match common.endpoint.as_deref().filter(|name| !resolver::is_this_computer(name)) {
-            Some(name) => resolve(name)?,
-            None => Destination::at(choose_newest_lab().or_else(local_endpoint).unwrap_or_else(default_address)),
-        };
+        let destination =
+            match common.endpoint.as_deref().filter(|name| !resolver::is_this_computer(name)) {
+                Some(name) => resolve(name)?,
+                None => Destination::at(
+                    choose_newest_lab().or_else(local_endpoint).unwrap_or_else(default_address),
+                ),
+            };
         let address = destination.address.clone();
         refuse_suspended_lab(&address)?;
         let token = match token::discover_token(&address) {
@@ -93,13 +99,22 @@ impl Session {
             // The first request will report the problem.
             Err(_) => String::new(),
         };
-        Ok(Session { destination: Some(destination), ..Session::with_token(&address, token, common, out)? })
+        Ok(Session {
+            destination: Some(destination),
+            ..Session::with_token(&address, token, common, out)?
+        })
     }
 
     /// A session with an explicit address and token.
-    pub(super) fn with_token(address: &str, token: String, common: &Common, out: Box<dyn Write>) -> Result<Session> {
-        let client =
-            Client::new(address, token)?.with_consistent_reads(common.consistent).on_stale_read(warn_of_stale_read);
+    pub(super) fn with_token(
+        address: &str,
+        token: String,
+        common: &Common,
+        out: Box<dyn Write>,
+    ) -> Result<Session> {
+        let client = Client::new(address, token)?
+            .with_consistent_reads(common.consistent)
+            .on_stale_read(warn_of_stale_read);
         Ok(Session::with_client(client, common, out))
     }
 
@@ -116,10 +131,15 @@ impl Session {
         }
     }
 
-    /// Marks the output as standard output, which enables colours and redrawing if that is a terminal.
+    /// Marks the output as standard output, which enables colours and redrawing if that is a
+    /// terminal.
     pub(super) fn on_standard_output(self) -> Session {
         let is_on_terminal = std::io::stdout().is_terminal();
-        Session { is_on_terminal, is_coloured: is_on_terminal && !self.json && colour::is_enabled(), ..self }
+        Session {
+            is_on_terminal,
+            is_coloured: is_on_terminal && !self.json && colour::is_enabled(),
+            ..self
+        }
     }
 
     /// Prints text with control characters escaped, adding a final newline if needed.
@@ -138,12 +158,12 @@ impl Session {
         if self.is_coloured { colour::colour_states(&text) } else { text.into_owned() }
     }
 
-    /// On a terminal, replaces the previous text with this one, cropped to the window. Otherwise prints it below.
+    /// On a terminal, replaces the previous text with this one, cropped to the window. Otherwise
+    /// prints it below.
     pub(super) fn redraw(&self, text: &str, is_first: bool) -> Result<()> {
         match terminal::size() {
-            Some(size) if self.is_on_terminal => {
-                self.print_raw(&terminal::frame(&self.styled(&terminal::crop(text, size)), is_first))
-            }
+            Some(size) if self.is_on_terminal => self
+                .print_raw(&terminal::frame(&self.styled(&terminal::crop(text, size)), is_first)),
             Some(_) | None if is_first => self.print_text(text),
             Some(_) | None => self.print_text(&format!("\n{text}")),
         }
@@ -157,7 +177,11 @@ impl Session {
     }
 
     /// Prints a response as JSON with `--json`, and otherwise the result of `format_text`.
-    pub(super) fn print(&self, response: &impl Serialize, format_text: impl FnOnce() -> String) -> Result<()> {
+    pub(super) fn print(
+        &self,
+        response: &impl Serialize,
+        format_text: impl FnOnce() -> String,
+    ) -> Result<()> {
         if self.json {
             // A `Value` sorts the members by name.
             return self.print_text(&format!("{:#}", serde_json::to_value(response)?));
@@ -165,9 +189,11 @@ impl Session {
         self.print_text(&format_text())
     }
 
-    /// The prefix for states in a table. It is `was ` without quorum, when a node knows only the last agreed states.
+    /// The prefix for states in a table. It is `was ` without quorum, when a node knows only the
+    /// last agreed states.
     pub(super) async fn state_prefix(&self) -> Result<&'static str> {
-        let is_current = self.json || crate::commands::status::is_current(&self.client.cluster().await?);
+        let is_current =
+            self.json || crate::commands::status::is_current(&self.client.cluster().await?);
         Ok(if is_current { "" } else { "was " })
     }
 
@@ -177,7 +203,8 @@ impl Session {
         self.print(&object, || output::format_list(&object))
     }
 
-    /// Requests a change, waits for its object to settle if `--wait` was given, and prints the resulting state.
+    /// Requests a change, waits for its object to settle if `--wait` was given, and prints the
+    /// resulting state.
     pub(super) async fn change(&self, call: Call<Accepted>) -> Result<()> {
         self.change_and_settle(call).await.map(drop)
     }
@@ -191,7 +218,11 @@ impl Session {
     pub(super) async fn change_and_settle(&self, call: Call<Accepted>) -> Result<Option<Accepted>> {
         let accepted = self.send_and_wait(call, self.wait).await?;
         self.print(&accepted, || {
-            if self.is_legacy { output_format::render_accepted(&accepted) } else { format_accepted(&accepted) }
+            if self.is_legacy {
+                output_format::render_accepted(&accepted)
+            } else {
+                format_accepted(&accepted)
+            }
         })?;
         self.check_settled(&accepted)?;
         Ok(self.wait.map(|_| accepted))
@@ -201,27 +232,38 @@ impl Session {
     pub(super) fn check_settled(&self, accepted: &Accepted) -> Result<()> {
         let Some(seconds) = self.wait.filter(|_| accepted.pending) else { return Ok(()) };
         let message = format!(
-            "the request was accepted, but the object has not settled in {seconds} seconds; the operation continues"
+            "the request was accepted, but the object has not settled in {seconds} seconds; the \
+             operation continues"
         );
         Err(state_not_reached(ERROR_IO_PENDING, message))
     }
 
-    /// Requests a change and waits up to `wait` seconds for its object to settle. The wait uses separate read-only
-    /// requests, so if the responding node goes away they can be retried, and the change is still known to have been
-    /// made.
-    pub(super) async fn send_and_wait(&self, call: Call<Accepted>, wait: Option<u32>) -> Result<Accepted> {
+    /// Requests a change and waits up to `wait` seconds for its object to settle. The wait uses
+    /// separate read-only requests, so if the responding node goes away they can be retried, and
+    /// the change is still known to have been made.
+    pub(super) async fn send_and_wait(
+        &self,
+        call: Call<Accepted>,
+        wait: Option<u32>,
+    ) -> Result<Accepted> {
         let deadline = Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
-        // A failing resource restarts and fails over by itself, so the caller cannot know when it will accept a change.
+        // A failing resource restarts and fails over by itself, so the caller cannot know when it
+        // will accept a change.
         let mut accepted = loop {
             match call.clone().await {
-                Err(error) if is_busy(&error) && Instant::now() < deadline => tokio::time::sleep(RETRY_INTERVAL).await,
+                Err(error) if is_busy(&error) && Instant::now() < deadline => {
+                    tokio::time::sleep(RETRY_INTERVAL).await
+                }
                 result => break result?,
             }
         };
         let mut outage = Outage::default();
-        while let Some(poll) = self.client.settled(&accepted).filter(|_| accepted.pending && wait.is_some()) {
+        while let Some(poll) =
+            self.client.settled(&accepted).filter(|_| accepted.pending && wait.is_some())
+        {
             let remaining = deadline.saturating_duration_since(Instant::now());
-            let seconds = u32::try_from(remaining.as_secs()).unwrap_or(MAX_LONG_POLL_S).min(MAX_LONG_POLL_S);
+            let seconds =
+                u32::try_from(remaining.as_secs()).unwrap_or(MAX_LONG_POLL_S).min(MAX_LONG_POLL_S);
             let due = Instant::now() + Duration::from_secs(seconds.into());
             match poll.wait(seconds).await {
                 Ok(settled) => {
@@ -247,7 +289,8 @@ fn is_busy(error: &rest::Error) -> bool {
     matches!(refusal.clone().into(), RequestError::Refused(refusal) if admin_command::is_busy(&refusal))
 }
 
-/// The result of a poll, with what only the response to the change had. An object that has settled without a state is deleted.
+/// The result of a poll, with what only the response to the change had. An object that has settled
+/// without a state is deleted.
 fn merge_poll(earlier: Accepted, poll: Accepted) -> Accepted {
     let merged = Accepted { note: earlier.note, id: earlier.id, ..poll };
     if !merged.pending {
@@ -269,20 +312,26 @@ fn choose_newest_lab() -> Option<String> {
     let (newest, others) = labs.split_first()?;
     if !others.is_empty() {
         let describe = |lab: &wolfden_lab::LabRecord| format!("{} ({})", lab.url, lab.name);
-        let (newest, others) = (&newest.url, others.iter().map(describe).collect::<Vec<_>>().join(", "));
+        let (newest, others) =
+            (&newest.url, others.iter().map(describe).collect::<Vec<_>>().join(", "));
         eprintln!(
-            "cluster: several labs are running; using the newest, {newest}. Choose another with --cluster: {others}"
+            "cluster: several labs are running; using the newest, {newest}. Choose another with \
+             --cluster: {others}"
         );
     }
     Some(newest.url.clone())
 }
 
-/// A suspended lab accepts connections but never responds, so a request would wait until its timeout.
+/// A suspended lab accepts connections but never responds, so a request would wait until its
+/// timeout.
 fn refuse_suspended_lab(address: &str) -> Result<()> {
-    let lab = wolfden_lab::running_labs().into_iter().find(|lab| lab.url == address.trim_end_matches('/'));
+    let lab = wolfden_lab::running_labs()
+        .into_iter()
+        .find(|lab| lab.url == address.trim_end_matches('/'));
     match lab.filter(|lab| wolfden_os::process_info::is_frozen(lab.pid.cast_signed())) {
         Some(lab) => anyhow::bail!(
-            "the lab {} is suspended. Resume it with `fg` or `bg` in its terminal, or with `kill -CONT {}`.",
+            "the lab {} is suspended. Resume it with `fg` or `bg` in its terminal, or with `kill \
+             -CONT {}`.",
             lab.name,
             lab.pid
         ),
@@ -292,25 +341,30 @@ fn refuse_suspended_lab(address: &str) -> Result<()> {
 
 fn warn_of_stale_read() {
     static WARNING: std::sync::Once = std::sync::Once::new();
-    WARNING.call_once(|| eprintln!("cluster: no node can confirm that this data is current; it may be stale"));
+    WARNING.call_once(|| {
+        eprintln!("cluster: no node can confirm that this data is current; it may be stale")
+    });
 }
 
-/// Resolves the value of `--cluster`. In the syntax of cluster.exe, a mistyped command is also read as a cluster name.
+/// Resolves the value of `--cluster`. In the syntax of cluster.exe, a mistyped command is also read
+/// as a cluster name.
 fn resolve(name: &str) -> Result<Destination> {
     resolver::resolve(name, wolfden_lab::running_labs).map_err(|error| match error {
         resolver::Error::Unknown { clusters } => usage_error(format!(
-            "'{name}' is neither a command nor a local cluster, node or online network name. Local clusters: {}. To \
-             connect to another cluster, use --cluster https://HOST:PORT.",
+            "'{name}' is neither a command nor a local cluster, node or online network name. Local \
+             clusters: {}. To connect to another cluster, use --cluster https://HOST:PORT.",
             clusters.join(", ")
         )),
         resolver::Error::Unreachable { address, code: ERROR_ACCESS_DENIED } => {
-            let text =
-                format!("cannot look up '{name}': access to {address} is denied. Set CLUSTER_TOKEN to its token");
+            let text = format!(
+                "cannot look up '{name}': access to {address} is denied. Set CLUSTER_TOKEN to its \
+                 token"
+            );
             CliError::AccessDenied(std::io::Error::other(text)).into()
         }
         resolver::Error::Unreachable { address, .. } => anyhow::anyhow!(
-            "cannot look up '{name}': no cluster is responding at {address}. Start one with `cluster demo`, or use \
-             --cluster https://HOST:PORT."
+            "cannot look up '{name}': no cluster is responding at {address}. Start one with \
+             `cluster demo`, or use --cluster https://HOST:PORT."
         ),
     })
 }
@@ -349,7 +403,11 @@ pub(super) fn check_online(accepted: &Accepted) -> Result<()> {
     match group.or(resource) {
         Some((name, state, cause, waiting)) if state != "Online" => {
             let reasons: Vec<&str> = cause.iter().chain(waiting).map(String::as_str).collect();
-            let reason = if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
+            let reason = if reasons.is_empty() {
+                String::new()
+            } else {
+                format!(": {}", reasons.join("; "))
+            };
             let message = format!("'{name}' ended in state {state}{reason}");
             Err(state_not_reached(ERROR_RESMON_ONLINE_FAILED, message))
         }
@@ -363,11 +421,17 @@ mod tests {
 
     #[test]
     fn retry_stops_on_a_long_outage_or_permanent_error() {
-        let no_response =
-            || rest::Error::from(rest::NoResponse { url: String::new(), cause: "connection refused".into() });
+        let no_response = || {
+            rest::Error::from(rest::NoResponse {
+                url: String::new(),
+                cause: "connection refused".into(),
+            })
+        };
         let now = Instant::now();
         let mut outage = Outage::default();
-        assert!(outage.should_retry(&no_response(), now) && outage.should_retry(&no_response(), now));
+        assert!(
+            outage.should_retry(&no_response(), now) && outage.should_retry(&no_response(), now)
+        );
         assert!(!outage.should_retry(&rest::Error::TokenWithoutAuthority, now));
         let long_ago = now.checked_sub(MAX_OUTAGE).expect("the system is up for longer");
         assert!(!Outage::default().should_retry(&no_response(), long_ago));

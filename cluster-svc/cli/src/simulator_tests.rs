@@ -16,8 +16,8 @@ use super::args::{Cluster, Command, Run, Scenario, Sim};
 use super::{scenario as command, sim};
 use crate::error::exit_code;
 
-const PASSING: &str =
-    "nodes 1\ngroup Web on n1\nresource App in Web\nbegin\nonline Web\nuntil settled\nexpect Web Online\n";
+const PASSING: &str = "nodes 1\ngroup Web on n1\nresource App in Web\nbegin\nonline Web\n\
+    until settled\nexpect Web Online\n";
 const FAILING: &str = "nodes 1\nbegin\nexpect n1 Down\n";
 
 fn parse(line: &[&str]) -> Result<Command, clap::error::ErrorKind> {
@@ -27,30 +27,60 @@ fn parse(line: &[&str]) -> Result<Command, clap::error::ErrorKind> {
 
 #[test]
 fn arguments_are_parsed() {
-    let run_with_flags = |files: &[&str], junit: Option<&str>, html: Option<&str>, update, real, keep| {
+    let run_with_flags = |files: &[&str],
+                          junit: Option<&str>,
+                          html: Option<&str>,
+                          update,
+                          real,
+                          keep| {
         let log = false;
         let files = files.iter().map(PathBuf::from).collect();
         let (junit, html) = (junit.map(Into::into), html.map(Into::into));
         Ok(Command::Scenario(Scenario::Run(Run { files, junit, html, update, log, real, keep })))
     };
-    let run = |files: &[&str], junit, html, update| run_with_flags(files, junit, html, update, false, false);
+    let run = |files: &[&str], junit, html, update| {
+        run_with_flags(files, junit, html, update, false, false)
+    };
     let sim = |seed, runs, trace| {
-        Ok(Command::Sim(Sim { seed, runs, kind: Kind::Any, trace, check_history: false, shrink: false, speed: false }))
+        Ok(Command::Sim(Sim {
+            seed,
+            runs,
+            kind: Kind::Any,
+            trace,
+            check_history: false,
+            shrink: false,
+            speed: false,
+        }))
     };
     for (line, expected) in [
         (&["scenario", "run", "a", "b"][..], run(&["a", "b"], None, None, false)),
-        (&["scenario", "run", "a", "--junit", "x", "--html", "h", "--update"], run(&["a"], Some("x"), Some("h"), true)),
+        (
+            &["scenario", "run", "a", "--junit", "x", "--html", "h", "--update"],
+            run(&["a"], Some("x"), Some("h"), true),
+        ),
         (&["scenario", "run", "--json", "a"], run(&["a"], None, None, false)),
-        (&["scenario", "check", "a"], Ok(Command::Scenario(Scenario::Check { files: vec!["a".into()] }))),
+        (
+            &["scenario", "check", "a"],
+            Ok(Command::Scenario(Scenario::Check { files: vec!["a".into()] })),
+        ),
         (&["scenario", "forms"], Ok(Command::Scenario(Scenario::Forms))),
         (&["sim"], sim(None, 1, false)),
         (&["sim", "--seed", "7", "--runs", "3", "--trace", "--json"], sim(Some(7), 3, true)),
         (&["scenario", "run"], Err(clap::error::ErrorKind::MissingRequiredArgument)),
         (&["scenario", "check"], Err(clap::error::ErrorKind::MissingRequiredArgument)),
-        (&["scenario", "run", "a", "--real"], run_with_flags(&["a"], None, None, false, true, false)),
-        (&["scenario", "run", "a", "--real", "--keep"], run_with_flags(&["a"], None, None, false, true, true)),
+        (
+            &["scenario", "run", "a", "--real"],
+            run_with_flags(&["a"], None, None, false, true, false),
+        ),
+        (
+            &["scenario", "run", "a", "--real", "--keep"],
+            run_with_flags(&["a"], None, None, false, true, true),
+        ),
         (&["scenario", "run", "a", "--keep"], Err(clap::error::ErrorKind::MissingRequiredArgument)),
-        (&["scenario", "run", "a", "--real", "--update"], Err(clap::error::ErrorKind::ArgumentConflict)),
+        (
+            &["scenario", "run", "a", "--real", "--update"],
+            Err(clap::error::ErrorKind::ArgumentConflict),
+        ),
         (&["sim", "--kind", "disk"], {
             let Ok(Command::Sim(plain)) = sim(None, 1, false) else { panic!("a storm") };
             Ok(Command::Sim(Sim { kind: Kind::DiskOnly, ..plain }))
@@ -58,7 +88,10 @@ fn arguments_are_parsed() {
         (&["sim", "--kind", "gentle"], Err(clap::error::ErrorKind::ValueValidation)),
         (&["sim", "--shrink", "--trace"], Err(clap::error::ErrorKind::ArgumentConflict)),
         (&["validate", "a", "b"], Err(clap::error::ErrorKind::UnknownArgument)),
-        (&["study", "availability", "--node-failures", "5"], Err(clap::error::ErrorKind::ValueValidation)),
+        (
+            &["study", "availability", "--node-failures", "5"],
+            Err(clap::error::ErrorKind::ValueValidation),
+        ),
         (&["sim", "--runs", "0"], Err(clap::error::ErrorKind::ValueValidation)),
         (&["sim", "--runs", "1000001"], Err(clap::error::ErrorKind::ValueValidation)),
         (&["sim", "--seed", "-1"], Err(clap::error::ErrorKind::UnknownArgument)),
@@ -68,7 +101,8 @@ fn arguments_are_parsed() {
     }
 }
 
-/// Runs `cluster scenario`, with `@` in `line` standing for `folder`. Returns the exit code and the output.
+/// Runs `cluster scenario`, with `@` in `line` standing for `folder`. Returns the exit code and the
+/// output.
 fn scenario_command(folder: &Path, line: &[&str]) -> Result<(u8, String)> {
     let folder = folder.display().to_string();
     let args: Vec<String> = line.iter().map(|w| w.replace('@', &folder)).collect();
@@ -100,7 +134,11 @@ fn scenario_exit_code_reflects_the_verdict() {
     ]);
     for (line, code, part) in [
         (&["run", "@/good", "--log"][..], 0, "writes one)\n+0.000    > online Web\n"),
-        (&["run", "@/good"], 0, "passed     @/good (it has no expected log; --update writes one)\n"),
+        (
+            &["run", "@/good"],
+            0,
+            "passed     @/good (it has no expected log; --update writes one)\n",
+        ),
         (&["run", "@/wrong"], 1, "FAILED     @/wrong\n    line 3: expect n1 Down: n1 is Up\n"),
         (&["run", "@/good", "@/wrong"], 1, "1 passed, 1 failed\n"),
         (&["run", "@/nonsense", "@/wrong", "@/good"], 2, "1 passed, 1 failed, 1 unreadable\n"),
@@ -125,8 +163,10 @@ fn results_are_written_as_json_junit_and_html() {
     let line = ["run", "@/good", "@/wrong", "--json", "--junit", "@/x.xml", "--html", "@/p.html"];
     let (code, out) = scenario_command(folder.path(), &line).expect("the command runs");
     assert_eq!(code, 1);
-    let objects: Vec<serde_json::Value> = out.lines().map(|l| serde_json::from_str(l).expect("JSON")).collect();
-    let verdicts: Vec<_> = objects.iter().map(|o| (o["File"].clone(), o["Verdict"].clone())).collect();
+    let objects: Vec<serde_json::Value> =
+        out.lines().map(|l| serde_json::from_str(l).expect("JSON")).collect();
+    let verdicts: Vec<_> =
+        objects.iter().map(|o| (o["File"].clone(), o["Verdict"].clone())).collect();
     assert_eq!(verdicts, [("@/good".into(), "passed".into()), ("@/wrong".into(), "failed".into())]);
     assert_eq!(objects[1]["Failures"][0]["Line"], 3);
     let text = |name: &str| fs::read_to_string(folder.path().join(name)).expect("it was written");
@@ -156,22 +196,32 @@ fn update_rewrites_the_log_only_of_passing_scenarios() {
     assert_eq!(text("new"), golden::with_log(PASSING, &scenario::run(PASSING).log));
     assert_eq!(text("new"), text("old"));
     assert_eq!(text("wrong"), failing_with_log, "a failing scenario keeps its log");
-    let (code, out) = scenario_command(folder.path(), &["run", "--update", "@/new"]).expect("the command runs");
+    let (code, out) =
+        scenario_command(folder.path(), &["run", "--update", "@/new"]).expect("the command runs");
     assert_eq!((code, out.as_str()), (0, "passed     @/new\n"));
-    assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 3, "no temporary file is left");
+    assert_eq!(
+        fs::read_dir(folder.path()).expect("a folder").count(),
+        3,
+        "no temporary file is left"
+    );
 }
 
 #[test]
 fn update_leaves_a_scenario_that_names_a_source() {
     let case = format!("# A story.\n# source: example.org/article\n{PASSING}");
     let folder = temp_dir_with(&[("case", case.as_bytes())]);
-    let (code, out) = scenario_command(folder.path(), &["run", "--update", "@/case"]).expect("the command runs");
-    assert_eq!((code, out.as_str()), (0, "passed     @/case (not updated, because it cites a source)\n"));
+    let (code, out) =
+        scenario_command(folder.path(), &["run", "--update", "@/case"]).expect("the command runs");
+    assert_eq!(
+        (code, out.as_str()),
+        (0, "passed     @/case (not updated, because it cites a source)\n")
+    );
     assert_eq!(fs::read_to_string(folder.path().join("case")).expect("it is there"), case);
 }
 
 fn sim_command(line: &[&str]) -> Result<(u8, String, String)> {
-    let cluster = Cluster::try_parse_from(["cluster", "sim"].iter().chain(line)).expect("a valid command line");
+    let cluster = Cluster::try_parse_from(["cluster", "sim"].iter().chain(line))
+        .expect("a valid command line");
     let Command::Sim(options) = cluster.command else { panic!("not sim") };
     let (mut out, mut stderr) = (Vec::new(), Vec::new());
     let code = sim::run(&options, cluster.common.json, &mut out, &mut stderr)?;
@@ -181,11 +231,15 @@ fn sim_command(line: &[&str]) -> Result<(u8, String, String)> {
 
 #[test]
 fn same_seed_gives_identical_output() {
-    for line in
-        [&["--seed", "5", "--trace"][..], &["--seed", "5", "--runs", "2"], &["--seed", "5", "--trace", "--json"]]
-    {
-        let (first, second) =
-            (sim_command(line).expect("the command runs"), sim_command(line).expect("the command runs"));
+    for line in [
+        &["--seed", "5", "--trace"][..],
+        &["--seed", "5", "--runs", "2"],
+        &["--seed", "5", "--trace", "--json"],
+    ] {
+        let (first, second) = (
+            sim_command(line).expect("the command runs"),
+            sim_command(line).expect("the command runs"),
+        );
         assert_eq!((first.0, &first.1), (second.0, &second.1), "{line:?}");
         assert_eq!(first.0, 0);
     }
@@ -205,12 +259,19 @@ fn many_storms_take_one_line_each() {
 
 /// Runs `cluster validate`, `study` or `what-if` without a cluster.
 fn offline_command(line: &[&str]) -> Result<String> {
-    let cluster = Cluster::try_parse_from(["cluster"].iter().chain(line)).expect("a valid command line");
+    let cluster =
+        Cluster::try_parse_from(["cluster"].iter().chain(line)).expect("a valid command line");
     let mut out = Vec::new();
     match cluster.command {
-        Command::Validate(options) => crate::commands::validate::run(&cluster.common, &options, &mut out)?,
-        Command::Study(options) => assert_eq!(crate::study::run(&cluster.common, &options, &mut out)?, 0),
-        Command::WhatIf(options) => crate::commands::what_if::run(&cluster.common, &options, &mut out)?,
+        Command::Validate(options) => {
+            crate::commands::validate::run(&cluster.common, &options, &mut out)?
+        }
+        Command::Study(options) => {
+            assert_eq!(crate::study::run(&cluster.common, &options, &mut out)?, 0)
+        }
+        Command::WhatIf(options) => {
+            crate::commands::what_if::run(&cluster.common, &options, &mut out)?
+        }
         other => panic!("read as {other:?}"),
     }
     Ok(String::from_utf8(out).expect("text"))
@@ -219,24 +280,28 @@ fn offline_command(line: &[&str]) -> Result<String> {
 #[test]
 fn validate_prints_details_on_request() {
     let validate = |more: &[&str]| {
-        offline_command(&[&["validate", "--nodes", "3", "--model", "node-majority"], more].concat()).expect("it passes")
+        offline_command(&[&["validate", "--nodes", "3", "--model", "node-majority"], more].concat())
+            .expect("it passes")
     };
     let plain = validate(&[]);
     let detailed = validate(&["--details", "--no-dynamic"]);
     for part in ["fail App permanently", " (now) ", "3 nodes, NodeMajority, dynamic quorum off"] {
         assert!(detailed.contains(part) && !plain.contains(part), "{part}: {detailed}");
     }
-    let json: serde_json::Value = serde_json::from_str(&validate(&["--pairs", "--json"])).expect("JSON");
+    let json: serde_json::Value =
+        serde_json::from_str(&validate(&["--pairs", "--json"])).expect("JSON");
     // 3 kills, 3 freezes, 3 cables, 3 links, 1 resource, and all pairs.
     assert_eq!(json["Faults"]["Cases"].as_array().map(Vec::len), Some(13 + 78));
 }
 
 #[test]
 fn what_if_answers_for_a_file() {
-    let text = "nodes 2\ngroup DB on n1\nresource SQL in DB\nonline DB\nSQL takes 6s offline\nbegin\n";
+    let text =
+        "nodes 2\ngroup DB on n1\nresource SQL in DB\nonline DB\nSQL takes 6s offline\nbegin\n";
     let folder = temp_dir_with(&[("my cluster", text.as_bytes())]);
     let path = folder.path().join("my cluster").display().to_string();
-    let answer = offline_command(&["what-if", &path, "move DB", "--runs", "2"]).expect("a forecast");
+    let answer =
+        offline_command(&["what-if", &path, "move DB", "--runs", "2"]).expect("a forecast");
     assert!(answer.contains("DB moves to n2 and is unavailable for 6.0 s"), "{answer}");
     for (lines, part) in [
         (&["unplug n1 for 300ms"][..], "for 300 ms"),
@@ -244,12 +309,14 @@ fn what_if_answers_for_a_file() {
         (&["kill n2"], "the short lab timeouts"),
         (&["SQL takes 11min online", "move DB"], "DB is still unavailable after 10 minutes"),
     ] {
-        let answer = offline_command(&[&["what-if", "--runs=1", &path], lines].concat()).expect("a forecast");
+        let answer = offline_command(&[&["what-if", "--runs=1", &path], lines].concat())
+            .expect("a forecast");
         assert!(answer.contains(part), "{answer}");
     }
-    for (line, part) in
-        [(&["what-if", "absent.toml", "kill n1"][..], "absent.toml"), (&["what-if", &path], "specify what to simulate")]
-    {
+    for (line, part) in [
+        (&["what-if", "absent.toml", "kill n1"][..], "absent.toml"),
+        (&["what-if", &path], "specify what to simulate"),
+    ] {
         let error = offline_command(line).expect_err("it is refused");
         assert!(error.to_string().contains(part), "{error}");
     }
@@ -274,15 +341,20 @@ fn experiments_print_tables_and_json() {
     assert!(table.contains("DiskOnly") && table.contains(" 32850 "), "{table}");
     assert!(fs::read_to_string(path("plot")).expect("the plot").starts_with("<svg"));
 
-    let (code, text, _) = sim_command(&["--seed", "5", "--kind", "failing", "--shrink"]).expect("the command runs");
-    assert_eq!((code, text.as_str()), (0, "seed 5 violates no invariant, so there is nothing to shrink\n"));
+    let (code, text, _) =
+        sim_command(&["--seed", "5", "--kind", "failing", "--shrink"]).expect("the command runs");
+    assert_eq!(
+        (code, text.as_str()),
+        (0, "seed 5 violates no invariant, so there is nothing to shrink\n")
+    );
     let error = sim_command(&["--shrink"]).expect_err("--shrink needs a seed");
     assert!(error.to_string().contains("--seed SEED --shrink"), "{error}");
 }
 
 #[test]
 fn checking_the_history_does_not_change_a_storm() {
-    let (code, checked, _) = sim_command(&["--seed", "5", "--trace", "--check-history"]).expect("the command runs");
+    let (code, checked, _) =
+        sim_command(&["--seed", "5", "--trace", "--check-history"]).expect("the command runs");
     assert_eq!(code, 0, "{checked}");
     assert_eq!(checked, sim_command(&["--seed", "5", "--trace"]).expect("the command runs").1);
 }
@@ -294,40 +366,63 @@ fn random_seed_is_printed_and_seed_overflow_is_refused() {
     let seed = object["Settings"]["Seed"].as_u64().expect("a seed");
     assert_eq!(object["Replay"], format!("cluster sim --seed {seed}"));
 
-    let error = sim_command(&["--seed", &u64::MAX.to_string(), "--runs", "2"]).expect_err("there is no next seed");
+    let error = sim_command(&["--seed", &u64::MAX.to_string(), "--runs", "2"])
+        .expect_err("there is no next seed");
     assert!(error.to_string().contains("there are only 1 seeds"), "{error}");
     assert_eq!(exit_code(&error), 2);
 }
 
 // ---- the history and the guide ----
 
-/// Compares the last span of each lane with what the cluster tells its clients at the end of the simulation. Returns one
-/// result for each lane that can be compared.
+/// Compares the last span of each lane with what the cluster tells its clients at the end of the
+/// simulation. Returns one result for each lane that can be compared.
 fn compare_final_state(history: &History, runner: &mut SimRunner) -> Vec<Result<(), String>> {
-    let is_failed = |lane: &ResourceLane| lane.spans.last().is_some_and(|span| span.state == RoleStatus::Failed);
-    let with_failures = history.roles.iter().filter(|role| runner.resource_lanes(&role.name).iter().any(is_failed));
+    let is_failed = |lane: &ResourceLane| {
+        lane.spans.last().is_some_and(|span| span.state == RoleStatus::Failed)
+    };
+    let with_failures =
+        history.roles.iter().filter(|role| runner.resource_lanes(&role.name).iter().any(is_failed));
     let with_failures: BTreeSet<&String> = with_failures.map(|role| &role.name).collect();
     let mut holds = |condition: Condition| runner.check(&condition).is_ok();
     let mut results = Vec::new();
-    let node_state = |name: &str| history.node(name).and_then(|lane| lane.spans.last()).map(|span| span.state);
+    let node_state =
+        |name: &str| history.node(name).and_then(|lane| lane.spans.last()).map(|span| span.state);
     for lane in &history.nodes {
         let (node, state) = (lane.name.clone(), node_state(&lane.name).expect("a lane has a span"));
         let agrees = match state {
-            NodeStatus::Up | NodeStatus::Paused => holds(Condition::Node { node, state: format!("{state:?}") }),
-            NodeStatus::Down | NodeStatus::NoQuorum => holds(Condition::Quorum { node, has_quorum: false }),
-            NodeStatus::Evicted | NodeStatus::Quarantined => !holds(Condition::Node { node, state: "Up".to_owned() }),
-            NodeStatus::Joining | NodeStatus::Leaving | NodeStatus::InGrace | NodeStatus::Frozen => continue,
+            NodeStatus::Up | NodeStatus::Paused => {
+                holds(Condition::Node { node, state: format!("{state:?}") })
+            }
+            NodeStatus::Down | NodeStatus::NoQuorum => {
+                holds(Condition::Quorum { node, has_quorum: false })
+            }
+            NodeStatus::Evicted | NodeStatus::Quarantined => {
+                !holds(Condition::Node { node, state: "Up".to_owned() })
+            }
+            NodeStatus::Joining
+            | NodeStatus::Leaving
+            | NodeStatus::InGrace
+            | NodeStatus::Frozen => continue,
             NodeStatus::Unknown => false,
         };
         results.push(agrees.then_some(()).ok_or(format!("{} is not {state:?}", lane.name)));
     }
     for lane in &history.roles {
         let span = lane.spans.last().expect("a lane has a span");
-        let is_in_state =
-            |state: &&str| holds(Condition::State { name: lane.name.clone(), state: (*state).to_owned(), on: None });
-        let told = ["Online", "Offline", "Failed", "PartialOnline", "Pending"].into_iter().find(is_in_state);
-        let is_on_member =
-            matches!(span.node.as_deref().and_then(node_state), Some(NodeStatus::Up | NodeStatus::Paused));
+        let is_in_state = |state: &&str| {
+            holds(Condition::State {
+                name: lane.name.clone(),
+                state: (*state).to_owned(),
+                on: None,
+            })
+        };
+        let told = ["Online", "Offline", "Failed", "PartialOnline", "Pending"]
+            .into_iter()
+            .find(is_in_state);
+        let is_on_member = matches!(
+            span.node.as_deref().and_then(node_state),
+            Some(NodeStatus::Up | NodeStatus::Paused)
+        );
         let possible: &[&str] = match span.state {
             // It goes on unmonitored on an isolated node.
             RoleStatus::Online if !is_on_member => &["Pending"],
@@ -340,7 +435,9 @@ fn compare_final_state(history: &History, runner: &mut SimRunner) -> Vec<Result<
             RoleStatus::Unreachable => &["Online", "Pending"],
             RoleStatus::Failed => &["Failed"],
             // The cluster may not have missed the owner yet.
-            RoleStatus::Away | RoleStatus::Unknown if !is_on_member => &["Online", "Offline", "Failed", "Pending"],
+            RoleStatus::Away | RoleStatus::Unknown if !is_on_member => {
+                &["Online", "Offline", "Failed", "Pending"]
+            }
             RoleStatus::Away => &["Offline", "Failed", "Pending"],
             RoleStatus::Unknown | RoleStatus::Deleted => &[],
         };
@@ -348,12 +445,17 @@ fn compare_final_state(history: &History, runner: &mut SimRunner) -> Vec<Result<
             Some(state) => {
                 let on = span.node.clone();
                 possible.contains(&state)
-                    && holds(Condition::State { name: lane.name.clone(), state: state.to_owned(), on })
+                    && holds(Condition::State {
+                        name: lane.name.clone(),
+                        state: state.to_owned(),
+                        on,
+                    })
             }
             // It is deleted, or no node has quorum.
             None => span.state == RoleStatus::Deleted || !is_on_member,
         };
-        results.push(agrees.then_some(()).ok_or(format!("{} is {told:?}, not {span:?}", lane.name)));
+        results
+            .push(agrees.then_some(()).ok_or(format!("{} is {told:?}, not {span:?}", lane.name)));
     }
     results
 }
@@ -361,7 +463,9 @@ fn compare_final_state(history: &History, runner: &mut SimRunner) -> Vec<Result<
 #[test]
 fn example_histories_end_in_the_final_simulated_state() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/scenarios");
-    let files = fs::read_dir(folder).expect("the scenarios are part of the source").map(|f| f.expect("a file").path());
+    let files = fs::read_dir(folder)
+        .expect("the scenarios are part of the source")
+        .map(|f| f.expect("a file").path());
     let (mut results, mut nodes, mut roles) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     for file in files.filter(|f| f.extension().is_some_and(|e| e == "scenario")) {
         let text = fs::read_to_string(&file).expect("a readable file");
@@ -388,8 +492,13 @@ fn example_histories_end_in_the_final_simulated_state() {
         NodeStatus::Evicted,
     ];
     assert!(nodes.is_superset(&of_nodes.into()), "{nodes:?}");
-    let of_roles =
-        [RoleStatus::Online, RoleStatus::Offline, RoleStatus::Starting, RoleStatus::Away, RoleStatus::Failed];
+    let of_roles = [
+        RoleStatus::Online,
+        RoleStatus::Offline,
+        RoleStatus::Starting,
+        RoleStatus::Away,
+        RoleStatus::Failed,
+    ];
     assert!(roles.is_superset(&of_roles.into()), "{roles:?}");
 }
 
@@ -405,16 +514,22 @@ fn code_blocks<'a>(page: &'a str, kind: &'a str) -> impl Iterator<Item = &'a str
 #[test]
 fn reference_lists_every_form_and_keyword() {
     // The page continues long forms on indented lines.
-    let forms: Vec<String> = code_blocks(REFERENCE, "forms").map(|block| block.replace("\n    ", " ")).collect();
+    let forms: Vec<String> =
+        code_blocks(REFERENCE, "forms").map(|block| block.replace("\n    ", " ")).collect();
     assert_eq!(
         forms,
         [scenarios::syntax_list()],
         "scenario-language.md must show what `cluster scenario forms` prints"
     );
     for form in scenario::syntax_lines() {
-        let keyword =
-            form.split(' ').find(|keyword| keyword.chars().all(char::is_lowercase)).expect("a form has a word");
-        assert!(REFERENCE.contains(&format!("| `{keyword}` |")), "scenario-language.md does not explain `{keyword}`");
+        let keyword = form
+            .split(' ')
+            .find(|keyword| keyword.chars().all(char::is_lowercase))
+            .expect("a form has a word");
+        assert!(
+            REFERENCE.contains(&format!("| `{keyword}` |")),
+            "scenario-language.md does not explain `{keyword}`"
+        );
     }
 }
 

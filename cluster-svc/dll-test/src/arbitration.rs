@@ -1,4 +1,5 @@
-//! The real Resource Monitors of `cluster arbitration test --real`. The schedules and the checker are the simulator's.
+//! The real Resource Monitors of `cluster arbitration test --real`. The schedules and the checker
+//! are the simulator's.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
@@ -35,7 +36,8 @@ const TIMING: Timing = Timing {
     deadlock_timeout: Millis(3_600_000),
 };
 
-/// The arbitration algorithm of a type in any library, native or for Windows, to be run in real time.
+/// The arbitration algorithm of a type in any library, native or for Windows, to be run in real
+/// time.
 ///
 /// # Errors
 /// If Wine cannot be started, or the runtime of the library's sanitizer is missing.
@@ -49,8 +51,8 @@ pub fn real_time_algorithm(file: &str, type_name: &str) -> Result<Algorithm, Err
     Ok(Algorithm::in_real_time(Arc::new(start), type_name, file.to_owned()))
 }
 
-/// A property as `NAME=VALUE` or `NAME:TYPE=VALUE`. A library in C may not say which types its properties have, so a
-/// number without a type is a DWORD.
+/// A property as `NAME=VALUE` or `NAME:TYPE=VALUE`. A library in C may not say which types its
+/// properties have, so a number without a type is a DWORD.
 #[must_use]
 pub fn typed_assignment(name: &str, value: &str) -> String {
     let is_untyped_number = !name.contains(':') && value.parse::<u32>().is_ok();
@@ -58,7 +60,8 @@ pub fn typed_assignment(name: &str, value: &str) -> String {
 }
 
 fn host(file: &str) -> Result<Hosting> {
-    let wine = if is_windows_dll(file) { Some(Arc::new(StandaloneSession::start(file)?)) } else { None };
+    let wine =
+        if is_windows_dll(file) { Some(Arc::new(StandaloneSession::start(file)?)) } else { None };
     Ok(Hosting { wine, preload: sanitizers::runtime(Path::new(file))? })
 }
 
@@ -86,7 +89,8 @@ struct Node {
     hold: Hold,
 }
 
-/// The state of the verifier's hold on the library. A paused monitor cannot be told, so a change waits for the next poll.
+/// The state of the verifier's hold on the library. A paused monitor cannot be told, so a change
+/// waits for the next poll.
 enum Hold {
     None,
     Requested(Fault),
@@ -102,7 +106,8 @@ impl RealMonitors {
         symbols: &Arc<Mutex<Symbols>>,
     ) -> Result<RealMonitors> {
         let folder = ScratchDir::for_programs("wolfden-arbitration-")?;
-        let properties = properties.iter().map(|(name, value)| Property::parse(&typed_assignment(name, value)));
+        let properties =
+            properties.iter().map(|(name, value)| Property::parse(&typed_assignment(name, value)));
         let mut fixture = CaseFixture {
             folders: Folders::create(folder.path())?,
             registry: Registry::new(None, None, &library.name),
@@ -128,8 +133,9 @@ impl RealMonitors {
 
     fn poll(&mut self) {
         for (id, node) in &mut self.nodes {
-            let events =
-                node.poll(&self.symbols).unwrap_or_else(|error| vec![MonitorEvent::Crashed(error_text(&error))]);
+            let events = node
+                .poll(&self.symbols)
+                .unwrap_or_else(|error| vec![MonitorEvent::Crashed(error_text(&error))]);
             self.events.extend(events.into_iter().map(|event| (*id, event)));
         }
     }
@@ -143,9 +149,14 @@ impl Monitors for RealMonitors {
         self.fixture.open_with(&mut harness, self.resource, TIMING).map_err(to_error)?;
         if !is_quorum_capable(&mut harness, self.resource).map_err(to_error)? {
             let name = &self.fixture.library.name;
-            return Err(Error::Library(format!("'{name}' cannot be the witness: it has no Arbitrate and Release")));
+            return Err(Error::Library(format!(
+                "'{name}' cannot be the witness: it has no Arbitrate and Release"
+            )));
         }
-        self.nodes.insert(node, Node { harness, calls: BTreeMap::new(), is_paused: false, hold: Hold::None });
+        self.nodes.insert(
+            node,
+            Node { harness, calls: BTreeMap::new(), is_paused: false, hold: Hold::None },
+        );
         Ok(())
     }
 
@@ -166,7 +177,9 @@ impl Monitors for RealMonitors {
     }
 
     fn hold_at_call(&mut self, node: u32, call: u32, is_after: bool) {
-        if let Some(node) = self.nodes.get_mut(&node).filter(|node| node.harness.instrumentation.is_some()) {
+        if let Some(node) =
+            self.nodes.get_mut(&node).filter(|node| node.harness.instrumentation.is_some())
+        {
             node.hold = Hold::Requested(Fault::HoldAtIo { call, is_after });
         }
     }
@@ -202,7 +215,8 @@ impl Node {
     /// What the monitor has reported since the last poll. Fails if it has exited.
     fn poll(&mut self, symbols: &Mutex<Symbols>) -> Result<Vec<MonitorEvent>> {
         let statuses = self.harness.take_statuses()?;
-        let mut events: Vec<_> = self.harness.evidence.lock().log_tail.drain(..).map(MonitorEvent::Logged).collect();
+        let mut events: Vec<_> =
+            self.harness.evidence.lock().log_tail.drain(..).map(MonitorEvent::Logged).collect();
         for (request, status) in statuses {
             let code = match status {
                 Status::OnlinePending { .. } | Status::OfflinePending { .. } => continue,
@@ -216,9 +230,14 @@ impl Node {
                 None => {}
             }
             // A monitor reports nothing more about an Online that was terminated.
-            if status == Status::Terminated && self.calls.values().any(|entry| *entry == Entry::Online) {
+            if status == Status::Terminated
+                && self.calls.values().any(|entry| *entry == Entry::Online)
+            {
                 self.calls.retain(|_, entry| *entry != Entry::Online);
-                events.push(MonitorEvent::Returned { entry: Entry::Online, code: ERROR_OPERATION_ABORTED });
+                events.push(MonitorEvent::Returned {
+                    entry: Entry::Online,
+                    code: ERROR_OPERATION_ABORTED,
+                });
             }
         }
         if std::mem::take(&mut self.harness.quorum_losses) > 0 {
@@ -241,8 +260,11 @@ impl Node {
                 if let Some(stack) = self.harness.progress()?.held_at {
                     self.hold = Hold::Reached;
                     self.is_paused = true;
-                    let places = symbols.lock().unwrap_or_else(PoisonError::into_inner).resolve(&stack);
-                    return Ok(Some(MonitorEvent::Held { location: places.first().map(ToString::to_string) }));
+                    let places =
+                        symbols.lock().unwrap_or_else(PoisonError::into_inner).resolve(&stack);
+                    return Ok(Some(MonitorEvent::Held {
+                        location: places.first().map(ToString::to_string),
+                    }));
                 }
             }
             Hold::Reached => {

@@ -1,4 +1,5 @@
-//! Test inputs from the library's author: private properties, and commands that provide what its resources need.
+//! Test inputs from the library's author: private properties, and commands that provide what its
+//! resources need.
 
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
@@ -52,7 +53,11 @@ impl Property {
                 } else {
                     format!("REG_{kind}")
                 };
-                (name, clusreg::parse_value_type(&type_name).map_err(|error| invalid(&error.to_string()))?)
+                (
+                    name,
+                    clusreg::parse_value_type(&type_name)
+                        .map_err(|error| invalid(&error.to_string()))?,
+                )
             }
             None => (name, ValueType::SZ),
         };
@@ -84,7 +89,8 @@ impl Property {
             .replace("{temp}", &folders.temp().to_string_lossy())
             .replace("{disk}", &format!("{{disk:{}}}", provider_disk(1)));
         while let Some((before, rest)) = text.split_once("{disk:") {
-            let is_name = |name: &str| name.starts_with(char::is_alphanumeric) && !name.contains(['/', '{']);
+            let is_name =
+                |name: &str| name.starts_with(char::is_alphanumeric) && !name.contains(['/', '{']);
             let Some((name, after)) = rest.split_once('}').filter(|(name, _)| is_name(name)) else {
                 bail!("--property {}: write a disk as {{disk}} or {{disk:NAME}}", self.name);
             };
@@ -103,12 +109,13 @@ impl Property {
 }
 
 fn free_port() -> Result<u16> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
+    let listener =
+        TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
     listener.map(|address| address.port()).context("there is no free port")
 }
 
-/// The `--service` and `--before` commands of a case. They and their descendants are killed when this is dropped or
-/// this process dies.
+/// The `--service` and `--before` commands of a case. They and their descendants are killed when
+/// this is dropped or this process dies.
 #[derive(Debug, Default)]
 pub(super) struct HelperCommands(Vec<Child>);
 
@@ -140,11 +147,19 @@ impl HelperCommands {
         Ok(commands)
     }
 
-    fn start(&mut self, line: &str, folders: &Folders, wine: Option<&StandaloneSession>) -> Result<()> {
-        let output = File::options().create(true).append(true).open(folders.root().join(OUTPUT_FILE))?;
+    fn start(
+        &mut self,
+        line: &str,
+        folders: &Folders,
+        wine: Option<&StandaloneSession>,
+    ) -> Result<()> {
+        let output =
+            File::options().create(true).append(true).open(folders.root().join(OUTPUT_FILE))?;
         let mut command = Command::new("sh");
         command.args(["-c", KILL_ON_EOF_WRAPPER, "sh", line]).process_group(0);
-        command.env(TEST_DIR_VARIABLE, folders.common()).env(DISK_VARIABLE, folders.disk(&provider_disk(1))?);
+        command
+            .env(TEST_DIR_VARIABLE, folders.common())
+            .env(DISK_VARIABLE, folders.disk(&provider_disk(1))?);
         command.stdin(Stdio::piped()).stdout(output.try_clone()?).stderr(output);
         if let Some(wine) = wine {
             wine.join(&mut command);
@@ -165,8 +180,8 @@ impl HelperCommands {
                 Ok(None) if started.elapsed() < timeout => std::thread::sleep(POLL_INTERVAL),
                 Ok(None) => {
                     bail!(
-                        "the --before command did not finish within {} seconds: {line}. Use --service for a program \
-                         that keeps running",
+                        "the --before command did not finish within {} seconds: {line}. Use \
+                         --service for a program that keeps running",
                         timeout.as_secs()
                     );
                 }
@@ -179,9 +194,12 @@ impl HelperCommands {
 impl Drop for HelperCommands {
     fn drop(&mut self) {
         for child in &mut self.0 {
-            // The pid of an exited child may have been reused. Its descendants are killed when the pipe closes.
+            // The pid of an exited child may have been reused. Its descendants are killed when the
+            // pipe closes.
             let is_running = matches!(child.try_wait(), Ok(None));
-            if let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw).filter(|_| is_running) {
+            if let Some(group) =
+                i32::try_from(child.id()).ok().and_then(Pid::from_raw).filter(|_| is_running)
+            {
                 // It may have exited in the meantime.
                 let _ = kill_process_group(group, Signal::KILL);
             }
@@ -191,8 +209,9 @@ impl Drop for HelperCommands {
     }
 }
 
-/// Shell wrapper that kills its process group when its stdin pipe closes. This process cannot do that itself after a
-/// signal from the terminal or SIGKILL. The watcher is not a child of the command, which may wait for its own children.
+/// Shell wrapper that kills its process group when its stdin pipe closes. This process cannot do
+/// that itself after a signal from the terminal or SIGKILL. The watcher is not a child of the
+/// command, which may wait for its own children.
 const KILL_ON_EOF_WRAPPER: &str =
     r#"exec 3<&0; ( { read -r _ <&3; kill -KILL 0; } & ); exec sh -c "$1" </dev/null 3<&-"#;
 
@@ -204,11 +223,14 @@ pub(super) fn parse_properties(options: &LibraryTest) -> Result<Vec<Property>> {
     options.properties.iter().map(|arg| Property::parse(arg)).collect()
 }
 
-/// For a test that has failed: a line about the first `--property` that names a file in the user's working folder.
+/// For a test that has failed: a line about the first `--property` that names a file in the user's
+/// working folder.
 pub(super) fn hint_at_relative_path(arguments: &[String]) -> Option<String> {
     let values = arguments.iter().filter_map(|argument| Some(argument.split_once('=')?.1));
-    let path =
-        values.flat_map(str::split_whitespace).map(Path::new).find(|path| path.is_relative() && path.exists())?;
+    let path = values
+        .flat_map(str::split_whitespace)
+        .map(Path::new)
+        .find(|path| path.is_relative() && path.exists())?;
     Some(format!(
         "The library runs in a temporary folder. If it needs {}, give the full path: {}\n",
         path.display(),
@@ -216,12 +238,17 @@ pub(super) fn hint_at_relative_path(arguments: &[String]) -> Option<String> {
     ))
 }
 
-/// For a test that has failed: a line about the first `--property` that looks like a number, and was stored as text.
+/// For a test that has failed: a line about the first `--property` that looks like a number, and
+/// was stored as text.
 pub(super) fn hint_at_untyped_number(arguments: &[String]) -> Option<String> {
     let mut pairs = arguments.iter().filter_map(|argument| argument.split_once('='));
-    let (name, text) =
-        pairs.find(|(name, text)| !name.contains(':') && (text.parse::<u32>().is_ok() || *text == PORT_PLACEHOLDER))?;
-    Some(format!("{name} was given as text. If the type reads a number, write --property '{name}:DWORD={text}'.\n"))
+    let (name, text) = pairs.find(|(name, text)| {
+        !name.contains(':') && (text.parse::<u32>().is_ok() || *text == PORT_PLACEHOLDER)
+    })?;
+    Some(format!(
+        "{name} was given as text. If the type reads a number, write --property \
+         '{name}:DWORD={text}'.\n"
+    ))
 }
 
 #[cfg(test)]
@@ -239,7 +266,10 @@ mod tests {
     #[test]
     fn number_without_a_type_gets_a_hint() {
         let arguments = ["Path=/x", "Slots:DWORD=4", "Lease=45"].map(str::to_owned);
-        assert!(hint_at_untyped_number(&arguments).is_some_and(|hint| hint.contains("'Lease:DWORD=45'")));
+        assert!(
+            hint_at_untyped_number(&arguments)
+                .is_some_and(|hint| hint.contains("'Lease:DWORD=45'"))
+        );
         assert_eq!(hint_at_untyped_number(&arguments[..2]), None);
     }
 
@@ -248,7 +278,10 @@ mod tests {
         let (root, folders) = folders();
         let parse = |arg: &str| {
             let property = Property::parse(arg).map_err(|error| error.to_string())?;
-            Ok((property.name.clone(), property.value(4, &folders).map_err(|error| error.to_string())?))
+            Ok((
+                property.name.clone(),
+                property.value(4, &folders).map_err(|error| error.to_string())?,
+            ))
         };
         assert_eq!(parse("Path=/x"), Ok(("Path".into(), Value::sz("/x"))));
         assert_eq!(parse("Path=/tmp/x-{}.lock"), Ok(("Path".into(), Value::sz("/tmp/x-4.lock"))));
@@ -279,22 +312,32 @@ mod tests {
         let (_root, folders) = folders();
         let service = "echo here > $WOLFDEN_TEST_DIR/up; exec sleep 600";
         let before = "until test -s $WOLFDEN_TEST_DIR/up; do sleep 0.01; done";
-        let commands = HelperCommands::launch(Some(service), Some(before), &folders, None).expect("both work");
-        assert_eq!(std::fs::read_to_string(folders.common().join("up")).expect("the service was first"), "here\n");
+        let commands =
+            HelperCommands::launch(Some(service), Some(before), &folders, None).expect("both work");
+        assert_eq!(
+            std::fs::read_to_string(folders.common().join("up")).expect("the service was first"),
+            "here\n"
+        );
         drop(commands);
-        let problem = HelperCommands::launch(None, Some("exit 3"), &folders, None).expect_err("3 is a failure");
+        let problem = HelperCommands::launch(None, Some("exit 3"), &folders, None)
+            .expect_err("3 is a failure");
         assert!(problem.to_string().contains("exit 3"), "{problem}");
     }
 
     #[test]
     fn commands_are_killed_on_pipe_close_and_time_out() {
         let (_root, folders) = folders();
-        let mut commands = HelperCommands::launch(Some("sleep 600 & wait"), None, &folders, None).expect("it starts");
+        let mut commands = HelperCommands::launch(Some("sleep 600 & wait"), None, &folders, None)
+            .expect("it starts");
         // The pipe also closes when this process is killed.
         drop(commands.0[0].stdin.take());
-        assert_eq!(commands.0[0].wait().expect("a child of this process").signal(), Some(Signal::KILL.as_raw()));
+        assert_eq!(
+            commands.0[0].wait().expect("a child of this process").signal(),
+            Some(Signal::KILL.as_raw())
+        );
         commands.start("sleep 600", &folders, None).expect("it starts");
-        let problem = commands.wait_for_last("sleep 600", Duration::ZERO).expect_err("it takes longer");
+        let problem =
+            commands.wait_for_last("sleep 600", Duration::ZERO).expect_err("it takes longer");
         assert!(problem.to_string().contains("--service"), "{problem}");
     }
 }

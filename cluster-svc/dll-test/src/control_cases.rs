@@ -1,4 +1,5 @@
-//! Control codes: short buffers, private property round trips, malformed lists (reference 01.8, 04, 05).
+//! Control codes: short buffers, private property round trips, malformed lists (reference 01.8, 04,
+//! 05).
 
 use anyhow::{Context, Result, anyhow, bail};
 use resapi_sys_mock::property_list::{self, Value};
@@ -57,7 +58,11 @@ pub(super) const ALL: &[Case] = &[
         rule: "a malformed list is refused and changes nothing (04.2)",
         run: malformed_lists_are_refused,
     },
-    Case { name: "notifications", rule: "internal control codes do no harm (01.8)", run: check_notifications },
+    Case {
+        name: "notifications",
+        rule: "internal control codes do no harm (01.8)",
+        run: check_notifications,
+    },
 ];
 
 pub(super) const WHILE_ONLINE: &[Case] = &[Case {
@@ -92,7 +97,10 @@ pub(super) const TYPE_READ_CODES: &[u32] = &[
 ];
 
 pub(super) fn code_label(code: u32) -> String {
-    name(code).map_or_else(|| format!("{code:#010x}"), |name| name.trim_start_matches("CLUSCTL_RESOURCE_").to_owned())
+    name(code).map_or_else(
+        || format!("{code:#010x}"),
+        |name| name.trim_start_matches("CLUSCTL_RESOURCE_").to_owned(),
+    )
 }
 
 fn check_unknown_codes(fixture: &mut CaseFixture) -> CaseResult {
@@ -103,15 +111,21 @@ fn check_unknown_codes(fixture: &mut CaseFixture) -> CaseResult {
     }
     let response = harness.probe(id, UNDEFINED_CODE, &[1, 2, 3], 16)?;
     if response.code != ERROR_INVALID_FUNCTION || response.has_overrun {
-        bail!("ResourceControl returns {} for an undefined code; expected 1", code_name(response.code));
+        bail!(
+            "ResourceControl returns {} for an undefined code; expected 1",
+            code_name(response.code)
+        );
     }
-    for code in
-        [CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, CLUSCTL_RESOURCE_UPGRADE_DLL, CLUSCTL_RESOURCE_GET_NETWORK_NAME]
-    {
+    for code in [
+        CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES,
+        CLUSCTL_RESOURCE_UPGRADE_DLL,
+        CLUSCTL_RESOURCE_GET_NETWORK_NAME,
+    ] {
         let response = harness.probe(id, code, &[], 0)?;
         if response.code != ERROR_INVALID_FUNCTION {
             bail!(
-                "ResourceControl {} returns {}; it must return 1 so that the monitor handles the code",
+                "ResourceControl {} returns {}; it must return 1 so that the monitor handles the \
+                 code",
                 code_label(code),
                 code_name(response.code)
             );
@@ -127,7 +141,9 @@ fn check_short_buffers(fixture: &mut CaseFixture) -> CaseResult {
     let mut handled = 0;
     for code in READ_CODES {
         let call = format!("ResourceControl {}", code_label(*code));
-        handled += u32::from(check_buffer_sizes(&call, true, |bytes| harness.probe(id, *code, &[], bytes))?);
+        handled += u32::from(check_buffer_sizes(&call, true, |bytes| {
+            harness.probe(id, *code, &[], bytes)
+        })?);
     }
     for code in TYPE_READ_CODES {
         let call = format!("ResourceTypeControl {}", code_label(*code));
@@ -140,8 +156,8 @@ fn check_short_buffers(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{handled} codes handled by the library, each with up to five sizes"))
 }
 
-/// Checks one code with buffers that are too small and exactly large enough. Returns false if the library does not
-/// handle it. With `is_constant`, the output must be the same each time.
+/// Checks one code with buffers that are too small and exactly large enough. Returns false if the
+/// library does not handle it. With `is_constant`, the output must be the same each time.
 pub(super) fn check_buffer_sizes(
     call: &str,
     is_constant: bool,
@@ -152,7 +168,10 @@ pub(super) fn check_buffer_sizes(
         return Ok(false);
     }
     if full.returned > LARGE_BUFFER_BYTES || full.has_overrun {
-        bail!("{call} says that it returned {} bytes in a buffer of {LARGE_BUFFER_BYTES}", full.returned);
+        bail!(
+            "{call} says that it returned {} bytes in a buffer of {LARGE_BUFFER_BYTES}",
+            full.returned
+        );
     }
     let needed = full.returned;
     let sizes = [0, 1, needed / 2, needed.saturating_sub(1)];
@@ -170,14 +189,18 @@ pub(super) fn check_buffer_sizes(
         }
     }
     let exact = probe(needed)?;
-    if exact.code != ERROR_SUCCESS || exact.has_overrun || is_constant && exact.output != full.output {
+    if exact.code != ERROR_SUCCESS
+        || exact.has_overrun
+        || is_constant && exact.output != full.output
+    {
         let code = code_name(exact.code);
         bail!("{call} with a buffer of exactly the required {needed} bytes returned {code}");
     }
     Ok(true)
 }
 
-/// Reads the private property list, whether the library or the monitor's default processing supplies it.
+/// Reads the private property list, whether the library or the monitor's default processing
+/// supplies it.
 pub(super) fn read_private_properties(harness: &mut Harness, id: u128) -> Result<Vec<u8>> {
     let (code, list) = harness.control(id, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, &[])?;
     if code != ERROR_SUCCESS {
@@ -193,8 +216,9 @@ fn property_round_trip(fixture: &mut CaseFixture) -> CaseResult {
     let parsed = property_list::parse(&before)?;
     let (code, names) = harness.control(id, CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES, &[])?;
     let names = wide::decode_multi_sz(&names).filter(|_| code == ERROR_SUCCESS);
-    let names =
-        names.with_context(|| format!("ResourceControl ENUM_PRIVATE_PROPERTIES answered {}", code_name(code)))?;
+    let names = names.with_context(|| {
+        format!("ResourceControl ENUM_PRIVATE_PROPERTIES answered {}", code_name(code))
+    })?;
     for property in &parsed {
         let is_listed = names.iter().any(|name| wolfden_api::names::same(name, &property.name));
         if !is_listed {
@@ -205,13 +229,22 @@ fn property_round_trip(fixture: &mut CaseFixture) -> CaseResult {
     if code == ERROR_SUCCESS {
         property_list::parse(&formats).context("GET_PRIVATE_PROPERTY_FMTS")?;
     }
-    for code in [CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES] {
+    for code in
+        [CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES]
+    {
         let (status, _) = harness.control(id, code, &before)?;
         if !matches!(status, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED) {
-            bail!("ResourceControl {} refuses its own properties with {}", code_label(code), code_name(status));
+            bail!(
+                "ResourceControl {} refuses its own properties with {}",
+                code_label(code),
+                code_name(status)
+            );
         }
         if read_private_properties(&mut harness, id)? != before {
-            bail!("ResourceControl {} changed properties when given their current values", code_label(code));
+            bail!(
+                "ResourceControl {} changed properties when given their current values",
+                code_label(code)
+            );
         }
     }
     fixture.close(harness, id)?;
@@ -240,7 +273,12 @@ fn parse_format_names(call: &str, (code, list): (u32, Vec<u8>)) -> Result<Option
     match code {
         ERROR_SUCCESS => {
             let parsed = property_list::parse(&list).with_context(|| call.to_owned())?;
-            Ok(Some(parsed.into_iter().map(|property| wolfden_api::names::fold(&property.name)).collect()))
+            Ok(Some(
+                parsed
+                    .into_iter()
+                    .map(|property| wolfden_api::names::fold(&property.name))
+                    .collect(),
+            ))
         }
         ERROR_INVALID_FUNCTION => Ok(None),
         code => Err(anyhow!("{call} answered {}", code_name(code))),
@@ -252,15 +290,19 @@ fn check_type_codes(fixture: &mut CaseFixture) -> CaseResult {
     let resource_type = &fixture.library;
     for code in [CLUSCTL_RESOURCE_TYPE_UNKNOWN, UNDEFINED_TYPE_CODE] {
         let (response, _) = harness.type_control(resource_type.clone(), code, &[1, 2, 3])?;
-        let is_expected =
-            response == ERROR_INVALID_FUNCTION || code == CLUSCTL_RESOURCE_TYPE_UNKNOWN && response == ERROR_SUCCESS;
+        let is_expected = response == ERROR_INVALID_FUNCTION
+            || code == CLUSCTL_RESOURCE_TYPE_UNKNOWN && response == ERROR_SUCCESS;
         if !is_expected {
             bail!("ResourceTypeControl answered {code:#010x} with {}", code_name(response));
         }
     }
-    let response =
-        harness.type_control(resource_type.clone(), CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS, &[])?;
-    let type_names = parse_format_names("ResourceTypeControl GET_PRIVATE_RESOURCE_PROPERTY_FMTS", response)?;
+    let response = harness.type_control(
+        resource_type.clone(),
+        CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS,
+        &[],
+    )?;
+    let type_names =
+        parse_format_names("ResourceTypeControl GET_PRIVATE_RESOURCE_PROPERTY_FMTS", response)?;
     let response = harness.control(id, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS, &[])?;
     let resource_names = parse_format_names("ResourceControl GET_PRIVATE_PROPERTY_FMTS", response)?;
     fixture.close(harness, id)?;
@@ -269,9 +311,12 @@ fn check_type_codes(fixture: &mut CaseFixture) -> CaseResult {
             Ok(format!("type and resource name the same {} private properties", type_names.len()))
         }
         (Some(type_names), Some(resource_names)) => Err(anyhow!(
-            "the type says that its resources have the properties {type_names:?}, the resource has {resource_names:?}"
+            "the type says that its resources have the properties {type_names:?}, the resource has \
+             {resource_names:?}"
         )),
-        (None, _) | (_, None) => Ok("formats were not reported by both the type and the resource".into()),
+        (None, _) | (_, None) => {
+            Ok("formats were not reported by both the type and the resource".into())
+        }
     }
 }
 
@@ -280,7 +325,9 @@ fn malformed_lists(valid: &[u8]) -> Vec<(String, Vec<u8>)> {
     let mut lists: Vec<(String, Vec<u8>)> = Vec::new();
     let step = (valid.len() / 24).max(1);
     lists.extend(
-        (0..valid.len()).step_by(step).map(|length| (format!("cut after {length} bytes"), valid[..length].to_vec())),
+        (0..valid.len())
+            .step_by(step)
+            .map(|length| (format!("cut after {length} bytes"), valid[..length].to_vec())),
     );
     let with_dword = |offset: usize, number: u32| {
         let mut list = valid.to_vec();
@@ -297,8 +344,13 @@ fn malformed_lists(valid: &[u8]) -> Vec<(String, Vec<u8>)> {
     let properties = property_list::parse(valid).unwrap_or_default();
     for entry in properties.iter().flat_map(|property| &property.values).take(MAX_DAMAGED_VALUES) {
         let length = entry.data.len() as u32;
-        for wrong in [length + 4, length.wrapping_sub(4), 0x1000, 0x7FFF_FFFF, u32::MAX - 7, u32::MAX] {
-            lists.push((format!("a value of {length} bytes that claims {wrong}"), with_dword(entry.offset + 4, wrong)));
+        for wrong in
+            [length + 4, length.wrapping_sub(4), 0x1000, 0x7FFF_FFFF, u32::MAX - 7, u32::MAX]
+        {
+            lists.push((
+                format!("a value of {length} bytes that claims {wrong}"),
+                with_dword(entry.offset + 4, wrong),
+            ));
         }
     }
     // Drop variants that happen to be valid.
@@ -315,24 +367,36 @@ fn malformed_lists_are_refused(fixture: &mut CaseFixture) -> CaseResult {
     };
     let lists = malformed_lists(&valid);
     for (description, list) in &lists {
-        for code in [CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES] {
-            let (status, _) =
-                harness.control(id, code, list).with_context(|| format!("{} {description}", code_label(code)))?;
+        for code in
+            [CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES]
+        {
+            let (status, _) = harness
+                .control(id, code, list)
+                .with_context(|| format!("{} {description}", code_label(code)))?;
             if matches!(status, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED) {
-                bail!("ResourceControl {} accepts a malformed list ({description})", code_label(code));
+                bail!(
+                    "ResourceControl {} accepts a malformed list ({description})",
+                    code_label(code)
+                );
             }
         }
     }
-    // Well-formed lists with values that are too short for their formats, or lack their NUL. Either answer will do.
+    // Well-formed lists with values that are too short for their formats, or lack their NUL. Either
+    // answer will do.
     for property in property_list::parse(&valid)?.iter().take(MAX_DAMAGED_VALUES) {
         let Some(entry) = property.values.first() else { continue };
         for data in [Vec::new(), vec![b'x'], vec![b'x', 0], b"x\0y\0".repeat(4)] {
-            let list = property_list::build([(&property.name, Value::Other { syntax: entry.syntax, data })]);
+            let list = property_list::build([(
+                &property.name,
+                Value::Other { syntax: entry.syntax, data },
+            )]);
             harness.probe(id, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list, 0)?;
         }
     }
     if read_private_properties(&mut harness, id)? != before {
-        bail!("ResourceControl SET_PRIVATE_PROPERTIES changed something although it refused the list");
+        bail!(
+            "ResourceControl SET_PRIVATE_PROPERTIES changed something although it refused the list"
+        );
     }
     fixture.close(harness, id)?;
     Ok(format!("{} malformed lists refused", lists.len()))
@@ -389,7 +453,8 @@ mod tests {
 
     #[test]
     fn generated_malformed_lists_do_not_parse() {
-        let valid = property_list::build([("Path", Value::Sz("/x".into())), ("Port", Value::Dword(4))]);
+        let valid =
+            property_list::build([("Path", Value::Sz("/x".into())), ("Port", Value::Dword(4))]);
         let lists = malformed_lists(&valid);
         assert!(lists.len() > 20, "{}", lists.len());
         assert!(lists.iter().all(|(_, list)| property_list::parse(list).is_err()));

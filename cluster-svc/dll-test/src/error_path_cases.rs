@@ -1,4 +1,5 @@
-//! Each call of the library fails once: a true final state must follow, nothing may be left, and the next try must work.
+//! Each call of the library fails once: a true final state must follow, nothing may be left, and
+//! the next try must work.
 
 use std::time::Duration;
 
@@ -29,7 +30,11 @@ const MAX_THREAD_FAULTS: usize = 3;
 type Work<'a> = &'a dyn Fn(&mut Harness) -> Result<()>;
 
 pub(super) const ALL: &[Case] = &[
-    Case { name: "failing calls in Open", rule: "a failed Open cleans up and sets an error code (01.3)", run: in_open },
+    Case {
+        name: "failing calls in Open",
+        rule: "a failed Open cleans up and sets an error code (01.3)",
+        run: in_open,
+    },
     Case {
         name: "failing calls in Online",
         rule: "a failed Online finishes, reports the failure and can be retried (01.3, 01.4)",
@@ -51,18 +56,25 @@ fn fail_each(
 ) -> Result<usize> {
     let points = fixture.choose(points.into_iter().filter(|point| point.can_fail), MAX_POINTS);
     fixture.inject(&points, "was made to fail", |point| {
-        expect_no_growth(harness, &format!("failure of {}", point.function), ROUNDS, |harness, _| round(harness, point))
+        expect_no_growth(
+            harness,
+            &format!("failure of {}", point.function),
+            ROUNDS,
+            |harness, _| round(harness, point),
+        )
     })
 }
 
 fn in_open(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     harness.close(id)?;
-    let Recording { points, .. } = harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?;
+    let Recording { points, .. } =
+        harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?;
     harness.close(id)?;
     let tried = fail_each(fixture, &mut harness, points, |harness, point| {
         harness.arm(Fault::Fail(point.site))?;
-        let status = harness.open(id, &resource_name(id), fixture.library.clone(), quiet_timing())?;
+        let status =
+            harness.open(id, &resource_name(id), fixture.library.clone(), quiet_timing())?;
         harness.disarm()?;
         if status == Status::Opened {
             // What Open has done without may be missed now.
@@ -91,8 +103,10 @@ fn in_online(fixture: &mut CaseFixture) -> CaseResult {
                 None => (!harness.is_alive(id)?).then(|| "IsAlive says no".to_owned()),
             };
             if let Some(problem) = problem {
-                let text =
-                    format!("when {} fails here, the resource is reported online, but {problem}", point.function);
+                let text = format!(
+                    "when {} fails here, the resource is reported online, but {problem}",
+                    point.function
+                );
                 harness.report(Rule::ErrorPath, text, point.stack.clone());
             }
         }
@@ -120,9 +134,12 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
     })?;
     harness.stop_fault_injection()?;
 
-    let polls = |harness: &mut Harness| harness.looks_alive(id).and_then(|_| harness.is_alive(id)).map(drop);
+    let polls = |harness: &mut Harness| {
+        harness.looks_alive(id).and_then(|_| harness.is_alive(id)).map(drop)
+    };
     harness.online(id).context("after calls of control codes had failed")?;
-    let of_polls = harness.record(polls)?.points.into_iter().filter(|point| !point.is_on_worker).collect();
+    let of_polls =
+        harness.record(polls)?.points.into_iter().filter(|point| !point.is_on_worker).collect();
     let of_offline = harness
         .record(|harness| harness.offline(id))?
         .points
@@ -130,7 +147,9 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
         // A connection to its own socket is the usual way to wake a thread that is to stop.
         .filter(|point| {
             point.stack.entry_point == "Offline"
-                && !["socket", "WSASocket", "connect"].iter().any(|name| point.function.starts_with(name))
+                && !["socket", "WSASocket", "connect"]
+                    .iter()
+                    .any(|name| point.function.starts_with(name))
         })
         .collect();
     let offline = |harness: &mut Harness| harness.call_and_wait(id, EntryPoint::Offline).map(drop);
@@ -151,8 +170,14 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{tried} calls"))
 }
 
-/// Makes calls of the threads that serve an online resource fail. If one ends of that, the resource has failed.
-fn fail_threads(fixture: &CaseFixture, harness: &mut Harness, id: u128, footprint: &Footprint) -> Result<usize> {
+/// Makes calls of the threads that serve an online resource fail. If one ends of that, the resource
+/// has failed.
+fn fail_threads(
+    fixture: &CaseFixture,
+    harness: &mut Harness,
+    id: u128,
+    footprint: &Footprint,
+) -> Result<usize> {
     harness.online(id)?;
     // Lets the worker of Online end.
     harness.unsolicited_statuses(POLL_PAUSE)?;
@@ -175,14 +200,17 @@ fn fail_threads(fixture: &CaseFixture, harness: &mut Harness, id: u128, footprin
         harness.arm(Fault::Fail(point.site))?;
         harness.wait_until(RECURRENCE_TIME, |harness| Ok(harness.progress()?.has_fired))?;
         let thread = harness.progress()?.thread;
-        let has_ended = |harness: &mut Harness| Ok(!harness.activity()?.threads.iter().any(|known| known.id == thread));
+        let has_ended = |harness: &mut Harness| {
+            Ok(!harness.activity()?.threads.iter().any(|known| known.id == thread))
+        };
         if thread != 0
             && harness.wait_until(POLL_PAUSE * 4, has_ended)?
             && count(&harness.activity()?, Kind::Thread) == 0
             && footprint.processes == 0
         {
-            let has_failed =
-                |harness: &mut Harness| Ok(harness.unsolicited_statuses(POLL_PAUSE).is_ok() && !harness.is_alive(id)?);
+            let has_failed = |harness: &mut Harness| {
+                Ok(harness.unsolicited_statuses(POLL_PAUSE).is_ok() && !harness.is_alive(id)?)
+            };
             if !harness.wait_until(NOTICE_TIMEOUT, has_failed)? {
                 let stack = harness.result_of("IsAlive")?;
                 harness.report(

@@ -57,8 +57,9 @@ impl SharedEvidence {
 
     /// Whether an error has been found that may have left the resource in a broken state.
     pub(super) fn has_lasting_error(&self) -> bool {
-        let is_harmless =
-            |rule: Rule| rule.depends_on_time() || matches!(rule, Rule::ForbiddenCall | Rule::Leak | Rule::Log);
+        let is_harmless = |rule: Rule| {
+            rule.depends_on_time() || matches!(rule, Rule::ForbiddenCall | Rule::Leak | Rule::Log)
+        };
         self.lock()
             .findings
             .iter()
@@ -68,7 +69,9 @@ impl SharedEvidence {
     pub(super) fn report(&self, mut finding: Finding) {
         let mut evidence = self.lock();
         // Startup runs again in each new monitor, whatever the damage.
-        if let Some(circumstance) = evidence.circumstance.as_ref().filter(|_| finding.rule != Rule::Startup) {
+        if let Some(circumstance) =
+            evidence.circumstance.as_ref().filter(|_| finding.rule != Rule::Startup)
+        {
             finding.text = format!("{circumstance}, {}", finding.text);
         }
         let injection = evidence.injection.clone();

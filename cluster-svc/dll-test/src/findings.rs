@@ -36,10 +36,12 @@ impl LocatedFinding {
         repeat: String,
     ) -> LocatedFinding {
         let Finding { rule, severity, text, stack, related } = finding;
-        let related = related.into_iter().chain(injection.map(|injection| (injection.text, injection.stack)));
-        let related = related.filter(|(_, stack)| !stack.offsets.is_empty());
         let related =
-            related.filter_map(|(what, stack)| Some((what, symbols.resolve(&stack).into_iter().next()?))).collect();
+            related.into_iter().chain(injection.map(|injection| (injection.text, injection.stack)));
+        let related = related.filter(|(_, stack)| !stack.offsets.is_empty());
+        let related = related
+            .filter_map(|(what, stack)| Some((what, symbols.resolve(&stack).into_iter().next()?)))
+            .collect();
         LocatedFinding {
             rule,
             severity,
@@ -56,14 +58,20 @@ impl LocatedFinding {
     pub(super) fn is_same(&self, other: &LocatedFinding) -> bool {
         let place = |finding: &LocatedFinding| match finding.stack.first() {
             Some(place) => place.to_string(),
-            // One mistake draws the same warning in every case, with the number of another resource and another count.
-            None if finding.rule == Rule::MonitorWarning => finding.text.replace(|ch: char| ch.is_ascii_digit(), ""),
+            // One mistake draws the same warning in every case, with the number of another resource
+            // and another count.
+            None if finding.rule == Rule::MonitorWarning => {
+                finding.text.replace(|ch: char| ch.is_ascii_digit(), "")
+            }
             None => finding.text.clone(),
         };
-        // Failures without a place of their own are put down to an entry point, which many may share.
-        let is_specific =
-            !matches!(self.rule, Rule::Control | Rule::Property | Rule::Startup) || self.text == other.text;
-        (self.rule, self.severity) == (other.rule, other.severity) && place(self) == place(other) && is_specific
+        // Failures without a place of their own are put down to an entry point, which many may
+        // share.
+        let is_specific = !matches!(self.rule, Rule::Control | Rule::Property | Rule::Startup)
+            || self.text == other.text;
+        (self.rule, self.severity) == (other.rule, other.severity)
+            && place(self) == place(other)
+            && is_specific
     }
 
     pub(super) fn source(&self) -> Option<(&str, u32)> {
@@ -72,25 +80,33 @@ impl LocatedFinding {
 
     /// One line.
     pub(super) fn summary(&self) -> String {
-        self.stack.first().map_or_else(|| self.text.clone(), |place| format!("{} ({place})", self.text))
+        self.stack
+            .first()
+            .map_or_else(|| self.text.clone(), |place| format!("{} ({place})", self.text))
     }
 
     /// Lines in the manner of a compiler.
     pub(super) fn to_text(&self) -> String {
         let description = self.rule.description();
         let place = self.stack.first().map_or_else(|| "(no place)".to_owned(), ToString::to_string);
-        let mut lines = vec![format!("{place}: {}: {} [{}]", self.severity.as_str(), self.text, description.id)];
-        let frame = |place: &Location| format!("{} at {place}", place.function.as_deref().unwrap_or("?"));
-        lines.extend(
-            self.stack
-                .iter()
-                .take(1 + MAX_CALLERS)
-                .enumerate()
-                .map(|(depth, place)| format!("{} {}", if depth == 0 { "in" } else { "called from" }, frame(place))),
-        );
+        let mut lines = vec![format!(
+            "{place}: {}: {} [{}]",
+            self.severity.as_str(),
+            self.text,
+            description.id
+        )];
+        let frame =
+            |place: &Location| format!("{} at {place}", place.function.as_deref().unwrap_or("?"));
+        lines.extend(self.stack.iter().take(1 + MAX_CALLERS).enumerate().map(|(depth, place)| {
+            format!("{} {}", if depth == 0 { "in" } else { "called from" }, frame(place))
+        }));
         lines.extend(self.related.iter().map(|(what, place)| format!("{what}: {place}")));
         if !self.stack.is_empty() && self.source().is_none() {
-            lines.push("for source lines, build the library with debug information (-g; debug = true in Cargo)".into());
+            lines.push(
+                "for source lines, build the library with debug information (-g; debug = true in \
+                 Cargo)"
+                    .into(),
+            );
         }
         lines.push(format!("rule: {} ({})", description.rule, description.source));
         lines.push(format!("on a real cluster: {}", description.consequence));
@@ -108,7 +124,10 @@ impl LocatedFinding {
             let (file, line) = place.source.clone().unzip();
             json!({ "File": file, "Line": line, "Function": place.function, "Address": place.address })
         };
-        let related = self.related.iter().map(|(what, location)| json!({ "What": what, "Place": place(location) }));
+        let related = self
+            .related
+            .iter()
+            .map(|(what, location)| json!({ "What": what, "Place": place(location) }));
         let (file, line) = self.source().unzip();
         json!({
             "Rule": description.id, "Severity": self.severity.as_str(), "Text": self.text, "File": file, "Line": line,

@@ -1,4 +1,5 @@
-//! The state of one case: the folder and registry that its monitors share, and what they have reported.
+//! The state of one case: the folder and registry that its monitors share, and what they have
+//! reported.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +16,8 @@ use super::monitor_harness::{Harness, test_timing};
 use super::monitor_process::Hosting;
 use super::registry::Registry;
 
-/// After this long, the remaining injections into one kind of call are left out: the type takes long to start.
+/// After this long, the remaining injections into one kind of call are left out: the type takes
+/// long to start.
 const INJECTION_BUDGET: Duration = Duration::from_secs(45);
 
 pub(super) struct CaseFixture {
@@ -37,7 +39,12 @@ pub(super) struct CaseFixture {
 /// No polls but those that the case asks for.
 pub(super) fn quiet_timing() -> Timing {
     let never = Millis(3_600_000);
-    Timing { looks_alive: never, is_alive: never, deadlock_timeout: Millis(10_000), ..test_timing() }
+    Timing {
+        looks_alive: never,
+        is_alive: never,
+        deadlock_timeout: Millis(10_000),
+        ..test_timing()
+    }
 }
 
 impl CaseFixture {
@@ -47,13 +54,19 @@ impl CaseFixture {
     }
 
     pub(super) fn start_monitor_on(&self, node: u32) -> Result<Harness> {
-        let mut harness = Harness::start_on(node, &self.folders, &self.hosting, &self.registry, self.evidence.clone())?;
+        let mut harness = Harness::start_on(
+            node,
+            &self.folders,
+            &self.hosting,
+            &self.registry,
+            self.evidence.clone(),
+        )?;
         harness.library.clone_from(&self.library.dll_name);
         Ok(harness)
     }
 
-    /// Creates a resource of the tested type with its private properties in the registry, without opening it. Returns
-    /// its id.
+    /// Creates a resource of the tested type with its private properties in the registry, without
+    /// opening it. Returns its id.
     pub(super) fn create_resource(&mut self) -> Result<u128> {
         let id = self.next_id;
         self.next_id += 1;
@@ -63,12 +76,12 @@ impl CaseFixture {
                 cluster.add_providers(id, &self.folders)?;
             }
         }
-        let batch = self
-            .properties
-            .iter()
-            .try_fold(Batch::at("").create_key(self.registry.parameters_key(id)), |batch, property| {
+        let batch = self.properties.iter().try_fold(
+            Batch::at("").create_key(self.registry.parameters_key(id)),
+            |batch, property| {
                 anyhow::Ok(batch.set_value(&property.name, property.value(id, &self.folders)?))
-            })?;
+            },
+        )?;
         self.registry.apply(batch)?;
         Ok(id)
     }
@@ -78,7 +91,11 @@ impl CaseFixture {
     }
 
     pub(super) fn open_with(&self, harness: &mut Harness, id: u128, timing: Timing) -> Result<()> {
-        expect_status("Open", harness.open(id, &resource_name(id), self.library.clone(), timing)?, &Status::Opened)
+        expect_status(
+            "Open",
+            harness.open(id, &resource_name(id), self.library.clone(), timing)?,
+            &Status::Opened,
+        )
     }
 
     /// Creates a resource and opens it in a new monitor.
@@ -113,12 +130,21 @@ impl CaseFixture {
         self.properties.is_empty() || self.properties.iter().any(Property::differs_by_resource)
     }
 
-    /// At most `limit` of the points, in their order. Calls about memory give way first; the seed chooses among equals.
-    pub(super) fn choose(&self, points: impl IntoIterator<Item = Point>, limit: usize) -> Vec<Point> {
-        let points = points.into_iter().filter(|point| self.site.is_none_or(|site| site == point.site));
+    /// At most `limit` of the points, in their order. Calls about memory give way first; the seed
+    /// chooses among equals.
+    pub(super) fn choose(
+        &self,
+        points: impl IntoIterator<Item = Point>,
+        limit: usize,
+    ) -> Vec<Point> {
+        let points =
+            points.into_iter().filter(|point| self.site.is_none_or(|site| site == point.site));
         let mut points: Vec<(usize, Point)> = points.enumerate().collect();
         let draw = |site: SiteId| {
-            wolfden_api::digest(wolfden_api::DIGEST_BASIS, &[self.seed, site].map(u64::to_le_bytes).concat())
+            wolfden_api::digest(
+                wolfden_api::DIGEST_BASIS,
+                &[self.seed, site].map(u64::to_le_bytes).concat(),
+            )
         };
         points.sort_by_key(|(_, point)| (point.is_memory, draw(point.site)));
         points.truncate(limit);
@@ -126,8 +152,8 @@ impl CaseFixture {
         points.into_iter().map(|(_, point)| point).collect()
     }
 
-    /// Runs `step` for each point, and marks what is found meanwhile with it. `what` completes the name of its function,
-    /// as in "was made to fail". Returns how many were tried.
+    /// Runs `step` for each point, and marks what is found meanwhile with it. `what` completes the
+    /// name of its function, as in "was made to fail". Returns how many were tried.
     pub(super) fn inject(
         &self,
         points: &[Point],
@@ -136,8 +162,11 @@ impl CaseFixture {
     ) -> Result<usize> {
         let (began, mut tried) = (Instant::now(), 0);
         for point in points.iter().take_while(|_| began.elapsed() < INJECTION_BUDGET) {
-            let injection =
-                Injection { text: format!("{} {what}", point.function), stack: point.stack.clone(), site: point.site };
+            let injection = Injection {
+                text: format!("{} {what}", point.function),
+                stack: point.stack.clone(),
+                site: point.site,
+            };
             self.evidence.lock().injection = Some(injection);
             step(point)?;
             tried += 1;
@@ -156,7 +185,10 @@ pub(super) fn expect_status(call: &str, actual: Status, expected: &Status) -> Re
     if actual == *expected {
         Ok(())
     } else {
-        Err(anyhow!("{call} ended in {}; the state should be {expected:?}", describe_status(&actual)))
+        Err(anyhow!(
+            "{call} ended in {}; the state should be {expected:?}",
+            describe_status(&actual)
+        ))
     }
 }
 
@@ -179,7 +211,11 @@ impl Harness {
     }
 
     pub(super) fn terminate(&mut self, id: u128) -> Result<()> {
-        expect_status("Terminate", self.call_and_wait(id, EntryPoint::Terminate)?, &Status::Terminated)
+        expect_status(
+            "Terminate",
+            self.call_and_wait(id, EntryPoint::Terminate)?,
+            &Status::Terminated,
+        )
     }
 
     pub(super) fn close(&mut self, id: u128) -> Result<()> {
@@ -188,6 +224,10 @@ impl Harness {
 
     /// Fails unless IsAlive says yes. `when` completes "IsAlive reports that the resource failed".
     pub(super) fn expect_alive(&mut self, id: u128, when: &str) -> Result<()> {
-        if self.is_alive(id)? { Ok(()) } else { Err(anyhow!("IsAlive reports that the resource failed {when}")) }
+        if self.is_alive(id)? {
+            Ok(())
+        } else {
+            Err(anyhow!("IsAlive reports that the resource failed {when}"))
+        }
     }
 }

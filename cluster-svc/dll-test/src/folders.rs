@@ -51,7 +51,8 @@ impl Folders {
         &self.root
     }
 
-    /// `{dir}`: all nodes can always reach it, like a file share. It is also the working folder of the monitors.
+    /// `{dir}`: all nodes can always reach it, like a file share. It is also the working folder of
+    /// the monitors.
     pub(super) fn common(&self) -> PathBuf {
         self.root.join("files")
     }
@@ -105,20 +106,24 @@ impl Folders {
         node_paths::replace_link(&self.temp(), &self.node(node).temp_dir())
     }
 
-    /// The folders in which an application on the first node may keep files. Nothing outside them is ever damaged.
+    /// The folders in which an application on the first node may keep files. Nothing outside them
+    /// is ever damaged.
     pub(super) fn application_folders(&self) -> Vec<PathBuf> {
         let devices: Vec<PathBuf> = self.role().devices.values().cloned().collect();
         [self.common(), self.node(1).temp_dir()].into_iter().chain(devices).collect()
     }
 
-    /// Whether every path in `text` stays inside the case's folders, however a program splits the text into words.
+    /// Whether every path in `text` stays inside the case's folders, however a program splits the
+    /// text into words.
     pub(super) fn contain_paths_in(&self, text: &str) -> bool {
-        let mut words = text.split(|letter: char| letter.is_whitespace() || "=:;,\"'".contains(letter));
+        let mut words =
+            text.split(|letter: char| letter.is_whitespace() || "=:;,\"'".contains(letter));
         words.all(|word| {
             // A path may follow an option directly, as in `-d/srv`, or begin with a variable.
-            let may_be_absolute =
-                word.starts_with(['/', '\\', '~', '$', '%']) || (word.starts_with('-') && word.contains('/'));
-            let is_below_root = Path::new(word).parent().is_some_and(|parent| parent.starts_with(&self.root));
+            let may_be_absolute = word.starts_with(['/', '\\', '~', '$', '%'])
+                || (word.starts_with('-') && word.contains('/'));
+            let is_below_root =
+                Path::new(word).parent().is_some_and(|parent| parent.starts_with(&self.root));
             !word.contains("..") && (is_below_root || !may_be_absolute)
         })
     }

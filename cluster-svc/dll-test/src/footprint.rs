@@ -1,4 +1,5 @@
-//! What a resource consists of while it is online, learned from one undisturbed Online and Terminate.
+//! What a resource consists of while it is online, learned from one undisturbed Online and
+//! Terminate.
 
 use anyhow::Result;
 use wolfden_verifier::protocol::{Activity, Kind, Point, Stack};
@@ -10,7 +11,8 @@ use super::monitor_harness::Harness;
 pub(super) struct Footprint {
     pub(super) processes: usize,
     pub(super) listeners: usize,
-    /// The files that exist while it is online and that Terminate removes, each with the place that creates it.
+    /// The files that exist while it is online and that Terminate removes, each with the place that
+    /// creates it.
     pub(super) files: Vec<(String, Stack)>,
     /// The calls of Online and its threads.
     pub(super) points: Vec<Point>,
@@ -35,21 +37,26 @@ impl Footprint {
         })
     }
 
-    /// The files, if they are all that can be seen of the resource. Beside a process they are mere bookkeeping.
+    /// The files, if they are all that can be seen of the resource. Beside a process they are mere
+    /// bookkeeping.
     pub(super) fn essential_files(&self) -> &[(String, Stack)] {
         if self.processes + self.listeners == 0 { &self.files } else { &[] }
     }
 
-    /// Whether the outcome of Online depends on this call: its thread reports a status later, or is that of the entry point.
+    /// Whether the outcome of Online depends on this call: its thread reports a status later, or is
+    /// that of the entry point.
     pub(super) fn decides_online(&self, point: &Point) -> bool {
         let mut later = self.points.iter().skip_while(|known| known.site != point.site);
         !point.is_on_worker
-            || later.any(|later| later.thread == point.thread && later.function.starts_with("SetResourceStatus"))
+            || later.any(|later| {
+                later.thread == point.thread && later.function.starts_with("SetResourceStatus")
+            })
     }
 
     /// What is missing of a resource that is said to be online.
     pub(super) fn missing(&self, now: &Activity) -> Option<&'static str> {
-        let is_gone = |(path, _): &(String, Stack)| !now.files.iter().any(|(known, _)| known == path);
+        let is_gone =
+            |(path, _): &(String, Stack)| !now.files.iter().any(|(known, _)| known == path);
         [
             (self.processes > 0 && count(now, Kind::Process) == 0, "its process"),
             (self.listeners > 0 && count(now, Kind::Listener) == 0, "its listening socket"),
@@ -63,7 +70,9 @@ impl Footprint {
     pub(super) fn expect_gone(&self, harness: &mut Harness, when: &str) -> Result<bool> {
         let left = |harness: &mut Harness| {
             let mut files = harness.activity()?.files;
-            files.retain(|(path, _)| self.essential_files().iter().any(|(essential, _)| essential == path));
+            files.retain(|(path, _)| {
+                self.essential_files().iter().any(|(essential, _)| essential == path)
+            });
             anyhow::Ok(files)
         };
         let is_stopped = harness.expect_stopped(when)?;
@@ -82,5 +91,10 @@ impl Footprint {
 }
 
 pub(super) fn removed_files(before: &Activity, after: &Activity) -> Vec<(String, Stack)> {
-    before.files.iter().filter(|(path, _)| !after.files.iter().any(|(known, _)| known == path)).cloned().collect()
+    before
+        .files
+        .iter()
+        .filter(|(path, _)| !after.files.iter().any(|(known, _)| known == path))
+        .cloned()
+        .collect()
 }

@@ -1,12 +1,13 @@
-//! Inputs that nobody has thought of: every control code with every kind of buffer, and other names and versions.
+//! Inputs that nobody has thought of: every control code with every kind of buffer, and other names
+//! and versions.
 
 use anyhow::{Context, Result, bail};
 use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
 use resapi_sys_mock::{property_list, wide};
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::control::{
-    self, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_FLAGS,
-    CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES,
+    self, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO,
+    CLUSCTL_RESOURCE_GET_FLAGS, CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES,
 };
 use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_MORE_DATA, ERROR_SUCCESS};
 use wolfden_verifier::protocol::{Finding, Stack};
@@ -27,12 +28,18 @@ const USER_BIT: u32 = 1 << 21;
 const MODIFY_BIT: u32 = 1 << 22;
 const GLOBAL_BIT: u32 = 1 << 23;
 /// The function numbers that authors give their own codes.
-const USER_FUNCTIONS: [u32; 24] =
-    [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 16, 17, 32, 42, 100, 101, 256, 257, 1_000, 1_001, 0x800, 0x801];
+const USER_FUNCTIONS: [u32; 24] = [
+    0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 16, 17, 32, 42, 100, 101, 256, 257, 1_000, 1_001, 0x800,
+    0x801,
+];
 const OUTPUT_BYTES: u32 = 4_096;
 
 pub(super) const ALL: &[Case] = &[
-    Case { name: "startup", rule: "Startup accepts only the types and versions that it supports (01.2)", run: startup },
+    Case {
+        name: "startup",
+        rule: "Startup accepts only the types and versions that it supports (01.2)",
+        run: startup,
+    },
     Case {
         name: "all control codes",
         rule: "each code survives missing, short and long input and output (01.8)",
@@ -43,33 +50,38 @@ pub(super) const ALL: &[Case] = &[
 
 fn startup(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
-    let place =
-        harness.activity().map_or_else(|_| Stack::default(), |activity| stack_of(&activity.entry_points, "Startup"));
-    let characteristics = harness.probe(id, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[], OUTPUT_BYTES)?;
+    let place = harness
+        .activity()
+        .map_or_else(|_| Stack::default(), |activity| stack_of(&activity.entry_points, "Startup"));
+    let characteristics =
+        harness.probe(id, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[], OUTPUT_BYTES)?;
     fixture.close(harness, id)?;
     // Here Startup is called many times, so nothing else is.
     let mut harness = fixture.start_monitor()?;
-    let inspection = harness.inspect(&fixture.library.dll_name, std::slice::from_ref(&fixture.library.name))?;
+    let inspection =
+        harness.inspect(&fixture.library.dll_name, std::slice::from_ref(&fixture.library.name))?;
     harness.kill();
     let inspection = inspection.map_err(|refusal| anyhow::anyhow!(refusal.message))?;
-    let report = |text: String| fixture.evidence.report(Finding::error(Rule::Startup, text, place.clone()));
+    let report =
+        |text: String| fixture.evidence.report(Finding::error(Rule::Startup, text, place.clone()));
     if inspection.accepts_any_name {
         report("Startup accepts the name of a type that the library does not have".into());
     }
-    let own = inspection.types.iter().find(|found| inspection.accepts_any_name || found.name == fixture.library.name);
+    let own = inspection
+        .types
+        .iter()
+        .find(|found| inspection.accepts_any_name || found.name == fixture.library.name);
     let Some(own) = own else {
         report(
-            "Startup fails when called again with versions 0x100 to 0x400; it must accept any range that includes \
-             its own version"
+            "Startup fails when called again with versions 0x100 to 0x400; it must accept any \
+             range that includes its own version"
                 .into(),
         );
         return Ok(String::new());
     };
-    if let Some(wrong) = own
-        .negotiated
-        .iter()
-        .find(|asked| asked.code == ERROR_SUCCESS && !(asked.min..=asked.max).contains(&asked.version))
-    {
+    if let Some(wrong) = own.negotiated.iter().find(|asked| {
+        asked.code == ERROR_SUCCESS && !(asked.min..=asked.max).contains(&asked.version)
+    }) {
         report(format!(
             "offered the versions {:#x} to {:#x}, Startup succeeds with {:#x}; it must return 1306",
             wrong.min, wrong.max, wrong.version
@@ -86,14 +98,19 @@ fn startup(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{} ranges of versions", own.negotiated.len()))
 }
 
-/// The external codes of resources and types. Internal ones come from the Cluster service, whose input can be trusted.
+/// The external codes of resources and types. Internal ones come from the Cluster service, whose
+/// input can be trusted.
 fn codes() -> Vec<u32> {
     let known = control::ALL.iter().flat_map(|table| table.iter()).map(|(_, code)| *code);
-    let known = known.filter(|code| matches!(control::object(*code), 1 | 2) && code & INTERNAL_BIT == 0);
-    let forms = [0, 1, 2, 3, 2 | MODIFY_BIT, 3 | MODIFY_BIT].map(|bits| RESOURCE_OBJECT | USER_BIT | bits);
-    let user = USER_FUNCTIONS.into_iter().flat_map(|function| forms.map(|form| form | function << 2));
-    let global =
-        (0..4).flat_map(|function| (0..3).map(move |access| RESOURCE_OBJECT | GLOBAL_BIT | function << 2 | access));
+    let known =
+        known.filter(|code| matches!(control::object(*code), 1 | 2) && code & INTERNAL_BIT == 0);
+    let forms =
+        [0, 1, 2, 3, 2 | MODIFY_BIT, 3 | MODIFY_BIT].map(|bits| RESOURCE_OBJECT | USER_BIT | bits);
+    let user =
+        USER_FUNCTIONS.into_iter().flat_map(|function| forms.map(|form| form | function << 2));
+    let global = (0..4).flat_map(|function| {
+        (0..3).map(move |access| RESOURCE_OBJECT | GLOBAL_BIT | function << 2 | access)
+    });
     let mut codes: Vec<u32> = known.chain(user).chain(global).collect();
     codes.sort_unstable();
     codes.dedup();
@@ -141,20 +158,26 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     for code in &handled {
         if control::name(*code).is_some_and(|name| name.contains("_COMMON_")) {
             bail!(
-                "Resource{}Control handles {}; it must return 1 and leave common properties to the monitor",
+                "Resource{}Control handles {}; it must return 1 and leave common properties to the \
+                 monitor",
                 if control::object(*code) == 2 { "Type" } else { "" },
                 code_label(*code)
             );
         }
         for input in &inputs {
-            [0, 3, OUTPUT_BYTES].into_iter().try_for_each(|size| send(&mut harness, *code, input, size).map(drop))?;
+            [0, 3, OUTPUT_BYTES]
+                .into_iter()
+                .try_for_each(|size| send(&mut harness, *code, input, size).map(drop))?;
         }
     }
     let own: Vec<u32> = handled.iter().filter(is_own).copied().collect();
-    let is_online = !own.is_empty() && harness.call_and_wait(id, EntryPoint::Online)? == Status::Online;
+    let is_online =
+        !own.is_empty() && harness.call_and_wait(id, EntryPoint::Online)? == Status::Online;
     for code in own.iter().filter(|_| is_online) {
         for input in &inputs {
-            [0, 3, OUTPUT_BYTES].into_iter().try_for_each(|size| send(&mut harness, *code, input, size).map(drop))?;
+            [0, 3, OUTPUT_BYTES]
+                .into_iter()
+                .try_for_each(|size| send(&mut harness, *code, input, size).map(drop))?;
         }
         // One whose answer changes from call to call has no exact size.
         let [first, second] = [(); 2].map(|()| send(&mut harness, *code, &[], OUTPUT_BYTES).ok());
@@ -167,7 +190,9 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     if harness.instrumentation.is_some() && !own.is_empty() {
         expect_no_leak(&mut harness, "round of its own control codes", |harness| {
             own.iter().try_for_each(|code| {
-                [0, OUTPUT_BYTES].into_iter().try_for_each(|size| send(harness, *code, &[], size).map(drop))
+                [0, OUTPUT_BYTES]
+                    .into_iter()
+                    .try_for_each(|size| send(harness, *code, &[], size).map(drop))
             })
         })?;
     }
@@ -189,15 +214,22 @@ fn check_result(code: u32, size: u32, result: &ProbeResult) -> Result<()> {
             bail!("it succeeds, and says that it returned {returned} bytes")
         }
         ERROR_MORE_DATA if *returned <= size => {
-            bail!("it returns {} and reports that {returned} bytes are needed", code_name(result.code))
+            bail!(
+                "it returns {} and reports that {returned} bytes are needed",
+                code_name(result.code)
+            )
         }
         ERROR_SUCCESS
-            if size == OUTPUT_BYTES && *returned > 0 && expected_size.is_some_and(|expected| expected != *returned) =>
+            if size == OUTPUT_BYTES
+                && *returned > 0
+                && expected_size.is_some_and(|expected| expected != *returned) =>
         {
             bail!("it returns {returned} bytes, which is not the size of the output")
         }
         ERROR_SUCCESS
-            if size == OUTPUT_BYTES && *returned > 0 && code == CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES =>
+            if size == OUTPUT_BYTES
+                && *returned > 0
+                && code == CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES =>
         {
             property_list::parse_values(output).map(drop).context("its answer is not a value list")
         }
@@ -217,7 +249,9 @@ fn unusual_names(fixture: &mut CaseFixture) -> CaseResult {
     for name in &names {
         fixture.evidence.lock().is_injecting_faults = true;
         // It may refuse a name that it cannot use.
-        if harness.open(id, name, fixture.library.clone(), quiet_timing()).context("with an unusual name")?
+        if harness
+            .open(id, name, fixture.library.clone(), quiet_timing())
+            .context("with an unusual name")?
             != Status::Opened
         {
             harness.call_and_wait(id, EntryPoint::Close)?;
@@ -228,5 +262,8 @@ fn unusual_names(fixture: &mut CaseFixture) -> CaseResult {
         harness.close(id)?;
     }
     harness.shut_down()?;
-    Ok(format!("{} names that are very long or contain percent signs or non-ASCII letters", names.len()))
+    Ok(format!(
+        "{} names that are very long or contain percent signs or non-ASCII letters",
+        names.len()
+    ))
 }

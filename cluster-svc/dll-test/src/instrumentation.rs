@@ -1,4 +1,5 @@
-//! The test's side of the connection to the verifier in a monitor, and the questions that cases ask through it.
+//! The test's side of the connection to the verifier in a monitor, and the questions that cases ask
+//! through it.
 
 use std::io::BufReader;
 use std::net::{TcpListener, TcpStream};
@@ -9,8 +10,8 @@ use anyhow::{Result, anyhow, bail};
 use resmon::protocol::HELLO_FRAMES;
 use wolfden_os::admission::blocking::{self, Connection};
 use wolfden_verifier::protocol::{
-    Activity, Command, FRAMES, Fault, Finding, Holding, Kind, Message, Process, Progress, Recording, Reply, Running,
-    Stack,
+    Activity, Command, FRAMES, Fault, Finding, Holding, Kind, Message, Process, Progress,
+    Recording, Reply, Running, Stack,
 };
 use wolfden_verifier::rules::Rule;
 
@@ -19,7 +20,8 @@ use super::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 
 /// How long a process may take to end after it was killed, or a thread after it was told to.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long a library may take to notice a failure: it may answer polls from a thread that checks periodically.
+/// How long a library may take to notice a failure: it may answer polls from a thread that checks
+/// periodically.
 pub(super) const NOTICE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) const POLL_PAUSE: Duration = Duration::from_millis(50);
 /// By how much a time limit is extended at most while the library is not idle.
@@ -31,8 +33,13 @@ pub(super) struct Instrumentation {
 }
 
 impl Instrumentation {
-    /// The connection of a monitor that has already reached its service. `None` if it has no instrumentation.
-    pub(super) fn accept(listener: &TcpListener, token: &str, evidence: SharedEvidence) -> Option<Instrumentation> {
+    /// The connection of a monitor that has already reached its service. `None` if it has no
+    /// instrumentation.
+    pub(super) fn accept(
+        listener: &TcpListener,
+        token: &str,
+        evidence: SharedEvidence,
+    ) -> Option<Instrumentation> {
         let hello = Message::Hello { token: token.into() };
         let authenticate = move |connection: &Connection| {
             HELLO_FRAMES.read::<Message>(connection).ok()?.filter(|first| *first == hello).map(drop)
@@ -85,7 +92,9 @@ impl Harness {
     }
 
     pub(super) fn instruct(&mut self, command: Command) -> Result<Reply> {
-        let Some(instrumentation) = &self.instrumentation else { bail!("this monitor has no verifier") };
+        let Some(instrumentation) = &self.instrumentation else {
+            bail!("this monitor has no verifier")
+        };
         instrumentation.ask(&command).ok_or_else(|| self.crash_error())
     }
 
@@ -108,7 +117,10 @@ impl Harness {
     }
 
     /// Runs `work`, and returns the calls that the library has made meanwhile.
-    pub(super) fn record(&mut self, work: impl FnOnce(&mut Harness) -> Result<()>) -> Result<Recording> {
+    pub(super) fn record(
+        &mut self,
+        work: impl FnOnce(&mut Harness) -> Result<()>,
+    ) -> Result<Recording> {
         self.instruct(Command::Record)?;
         work(self)?;
         self.recording()
@@ -123,13 +135,14 @@ impl Harness {
         Ok(stack_of(&self.activity()?.results, entry_point))
     }
 
-    /// Lets the threads of the library come to their first wait or to their end. One that does neither is given up on.
+    /// Lets the threads of the library come to their first wait or to their end. One that does
+    /// neither is given up on.
     pub(super) fn wait_until_idle(&mut self) -> Result<()> {
         self.wait_until_or_idle(Duration::ZERO, |_| Ok(false)).map(drop)
     }
 
-    /// Like [`Harness::wait_until`], but the time is up only once the library is idle too: on a busy machine it may not have
-    /// had a processor yet.
+    /// Like [`Harness::wait_until`], but the time is up only once the library is idle too: on a
+    /// busy machine it may not have had a processor yet.
     pub(super) fn wait_until_or_idle(
         &mut self,
         timeout: Duration,
@@ -139,7 +152,8 @@ impl Harness {
         if is_met || self.is_never_idle || self.instrumentation.is_none() {
             return Ok(is_met);
         }
-        // Twice in a row: threads are looked at one after the other, and may wake each other meanwhile.
+        // Twice in a row: threads are looked at one after the other, and may wake each other
+        // meanwhile.
         let mut idle_looks = 0;
         let has_ended = self.wait_until(MAX_EXTENSION, |harness| {
             idle_looks = if harness.activity()?.is_idle { idle_looks + 1 } else { 0 };
@@ -153,9 +167,12 @@ impl Harness {
         Ok(is_met)
     }
 
-    /// Reports each process and listening socket that is still active a while after `when`. Returns whether there was none.
+    /// Reports each process and listening socket that is still active a while after `when`. Returns
+    /// whether there was none.
     pub(super) fn expect_stopped(&mut self, when: &str) -> Result<bool> {
-        if self.wait_until_or_idle(STOP_TIMEOUT, |harness| Ok(in_service(&harness.activity()?).is_empty()))? {
+        if self.wait_until_or_idle(STOP_TIMEOUT, |harness| {
+            Ok(in_service(&harness.activity()?).is_empty())
+        })? {
             return Ok(true);
         }
         let activity = self.activity()?;
@@ -163,7 +180,8 @@ impl Harness {
         for running in in_service(&activity) {
             let text = format!("{} started here is still active after {when}", running.kind.noun());
             let finding = Finding::error(Rule::StillRunning, text, running.stack.clone());
-            self.evidence.report(finding.with(entry_point, stack_of(&activity.entry_points, entry_point)));
+            self.evidence
+                .report(finding.with(entry_point, stack_of(&activity.entry_points, entry_point)));
         }
         Ok(false)
     }

@@ -1,4 +1,5 @@
-//! What a library acquires and starts: nothing grows, and nothing runs unless the resource is online.
+//! What a library acquires and starts: nothing grows, and nothing runs unless the resource is
+//! online.
 
 use std::time::Duration;
 
@@ -23,9 +24,11 @@ use super::{Case, CaseResult, Skipped};
 
 /// A site must grow in so many rounds in a row.
 const ROUNDS: u32 = 4;
-/// The rounds of polls, each as long as all before: a cache may fill, and a vector that is only appended to doubles.
+/// The rounds of polls, each as long as all before: a cache may fill, and a vector that is only
+/// appended to doubles.
 const POLL_ROUNDS: u32 = 7;
-/// How long a thread may take to free what it holds after its call is over: in any round, and in the last.
+/// How long a thread may take to free what it holds after its call is over: in any round, and in
+/// the last.
 const SETTLE_TIME: Duration = Duration::from_millis(30);
 const LAST_SETTLE_TIME: Duration = Duration::from_secs(1);
 /// How long threads are watched while there is nothing to do.
@@ -45,8 +48,16 @@ pub(super) const ALL: &[Case] = &[
         rule: "Offline, Terminate and Close each stop the resource completely (01.3)",
         run: nothing_left_running,
     },
-    Case { name: "idle", rule: "a healthy resource is idle and passes both health checks (01.3)", run: idle },
-    Case { name: "leaks", rule: "life cycles, health checks and control codes leak nothing (01.3)", run: leaks },
+    Case {
+        name: "idle",
+        rule: "a healthy resource is idle and passes both health checks (01.3)",
+        run: idle,
+    },
+    Case {
+        name: "leaks",
+        rule: "life cycles, health checks and control codes leak nothing (01.3)",
+        run: leaks,
+    },
     Case {
         name: "monitor killed",
         rule: "the resource does not run twice after a crash of its monitor (01.7)",
@@ -61,22 +72,25 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     let by_terminate = stop_and_compare(&mut harness, id, "Terminate", Harness::terminate)?;
     for (own, other) in [(&by_offline, &by_terminate), (&by_terminate, &by_offline)] {
         let left = |what: &str, verb: &str, stack: &Stack| {
-            let text =
-                format!("{what} is still there after {}, although {} {verb} it", own.entry_point, other.entry_point);
+            let text = format!(
+                "{what} is still there after {}, although {} {verb} it",
+                own.entry_point, other.entry_point
+            );
             let finding = Finding::error(Rule::StillRunning, text, stack.clone());
-            fixture.evidence.report(finding.with(own.entry_point, stack_of(&own.after.entry_points, own.entry_point)));
+            fixture.evidence.report(
+                finding.with(own.entry_point, stack_of(&own.after.entry_points, own.entry_point)),
+            );
         };
         let is_files_only = in_service(&own.online).is_empty();
         for (path, stack) in own.after.files.iter().filter(|_| is_files_only) {
-            if removed_files(&other.online, &other.after).iter().any(|(removed, _)| removed == path) {
+            if removed_files(&other.online, &other.after).iter().any(|(removed, _)| removed == path)
+            {
                 left(&format!("the file {path}, which is created here,"), "removes", stack);
             }
         }
-        for stack in own
-            .threads(true)
-            .iter()
-            .filter(|stack| other.threads(false).contains(stack) && !other.threads(true).contains(stack))
-        {
+        for stack in own.threads(true).iter().filter(|stack| {
+            other.threads(false).contains(stack) && !other.threads(true).contains(stack)
+        }) {
             // One that both may leave to end by itself was there when the other looked, too.
             left("the thread started here", "ends", stack);
         }
@@ -89,7 +103,10 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     footprint.expect_gone(&mut harness, "Close of a resource that is online")?;
     harness.shut_down()?;
     let Footprint { listeners, files, .. } = footprint;
-    Ok(format!("watched {processes} processes, and the library's own {listeners} sockets and {} files", files.len()))
+    Ok(format!(
+        "watched {processes} processes, and the library's own {listeners} sockets and {} files",
+        files.len()
+    ))
 }
 
 /// A resource before and after one way to stop it.
@@ -102,12 +119,13 @@ struct Stop {
 impl Stop {
     /// The places that have started the threads which remain, or else those which have ended.
     fn threads(&self, remain: bool) -> Vec<&Stack> {
-        let threads = self
-            .online
-            .running
-            .iter()
-            .filter(|running| running.kind == Kind::Thread && running.stack.entry_point == "Online");
-        threads.filter(|thread| self.after.running.contains(thread) == remain).map(|thread| &thread.stack).collect()
+        let threads = self.online.running.iter().filter(|running| {
+            running.kind == Kind::Thread && running.stack.entry_point == "Online"
+        });
+        threads
+            .filter(|thread| self.after.running.contains(thread) == remain)
+            .map(|thread| &thread.stack)
+            .collect()
     }
 }
 
@@ -127,7 +145,9 @@ fn stop_and_compare(
     let is_of_online = |running: &wolfden_verifier::protocol::Running| {
         running.kind == Kind::Thread && running.stack.entry_point == "Online"
     };
-    harness.wait_until_or_idle(LINGER_TIME, |harness| Ok(!harness.activity()?.running.iter().any(is_of_online)))?;
+    harness.wait_until_or_idle(LINGER_TIME, |harness| {
+        Ok(!harness.activity()?.running.iter().any(is_of_online))
+    })?;
     Ok(Stop { entry_point, online, after: harness.activity()? })
 }
 
@@ -159,8 +179,8 @@ fn idle(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{POLLS} of each poll"))
 }
 
-/// Watches until all threads sleep. One period does not tell: a thread may have yet to begin, or wait for the verifier's own
-/// lock or for a page of its code.
+/// Watches until all threads sleep. One period does not tell: a thread may have yet to begin, or
+/// wait for the verifier's own lock or for a page of its code.
 fn find_busy_thread(harness: &mut Harness) -> Result<Option<Stack>> {
     let mut before = harness.activity()?.threads;
     for period in 1..=MAX_IDLE_PERIODS {
@@ -170,13 +190,19 @@ fn find_busy_thread(harness: &mut Harness) -> Result<Option<Stack>> {
         harness.unsolicited_statuses(IDLE_TIME)?;
         let now = harness.activity()?.threads;
         for thread in &now {
-            let earlier =
-                before.iter().find(|earlier| earlier.id == thread.id).and_then(|earlier| earlier.sleeps_if_runnable);
-            if earlier.zip(thread.sleeps_if_runnable).is_some_and(|(earlier, now)| now <= earlier + BUSY_SLEEPS) {
+            let earlier = before
+                .iter()
+                .find(|earlier| earlier.id == thread.id)
+                .and_then(|earlier| earlier.sleeps_if_runnable);
+            if earlier
+                .zip(thread.sleeps_if_runnable)
+                .is_some_and(|(earlier, now)| now <= earlier + BUSY_SLEEPS)
+            {
                 return Ok(Some(thread.stack.clone()));
             }
         }
-        if period > 1 && before.iter().chain(&now).all(|thread| thread.sleeps_if_runnable.is_none()) {
+        if period > 1 && before.iter().chain(&now).all(|thread| thread.sleeps_if_runnable.is_none())
+        {
             break;
         }
         before = now;
@@ -184,8 +210,8 @@ fn find_busy_thread(harness: &mut Harness) -> Result<Option<Stack>> {
     Ok(None)
 }
 
-/// Repeats `round` for as long as some site grows with each, and reports those that still do after `rounds`. `round`
-/// gets its number. `work` completes "with every".
+/// Repeats `round` for as long as some site grows with each, and reports those that still do after
+/// `rounds`. `round` gets its number. `work` completes "with every".
 pub(super) fn expect_no_growth(
     harness: &mut Harness,
     work: &str,
@@ -196,9 +222,10 @@ pub(super) fn expect_no_growth(
     for number in 1..=rounds {
         round(harness, number)?;
         // In the first round, what is made once and kept grows too.
-        let patience =
-            [Duration::ZERO, SETTLE_TIME, LAST_SETTLE_TIME][usize::from(number > 1) + usize::from(number == rounds)];
-        harness.wait_until(patience, |harness| Ok(growth.grown(&harness.holdings()?).is_empty()))?;
+        let patience = [Duration::ZERO, SETTLE_TIME, LAST_SETTLE_TIME]
+            [usize::from(number > 1) + usize::from(number == rounds)];
+        harness
+            .wait_until(patience, |harness| Ok(growth.grown(&harness.holdings()?).is_empty()))?;
         if !growth.end_round(harness.holdings()?) {
             return Ok(());
         }
@@ -220,23 +247,29 @@ pub(super) fn expect_no_leak(
 fn leaks(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let harness_ref = &mut harness;
-    expect_no_leak(harness_ref, "Online and Offline", |harness| harness.online(id).and_then(|()| harness.offline(id)))?;
+    expect_no_leak(harness_ref, "Online and Offline", |harness| {
+        harness.online(id).and_then(|()| harness.offline(id))
+    })?;
     expect_no_leak(harness_ref, "Online and Terminate", |harness| {
         harness.online(id).and_then(|()| harness.terminate(id))
     })?;
     let list = read_private_properties(harness_ref, id)?;
-    expect_no_leak(harness_ref, "round of control codes", |harness| send_control_codes(fixture, harness, id, &list))?;
+    expect_no_leak(harness_ref, "round of control codes", |harness| {
+        send_control_codes(fixture, harness, id, &list)
+    })?;
     harness_ref.online(id)?;
     expect_no_leak(harness_ref, "round of control codes while online", |harness| {
         send_control_codes(fixture, harness, id, &list)
     })?;
     expect_no_growth(harness_ref, "poll", POLL_ROUNDS, |harness, round| {
-        (0..2 << round)
-            .try_for_each(|_| harness.looks_alive(id).and_then(|_| harness.expect_alive(id, "after many polls")))
+        (0..2 << round).try_for_each(|_| {
+            harness.looks_alive(id).and_then(|_| harness.expect_alive(id, "after many polls"))
+        })
     })?;
     harness_ref.offline(id)?;
-    let reopen =
-        |harness: &mut Harness| harness.close(id).and_then(|()| fixture.open_with(harness, id, quiet_timing()));
+    let reopen = |harness: &mut Harness| {
+        harness.close(id).and_then(|()| fixture.open_with(harness, id, quiet_timing()))
+    };
     expect_no_leak(harness_ref, "Open and Close", reopen)?;
     for stop in [Harness::offline, Harness::terminate] {
         expect_no_leak(harness_ref, "life from Open to Close", |harness| {
@@ -252,18 +285,27 @@ fn leaks(fixture: &mut CaseFixture) -> CaseResult {
 }
 
 /// Each common code in a way that succeeds and one that does not.
-fn send_control_codes(fixture: &CaseFixture, harness: &mut Harness, id: u128, list: &[u8]) -> Result<()> {
+fn send_control_codes(
+    fixture: &CaseFixture,
+    harness: &mut Harness,
+    id: u128,
+    list: &[u8],
+) -> Result<()> {
     const SIZES: [u32; 2] = [1, 16 << 10];
     for size in SIZES {
         READ_CODES.iter().try_for_each(|code| harness.probe(id, *code, &[], size).map(drop))?;
-        TYPE_READ_CODES
-            .iter()
-            .try_for_each(|code| harness.probe_type(fixture.library.clone(), *code, size).map(drop))?;
+        TYPE_READ_CODES.iter().try_for_each(|code| {
+            harness.probe_type(fixture.library.clone(), *code, size).map(drop)
+        })?;
     }
     let properties = property_list::parse(list)?;
-    let wrong = property_list::build(properties.iter().map(|property| (&property.name, Value::FileTime(1))));
+    let wrong = property_list::build(
+        properties.iter().map(|property| (&property.name, Value::FileTime(1))),
+    );
     for input in [list, &list[..list.len() / 2]] {
-        for code in [CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES] {
+        for code in
+            [CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES]
+        {
             harness.probe(id, code, input, 0)?;
         }
     }
@@ -276,7 +318,9 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     }
     let (mut first, id) = fixture.open_quiet_resource()?;
     first.online(id)?;
-    let Some(started) = first.activity()?.running.into_iter().find(|running| running.kind == Kind::Process) else {
+    let Some(started) =
+        first.activity()?.running.into_iter().find(|running| running.kind == Kind::Process)
+    else {
         first.offline(id)?;
         fixture.close(first, id)?;
         return Err(Skipped("the type starts no process").into());
@@ -288,8 +332,9 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     fixture.evidence.lock().is_injecting_faults = true;
     let mut second = fixture.open_on(1, id)?;
     let status = second.call_and_wait(id, EntryPoint::Online)?;
-    let survives =
-        !second.wait_until(STOP_TIMEOUT, |_| Ok(!survivors.iter().any(|pid| supervisor::is_running(*pid))))?;
+    let survives = !second.wait_until(STOP_TIMEOUT, |_| {
+        Ok(!survivors.iter().any(|pid| supervisor::is_running(*pid)))
+    })?;
     let problem = match status {
         _ if !survives => None,
         Status::Online if count(&second.activity()?, Kind::Process) > 0 => {
@@ -297,15 +342,18 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
         }
         Status::Online => {
             second.offline(id)?;
-            let is_adopted =
-                second.wait_until(STOP_TIMEOUT, |_| Ok(!survivors.iter().any(|pid| supervisor::is_running(*pid))))?;
+            let is_adopted = second.wait_until(STOP_TIMEOUT, |_| {
+                Ok(!survivors.iter().any(|pid| supervisor::is_running(*pid)))
+            })?;
             (!is_adopted).then(|| "the next Online and Offline leave it running".to_owned())
         }
         other => Some(format!("the next Online ends in {}", describe_status(&other))),
     };
     let text = "the process started here outlives a crash of the monitor";
     fixture.evidence.report(match problem {
-        Some(problem) => Finding::error(Rule::StillRunning, format!("{text}, and {problem}"), started.stack),
+        Some(problem) => {
+            Finding::error(Rule::StillRunning, format!("{text}, and {problem}"), started.stack)
+        }
         None => Finding::warning(
             Rule::StillRunning,
             format!("{text} until the resource is next opened or started on this node"),

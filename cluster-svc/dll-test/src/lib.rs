@@ -1,9 +1,11 @@
 //! `cluster dll test`: does a resource library follow the rules of the Resource API?
 //!
-//! Each case runs in monitors of its own (`monitor_harness`), so a crash or hang fails only that case. The verifier in
-//! those monitors (`instrumentation`) watches what the library does, and makes things go wrong for it. Slow calls,
-//! forbidden calls and warnings of the monitor are collected across all cases and reported as cases of their own.
-//! `docs/guides/resource-types/verifier.md` describes it for its users. Rules: reference 01.3 to 01.9, 04, 05.
+//! Each case runs in monitors of its own (`monitor_harness`), so a crash or hang fails only that
+//! case. The verifier in those monitors (`instrumentation`) watches what the library does, and
+//! makes things go wrong for it. Slow calls, forbidden calls and warnings of the monitor are
+//! collected across all cases and reported as cases of their own.
+//! `docs/guides/resource-types/verifier.md` describes it for its users. Rules: reference 01.3 to
+//! 01.9, 04, 05.
 
 mod application;
 mod arbitration;
@@ -67,7 +69,8 @@ pub struct InvalidOption(String);
 #[error("{0}")]
 struct Skipped(&'static str);
 
-/// The result of a case: a description of what was observed, or an error that is either the failure or [`Skipped`].
+/// The result of a case: a description of what was observed, or an error that is either the failure
+/// or [`Skipped`].
 type CaseResult = Result<String>;
 
 /// A conformance test case.
@@ -88,7 +91,12 @@ struct Suite {
 }
 
 static SUITES: [Suite; 11] = {
-    const fn suite(cases: &'static [Case], rule: Rule, needs_online: bool, needs_verifier: bool) -> Suite {
+    const fn suite(
+        cases: &'static [Case],
+        rule: Rule,
+        needs_online: bool,
+        needs_verifier: bool,
+    ) -> Suite {
         Suite { cases, rule, needs_online, needs_verifier }
     }
     [
@@ -107,29 +115,46 @@ static SUITES: [Suite; 11] = {
 };
 
 /// What a case with several resources says if they would all have the same settings.
-const NEEDS_PLACEHOLDER: Skipped = Skipped("put {} or {port} into a --property, so that the resources differ");
+const NEEDS_PLACEHOLDER: Skipped =
+    Skipped("put {} or {port} into a --property, so that the resources differ");
 
 fn all_cases() -> impl Iterator<Item = (&'static Suite, &'static Case)> {
     SUITES.iter().flat_map(|suite| suite.cases.iter().map(move |case| (suite, case)))
 }
 
-/// Runs the cases and returns the exit code. With `is_json`, progress goes to `progress` so that `out` has only JSON.
+/// Runs the cases and returns the exit code. With `is_json`, progress goes to `progress` so that
+/// `out` has only JSON.
 ///
 /// # Errors
 /// When an argument is invalid or a file cannot be written.
-pub fn run(options: &LibraryTest, is_json: bool, out: Printer<'_>, progress: Printer<'_>) -> Result<u8> {
-    let is_built_in = options.file.to_str().is_some_and(clusres::is_built_in_dll) && !options.file.exists();
+pub fn run(
+    options: &LibraryTest,
+    is_json: bool,
+    out: Printer<'_>,
+    progress: Printer<'_>,
+) -> Result<u8> {
+    let is_built_in =
+        options.file.to_str().is_some_and(clusres::is_built_in_dll) && !options.file.exists();
     let file = if is_built_in {
         options.file.clone()
     } else {
         resolve_library_path(&options.file).with_context(|| options.file.display().to_string())?
     };
-    let dll_name = file.to_str().ok_or_else(|| usage_error("the library's path is not valid Unicode"))?;
+    let dll_name =
+        file.to_str().ok_or_else(|| usage_error("the library's path is not valid Unicode"))?;
     let properties = author_inputs::parse_properties(options)?;
-    let selected: Vec<_> = all_cases().filter(|(_, case)| is_selected(options, case.name)).collect();
-    if options.only.as_deref().is_some_and(|text| !all_cases().any(|(_, case)| case.name.contains(text))) {
+    let selected: Vec<_> =
+        all_cases().filter(|(_, case)| is_selected(options, case.name)).collect();
+    if options
+        .only
+        .as_deref()
+        .is_some_and(|text| !all_cases().any(|(_, case)| case.name.contains(text)))
+    {
         let names: Vec<&str> = all_cases().map(|(_, case)| case.name).collect();
-        return Err(usage_error(format!("--only matches no case; the cases are: {}", names.join(", "))));
+        return Err(usage_error(format!(
+            "--only matches no case; the cases are: {}",
+            names.join(", ")
+        )));
     }
     let mut runner = match Runner::new(dll_name, is_built_in, properties, options) {
         Ok(runner) => runner,
@@ -157,12 +182,18 @@ pub fn run(options: &LibraryTest, is_json: bool, out: Printer<'_>, progress: Pri
         cases.push(case);
     }
     let (findings, question, is_testable) = runner.finish();
-    let report =
-        Report { file: dll_name.to_owned(), resource_type: options.resource_type.clone(), cases, findings, question };
+    let report = Report {
+        file: dll_name.to_owned(),
+        resource_type: options.resource_type.clone(),
+        cases,
+        findings,
+        question,
+    };
     out(&if is_json {
         format!("{}\n", report.to_json())
     } else {
-        let hint = author_inputs::hint_at_untyped_number(&options.properties).filter(|_| report.has_failed());
+        let hint = author_inputs::hint_at_untyped_number(&options.properties)
+            .filter(|_| report.has_failed());
         let path_hint = author_inputs::hint_at_relative_path(&options.properties);
         let hint = path_hint.filter(|_| report.has_failed() || !is_testable).or(hint);
         format!("\n{}{}{}\n", report.findings_text(), hint.unwrap_or_default(), report.summary())
@@ -178,7 +209,8 @@ pub fn run(options: &LibraryTest, is_json: bool, out: Printer<'_>, progress: Pri
     })
 }
 
-/// Resolves the library's path. If no such file exists, the argument is tried as the DLL name of a registered type.
+/// Resolves the library's path. If no such file exists, the argument is tried as the DLL name of a
+/// registered type.
 pub fn resolve_library_path(path: &Path) -> std::io::Result<PathBuf> {
     std::fs::canonicalize(path).or_else(|error| {
         let library_file = path.to_str().and_then(resmon::library_file);
@@ -186,10 +218,13 @@ pub fn resolve_library_path(path: &Path) -> std::io::Result<PathBuf> {
     })
 }
 
-/// The error and its causes, separated by colons. Unlike `{:#}`, it does not repeat a cause that an outer message quotes.
+/// The error and its causes, separated by colons. Unlike `{:#}`, it does not repeat a cause that an
+/// outer message quotes.
 pub fn error_text(error: &anyhow::Error) -> String {
     let causes = error.chain().skip(1).map(ToString::to_string);
-    causes.fold(error.to_string(), |text, cause| if text.contains(&cause) { text } else { format!("{text}: {cause}") })
+    causes.fold(error.to_string(), |text, cause| {
+        if text.contains(&cause) { text } else { format!("{text}: {cause}") }
+    })
 }
 
 fn usage_error(message: impl Into<String>) -> anyhow::Error {

@@ -1,10 +1,13 @@
-//! Resource lifecycles: every documented call sequence, and some cases that authors overlook (reference 01.3, 01.4).
+//! Resource lifecycles: every documented call sequence, and some cases that authors overlook
+//! (reference 01.3, 01.4).
 
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use wolfden_api::call::{EntryPoint, Status, Timing};
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
+};
 use wolfden_api::codes::win32::ERROR_DEPENDENCY_NOT_FOUND;
 use wolfden_verifier::protocol::Stack;
 use wolfden_verifier::rules::Rule;
@@ -24,7 +27,8 @@ pub(super) const BASIC: &str = "online and offline";
 const CYCLES: u32 = 10;
 /// How long an online resource is observed; long enough for several of each poll.
 const OBSERVATION_TIME: Duration = Duration::from_millis(300);
-/// IsAlive is then called this often, since a busy machine may have left the monitor no time to poll.
+/// IsAlive is then called this often, since a busy machine may have left the monitor no time to
+/// poll.
 const MIN_POLLS: u32 = 5;
 /// Delays between a call and the Terminate that interrupts it.
 const TERMINATE_DELAYS_MS: [u64; 12] = [0, 0, 1, 2, 3, 5, 8, 13, 21, 50, 120, 300];
@@ -34,14 +38,26 @@ const CONTROL_DELAYS_MS: [u64; 3] = [0, 2, 10];
 const CONCURRENT_RESOURCES: u128 = 5;
 
 pub(super) const ALL: &[Case] = &[
-    Case { name: FIRST, rule: "Open creates the instance offline, Close frees it (01.3)", run: open_and_close },
-    Case { name: BASIC, rule: "Open, Online, IsAlive, Offline, Close (01.1)", run: online_and_offline },
+    Case {
+        name: FIRST,
+        rule: "Open creates the instance offline, Close frees it (01.3)",
+        run: open_and_close,
+    },
+    Case {
+        name: BASIC,
+        rule: "Open, Online, IsAlive, Offline, Close (01.1)",
+        run: online_and_offline,
+    },
     Case {
         name: "polls",
         rule: "LooksAlive and IsAlive return TRUE while online (01.3)",
         run: stays_online_while_polled,
     },
-    Case { name: "again and again", rule: "Online after Offline, ten times (01.3)", run: repeated_online_offline },
+    Case {
+        name: "again and again",
+        rule: "Online after Offline, ten times (01.3)",
+        run: repeated_online_offline,
+    },
     Case {
         name: "terminate",
         rule: "Terminate stops an online resource; Online works afterwards (01.3)",
@@ -78,13 +94,21 @@ pub(super) const ALL: &[Case] = &[
         run: concurrent_resources,
     },
     Case { name: "open again", rule: "Open after Close gives an instance that works", run: reopen },
-    Case { name: "failover", rule: "the resource can move to another monitor (01.3)", run: failover },
+    Case {
+        name: "failover",
+        rule: "the resource can move to another monitor (01.3)",
+        run: failover,
+    },
     Case {
         name: "failover after a crash",
         rule: "the resource starts in another monitor after a crash",
         run: failover_after_crash,
     },
-    Case { name: "orderly end", rule: "the monitor exits while the resource is online", run: graceful_shutdown },
+    Case {
+        name: "orderly end",
+        rule: "the monitor exits while the resource is online",
+        run: graceful_shutdown,
+    },
 ];
 
 fn open_and_close(fixture: &mut CaseFixture) -> CaseResult {
@@ -114,7 +138,8 @@ fn online_and_offline(fixture: &mut CaseFixture) -> CaseResult {
     Ok("came online and went offline".into())
 }
 
-/// IsAlive has failed right after a plain Online. Finds out which of the two is wrong, and fails the case.
+/// IsAlive has failed right after a plain Online. Finds out which of the two is wrong, and fails
+/// the case.
 fn explain_failed_check(harness: &mut Harness, id: u128) -> CaseResult {
     harness.evidence.lock().is_injecting_faults = true;
     harness.terminate(id)?;
@@ -124,17 +149,24 @@ fn explain_failed_check(harness: &mut Harness, id: u128) -> CaseResult {
         (
             Rule::Status,
             "Online",
-            "Online is reported before the application is ready: IsAlive fails at first, and succeeds later",
+            "Online is reported before the application is ready: IsAlive fails at first, and \
+             succeeds later",
         )
     } else {
-        (Rule::Health, "IsAlive", "IsAlive fails after a successful Online, even if the application gets time to start")
+        (
+            Rule::Health,
+            "IsAlive",
+            "IsAlive fails after a successful Online, even if the application gets time to start",
+        )
     };
-    let place = if harness.instrumentation.is_some() { harness.result_of(call)? } else { Stack::default() };
+    let place =
+        if harness.instrumentation.is_some() { harness.result_of(call)? } else { Stack::default() };
     harness.report(rule, text, place);
     bail!("the resource does not stay online")
 }
 
-/// What to ask the user, if the first Online may have failed only for want of a property or a provider.
+/// What to ask the user, if the first Online may have failed only for want of a property or a
+/// provider.
 fn question_after_failure(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -142,20 +174,26 @@ fn question_after_failure(
     status: &Status,
 ) -> Result<Option<String>> {
     let described = super::property_cases::describe(harness, id)?;
-    let is_given = |name: &str| fixture.properties.iter().any(|given| wolfden_api::names::same(&given.name, name));
-    let missing = described.into_iter().filter(|property| property.is_required && !is_given(&property.name));
+    let is_given = |name: &str| {
+        fixture.properties.iter().any(|given| wolfden_api::names::same(&given.name, name))
+    };
+    let missing =
+        described.into_iter().filter(|property| property.is_required && !is_given(&property.name));
     let missing: Vec<String> = missing.map(|property| property.name).collect();
     Ok(if !missing.is_empty() {
-        let examples: Vec<String> = missing.iter().map(|name| format!("--property {name}=VALUE")).collect();
+        let examples: Vec<String> =
+            missing.iter().map(|name| format!("--property {name}=VALUE")).collect();
         Some(format!("What is {} to be? Add {}.", missing.join(", and what "), examples.join(" ")))
-    } else if matches!(status, Status::Failed(cause) if cause.code() == Some(ERROR_DEPENDENCY_NOT_FOUND)) {
+    } else if matches!(status, Status::Failed(cause) if cause.code() == Some(ERROR_DEPENDENCY_NOT_FOUND))
+    {
         Some(format!(
-            "Online needs a resource that this test cannot provide. Verify the type in a lab, with its real \
-             dependencies: cluster dll verifier '{}' on",
+            "Online needs a resource that this test cannot provide. Verify the type in a lab, with \
+             its real dependencies: cluster dll verifier '{}' on",
             fixture.library.name
         ))
     } else {
-        let text = "Online fails. Does the type need private properties? Give each with --property NAME=VALUE.";
+        let text = "Online fails. Does the type need private properties? Give each with --property \
+            NAME=VALUE.";
         fixture.properties.is_empty().then(|| text.into())
     })
 }
@@ -227,9 +265,15 @@ fn terminate_during_transitions(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("at {} moments of Online and of Offline", TERMINATE_DELAYS_MS.len()))
 }
 
-/// Calls an entry point, checks that it completes exactly once, and describes how it went. The monitor passes on only
-/// checkpoints that grow, and one of them perhaps twice; the verifier sees them as they are reported.
-fn check_pending_call(harness: &mut Harness, id: u128, entry: EntryPoint, expected: &Status) -> Result<String> {
+/// Calls an entry point, checks that it completes exactly once, and describes how it went. The
+/// monitor passes on only checkpoints that grow, and one of them perhaps twice; the verifier sees
+/// them as they are reported.
+fn check_pending_call(
+    harness: &mut Harness,
+    id: u128,
+    entry: EntryPoint,
+    expected: &Status,
+) -> Result<String> {
     let call = format!("{entry:?}");
     let request = harness.start_call(id, entry);
     let (checkpoints, status) = harness.wait_with_checkpoints(id, request)?;
@@ -240,7 +284,10 @@ fn check_pending_call(harness: &mut Harness, id: u128, entry: EntryPoint, expect
     }
     Ok(match checkpoints.last() {
         None => format!("{call} at once"),
-        Some(last) => format!("{call} with {} pending reports, the last one with CheckPoint {last}", checkpoints.len()),
+        Some(last) => format!(
+            "{call} with {} pending reports, the last one with CheckPoint {last}",
+            checkpoints.len()
+        ),
     })
 }
 
@@ -254,7 +301,9 @@ fn pending_transitions(fixture: &mut CaseFixture) -> CaseResult {
 
 fn terminate_during_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_new_resource()?;
-    for (delay_ms, control_delay_ms) in TERMINATE_DELAYS_MS.into_iter().zip(CONTROL_DELAYS_MS.into_iter().cycle()) {
+    for (delay_ms, control_delay_ms) in
+        TERMINATE_DELAYS_MS.into_iter().zip(CONTROL_DELAYS_MS.into_iter().cycle())
+    {
         let context = || format!("Terminate {delay_ms} ms after Online, during a control code");
         harness.online(id).with_context(context)?;
         std::thread::sleep(Duration::from_millis(delay_ms));
@@ -282,11 +331,14 @@ fn concurrent_resources(fixture: &mut CaseFixture) -> CaseResult {
         return Err(NEEDS_PLACEHOLDER.into());
     }
     let mut harness = fixture.start_monitor()?;
-    let ids = (0..CONCURRENT_RESOURCES).map(|_| fixture.create_resource()).collect::<Result<Vec<_>, _>>()?;
+    let ids = (0..CONCURRENT_RESOURCES)
+        .map(|_| fixture.create_resource())
+        .collect::<Result<Vec<_>, _>>()?;
     for id in &ids {
         fixture.open(&mut harness, *id)?;
     }
-    let requests: Vec<u64> = ids.iter().map(|id| harness.start_call(*id, EntryPoint::Online)).collect();
+    let requests: Vec<u64> =
+        ids.iter().map(|id| harness.start_call(*id, EntryPoint::Online)).collect();
     for (id, request) in ids.iter().zip(requests) {
         expect_status(
             &format!("Online of {}", resource_name(*id)),

@@ -1,5 +1,5 @@
-//! An in-memory Cluster service for one monitor: starts and admits it, grants its lease, serves its registry calls and
-//! records its messages. All waits are bounded.
+//! An in-memory Cluster service for one monitor: starts and admits it, grants its lease, serves its
+//! registry calls and records its messages. All waits are bounded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
@@ -11,13 +11,15 @@ use anyhow::{Context, Result, anyhow, bail};
 use resmon::call_record;
 use resmon::harness::{MonitorConnection, Service};
 use resmon::protocol::{
-    CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FromMonitor, LibraryInspection, LogComponent, RegistryCall, RegistryResponse,
-    RequestId, TOKEN_VARIABLE, ToMonitor,
+    CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FromMonitor, LibraryInspection, LogComponent, RegistryCall,
+    RegistryResponse, RequestId, TOKEN_VARIABLE, ToMonitor,
 };
 use wolfden_api::call::{Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
 use wolfden_api::{Level, Millis, Refusal};
 use wolfden_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
-use wolfden_verifier::protocol::{CONNECTION_VARIABLE, Command, Finding, Reply, Signal, Stack, TEST_DIR_VARIABLE};
+use wolfden_verifier::protocol::{
+    CONNECTION_VARIABLE, Command, Finding, Reply, Signal, Stack, TEST_DIR_VARIABLE,
+};
 use wolfden_verifier::rules::Rule;
 
 use super::evidence::SharedEvidence;
@@ -39,7 +41,8 @@ const FLOOD_BYTES: usize = 16 << 20;
 const FIRST_PAUSE: Duration = Duration::from_micros(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The raw result of a control code: Win32 code, reported byte count, whether the buffer was overrun, and the output.
+/// The raw result of a control code: Win32 code, reported byte count, whether the buffer was
+/// overrun, and the output.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ProbeResult {
     pub(super) code: u32,
@@ -90,7 +93,13 @@ impl Harness {
     /// # Errors
     /// The monitor cannot be started or does not complete the handshake.
     pub fn start(folder: &Path, hosting: &Hosting) -> Result<Harness> {
-        Harness::start_on(1, &Folders::create(folder)?, hosting, &Registry::default(), SharedEvidence::default())
+        Harness::start_on(
+            1,
+            &Folders::create(folder)?,
+            hosting,
+            &Registry::default(),
+            SharedEvidence::default(),
+        )
     }
 
     /// Starts a monitor of the node with this number.
@@ -101,7 +110,10 @@ impl Harness {
         registry: &Registry,
         evidence: SharedEvidence,
     ) -> Result<Harness> {
-        let listen = || TcpListener::bind("127.0.0.1:0").and_then(|listener| Ok((listener.local_addr()?, listener)));
+        let listen = || {
+            TcpListener::bind("127.0.0.1:0")
+                .and_then(|listener| Ok((listener.local_addr()?, listener)))
+        };
         let ((address, listener), (verifier_address, verifier_listener)) =
             listen().and_then(|first| Ok((first, listen()?))).context("no port is free")?;
         let (token, node) = (wolfden_os::random::token(), node_name(node_id));
@@ -118,7 +130,10 @@ impl Harness {
             (TOKEN_VARIABLE, token.clone()),
             (CONNECTION_VARIABLE, format!("{verifier_address} {token}")),
             // Keep the library from reaching a lab that happens to be running.
-            (ENDPOINT_VARIABLE, registry.cluster.as_ref().map_or(NO_CLUSTER, |cluster| &cluster.url).to_owned()),
+            (
+                ENDPOINT_VARIABLE,
+                registry.cluster.as_ref().map_or(NO_CLUSTER, |cluster| &cluster.url).to_owned(),
+            ),
             // Under the verifier it takes many seconds, and the finding has the stack.
             ("RUST_BACKTRACE", "0".into()),
             (wolfden_client::token::TOKEN_VARIABLE, String::new()),
@@ -126,16 +141,20 @@ impl Harness {
             (clusres::environment::RUN_DIR_VARIABLE, run_dir.display().to_string()),
             (clusres::environment::NODE_VARIABLE, node.clone()),
         ];
-        environment.extend(paths.temp_variables().map(|(name, folder)| (name, folder.display().to_string())));
-        let mut process = MonitorProcess::start(hosting, &address.to_string(), &folders.common(), &environment)?;
-        let monitor =
-            MonitorConnection::accept(&listener, token.clone()).with_context(|| process.end().0.trim().to_owned())?;
+        environment.extend(
+            paths.temp_variables().map(|(name, folder)| (name, folder.display().to_string())),
+        );
+        let mut process =
+            MonitorProcess::start(hosting, &address.to_string(), &folders.common(), &environment)?;
+        let monitor = MonitorConnection::accept(&listener, token.clone())
+            .with_context(|| process.end().0.trim().to_owned())?;
         process.id = monitor.process_id;
         let instrumentation = Instrumentation::accept(&verifier_listener, &token, evidence.clone());
         let mut registry = registry.clone();
         registry.node.clone_from(&node);
         monitor.welcome(node_id, shared_dir, run_dir.clone());
-        let inbox = monitor.serve(CaseService { registry: registry.clone(), evidence: evidence.clone() })?;
+        let inbox = monitor
+            .serve(CaseService { registry: registry.clone(), evidence: evidence.clone() })?;
         Ok(Harness {
             process,
             instrumentation,
@@ -175,7 +194,13 @@ impl Harness {
     }
 
     /// Opens a resource and waits for the resulting status.
-    pub(super) fn open(&mut self, id: u128, name: &str, resource_type: TypeSpec, timing: Timing) -> Result<Status> {
+    pub(super) fn open(
+        &mut self,
+        id: u128,
+        name: &str,
+        resource_type: TypeSpec,
+        timing: Timing,
+    ) -> Result<Status> {
         let spec = OpenSpec { name: name.into(), resource_type, timing, flags: 0 };
         let request = self.start_call(id, EntryPoint::Open(spec.into()));
         self.wait_for_status(id, request)
@@ -192,18 +217,25 @@ impl Harness {
         self.wait_with_checkpoints(id, request).map(|(_, status)| status)
     }
 
-    /// Waits for the final status of a request, and also returns the checkpoints of its pending statuses.
-    pub(super) fn wait_with_checkpoints(&mut self, id: u128, request: u64) -> Result<(Vec<u32>, Status)> {
+    /// Waits for the final status of a request, and also returns the checkpoints of its pending
+    /// statuses.
+    pub(super) fn wait_with_checkpoints(
+        &mut self,
+        id: u128,
+        request: u64,
+    ) -> Result<(Vec<u32>, Status)> {
         let (mut checkpoints, began) = (Vec::new(), Instant::now());
         loop {
-            let is_match = |(resource, number, _): &(u128, u64, Status)| *resource == id && *number == request;
+            let is_match =
+                |(resource, number, _): &(u128, u64, Status)| *resource == id && *number == request;
             while let Some(index) = self.statuses.iter().position(is_match) {
                 let (_, _, status) = self.statuses.remove(index);
                 match status {
-                    Status::OnlinePending { checkpoint } | Status::OfflinePending { checkpoint } => {
-                        checkpoints.push(checkpoint)
-                    }
-                    Status::Failed(cause) if matches!(cause.detected(), Cause::PendingTimeout { .. }) => {
+                    Status::OnlinePending { checkpoint }
+                    | Status::OfflinePending { checkpoint } => checkpoints.push(checkpoint),
+                    Status::Failed(cause)
+                        if matches!(cause.detected(), Cause::PendingTimeout { .. }) =>
+                    {
                         self.evidence.lock().has_hung = true;
                         bail!("{cause}");
                     }
@@ -211,7 +243,10 @@ impl Harness {
                 }
             }
             if began.elapsed() > PENDING_LIMIT {
-                return Err(self.hang_error(format!("a call is still pending after {} s", PENDING_LIMIT.as_secs())));
+                return Err(self.hang_error(format!(
+                    "a call is still pending after {} s",
+                    PENDING_LIMIT.as_secs()
+                )));
             }
             if let Some(other) = self.receive_one()? {
                 bail!("the monitor sent an unexpected response: {other:?}");
@@ -221,19 +256,27 @@ impl Harness {
 
     /// How many statuses of a request have come and are not consumed.
     pub(super) fn status_count(&self, id: u128, request: u64) -> usize {
-        self.statuses.iter().filter(|(resource, number, _)| *resource == id && *number == request).count()
+        self.statuses
+            .iter()
+            .filter(|(resource, number, _)| *resource == id && *number == request)
+            .count()
     }
 
     /// Whether the final status of a request has come and is not consumed.
     pub(super) fn has_outcome(&self, id: u128, request: u64) -> bool {
-        let is_final =
-            |status: &Status| !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. });
-        self.statuses.iter().any(|(resource, number, status)| *resource == id && *number == request && is_final(status))
+        let is_final = |status: &Status| {
+            !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. })
+        };
+        self.statuses.iter().any(|(resource, number, status)| {
+            *resource == id && *number == request && is_final(status)
+        })
     }
 
     /// Whether a failure of the resource has come and is not consumed.
     pub(super) fn has_failed(&self, id: u128) -> bool {
-        self.statuses.iter().any(|(resource, _, status)| *resource == id && matches!(status, Status::Failed(_)))
+        self.statuses
+            .iter()
+            .any(|(resource, _, status)| *resource == id && matches!(status, Status::Failed(_)))
     }
 
     /// Handles messages until `condition` holds, which it returns, or the time is up.
@@ -265,13 +308,15 @@ impl Harness {
         self.wait_until(duration, |_| Ok(false)).map(drop)
     }
 
-    /// Waits for `duration` and returns the statuses that no caller has consumed, such as spontaneous failures.
+    /// Waits for `duration` and returns the statuses that no caller has consumed, such as
+    /// spontaneous failures.
     pub(super) fn unsolicited_statuses(&mut self, duration: Duration) -> Result<Vec<Status>> {
         self.pause(duration)?;
         Ok(self.statuses.drain(..).map(|(_, _, status)| status).collect())
     }
 
-    /// The statuses that have come by now, each with its request number. Fails if the monitor has exited.
+    /// The statuses that have come by now, each with its request number. Fails if the monitor has
+    /// exited.
     pub(super) fn take_statuses(&mut self) -> Result<Vec<(u64, Status)>> {
         while self.receive_within(Duration::ZERO)?.is_some() {}
         Ok(self.statuses.drain(..).map(|(_, request, status)| (request, status)).collect())
@@ -283,7 +328,8 @@ impl Harness {
         self.control(0, CALL_LOOKS_ALIVE, &[]).map(drop)
     }
 
-    /// Has the monitor call IsAlive, and act on the answer. False also if the resource is not online.
+    /// Has the monitor call IsAlive, and act on the answer. False also if the resource is not
+    /// online.
     pub(super) fn is_alive(&mut self, id: u128) -> Result<bool> {
         Ok(self.control(id, CALL_IS_ALIVE, &[])?.1.iter().any(|byte| *byte != 0))
     }
@@ -293,7 +339,8 @@ impl Harness {
         Ok(self.control(id, CALL_LOOKS_ALIVE, &[])?.1.iter().any(|byte| *byte != 0))
     }
 
-    /// Sends a resource control code, with the monitor's default processing. Returns the Win32 code and the output.
+    /// Sends a resource control code, with the monitor's default processing. Returns the Win32 code
+    /// and the output.
     pub(super) fn control(&mut self, id: u128, code: u32, input: &[u8]) -> Result<(u32, Vec<u8>)> {
         self.last_request += 1;
         let request = RequestId(self.last_request);
@@ -309,7 +356,8 @@ impl Harness {
         }
     }
 
-    /// Sends a control code without waiting. Returns the number under which its output appears in `responses`.
+    /// Sends a control code without waiting. Returns the number under which its output appears in
+    /// `responses`.
     pub(super) fn start_control(&mut self, id: u128, code: u32, input: &[u8]) -> u64 {
         self.last_request += 1;
         self.unawaited.insert(self.last_request);
@@ -324,27 +372,55 @@ impl Harness {
     }
 
     /// Sends a resource type control code, with the monitor's default processing.
-    pub(super) fn type_control(&mut self, resource_type: TypeSpec, code: u32, input: &[u8]) -> Result<(u32, Vec<u8>)> {
+    pub(super) fn type_control(
+        &mut self,
+        resource_type: TypeSpec,
+        code: u32,
+        input: &[u8],
+    ) -> Result<(u32, Vec<u8>)> {
         self.last_request += 1;
         let request = RequestId(self.last_request);
-        self.monitor.send(&ToMonitor::TypeControl { request, resource_type, code, input: input.to_vec() });
+        self.monitor.send(&ToMonitor::TypeControl {
+            request,
+            resource_type,
+            code,
+            input: input.to_vec(),
+        });
         match self.receive_response()? {
             FromMonitor::ControlResponse { code, output, .. } => Ok((code, output)),
             other => Err(anyhow!("the monitor answered {other:?}")),
         }
     }
 
-    /// Sends a control code to the library without default processing, with an output buffer of `output_bytes`.
-    pub(super) fn probe(&mut self, id: u128, code: u32, input: &[u8], output_bytes: u32) -> Result<ProbeResult> {
+    /// Sends a control code to the library without default processing, with an output buffer of
+    /// `output_bytes`.
+    pub(super) fn probe(
+        &mut self,
+        id: u128,
+        code: u32,
+        input: &[u8],
+        output_bytes: u32,
+    ) -> Result<ProbeResult> {
         self.last_request += 1;
         let request = RequestId(self.last_request);
         let resource = self.registry.guid(id);
-        self.monitor.send(&ToMonitor::Probe { request, resource, code, input: input.to_vec(), output_bytes });
+        self.monitor.send(&ToMonitor::Probe {
+            request,
+            resource,
+            code,
+            input: input.to_vec(),
+            output_bytes,
+        });
         self.receive_probe_result()
     }
 
     /// Like `probe`, for a resource type.
-    pub(super) fn probe_type(&mut self, resource_type: TypeSpec, code: u32, output_bytes: u32) -> Result<ProbeResult> {
+    pub(super) fn probe_type(
+        &mut self,
+        resource_type: TypeSpec,
+        code: u32,
+        output_bytes: u32,
+    ) -> Result<ProbeResult> {
         self.probe_type_with(resource_type, code, &[], output_bytes)
     }
 
@@ -357,7 +433,13 @@ impl Harness {
     ) -> Result<ProbeResult> {
         self.last_request += 1;
         let (request, input) = (RequestId(self.last_request), input.to_vec());
-        self.monitor.send(&ToMonitor::ProbeType { request, resource_type, code, input, output_bytes });
+        self.monitor.send(&ToMonitor::ProbeType {
+            request,
+            resource_type,
+            code,
+            input,
+            output_bytes,
+        });
         self.receive_probe_result()
     }
 
@@ -371,10 +453,18 @@ impl Harness {
     }
 
     /// Has the monitor load a library and try `candidates` as resource type names.
-    pub fn inspect(&mut self, dll_name: &str, candidates: &[String]) -> Result<Result<LibraryInspection, Refusal>> {
+    pub fn inspect(
+        &mut self,
+        dll_name: &str,
+        candidates: &[String],
+    ) -> Result<Result<LibraryInspection, Refusal>> {
         self.last_request += 1;
         let request = RequestId(self.last_request);
-        self.monitor.send(&ToMonitor::Inspect { request, dll_name: dll_name.into(), candidates: candidates.to_vec() });
+        self.monitor.send(&ToMonitor::Inspect {
+            request,
+            dll_name: dll_name.into(),
+            candidates: candidates.to_vec(),
+        });
         match self.receive_response()? {
             FromMonitor::InspectResponse { result: found, .. } => Ok(found),
             other => Err(anyhow!("the monitor answered {other:?}")),
@@ -386,13 +476,19 @@ impl Harness {
         self.monitor.send(&ToMonitor::Shutdown { grace_ms: 3_000 });
         if !self.wait_for_exit(SHUTDOWN_TIMEOUT) {
             return Err(self.hang_error(
-                "the monitor did not exit cleanly; one of the library's threads may still be running".into(),
+                "the monitor did not exit cleanly; one of the library's threads may still be \
+                 running"
+                    .into(),
             ));
         }
         while let Ok(message) = self.inbox.recv_timeout(POLL_INTERVAL) {
             self.handle_message(message)?;
         }
-        if self.process.status().is_some_and(|status| status.success()) { Ok(()) } else { Err(self.crash_error()) }
+        if self.process.status().is_some_and(|status| status.success()) {
+            Ok(())
+        } else {
+            Err(self.crash_error())
+        }
     }
 
     /// Kills the monitor and all that it has started, as a power failure would.
@@ -401,17 +497,21 @@ impl Harness {
         self.kill_monitor_alone(Duration::ZERO);
     }
 
-    /// Like [`Harness::kill`], but nothing gets a chance to clean up, and the node's temporary folder is emptied.
+    /// Like [`Harness::kill`], but nothing gets a chance to clean up, and the node's temporary
+    /// folder is emptied.
     pub(super) fn cut_power(&mut self) -> Result<()> {
         // Otherwise the application could notice the monitor's death before its own.
         self.instruct(Command::Signal(Signal::Freeze))?;
         self.end_wine_processes();
         self.process.kill_all();
-        self.folders.node(self.node).reset_temp_dir().context("the temporary folder cannot be emptied")
+        self.folders
+            .node(self.node)
+            .reset_temp_dir()
+            .context("the temporary folder cannot be emptied")
     }
 
-    /// Kills only the monitor, as its crash would. Returns the library's processes that still run after `grace`; they end
-    /// with this harness.
+    /// Kills only the monitor, as its crash would. Returns the library's processes that still run
+    /// after `grace`; they end with this harness.
     pub(super) fn kill_monitor_alone(&mut self, grace: Duration) -> Vec<u32> {
         self.process.kill_monitor();
         self.wait_for_exit(SHUTDOWN_TIMEOUT);
@@ -430,7 +530,8 @@ impl Harness {
         result
     }
 
-    /// Under Wine there is no supervisor; what a library has started would live until the end of the session.
+    /// Under Wine there is no supervisor; what a library has started would live until the end of
+    /// the session.
     fn end_wine_processes(&self) {
         if let Some(instrumentation) =
             self.instrumentation.as_ref().filter(|_| self.library.to_lowercase().ends_with(".dll"))
@@ -470,7 +571,9 @@ impl Harness {
     fn receive_within(&mut self, timeout: Duration) -> Result<Option<Option<FromMonitor>>> {
         match self.inbox.recv_timeout(timeout) {
             Ok(message) => self.handle_message(message).map(Some),
-            Err(RecvTimeoutError::Timeout) if self.evidence.lock().is_abandoned => bail!("a pending call never ends"),
+            Err(RecvTimeoutError::Timeout) if self.evidence.lock().is_abandoned => {
+                bail!("a pending call never ends")
+            }
             // A process that the library has forked may keep the connection open.
             Err(RecvTimeoutError::Timeout) if self.process.status().is_none() => Ok(None),
             Err(_) => Err(self.crash_error()),
@@ -498,18 +601,26 @@ impl Harness {
             }
             FromMonitor::Finding(finding) => {
                 let make = if finding.is_customary() { Finding::warning } else { Finding::error };
-                let location = finding.entry_point.unwrap_or_else(|| format!("a {}", finding.thread));
-                let text = format!("{} in {location} ({}: {})", finding.call, finding.usage, finding.remedy);
+                let location =
+                    finding.entry_point.unwrap_or_else(|| format!("a {}", finding.thread));
+                let text = format!(
+                    "{} in {location} ({}: {})",
+                    finding.call, finding.usage, finding.remedy
+                );
                 self.evidence.report(make(Rule::ForbiddenCall, text, place(&location)));
             }
-            FromMonitor::Log { level, component: LogComponent::Rhs, text, .. } if level != Level::Information => {
+            FromMonitor::Log { level, component: LogComponent::Rhs, text, .. }
+                if level != Level::Information =>
+            {
                 let is_about_status_report = text.contains("CheckPoint");
                 if !is_verified || !is_about_status_report {
                     self.evidence.warn(text);
                 }
             }
             FromMonitor::Deadlocked { call, waited_ms, .. } => {
-                return Err(self.hang_error(format!("{call} did not return within {waited_ms} ms (DeadlockTimeout)")));
+                return Err(self.hang_error(format!(
+                    "{call} did not return within {waited_ms} ms (DeadlockTimeout)"
+                )));
             }
             FromMonitor::ControlResponse { request: RequestId(number), output, .. }
                 if self.unawaited.contains(&number) =>
@@ -538,11 +649,14 @@ impl Harness {
         Ok(None)
     }
 
-    /// Describes an unexpected exit of the monitor: its exit status and the entry points that were running.
+    /// Describes an unexpected exit of the monitor: its exit status and the entry points that were
+    /// running.
     pub(super) fn crash_error(&mut self) -> anyhow::Error {
         self.wait_for_exit(SHUTDOWN_TIMEOUT);
-        let exit_status =
-            self.process.status().map_or_else(|| "it does not answer".into(), |status| status.to_string());
+        let exit_status = self
+            .process
+            .status()
+            .map_or_else(|| "it does not answer".into(), |status| status.to_string());
         let calls = call_record::take(&self.run_dir, self.process.id);
         let calls: Vec<String> = calls.into_iter().map(|call| call.call).collect();
         let location = if calls.is_empty() {
@@ -550,7 +664,8 @@ impl Harness {
         } else {
             format!("in {}", calls.join(" or "))
         };
-        let exception = self.process.exception_report().map(|line| format!(": {line}")).unwrap_or_default();
+        let exception =
+            self.process.exception_report().map(|line| format!(": {line}")).unwrap_or_default();
         anyhow!("the library took the monitor down {location} ({exit_status}){exception}")
     }
 }
@@ -569,7 +684,9 @@ impl Drop for Harness {
         if let Some(instrumentation) = &self.instrumentation {
             instrumentation.ask(&Command::Progress);
         }
-        sanitizers::findings(&output, &self.library).into_iter().for_each(|finding| self.evidence.report(finding));
+        sanitizers::findings(&output, &self.library)
+            .into_iter()
+            .for_each(|finding| self.evidence.report(finding));
         if bytes > FLOOD_BYTES {
             self.report(
                 Rule::Log,
@@ -598,13 +715,16 @@ struct CaseService {
 
 impl Service for CaseService {
     fn call_registry(&self, call: RegistryCall) -> Result<RegistryResponse, Refusal> {
-        self.evidence.lock().asks_for_providers |= matches!(call, RegistryCall::QueryCluster { .. });
+        self.evidence.lock().asks_for_providers |=
+            matches!(call, RegistryCall::QueryCluster { .. });
         self.registry.call(call)
     }
 
     fn intercept(&self, message: FromMonitor) -> Option<FromMonitor> {
         // These are not queued, because a library may flood the log.
-        let FromMonitor::Log { component: LogComponent::Res, text, .. } = message else { return Some(message) };
+        let FromMonitor::Log { component: LogComponent::Res, text, .. } = message else {
+            return Some(message);
+        };
         self.evidence.log(text);
         None
     }

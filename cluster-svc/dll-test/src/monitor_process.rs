@@ -1,4 +1,5 @@
-//! The process of a monitor under test. A native one runs below a supervisor, so nothing that its library starts outlives it.
+//! The process of a monitor under test. A native one runs below a supervisor, so nothing that its
+//! library starts outlives it.
 
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
@@ -33,7 +34,8 @@ pub struct Hosting {
 
 pub(super) struct MonitorProcess {
     child: Child,
-    /// The monitor's exit status, from the supervisor; `None` under Wine, where the child is the monitor.
+    /// The monitor's exit status, from the supervisor; `None` under Wine, where the child is the
+    /// monitor.
     supervised_status: Option<Receiver<ExitStatus>>,
     status: Option<ExitStatus>,
     /// The end of what it has printed, and how many bytes that was in all.
@@ -44,7 +46,8 @@ pub(super) struct MonitorProcess {
 }
 
 impl MonitorProcess {
-    /// Starts a monitor that connects to `address`. Its library's relative paths lead into `working_dir`.
+    /// Starts a monitor that connects to `address`. Its library's relative paths lead into
+    /// `working_dir`.
     pub(super) fn start(
         hosting: &Hosting,
         address: &str,
@@ -58,23 +61,34 @@ impl MonitorProcess {
                 command
             }
             None => {
-                let executable = wolfden_os::current_exe().context("this program's executable cannot be found")?;
+                let executable = wolfden_os::current_exe()
+                    .context("this program's executable cannot be found")?;
                 let mut command = Command::new(&executable);
                 command.args(["monitor", supervisor::ARGUMENT]).arg(&executable).arg("monitor");
                 command.env("WOLFDEN_GUARD", executable).envs(sanitizers::environment());
-                command.envs(hosting.preload.iter().map(|runtime| (supervisor::PRELOAD_VARIABLE, runtime)));
+                command.envs(
+                    hosting.preload.iter().map(|runtime| (supervisor::PRELOAD_VARIABLE, runtime)),
+                );
                 // In a group of its own it survives Ctrl-C, and cleans up.
                 command.stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0);
                 command
             }
         };
-        command.args(["--connect", address]).envs(environment.iter().cloned()).stderr(Stdio::piped());
+        command
+            .args(["--connect", address])
+            .envs(environment.iter().cloned())
+            .stderr(Stdio::piped());
         command.current_dir(working_dir).env("PWD", working_dir).env_remove("OLDPWD");
         let mut child = command.spawn().context("a monitor cannot be started")?;
         let supervised_status = child.stdout.take().map(|stdout| {
             let (sender, receiver) = channel();
-            let statuses = BufReader::new(stdout).lines().map_while(Result::ok).filter_map(|line| line.parse().ok());
-            std::thread::spawn(move || statuses.map(ExitStatus::from_raw).try_for_each(|status| sender.send(status)));
+            let statuses = BufReader::new(stdout)
+                .lines()
+                .map_while(Result::ok)
+                .filter_map(|line| line.parse().ok());
+            std::thread::spawn(move || {
+                statuses.map(ExitStatus::from_raw).try_for_each(|status| sender.send(status))
+            });
             receiver
         });
         let (output, (end, output_end)) = (Arc::<Mutex<(Vec<u8>, usize)>>::default(), channel());
@@ -102,12 +116,16 @@ impl MonitorProcess {
         self.status
     }
 
-    /// The line with which a monitor under Wine has described the exception that ended it, if it has.
+    /// The line with which a monitor under Wine has described the exception that ended it, if it
+    /// has.
     pub(super) fn exception_report(&self) -> Option<String> {
         let _ = self.output_end.recv_timeout(OUTPUT_TIMEOUT);
         let output = self.output.lock().unwrap_or_else(PoisonError::into_inner);
         let text = String::from_utf8_lossy(&output.0);
-        text.lines().rev().find_map(|line| line.trim_end().strip_suffix("; the monitor exits")).map(str::to_owned)
+        text.lines()
+            .rev()
+            .find_map(|line| line.trim_end().strip_suffix("; the monitor exits"))
+            .map(str::to_owned)
     }
 
     /// Kills the monitor alone, as its crash would.
@@ -130,7 +148,12 @@ impl MonitorProcess {
     }
 
     fn signal_library(&self, signal: Signal) {
-        for pid in self.library_processes().into_iter().rev().filter_map(|pid| Pid::from_raw(pid.cast_signed())) {
+        for pid in self
+            .library_processes()
+            .into_iter()
+            .rev()
+            .filter_map(|pid| Pid::from_raw(pid.cast_signed()))
+        {
             // It may have exited by now.
             let _ = kill_process(pid, signal);
         }
@@ -144,13 +167,19 @@ impl MonitorProcess {
         }
     }
 
-    /// The processes that the library has started and that still run. Empty where that cannot be known.
+    /// The processes that the library has started and that still run. Empty where that cannot be
+    /// known.
     pub(super) fn library_processes(&self) -> Vec<u32> {
-        let all = if self.supervised_status.is_some() { supervisor::descendants(self.child.id()) } else { Vec::new() };
+        let all = if self.supervised_status.is_some() {
+            supervisor::descendants(self.child.id())
+        } else {
+            Vec::new()
+        };
         all.into_iter().filter(|pid| *pid != self.id).collect()
     }
 
-    /// Ends the monitor and all that it has started. Returns the end of its output, and the size of the whole.
+    /// Ends the monitor and all that it has started. Returns the end of its output, and the size of
+    /// the whole.
     pub(super) fn end(&mut self) -> (String, usize) {
         // Errors mean that it has ended.
         if self.child.stdin.take().is_none() {
@@ -158,8 +187,13 @@ impl MonitorProcess {
         }
         let _ = self.child.wait();
         let is_followed = wolfden_os::extras::are_enabled() && self.supervised_status.is_some();
-        let _ = self.output_end.recv_timeout(if is_followed { SUPERVISED_OUTPUT_TIMEOUT } else { OUTPUT_TIMEOUT });
-        let (bytes, total) = std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner));
+        let _ = self.output_end.recv_timeout(if is_followed {
+            SUPERVISED_OUTPUT_TIMEOUT
+        } else {
+            OUTPUT_TIMEOUT
+        });
+        let (bytes, total) =
+            std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner));
         (String::from_utf8_lossy(&bytes).into_owned(), total)
     }
 }

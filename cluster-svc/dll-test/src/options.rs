@@ -12,16 +12,18 @@ pub struct LibraryTest {
     /// The resource type to test
     #[arg(long = "type", value_name = "TYPE")]
     pub resource_type: String,
-    /// Set a private property as NAME=VALUE or NAME:TYPE=VALUE; may be repeated. The value can contain {} (a unique
-    /// number for each resource), {port} (a free TCP port), {disk} or {disk:NAME} (a shared disk), {temp} (the node's
-    /// temporary folder) and {dir} (a folder shared by all nodes)
+    /// Set a private property as NAME=VALUE or NAME:TYPE=VALUE; may be repeated. The value can
+    /// contain {} (a unique number for each resource), {port} (a free TCP port), {disk} or
+    /// {disk:NAME} (a shared disk), {temp} (the node's temporary folder) and {dir} (a folder shared
+    /// by all nodes)
     #[arg(long = "property", value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
-    /// Run this command before each test case, with a 60-second timeout. WOLFDEN_TEST_DIR is set to {dir} and
-    /// WOLFDEN_TEST_DISK to {disk}. For a Windows DLL, `wine` uses the test's prefix
+    /// Run this command before each test case, with a 60-second timeout. WOLFDEN_TEST_DIR is set to
+    /// {dir} and WOLFDEN_TEST_DISK to {disk}. For a Windows DLL, `wine` uses the test's prefix
     #[arg(long, value_name = "COMMAND")]
     pub before: Option<String>,
-    /// Run this command in the background throughout each test case, to provide a service that the resources need
+    /// Run this command in the background throughout each test case, to provide a service that the
+    /// resources need
     #[arg(long, value_name = "COMMAND")]
     pub service: Option<String>,
     /// Run only the test cases whose names contain this text. An exact name selects only that case

@@ -1,4 +1,5 @@
-//! What private properties mean: a new value is stored for all nodes and is used, and a wrong one changes nothing.
+//! What private properties mean: a new value is stored for all nodes and is used, and a wrong one
+//! changes nothing.
 
 use std::time::Duration;
 
@@ -10,7 +11,9 @@ use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES as SET,
     CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES as VALIDATE,
 };
-use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{
+    ERROR_INVALID_FUNCTION, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
+};
 use wolfden_api::names::same;
 use wolfden_api::registry::{self, Batch, ValueType};
 use wolfden_verifier::protocol::{Command, Fault, Finding, Recording};
@@ -57,7 +60,8 @@ pub(super) const STORED: &[Case] = &[
 pub(super) const USED: &[Case] = &[
     Case {
         name: "properties take effect",
-        rule: "Online reads the properties; a change while online takes effect or returns 5024 (01.3, 01.8)",
+        rule: "Online reads the properties; a change while online takes effect or returns 5024 \
+            (01.3, 01.8)",
         run: take_effect,
     },
     Case {
@@ -72,35 +76,50 @@ pub(super) fn describe(harness: &mut Harness, id: u128) -> Result<Vec<Descriptio
 }
 
 fn writable(harness: &mut Harness, id: u128) -> Result<Vec<Description>> {
-    Ok(describe(harness, id)?.into_iter().filter(|property| !property.is_read_only).take(MAX_PROPERTIES).collect())
+    Ok(describe(harness, id)?
+        .into_iter()
+        .filter(|property| !property.is_read_only)
+        .take(MAX_PROPERTIES)
+        .collect())
 }
 
 pub(super) fn is_accepted(code: u32) -> bool {
     matches!(code, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED)
 }
 
-pub(super) fn send(harness: &mut Harness, id: u128, code: u32, name: &str, value: &Value) -> Result<u32> {
+pub(super) fn send(
+    harness: &mut Harness,
+    id: u128,
+    code: u32,
+    name: &str,
+    value: &Value,
+) -> Result<u32> {
     Ok(harness.control(id, code, &property_list::build([(name, value.clone())]))?.0)
 }
 
 fn read_all(harness: &mut Harness, id: u128) -> Result<Vec<(String, Option<Value>)>> {
     let list = read_private_properties(harness, id)?;
-    let mut all: Vec<_> =
-        property_list::parse(&list)?.iter().map(|property| (property.name.clone(), property.value().ok())).collect();
+    let mut all: Vec<_> = property_list::parse(&list)?
+        .iter()
+        .map(|property| (property.name.clone(), property.value().ok()))
+        .collect();
     all.sort_by(|a, b| a.0.cmp(&b.0));
     Ok(all)
 }
 
 fn read(harness: &mut Harness, id: u128, name: &str) -> Result<Option<Value>> {
-    Ok(read_all(harness, id)?.into_iter().find(|(known, _)| same(known, name)).and_then(|(_, value)| value))
+    Ok(read_all(harness, id)?
+        .into_iter()
+        .find(|(known, _)| same(known, name))
+        .and_then(|(_, value)| value))
 }
 
 fn text_of(value: &Value) -> Option<&str> {
     if let Value::Sz(text) | Value::ExpandSz(text) = value { Some(text) } else { None }
 }
 
-/// The property's text with an ending. Any text may be used as a path, so a text that is empty or leads out of the
-/// case's folders is replaced with a path inside them.
+/// The property's text with an ending. Any text may be used as a path, so a text that is empty or
+/// leads out of the case's folders is replaced with a path inside them.
 fn extended(fixture: &CaseFixture, property: &Description, ending: &str) -> Option<Value> {
     let old = property.value.as_ref().and_then(text_of);
     let old = old.filter(|text| !text.is_empty() && fixture.folders.contain_paths_in(text));
@@ -117,8 +136,10 @@ fn extended(fixture: &CaseFixture, property: &Description, ending: &str) -> Opti
 
 /// Values other than the present one that are likely to work, the likeliest first.
 fn other_values(fixture: &CaseFixture, property: &Description) -> Vec<Value> {
-    let given =
-        fixture.properties.iter().find(|given| same(&given.name, &property.name) && given.differs_by_resource());
+    let given = fixture
+        .properties
+        .iter()
+        .find(|given| same(&given.name, &property.name) && given.differs_by_resource());
     let given = given.and_then(|given| given.value(OTHER_RESOURCE, &fixture.folders).ok());
     let mut values = Vec::from_iter(given.and_then(|value| match property.format {
         Format::Dword => value.as_dword().map(Value::Dword),
@@ -127,41 +148,65 @@ fn other_values(fixture: &CaseFixture, property: &Description) -> Vec<Value> {
     }));
     values.extend(extended(fixture, property, "-changed"));
     match &property.value {
-        Some(Value::Dword(old)) => {
-            values.extend([old.checked_add(1), old.checked_sub(1)].into_iter().flatten().map(Value::Dword))
-        }
+        Some(Value::Dword(old)) => values.extend(
+            [old.checked_add(1), old.checked_sub(1)].into_iter().flatten().map(Value::Dword),
+        ),
         Some(Value::Long(old)) => values.push(Value::Long(old.wrapping_add(1))),
         Some(Value::ULargeInteger(old)) => values.push(Value::ULargeInteger(old.wrapping_add(1))),
-        Some(Value::MultiSz(old)) => values.push(Value::MultiSz([&old[..], &["changed".to_owned()]].concat())),
+        Some(Value::MultiSz(old)) => {
+            values.push(Value::MultiSz([&old[..], &["changed".to_owned()]].concat()))
+        }
         _ => {}
     }
     values.retain(|value| Some(value) != property.value.as_ref());
     values
 }
 
-/// Puts the stored properties back as they were, behind the library's back, and opens the resource anew.
-fn restore(fixture: &CaseFixture, harness: &mut Harness, id: u128, stored: &[(String, u32, Vec<u8>)]) -> Result<()> {
+/// Puts the stored properties back as they were, behind the library's back, and opens the resource
+/// anew.
+fn restore(
+    fixture: &CaseFixture,
+    harness: &mut Harness,
+    id: u128,
+    stored: &[(String, u32, Vec<u8>)],
+) -> Result<()> {
     harness.close(id)?;
     let batch = fixture
         .registry
         .parameters(id)
         .into_iter()
-        .fold(Batch::at(fixture.registry.parameters_key(id)), |batch, (name, ..)| batch.delete_value(name));
-    let value = |kind: u32, data: &[u8]| registry::Value { kind: ValueType(kind), data: data.to_vec() };
-    fixture
-        .registry
-        .apply(stored.iter().fold(batch, |batch, (name, kind, data)| batch.set_value(name, value(*kind, data))))?;
+        .fold(Batch::at(fixture.registry.parameters_key(id)), |batch, (name, ..)| {
+            batch.delete_value(name)
+        });
+    let value =
+        |kind: u32, data: &[u8]| registry::Value { kind: ValueType(kind), data: data.to_vec() };
+    fixture.registry.apply(
+        stored
+            .iter()
+            .fold(batch, |batch, (name, kind, data)| batch.set_value(name, value(*kind, data))),
+    )?;
     fixture.open_with(harness, id, quiet_timing())
 }
 
-/// Sends VALIDATE and then SET. Returns whether they accept the value; fails if they disagree, or change what they must not.
-fn validate_and_set(fixture: &CaseFixture, harness: &mut Harness, id: u128, name: &str, value: &Value) -> Result<bool> {
-    let snapshot = |harness: &mut Harness| anyhow::Ok((read_all(harness, id)?, fixture.registry.parameters(id)));
+/// Sends VALIDATE and then SET. Returns whether they accept the value; fails if they disagree, or
+/// change what they must not.
+fn validate_and_set(
+    fixture: &CaseFixture,
+    harness: &mut Harness,
+    id: u128,
+    name: &str,
+    value: &Value,
+) -> Result<bool> {
+    let snapshot = |harness: &mut Harness| {
+        anyhow::Ok((read_all(harness, id)?, fixture.registry.parameters(id)))
+    };
     let shown: String = format!("{name} = {value:?}").chars().take(80).collect();
     let before = snapshot(harness)?;
     let validated = send(harness, id, VALIDATE, name, value)?;
     if snapshot(harness)? != before {
-        bail!("ResourceControl VALIDATE_PRIVATE_PROPERTIES with {shown} has changed the properties");
+        bail!(
+            "ResourceControl VALIDATE_PRIVATE_PROPERTIES with {shown} has changed the properties"
+        );
     }
     let set = send(harness, id, SET, name, value)?;
     if is_accepted(validated) != is_accepted(set) {
@@ -174,9 +219,13 @@ fn validate_and_set(fixture: &CaseFixture, harness: &mut Harness, id: u128, name
     }
     let after = snapshot(harness)?;
     if !is_accepted(set) && after != before {
-        bail!("ResourceControl SET_PRIVATE_PROPERTIES refuses {shown}, but has changed the properties");
+        bail!(
+            "ResourceControl SET_PRIVATE_PROPERTIES refuses {shown}, but has changed the properties"
+        );
     }
-    if let Some((other, _)) = before.0.iter().find(|old| !same(&old.0, name) && !after.0.contains(old)) {
+    if let Some((other, _)) =
+        before.0.iter().find(|old| !same(&old.0, name) && !after.0.contains(old))
+    {
         bail!("ResourceControl SET_PRIVATE_PROPERTIES with {shown} alone has changed {other} too");
     }
     Ok(is_accepted(set))
@@ -197,7 +246,8 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
             }
             let now = read(&mut first, id, name)?;
             // A secret is not shown.
-            if now == property.value && now.as_ref().and_then(text_of) != Some("") && now.is_some() {
+            if now == property.value && now.as_ref().and_then(text_of) != Some("") && now.is_some()
+            {
                 bail!(
                     "ResourceControl GET_PRIVATE_PROPERTIES still returns the old {name} after \
                      SET_PRIVATE_PROPERTIES has succeeded"
@@ -205,8 +255,8 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
             }
             if read(&mut second, id, name)? != now {
                 bail!(
-                    "after {name} was set on one node, ResourceControl GET_PRIVATE_PROPERTIES on another node \
-                     returns the old value"
+                    "after {name} was set on one node, ResourceControl GET_PRIVATE_PROPERTIES on \
+                     another node returns the old value"
                 );
             }
             count += 1;
@@ -218,8 +268,8 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
     let mut restarted = fixture.open_on(1, id)?;
     if read_all(&mut restarted, id)? != last {
         bail!(
-            "after a restart of the monitor, ResourceControl GET_PRIVATE_PROPERTIES does not return the values that \
-             were set"
+            "after a restart of the monitor, ResourceControl GET_PRIVATE_PROPERTIES does not \
+             return the values that were set"
         );
     }
     fixture.close(restarted, id)?;
@@ -242,11 +292,19 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
     }
     let (properties, mut count) = (writable(&mut harness, id)?, 0);
     for property in &properties {
-        let mut values =
-            vec![if property.format == Format::Dword { Value::Sz("text".into()) } else { Value::Dword(7) }];
+        let mut values = vec![if property.format == Format::Dword {
+            Value::Sz("text".into())
+        } else {
+            Value::Dword(7)
+        }];
         if let Some(range) = property.range.as_ref().filter(|_| property.format == Format::Dword) {
             let outside = [range.start().checked_sub(1), range.end().checked_add(1)];
-            values.extend(outside.into_iter().filter_map(|number| u32::try_from(number?).ok()).map(Value::Dword));
+            values.extend(
+                outside
+                    .into_iter()
+                    .filter_map(|number| u32::try_from(number?).ok())
+                    .map(Value::Dword),
+            );
         }
         let is_strict = matches!(property.format, Format::Dword | Format::Sz)
             && (property.default.is_some() || property.is_required || property.value.is_some());
@@ -256,21 +314,25 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
                 || property.range.is_some();
             if validate_and_set(fixture, &mut harness, id, &property.name, &value)? && is_known {
                 bail!(
-                    "ResourceControl SET_PRIVATE_PROPERTIES accepts {value:?} for {}, against its own declaration",
+                    "ResourceControl SET_PRIVATE_PROPERTIES accepts {value:?} for {}, against its \
+                     own declaration",
                     property.name
                 );
             }
-            let good = properties
-                .iter()
-                .filter(|other| other.name != property.name)
-                .find_map(|other| Some((&other.name, other_values(fixture, other).into_iter().next()?)));
+            let good =
+                properties.iter().filter(|other| other.name != property.name).find_map(|other| {
+                    Some((&other.name, other_values(fixture, other).into_iter().next()?))
+                });
             let before = fixture.registry.parameters(id);
-            let (code, _) =
-                harness.control(id, SET, &property_list::build(good.into_iter().chain([(&property.name, value)])))?;
+            let (code, _) = harness.control(
+                id,
+                SET,
+                &property_list::build(good.into_iter().chain([(&property.name, value)])),
+            )?;
             if !is_accepted(code) && fixture.registry.parameters(id) != before {
                 bail!(
-                    "ResourceControl SET_PRIVATE_PROPERTIES rejects a list with an invalid {}, but stores the \
-                     preceding property",
+                    "ResourceControl SET_PRIVATE_PROPERTIES rejects a list with an invalid {}, but \
+                     stores the preceding property",
                     property.name
                 );
             }
@@ -281,8 +343,13 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
     for property in describe(&mut harness, id)?.iter().filter(|property| property.is_read_only) {
         let Some(value) = other_values(fixture, property).into_iter().next() else { continue };
         let is_set = is_accepted(send(&mut harness, id, SET, &property.name, &value)?);
-        if is_set && harness.control(id, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, &[])?.1 != read_only {
-            bail!("ResourceControl SET_PRIVATE_PROPERTIES changes {}, which is read-only", property.name);
+        if is_set
+            && harness.control(id, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, &[])?.1 != read_only
+        {
+            bail!(
+                "ResourceControl SET_PRIVATE_PROPERTIES changes {}, which is read-only",
+                property.name
+            );
         }
     }
     fixture.close(harness, id)?;
@@ -294,10 +361,12 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
     let id = fixture.create_resource()?;
     fixture.properties = given;
     fixture.evidence.lock().is_injecting_faults = true;
-    let mut harness = fixture.open_on(1, id).context("a resource is created before its properties can be set")?;
+    let mut harness =
+        fixture.open_on(1, id).context("a resource is created before its properties can be set")?;
     describe(&mut harness, id)?;
 
-    // In place of the author's text, the library would use empty text or a default, and either may lead to real files.
+    // In place of the author's text, the library would use empty text or a default, and either may
+    // lead to real files.
     let mut summary = "opened and configured";
     if !fixture.properties.iter().any(Property::is_text) {
         if try_online(&mut harness, id)? == Some(true) {
@@ -307,12 +376,16 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
         harness.terminate(id)?;
     }
 
-    // This is how a cluster configures a new resource. The type may refuse a list that is still incomplete.
+    // This is how a cluster configures a new resource. The type may refuse a list that is still
+    // incomplete.
     for property in &fixture.properties {
         let stored = property.value(id, &fixture.folders)?;
-        if let Some(value) = stored.as_dword().map(Value::Dword).or_else(|| stored.as_sz().map(Value::Sz)) {
+        if let Some(value) =
+            stored.as_dword().map(Value::Dword).or_else(|| stored.as_sz().map(Value::Sz))
+        {
             for code in [VALIDATE, SET] {
-                send(&mut harness, id, code, &property.name, &value).context("while the first properties are set")?;
+                send(&mut harness, id, code, &property.name, &value)
+                    .context("while the first properties are set")?;
             }
         }
     }
@@ -323,22 +396,26 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
 /// Whether Online succeeds; `None` if it is still pending after a while.
 fn try_online(harness: &mut Harness, id: u128) -> Result<Option<bool>> {
     let request = harness.start_call(id, EntryPoint::Online);
-    let has_ended = harness.wait_until_or_idle(TRIAL_TIME, |harness| Ok(harness.has_outcome(id, request)))?;
+    let has_ended =
+        harness.wait_until_or_idle(TRIAL_TIME, |harness| Ok(harness.has_outcome(id, request)))?;
     has_ended.then(|| Ok(harness.wait_for_status(id, request)? == Status::Online)).transpose()
 }
 
 /// Whether a value shows in the paths, ports, command lines and files of a recording.
 fn shows(recording: &Recording, value: &Value) -> bool {
     match value {
-        Value::Dword(number) if *number >= SMALLEST_DISTINCT_NUMBER => recording
-            .texts
-            .iter()
-            .any(|text| text.split(|c: char| !c.is_ascii_digit()).any(|word| word == number.to_string())),
-        other => text_of(other).is_some_and(|value| recording.texts.iter().any(|text| text.contains(value))),
+        Value::Dword(number) if *number >= SMALLEST_DISTINCT_NUMBER => {
+            recording.texts.iter().any(|text| {
+                text.split(|c: char| !c.is_ascii_digit()).any(|word| word == number.to_string())
+            })
+        }
+        other => text_of(other)
+            .is_some_and(|value| recording.texts.iter().any(|text| text.contains(value))),
     }
 }
 
-/// Brings the resource online and terminates it. Returns the outcome, and whether the value was used.
+/// Brings the resource online and terminates it. Returns the outcome, and whether the value was
+/// used.
 fn is_used(harness: &mut Harness, id: u128, value: &Value) -> Result<(Option<bool>, bool)> {
     harness.instruct(Command::Record)?;
     let outcome = try_online(harness, id)?;
@@ -350,7 +427,8 @@ fn is_used(harness: &mut Harness, id: u128, value: &Value) -> Result<(Option<boo
 fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
-    let (stored, is_checked) = (fixture.registry.parameters(id), checks_properties(&mut harness, id)?);
+    let (stored, is_checked) =
+        (fixture.registry.parameters(id), checks_properties(&mut harness, id)?);
     harness.close(id)?;
     let reads = |points: &[wolfden_verifier::protocol::Point]| {
         let is_read = |function: &str| {
@@ -360,12 +438,16 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         };
         points.iter().find(|point| is_read(&point.function)).cloned()
     };
-    let in_open = reads(&harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?.points);
+    let in_open =
+        reads(&harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?.points);
     let properties = writable(&mut harness, id)?;
-    if let Some(point) = in_open.filter(|_| reads(&footprint.points).is_none() && !properties.is_empty()) {
+    if let Some(point) =
+        in_open.filter(|_| reads(&footprint.points).is_none() && !properties.is_empty())
+    {
         harness.report(
             Rule::Property,
-            "the properties are read here in Open but not in Online, so Online misses changes made on other nodes",
+            "the properties are read here in Open but not in Online, so Online misses changes made \
+             on other nodes",
             point.stack,
         );
     }
@@ -374,9 +456,9 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     for property in &properties {
         harness.arm(Fault::Outside)?;
         let mut values = other_values(fixture, property).into_iter();
-        let Some(value) =
-            values.find(|value| send(&mut harness, id, VALIDATE, &property.name, value).is_ok_and(is_accepted))
-        else {
+        let Some(value) = values.find(|value| {
+            send(&mut harness, id, VALIDATE, &property.name, value).is_ok_and(is_accepted)
+        }) else {
             continue;
         };
         harness.online(id)?;
@@ -388,8 +470,8 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
             fresh.arm(Fault::Outside)?;
             if matches!(is_used(&mut fresh, id, &value)?, (_, true) | (Some(false), _)) {
                 let text = format!(
-                    "Online keeps using the old {} after it was changed on another node; only a new monitor uses the \
-                     new one",
+                    "Online keeps using the old {} after it was changed on another node; only a \
+                     new monitor uses the new one",
                     property.name
                 );
                 let stack = harness.result_of("Online")?;
@@ -399,7 +481,13 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         }
         restore(fixture, &mut harness, id, &stored)?;
         seen += usize::from(is_shown);
-        change_while_online(&mut harness, id, &footprint, (&property.name, &value), is_checked && is_shown)?;
+        change_while_online(
+            &mut harness,
+            id,
+            &footprint,
+            (&property.name, &value),
+            is_checked && is_shown,
+        )?;
         restore(fixture, &mut harness, id, &stored)?;
         if let (Value::Dword(port @ ..=0xFFFF), true) = (&value, is_shown && is_checked) {
             let beyond = Value::Dword(port + 0x1_0000);
@@ -444,7 +532,9 @@ fn change_while_online(
         );
         harness.report(Rule::Property, text, place);
     } else if code == ERROR_RESOURCE_PROPERTIES_STORED && !harness.is_alive(id)? {
-        let text = format!("IsAlive fails after a change of {name} that should take effect only at the next Online");
+        let text = format!(
+            "IsAlive fails after a change of {name} that should take effect only at the next Online"
+        );
         let finding = Finding::error(Rule::Property, text, harness.result_of("IsAlive")?);
         harness.evidence.report(finding.with("changed", place));
     }
@@ -462,10 +552,12 @@ fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
         let endings = ["-%1-%2!s!-%s-%n".to_owned(), "-é日本".repeat(12), "😀".repeat(50)]
             .into_iter()
             .chain(LONG_TEXTS.map(|length| "x".repeat(length)));
-        let mut values: Vec<Value> = endings.filter_map(|ending| extended(fixture, &property, &ending)).collect();
+        let mut values: Vec<Value> =
+            endings.filter_map(|ending| extended(fixture, &property, &ending)).collect();
         match property.format {
             Format::Sz => {
-                // Empty text is never stored, because it would turn `rm -rf "$FOLDER"/*` into `rm -rf /*`.
+                // Empty text is never stored, because it would turn `rm -rf "$FOLDER"/*` into
+                // `rm -rf /*`.
                 send(&mut harness, id, VALIDATE, &property.name, &Value::Sz(String::new()))?;
                 count += 1;
             }
@@ -478,11 +570,10 @@ fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
                 continue;
             }
             let now = read(&mut harness, id, &property.name)?;
-            if let Some((now, set)) = now
-                .as_ref()
-                .and_then(text_of)
-                .zip(text_of(&value))
-                .filter(|(now, set)| !now.is_empty() && now.len() < set.len() && set.starts_with(now))
+            if let Some((now, set)) =
+                now.as_ref().and_then(text_of).zip(text_of(&value)).filter(|(now, set)| {
+                    !now.is_empty() && now.len() < set.len() && set.starts_with(now)
+                })
             {
                 bail!(
                     "ResourceControl accepts a {} of {} characters, and keeps {}",

@@ -1,5 +1,6 @@
-//! Calls Arbitrate and Release without faults, so that the verifier sees their leaks, hangs and forbidden calls (reference
-//! 01.3). Whether the algorithm is safe is a question for `cluster arbitration test`.
+//! Calls Arbitrate and Release without faults, so that the verifier sees their leaks, hangs and
+//! forbidden calls (reference 01.3). Whether the algorithm is safe is a question for
+//! `cluster arbitration test`.
 
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ use super::ledger_cases::expect_no_leak;
 use super::monitor_harness::{Harness, test_timing};
 use super::{Case, CaseResult, Skipped};
 
-/// Time limit of Arbitrate: below the harness's response timeout and below QuorumArbitrationTimeMax (20 s).
+/// Time limit of Arbitrate: below the harness's response timeout and below QuorumArbitrationTimeMax
+/// (20 s).
 const ARBITRATION_LIMIT_MS: u64 = 15_000;
 /// How long an unchallenged owner is observed.
 const OBSERVATION_TIME: Duration = Duration::from_millis(300);
@@ -37,8 +39,13 @@ fn open_for_arbitration(fixture: &CaseFixture, node: u32, id: u128) -> Result<Ha
 
 pub(super) fn is_quorum_capable(harness: &mut Harness, id: u128) -> Result<bool> {
     let (code, output) = harness.control(id, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[])?;
-    let bits = output.first_chunk().map(|bytes| u32::from_le_bytes(*bytes)).filter(|_| code == ERROR_SUCCESS);
-    let bits = bits.with_context(|| format!("ResourceControl GET_CHARACTERISTICS answered {}", code_name(code)))?;
+    let bits = output
+        .first_chunk()
+        .map(|bytes| u32::from_le_bytes(*bytes))
+        .filter(|_| code == ERROR_SUCCESS);
+    let bits = bits.with_context(|| {
+        format!("ResourceControl GET_CHARACTERISTICS answered {}", code_name(code))
+    })?;
     Ok(bits & CLUS_CHAR_QUORUM != 0)
 }
 
@@ -50,7 +57,12 @@ fn call_device_entry(harness: &mut Harness, id: u128, entry: EntryPoint) -> Resu
     }
 }
 
-fn expect_success(harness: &mut Harness, id: u128, entry: EntryPoint, description: &str) -> Result<()> {
+fn expect_success(
+    harness: &mut Harness,
+    id: u128,
+    entry: EntryPoint,
+    description: &str,
+) -> Result<()> {
     match call_device_entry(harness, id, entry)? {
         ERROR_SUCCESS => Ok(()),
         code => Err(anyhow!("{description} answered {}", code_name(code))),
@@ -66,21 +78,40 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
     }
     if owner.instrumentation.is_some() {
         expect_no_leak(&mut owner, "Arbitrate and Release", |harness| {
-            expect_success(harness, id, EntryPoint::Arbitrate, "Arbitrate for a device without an owner")?;
+            expect_success(
+                harness,
+                id,
+                EntryPoint::Arbitrate,
+                "Arbitrate for a device without an owner",
+            )?;
             expect_success(harness, id, EntryPoint::Release, "Release")
         })?;
     }
     let mut challenger = open_for_arbitration(fixture, 2, id)?;
-    expect_success(&mut owner, id, EntryPoint::Arbitrate, "Arbitrate for a device without an owner")?;
+    expect_success(
+        &mut owner,
+        id,
+        EntryPoint::Arbitrate,
+        "Arbitrate for a device without an owner",
+    )?;
     if call_device_entry(&mut challenger, id, EntryPoint::Arbitrate)? == ERROR_SUCCESS {
         bail!("Arbitrate succeeded on a second node while the first one defends the device");
     }
-    expect_status("Online after Arbitrate", owner.call_and_wait(id, EntryPoint::Online)?, &Status::Online)?;
+    expect_status(
+        "Online after Arbitrate",
+        owner.call_and_wait(id, EntryPoint::Online)?,
+        &Status::Online,
+    )?;
     if let Some(status) = owner.unsolicited_statuses(OBSERVATION_TIME)?.first() {
         bail!("the owner of the device did not stay online: {}", describe_status(status));
     }
     // PARBITRATE_ROUTINE: after a success "only the current node can successfully arbitrate".
-    expect_success(&mut owner, id, EntryPoint::Arbitrate, "Arbitrate on the node that owns the device")?;
+    expect_success(
+        &mut owner,
+        id,
+        EntryPoint::Arbitrate,
+        "Arbitrate on the node that owns the device",
+    )?;
     if owner.quorum_losses > 0 {
         bail!("QuorumResourceLost was called although no other node has taken the device");
     }

@@ -36,12 +36,18 @@ pub(super) struct Registry {
 impl Registry {
     /// The id of the resource with this number.
     pub(super) fn guid(&self, number: u128) -> Guid {
-        self.cluster.as_ref().and_then(|cluster| cluster.ids().get(&number).copied()).unwrap_or(Guid(number))
+        self.cluster
+            .as_ref()
+            .and_then(|cluster| cluster.ids().get(&number).copied())
+            .unwrap_or(Guid(number))
     }
 
     /// The reverse of [`Registry::guid`].
     pub(super) fn number(&self, id: Guid) -> u128 {
-        let found = self.cluster.as_ref().and_then(|cluster| cluster.ids().into_iter().find(|(_, known)| *known == id));
+        let found = self
+            .cluster
+            .as_ref()
+            .and_then(|cluster| cluster.ids().into_iter().find(|(_, known)| *known == id));
         found.map_or(id.0, |(number, _)| number)
     }
 
@@ -50,7 +56,11 @@ impl Registry {
         format!("Resources\\{}\\Parameters", self.guid(number))
     }
 
-    pub(super) fn new(cluster: Option<Arc<TestCluster>>, disks: Option<Folders>, type_name: &str) -> Registry {
+    pub(super) fn new(
+        cluster: Option<Arc<TestCluster>>,
+        disks: Option<Folders>,
+        type_name: &str,
+    ) -> Registry {
         Registry { cluster, disks, type_name: type_name.to_owned(), ..Registry::default() }
     }
 
@@ -61,9 +71,12 @@ impl Registry {
     pub(super) fn apply(&self, batch: Batch) -> Result<()> {
         match &self.cluster {
             Some(cluster) => cluster.execute(Operation::Registry { batch }),
-            None => {
-                Ok(self.hive.lock().unwrap_or_else(PoisonError::into_inner).apply(&batch, FileTime(1)).map(drop)?)
-            }
+            None => Ok(self
+                .hive
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .apply(&batch, FileTime(1))
+                .map(drop)?),
         }
     }
 
@@ -75,19 +88,30 @@ impl Registry {
 
     /// Answers a monitor.
     pub(super) fn call(&self, call: RegistryCall) -> Result<RegistryResponse, Refusal> {
-        if let (RegistryCall::QueryCluster { path, resource, code, .. }, Some(disks)) = (&call, &self.disks) {
-            return self
-                .query(disks, path, resource, *code)
-                .map_or_else(|code| control_response(code, Vec::new()), |output| control_response(0, output));
+        if let (RegistryCall::QueryCluster { path, resource, code, .. }, Some(disks)) =
+            (&call, &self.disks)
+        {
+            return self.query(disks, path, resource, *code).map_or_else(
+                |code| control_response(code, Vec::new()),
+                |output| control_response(0, output),
+            );
         }
         let action = match &self.cluster {
             Some(cluster) => registry_calls::evaluate(&copy_of_key(cluster, &call), call),
-            None => registry_calls::evaluate(&self.hive.lock().unwrap_or_else(PoisonError::into_inner), call),
+            None => registry_calls::evaluate(
+                &self.hive.lock().unwrap_or_else(PoisonError::into_inner),
+                call,
+            ),
         };
         match action {
             RegistryAction::Respond(response) => response,
-            RegistryAction::Write { command: EngineCommand::Client(Operation::Registry { batch }), created } => {
-                let refusal = |error: anyhow::Error| Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string());
+            RegistryAction::Write {
+                command: EngineCommand::Client(Operation::Registry { batch }),
+                created,
+            } => {
+                let refusal = |error: anyhow::Error| {
+                    Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string())
+                };
                 self.apply(batch).map(|()| RegistryResponse::Done { created }).map_err(refusal)
             }
             RegistryAction::Write { .. } => {
@@ -97,7 +121,13 @@ impl Registry {
     }
 
     /// Answers a question about the resource whose key is `path`, or about one of its providers.
-    fn query(&self, disks: &Folders, path: &str, resource: &str, code: u32) -> Result<Vec<u8>, u32> {
+    fn query(
+        &self,
+        disks: &Folders,
+        path: &str,
+        resource: &str,
+        code: u32,
+    ) -> Result<Vec<u8>, u32> {
         let id = path
             .split('\\')
             .nth(1)
@@ -107,16 +137,24 @@ impl Registry {
         let name = provider_disk(id.into());
         disks.disk(&name).map_err(|_| win32::ERROR_PATH_NOT_FOUND)?;
         let disk = NodePaths::new(&disks.shared(), &self.node).mount_dir().join(name);
-        let address = MockProvider::Address(wolfden_os::network::loopback_fallback(provider_address(id)));
+        let address =
+            MockProvider::Address(wolfden_os::network::loopback_fallback(provider_address(id)));
         let providers = vec![
             ("test disk".into(), MockProvider::Disk(disk)),
             ("test address".into(), address),
             ("test name".into(), MockProvider::NetworkName),
         ];
-        let cluster = MockCluster { name: resource_name(id.into()), type_name: self.type_name.clone(), providers };
+        let cluster = MockCluster {
+            name: resource_name(id.into()),
+            type_name: self.type_name.clone(),
+            providers,
+        };
         let output = cluster.answer(resource, code)?;
-        let summary = (code == DESCRIBE_RESOURCE).then(|| ResourceSummary::decode(&output)).flatten();
-        Ok(summary.map_or(output, |summary| ResourceSummary { node: self.node.clone(), ..summary }.encode()))
+        let summary =
+            (code == DESCRIBE_RESOURCE).then(|| ResourceSummary::decode(&output)).flatten();
+        Ok(summary.map_or(output, |summary| {
+            ResourceSummary { node: self.node.clone(), ..summary }.encode()
+        }))
     }
 }
 
@@ -131,11 +169,17 @@ fn copy_of_key(cluster: &TestCluster, call: &RegistryCall) -> Hive {
     else {
         return hive;
     };
-    if let Ok(Response::Key(key)) = cluster.session.request(&Request::ReadKey { path: path.clone() }) {
-        let batch = key.values.into_iter().fold(Batch::at("").create_key(path), |batch, (name, value)| {
-            batch.set_value(name, Value { kind: ValueType(value.kind), data: value.bytes })
-        });
-        let batch = key.subkeys.iter().fold(batch, |batch, (name, _)| batch.create_key(format!("{path}\\{name}")));
+    if let Ok(Response::Key(key)) =
+        cluster.session.request(&Request::ReadKey { path: path.clone() })
+    {
+        let batch =
+            key.values.into_iter().fold(Batch::at("").create_key(path), |batch, (name, value)| {
+                batch.set_value(name, Value { kind: ValueType(value.kind), data: value.bytes })
+            });
+        let batch = key
+            .subkeys
+            .iter()
+            .fold(batch, |batch, (name, _)| batch.create_key(format!("{path}\\{name}")));
         // What one hive holds, another takes.
         let _ = hive.apply(&batch, FileTime(1));
     }

@@ -44,7 +44,11 @@ pub(super) fn format_verdict(case: &CaseReport) -> String {
         Verdict::Passed(summary) => format!("ok      {summary}"),
         Verdict::Failed(problem) => {
             let continuation = format!("\n{:<28} {:<7} ", "", "");
-            format!("FAILED  {}{continuation}rule: {}", problem.replace('\n', &continuation), case.rule)
+            format!(
+                "FAILED  {}{continuation}rule: {}",
+                problem.replace('\n', &continuation),
+                case.rule
+            )
         }
         Verdict::NotRun(reason) => format!("-       {reason}"),
     }
@@ -56,7 +60,9 @@ impl Report {
     }
 
     fn counts(&self) -> [usize; 3] {
-        let count = |predicate: fn(&Verdict) -> bool| self.cases.iter().filter(|case| predicate(&case.verdict)).count();
+        let count = |predicate: fn(&Verdict) -> bool| {
+            self.cases.iter().filter(|case| predicate(&case.verdict)).count()
+        };
         [
             count(|v| matches!(v, Verdict::Passed(_))),
             count(|v| matches!(v, Verdict::Failed(_))),
@@ -72,7 +78,10 @@ impl Report {
     /// The summary line of the text report.
     pub(super) fn summary(&self) -> String {
         if let Some(question) = &self.question {
-            return format!("{} of {}: could not be tested. {question}", self.resource_type, self.file);
+            return format!(
+                "{} of {}: could not be tested. {question}",
+                self.resource_type, self.file
+            );
         }
         let [passed, failed, skipped] = self.counts();
         let verdict = match (failed, self.findings.len()) {
@@ -119,9 +128,12 @@ impl Report {
         let counts = || counts.iter().map(|(name, count)| (*name, count.as_str()));
         let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
         writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
-        let suites = writer.create_element("testsuites").with_attributes([("name", "cluster dll test")]);
+        let suites =
+            writer.create_element("testsuites").with_attributes([("name", "cluster dll test")]);
         suites.with_attributes(counts()).write_inner_content(|writer| {
-            let suite = writer.create_element("testsuite").with_attributes([("name", self.resource_type.as_str())]);
+            let suite = writer
+                .create_element("testsuite")
+                .with_attributes([("name", self.resource_type.as_str())]);
             suite.with_attributes(counts()).write_inner_content(|writer| {
                 self.cases.iter().try_for_each(|case| self.write_junit_case(writer, case))
             })?;
@@ -131,37 +143,55 @@ impl Report {
     }
 
     fn write_junit_case(&self, writer: &mut Writer<Vec<u8>>, case: &CaseReport) -> io::Result<()> {
-        let own: Vec<&LocatedFinding> = self.findings.iter().filter(|finding| finding.case == case.name).collect();
-        let details: String = own.iter().map(|finding| format!("\n\n{}", finding.to_text())).collect();
-        let source = own.iter().find_map(|finding| finding.source()).map(|(file, line)| (file, line.to_string()));
+        let own: Vec<&LocatedFinding> =
+            self.findings.iter().filter(|finding| finding.case == case.name).collect();
+        let details: String =
+            own.iter().map(|finding| format!("\n\n{}", finding.to_text())).collect();
+        let source = own
+            .iter()
+            .find_map(|finding| finding.source())
+            .map(|(file, line)| (file, line.to_string()));
         let file = source.as_ref().map_or(self.file.as_str(), |(file, _)| file);
         let line = source.as_ref().map(|(_, line)| ("line", line.as_str()));
-        let attributes = [("name", case.name.as_str()), ("classname", "dll"), ("file", file)].into_iter().chain(line);
-        writer.create_element("testcase").with_attributes(attributes).write_inner_content(|writer| {
-            match &case.verdict {
-                Verdict::Passed(_) if details.is_empty() => {}
-                Verdict::Passed(_) => {
-                    writer
-                        .create_element("system-out")
-                        .write_text_content(BytesText::new(&xml_safe(details.trim())))?;
+        let attributes = [("name", case.name.as_str()), ("classname", "dll"), ("file", file)]
+            .into_iter()
+            .chain(line);
+        writer.create_element("testcase").with_attributes(attributes).write_inner_content(
+            |writer| {
+                match &case.verdict {
+                    Verdict::Passed(_) if details.is_empty() => {}
+                    Verdict::Passed(_) => {
+                        writer
+                            .create_element("system-out")
+                            .write_text_content(BytesText::new(&xml_safe(details.trim())))?;
+                    }
+                    Verdict::Failed(text) => {
+                        let failure = writer
+                            .create_element("failure")
+                            .with_attributes([("message", case.rule.as_str())]);
+                        failure.write_text_content(BytesText::new(&xml_safe(&format!(
+                            "{text}{details}"
+                        ))))?;
+                    }
+                    Verdict::NotRun(text) => {
+                        writer
+                            .create_element("skipped")
+                            .with_attributes([("message", text.as_str())])
+                            .write_empty()?;
+                    }
                 }
-                Verdict::Failed(text) => {
-                    let failure = writer.create_element("failure").with_attributes([("message", case.rule.as_str())]);
-                    failure.write_text_content(BytesText::new(&xml_safe(&format!("{text}{details}"))))?;
-                }
-                Verdict::NotRun(text) => {
-                    writer.create_element("skipped").with_attributes([("message", text.as_str())]).write_empty()?;
-                }
-            }
-            Ok(())
-        })?;
+                Ok(())
+            },
+        )?;
         Ok(())
     }
 }
 
 /// Replaces the control characters that XML does not allow; a library's log can contain any.
 fn xml_safe(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() && !matches!(c, '\n' | '\t') { ' ' } else { c }).collect()
+    text.chars()
+        .map(|c| if c.is_control() && !matches!(c, '\n' | '\t') { ' ' } else { c })
+        .collect()
 }
 
 #[cfg(test)]
@@ -169,23 +199,39 @@ mod tests {
     use super::*;
 
     fn sample_report() -> Report {
-        let case = |name: &str, verdict| CaseReport { name: name.into(), rule: "a rule <01.3>".into(), verdict };
+        let case = |name: &str, verdict| CaseReport {
+            name: name.into(),
+            rule: "a rule <01.3>".into(),
+            verdict,
+        };
         let cases = vec![
             case("one", Verdict::Passed("seen".into())),
             case("two", Verdict::Failed("Online & \u{7} more".into())),
             case("three", Verdict::NotRun("why".into())),
         ];
-        Report { file: "/x/a.so".into(), resource_type: "A".into(), cases, findings: Vec::new(), question: None }
+        Report {
+            file: "/x/a.so".into(),
+            resource_type: "A".into(),
+            cases,
+            findings: Vec::new(),
+            question: None,
+        }
     }
 
     #[test]
     fn report_renders_as_text_json_and_junit() {
         let report = sample_report();
-        assert_eq!(report.summary(), "A of /x/a.so: breaks rules of the Resource API (1 passed, 1 failed, 1 not run)");
+        assert_eq!(
+            report.summary(),
+            "A of /x/a.so: breaks rules of the Resource API (1 passed, 1 failed, 1 not run)"
+        );
         let json: serde_json::Value = serde_json::from_str(&report.to_json()).expect("JSON");
         assert_eq!((&json["Failed"], &json["Cases"][1]["Verdict"]), (&1.into(), &"failed".into()));
         let xml = report.to_junit().expect("in memory");
-        assert!(xml.contains("<failure message=\"a rule &lt;01.3&gt;\">Online &amp;   more</failure>"), "{xml}");
+        assert!(
+            xml.contains("<failure message=\"a rule &lt;01.3&gt;\">Online &amp;   more</failure>"),
+            "{xml}"
+        );
         assert!(xml.contains("tests=\"3\" failures=\"1\" skipped=\"1\""), "{xml}");
     }
 }

@@ -55,15 +55,16 @@ pub(super) struct Runner<'a> {
     hosting: Hosting,
     /// Started when the library first calls OpenCluster.
     cluster: Option<Arc<TestCluster>>,
-    /// Set once a resource that asks what it depends on has not come online. Until then required dependencies, which may
-    /// be of any type, are not checked.
+    /// Set once a resource that asks what it depends on has not come online. Until then required
+    /// dependencies, which may be of any type, are not checked.
     has_providers: bool,
     symbols: Symbols,
     findings: Vec<LocatedFinding>,
     /// The findings that depend on time and have been confirmed: rule and entry point.
     confirmed: BTreeSet<(Rule, String)>,
     can_open: bool,
-    /// The verifier has seen an error itself, so a type that cannot be opened is not merely untestable.
+    /// The verifier has seen an error itself, so a type that cannot be opened is not merely
+    /// untestable.
     has_proof: bool,
     can_go_online: bool,
     has_verifier: bool,
@@ -91,14 +92,19 @@ impl<'a> Runner<'a> {
         let wine = (!is_built_in && is_windows_dll(dll_name))
             .then(|| StandaloneSession::start(dll_name).map(Arc::new))
             .transpose()?;
-        let folder = ScratchDir::for_programs("wolfden-dll-test-").context("no folder for the test")?;
+        let folder =
+            ScratchDir::for_programs("wolfden-dll-test-").context("no folder for the test")?;
         Ok(Runner {
             options,
             folder,
-            library: TypeSpec { name: options.resource_type.clone(), dll_name: dll_name.to_owned() },
+            library: TypeSpec {
+                name: options.resource_type.clone(),
+                dll_name: dll_name.to_owned(),
+            },
             properties,
             has_verifier: wine.is_some()
-                || (wolfden_verifier::instrumentation::IS_SUPPORTED && wolfden_os::extras::are_enabled()),
+                || (wolfden_verifier::instrumentation::IS_SUPPORTED
+                    && wolfden_os::extras::are_enabled()),
             hosting: Hosting { wine, preload: sanitizers::runtime(Path::new(dll_name))? },
             cluster: None,
             has_providers: false,
@@ -142,10 +148,13 @@ impl<'a> Runner<'a> {
         self.hangs += u32::from(evidence.has_hung);
         self.can_open &= case.name != lifecycle_cases::FIRST || result.is_ok();
         self.can_go_online &= case.name != lifecycle_cases::BASIC || result.is_ok();
-        let is_own = |finding: &Finding| finding.severity == Severity::Error && case_across_all(finding.rule).is_none();
+        let is_own = |finding: &Finding| {
+            finding.severity == Severity::Error && case_across_all(finding.rule).is_none()
+        };
         let is_explained = evidence.findings.iter().any(|(finding, _)| is_own(finding));
         self.has_proof |= is_explained;
-        let said: String = evidence.log_tail.iter().map(|line| format!("\nthe library said: {line}")).collect();
+        let said: String =
+            evidence.log_tail.iter().map(|line| format!("\nthe library said: {line}")).collect();
         if let Some(question) = question.filter(|_| !is_explained) {
             self.question = Some(question);
             return Verdict::NotRun(format!(
@@ -154,9 +163,10 @@ impl<'a> Runner<'a> {
             ));
         }
         let warnings = std::mem::take(&mut evidence.warnings).into_iter();
-        evidence
-            .findings
-            .extend(warnings.map(|text| (Finding::error(Rule::MonitorWarning, text, Stack::default()), None)));
+        evidence.findings.extend(
+            warnings
+                .map(|text| (Finding::error(Rule::MonitorWarning, text, Stack::default()), None)),
+        );
         let mut problems: Vec<String> = result.as_ref().err().map(error_text).into_iter().collect();
         if let Some(problem) = problems.first().filter(|_| !is_explained) {
             let finding = Finding::error(suite.rule, problem.clone(), place_of(problem, &evidence));
@@ -165,8 +175,10 @@ impl<'a> Runner<'a> {
         }
         let mut own: Vec<LocatedFinding> = Vec::new();
         for (finding, injection) in evidence.findings {
-            let (counts, name) = (is_own(&finding), case_across_all(finding.rule).unwrap_or(case.name));
-            let repeat = self.command_line(case, injection.as_ref().map(|injection| injection.site));
+            let (counts, name) =
+                (is_own(&finding), case_across_all(finding.rule).unwrap_or(case.name));
+            let repeat =
+                self.command_line(case, injection.as_ref().map(|injection| injection.site));
             let finding = LocatedFinding::new(&mut self.symbols, finding, injection, name, repeat);
             if counts && !own.iter().any(|known| known.is_same(&finding)) {
                 problems.push(finding.summary());
@@ -183,7 +195,8 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Runs a case again with a cluster if the library wants one, and again while something that depends on time is found.
+    /// Runs a case again with a cluster if the library wants one, and again while something that
+    /// depends on time is found.
     fn run_with_confirmation(&mut self, case: &Case) -> Outcome {
         let mut outcome = self.run_once(case);
         if outcome.evidence.opens_cluster && self.cluster.is_none() {
@@ -212,7 +225,9 @@ impl<'a> Runner<'a> {
         let keys = |evidence: &Evidence| -> BTreeSet<(Rule, String)> {
             let findings = evidence.findings.iter().map(|(finding, _)| finding);
             findings
-                .filter(|finding| finding.rule.depends_on_time() && finding.severity == Severity::Error)
+                .filter(|finding| {
+                    finding.rule.depends_on_time() && finding.severity == Severity::Error
+                })
                 .map(key)
                 .collect()
         };
@@ -248,7 +263,8 @@ impl<'a> Runner<'a> {
 
     fn prepare(&mut self, evidence: &SharedEvidence) -> Result<(CaseFixture, HelperCommands)> {
         let mut prepared = self.prepare_folders_and_commands();
-        // Cases share a Wine prefix, because a new one takes seconds. But an installer may refuse to run twice.
+        // Cases share a Wine prefix, because a new one takes seconds. But an installer may refuse
+        // to run twice.
         if prepared.is_err() && self.hosting.wine.is_some() {
             self.hosting.wine = Some(Arc::new(StandaloneSession::start(&self.library.dll_name)?));
             prepared = self.prepare_folders_and_commands();
@@ -274,7 +290,8 @@ impl<'a> Runner<'a> {
     }
 
     fn prepare_folders_and_commands(&self) -> Result<(Folders, HelperCommands)> {
-        // Every case has the same paths, because a service that an earlier case has installed may keep them.
+        // Every case has the same paths, because a service that an earlier case has installed may
+        // keep them.
         let root = self.folder.path().join("case");
         if root.exists() {
             // Renaming works even if some of the files cannot be removed.
@@ -286,16 +303,22 @@ impl<'a> Runner<'a> {
             cluster.lend_disk(1, &folders)?;
         }
         let LibraryTest { service, before, .. } = self.options;
-        let commands =
-            HelperCommands::launch(service.as_deref(), before.as_deref(), &folders, self.hosting.wine.as_deref())?;
+        let commands = HelperCommands::launch(
+            service.as_deref(),
+            before.as_deref(),
+            &folders,
+            self.hosting.wine.as_deref(),
+        )?;
         Ok((folders, commands))
     }
 
     /// The cases that sum up what all others have seen on the side.
     pub(super) fn cases_across_all(&self) -> [CaseReport; 3] {
         let errors = |name: &str| {
-            let own =
-                self.findings.iter().filter(|finding| finding.case == name && finding.severity == Severity::Error);
+            let own = self
+                .findings
+                .iter()
+                .filter(|finding| finding.case == name && finding.severity == Severity::Error);
             own.map(LocatedFinding::summary).collect::<Vec<_>>()
         };
         let has_customary_call = self.findings.iter().any(|finding| finding.case == FORBIDDEN_CASE);
@@ -318,7 +341,11 @@ impl<'a> Runner<'a> {
                 FORBIDDEN_CASE,
                 "calls that deadlock a real cluster (01.9)",
                 errors(FORBIDDEN_CASE),
-                if has_customary_call { "only one that Microsoft's own wizard makes" } else { "none was made" },
+                if has_customary_call {
+                    "only one that Microsoft's own wizard makes"
+                } else {
+                    "none was made"
+                },
             ),
             case(
                 WARNINGS_CASE,
@@ -331,7 +358,9 @@ impl<'a> Runner<'a> {
 
     /// The findings, errors first; what the user is asked; and whether the type could be tested.
     pub(super) fn finish(mut self) -> (Vec<LocatedFinding>, Option<String>, bool) {
-        self.findings.sort_by_key(|finding| (std::cmp::Reverse(finding.severity), finding.source().is_none()));
+        self.findings.sort_by_key(|finding| {
+            (std::cmp::Reverse(finding.severity), finding.source().is_none())
+        });
         let is_testable = (self.can_open || self.has_proof) && self.question.is_none();
         (self.findings, self.question, is_testable)
     }
@@ -339,34 +368,50 @@ impl<'a> Runner<'a> {
     fn command_line(&self, case: &Case, site: Option<SiteId>) -> String {
         let options = self.options;
         let mut arguments = vec![("--type", options.resource_type.clone())];
-        arguments.extend(options.properties.iter().map(|property| ("--property", property.clone())));
+        arguments
+            .extend(options.properties.iter().map(|property| ("--property", property.clone())));
         arguments.extend(
             [("--before", &options.before), ("--service", &options.service)]
                 .into_iter()
                 .filter_map(|(name, line)| Some((name, line.clone()?))),
         );
         arguments.push(("--only", case.name.into()));
-        arguments
-            .extend(site.iter().flat_map(|site| [("--seed", options.seed.to_string()), ("--site", site.to_string())]));
-        let quote = |word: &str| match word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-=:".contains(c)) {
+        arguments.extend(
+            site.iter().flat_map(|site| {
+                [("--seed", options.seed.to_string()), ("--site", site.to_string())]
+            }),
+        );
+        let quote = |word: &str| match word
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "/._-=:".contains(c))
+        {
             true => word.to_owned(),
             false => format!("'{}'", word.replace('\'', r"'\''")),
         };
         let start = format!("cluster dll test {}", quote(&options.file.to_string_lossy()));
-        arguments.iter().fold(start, |line, (name, value)| format!("{line} {name} {}", quote(value)))
+        arguments
+            .iter()
+            .fold(start, |line, (name, value)| format!("{line} {name} {}", quote(value)))
     }
 }
 
 fn case_across_all(rule: Rule) -> Option<&'static str> {
-    [(Rule::Slow, SLOW_CASE), (Rule::ForbiddenCall, FORBIDDEN_CASE), (Rule::MonitorWarning, WARNINGS_CASE)]
-        .into_iter()
-        .find_map(|(known, name)| (known == rule).then_some(name))
+    [
+        (Rule::Slow, SLOW_CASE),
+        (Rule::ForbiddenCall, FORBIDDEN_CASE),
+        (Rule::MonitorWarning, WARNINGS_CASE),
+    ]
+    .into_iter()
+    .find_map(|(known, name)| (known == rule).then_some(name))
 }
 
-/// Where the result came from that a case has failed on: that of the entry point which its text names last.
+/// Where the result came from that a case has failed on: that of the entry point which its text
+/// names last.
 fn place_of(problem: &str, evidence: &Evidence) -> Stack {
     let problem = problem.split("; the state should be").next().unwrap_or_default();
-    let named = ENTRY_POINTS.into_iter().filter_map(|name| Some((problem.rfind(name)?, name))).max();
-    let results = evidence.last_activity.as_ref().map(|activity| &activity.results[..]).unwrap_or_default();
+    let named =
+        ENTRY_POINTS.into_iter().filter_map(|name| Some((problem.rfind(name)?, name))).max();
+    let results =
+        evidence.last_activity.as_ref().map(|activity| &activity.results[..]).unwrap_or_default();
     named.map(|(_, name)| stack_of(results, name)).unwrap_or_default()
 }

@@ -1,7 +1,7 @@
 //! Finds, damages and restores an application's files.
 //!
-//! Nothing outside the case's folders may change. So symbolic links are never followed, and a file is replaced instead of
-//! overwritten, because it may be a hard link.
+//! Nothing outside the case's folders may change. So symbolic links are never followed, and a file
+//! is replaced instead of overwritten, because it may be a hard link.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Metadata};
@@ -58,7 +58,8 @@ impl Sandbox {
 
     /// Everything but folders and symbolic links.
     pub(super) fn list(&self) -> BTreeMap<PathBuf, Metadata> {
-        let is_application_data = |entry: &DirEntry| !DISK_METADATA.iter().any(|name| entry.file_name() == *name);
+        let is_application_data =
+            |entry: &DirEntry| !DISK_METADATA.iter().any(|name| entry.file_name() == *name);
         let walk = |folder| {
             WalkDir::new(folder)
                 .follow_root_links(false)
@@ -86,8 +87,14 @@ impl Sandbox {
         }
     }
 
-    /// Writes a file with the owner and permissions of `original`. Does nothing unless its folder is in the sandbox.
-    pub(super) fn replace(&self, path: &Path, original: &SavedFile, content: &[u8]) -> io::Result<()> {
+    /// Writes a file with the owner and permissions of `original`. Does nothing unless its folder
+    /// is in the sandbox.
+    pub(super) fn replace(
+        &self,
+        path: &Path,
+        original: &SavedFile,
+        content: &[u8],
+    ) -> io::Result<()> {
         if !self.contains(path) {
             return Ok(());
         }

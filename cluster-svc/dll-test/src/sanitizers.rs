@@ -1,5 +1,5 @@
-//! Libraries that were built with a sanitizer: its runtime must be loaded before the monitor's own code, and its reports
-//! become findings.
+//! Libraries that were built with a sanitizer: its runtime must be loaded before the monitor's own
+//! code, and its reports become findings.
 
 use std::path::Path;
 use std::process::Command;
@@ -32,34 +32,45 @@ type Report = (Rule, String, Vec<(String, Stack)>);
 pub fn runtime(library: &Path) -> Result<Option<String>> {
     let bytes = std::fs::read(library).unwrap_or_default();
     let Ok(file) = object::File::parse(&*bytes) else { return Ok(None) };
-    let imports = |name: &str| file.dynamic_symbols().any(|symbol| symbol.is_undefined() && symbol.name() == Ok(name));
-    let Some(kind) = ["asan", "tsan"].into_iter().find(|kind| imports(&format!("__{kind}_init"))) else {
+    let imports = |name: &str| {
+        file.dynamic_symbols().any(|symbol| symbol.is_undefined() && symbol.name() == Ok(name))
+    };
+    let Some(kind) = ["asan", "tsan"].into_iter().find(|kind| imports(&format!("__{kind}_init")))
+    else {
         return Ok(None);
     };
     // GCC links its runtime. Clang and rustc leave it to the program.
-    let names = file.section_by_name(".dynstr").and_then(|section| section.data().ok()).unwrap_or_default();
+    let names =
+        file.section_by_name(".dynstr").and_then(|section| section.data().ok()).unwrap_or_default();
     let names = String::from_utf8_lossy(names);
-    if let Some(linked) = names.split('\0').find(|name| name.starts_with(&format!("lib{kind}.so"))) {
+    if let Some(linked) = names.split('\0').find(|name| name.starts_with(&format!("lib{kind}.so")))
+    {
         return Ok(Some(linked.to_owned()));
     }
-    let candidates = [format!("libclang_rt.{kind}-{}.so", std::env::consts::ARCH), format!("libclang_rt.{kind}.so")];
+    let candidates = [
+        format!("libclang_rt.{kind}-{}.so", std::env::consts::ARCH),
+        format!("libclang_rt.{kind}.so"),
+    ];
     for name in &candidates {
         let output = Command::new("clang").arg(format!("-print-file-name={name}")).output();
-        let path = output.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned()).unwrap_or_default();
+        let path = output
+            .map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+            .unwrap_or_default();
         if Path::new(&path).is_absolute() {
             return Ok(Some(path));
         }
     }
     bail!(
-        "it was built with a sanitizer, but clang cannot find the runtime {}; install Clang's runtime libraries, or \
-         build with GCC",
+        "it was built with a sanitizer, but clang cannot find the runtime {}; install Clang's \
+         runtime libraries, or build with GCC",
         candidates[0]
     )
 }
 
 /// The environment that makes sanitizers report as [`findings`] expects.
 pub(super) fn environment() -> [(&'static str, String); 3] {
-    OPTIONS.map(|(name, ours)| (name, format!("{ours}:{}", std::env::var(name).unwrap_or_default())))
+    OPTIONS
+        .map(|(name, ours)| (name, format!("{ours}:{}", std::env::var(name).unwrap_or_default())))
 }
 
 /// The reports in what a monitor has printed, as far as their stacks touch `library`.
@@ -76,7 +87,13 @@ pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
             continue;
         };
         if line.starts_with("#0 ") {
-            let what = heading.split(" of size").next().unwrap_or_default().split(" by ").next().unwrap_or_default();
+            let what = heading
+                .split(" of size")
+                .next()
+                .unwrap_or_default()
+                .split(" by ")
+                .next()
+                .unwrap_or_default();
             stacks.push((
                 what.trim_end_matches(':').to_lowercase(),
                 Stack { module: library.into(), ..Stack::default() },
@@ -98,13 +115,21 @@ pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
 }
 
 fn title(line: &str) -> Option<(Rule, String)> {
-    let kind =
-        |rest: &str| rest.split(" on ").next().unwrap_or_default().split(" (").next().unwrap_or_default().to_owned();
+    let kind = |rest: &str| {
+        rest.split(" on ")
+            .next()
+            .unwrap_or_default()
+            .split(" (")
+            .next()
+            .unwrap_or_default()
+            .to_owned()
+    };
     if let Some((_, rest)) = line.split_once("ERROR: AddressSanitizer: ") {
         return Some((Rule::MemoryError, format!("AddressSanitizer finds {} here", kind(rest))));
     }
-    if let Some((_, rest)) =
-        line.split_once("WARNING: ThreadSanitizer: ").or(line.split_once("ERROR: ThreadSanitizer: "))
+    if let Some((_, rest)) = line
+        .split_once("WARNING: ThreadSanitizer: ")
+        .or(line.split_once("ERROR: ThreadSanitizer: "))
     {
         let rule = if rest.starts_with("data race") {
             Rule::Race
@@ -115,6 +140,7 @@ fn title(line: &str) -> Option<(Rule, String)> {
         };
         return Some((rule, format!("ThreadSanitizer finds {} here", kind(rest))));
     }
-    line.split_once(": runtime error: ")
-        .map(|(_, rest)| (Rule::MemoryError, format!("UndefinedBehaviorSanitizer finds here: {rest}")))
+    line.split_once(": runtime error: ").map(|(_, rest)| {
+        (Rule::MemoryError, format!("UndefinedBehaviorSanitizer finds here: {rest}"))
+    })
 }

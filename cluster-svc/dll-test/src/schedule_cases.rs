@@ -1,11 +1,14 @@
-//! A thread of the library is held at one of its calls while another entry point runs, for each call in turn.
+//! A thread of the library is held at one of its calls while another entry point runs, for each
+//! call in turn.
 
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use resmon::protocol::{CALL_IS_ALIVE, CALL_LOOKS_ALIVE};
 use wolfden_api::call::{EntryPoint, Status};
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
+};
 use wolfden_verifier::protocol::{Fault, Kind, Point, ThreadState};
 
 use super::control_cases::read_private_properties;
@@ -20,9 +23,11 @@ use super::{Case, CaseResult};
 const MAX_ONLINE_POINTS: usize = 24;
 const MAX_POINTS: usize = 8;
 
-/// How long the other call may run before the held thread goes on: it may be polling for what that thread is to do.
+/// How long the other call may run before the held thread goes on: it may be polling for what that
+/// thread is to do.
 const OVERLAP_TIME: Duration = Duration::from_millis(150);
-/// How long the threads of an online resource are watched for calls, and waited for to make one again.
+/// How long the threads of an online resource are watched for calls, and waited for to make one
+/// again.
 const STEADY_TIME: Duration = Duration::from_millis(250);
 
 pub(super) const ALL: &[Case] = &[
@@ -44,15 +49,20 @@ pub(super) const ALL: &[Case] = &[
 ];
 
 /// Waits until the armed hold has a thread, or `is_over`. Returns whether it has one.
-fn wait_for_hold(harness: &mut Harness, timeout: Duration, is_over: impl Fn(&Harness) -> bool) -> Result<bool> {
+fn wait_for_hold(
+    harness: &mut Harness,
+    timeout: Duration,
+    is_over: impl Fn(&Harness) -> bool,
+) -> Result<bool> {
     harness.wait_until(timeout, |harness| Ok(is_over(harness) || harness.progress()?.has_fired))?;
     Ok(harness.progress()?.is_holding)
 }
 
 /// If a worker is held, lets the entry point that started it return first.
 ///
-/// On a busy computer, the worker may reach its hold sooner. Terminate would then overtake the entry point, and the
-/// monitor would terminate a second time, which hides what the first Terminate missed.
+/// On a busy computer, the worker may reach its hold sooner. Terminate would then overtake the
+/// entry point, and the monitor would terminate a second time, which hides what the first Terminate
+/// missed.
 fn let_entry_point_return(harness: &mut Harness, held_at: &Point) -> Result<()> {
     if held_at.is_on_worker { harness.wait_until_idle() } else { Ok(()) }
 }
@@ -70,25 +80,30 @@ fn overlap(harness: &mut Harness, id: u128, entry: EntryPoint) -> Result<Status>
 fn release(harness: &mut Harness) -> Result<()> {
     let progress = harness.progress()?;
     harness.arm(Fault::Outside)?;
-    let has_ended =
-        |harness: &mut Harness| Ok(!harness.activity()?.threads.iter().any(|thread| thread.id == progress.thread));
+    let has_ended = |harness: &mut Harness| {
+        Ok(!harness.activity()?.threads.iter().any(|thread| thread.id == progress.thread))
+    };
     // A thread that lives from Open to Close never ends.
     if progress.is_holding {
         harness.wait_until_or_idle(STEADY_TIME * 2, has_ended)?;
     }
     harness
-        .wait_until(RESPONSE_TIMEOUT, |harness| Ok(harness.activity()?.threads.iter().all(|thread| thread.is_worker)))
+        .wait_until(RESPONSE_TIMEOUT, |harness| {
+            Ok(harness.activity()?.threads.iter().all(|thread| thread.is_worker))
+        })
         .map(drop)
 }
 
-/// Lets the threads finish that Online has started since `before`, and that Terminate has not stopped.
+/// Lets the threads finish that Online has started since `before`, and that Terminate has not
+/// stopped.
 ///
 /// Otherwise, such a thread would act during the next schedule, which would be blamed for it.
 fn finish_workers(harness: &mut Harness, before: &[ThreadState]) -> Result<()> {
     let is_left_over = |thread: &ThreadState| {
         thread.stack.entry_point == "Online" && before.iter().all(|earlier| earlier.id != thread.id)
     };
-    let have_ended = |harness: &mut Harness| Ok(!harness.activity()?.threads.iter().any(is_left_over));
+    let have_ended =
+        |harness: &mut Harness| Ok(!harness.activity()?.threads.iter().any(is_left_over));
     harness.wait_until_or_idle(STEADY_TIME * 2, have_ended).map(drop)
 }
 
@@ -101,17 +116,25 @@ fn both_sides(
     let mut tried = 0;
     for (is_after, side) in [(false, "before"), (true, "after")] {
         // Allocating memory changes nothing that another thread sees.
-        let points: Vec<Point> =
-            points.iter().filter(|point| !is_after || !point.is_memory || point.function == "free").cloned().collect();
+        let points: Vec<Point> = points
+            .iter()
+            .filter(|point| !is_after || !point.is_memory || point.function == "free")
+            .cloned()
+            .collect();
         let what = format!("was reached, and its thread was held {side} it while {other} ran");
-        tried += fixture.inject(&points, &what, |point| step(point, Fault::Hold { site: point.site, is_after }))?;
+        tried += fixture.inject(&points, &what, |point| {
+            step(point, Fault::Hold { site: point.site, is_after })
+        })?;
     }
     Ok(tried)
 }
 
 /// Reports what is left, and ends the case then: it would be found again and again.
 fn expect_gone(harness: &mut Harness, footprint: &Footprint, when: &str) -> Result<()> {
-    anyhow::ensure!(footprint.expect_gone(harness, when)?, "the resource is not fully stopped after {when}");
+    anyhow::ensure!(
+        footprint.expect_gone(harness, when)?,
+        "the resource is not fully stopped after {when}"
+    );
     harness.stop_fault_injection()
 }
 
@@ -132,8 +155,9 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
         }
         let_entry_point_return(harness, point)?;
         overlap(harness, id, EntryPoint::Terminate)?;
-        let closes =
-            point.is_on_worker && matches!(fault, Fault::Hold { is_after: true, .. }) && harness.progress()?.is_holding;
+        let closes = point.is_on_worker
+            && matches!(fault, Fault::Hold { is_after: true, .. })
+            && harness.progress()?.is_holding;
         if closes {
             overlap(harness, id, EntryPoint::Close)?;
         }
@@ -190,7 +214,9 @@ fn while_online(fixture: &mut CaseFixture) -> CaseResult {
             harness.online(id)?;
             harness.arm(fault)?;
             let request = harness.start_control(id, code, input);
-            wait_for_hold(&mut harness, RESPONSE_TIMEOUT, |harness| harness.responses.contains_key(&request))?;
+            wait_for_hold(&mut harness, RESPONSE_TIMEOUT, |harness| {
+                harness.responses.contains_key(&request)
+            })?;
             overlap(&mut harness, id, EntryPoint::Terminate)?;
             release(&mut harness)?;
             expect_gone(&mut harness, &footprint, "Terminate has overlapped another call")
@@ -203,17 +229,26 @@ fn while_online(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{tried} schedules"))
 }
 
-fn against_offline(fixture: &CaseFixture, harness: &mut Harness, id: u128, footprint: &Footprint) -> Result<usize> {
+fn against_offline(
+    fixture: &CaseFixture,
+    harness: &mut Harness,
+    id: u128,
+    footprint: &Footprint,
+) -> Result<usize> {
     harness.online(id)?;
     let pause = |harness: &mut Harness| {
         let has_threads = count(&harness.activity()?, Kind::Thread) > 0;
-        harness.unsolicited_statuses(if has_threads { STEADY_TIME } else { Duration::ZERO }).map(drop)
+        harness
+            .unsolicited_statuses(if has_threads { STEADY_TIME } else { Duration::ZERO })
+            .map(drop)
     };
     let steady = harness.record(pause)?.points.into_iter().filter(|point| !point.is_memory);
     let steady = fixture.choose(steady, MAX_POINTS / 2);
     let of_offline = harness.record(|harness| harness.offline(id))?.points;
-    let of_offline =
-        fixture.choose(of_offline.into_iter().filter(|point| point.stack.entry_point == "Offline"), MAX_POINTS);
+    let of_offline = fixture.choose(
+        of_offline.into_iter().filter(|point| point.stack.entry_point == "Offline"),
+        MAX_POINTS,
+    );
     let mut tried = both_sides(fixture, &of_offline, "Terminate", |point, fault| {
         harness.online(id)?;
         harness.arm(fault)?;
@@ -251,7 +286,11 @@ fn of_two_resources(fixture: &mut CaseFixture) -> CaseResult {
     let footprint = Footprint::learn(&mut harness, first)?;
     let second = fixture.create_resource()?;
     fixture.open_with(&mut harness, second, quiet_timing())?;
-    let points = footprint.points.iter().filter(|point| footprint.decides_online(point) && !point.is_memory).cloned();
+    let points = footprint
+        .points
+        .iter()
+        .filter(|point| footprint.decides_online(point) && !point.is_memory)
+        .cloned();
     let points = fixture.choose(points, MAX_POINTS);
     let tried = fixture.inject(
         &points,
@@ -259,7 +298,9 @@ fn of_two_resources(fixture: &mut CaseFixture) -> CaseResult {
         |point| {
             harness.arm(Fault::Hold { site: point.site, is_after: false })?;
             let request = harness.start_call(first, EntryPoint::Online);
-            wait_for_hold(&mut harness, RESPONSE_TIMEOUT, |harness| harness.has_outcome(first, request))?;
+            wait_for_hold(&mut harness, RESPONSE_TIMEOUT, |harness| {
+                harness.has_outcome(first, request)
+            })?;
             expect_status(
                 "Online of a second resource",
                 overlap(&mut harness, second, EntryPoint::Online)?,

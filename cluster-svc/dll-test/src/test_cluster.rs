@@ -1,7 +1,8 @@
 //! A small real cluster for a library that calls OpenCluster.
 //!
-//! It has the type and the resources under test, so that the Cluster API finds them and their properties. It does not run
-//! them: the type is registered without its library, and the test's own monitors make the calls.
+//! It has the type and the resources under test, so that the Cluster API finds them and their
+//! properties. It does not run them: the type is registered without its library, and the test's own
+//! monitors make the calls.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -74,11 +75,22 @@ impl TestCluster {
         });
         let lab = LabThread { stop: Some(stop), thread: Some(thread) };
         started?;
-        let session = Session::open(&url, None).map_err(|code| anyhow!("it answers {}", code_name(code)))?;
+        let session =
+            Session::open(&url, None).map_err(|code| anyhow!("it answers {}", code_name(code)))?;
         let devices = ScratchDir::for_programs("wolfden-disks-")?;
-        let cluster =
-            TestCluster { devices, url, session, type_name: type_name.into(), ids: Mutex::default(), _lab: lab };
-        cluster.execute(Operation::CreateGroup { id: Guid::NIL, name: GROUP_NAME.into(), group_type: None })?;
+        let cluster = TestCluster {
+            devices,
+            url,
+            session,
+            type_name: type_name.into(),
+            ids: Mutex::default(),
+            _lab: lab,
+        };
+        cluster.execute(Operation::CreateGroup {
+            id: Guid::NIL,
+            name: GROUP_NAME.into(),
+            group_type: None,
+        })?;
         // A built-in type is there already.
         let _ = cluster.execute(Operation::CreateType {
             name: type_name.into(),
@@ -111,14 +123,18 @@ impl TestCluster {
             separate_monitor: false,
         };
         match self.session.execute(create, String::new()) {
-            Ok(Response::Object(created)) => {
-                created.id.id.parse().ok().context("the test's cluster has made a resource without an id")
-            }
+            Ok(Response::Object(created)) => created
+                .id
+                .id
+                .parse()
+                .ok()
+                .context("the test's cluster has made a resource without an id"),
             other => bail!("the resource cannot be created in the test's cluster: {other:?}"),
         }
     }
 
-    /// Gives a new case the disk of the resource with this number, without the files of earlier cases.
+    /// Gives a new case the disk of the resource with this number, without the files of earlier
+    /// cases.
     pub(super) fn lend_disk(&self, number: u128, folders: &Folders) -> Result<()> {
         let name = provider_disk(number);
         let device = self.devices.path().join(&name);
@@ -138,14 +154,22 @@ impl TestCluster {
         Ok(folders.add_disk(&name, device)?)
     }
 
-    /// Makes a resource depend on a disk, an address and a name. These are real, and stay online for later cases.
+    /// Makes a resource depend on a disk, an address and a name. These are real, and stay online
+    /// for later cases.
     pub(super) fn add_providers(&self, number: u128, folders: &Folders) -> Result<()> {
         self.lend_disk(number, folders)?;
         let device = self.devices.path().join(provider_disk(number));
-        let [disk, address, name] = ["disk", "address", "name"].map(|kind| format!("test {kind} {number}"));
+        let [disk, address, name] =
+            ["disk", "address", "name"].map(|kind| format!("test {kind} {number}"));
         let providers = [
             (&disk, "Physical Disk", "DiskPath", device.display().to_string(), String::new()),
-            (&address, "IP Address", "Address", provider_address(number.try_into()?).to_string(), String::new()),
+            (
+                &address,
+                "IP Address",
+                "Address",
+                provider_address(number.try_into()?).to_string(),
+                String::new(),
+            ),
             (&name, "Network Name", "Name", format!("TEST{number}"), format!("[{address}]")),
         ];
         for (name, type_name, property, value, expression) in providers {
@@ -156,7 +180,10 @@ impl TestCluster {
                     values: vec![(property.into(), Some(Value::sz(&value)))],
                 })?;
                 self.execute(Operation::SetDependencies { dependent: id.into(), expression })?;
-                self.execute(Operation::OnlineResource { resource: id.into(), options: Default::default() })?;
+                self.execute(Operation::OnlineResource {
+                    resource: id.into(),
+                    options: Default::default(),
+                })?;
             }
             let deadline = Instant::now() + RESPONSE_TIMEOUT;
             while self.state(name) != Some(ClusterResourceOnline) {
@@ -167,7 +194,10 @@ impl TestCluster {
             }
         }
         let expression = format!("[{disk}] and [{address}] and [{name}]");
-        self.execute(Operation::SetDependencies { dependent: self.ids()[&number].into(), expression })
+        self.execute(Operation::SetDependencies {
+            dependent: self.ids()[&number].into(),
+            expression,
+        })
     }
 
     /// `None` if there is no such resource.

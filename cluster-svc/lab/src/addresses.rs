@@ -18,13 +18,17 @@ impl Addresses {
         let socket = std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
         socket.set_nonblocking(true)?;
         let reservations = LabReservations::new(shared_dir, socket.local_addr()?.port())?;
-        Ok(Addresses { socket: UdpSocket::from_std(socket)?, reservations: Mutex::new(reservations) })
+        Ok(Addresses {
+            socket: UdpSocket::from_std(socket)?,
+            reservations: Mutex::new(reservations),
+        })
     }
 
     /// Confirms the reservations of the lab's resources. Returns only if the socket fails.
     pub(super) async fn serve(&self) {
         while let Ok((_, sender)) = self.socket.recv_from(&mut [0]).await {
-            let confirmed = self.reservations.lock().unwrap_or_else(PoisonError::into_inner).confirm();
+            let confirmed =
+                self.reservations.lock().unwrap_or_else(PoisonError::into_inner).confirm();
             match confirmed {
                 // If the reply is lost, the resource asks again.
                 Ok(()) => drop(self.socket.send_to(&[], sender).await),

@@ -1,12 +1,15 @@
 //! Watches what the quorum resource's Arbitrate promises, whatever its library is written in.
 //!
-//! The nodes and the lab write what happens to one file ([`wolfden_node::arbitration_record`]). [`Observer`] judges that
-//! history by three invariants, and the lab reports what is broken as an event:
+//! The nodes and the lab write what happens to one file ([`wolfden_node::arbitration_record`]).
+//! [`Observer`] judges that history by three invariants, and the lab reports what is broken as an
+//! event:
 //!
-//! - `one_owner`: no two running nodes own the device. A node owns it from Arbitrate's success until it releases it or its
-//!   library reports the loss. An owner that was frozen cannot know, and has [`RECOVERY_MS`] after its thaw to find out.
+//! - `one_owner`: no two running nodes own the device. A node owns it from Arbitrate's success
+//!   until it releases it or its library reports the loss. An owner that was frozen cannot know,
+//!   and has [`RECOVERY_MS`] after its thaw to find out.
 //! - `owner_keeps`: nobody wins the device from an owner that runs and reaches it.
-//! - `device_is_won`: once its owner has been dead for QuorumArbitrationTimeMax, a healthy challenger wins.
+//! - `device_is_won`: once its owner has been dead for QuorumArbitrationTimeMax, a healthy
+//!   challenger wins.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -23,8 +26,8 @@ use super::print_line;
 
 /// How long after a freeze or a cut storage path a node still counts as affected by it.
 const RECOVERY_MS: u64 = 5_000;
-/// An Arbitrate that is broken off after this share of QuorumArbitrationTimeMax has run into that limit, which counts from
-/// a little before the call.
+/// An Arbitrate that is broken off after this share of QuorumArbitrationTimeMax has run into that
+/// limit, which counts from a little before the call.
 const TIMED_OUT_PERCENT: u64 = 90;
 
 /// What the observer has to say about a quorum resource.
@@ -49,7 +52,11 @@ impl RecordReader {
     pub(super) fn create(lab: &LabState) -> io::Result<RecordReader> {
         let path = arbitration_record::path(&lab.directory.join("shared"));
         private_files::write(&path, "")?;
-        Ok(RecordReader { file: BufReader::new(File::open(path)?), line: Vec::new(), observer: Observer::default() })
+        Ok(RecordReader {
+            file: BufReader::new(File::open(path)?),
+            line: Vec::new(),
+            observer: Observer::default(),
+        })
     }
 
     /// Judges the records that are new, and reports the findings as events of the lab.
@@ -63,7 +70,9 @@ impl RecordReader {
         self.observer.check_owners(now_ms);
         for Finding { invariant, resource, text } in self.observer.findings.drain(..) {
             let (level, text) = match invariant {
-                Some(name) => (Level::Error, format!("{name} was violated by '{resource}': {text}")),
+                Some(name) => {
+                    (Level::Error, format!("{name} was violated by '{resource}': {text}"))
+                }
                 None => (Level::Information, format!("'{resource}' {text}")),
             };
             print_line!("{text}");
@@ -75,7 +84,8 @@ impl RecordReader {
 impl LabState {
     /// Tells the observer what the lab has done to a node.
     pub(super) fn record_for_observer(&self, node: &str, event: ArbitrationEvent) {
-        if let Err(error) = arbitration_record::append(&self.directory.join("shared"), node, event) {
+        if let Err(error) = arbitration_record::append(&self.directory.join("shared"), node, event)
+        {
             tracing::warn!("the arbitration observer missed an event from {node}: {error}");
         }
     }
@@ -116,7 +126,8 @@ struct Device {
 #[derive(Debug)]
 struct Challenge {
     since_ms: u64,
-    /// The owners that have reported their loss meanwhile, and since when they had owned the device.
+    /// The owners that have reported their loss meanwhile, and since when they had owned the
+    /// device.
     losers: BTreeMap<String, u64>,
 }
 
@@ -129,16 +140,30 @@ impl Observer {
             ArbitrationEvent::Called { resource, name, limit_ms } => {
                 let device = self.devices.entry(resource).or_default();
                 (device.name, device.limit_ms) = (name, limit_ms);
-                device.challenges.insert(node, Challenge { since_ms: at_ms, losers: BTreeMap::new() });
+                device
+                    .challenges
+                    .insert(node, Challenge { since_ms: at_ms, losers: BTreeMap::new() });
             }
-            ArbitrationEvent::Returned { resource, code: ERROR_SUCCESS } => self.on_won(&resource, node, at_ms),
-            ArbitrationEvent::Returned { resource, code } => self.on_not_won(&resource, &node, at_ms, Some(code)),
-            ArbitrationEvent::Released { resource } => self.on_not_won(&resource, &node, at_ms, None),
+            ArbitrationEvent::Returned { resource, code: ERROR_SUCCESS } => {
+                self.on_won(&resource, node, at_ms)
+            }
+            ArbitrationEvent::Returned { resource, code } => {
+                self.on_not_won(&resource, &node, at_ms, Some(code))
+            }
+            ArbitrationEvent::Released { resource } => {
+                self.on_not_won(&resource, &node, at_ms, None)
+            }
             ArbitrationEvent::Lost { resource } => {
-                self.devices.get_mut(&resource).into_iter().for_each(|device| device.on_lost(&node));
+                self.devices
+                    .get_mut(&resource)
+                    .into_iter()
+                    .for_each(|device| device.on_lost(&node));
             }
             ArbitrationEvent::MonitorExited { resource } => {
-                self.devices.get_mut(&resource).into_iter().for_each(|device| device.on_death(&node, at_ms));
+                self.devices
+                    .get_mut(&resource)
+                    .into_iter()
+                    .for_each(|device| device.on_death(&node, at_ms));
             }
             ArbitrationEvent::ServiceExited => {
                 self.devices.values_mut().for_each(|device| device.on_death(&node, at_ms));
@@ -155,22 +180,33 @@ impl Observer {
     }
 
     fn is_healthy_since(&self, node: &str, since_ms: u64) -> bool {
-        self.faults.get(node).is_none_or(|faults| faults.frozen_until_ms.max(faults.cut_until_ms) <= since_ms)
+        self.faults
+            .get(node)
+            .is_none_or(|faults| faults.frozen_until_ms.max(faults.cut_until_ms) <= since_ms)
     }
 
     /// `owner_keeps`
     fn on_won(&mut self, resource: &str, node: String, at_ms: u64) {
         let Some(device) = self.devices.get_mut(resource) else { return };
         // The monitor releases what an Arbitrate wins after it was broken off.
-        let Some(Challenge { since_ms, mut losers }) = device.challenges.remove(&node) else { return };
+        let Some(Challenge { since_ms, mut losers }) = device.challenges.remove(&node) else {
+            return;
+        };
         losers.extend(device.owners.clone());
         device.owners.entry(node.clone()).or_insert(at_ms);
         device.dead_owner = None;
         let name = device.name.clone();
         for (owner, owned_since_ms) in losers {
             if owner != node && self.is_healthy_since(&owner, since_ms.max(owned_since_ms)) {
-                let text = format!("{node} took the device from {owner}, which was still running and could reach it");
-                self.findings.push(Finding { invariant: Some("owner_keeps"), resource: name.clone(), text });
+                let text = format!(
+                    "{node} took the device from {owner}, which was still running and could reach \
+                     it"
+                );
+                self.findings.push(Finding {
+                    invariant: Some("owner_keeps"),
+                    resource: name.clone(),
+                    text,
+                });
             }
         }
     }
@@ -182,20 +218,28 @@ impl Observer {
         let Some(Challenge { since_ms, .. }) = device.challenges.remove(node) else { return };
         let is_healthy = self.is_healthy_since(node, since_ms);
         let Some(device) = self.devices.get_mut(resource) else { return };
-        let is_timed_out = at_ms.saturating_sub(since_ms) * 100 >= device.limit_ms * TIMED_OUT_PERCENT;
+        let is_timed_out =
+            at_ms.saturating_sub(since_ms) * 100 >= device.limit_ms * TIMED_OUT_PERCENT;
         let is_refused = code.is_some() && device.challenges.is_empty() && device.owners.is_empty();
-        let is_overdue = |(_, died_ms): &mut (String, u64)| at_ms.saturating_sub(*died_ms) >= device.limit_ms;
+        let is_overdue =
+            |(_, died_ms): &mut (String, u64)| at_ms.saturating_sub(*died_ms) >= device.limit_ms;
         if is_healthy
             && (is_refused || is_timed_out)
             && let Some((owner, died_ms)) = device.dead_owner.take_if(is_overdue)
         {
-            let outcome = code.map_or("has not returned in time".to_owned(), |code| format!("returned {code}"));
+            let outcome = code
+                .map_or("has not returned in time".to_owned(), |code| format!("returned {code}"));
             let text = format!(
-                "its owner {owner} has been dead for {} ms, and Arbitrate on {node} {outcome} (QuorumArbitrationTimeMax {} s)",
+                "its owner {owner} has been dead for {} ms, and Arbitrate on {node} {outcome} \
+                 (QuorumArbitrationTimeMax {} s)",
                 at_ms - died_ms,
                 device.limit_ms / 1000
             );
-            self.findings.push(Finding { invariant: Some("device_is_won"), resource: device.name.clone(), text });
+            self.findings.push(Finding {
+                invariant: Some("device_is_won"),
+                resource: device.name.clone(),
+                text,
+            });
         }
     }
 
@@ -203,12 +247,14 @@ impl Observer {
     fn check_owners(&mut self, now_ms: u64) {
         for device in self.devices.values_mut() {
             let running_since = |(node, since_ms): (&String, &u64)| {
-                let since_ms = self.faults.get(node).map_or(0, |faults| faults.frozen_until_ms).max(*since_ms);
+                let since_ms =
+                    self.faults.get(node).map_or(0, |faults| faults.frozen_until_ms).max(*since_ms);
                 (since_ms, node.clone())
             };
             let mut running: Vec<(u64, String)> = device.owners.iter().map(running_since).collect();
             // Two processes may append their records in another order than they read the clock.
-            let now_ms = device.owners.values().fold(now_ms, |latest, since_ms| latest.max(*since_ms));
+            let now_ms =
+                device.owners.values().fold(now_ms, |latest, since_ms| latest.max(*since_ms));
             running.retain(|(since_ms, _)| *since_ms <= now_ms);
             running.sort();
             let (invariant, text) = match (running.as_slice(), device.overlap_since_ms) {

@@ -13,10 +13,14 @@ pub(super) fn usage_hints(link: &str, has_samples: bool) -> Vec<String> {
     let mut lines = vec![String::new(), format!("dashboard: {link}"), String::new()];
     if has_samples {
         lines.push(
-            "Kill a node in the dashboard and watch its roles fail over, or take a lesson under Learn.".to_owned(),
+            "Kill a node in the dashboard and watch its roles fail over, or take a lesson under \
+             Learn."
+                .to_owned(),
         );
     }
-    lines.push(format!("The link works once. To get a new link, run this in another terminal: {cluster} dashboard"));
+    lines.push(format!(
+        "The link works once. To get a new link, run this in another terminal: {cluster} dashboard"
+    ));
     lines
 }
 
@@ -24,20 +28,26 @@ pub(super) fn usage_hints(link: &str, has_samples: bool) -> Vec<String> {
 pub(super) fn program_name() -> String {
     let Ok(program) = std::env::current_exe() else { return "cluster".to_owned() };
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let found = std::env::split_paths(&path).find_map(|folder| folder.join("cluster").canonicalize().ok());
+    let found =
+        std::env::split_paths(&path).find_map(|folder| folder.join("cluster").canonicalize().ok());
     if found.as_ref() == Some(&program) {
         return "cluster".to_owned();
     }
-    let relative =
-        std::env::current_dir().ok().and_then(|folder| Some(Path::new(".").join(program.strip_prefix(folder).ok()?)));
+    let relative = std::env::current_dir()
+        .ok()
+        .and_then(|folder| Some(Path::new(".").join(program.strip_prefix(folder).ok()?)));
     relative.as_ref().unwrap_or(&program).display().to_string()
 }
 
 /// Opens the dashboard in the user's browser.
 ///
-/// Other users can read command lines, so the browser gets a link that only this user can follow. Where that is not
-/// possible it gets a private file that redirects, which sandboxed browsers cannot read.
-pub(super) fn open_in_browser(directory: &Path, authenticator: &Authenticator) -> std::io::Result<()> {
+/// Other users can read command lines, so the browser gets a link that only this user can follow.
+/// Where that is not possible it gets a private file that redirects, which sandboxed browsers
+/// cannot read.
+pub(super) fn open_in_browser(
+    directory: &Path,
+    authenticator: &Authenticator,
+) -> std::io::Result<()> {
     if let Some(link) = authenticator.create_owner_link() {
         return open::that_detached(link);
     }

@@ -1,4 +1,5 @@
-//! The lab's own witness server, which a Cloud Witness without an endpoint uses. It starts when it is first needed.
+//! The lab's own witness server, which a Cloud Witness without an endpoint uses. It starts when it
+//! is first needed.
 
 use std::io;
 use std::sync::{Arc, PoisonError};
@@ -22,7 +23,8 @@ use super::proxy;
 
 /// The server's folder in the lab's.
 pub(super) const FOLDER: &str = "cloud-witness";
-/// The arbitration delay in a lab with short times. Each defence is a flush in another process, so it is longer than a share's.
+/// The arbitration delay in a lab with short times. Each defence is a flush in another process, so
+/// it is longer than a share's.
 const LAB_DELAY_MS: u32 = 2_000;
 
 /// Starts the server if the lab in this folder has had one.
@@ -30,8 +32,13 @@ pub(super) fn resume(lab: &LabState) -> io::Result<()> {
     if lab.directory.join(FOLDER).exists() { start(lab).map(drop) } else { Ok(()) }
 }
 
-/// `PUT /quorum/cloud-witness`: without an endpoint, the request goes on with the lab's server and key.
-pub(super) async fn put(State(lab): State<Arc<LabState>>, mut parts: Parts, mut body: Bytes) -> Response {
+/// `PUT /quorum/cloud-witness`: without an endpoint, the request goes on with the lab's server and
+/// key.
+pub(super) async fn put(
+    State(lab): State<Arc<LabState>>,
+    mut parts: Parts,
+    mut body: Bytes,
+) -> Response {
     // A node says what is wrong with a malformed request.
     if let Ok(mut request) = parse_json_body::<CloudWitness>(&body)
         && request.endpoint.as_deref().is_none_or(|endpoint| endpoint == LAB_ENDPOINT)

@@ -1,4 +1,5 @@
-//! `POST /lab/commands`: carries out the commands that need a lab, and passes the others on to a node.
+//! `POST /lab/commands`: carries out the commands that need a lab, and passes the others on to a
+//! node.
 
 use std::sync::Arc;
 
@@ -22,27 +23,41 @@ use wolfden_view::request::RunCommand;
 use super::faults;
 use super::lab_state::LabState;
 
-pub(super) async fn run(State(lab): State<Arc<LabState>>, body: Bytes) -> Result<Response, ApiError> {
+pub(super) async fn run(
+    State(lab): State<Arc<LabState>>,
+    body: Bytes,
+) -> Result<Response, ApiError> {
     let body: RunCommand = parse_json_body(&body).map_err(|error| {
-        Refusal::new(win32::ERROR_INVALID_DATA, format!("invalid request: {error}; send {{ Words }}"))
+        Refusal::new(
+            win32::ERROR_INVALID_DATA,
+            format!("invalid request: {error}; send {{ Words }}"),
+        )
     })?;
     let line = commands::parse(&body)?;
     let client = &lab.rest;
     let wait = line.wait;
 
     match line.command {
-        AdminCommand::StartCluster => respond(client.lab_start_all().wait_if(wait).await.map(accepted)),
-        AdminCommand::StopCluster => respond(client.stop_cluster().wait_if(wait).await),
-        AdminCommand::Node(NodeChange::Stop(node)) => respond(client.stop_node(&node.name).wait_if(wait).await),
-        AdminCommand::Node(NodeChange::Start(start)) => start_node(client, start, wait).await,
-        AdminCommand::Lab(LabChange::Add { name, subnets }) => {
-            respond(client.lab_add_node(&NewNode { name, subnets }).wait_if(wait).await.map(accepted))
+        AdminCommand::StartCluster => {
+            respond(client.lab_start_all().wait_if(wait).await.map(accepted))
         }
+        AdminCommand::StopCluster => respond(client.stop_cluster().wait_if(wait).await),
+        AdminCommand::Node(NodeChange::Stop(node)) => {
+            respond(client.stop_node(&node.name).wait_if(wait).await)
+        }
+        AdminCommand::Node(NodeChange::Start(start)) => start_node(client, start, wait).await,
+        AdminCommand::Lab(LabChange::Add { name, subnets }) => respond(
+            client.lab_add_node(&NewNode { name, subnets }).wait_if(wait).await.map(accepted),
+        ),
         command @ AdminCommand::Lab(_) => inject(client, command, wait).await,
         AdminCommand::Resource(ResourceChange::Fault(options)) => {
             match options.to_request().expect("the parser has checked it") {
-                Some(fault) => respond(client.inject_fault(&options.name, &fault).await.map(|_| Accepted::done_at(0))),
-                None => respond(client.clear_faults(&options.name).await.map(|_| Accepted::done_at(0))),
+                Some(fault) => respond(
+                    client.inject_fault(&options.name, &fault).await.map(|_| Accepted::done_at(0)),
+                ),
+                None => {
+                    respond(client.clear_faults(&options.name).await.map(|_| Accepted::done_at(0)))
+                }
             }
         }
         // The query only tells the proxy how long the response may take.
@@ -50,7 +65,11 @@ pub(super) async fn run(State(lab): State<Arc<LabState>>, body: Bytes) -> Result
     }
 }
 
-async fn start_node(client: &Client, mut start: StartNode, wait: Option<u32>) -> Result<Response, ApiError> {
+async fn start_node(
+    client: &Client,
+    mut start: StartNode,
+    wait: Option<u32>,
+) -> Result<Response, ApiError> {
     if std::mem::take(&mut start.clear_quarantine) {
         let cleared = client.clear_quarantine(&start.name).await;
         let lab = client.lab().await.map_err(faults::to_request_error)?;
@@ -63,7 +82,11 @@ async fn start_node(client: &Client, mut start: StartNode, wait: Option<u32>) ->
     inject(client, AdminCommand::Node(NodeChange::Start(start)), wait).await
 }
 
-async fn inject(client: &Client, command: AdminCommand, wait: Option<u32>) -> Result<Response, ApiError> {
+async fn inject(
+    client: &Client,
+    command: AdminCommand,
+    wait: Option<u32>,
+) -> Result<Response, ApiError> {
     let lab = client.lab().await.map_err(faults::to_request_error)?;
     let fault = faults::parse(&lab, command)?;
     let responses = faults::inject(client, &lab, &fault, wait).await?;

@@ -1,8 +1,8 @@
 //! A lab whose folder is a copy of another one, or was restored from a backup (see
 //! [`wolfden_node::store::fork_cluster`]).
 //!
-//! This is checked before anything starts: a copy's PID files refer to the original's processes, and its nodes would
-//! contact the original's.
+//! This is checked before anything starts: a copy's PID files refer to the original's processes,
+//! and its nodes would contact the original's.
 
 use std::path::Path;
 
@@ -10,8 +10,8 @@ use super::error::LabError;
 use wolfden_node::store::fork_cluster::{self, ProvenanceSummary};
 use wolfden_node::store::identity::FILE_NAME;
 
-/// Checks whether this folder is a copy, and if needed turns it into a separate cluster. Returns a message for the user
-/// in that case.
+/// Checks whether this folder is a copy, and if needed turns it into a separate cluster. Returns a
+/// message for the user in that case.
 ///
 /// # Errors
 /// [`LabError::Copy`]: the original still exists, and `as_copy` was not given.
@@ -24,7 +24,11 @@ pub(super) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<S
     let original_lab = copy_of.map(|node| node.parent().unwrap_or(&node).to_owned());
     let reason = match original_lab {
         Some(original) if !as_copy => {
-            return Err(LabError::Copy { path: directory.to_owned(), original, remedy: remedy_command(directory) });
+            return Err(LabError::Copy {
+                path: directory.to_owned(),
+                original,
+                remedy: remedy_command(directory),
+            });
         }
         Some(original) => format!("this is a copy of the lab in {}", original.display()),
         // The original is gone, so the copy can only become a cluster of its own.
@@ -45,5 +49,8 @@ pub(super) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<S
 /// The shell command that turns the copied folder into a separate cluster.
 fn remedy_command(directory: &Path) -> String {
     let path = directory.display().to_string();
-    format!("cluster up --dir {} --as-copy", shlex::try_quote(&path).expect("the path of a folder has no NUL"))
+    format!(
+        "cluster up --dir {} --as-copy",
+        shlex::try_quote(&path).expect("the path of a folder has no NUL")
+    )
 }

@@ -2,7 +2,8 @@
 //!
 //! 1. The command starts itself again, and passes on what that process prints.
 //! 2. The lab leaves the terminal's session, and starts as usual.
-//! 3. When it is ready it prints a [`DetachedLab`], and turns its output to `lab.log`. So the command's own pipes close.
+//! 3. When it is ready it prints a [`DetachedLab`], and turns its output to `lab.log`. So the
+//!    command's own pipes close.
 //!
 //! If the command is gone by then, nobody would know of the lab, so it ends.
 
@@ -31,14 +32,23 @@ pub struct DetachedLab {
     pub dashboard: String,
 }
 
-/// Runs `command`, which has to run a lab with [`LabOptions::is_detached`](crate::LabOptions::is_detached), until that
-/// is ready. Its lines go to `print`. `None`: it has ended instead, and said why on standard error.
+/// Runs `command`, which has to run a lab with
+/// [`LabOptions::is_detached`](crate::LabOptions::is_detached), until that is ready. Its lines go
+/// to `print`. `None`: it has ended instead, and said why on standard error.
 ///
 /// # Errors
 /// The command cannot be started.
-pub fn start_detached(mut command: Command, mut print: impl FnMut(&str)) -> Result<Option<DetachedLab>, LabError> {
-    let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().map_err(LabError::Detach)?;
-    for line in child.stdout.take().into_iter().flat_map(|output| BufReader::new(output).lines().map_while(Result::ok))
+pub fn start_detached(
+    mut command: Command,
+    mut print: impl FnMut(&str),
+) -> Result<Option<DetachedLab>, LabError> {
+    let mut child =
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().map_err(LabError::Detach)?;
+    for line in child
+        .stdout
+        .take()
+        .into_iter()
+        .flat_map(|output| BufReader::new(output).lines().map_while(Result::ok))
     {
         match serde_json::from_str(&line) {
             Ok(lab) => return Ok(Some(lab)),

@@ -1,6 +1,8 @@
-//! The file by which the `cluster` command finds a running lab: `wolfden/lab.json` in the user's state directory.
+//! The file by which the `cluster` command finds a running lab: `wolfden/lab.json` in the user's
+//! state directory.
 //!
-//! It lists the labs, the newest first. Clients take the first address in it, or that of the lab with a name.
+//! It lists the labs, the newest first. Clients take the first address in it, or that of the lab
+//! with a name.
 
 use std::fs::File;
 use std::io;
@@ -18,11 +20,14 @@ use super::lab_state::LabState;
 #[must_use]
 pub fn running_labs() -> Vec<LabRecord> {
     let mut records = recorded_labs();
-    records.retain(|record| record.start_time.is_some() && start_time(record.pid) == record.start_time);
+    records.retain(|record| {
+        record.start_time.is_some() && start_time(record.pid) == record.start_time
+    });
     records
 }
 
-/// Puts this lab first. A failure is not fatal: the address can also be given by an option or a variable.
+/// Puts this lab first. A failure is not fatal: the address can also be given by an option or a
+/// variable.
 pub(super) fn announce(lab: &LabState) {
     let (pid, url) = (std::process::id(), &lab.url);
     let dir = lab.directory.display().to_string();
@@ -45,16 +50,21 @@ pub(super) fn announce(lab: &LabState) {
 /// Brings the record of an announced lab up to date, in its place.
 pub(super) fn update(lab: &LabState) {
     let Some(previous) = lab.state().announced.clone() else { return };
-    let record = LabRecord { name: lab.cluster_name(), nodes: lab.member_names(), ..previous.clone() };
+    let record =
+        LabRecord { name: lab.cluster_name(), nodes: lab.member_names(), ..previous.clone() };
     if previous != record {
         lab.state().announced = Some(record.clone());
         edit_or_warn(|records| {
-            records.iter_mut().filter(|other| other.pid == record.pid).for_each(|own| own.clone_from(&record));
+            records
+                .iter_mut()
+                .filter(|other| other.pid == record.pid)
+                .for_each(|own| own.clone_from(&record));
         });
     }
 }
 
-/// Takes an announced lab out, so that the one before it is found again. The last lab removes the file.
+/// Takes an announced lab out, so that the one before it is found again. The last lab removes the
+/// file.
 pub(super) fn withdraw(lab: &LabState) {
     let announced = lab.state().announced.take();
     if let Some(own) = announced {
@@ -62,7 +72,8 @@ pub(super) fn withdraw(lab: &LabState) {
     }
 }
 
-/// What selects this lab as the value of `--cluster`: its name, or its address if another lab answers to that name.
+/// What selects this lab as the value of `--cluster`: its name, or its address if another lab
+/// answers to that name.
 pub(super) fn selector(lab: &LabState) -> String {
     let name = lab.cluster_name();
     match running_labs().iter().any(|other| other.url != lab.url && other.has_name(&name)) {

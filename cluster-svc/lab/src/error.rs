@@ -28,16 +28,16 @@ pub enum LabError {
     Layout(#[from] LayoutError),
     /// The options would put an existing node on other networks.
     #[error(
-        "node {node} of the lab in {path} uses different networks from those specified; omit --networks and \
-         --subnet, or use a new folder"
+        "node {node} of the lab in {path} uses different networks from those specified; omit \
+         --networks and --subnet, or use a new folder"
     )]
     OtherSubnets { path: PathBuf, node: String },
     /// The lab cannot listen on its port.
     #[error("the lab cannot listen: {0}; use another port, or port 0 for any free port")]
     Listen(io::Error),
     #[error(
-        "the lab cannot listen on {address}: {error}; specify a free port and a local address, or 0.0.0.0 for all \
-         addresses"
+        "the lab cannot listen on {address}: {error}; specify a free port and a local address, or \
+         0.0.0.0 for all addresses"
     )]
     ListenAt { address: std::net::SocketAddr, error: io::Error },
     #[error("{} is not empty and does not contain a lab; specify a new or empty folder with --dir", .0.display())]
@@ -47,13 +47,14 @@ pub enum LabError {
     #[error("the folder {} was deleted or moved, so the lab has stopped", .0.display())]
     FolderGone(PathBuf),
     #[error(
-        "the nodes need about {needed} threads, but only {available} more can be started; raise the process limit \
-         (`ulimit -u`, or --pids-limit for a container), or use fewer nodes"
+        "the nodes need about {needed} threads, but only {available} more can be started; raise \
+         the process limit (`ulimit -u`, or --pids-limit for a container), or use fewer nodes"
     )]
     ThreadLimit { needed: usize, available: usize },
     /// Another lab has the directory.
     #[error(
-        "a lab is already running in {path} (process {pid}, at {url}). To stop it, run `cluster --cluster {url} down`"
+        "a lab is already running in {path} (process {pid}, at {url}). To stop it, run `cluster \
+         --cluster {url} down`"
     )]
     AlreadyRunning {
         path: PathBuf,
@@ -69,8 +70,8 @@ pub enum LabError {
     Directory { path: PathBuf, error: io::Error },
     /// The folder is a copy of a lab that is still there.
     #[error(
-        "{path} is a copy of the lab in {original}; nothing was started, and the original was not touched. To turn the \
-         copy into a separate cluster, run\n    {remedy}"
+        "{path} is a copy of the lab in {original}; nothing was started, and the original was not \
+         touched. To turn the copy into a separate cluster, run\n    {remedy}"
     )]
     Copy {
         /// The copy.
@@ -103,8 +104,8 @@ pub enum NameError {
     #[error(transparent)]
     Invalid(#[from] NodeNameError),
     #[error(
-        "'{0}' could be mistaken for an option or a node ID; use a name that contains a letter and does not start \
-         with a hyphen"
+        "'{0}' could be mistaken for an option or a node ID; use a name that contains a letter and \
+         does not start with a hyphen"
     )]
     Ambiguous(String),
     #[error("the node folder {} is already used for something else; choose another name", .0.display())]
@@ -112,10 +113,11 @@ pub enum NameError {
 }
 
 fn format_failures(failures: &[(String, NodeFailure)]) -> String {
-    let mut reasons: Vec<String> = failures.iter().map(|(name, failure)| format!("{name}: {failure}")).collect();
+    let mut reasons: Vec<String> =
+        failures.iter().map(|(name, failure)| format!("{name}: {failure}")).collect();
     if failures.iter().all(|(_, failure)| failure.is_data_error()) {
-        let advice =
-            "no intact node is left to rebuild from; try `cluster repair FOLDER`, or restore a copy of the folder";
+        let advice = "no intact node is left to rebuild from; try `cluster repair FOLDER`, or \
+            restore a copy of the folder";
         reasons.push(advice.into());
     }
     reasons.join("; ")
@@ -165,8 +167,8 @@ impl NodeFailure {
             return self.to_string();
         }
         format!(
-            "{self}. Run `cluster lab start {name} --rebuild` to rebuild its store from the other nodes. The old \
-             store is set aside"
+            "{self}. Run `cluster lab start {name} --rebuild` to rebuild its store from the other \
+             nodes. The old store is set aside"
         )
     }
 }

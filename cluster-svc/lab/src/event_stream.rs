@@ -1,8 +1,9 @@
-//! `/stream` of the lab: the stream of a node, with the lab's part in each snapshot and its events among the notices.
+//! `/stream` of the lab: the stream of a node, with the lab's part in each snapshot and its events
+//! among the notices.
 //!
-//! When the node goes away, another one takes over and the client notices nothing; missed notices are fetched by the id
-//! of the last notice. When no node answers, the last snapshot is resent, marked stale, so that the lab's buttons stay
-//! useful.
+//! When the node goes away, another one takes over and the client notices nothing; missed notices
+//! are fetched by the id of the last notice. When no node answers, the last snapshot is resent,
+//! marked stale, so that the lab's buttons stay useful.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -48,9 +49,13 @@ pub(super) async fn subscribe(
     QueryParams(query): QueryParams<StreamQuery>,
     headers: HeaderMap,
 ) -> Sse<impl Stream<Item = Result<Event, Infallible>>> {
-    let last_id = headers.get("last-event-id").and_then(|value| value.to_str().ok()).map(str::to_owned);
-    let histories = stream::iter(query.history.then(|| lab.history.clone().updates(Arc::clone(&lab)))).flatten();
-    let histories = histories.map(|json| Ok(Event::default().event("history").data(String::from_utf8_lossy(&json))));
+    let last_id =
+        headers.get("last-event-id").and_then(|value| value.to_str().ok()).map(str::to_owned);
+    let histories =
+        stream::iter(query.history.then(|| lab.history.clone().updates(Arc::clone(&lab))))
+            .flatten();
+    let histories = histories
+        .map(|json| Ok(Event::default().event("history").data(String::from_utf8_lossy(&json))));
     let client = StreamClient {
         changed: lab.changed(),
         last_lab_event: lab.last_event(),
@@ -64,7 +69,8 @@ pub(super) async fn subscribe(
         let event = client.next_event().await;
         Some((Ok(event), client))
     });
-    Sse::new(stream::select(events, histories)).keep_alive(KeepAlive::new().interval(KEEP_ALIVE).text("still here"))
+    Sse::new(stream::select(events, histories))
+        .keep_alive(KeepAlive::new().interval(KEEP_ALIVE).text("still here"))
 }
 
 impl StreamClient {
@@ -77,7 +83,8 @@ impl StreamClient {
                 self.connect().await;
             }
             let Some((_, upstream)) = &mut self.upstream else {
-                // No node responds: resend the last snapshot, marked stale, and again whenever the lab changes.
+                // No node responds: resend the last snapshot, marked stale, and again whenever the
+                // lab changes.
                 let wakeup = tokio::time::timeout(RETRY_DELAY, self.changed.changed()).await;
                 if wakeup.is_ok() || self.mark_stale() {
                     self.on_lab_changed();
@@ -108,7 +115,8 @@ impl StreamClient {
         for api in self.lab.ranked_apis() {
             let Ok(node) = self.lab.rest.with_address(&api) else { continue };
             if let Ok(Ok(events)) =
-                tokio::time::timeout(CONNECT_TIMEOUT, node.open_stream(self.last_id.as_deref())).await
+                tokio::time::timeout(CONNECT_TIMEOUT, node.open_stream(self.last_id.as_deref()))
+                    .await
             {
                 self.upstream = Some((api, events));
                 return;
@@ -122,8 +130,9 @@ impl StreamClient {
         let Some((current, _)) = &self.upstream else { return };
         let best_is_quorate = {
             let state = self.lab.state();
-            let is_quorate =
-                |api: &String| state.members.values().any(|m| m.health.is_quorate && m.api() == Some(api.as_str()));
+            let is_quorate = |api: &String| {
+                state.members.values().any(|m| m.health.is_quorate && m.api() == Some(api.as_str()))
+            };
             candidates.first().is_some_and(is_quorate) && !is_quorate(current)
         };
         if best_is_quorate || !candidates.contains(current) {
@@ -146,7 +155,8 @@ impl StreamClient {
         Some(event)
     }
 
-    /// The last snapshot with the lab's part as it is now. The rest of the snapshot is not parsed: it may be long.
+    /// The last snapshot with the lab's part as it is now. The rest of the snapshot is not parsed:
+    /// it may be long.
     fn snapshot(&self) -> Option<Event> {
         let node = self.last_snapshot.as_ref()?.strip_suffix('}')?;
         let lab = serde_json::to_string(&self.lab.view()).ok()?;
@@ -168,8 +178,11 @@ impl StreamClient {
 
     /// Marks the last snapshot as old. False when it is marked already, or there is none.
     fn mark_stale(&mut self) -> bool {
-        let parsed = self.last_snapshot.as_deref().and_then(|text| serde_json::from_str::<Value>(text).ok());
-        let Some(mut snapshot) = parsed.filter(|snapshot| snapshot["Cluster"].is_object()) else { return false };
+        let parsed =
+            self.last_snapshot.as_deref().and_then(|text| serde_json::from_str::<Value>(text).ok());
+        let Some(mut snapshot) = parsed.filter(|snapshot| snapshot["Cluster"].is_object()) else {
+            return false;
+        };
         let cluster = &mut snapshot["Cluster"];
         if cluster["Stale"] == json!(true) && cluster["Quorate"] == json!(false) {
             return false;
@@ -192,7 +205,9 @@ mod tests {
         let options = crate::LabOptions { nodes: Some(1), ..Default::default() };
         let temp = tempfile::tempdir().expect("temp dir");
         let folder = LabDir::acquire(Some(temp.path())).await.expect("free");
-        let lab = Arc::new(LabState::new(options, folder, "http://127.0.0.1:1".into()).expect("lab state created"));
+        let lab = Arc::new(
+            LabState::new(options, folder, "http://127.0.0.1:1".into()).expect("lab state created"),
+        );
         let mut client = StreamClient {
             changed: lab.changed(),
             last_lab_event: 0,
@@ -207,7 +222,11 @@ mod tests {
             id: id.map(str::to_owned),
             data: data.into(),
         };
-        assert!(client.convert_event(event("snapshot", None, r#"{"Cluster":{"Quorate":true}}"#)).is_some());
+        assert!(
+            client
+                .convert_event(event("snapshot", None, r#"{"Cluster":{"Quorate":true}}"#))
+                .is_some()
+        );
         assert!(client.convert_event(event("notice", Some("7.0"), "{}")).is_some());
         assert_eq!(client.last_id.as_deref(), Some("7.0"));
         let written = format!("{:?}", client.snapshot().expect("a snapshot was received"));

@@ -1,4 +1,5 @@
-//! Injects a [`Fault`] into a lab, for `cluster lab`, the dashboard and `cluster scenario run --real`.
+//! Injects a [`Fault`] into a lab, for `cluster lab`, the dashboard and
+//! `cluster scenario run --real`.
 
 use futures_util::future::join_all;
 use wolfden_api::codes::win32;
@@ -11,7 +12,8 @@ use wolfden_sim::scenario::{Names, SimError, parse_line};
 use wolfden_view::admin_command::verbs::LabChange;
 use wolfden_view::admin_command::{AdminCommand, CommandLine};
 use wolfden_view::lab::{
-    CableChange, KillRequest, LabView, LinkChange, PartitionRequest, SiteAction, StartSwitches, StorageChange,
+    CableChange, KillRequest, LabView, LinkChange, PartitionRequest, SiteAction, StartSwitches,
+    StorageChange,
 };
 use wolfden_view::states::ResourceState;
 
@@ -35,12 +37,14 @@ pub fn parse(lab: &LabView, command: AdminCommand) -> Result<Fault, Refusal> {
     let line = CommandLine::from(command).line();
     match parse_line(&line, names).map_err(|failure| invalid(failure.text))? {
         StepKind::Action(Action::Fault(fault)) => Ok(fault),
-        _ => Err(invalid(format!("'{line}' is not a fault; `cluster stop` stops the whole cluster"))),
+        _ => {
+            Err(invalid(format!("'{line}' is not a fault; `cluster stop` stops the whole cluster")))
+        }
     }
 }
 
-/// Sends the requests for a fault to the lab, whose state is `lab`, and returns their responses. Each waits for up to `wait_s`
-/// seconds until its change is complete.
+/// Sends the requests for a fault to the lab, whose state is `lab`, and returns their responses.
+/// Each waits for up to `wait_s` seconds until its change is complete.
 ///
 /// # Errors
 /// If a lab has no such fault.
@@ -62,10 +66,13 @@ pub async fn inject(
         other => other.clone(),
     };
     let Some(calls) = calls(client, lab, fault) else {
-        return Err(invalid(format!("a lab cannot inject '{fault}'; simulate it with `cluster what-if {fault}`")));
+        return Err(invalid(format!(
+            "a lab cannot inject '{fault}'; simulate it with `cluster what-if {fault}`"
+        )));
     };
     let requests = calls.into_iter().map(|call| call.wait_if(wait_s).into_future());
-    // One node at a time would let dynamic quorum adjust in between, and a node that starts may need the others for a quorum.
+    // One node at a time would let dynamic quorum adjust in between, and a node that starts may
+    // need the others for a quorum.
     if matches!(fault, Fault::Service { .. }) {
         return Ok(join_all(requests).await);
     }
@@ -79,15 +86,27 @@ pub async fn inject(
 fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabView>>> {
     let all: Vec<String> = lab.nodes.iter().map(|node| node.name.clone()).collect();
     let partition = |sides| client.lab_partition(&PartitionRequest { sides });
-    let storage = |node, device, cut| client.lab_set_storage_path(&StorageChange { node, device, cut });
+    let storage =
+        |node, device, cut| client.lab_set_storage_path(&StorageChange { node, device, cut });
     Some(match fault.clone() {
-        Fault::Service { kind: ServiceFault::Kill, nodes } => vec![client.lab_kill(&KillRequest { nodes })],
-        Fault::Service { kind, nodes } => nodes.iter().map(|node| node_call(client, kind, node)).collect(),
+        Fault::Service { kind: ServiceFault::Kill, nodes } => {
+            vec![client.lab_kill(&KillRequest { nodes })]
+        }
+        Fault::Service { kind, nodes } => {
+            nodes.iter().map(|node| node_call(client, kind, node)).collect()
+        }
         Fault::Link { a, b, one_way, cut } => {
-            vec![client.lab_set_link(&LinkChange { from: a, to: b, cut, both_ways: !one_way, network: None })]
+            vec![client.lab_set_link(&LinkChange {
+                from: a,
+                to: b,
+                cut,
+                both_ways: !one_way,
+                network: None,
+            })]
         }
         Fault::Network { network, part, cut } => {
-            let number = (1..=lab.network_count).find(|number| NetworkLayout::name(*number) == network)?;
+            let number =
+                (1..=lab.network_count).find(|number| NetworkLayout::name(*number) == network)?;
             let network = (lab.network_count > 1).then_some(number);
             let mut calls = Vec::new();
             for (a, b) in part.links(&all, cut) {
@@ -100,13 +119,20 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
                 }));
             }
             for node in &lab.nodes {
-                if part.includes_cable(&node.name, cut) && (cut || node.unplugged.contains(&number)) {
-                    calls.push(client.lab_set_cables(&CableChange { node: node.name.clone(), cut, network }));
+                if part.includes_cable(&node.name, cut) && (cut || node.unplugged.contains(&number))
+                {
+                    calls.push(client.lab_set_cables(&CableChange {
+                        node: node.name.clone(),
+                        cut,
+                        network,
+                    }));
                 }
             }
             calls
         }
-        Fault::Cables { node, cut } => vec![client.lab_set_cables(&CableChange { node, cut, network: None })],
+        Fault::Cables { node, cut } => {
+            vec![client.lab_set_cables(&CableChange { node, cut, network: None })]
+        }
         Fault::Site { site, fault } => {
             let action = match fault {
                 SiteFault::Power { is_on: true } => SiteAction::Start,
@@ -118,8 +144,12 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
         }
         Fault::RepairLinks => vec![partition(vec![all])],
         Fault::Partition { sides } => vec![partition(sides)],
-        Fault::Storage { nodes, cut } => nodes.into_iter().map(|node| storage(Some(node), None, cut)).collect(),
-        Fault::Device { device, fault: DeviceFault::Broken(cut) } => vec![storage(None, Some(device), cut)],
+        Fault::Storage { nodes, cut } => {
+            nodes.into_iter().map(|node| storage(Some(node), None, cut)).collect()
+        }
+        Fault::Device { device, fault: DeviceFault::Broken(cut) } => {
+            vec![storage(None, Some(device), cut)]
+        }
         Fault::Heal => vec![client.lab_heal()],
         _ => return None,
     })
@@ -133,8 +163,12 @@ fn node_call(client: &Client, kind: ServiceFault, node: &str) -> Call<LabView> {
         ServiceFault::Thaw => client.lab_node_action(node, NodeAction::Thaw),
         ServiceFault::Stop => client.lab_node_action(node, NodeAction::Stop),
         ServiceFault::Start => start(StartSwitches::default()),
-        ServiceFault::ForceQuorum => start(StartSwitches { force_quorum: true, ..StartSwitches::default() }),
-        ServiceFault::PreventQuorum => start(StartSwitches { prevent_quorum: true, ..StartSwitches::default() }),
+        ServiceFault::ForceQuorum => {
+            start(StartSwitches { force_quorum: true, ..StartSwitches::default() })
+        }
+        ServiceFault::PreventQuorum => {
+            start(StartSwitches { prevent_quorum: true, ..StartSwitches::default() })
+        }
         ServiceFault::KillService => client.lab_service_action(node, NodeAction::Kill),
         ServiceFault::FreezeService => client.lab_service_action(node, NodeAction::Freeze),
     }
@@ -145,8 +179,13 @@ fn node_call(client: &Client, kind: ServiceFault, node: &str) -> Call<LabView> {
 /// # Errors
 /// No node answers.
 pub async fn find_unhealed(client: &Client) -> Result<Unhealed, rest::Error> {
-    let failed = client.resources().await?.into_iter().filter(|resource| resource.state == ResourceState::Failed);
-    let quarantined = client.nodes().await?.into_iter().filter(|node| node.status_information == "Quarantined");
+    let failed = client
+        .resources()
+        .await?
+        .into_iter()
+        .filter(|resource| resource.state == ResourceState::Failed);
+    let quarantined =
+        client.nodes().await?.into_iter().filter(|node| node.status_information == "Quarantined");
     Ok(Unhealed {
         failed_resources: failed.map(|resource| resource.name).collect(),
         quarantined_nodes: quarantined.map(|node| node.name).collect(),
@@ -165,7 +204,9 @@ pub fn to_request_error(error: rest::Error) -> RequestError {
         | rest::Error::NameNotUsableInUrl(_)
         | rest::Error::InvalidAddress { .. }
         | rest::Error::TokenWithoutAuthority
-        | rest::Error::Setup(_) => Refusal::new(win32::ERROR_INVALID_DATA, error.to_string()).into(),
+        | rest::Error::Setup(_) => {
+            Refusal::new(win32::ERROR_INVALID_DATA, error.to_string()).into()
+        }
     }
 }
 

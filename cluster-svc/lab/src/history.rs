@@ -1,6 +1,8 @@
-//! `/history` of the lab: the records of all its nodes, and what only the lab knows: who was killed or frozen, what is cut.
+//! `/history` of the lab: the records of all its nodes, and what only the lab knows: who was killed
+//! or frozen, what is cut.
 //!
-//! A node's records end with its process, so they are fetched just before the lab ends or freezes it, and while it stops.
+//! A node's records end with its process, so they are fetched just before the lab ends or freezes
+//! it, and while it stops.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,11 +21,14 @@ use super::node_process::ServiceProcess;
 
 /// How often the records are fetched while nobody asks, so that few are lost when a node crashes.
 const BACKGROUND_INTERVAL: Duration = Duration::from_secs(10);
-/// How long a fault waits for the node's last records. Faults that are injected together must stay together.
+/// How long a fault waits for the node's last records. Faults that are injected together must stay
+/// together.
 const LAST_RECORDS_TIMEOUT: Duration = Duration::from_millis(150);
-/// How often the monitors of a frozen service are checked. A new owner starts at least 100 ms after their death.
+/// How often the monitors of a frozen service are checked. A new owner starts at least 100 ms after
+/// their death.
 const FENCING_INTERVAL: Duration = Duration::from_millis(20);
-/// How often the lab's clock is compared with the system's, and the least difference that is recorded.
+/// How often the lab's clock is compared with the system's, and the least difference that is
+/// recorded.
 const STALL_INTERVAL: Duration = Duration::from_millis(500);
 const MIN_STALL_MS: u64 = 250;
 /// How often a node that is stopping is asked.
@@ -32,12 +37,18 @@ const STOPPING_INTERVAL: Duration = Duration::from_millis(100);
 impl RecordSource for LabState {
     async fn nodes(&self) -> Vec<String> {
         let state = self.state();
-        state.members.iter().filter(|(_, member)| member.api().is_some()).map(|(name, _)| name.clone()).collect()
+        state
+            .members
+            .iter()
+            .filter(|(_, member)| member.api().is_some())
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     async fn fetch(&self, node: &str, cursor: RecordCursor) -> Option<NodeRecords> {
         let api = self.state().members.get(node)?.api()?.to_owned();
-        let response = self.client.get(self.token.url(&api, &records_path(cursor))).send().await.ok()?;
+        let response =
+            self.client.get(self.token.url(&api, &records_path(cursor))).send().await.ok()?;
         response.error_for_status().ok()?.json().await.ok()
     }
 }
@@ -59,21 +70,33 @@ impl LabState {
     /// Fetches the records of a node that is about to be killed or frozen.
     pub(super) async fn collect_last_records(&self, node: &str) {
         // Without them, the history has what the other nodes know of it.
-        let _ = tokio::time::timeout(LAST_RECORDS_TIMEOUT, self.history.collect_from(self, node)).await;
+        let _ =
+            tokio::time::timeout(LAST_RECORDS_TIMEOUT, self.history.collect_from(self, node)).await;
     }
 }
 
 /// Fetches the records of a node until the service with this process id has exited.
 pub(super) async fn collect_until_exit(lab: Arc<LabState>, node: String, process_id: u32) {
-    while lab.state().members.get(&node).is_some_and(|member| member.process_id() == Some(process_id)) {
+    while lab
+        .state()
+        .members
+        .get(&node)
+        .is_some_and(|member| member.process_id() == Some(process_id))
+    {
         lab.collect_last_records(&node).await;
         tokio::time::sleep(STOPPING_INTERVAL).await;
     }
 }
 
-/// Records when the resources of a frozen service stop, which that service cannot: when the watchdog kills its `monitors`.
+/// Records when the resources of a frozen service stop, which that service cannot: when the
+/// watchdog kills its `monitors`.
 pub(super) async fn record_fencing(lab: Arc<LabState>, node: String, monitors: Vec<i32>) {
-    while lab.state().members.get(&node).is_some_and(|member| matches!(member.process, ServiceProcess::Frozen(_))) {
+    while lab
+        .state()
+        .members
+        .get(&node)
+        .is_some_and(|member| matches!(member.process, ServiceProcess::Frozen(_)))
+    {
         if !monitors.iter().copied().all(process_info::is_running) {
             return lab.record_process(&node, Process::Frozen);
         }
@@ -111,7 +134,10 @@ pub(super) async fn show(State(lab): State<Arc<LabState>>) -> Response {
 }
 
 /// `GET /history/roles/{name}`
-pub(super) async fn show_resource_lanes(State(lab): State<Arc<LabState>>, Path(role): Path<String>) -> Response {
+pub(super) async fn show_resource_lanes(
+    State(lab): State<Arc<LabState>>,
+    Path(role): Path<String>,
+) -> Response {
     lab.history.collect(&lab).await;
     json_response(lab.history.resource_lanes_json(role).await)
 }

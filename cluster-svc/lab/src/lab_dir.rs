@@ -1,10 +1,12 @@
 //! The folder of a lab belongs to one lab at a time.
 //!
-//! A new lab accepts only an empty folder. That is what entitles it to replace and delete [`OWN_ENTRIES`] by name.
+//! A new lab accepts only an empty folder. That is what entitles it to replace and delete
+//! [`OWN_ENTRIES`] by name.
 //!
-//! The lab process locks `lab.lock` in it and records its identity and address there. The OS releases the lock however
-//! the process exits, so a dead lab blocks nothing. Its leftover processes exit by themselves, and the next lab waits
-//! for them ([`terminate_orphan`](wolfden_node::lifecycle::fencing::terminate_orphan)).
+//! The lab process locks `lab.lock` in it and records its identity and address there. The OS
+//! releases the lock however the process exits, so a dead lab blocks nothing. Its leftover
+//! processes exit by themselves, and the next lab waits for them
+//! ([`terminate_orphan`](wolfden_node::lifecycle::fencing::terminate_orphan)).
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
@@ -42,7 +44,8 @@ pub(super) const OWN_ENTRIES: [&str; 9] = [
 const SYSTEM_ENTRIES: [&str; 2] = ["lost+found", ".DS_Store"];
 /// The longest content of the lock file that is read, in bytes.
 const MAX_LOCK_BYTES: u64 = 4096;
-/// How long to wait for the lab that holds the folder to mark itself as stopping, before the new one is refused.
+/// How long to wait for the lab that holds the folder to mark itself as stopping, before the new
+/// one is refused.
 const HOLDER_GRACE: Duration = Duration::from_secs(2);
 /// How often a lab checks that its folder is still there.
 const PRESENCE_INTERVAL: Duration = Duration::from_millis(500);
@@ -53,7 +56,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(super) struct LabDir {
     /// Its canonical path.
     pub(super) path: PathBuf,
-    /// Holds the nodes' temporary folders. It is not below `path`, which other accounts may be unable to reach.
+    /// Holds the nodes' temporary folders. It is not below `path`, which other accounts may be
+    /// unable to reach.
     pub(super) temp_root: PathBuf,
     /// What [`LabDir::release`] removes: `temp_root`, and `path` if the user did not name it.
     scratch_dirs: Mutex<Vec<ScratchDir>>,
@@ -78,16 +82,19 @@ struct LockHolder {
 /// Whether a lab holds this folder now.
 #[must_use]
 pub fn is_running(folder: &Path) -> bool {
-    File::open(folder.join(LOCK_FILE))
-        .is_ok_and(|lock| flock(&lock, FlockOperation::NonBlockingLockShared) == Err(Errno::WOULDBLOCK))
+    File::open(folder.join(LOCK_FILE)).is_ok_and(|lock| {
+        flock(&lock, FlockOperation::NonBlockingLockShared) == Err(Errno::WOULDBLOCK)
+    })
 }
 
 impl LabDir {
-    /// Takes the folder, which is made when it is missing; waits for a lab that is just ending in it.
+    /// Takes the folder, which is made when it is missing; waits for a lab that is just ending in
+    /// it.
     ///
     /// # Errors
-    /// [`LabError::AlreadyRunning`] when a lab runs there, and [`LabError::NotALab`] or [`LabError::OtherVersion`] when
-    /// the folder holds something else; nothing was touched. [`LabError::Directory`].
+    /// [`LabError::AlreadyRunning`] when a lab runs there, and [`LabError::NotALab`] or
+    /// [`LabError::OtherVersion`] when the folder holds something else; nothing was touched.
+    /// [`LabError::Directory`].
     pub(super) async fn acquire(requested: Option<&Path>) -> Result<LabDir, LabError> {
         let temp_error = |error| LabError::Directory { path: std::env::temp_dir(), error };
         let temp_dir = ScratchDir::for_programs("wolfden-nodes-").map_err(temp_error)?;
@@ -116,7 +123,9 @@ impl LabDir {
             searchable_dirs::allow_search(&path).map_err(io_error)?;
         }
         let path = path.canonicalize().map_err(io_error)?;
-        for folder in [path.clone(), path.join("shared")].into_iter().filter(|folder| folder.exists()) {
+        for folder in
+            [path.clone(), path.join("shared")].into_iter().filter(|folder| folder.exists())
+        {
             private_files::check_no_other_writer(&folder, &[])
                 .map_err(|error| LabError::Directory { path: folder.clone(), error })?;
         }
@@ -141,7 +150,10 @@ impl LabDir {
             match holder {
                 LockHolder { pid, is_ending: true, .. } if !has_printed => {
                     has_printed = true;
-                    print_line!("the lab of process {pid} is shutting down in {}; waiting for it", path.display());
+                    print_line!(
+                        "the lab of process {pid} is shutting down in {}; waiting for it",
+                        path.display()
+                    );
                 }
                 LockHolder { is_ending: true, .. } => {}
                 LockHolder { pid, url, is_ending: false, .. } => {
@@ -154,10 +166,17 @@ impl LabDir {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
 
-        let is_created_by_lab = is_new || LockHolder::read(&mut lock).is_some_and(|last| last.is_created_by_lab);
-        let folder =
-            LabDir { path: path.clone(), temp_root, scratch_dirs: Mutex::new(scratch_dirs), is_created_by_lab, lock };
-        // This marks the folder as a lab before anything else is put there, so that a failed start can be repeated.
+        let is_created_by_lab =
+            is_new || LockHolder::read(&mut lock).is_some_and(|last| last.is_created_by_lab);
+        let folder = LabDir {
+            path: path.clone(),
+            temp_root,
+            scratch_dirs: Mutex::new(scratch_dirs),
+            is_created_by_lab,
+            lock,
+        };
+        // This marks the folder as a lab before anything else is put there, so that a failed start
+        // can be repeated.
         folder.write_holder("", false)?;
         private_files::create_dir(&path.join("shared")).map_err(io_error)?;
         Ok(folder)
@@ -189,7 +208,9 @@ impl LabDir {
         let identity = |file: std::fs::Metadata| (file.dev(), file.ino());
         match std::fs::metadata(self.path.join(LOCK_FILE)) {
             Ok(at_path) => self.lock.metadata().is_ok_and(|own| identity(own) != identity(at_path)),
-            Err(error) => matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory),
+            Err(error) => {
+                matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+            }
         }
     }
 
@@ -203,15 +224,26 @@ impl LabDir {
     pub(super) fn network_count(&self) -> u32 {
         let folders = node_list::node_folders(&self.path);
         let identities = folders.iter().filter_map(|folder| Identity::load(folder).ok().flatten());
-        identities.filter_map(|identity| u32::try_from(identity.interfaces.len()).ok()).max().unwrap_or(0)
+        identities
+            .filter_map(|identity| u32::try_from(identity.interfaces.len()).ok())
+            .max()
+            .unwrap_or(0)
     }
 
-    /// Deletes the folders of these nodes and what else a lab makes, and the folder itself if a lab created it.
-    /// Nothing of the lab may still run.
+    /// Deletes the folders of these nodes and what else a lab makes, and the folder itself if a lab
+    /// created it. Nothing of the lab may still run.
     pub(super) fn delete(&self, nodes: &[String]) {
-        for path in nodes.iter().map(String::as_str).chain(OWN_ENTRIES).map(|name| self.path.join(name)) {
-            let removed = if path.is_dir() { std::fs::remove_dir_all(&path) } else { std::fs::remove_file(&path) };
-            if let Some(error) = removed.err().filter(|error| error.kind() != io::ErrorKind::NotFound) {
+        for path in
+            nodes.iter().map(String::as_str).chain(OWN_ENTRIES).map(|name| self.path.join(name))
+        {
+            let removed = if path.is_dir() {
+                std::fs::remove_dir_all(&path)
+            } else {
+                std::fs::remove_file(&path)
+            };
+            if let Some(error) =
+                removed.err().filter(|error| error.kind() != io::ErrorKind::NotFound)
+            {
                 tracing::warn!("{} was not removed: {error}", path.display());
             }
         }
@@ -241,10 +273,11 @@ fn is_empty(folder: &Path) -> io::Result<bool> {
     Ok(true)
 }
 
-/// Judges by the content of the files, because a project may have files with the same names. A backup of a lab may lack
-/// the lock file.
+/// Judges by the content of the files, because a project may have files with the same names. A
+/// backup of a lab may lack the lock file.
 fn is_lab(folder: &Path) -> bool {
-    let has_lock = File::open(folder.join(LOCK_FILE)).is_ok_and(|mut lock| LockHolder::read(&mut lock).is_some());
+    let has_lock = File::open(folder.join(LOCK_FILE))
+        .is_ok_and(|mut lock| LockHolder::read(&mut lock).is_some());
     let has_list = folder.join(node_list::FILE_NAME).exists();
     has_lock || (has_list && node_list::load(folder).is_ok_and(|nodes| !nodes.is_empty()))
 }
@@ -274,10 +307,15 @@ mod tests {
         let dir = temp.path().join("lab");
         let first = LabDir::acquire(Some(&dir)).await.expect("free");
         first.write_holder("http://127.0.0.1:7820/a/longer/one", false).expect("written");
-        first.write_holder("http://127.0.0.1:7820", false).expect("a shorter record replaces the longer one");
+        first
+            .write_holder("http://127.0.0.1:7820", false)
+            .expect("a shorter record replaces the longer one");
         let error = LabDir::acquire(Some(&dir)).await.err().expect("acquired").to_string();
         let own_process = format!("process {}", std::process::id());
-        assert!(error.contains(&own_process) && error.contains("http://127.0.0.1:7820)"), "{error}");
+        assert!(
+            error.contains(&own_process) && error.contains("http://127.0.0.1:7820)"),
+            "{error}"
+        );
 
         // A holder that is shutting down is waited for.
         first.write_holder("http://127.0.0.1:7820", true).expect("written");

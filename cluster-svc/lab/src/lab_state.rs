@@ -1,6 +1,7 @@
 //! The state of a lab: its nodes, which links are cut, and what has happened.
 //!
-//! Shared by request handlers, process watchers and the polling loop. The lock of the state is never held across a wait.
+//! Shared by request handlers, process watchers and the polling loop. The lock of the state is
+//! never held across a wait.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::OsString;
@@ -44,18 +45,21 @@ pub(super) struct LabState {
     layout: Mutex<NetworkLayout>,
     /// Held while a node is added or removed, and while evictions are looked for.
     pub(super) membership_change: tokio::sync::Mutex<()>,
-    /// What `POST /lab/end` has asked for. Without a receiver the lab is part of another program, which ends it.
+    /// What `POST /lab/end` has asked for. Without a receiver the lab is part of another program,
+    /// which ends it.
     pub(super) end_request: watch::Sender<Option<EndRequest>>,
     /// Held as long as the lab lives.
     pub(super) folder: LabDir,
     pub(super) directory: PathBuf,
-    /// A random id of this run of the lab, which the processes of its nodes have in their environment.
+    /// A random id of this run of the lab, which the processes of its nodes have in their
+    /// environment.
     pub(super) run_id: String,
     pub(super) url: String,
     pub(super) client: reqwest::Client,
     /// A typed client of the lab's own server.
     pub(super) rest: rest::Client,
-    /// The token that the nodes and the lab's own server require. `client` sends it with each request.
+    /// The token that the nodes and the lab's own server require. `client` sends it with each
+    /// request.
     pub(super) token: Token,
     pub(super) service_command: Vec<OsString>,
     /// The key of the lab's witness server, once that runs.
@@ -96,7 +100,8 @@ pub(super) struct MutableState {
     pub(super) is_stopping: bool,
     /// What the nodes last said it is.
     pub(super) cluster_name: String,
-    /// The index of the cluster's log at which the members were last compared with the cluster's nodes.
+    /// The index of the cluster's log at which the members were last compared with the cluster's
+    /// nodes.
     pub(super) compared_index: u64,
     /// What the file of running labs says about this one, while it is in there.
     pub(super) announced: Option<super::discovery::LabRecord>,
@@ -113,7 +118,9 @@ impl MutableState {
     /// The id that a node last had, unless it was evicted and a member has that id now.
     pub(super) fn id_of(&self, node: &LabNode) -> Option<u32> {
         let id = node.ready.as_ref()?.id;
-        let has_id = |other: &LabNode| !other.is_evicted && other.ready.as_ref().is_some_and(|ready| ready.id == id);
+        let has_id = |other: &LabNode| {
+            !other.is_evicted && other.ready.as_ref().is_some_and(|ready| ready.id == id)
+        };
         (!node.is_evicted || !self.members.values().any(has_id)).then_some(id)
     }
 
@@ -127,11 +134,17 @@ impl MutableState {
     fn limitations(&self) -> Vec<String> {
         let unplugged = self.members.iter().filter(|(_, member)| !member.unplugged.is_empty());
         let of_cables = unplugged.map(|(name, _)| {
-            format!("In a lab, clients on this computer can still reach the roles on {name} until those roles stop.")
+            format!(
+                "In a lab, clients on this computer can still reach the roles on {name} until \
+                 those roles stop."
+            )
         });
         let custom = self.cut_devices.iter().filter(|device| device.is_custom);
         let of_devices = custom.map(|device| {
-            format!("In a lab, the library of {} can still reach any storage that it opens by itself.", device.name)
+            format!(
+                "In a lab, the library of {} can still reach any storage that it opens by itself.",
+                device.name
+            )
         });
         of_cables.chain(of_devices).collect()
     }
@@ -148,7 +161,11 @@ impl MutableState {
 }
 
 impl LabState {
-    pub(super) fn new(options: LabOptions, folder: LabDir, url: String) -> Result<LabState, LabError> {
+    pub(super) fn new(
+        options: LabOptions,
+        folder: LabDir,
+        url: String,
+    ) -> Result<LabState, LabError> {
         let known = node_list::load(&folder.path)?;
         let records = node_list::extend(&known, &options, &folder.path)?;
         let layout = choose_layout(&options, &folder, &records, &known)?;
@@ -158,13 +175,18 @@ impl LabState {
             Some(args) => args.clone(),
             None => {
                 let executable = wolfden_os::current_exe();
-                let executable =
-                    executable.map_err(|error| LabError::Directory { path: folder.path.clone(), error })?;
+                let executable = executable
+                    .map_err(|error| LabError::Directory { path: folder.path.clone(), error })?;
                 vec![executable.into(), "service".into(), "run".into()]
             }
         };
-        let client = token.client_builder().pool_idle_timeout(POOL_IDLE_TIMEOUT).build().map_err(LabError::Client)?;
-        let cluster_name = options.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME).to_owned();
+        let client = token
+            .client_builder()
+            .pool_idle_timeout(POOL_IDLE_TIMEOUT)
+            .build()
+            .map_err(LabError::Client)?;
+        let cluster_name =
+            options.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME).to_owned();
         let mut state = MutableState { next_event: 1, cluster_name, ..MutableState::default() };
         node_list::save(&folder.path, &records).map_err(io_error)?;
         spare_disks::create(&folder.path, options.disks, known.is_empty())?;
@@ -226,12 +248,21 @@ impl LabState {
 
     /// The names of the nodes that are not evicted, in order.
     pub(super) fn member_names(&self) -> Vec<String> {
-        self.state().records().into_iter().filter(|record| !record.is_evicted).map(|record| record.name).collect()
+        self.state()
+            .records()
+            .into_iter()
+            .filter(|record| !record.is_evicted)
+            .map(|record| record.name)
+            .collect()
     }
 
-    /// A node's name as the lab writes it; an unknown one as it is. Names are case-insensitive, like all in the cluster.
+    /// A node's name as the lab writes it; an unknown one as it is. Names are case-insensitive,
+    /// like all in the cluster.
     pub(super) fn resolve_name(&self, name: &str) -> String {
-        self.names().into_iter().find(|known| wolfden_api::names::same(known, name)).unwrap_or_else(|| name.to_owned())
+        self.names()
+            .into_iter()
+            .find(|known| wolfden_api::names::same(known, name))
+            .unwrap_or_else(|| name.to_owned())
     }
 
     /// A number that grows with every change of the lab.
@@ -246,7 +277,8 @@ impl LabState {
         self.changed.send_modify(|count| *count += 1);
     }
 
-    /// Returns once the lab has changed or had a client since the last call, and at once while a client follows it.
+    /// Returns once the lab has changed or had a client since the last call, and at once while a
+    /// client follows it.
     pub(super) async fn wait_for_activity(&self) {
         if self.changed.receiver_count() == 0 {
             self.activity.notified().await;
@@ -264,7 +296,13 @@ impl LabState {
     }
 
     /// Records a change of a node's process state.
-    pub(super) fn emit_process_change(&self, level: Level, text: String, node: &str, processes: ProcessState) {
+    pub(super) fn emit_process_change(
+        &self,
+        level: Level,
+        text: String,
+        node: &str,
+        processes: ProcessState,
+    ) {
         self.emit(level, text, Some(node), Some(Change::Processes(processes)));
     }
 
@@ -274,7 +312,13 @@ impl LabState {
     }
 
     /// Records a finding of the observer of arbitrations about a quorum resource.
-    pub(super) fn emit_about_arbitration(&self, level: Level, text: String, resource: String, broken: Option<&str>) {
+    pub(super) fn emit_about_arbitration(
+        &self,
+        level: Level,
+        text: String,
+        resource: String,
+        broken: Option<&str>,
+    ) {
         let change = broken.map(|name| Change::InvariantBroken(name.to_owned()));
         self.emit_about(level, text, Some(Subject::Resource(resource)), change);
     }
@@ -283,7 +327,13 @@ impl LabState {
         self.emit_about(level, text, node.map(|name| Subject::Node(name.to_owned())), change);
     }
 
-    fn emit_about(&self, level: Level, text: String, subject: Option<Subject>, change: Option<Change>) {
+    fn emit_about(
+        &self,
+        level: Level,
+        text: String,
+        subject: Option<Subject>,
+        change: Option<Change>,
+    ) {
         let notice = Notice {
             subject,
             change,
@@ -321,9 +371,14 @@ impl LabState {
         let state = self.state();
         let mut shown = state.ordered_members();
         // One that is starting is most likely about to join.
-        let is_outside = |member: &LabNode| member.is_evicted && !matches!(member.process, ServiceProcess::Starting(_));
-        let evicted_nodes =
-            shown.iter().filter(|(_, member)| is_outside(member)).map(|&(name, _)| name.clone()).collect();
+        let is_outside = |member: &LabNode| {
+            member.is_evicted && !matches!(member.process, ServiceProcess::Starting(_))
+        };
+        let evicted_nodes = shown
+            .iter()
+            .filter(|(_, member)| is_outside(member))
+            .map(|&(name, _)| name.clone())
+            .collect();
         shown.retain(|(_, member)| !member.is_evicted || member.process != ServiceProcess::Stopped);
         let nodes = shown.iter().map(|&(name, member)| LabNodeView {
             name: name.clone(),
@@ -338,7 +393,8 @@ impl LabState {
             needs_rebuild: member.failure.as_ref().is_some_and(NodeFailure::is_data_error),
         });
         let names = || shown.iter().map(|&(name, _)| name);
-        let pairs = names().flat_map(|from| names().filter(move |to| *to != from).map(move |to| (from, to)));
+        let pairs = names()
+            .flat_map(|from| names().filter(move |to| *to != from).map(move |to| (from, to)));
         let links = pairs.map(|(from, to)| LinkView {
             from: from.clone(),
             to: to.clone(),
@@ -373,7 +429,9 @@ impl LabState {
         let state = self.state();
         let members = state.members.iter().filter(|(_, member)| !member.is_evicted);
         let failed = members.filter_map(|(name, member)| Some((name, member.failure.as_ref()?)));
-        failed.map(|(name, failure)| format!("{name} is not running: {}", failure.with_advice(name))).collect()
+        failed
+            .map(|(name, failure)| format!("{name} is not running: {}", failure.with_advice(name)))
+            .collect()
     }
 
     /// Asks a node for a small JSON document.
@@ -382,8 +440,13 @@ impl LabState {
     }
 
     /// Like [`LabState::get_json`], with the reason for a failure.
-    pub(super) async fn try_get_json(&self, api: &str, path: &str) -> reqwest::Result<serde_json::Value> {
-        let response = self.client.get(self.token.url(api, path)).timeout(REQUEST_TIMEOUT).send().await?;
+    pub(super) async fn try_get_json(
+        &self,
+        api: &str,
+        path: &str,
+    ) -> reqwest::Result<serde_json::Value> {
+        let response =
+            self.client.get(self.token.url(api, path)).timeout(REQUEST_TIMEOUT).send().await?;
         response.error_for_status()?.json().await
     }
 }

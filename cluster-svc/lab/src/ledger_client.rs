@@ -1,5 +1,6 @@
-//! The client of a demo. It appends entries to the sample ledger without pause, sends each until it is acknowledged,
-//! and reads the ledger back. It knows nothing of the cluster, so its outages are a measurement from outside.
+//! The client of a demo. It appends entries to the sample ledger without pause, sends each until it
+//! is acknowledged, and reads the ledger back. It knows nothing of the cluster, so its outages are
+//! a measurement from outside.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -11,7 +12,9 @@ use tokio::time::{Instant, MissedTickBehavior};
 use wolfden_api::Time;
 use wolfden_node::clock::Clock;
 use wolfden_server::rest::QueryParams;
-use wolfden_view::lab_client::{ClientOutage, ClientRequest, ClientView, LedgerEntry, LedgerPage, LedgerReceipt};
+use wolfden_view::lab_client::{
+    ClientOutage, ClientRequest, ClientView, LedgerEntry, LedgerPage, LedgerReceipt,
+};
 use wolfden_view::rfc3339;
 
 use super::lab_state::LabState;
@@ -24,7 +27,8 @@ const READ_BACK_ENTRIES: u64 = 10;
 /// Ten minutes of requests.
 const MAX_REQUESTS: usize = 12_000;
 const MAX_OUTAGES: usize = 100;
-/// How often the name of the server's group is looked up while somebody asks, and how long that may delay the answer.
+/// How often the name of the server's group is looked up while somebody asks, and how long that may
+/// delay the answer.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -61,7 +65,12 @@ impl RequestLog {
         };
         let is_interrupted = self.outages.back().is_some_and(|outage| outage.to.is_none());
         if node.is_none() && !is_interrupted {
-            self.outages.push_back(ClientOutage { from: rfc3339(last), to: None, duration_ms: 0, failed: 0 });
+            self.outages.push_back(ClientOutage {
+                from: rfc3339(last),
+                to: None,
+                duration_ms: 0,
+                failed: 0,
+            });
         }
         if let Some(outage) = self.outages.back_mut().filter(|outage| outage.to.is_none()) {
             outage.duration_ms = time.0.saturating_sub(last.0);
@@ -86,7 +95,8 @@ struct ReadBack {
     process_id: u32,
     /// How many entries, of any client, were read.
     position: usize,
-    /// Whether each of this client's entries was found, by sequence number, and whether more than once.
+    /// Whether each of this client's entries was found, by sequence number, and whether more than
+    /// once.
     occurrences: Vec<u8>,
     found: u64,
     duplicated: u64,
@@ -97,7 +107,9 @@ impl ReadBack {
     fn add(&mut self, entries: &[LedgerEntry], client: u64, acknowledged: u64) {
         self.position += entries.len();
         self.occurrences.resize(acknowledged as usize, 0);
-        for entry in entries.iter().filter(|entry| entry.client == client && entry.sequence < acknowledged) {
+        for entry in
+            entries.iter().filter(|entry| entry.client == client && entry.sequence < acknowledged)
+        {
             let count = &mut self.occurrences[entry.sequence as usize];
             *count = count.saturating_add(1);
             self.found += u64::from(*count == 1);
@@ -150,10 +162,17 @@ impl LedgerClient {
         loop {
             ticks.tick().await;
             let sequence = self.log().acknowledged;
-            let receipt = fetch::<LedgerReceipt>(http.post(&self.url).json(&LedgerEntry { client, sequence })).await;
-            // Loopback has no cable to pull, so the lab drops the responses that an unplugged node could not have sent.
-            let receipt = receipt.filter(|receipt| lab.upgrade().is_some_and(|lab| !lab.is_unplugged(&receipt.node)));
-            self.log().record(clock.record_time(), receipt.as_ref().map(|receipt| receipt.node.clone()));
+            let receipt = fetch::<LedgerReceipt>(
+                http.post(&self.url).json(&LedgerEntry { client, sequence }),
+            )
+            .await;
+            // Loopback has no cable to pull, so the lab drops the responses that an unplugged node
+            // could not have sent.
+            let receipt = receipt.filter(|receipt| {
+                lab.upgrade().is_some_and(|lab| !lab.is_unplugged(&receipt.node))
+            });
+            self.log()
+                .record(clock.record_time(), receipt.as_ref().map(|receipt| receipt.node.clone()));
             let Some(LedgerReceipt { process_id, .. }) = receipt else { continue };
             if read_back.process_id != process_id {
                 read_back = ReadBack { process_id, ..ReadBack::default() };
@@ -162,7 +181,9 @@ impl LedgerClient {
             if read_back.position > 0 && acknowledged - self.log().verified < READ_BACK_ENTRIES {
                 continue;
             }
-            let page = fetch::<LedgerPage>(http.get(&self.url).query(&[("from", read_back.position)])).await;
+            let page =
+                fetch::<LedgerPage>(http.get(&self.url).query(&[("from", read_back.position)]))
+                    .await;
             let Some(page) = page.filter(|page| page.process_id == process_id) else { continue };
             read_back.add(&page.entries, client, acknowledged);
             if page.is_last {
@@ -177,7 +198,8 @@ impl LedgerClient {
     fn view(&self, after: u64) -> ClientView {
         let log = self.log();
         let first_number = log.acknowledged + log.failed + 1 - log.requests.len() as u64;
-        let requests = (first_number..).zip(&log.requests).skip_while(|(number, _)| *number <= after);
+        let requests =
+            (first_number..).zip(&log.requests).skip_while(|(number, _)| *number <= after);
         ClientView {
             group: self.group().0.clone(),
             url: self.url.clone(),
@@ -188,7 +210,11 @@ impl LedgerClient {
             unverified: log.acknowledged - log.verified,
             failed: log.failed,
             requests: requests
-                .map(|(number, (time, node))| ClientRequest { number, time: rfc3339(*time), node: node.clone() })
+                .map(|(number, (time, node))| ClientRequest {
+                    number,
+                    time: rfc3339(*time),
+                    node: node.clone(),
+                })
                 .collect(),
             outages: log.outages.iter().cloned().collect(),
         }
@@ -216,10 +242,13 @@ mod tests {
     #[test]
     fn outage_lasts_from_one_acknowledgement_to_the_next() {
         let mut log = RequestLog::default();
-        for (ms, node) in [(0, None), (50, Some("n1")), (100, None), (150, None), (200, Some("n2")), (250, None)] {
+        for (ms, node) in
+            [(0, None), (50, Some("n1")), (100, None), (150, None), (200, Some("n2")), (250, None)]
+        {
             log.record(Time(ms), node.map(str::to_owned));
         }
-        let outages: Vec<_> = log.outages.iter().map(|o| (o.duration_ms, o.failed, o.to.is_some())).collect();
+        let outages: Vec<_> =
+            log.outages.iter().map(|o| (o.duration_ms, o.failed, o.to.is_some())).collect();
         assert_eq!(outages, [(150, 2, true), (50, 1, false)]);
         assert_eq!((log.acknowledged, log.failed), (2, 3));
     }

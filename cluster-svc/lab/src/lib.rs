@@ -1,16 +1,18 @@
 //! The lab: several nodes on one machine, for demonstrations, tests and study.
 //!
-//! The lab starts the Cluster service of each node as a separate process, serves the dashboard and the API at one
-//! address in front of them, and breaks things on request: it kills nodes, freezes them, cuts their links. Everything
-//! it does is an event that clients see. When the lab exits for any reason, so do its nodes:
+//! The lab starts the Cluster service of each node as a separate process, serves the dashboard and
+//! the API at one address in front of them, and breaks things on request: it kills nodes, freezes
+//! them, cuts their links. Everything it does is an event that clients see. When the lab exits for
+//! any reason, so do its nodes:
 //!
-//! - Each service sees EOF on standard input and takes it as a shutdown of the whole cluster: every group goes offline
-//!   in place and returns at the next start.
-//! - On Ctrl-C, SIGTERM, terminal hangup or `POST /lab/end`, the lab waits for that shutdown, kills whatever does not exit, and removes
-//!   its directory if temporary.
-//! - If its folder is deleted or moved, the lab kills the nodes at once, and no longer touches that path.
-//! - On `kill -9` of the lab, the process groups of frozen services are orphaned, so the OS wakes them. The next lab in
-//!   the same folder waits for leftover processes.
+//! - Each service sees EOF on standard input and takes it as a shutdown of the whole cluster: every
+//!   group goes offline in place and returns at the next start.
+//! - On Ctrl-C, SIGTERM, terminal hangup or `POST /lab/end`, the lab waits for that shutdown, kills
+//!   whatever does not exit, and removes its directory if temporary.
+//! - If its folder is deleted or moved, the lab kills the nodes at once, and no longer touches that
+//!   path.
+//! - On `kill -9` of the lab, the process groups of frozen services are orphaned, so the OS wakes
+//!   them. The next lab in the same folder waits for leftover processes.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -93,7 +95,9 @@ pub use self::lab_dir::is_running;
 use self::lab_state::LabState;
 pub use self::node_actions::is_start_failure;
 pub use self::node_list::node_folders;
-pub use self::options::{DEFAULT_CLUSTER_NAME, DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild};
+pub use self::options::{
+    DEFAULT_CLUSTER_NAME, DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild,
+};
 pub use self::samples::find_built_library;
 use wolfden_node::clock::Clock;
 use wolfden_node::security::api_tls;
@@ -120,7 +124,8 @@ macro_rules! print_line {
 }
 use print_line;
 
-/// Runs a lab until Ctrl-C, SIGTERM or `POST /lab/end`, printing its address when ready. Returns once it has fully stopped.
+/// Runs a lab until Ctrl-C, SIGTERM or `POST /lab/end`, printing its address when ready. Returns
+/// once it has fully stopped.
 #[must_use]
 pub fn run(options: LabOptions) -> ExitCode {
     startup::init_tracing();
@@ -132,7 +137,8 @@ pub fn run(options: LabOptions) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let result = wolfden_os::extras::with_orphan_reaper(|| runtime.block_on(run_until_signal(options)));
+    let result =
+        wolfden_os::extras::with_orphan_reaper(|| runtime.block_on(run_until_signal(options)));
     runtime.shutdown_background();
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -148,7 +154,8 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
         detach::leave_session()?;
     }
     let listen_for = |kind| signal(kind).map_err(LabError::Signals);
-    let (mut interrupt, mut terminate) = (listen_for(SignalKind::interrupt())?, listen_for(SignalKind::terminate())?);
+    let (mut interrupt, mut terminate) =
+        (listen_for(SignalKind::interrupt())?, listen_for(SignalKind::terminate())?);
     // The terminal was closed.
     let mut hang_up = listen_for(SignalKind::hangup())?;
     let lab = tokio::select! {
@@ -197,9 +204,16 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
 
 /// Creates the samples, and tells the user about the lab and how it ends.
 async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
-    // Create the samples before printing the dashboard link: whoever sees the link may kill a node at once.
+    // Create the samples before printing the dashboard link: whoever sees the link may kill a node
+    // at once.
     let LabOptions {
-        samples: has_samples, open_browser, profile, third_party_clients, cluster_name, is_detached, ..
+        samples: has_samples,
+        open_browser,
+        profile,
+        third_party_clients,
+        cluster_name,
+        is_detached,
+        ..
     } = &lab.state.options;
     let mut remarks = match has_samples {
         true => samples::create(&lab.state)
@@ -207,33 +221,49 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
             .unwrap_or_else(|error| vec![format!("The sample roles were not created: {error}")]),
         false => Vec::new(),
     };
-    print_line!("Wolfden is running a failover cluster on this computer: {}.", lab.state.member_names().join(", "));
-    if let Ok(Ok(cluster)) = tokio::time::timeout(DESCRIBE_TIMEOUT, lab.state.rest.cluster().into_future()).await {
+    print_line!(
+        "Wolfden is running a failover cluster on this computer: {}.",
+        lab.state.member_names().join(", ")
+    );
+    if let Ok(Ok(cluster)) =
+        tokio::time::timeout(DESCRIBE_TIMEOUT, lab.state.rest.cluster().into_future()).await
+    {
         emulation::describe(&cluster, *profile).iter().for_each(|line| print_line!("{line}"));
     }
     remarks.extend(wolfden_server::rest::dashboard_notice().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
-    let stay_stopped =
-        |name| format!("{name} stays stopped because of --nodes; start it with `cluster node start {name}`");
+    let stay_stopped = |name| {
+        format!(
+            "{name} stays stopped because of --nodes; start it with `cluster node start {name}`"
+        )
+    };
     remarks.extend(node_process::left_stopped(&lab.state).into_iter().map(stay_stopped));
     let name = lab.state.cluster_name();
     if cluster_name.as_ref().is_some_and(|wanted| !wolfden_api::names::same(wanted, &name)) {
         remarks.push(format!(
-            "--name applies only to a new cluster, but this folder already contains {name}; see `cluster rename`"
+            "--name applies only to a new cluster, but this folder already contains {name}; see \
+             `cluster rename`"
         ));
     }
-    match third_party_clients.serve(lab.url().trim_start_matches("http://"), &lab.token().clone().into_watch()) {
-        Ok(served) => remarks.extend(
-            served.map(|served| format!("MS-CMRP clients, such as Samba's rpcclient, connect to {}", served.address)),
-        ),
+    match third_party_clients
+        .serve(lab.url().trim_start_matches("http://"), &lab.token().clone().into_watch())
+    {
+        Ok(served) => remarks.extend(served.map(|served| {
+            format!("MS-CMRP clients, such as Samba's rpcclient, connect to {}", served.address)
+        })),
         Err(error) => remarks.push(error.to_string()),
     }
-    if let Some(address) = lab.state.options.exposure.listen.filter(|address| !address.is_loopback()) {
+    if let Some(address) =
+        lab.state.options.exposure.listen.filter(|address| !address.is_loopback())
+    {
         remarks.push(format!(
-            "The dashboard listens on {address} without encryption. Keep its port off untrusted networks."
+            "The dashboard listens on {address} without encryption. Keep its port off untrusted \
+             networks."
         ));
     }
-    if *open_browser && let Err(error) = banner::open_in_browser(&lab.state.directory, &lab.authenticator) {
+    if *open_browser
+        && let Err(error) = banner::open_in_browser(&lab.state.directory, &lab.authenticator)
+    {
         remarks.push(format!("Could not start a browser ({error}). Open the link manually."));
     }
     remarks
@@ -245,7 +275,9 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         return Ok(());
     }
     let (program, selector) = (banner::program_name(), discovery::selector(&lab.state));
-    print_line!("The lab is running in the background. To stop it: {program} --cluster {selector} down");
+    print_line!(
+        "The lab is running in the background. To stop it: {program} --cluster {selector} down"
+    );
     let detached = DetachedLab {
         name,
         url: lab.url().to_owned(),
@@ -280,21 +312,24 @@ impl RunningLab {
         let url = format!("http://{address}");
         folder.write_holder(&url, false)?;
         let state = Arc::new(LabState::new(options, folder, url.clone())?);
-        let authority =
-            CertificateAuthority::from_secret(&state.token.secret).pem(&[address.ip()], Clock::start().wall_time());
+        let authority = CertificateAuthority::from_secret(&state.token.secret)
+            .pem(&[address.ip()], Clock::start().wall_time());
         let path = state.directory.join(certificate_authority::FILE_NAME);
-        wolfden_os::private_files::replace(&path, authority).map_err(|error| LabError::Directory { path, error })?;
+        wolfden_os::private_files::replace(&path, authority)
+            .map_err(|error| LabError::Directory { path, error })?;
         let authenticator = routes::authenticator(&state, address.port());
         Ok(RunningLab { state, authenticator, listeners: Mutex::new(Some(listeners)), url })
     }
 
-    /// Starts the nodes and the lab's server; returns when the nodes are members, or after a time-out. False when it
-    /// was called before. After an error, or when it is aborted, [`RunningLab::abandon`] ends what was started.
+    /// Starts the nodes and the lab's server; returns when the nodes are members, or after a
+    /// time-out. False when it was called before. After an error, or when it is aborted,
+    /// [`RunningLab::abandon`] ends what was started.
     ///
     /// # Errors
     /// [`LabError`].
     pub async fn start(&self) -> Result<bool, LabError> {
-        let Some(listeners) = self.listeners.lock().unwrap_or_else(PoisonError::into_inner).take() else {
+        let Some(listeners) = self.listeners.lock().unwrap_or_else(PoisonError::into_inner).take()
+        else {
             return Ok(false);
         };
         let state = &self.state;
@@ -303,25 +338,37 @@ impl RunningLab {
         tokio::spawn(status_poll::run(Arc::clone(state), records));
         let lab = Arc::clone(state);
         tokio::spawn(async move { lab.addresses.serve().await });
-        cloud_witness::resume(state).map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
+        cloud_witness::resume(state)
+            .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
         let named_members = node_process::named_members(state);
         node_process::start_all(state).await?;
         let routes = routes::routes(Arc::clone(state), &self.authenticator);
         let tls = api_tls::acceptor(state.token.clone().into_watch(), Ipv4Addr::LOCALHOST.into());
-        let plain_http =
-            if state.options.exposure.listen.is_some() { PlainHttp::Anywhere } else { PlainHttp::LoopbackOnly };
+        let plain_http = if state.options.exposure.listen.is_some() {
+            PlainHttp::Anywhere
+        } else {
+            PlainHttp::LoopbackOnly
+        };
         for listener in listeners {
             // It serves until the process ends: shutdown is never signalled.
-            let serving =
-                http::serve_with_tls(listener, Some(tls.clone()), plain_http, routes.clone(), watch::channel(false).1);
+            let serving = http::serve_with_tls(
+                listener,
+                Some(tls.clone()),
+                plain_http,
+                routes.clone(),
+                watch::channel(false).1,
+            );
             tokio::spawn(async move {
                 if let Err(error) = serving.await {
                     tracing::error!("the lab API has stopped: {error}");
                 }
             });
         }
-        let timeout = if state.options.is_detached { DETACHED_STARTUP_TIMEOUT } else { STARTUP_TIMEOUT };
-        let all_up = async || tokio::time::timeout(timeout, status_poll::wait_until_all_up(state)).await.is_ok();
+        let timeout =
+            if state.options.is_detached { DETACHED_STARTUP_TIMEOUT } else { STARTUP_TIMEOUT };
+        let all_up = async || {
+            tokio::time::timeout(timeout, status_poll::wait_until_all_up(state)).await.is_ok()
+        };
         let mut are_all_up = all_up().await;
         if are_all_up && !named_members.is_empty() {
             state.readmit(named_members).await;
@@ -363,7 +410,8 @@ impl RunningLab {
         &self.state.token
     }
 
-    /// Stops the cluster gracefully, kills whatever does not exit, and removes a temporary directory.
+    /// Stops the cluster gracefully, kills whatever does not exit, and removes a temporary
+    /// directory.
     pub async fn stop(&self) {
         // A lab that starts in this folder meanwhile waits instead of being refused.
         if let Err(error) = self.state.folder.write_holder(&self.url, true) {
@@ -386,13 +434,16 @@ impl RunningLab {
     }
 }
 
-/// Listens at the exposed address, if any, and always on 127.0.0.1, where the `cluster` command looks for the lab.
+/// Listens at the exposed address, if any, and always on 127.0.0.1, where the `cluster` command
+/// looks for the lab.
 async fn listen(port: u16, exposure: &Exposure) -> Result<Vec<TcpListener>, LabError> {
     if *exposure == Exposure::default() {
         return Ok(vec![listen_on_loopback(port).await?]);
     }
     // A proxy or a published port expects this port, so no other one will do.
-    let bind = async |address| TcpListener::bind(address).await.map_err(|error| LabError::ListenAt { address, error });
+    let bind = async |address| {
+        TcpListener::bind(address).await.map_err(|error| LabError::ListenAt { address, error })
+    };
     let localhost = IpAddr::V4(Ipv4Addr::LOCALHOST);
     let host = exposure.listen.unwrap_or(localhost);
     let exposed = bind(SocketAddr::new(host, port)).await?;

@@ -1,8 +1,9 @@
-//! `POST /dll/check`: the lab runs `cluster dll inspect` or `cluster dll test` as a separate process and reports
-//! progress. `POST /arbitration/test` does the same with `cluster arbitration test`.
+//! `POST /dll/check`: the lab runs `cluster dll inspect` or `cluster dll test` as a separate
+//! process and reports progress. `POST /arbitration/test` does the same with
+//! `cluster arbitration test`.
 //!
-//! One check runs at a time, for at most [`CHECK_TIMEOUT`]; closing the connection cancels it. Files that the library
-//! leaves go in a temporary folder.
+//! One check runs at a time, for at most [`CHECK_TIMEOUT`]; closing the connection cancels it.
+//! Files that the library leaves go in a temporary folder.
 
 use std::convert::Infallible;
 use std::process::Stdio;
@@ -57,7 +58,8 @@ pub(super) async fn check(State(lab): State<Arc<LabState>>, body: Bytes) -> Resp
             Err(refusal) => Err(refusal),
         },
         Err(error) => {
-            let text = format!("invalid request: {error}; send {{ ResourceType, Test?, Properties? }}");
+            let text =
+                format!("invalid request: {error}; send {{ ResourceType, Test?, Properties? }}");
             Err(Refusal::new(win32::ERROR_INVALID_DATA, text))
         }
     };
@@ -67,11 +69,15 @@ pub(super) async fn check(State(lab): State<Arc<LabState>>, body: Bytes) -> Resp
 pub(super) async fn test_arbitration(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
     let scenario = lab.folder.temp_root.join("finding.scenario").display().to_string();
     respond(match parse_json_body::<ArbitrationTest>(&body) {
-        Ok(test) => (lab.library_of(&test.resource_type).await)
-            .and_then(|library| CheckRun::start(&lab, &test.resource_type, &test.to_args(&library, &scenario))),
+        Ok(test) => (lab.library_of(&test.resource_type).await).and_then(|library| {
+            CheckRun::start(&lab, &test.resource_type, &test.to_args(&library, &scenario))
+        }),
         Err(error) => {
             let fields = "ResourceType, Properties?, Seeds?, Seed?, TrustArbitrate?";
-            Err(Refusal::new(win32::ERROR_INVALID_DATA, format!("invalid request: {error}; send {{ {fields} }}")))
+            Err(Refusal::new(
+                win32::ERROR_INVALID_DATA,
+                format!("invalid request: {error}; send {{ {fields} }}"),
+            ))
         }
     })
 }
@@ -107,15 +113,22 @@ struct CheckRun {
 }
 
 impl CheckRun {
-    fn start(lab: &Arc<LabState>, resource_type: &str, args: &[String]) -> Result<CheckRun, Refusal> {
+    fn start(
+        lab: &Arc<LabState>,
+        resource_type: &str,
+        args: &[String],
+    ) -> Result<CheckRun, Refusal> {
         let spawn_error = |error: std::io::Error| {
-            Refusal::new(win32::ERROR_INVALID_STATE, format!("cannot start the lab executable: {error}"))
+            Refusal::new(
+                win32::ERROR_INVALID_STATE,
+                format!("cannot start the lab executable: {error}"),
+            )
         };
         let mut state = lab.state();
         if let Some(other) = &state.checker {
             let text = format!(
-                "{} is being checked, and only one check can run at a time. Wait for the check to finish, or \
-                     stop it",
+                "{} is being checked, and only one check can run at a time. Wait for the check to \
+                 finish, or stop it",
                 other.resource_type
             );
             return Err(Refusal::new(win32::ERROR_BUSY, text));
@@ -129,7 +142,10 @@ impl CheckRun {
             .kill_on_drop(true)
             .spawn()
             .map_err(spawn_error)?;
-        state.checker = Some(CheckProcess { resource_type: resource_type.to_owned(), group: child.id().unwrap_or(0) });
+        state.checker = Some(CheckProcess {
+            resource_type: resource_type.to_owned(),
+            group: child.id().unwrap_or(0),
+        });
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let (mut stdout, stderr) = stdout.zip(stderr).expect("both are piped");
         let report = tokio::spawn(async move {
@@ -139,7 +155,8 @@ impl CheckRun {
             String::from_utf8_lossy(&text).into_owned()
         });
         let progress = BufReader::new(stderr).lines();
-        let (lab, deadline, last_line) = (Arc::clone(lab), Instant::now() + CHECK_TIMEOUT, String::new());
+        let (lab, deadline, last_line) =
+            (Arc::clone(lab), Instant::now() + CHECK_TIMEOUT, String::new());
         Ok(CheckRun { lab, child, progress, report, last_line, deadline })
     }
 
@@ -159,11 +176,15 @@ impl CheckRun {
         let exit = self.child.wait().await;
         let report = (&mut self.report).await.unwrap_or_default();
         match serde_json::from_str::<Value>(&report) {
-            Ok(report) if report.get("File").or(report.get("Sequence")).is_some() => (REPORT, report),
+            Ok(report) if report.get("File").or(report.get("Sequence")).is_some() => {
+                (REPORT, report)
+            }
             _ => {
-                let status = exit.map_or_else(|error| error.to_string(), |status| status.to_string());
-                let message =
-                    [report.trim(), self.last_line.trim(), &status].into_iter().find(|message| !message.is_empty());
+                let status =
+                    exit.map_or_else(|error| error.to_string(), |status| status.to_string());
+                let message = [report.trim(), self.last_line.trim(), &status]
+                    .into_iter()
+                    .find(|message| !message.is_empty());
                 (FAILED, json!(message))
             }
         }
@@ -188,18 +209,25 @@ impl LabState {
                 break;
             }
         }
-        let types =
-            types.ok_or_else(|| Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, "No node in the lab is responding."))?;
+        let types = types.ok_or_else(|| {
+            Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, "No node in the lab is responding.")
+        })?;
         let field = |entry: &Value, key: &str| entry[key].as_str().unwrap_or_default().to_owned();
-        let resource_type = types.as_array().into_iter().flatten().find(|entry| same(&field(entry, "Name"), name));
+        let resource_type =
+            types.as_array().into_iter().flatten().find(|entry| same(&field(entry, "Name"), name));
         let library = resource_type.map(|entry| field(entry, "DllName")).ok_or_else(|| {
             let text = format!("there is no resource type '{name}'");
-            Refusal::new(win32::ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, text).with_fact("ResourceType", name)
+            Refusal::new(win32::ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, text)
+                .with_fact("ResourceType", name)
         })?;
         if clusres::is_built_in_dll(&library) {
-            let text =
-                format!("'{name}' is part of Wolfden and has no library of its own; register a custom resource type");
-            return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).with_fact("ResourceType", name));
+            let text = format!(
+                "'{name}' is part of Wolfden and has no library of its own; register a custom \
+                 resource type"
+            );
+            return Err(
+                Refusal::new(win32::ERROR_NOT_SUPPORTED, text).with_fact("ResourceType", name)
+            );
         }
         Ok(library)
     }

@@ -1,7 +1,8 @@
 //! Fences a node that has lost both its watchdog and its Cluster service.
 //!
-//! A working service replaces its watchdog at once. If the service is dead or hangs, nothing on the node would stop the
-//! resources before another node starts them. The lab does not know the watchdog's deadlines, so it does not wait for them.
+//! A working service replaces its watchdog at once. If the service is dead or hangs, nothing on the
+//! node would stop the resources before another node starts them. The lab does not know the
+//! watchdog's deadlines, so it does not wait for them.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,7 +15,8 @@ use wolfden_os::{extras, process_info};
 use super::lab_state::LabState;
 use super::node_process::LabNode;
 
-/// A service that has not replaced its watchdog within this lab time is taken to hang. A lab's lease is twice as long.
+/// A service that has not replaced its watchdog within this lab time is taken to hang. A lab's
+/// lease is twice as long.
 const REPLACEMENT_TIMEOUT_MS: u64 = 400;
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
@@ -29,7 +31,8 @@ pub(super) async fn watch(lab: Arc<LabState>, name: String, service: u32) {
         if current_service.is_some_and(|current| current != service) || lab.folder.is_gone() {
             return;
         }
-        // These are listed first, so that they cannot include the monitors of a watchdog that starts meanwhile.
+        // These are listed first, so that they cannot include the monitors of a watchdog that
+        // starts meanwhile.
         let resources = process_files::resource_processes(&run_dir);
         if let Some(watchdog) = find_watchdog(&run_dir) {
             wait_for_exit(watchdog).await;
@@ -45,9 +48,13 @@ pub(super) async fn watch(lab: Arc<LabState>, name: String, service: u32) {
         if is_service_lost && needs_fencing {
             needs_fencing = false;
             let killed = resources.kill_if(process_info::is_running);
-            if !killed.is_empty() && lab.state().members.get(&name).is_some_and(|node| !node.is_down_on_purpose) {
-                let text =
-                    format!("{name} has lost its Cluster service and its watchdog, so its resources were killed");
+            if !killed.is_empty()
+                && lab.state().members.get(&name).is_some_and(|node| !node.is_down_on_purpose)
+            {
+                let text = format!(
+                    "{name} has lost its Cluster service and its watchdog, so its resources were \
+                     killed"
+                );
                 lab.emit_warning(text, Some(&name));
             }
         }
@@ -64,8 +71,11 @@ fn find_watchdog(run_dir: &Path) -> Option<i32> {
 }
 
 async fn wait_for_exit(pid: i32) {
-    // The descriptor is not a pipe, but it is only waited for, and tokio's general type requires unsafe code.
-    if let Some(Ok(notifier)) = extras::exit_notifier(pid).map(pipe::Receiver::from_owned_fd_unchecked) {
+    // The descriptor is not a pipe, but it is only waited for, and tokio's general type requires
+    // unsafe code.
+    if let Some(Ok(notifier)) =
+        extras::exit_notifier(pid).map(pipe::Receiver::from_owned_fd_unchecked)
+    {
         // After an error, the loop below waits instead.
         let _ = notifier.readable().await;
     }

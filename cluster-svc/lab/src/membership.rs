@@ -1,8 +1,8 @@
 //! Nodes that join a running lab, are evicted from its cluster, and join again.
 //!
-//! An eviction is a request to the cluster, by any interface and at any node, so the lab finds out by comparing its nodes
-//! with the cluster's. An evicted node keeps its folder, its log and its addresses. When it joins again it gets the lowest
-//! free id, and its old store is set aside.
+//! An eviction is a request to the cluster, by any interface and at any node, so the lab finds out
+//! by comparing its nodes with the cluster's. An evicted node keeps its folder, its log and its
+//! addresses. When it joins again it gets the lowest free id, and its old store is set aside.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,14 +29,16 @@ const MEMBERS_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the end of the lab, or a start of its nodes, is held up to learn of evictions.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Looks for evictions and changed sites, unless that was done at this index of the log or is being done.
+/// Looks for evictions and changed sites, unless that was done at this index of the log or is being
+/// done.
 pub(super) async fn follow(lab: Arc<LabState>, NewestNode { api, applied }: NewestNode) {
     let Ok(_guard) = lab.membership_change.try_lock() else { return };
     let is_compared = lab.state().compared_index == applied;
     if !is_compared && lab.find_evictions(&api).await {
         lab.state().compared_index = applied;
     }
-    let are_sites_current = lab.state().sites.version().is_some_and(|version| version.applied == applied);
+    let are_sites_current =
+        lab.state().sites.version().is_some_and(|version| version.applied == applied);
     if !are_sites_current {
         lab.read_sites_from(&api).await;
     }
@@ -48,28 +50,48 @@ impl LabState {
         let _guard = self.membership_change.lock().await;
         let members = self.require_current_members().await?;
         let records = self.state().records();
-        let name = request.name.unwrap_or_else(|| node_list::next_name(&records, &self.options.node_prefix));
+        let name = request
+            .name
+            .unwrap_or_else(|| node_list::next_name(&records, &self.options.node_prefix));
         if let Some(member) = members.iter().find(|member| names::same(member, &name)) {
-            let text = format!("{member} is already a member; if it is down, run `cluster node start {member}`");
-            return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_EXISTS, text).with_fact("Node", member));
+            let text = format!(
+                "{member} is already a member; if it is down, run `cluster node start {member}`"
+            );
+            return Err(
+                Refusal::new(win32::ERROR_CLUSTER_NODE_EXISTS, text).with_fact("Node", member)
+            );
         }
         let name = match node_list::find(&records, &name) {
-            Some(record) => self.add_former_node(record, &request.subnets).await.map(|()| record.name.clone())?,
-            None => self.add_new_node(&records, name.clone(), &request.subnets).await.map(|()| name)?,
+            Some(record) => self
+                .add_former_node(record, &request.subnets)
+                .await
+                .map(|()| record.name.clone())?,
+            None => {
+                self.add_new_node(&records, name.clone(), &request.subnets).await.map(|()| name)?
+            }
         };
-        self.emit_process_change(Level::Information, format!("{name} has joined"), &name, ProcessState::Running);
+        self.emit_process_change(
+            Level::Information,
+            format!("{name} has joined"),
+            &name,
+            ProcessState::Running,
+        );
         discovery::update(&self);
         Ok(name)
     }
 
-    /// Adds those of these nodes again that turn out to be evicted: the previous lab may have ended before it learned of that.
+    /// Adds those of these nodes again that turn out to be evicted: the previous lab may have ended
+    /// before it learned of that.
     pub(super) async fn readmit(self: &Arc<LabState>, nodes: Vec<String>) {
         for name in nodes {
             let request = NewNode { name: Some(name.clone()), subnets: Vec::new() };
             match Arc::clone(self).add_node(request).await {
                 Ok(_) => {}
                 Err(refusal) if refusal.code == win32::ERROR_CLUSTER_NODE_EXISTS => {}
-                Err(refusal) => self.emit_warning(format!("{name} may no longer be a member: {refusal}"), Some(&name)),
+                Err(refusal) => self.emit_warning(
+                    format!("{name} may no longer be a member: {refusal}"),
+                    Some(&name),
+                ),
             }
         }
     }
@@ -82,18 +104,22 @@ impl LabState {
     ) -> Result<(), Refusal> {
         if others.len() >= MAX_NODES as usize {
             let text = format!(
-                "the lab already has the maximum of {MAX_NODES} nodes; evict one, and remove it with `cluster lab \
-                 remove`"
+                "the lab already has the maximum of {MAX_NODES} nodes; evict one, and remove it \
+                 with `cluster lab remove`"
             );
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_NODES));
+            return Err(
+                Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_NODES)
+            );
         }
         let record = node_list::new_record(others, name, &self.directory)
             .map_err(|error| Refusal::new(win32::ERROR_INVALID_NAME, error.to_string()))?;
         let layout = networks::layout_with_node(&self.layout(), record.number, subnets)?;
         if layout.has_subnets() {
-            networks::save_layout(&self.directory, &layout).map_err(|error| self.write_refusal(&error))?;
+            networks::save_layout(&self.directory, &layout)
+                .map_err(|error| self.write_refusal(&error))?;
         }
-        // Until it has joined it counts as evicted: a lab that ends meanwhile does not start it again.
+        // Until it has joined it counts as evicted: a lab that ends meanwhile does not start it
+        // again.
         let record = NodeRecord { is_evicted: true, ..record };
         node_list::save(&self.directory, &[others, std::slice::from_ref(&record)].concat())
             .map_err(|error| self.write_refusal(&error))?;
@@ -106,13 +132,21 @@ impl LabState {
         joined
     }
 
-    async fn add_former_node(self: &Arc<LabState>, record: &NodeRecord, subnets: &[u8]) -> Result<(), Refusal> {
+    async fn add_former_node(
+        self: &Arc<LabState>,
+        record: &NodeRecord,
+        subnets: &[u8],
+    ) -> Result<(), Refusal> {
         let (name, layout) = (&record.name, self.layout());
-        let keeps_subnets =
-            layout.with_node(record.number, subnets).networks_of(record.number).eq(layout.networks_of(record.number));
+        let keeps_subnets = layout
+            .with_node(record.number, subnets)
+            .networks_of(record.number)
+            .eq(layout.networks_of(record.number));
         let is_possible = subnets.is_empty() || (layout.has_subnets() && keeps_subnets);
         if !is_possible {
-            let text = format!("{name} keeps its networks; to change them, first run `cluster lab remove {name}`");
+            let text = format!(
+                "{name} keeps its networks; to change them, first run `cluster lab remove {name}`"
+            );
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Node", name));
         }
         self.end_processes(name).await;
@@ -137,7 +171,11 @@ impl LabState {
 
     /// Notes that the cluster has admitted a node. The caller holds `membership_change`.
     pub(super) async fn finish_join(&self, name: &str) {
-        let was_evicted = self.state().members.get_mut(name).is_some_and(|node| std::mem::take(&mut node.is_evicted));
+        let was_evicted = self
+            .state()
+            .members
+            .get_mut(name)
+            .is_some_and(|node| std::mem::take(&mut node.is_evicted));
         if was_evicted {
             self.save_nodes();
         }
@@ -148,7 +186,8 @@ impl LabState {
     pub(super) async fn remove_node(self: Arc<LabState>, name: String) -> Result<(), Refusal> {
         let _guard = self.membership_change.lock().await;
         self.require_state(&name, "known", |_| true)?;
-        // Its store may be the only one that has the latest changes, unless the cluster confirms that it has gone.
+        // Its store may be the only one that has the latest changes, unless the cluster confirms
+        // that it has gone.
         if self.require_current_members().await?.iter().any(|member| names::same(member, &name)) {
             return Err(invalid_state(
                 &name,
@@ -199,7 +238,8 @@ impl LabState {
         Ok(())
     }
 
-    /// Learns of evictions since the last poll, if a node tells in time. Otherwise a later poll does.
+    /// Learns of evictions since the last poll, if a node tells in time. Otherwise a later poll
+    /// does.
     pub(super) async fn refresh_evictions(&self) {
         let refresh = async {
             let Some(newest) = status_poll::poll_health(self).await else { return };
@@ -209,8 +249,8 @@ impl LabState {
         let _ = tokio::time::timeout(REFRESH_TIMEOUT, refresh).await;
     }
 
-    /// Compares the lab's nodes with those that the node at `api` knows; false if it could not tell. The caller holds
-    /// `membership_change`.
+    /// Compares the lab's nodes with those that the node at `api` knows; false if it could not
+    /// tell. The caller holds `membership_change`.
     async fn find_evictions(&self, api: &str) -> bool {
         let joined = self.joined_nodes();
         // A local read is cheap, and nearly always shows that nothing has changed.
@@ -233,7 +273,10 @@ impl LabState {
             self.save_nodes();
             if !is_evicted {
                 self.emit_info(
-                    format!("{name} is no longer a member; to add it again, run `cluster lab add {name}`"),
+                    format!(
+                        "{name} is no longer a member; to add it again, run `cluster lab add \
+                         {name}`"
+                    ),
                     Some(&name),
                 );
             }
@@ -249,11 +292,13 @@ impl LabState {
             if let Some(members) = self.read_evictions().await {
                 return Ok(members);
             }
-            let may_have_quorum =
-                |node: &LabNode| node.api().is_some() && (node.health.is_quorate || !node.health.is_responsive);
+            let may_have_quorum = |node: &LabNode| {
+                node.api().is_some() && (node.health.is_quorate || !node.health.is_responsive)
+            };
             let is_undecided = self.state().members.values().any(may_have_quorum);
             if !is_undecided || tokio::time::Instant::now() >= deadline {
-                let text = "the cluster has no quorum, so its members cannot change; start its nodes, or run `cluster lab heal`";
+                let text = "the cluster has no quorum, so its members cannot change; start its \
+                    nodes, or run `cluster lab heal`";
                 return Err(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text));
             }
             tokio::time::sleep(MEMBERS_RETRY_INTERVAL).await;
@@ -262,18 +307,24 @@ impl LabState {
 
     /// The nodes that have been members: a node writes its identity when it has been admitted.
     fn joined_nodes(&self) -> Vec<String> {
-        self.names().into_iter().filter(|name| self.directory.join(name).join(identity::FILE_NAME).exists()).collect()
+        self.names()
+            .into_iter()
+            .filter(|name| self.directory.join(name).join(identity::FILE_NAME).exists())
+            .collect()
     }
 
     /// Those of the `joined` nodes whose `is_evicted` disagrees with the cluster's list.
     fn changed_nodes(&self, joined: &[String], listed: &[String]) -> Vec<NodeRecord> {
         let mut records = self.state().records();
         let is_listed = |name: &str| listed.iter().any(|member| names::same(member, name));
-        records.retain(|record| joined.contains(&record.name) && record.is_evicted == is_listed(&record.name));
+        records.retain(|record| {
+            joined.contains(&record.name) && record.is_evicted == is_listed(&record.name)
+        });
         records
     }
 
-    /// The names of the cluster's nodes, from the first node that can confirm that they are current.
+    /// The names of the cluster's nodes, from the first node that can confirm that they are
+    /// current.
     async fn cluster_members(&self) -> Option<Vec<String>> {
         for api in status_poll::quorate_apis(self) {
             if let Some(members) = self.members_known_at(&api, true).await {
@@ -284,8 +335,15 @@ impl LabState {
     }
 
     async fn members_known_at(&self, api: &str, is_consistent: bool) -> Option<Vec<String>> {
-        let nodes = self.get_json(api, &format!("/api/v1/nodes?consistent={is_consistent}")).await?;
-        Some(nodes.as_array()?.iter().filter_map(|node| node["Name"].as_str().map(str::to_owned)).collect())
+        let nodes =
+            self.get_json(api, &format!("/api/v1/nodes?consistent={is_consistent}")).await?;
+        Some(
+            nodes
+                .as_array()?
+                .iter()
+                .filter_map(|node| node["Name"].as_str().map(str::to_owned))
+                .collect(),
+        )
     }
 
     /// If this fails, the next lab in the folder finds out about evictions by itself.
@@ -297,6 +355,9 @@ impl LabState {
     }
 
     fn write_refusal(&self, error: &std::io::Error) -> Refusal {
-        Refusal::new(win32::ERROR_ACCESS_DENIED, format!("{} cannot be changed: {error}", self.directory.display()))
+        Refusal::new(
+            win32::ERROR_ACCESS_DENIED,
+            format!("{} cannot be changed: {error}", self.directory.display()),
+        )
     }
 }

@@ -1,7 +1,8 @@
 //! The networks of a lab: which nodes are on which, and their cables.
 //!
-//! With several networks, the Nth node has the address 127.K.0.N on each network K that it is on. A pulled cable differs from
-//! cut links in that the node sees it at once. It stays pulled when the node restarts.
+//! With several networks, the Nth node has the address 127.K.0.N on each network K that it is on. A
+//! pulled cable differs from cut links in that the node sees it at once. It stays pulled when the
+//! node restarts.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
@@ -31,14 +32,15 @@ use super::options::LabOptions;
 use super::routes::to_response;
 use super::storage_faults::Device;
 
-/// The file in which a lab with subnets keeps its layout, since a node that is rebuilt no longer knows its addresses.
+/// The file in which a lab with subnets keeps its layout, since a node that is rebuilt no longer
+/// knows its addresses.
 pub(super) const LAYOUT_FILE: &str = "subnets.json";
 /// How long a new node may take to report its addresses, before the lab goes on without.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The layout for a lab of these `nodes`, of which the `known` ones are in the folder. Nodes may get further shared
-/// networks, but in a lab with subnets they keep those that they have.
+/// The layout for a lab of these `nodes`, of which the `known` ones are in the folder. Nodes may
+/// get further shared networks, but in a lab with subnets they keep those that they have.
 pub(super) fn choose_layout(
     options: &LabOptions,
     folder: &LabDir,
@@ -49,21 +51,34 @@ pub(super) fn choose_layout(
     let io_error = |error| LabError::Directory { path: path.clone(), error };
     let stored: NetworkLayout = match std::fs::read(&path) {
         Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| io_error(error.into()))?,
-        Err(error) if error.kind() == ErrorKind::NotFound => NetworkLayout::shared(folder.network_count()),
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            NetworkLayout::shared(folder.network_count())
+        }
         Err(error) => return Err(io_error(error)),
     };
     let layout = match (options.subnets.is_empty(), stored.has_subnets()) {
-        (true, false) => return Ok(NetworkLayout::shared(options.networks.unwrap_or(1).max(folder.network_count()))),
+        (true, false) => {
+            return Ok(NetworkLayout::shared(
+                options.networks.unwrap_or(1).max(folder.network_count()),
+            ));
+        }
         (true, true) if options.networks.is_none() => stored.clone(),
         (true, true) | (false, _) => {
             let highest = nodes.iter().map(|node| node.number).max().unwrap_or(0);
-            NetworkLayout::new(highest, options.networks, resolve_subnets(&options.subnets, nodes)?)?
+            NetworkLayout::new(
+                highest,
+                options.networks,
+                resolve_subnets(&options.subnets, nodes)?,
+            )?
         }
     };
     if let Some(node) = nodes.iter().find(|node| layout.networks_of(node.number).next().is_none()) {
         return Err(LayoutError::NodeWithoutNetwork(node.number).into());
     }
-    if let Some(node) = known.iter().find(|node| !layout.networks_of(node.number).eq(stored.networks_of(node.number))) {
+    if let Some(node) = known
+        .iter()
+        .find(|node| !layout.networks_of(node.number).eq(stored.networks_of(node.number)))
+    {
         return Err(LabError::OtherSubnets { path: folder.path.clone(), node: node.name.clone() });
     }
     if layout != stored {
@@ -72,7 +87,10 @@ pub(super) fn choose_layout(
     Ok(layout)
 }
 
-fn resolve_subnets(subnets: &[Vec<String>], nodes: &[NodeRecord]) -> Result<Vec<Vec<u32>>, LabError> {
+fn resolve_subnets(
+    subnets: &[Vec<String>],
+    nodes: &[NodeRecord],
+) -> Result<Vec<Vec<u32>>, LabError> {
     let number = |name: &String| match node_list::find(nodes, name) {
         Some(node) => Ok(node.number),
         None => {
@@ -87,16 +105,27 @@ fn resolve_subnets(subnets: &[Vec<String>], nodes: &[NodeRecord]) -> Result<Vec<
 ///
 /// # Errors
 /// `ERROR_INVALID_PARAMETER` if there is no such subnet, or the node would be on no network.
-pub(super) fn layout_with_node(layout: &NetworkLayout, node: u32, subnets: &[u8]) -> Result<NetworkLayout, Refusal> {
+pub(super) fn layout_with_node(
+    layout: &NetworkLayout,
+    node: u32,
+    subnets: &[u8],
+) -> Result<NetworkLayout, Refusal> {
     let known: Vec<u8> = layout.subnet_networks().collect();
     let extended = layout.with_node(node, subnets);
-    if subnets.iter().all(|subnet| known.contains(subnet)) && extended.networks_of(node).next().is_some() {
+    if subnets.iter().all(|subnet| known.contains(subnet))
+        && extended.networks_of(node).next().is_some()
+    {
         return Ok(extended);
     }
     let numbers: Vec<String> = known.iter().map(u8::to_string).collect();
     let text = match numbers.is_empty() {
-        true => "this lab has no subnets, so a new node joins every network; omit --subnet".to_owned(),
-        false => format!("specify the new node's subnets with --subnet; the lab's subnets are {}", numbers.join(", ")),
+        true => {
+            "this lab has no subnets, so a new node joins every network; omit --subnet".to_owned()
+        }
+        false => format!(
+            "specify the new node's subnets with --subnet; the lab's subnets are {}",
+            numbers.join(", ")
+        ),
     };
     Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text))
 }
@@ -140,40 +169,53 @@ impl LabState {
     pub(super) fn is_unplugged(&self, name: &str) -> bool {
         let layout = self.layout();
         let state = self.state();
-        state
-            .members
-            .get(name)
-            .is_some_and(|member| layout.networks_of(member.number).all(|network| member.unplugged.contains(&network)))
+        state.members.get(name).is_some_and(|member| {
+            layout.networks_of(member.number).all(|network| member.unplugged.contains(&network))
+        })
     }
 
     /// The addresses of a node whose cables are pulled.
     pub(super) fn unplugged_addresses(&self, member: &LabNode) -> Unplugged {
         let address = |network: &u8| match self.layout().has_several() {
             true => Some(address_on(*network, member)),
-            false => member.ready.as_ref()?.peer.parse().ok().map(|address: SocketAddr| address.ip()),
+            false => {
+                member.ready.as_ref()?.peer.parse().ok().map(|address: SocketAddr| address.ip())
+            }
         };
         member.unplugged.iter().filter_map(address).collect()
     }
 
-    /// Waits until the cluster has the addresses of a new node, so that it numbers the subnets as the lab does.
+    /// Waits until the cluster has the addresses of a new node, so that it numbers the subnets as
+    /// the lab does.
     pub(super) async fn wait_for_interfaces(&self, name: &str) {
-        let running =
-            self.state().members.get(name).and_then(|node| Some((node.api()?.to_owned(), self.interfaces_of(node))));
-        let Some((api, interfaces)) = running.filter(|_| self.layout().has_subnets()) else { return };
+        let running = self
+            .state()
+            .members
+            .get(name)
+            .and_then(|node| Some((node.api()?.to_owned(), self.interfaces_of(node))));
+        let Some((api, interfaces)) = running.filter(|_| self.layout().has_subnets()) else {
+            return;
+        };
         let is_reported = |listed: serde_json::Value| {
             interfaces.iter().all(|&(network, address)| {
                 let mut listed = listed.as_array().into_iter().flatten();
-                listed
-                    .any(|one| one["Address"] == address.to_string() && one["Network"] == NetworkLayout::name(network))
+                listed.any(|one| {
+                    one["Address"] == address.to_string()
+                        && one["Network"] == NetworkLayout::name(network)
+                })
             })
         };
         let reported = async {
-            while !self.get_json(&api, "/api/v1/network-interfaces").await.is_some_and(is_reported) {
+            while !self.get_json(&api, "/api/v1/network-interfaces").await.is_some_and(is_reported)
+            {
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
         if tokio::time::timeout(REPORT_TIMEOUT, reported).await.is_err() {
-            self.emit_warning(format!("{name} has not reported its addresses yet; see its log"), Some(name));
+            self.emit_warning(
+                format!("{name} has not reported its addresses yet; see its log"),
+                Some(name),
+            );
         }
     }
 
@@ -185,9 +227,15 @@ impl LabState {
         if let Some(network) = network.filter(|network| !own.contains(network)) {
             let own = own.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
             let text = format!("{name} has no cable to network {network}; its networks are {own}");
-            return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text).with_fact("Network", network));
+            return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text)
+                .with_fact("Network", network));
         }
-        let mut unplugged = self.state().members.get(name).map(|member| member.unplugged.clone()).unwrap_or_default();
+        let mut unplugged = self
+            .state()
+            .members
+            .get(name)
+            .map(|member| member.unplugged.clone())
+            .unwrap_or_default();
         for cable in own.iter().filter(|cable| network.is_none_or(|network| network == **cable)) {
             if cut {
                 unplugged.insert(*cable);
@@ -196,7 +244,8 @@ impl LabState {
             }
         }
         // A file share is reached through the network, a disk is not.
-        let lost_share = if unplugged.len() == own.len() { self.share_witness().await } else { None };
+        let lost_share =
+            if unplugged.len() == own.len() { self.share_witness().await } else { None };
         if let Some(member) = self.state().members.get_mut(name) {
             member.unplugged = unplugged;
             member.lost_share = lost_share;
@@ -206,7 +255,10 @@ impl LabState {
             Some(network) => format!("{name}'s cable to network {network} is"),
             None => format!("{name}'s cables are"),
         };
-        self.emit_info(format!("{cables} {}", if cut { "unplugged" } else { "plugged in" }), Some(name));
+        self.emit_info(
+            format!("{cables} {}", if cut { "unplugged" } else { "plugged in" }),
+            Some(name),
+        );
         self.write_storage_links()?;
         self.push_links().await;
         Ok(())
@@ -241,19 +293,32 @@ mod tests {
         let record = |number| NodeRecord { name: format!("n{number}"), number, is_evicted: false };
         let records: Vec<NodeRecord> = (1..=4).map(record).collect();
         let choose = |subnets: &[&[u32]], nodes: usize, known: usize| {
-            let subnets =
-                subnets.iter().map(|nodes| nodes.iter().map(|number| format!("N{number}")).collect()).collect();
+            let subnets = subnets
+                .iter()
+                .map(|nodes| nodes.iter().map(|number| format!("N{number}")).collect())
+                .collect();
             let options = LabOptions { subnets, ..LabOptions::default() };
             let layout = choose_layout(&options, &folder, &records[..nodes], &records[..known]);
             layout.map(|layout| {
-                records[..nodes].iter().flat_map(|node| layout.networks_of(node.number)).collect::<Vec<_>>()
+                records[..nodes]
+                    .iter()
+                    .flat_map(|node| layout.networks_of(node.number))
+                    .collect::<Vec<_>>()
             })
         };
-        assert!(matches!(choose(&[&[1, 2], &[3, 4]], 3, 0), Err(LabError::UnknownSubnetNode { .. })));
+        assert!(matches!(
+            choose(&[&[1, 2], &[3, 4]], 3, 0),
+            Err(LabError::UnknownSubnetNode { .. })
+        ));
         assert_eq!(choose(&[&[1, 2], &[3]], 3, 0).expect("a new lab"), [1, 1, 2]);
         assert_eq!(choose(&[], 3, 3).expect("the same lab"), [1, 1, 2]);
-        assert!(matches!(choose(&[&[1], &[2, 3]], 3, 3), Err(LabError::OtherSubnets { node, .. }) if node == "n2"));
-        assert!(matches!(choose(&[], 4, 3), Err(LabError::Layout(_))), "the new node is in no subnet");
+        assert!(
+            matches!(choose(&[&[1], &[2, 3]], 3, 3), Err(LabError::OtherSubnets { node, .. }) if node == "n2")
+        );
+        assert!(
+            matches!(choose(&[], 4, 3), Err(LabError::Layout(_))),
+            "the new node is in no subnet"
+        );
         assert_eq!(choose(&[&[1, 2], &[3, 4]], 4, 3).expect("a further node"), [1, 1, 2, 2]);
     }
 }

@@ -49,20 +49,24 @@ impl LabState {
         name: &str,
         switches: StartSwitches,
     ) -> Result<(), Refusal> {
-        // On Windows a service without quorum has exited and can be started with force quorum. Here it keeps running,
-        // so it may be replaced.
+        // On Windows a service without quorum has exited and can be started with force quorum. Here
+        // it keeps running, so it may be replaced.
         if switches.force_quorum {
             status_poll::poll_health(self).await;
         }
-        let is_replaceable =
-            |member: &LabNode| switches.force_quorum && member.health.is_responsive && !member.health.is_quorate;
+        let is_replaceable = |member: &LabNode| {
+            switches.force_quorum && member.health.is_responsive && !member.health.is_quorate
+        };
         self.require_state(name, "stopped", |member| {
             member.process == ServiceProcess::Stopped || is_replaceable(member)
         })?;
         if switches.rebuild && !self.has_other_running(name) {
             return Err(invalid_state(
                 name,
-                format!("no other node is running, so {name} cannot be rebuilt; start another node first"),
+                format!(
+                    "no other node is running, so {name} cannot be rebuilt; start another node \
+                     first"
+                ),
             ));
         }
         self.collect_last_records(name).await;
@@ -78,11 +82,15 @@ impl LabState {
         let started = node_process::start(self, name).await;
         started.map_err(|failure| {
             let reason = failure.with_advice(name);
-            invalid_state(name, format!("{name} did not start: {reason}")).with_fact(START_FAILURE_FACT, reason)
+            invalid_state(name, format!("{name} did not start: {reason}"))
+                .with_fact(START_FAILURE_FACT, reason)
         })?;
         let switch_text: Vec<String> = switches.to_args().collect();
-        let switch_text =
-            if switch_text.is_empty() { String::new() } else { format!(" with {}", switch_text.join(" ")) };
+        let switch_text = if switch_text.is_empty() {
+            String::new()
+        } else {
+            format!(" with {}", switch_text.join(" "))
+        };
         self.emit_process_change(
             Level::Information,
             format!("{name} was started{switch_text}"),
@@ -92,16 +100,20 @@ impl LabState {
         Ok(())
     }
 
-    /// `POST /lab/kill` and `POST /lab/nodes/{n}/kill`: every process of these nodes at once, as a power failure would. If one
-    /// of them is refused, none is killed.
+    /// `POST /lab/kill` and `POST /lab/nodes/{n}/kill`: every process of these nodes at once, as a
+    /// power failure would. If one of them is refused, none is killed.
     pub(super) async fn kill_nodes(&self, names: &[String]) -> Result<(), Refusal> {
         join_all(names.iter().map(|name| self.collect_last_records(name))).await;
         for name in names {
-            self.require_state(name, "running or frozen", |member| member.process != ServiceProcess::Stopped)?;
+            self.require_state(name, "running or frozen", |member| {
+                member.process != ServiceProcess::Stopped
+            })?;
         }
-        // Freeze all first, so that no process can react to the death of another. Finding those that are outside the services'
-        // process groups takes time.
-        for (name, member) in self.state().members.iter_mut().filter(|(name, _)| names.contains(name)) {
+        // Freeze all first, so that no process can react to the death of another. Finding those
+        // that are outside the services' process groups takes time.
+        for (name, member) in
+            self.state().members.iter_mut().filter(|(name, _)| names.contains(name))
+        {
             member.is_down_on_purpose = true;
             member.is_killed = true;
             self.record_process(name, Process::Killed);
@@ -111,7 +123,8 @@ impl LabState {
             member.processes().stop_if(|_| true);
         }
         for name in names {
-            // Another node may win the quorum device before this process has noticed that the service has exited.
+            // Another node may win the quorum device before this process has noticed that the
+            // service has exited.
             self.record_for_observer(name, ArbitrationEvent::ServiceExited);
             self.emit_process_change(
                 Level::Information,
@@ -127,7 +140,9 @@ impl LabState {
     /// Kills only the Cluster service. As in the simulator, it stays down until it is started.
     pub(super) async fn kill_service(&self, name: &str) -> Result<(), Refusal> {
         self.collect_last_records(name).await;
-        self.require_state(name, "running or frozen", |member| member.process != ServiceProcess::Stopped)?;
+        self.require_state(name, "running or frozen", |member| {
+            member.process != ServiceProcess::Stopped
+        })?;
         if let Some(member) = self.state().members.get_mut(name) {
             member.is_down_on_purpose = true;
             member.is_killed = true;
@@ -143,7 +158,9 @@ impl LabState {
     /// Suspends only the Cluster service. Its resources run until its lease ends.
     pub(super) async fn freeze_service(self: &Arc<LabState>, name: &str) -> Result<(), Refusal> {
         self.collect_last_records(name).await;
-        self.require_state(name, "running", |member| matches!(member.process, ServiceProcess::Running(_)))?;
+        self.require_state(name, "running", |member| {
+            matches!(member.process, ServiceProcess::Running(_))
+        })?;
         self.record_process(name, Process::ServiceFrozen);
         self.record_for_observer(name, ArbitrationEvent::Frozen(true));
         if let Some(member) = self.state().members.get_mut(name)
@@ -161,12 +178,17 @@ impl LabState {
 
     /// `POST /lab/nodes/{n}/stop`: in an orderly way.
     pub(super) async fn stop_node(self: &Arc<LabState>, name: &str) -> Result<(), Refusal> {
-        let is_running =
-            |member: &LabNode| matches!(member.process, ServiceProcess::Running(_) | ServiceProcess::Starting(_));
+        let is_running = |member: &LabNode| {
+            matches!(member.process, ServiceProcess::Running(_) | ServiceProcess::Starting(_))
+        };
         self.require_state(name, "running", is_running)?;
         self.emit_info(format!("{name} is stopping gracefully"), Some(name));
         if let Some(process_id) = self.state().members.get(name).and_then(LabNode::process_id) {
-            tokio::spawn(history::collect_until_exit(Arc::clone(self), name.to_owned(), process_id));
+            tokio::spawn(history::collect_until_exit(
+                Arc::clone(self),
+                name.to_owned(),
+                process_id,
+            ));
         }
         self.request_stop(name);
         Ok(())
@@ -175,7 +197,9 @@ impl LabState {
     /// `POST /lab/nodes/{n}/freeze`
     pub(super) async fn freeze_node(&self, name: &str) -> Result<(), Refusal> {
         self.collect_last_records(name).await;
-        self.require_state(name, "running", |member| matches!(member.process, ServiceProcess::Running(_)))?;
+        self.require_state(name, "running", |member| {
+            matches!(member.process, ServiceProcess::Running(_))
+        })?;
         self.record_process(name, Process::Frozen);
         self.record_for_observer(name, ArbitrationEvent::Frozen(true));
         if let Some(member) = self.state().members.get_mut(name)
@@ -195,7 +219,9 @@ impl LabState {
 
     /// `POST /lab/nodes/{n}/thaw`
     pub(super) async fn thaw_node(&self, name: &str) -> Result<(), Refusal> {
-        self.require_state(name, "frozen", |member| matches!(member.process, ServiceProcess::Frozen(_)))?;
+        self.require_state(name, "frozen", |member| {
+            matches!(member.process, ServiceProcess::Frozen(_))
+        })?;
         if let Some(member) = self.state().members.get_mut(name)
             && let Some(id) = member.process_id()
         {
@@ -207,7 +233,12 @@ impl LabState {
             member.sent_addresses.clear();
         }
         self.record_for_observer(name, ArbitrationEvent::Frozen(false));
-        self.emit_process_change(Level::Information, format!("{name} was thawed"), name, ProcessState::Running);
+        self.emit_process_change(
+            Level::Information,
+            format!("{name} was thawed"),
+            name,
+            ProcessState::Running,
+        );
         self.push_links().await;
         Ok(())
     }
@@ -216,7 +247,8 @@ impl LabState {
     pub(super) async fn kill_processes(&self, name: &str) {
         let mut dying = BTreeSet::new();
         for _ in 0..MAX_KILL_ROUNDS {
-            let member = self.state().members.get(name).map(|member| (member.processes(), member.process));
+            let member =
+                self.state().members.get(name).map(|member| (member.processes(), member.process));
             let Some((processes, service)) = member else { return };
             // A daemon may not be found again once its ancestors are dead.
             dying.extend(processes.kill());
@@ -243,7 +275,8 @@ impl LabState {
         state.members.iter().any(|(other, member)| other != name && member.api().is_some())
     }
 
-    /// `POST /lab/start`: starts every member that is stopped. One that is still stopping is waited for, and then started.
+    /// `POST /lab/start`: starts every member that is stopped. One that is still stopping is waited
+    /// for, and then started.
     pub(super) async fn start_members(self: &Arc<LabState>) -> Result<(), Refusal> {
         // A node that is stopping may need the others to take its roles, so those start first.
         let has_stopping_nodes = !self.stopping_nodes().is_empty();
@@ -253,33 +286,46 @@ impl LabState {
         }
 
         // A node that takes longer is reported below.
-        let _ = tokio::time::timeout(STOP_TIMEOUT, self.wait_until_stopped(&self.stopping_nodes())).await;
+        let _ = tokio::time::timeout(STOP_TIMEOUT, self.wait_until_stopped(&self.stopping_nodes()))
+            .await;
         let still_stopping = self.stopping_nodes();
         self.start_stopped().await?;
         let Some(name) = still_stopping.first() else { return Ok(()) };
-        let text =
-            format!("{name} is still stopping; repeat this command later, or run `cluster lab kill {name}` first");
+        let text = format!(
+            "{name} is still stopping; repeat this command later, or run `cluster lab kill {name}` \
+             first"
+        );
         Err(invalid_state(name, text))
     }
 
     /// Starts every node that is stopped and not evicted, all at the same time.
     async fn start_stopped(self: &Arc<LabState>) -> Result<(), Refusal> {
-        let is_stopped = |member: &LabNode| member.process == ServiceProcess::Stopped && !member.is_evicted;
+        let is_stopped =
+            |member: &LabNode| member.process == ServiceProcess::Stopped && !member.is_evicted;
         self.refresh_evictions().await;
         let stopped: Vec<String> = {
             let state = self.state();
-            state.members.iter().filter(|(_, m)| is_stopped(m)).map(|(name, _)| name.clone()).collect()
+            state
+                .members
+                .iter()
+                .filter(|(_, m)| is_stopped(m))
+                .map(|(name, _)| name.clone())
+                .collect()
         };
         join_all(stopped.iter().map(|name| self.start_node(name))).await.into_iter().collect()
     }
 
-    /// Stops the whole cluster: each service sees the end of its standard input, as if the lab had died, and the cluster
-    /// goes offline where it is. It takes as long as it needs while there is any progress. A frozen node cannot stop, and
-    /// is killed first.
+    /// Stops the whole cluster: each service sees the end of its standard input, as if the lab had
+    /// died, and the cluster goes offline where it is. It takes as long as it needs while there is
+    /// any progress. A frozen node cannot stop, and is killed first.
     pub(super) async fn stop_all(&self) {
         self.state().is_stopping = true;
         for name in self.names() {
-            if self.state().members.get(&name).is_some_and(|member| matches!(member.process, ServiceProcess::Frozen(_)))
+            if self
+                .state()
+                .members
+                .get(&name)
+                .is_some_and(|member| matches!(member.process, ServiceProcess::Frozen(_)))
             {
                 self.kill_processes(&name).await;
             }
@@ -287,8 +333,12 @@ impl LabState {
         self.shutdown.send_replace(true);
         let (mut last_progress, mut stalled) = ((usize::MAX, usize::MAX), 0);
         for poll in 0_u32.. {
-            let running =
-                self.state().members.values().filter(|member| member.process != ServiceProcess::Stopped).count();
+            let running = self
+                .state()
+                .members
+                .values()
+                .filter(|member| member.process != ServiceProcess::Stopped)
+                .count();
             if running == 0 {
                 return;
             }
@@ -316,7 +366,9 @@ impl LabState {
     async fn busy_resources(&self) -> Vec<String> {
         let Some(api) = self.ranked_apis().into_iter().next() else { return Vec::new() };
         let resources = self.get_json(&api, "/api/v1/resources").await.unwrap_or_default();
-        let is_busy = |resource: &&serde_json::Value| resource["State"] != "Offline" && resource["State"] != "Failed";
+        let is_busy = |resource: &&serde_json::Value| {
+            resource["State"] != "Offline" && resource["State"] != "Failed"
+        };
         let busy = resources.as_array().into_iter().flatten().filter(is_busy);
         busy.filter_map(|resource| resource["Name"].as_str().map(str::to_owned)).collect()
     }
@@ -336,15 +388,23 @@ impl LabState {
         }
     }
 
-    /// Kills all nodes after their folders have gone. Any process files at their paths belong to another lab.
+    /// Kills all nodes after their folders have gone. Any process files at their paths belong to
+    /// another lab.
     async fn kill_without_process_files(&self) {
-        let services = self.state().members.values().filter_map(LabNode::process_id).map(u32::cast_signed).collect();
+        let services = self
+            .state()
+            .members
+            .values()
+            .filter_map(LabNode::process_id)
+            .map(u32::cast_signed)
+            .collect();
         let mut processes = ProcessSet {
             process_groups: services,
             variable: Some((LAB_VARIABLE, vec![self.run_id.clone().into()])),
             ..ProcessSet::default()
         };
-        processes.control_groups = processes.stop_if(|_| true).into_iter().filter_map(cgroup::of_process).collect();
+        processes.control_groups =
+            processes.stop_if(|_| true).into_iter().filter_map(cgroup::of_process).collect();
         for _ in 0..MAX_KILL_ROUNDS {
             if processes.kill().is_empty() {
                 break;
@@ -360,13 +420,19 @@ impl LabState {
             let Some(service) = node.process_id() else { return false };
             !node.is_evicted && (node.is_down_on_purpose || node.stopping_service == Some(service))
         };
-        self.state().members.iter().filter(|(_, node)| is_stopping(node)).map(|(name, _)| name.clone()).collect()
+        self.state()
+            .members
+            .iter()
+            .filter(|(_, node)| is_stopping(node))
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     /// Waits until these nodes have no service, so that they can be started.
     pub(super) async fn wait_until_stopped(&self, names: &[String]) {
-        let has_service =
-            |name: &String| self.state().members.get(name).is_some_and(|member| member.process_id().is_some());
+        let has_service = |name: &String| {
+            self.state().members.get(name).is_some_and(|member| member.process_id().is_some())
+        };
         while names.iter().any(has_service) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -383,16 +449,22 @@ impl LabState {
         let Some(member) = state.members.get(name) else {
             let names = state.members.keys().cloned().collect::<Vec<_>>().join(", ");
             let text = format!("the lab has no node '{name}'; its nodes are {names}");
-            return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name));
+            return Err(
+                Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
+            );
         };
         if is_in_state(member) {
             return Ok(());
         }
-        Err(invalid_state(name, format!("{name} is {}, but must be {required} for this action", member.state_name())))
+        Err(invalid_state(
+            name,
+            format!("{name} is {}, but must be {required} for this action", member.state_name()),
+        ))
     }
 }
 
-/// Whether a lab refused to start a node because its service failed, and not because of the state that it was in.
+/// Whether a lab refused to start a node because its service failed, and not because of the state
+/// that it was in.
 #[must_use]
 pub fn is_start_failure(refusal: &Refusal) -> bool {
     refusal.facts.iter().any(|(name, _)| name == START_FAILURE_FACT)

@@ -1,4 +1,5 @@
-//! Which nodes a lab has. `nodes.json` in its folder keeps them, since a node's own folder may be lost or rebuilt.
+//! Which nodes a lab has. `nodes.json` in its folder keeps them, since a node's own folder may be
+//! lost or rebuilt.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -23,7 +24,8 @@ const MAX_NUMBER: u32 = 254;
 pub(super) struct NodeRecord {
     /// Also that of its folder.
     pub(super) name: String,
-    /// Its place in the lab, from 1, which gives it its addresses. Unlike its id it outlasts an eviction.
+    /// Its place in the lab, from 1, which gives it its addresses. Unlike its id it outlasts an
+    /// eviction.
     pub(super) number: u32,
     /// The cluster does not have it any more.
     pub(super) is_evicted: bool,
@@ -34,9 +36,12 @@ pub(super) fn load(directory: &Path) -> Result<Vec<NodeRecord>, LabError> {
     let path = directory.join(FILE_NAME);
     let error = match std::fs::read(&path) {
         Ok(bytes) => match serde_json::from_slice::<Vec<NodeRecord>>(&bytes) {
-            Ok(records) if records.iter().all(|record| check_node_name(&record.name).is_ok()) => return Ok(records),
+            Ok(records) if records.iter().all(|record| check_node_name(&record.name).is_ok()) => {
+                return Ok(records);
+            }
             Ok(_) | Err(_) => io::Error::other(
-                "the file is damaged; delete it so that the lab can detect the nodes from their folders",
+                "the file is damaged; delete it so that the lab can detect the nodes from their \
+                 folders",
             ),
         },
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(from_folders(directory)),
@@ -49,11 +54,13 @@ pub(super) fn save(directory: &Path, records: &[NodeRecord]) -> io::Result<()> {
     replace_file(&directory.join(FILE_NAME), &serde_json::to_vec(records)?)
 }
 
-/// The folders of a lab's nodes, sorted. Other folders, such as a backup that the user keeps there, are left out.
+/// The folders of a lab's nodes, sorted. Other folders, such as a backup that the user keeps there,
+/// are left out.
 #[must_use]
 pub fn node_folders(directory: &Path) -> Vec<PathBuf> {
     let records = load(directory).unwrap_or_else(|_| from_folders(directory));
-    let mut folders: Vec<PathBuf> = records.iter().map(|record| directory.join(&record.name)).collect();
+    let mut folders: Vec<PathBuf> =
+        records.iter().map(|record| directory.join(&record.name)).collect();
     folders.sort();
     folders
 }
@@ -61,10 +68,15 @@ pub fn node_folders(directory: &Path) -> Vec<PathBuf> {
 fn from_folders(directory: &Path) -> Vec<NodeRecord> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let nodes = entries.filter(|entry| is_node_folder(&entry.path()));
-    let mut names: Vec<String> = nodes.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    let mut names: Vec<String> =
+        nodes.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.retain(|name| check_node_name(name).is_ok());
     names.sort_by_key(|name| (node_number(name), name.clone()));
-    names.into_iter().zip(1..).map(|(name, number)| NodeRecord { name, number, is_evicted: false }).collect()
+    names
+        .into_iter()
+        .zip(1..)
+        .map(|(name, number)| NodeRecord { name, number, is_evicted: false })
+        .collect()
 }
 
 /// The `known` nodes, and then those that the options add.
@@ -81,10 +93,19 @@ pub(super) fn extend(
     }
     // `--subnet n1,n2 --subnet n3,n4` alone makes four nodes.
     let unknown = options.subnets.iter().flatten().filter(|name| find(&records, name).is_none());
-    let implied = unknown.filter_map(|name| node_number(name)).max().filter(|_| options.node_names.is_empty());
+    let implied = unknown
+        .filter_map(|name| node_number(name))
+        .max()
+        .filter(|_| options.node_names.is_empty());
     let present = u32::try_from(records.len()).unwrap_or(u32::MAX);
-    let count = options.nodes.or(implied.map(u32::from)).unwrap_or(if present == 0 { DEFAULT_NODES } else { present });
-    if let Some(invalid) = [count, count.max(present)].into_iter().find(|count| !(1..=MAX_NODES).contains(count)) {
+    let count = options.nodes.or(implied.map(u32::from)).unwrap_or(if present == 0 {
+        DEFAULT_NODES
+    } else {
+        present
+    });
+    if let Some(invalid) =
+        [count, count.max(present)].into_iter().find(|count| !(1..=MAX_NODES).contains(count))
+    {
         return Err(LabError::NodeCount(invalid));
     }
     for _ in present..count {
@@ -100,33 +121,44 @@ pub(super) fn find<'a>(records: &'a [NodeRecord], name: &str) -> Option<&'a Node
 }
 
 /// The record of a further node with this name, which none of the others has.
-pub(super) fn new_record(others: &[NodeRecord], name: String, directory: &Path) -> Result<NodeRecord, NameError> {
+pub(super) fn new_record(
+    others: &[NodeRecord],
+    name: String,
+    directory: &Path,
+) -> Result<NodeRecord, NameError> {
     check_node_name(&name)?;
     if name.starts_with('-') || name.bytes().all(|byte| byte.is_ascii_digit()) {
         return Err(NameError::Ambiguous(name));
     }
     let folder = directory.join(&name);
     // The lab will delete that folder one day.
-    if folder.symlink_metadata().is_ok() || OWN_ENTRIES.iter().any(|entry| names::same(entry, &name)) {
+    if folder.symlink_metadata().is_ok()
+        || OWN_ENTRIES.iter().any(|entry| names::same(entry, &name))
+    {
         return Err(NameError::FolderTaken(folder));
     }
     Ok(NodeRecord { name, number: next_number(others), is_evicted: false })
 }
 
-/// The name of a further node: like that of the first if that ends in a number, else `default_prefix` and a number.
+/// The name of a further node: like that of the first if that ends in a number, else
+/// `default_prefix` and a number.
 pub(super) fn next_name(others: &[NodeRecord], default_prefix: &str) -> String {
     let first = others.first().map_or("", |record| record.name.as_str());
-    let (prefix, digits) = first.split_at(first.trim_end_matches(|ch: char| ch.is_ascii_digit()).len());
+    let (prefix, digits) =
+        first.split_at(first.trim_end_matches(|ch: char| ch.is_ascii_digit()).len());
     let prefix = if digits.is_empty() { default_prefix } else { prefix };
     let width = if digits.starts_with('0') { digits.len() } else { 0 };
-    let mut names = (others.len() + 1..usize::MAX).map(|number| format!("{prefix}{number:0width$}"));
+    let mut names =
+        (others.len() + 1..usize::MAX).map(|number| format!("{prefix}{number:0width$}"));
     names.find(|name| find(others, name).is_none()).unwrap_or_default()
 }
 
 fn next_number(others: &[NodeRecord]) -> u32 {
     let highest = others.iter().map(|record| record.number).max().unwrap_or(0);
     let mut numbers = (highest.saturating_add(1)..=MAX_NUMBER).chain(1..=MAX_NUMBER);
-    numbers.find(|number| others.iter().all(|record| record.number != *number)).unwrap_or(MAX_NUMBER)
+    numbers
+        .find(|number| others.iter().all(|record| record.number != *number))
+        .unwrap_or(MAX_NUMBER)
 }
 
 #[cfg(test)]
@@ -141,14 +173,25 @@ mod tests {
     fn options_add_to_the_nodes_of_the_folder() {
         let temp = tempfile::tempdir().expect("temp dir");
         std::fs::create_dir(temp.path().join("src")).expect("created");
-        let check = |known: &str, nodes: Option<u32>, named: &str, subnet: &str, expected: Result<&str, &str>| {
+        let check = |known: &str,
+                     nodes: Option<u32>,
+                     named: &str,
+                     subnet: &str,
+                     expected: Result<&str, &str>| {
             let record = |(name, number)| NodeRecord { name, number, is_evicted: false };
             let known: Vec<NodeRecord> = words(known).into_iter().zip(1..).map(record).collect();
-            let options =
-                LabOptions { nodes, node_names: words(named), subnets: vec![words(subnet)], ..LabOptions::default() };
+            let options = LabOptions {
+                nodes,
+                node_names: words(named),
+                subnets: vec![words(subnet)],
+                ..LabOptions::default()
+            };
             match (extend(&known, &options, temp.path()), expected) {
                 (Ok(records), Ok(names)) => {
-                    assert_eq!(records, words(names).into_iter().zip(1..).map(record).collect::<Vec<_>>());
+                    assert_eq!(
+                        records,
+                        words(names).into_iter().zip(1..).map(record).collect::<Vec<_>>()
+                    );
                 }
                 (Err(error), Err(part)) => assert!(error.to_string().contains(part), "{error}"),
                 (actual, _) => panic!("{actual:?} instead of {expected:?}"),
@@ -175,16 +218,25 @@ mod tests {
     fn nodes_are_found_by_their_folders_without_the_file() {
         let temp = tempfile::tempdir().expect("temp dir");
         for name in ["n10", "n2", "n1"] {
-            wolfden_node::lifecycle::start::claim_node_folder(&temp.path().join(name)).expect("created");
+            wolfden_node::lifecycle::start::claim_node_folder(&temp.path().join(name))
+                .expect("created");
         }
         std::fs::create_dir_all(temp.path().join("src/store")).expect("created");
         let mut records = load(temp.path()).expect("there is no file");
-        assert_eq!(records.iter().map(|record| record.name.clone()).collect::<Vec<_>>(), words("n1 n2 n10"));
+        assert_eq!(
+            records.iter().map(|record| record.name.clone()).collect::<Vec<_>>(),
+            words("n1 n2 n10")
+        );
         records[1].is_evicted = true;
         save(temp.path(), &records).expect("written");
         assert_eq!(load(temp.path()).expect("read"), records);
         records[1].name = "../n2".to_owned();
         save(temp.path(), &records).expect("written");
-        assert!(load(temp.path()).expect_err("it names another folder").to_string().contains("delete it"));
+        assert!(
+            load(temp.path())
+                .expect_err("it names another folder")
+                .to_string()
+                .contains("delete it")
+        );
     }
 }

@@ -1,8 +1,9 @@
 //! One node of a lab: the process of its Cluster service, and everything that belongs to it.
 //!
-//! A service and its monitors share a process group; guards and applications have their own. So "all processes of the
-//! node" means the service's group plus those in the PID files. One task per service holds its standard input open (EOF
-//! tells the service that the lab is gone) and waits for it to exit.
+//! A service and its monitors share a process group; guards and applications have their own. So
+//! "all processes of the node" means the service's group plus those in the PID files. One task per
+//! service holds its standard input open (EOF tells the service that the lab is gone) and waits for
+//! it to exit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::process::ExitStatusExt;
@@ -118,7 +119,8 @@ impl LabNode {
         }
     }
 
-    /// Whether it has never been a member. The history leaves it out, since it may be refused and forgotten.
+    /// Whether it has never been a member. The history leaves it out, since it may be refused and
+    /// forgotten.
     pub(super) fn has_never_joined(&self) -> bool {
         self.is_evicted && !has_node(&self.dir)
     }
@@ -130,7 +132,9 @@ impl LabNode {
 
     pub(super) fn process_id(&self) -> Option<u32> {
         match self.process {
-            ServiceProcess::Starting(id) | ServiceProcess::Running(id) | ServiceProcess::Frozen(id) => Some(id),
+            ServiceProcess::Starting(id)
+            | ServiceProcess::Running(id)
+            | ServiceProcess::Frozen(id) => Some(id),
             ServiceProcess::Stopped => None,
         }
     }
@@ -148,7 +152,9 @@ impl LabNode {
     pub(super) fn api(&self) -> Option<&str> {
         match self.process {
             ServiceProcess::Running(_) => self.ready.as_ref().map(|ready| ready.api.as_str()),
-            ServiceProcess::Starting(_) | ServiceProcess::Frozen(_) | ServiceProcess::Stopped => None,
+            ServiceProcess::Starting(_) | ServiceProcess::Frozen(_) | ServiceProcess::Stopped => {
+                None
+            }
         }
     }
 
@@ -176,19 +182,22 @@ impl LabNode {
     /// Signals the service, and the processes that are in its group.
     pub(super) fn signal_process_group(&self, signal: Signal) {
         if let Some(group) = self.process_id().and_then(to_pid) {
-            // The process group exists until the service is reaped. If it is gone by now, the error is ignored.
+            // The process group exists until the service is reaped. If it is gone by now, the error
+            // is ignored.
             let _ = kill_process_group(group, signal);
         }
     }
 }
 
-/// Starts the clock of the lab in this directory. Its services and watchdogs hold the clock while they wait for a CPU.
+/// Starts the clock of the lab in this directory. Its services and watchdogs hold the clock while
+/// they wait for a CPU.
 pub(super) fn start_clock(lab_dir: &Path) -> std::io::Result<ClockKeeper> {
     let file = lab_dir.join("shared").join(".clock");
     let lab_dir = lab_dir.to_owned();
     ClockKeeper::start(&file, move || {
         let node_dirs = std::fs::read_dir(&lab_dir).into_iter().flatten().flatten();
-        let processes = node_dirs.flat_map(|dir| process_files::service_and_watchdog(&dir.path().join("run")));
+        let processes =
+            node_dirs.flat_map(|dir| process_files::service_and_watchdog(&dir.path().join("run")));
         processes.map(NodeProcess::pid).collect()
     })
 }
@@ -197,8 +206,8 @@ pub(super) fn to_pid(process_id: u32) -> Option<Pid> {
     i32::try_from(process_id).ok().filter(|number| *number > 1).and_then(Pid::from_raw)
 }
 
-/// Starts all nodes: existing members concurrently, new ones in order. A member that cannot start is reported, and the
-/// lab goes on with the others.
+/// Starts all nodes: existing members concurrently, new ones in order. A member that cannot start
+/// is reported, and the lab goes on with the others.
 pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
     let (names, returning) = nodes_to_start(lab);
     super::thread_limit::check(names.len() + returning.len())?;
@@ -206,7 +215,14 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
         Rebuild::Never | Rebuild::Damaged => None,
         Rebuild::Node(wanted) => {
             let found = wolfden_api::names::find(names.iter(), wanted, |name| name);
-            Some(found.ok_or_else(|| LabError::UnknownNode { name: wanted.clone(), nodes: names.clone() })?.clone())
+            Some(
+                found
+                    .ok_or_else(|| LabError::UnknownNode {
+                        name: wanted.clone(),
+                        nodes: names.clone(),
+                    })?
+                    .clone(),
+            )
         }
     };
     // Deal with the processes that a crashed lab has left behind.
@@ -217,15 +233,22 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
         names.into_iter().partition(|name| has_node(&lab.directory.join(name)));
     let concurrent = existing.iter().filter(|name| rebuild_target.as_ref() != Some(*name));
     let starts = concurrent.map(|name| async move { (name.clone(), start(lab, name).await) });
-    let mut failed: Vec<(String, NodeFailure)> =
-        join_all(starts).await.into_iter().filter_map(|(name, started)| Some((name, started.err()?))).collect();
+    let mut failed: Vec<(String, NodeFailure)> = join_all(starts)
+        .await
+        .into_iter()
+        .filter_map(|(name, started)| Some((name, started.err()?)))
+        .collect();
 
-    if !existing.is_empty() && failed.len() + usize::from(rebuild_target.is_some()) == existing.len() {
+    if !existing.is_empty()
+        && failed.len() + usize::from(rebuild_target.is_some()) == existing.len()
+    {
         return Err(LabError::NoNodeStarted { failures: failed });
     }
     let mut rebuilt: Vec<String> = rebuild_target.into_iter().collect();
     if lab.options.rebuild == Rebuild::Damaged {
-        rebuilt.extend(failed.extract_if(.., |(_, failure)| failure.is_data_error()).map(|(name, _)| name));
+        rebuilt.extend(
+            failed.extract_if(.., |(_, failure)| failure.is_data_error()).map(|(name, _)| name),
+        );
     }
     rebuilt.extend(returning);
     for name in &rebuilt {
@@ -233,17 +256,23 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
             member.switches.rebuild = true;
         }
     }
-    // One after the other, so that their ids follow their order. The first of a new cluster forms it.
+    // One after the other, so that their ids follow their order. The first of a new cluster forms
+    // it.
     let _guard = lab.membership_change.lock().await;
     for name in rebuilt.into_iter().chain(new) {
         match start(lab, &name).await {
             Ok(()) => lab.finish_join(&name).await,
-            Err(failure) if existing.is_empty() => return Err(LabError::Node { node: name, failure }),
+            Err(failure) if existing.is_empty() => {
+                return Err(LabError::Node { node: name, failure });
+            }
             Err(failure) => failed.push((name, failure)),
         }
     }
     for (name, failure) in failed {
-        lab.emit_warning(format!("{name} is not running: {}", failure.with_advice(&name)), Some(&name));
+        lab.emit_warning(
+            format!("{name} is not running: {}", failure.with_advice(&name)),
+            Some(&name),
+        );
     }
     Ok(())
 }
@@ -251,7 +280,9 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
 /// The members and new nodes that the options ask for, and the evicted nodes that they name.
 fn nodes_to_start(lab: &LabState) -> (Vec<String>, Vec<String>) {
     let count = lab.options.nodes.map_or(usize::MAX, |count| count as usize);
-    let is_named = |name: &String| lab.options.node_names.iter().any(|named| wolfden_api::names::same(named, name));
+    let is_named = |name: &String| {
+        lab.options.node_names.iter().any(|named| wolfden_api::names::same(named, name))
+    };
     let (mut members, mut returning) = (Vec::new(), Vec::new());
     let records = lab.state().records();
     for (position, NodeRecord { name, is_evicted, .. }) in records.into_iter().enumerate() {
@@ -303,12 +334,16 @@ async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
         Ok(Ok(Some(line))) => line,
         Ok(Ok(None) | Err(_)) => {
             let is_data_error = exit_rx.await == Ok(true);
-            return Err(NodeFailure::Exited { output: read_exit_reason(&lab.directory.join(name)), is_data_error });
+            return Err(NodeFailure::Exited {
+                output: read_exit_reason(&lab.directory.join(name)),
+                is_data_error,
+            });
         }
         Err(_) => return Err(NodeFailure::ReadyTimeout),
     };
-    let ready: ReadyLine = serde_json::from_str(&line)
-        .map_err(|error| NodeFailure::BadReadyLine { line: line.clone(), error: Arc::new(error) })?;
+    let ready: ReadyLine = serde_json::from_str(&line).map_err(|error| {
+        NodeFailure::BadReadyLine { line: line.clone(), error: Arc::new(error) }
+    })?;
     {
         let mut state = lab.state();
         let member = state.members.get_mut(name).ok_or(NodeFailure::UnknownNode)?;
@@ -323,12 +358,19 @@ async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
     Ok(())
 }
 
-/// Reads further ready lines: a service that rejoins within the same process prints a new one. Other output is
-/// discarded so that the pipe does not fill.
-async fn read_ready_lines(lab: Arc<LabState>, name: String, process_id: u32, mut lines: Lines<BufReader<ChildStdout>>) {
+/// Reads further ready lines: a service that rejoins within the same process prints a new one.
+/// Other output is discarded so that the pipe does not fill.
+async fn read_ready_lines(
+    lab: Arc<LabState>,
+    name: String,
+    process_id: u32,
+    mut lines: Lines<BufReader<ChildStdout>>,
+) {
     while let Ok(Some(line)) = lines.next_line().await {
         let Ok(ready) = serde_json::from_str::<ReadyLine>(&line) else { continue };
-        if let Some(member) = lab.state().members.get_mut(&name).filter(|m| m.process_id() == Some(process_id)) {
+        if let Some(member) =
+            lab.state().members.get_mut(&name).filter(|m| m.process_id() == Some(process_id))
+        {
             member.ready = Some(ready);
             member.sent_addresses.clear();
             member.has_current_links = false;
@@ -345,16 +387,19 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     let options = service_args(lab, &state, name);
     let has_network_cuts = !state.network_cuts.is_empty();
     let has_site_links = state.sites.links().next().is_some();
-    state
-        .write_storage_link(name)
-        .map_err(|error| NodeFailure::Io { path: lab.directory.join(name), error: Arc::new(error) })?;
+    state.write_storage_link(name).map_err(|error| NodeFailure::Io {
+        path: lab.directory.join(name),
+        error: Arc::new(error),
+    })?;
     let member = state.members.get_mut(name).ok_or(NodeFailure::UnknownNode)?;
     if member.process != ServiceProcess::Stopped {
         return Err(NodeFailure::AlreadyRunning);
     }
     let folder = member.dir.join("log");
     let io_error = |error| NodeFailure::Io { path: folder.clone(), error: Arc::new(error) };
-    private_files::create_dir(&member.dir).and_then(|()| private_files::create_dir(&folder)).map_err(io_error)?;
+    private_files::create_dir(&member.dir)
+        .and_then(|()| private_files::create_dir(&folder))
+        .map_err(io_error)?;
     panic_record::clear(&member.dir).map_err(io_error)?;
     let error_file = private_files::open_options()
         .write(true)
@@ -395,16 +440,22 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
 /// The options of a node's service.
 fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String> {
     let dir = lab.directory.join(name);
-    let mut args: Vec<String> = vec!["--node".into(), name.into(), "--dir".into(), dir.display().to_string()];
+    let mut args: Vec<String> =
+        vec!["--node".into(), name.into(), "--dir".into(), dir.display().to_string()];
     args.extend(["--shared".into(), lab.directory.join("shared").display().to_string()]);
     args.extend(["--parent-pipe".into(), "--lab".into()]);
-    for (_, address) in state.members.get(name).map(|member| lab.interfaces_of(member)).unwrap_or_default() {
+    for (_, address) in
+        state.members.get(name).map(|member| lab.interfaces_of(member)).unwrap_or_default()
+    {
         args.extend(["--interface".into(), format!("{address}/16")]);
     }
     let switches = state.members.get(name).map(|member| member.switches).unwrap_or_default();
     if !has_node(&dir) || switches.rebuild {
-        let mut others: Vec<&LabNode> =
-            state.members.values().filter(|member| member.dir != dir && !member.is_evicted).collect();
+        let mut others: Vec<&LabNode> = state
+            .members
+            .values()
+            .filter(|member| member.dir != dir && !member.is_evicted)
+            .collect();
         // One that is frozen would use up the time of a whole attempt.
         others.sort_by_key(|member| member.api().is_none());
         let sponsors: Vec<String> =
@@ -428,7 +479,9 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
             args.extend(crate::options::profile_args(options.profile, state.members.len()));
         }
     }
-    for (other, id) in state.members.iter().filter_map(|(other, member)| Some((other, state.id_of(member)?))) {
+    for (other, id) in
+        state.members.iter().filter_map(|(other, member)| Some((other, state.id_of(member)?)))
+    {
         let is_cut = |from: &str, to: &str| state.cuts.contains(&(from.to_owned(), to.to_owned()));
         match (is_cut(other, name), is_cut(name, other)) {
             (true, true) => args.extend(["--lab-cut".into(), id.to_string()]),
@@ -441,8 +494,8 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
     args
 }
 
-/// Waits for a service to exit, and restarts it if it crashed. It is not restarted after a clean exit, nor when its
-/// data is unusable; `exit_tx` receives whether the latter is the case.
+/// Waits for a service to exit, and restarts it if it crashed. It is not restarted after a clean
+/// exit, nor when its data is unusable; `exit_tx` receives whether the latter is the case.
 async fn supervise(
     lab: Arc<LabState>,
     name: String,
@@ -464,9 +517,13 @@ async fn supervise(
     };
     lab.record_for_observer(&name, ArbitrationEvent::ServiceExited);
     let is_clean_exit = exit.as_ref().is_ok_and(std::process::ExitStatus::success);
-    let is_data_error = exit.as_ref().is_ok_and(|status| status.code() == Some(i32::from(EXIT_BAD_DATA)));
-    // A service that exits by itself has printed why. After SIGKILL the error file may hold anything.
-    let reason = exit.as_ref().is_ok_and(|status| !status.success() && status.signal() != Some(Signal::KILL.as_raw()));
+    let is_data_error =
+        exit.as_ref().is_ok_and(|status| status.code() == Some(i32::from(EXIT_BAD_DATA)));
+    // A service that exits by itself has printed why. After SIGKILL the error file may hold
+    // anything.
+    let reason = exit
+        .as_ref()
+        .is_ok_and(|status| !status.success() && status.signal() != Some(Signal::KILL.as_raw()));
     let reason = reason.then(|| read_exit_reason(&lab.directory.join(&name)));
     let (is_on_purpose, was_ready, run_dir) = {
         let mut state = lab.state();
@@ -479,7 +536,10 @@ async fn supervise(
         }
         let is_on_purpose = member.is_down_on_purpose || member.is_evicted || is_ending;
         if !member.is_killed && !member.has_never_joined() {
-            lab.record_process(&name, if is_on_purpose || is_clean_exit { Process::Stopped } else { Process::Crashed });
+            lab.record_process(
+                &name,
+                if is_on_purpose || is_clean_exit { Process::Stopped } else { Process::Crashed },
+            );
         }
         member.is_down_on_purpose |= is_clean_exit || is_data_error;
         if let Some(output) = reason.clone().filter(|_| !is_on_purpose) {
@@ -494,7 +554,9 @@ async fn supervise(
         return;
     }
     if is_clean_exit {
-        let text = format!("the Cluster service on {name} was stopped; start it with `cluster node start {name}`");
+        let text = format!(
+            "the Cluster service on {name} was stopped; start it with `cluster node start {name}`"
+        );
         return lab.emit_info(text, Some(&name));
     }
     // A data error during startup is reported by the caller that started the service.
@@ -505,7 +567,9 @@ async fn supervise(
     let restart_delay = lab.options.recover_after.filter(|_| !is_data_error);
     let mut text = format!("the Cluster service on {name} exited ({status})");
     text.extend(reason.as_ref().map(|reason| format!(": {reason}")));
-    text.extend(restart_delay.map(|restart_delay| format!("; restarting in {} s", restart_delay.as_secs())));
+    text.extend(
+        restart_delay.map(|restart_delay| format!("; restarting in {} s", restart_delay.as_secs())),
+    );
     if reason.is_some() && was_ready {
         print_line!("{text}");
     }
@@ -516,7 +580,11 @@ async fn supervise(
         let mut state = lab.state();
         let is_ending = state.is_stopping;
         let Some(member) = state.members.get_mut(&name) else { return };
-        if is_ending || member.is_down_on_purpose || member.is_evicted || member.process != ServiceProcess::Stopped {
+        if is_ending
+            || member.is_down_on_purpose
+            || member.is_evicted
+            || member.process != ServiceProcess::Stopped
+        {
             return;
         }
         member.restarts += 1;
@@ -529,12 +597,16 @@ async fn supervise(
             lab.emit_process_change(Level::Information, text, &name, ProcessState::Running);
         }
         Err(failure) => {
-            lab.emit_warning(format!("{name} could not be restarted: {}", failure.with_advice(&name)), Some(&name));
+            lab.emit_warning(
+                format!("{name} could not be restarted: {}", failure.with_advice(&name)),
+                Some(&name),
+            );
         }
     }
 }
 
-/// [`start`] as a boxed future, which breaks the recursion between it and the supervisor that it spawns.
+/// [`start`] as a boxed future, which breaks the recursion between it and the supervisor that it
+/// spawns.
 fn start_boxed<'a>(
     lab: &'a Arc<LabState>,
     name: &'a str,
@@ -542,7 +614,8 @@ fn start_boxed<'a>(
     Box::pin(start(lab, name))
 }
 
-/// Why the service in this directory has exited, for display: its last panic, or else the end of its error output.
+/// Why the service in this directory has exited, for display: its last panic, or else the end of
+/// its error output.
 fn read_exit_reason(node_dir: &Path) -> String {
     let path = node_dir.join("log").join("service.err");
     let reason = panic_record::read(node_dir).unwrap_or_else(|| {
@@ -576,6 +649,9 @@ mod tests {
         std::panic::catch_unwind(|| panic!("index out of range")).expect_err("it panics");
         drop(std::panic::take_hook());
         let reason = reason_with("stack backtrace:\n   0: main\n");
-        assert!(reason.starts_with("panicked at ") && reason.ends_with(": index out of range"), "{reason}");
+        assert!(
+            reason.starts_with("panicked at ") && reason.ends_with(": index out of range"),
+            "{reason}"
+        );
     }
 }

@@ -4,7 +4,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use wolfden_engine::state::properties::{LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, Profile, Timing};
+use wolfden_engine::state::properties::{
+    LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, Profile, Timing,
+};
 use wolfden_server::cmrp::ForeignClients;
 use wolfden_server::rest::exposure::Exposure;
 
@@ -14,22 +16,25 @@ pub const DEFAULT_PORT: u16 = 7820;
 pub const MAX_NODES: u32 = 64;
 /// How many numbered disks a lab can have.
 pub const MAX_DISKS: u32 = 64;
-/// Heartbeats go from every node to every other. Above this many nodes the interval grows, to keep the total rate
-/// constant, up to the maximum SameSubnetDelay.
+/// Heartbeats go from every node to every other. Above this many nodes the interval grows, to keep
+/// the total rate constant, up to the maximum SameSubnetDelay.
 const HEARTBEAT_SCALING_NODES: u32 = 16;
 /// The default number of nodes in a new lab.
 pub(super) const DEFAULT_NODES: u32 = 3;
 /// The name of a new cluster, unless it is given one.
 pub const DEFAULT_CLUSTER_NAME: &str = "WOLFDEN";
-/// How long a service that ended unexpectedly stays down: what the service control manager is usually set to.
+/// How long a service that ended unexpectedly stays down: what the service control manager is
+/// usually set to.
 const DEFAULT_RESTART_DELAY: Duration = Duration::from_secs(15);
 
-/// ClusterGroupWaitDelay with lab timing, in seconds: how long groups wait for their node after all were stopped.
+/// ClusterGroupWaitDelay with lab timing, in seconds: how long groups wait for their node after all
+/// were stopped.
 const LAB_GROUP_WAIT_S: u32 = 15;
 /// The greatest SameSubnetDelay.
 const MAX_HEARTBEAT_DELAY_MS: u32 = 2000;
 
-/// The options of the service that give a new cluster of this many nodes its version and its timing.
+/// The options of the service that give a new cluster of this many nodes its version and its
+/// timing.
 pub(super) fn profile_args(profile: Profile, nodes: usize) -> Vec<String> {
     let mut args = Vec::new();
     if let Some(version) = profile.windows {
@@ -37,11 +42,14 @@ pub(super) fn profile_args(profile: Profile, nodes: usize) -> Vec<String> {
     }
     if profile.effective_timing() == Timing::Lab {
         let nodes = u32::try_from(nodes).unwrap_or(MAX_NODES);
-        let scaled_ms = LAB_HEARTBEAT_DELAY_MS * nodes * nodes / (HEARTBEAT_SCALING_NODES * HEARTBEAT_SCALING_NODES);
+        let scaled_ms = LAB_HEARTBEAT_DELAY_MS * nodes * nodes
+            / (HEARTBEAT_SCALING_NODES * HEARTBEAT_SCALING_NODES);
         let delay_ms = scaled_ms.clamp(LAB_HEARTBEAT_DELAY_MS, MAX_HEARTBEAT_DELAY_MS);
-        for (option, value) in
-            [("--heartbeat", delay_ms), ("--threshold", LAB_HEARTBEAT_THRESHOLD), ("--group-wait", LAB_GROUP_WAIT_S)]
-        {
+        for (option, value) in [
+            ("--heartbeat", delay_ms),
+            ("--threshold", LAB_HEARTBEAT_THRESHOLD),
+            ("--group-wait", LAB_GROUP_WAIT_S),
+        ] {
             args.extend([option.to_owned(), value.to_string()]);
         }
     }
@@ -51,24 +59,28 @@ pub(super) fn profile_args(profile: Profile, nodes: usize) -> Vec<String> {
 /// The options of a lab.
 #[derive(Clone, Debug)]
 pub struct LabOptions {
-    /// How many nodes, n1, n2, ...; at least 1, [`MAX_NODES`] at most. Further ones of the folder stay stopped. `None`: those
-    /// that are in the folder or named, else three.
+    /// How many nodes, n1, n2, ...; at least 1, [`MAX_NODES`] at most. Further ones of the folder
+    /// stay stopped. `None`: those that are in the folder or named, else three.
     pub nodes: Option<u32>,
-    /// Nodes that are to be members. Those that the folder lacks join, in this order; so do those that were evicted.
+    /// Nodes that are to be members. Those that the folder lacks join, in this order; so do those
+    /// that were evicted.
     pub node_names: Vec<String>,
-    /// How many numbered disks there are at least, up to [`MAX_DISKS`]. `None`: those of the folder, three in a new one.
+    /// How many numbered disks there are at least, up to [`MAX_DISKS`]. `None`: those of the
+    /// folder, three in a new one.
     pub disks: Option<u32>,
-    /// How many networks all nodes share. `None`: those of the folder; in a new one, one unless there are `subnets`. With a
-    /// single network all nodes listen on 127.0.0.1, or where they did last.
+    /// How many networks all nodes share. `None`: those of the folder; in a new one, one unless
+    /// there are `subnets`. With a single network all nodes listen on 127.0.0.1, or where they did
+    /// last.
     pub networks: Option<u32>,
     /// Further networks, each with the names of its nodes. Empty: those of the folder.
     pub subnets: Vec<Vec<String>>,
     /// The name prefix for new nodes; a number follows.
     pub node_prefix: String,
-    /// The nodes' directory. Existing nodes are restarted. `None`: a temporary directory, removed at the end.
+    /// The nodes' directory. Existing nodes are restarted. `None`: a temporary directory, removed
+    /// at the end.
     pub dir: Option<PathBuf>,
-    /// Port of the dashboard on 127.0.0.1; 0 is any free one. A port that is taken is replaced by another one,
-    /// unless the lab is exposed.
+    /// Port of the dashboard on 127.0.0.1; 0 is any free one. A port that is taken is replaced by
+    /// another one, unless the lab is exposed.
     pub port: u16,
     /// How else the dashboard is reached.
     pub exposure: Exposure,
@@ -78,8 +90,8 @@ pub struct LabOptions {
     pub as_copy: bool,
     /// Create the sample groups, when the cluster is new.
     pub samples: bool,
-    /// The delay before restarting a service that exited unexpectedly; `None`: never. A node killed or stopped through
-    /// the lab stays down until started through the lab.
+    /// The delay before restarting a service that exited unexpectedly; `None`: never. A node killed
+    /// or stopped through the lab stays down until started through the lab.
     pub recover_after: Option<Duration>,
     /// The version of Windows and the timing of a new cluster.
     pub profile: Profile,
@@ -87,8 +99,8 @@ pub struct LabOptions {
     pub rebuild: Rebuild,
     /// The name of a new cluster.
     pub cluster_name: Option<String>,
-    /// The command that starts a Cluster service, given the options of `cluster-svc run`. `None`: this executable with
-    /// `service run`.
+    /// The command that starts a Cluster service, given the options of `cluster-svc run`. `None`:
+    /// this executable with `service run`.
     pub service: Option<Vec<OsString>>,
     /// This process is the one that [`start_detached`](crate::start_detached) waits for.
     pub is_detached: bool,

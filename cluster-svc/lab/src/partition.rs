@@ -29,7 +29,8 @@ pub(super) async fn set_partition(State(lab): State<Arc<LabState>>, body: Bytes)
     to_response(&lab, result)
 }
 
-/// Resolves the sides to the lab's node names. Every member must be on exactly one; an evicted node may be.
+/// Resolves the sides to the lab's node names. Every member must be on exactly one; an evicted node
+/// may be.
 fn resolve_sides(
     request: &PartitionRequest,
     names: &[String],
@@ -40,12 +41,22 @@ fn resolve_sides(
     for side in &request.sides {
         let mut resolved = Vec::new();
         for name in side {
-            let Some(index) = unassigned.iter().position(|candidate| wolfden_api::names::same(candidate, name)) else {
-                let text = match names.iter().any(|candidate| wolfden_api::names::same(candidate, name)) {
-                    true => format!("{name} is listed more than once; list every node exactly once"),
-                    false => format!("the lab has no node '{name}'; its nodes are {}", names.join(", ")),
-                };
-                return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name));
+            let Some(index) =
+                unassigned.iter().position(|candidate| wolfden_api::names::same(candidate, name))
+            else {
+                let text =
+                    match names.iter().any(|candidate| wolfden_api::names::same(candidate, name)) {
+                        true => {
+                            format!("{name} is listed more than once; list every node exactly once")
+                        }
+                        false => format!(
+                            "the lab has no node '{name}'; its nodes are {}",
+                            names.join(", ")
+                        ),
+                    };
+                return Err(
+                    Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
+                );
             };
             resolved.push(unassigned.remove(index).clone());
         }
@@ -54,7 +65,8 @@ fn resolve_sides(
     match unassigned.into_iter().find(|name| members.contains(name)) {
         None => Ok(sides),
         Some(missing) => {
-            let text = format!("{missing} is missing from the partition; list every node exactly once");
+            let text =
+                format!("{missing} is missing from the partition; list every node exactly once");
             Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Node", missing))
         }
     }
@@ -70,7 +82,8 @@ impl LabState {
             let mut state = self.state();
             let names: Vec<String> = state.members.keys().cloned().collect();
             let pairs = names.iter().flat_map(|from| names.iter().map(move |to| (from, to)));
-            let cuts = pairs.filter(|(from, to)| side_of(from).zip(side_of(to)).is_some_and(|(a, b)| a != b));
+            let cuts = pairs
+                .filter(|(from, to)| side_of(from).zip(side_of(to)).is_some_and(|(a, b)| a != b));
             state.cuts = cuts.map(|(from, to)| (from.clone(), to.clone())).collect();
             state.network_cuts.clear();
             state.sites.repair_links();
@@ -80,7 +93,9 @@ impl LabState {
         let labels: Vec<String> = sides.iter().map(|side| side.join(" ")).collect();
         match sides.len() {
             0 | 1 => self.emit_links_restored("all links were restored"),
-            _ => self.emit_info(format!("the network was partitioned: {}", labels.join(" | ")), None),
+            _ => {
+                self.emit_info(format!("the network was partitioned: {}", labels.join(" | ")), None)
+            }
         }
         self.push_links().await;
         Ok(())
@@ -97,7 +112,8 @@ mod tests {
         let check = |body: &str, expected: Result<&str, u32>| {
             let request: PartitionRequest = serde_json::from_str(body).expect("a request");
             let actual = resolve_sides(&request, &names, &names).map_err(|refusal| refusal.code);
-            let actual = actual.map(|sides| sides.iter().map(|s| s.join(" ")).collect::<Vec<_>>().join(" | "));
+            let actual = actual
+                .map(|sides| sides.iter().map(|s| s.join(" ")).collect::<Vec<_>>().join(" | "));
             assert_eq!(actual, expected.map(str::to_owned), "{body}");
         };
         check(r#"{"Sides":[["n1","N2"],["n3"]]}"#, Ok("n1 n2 | n3"));

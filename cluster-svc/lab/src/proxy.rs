@@ -1,8 +1,9 @@
 //! Forwards requests to nodes, those with quorum first.
 //!
-//! A read tries each node until one can confirm that its response is current. A change is retried only if it certainly
-//! had no effect: the previous node was unreachable, or refused it because of its own state. A change that was sent but
-//! got no response is never resent; the client is told that the outcome is unknown.
+//! A read tries each node until one can confirm that its response is current. A change is retried
+//! only if it certainly had no effect: the previous node was unreachable, or refused it because of
+//! its own state. A change that was sent but got no response is never resent; the client is told
+//! that the outcome is unknown.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,7 +40,8 @@ const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The default number of events that a node returns.
 const DEFAULT_EVENTS: usize = 200;
 
-/// Hop-by-hop headers, and those about this server and its access control. The lab sends its own token to nodes.
+/// Hop-by-hop headers, and those about this server and its access control. The lab sends its own
+/// token to nodes.
 const STRIPPED_HEADERS: [HeaderName; 9] = [
     header::AUTHORIZATION,
     header::COOKIE,
@@ -85,8 +87,10 @@ impl LabState {
             .members
             .iter()
             .filter_map(|(name, member)| {
-                let has_id = |text: &str| state.id_of(member).is_some_and(|id| text.parse() == Ok(id));
-                let is_avoided = avoided.is_some_and(|text| names::same(text, name) || has_id(text));
+                let has_id =
+                    |text: &str| state.id_of(member).is_some_and(|id| text.parse() == Ok(id));
+                let is_avoided =
+                    avoided.is_some_and(|text| names::same(text, name) || has_id(text));
                 let rank = match (member.health.is_quorate, member.health.is_responsive) {
                     (true, _) => 0,
                     (false, true) => 1,
@@ -99,11 +103,16 @@ impl LabState {
         ranked.into_iter().map(|(_, api)| api).collect()
     }
 
-    /// Completes when the node at this address stops answering status polls, or after a timeout if it already had.
+    /// Completes when the node at this address stops answering status polls, or after a timeout if
+    /// it already had.
     async fn wait_until_unresponsive(&self, api: &str) {
         let mut changed = self.changed();
-        let is_responsive =
-            || self.state().members.values().any(|member| member.api() == Some(api) && member.health.is_responsive);
+        let is_responsive = || {
+            self.state()
+                .members
+                .values()
+                .any(|member| member.api() == Some(api) && member.health.is_responsive)
+        };
         if !is_responsive() {
             return tokio::time::sleep(UNRESPONSIVE_TIMEOUT).await;
         }
@@ -122,7 +131,8 @@ pub(super) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
         return ApiError::from(refusal).into_response();
     }
     let Ok(body) = to_bytes(body, MAX_BODY_BYTES).await else {
-        let text = format!("the request body exceeds {MAX_BODY_BYTES} bytes; send smaller requests");
+        let text =
+            format!("the request body exceeds {MAX_BODY_BYTES} bytes; send smaller requests");
         return ApiError::with_status(
             StatusCode::PAYLOAD_TOO_LARGE,
             Refusal::new(win32::ERROR_INVALID_PARAMETER, text),
@@ -130,22 +140,26 @@ pub(super) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
         .into_response();
     };
     let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
-    let forwarded = ForwardedRequest { method: &parts.method, path, headers: &parts.headers, body: &body };
+    let forwarded =
+        ForwardedRequest { method: &parts.method, path, headers: &parts.headers, body: &body };
     let (mut fallback, mut last_reason) = (None, String::new());
     // A node does not live to see its own eviction, so it could not wait for it.
-    let to_evict = parts.uri.path().strip_prefix("/api/v1/nodes/").filter(|_| parts.method == Method::DELETE);
+    let to_evict =
+        parts.uri.path().strip_prefix("/api/v1/nodes/").filter(|_| parts.method == Method::DELETE);
     for api in lab.ranked_apis_avoiding(to_evict) {
         match forwarded.send_to(&lab, &api).await {
             ForwardOutcome::Final(response) => return response,
             ForwardOutcome::Fallback(response) => drop(fallback.get_or_insert(response)),
             ForwardOutcome::NoEffect(reason) => last_reason = reason,
-            ForwardOutcome::Unknown(reason) => return ApiError::from(RequestError::unknown(reason)).into_response(),
+            ForwardOutcome::Unknown(reason) => {
+                return ApiError::from(RequestError::unknown(reason)).into_response();
+            }
         }
     }
     fallback.unwrap_or_else(|| {
         let text = format!(
-            "No node in the lab is responding{last_reason}. Nothing was changed. Start a node, for example with \
-             `cluster lab heal`."
+            "No node in the lab is responding{last_reason}. Nothing was changed. Start a node, for \
+             example with `cluster lab heal`."
         );
         let refusal = Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text);
         ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, refusal).into_response()
@@ -154,9 +168,13 @@ pub(super) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
 
 impl ForwardedRequest<'_> {
     async fn send_to(&self, lab: &LabState, api: &str) -> ForwardOutcome {
-        let mut request =
-            lab.client.request(self.method.clone(), lab.token.url(api, self.path)).body(self.body.to_vec());
-        for (name, value) in self.headers.iter().filter(|(name, _)| !STRIPPED_HEADERS.contains(name)) {
+        let mut request = lab
+            .client
+            .request(self.method.clone(), lab.token.url(api, self.path))
+            .body(self.body.to_vec());
+        for (name, value) in
+            self.headers.iter().filter(|(name, _)| !STRIPPED_HEADERS.contains(name))
+        {
             request = request.header(name, value);
         }
         if http::is_serving_reader() {
@@ -168,13 +186,18 @@ impl ForwardedRequest<'_> {
         };
         let upstream = match result {
             Ok(upstream) => upstream,
-            Err(error) if error.is_connect() => return ForwardOutcome::NoEffect(format!("; {api} said: {error}")),
+            Err(error) if error.is_connect() => {
+                return ForwardOutcome::NoEffect(format!("; {api} said: {error}"));
+            }
             Err(error) => return self.interrupted(format!("; {api} said: {error}")),
         };
         let status = upstream.status();
-        let is_stale = upstream.headers().get(consistency::STATE_HEADER) == Some(&HeaderValue::from_static("stale"));
+        let is_stale = upstream.headers().get(consistency::STATE_HEADER)
+            == Some(&HeaderValue::from_static("stale"));
         let mut response = Response::builder().status(status);
-        for (name, value) in upstream.headers().iter().filter(|(name, _)| !STRIPPED_HEADERS.contains(name)) {
+        for (name, value) in
+            upstream.headers().iter().filter(|(name, _)| !STRIPPED_HEADERS.contains(name))
+        {
             response = response.header(name, value);
         }
         let body = if self.method.is_safe() {
@@ -183,10 +206,13 @@ impl ForwardedRequest<'_> {
             // A change counts as answered only when the response is complete.
             match to_bytes(Body::from_stream(upstream.bytes_stream()), MAX_RESPONSE_BYTES).await {
                 Ok(bytes) => Body::from(bytes),
-                Err(error) => return self.interrupted(format!("; {api} aborted its response: {error}")),
+                Err(error) => {
+                    return self.interrupted(format!("; {api} aborted its response: {error}"));
+                }
             }
         };
-        let response = response.body(body).unwrap_or_else(|_| StatusCode::BAD_GATEWAY.into_response());
+        let response =
+            response.body(body).unwrap_or_else(|_| StatusCode::BAD_GATEWAY.into_response());
         // 503 means that this particular node cannot serve the request.
         if is_stale || status == StatusCode::SERVICE_UNAVAILABLE {
             ForwardOutcome::Fallback(response)
@@ -199,7 +225,9 @@ impl ForwardedRequest<'_> {
         if self.method.is_safe() {
             return ForwardOutcome::NoEffect(reason);
         }
-        ForwardOutcome::Unknown(format!("The connection to the node was lost before it responded{reason}."))
+        ForwardOutcome::Unknown(format!(
+            "The connection to the node was lost before it responded{reason}."
+        ))
     }
 }
 
@@ -214,9 +242,13 @@ pub(super) async fn cluster(State(lab): State<Arc<LabState>>, request: Request) 
     response
 }
 
-/// `POST /cluster/stop` and `POST /nodes/{node}/stop`. Only the lab can wait until the services have exited, and can be
-/// started again.
-pub(super) async fn stop(State(lab): State<Arc<LabState>>, wait: Wait, mut request: Request) -> Response {
+/// `POST /cluster/stop` and `POST /nodes/{node}/stop`. Only the lab can wait until the services
+/// have exited, and can be started again.
+pub(super) async fn stop(
+    State(lab): State<Arc<LabState>>,
+    wait: Wait,
+    mut request: Request,
+) -> Response {
     // Afterwards, there may be no node left to ask.
     lab.refresh_sites().await;
     request.headers_mut().remove(header::ACCEPT_ENCODING);
@@ -232,7 +264,8 @@ pub(super) async fn stop(State(lab): State<Arc<LabState>>, wait: Wait, mut reque
     let Ok(mut accepted) = serde_json::from_slice::<Accepted>(&bytes) else {
         return Response::from_parts(parts, Body::from(bytes));
     };
-    let names = accepted.node.as_ref().map_or_else(|| lab.member_names(), |node| vec![node.name.clone()]);
+    let names =
+        accepted.node.as_ref().map_or_else(|| lab.member_names(), |node| vec![node.name.clone()]);
     // A node that has joined by hand is not the lab's.
     if names.iter().all(|name| lab.names().contains(name)) {
         for (_, member) in lab.state().members.iter_mut().filter(|(name, _)| names.contains(name)) {
@@ -240,7 +273,9 @@ pub(super) async fn stop(State(lab): State<Arc<LabState>>, wait: Wait, mut reque
         }
         match wait.until(lab.wait_until_stopped(&names)).await {
             // The node as it was before would mislead.
-            Some(true) => accepted = Accepted { pending: false, note: None, node: None, ..accepted },
+            Some(true) => {
+                accepted = Accepted { pending: false, note: None, node: None, ..accepted }
+            }
             Some(false) => accepted.timed_out = true,
             None => {}
         }
@@ -256,8 +291,10 @@ pub(super) async fn events(state: State<Arc<LabState>>, mut request: Request) ->
     let lab = Arc::clone(&state.0);
     let response = forward(state, request).await;
     // A query by log position or by object does not concern the lab's events.
-    let is_mergeable =
-        |part: &str| part.is_empty() || ["limit=", "consistent=", "level="].iter().any(|key| part.starts_with(key));
+    let is_mergeable = |part: &str| {
+        part.is_empty()
+            || ["limit=", "consistent=", "level="].iter().any(|key| part.starts_with(key))
+    };
     if !response.status().is_success() || !query.split('&').all(is_mergeable) {
         return response;
     }
@@ -268,23 +305,36 @@ pub(super) async fn events(state: State<Arc<LabState>>, mut request: Request) ->
         return ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, refusal).into_response();
     };
     parts.headers.remove(header::CONTENT_LENGTH);
-    let limit = query.split('&').find_map(|part| part.strip_prefix("limit=")?.parse::<usize>().ok());
+    let limit =
+        query.split('&').find_map(|part| part.strip_prefix("limit=")?.parse::<usize>().ok());
     let limit = limit.unwrap_or(DEFAULT_EVENTS);
     let min_level = query.split('&').find_map(|part| parse_level(part.strip_prefix("level=")?));
     // Parsed JSON takes several times the size of its text.
-    match large_responses::build(4 * bytes.len(), move || merge_lab_events(&lab, &bytes, limit, min_level)).await {
+    match large_responses::build(4 * bytes.len(), move || {
+        merge_lab_events(&lab, &bytes, limit, min_level)
+    })
+    .await
+    {
         Ok(merged) => Response::from_parts(parts, Body::from(merged)),
         Err(busy) => ApiError::from(busy).into_response(),
     }
 }
 
 /// The events of a node and of the lab in the order of their times.
-fn merge_lab_events(lab: &LabState, events: &[u8], limit: usize, min_level: Option<Level>) -> Vec<u8> {
+fn merge_lab_events(
+    lab: &LabState,
+    events: &[u8],
+    limit: usize,
+    min_level: Option<Level>,
+) -> Vec<u8> {
     let Ok(Value::Array(mut list)) = serde_json::from_slice(events) else { return events.to_vec() };
-    // If the node's history is complete, include all lab events; otherwise only those within its time range.
+    // If the node's history is complete, include all lab events; otherwise only those within its
+    // time range.
     let is_complete = list.len() < limit;
-    let oldest = list.first().and_then(|first| first["Time"].as_str()).unwrap_or_default().to_owned();
-    let lab_events = lab.events(0).into_iter().filter(|(_, event)| is_complete || event.time >= oldest);
+    let oldest =
+        list.first().and_then(|first| first["Time"].as_str()).unwrap_or_default().to_owned();
+    let lab_events =
+        lab.events(0).into_iter().filter(|(_, event)| is_complete || event.time >= oldest);
     let lab_events = lab_events.filter(|(_, event)| parse_level(&event.level) >= min_level);
     list.extend(lab_events.filter_map(|(_, event)| serde_json::to_value(&*event).ok()));
     // Times are all of one form in UTC, so their text sorts as they do. Equal ones stay in order.
@@ -295,7 +345,10 @@ fn merge_lab_events(lab: &LabState, events: &[u8], limit: usize, min_level: Opti
 }
 
 /// `GET /simulations/state`: the response of a node, with the faults that the lab has injected.
-pub(super) async fn simulation_state(state: State<Arc<LabState>>, mut request: Request) -> Response {
+pub(super) async fn simulation_state(
+    state: State<Arc<LabState>>,
+    mut request: Request,
+) -> Response {
     request.headers_mut().remove(header::ACCEPT_ENCODING);
     let lab = Arc::clone(&state.0);
     let response = forward(state, request).await;
@@ -312,7 +365,9 @@ pub(super) async fn simulation_state(state: State<Arc<LabState>>, mut request: R
     lab.refresh_sites().await;
     let estimated_bytes = 3 * bytes.len();
     let add_lab = move || {
-        let Ok(mut copy) = serde_json::from_slice::<SimulationState>(&bytes) else { return bytes.to_vec() };
+        let Ok(mut copy) = serde_json::from_slice::<SimulationState>(&bytes) else {
+            return bytes.to_vec();
+        };
         copy.add_lab(&lab.view());
         serde_json::to_vec(&copy).expect("its maps have text keys")
     };

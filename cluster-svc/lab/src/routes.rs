@@ -1,5 +1,5 @@
-//! The lab's own HTTP server: the dashboard, the API of whichever node responds, and the lab's fault-injection
-//! endpoints.
+//! The lab's own HTTP server: the dashboard, the API of whichever node responds, and the lab's
+//! fault-injection endpoints.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,9 +22,12 @@ use wolfden_server::rest::error::ApiError;
 use wolfden_server::rest::handlers::events_and_log::{LogQuery, log_response};
 use wolfden_server::rest::lab_routes::LabRoute;
 use wolfden_server::rest::{
-    Authenticator, MAX_IMPORT_BYTES, QueryParams, WaitQuery, create_link, page_router, parse_json_body,
+    Authenticator, MAX_IMPORT_BYTES, QueryParams, WaitQuery, create_link, page_router,
+    parse_json_body,
 };
-use wolfden_view::lab::{EndRequest, FaultScope, KillRequest, LabView, LinkChange, NewNode, StartSwitches};
+use wolfden_view::lab::{
+    EndRequest, FaultScope, KillRequest, LabView, LinkChange, NewNode, StartSwitches,
+};
 use wolfden_view::request::PREFIX;
 
 use super::lab_state::LabState;
@@ -36,23 +39,33 @@ use super::{event_stream, history, library_check, networks, partition, proxy, si
 /// The longest body that is taken in, in bytes: more than any node takes.
 const MAX_BODY_BYTES: usize = 2 * MAX_IMPORT_BYTES;
 
-/// The authenticator of the lab's server. Read-only tokens are in the cluster registry, so it asks a node about them.
+/// The authenticator of the lab's server. Read-only tokens are in the cluster registry, so it asks
+/// a node about them.
 pub(super) fn authenticator(lab: &Arc<LabState>, port: u16) -> Authenticator {
     let exposure = lab.options.exposure.clone();
     let (token, lab) = (lab.token.clone(), Arc::clone(lab));
-    let check = move |digest| -> BoxFuture<'static, _> { Box::pin(check_read_only_token(Arc::clone(&lab), digest)) };
+    let check = move |digest| -> BoxFuture<'static, _> {
+        Box::pin(check_read_only_token(Arc::clone(&lab), digest))
+    };
     Authenticator::exposed(token.into_watch(), port, exposure, Arc::new(check))
 }
 
 async fn check_read_only_token(lab: Arc<LabState>, digest: String) -> Result<(), AuthError> {
     for api in lab.ranked_apis() {
-        match lab.try_get_json(&api, &format!("{PREFIX}/registry?key={READ_ONLY_TOKENS_KEY}")).await {
+        match lab.try_get_json(&api, &format!("{PREFIX}/registry?key={READ_ONLY_TOKENS_KEY}")).await
+        {
             Ok(key) => {
-                let is_known = key["Values"].as_array().into_iter().flatten().any(|value| value["Value"] == digest);
+                let is_known = key["Values"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .any(|value| value["Value"] == digest);
                 return if is_known { Ok(()) } else { Err(AuthError::Invalid) };
             }
             // The key is created with the first token.
-            Err(error) if error.status() == Some(StatusCode::NOT_FOUND) => return Err(AuthError::Invalid),
+            Err(error) if error.status() == Some(StatusCode::NOT_FOUND) => {
+                return Err(AuthError::Invalid);
+            }
             Err(_) => {}
         }
     }
@@ -61,8 +74,9 @@ async fn check_read_only_token(lab: Arc<LabState>, digest: String) -> Result<(),
 
 /// All routes of the lab's server.
 pub(super) fn routes(lab: Arc<LabState>, authenticator: &Authenticator) -> Router {
-    let own_routes =
-        LabRoute::ALL.iter().fold(Router::new(), |router, route| router.route(&route.path(), handler(*route)));
+    let own_routes = LabRoute::ALL
+        .iter()
+        .fold(Router::new(), |router, route| router.route(&route.path(), handler(*route)));
     let routes = own_routes
         .route("/api/v1/lab/{*rest}", any(no_such_route))
         .route("/api/v1/dll/check", post(library_check::check))
@@ -134,9 +148,15 @@ impl Wait {
     }
 
     /// The response to a change, which is complete when `done` is.
-    async fn respond(self, lab: &LabState, result: Result<(), Refusal>, done: impl Future<Output = ()>) -> Response {
+    async fn respond(
+        self,
+        lab: &LabState,
+        result: Result<(), Refusal>,
+        done: impl Future<Output = ()>,
+    ) -> Response {
         if result.is_ok() && self.until(done).await == Some(false) {
-            return (StatusCode::ACCEPTED, Json(LabView { timed_out: true, ..lab.view() })).into_response();
+            return (StatusCode::ACCEPTED, Json(LabView { timed_out: true, ..lab.view() }))
+                .into_response();
         }
         to_response(lab, result)
     }
@@ -149,8 +169,11 @@ async fn get_lab(State(lab): State<Arc<LabState>>) -> Json<LabView> {
 
 async fn end(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
     let result = parse_optional::<EndRequest>(&body, "{ Delete? }").and_then(|request| {
-        let text = "this lab belongs to a running scenario or test; interrupt the scenario or test instead";
-        lab.end_request.send(Some(request)).map_err(|_| Refusal::new(win32::ERROR_NOT_SUPPORTED, text))
+        let text = "this lab belongs to a running scenario or test; interrupt the scenario or test \
+            instead";
+        lab.end_request
+            .send(Some(request))
+            .map_err(|_| Refusal::new(win32::ERROR_NOT_SUPPORTED, text))
     });
     to_response(&lab, result)
 }
@@ -174,13 +197,25 @@ async fn run_to_end<T: Send + 'static>(change: impl Future<Output = T> + Send + 
     tokio::spawn(change).await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }
 
-async fn start_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, wait: Wait, body: Bytes) -> Response {
+async fn start_node(
+    State(lab): State<Arc<LabState>>,
+    Path(name): Path<String>,
+    wait: Wait,
+    body: Bytes,
+) -> Response {
     let names = [lab.resolve_name(&name)];
     let [name] = &names;
     let result = match StartSwitches::parse(&body) {
         // It may run, to show what it does; but it would be waited for in vain.
-        Ok(switches) if wait.0.is_some() && switches == StartSwitches::default() && lab.view().is_evicted(name) => {
-            Err(invalid_state(name, format!("{name} was evicted; to add it again, run `cluster lab add {name}`")))
+        Ok(switches)
+            if wait.0.is_some()
+                && switches == StartSwitches::default()
+                && lab.view().is_evicted(name) =>
+        {
+            Err(invalid_state(
+                name,
+                format!("{name} was evicted; to add it again, run `cluster lab add {name}`"),
+            ))
         }
         Ok(switches) => lab.start_node_with(name, switches).await,
         Err(refusal) => Err(refusal),
@@ -188,13 +223,21 @@ async fn start_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, 
     wait.respond(&lab, result, lab.wait_until_up(&names)).await
 }
 
-async fn stop_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, wait: Wait) -> Response {
+async fn stop_node(
+    State(lab): State<Arc<LabState>>,
+    Path(name): Path<String>,
+    wait: Wait,
+) -> Response {
     let names = [lab.resolve_name(&name)];
     let result = lab.stop_node(&names[0]).await;
     wait.respond(&lab, result, lab.wait_until_stopped(&names)).await
 }
 
-async fn kill_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, body: Bytes) -> Response {
+async fn kill_node(
+    State(lab): State<Arc<LabState>>,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Response {
     let name = lab.resolve_name(&name);
     let result = match parse_optional(&body, "{ ServiceOnly? }") {
         Ok(FaultScope { service_only: true }) => lab.kill_service(&name).await,
@@ -204,7 +247,11 @@ async fn kill_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, b
     to_response(&lab, result)
 }
 
-async fn freeze_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, body: Bytes) -> Response {
+async fn freeze_node(
+    State(lab): State<Arc<LabState>>,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Response {
     let name = lab.resolve_name(&name);
     let result = match parse_optional(&body, "{ ServiceOnly? }") {
         Ok(FaultScope { service_only: true }) => lab.freeze_service(&name).await,
@@ -214,7 +261,11 @@ async fn freeze_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>,
     to_response(&lab, result)
 }
 
-async fn thaw_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, wait: Wait) -> Response {
+async fn thaw_node(
+    State(lab): State<Arc<LabState>>,
+    Path(name): Path<String>,
+    wait: Wait,
+) -> Response {
     let names = [lab.resolve_name(&name)];
     let result = lab.thaw_node(&names[0]).await;
     wait.respond(&lab, result, lab.wait_until_up(&names)).await
@@ -230,17 +281,21 @@ async fn log(
     QueryParams(query): QueryParams<LogQuery>,
     request: Request,
 ) -> Response {
-    let name = query.node.map(|name| lab.resolve_name(&name)).filter(|name| lab.names().contains(name));
+    let name =
+        query.node.map(|name| lab.resolve_name(&name)).filter(|name| lab.names().contains(name));
     match name {
-        Some(name) => log_response(lab.directory.join(name).join("log/cluster.log"), query.tail).await.into_response(),
+        Some(name) => log_response(lab.directory.join(name).join("log/cluster.log"), query.tail)
+            .await
+            .into_response(),
         None => proxy::forward(State(lab), request).await,
     }
 }
 
 /// Parses a body whose fields are all optional; an empty one counts as `{}`.
 fn parse_optional<T: DeserializeOwned + 'static>(body: &[u8], shape: &str) -> Result<T, Refusal> {
-    parse_json_body(body)
-        .map_err(|error| Refusal::new(win32::ERROR_INVALID_DATA, format!("invalid request: {error}; send {shape}")))
+    parse_json_body(body).map_err(|error| {
+        Refusal::new(win32::ERROR_INVALID_DATA, format!("invalid request: {error}; send {shape}"))
+    })
 }
 
 async fn kill(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
@@ -251,7 +306,8 @@ async fn kill(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
             return ApiError::from(Refusal::new(win32::ERROR_INVALID_DATA, text)).into_response();
         }
     };
-    let names: BTreeSet<String> = request.nodes.into_iter().map(|name| lab.resolve_name(&name)).collect();
+    let names: BTreeSet<String> =
+        request.nodes.into_iter().map(|name| lab.resolve_name(&name)).collect();
     let result = lab.kill_nodes(&Vec::from_iter(names)).await;
     to_response(&lab, result)
 }
@@ -260,7 +316,8 @@ async fn set_link(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
     let change: LinkChange = match parse_json_body(&body) {
         Ok(change) => change,
         Err(error) => {
-            let text = format!("invalid request: {error}; send {{ From, To, Cut, BothWays?, Network? }}");
+            let text =
+                format!("invalid request: {error}; send {{ From, To, Cut, BothWays?, Network? }}");
             return ApiError::from(Refusal::new(win32::ERROR_INVALID_DATA, text)).into_response();
         }
     };
@@ -280,7 +337,8 @@ async fn start_all(State(lab): State<Arc<LabState>>, wait: Wait) -> Response {
 
 async fn no_such_route() -> Response {
     let text = "there is no such route; see /api/v1/openapi.json";
-    ApiError::with_status(StatusCode::NOT_FOUND, Refusal::new(win32::ERROR_FILE_NOT_FOUND, text)).into_response()
+    ApiError::with_status(StatusCode::NOT_FOUND, Refusal::new(win32::ERROR_FILE_NOT_FOUND, text))
+        .into_response()
 }
 
 pub(super) fn to_response(lab: &LabState, result: Result<(), Refusal>) -> Response {
@@ -292,12 +350,15 @@ pub(super) fn to_response(lab: &LabState, result: Result<(), Refusal>) -> Respon
 
 impl LabState {
     async fn set_link(&self, change: &LinkChange) -> Result<(), Refusal> {
-        let resolve_name =
-            |name: &String| self.names().into_iter().find(|candidate| wolfden_api::names::same(candidate, name));
+        let resolve_name = |name: &String| {
+            self.names().into_iter().find(|candidate| wolfden_api::names::same(candidate, name))
+        };
         let require_node = |name: &String| {
-            let text = format!("the lab has no node '{name}'; its nodes are {}", self.names().join(", "));
-            resolve_name(name)
-                .ok_or_else(|| Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name))
+            let text =
+                format!("the lab has no node '{name}'; its nodes are {}", self.names().join(", "));
+            resolve_name(name).ok_or_else(|| {
+                Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
+            })
         };
         let (from, to) = (require_node(&change.from)?, require_node(&change.to)?);
         if from == to {
@@ -306,12 +367,15 @@ impl LabState {
         }
         let layout = self.layout();
         let networks = || layout.networks().filter(|_| layout.has_several());
-        if let Some(network) = change.network.filter(|network| !networks().any(|other| other == *network)) {
+        if let Some(network) =
+            change.network.filter(|network| !networks().any(|other| other == *network))
+        {
             let text = match networks().last() {
                 Some(last) => format!("the lab has no network {network}; use 1 to {last}"),
                 None => "the nodes of this lab share one network; cut the whole link".to_owned(),
             };
-            return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text).with_fact("Network", network));
+            return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text)
+                .with_fact("Network", network));
         }
         let mut directions = vec![(from.clone(), to.clone())];
         if change.both_ways {
@@ -323,8 +387,12 @@ impl LabState {
                 match (change.network, change.cut) {
                     (None, true) => drop(state.cuts.insert(direction)),
                     (None, false) => state.restore_link(&direction),
-                    (Some(network), true) => drop(state.network_cuts.insert((network, direction.0, direction.1))),
-                    (Some(network), false) => drop(state.network_cuts.remove(&(network, direction.0, direction.1))),
+                    (Some(network), true) => {
+                        drop(state.network_cuts.insert((network, direction.0, direction.1)))
+                    }
+                    (Some(network), false) => {
+                        drop(state.network_cuts.remove(&(network, direction.0, direction.1)))
+                    }
                 }
             }
             for name in [&from, &to] {
@@ -333,7 +401,8 @@ impl LabState {
                 }
             }
         }
-        let network = change.network.map_or(String::new(), |network| format!(" on network {network}"));
+        let network =
+            change.network.map_or(String::new(), |network| format!(" on network {network}"));
         let outcome = format!("{}{network}", if change.cut { "was cut" } else { "was restored" });
         let text = if change.both_ways {
             format!("the link between {from} and {to} {outcome}")

@@ -58,15 +58,16 @@ const STORAGE: &str = "Available Storage";
 const CORE: &str = "Cluster Group";
 /// The disk that is made the witness.
 const DISK: &str = "Cluster Disk 1";
-/// The interval at which the disk's reservation is defended, in milliseconds. A challenger waits a little more than
-/// twice as long.
+/// The interval at which the disk's reservation is defended, in milliseconds. A challenger waits a
+/// little more than twice as long.
 const ARBITRATION_INTERVAL_MS: u32 = 150;
 /// File name of the sample script in the shared directory.
 const SCRIPT_NAME: &str = "sample-script.sh";
 /// The library of the example resource type.
 const HELLO_LIBRARY: &str = "hello_resource";
 
-/// The sample script. It keeps its state in a file beside it, so that it can be made to fail by hand.
+/// The sample script. It keeps its state in a file beside it, so that it can be made to fail by
+/// hand.
 const SCRIPT: &str = r#"#!/bin/sh
 # A Generic Script resource: the cluster calls this file with the name of an entry point. Exit code 0 means success.
 # Output goes to the cluster log. To make the resource fail, delete sample-script.state while it is online.
@@ -89,7 +90,8 @@ pub(super) enum SampleError {
     Client(#[from] reqwest::Error),
 }
 
-/// Creates the sample groups, unless they are there already, and starts the client. Returns what had to be left out.
+/// Creates the sample groups, unless they are there already, and starts the client. Returns what
+/// had to be left out.
 pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleError> {
     let existing = send(|| lab.rest.groups()).await?;
     let has_group = |name: &str| existing.iter().any(|group| group.name == name);
@@ -103,39 +105,55 @@ pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleErr
     if !has_group("Reports") {
         match find_built_library(HELLO_LIBRARY) {
             Some(library) => create_hello_group(lab, &library).await?,
-            None => remarks.push("To add the Reports role, run `cargo build -p hello-resource` first.".to_owned()),
+            None => remarks.push(
+                "To add the Reports role, run `cargo build -p hello-resource` first.".to_owned(),
+            ),
         }
     }
     if lab.layout().has_subnets() && !has_group("Listener") {
         create_listener_group(lab).await?;
     }
     create_core_group_set(lab).await?;
-    // A real cluster locks a node out for two hours when it has dropped out three times, which every demonstration does.
+    // A real cluster locks a node out for two hours when it has dropped out three times, which
+    // every demonstration does.
     let properties = Some([("QuarantineThreshold".to_owned(), 0.into())].into());
     let patch = ObjectPatch { name: None, properties };
     send(|| lab.rest.patch_object(Kind::Cluster, "", &patch)).await?;
     // The cluster works without a witness, and one can be set later.
-    remarks.extend(create_disk_witness(lab).await.err().map(|error| format!("The witness was not set up: {error}")));
+    remarks.extend(
+        create_disk_witness(lab)
+            .await
+            .err()
+            .map(|error| format!("The witness was not set up: {error}")),
+    );
     if !has_group(LEDGER) {
         create_ledger_group(lab).await?;
     }
     let conflict = |resource: &str, address: SocketAddr| {
         format!(
-            "{resource} is configured for {address}, which another demo is using. Stop that demo or change --port in \
-             the resource's CommandLine, then restart this demo."
+            "{resource} is configured for {address}, which another demo is using. Stop that demo \
+             or change --port in the resource's CommandLine, then restart this demo."
         )
     };
-    let taken = server_address(lab, WEB_SERVER).await.filter(|address| !lab.addresses.hold(*address));
+    let taken =
+        server_address(lab, WEB_SERVER).await.filter(|address| !lab.addresses.hold(*address));
     remarks.extend(taken.map(|address| conflict(WEB_SERVER, address)));
     match server_address(lab, LEDGER_SERVER).await {
         Some(address) if lab.addresses.hold(address) => {
-            let client =
-                LedgerClient::spawn(Arc::downgrade(lab), LEDGER, LEDGER_SERVER, format!("http://{address}/entries"))?;
+            let client = LedgerClient::spawn(
+                Arc::downgrade(lab),
+                LEDGER,
+                LEDGER_SERVER,
+                format!("http://{address}/entries"),
+            )?;
             drop(lab.ledger_client.set(client));
         }
-        Some(address) => remarks.push(format!("The client was not started. {}", conflict(LEDGER_SERVER, address))),
-        None => remarks
-            .push(format!("The client was not started because the resource {LEDGER_SERVER} was deleted or changed.")),
+        Some(address) => remarks
+            .push(format!("The client was not started. {}", conflict(LEDGER_SERVER, address))),
+        None => remarks.push(format!(
+            "The client was not started because the resource {LEDGER_SERVER} was deleted or \
+             changed."
+        )),
     }
     Ok(remarks)
 }
@@ -148,7 +166,10 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
     let address = [("Address", LEDGER_ADDRESS.into()), ("SubnetMask", "255.0.0.0".into())];
     create_resource(lab, LEDGER, "Ledger IP", "IP Address", &address).await?;
     let server = [
-        ("CommandLine", server_command(lab, "sample-ledger", LEDGER_ADDRESS, LEDGER_PORT).await.into()),
+        (
+            "CommandLine",
+            server_command(lab, "sample-ledger", LEDGER_ADDRESS, LEDGER_PORT).await.into(),
+        ),
         ("CurrentDirectory", "%WOLFDEN_MOUNT_DIR%/ledger".into()),
     ];
     create_resource(lab, LEDGER, LEDGER_SERVER, "Generic Application", &server).await?;
@@ -156,7 +177,8 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
     Ok(bring_online(lab, LEDGER, 0).await?)
 }
 
-/// Where a sample server listens. From its command line, since an earlier lab in this folder may have chosen the port.
+/// Where a sample server listens. From its command line, since an earlier lab in this folder may
+/// have chosen the port.
 async fn server_address(lab: &LabState, resource: &str) -> Option<SocketAddr> {
     let parameters = send(|| lab.rest.parameters(Kind::Resource, resource)).await.ok()?;
     let command = parameters.get("CommandLine")?.value.as_str()?;
@@ -165,22 +187,33 @@ async fn server_address(lab: &LabState, resource: &str) -> Option<SocketAddr> {
     Some(SocketAddr::new(host, option("--port")?.parse().ok()?))
 }
 
-/// The address at which a sample server listens. It is not the configured one if another demo has that.
+/// The address at which a sample server listens. It is not the configured one if another demo has
+/// that.
 async fn effective_address(lab: &LabState, configured: IpAddr) -> IpAddr {
     let shared_dir = lab.directory.join("shared");
-    let mapped = tokio::task::spawn_blocking(move || map_to_loopback(&shared_dir, configured)).await;
+    let mapped =
+        tokio::task::spawn_blocking(move || map_to_loopback(&shared_dir, configured)).await;
     // After an error, the address resource fails too, and reports why.
     loopback_fallback(mapped.ok().and_then(Result::ok).unwrap_or(configured))
 }
 
-/// The command line of a sample server, at the wanted port or else any that is free. Another program may still take it
-/// meanwhile; then the resource fails and says so.
+/// The command line of a sample server, at the wanted port or else any that is free. Another
+/// program may still take it meanwhile; then the resource fails and says so.
 async fn server_command(lab: &LabState, server: &str, address: &str, port: u16) -> String {
-    let host = effective_address(lab, address.parse().expect("the samples have valid addresses")).await;
-    let is_free = |port| TcpListener::bind((host, port)).and_then(|listener| listener.local_addr()).ok();
+    let host =
+        effective_address(lab, address.parse().expect("the samples have valid addresses")).await;
+    let is_free =
+        |port| TcpListener::bind((host, port)).and_then(|listener| listener.local_addr()).ok();
     let candidates = std::iter::once(port).chain(std::iter::repeat_n(0, PORT_ATTEMPTS));
-    let port = candidates.filter_map(is_free).find(|free| lab.addresses.hold(*free)).map_or(port, |free| free.port());
-    let program = lab.service_command.first().map(|program| program.to_string_lossy().into_owned()).unwrap_or_default();
+    let port = candidates
+        .filter_map(is_free)
+        .find(|free| lab.addresses.hold(*free))
+        .map_or(port, |free| free.port());
+    let program = lab
+        .service_command
+        .first()
+        .map(|program| program.to_string_lossy().into_owned())
+        .unwrap_or_default();
     format!("\"{program}\" {server} --address {address} --port {port}")
 }
 
@@ -202,8 +235,10 @@ async fn create_web_group(lab: &LabState) -> Result<(), SampleError> {
     )
     .await?;
     create_resource(lab, "Web", "Network Name", "Network Name", &[("Name", "WEB".into())]).await?;
-    let parameters =
-        [("CommandLine", command.into()), ("CurrentDirectory", lab.directory.display().to_string().into())];
+    let parameters = [
+        ("CommandLine", command.into()),
+        ("CurrentDirectory", lab.directory.display().to_string().into()),
+    ];
     create_resource(lab, "Web", WEB_SERVER, "Generic Application", &parameters).await?;
     set_dependencies(lab, "Network Name", "[Web IP]").await?;
     set_dependencies(lab, WEB_SERVER, "[Network Name]").await?;
@@ -216,8 +251,14 @@ async fn create_script_group(lab: &LabState) -> Result<(), SampleError> {
     write_script(&path).map_err(|error| SampleError::WriteScript { path: path.clone(), error })?;
     let path = path.display().to_string();
     create_group(lab, "Backup").await?;
-    create_resource(lab, "Backup", "Sample Script", "Generic Script", &[("ScriptFilepath", path.as_str().into())])
-        .await?;
+    create_resource(
+        lab,
+        "Backup",
+        "Sample Script",
+        "Generic Script",
+        &[("ScriptFilepath", path.as_str().into())],
+    )
+    .await?;
     bring_online(lab, "Backup", 1).await?;
     Ok(())
 }
@@ -227,7 +268,8 @@ async fn create_listener_group(lab: &LabState) -> Result<(), SampleError> {
     create_group(lab, "Listener").await?;
     let mut providers = Vec::new();
     for network in lab.layout().subnet_networks() {
-        let (name, address) = (format!("Listener IP {network}"), format!("127.{network}.{LISTENER_HOST}"));
+        let (name, address) =
+            (format!("Listener IP {network}"), format!("127.{network}.{LISTENER_HOST}"));
         let parameters = [
             ("Address", address.into()),
             ("SubnetMask", "255.255.0.0".into()),
@@ -236,7 +278,14 @@ async fn create_listener_group(lab: &LabState) -> Result<(), SampleError> {
         create_resource(lab, "Listener", &name, "IP Address", &parameters).await?;
         providers.push(format!("[{name}]"));
     }
-    create_resource(lab, "Listener", "Listener Name", "Network Name", &[("Name", "LISTENER".into())]).await?;
+    create_resource(
+        lab,
+        "Listener",
+        "Listener Name",
+        "Network Name",
+        &[("Name", "LISTENER".into())],
+    )
+    .await?;
     set_dependencies(lab, "Listener Name", &providers.join(" or ")).await?;
     bring_online(lab, "Listener", 0).await?;
     Ok(())
@@ -251,8 +300,8 @@ async fn create_core_group_set(lab: &LabState) -> Result<(), SampleError> {
     Ok(())
 }
 
-/// Creates a shared disk and makes it the witness, unless there is one already. Its arbitration interval is short, so
-/// that an arbitration can be watched.
+/// Creates a shared disk and makes it the witness, unless there is one already. Its arbitration
+/// interval is short, so that an arbitration can be watched.
 async fn create_disk_witness(lab: &LabState) -> Result<(), SampleError> {
     if send(|| lab.rest.quorum()).await?.quorum_resource.is_some() {
         return Ok(());
@@ -273,8 +322,11 @@ async fn create_disk_witness(lab: &LabState) -> Result<(), SampleError> {
 }
 
 async fn create_hello_group(lab: &LabState, library: &Path) -> Result<(), SampleError> {
-    let registration =
-        NewType { dll_name: library.display().to_string(), display_name: Some("Hello".into()), ..NewType::default() };
+    let registration = NewType {
+        dll_name: library.display().to_string(),
+        display_name: Some("Hello".into()),
+        ..NewType::default()
+    };
     send_creation(|| lab.rest.register_resource_type("Hello", &registration)).await?;
     let path = lab.directory.join("shared").join("hello.txt").display().to_string();
     create_group(lab, "Reports").await?;
@@ -283,15 +335,23 @@ async fn create_hello_group(lab: &LabState, library: &Path) -> Result<(), Sample
     Ok(())
 }
 
-/// Finds a resource library where `cargo build` puts it: next to the executable, one folder up from a test's, or in
-/// `deps` of either. The newest wins. `name` has no prefix and no extension.
+/// Finds a resource library where `cargo build` puts it: next to the executable, one folder up from
+/// a test's, or in `deps` of either. The newest wins. `name` has no prefix and no extension.
 #[must_use]
 pub fn find_built_library(name: &str) -> Option<PathBuf> {
     let file_name = &wolfden_os::libraries::file_name(name);
     let executable = wolfden_os::current_exe().ok()?;
-    let folders = executable.ancestors().skip(1).take(2).flat_map(|folder| [folder.to_owned(), folder.join("deps")]);
-    let modified_time = |path: &PathBuf| path.metadata().and_then(|metadata| metadata.modified()).ok();
-    folders.map(|folder| folder.join(file_name)).filter(|path| path.is_file()).max_by_key(modified_time)
+    let folders = executable
+        .ancestors()
+        .skip(1)
+        .take(2)
+        .flat_map(|folder| [folder.to_owned(), folder.join("deps")]);
+    let modified_time =
+        |path: &PathBuf| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    folders
+        .map(|folder| folder.join(file_name))
+        .filter(|path| path.is_file())
+        .max_by_key(modified_time)
 }
 
 fn write_script(path: &Path) -> std::io::Result<()> {
@@ -319,7 +379,8 @@ async fn send<T: 'static>(request: impl Fn() -> rest::Call<T>) -> Result<T, rest
             Ok(response) => return Ok(response),
             Err(error) => error,
         };
-        let is_unknown = matches!(error, rest::Error::OutcomeUnknown { .. } | rest::Error::Interrupted { .. });
+        let is_unknown =
+            matches!(error, rest::Error::OutcomeUnknown { .. } | rest::Error::Interrupted { .. });
         if !(is_unknown || error.is_transient()) || tokio::time::Instant::now() >= deadline {
             return Err(error);
         }
@@ -342,21 +403,34 @@ async fn create_resource(
         name: name.into(),
         group: group.into(),
         resource_type: resource_type.into(),
-        parameters: Some(parameters.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect()),
+        parameters: Some(
+            parameters.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
+        ),
         ..NewResource::default()
     };
     send_creation(|| lab.rest.create_resource(&resource)).await
 }
 
-async fn set_dependencies(lab: &LabState, resource: &str, expression: &str) -> Result<(), rest::Error> {
-    send(|| lab.rest.set_dependencies(Kind::Resource, resource, &Dependencies { expression: expression.into() }))
-        .await
-        .map(drop)
+async fn set_dependencies(
+    lab: &LabState,
+    resource: &str,
+    expression: &str,
+) -> Result<(), rest::Error> {
+    send(|| {
+        lab.rest.set_dependencies(
+            Kind::Resource,
+            resource,
+            &Dependencies { expression: expression.into() },
+        )
+    })
+    .await
+    .map(drop)
 }
 
 /// Brings a group online on the node with this index, to spread the samples over the nodes.
 async fn bring_online(lab: &LabState, group: &str, node_index: usize) -> Result<(), rest::Error> {
     let names = lab.member_names();
-    let target = Target { node: names.get(node_index % names.len().max(1)).cloned(), ignore_locked: false };
+    let target =
+        Target { node: names.get(node_index % names.len().max(1)).cloned(), ignore_locked: false };
     send(|| lab.rest.online_group(group, &target).wait(ONLINE_SECONDS)).await.map(drop)
 }

@@ -1,8 +1,9 @@
-//! The sites of a lab: where its nodes and its storage stand, the distance between them, and the faults of a whole site.
+//! The sites of a lab: where its nodes and its storage stand, the distance between them, and the
+//! faults of a whole site.
 //!
-//! A node has one path to all disks and shares, so they all stand at one site. Each node delays and drops the messages
-//! that it receives, and delays its accesses to storage. The nodes' sites are read from the cluster configuration.
-//! The storage's site and the links last until the lab stops.
+//! A node has one path to all disks and shares, so they all stand at one site. Each node delays and
+//! drops the messages that it receives, and delays its accesses to storage. The nodes' sites are
+//! read from the cluster configuration. The storage's site and the links last until the lab stops.
 
 use std::sync::Arc;
 
@@ -33,11 +34,17 @@ pub(super) type Sites = Topology<String, ()>;
 /// A site for each node, and as many without nodes.
 const MAX_SITES: usize = 2 * MAX_NODES as usize;
 
-pub(super) async fn change_site(State(lab): State<Arc<LabState>>, Path(site): Path<String>, body: Bytes) -> Response {
+pub(super) async fn change_site(
+    State(lab): State<Arc<LabState>>,
+    Path(site): Path<String>,
+    body: Bytes,
+) -> Response {
     let action: SiteAction = match parse_json_body(&body) {
         Ok(action) => action,
         Err(error) => {
-            let text = format!("invalid request: {error}; send {{ Action: Place|Link|Cut|Kill|Start, ... }}");
+            let text = format!(
+                "invalid request: {error}; send {{ Action: Place|Link|Cut|Kill|Start, ... }}"
+            );
             return ApiError::from(Refusal::new(win32::ERROR_INVALID_DATA, text)).into_response();
         }
     };
@@ -53,24 +60,32 @@ pub(super) fn views(sites: &Sites) -> (Vec<SiteView>, Vec<SiteLinkView>) {
         witness: sites.site_of_device(&()) == Some(name.as_str()),
         down: sites.is_down(name),
     };
-    let links = sites.links().map(|(from, to, quality)| SiteLinkView { from: from.into(), to: to.into(), quality });
+    let links = sites.links().map(|(from, to, quality)| SiteLinkView {
+        from: from.into(),
+        to: to.into(),
+        quality,
+    });
     (sites.sites().iter().map(site).collect(), links.collect())
 }
 
 impl LabState {
-    /// Reads the configured sites from every running node. The node that acknowledged a change has applied it, so this
-    /// finds the change without needing quorum.
+    /// Reads the configured sites from every running node. The node that acknowledged a change has
+    /// applied it, so this finds the change without needing quorum.
     pub(super) async fn refresh_sites(&self) {
         let apis = self.ranked_apis();
         join_all(apis.iter().map(|api| self.read_sites_from(api))).await;
     }
 
-    /// Reads the configured sites from one node. If the node does not respond or is behind, the known sites remain.
+    /// Reads the configured sites from one node. If the node does not respond or is behind, the
+    /// known sites remain.
     pub(super) async fn read_sites_from(&self, api: &str) {
         let Some(json) = self.get_json(api, SITES_PATH).await else { return };
         let Ok(configured) = serde_json::from_value::<ConfiguredSites>(json) else { return };
-        let nodes: Vec<(String, &str)> =
-            configured.nodes.iter().map(|(node, site)| (self.resolve_name(node), site.as_str())).collect();
+        let nodes: Vec<(String, &str)> = configured
+            .nodes
+            .iter()
+            .map(|(node, site)| (self.resolve_name(node), site.as_str()))
+            .collect();
         let has_moved = self.state().sites.follow(configured.version, nodes);
         if !has_moved {
             return;
@@ -88,15 +103,22 @@ impl LabState {
         }
     }
 
-    async fn change_site(self: &Arc<LabState>, site: &str, action: SiteAction) -> Result<(), Refusal> {
+    async fn change_site(
+        self: &Arc<LabState>,
+        site: &str,
+        action: SiteAction,
+    ) -> Result<(), Refusal> {
         self.refresh_sites().await;
         match action {
             SiteAction::Place { nodes, witness } => self.place_at_site(site, &nodes, witness).await,
             SiteAction::Link { to, quality } => {
                 let (site, to) = (self.require_site(site)?, self.require_site(&to)?);
-                quality.check().map_err(|error| Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string()))?;
+                quality.check().map_err(|error| {
+                    Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string())
+                })?;
                 self.state().sites.set_quality(&site, &to, quality);
-                self.announce_sites(format!("the link between sites {site} and {to} has {quality}")).await
+                self.announce_sites(format!("the link between sites {site} and {to} has {quality}"))
+                    .await
             }
             SiteAction::Cut { to, cut } => self.cut_site(site, to.as_deref(), cut).await,
             SiteAction::Kill => {
@@ -112,28 +134,45 @@ impl LabState {
                 self.state().sites.set_down(&site, false);
                 self.announce_sites(format!("power was restored to site {site}")).await?;
                 let stopped = self.nodes_at(&site, false);
-                join_all(stopped.iter().map(|name| self.start_node(name))).await.into_iter().collect()
+                join_all(stopped.iter().map(|name| self.start_node(name)))
+                    .await
+                    .into_iter()
+                    .collect()
             }
         }
     }
 
-    async fn place_at_site(&self, site: &str, nodes: &[String], witness: bool) -> Result<(), Refusal> {
-        let invalid = |text: String| Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Site", site));
+    async fn place_at_site(
+        &self,
+        site: &str,
+        nodes: &[String],
+        witness: bool,
+    ) -> Result<(), Refusal> {
+        let invalid = |text: String| {
+            Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Site", site))
+        };
         if parse_fault_domain(site) != [site] {
             return invalid(format!(
-                "'{site}' is not a valid site name; do not use a GUID, slashes, or leading or trailing spaces"
+                "'{site}' is not a valid site name; do not use a GUID, slashes, or leading or \
+                 trailing spaces"
             ));
         }
         let site = match self.require_site(site).ok() {
             Some(known) => known,
             None if self.state().sites.sites().len() < MAX_SITES => site.to_owned(),
-            None => return invalid(format!("the lab already has {MAX_SITES} sites; use an existing site")),
+            None => {
+                return invalid(format!(
+                    "the lab already has {MAX_SITES} sites; use an existing site"
+                ));
+            }
         };
         let all = self.names();
         let resolve = |name: &String| {
             let text = format!("the lab has no node '{name}'; its nodes are {}", all.join(", "));
             let found = all.iter().find(|known| names::same(known, name)).cloned();
-            found.ok_or_else(|| Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name))
+            found.ok_or_else(|| {
+                Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
+            })
         };
         let mut placed: Vec<String> = nodes.iter().map(resolve).collect::<Result<_, _>>()?;
         let present = self.state().sites.nodes_at(&site);
@@ -142,7 +181,8 @@ impl LabState {
             if present.contains(node) {
                 continue;
             }
-            let properties = [(FAULT_DOMAIN_ID.to_owned(), site.as_str().into())].into_iter().collect();
+            let properties =
+                [(FAULT_DOMAIN_ID.to_owned(), site.as_str().into())].into_iter().collect();
             let patch = ObjectPatch { name: None, properties: Some(properties) };
             self.rest.patch_object(Kind::Node, node, &patch).await.map_err(|error| {
                 let text = format!("could not set the site of {node}: {error}");
@@ -160,9 +200,12 @@ impl LabState {
     }
 
     async fn cut_site(&self, site: &str, other: Option<&str>, cut: bool) -> Result<(), Refusal> {
-        let (site, other) = (self.require_site(site)?, other.map(|other| self.require_site(other)).transpose()?);
+        let (site, other) =
+            (self.require_site(site)?, other.map(|other| self.require_site(other)).transpose()?);
         if other.as_ref() == Some(&site) {
-            let text = format!("site {site} has no link to itself; specify one site or two different sites");
+            let text = format!(
+                "site {site} has no link to itself; specify one site or two different sites"
+            );
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Site", &site));
         }
         let all = self.names();
@@ -204,8 +247,10 @@ impl LabState {
         let state = self.state();
         let mut nodes = state.sites.nodes_at(site);
         nodes.retain(|name| {
-            let member = state.members.get(name).filter(|member| has_processes || !member.is_evicted);
-            member.is_some_and(|member| (member.process != ServiceProcess::Stopped) == has_processes)
+            let member =
+                state.members.get(name).filter(|member| has_processes || !member.is_evicted);
+            member
+                .is_some_and(|member| (member.process != ServiceProcess::Stopped) == has_processes)
         });
         nodes
     }

@@ -1,4 +1,5 @@
-//! The numbered disks of a lab: empty folders `disk1`, `disk2`, ... that all nodes see and no resource uses yet.
+//! The numbered disks of a lab: empty folders `disk1`, `disk2`, ... that all nodes see and no
+//! resource uses yet.
 
 use std::path::Path;
 
@@ -13,7 +14,11 @@ use super::options::MAX_DISKS;
 const DEFAULT_DISKS: u32 = 3;
 
 /// Creates those of the first `count` that the lab in this folder lacks.
-pub(super) fn create(directory: &Path, count: Option<u32>, is_new_lab: bool) -> Result<(), LabError> {
+pub(super) fn create(
+    directory: &Path,
+    count: Option<u32>,
+    is_new_lab: bool,
+) -> Result<(), LabError> {
     for number in 1..=count.unwrap_or(if is_new_lab { DEFAULT_DISKS } else { 0 }).min(MAX_DISKS) {
         clusres::create_numbered_disk(&directory.join("shared"), number)
             .map_err(|failure| LabError::Disk(failure.message))?;
@@ -28,9 +33,12 @@ impl LabState {
         let number = clusres::next_disk_number(&shared_dir);
         if number > MAX_DISKS {
             let text = format!(
-                "the lab already has {MAX_DISKS} numbered disks; to add another, give a Physical Disk a new DiskPath"
+                "the lab already has {MAX_DISKS} numbered disks; to add another, give a Physical \
+                 Disk a new DiskPath"
             );
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_DISKS));
+            return Err(
+                Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_DISKS)
+            );
         }
         let name = clusres::create_numbered_disk(&shared_dir, number)
             .map_err(|failure| Refusal::new(failure.code.get(), failure.message))?;

@@ -1,4 +1,5 @@
-//! The lab polls its nodes, so that its proxy knows where to forward requests. An idle lab polls rarely.
+//! The lab polls its nodes, so that its proxy knows where to forward requests. An idle lab polls
+//! rarely.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +10,9 @@ use super::arbitration_observer::RecordReader;
 use super::lab_state::LabState;
 use super::node_process::{LabNode, ServiceProcess};
 use super::{discovery, membership};
-use wolfden_node::net::lab_endpoints::{ADDRESSES_PATH, Addresses, CABLES_PATH, CUT_PATH, CutRequest, Unplugged};
+use wolfden_node::net::lab_endpoints::{
+    ADDRESSES_PATH, Addresses, CABLES_PATH, CUT_PATH, CutRequest, Unplugged,
+};
 
 /// How often the nodes are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -37,7 +40,8 @@ pub(super) struct NewestNode {
     pub(super) applied: u64,
 }
 
-/// Polls the nodes, sends them pending updates and observes their arbitrations, until the lab stops.
+/// Polls the nodes, sends them pending updates and observes their arbitrations, until the lab
+/// stops.
 pub(super) async fn run(lab: Arc<LabState>, mut records: RecordReader) {
     let mut idle_polls = 0;
     loop {
@@ -50,7 +54,8 @@ pub(super) async fn run(lab: Arc<LabState>, mut records: RecordReader) {
         lab.push_links().await;
         let (is_ending, is_starting) = {
             let state = lab.state();
-            let is_starting = |member: &LabNode| matches!(member.process, ServiceProcess::Starting(_));
+            let is_starting =
+                |member: &LabNode| matches!(member.process, ServiceProcess::Starting(_));
             (state.is_stopping, state.members.values().any(is_starting))
         };
         if is_ending {
@@ -58,7 +63,8 @@ pub(super) async fn run(lab: Arc<LabState>, mut records: RecordReader) {
         }
         tokio::time::sleep(if is_starting { FAST_INTERVAL } else { POLL_INTERVAL }).await;
         let pause = if idle_polls < POLLS_UNTIL_IDLE { Duration::ZERO } else { IDLE_DELAY };
-        let is_used = is_starting || tokio::time::timeout(pause, lab.wait_for_activity()).await.is_ok();
+        let is_used =
+            is_starting || tokio::time::timeout(pause, lab.wait_for_activity()).await.is_ok();
         idle_polls = if is_used { 0 } else { idle_polls.saturating_add(1) };
     }
 }
@@ -67,7 +73,11 @@ pub(super) async fn run(lab: Arc<LabState>, mut records: RecordReader) {
 pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
     let targets: Vec<(String, String)> = {
         let state = lab.state();
-        state.members.iter().filter_map(|(name, member)| Some((name.clone(), member.api()?.to_owned()))).collect()
+        state
+            .members
+            .iter()
+            .filter_map(|(name, member)| Some((name.clone(), member.api()?.to_owned())))
+            .collect()
     };
     let former_name = lab.cluster_name();
     let polls = targets.into_iter().map(|(name, api)| async move {
@@ -79,7 +89,12 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
     let results = join_all(polls).await;
     let newest = results.iter().filter_map(|(_, health, cluster, api)| {
         let cluster = cluster.as_ref()?;
-        Some((health.is_quorate, cluster["Applied"].as_u64()?, api.clone(), cluster["Name"].as_str()?.to_owned()))
+        Some((
+            health.is_quorate,
+            cluster["Applied"].as_u64()?,
+            api.clone(),
+            cluster["Name"].as_str()?.to_owned(),
+        ))
     });
     let newest = newest.max();
     let mut has_changed = false;
@@ -94,7 +109,9 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
             state.cluster_name.clone_from(name);
         }
         for (name, health, ..) in results {
-            if let Some(member) = state.members.get_mut(&name).filter(|member| member.api().is_some()) {
+            if let Some(member) =
+                state.members.get_mut(&name).filter(|member| member.api().is_some())
+            {
                 has_changed |= member.health != health;
                 member.health = health;
             }
@@ -103,7 +120,8 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
     if has_changed {
         lab.notify_watchers();
     }
-    newest.and_then(|(is_quorate, applied, api, _)| is_quorate.then_some(NewestNode { api, applied }))
+    newest
+        .and_then(|(is_quorate, applied, api, _)| is_quorate.then_some(NewestNode { api, applied }))
 }
 
 /// The APIs of the nodes that answer and have quorum.
@@ -124,8 +142,15 @@ pub(super) async fn wait_until_all_up(lab: &Arc<LabState>) {
             // A node that could not start is reported separately.
             let names: Vec<String> = {
                 let state = lab.state();
-                let is_running = |member: &LabNode| member.process != ServiceProcess::Stopped && !member.is_evicted;
-                state.members.iter().filter(|(_, member)| is_running(member)).map(|(name, _)| name.clone()).collect()
+                let is_running = |member: &LabNode| {
+                    member.process != ServiceProcess::Stopped && !member.is_evicted
+                };
+                state
+                    .members
+                    .iter()
+                    .filter(|(_, member)| is_running(member))
+                    .map(|(name, _)| name.clone())
+                    .collect()
             };
             let is_up = |name: &String| {
                 let nodes = nodes.as_array().into_iter().flatten();
@@ -166,23 +191,33 @@ impl LabState {
         node.is_some_and(|node| node["State"] == "Up" || node["State"] == "Paused")
     }
 
-    /// Sends each running node the others' addresses, if they have changed. Nodes that lost quorum because ports
-    /// changed could not agree on the new ones themselves.
+    /// Sends each running node the others' addresses, if they have changed. Nodes that lost quorum
+    /// because ports changed could not agree on the new ones themselves.
     async fn push_addresses(&self) {
         let outdated: Vec<(String, String, Addresses)> = {
             let state = self.state();
-            let running = || state.members.iter().filter_map(|(name, member)| Some((name, member, member.api()?)));
+            let running = || {
+                state
+                    .members
+                    .iter()
+                    .filter_map(|(name, member)| Some((name, member, member.api()?)))
+            };
             let others = |name: &String| -> Addresses {
                 let all = running().filter(|(other, ..)| *other != name);
-                all.filter_map(|(_, member, _)| Some((state.id_of(member)?, member.ready.as_ref()?.peer.clone())))
-                    .collect()
+                all.filter_map(|(_, member, _)| {
+                    Some((state.id_of(member)?, member.ready.as_ref()?.peer.clone()))
+                })
+                .collect()
             };
-            let per_node = running().map(|(name, member, api)| (name, api, &member.sent_addresses, others(name)));
+            let per_node = running()
+                .map(|(name, member, api)| (name, api, &member.sent_addresses, others(name)));
             let has_changed = |sent: &Addresses, current: &Addresses| {
                 current.iter().any(|(id, address)| sent.get(id) != Some(address))
             };
             let outdated = per_node.filter(|(_, _, sent, current)| has_changed(sent, current));
-            outdated.map(|(name, api, _, current)| (name.clone(), api.to_owned(), current)).collect()
+            outdated
+                .map(|(name, api, _, current)| (name.clone(), api.to_owned(), current))
+                .collect()
         };
         let sent = outdated.into_iter().map(|(name, api, current)| async move {
             let request = self.client.post(self.token.url(&api, ADDRESSES_PATH));
@@ -205,7 +240,9 @@ impl LabState {
                 .filter_map(|(name, member)| {
                     let api = member.api()?.to_owned();
                     let others = state.members.iter().filter(|(other, _)| *other != name);
-                    let is_cut = |from: &str, to: &str| state.cuts.contains(&(from.to_owned(), to.to_owned()));
+                    let is_cut = |from: &str, to: &str| {
+                        state.cuts.contains(&(from.to_owned(), to.to_owned()))
+                    };
                     let is_cut_on = |network: u8, from: &str, to: &str| {
                         state.network_cuts.contains(&(network, from.to_owned(), to.to_owned()))
                     };
@@ -221,7 +258,8 @@ impl LabState {
                             at: Some(address),
                             quality: None,
                         };
-                        std::iter::once(whole_link).chain(self.interfaces_of(member).into_iter().map(network_cut))
+                        std::iter::once(whole_link)
+                            .chain(self.interfaces_of(member).into_iter().map(network_cut))
                     });
                     Some((name.clone(), api, cuts.collect(), self.unplugged_addresses(member)))
                 })
@@ -229,7 +267,8 @@ impl LabState {
         };
         // All at the same time: a partition begins for all nodes at about the same moment.
         let pushes = outdated.iter().map(|(name, api, cuts, unplugged)| async move {
-            let post = |path: &str| self.client.post(self.token.url(api, path)).timeout(PUSH_TIMEOUT);
+            let post =
+                |path: &str| self.client.post(self.token.url(api, path)).timeout(PUSH_TIMEOUT);
             let mut posts = vec![post(CABLES_PATH).json(unplugged).send()];
             posts.extend(cuts.iter().map(|cut| post(CUT_PATH).json(cut).send()));
             let is_delivered = join_all(posts)

@@ -1,8 +1,10 @@
-//! Cutting a node's storage path: the node keeps running and stays on the network, but cannot reach any disk or share.
+//! Cutting a node's storage path: the node keeps running and stays on the network, but cannot reach
+//! any disk or share.
 //!
-//! The cut is a file in the folder where a node keeps its process files. Every quorum device access checks for it
-//! first, and fails as for a device that is not ready (21 ERROR_NOT_READY). So a cut outlives a restart of the node, as
-//! a pulled cable does. Its disks lose their mount points at once.
+//! The cut is a file in the folder where a node keeps its process files. Every quorum device access
+//! checks for it first, and fails as for a device that is not ready (21 ERROR_NOT_READY). So a cut
+//! outlives a restart of the node, as a pulled cable does. Its disks lose their mount points at
+//! once.
 //!
 //! A single device, such as the witness, is cut off by naming it in a second file there.
 
@@ -26,7 +28,8 @@ use super::lab_state::{LabState, MutableState};
 use super::routes::to_response;
 
 /// The built-in types that have a device.
-const DEVICE_TYPES: [&str; 4] = ["Physical Disk", "Storage Pool", "File Share Witness", "Cloud Witness"];
+const DEVICE_TYPES: [&str; 4] =
+    ["Physical Disk", "Storage Pool", "File Share Witness", "Cloud Witness"];
 
 /// The device of a resource.
 #[derive(Clone, Debug)]
@@ -49,7 +52,10 @@ pub(super) async fn set_storage_path(State(lab): State<Arc<LabState>>, body: Byt
     let result = match (&change.node, &change.device) {
         (Some(node), None) => lab.set_storage(&lab.resolve_name(node), change.cut),
         (None, Some(resource)) => lab.set_device(resource, change.cut).await,
-        _ => Err(Refusal::new(win32::ERROR_INVALID_DATA, "invalid request: send either Node or Device")),
+        _ => Err(Refusal::new(
+            win32::ERROR_INVALID_DATA,
+            "invalid request: send either Node or Device",
+        )),
     };
     to_response(&lab, result)
 }
@@ -58,11 +64,16 @@ impl LabState {
     /// Cuts or restores the storage path of a node.
     ///
     /// # Errors
-    /// `ERROR_CLUSTER_NODE_NOT_FOUND` for an unknown node, `ERROR_ACCESS_DENIED` when the file cannot be made or
-    /// removed.
+    /// `ERROR_CLUSTER_NODE_NOT_FOUND` for an unknown node, `ERROR_ACCESS_DENIED` when the file
+    /// cannot be made or removed.
     pub(super) fn set_storage(&self, name: &str, cut: bool) -> Result<(), Refusal> {
         self.require_state(name, "known", |_| true)?;
-        let run_dir = self.state().members.get(name).map(super::node_process::LabNode::run_dir).unwrap_or_default();
+        let run_dir = self
+            .state()
+            .members
+            .get(name)
+            .map(super::node_process::LabNode::run_dir)
+            .unwrap_or_default();
         let storage = StoragePath::for_node(&run_dir);
         if storage.is_cut() == cut {
             return Ok(());
@@ -72,11 +83,16 @@ impl LabState {
         // Before the disks go, which takes time and makes resources fail.
         self.record_cuts();
         marked.and_then(|()| self.mounts_of(name).set_cut(cut)).map_err(|error| {
-            let text = format!("{}: {error}; the storage path of {name} is unchanged", path.display());
+            let text =
+                format!("{}: {error}; the storage path of {name} is unchanged", path.display());
             Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Node", name)
         })?;
         self.write_storage_links()?;
-        let outcome = if cut { "was cut, so the node cannot reach any disk or share" } else { "was restored" };
+        let outcome = if cut {
+            "was cut, so the node cannot reach any disk or share"
+        } else {
+            "was restored"
+        };
         self.emit_info(format!("the storage path of {name} {outcome}"), Some(name));
         Ok(())
     }
@@ -84,7 +100,12 @@ impl LabState {
     /// Cuts or restores the paths from all nodes to the device of one resource.
     async fn set_device(&self, resource: &str, cut: bool) -> Result<(), Refusal> {
         // A device that is cut off can be restored even if no node answers.
-        let known = self.state().cut_devices.iter().find(|device| names::same(&device.name, resource)).cloned();
+        let known = self
+            .state()
+            .cut_devices
+            .iter()
+            .find(|device| names::same(&device.name, resource))
+            .cloned();
         let device = match known {
             Some(device) => device,
             None => self.find_device(resource).await?,
@@ -104,16 +125,20 @@ impl LabState {
             Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, text).with_fact("Resource", resource)
         };
         let view = self.rest.resource(resource).await.map_err(refusal)?;
-        let is_witness = self.rest.quorum().await.map_err(refusal)?.quorum_resource.as_ref() == Some(&view.name);
+        let is_witness =
+            self.rest.quorum().await.map_err(refusal)?.quorum_resource.as_ref() == Some(&view.name);
         let is_custom = !DEVICE_TYPES.iter().any(|name| names::same(name, &view.resource_type));
         if is_custom && !is_witness {
             let text = format!("'{resource}' is neither a disk nor a witness");
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Resource", resource));
+            return Err(
+                Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Resource", resource)
+            );
         }
         Ok(Device { id: view.id, name: view.name, is_witness, is_custom })
     }
 
-    /// Brings every node's paths to storage in line with the sites, the cables and the devices that are cut off.
+    /// Brings every node's paths to storage in line with the sites, the cables and the devices that
+    /// are cut off.
     pub(super) fn write_storage_links(&self) -> Result<(), Refusal> {
         self.names().iter().try_for_each(|name| {
             self.state().write_storage_link(name).map_err(|error| {

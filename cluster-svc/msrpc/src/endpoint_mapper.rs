@@ -1,5 +1,5 @@
-//! The endpoint mapper (DCE 1.1 RPC, appendix O), for reading only: `ept_map` tells a client on which port an interface
-//! listens, and `ept_lookup` lists the interfaces.
+//! The endpoint mapper (DCE 1.1 RPC, appendix O), for reading only: `ept_map` tells a client on
+//! which port an interface listens, and `ept_lookup` lists the interfaces.
 
 use std::net::SocketAddrV4;
 
@@ -7,8 +7,13 @@ use crate::ndr::{Decode, DecodeError, Encode, Handle, Reader, Writer};
 use crate::pdu::{NDR, Syntax, fault};
 
 /// The interface of the mapper itself.
-pub const MAPPER: Syntax =
-    ([0x08, 0x83, 0xaf, 0xe1, 0x1f, 0x5d, 0xc9, 0x11, 0x91, 0xa4, 0x08, 0x00, 0x2b, 0x14, 0xa0, 0xfa], 3);
+pub const MAPPER: Syntax = (
+    [
+        0x08, 0x83, 0xaf, 0xe1, 0x1f, 0x5d, 0xc9, 0x11, 0x91, 0xa4, 0x08, 0x00, 0x2b, 0x14, 0xa0,
+        0xfa,
+    ],
+    3,
+);
 // Opnums.
 const EPT_LOOKUP: u16 = 2;
 const EPT_MAP: u16 = 3;
@@ -24,7 +29,8 @@ const VERSION_MAJOR_ONLY: u32 = 4;
 const VERSION_UP_TO: u32 = 5;
 /// The object UUID of every entry.
 const NIL_UUID: [u8; 16] = [0; 16];
-/// The byte of a lookup handle that holds the number of entries delivered so far. The mapper keeps no state.
+/// The byte of a lookup handle that holds the number of entries delivered so far. The mapper keeps
+/// no state.
 const HANDLE_POSITION: usize = 4;
 /// EPT_S_NOT_REGISTERED: no endpoint serves the interface.
 const NOT_REGISTERED: u32 = 0x16C9_A0D6;
@@ -38,7 +44,12 @@ const FLOOR_IP: u8 = 0x09;
 ///
 /// # Errors
 /// The fault status for an unknown opnum or malformed parameters.
-pub fn call(opnum: u16, stub: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Result<Vec<u8>, u32> {
+pub fn call(
+    opnum: u16,
+    stub: &[u8],
+    interfaces: &[Syntax],
+    address: SocketAddrV4,
+) -> Result<Vec<u8>, u32> {
     let result = match opnum {
         EPT_LOOKUP => ept_lookup(stub, interfaces, address),
         EPT_MAP => ept_map(stub, interfaces, address),
@@ -52,21 +63,35 @@ pub fn call(opnum: u16, stub: &[u8], interfaces: &[Syntax], address: SocketAddrV
     result.map_err(|_| fault::BAD_STUB)
 }
 
-/// Returns the next entries that match. After a full page the handle says where to go on, and a call that finds nothing
-/// fails: some clients stop at the null handle, others only at that failure.
-fn ept_lookup(stub: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Result<Vec<u8>, DecodeError> {
+/// Returns the next entries that match. After a full page the handle says where to go on, and a
+/// call that finds nothing fails: some clients stop at the null handle, others only at that
+/// failure.
+fn ept_lookup(
+    stub: &[u8],
+    interfaces: &[Syntax],
+    address: SocketAddrV4,
+) -> Result<Vec<u8>, DecodeError> {
     let mut reader = Reader::new(stub);
     let inquiry = u32::decode(&mut reader)?;
     let object = if u32::decode(&mut reader)? == 0 { NIL_UUID } else { reader.array()? };
-    let wanted = if u32::decode(&mut reader)? == 0 { None } else { Some((reader.array()?, u32::decode(&mut reader)?)) };
+    let wanted = if u32::decode(&mut reader)? == 0 {
+        None
+    } else {
+        Some((reader.array()?, u32::decode(&mut reader)?))
+    };
     let (version_option, handle, max_entries) = <(u32, Handle, u32)>::decode(&mut reader)?;
     let is_match = |interface: &&Syntax| {
-        let is_wanted = wanted.is_some_and(|wanted| matches_interface(**interface, wanted, version_option));
-        (inquiry & MATCH_BY_INTERFACE == 0 || is_wanted) && (inquiry & MATCH_BY_OBJECT == 0 || object == NIL_UUID)
+        let is_wanted =
+            wanted.is_some_and(|wanted| matches_interface(**interface, wanted, version_option));
+        (inquiry & MATCH_BY_INTERFACE == 0 || is_wanted)
+            && (inquiry & MATCH_BY_OBJECT == 0 || object == NIL_UUID)
     };
-    let (position, page_size) =
-        (usize::from(handle.0[HANDLE_POSITION]), usize::try_from(max_entries).unwrap_or(usize::MAX));
-    let page: Vec<&Syntax> = interfaces.iter().filter(is_match).skip(position).take(page_size).collect();
+    let (position, page_size) = (
+        usize::from(handle.0[HANDLE_POSITION]),
+        usize::try_from(max_entries).unwrap_or(usize::MAX),
+    );
+    let page: Vec<&Syntax> =
+        interfaces.iter().filter(is_match).skip(position).take(page_size).collect();
     let mut next = Handle::default();
     if !page.is_empty() && page.len() == page_size {
         next.0[HANDLE_POSITION] = u8::try_from(position + page.len()).unwrap_or(u8::MAX);
@@ -89,7 +114,11 @@ fn ept_lookup(stub: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Resu
     Ok(writer.bytes)
 }
 
-fn matches_interface((id, version): Syntax, (wanted_id, wanted_version): Syntax, option: u32) -> bool {
+fn matches_interface(
+    (id, version): Syntax,
+    (wanted_id, wanted_version): Syntax,
+    option: u32,
+) -> bool {
     let major_and_minor = |version: u32| (version & 0xFFFF, version >> 16);
     let (served, wanted) = (major_and_minor(version), major_and_minor(wanted_version));
     id == wanted_id
@@ -133,7 +162,11 @@ fn write_tower(tower: &[u8], writer: &mut Writer) {
 }
 
 /// Returns the request's tower, filled with the address.
-fn ept_map(stub: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Result<Vec<u8>, DecodeError> {
+fn ept_map(
+    stub: &[u8],
+    interfaces: &[Syntax],
+    address: SocketAddrV4,
+) -> Result<Vec<u8>, DecodeError> {
     let mut reader = Reader::new(stub);
     // The optional object UUID is ignored.
     if u32::decode(&mut reader)? != 0 {
@@ -157,8 +190,9 @@ fn ept_map(stub: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Result<
     Ok(writer.bytes)
 }
 
-/// Copies a protocol tower, with `address` in its TCP and IP floors. Each floor has two length-prefixed sides: the
-/// protocol id, and its data. `None` if the tower is malformed, or its first floor names none of `interfaces`.
+/// Copies a protocol tower, with `address` in its TCP and IP floors. Each floor has two
+/// length-prefixed sides: the protocol id, and its data. `None` if the tower is malformed, or its
+/// first floor names none of `interfaces`.
 fn fill_tower(tower: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Option<Vec<u8>> {
     let (count, mut rest) = tower.split_first_chunk::<2>()?;
     let mut next_side = || {
@@ -172,7 +206,8 @@ fn fill_tower(tower: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Opt
         let (lhs, mut rhs) = (next_side()?, next_side()?);
         let is_served = interfaces.iter().any(|(interface, version)| {
             // After the protocol id: the UUID of the interface, and its major version.
-            lhs.get(1..17) == Some(interface) && lhs.get(17..19) == Some(&version.to_le_bytes()[..2])
+            lhs.get(1..17) == Some(interface)
+                && lhs.get(17..19) == Some(&version.to_le_bytes()[..2])
         });
         if floor == 0 && !is_served {
             return None;
@@ -198,7 +233,11 @@ mod tests {
     const INTERFACES: [Syntax; 2] = [([7; 16], 3), ([8; 16], 2)];
 
     /// Calls `ept_lookup`. Returns the handle, the number of entries, the status and all results.
-    fn lookup(wanted: Option<(Syntax, u32)>, handle: Handle, max_entries: u32) -> (Handle, u32, u32, Vec<u8>) {
+    fn lookup(
+        wanted: Option<(Syntax, u32)>,
+        handle: Handle,
+        max_entries: u32,
+    ) -> (Handle, u32, u32, Vec<u8>) {
         let mut stub = Writer::default();
         (u32::from(wanted.is_some()), 0u32).encode(&mut stub);
         stub.referent(wanted.is_some());
@@ -209,7 +248,8 @@ mod tests {
         (wanted.map_or(VERSION_ALL, |(_, option)| option), handle, max_entries).encode(&mut stub);
         let address = SocketAddrV4::new([127, 0, 0, 9].into(), 0x1234);
         let results = call(2, &stub.bytes, &INTERFACES, address).expect("the call is well-formed");
-        let (next, count) = <(Handle, u32)>::decode(&mut Reader::new(&results)).expect("a handle and a count");
+        let (next, count) =
+            <(Handle, u32)>::decode(&mut Reader::new(&results)).expect("a handle and a count");
         (next, count, u32::from_le_bytes(*results.last_chunk().expect("a status")), results)
     }
 
@@ -217,7 +257,8 @@ mod tests {
     fn lookup_lists_each_interface_with_its_address() {
         let (next, count, status, results) = lookup(None, Handle::default(), 500);
         assert_eq!((next, count, status), (Handle::default(), 2, 0));
-        let occurrences = |part: &[u8]| results.windows(part.len()).filter(|window| *window == part).count();
+        let occurrences =
+            |part: &[u8]| results.windows(part.len()).filter(|window| *window == part).count();
         // The floors of the port and of the address: length, protocol id, length, data.
         assert_eq!(occurrences(&[1, 0, 7, 2, 0, 0x12, 0x34, 1, 0, 9, 4, 0, 127, 0, 0, 9]), 2);
         assert_eq!(occurrences(&[&[19, 0, 0x0D][..], &[8; 16], &[2, 0, 2, 0, 0, 0]].concat()), 1);

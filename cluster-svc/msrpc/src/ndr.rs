@@ -1,4 +1,5 @@
-//! NDR 2.0, little-endian, 32-bit. A method's parameters are a tuple of these types, and so are its results.
+//! NDR 2.0, little-endian, 32-bit. A method's parameters are a tuple of these types, and so are its
+//! results.
 
 /// A client sent data that cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -194,7 +195,9 @@ impl Decode for String {
         }
         let units = reader.utf16_units(count)?;
         match units.split_last() {
-            Some((0, text)) if !text.contains(&0) => String::from_utf16(text).map_err(|_| DecodeError::InvalidUtf16),
+            Some((0, text)) if !text.contains(&0) => {
+                String::from_utf16(text).map_err(|_| DecodeError::InvalidUtf16)
+            }
             _ => Err(DecodeError::UnterminatedString),
         }
     }
@@ -293,8 +296,8 @@ impl Encode for OutputBuffer {
     }
 }
 
-/// `PENUM_LIST`: pairs of a type number and a name. The array size precedes the structure that ends with the array; the
-/// names follow the whole array.
+/// `PENUM_LIST`: pairs of a type number and a name. The array size precedes the structure that ends
+/// with the array; the names follow the whole array.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EnumList(pub Option<Vec<(u32, String)>>);
 
@@ -338,8 +341,8 @@ mod tests {
     fn strings_round_trip() {
         for text in ["", "Web", "Änne 🦊"] {
             let bytes = encoded(&(7u16, Some(text.to_owned())));
-            let (seven, decoded) =
-                <(u16, Option<String>)>::decode(&mut Reader::new(&bytes)).expect("encoded data decodes");
+            let (seven, decoded) = <(u16, Option<String>)>::decode(&mut Reader::new(&bytes))
+                .expect("encoded data decodes");
             assert_eq!((seven, decoded.as_deref()), (7, Some(text)));
         }
     }
@@ -352,7 +355,9 @@ mod tests {
         }
         // A string without its terminator, and ones with a huge length.
         // The fields: maximum count, offset, actual count, UTF-16 units.
-        assert!(String::decode(&mut Reader::new(&[1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 65, 0])).is_err());
+        assert!(
+            String::decode(&mut Reader::new(&[1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 65, 0])).is_err()
+        );
         assert!(String::decode(&mut Reader::new(&[255; 12])).is_err());
         assert!(Bytes::decode(&mut Reader::new(&[255; 12])).is_err());
     }
@@ -360,8 +365,14 @@ mod tests {
     #[test]
     fn wide_chars_and_string_array_are_decoded() {
         // Each input is a 32-bit count and UTF-16 units.
-        assert_eq!(WideChars::decode(&mut Reader::new(&[2, 0, 0, 0, 65, 0, 0, 0])), Ok(WideChars(vec![65, 0])));
-        assert_eq!(WideChars::decode(&mut Reader::new(&[2, 0, 0, 0, 65, 0])), Err(DecodeError::Truncated));
+        assert_eq!(
+            WideChars::decode(&mut Reader::new(&[2, 0, 0, 0, 65, 0, 0, 0])),
+            Ok(WideChars(vec![65, 0]))
+        );
+        assert_eq!(
+            WideChars::decode(&mut Reader::new(&[2, 0, 0, 0, 65, 0])),
+            Err(DecodeError::Truncated)
+        );
         let mut pointers = encoded(&(2u32, 4u32, 8u32));
         ["a", "bc"].into_iter().for_each(|text| {
             let mut writer = Writer { bytes: std::mem::take(&mut pointers), ..Writer::default() };
@@ -369,7 +380,10 @@ mod tests {
             text.encode(&mut writer);
             pointers = writer.bytes;
         });
-        assert_eq!(StringArray::decode(&mut Reader::new(&pointers)), Ok(StringArray(vec!["a".into(), "bc".into()])));
+        assert_eq!(
+            StringArray::decode(&mut Reader::new(&pointers)),
+            Ok(StringArray(vec!["a".into(), "bc".into()]))
+        );
         assert!(StringArray::decode(&mut Reader::new(&[255; 12])).is_err());
     }
 

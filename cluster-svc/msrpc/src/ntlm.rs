@@ -1,4 +1,5 @@
-//! The server side of NTLMv2 (MS-NLMP) with extended session security, bare or in SPNEGO, and sealed messages.
+//! The server side of NTLMv2 (MS-NLMP) with extended session security, bare or in SPNEGO, and
+//! sealed messages.
 
 use hmac::{Hmac, KeyInit, Mac};
 use md4::Md4;
@@ -7,7 +8,8 @@ use rc4::{Rc4, StreamCipher};
 
 use crate::ndr::utf16_units;
 
-/// RPC_C_AUTHN_LEVEL_CONNECT: only the bind is authenticated. At the levels above it, every call is signed.
+/// RPC_C_AUTHN_LEVEL_CONNECT: only the bind is authenticated. At the levels above it, every call is
+/// signed.
 pub const AUTH_LEVEL_CONNECT: u8 = 2;
 /// RPC_C_AUTHN_LEVEL_PKT_PRIVACY: every call is encrypted.
 pub const AUTH_LEVEL_PRIVACY: u8 = 6;
@@ -42,9 +44,11 @@ const KEY_EXCHANGE: u32 = 0x4000_0000;
 const EXTENDED_SESSION_SECURITY: u32 = 0x0008_0000;
 /// Flags that the challenge always sets: target info, and target type server.
 const REQUIRED_FLAGS: u32 = 0x0082_0000;
-/// Unicode, request target, sign, seal, NTLM, always sign, server, extended, target info, version, 128, exchange, 56.
+/// Unicode, request target, sign, seal, NTLM, always sign, server, extended, target info, version,
+/// 128, exchange, 56.
 const SUPPORTED_FLAGS: u32 = 0xE28A_8235 & !0x0001_0000 | 0x0002_0000;
-/// The MsvAvFlags attribute, its bit that announces a message integrity code, and the MIC's position in the message.
+/// The MsvAvFlags attribute, its bit that announces a message integrity code, and the MIC's
+/// position in the message.
 const AV_FLAGS: u16 = 6;
 const HAS_MIC: u8 = 2;
 const MIC: std::ops::Range<usize> = 72..88;
@@ -119,7 +123,15 @@ impl Acceptor {
     #[must_use]
     pub fn new(accounts: Vec<Account>, challenge: [u8; 8]) -> Acceptor {
         let (messages, mechanisms) = (Vec::new(), Vec::new());
-        Acceptor { accounts, challenge, messages, is_spnego: false, mechanisms, user: None, sealer: None }
+        Acceptor {
+            accounts,
+            challenge,
+            messages,
+            is_spnego: false,
+            mechanisms,
+            user: None,
+            sealer: None,
+        }
     }
 
     /// The authenticated user.
@@ -138,18 +150,23 @@ impl Acceptor {
     /// # Errors
     /// Authentication failed.
     pub fn step(&mut self, token: &[u8]) -> Result<Vec<u8>, AuthError> {
-        let offset =
-            token.windows(SIGNATURE.len()).position(|part| part == SIGNATURE).ok_or(AuthError::InvalidToken)?;
+        let offset = token
+            .windows(SIGNATURE.len())
+            .position(|part| part == SIGNATURE)
+            .ok_or(AuthError::InvalidToken)?;
         self.is_spnego |= offset != 0;
-        let mech_types = [tag::INITIAL_CONTEXT_TOKEN, tag::NEG_TOKEN_INIT, tag::SEQUENCE, tag::MECH_TYPES];
+        let mech_types =
+            [tag::INITIAL_CONTEXT_TOKEN, tag::NEG_TOKEN_INIT, tag::SEQUENCE, tag::MECH_TYPES];
         if let Some(list) = find_der(token, &mech_types) {
             self.mechanisms = list.to_vec();
         }
         let message = &token[offset..];
         match message.get(offset::MESSAGE_TYPE).copied() {
             Some(NEGOTIATE_MESSAGE) => {
-                let client_flags = read_u32(message, offset::NEGOTIATE_FLAGS).ok_or(AuthError::InvalidToken)?;
-                let challenge = self.challenge_message(SUPPORTED_FLAGS & (client_flags | REQUIRED_FLAGS));
+                let client_flags =
+                    read_u32(message, offset::NEGOTIATE_FLAGS).ok_or(AuthError::InvalidToken)?;
+                let challenge =
+                    self.challenge_message(SUPPORTED_FLAGS & (client_flags | REQUIRED_FLAGS));
                 self.messages = [message, &challenge].concat();
                 Ok(if self.is_spnego { spnego_continue(&challenge) } else { challenge })
             }
@@ -158,18 +175,23 @@ impl Acceptor {
         }
     }
 
-    /// Handles the AUTHENTICATE `message` within `token`. Returns the last SPNEGO token, or nothing for bare NTLM.
+    /// Handles the AUTHENTICATE `message` within `token`. Returns the last SPNEGO token, or nothing
+    /// for bare NTLM.
     fn finish(&mut self, token: &[u8], message: &[u8]) -> Result<Vec<u8>, AuthError> {
         let mut sealer = self.authenticate(message)?;
         let mut response = Vec::new();
         if self.is_spnego {
             let mut parts = neg_state(ACCEPT_COMPLETED);
-            let mech_list_mic = [tag::NEG_TOKEN_RESP, tag::SEQUENCE, tag::MECH_LIST_MIC, tag::OCTET_STRING];
+            let mech_list_mic =
+                [tag::NEG_TOKEN_RESP, tag::SEQUENCE, tag::MECH_LIST_MIC, tag::OCTET_STRING];
             if let Some(client_mic) = find_der(token, &mech_list_mic) {
-                if sealer.incoming.signature(&self.mechanisms, sealer.has_key_exchange) != client_mic {
+                if sealer.incoming.signature(&self.mechanisms, sealer.has_key_exchange)
+                    != client_mic
+                {
                     return Err(AuthError::Tampered(self.user.take().unwrap_or_default()));
                 }
-                let server_mic = sealer.outgoing.signature(&self.mechanisms, sealer.has_key_exchange);
+                let server_mic =
+                    sealer.outgoing.signature(&self.mechanisms, sealer.has_key_exchange);
                 parts.extend(der_tlv(tag::MECH_LIST_MIC, &der_tlv(tag::OCTET_STRING, &server_mic)));
                 // The ciphers are reset after the SPNEGO MIC; the sequence numbers continue.
                 sealer.incoming.cipher = new_cipher(&sealer.incoming.sealing_key);
@@ -196,7 +218,8 @@ impl Acceptor {
         }
         info.extend([0; 4]);
         let field = |length: usize, offset: usize| {
-            [u16_le(length).to_vec(), u16_le(length).to_vec(), u16_le(offset).to_vec(), vec![0, 0]].concat()
+            [u16_le(length).to_vec(), u16_le(length).to_vec(), u16_le(offset).to_vec(), vec![0, 0]]
+                .concat()
         };
         let mut message = [SIGNATURE.as_slice(), &[CHALLENGE_MESSAGE, 0, 0, 0]].concat();
         message.extend(field(name.len(), offset::CHALLENGE_PAYLOAD));
@@ -204,7 +227,8 @@ impl Acceptor {
         message.extend(self.challenge);
         message.extend([0; 8]);
         message.extend(field(info.len(), offset::CHALLENGE_PAYLOAD + name.len()));
-        // The Windows version that the server claims: 10.0, build 17763, three reserved bytes, NTLM revision 15.
+        // The Windows version that the server claims: 10.0, build 17763, three reserved bytes, NTLM
+        // revision 15.
         message.extend([10, 0, 0x63, 0x45, 0, 0, 0, 15]);
         message.extend(name);
         message.extend(info);
@@ -214,12 +238,17 @@ impl Acceptor {
     /// Verifies an AUTHENTICATE message and derives the session keys.
     fn authenticate(&mut self, message: &[u8]) -> Result<Sealer, AuthError> {
         let field = |offset: usize| {
-            let (length, start) = (message.get(offset..offset + 2)?, read_u32(message, offset + 4)?);
+            let (length, start) =
+                (message.get(offset..offset + 2)?, read_u32(message, offset + 4)?);
             let start = usize::try_from(start).ok()?;
             message.get(start..start + usize::from(u16::from_le_bytes([length[0], length[1]])))
         };
-        let fields = [offset::NT_RESPONSE, offset::DOMAIN_NAME, offset::USER_NAME, offset::SESSION_KEY].map(field);
-        let [Some(response), Some(domain), Some(user), Some(key)] = fields else { return Err(AuthError::InvalidToken) };
+        let fields =
+            [offset::NT_RESPONSE, offset::DOMAIN_NAME, offset::USER_NAME, offset::SESSION_KEY]
+                .map(field);
+        let [Some(response), Some(domain), Some(user), Some(key)] = fields else {
+            return Err(AuthError::InvalidToken);
+        };
         let flags = read_u32(message, offset::AUTHENTICATE_FLAGS).ok_or(AuthError::InvalidToken)?;
         let name = String::from_utf16_lossy(&utf16_units(user));
         // An NTLMv1 response has only 24 bytes.
@@ -235,7 +264,8 @@ impl Acceptor {
         // An unknown user takes as long to reject as a wrong password.
         let password = account.map_or("", |account| account.password.as_str());
         let response_key = ntowf_v2(password, &upper, domain);
-        let is_valid = hmac_md5_state(&response_key, &[&self.challenge, blob]).verify_slice(proof).is_ok();
+        let is_valid =
+            hmac_md5_state(&response_key, &[&self.challenge, blob]).verify_slice(proof).is_ok();
         if !is_valid || account.is_none() {
             return Err(AuthError::WrongPassword(name));
         }
@@ -268,7 +298,8 @@ fn ntowf_v2(password: &str, upper_name: &str, domain: &[u8]) -> [u8; 16] {
 /// Finds an attribute in a list of AV_PAIRs (id, length, value).
 fn find_av_pair(mut list: &[u8], wanted_id: u16) -> Option<&[u8]> {
     while let [a, b, c, d, rest @ ..] = list {
-        let (id, length) = (u16::from_le_bytes([*a, *b]), usize::from(u16::from_le_bytes([*c, *d])));
+        let (id, length) =
+            (u16::from_le_bytes([*a, *b]), usize::from(u16::from_le_bytes([*c, *d])));
         let (value, more) = rest.split_at_checked(length)?;
         if id == wanted_id {
             return Some(value);
@@ -373,7 +404,8 @@ impl DirectionState {
     fn signature(&mut self, message: &[u8], has_key_exchange: bool) -> [u8; 16] {
         let sequence = self.sequence.to_le_bytes();
         self.sequence = self.sequence.wrapping_add(1);
-        // Version 1 in bytes 0..4, the checksum in 4..12, the sequence number in 12..16 (MS-NLMP 2.2.2.9.1).
+        // Version 1 in bytes 0..4, the checksum in 4..12, the sequence number in 12..16 (MS-NLMP
+        // 2.2.2.9.1).
         let mut signature = [0; 16];
         signature[0] = 1;
         signature[4..12].copy_from_slice(&hmac_md5(&self.signing_key, &[&sequence, message])[..8]);
@@ -401,8 +433,8 @@ impl Sealer {
         Sealer { has_key_exchange, incoming, outgoing }
     }
 
-    /// Decrypts a fragment in place and verifies it: `start..trailer` is its body, the last 16 bytes are the signature
-    /// over everything before.
+    /// Decrypts a fragment in place and verifies it: `start..trailer` is its body, the last 16
+    /// bytes are the signature over everything before.
     pub fn unseal(&mut self, pdu: &mut [u8], start: usize, trailer: usize) -> bool {
         self.incoming.cipher.apply_keystream(&mut pdu[start..trailer]);
         self.verify(pdu, trailer)
@@ -420,7 +452,8 @@ impl Sealer {
         pdu.extend(signature);
     }
 
-    /// Signs the clear text, then seals the body. The checksum goes through the same cipher after it.
+    /// Signs the clear text, then seals the body. The checksum goes through the same cipher after
+    /// it.
     pub fn seal(&mut self, pdu: &mut Vec<u8>, start: usize, trailer: usize) {
         let plaintext = pdu.clone();
         self.outgoing.cipher.apply_keystream(&mut pdu[start..trailer]);
@@ -439,7 +472,10 @@ mod tests {
         let key = ntowf_v2("Password", "USER", &utf16_le("Domain"));
         assert_eq!(
             key,
-            [0x0c, 0x86, 0x8a, 0x40, 0x3b, 0xfd, 0x7a, 0x93, 0xa3, 0x00, 0x1e, 0xf2, 0x2e, 0xf0, 0x2e, 0x3f]
+            [
+                0x0c, 0x86, 0x8a, 0x40, 0x3b, 0xfd, 0x7a, 0x93, 0xa3, 0x00, 0x1e, 0xf2, 0x2e, 0xf0,
+                0x2e, 0x3f
+            ]
         );
         let mut plain = *b"Plaintext";
         Rc4::new_from_slice(b"Key").expect("a valid key length").apply_keystream(&mut plain);
@@ -447,7 +483,13 @@ mod tests {
     }
 
     fn negotiate_message() -> Vec<u8> {
-        [SIGNATURE.as_slice(), &[NEGOTIATE_MESSAGE, 0, 0, 0], &SUPPORTED_FLAGS.to_le_bytes(), &[0; 16]].concat()
+        [
+            SIGNATURE.as_slice(),
+            &[NEGOTIATE_MESSAGE, 0, 0, 0],
+            &SUPPORTED_FLAGS.to_le_bytes(),
+            &[0; 16],
+        ]
+        .concat()
     }
 
     /// Builds a client's AUTHENTICATE message.
@@ -473,8 +515,12 @@ mod tests {
         let account = Account { name: "Änne".to_owned(), password: "secret".to_owned() };
         let login = |name: &str, password: &str| {
             let mut acceptor = Acceptor::new(vec![account.clone()], challenge);
-            assert!(acceptor.step(&negotiate_message()).expect("a challenge").starts_with(SIGNATURE));
-            acceptor.step(&authenticate_message(name, password, challenge)).map(|_| acceptor.user().map(str::to_owned))
+            assert!(
+                acceptor.step(&negotiate_message()).expect("a challenge").starts_with(SIGNATURE)
+            );
+            acceptor
+                .step(&authenticate_message(name, password, challenge))
+                .map(|_| acceptor.user().map(str::to_owned))
         };
         assert_eq!(login("änne", "secret"), Ok(Some("änne".to_owned())));
         assert_eq!(login("Änne", "Secret"), Err(AuthError::WrongPassword("Änne".to_owned())));
@@ -511,7 +557,8 @@ mod tests {
     fn damaged_tokens_are_refused() {
         let message = authenticate_message("a", "b", [0; 8]);
         for offset in 0..message.len() {
-            let mut acceptor = Acceptor::new(vec![Account { name: "a".into(), password: "c".into() }], [0; 8]);
+            let mut acceptor =
+                Acceptor::new(vec![Account { name: "a".into(), password: "c".into() }], [0; 8]);
             assert!(acceptor.step(&message[..offset]).is_err());
             let mut damaged = message.clone();
             damaged[offset] ^= 0xFF;

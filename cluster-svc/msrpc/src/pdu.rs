@@ -1,7 +1,7 @@
 //! A connection: binding to an interface, fragmented requests and responses, faults.
 //!
-//! The caller reads [`HEADER_BYTES`], gets the length of the complete PDU from [`pdu_length`], and passes the PDU to
-//! [`Connection::receive`]. Bytes to send are appended to a buffer.
+//! The caller reads [`HEADER_BYTES`], gets the length of the complete PDU from [`pdu_length`], and
+//! passes the PDU to [`Connection::receive`]. Bytes to send are appended to a buffer.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,8 @@ pub const HEADER_BYTES: usize = 16;
 pub const MAX_REQUEST_BYTES: usize = 4 << 20;
 /// The same where anybody may call. A request to an endpoint mapper has about 150 bytes.
 const MAX_PUBLIC_REQUEST_BYTES: usize = 16 << 10;
-/// How many presentation contexts a connection may have. A client needs one or two for each interface.
+/// How many presentation contexts a connection may have. A client needs one or two for each
+/// interface.
 const MAX_CONTEXTS: usize = 64;
 /// Maximum size of a fragment that this server sends.
 const MAX_FRAGMENT_BYTES: u16 = 5840;
@@ -25,8 +26,13 @@ const MAX_FRAGMENT_BYTES: u16 = 5840;
 const MIN_FRAGMENT_BYTES: u16 = 1024;
 
 /// The transfer syntax NDR 2.0.
-pub(crate) const NDR: Syntax =
-    ([0x04, 0x5d, 0x88, 0x8a, 0xeb, 0x1c, 0xc9, 0x11, 0x9f, 0xe8, 0x08, 0x00, 0x2b, 0x10, 0x48, 0x60], 2);
+pub(crate) const NDR: Syntax = (
+    [
+        0x04, 0x5d, 0x88, 0x8a, 0xeb, 0x1c, 0xc9, 0x11, 0x9f, 0xe8, 0x08, 0x00, 0x2b, 0x10, 0x48,
+        0x60,
+    ],
+    2,
+);
 /// UUID prefix of the pseudo transfer syntax with which Windows negotiates bind-time features.
 const FEATURE_NEGOTIATION: [u8; 8] = [0x2c, 0x1c, 0xb7, 0x6c, 0x12, 0x98, 0x40, 0x45];
 
@@ -166,8 +172,8 @@ pub fn pdu_length(head: &[u8; HEADER_BYTES]) -> Result<usize, ProtocolError> {
 impl Connection {
     /// Creates a connection that serves `interfaces` at `port`.
     ///
-    /// `group` is the association group if the client names none. `accounts` are the users who may call; `None`
-    /// disables authentication. `challenge` must be unpredictable.
+    /// `group` is the association group if the client names none. `accounts` are the users who may
+    /// call; `None` disables authentication. `challenge` must be unpredictable.
     #[must_use]
     pub fn new(
         interfaces: &'static [Syntax],
@@ -190,8 +196,8 @@ impl Connection {
         }
     }
 
-    /// Lets anybody call, as an endpoint mapper does. A client that authenticates all the same is checked, and is answered
-    /// at the level that it chose.
+    /// Lets anybody call, as an endpoint mapper does. A client that authenticates all the same is
+    /// checked, and is answered at the level that it chose.
     #[must_use]
     pub fn public(self) -> Connection {
         Connection { is_public: true, ..self }
@@ -203,10 +209,13 @@ impl Connection {
 
     /// Whether calls carry a signature, at a level that this connection accepts.
     fn is_signing(&self) -> bool {
-        self.is_sealing() || (self.is_public && self.trailer.is_some_and(|trailer| trailer.level > AUTH_LEVEL_CONNECT))
+        self.is_sealing()
+            || (self.is_public
+                && self.trailer.is_some_and(|trailer| trailer.level > AUTH_LEVEL_CONNECT))
     }
 
-    /// The association group, whose connections share their handles. Final once a request has arrived.
+    /// The association group, whose connections share their handles. Final once a request has
+    /// arrived.
     #[must_use]
     pub fn group(&self) -> u32 {
         self.group
@@ -218,11 +227,16 @@ impl Connection {
         self.acceptor.as_ref().and_then(Acceptor::user)
     }
 
-    /// Processes one PDU and returns the request that it completes, if any. Bytes to send are appended to `out`.
+    /// Processes one PDU and returns the request that it completes, if any. Bytes to send are
+    /// appended to `out`.
     ///
     /// # Errors
     /// The connection must be closed.
-    pub fn receive(&mut self, pdu: &mut [u8], out: &mut Vec<u8>) -> Result<Option<Request>, ProtocolError> {
+    pub fn receive(
+        &mut self,
+        pdu: &mut [u8],
+        out: &mut Vec<u8>,
+    ) -> Result<Option<Request>, ProtocolError> {
         let head: &[u8; HEADER_BYTES] = pdu.first_chunk().ok_or(ProtocolError::NotDceRpc)?;
         pdu_length(head)?;
         let (kind, flags) = (head[2], head[3]);
@@ -268,14 +282,23 @@ impl Connection {
             return Ok(None);
         }
         if token_len > 0 {
-            let trailer =
-                end.checked_sub(token_len + TRAILER_BYTES).filter(|offset| *offset >= start).ok_or(too_short)?;
+            let trailer = end
+                .checked_sub(token_len + TRAILER_BYTES)
+                .filter(|offset| *offset >= start)
+                .ok_or(too_short)?;
             let sealer = self.sealer.as_mut().ok_or(ProtocolError::UnexpectedSignature)?;
-            let is_valid = if is_sealing { sealer.unseal(pdu, start, trailer) } else { sealer.verify(pdu, trailer) };
+            let is_valid = if is_sealing {
+                sealer.unseal(pdu, start, trailer)
+            } else {
+                sealer.verify(pdu, trailer)
+            };
             if !is_valid {
                 return Err(ProtocolError::BadSignature);
             }
-            end = trailer.checked_sub(usize::from(pdu[trailer + 2])).filter(|end| *end >= start).ok_or(too_short)?;
+            end = trailer
+                .checked_sub(usize::from(pdu[trailer + 2]))
+                .filter(|end| *end >= start)
+                .ok_or(too_short)?;
         }
         let body = pdu.get(start..end).ok_or(too_short)?;
         let context = u16::from_le_bytes([pdu[20], pdu[21]]);
@@ -295,7 +318,13 @@ impl Connection {
             self.write_fault(call_id, context, fault::UNKNOWN_INTERFACE, out);
             return Ok(None);
         };
-        Ok(Some(Request { call_id, context_id: context, interface, opnum, stub: std::mem::take(&mut self.stub) }))
+        Ok(Some(Request {
+            call_id,
+            context_id: context,
+            interface,
+            opnum,
+            stub: std::mem::take(&mut self.stub),
+        }))
     }
 
     fn handle_bind(
@@ -320,8 +349,10 @@ impl Connection {
             let id = u16::decode(&mut reader)?;
             let [syntaxes, _] = reader.array::<2>()?;
             let interface = (reader.array()?, u32::decode(&mut reader)?);
-            let transfer_syntaxes = (0..syntaxes).map(|_| Ok((reader.array::<16>()?, u32::decode(&mut reader)?)));
-            let transfer_syntaxes = transfer_syntaxes.collect::<Result<Vec<Syntax>, DecodeError>>()?;
+            let transfer_syntaxes =
+                (0..syntaxes).map(|_| Ok((reader.array::<16>()?, u32::decode(&mut reader)?)));
+            let transfer_syntaxes =
+                transfer_syntaxes.collect::<Result<Vec<Syntax>, DecodeError>>()?;
             let (result, reason, (chosen, version)) =
                 if transfer_syntaxes.iter().any(|(id, _)| id.starts_with(&FEATURE_NEGOTIATION)) {
                     (NEGOTIATE_ACK, NO_FEATURES, NULL_SYNTAX)
@@ -340,13 +371,15 @@ impl Connection {
             results.u32(version);
         }
         let mut body = Writer::default();
-        (receive.min(MAX_FRAGMENT_BYTES), send.min(MAX_FRAGMENT_BYTES), self.group).encode(&mut body);
+        (receive.min(MAX_FRAGMENT_BYTES), send.min(MAX_FRAGMENT_BYTES), self.group)
+            .encode(&mut body);
         let port = if kind == BIND { format!("{}\0", self.port) } else { String::new() };
         u16::try_from(port.len()).unwrap_or(0).encode(&mut body);
         body.bytes.extend(port.as_bytes());
         body.align(4);
         body.bytes.extend(results.bytes);
-        let response_token = if token_len > 0 { self.authenticate(pdu, token_len)? } else { Vec::new() };
+        let response_token =
+            if token_len > 0 { self.authenticate(pdu, token_len)? } else { Vec::new() };
         let kind = if kind == BIND { BIND_ACK } else { ALTER_ACK };
         let mut ack = new_header(kind, FIRST_FRAG | LAST_FRAG | (flags & SIGN_HEADER), call_id);
         ack.extend(body.bytes);
@@ -363,7 +396,10 @@ impl Connection {
 
     /// Passes the authentication token of a bind to the acceptor, and returns the response token.
     fn authenticate(&mut self, pdu: &[u8], token_len: usize) -> Result<Vec<u8>, ProtocolError> {
-        let offset = pdu.len().checked_sub(token_len + TRAILER_BYTES).filter(|offset| *offset >= HEADER_BYTES);
+        let offset = pdu
+            .len()
+            .checked_sub(token_len + TRAILER_BYTES)
+            .filter(|offset| *offset >= HEADER_BYTES);
         let (trailer, token) = pdu[offset.ok_or(DecodeError::Truncated)?..].split_at(TRAILER_BYTES);
         let context = u32::from_le_bytes([trailer[4], trailer[5], trailer[6], trailer[7]]);
         self.trailer = Some(SecurityTrailer { kind: trailer[0], level: trailer[1], context });
@@ -396,15 +432,22 @@ impl Connection {
 
     /// Appends the response to `request` to `out`, fragmented and, if authenticated, sealed.
     pub fn write_response(&mut self, request: &Request, stub: &[u8], out: &mut Vec<u8>) {
-        // A multiple of 16 in every fragment but the last, so that sealing needs no padding between them.
+        // A multiple of 16 in every fragment but the last, so that sealing needs no padding between
+        // them.
         let max_stub_bytes =
-            (usize::from(self.max_fragment) - CALL_HEADER_BYTES - TRAILER_BYTES - SIGNATURE_BYTES) & !15;
+            (usize::from(self.max_fragment) - CALL_HEADER_BYTES - TRAILER_BYTES - SIGNATURE_BYTES)
+                & !15;
         let count = stub.len().div_ceil(max_stub_bytes).max(1);
         for index in 0..count {
             let chunk = &stub[index * max_stub_bytes..stub.len().min((index + 1) * max_stub_bytes)];
-            let flags = if index == 0 { FIRST_FRAG } else { 0 } | if index + 1 == count { LAST_FRAG } else { 0 };
+            let flags = if index == 0 { FIRST_FRAG } else { 0 }
+                | if index + 1 == count { LAST_FRAG } else { 0 };
             let mut pdu = new_header(RESPONSE, flags, request.call_id);
-            pdu.extend(u32::try_from(stub.len() - index * max_stub_bytes).unwrap_or(u32::MAX).to_le_bytes());
+            pdu.extend(
+                u32::try_from(stub.len() - index * max_stub_bytes)
+                    .unwrap_or(u32::MAX)
+                    .to_le_bytes(),
+            );
             pdu.extend(request.context_id.to_le_bytes());
             pdu.extend([0, 0]);
             pdu.extend(chunk);
@@ -445,13 +488,15 @@ fn new_header(kind: u8, flags: u8, call_id: u32) -> Vec<u8> {
     pdu
 }
 
-/// Fills in the header's fragment length, including `pending_bytes` not yet appended, and its token length.
+/// Fills in the header's fragment length, including `pending_bytes` not yet appended, and its token
+/// length.
 fn set_lengths(pdu: &mut [u8], token_len: usize, pending_bytes: usize) {
     const FRAGMENT_LENGTH: std::ops::Range<usize> = 8..10;
     const TOKEN_LENGTH: std::ops::Range<usize> = 10..12;
     let length = u16::try_from(pdu.len() + pending_bytes).expect("a fragment is short");
     pdu[FRAGMENT_LENGTH].copy_from_slice(&length.to_le_bytes());
-    pdu[TOKEN_LENGTH].copy_from_slice(&u16::try_from(token_len).expect("a token is short").to_le_bytes());
+    pdu[TOKEN_LENGTH]
+        .copy_from_slice(&u16::try_from(token_len).expect("a token is short").to_le_bytes());
 }
 
 #[cfg(test)]
@@ -506,17 +551,22 @@ mod tests {
     fn requests_are_reassembled_and_long_responses_fragmented() {
         let mut connection = bound_connection();
         let mut out = Vec::new();
-        assert_eq!(connection.receive(&mut request_pdu(FIRST_FRAG, 3, &[1, 2]), &mut out), Ok(None));
+        assert_eq!(
+            connection.receive(&mut request_pdu(FIRST_FRAG, 3, &[1, 2]), &mut out),
+            Ok(None)
+        );
         let reassembled = connection
             .receive(&mut request_pdu(LAST_FRAG, 3, &[3]), &mut out)
             .expect("a valid PDU")
             .expect("the request is complete");
         assert_eq!((reassembled.opnum, reassembled.stub.as_slice()), (3, [1, 2, 3].as_slice()));
-        let stub: Vec<u8> = (0..20_000u32).map(|i| u8::try_from(i % 251).expect("below 256")).collect();
+        let stub: Vec<u8> =
+            (0..20_000u32).map(|i| u8::try_from(i % 251).expect("below 256")).collect();
         connection.write_response(&reassembled, &stub, &mut out);
         let (mut rest, mut received) = (out.as_slice(), Vec::new());
         while !rest.is_empty() {
-            let length = pdu_length(rest.first_chunk().expect("a complete header")).expect("a valid header");
+            let length =
+                pdu_length(rest.first_chunk().expect("a complete header")).expect("a valid header");
             assert!(length <= usize::from(MAX_FRAGMENT_BYTES));
             received.extend_from_slice(&rest[CALL_HEADER_BYTES..length]);
             rest = &rest[length..];
@@ -538,7 +588,8 @@ mod tests {
             assert_eq!(out[out.len() - 24..][..4], expected, "context {id}");
         }
         assert_eq!(connection.bound.len(), MAX_CONTEXTS);
-        let mut fragments = (0..17).map(|_| connection.receive(&mut request_pdu(0, 3, &[0; 1024]), &mut Vec::new()));
+        let mut fragments = (0..17)
+            .map(|_| connection.receive(&mut request_pdu(0, 3, &[0; 1024]), &mut Vec::new()));
         assert_eq!(fragments.position(|result| result.is_err()), Some(16));
     }
 
@@ -550,7 +601,10 @@ mod tests {
         // The bind to an unknown interface is rejected in the ack, and later calls fault.
         connection.receive(&mut bind_pdu(([8; 16], 3), NDR), &mut out).expect("a bind");
         out.clear();
-        assert_eq!(connection.receive(&mut request_pdu(FIRST_FRAG | LAST_FRAG, 0, &[]), &mut out), Ok(None));
+        assert_eq!(
+            connection.receive(&mut request_pdu(FIRST_FRAG | LAST_FRAG, 0, &[]), &mut out),
+            Ok(None)
+        );
         assert_eq!(fault_status(&out), Some(fault::UNKNOWN_INTERFACE));
     }
 
@@ -561,16 +615,21 @@ mod tests {
         let mut out = Vec::new();
         connection.receive(&mut bind_pdu(INTERFACE, NDR), &mut out).expect("a bind");
         out.clear();
-        assert_eq!(connection.receive(&mut request_pdu(FIRST_FRAG | LAST_FRAG, 0, &[]), &mut out), Ok(None));
+        assert_eq!(
+            connection.receive(&mut request_pdu(FIRST_FRAG | LAST_FRAG, 0, &[]), &mut out),
+            Ok(None)
+        );
         assert_eq!(fault_status(&out), Some(ERROR_ACCESS_DENIED));
     }
 
     #[test]
     fn public_connection_accepts_an_unauthenticated_call() {
         let account = Account { name: "admin".to_owned(), password: "x".to_owned() };
-        let mut connection = Connection::new(&[INTERFACE], 1, 1, Some(vec![account]), [0; 8]).public();
+        let mut connection =
+            Connection::new(&[INTERFACE], 1, 1, Some(vec![account]), [0; 8]).public();
         connection.receive(&mut bind_pdu(INTERFACE, NDR), &mut Vec::new()).expect("a bind");
-        let request = connection.receive(&mut request_pdu(FIRST_FRAG | LAST_FRAG, 2, &[]), &mut Vec::new());
+        let request =
+            connection.receive(&mut request_pdu(FIRST_FRAG | LAST_FRAG, 2, &[]), &mut Vec::new());
         assert_eq!(request.map(|request| request.map(|request| request.opnum)), Ok(Some(2)));
     }
 
@@ -580,13 +639,17 @@ mod tests {
         bind.extend([0; TRAILER_BYTES + 4]);
         set_lengths(&mut bind, 4, 0);
         let mut out = Vec::new();
-        assert_eq!(Connection::new(&[INTERFACE], 1, 1, None, [0; 8]).receive(&mut bind, &mut out), Ok(None));
+        assert_eq!(
+            Connection::new(&[INTERFACE], 1, 1, None, [0; 8]).receive(&mut bind, &mut out),
+            Ok(None)
+        );
         assert_eq!((out[2], out[HEADER_BYTES]), (13, 8));
     }
 
     #[test]
     fn corrupted_pdus_do_not_panic() {
-        let valid_pdus = [bind_pdu(INTERFACE, NDR), request_pdu(FIRST_FRAG | LAST_FRAG, 1, &[1, 2, 3, 4])];
+        let valid_pdus =
+            [bind_pdu(INTERFACE, NDR), request_pdu(FIRST_FRAG | LAST_FRAG, 1, &[1, 2, 3, 4])];
         for pdu in &valid_pdus {
             for offset in 0..pdu.len() {
                 for value in [0, 1, 0x7F, 0xFF] {

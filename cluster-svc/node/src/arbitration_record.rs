@@ -1,7 +1,8 @@
-//! What happens around Arbitrate on the nodes of a lab, for the lab's observer: one file, one JSON object per line.
+//! What happens around Arbitrate on the nodes of a lab, for the lab's observer: one file, one JSON
+//! object per line.
 //!
-//! All nodes and the lab append to it, so the order of its lines is the order of events. The lab creates the file; where
-//! there is none, nothing is recorded.
+//! All nodes and the lab append to it, so the order of its lines is the order of events. The lab
+//! creates the file; where there is none, nothing is recorded.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
@@ -54,7 +55,11 @@ pub fn append(shared_dir: &Path, node: &str, event: ArbitrationEvent) -> io::Res
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         opened => opened?,
     };
-    let record = ArbitrationRecord { at_ms: wolfden_os::lab_clock::system_ms(), node: node.to_owned(), event };
+    let record = ArbitrationRecord {
+        at_ms: wolfden_os::lab_clock::system_ms(),
+        node: node.to_owned(),
+        event,
+    };
     let mut line = serde_json::to_vec(&record)?;
     line.push(b'\n');
     // One write, so that the lines of two processes do not mix.

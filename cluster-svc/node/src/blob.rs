@@ -1,9 +1,10 @@
-//! A client for the part of the Azure Blob protocol that a Cloud Witness needs: small block blobs, conditional writes and
-//! leases, authorized by Shared Key.
+//! A client for the part of the Azure Blob protocol that a Cloud Witness needs: small block blobs,
+//! conditional writes and leases, authorized by Shared Key.
 //!
-//! Source: learn.microsoft.com/rest/api/storageservices (Create Container, Put Blob, Get Blob, Get Blob Properties, Lease
-//! Blob). Every call blocks for at most [`REQUEST_TIMEOUT`] for each request, so it must not be made from a task. Nothing is
-//! retried: a write whose answer was lost may have happened, and the caller knows what that means.
+//! Source: learn.microsoft.com/rest/api/storageservices (Create Container, Put Blob, Get Blob, Get
+//! Blob Properties, Lease Blob). Every call blocks for at most [`REQUEST_TIMEOUT`] for each
+//! request, so it must not be made from a task. Nothing is retried: a write whose answer was lost
+//! may have happened, and the caller knows what that means.
 
 pub mod shared_key;
 
@@ -26,9 +27,11 @@ pub const ERROR_CODE_HEADER: &str = "x-ms-error-code";
 /// How long one request may take.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const PROTOCOL_VERSION: &str = "2021-08-06";
-/// Shorter than servers keep an idle connection, so that no request is sent on one that is being closed.
+/// Shorter than servers keep an idle connection, so that no request is sent on one that is being
+/// closed.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
-/// Where Debian, Red Hat and macOS keep the authorities that they trust; `SSL_CERT_FILE` comes first.
+/// Where Debian, Red Hat and macOS keep the authorities that they trust; `SSL_CERT_FILE` comes
+/// first.
 const AUTHORITY_FILES: [&str; 3] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
 
@@ -38,22 +41,28 @@ pub enum BlobError {
     #[error("the name of a storage account has 3 to 24 lower-case letters and digits")]
     AccountName,
     #[error(
-        "the access key is not Base64; copy it from the storage account, or from the file that `cluster witness serve` names"
+        "the access key is not Base64; copy it from the storage account, or from the file that \
+         `cluster witness serve` names"
     )]
     Key,
-    #[error("the endpoint is neither a URL such as http://10.0.0.3:10000 nor a DNS suffix such as core.windows.net")]
+    #[error(
+        "the endpoint is neither a URL such as http://10.0.0.3:10000 nor a DNS suffix such as \
+         core.windows.net"
+    )]
     Endpoint,
     #[error(
-        "{url} does not answer: {reason}; check the endpoint and the network, and make sure that the server is \
-         running"
+        "{url} does not answer: {reason}; check the endpoint and the network, and make sure that \
+         the server is running"
     )]
     Unreachable { url: String, reason: String },
     #[error(
-        "{url} refuses the account name or the access key, or the clocks differ by more than 15 minutes; set the key with \
-         `cluster quorum set --cloud-witness`"
+        "{url} refuses the account name or the access key, or the clocks differ by more than 15 \
+         minutes; set the key with `cluster quorum set --cloud-witness`"
     )]
     Denied { url: String },
-    #[error("{url} returned {status} {code}; check that the server implements the Azure Blob protocol")]
+    #[error(
+        "{url} returned {status} {code}; check that the server implements the Azure Blob protocol"
+    )]
     Unexpected { url: String, status: StatusCode, code: String },
 }
 
@@ -81,8 +90,9 @@ struct Answer {
 }
 
 impl Account {
-    /// Does no I/O. `endpoint` is the DNS suffix of an Azure cloud, or a URL. A URL without a path gets the account's name
-    /// as its path, which is how Azurite and `cluster witness serve` are addressed.
+    /// Does no I/O. `endpoint` is the DNS suffix of an Azure cloud, or a URL. A URL without a path
+    /// gets the account's name as its path, which is how Azurite and `cluster witness serve` are
+    /// addressed.
     ///
     /// # Errors
     /// One of the three is malformed.
@@ -91,22 +101,32 @@ impl Account {
             return Err(BlobError::AccountName);
         }
         let is_url = endpoint.contains("://");
-        let text = if is_url { endpoint.to_owned() } else { format!("https://{name}.blob.{endpoint}") };
+        let text =
+            if is_url { endpoint.to_owned() } else { format!("https://{name}.blob.{endpoint}") };
         let url = Url::parse(&text).map_err(|_| BlobError::Endpoint)?;
         // The endpoint is a property that everybody may read, so it must not carry a credential.
-        let is_plain = url.username().is_empty() && url.password().is_none() && url.query().is_none();
+        let is_plain =
+            url.username().is_empty() && url.password().is_none() && url.query().is_none();
         let is_suffix = endpoint.contains('.') && !endpoint.contains([':', '/']);
-        if !is_plain || url.fragment().is_some() || !["http", "https"].contains(&url.scheme()) || !(is_url || is_suffix)
+        if !is_plain
+            || url.fragment().is_some()
+            || !["http", "https"].contains(&url.scheme())
+            || !(is_url || is_suffix)
         {
             return Err(BlobError::Endpoint);
         }
         let base = url.as_str().trim_end_matches('/');
-        let is_named_by_host = url.domain().is_some_and(|host| host.starts_with(&format!("{name}.blob.")));
+        let is_named_by_host =
+            url.domain().is_some_and(|host| host.starts_with(&format!("{name}.blob.")));
         let url = match url.path() == "/" && !is_named_by_host {
             true => format!("{base}/{name}/{CONTAINER}"),
             false => format!("{base}/{CONTAINER}"),
         };
-        Ok(Account { name: name.to_owned(), key: AccountKey::parse(key).ok_or(BlobError::Key)?, url })
+        Ok(Account {
+            name: name.to_owned(),
+            key: AccountKey::parse(key).ok_or(BlobError::Key)?,
+            url,
+        })
     }
 
     /// Creates the container unless it exists, which also shows that the key is right.
@@ -129,7 +149,11 @@ impl Account {
         let answer = self.send(Method::GET, &format!("/{blob}"), &[], Vec::new())?;
         match answer.status {
             StatusCode::OK => Ok(Some(answer.blob)),
-            StatusCode::NOT_FOUND if ["BlobNotFound", "ContainerNotFound"].contains(&answer.code.as_str()) => Ok(None),
+            StatusCode::NOT_FOUND
+                if ["BlobNotFound", "ContainerNotFound"].contains(&answer.code.as_str()) =>
+            {
+                Ok(None)
+            }
             _ => Err(self.unexpected(answer)),
         }
     }
@@ -147,8 +171,9 @@ impl Account {
         )?)
     }
 
-    /// Writes a blob if it still has the ETag `previous`, or for `None` does not exist, and has exactly this lease. Returns
-    /// the new ETag, or `None` if nothing was written. A missing container is created for a new blob.
+    /// Writes a blob if it still has the ETag `previous`, or for `None` does not exist, and has
+    /// exactly this lease. Returns the new ETag, or `None` if nothing was written. A missing
+    /// container is created for a new blob.
     ///
     /// # Errors
     /// [`BlobError`]; the blob may have been written.
@@ -171,14 +196,19 @@ impl Account {
         self.etag_unless_refused(answer)
     }
 
-    /// Takes a lease without end, whose id is a GUID. False if another has one, or there is no such blob.
+    /// Takes a lease without end, whose id is a GUID. False if another has one, or there is no such
+    /// blob.
     ///
     /// # Errors
     /// [`BlobError`].
     pub fn acquire_lease(&self, blob: &str, lease: &str) -> Result<bool, BlobError> {
-        let headers =
-            [("x-ms-lease-action", "acquire"), ("x-ms-lease-duration", "-1"), ("x-ms-proposed-lease-id", lease)];
-        let answer = self.send(Method::PUT, &format!("/{blob}?comp=lease"), &headers, Vec::new())?;
+        let headers = [
+            ("x-ms-lease-action", "acquire"),
+            ("x-ms-lease-duration", "-1"),
+            ("x-ms-proposed-lease-id", lease),
+        ];
+        let answer =
+            self.send(Method::PUT, &format!("/{blob}?comp=lease"), &headers, Vec::new())?;
         Ok(self.etag_unless_refused(answer)?.is_some())
     }
 
@@ -188,14 +218,21 @@ impl Account {
     /// [`BlobError`].
     pub fn break_lease(&self, blob: &str) -> Result<(), BlobError> {
         let headers = [("x-ms-lease-action", "break"), ("x-ms-lease-break-period", "0")];
-        self.etag_unless_refused(self.send(Method::PUT, &format!("/{blob}?comp=lease"), &headers, Vec::new())?)
-            .map(drop)
+        self.etag_unless_refused(self.send(
+            Method::PUT,
+            &format!("/{blob}?comp=lease"),
+            &headers,
+            Vec::new(),
+        )?)
+        .map(drop)
     }
 
     fn etag_unless_refused(&self, answer: Answer) -> Result<Option<String>, BlobError> {
         match answer.status {
             status if status.is_success() => Ok(Some(answer.blob.etag)),
-            StatusCode::PRECONDITION_FAILED | StatusCode::CONFLICT | StatusCode::NOT_FOUND => Ok(None),
+            StatusCode::PRECONDITION_FAILED | StatusCode::CONFLICT | StatusCode::NOT_FOUND => {
+                Ok(None)
+            }
             _ => Err(self.unexpected(answer)),
         }
     }
@@ -223,12 +260,18 @@ impl Account {
         let (date, length) = (httpdate::fmt_http_date(shared_key::now()), body.len().to_string());
         let common = [(DATE_HEADER, date.as_str()), ("x-ms-version", PROTOCOL_VERSION)];
         let length = (method == Method::PUT).then_some(("content-length", length.as_str()));
-        let value = |text: &str| HeaderValue::from_str(text).map_err(|error| no_answer(error.to_string()));
+        let value =
+            |text: &str| HeaderValue::from_str(text).map_err(|error| no_answer(error.to_string()));
         let mut map = HeaderMap::new();
         for (name, text) in headers.iter().copied().chain(common).chain(length) {
             map.insert(name, value(text)?);
         }
-        let head = RequestHead { method: &method, path: url.path(), query: url.query().unwrap_or(""), headers: &map };
+        let head = RequestHead {
+            method: &method,
+            path: url.path(),
+            query: url.query().unwrap_or(""),
+            headers: &map,
+        };
         let authorization = value(&self.key.authorization(&self.name, &head))?;
         map.insert(header::AUTHORIZATION, authorization);
         let request = client.request(method, url).headers(map).body(body);
@@ -239,12 +282,15 @@ impl Account {
 /// Whether Azure allows this name for a storage account.
 #[must_use]
 pub fn is_account_name(name: &str) -> bool {
-    (3..=24).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
+    (3..=24).contains(&name.len())
+        && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
 }
 
 async fn receive(request: reqwest::RequestBuilder) -> Result<Answer, String> {
     let mut response = request.send().await.map_err(|error| root_cause(&error))?;
-    let text = |name: &str| response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or("").to_owned();
+    let text = |name: &str| {
+        response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or("").to_owned()
+    };
     let (code, etag, mut content) = (text(ERROR_CODE_HEADER), text("etag"), Vec::new());
     while let Some(chunk) = response.chunk().await.map_err(|error| root_cause(&error))? {
         content.extend_from_slice(&chunk);
@@ -259,24 +305,35 @@ fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
     error.source().map_or_else(|| error.to_string(), root_cause)
 }
 
-/// The connections of this process, served by a thread of their own so that a busy node does not delay them.
-static HTTP: LazyLock<Result<(tokio::runtime::Handle, reqwest::Client), String>> = LazyLock::new(|| {
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())?;
-    let handle = runtime.handle().clone();
-    let serve = move || runtime.block_on(std::future::pending::<()>());
-    std::thread::Builder::new().name("blob-client".into()).spawn(serve).map_err(|error| error.to_string())?;
-    let builder = reqwest::Client::builder()
-        .no_proxy()
-        .redirect(reqwest::redirect::Policy::none())
-        .timeout(REQUEST_TIMEOUT)
-        .pool_idle_timeout(POOL_IDLE_TIMEOUT);
-    let builder = system_authorities().into_iter().fold(builder, reqwest::ClientBuilder::add_root_certificate);
-    Ok((handle, builder.build().map_err(|error| root_cause(&error))?))
-});
+/// The connections of this process, served by a thread of their own so that a busy node does not
+/// delay them.
+static HTTP: LazyLock<Result<(tokio::runtime::Handle, reqwest::Client), String>> =
+    LazyLock::new(|| {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .map_err(|error| error.to_string())?;
+        let handle = runtime.handle().clone();
+        let serve = move || runtime.block_on(std::future::pending::<()>());
+        std::thread::Builder::new()
+            .name("blob-client".into())
+            .spawn(serve)
+            .map_err(|error| error.to_string())?;
+        let builder = reqwest::Client::builder()
+            .no_proxy()
+            .redirect(reqwest::redirect::Policy::none())
+            .timeout(REQUEST_TIMEOUT)
+            .pool_idle_timeout(POOL_IDLE_TIMEOUT);
+        let builder = system_authorities()
+            .into_iter()
+            .fold(builder, reqwest::ClientBuilder::add_root_certificate);
+        Ok((handle, builder.build().map_err(|error| root_cause(&error))?))
+    });
 
 fn system_authorities() -> Vec<reqwest::Certificate> {
-    let mut files = std::env::var_os("SSL_CERT_FILE").into_iter().chain(AUTHORITY_FILES.map(std::ffi::OsString::from));
+    let mut files = std::env::var_os("SSL_CERT_FILE")
+        .into_iter()
+        .chain(AUTHORITY_FILES.map(std::ffi::OsString::from));
     let bundle = files.find_map(|file| std::fs::read(file).ok()).unwrap_or_default();
     reqwest::Certificate::from_pem_bundle(&bundle).unwrap_or_default()
 }
@@ -287,7 +344,8 @@ mod tests {
 
     #[test]
     fn endpoint_gives_the_url_of_the_container() {
-        let url = |endpoint: &str| Account::new("shop", "a2V5", endpoint).ok().map(|account| account.url);
+        let url =
+            |endpoint: &str| Account::new("shop", "a2V5", endpoint).ok().map(|account| account.url);
         for (endpoint, expected) in [
             ("core.windows.net", "https://shop.blob.core.windows.net"),
             ("https://shop.blob.core.windows.net/", "https://shop.blob.core.windows.net"),
@@ -296,11 +354,19 @@ mod tests {
         ] {
             assert_eq!(url(endpoint), Some(format!("{expected}/msft-cloud-witness")));
         }
-        for endpoint in ["", "10.0.0.3:10000", "ftp://a.example", "http://me:pw@a.example", "https://a.example/?sig=1"]
-        {
+        for endpoint in [
+            "",
+            "10.0.0.3:10000",
+            "ftp://a.example",
+            "http://me:pw@a.example",
+            "https://a.example/?sig=1",
+        ] {
             assert_eq!(url(endpoint), None, "{endpoint}");
         }
-        assert!(matches!(Account::new("Shop", "a2V5", "core.windows.net"), Err(BlobError::AccountName)));
+        assert!(matches!(
+            Account::new("Shop", "a2V5", "core.windows.net"),
+            Err(BlobError::AccountName)
+        ));
         assert!(matches!(Account::new("shop", "no key!", "core.windows.net"), Err(BlobError::Key)));
     }
 }

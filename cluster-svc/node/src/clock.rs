@@ -1,7 +1,7 @@
 //! The only place in the service that reads a clock.
 //!
-//! Engine time is milliseconds since 1970, but it must never jump. So the wall clock is read at the start, and from
-//! then on the monotonic clock counts, or in a lab the [`lab_clock`].
+//! Engine time is milliseconds since 1970, but it must never jump. So the wall clock is read at the
+//! start, and from then on the monotonic clock counts, or in a lab the [`lab_clock`].
 //! Displayed times always follow the wall clock, which can be adjusted and keeps
 //! running during sleep.
 #![expect(clippy::disallowed_methods, reason = "this is the clock")]
@@ -26,7 +26,11 @@ impl Clock {
     /// Starts engine time at the wall-clock time.
     #[must_use]
     pub fn start() -> Clock {
-        Clock { start: Instant::now(), start_ms: wall_time().0, shared_start_ms: lab_clock::now_ms() }
+        Clock {
+            start: Instant::now(),
+            start_ms: wall_time().0,
+            shared_start_ms: lab_clock::now_ms(),
+        }
     }
 
     /// The wall-clock time, for display. It may jump, so nothing is measured with it.
@@ -42,7 +46,8 @@ impl Clock {
         u64::try_from(since_epoch.as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// How far local time is ahead of UTC at present, by the variable `TZ` or else the computer's time zone.
+    /// How far local time is ahead of UTC at present, by the variable `TZ` or else the computer's
+    /// time zone.
     #[must_use]
     pub fn utc_offset_minutes(&self) -> i16 {
         let seconds = jiff::tz::TimeZone::system().to_offset(jiff::Timestamp::now()).seconds();
@@ -55,7 +60,8 @@ impl Clock {
         Time(self.start_ms + (lab_clock::now_ms() - self.shared_start_ms))
     }
 
-    /// The time for records of the history: the wall clock, except that it keeps counting on when that is set back.
+    /// The time for records of the history: the wall clock, except that it keeps counting on when
+    /// that is set back.
     #[must_use]
     pub fn record_time(&self) -> Time {
         /// The most by which the wall clock has been ahead of the monotonic clock, in milliseconds.
@@ -81,8 +87,13 @@ impl Clock {
         real_now + Duration::from_millis(at.since(self.now()).0).min(MAX_TIMER_DELAY)
     }
 
-    /// Like [`tokio::time::timeout`], in engine time. Returns `None` if `future` has not completed within `duration`.
-    pub(super) async fn timeout<T>(&self, duration: Duration, future: impl Future<Output = T>) -> Option<T> {
+    /// Like [`tokio::time::timeout`], in engine time. Returns `None` if `future` has not completed
+    /// within `duration`.
+    pub(super) async fn timeout<T>(
+        &self,
+        duration: Duration,
+        future: impl Future<Output = T>,
+    ) -> Option<T> {
         let deadline = self.now() + Millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
         tokio::pin!(future);
         while self.now() < deadline {

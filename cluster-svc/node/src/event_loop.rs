@@ -1,11 +1,13 @@
-//! The task that owns the engine: events in through bounded inboxes, effects carried out in order after each step.
+//! The task that owns the engine: events in through bounded inboxes, effects carried out in order
+//! after each step.
 //!
-//! Nothing in here waits for a disk, a socket or a process. The store, each peer and each monitor have tasks or threads
-//! of their own with bounded queues, and each result comes back as an [`Input`]. When the disk falls behind, the task
-//! stops taking inputs until it has caught up; the inbox fills, and with it the peers' sockets.
+//! Nothing in here waits for a disk, a socket or a process. The store, each peer and each monitor
+//! have tasks or threads of their own with bounded queues, and each result comes back as an
+//! [`Input`]. When the disk falls behind, the task stops taking inputs until it has caught up; the
+//! inbox fills, and with it the peers' sockets.
 //!
-//! What monitors report about resources has an inbox of its own. It can come by the thousand, and heartbeats and requests
-//! for a lease must not wait behind it.
+//! What monitors report about resources has an inbox of its own. It can come by the thousand, and
+//! heartbeats and requests for a lease must not wait behind it.
 
 mod apply_thread;
 mod client_requests;
@@ -63,7 +65,8 @@ use storage_watch::StorageWatch;
 
 /// How many inputs can queue for the node's task before senders block.
 pub const INBOX_CAPACITY: usize = 1024;
-/// The same for the reports of monitors. While it is not full, a monitor's request for its lease is read at once.
+/// The same for the reports of monitors. While it is not full, a monitor's request for its lease is
+/// read at once.
 pub(super) const REPORT_INBOX_CAPACITY: usize = 8 * 1024;
 /// How many inputs are handled in a row before timers and sockets are served.
 const INPUTS_PER_TURN: usize = 64;
@@ -81,13 +84,13 @@ pub enum NodeExit {
     ClusterStopped(Vec<u64>),
     /// It was asked to start again in this mode.
     Restart(StartMode),
-    /// Its store's lineage was superseded (event 5396). Everything that ran was terminated; the node must rejoin with
-    /// an empty store.
+    /// Its store's lineage was superseded (event 5396). Everything that ran was terminated; the
+    /// node must rejoin with an empty store.
     Rejoin(Box<Rejoin>),
 }
 
-/// Why a node's task has failed. Except for [`NodeError::StoppedByEngine`] nothing was released: the node's monitors
-/// exit when their leases expire.
+/// Why a node's task has failed. Except for [`NodeError::StoppedByEngine`] nothing was released:
+/// the node's monitors exit when their leases expire.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
     #[error("the store failed: {0}")]
@@ -116,8 +119,8 @@ pub struct Rejoin {
     pub sponsors: Vec<String>,
     /// Links that are cut at the moment; only in a lab.
     pub links: Vec<(NodeId, LinkFaults)>,
-    /// The event that quorum was forced elsewhere. The next incarnation takes it into its history, since this one ends
-    /// before clients can read it.
+    /// The event that quorum was forced elsewhere. The next incarnation takes it into its history,
+    /// since this one ends before clients can read it.
     pub cause: Option<Notice>,
 }
 
@@ -215,7 +218,11 @@ impl Node {
         for (node, address) in &parts.identity.peers {
             parts.peers.add_address(*node, address);
             // Which node listens at which is unknown; one that is reached by mistake says so.
-            parts.identity.extra_peers.iter().for_each(|extra| parts.peers.add_address(*node, extra));
+            parts
+                .identity
+                .extra_peers
+                .iter()
+                .for_each(|extra| parts.peers.add_address(*node, extra));
         }
         // A new engine takes its own time for the wall-clock time.
         let started_at = parts.engine.clock();
@@ -224,7 +231,8 @@ impl Node {
             clock_readings: ClockReadings { engine: started_at, wall: started_at },
             step_due_at: None,
             clients: PendingRequests::default(),
-            // From its first step on, the engine lets no witness vote that the nodes have not confirmed.
+            // From its first step on, the engine lets no witness vote that the nodes have not
+            // confirmed.
             follow_ups: VecDeque::from([Event::WitnessReach { reports: Default::default() }]),
             batch: Vec::new(),
             online_queue: OnlineQueue::new(),
@@ -263,7 +271,8 @@ impl Node {
         self.parts.witness.release();
         self.parts.peers.close().await;
         self.parts.log.info("CS", "the Cluster service has stopped".into());
-        // A node that rejoins is about to replace its store, and one that has applied nothing has no registry.
+        // A node that rejoins is about to replace its store, and one that has applied nothing has
+        // no registry.
         if self.rejoin.is_none() && self.parts.engine.state().applied > 0 {
             self.parts.store.export_registry(self.parts.engine.snapshot());
         }
@@ -291,8 +300,8 @@ impl Node {
         let mut cpu_timer = self.parts.clock.cpu_timer();
         loop {
             self.parts.load_stats.record_busy(cpu_timer.lap());
-            // After the process was suspended, tick first: an expired lease must be noticed before old messages are
-            // read.
+            // After the process was suspended, tick first: an expired lease must be noticed before
+            // old messages are read.
             let is_due = self.next_deadline().is_some_and(|at| at <= self.parts.clock.now());
             if is_due || !self.batch.is_empty() {
                 self.step(Event::Tick);
@@ -311,8 +320,10 @@ impl Node {
             }
             let deadline = self.next_deadline().map(|at| self.parts.clock.instant(at));
             let earliest = self.parts.clock.deadline_after(MIN_TIMER_DELAY);
-            let deadline = deadline.map_or(earliest + GOSSIP_INTERVAL, |deadline| deadline.max(earliest));
-            // Postponing the existing timer costs nothing, whereas a new timer wakes the event loop.
+            let deadline =
+                deadline.map_or(earliest + GOSSIP_INTERVAL, |deadline| deadline.max(earliest));
+            // Postponing the existing timer costs nothing, whereas a new timer wakes the event
+            // loop.
             timer.as_mut().reset(deadline);
             tokio::select! {
                 changed = progress.changed() => {
@@ -382,21 +393,26 @@ impl Node {
         match input {
             Input::Read(query) => {
                 let (engine, now) = (&self.parts.engine, self.parts.clock.now());
-                // A panicking query is the caller's bug; its reply is dropped and the node continues.
+                // A panicking query is the caller's bug; its reply is dropped and the node
+                // continues.
                 if catch_unwind(AssertUnwindSafe(|| query(engine, now))).is_err() {
-                    self.parts
-                        .log
-                        .error("API", "a query of the cluster state panicked; this is a bug in Wolfden".into());
+                    self.parts.log.error(
+                        "API",
+                        "a query of the cluster state panicked; this is a bug in Wolfden".into(),
+                    );
                 }
             }
             Input::Submit { command, reply } => self.submit(command, ReplyTo::Client(reply)),
             Input::CatchUp(reply) => self.catch_up(reply),
-            Input::SnapshotEncoded { index, data } => self.step(Event::SnapshotSerialized { index, data: data.into() }),
+            Input::SnapshotEncoded { index, data } => {
+                self.step(Event::SnapshotSerialized { index, data: data.into() })
+            }
             Input::Control { resource, code, input, reply } => {
                 let entry = self.parts.engine.state().resources.get(&resource);
-                self.parts
-                    .log
-                    .log_control(code & !CONTROL_AS_USER, entry.map_or("", |entry| entry.config.name.as_str()));
+                self.parts.log.log_control(
+                    code & !CONTROL_AS_USER,
+                    entry.map_or("", |entry| entry.config.name.as_str()),
+                );
                 self.parts.monitors.control(resource, code, input, reply);
             }
             Input::QueryAnswered { monitor, incarnation, message } => {
@@ -409,16 +425,21 @@ impl Node {
             Input::Libraries(reply) => self.parts.monitors.send_versions(reply),
             Input::ReloadLibrary(dll_name) => self.parts.monitors.reload_library(&dll_name),
             // The requester may have gone away.
-            Input::Faults { change, reply } => drop(reply.send(self.parts.monitors.change_faults(change))),
+            Input::Faults { change, reply } => {
+                drop(reply.send(self.parts.monitors.change_faults(change)))
+            }
             Input::NextSecret { next, reply } => self.accept_next_secret(next, reply),
-            Input::PeerConnected { from, address } => self.parts.peers.set_self_reported_address(from, &address),
+            Input::PeerConnected { from, address } => {
+                self.parts.peers.set_self_reported_address(from, &address)
+            }
             Input::Address { node, address } => self.parts.peers.add_address(node, &address),
             Input::CablesChanged => self.check_cables(),
             Input::Peer { from, message } => self.step(Event::Peer { from, message }),
             Input::Storage(report) => self.on_storage_report(report),
             Input::Gossip { from, gossip } => {
                 self.on_reach_report(from, gossip.witness.clone());
-                // Do not reconnect to an evicted node just because a peer does not know of the eviction yet.
+                // Do not reconnect to an evicted node just because a peer does not know of the
+                // eviction yet.
                 for (node, address) in &gossip.peer_addresses {
                     if self.parts.peers.contains(*node) {
                         self.parts.peers.add_address(*node, address);
@@ -429,7 +450,9 @@ impl Node {
                 }
             }
             Input::Monitor { monitor, incarnation, event } => match event {
-                MonitorEvent::Message(message) => self.on_monitor_message(monitor, incarnation, message),
+                MonitorEvent::Message(message) => {
+                    self.on_monitor_message(monitor, incarnation, message)
+                }
                 MonitorEvent::Ended { text, interrupted } => {
                     self.on_monitor_exited(monitor, incarnation, text, interrupted)
                 }
@@ -439,7 +462,10 @@ impl Node {
                 Phase::MonitorsEnding | Phase::MonitorsKilled => {}
             },
             Input::WineKeyChanged(key) => {
-                self.parts.monitors.save_checkpoints(checkpoint_changes::with_key(self.parts.engine.state(), &key));
+                self.parts.monitors.save_checkpoints(checkpoint_changes::with_key(
+                    self.parts.engine.state(),
+                    &key,
+                ));
             }
             // The loop checks after each input whether shutdown is complete.
             Input::WineExited => self.parts.monitors.on_wine_exited(),
@@ -500,7 +526,9 @@ impl Node {
 
     /// An Online call waits for its turn. No other call of its resource overtakes it.
     fn execute_or_queue(&mut self, effect: Effect, now: Time) {
-        let Effect::Call { resource, ref entry, .. } = effect else { return self.execute_effect(effect) };
+        let Effect::Call { resource, ref entry, .. } = effect else {
+            return self.execute_effect(effect);
+        };
         if let Some(earlier) = self.online_queue.remove(resource) {
             self.execute_effect(earlier);
         }
@@ -533,17 +561,30 @@ impl Node {
                     self.notify_offline_reason(resource);
                 }
                 let hive = &self.parts.engine.state().hive;
-                match self.parts.monitors.call(resource, monitor, generation, entry, arguments, hive) {
+                match self
+                    .parts
+                    .monitors
+                    .call(resource, monitor, generation, entry, arguments, hive)
+                {
                     Ok(()) => {}
                     Err(CallError::NoMonitor(error)) => {
                         let (resources, culprit, text) = (vec![resource], None, error.to_string());
-                        let lost = Event::MonitorPartLost { monitor, resources, culprit, has_crashed: false, text };
+                        let lost = Event::MonitorPartLost {
+                            monitor,
+                            resources,
+                            culprit,
+                            has_crashed: false,
+                            text,
+                        };
                         self.follow_ups.push_back(lost);
                     }
                     Err(CallError::Refused(error)) => {
                         let (code, message) = (error.code(), error.to_string());
                         if !self.is_known_library_error(resource, &message) {
-                            self.parts.log.error("RHS", format!("<{}>: {message}", self.resource_name(resource)));
+                            self.parts.log.error(
+                                "RHS",
+                                format!("<{}>: {message}", self.resource_name(resource)),
+                            );
                         }
                         let status = Status::OpenFailed { code, message };
                         self.follow_ups.push_back(Event::Resource { resource, generation, status });
@@ -558,13 +599,21 @@ impl Node {
                 let location = Location::read(&self.parts.engine.state().hive, resource);
                 self.parts.witness.acquire(AcquireRequest { round, location, voter, may_create });
             }
-            Effect::WitnessPersist { epoch, n, writes } => self.parts.witness.persist(epoch, n, writes),
-            Effect::WitnessSend { epoch, to, message } => self.parts.witness.send(epoch, to, message),
+            Effect::WitnessPersist { epoch, n, writes } => {
+                self.parts.witness.persist(epoch, n, writes)
+            }
+            Effect::WitnessSend { epoch, to, message } => {
+                self.parts.witness.send(epoch, to, message)
+            }
             Effect::WitnessCheck { epoch, heartbeat } => self.parts.witness.check(epoch, heartbeat),
             Effect::WitnessPoll { resource, voter, stamp, requests_grace } => {
                 let (engine, node) = (&self.parts.engine, self.parts.metadata.node);
-                let request =
-                    DeviceRecord { node, incarnation: engine.config().incarnation, stamp, lacks_majority: false };
+                let request = DeviceRecord {
+                    node,
+                    incarnation: engine.config().incarnation,
+                    stamp,
+                    lacks_majority: false,
+                };
                 let location = Location::read(&engine.state().hive, resource);
                 self.parts.witness.poll(PollRequest {
                     resource,
@@ -581,7 +630,9 @@ impl Node {
             // Only simulated engines trace their states.
             Effect::Applied(_) => {}
             Effect::Panicked { index, message } => {
-                self.parts.log.error("DM", format!("a bug: applying entry {index} panicked: {message}"));
+                self.parts
+                    .log
+                    .error("DM", format!("a bug: applying entry {index} panicked: {message}"));
             }
             Effect::Fatal(reason) => self.stop_reason = Some(reason),
             Effect::Stopped => self.on_engine_stopped(),
@@ -612,7 +663,8 @@ impl Node {
         if self.visible.as_ref() == Some(&visible) {
             return;
         }
-        let has_applied_more = self.visible.as_ref().is_none_or(|old| old.applied != visible.applied);
+        let has_applied_more =
+            self.visible.as_ref().is_none_or(|old| old.applied != visible.applied);
         self.visible = Some(visible);
         if has_applied_more {
             self.parts.log.apply_config(&self.parts.engine.state().config);
@@ -624,23 +676,29 @@ impl Node {
         self.notify_watchers();
     }
 
-    /// Connects to where the cluster says that its nodes listen, and remembers it for the next start.
+    /// Connects to where the cluster says that its nodes listen, and remembers it for the next
+    /// start.
     fn sync_peer_addresses(&mut self) {
         let me = self.parts.metadata.node;
         let nodes = &self.parts.engine.state().nodes;
-        // A joining node has no membership before its first snapshot, and an evicted node has none any more.
+        // A joining node has no membership before its first snapshot, and an evicted node has none
+        // any more.
         if !nodes.contains_key(&me) {
             return;
         }
         self.parts.peers.sync_networks(self.parts.engine.state());
         let changed_addresses: Vec<(NodeId, String)> = nodes
             .iter()
-            .filter(|(node, member)| **node != me && self.committed_addresses.get(node) != Some(&member.config.address))
+            .filter(|(node, member)| {
+                **node != me && self.committed_addresses.get(node) != Some(&member.config.address)
+            })
             .map(|(node, member)| (*node, member.config.address.clone()))
             .collect();
-        // Only nodes that were members count as removed: an unknown peer may have just joined, or be of another
-        // lineage.
-        let is_removed = |node: NodeId| self.committed_addresses.contains_key(&node) && !nodes.contains_key(&node);
+        // Only nodes that were members count as removed: an unknown peer may have just joined, or
+        // be of another lineage.
+        let is_removed = |node: NodeId| {
+            self.committed_addresses.contains_key(&node) && !nodes.contains_key(&node)
+        };
         let has_removals = self.committed_addresses.keys().any(|node| is_removed(*node));
         if changed_addresses.is_empty() && !has_removals {
             return;
@@ -652,7 +710,10 @@ impl Node {
             self.committed_addresses.insert(node, address);
         }
         self.parts.identity.peers = self.committed_addresses.clone();
-        self.parts.identity.extra_peers.retain(|extra| !self.committed_addresses.values().any(|known| known == extra));
+        self.parts
+            .identity
+            .extra_peers
+            .retain(|extra| !self.committed_addresses.values().any(|known| known == extra));
         self.parts.store.save_identity(self.parts.identity.clone(), self.parts.directory.clone());
     }
 
@@ -671,7 +732,11 @@ impl Node {
     /// Notifies the engine when a cable of this node was pulled or plugged in.
     fn check_cables(&mut self) {
         let NodeParts { engine, metadata, peer_table, .. } = &self.parts;
-        let disconnected = media_sense::disconnected_networks(engine.state(), metadata.node, &peer_table.unplugged());
+        let disconnected = media_sense::disconnected_networks(
+            engine.state(),
+            metadata.node,
+            &peer_table.unplugged(),
+        );
         if disconnected != self.disconnected {
             self.disconnected.clone_from(&disconnected);
             self.step(Event::MediaSense { disconnected });

@@ -1,7 +1,8 @@
 //! The driver: runs an engine in the real world.
 //!
-//! The engine only decides; its effects are executed here, with real time, sockets, files and processes. One task owns
-//! the engine ([`event_loop`]) and talks to the other parts through bounded queues:
+//! The engine only decides; its effects are executed here, with real time, sockets, files and
+//! processes. One task owns the engine ([`event_loop`]) and talks to the other parts through
+//! bounded queues:
 //!
 //! | module | what it does |
 //! |---|---|

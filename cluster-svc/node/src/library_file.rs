@@ -1,7 +1,7 @@
 //! Whether the file behind a `DllName` can be a library at all, for the registration of a type.
 //!
-//! Only what is certain is refused. A file that is not there may be installed later or on other nodes (MS-CMRP
-//! 3.1.4.2.27), and whether a library loads is for the loader of each node to say.
+//! Only what is certain is refused. A file that is not there may be installed later or on other
+//! nodes (MS-CMRP 3.1.4.2.27), and whether a library loads is for the loader of each node to say.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,10 @@ const PROGRAM: &str = "a program, not a library";
 pub fn check(dll_name: &str, node_dir: &Path) -> Result<(), Refusal> {
     let Some(path) = find(dll_name, node_dir) else { return Ok(()) };
     let Some(kind) = other_kind(&path) else { return Ok(()) };
-    let text = format!("{} is {kind}. Register the shared library or the DLL of the resource type.", path.display());
+    let text = format!(
+        "{} is {kind}. Register the shared library or the DLL of the resource type.",
+        path.display()
+    );
     Err(Refusal::new(ERROR_BAD_EXE_FORMAT, text).with_fact("DllName", dll_name))
 }
 
@@ -32,7 +35,9 @@ fn find(dll_name: &str, node_dir: &Path) -> Option<PathBuf> {
     if Path::new(dll_name).is_absolute() {
         Some(dll_name.into())
     } else if is_windows_dll(dll_name) {
-        WineHosting::new(wolfden_os::current_exe().ok()?, node_dir.join(PREFIX_DIR)).find_dll(dll_name).ok()
+        WineHosting::new(wolfden_os::current_exe().ok()?, node_dir.join(PREFIX_DIR))
+            .find_dll(dll_name)
+            .ok()
     } else {
         resmon::library_file(dll_name).filter(|_| !clusres::is_built_in_dll(dll_name))
     }
@@ -42,13 +47,22 @@ fn find(dll_name: &str, node_dir: &Path) -> Option<PathBuf> {
 fn other_kind(path: &Path) -> Option<&'static str> {
     let metadata = path.metadata().ok()?;
     if !metadata.is_file() {
-        return Some(if metadata.is_dir() { "a folder, not a library" } else { "not a library, nor a file" });
+        return Some(if metadata.is_dir() {
+            "a folder, not a library"
+        } else {
+            "not a library, nor a file"
+        });
     }
     let file = ReadCache::new(File::open(path).ok()?);
     match file.read_bytes_at(0, 4).unwrap_or_default() {
         b"\x7fELF" => other_elf_kind(&file),
         [b'M', b'Z', ..] => {
-            let flags = PeFile64::parse(&file).ok()?.nt_headers().file_header.characteristics.get(LittleEndian);
+            let flags = PeFile64::parse(&file)
+                .ok()?
+                .nt_headers()
+                .file_header
+                .characteristics
+                .get(LittleEndian);
             (flags & pe::IMAGE_FILE_DLL == 0).then_some(PROGRAM)
         }
         // Mach-O: a 64-bit file, or a universal one.
@@ -64,8 +78,10 @@ fn other_elf_kind(file: &ReadCache<File>) -> Option<&'static str> {
         elf::ET_DYN => {
             // A position-independent program differs from a library by this flag.
             let segments = header.program_headers(endian, file).ok()?;
-            let entries = segments.iter().find_map(|segment| segment.dynamic(endian, file).ok().flatten())?;
-            let flags = entries.iter().find(|entry| entry.d_tag(endian) == u64::from(elf::DT_FLAGS_1))?;
+            let entries =
+                segments.iter().find_map(|segment| segment.dynamic(endian, file).ok().flatten())?;
+            let flags =
+                entries.iter().find(|entry| entry.d_tag(endian) == u64::from(elf::DT_FLAGS_1))?;
             (flags.d_val(endian) & u64::from(elf::DF_1_PIE) != 0).then_some(PROGRAM)
         }
         elf::ET_EXEC => Some(PROGRAM),

@@ -1,8 +1,9 @@
 //! The cluster log: `log/cluster.log` of a node, in the format of the real one (reference 10.3).
 //!
-//! It receives engine notices and lines from monitors, their libraries and the driver, in the order reported. A thread
-//! writes them; when the disk is so slow that its queue is full, lines are dropped and counted rather than blocking the
-//! caller. `tracing` is for diagnostics of the process itself.
+//! It receives engine notices and lines from monitors, their libraries and the driver, in the order
+//! reported. A thread writes them; when the disk is so slow that its queue is full, lines are
+//! dropped and counted rather than blocking the caller. `tracing` is for diagnostics of the process
+//! itself.
 
 pub(crate) mod history_records;
 pub mod load_stats;
@@ -25,7 +26,8 @@ use super::clock::Clock;
 
 /// How many lines wait for the disk before new ones are dropped.
 const MAX_QUEUED_LINES: usize = 4096;
-/// A log longer than this many bytes becomes `cluster.log.old`, and a new one is begun, unless ClusterLogSize is set.
+/// A log longer than this many bytes becomes `cluster.log.old`, and a new one is begun, unless
+/// ClusterLogSize is set.
 const MAX_LOG_BYTES: u64 = 32 << 20;
 /// Longer lines are cut, in bytes.
 pub const MAX_LINE_BYTES: usize = 8192;
@@ -113,7 +115,13 @@ impl LogWriter {
         let thread_settings = Arc::clone(&settings);
         let work = move || run_writer(file, &queue, &dropped_count, &thread_settings);
         let thread = std::thread::Builder::new().name("log".into()).spawn(work)?;
-        let writer = LogWriter { settings, lines: Some(lines), dropped, clock, process_id: std::process::id() };
+        let writer = LogWriter {
+            settings,
+            lines: Some(lines),
+            dropped,
+            clock,
+            process_id: std::process::id(),
+        };
         Ok((writer, LogThread(thread)))
     }
 
@@ -121,7 +129,13 @@ impl LogWriter {
     #[must_use]
     pub fn silent() -> LogWriter {
         let (settings, dropped) = (Arc::default(), Arc::default());
-        LogWriter { settings, lines: None, dropped, clock: Clock::start(), process_id: std::process::id() }
+        LogWriter {
+            settings,
+            lines: None,
+            dropped,
+            clock: Clock::start(),
+            process_id: std::process::id(),
+        }
     }
 
     /// Applies the cluster's log settings from now on.
@@ -181,7 +195,13 @@ impl LogWriter {
     }
 
     fn emit(&self, level: Level, component: &'static str, text: String) {
-        self.write(LogLine { at: self.clock.wall_time(), process_id: self.process_id, level, component, text });
+        self.write(LogLine {
+            at: self.clock.wall_time(),
+            process_id: self.process_id,
+            level,
+            component,
+            text,
+        });
     }
 }
 
@@ -213,7 +233,12 @@ impl LogFile {
 }
 
 /// The log thread. I/O errors go to `tracing` and do not stop it.
-fn run_writer(mut file: LogFile, queue: &Receiver<LogLine>, dropped: &AtomicU64, settings: &LogSettings) {
+fn run_writer(
+    mut file: LogFile,
+    queue: &Receiver<LogLine>,
+    dropped: &AtomicU64,
+    settings: &LogSettings,
+) {
     while let Ok(first) = queue.recv() {
         let max_bytes = settings.max_bytes.load(Ordering::Relaxed);
         let last_at = first.at;
@@ -225,7 +250,8 @@ fn run_writer(mut file: LogFile, queue: &Receiver<LogLine>, dropped: &AtomicU64,
         let lost = dropped.swap(0, Ordering::Relaxed);
         if lost > 0 {
             let text = format!("{lost} lines were dropped, the disk is too slow for the log");
-            let line = LogLine { at: last_at, process_id, level: Level::Warning, component: "CS", text };
+            let line =
+                LogLine { at: last_at, process_id, level: Level::Warning, component: "CS", text };
             result = result.and_then(|()| file.write(&line, max_bytes));
         }
         if let Err(error) = result.and_then(|()| file.file.flush()) {
@@ -234,8 +260,8 @@ fn run_writer(mut file: LogFile, queue: &Receiver<LogLine>, dropped: &AtomicU64,
     }
 }
 
-/// `PPPPPPPP.TTTTTTTT::YYYY/MM/DD-HH:MM:SS.mmm LEVEL [COMPONENT] text`. The service does its work on its first thread,
-/// which has the number of the process.
+/// `PPPPPPPP.TTTTTTTT::YYYY/MM/DD-HH:MM:SS.mmm LEVEL [COMPONENT] text`. The service does its work
+/// on its first thread, which has the number of the process.
 fn format_line(line: &LogLine) -> String {
     let level = match line.level {
         Level::Debug => "DBG  ",
@@ -245,17 +271,23 @@ fn format_line(line: &LogLine) -> String {
     };
     let text = single_line(&line.text);
     let id = line.process_id;
-    format!("{id:08x}.{id:08x}::{} {level} [{}] {text}\n", format_timestamp(line.at), line.component)
+    format!(
+        "{id:08x}.{id:08x}::{} {level} [{}] {text}\n",
+        format_timestamp(line.at),
+        line.component
+    )
 }
 
-/// Any text as part of one line of a log. Control characters, line separators and bidirectional overrides become
-/// spaces, and it is cut after [`MAX_LINE_BYTES`].
+/// Any text as part of one line of a log. Control characters, line separators and bidirectional
+/// overrides become spaces, and it is cut after [`MAX_LINE_BYTES`].
 #[must_use]
 pub fn single_line(text: &str) -> String {
-    let is_control = |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202E}' | '\u{2066}'..='\u{2069}');
+    let is_control =
+        |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202E}' | '\u{2066}'..='\u{2069}');
     let mut text = text.replace(is_control, " ");
     if text.len() > MAX_LINE_BYTES {
-        let cut = (0..=MAX_LINE_BYTES).rev().find(|index| text.is_char_boundary(*index)).unwrap_or(0);
+        let cut =
+            (0..=MAX_LINE_BYTES).rev().find(|index| text.is_char_boundary(*index)).unwrap_or(0);
         text.truncate(cut);
         text.push_str(" ...");
     }
@@ -265,8 +297,10 @@ pub fn single_line(text: &str) -> String {
 /// `YYYY/MM/DD-HH:MM:SS.mmm` in GMT.
 #[must_use]
 pub fn format_timestamp(at: Time) -> String {
-    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(at.0) * 1_000_000).unwrap_or(UtcDateTime::UNIX_EPOCH);
-    let ((year, month, day), (hour, minute, second, ms)) = (at.to_calendar_date(), at.as_hms_milli());
+    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(at.0) * 1_000_000)
+        .unwrap_or(UtcDateTime::UNIX_EPOCH);
+    let ((year, month, day), (hour, minute, second, ms)) =
+        (at.to_calendar_date(), at.as_hms_milli());
     format!("{year}/{:02}/{day:02}-{hour:02}:{minute:02}:{second:02}.{ms:03}", u8::from(month))
 }
 
@@ -275,16 +309,28 @@ mod tests {
     use super::*;
 
     fn line(level: Level, text: &str) -> LogLine {
-        LogLine { at: Time(1_312_552_062_496), process_id: 0x11d0, level, component: "RCM", text: text.into() }
+        LogLine {
+            at: Time(1_312_552_062_496),
+            process_id: 0x11d0,
+            level,
+            component: "RCM",
+            text: text.into(),
+        }
     }
 
     #[test]
     fn lines_match_the_windows_cluster_log_format() {
-        let check = |level, text: &str, expected: &str| assert_eq!(format_line(&line(level, text)), expected);
+        let check = |level, text: &str, expected: &str| {
+            assert_eq!(format_line(&line(level, text)), expected)
+        };
         let prefix = "000011d0.000011d0::2011/08/05-13:47:42.496";
         check(Level::Information, "moves", &format!("{prefix} INFO  [RCM] moves\n"));
         check(Level::Warning, "two\nlines\r", &format!("{prefix} WARN  [RCM] two lines \n"));
-        check(Level::Warning, "a\u{2028}b\u{202e}c\u{1b}d", &format!("{prefix} WARN  [RCM] a b c d\n"));
+        check(
+            Level::Warning,
+            "a\u{2028}b\u{202e}c\u{1b}d",
+            &format!("{prefix} WARN  [RCM] a b c d\n"),
+        );
         check(Level::Error, "", &format!("{prefix} ERR   [RCM] \n"));
         check(Level::Critical, "ä", &format!("{prefix} ERR   [RCM] ä\n"));
         check(Level::Debug, "d", &format!("{prefix} DBG   [RCM] d\n"));
@@ -310,21 +356,26 @@ mod tests {
     #[test]
     fn cluster_properties_set_log_level_and_size() {
         let config_with = |name: &str, value: u32| {
-            let batch =
-                wolfden_api::registry::Batch::at("").set_value(name, wolfden_api::registry::Value::dword(value));
+            let batch = wolfden_api::registry::Batch::at("")
+                .set_value(name, wolfden_api::registry::Value::dword(value));
             let mut hive = clusreg::Hive::new();
             hive.apply(&batch, clusreg::FileTime(1)).expect("valid batch");
             ClusterConfig::read(&hive)
         };
         let writer = LogWriter::silent();
         let enabled_levels = |level: Option<u32>| {
-            writer.apply_config(
-                &level.map_or_else(|| config_with("Other", 0), |level| config_with("ClusterLogLevel", level)),
-            );
-            let all = [Level::Critical, Level::Error, Level::Warning, Level::Information, Level::Debug];
+            writer.apply_config(&level.map_or_else(
+                || config_with("Other", 0),
+                |level| config_with("ClusterLogLevel", level),
+            ));
+            let all =
+                [Level::Critical, Level::Error, Level::Warning, Level::Information, Level::Debug];
             all.into_iter().filter(|level| writer.settings.is_enabled(*level)).count()
         };
-        assert_eq!([None, Some(0), Some(1), Some(2), Some(3), Some(5)].map(enabled_levels), [5, 0, 2, 3, 4, 5]);
+        assert_eq!(
+            [None, Some(0), Some(1), Some(2), Some(3), Some(5)].map(enabled_levels),
+            [5, 0, 2, 3, 4, 5]
+        );
         writer.apply_config(&config_with("ClusterLogSize", 8));
         assert_eq!(writer.settings.max_bytes.load(Ordering::Relaxed), 8 << 20);
     }
@@ -338,6 +389,9 @@ mod tests {
         file.write(&line(Level::Information, "new"), MAX_LOG_BYTES).expect("written");
         file.file.flush().expect("flushed");
         assert!(std::fs::metadata(&path).expect("exists").len() < 100);
-        assert_eq!(std::fs::metadata(folder.path().join("cluster.log.old")).expect("exists").len(), MAX_LOG_BYTES);
+        assert_eq!(
+            std::fs::metadata(folder.path().join("cluster.log.old")).expect("exists").len(),
+            MAX_LOG_BYTES
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! All Resource Monitors of this node: which resource is in which process, and which requests are outstanding.
+//! All Resource Monitors of this node: which resource is in which process, and which requests are
+//! outstanding.
 //!
 //! Lives in the node's task; everything here returns at once.
 
@@ -16,7 +17,9 @@ use std::io;
 
 use clusreg::Hive;
 use resmon::MAX_RESOURCES;
-use resmon::protocol::{ControlReply, FaultChange, InjectedFault, LibraryVersion, RequestId, ToMonitor};
+use resmon::protocol::{
+    ControlReply, FaultChange, InjectedFault, LibraryVersion, RequestId, ToMonitor,
+};
 use tokio::sync::{mpsc, oneshot, watch};
 use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, TypeSpec};
 use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CHARACTERISTICS, is_read_only};
@@ -63,7 +66,8 @@ pub(super) struct Monitors {
     services: ServiceMonitorSelector,
     /// Wine's own processes for this node.
     wine_session: Option<WineSession>,
-    /// The resources that may be running in that session. A Windows service outlives a monitor that crashes.
+    /// The resources that may be running in that session. A Windows service outlives a monitor that
+    /// crashes.
     running_under_wine: BTreeMap<Guid, MonitorKey>,
     controls: BTreeMap<RequestId, PendingControl>,
     /// Every monitor knows all of these, so a fault outlives the monitor that it brings down.
@@ -72,7 +76,8 @@ pub(super) struct Monitors {
     next_request: u64,
     changes: u64,
     pub(super) watchdog: Watchdog,
-    /// The node's fence deadline when the watchdog was last updated; `None` if there are new processes to watch.
+    /// The node's fence deadline when the watchdog was last updated; `None` if there are new
+    /// processes to watch.
     published_deadline: Option<Time>,
 }
 
@@ -181,7 +186,8 @@ impl Monitors {
         })
     }
 
-    /// Carries out a call of the engine. The monitor is started when it is not there. `hive` has the properties of the resource.
+    /// Carries out a call of the engine. The monitor is started when it is not there. `hive` has
+    /// the properties of the resource.
     ///
     /// # Errors
     /// When the monitor cannot be started, or can never host this type.
@@ -194,8 +200,12 @@ impl Monitors {
         arguments: Arguments,
         hive: &Hive,
     ) -> Result<(), CallError> {
-        let mut host =
-            self.index.get(&resource).copied().filter(|host| host.key == key).unwrap_or(MonitorHost::native(key));
+        let mut host = self
+            .index
+            .get(&resource)
+            .copied()
+            .filter(|host| host.key == key)
+            .unwrap_or(MonitorHost::native(key));
         match &entry {
             EntryPoint::Open(spec) => {
                 self.open_failures.remove(&resource);
@@ -212,7 +222,8 @@ impl Monitors {
                     }
                 };
                 host = self.index.assign(resource, key, kind, MAX_RESOURCES);
-                // Beyond this many resources the status is published with the next gossip, not after each Open.
+                // Beyond this many resources the status is published with the next gossip, not
+                // after each Open.
                 self.changes += u64::from(self.index.len() <= MAX_RESOURCES);
             }
             EntryPoint::Online => {
@@ -226,7 +237,14 @@ impl Monitors {
                             arguments: Arguments::default(),
                         });
                     }
-                    self.call(resource, key, generation, EntryPoint::Open(spec), Arguments::default(), hive)?;
+                    self.call(
+                        resource,
+                        key,
+                        generation,
+                        EntryPoint::Open(spec),
+                        Arguments::default(),
+                        hive,
+                    )?;
                     host = self.index.get(&resource).copied().unwrap_or(host);
                 }
             }
@@ -253,7 +271,8 @@ impl Monitors {
         Ok(())
     }
 
-    /// Records that a resource was closed in a monitor. Returns false if it is still open in another one.
+    /// Records that a resource was closed in a monitor. Returns false if it is still open in
+    /// another one.
     pub(super) fn on_closed(&mut self, resource: Guid, monitor: MonitorHost) -> bool {
         if self.services.finish_move(resource, monitor) {
             return false;
@@ -278,7 +297,8 @@ impl Monitors {
         let _ = requester.send(self.versions.clone());
     }
 
-    /// Asks all monitors to reload a library that may have been rebuilt, for the resources that do not run.
+    /// Asks all monitors to reload a library that may have been rebuilt, for the resources that do
+    /// not run.
     pub(super) fn reload_library(&self, dll_name: &str) {
         for running in self.running.values() {
             running.process.send(ToMonitor::Reload { dll_name: dll_name.to_owned() });
@@ -286,14 +306,20 @@ impl Monitors {
     }
 
     /// Applies a change to the injected faults, if there is one, and returns them.
-    pub(super) fn change_faults(&mut self, change: Option<FaultChange>) -> Result<Vec<InjectedFault>, Refusal> {
+    pub(super) fn change_faults(
+        &mut self,
+        change: Option<FaultChange>,
+    ) -> Result<Vec<InjectedFault>, Refusal> {
         if matches!(change, Some(FaultChange::Inject(_))) && self.faults.len() >= MAX_FAULTS {
-            let text = format!("This node has {MAX_FAULTS} injected faults already. Clear some first.");
+            let text =
+                format!("This node has {MAX_FAULTS} injected faults already. Clear some first.");
             return Err(Refusal::new(win32::ERROR_NOT_ENOUGH_MEMORY, text));
         }
         if let Some(change) = change {
             change.apply_to(&mut self.faults);
-            self.running.values().for_each(|running| running.process.send(ToMonitor::Faults(change.clone())));
+            self.running
+                .values()
+                .for_each(|running| running.process.send(ToMonitor::Faults(change.clone())));
         }
         Ok(self.faults.clone())
     }
@@ -315,7 +341,8 @@ impl Monitors {
 
     /// Kills the monitor that hosts the culprit, or all monitors of the key if there is none.
     pub(super) fn kill(&mut self, key: MonitorKey, culprit: Option<(Guid, String)>) {
-        let current_host = culprit.as_ref().and_then(|(resource, _)| self.index.get(resource)).copied();
+        let current_host =
+            culprit.as_ref().and_then(|(resource, _)| self.index.get(resource)).copied();
         for (host, running) in &mut self.running {
             if host.key == key && current_host.is_none_or(|current_host| current_host == *host) {
                 running.culprit = running.culprit.take().or(culprit.clone());
@@ -326,34 +353,57 @@ impl Monitors {
 
     /// Sends a message to a monitor, unless this incarnation of it has exited.
     pub(super) fn send(&self, host: MonitorHost, incarnation: u64, message: ToMonitor) {
-        if let Some(running) = self.running.get(&host).filter(|running| running.process.incarnation == incarnation) {
+        if let Some(running) =
+            self.running.get(&host).filter(|running| running.process.incarnation == incarnation)
+        {
             running.process.send(message);
         }
     }
 
     /// ResourceControl on a resource that is open here.
-    pub(super) fn control(&mut self, resource: Guid, code: u32, input: Vec<u8>, reply: oneshot::Sender<ControlResult>) {
-        let Some(host) = self.index.get(&resource).copied().filter(|host| self.running.contains_key(host)) else {
+    pub(super) fn control(
+        &mut self,
+        resource: Guid,
+        code: u32,
+        input: Vec<u8>,
+        reply: oneshot::Sender<ControlResult>,
+    ) {
+        let Some(host) =
+            self.index.get(&resource).copied().filter(|host| self.running.contains_key(host))
+        else {
             let refusal = match self.open_failures.get(&resource) {
-                Some((code, text)) => Refusal::new(*code, format!("the resource cannot be opened: {text}")),
+                Some((code, text)) => {
+                    Refusal::new(*code, format!("the resource cannot be opened: {text}"))
+                }
                 None => {
-                    let text =
-                        "the resource is not open on this node; send the request to the node that owns its group";
+                    let text = "the resource is not open on this node; send the request to the \
+                        node that owns its group";
                     Refusal::new(win32::ERROR_RESMON_INVALID_STATE, text)
                 }
             };
             return Requester::Client(reply).respond(Err(refusal.into()));
         };
         let requester = Requester::ResourceClient(resource, reply);
-        self.send_request(host, code, requester, |request| ToMonitor::Control { request, resource, code, input });
+        self.send_request(host, code, requester, |request| ToMonitor::Control {
+            request,
+            resource,
+            code,
+            input,
+        });
     }
 
-    /// Asks the library of a resource that is open here for its characteristics. False: it is not open here.
+    /// Asks the library of a resource that is open here for its characteristics. False: it is not
+    /// open here.
     pub(super) fn request_characteristics(&mut self, resource: Guid) -> bool {
         let Some(host) = self.host_of(resource) else { return false };
         let (code, input) = (CLUSCTL_RESOURCE_GET_CHARACTERISTICS, Vec::new());
         let requester = Requester::Service(resource);
-        self.send_request(host, code, requester, |request| ToMonitor::Control { request, resource, code, input });
+        self.send_request(host, code, requester, |request| ToMonitor::Control {
+            request,
+            resource,
+            code,
+            input,
+        });
         true
     }
 
@@ -369,9 +419,20 @@ impl Monitors {
     }
 
     /// Sends an internal control code to a resource type, and ignores the response.
-    pub(super) fn notify_type(&mut self, host: MonitorHost, type_name: ResourceTypeRef, code: u32, input: Vec<u8>) {
+    pub(super) fn notify_type(
+        &mut self,
+        host: MonitorHost,
+        type_name: ResourceTypeRef,
+        code: u32,
+        input: Vec<u8>,
+    ) {
         let resource_type = TypeSpec { name: type_name.name, dll_name: type_name.dll_name };
-        self.send_one_way(host, |request| ToMonitor::TypeControl { request, resource_type, code, input });
+        self.send_one_way(host, |request| ToMonitor::TypeControl {
+            request,
+            resource_type,
+            code,
+            input,
+        });
     }
 
     fn send_one_way(&mut self, host: MonitorHost, message: impl FnOnce(RequestId) -> ToMonitor) {
@@ -393,7 +454,11 @@ impl Monitors {
         let host = match self.wine.monitor_kind(&type_name.dll_name) {
             Ok(kind) => MonitorHost { key: MonitorKey::Shared, kind, shard: 0 },
             Err(error) => {
-                return Requester::Client(reply).respond(Err(Refusal::new(error.code(), error.to_string()).into()));
+                return Requester::Client(reply).respond(Err(Refusal::new(
+                    error.code(),
+                    error.to_string(),
+                )
+                .into()));
             }
         };
         let resource_type = TypeSpec { name: type_name.name, dll_name: type_name.dll_name };
@@ -414,34 +479,46 @@ impl Monitors {
         make_message: impl FnOnce(RequestId) -> ToMonitor,
     ) {
         let request = RequestId(self.next_request);
-        // The service's own requests are exempt from the limit: it asks once per resource and never retries.
+        // The service's own requests are exempt from the limit: it asks once per resource and never
+        // retries.
         if self.controls.len() >= MAX_CONTROLS && !matches!(requester, Requester::Service(_)) {
-            let text = format!("{MAX_CONTROLS} control calls are already waiting; try again in a moment");
-            return requester.respond(Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
+            let text =
+                format!("{MAX_CONTROLS} control calls are already waiting; try again in a moment");
+            return requester
+                .respond(Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
         }
         match self.get_or_start(host) {
             Ok(process) => {
                 process.send(make_message(request));
                 self.next_request += 1;
-                self.controls
-                    .insert(request, PendingControl { monitor: host, is_read_only: is_read_only(code), requester });
+                self.controls.insert(
+                    request,
+                    PendingControl { monitor: host, is_read_only: is_read_only(code), requester },
+                );
             }
-            Err(error) => {
-                requester.respond(Err(Refusal::new(win32::ERROR_RESMON_INVALID_STATE, error.to_string()).into()))
-            }
+            Err(error) => requester.respond(Err(Refusal::new(
+                win32::ERROR_RESMON_INVALID_STATE,
+                error.to_string(),
+            )
+            .into())),
         }
     }
 
-    /// Handles the response to a control call. Returns the resource and its characteristics if the service itself had
-    /// requested them.
-    pub(super) fn on_control_response(&mut self, request: RequestId, reply: ControlReply) -> Option<(Guid, u32)> {
+    /// Handles the response to a control call. Returns the resource and its characteristics if the
+    /// service itself had requested them.
+    pub(super) fn on_control_response(
+        &mut self,
+        request: RequestId,
+        reply: ControlReply,
+    ) -> Option<(Guid, u32)> {
         let code = reply.code;
         let control = self.controls.remove(&request)?;
         if let Requester::Service(resource) = control.requester {
             let bits = reply.output.first_chunk().filter(|_| code == win32::ERROR_SUCCESS)?;
             return Some((resource, u32::from_le_bytes(*bits)));
         }
-        // This code means that the resource was closed, perhaps to be reopened: the library was not called.
+        // This code means that the resource was closed, perhaps to be reopened: the library was not
+        // called.
         let is_open = code != win32::ERROR_RESMON_INVALID_STATE;
         let open_failure = match &control.requester {
             Requester::ResourceClient(resource, _) => self.open_failures.get(resource),
@@ -451,14 +528,17 @@ impl Monitors {
             Some((_, text)) => format!("the resource could not be opened: {text}"),
             None => "the resource is not currently open in its monitor; try again".to_owned(),
         };
-        // Asking again does not help with a DLL that Wine has refused, so the client gets the code of that.
+        // Asking again does not help with a DLL that Wine has refused, so the client gets the code
+        // of that.
         let load_errors = [
             win32::ERROR_MOD_NOT_FOUND,
             win32::ERROR_PROC_NOT_FOUND,
             win32::ERROR_BAD_EXE_FORMAT,
             win32::ERROR_DLL_INIT_FAILED,
         ];
-        let is_refused_dll = |failure: &u32| control.monitor.kind == MonitorKind::Wine && load_errors.contains(failure);
+        let is_refused_dll = |failure: &u32| {
+            control.monitor.kind == MonitorKind::Wine && load_errors.contains(failure)
+        };
         let code = open_failure.map(|(failure, _)| *failure).filter(is_refused_dll).unwrap_or(code);
         let result = if is_open { Ok(reply) } else { Err(Refusal::new(code, text).into()) };
         control.requester.respond(result);
@@ -475,33 +555,51 @@ impl Monitors {
         self.running.get(&host).map(|running| running.process.process_id)
     }
 
-    /// Handles the exit of a monitor: its pending control calls fail, and its resources count as closed.
-    pub(super) fn on_monitor_exited(&mut self, host: MonitorHost, incarnation: u64) -> Option<LostMonitor> {
+    /// Handles the exit of a monitor: its pending control calls fail, and its resources count as
+    /// closed.
+    pub(super) fn on_monitor_exited(
+        &mut self,
+        host: MonitorHost,
+        incarnation: u64,
+    ) -> Option<LostMonitor> {
         if !self.is_current(host, incarnation) {
             return None;
         }
         let running = self.running.remove(&host)?;
         self.changes += 1;
-        let resources: Vec<Guid> =
-            self.index.iter().filter(|(_, current_host)| **current_host == host).map(|(id, _)| *id).collect();
+        let resources: Vec<Guid> = self
+            .index
+            .iter()
+            .filter(|(_, current_host)| **current_host == host)
+            .map(|(id, _)| *id)
+            .collect();
         resources.iter().for_each(|resource| self.index.remove(resource));
         self.versions.retain(|resource, _| self.index.contains_key(resource));
         self.services.on_monitor_exited(host);
-        let (lost, remaining) =
-            std::mem::take(&mut self.controls).into_iter().partition(|(_, control)| control.monitor == host);
+        let (lost, remaining) = std::mem::take(&mut self.controls)
+            .into_iter()
+            .partition(|(_, control)| control.monitor == host);
         self.controls = remaining;
         let lost: BTreeMap<RequestId, PendingControl> = lost;
         for control in lost.into_values() {
             let error = if control.is_read_only {
-                let text = "the Resource Monitor exited before it responded; see the cluster log, then try again";
+                let text = "the Resource Monitor exited before it responded; see the cluster log, \
+                    then try again";
                 Refusal::new(win32::ERROR_RESMON_INVALID_STATE, text).into()
             } else {
-                RequestError::unknown("The Resource Monitor exited before it responded; see the cluster log.")
+                RequestError::unknown(
+                    "The Resource Monitor exited before it responded; see the cluster log.",
+                )
             };
             control.requester.respond(Err(error));
         }
         let is_fenced = self.watchdog.is_fenced(&running.process.tree);
-        Some(LostMonitor { culprit: running.culprit, is_fenced, process_id: running.process.process_id, resources })
+        Some(LostMonitor {
+            culprit: running.culprit,
+            is_fenced,
+            process_id: running.process.process_id,
+            resources,
+        })
     }
 
     /// A counter that is incremented whenever the result of [`Monitors::list`] may have changed.
@@ -509,13 +607,14 @@ impl Monitors {
         self.changes
     }
 
-    /// The running monitors with their PIDs. Wine monitors, and those beyond the first of a key, are listed once per
-    /// resource, as if each resource had a separate monitor.
+    /// The running monitors with their PIDs. Wine monitors, and those beyond the first of a key,
+    /// are listed once per resource, as if each resource had a separate monitor.
     pub(super) fn list(&self) -> Vec<(MonitorKey, u32)> {
         let is_first = |host: &MonitorHost| *host == MonitorHost::native(host.key);
         let first = self.running.keys().filter(|host| is_first(host)).map(|host| (host.key, host));
         let others = self.index.iter().filter(|(_, host)| !is_first(host));
-        let all = first.chain(others.map(|(resource, host)| (MonitorKey::Separate(*resource), host)));
+        let all =
+            first.chain(others.map(|(resource, host)| (MonitorKey::Separate(*resource), host)));
         all.filter_map(|(key, host)| Some((key, self.process_id(*host)?))).collect()
     }
 
@@ -541,7 +640,8 @@ impl Monitors {
         }
     }
 
-    /// Returns true when no monitor or Wine process is left. Stops the Wine session once the last monitor has exited.
+    /// Returns true when no monitor or Wine process is left. Stops the Wine session once the last
+    /// monitor has exited.
     pub(super) fn poll_all_exited(&mut self) -> bool {
         if !self.running.is_empty() {
             return false;
@@ -573,24 +673,36 @@ impl Monitors {
                 MonitorKind::Native => MonitorProgram::Native,
                 MonitorKind::Wine => MonitorProgram::Wine(Box::new(self.ensure_wine_session()?)),
             };
-            let sink =
-                EventSink { host, incarnation, inbox: self.inbox.clone(), report_inbox: self.report_inbox.clone() };
-            let started = MonitorProcess::start(&self.config, &mut self.service_lock, &program, sink);
+            let sink = EventSink {
+                host,
+                incarnation,
+                inbox: self.inbox.clone(),
+                report_inbox: self.report_inbox.clone(),
+            };
+            let started =
+                MonitorProcess::start(&self.config, &mut self.service_lock, &program, sink);
             let process = started.map_err(MonitorStartError::Spawn)?;
             self.next_incarnation += 1;
             process.send(ToMonitor::StartTrace);
-            self.faults.iter().for_each(|fault| process.send(ToMonitor::Faults(FaultChange::Inject(fault.clone()))));
+            self.faults.iter().for_each(|fault| {
+                process.send(ToMonitor::Faults(FaultChange::Inject(fault.clone())))
+            });
             let wine_suffix = match host.kind {
                 MonitorKind::Native => "",
                 MonitorKind::Wine => " under Wine",
             };
-            let shard_suffix = if host.shard == 0 { String::new() } else { format!(", number {}", host.shard + 1) };
+            let shard_suffix = if host.shard == 0 {
+                String::new()
+            } else {
+                format!(", number {}", host.shard + 1)
+            };
             let text = format!(
                 "started the monitor {:?}{shard_suffix}{wine_suffix}, process {}",
                 host.key, process.process_id
             );
             self.config.log.info("RHS", text);
-            self.running.insert(host, RunningMonitor { process, culprit: None, has_run_resources: false });
+            self.running
+                .insert(host, RunningMonitor { process, culprit: None, has_run_resources: false });
             self.published_deadline = None;
             self.changes += 1;
         }
@@ -600,8 +712,11 @@ impl Monitors {
         }
     }
 
-    /// The configuration and session for a monitor under Wine. Starts the session if it is not running.
-    fn ensure_wine_session(&mut self) -> Result<(WineSessionConfig, WineSession), MonitorStartError> {
+    /// The configuration and session for a monitor under Wine. Starts the session if it is not
+    /// running.
+    fn ensure_wine_session(
+        &mut self,
+    ) -> Result<(WineSessionConfig, WineSession), MonitorStartError> {
         let config = &self.config;
         let wine_config = WineSessionConfig {
             executable: config.executable.clone(),
@@ -609,7 +724,11 @@ impl Monitors {
             prefix: self.wine.prefix().to_owned(),
             directories: self.wine.search_dirs(),
             run_dir: config.run_dir.clone(),
-            mount_dir: clusres::storage::mounts::NodeMounts::for_node(&config.shared_dir, &config.node).folder(),
+            mount_dir: clusres::storage::mounts::NodeMounts::for_node(
+                &config.shared_dir,
+                &config.node,
+            )
+            .folder(),
             node: config.node.clone(),
             api_address: config.api_address.clone(),
             changed: self.state_changed.clone(),
@@ -618,10 +737,9 @@ impl Monitors {
         if let Some(session) = self.wine_session.as_ref().filter(|session| !session.has_exited()) {
             return Ok((wine_config, session.clone()));
         }
-        let started = self
-            .service_lock
-            .create_monitor_lock()
-            .and_then(|(lock, file)| WineSession::start(wine_config.clone(), lock, file, self.inbox.clone()));
+        let started = self.service_lock.create_monitor_lock().and_then(|(lock, file)| {
+            WineSession::start(wine_config.clone(), lock, file, self.inbox.clone())
+        });
         let session = started.map_err(MonitorStartError::WineSession)?;
         self.wine_session = Some(session.clone());
         self.running_under_wine.clear();

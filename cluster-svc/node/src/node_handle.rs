@@ -1,9 +1,11 @@
-//! The API, the lab's endpoints and the join protocol send queries and commands to a node through a [`NodeHandle`].
+//! The API, the lab's endpoints and the join protocol send queries and commands to a node through a
+//! [`NodeHandle`].
 //!
-//! A handle is cheap to clone and never blocks a thread. Engine queries are sent to the task that owns it as closures
-//! and come back as values, so nobody holds a lock on the engine and nobody sees it in the middle of a step. To read
-//! more than an object or two, request the whole state ([`NodeHandle::state`]), which is shared without copying, and
-//! read it elsewhere: heartbeats depend on the node's task.
+//! A handle is cheap to clone and never blocks a thread. Engine queries are sent to the task that
+//! owns it as closures and come back as values, so nobody holds a lock on the engine and nobody
+//! sees it in the middle of a step. To read more than an object or two, request the whole state
+//! ([`NodeHandle::state`]), which is shared without copying, and read it elsewhere: heartbeats
+//! depend on the node's task.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -61,7 +63,8 @@ pub struct NodeMetadata {
     pub shared_dir: PathBuf,
     /// The cluster log of this node.
     pub log_path: PathBuf,
-    /// Where its REST API listens for others, `127.0.0.1:port`, or `https://address:port` on a network.
+    /// Where its REST API listens for others, `127.0.0.1:port`, or `https://address:port` on a
+    /// network.
     pub api_address: String,
     /// The process of this service.
     pub process_id: u32,
@@ -76,7 +79,8 @@ pub struct PeerStatus {
     pub process_id: u32,
     /// Where its REST API listens.
     pub api_address: String,
-    /// Its monitor processes. Shared: every request takes them, and a large cluster has an entry for most resources.
+    /// Its monitor processes. Shared: every request takes them, and a large cluster has an entry
+    /// for most resources.
     pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
     /// There is a connection to it now. Always true for the node itself.
     pub connected: bool,
@@ -113,7 +117,8 @@ pub(super) struct HandleInner {
 }
 
 impl NodeHandle {
-    /// Queries the engine. `query` runs on the task that owns it, between two steps: it must be quick.
+    /// Queries the engine. `query` runs on the task that owns it, between two steps: it must be
+    /// quick.
     ///
     /// # Errors
     /// [`NodeStoppedError`] when the node has stopped.
@@ -138,11 +143,13 @@ impl NodeHandle {
         self.read(|engine, _| engine.snapshot()).await
     }
 
-    /// Waits until this node has applied everything committed before this call, through any node. False when that
-    /// cannot be confirmed, at the latest after [`wolfden_engine::CLIENT_TIMEOUT`]: its state may be stale.
+    /// Waits until this node has applied everything committed before this call, through any node.
+    /// False when that cannot be confirmed, at the latest after [`wolfden_engine::CLIENT_TIMEOUT`]:
+    /// its state may be stale.
     pub async fn catch_up(&self) -> bool {
         let (reply, is_current) = oneshot::channel();
-        self.inner.inbox.send(Input::CatchUp(reply)).await.is_ok() && is_current.await.unwrap_or(false)
+        self.inner.inbox.send(Input::CatchUp(reply)).await.is_ok()
+            && is_current.await.unwrap_or(false)
     }
 
     /// Submits a change. Returns when it is committed and applied on this node, or refused.
@@ -151,18 +158,31 @@ impl NodeHandle {
     /// When it was refused or its outcome is unknown.
     pub async fn submit(&self, command: Command) -> Result<CommandOutput, RequestError> {
         let (reply, response) = oneshot::channel();
-        self.inner.inbox.send(Input::Submit { command, reply }).await.map_err(|_| NodeStoppedError)?;
+        self.inner
+            .inbox
+            .send(Input::Submit { command, reply })
+            .await
+            .map_err(|_| NodeStoppedError)?;
         response.await.unwrap_or_else(|_| Err(outcome_unknown()))
     }
 
     /// Calls ResourceControl on a local resource, in its monitor.
     ///
     /// # Errors
-    /// A refusal if the resource is not open on this node; an unknown outcome if its monitor dies during a call that
-    /// may have made changes.
-    pub async fn control(&self, resource: Guid, code: u32, input: Vec<u8>) -> Result<ControlReply, RequestError> {
+    /// A refusal if the resource is not open on this node; an unknown outcome if its monitor dies
+    /// during a call that may have made changes.
+    pub async fn control(
+        &self,
+        resource: Guid,
+        code: u32,
+        input: Vec<u8>,
+    ) -> Result<ControlReply, RequestError> {
         let (reply, response) = oneshot::channel();
-        self.inner.inbox.send(Input::Control { resource, code, input, reply }).await.map_err(|_| NodeStoppedError)?;
+        self.inner
+            .inbox
+            .send(Input::Control { resource, code, input, reply })
+            .await
+            .map_err(|_| NodeStoppedError)?;
         response.await.unwrap_or_else(|_| Err(outcome_unknown()))
     }
 
@@ -184,7 +204,10 @@ impl NodeHandle {
             .send(Input::TypeControl { resource_type, code, input, reply })
             .await
             .map_err(|_| NodeStoppedError)?;
-        response.await.unwrap_or_else(|_| Err(outcome_unknown())).map(|reply| (reply.code, reply.output))
+        response
+            .await
+            .unwrap_or_else(|_| Err(outcome_unknown()))
+            .map(|reply| (reply.code, reply.output))
     }
 
     /// The library version of each resource open on this node. Built-in types have none.
@@ -197,13 +220,14 @@ impl NodeHandle {
         response.await.map_err(|_| NodeStoppedError)
     }
 
-    /// A library may have been rebuilt: resources that do not run switch to the new version. Returns at once.
+    /// A library may have been rebuilt: resources that do not run switch to the new version.
+    /// Returns at once.
     pub fn reload_library(&self, dll_name: String) {
         self.send_detached(Input::ReloadLibrary(dll_name));
     }
 
-    /// Recent notices with their local numbers, oldest first: up to `limit` following number `after`, or the newest
-    /// `limit`.
+    /// Recent notices with their local numbers, oldest first: up to `limit` following number
+    /// `after`, or the newest `limit`.
     #[must_use]
     pub fn history(&self, after: Option<u64>, limit: usize) -> Vec<(u64, Arc<Notice>)> {
         self.inner.history.read(after, limit)
@@ -233,7 +257,11 @@ impl NodeHandle {
     /// There are too many, or the node has stopped.
     pub async fn faults(&self, change: Option<FaultChange>) -> Result<Vec<InjectedFault>, Refusal> {
         let (reply, response) = oneshot::channel();
-        self.inner.inbox.send(Input::Faults { change, reply }).await.map_err(|_| NodeStoppedError)?;
+        self.inner
+            .inbox
+            .send(Input::Faults { change, reply })
+            .await
+            .map_err(|_| NodeStoppedError)?;
         response.await.map_err(|_| NodeStoppedError)?
     }
 
@@ -242,7 +270,8 @@ impl NodeHandle {
         self.inner.history.publish(notice);
     }
 
-    /// Every notice from now on. A subscriber that falls behind gets a lag error and reads [`NodeHandle::history`].
+    /// Every notice from now on. A subscriber that falls behind gets a lag error and reads
+    /// [`NodeHandle::history`].
     #[must_use]
     pub fn subscribe(&self) -> broadcast::Receiver<(u64, Arc<Notice>)> {
         self.inner.history.subscribe()
@@ -290,7 +319,11 @@ impl NodeHandle {
             )
         })?;
         let (reply, response) = oneshot::channel();
-        self.inner.inbox.send(Input::NextSecret { next, reply }).await.map_err(|_| NodeStoppedError)?;
+        self.inner
+            .inbox
+            .send(Input::NextSecret { next, reply })
+            .await
+            .map_err(|_| NodeStoppedError)?;
         response.await.map_err(|_| NodeStoppedError)?
     }
 
@@ -306,14 +339,15 @@ impl NodeHandle {
         self.inner.peers.statuses()
     }
 
-    /// Why this node was expelled, if a member has notified it. It keeps showing its last known state.
+    /// Why this node was expelled, if a member has notified it. It keeps showing its last known
+    /// state.
     #[must_use]
     pub fn expelled(&self) -> Option<String> {
         self.inner.peers.expelled()
     }
 
-    /// Cuts or restores each direction of the link to a node. `at`: only traffic through that address of this node. For
-    /// labs only.
+    /// Cuts or restores each direction of the link to a node. `at`: only traffic through that
+    /// address of this node. For labs only.
     pub fn set_link(&self, node: NodeId, at: Option<IpAddr>, link: LinkFaults) {
         self.inner.peers.set_link(node, at, link);
     }
@@ -323,7 +357,8 @@ impl NodeHandle {
         self.inner.peers.set_quality(node, quality);
     }
 
-    /// Pulls the cables of exactly these addresses of this node, which sees that at once. For labs only.
+    /// Pulls the cables of exactly these addresses of this node, which sees that at once. For labs
+    /// only.
     pub fn set_unplugged(&self, addresses: BTreeSet<IpAddr>) {
         self.inner.peers.set_unplugged(addresses);
         self.send_detached(Input::CablesChanged);
@@ -334,7 +369,8 @@ impl NodeHandle {
         self.send_detached(Input::Stop);
     }
 
-    /// Stops the whole cluster, this node with it. Returns at once; the process ends when every group is offline.
+    /// Stops the whole cluster, this node with it. Returns at once; the process ends when every
+    /// group is offline.
     pub fn stop_cluster(&self) {
         self.send_detached(Input::StopCluster);
     }

@@ -1,11 +1,12 @@
-//! The durable part of a node: the replicated log, its hard state and its snapshots, in a journal (`journal`).
+//! The durable part of a node: the replicated log, its hard state and its snapshots, in a journal
+//! (`journal`).
 //!
-//! One thread owns the files. It takes the engine's writes in order, makes all pending ones durable with one sync, then
-//! reports the highest durable sequence number. With each snapshot a readable copy of the cluster registry is written
-//! beside the journal (`registry_export`).
+//! One thread owns the files. It takes the engine's writes in order, makes all pending ones durable
+//! with one sync, then reports the highest durable sequence number. With each snapshot a readable
+//! copy of the cluster registry is written beside the journal (`registry_export`).
 //!
-//! A journal is permanently bound to one voter id and records it. One that was swapped or emptied externally has lost
-//! acknowledged writes and is refused.
+//! A journal is permanently bound to one voter id and records it. One that was swapped or emptied
+//! externally has lost acknowledged writes and is refused.
 
 pub mod backup;
 pub mod copy_detection;
@@ -35,8 +36,9 @@ use super::store::journal::Journal;
 use super::store::registry_export::{ExportSource, RegistryExporter};
 use crate::format::OtherFormat;
 
-/// How many writes may wait for the disk before the node takes no more events. A leader sends a follower that
-/// has fallen behind about ten a second, so this is reached only if a flush takes more than a minute.
+/// How many writes may wait for the disk before the node takes no more events. A leader sends a
+/// follower that has fallen behind about ten a second, so this is reached only if a flush takes
+/// more than a minute.
 pub const MAX_PENDING_WRITES: u64 = 1024;
 /// How many waiting writes share one flush.
 const MAX_WRITES_PER_FLUSH: usize = 1024;
@@ -66,7 +68,8 @@ pub enum NodeStoreError {
     },
 }
 
-/// What is in a folder instead of the expected voter's store. The message completes "the store in FOLDER ...".
+/// What is in a folder instead of the expected voter's store. The message completes "the store in
+/// FOLDER ...".
 #[derive(Debug, thiserror::Error)]
 pub enum OwnerMismatch {
     #[error("is missing")]
@@ -98,12 +101,16 @@ pub struct StoreFile {
 }
 
 impl StoreFile {
-    /// Creates a new member's store: with the initial state for the first node, empty for a newcomer, or with the
-    /// former store's contents after force quorum. Durable on return.
+    /// Creates a new member's store: with the initial state for the first node, empty for a
+    /// newcomer, or with the former store's contents after force quorum. Durable on return.
     ///
     /// # Errors
     /// [`NodeStoreError`] names the folder.
-    pub fn create(folder: &Path, voter: VoterId, initial: &StoredState) -> Result<(), NodeStoreError> {
+    pub fn create(
+        folder: &Path,
+        voter: VoterId,
+        initial: &StoredState,
+    ) -> Result<(), NodeStoreError> {
         let io_error = |error: std::io::Error| {
             let (path, reason) = (folder.to_owned(), error.to_string());
             StoreError::Io { path, operation: "creating", reason }
@@ -118,7 +125,11 @@ impl StoreFile {
     /// # Errors
     /// [`NodeStoreError`] names the folder and the remedy.
     pub fn open(folder: &Path, voter: VoterId) -> Result<(StoreFile, StoredState), NodeStoreError> {
-        let wrong_owner = |found| NodeStoreError::WrongOwner { folder: folder.to_owned(), found, expected: voter };
+        let wrong_owner = |found| NodeStoreError::WrongOwner {
+            folder: folder.to_owned(),
+            found,
+            expected: voter,
+        };
         if !folder.exists() {
             return Err(wrong_owner(OwnerMismatch::Missing));
         }
@@ -137,7 +148,9 @@ impl StoreFile {
         if owner != voter {
             return Err(wrong_owner(OwnerMismatch::OtherVoter(owner)));
         }
-        stored.check().map_err(|error| NodeStoreError::Damaged { folder: folder.to_owned(), error })?;
+        stored
+            .check()
+            .map_err(|error| NodeStoreError::Damaged { folder: folder.to_owned(), error })?;
         Ok((StoreFile { folder: folder.to_owned(), journal }, stored))
     }
 
@@ -159,7 +172,8 @@ pub struct StoreProgress {
     pub persisted: u64,
     /// How long the last writes and their flush took.
     pub flush_time: Millis,
-    /// The store accepts no more writes. The node must stop at once: it can no longer persist anything.
+    /// The store accepts no more writes. The node must stop at once: it can no longer persist
+    /// anything.
     pub failure: Option<Arc<StoreError>>,
 }
 
@@ -193,18 +207,27 @@ impl Store {
         let exporter = RegistryExporter::start(file.folder.clone(), log.clone())?;
         let thread = std::thread::Builder::new().name("store".into()).spawn(move || {
             if let Err(error) = run_writer(file, &queue, &progress, &log, &exporter) {
-                log.error("DM", format!("the store failed, so the service is stopping: {error} (event 1080)"));
+                log.error(
+                    "DM",
+                    format!("the store failed, so the service is stopping: {error} (event 1080)"),
+                );
                 progress.send_modify(|progress| progress.failure = Some(Arc::new(error)));
             }
             if !exporter.finish() {
                 log.warning(
                     "DM",
-                    "writing the readable copy of the cluster registry is taking too long; the service will not wait"
+                    "writing the readable copy of the cluster registry is taking too long; the \
+                     service will not wait"
                         .into(),
                 );
             }
         })?;
-        Ok(Store { jobs: Some(jobs), progress: progress_rx, last_submitted: 0, thread: Some(thread) })
+        Ok(Store {
+            jobs: Some(jobs),
+            progress: progress_rx,
+            last_submitted: 0,
+            thread: Some(thread),
+        })
     }
 
     /// Queues a batch, to be made durable after all earlier ones. Never blocks.
@@ -222,7 +245,12 @@ impl Store {
     }
 
     /// Like [`Store::save_identity`], but reports on `ack` whether the file is durable.
-    pub fn save_identity_with_ack(&self, identity: Identity, directory: PathBuf, ack: Option<oneshot::Sender<bool>>) {
+    pub fn save_identity_with_ack(
+        &self,
+        identity: Identity,
+        directory: PathBuf,
+        ack: Option<oneshot::Sender<bool>>,
+    ) {
         if let Some(jobs) = &self.jobs {
             let _ = jobs.send(Job::Identity(Box::new(identity), directory, ack));
         }
@@ -274,7 +302,12 @@ fn run_writer(
                 Job::Batch(n, writes) => {
                     file.write(&writes)?;
                     last_sequence = Some(n);
-                    export = writes.into_iter().rev().find_map(into_snapshot).map(ExportSource::Snapshot).or(export);
+                    export = writes
+                        .into_iter()
+                        .rev()
+                        .find_map(into_snapshot)
+                        .map(ExportSource::Snapshot)
+                        .or(export);
                 }
                 Job::Export(state) => export = Some(ExportSource::State(state)),
                 Job::Identity(mut identity, directory, ack) => {
@@ -283,7 +316,8 @@ fn run_writer(
                         log.warning(
                             "DM",
                             format!(
-                                "the identity file, which this node needs at its next start, was not saved: {error}"
+                                "the identity file, which this node needs at its next start, was \
+                                 not saved: {error}"
                             ),
                         );
                     }

@@ -1,9 +1,11 @@
-//! The watchdog: a process beside the Cluster service that kills what the node runs when its right to do so has expired.
+//! The watchdog: a process beside the Cluster service that kills what the node runs when its right
+//! to do so has expired.
 //!
-//! The service writes a `Watch` to the watchdog's standard input for each monitor that has been asked to run a resource,
-//! and for the Wine session, and keeps postponing their deadlines. When a deadline passes, the watchdog kills the process
-//! and everything that it has started. That takes no help from the service, the monitor or the resource, any of which may
-//! hang. docs/internals/membership.md states the guarantee and its assumptions.
+//! The service writes a `Watch` to the watchdog's standard input for each monitor that has been
+//! asked to run a resource, and for the Wine session, and keeps postponing their deadlines. When a
+//! deadline passes, the watchdog kills the process and everything that it has started. That takes
+//! no help from the service, the monitor or the resource, any of which may hang.
+//! docs/internals/membership.md states the guarantee and its assumptions.
 //!
 //! The watchdog outlives a service that crashes, until nothing that it watches is left.
 
@@ -85,10 +87,12 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
 }
 
 fn run(run_dir: &Path) -> io::Result<()> {
-    let clock =
-        lab_clock::inherited().map_err(|error| io::Error::other(format!("cannot read the lab clock: {error}")))?;
+    let clock = lab_clock::inherited()
+        .map_err(|error| io::Error::other(format!("cannot read the lab clock: {error}")))?;
     if let Some(clock) = clock {
-        std::thread::Builder::new().name("lab-clock".into()).spawn(|| lab_clock::run_standby_keeper(clock))?;
+        std::thread::Builder::new()
+            .name("lab-clock".into())
+            .spawn(|| lab_clock::run_standby_keeper(clock))?;
     }
     let mut input = io::stdin().lock();
     rustix::io::ioctl_fionbio(&input, true)?;
@@ -106,7 +110,9 @@ fn run(run_dir: &Path) -> io::Result<()> {
             continue;
         }
         deadlines.retain(|_, at| *at > now_ms);
-        if !has_service && processes_of(run_dir, &Vec::from_iter(deadlines.keys())).find().is_empty() {
+        if !has_service
+            && processes_of(run_dir, &Vec::from_iter(deadlines.keys())).find().is_empty()
+        {
             return Ok(());
         }
 

@@ -1,17 +1,21 @@
-//! The store of the quorum witness, while this node hosts it: on the quorum device, not on a disk of this node.
+//! The store of the quorum witness, while this node hosts it: on the quorum device, not on a disk
+//! of this node.
 //!
-//! One thread owns it and executes the engine's requests in order; the node's task never waits for the device. The
-//! rules that make a moving voter safe are those of docs/internals/witness.md, and each is enforced in one place:
+//! One thread owns it and executes the engine's requests in order; the node's task never waits for
+//! the device. The rules that make a moving voter safe are those of docs/internals/witness.md, and
+//! each is enforced in one place:
 //!
-//! - R1: each epoch has a folder of its own, made by a copy ([`device`]). A Cloud Witness has a lease instead ([`cloud`]).
-//! - R2, R3: pending data is written, made durable with one flush, then ownership is rechecked, and only then is
-//!   anything sent: a durability report, a liveness report or a witness message ([`WitnessHost::process_batch`]).
-//! - R6: after the first failed check, and after any error, the store is closed, the loss is reported once, and nothing
-//!   more for that epoch.
+//! - R1: each epoch has a folder of its own, made by a copy ([`device`]). A Cloud Witness has a
+//!   lease instead ([`cloud`]).
+//! - R2, R3: pending data is written, made durable with one flush, then ownership is rechecked, and
+//!   only then is anything sent: a durability report, a liveness report or a witness message
+//!   ([`WitnessHost::process_batch`]).
+//! - R6: after the first failed check, and after any error, the store is closed, the loss is
+//!   reported once, and nothing more for that epoch.
 //!
-//! A device can hang for ever, and its thread with it. So each acquisition or release starts a new *session*, and late
-//! reports from an older one are dropped ([`Witness::is_current`]). Polls of the device, which any node makes
-//! when its lease gets old, have a thread of their own.
+//! A device can hang for ever, and its thread with it. So each acquisition or release starts a new
+//! *session*, and late reports from an older one are dropped ([`Witness::is_current`]). Polls of
+//! the device, which any node makes when its lease gets old, have a thread of their own.
 
 mod cloud;
 pub mod cloud_settings;
@@ -41,8 +45,8 @@ use device::{Claim, CopiedStore, Device, DeviceError};
 use location::DeviceSpec;
 pub(super) use location::Location;
 
-/// How many requests of the engine may wait for the device. Beyond it messages are dropped, and any other request ends
-/// the hosting: a device that slow is useless as a witness.
+/// How many requests of the engine may wait for the device. Beyond it messages are dropped, and any
+/// other request ends the hosting: a device that slow is useless as a witness.
 const MAX_QUEUED_JOBS: usize = 1024;
 /// How many queued requests share one flush and one ownership check.
 const MAX_JOBS_PER_FLUSH: usize = 64;
@@ -65,19 +69,34 @@ pub(super) struct WitnessConfig {
 /// These methods block for as long as the device does.
 impl WitnessConfig {
     /// What this node sees of `voter` on the device, or why it sees nothing.
-    pub(super) fn observe(&self, location: &Location, voter: VoterId) -> Result<Observation, String> {
+    pub(super) fn observe(
+        &self,
+        location: &Location,
+        voter: VoterId,
+    ) -> Result<Observation, String> {
         let observation = match location {
-            Location::Folder(spec) => self.folder_device(spec).and_then(|device| device.observe(voter)),
-            Location::Cloud(settings) => self.cloud_device(settings).and_then(|device| device.observe(voter)),
+            Location::Folder(spec) => {
+                self.folder_device(spec).and_then(|device| device.observe(voter))
+            }
+            Location::Cloud(settings) => {
+                self.cloud_device(settings).and_then(|device| device.observe(voter))
+            }
         };
         observation.map_err(|error| error.to_string())
     }
 
-    /// Carries out a request of the Cloud Witness type ([`clusres::storage::cloud_reservation`]), and returns the answer.
-    pub(super) fn access_reservation(&self, settings: &CloudSettings, request: &[u8]) -> Result<Vec<u8>, Refusal> {
-        let malformed = |error: serde_json::Error| Refusal::new(win32::ERROR_INVALID_DATA, error.to_string());
+    /// Carries out a request of the Cloud Witness type ([`clusres::storage::cloud_reservation`]),
+    /// and returns the answer.
+    pub(super) fn access_reservation(
+        &self,
+        settings: &CloudSettings,
+        request: &[u8],
+    ) -> Result<Vec<u8>, Refusal> {
+        let malformed =
+            |error: serde_json::Error| Refusal::new(win32::ERROR_INVALID_DATA, error.to_string());
         let request = serde_json::from_slice(request).map_err(malformed)?;
-        let answer = self.cloud_device(settings).and_then(|device| device.access_reservation(request));
+        let answer =
+            self.cloud_device(settings).and_then(|device| device.access_reservation(request));
         serde_json::to_vec(&answer.map_err(|error| error.to_refusal())?).map_err(malformed)
     }
 
@@ -176,7 +195,8 @@ pub(super) struct Witness {
 }
 
 impl Witness {
-    /// Creates an idle witness; its thread starts with the first acquisition. The second value receives its output.
+    /// Creates an idle witness; its thread starts with the first acquisition. The second value
+    /// receives its output.
     pub(super) fn new(config: WitnessConfig) -> (Witness, UnboundedReceiver<WitnessOutput>) {
         let (output, output_rx) = unbounded_channel();
         (
@@ -226,8 +246,8 @@ impl Witness {
         self.submit(StoreOperation::Check { epoch, heartbeat });
     }
 
-    /// Polls are made one at a time and in order, so an older request never replaces a newer one. While the device hangs, one
-    /// waits and the others are dropped; the engine asks again.
+    /// Polls are made one at a time and in order, so an older request never replaces a newer one.
+    /// While the device hangs, one waits and the others are dropped; the engine asks again.
     pub(super) fn poll(&mut self, poll: PollRequest) {
         if self.polls.is_none() {
             let (polls, queue) = sync_channel::<PollRequest>(1);
@@ -235,14 +255,27 @@ impl Witness {
             let serve = move || {
                 for PollRequest { resource, location, voter, stamp, request } in queue {
                     let records = match &location {
-                        Location::Folder(spec) => config.folder_device(spec).and_then(|d| d.poll(voter, request)).ok(),
-                        Location::Cloud(cloud) => config.cloud_device(cloud).and_then(|d| d.poll(voter, request)).ok(),
+                        Location::Folder(spec) => {
+                            config.folder_device(spec).and_then(|d| d.poll(voter, request)).ok()
+                        }
+                        Location::Cloud(cloud) => {
+                            config.cloud_device(cloud).and_then(|d| d.poll(voter, request)).ok()
+                        }
                     };
-                    let action = WitnessAction::Event(Event::WitnessPolled { resource, voter, stamp, records });
+                    let action = WitnessAction::Event(Event::WitnessPolled {
+                        resource,
+                        voter,
+                        stamp,
+                        records,
+                    });
                     let _ = output.send(WitnessOutput { session: None, action });
                 }
             };
-            self.polls = std::thread::Builder::new().name("witness-poll".into()).spawn(serve).ok().map(|_| polls);
+            self.polls = std::thread::Builder::new()
+                .name("witness-poll".into())
+                .spawn(serve)
+                .ok()
+                .map(|_| polls);
         }
         if let Some(polls) = &self.polls {
             let _ = polls.try_send(poll);
@@ -252,8 +285,8 @@ impl Witness {
     /// Closes whatever is open or about to be. Later output of that session is dropped.
     pub(super) fn release(&mut self) {
         self.session += 1;
-        // At most one `Release` per acquisition is queued for a hung device, and acquisitions are refused when the
-        // queue is full.
+        // At most one `Release` per acquisition is queued for a hung device, and acquisitions are
+        // refused when the queue is full.
         if std::mem::take(&mut self.has_jobs_since_release) {
             self.push(Job::Release);
         }
@@ -267,9 +300,12 @@ impl Witness {
     fn spawn_thread(&mut self) -> std::io::Result<()> {
         // Bounded by `MAX_QUEUED_JOBS`.
         let (jobs, queue) = channel();
-        let (config, output, queued_jobs) = (self.config.clone(), self.output.clone(), Arc::clone(&self.queued_jobs));
+        let (config, output, queued_jobs) =
+            (self.config.clone(), self.output.clone(), Arc::clone(&self.queued_jobs));
         let thread = std::thread::Builder::new().name("witness".into());
-        thread.spawn(move || WitnessHost { config, output, hosted: None }.run(&queue, &queued_jobs))?;
+        thread.spawn(move || {
+            WitnessHost { config, output, hosted: None }.run(&queue, &queued_jobs)
+        })?;
         self.jobs = Some(jobs);
         Ok(())
     }
@@ -278,8 +314,10 @@ impl Witness {
         if !self.is_full() {
             return self.push(Job::Operation(operation));
         }
-        let text =
-            format!("{MAX_QUEUED_JOBS} writes and checks are already waiting for the quorum device; it is too slow");
+        let text = format!(
+            "{MAX_QUEUED_JOBS} writes and checks are already waiting for the quorum device; it is \
+             too slow"
+        );
         let event = Event::WitnessLost { epoch: operation.epoch(), text };
         self.release();
         self.emit(event);
@@ -291,7 +329,10 @@ impl Witness {
 
     fn emit(&self, event: Event) {
         // The receiver belongs to the node's task, which also owns `self`.
-        let _ = self.output.send(WitnessOutput { session: Some(self.session), action: WitnessAction::Event(event) });
+        let _ = self.output.send(WitnessOutput {
+            session: Some(self.session),
+            action: WitnessAction::Event(event),
+        });
     }
 
     fn push(&mut self, job: Job) {
@@ -384,8 +425,8 @@ impl WitnessHost {
         self.emit(session, WitnessAction::Event(event));
     }
 
-    /// Runs a batch of operations in three steps: write and flush them all, recheck ownership, then emit their results
-    /// in order.
+    /// Runs a batch of operations in three steps: write and flush them all, recheck ownership, then
+    /// emit their results in order.
     fn process_batch(&mut self, operations: Vec<StoreOperation>) {
         let Some(hosted) = &mut self.hosted else { return };
         let (session, epoch) = (hosted.session, hosted.epoch);
@@ -400,8 +441,11 @@ impl WitnessHost {
             Err(error) => {
                 let text = error.to_string();
                 self.hosted = None;
-                self.config.log.warning("QUORUM", format!("the witness of epoch {epoch} is closed: {text}"));
-                return self.emit(session, WitnessAction::Event(Event::WitnessLost { epoch, text }));
+                self.config
+                    .log
+                    .warning("QUORUM", format!("the witness of epoch {epoch} is closed: {text}"));
+                return self
+                    .emit(session, WitnessAction::Event(Event::WitnessLost { epoch, text }));
             }
         };
         let mut has_committed = false;
@@ -414,11 +458,13 @@ impl WitnessHost {
                     WitnessAction::Event(Event::WitnessPersisted { epoch, n })
                 }
                 StoreOperation::Send { to, message, .. } => WitnessAction::Send { to, message },
-                StoreOperation::Check { heartbeat, .. } => WitnessAction::Event(Event::WitnessChecked {
-                    epoch,
-                    stamp: heartbeat.stamp,
-                    grace_requests: requests.clone(),
-                }),
+                StoreOperation::Check { heartbeat, .. } => {
+                    WitnessAction::Event(Event::WitnessChecked {
+                        epoch,
+                        stamp: heartbeat.stamp,
+                        grace_requests: requests.clone(),
+                    })
+                }
             };
             // Inlined `emit`, which cannot be called while the store is borrowed.
             let _ = self.output.send(WitnessOutput { session: Some(session), action });
@@ -436,11 +482,13 @@ fn acquire_store(
 ) -> Result<(HostedStore, StoredState), DeviceError> {
     let (epoch, stored, store) = match &request.location {
         Location::Folder(spec) => {
-            let (store, stored) = FolderStore::acquire(config.folder_device(spec)?, config.node, request)?;
+            let (store, stored) =
+                FolderStore::acquire(config.folder_device(spec)?, config.node, request)?;
             (store.claim.epoch, stored, OpenStore::Folder(Box::new(store)))
         }
         Location::Cloud(settings) => {
-            let store = config.cloud_device(settings)?.acquire(request.voter, request.may_create)?;
+            let store =
+                config.cloud_device(settings)?.acquire(request.voter, request.may_create)?;
             (store.epoch(), store.stored(), OpenStore::Cloud(Box::new(store)))
         }
     };
@@ -448,9 +496,12 @@ fn acquire_store(
 }
 
 impl OpenStore {
-    /// Writes and flushes the operations, then rechecks ownership. Returns the grace requests on the device if one of
-    /// the operations is a `Check`.
-    fn make_durable(&mut self, operations: &[StoreOperation]) -> Result<Vec<DeviceRecord>, DeviceError> {
+    /// Writes and flushes the operations, then rechecks ownership. Returns the grace requests on
+    /// the device if one of the operations is a `Check`.
+    fn make_durable(
+        &mut self,
+        operations: &[StoreOperation],
+    ) -> Result<Vec<DeviceRecord>, DeviceError> {
         let (mut batches, mut last_heartbeat) = (Vec::new(), None);
         for operation in operations {
             match operation {
@@ -467,20 +518,32 @@ impl OpenStore {
 }
 
 impl FolderStore {
-    /// Claims a new epoch, copies the newest store, completes and opens the copy, and rechecks ownership.
+    /// Claims a new epoch, copies the newest store, completes and opens the copy, and rechecks
+    /// ownership.
     fn acquire(
         device: Device,
         node: NodeId,
         request: &AcquireRequest,
     ) -> Result<(FolderStore, StoredState), DeviceError> {
         let claim = device.claim(node)?;
-        let CopiedStore { source } = device.copy_newest(&claim, request.voter, request.may_create)?;
+        let CopiedStore { source } =
+            device.copy_newest(&claim, request.voter, request.may_create)?;
         device.complete_copy(&claim, request.voter)?;
         let (file, stored) = device.open(&claim, request.voter)?;
         device.check_ownership(&claim)?;
         device.prune_excess(request.voter);
         let committed = Some(stored.hard_state.commit);
-        Ok((FolderStore { device, claim, voter: request.voter, file, source_epoch: source, committed }, stored))
+        Ok((
+            FolderStore {
+                device,
+                claim,
+                voter: request.voter,
+                file,
+                source_epoch: source,
+                committed,
+            },
+            stored,
+        ))
     }
 
     fn make_durable(
@@ -495,17 +558,22 @@ impl FolderStore {
             self.file.flush().map_err(|error| DeviceError::Store(error.into()))?;
         }
         // Before the check, so that the next host sees the heartbeat of every check that succeeded.
-        heartbeat.map(|heartbeat| self.device.write_heartbeat(&self.claim, heartbeat)).transpose()?;
+        heartbeat
+            .map(|heartbeat| self.device.write_heartbeat(&self.claim, heartbeat))
+            .transpose()?;
         self.device.check_ownership(&self.claim)?;
         if heartbeat.is_some() { self.device.grace_requests() } else { Ok(Vec::new()) }
     }
 
-    /// True once: for the first batch that advances the commit index beyond its value at acquisition.
+    /// True once: for the first batch that advances the commit index beyond its value at
+    /// acquisition.
     fn advances_commit(&mut self, writes: &[Write]) -> bool {
         let Some(initial_commit) = self.committed else { return false };
         let has_advanced = writes.iter().any(|write| match write {
             Write::HardState(hard) => hard.commit > initial_commit,
-            Write::Entries(_) | Write::Snapshot(_) | Write::Compact(_) | Write::PeerRecords(_) => false,
+            Write::Entries(_) | Write::Snapshot(_) | Write::Compact(_) | Write::PeerRecords(_) => {
+                false
+            }
         });
         if has_advanced {
             self.committed = None;

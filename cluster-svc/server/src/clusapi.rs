@@ -1,10 +1,11 @@
 //! Serves clusapi requests: the server side of `wolfden_api::rpc`.
 //!
-//! The protocol shares the REST API's address and authentication. A request for [`rpc::PATH`] that names the protocol
-//! in its `Upgrade` header switches from HTTP to a sequence of requests and responses; without that header it returns
-//! the node addresses. As in the REST API, reads and changes use current state, and a possibly stale read is flagged.
-//! Changes become the same commands that the REST API submits. A control code for a resource owned by another node
-//! returns that node's address.
+//! The protocol shares the REST API's address and authentication. A request for [`rpc::PATH`] that
+//! names the protocol in its `Upgrade` header switches from HTTP to a sequence of requests and
+//! responses; without that header it returns the node addresses. As in the REST API, reads and
+//! changes use current state, and a possibly stale read is flagged. Changes become the same
+//! commands that the REST API submits. A control code for a resource owned by another node returns
+//! that node's address.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +47,8 @@ struct ClusapiService {
     handler: RequestHandler,
 }
 
-/// Upgrades the connection to the clusapi protocol; without an `Upgrade` header, returns the node list.
+/// Upgrades the connection to the clusapi protocol; without an `Upgrade` header, returns the node
+/// list.
 async fn upgrade_connection(
     State(service): State<ClusapiService>,
     Extension(principal): Extension<Principal>,
@@ -55,11 +57,13 @@ async fn upgrade_connection(
     let protocol = request.headers().get(header::UPGRADE).and_then(|value| value.to_str().ok());
     let Some(protocol) = protocol else { return list_nodes(&service).await };
     if protocol != rpc::UPGRADE {
-        let text = format!("this service uses {}; use the matching version of libclusapi", rpc::UPGRADE);
+        let text =
+            format!("this service uses {}; use the matching version of libclusapi", rpc::UPGRADE);
         return (StatusCode::UPGRADE_REQUIRED, text).into_response();
     }
     let Some(upgrade) = request.extensions_mut().remove::<hyper::upgrade::OnUpgrade>() else {
-        return (StatusCode::BAD_REQUEST, "this connection cannot be upgraded; use HTTP/1.1").into_response();
+        return (StatusCode::BAD_REQUEST, "this connection cannot be upgraded; use HTTP/1.1")
+            .into_response();
     };
     if principal.require_write_access().is_ok()
         && let Err(response) = http::assign_pool(request.headers(), http::CLUSAPI)
@@ -79,7 +83,9 @@ async fn upgrade_connection(
 async fn list_nodes(service: &ClusapiService) -> HttpResponse {
     match service.handler.handle(Request::Nodes).await {
         Response::Nodes(nodes) => match postcard::to_stdvec(&nodes) {
-            Ok(body) => ([(header::CONTENT_TYPE, "application/octet-stream")], body).into_response(),
+            Ok(body) => {
+                ([(header::CONTENT_TYPE, "application/octet-stream")], body).into_response()
+            }
             Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
         },
         _ => (StatusCode::SERVICE_UNAVAILABLE, "the node has stopped").into_response(),
@@ -87,16 +93,25 @@ async fn list_nodes(service: &ClusapiService) -> HttpResponse {
 }
 
 impl ClusapiService {
-    /// Serves requests until the client disconnects, idles, sends a malformed frame, or loses its authorization.
-    async fn serve_connection(&self, mut connection: impl AsyncRead + AsyncWrite + Unpin, principal: &Principal) {
-        let frames = if principal.require_write_access().is_ok() { rpc::FRAMES } else { READER_FRAMES };
+    /// Serves requests until the client disconnects, idles, sends a malformed frame, or loses its
+    /// authorization.
+    async fn serve_connection(
+        &self,
+        mut connection: impl AsyncRead + AsyncWrite + Unpin,
+        principal: &Principal,
+    ) {
+        let frames =
+            if principal.require_write_access().is_ok() { rpc::FRAMES } else { READER_FRAMES };
         loop {
             let read = wolfden_node::net::frames::read::<Request>(&mut connection, frames);
-            let request = match principal.while_valid(tokio::time::timeout(IDLE_TIMEOUT, read)).await.ok() {
-                Some(Ok(Ok(Some(request)))) => request,
-                Some(Ok(Ok(None) | Err(FrameError::Io(_))) | Err(_)) | None => return,
-                Some(Ok(Err(error))) => return tracing::warn!("a program that calls clusapi: {error}"),
-            };
+            let request =
+                match principal.while_valid(tokio::time::timeout(IDLE_TIMEOUT, read)).await.ok() {
+                    Some(Ok(Ok(Some(request)))) => request,
+                    Some(Ok(Ok(None) | Err(FrameError::Io(_))) | Err(_)) | None => return,
+                    Some(Ok(Err(error))) => {
+                        return tracing::warn!("a program that calls clusapi: {error}");
+                    }
+                };
             let frame = match principal.require_write_access() {
                 Err(refusal) if !request.is_allowed_with_read_access() => {
                     Some(encode(&refusal_response(refusal)).into())
@@ -116,7 +131,8 @@ impl ClusapiService {
             return encode(&self.handler.handle(request).await).into();
         }
         let backend = self.handler.backend();
-        let is_current = tokio::time::timeout(CATCH_UP_TIMEOUT, backend.catch_up()).await.unwrap_or(false);
+        let is_current =
+            tokio::time::timeout(CATCH_UP_TIMEOUT, backend.catch_up()).await.unwrap_or(false);
         let state = match backend.snapshot().await {
             Ok(snapshot) => snapshot.state,
             Err(stopped) => return encode(&refusal_response(stopped.into())).into(),
@@ -133,7 +149,14 @@ impl ClusapiService {
 }
 
 fn encode(response: &Response) -> Vec<u8> {
-    let too_long =
-        |error| refusal_response(Refusal::new(win32::ERROR_INVALID_DATA, format!("the answer does not fit: {error}")));
-    rpc::FRAMES.encode(response).or_else(|error| rpc::FRAMES.encode(&too_long(error))).unwrap_or_default()
+    let too_long = |error| {
+        refusal_response(Refusal::new(
+            win32::ERROR_INVALID_DATA,
+            format!("the answer does not fit: {error}"),
+        ))
+    };
+    rpc::FRAMES
+        .encode(response)
+        .or_else(|error| rpc::FRAMES.encode(&too_long(error)))
+        .unwrap_or_default()
 }

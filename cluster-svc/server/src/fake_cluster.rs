@@ -1,19 +1,22 @@
-//! The API of a cluster without nodes, for tests: the state of [`wolfden_cluster_fixture`] as a backend, a resource library
-//! that always succeeds, and a server on a free loopback port.
+//! The API of a cluster without nodes, for tests: the state of [`wolfden_cluster_fixture`] as a
+//! backend, a resource library that always succeeds, and a server on a free loopback port.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use reqwest::Method;
-use resapi_sys_mock::abi::{CLUS_CHAR_QUORUM, CLUS_CHAR_UNKNOWN, CLUS_RESCLASS_STORAGE, CLUS_RESCLASS_UNKNOWN};
+use resapi_sys_mock::abi::{
+    CLUS_CHAR_QUORUM, CLUS_CHAR_UNKNOWN, CLUS_RESCLASS_STORAGE, CLUS_RESCLASS_UNKNOWN,
+};
 use resapi_sys_mock::property_list::{self, Description, Format};
 use resmon::protocol::{ControlReply, DESCRIBE_PRIVATE_PROPERTIES};
 use serde_json::Value as Json;
 use tokio::sync::{broadcast, watch};
 use wolfden_api::call::MonitorKey;
 use wolfden_api::codes::control::{
-    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
+    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO,
+    CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
 };
 use wolfden_api::codes::win32;
 use wolfden_api::registry::{Batch, Value};
@@ -72,7 +75,10 @@ impl FakeBackend {
             quorate: true,
             in_grace: false,
             leader: Some(NodeId(1)),
-            last_heard: BTreeMap::from([(NodeId(2), NOON - Millis(40)), (NodeId(3), NOON - Millis(90))]),
+            last_heard: BTreeMap::from([
+                (NodeId(2), NOON - Millis(40)),
+                (NodeId(3), NOON - Millis(90)),
+            ]),
             fence: Millis(3000),
             prevent_quorum: false,
             busy_counts: vec![0; 5],
@@ -111,7 +117,8 @@ impl FakeBackend {
         fake
     }
 
-    /// With the disk as the witness, which votes on n1 beside nodes 1 and 2; node 3 has given up its vote.
+    /// With the disk as the witness, which votes on n1 beside nodes 1 and 2; node 3 has given up
+    /// its vote.
     #[must_use]
     pub fn with_witness() -> Arc<FakeBackend> {
         let fake = FakeBackend::with_storage();
@@ -193,7 +200,8 @@ impl FakeBackend {
 
     /// The private properties that the library declares for a resource.
     fn declared(&self, resource: Guid) -> Vec<Description> {
-        let type_name = self.lock().cluster.state.resources.get(&resource).map(|r| r.config.type_name.clone());
+        let type_name =
+            self.lock().cluster.state.resources.get(&resource).map(|r| r.config.type_name.clone());
         if type_name.as_deref() != Some("Generic Application") {
             return Vec::new();
         }
@@ -228,7 +236,10 @@ impl FakeBackend {
 impl Backend for FakeBackend {
     fn snapshot(&self) -> BoxFuture<'_, Result<NodeSnapshot, NodeStoppedError>> {
         let inner = self.lock();
-        let snapshot = NodeSnapshot { state: Arc::new(inner.cluster.state.clone()), status: inner.status.clone() };
+        let snapshot = NodeSnapshot {
+            state: Arc::new(inner.cluster.state.clone()),
+            status: inner.status.clone(),
+        };
         Box::pin(async { Ok(snapshot) })
     }
 
@@ -250,9 +261,13 @@ impl Backend for FakeBackend {
         } else {
             Err(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, "This node has no quorum.").into())
         };
-        Box::pin(
-            async move { if drops_responses { Err(RequestError::unknown("The request timed out.")) } else { result } },
-        )
+        Box::pin(async move {
+            if drops_responses {
+                Err(RequestError::unknown("The request timed out."))
+            } else {
+                result
+            }
+        })
     }
 
     fn applied(&self) -> u64 {
@@ -262,8 +277,17 @@ impl Backend for FakeBackend {
     fn history(&self, after: Option<u64>, limit: usize) -> Vec<NumberedNotice> {
         let inner = self.lock();
         match after {
-            Some(after) => inner.cluster.history.iter().filter(|(n, _)| *n > after).take(limit).cloned().collect(),
-            None => inner.cluster.history[inner.cluster.history.len().saturating_sub(limit)..].to_vec(),
+            Some(after) => inner
+                .cluster
+                .history
+                .iter()
+                .filter(|(n, _)| *n > after)
+                .take(limit)
+                .cloned()
+                .collect(),
+            None => {
+                inner.cluster.history[inner.cluster.history.len().saturating_sub(limit)..].to_vec()
+            }
         }
     }
 
@@ -280,7 +304,8 @@ impl Backend for FakeBackend {
         self.updates.subscribe()
     }
 
-    /// A library that declares properties for a Generic Application. It refuses a port above 65535 and stores the rest.
+    /// A library that declares properties for a Generic Application. It refuses a port above 65535
+    /// and stores the rest.
     fn control(
         &self,
         resource: Guid,
@@ -288,37 +313,55 @@ impl Backend for FakeBackend {
         input: Vec<u8>,
     ) -> BoxFuture<'_, Result<ControlReply, RequestError>> {
         let result = match control {
-            DESCRIBE_PRIVATE_PROPERTIES => Ok((win32::ERROR_SUCCESS, Description::encode(self.declared(resource)))),
+            DESCRIBE_PRIVATE_PROPERTIES => {
+                Ok((win32::ERROR_SUCCESS, Description::encode(self.declared(resource))))
+            }
             CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES => {
                 let list = property_list::parse(&input).expect("the API builds valid lists");
                 let port = property_list::find(&list, "Port").map(|p| p.value());
                 if port.is_some_and(|p| !matches!(p, Ok(property_list::Value::Dword(0..=65535)))) {
                     let reason = Some("no port is that high".to_owned());
-                    let reply = ControlReply { code: win32::ERROR_INVALID_PARAMETER, output: Vec::new(), reason };
+                    let reply = ControlReply {
+                        code: win32::ERROR_INVALID_PARAMETER,
+                        output: Vec::new(),
+                        reason,
+                    };
                     return Box::pin(async { Ok(reply) });
                 }
-                let mut batch = Batch::at("").create_key(format!("Resources\\{resource}\\Parameters"));
+                let mut batch =
+                    Batch::at("").create_key(format!("Resources\\{resource}\\Parameters"));
                 for property in &list {
                     batch = if property.first().data.is_empty() {
                         batch.delete_value(&property.name)
                     } else {
                         let (kind, data) = property.value().expect("a valid value").to_registry();
-                        batch.set_value(&property.name, Value { kind: wolfden_api::registry::ValueType(kind), data })
+                        batch.set_value(
+                            &property.name,
+                            Value { kind: wolfden_api::registry::ValueType(kind), data },
+                        )
                     };
                 }
-                self.apply(Operation::Registry { batch }).map(|_| (win32::ERROR_RESOURCE_PROPERTIES_STORED, Vec::new()))
+                self.apply(Operation::Registry { batch })
+                    .map(|_| (win32::ERROR_RESOURCE_PROPERTIES_STORED, Vec::new()))
             }
             CLUSCTL_RESOURCE_GET_CHARACTERISTICS => {
-                let bits = if [DISK, SHARE].contains(&resource) { CLUS_CHAR_QUORUM } else { CLUS_CHAR_UNKNOWN };
+                let bits = if [DISK, SHARE].contains(&resource) {
+                    CLUS_CHAR_QUORUM
+                } else {
+                    CLUS_CHAR_UNKNOWN
+                };
                 Ok((win32::ERROR_SUCCESS, bits.to_le_bytes().to_vec()))
             }
             CLUSCTL_RESOURCE_GET_CLASS_INFO => {
-                let class = if resource == DISK { CLUS_RESCLASS_STORAGE } else { CLUS_RESCLASS_UNKNOWN };
+                let class =
+                    if resource == DISK { CLUS_RESCLASS_STORAGE } else { CLUS_RESCLASS_UNKNOWN };
                 Ok((win32::ERROR_SUCCESS, [class.to_le_bytes(), [0; 4]].concat()))
             }
             _ => Ok((win32::ERROR_INVALID_FUNCTION, input)),
         };
-        Box::pin(async { result.map(ControlReply::from).map_err(|refusal: Refusal| refusal.into()) })
+        Box::pin(async {
+            result.map(ControlReply::from).map_err(|refusal: Refusal| refusal.into())
+        })
     }
 
     /// A library that handles no type controls.
@@ -394,11 +437,16 @@ impl Drop for TestServer {
 impl TestServer {
     /// Serves the cluster until it is dropped.
     pub async fn start(fake: &Arc<FakeBackend>) -> TestServer {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
+        let listener =
+            tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
         let backend = Arc::clone(fake) as Arc<dyn Backend>;
         let port = listener.local_addr().expect("it is bound").port();
-        let auth = Authenticator::new(token().into_watch(), port, read_only_token_check(Arc::clone(&backend)));
+        let auth = Authenticator::new(
+            token().into_watch(),
+            port,
+            read_only_token_check(Arc::clone(&backend)),
+        );
         let router = router_for(backend, &auth);
         let task = tokio::spawn(async move {
             axum::serve(listener, router).await.expect("the server runs until it is aborted");
@@ -409,7 +457,8 @@ impl TestServer {
     /// Sends a request with a text body; returns the status and body of the response.
     pub async fn send(&self, method: &str, path: &str, body: Option<String>) -> (u16, String) {
         let method: Method = method.parse().expect("a method");
-        let path = if path.starts_with('/') { format!("/api/v1{path}") } else { format!("/{path}") };
+        let path =
+            if path.starts_with('/') { format!("/api/v1{path}") } else { format!("/{path}") };
         let mut request = self.client.request(method, format!("{}{path}", self.url));
         if let Some(body) = body {
             request = request.body(body);
@@ -423,7 +472,8 @@ impl TestServer {
     pub async fn send_json(&self, method: &str, path: &str, body: Json) -> (u16, Json) {
         let body = (!body.is_null()).then(|| body.to_string());
         let (status, text) = self.send(method, path, body).await;
-        let json = serde_json::from_str(&text).unwrap_or_else(|e| panic!("{method} {path}: {e}: {text}"));
+        let json =
+            serde_json::from_str(&text).unwrap_or_else(|e| panic!("{method} {path}: {e}: {text}"));
         (status, json)
     }
 
@@ -437,7 +487,10 @@ impl TestServer {
 
 /// Runs an async test on a current-thread runtime; fails after 60 seconds.
 pub fn run_async(test: impl Future<Output = ()>) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let timeout = std::time::Duration::from_secs(60);
-    runtime.block_on(async { tokio::time::timeout(timeout, test).await }).expect("the test ends in time");
+    runtime
+        .block_on(async { tokio::time::timeout(timeout, test).await })
+        .expect("the test ends in time");
 }

@@ -1,8 +1,10 @@
-//! A server for the part of the Azure Blob protocol that a Cloud Witness uses ([`wolfden_node::blob`]): containers, block blobs
-//! with `If-Match` and `If-None-Match: *`, and leases without end that are broken at once. Anything else is refused.
+//! A server for the part of the Azure Blob protocol that a Cloud Witness uses
+//! ([`wolfden_node::blob`]): containers, block blobs with `If-Match` and `If-None-Match: *`, and
+//! leases without end that are broken at once. Anything else is refused.
 //!
-//! One key serves every account name. A blob is one file, `blobs/<account>/<container>/<blob>`, with its ETag and lease in
-//! the first line. It is durable before a change is answered, so a vote survives a power failure of the server.
+//! One key serves every account name. A blob is one file, `blobs/<account>/<container>/<blob>`,
+//! with its ETag and lease in the first line. It is durable before a change is answered, so a vote
+//! survives a power failure of the server.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -61,7 +63,10 @@ impl WitnessServer {
         private_files::prepare_user_dir(folder)?;
         private_files::check_no_other_writer(folder, &[])?;
         let in_use = || {
-            io::Error::new(io::ErrorKind::ResourceBusy, "another witness server is using it; stop that server first")
+            io::Error::new(
+                io::ErrorKind::ResourceBusy,
+                "another witness server is using it; stop that server first",
+            )
         };
         let folder_lock = LockedFile::try_lock(&folder.join("lock"))?.ok_or_else(in_use)?;
         let key_file = folder.join(KEY_FILE);
@@ -69,8 +74,11 @@ impl WitnessServer {
             private_files::replace(&key_file, AccountKey::generate_text() + "\n")?;
         }
         let key_text = fs::read_to_string(&key_file)?.trim().to_owned();
-        let malformed =
-            || io::Error::other(format!("its file `{KEY_FILE}` is not Base64; delete that to get a new key"));
+        let malformed = || {
+            io::Error::other(format!(
+                "its file `{KEY_FILE}` is not Base64; delete that to get a new key"
+            ))
+        };
         let key = AccountKey::parse(&key_text).ok_or_else(malformed)?;
         Ok(WitnessServer {
             blobs: folder.join("blobs"),
@@ -87,23 +95,34 @@ impl WitnessServer {
         &self.key_text
     }
 
-    /// Serves on a thread of its own, for as long as the process lives. The thread ends only with an error.
+    /// Serves on a thread of its own, for as long as the process lives. The thread ends only with
+    /// an error.
     ///
     /// # Errors
     /// The thread cannot be started.
-    pub fn spawn(self, listener: std::net::TcpListener) -> io::Result<std::thread::JoinHandle<io::Result<()>>> {
+    pub fn spawn(
+        self,
+        listener: std::net::TcpListener,
+    ) -> io::Result<std::thread::JoinHandle<io::Result<()>>> {
         listener.set_nonblocking(true)?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let routes = Router::new().fallback(handle).with_state(Arc::new(self));
-        let serve = async move { http::serve(TcpListener::from_std(listener)?, routes, watch::channel(false).1).await };
-        std::thread::Builder::new().name("witness-server".into()).spawn(move || runtime.block_on(serve))
+        let serve = async move {
+            http::serve(TcpListener::from_std(listener)?, routes, watch::channel(false).1).await
+        };
+        std::thread::Builder::new()
+            .name("witness-server".into())
+            .spawn(move || runtime.block_on(serve))
     }
 
     fn execute(&self, head: &RequestHead<'_>, body: &[u8]) -> Result<Response, Rejection> {
         let names: Vec<&str> = head.path.split('/').skip(1).collect();
-        let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b".-".contains(&byte);
+        let is_allowed =
+            |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b".-".contains(&byte);
         let is_name = |name: &&str| {
-            (1..=MAX_NAME_CHARS).contains(&name.len()) && !name.starts_with('.') && name.bytes().all(is_allowed)
+            (1..=MAX_NAME_CHARS).contains(&name.len())
+                && !name.starts_with('.')
+                && name.bytes().all(is_allowed)
         };
         if !names.iter().all(is_name) {
             return Err(Rejection(StatusCode::BAD_REQUEST, "InvalidResourceName"));
@@ -116,7 +135,11 @@ impl WitnessServer {
             }
             (3, _) => {
                 let lock = Arc::clone(
-                    self.locks.lock().unwrap_or_else(PoisonError::into_inner).entry(path.clone()).or_default(),
+                    self.locks
+                        .lock()
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .entry(path.clone())
+                        .or_default(),
                 );
                 let _guard = lock.lock().unwrap_or_else(PoisonError::into_inner);
                 access_blob(&path, head, body)
@@ -139,7 +162,8 @@ async fn handle(State(server): State<Arc<WitnessServer>>, request: Request) -> R
     let Ok(body) = to_bytes(body, MAX_BLOB_BYTES).await else {
         return Rejection(StatusCode::PAYLOAD_TOO_LARGE, "RequestBodyTooLarge").into_response();
     };
-    let executed = tokio::task::spawn_blocking(move || server.execute(&head_of(&parts), &body)).await;
+    let executed =
+        tokio::task::spawn_blocking(move || server.execute(&head_of(&parts), &body)).await;
     executed.unwrap_or_else(|panic| Err(io::Error::other(panic).into())).into_response()
 }
 
@@ -166,7 +190,8 @@ fn access_blob(path: &Path, head: &RequestHead<'_>, body: &[u8]) -> Result<Respo
     if is_put && head.query.is_empty() {
         return put_blob(path, head, stored.map(|(properties, _)| properties), body);
     }
-    let (mut properties, content) = stored.ok_or(Rejection(StatusCode::NOT_FOUND, "BlobNotFound"))?;
+    let (mut properties, content) =
+        stored.ok_or(Rejection(StatusCode::NOT_FOUND, "BlobNotFound"))?;
     if head.query.is_empty() && [Method::GET, Method::HEAD].contains(head.method) {
         if !head.header(LEASE_ID_HEADER).is_empty() {
             check_lease(head, properties.lease.as_deref())?;
@@ -187,7 +212,8 @@ fn put_blob(
     previous: Option<BlobProperties>,
     content: &[u8],
 ) -> Result<Response, Rejection> {
-    let (etag, lease) = previous.map_or((None, None), |previous| (Some(previous.etag), previous.lease));
+    let (etag, lease) =
+        previous.map_or((None, None), |previous| (Some(previous.etag), previous.lease));
     let (if_match, if_none_match) = (head.header("if-match"), head.header("if-none-match"));
     if head.header("x-ms-blob-type") != "BlockBlob" || !["", "*"].contains(&if_none_match) {
         return Err(UNSUPPORTED);
@@ -199,7 +225,8 @@ fn put_blob(
         return Err(Rejection(StatusCode::PRECONDITION_FAILED, "ConditionNotMet"));
     }
     check_lease(head, lease.as_deref())?;
-    let properties = BlobProperties { etag: format!("\"0x{:016X}\"", wolfden_os::random::u64()), lease };
+    let properties =
+        BlobProperties { etag: format!("\"0x{:016X}\"", wolfden_os::random::u64()), lease };
     store(path, &properties, content)?;
     Ok((StatusCode::CREATED, [("etag", properties.etag)]).into_response())
 }
@@ -214,7 +241,10 @@ fn check_lease(head: &RequestHead<'_>, lease: Option<&str>) -> Result<(), Reject
     Err(Rejection(StatusCode::PRECONDITION_FAILED, code))
 }
 
-fn change_lease(head: &RequestHead<'_>, lease: &mut Option<String>) -> Result<StatusCode, Rejection> {
+fn change_lease(
+    head: &RequestHead<'_>,
+    lease: &mut Option<String>,
+) -> Result<StatusCode, Rejection> {
     let proposed = head.header("x-ms-proposed-lease-id");
     match head.header("x-ms-lease-action") {
         "acquire" if head.header("x-ms-lease-duration") == "-1" && !proposed.is_empty() => {
@@ -243,7 +273,10 @@ fn load(path: &Path) -> io::Result<Option<(BlobProperties, Vec<u8>)>> {
 }
 
 fn store(path: &Path, properties: &BlobProperties, content: &[u8]) -> io::Result<()> {
-    atomic_files::replace(path, &[serde_json::to_vec(properties)?.as_slice(), b"\n", content].concat())
+    atomic_files::replace(
+        path,
+        &[serde_json::to_vec(properties)?.as_slice(), b"\n", content].concat(),
+    )
 }
 
 impl From<io::Error> for Rejection {

@@ -1,5 +1,5 @@
-//! Starts the Cluster service of one node. The service is part of the `cluster` executable in the same folder, which
-//! replaces this process, so that it is compiled and installed only once.
+//! Starts the Cluster service of one node. The service is part of the `cluster` executable in the
+//! same folder, which replaces this process, so that it is compiled and installed only once.
 #![forbid(unsafe_code)]
 
 use std::ffi::OsString;
@@ -7,8 +7,8 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 
-const USAGE: &str =
-    "usage: cluster-svc run --node NAME --dir DIR [--form | --join ADDRESS...]; see cluster-svc run --help";
+const USAGE: &str = "usage: cluster-svc run --node NAME --dir DIR [--form | --join ADDRESS...]; \
+    see cluster-svc run --help";
 
 fn main() -> ExitCode {
     let mut arguments = std::env::args_os().skip(1);
@@ -16,7 +16,10 @@ fn main() -> ExitCode {
     match subcommand.as_ref().and_then(|subcommand| subcommand.to_str()) {
         Some("run") => {
             let error = exec_service(arguments);
-            eprintln!("cluster-svc: cannot start `cluster`, which must be in the same folder as this program: {error}");
+            eprintln!(
+                "cluster-svc: cannot start `cluster`, which must be in the same folder as this \
+                 program: {error}"
+            );
             ExitCode::FAILURE
         }
         Some("--version" | "-V") => {
@@ -37,7 +40,10 @@ fn main() -> ExitCode {
 /// Returns only if the service cannot be started.
 fn exec_service(options: impl Iterator<Item = OsString>) -> io::Error {
     match std::env::current_exe().and_then(std::fs::canonicalize) {
-        Ok(launcher) => Command::new(launcher.with_file_name("cluster")).args(["service", "run"]).args(options).exec(),
+        Ok(launcher) => Command::new(launcher.with_file_name("cluster"))
+            .args(["service", "run"])
+            .args(options)
+            .exec(),
         Err(error) => error,
     }
 }

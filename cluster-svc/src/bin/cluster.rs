@@ -1,5 +1,5 @@
-//! The `cluster` command. The same file is also the Cluster service, the Resource Monitor and the application guard of
-//! the clusters that it starts.
+//! The `cluster` command. The same file is also the Cluster service, the Resource Monitor and the
+//! application guard of the clusters that it starts.
 #![forbid(unsafe_code)]
 
 use std::process::ExitCode;

@@ -9,17 +9,18 @@ use serde_reflection::{ContainerFormat, Registry, Samples, Tracer, TracerConfig}
 use wolfden_api::call::{Cause, Decline, MonitorKey, Shortage, Status};
 use wolfden_api::object::Object;
 use wolfden_api::{
-    DrainMode, Failback, GroupRef, Level, NetworkRef, NodeRef, Operation, ProviderChange, Refusal, ResourceRef,
-    TypeRef, Witness,
+    DrainMode, Failback, GroupRef, Level, NetworkRef, NodeRef, Operation, ProviderChange, Refusal,
+    ResourceRef, TypeRef, Witness,
 };
 use wolfden_engine::quorum::Model;
 use wolfden_engine::replica::{EntryBody, MessageKind, StoredState, VoterChange, VoterId, Write};
 use wolfden_engine::state::{
-    ClusterState, Command, CommandOutput, DrainStatus, Group, ImportOutcome, LogBatch, MoveKind, Node, NodeCommand,
-    NodeState, Quorum, Resource, ResourceState, ResourceType, ShutdownState,
+    ClusterState, Command, CommandOutput, DrainStatus, Group, ImportOutcome, LogBatch, MoveKind,
+    Node, NodeCommand, NodeState, Quorum, Resource, ResourceState, ResourceType, ShutdownState,
 };
 use wolfden_engine::{
-    ArbitrationStep, Change, Component, DeviceRecord, Notice, PeerBody, PeerMessage, ProcessState, Reach, Subject,
+    ArbitrationStep, Change, Component, DeviceRecord, Notice, PeerBody, PeerMessage, ProcessState,
+    Reach, Subject,
 };
 use wolfden_node::format;
 use wolfden_node::net::start_request::{StartMode, StartOutcome};
@@ -27,7 +28,8 @@ use wolfden_node::net::wire::{Frame, HandshakeRequest, HandshakeResponse};
 use wolfden_node::store::StoreFile;
 use wolfden_node::store::identity::Identity;
 
-/// Traces the serde formats of these types. Nested enums must be listed too, so that every variant is traced.
+/// Traces the serde formats of these types. Nested enums must be listed too, so that every variant
+/// is traced.
 macro_rules! traced {
     ($($name:ty),* $(,)?) => {{
         let (mut tracer, samples) = (Tracer::new(TracerConfig::default()), Samples::new());
@@ -36,7 +38,8 @@ macro_rules! traced {
     }};
 }
 
-/// Reads a [`ClusterState`] without deriving its indexes, for which the tracer's made-up values would not do.
+/// Reads a [`ClusterState`] without deriving its indexes, for which the tracer's made-up values
+/// would not do.
 struct StoredClusterState;
 
 impl<'de> Deserialize<'de> for StoredClusterState {
@@ -120,7 +123,11 @@ fn format_lines(registry: &Registry) -> Vec<String> {
     for (name, format) in registry {
         match format {
             ContainerFormat::Enum(variants) => {
-                lines.extend(variants.iter().map(|(index, v)| format!("{name} {index} {}: {:?}", v.name, v.value)));
+                lines.extend(
+                    variants
+                        .iter()
+                        .map(|(index, v)| format!("{name} {index} {}: {:?}", v.name, v.value)),
+                );
             }
             other => lines.push(format!("{name}: {other:?}")),
         }
@@ -131,7 +138,8 @@ fn format_lines(registry: &Registry) -> Vec<String> {
 /// The bytes of a journal with an empty log, which show its header and framing.
 fn empty_journal() -> String {
     let folder = tempfile::tempdir().expect("temp dir");
-    StoreFile::create(folder.path(), VoterId(1), &StoredState::default()).expect("the store can be created");
+    StoreFile::create(folder.path(), VoterId(1), &StoredState::default())
+        .expect("the store can be created");
     let bytes = std::fs::read(folder.path().join("journal")).expect("the file is readable");
     hex::encode(bytes).trim_end_matches("00").to_owned()
 }
@@ -139,7 +147,8 @@ fn empty_journal() -> String {
 #[test]
 fn each_format_change_and_each_release_raises_the_format_version() {
     let heading = format!("Wolfden {}, format {}", env!("CARGO_PKG_VERSION"), format::VERSION);
-    let current = format!("{heading}\n{}\njournal: {}\n", current_formats().join("\n"), empty_journal());
+    let current =
+        format!("{heading}\n{}\njournal: {}\n", current_formats().join("\n"), empty_journal());
 
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/formats.txt");
     let recorded = std::fs::read_to_string(&path).expect("the file is readable");
@@ -147,12 +156,16 @@ fn each_format_change_and_each_release_raises_the_format_version() {
         return;
     }
 
-    let recorded_version = recorded.lines().next().and_then(|heading| heading.rsplit(' ').next()?.parse::<u32>().ok());
+    let recorded_version =
+        recorded.lines().next().and_then(|heading| heading.rsplit(' ').next()?.parse::<u32>().ok());
     let difference = recorded.lines().zip(current.lines()).find(|(old, new)| old != new);
     assert!(
         format::VERSION > recorded_version.expect("the heading ends with the version"),
         "raise format::VERSION, because this has changed: {difference:#?}"
     );
-    assert!(std::env::var_os("UPDATE_EXPECT").is_some(), "record the new version's formats with UPDATE_EXPECT=1");
+    assert!(
+        std::env::var_os("UPDATE_EXPECT").is_some(),
+        "record the new version's formats with UPDATE_EXPECT=1"
+    );
     std::fs::write(path, current).expect("the file can be written");
 }

@@ -1,7 +1,8 @@
 //! How a node proves that it is a member, and what it derives from the cluster secret.
 //!
-//! Two nodes of one build agree whatever they compute. So the bytes here are written by hand, and the derived values
-//! were computed with Python's `hmac` and `cryptography`. A change needs a new format version.
+//! Two nodes of one build agree whatever they compute. So the bytes here are written by hand, and
+//! the derived values were computed with Python's `hmac` and `cryptography`. A change needs a new
+//! format version.
 
 use std::time::Duration;
 
@@ -31,11 +32,14 @@ const START_RESPONSE: [u8; 5] = [4, 2, b'n', b'1', 1];
 fn node_answers_a_caller_of_its_own_version_only() {
     let harness = Harness::new();
     let node = harness.form("n1");
-    let secret = Secret::parse(harness.identity("n1")["secret"].as_str().expect("a text")).expect("a secret");
+    let secret = Secret::parse(harness.identity("n1")["secret"].as_str().expect("a text"))
+        .expect("a secret");
     runtime().block_on(async {
         node.wait_until_up(&["n1"]).await;
-        let tls = Tls::for_node(&secret.clone().into(), "n2", "127.0.0.1:0", Clock::start(), VALIDITY);
-        let mut connection = Connection::connect(&node.ready.peer, &tls).await.expect("a member can connect");
+        let tls =
+            Tls::for_node(&secret.clone().into(), "n2", "127.0.0.1:0", Clock::start(), VALIDITY);
+        let mut connection =
+            Connection::connect(&node.ready.peer, &tls).await.expect("a member can connect");
 
         let opening = [&[WIRE_VERSION][..], &[7; 16]].concat();
         let challenge = exchange(&mut connection, &opening).await;
@@ -44,11 +48,14 @@ fn node_answers_a_caller_of_its_own_version_only() {
         let transcript = [opening.as_slice(), nonce].concat();
         assert_eq!(listener_proof, proof(&secret, LISTENER, &transcript, &[]));
 
-        let request = [with_length(&START_REQUEST), proof(&secret, CALLER, &transcript, &START_REQUEST)].concat();
+        let request =
+            [with_length(&START_REQUEST), proof(&secret, CALLER, &transcript, &START_REQUEST)]
+                .concat();
         assert_eq!(exchange(&mut connection, &request).await, START_RESPONSE);
 
         // Another version learns this node's version, so that it can explain the refusal.
-        let mut connection = Connection::connect(&node.ready.peer, &tls).await.expect("a member can connect");
+        let mut connection =
+            Connection::connect(&node.ready.peer, &tls).await.expect("a member can connect");
         let opening = [&[WIRE_VERSION - 1][..], &[7; 16]].concat();
         assert_eq!(exchange(&mut connection, &opening).await[0], WIRE_VERSION);
         assert!(connection.read_u8().await.is_err());
@@ -68,7 +75,11 @@ fn secret_gives_the_expected_authority_tokens_and_keys() {
     );
 
     let ciphertext = "01000102030405060708090a0b0c0d0e0f1011121314151617b7aeb82a5097a7997dbfbe05ae7d767a3065a25f";
-    let plaintext = ResourceCipher::new(secret).decrypt(Guid(16), "Password", &hex::decode(ciphertext).expect("hex"));
+    let plaintext = ResourceCipher::new(secret).decrypt(
+        Guid(16),
+        "Password",
+        &hex::decode(ciphertext).expect("hex"),
+    );
     assert_eq!(plaintext, Some(b"kept".to_vec()));
 }
 
@@ -83,7 +94,8 @@ async fn exchange(connection: &mut Connection, body: &[u8]) -> Vec<u8> {
 }
 
 fn proof(secret: &Secret, role: u8, transcript: &[u8], message: &[u8]) -> Vec<u8> {
-    let mut mac = Hmac::<Sha256>::new_from_slice(secret.as_str().as_bytes()).expect("any length will do");
+    let mut mac =
+        Hmac::<Sha256>::new_from_slice(secret.as_str().as_bytes()).expect("any length will do");
     mac.update(&[&[role][..], transcript, with_length(message).as_slice()].concat());
     mac.finalize().into_bytes().to_vec()
 }

@@ -29,7 +29,10 @@ fn write_node(folder: &Path, version: u32) {
 
 #[track_caller]
 fn check_instructions(stderr: &str) {
-    assert!(stderr.contains("`cluster export FILE`") && stderr.contains("`cluster apply FILE`"), "{stderr}");
+    assert!(
+        stderr.contains("`cluster export FILE`") && stderr.contains("`cluster apply FILE`"),
+        "{stderr}"
+    );
 }
 
 #[test]
@@ -56,7 +59,11 @@ fn lab_of_another_version_is_refused() {
 
     for args in [&["up"][..], &["up", "--detach"]] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_cluster"));
-        command.args(args).args(["--port", "0", "--dir"]).arg(&lab).env("XDG_STATE_HOME", home.path());
+        command
+            .args(args)
+            .args(["--port", "0", "--dir"])
+            .arg(&lab)
+            .env("XDG_STATE_HOME", home.path());
         let output = command.output().expect("the command can be started");
         check_instructions(&String::from_utf8_lossy(&output.stderr));
         assert_eq!(contents(&lab), before, "{args:?}");

@@ -1,5 +1,5 @@
-//! Nodes whose folders were copied, or restored from a backup: no acknowledged change is lost, and a copy does not
-//! disturb its original.
+//! Nodes whose folders were copied, or restored from a backup: no acknowledged change is lost, and
+//! a copy does not disturb its original.
 
 use std::path::Path;
 use std::process::Command;
@@ -21,8 +21,8 @@ const CHANGE_COUNT: usize = 40;
 enum BackupMode {
     /// The service was stopped for it; the folder is replaced.
     Stopped,
-    /// The service was running and has not restarted since. The files are overwritten in place, so the node itself
-    /// cannot detect the rollback.
+    /// The service was running and has not restarted since. The files are overwritten in place, so
+    /// the node itself cannot detect the rollback.
     Running,
 }
 
@@ -32,12 +32,17 @@ fn copy_preserving(from: &Path, to: &Path) {
     assert!(status.success(), "{} to {}", from.display(), to.display());
 }
 
-/// Copies a running node's folder at a time when its store does not change, as a file system's snapshot would show it. A copy
-/// that overlaps a write may pair an old journal with a new sync marker, which the service rightly refuses as damaged.
+/// Copies a running node's folder at a time when its store does not change, as a file system's
+/// snapshot would show it. A copy that overlaps a write may pair an old journal with a new sync
+/// marker, which the service rightly refuses as damaged.
 fn snapshot_running_node(from: &Path, to: &Path) {
     const MAX_COPIES: usize = 100;
-    let read_store =
-        || files_below(&from.join("store")).iter().map(|file| std::fs::read(file).ok()).collect::<Vec<_>>();
+    let read_store = || {
+        files_below(&from.join("store"))
+            .iter()
+            .map(|file| std::fs::read(file).ok())
+            .collect::<Vec<_>>()
+    };
     for _ in 0..MAX_COPIES {
         let before = read_store();
         copy_preserving(from, to);
@@ -55,9 +60,16 @@ impl BackupMode {
         match self {
             BackupMode::Running => {
                 // Wait until the identity file lists both peers; it is not rewritten after that.
-                let has_peers =
-                    async || harness.identity(&node.name)["peers"].as_object().is_some_and(|peers| peers.len() >= 2);
-                assert!(holds_within_async(TIMEOUT, has_peers).await, "{} has not recorded its peers", node.name);
+                let has_peers = async || {
+                    harness.identity(&node.name)["peers"]
+                        .as_object()
+                        .is_some_and(|peers| peers.len() >= 2)
+                };
+                assert!(
+                    holds_within_async(TIMEOUT, has_peers).await,
+                    "{} has not recorded its peers",
+                    node.name
+                );
                 snapshot_running_node(&from, &to);
                 node
             }
@@ -103,8 +115,9 @@ async fn create_groups(node: &Node, prefix: &str) -> Vec<String> {
 
 async fn wait_for_groups(node: &Node, names: &[String]) {
     node.wait_until("/groups", |groups| {
-        let exists =
-            |name: &String| groups.as_array().is_some_and(|list| list.iter().any(|group| group["Name"] == **name));
+        let exists = |name: &String| {
+            groups.as_array().is_some_and(|list| list.iter().any(|group| group["Name"] == **name))
+        };
         names.iter().all(exists)
     })
     .await;
@@ -151,16 +164,21 @@ fn peers_detect_a_rollback_that_the_node_cannot() {
     runtime().block_on(restore_one_of_three(BackupMode::Running));
 }
 
-/// The leader and one follower acknowledge, the third node is cut off. Then the leader dies, and the follower comes back with
-/// a store from before. It and the third node are a majority, and neither has what was acknowledged.
+/// The leader and one follower acknowledge, the third node is cut off. Then the leader dies, and
+/// the follower comes back with a store from before. It and the third node are a majority, and
+/// neither has what was acknowledged.
 async fn kill_leader_and_restore_follower(mode: BackupMode) {
     let harness = Harness::new();
     let mut nodes = harness.start_cluster(3).await;
-    nodes[0].change(Method::PATCH, "/cluster", json!({ "Properties": { "DynamicQuorum": 0 } })).await;
+    nodes[0]
+        .change(Method::PATCH, "/cluster", json!({ "Properties": { "DynamicQuorum": 0 } }))
+        .await;
     nodes[0].wait_until("/quorum", |quorum| quorum["Votes"] == 3).await;
     let leader_before =
-        nodes[0].wait_until("/cluster", |cluster| cluster["Leader"].is_string()).await["Leader"].clone();
-    let index = nodes.iter().position(|node| leader_before == node.name.as_str()).expect("one of them");
+        nodes[0].wait_until("/cluster", |cluster| cluster["Leader"].is_string()).await["Leader"]
+            .clone();
+    let index =
+        nodes.iter().position(|node| leader_before == node.name.as_str()).expect("one of them");
     let leader = nodes.remove(index);
     let (cut_off, follower) = (nodes.remove(1), nodes.remove(0));
     let follower = mode.back_up(&harness, follower).await;
@@ -169,7 +187,8 @@ async fn kill_leader_and_restore_follower(mode: BackupMode) {
     wait_for_groups(&cut_off, &names).await;
     // Let every node report its log position, which it does periodically even when idle.
     tokio::time::sleep(DETECTION_TIME).await;
-    // A stall may have caused an election meanwhile. After the cut one of these two leads in any case, and both are killed.
+    // A stall may have caused an election meanwhile. After the cut one of these two leads in any
+    // case, and both are killed.
     let others = [leader.ready.id, follower.ready.id];
     for other in others {
         cut_off.cut_link(other, true).await;
@@ -187,7 +206,10 @@ async fn kill_leader_and_restore_follower(mode: BackupMode) {
     }
     tokio::time::sleep(3 * DETECTION_TIME).await;
     assert!(restored.is_running(), "the restored node waits for its peers");
-    assert!(!cut_off.try_create_group("Never").await, "only the dead leader has all acknowledged changes");
+    assert!(
+        !cut_off.try_create_group("Never").await,
+        "only the dead leader has all acknowledged changes"
+    );
 
     let leader = harness.start(&leader_name, &[]);
     let restored = restored.wait_ready();
@@ -231,13 +253,21 @@ fn copied_node_is_refused_unless_started_as_a_separate_cluster() {
         wait_for_groups(&copied, &copy_groups).await;
         wait_for_groups(first, &original_groups).await;
         assert!(
-            !copied.groups().await.contains(&original_groups[0]) && !first.groups().await.contains(&copy_groups[0])
+            !copied.groups().await.contains(&original_groups[0])
+                && !first.groups().await.contains(&copy_groups[0])
         );
         assert_ne!(copied.get("/cluster").await["Id"], first.get("/cluster").await["Id"]);
         // The original cluster is undisturbed.
         assert_eq!(second.get("/cluster").await["Incarnation"], incarnation);
         let events = first.get("/events?limit=10000").await;
-        assert!(!events.as_array().into_iter().flatten().any(|event| event["EventId"] == EVENT_NODE_DOWN), "{events}");
+        assert!(
+            !events
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|event| event["EventId"] == EVENT_NODE_DOWN),
+            "{events}"
+        );
 
         // From now on it starts in its new folder without --as-copy.
         copied.kill();

@@ -1,4 +1,5 @@
-//! Cluster services as processes, with everything that can be done to them: a power failure, a freeze, a cut storage path.
+//! Cluster services as processes, with everything that can be done to them: a power failure, a
+//! freeze, a cut storage path.
 
 use std::io::{BufRead, BufReader};
 use std::ops::Deref;
@@ -70,7 +71,10 @@ impl Drop for Harness {
 impl Harness {
     pub(crate) fn new() -> Harness {
         let serial_guard = SERIAL_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
-        Harness { folder: tempfile::tempdir().expect("a temporary folder can be created"), _serial_guard: serial_guard }
+        Harness {
+            folder: tempfile::tempdir().expect("a temporary folder can be created"),
+            _serial_guard: serial_guard,
+        }
     }
 
     pub(crate) fn dir(&self, name: &str) -> PathBuf {
@@ -108,7 +112,8 @@ impl Harness {
 
     /// Starts a service that must fail to start, and returns its stderr.
     pub(crate) fn start_failing(&self, dir: &Path, name: &str, args: &[&str]) -> String {
-        let mut child = Harness::command(dir, name, args).spawn().expect("the command can be started");
+        let mut child =
+            Harness::command(dir, name, args).spawn().expect("the command can be started");
         // Keep stdin open: at its end the service would stop before printing the error.
         let _input = child.stdin.take();
         let output = child.wait_with_output().expect("the child process can be awaited");
@@ -126,10 +131,13 @@ impl Harness {
         for number in 2..=size {
             let sponsor = nodes[0].ready.peer.clone();
             let secret = self.dir("n1").join("identity.json").display().to_string();
-            nodes.push(self.start(&format!("n{number}"), &["--secret-file", &secret, "--join", &sponsor]));
+            nodes.push(
+                self.start(&format!("n{number}"), &["--secret-file", &secret, "--join", &sponsor]),
+            );
         }
         for node in &nodes {
-            node.wait_until_up(&nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>()).await;
+            node.wait_until_up(&nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>())
+                .await;
         }
         nodes
     }
@@ -143,8 +151,8 @@ impl StartingNode {
         let Some(Ok(line)) = line else {
             panic!("{} is not ready: {:?}", self.name, child.wait_with_output());
         };
-        let token =
-            Token::load_or_create(self.dir.parent().expect("the harness folder")).expect("the token file exists");
+        let token = Token::load_or_create(self.dir.parent().expect("the harness folder"))
+            .expect("the token file exists");
         let ready: ReadyLine = serde_json::from_str(&line).expect("a ready line");
         Node {
             api: RestApi::new(&ready.api, &token).with_timeout(REQUEST_TIMEOUT),
@@ -157,7 +165,9 @@ impl StartingNode {
 
     /// Whether the process is still running.
     pub(crate) fn is_running(&mut self) -> bool {
-        self.child.as_mut().is_some_and(|child| child.try_wait().is_ok_and(|status| status.is_none()))
+        self.child
+            .as_mut()
+            .is_some_and(|child| child.try_wait().is_ok_and(|status| status.is_none()))
     }
 }
 
@@ -188,7 +198,8 @@ impl Node {
 
     /// Tries to make a group with this name. True when it was acknowledged.
     pub(crate) async fn try_create_group(&self, name: &str) -> bool {
-        let (status, response) = self.send(Method::POST, "/groups", Some(json!({ "Name": name }))).await;
+        let (status, response) =
+            self.send(Method::POST, "/groups", Some(json!({ "Name": name }))).await;
         status == 202 && response["Accepted"] == true
     }
 
@@ -204,12 +215,15 @@ impl Node {
         self.wait_until("/cluster", |cluster| cluster["Quorate"] == true).await;
         self.wait_until("/nodes", |nodes| {
             let nodes = nodes.as_array().map(Vec::as_slice).unwrap_or_default();
-            names.iter().all(|name| nodes.iter().any(|node| node["Name"] == *name && node["State"] == "Up"))
+            names
+                .iter()
+                .all(|name| nodes.iter().any(|node| node["Name"] == *name && node["State"] == "Up"))
         })
         .await;
     }
 
-    /// Waits until all three votes are present and this node has caught up with `other`, which may then fail safely.
+    /// Waits until all three votes are present and this node has caught up with `other`, which may
+    /// then fail safely.
     pub(crate) async fn wait_until_can_survive(&self, other: &Node) {
         let has_all_votes = |quorum: &Value| quorum["Votes"] == 3 && quorum["Present"] == 3;
         other.wait_until("/quorum", has_all_votes).await;
@@ -224,9 +238,9 @@ impl Node {
     /// Gives the cluster a disk as its witness, and waits until that votes on this node.
     pub(crate) async fn configure_disk_witness(&self) {
         self.change(Method::POST, "/groups", json!({ "Name": "Quorum" })).await;
-        let parameters = json!({ "DiskPath": "quorum", "ArbitrationIntervalMs": DEFENCE_INTERVAL_MS });
-        let disk =
-            json!({ "Name": "Disk", "Group": "Quorum", "ResourceType": "Physical Disk", "Parameters": parameters });
+        let parameters =
+            json!({ "DiskPath": "quorum", "ArbitrationIntervalMs": DEFENCE_INTERVAL_MS });
+        let disk = json!({ "Name": "Disk", "Group": "Quorum", "ResourceType": "Physical Disk", "Parameters": parameters });
         self.change(Method::POST, "/resources", disk).await;
         let body = json!({ "Node": self.name });
         self.change(Method::POST, "/groups/Quorum/online?wait=20", body).await;
@@ -252,7 +266,9 @@ impl Node {
             let name = format!("{} {attempt}", self.name);
             self.try_create_group(&name).await.then_some(name)
         };
-        wait_for_async(TIMEOUT, write).await.unwrap_or_else(|| panic!("{} accepts no write", self.name))
+        wait_for_async(TIMEOUT, write)
+            .await
+            .unwrap_or_else(|| panic!("{} accepts no write", self.name))
     }
 
     pub(crate) async fn cut_storage(&self, cut: bool) {

@@ -1,6 +1,7 @@
-//! Quorum with real processes: the witness on a disk, a frozen owner, force and prevent quorum, a cut storage path, and
-//! an evicted node. `backups`: stores that were copied or restored. `unauthenticated_peers`: connections from outside
-//! the cluster. `upgrade`: programs of different versions.
+//! Quorum with real processes: the witness on a disk, a frozen owner, force and prevent quorum, a
+//! cut storage path, and an evicted node. `backups`: stores that were copied or restored.
+//! `unauthenticated_peers`: connections from outside the cluster. `upgrade`: programs of different
+//! versions.
 
 mod backups;
 pub(crate) mod harness;
@@ -55,7 +56,9 @@ fn thawed_witness_owner_loses_no_acknowledged_write() {
         let mut nodes = harness.start_cluster(2).await;
         let (second, first) = (nodes.remove(1), nodes.remove(0));
         first.configure_disk_witness().await;
-        let epoch = first.get("/quorum").await["Witness"]["Epoch"].as_u64().expect("the witness has an epoch");
+        let epoch = first.get("/quorum").await["Witness"]["Epoch"]
+            .as_u64()
+            .expect("the witness has an epoch");
         first.freeze();
         // These requests wait in the frozen process's socket until it is thawed.
         let early = async {
@@ -81,15 +84,17 @@ fn thawed_witness_owner_loses_no_acknowledged_write() {
         // Every acknowledged group exists on both nodes.
         for node in [&first, &second] {
             node.wait_until("/groups", |groups| {
-                let exists =
-                    |name: &String| groups.as_array().is_some_and(|items| items.iter().any(|g| g["Name"] == *name));
+                let exists = |name: &String| {
+                    groups.as_array().is_some_and(|items| items.iter().any(|g| g["Name"] == *name))
+                };
                 acknowledged.iter().all(exists)
             })
             .await;
         }
         // The witness was arbitrated again meanwhile, so its epoch has grown.
-        let is_later =
-            |quorum: &serde_json::Value| quorum["Witness"]["Epoch"].as_u64().is_some_and(|later| later > epoch);
+        let is_later = |quorum: &serde_json::Value| {
+            quorum["Witness"]["Epoch"].as_u64().is_some_and(|later| later > epoch)
+        };
         second.wait_until("/quorum", is_later).await;
         let ended = first.step_messages("Ended").await;
         assert!(!ended.is_empty(), "the former owner reports that it no longer hosts the witness");
@@ -105,7 +110,9 @@ fn one_of_three_forces_quorum_and_the_others_rejoin() {
         nodes.drain(..).for_each(harness::Node::kill);
 
         let first = harness.start("n1", &["--force-quorum"]);
-        first.wait_until("/quorum", |quorum| quorum["FixQuorum"] == 1 && quorum["ForcedBy"] == "n1").await;
+        first
+            .wait_until("/quorum", |quorum| quorum["FixQuorum"] == 1 && quorum["ForcedBy"] == "n1")
+            .await;
         assert!(first.try_create_group("Forced").await);
         assert!(first.old_store_path().exists(), "the old store is kept");
 
@@ -115,27 +122,39 @@ fn one_of_three_forces_quorum_and_the_others_rejoin() {
         for node in [&second, &third] {
             node.wait_until_up(&["n1", "n2", "n3"]).await;
             let groups = node.groups().await;
-            assert!(groups.contains(&"Before".to_owned()) && groups.contains(&"Forced".to_owned()), "{groups:?}");
+            assert!(
+                groups.contains(&"Before".to_owned()) && groups.contains(&"Forced".to_owned()),
+                "{groups:?}"
+            );
             assert!(node.old_store_path().exists(), "the old store is kept");
             let log = node.log();
             assert!(log.contains("(event 5396)") && log.contains("joins again"), "{log}");
         }
-        // All nodes report the same history from before they were killed, including those that rejoined with an empty
-        // store.
+        // All nodes report the same history from before they were killed, including those that
+        // rejoined with an empty store.
         let history = async |node: &harness::Node| -> Vec<[serde_json::Value; 3]> {
             let events = node.get("/events?limit=10000").await;
-            let mentions_group =
-                |event: &&serde_json::Value| event["Text"].as_str().is_some_and(|text| text.contains("'Before'"));
+            let mentions_group = |event: &&serde_json::Value| {
+                event["Text"].as_str().is_some_and(|text| text.contains("'Before'"))
+            };
             let items = events.as_array().into_iter().flatten().filter(mentions_group);
             items.map(|event| ["Id", "Time", "Text"].map(|part| event[part].clone())).collect()
         };
         let expected = history(&first).await;
-        assert!(!expected.is_empty() && expected.iter().all(|[id, ..]| id.is_string()), "{expected:?}");
+        assert!(
+            !expected.is_empty() && expected.iter().all(|[id, ..]| id.is_string()),
+            "{expected:?}"
+        );
         for node in [&second, &third] {
             assert_eq!(history(node).await, expected, "{}", node.name);
         }
-        let quorum = first.wait_until("/quorum", |quorum| quorum["FixQuorum"] == 0 && quorum["Votes"] == 3).await;
-        assert!(quorum["Lineage"].as_str().is_some_and(|lineage| lineage.starts_with("1-")), "{quorum}");
+        let quorum = first
+            .wait_until("/quorum", |quorum| quorum["FixQuorum"] == 0 && quorum["Votes"] == 3)
+            .await;
+        assert!(
+            quorum["Lineage"].as_str().is_some_and(|lineage| lineage.starts_with("1-")),
+            "{quorum}"
+        );
         // Now any one node may fail, even the one that forced quorum.
         first.kill();
         second.wait_for_write().await;
@@ -181,8 +200,13 @@ fn a_node_with_prevent_quorum_only_joins() {
         // Both votes are present, but neither node may form the cluster.
         tokio::time::sleep(3 * DETECTION_TIME).await;
         for node in [&first, &second] {
-            let (status, response) = node.send(Method::POST, "/groups", Some(json!({ "Name": "Never" }))).await;
-            assert_eq!((status, &response["Error"]["Code"]), (503, &json!(ERROR_CLUSTER_NO_QUORUM)), "{response}");
+            let (status, response) =
+                node.send(Method::POST, "/groups", Some(json!({ "Name": "Never" }))).await;
+            assert_eq!(
+                (status, &response["Error"]["Code"]),
+                (503, &json!(ERROR_CLUSTER_NO_QUORUM)),
+                "{response}"
+            );
         }
         second.kill();
         let second = harness.start("n2", &["--force-quorum"]);
@@ -205,10 +229,16 @@ fn evicted_node_logs_its_eviction_once() {
         let third = harness.start("n3", &[]);
         let count_messages = |log: &str| log.matches("no longer a member of its cluster").count();
         let is_reported_once = |events: &serde_json::Value| {
-            let not_a_member =
-                events.as_array().into_iter().flatten().filter(|event| event["EventId"] == EVENT_NODE_NOT_MEMBER);
+            let not_a_member = events
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|event| event["EventId"] == EVENT_NODE_NOT_MEMBER);
             let texts = not_a_member.filter_map(|event| event["Text"].as_str());
-            texts.filter(|text| count_messages(text) > 0 && text.contains("--rebuild --join")).count() == 1
+            texts
+                .filter(|text| count_messages(text) > 0 && text.contains("--rebuild --join"))
+                .count()
+                == 1
         };
         third.wait_until("/events?limit=10000", is_reported_once).await;
         tokio::time::sleep(3 * DETECTION_TIME).await;

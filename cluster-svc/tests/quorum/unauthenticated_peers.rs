@@ -33,14 +33,22 @@ fn peer_without_the_secret_cannot_join_and_learns_nothing() {
         let stderr = harness.start_failing(&harness.dir("n9"), "n9", &["--join", &address]);
         assert!(stderr.contains("--secret-file"), "{stderr}");
 
-        // With the secret of another cluster, and with the name of a node that is up: its log has the event.
-        let (right_secret, wrong_secret) = (harness.dir("n1").join("identity.json"), harness.dir("other"));
-        std::fs::write(&wrong_secret, Secret::generate().as_str()).expect("the file can be written");
-        for (name, secret, event) in
-            [("n8", &wrong_secret, EVENT_AUTHENTICATION_FAILED), ("n2", &right_secret, EVENT_JOIN_FAILED)]
-        {
+        // With the secret of another cluster, and with the name of a node that is up: its log has
+        // the event.
+        let (right_secret, wrong_secret) =
+            (harness.dir("n1").join("identity.json"), harness.dir("other"));
+        std::fs::write(&wrong_secret, Secret::generate().as_str())
+            .expect("the file can be written");
+        for (name, secret, event) in [
+            ("n8", &wrong_secret, EVENT_AUTHENTICATION_FAILED),
+            ("n2", &right_secret, EVENT_JOIN_FAILED),
+        ] {
             let dir = harness.dir("n8");
-            harness.start_failing(&dir, name, &["--join", &address, "--secret-file", &secret.display().to_string()]);
+            harness.start_failing(
+                &dir,
+                name,
+                &["--join", &address, "--secret-file", &secret.display().to_string()],
+            );
             let log = std::fs::read_to_string(dir.join("log/cluster.log")).expect("a log");
             assert!(log.contains(&format!("(event {event})")), "{log}");
         }
@@ -49,12 +57,20 @@ fn peer_without_the_secret_cannot_join_and_learns_nothing() {
         second.kill();
         nodes[0].wait_until("/nodes/n2", |node| node["State"] == "Down").await;
         for name in ["n2", "n9"] {
-            for claim in [JoinClaim::New, JoinClaim::Returning { voter: None }, JoinClaim::Replacing] {
+            for claim in
+                [JoinClaim::New, JoinClaim::Returning { voter: None }, JoinClaim::Replacing]
+            {
                 let secrets = Secret::generate().into();
-                let applicant =
-                    JoinRequest { name, address: "127.0.0.1:9", secrets: &secrets, claim, former_cluster: None };
-                let refused =
-                    join::join(std::slice::from_ref(&address), applicant).await.expect_err("the secret is wrong");
+                let applicant = JoinRequest {
+                    name,
+                    address: "127.0.0.1:9",
+                    secrets: &secrets,
+                    claim,
+                    former_cluster: None,
+                };
+                let refused = join::join(std::slice::from_ref(&address), applicant)
+                    .await
+                    .expect_err("the secret is wrong");
                 assert!(matches!(refused, JoinError::WrongSecret { .. }), "{refused}");
             }
         }
@@ -63,11 +79,14 @@ fn peer_without_the_secret_cannot_join_and_learns_nothing() {
 
         // Whatever is sent first, the response reveals nothing about the cluster.
         // The second probe is a frame: a 32-bit length of 17, and that many bytes.
-        for probe in
-            [&b"GET / HTTP/1.1\r\n\r\n"[..], &[17, 0, 0, 0, 3, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]]
-        {
+        for probe in [
+            &b"GET / HTTP/1.1\r\n\r\n"[..],
+            &[17, 0, 0, 0, 3, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16],
+        ] {
             let mut stream = TcpStream::connect(&address).expect("the server accepts connections");
-            stream.set_read_timeout(Some(Duration::from_secs(10))).expect("the socket option can be set");
+            stream
+                .set_read_timeout(Some(Duration::from_secs(10)))
+                .expect("the socket option can be set");
             stream.write_all(probe).expect("the receiver accepts the bytes");
             // The node may have closed the connection by now.
             let _ = stream.shutdown(std::net::Shutdown::Write);
@@ -119,9 +138,12 @@ impl ConnectionFlood {
         flood
     }
 
-    /// Waits until a node closes one, which means that its slots for unauthenticated connections are full.
+    /// Waits until a node closes one, which means that its slots for unauthenticated connections
+    /// are full.
     async fn wait_until_saturated(&self) {
-        let has_closed = holds_within_async(super::TIMEOUT, async || self.closed.load(Ordering::Acquire) > 0).await;
+        let has_closed =
+            holds_within_async(super::TIMEOUT, async || self.closed.load(Ordering::Acquire) > 0)
+                .await;
         assert!(has_closed, "no connection was closed");
     }
 }
@@ -137,7 +159,9 @@ fn hold_connections(address: &str, should_stop: &AtomicBool, closed: &AtomicUsiz
     let mut streams: Vec<TcpStream> = Vec::new();
     while !should_stop.load(Ordering::Acquire) {
         let before = streams.len();
-        streams.retain(|stream| stream.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock));
+        streams.retain(|stream| {
+            stream.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+        });
         closed.fetch_add(before - streams.len(), Ordering::AcqRel);
         while streams.len() < FLOOD_CONNECTIONS {
             let Ok(stream) = TcpStream::connect(address) else { break };

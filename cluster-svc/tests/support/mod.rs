@@ -13,7 +13,10 @@ pub(crate) fn runtime() -> tokio::runtime::Runtime {
 
 /// All files in a folder and its subfolders.
 pub(crate) fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).expect("the folder is readable").flatten().map(|entry| entry.path());
+    let entries = std::fs::read_dir(folder)
+        .expect("the folder is readable")
+        .flatten()
+        .map(|entry| entry.path());
     entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 

@@ -10,7 +10,8 @@ use wolfden_test_wait::holds_within_async;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A client of one address. Paths are relative to `/api/v1`, and a body that is no JSON is returned as `Null`.
+/// A client of one address. Paths are relative to `/api/v1`, and a body that is no JSON is returned
+/// as `Null`.
 pub(crate) struct RestApi(Client);
 
 impl RestApi {
@@ -29,14 +30,22 @@ impl RestApi {
         path: &str,
         body: Option<Value>,
     ) -> Result<(u16, String), NoResponse> {
-        let headers: &[_] = if body.is_some() { &[("content-type", "application/json")] } else { &[] };
-        let response = self.0.send_raw(method, path, headers, body.map(|body| body.to_string())).await?;
+        let headers: &[_] =
+            if body.is_some() { &[("content-type", "application/json")] } else { &[] };
+        let response =
+            self.0.send_raw(method, path, headers, body.map(|body| body.to_string())).await?;
         Ok((response.status.as_u16(), response.text))
     }
 
     /// The status and body of the response; status 0 if there is none.
-    pub(crate) async fn send(&self, method: Method, path: &str, body: Option<Value>) -> (u16, Value) {
-        let (status, text) = self.send_raw(method, &format!("/api/v1{path}"), body).await.unwrap_or_default();
+    pub(crate) async fn send(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<Value>,
+    ) -> (u16, Value) {
+        let (status, text) =
+            self.send_raw(method, &format!("/api/v1{path}"), body).await.unwrap_or_default();
         (status, serde_json::from_str(&text).unwrap_or(Value::Null))
     }
 
@@ -51,7 +60,11 @@ impl RestApi {
             value = self.get(path).await;
             predicate(&value)
         };
-        assert!(holds_within_async(WAIT_TIMEOUT, is_met).await, "{path} of {} is still {value}", self.0.url());
+        assert!(
+            holds_within_async(WAIT_TIMEOUT, is_met).await,
+            "{path} of {} is still {value}",
+            self.0.url()
+        );
         value
     }
 }

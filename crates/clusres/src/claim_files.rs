@@ -1,8 +1,8 @@
-//! Claims: entries in the shared directory that one live process holds exclusively and any process can read. IP
-//! addresses and network names are claims.
+//! Claims: entries in the shared directory that one live process holds exclusively and any process
+//! can read. IP addresses and network names are claims.
 //!
-//! A claim `x` is two files: `x.lock`, locked for the holder's lifetime, and a record (`x.claim`, `x.json`) that
-//! identifies the holder. A record whose lock is not held is stale and ignored.
+//! A claim `x` is two files: `x.lock`, locked for the holder's lifetime, and a record (`x.claim`,
+//! `x.json`) that identifies the holder. A record whose lock is not held is stale and ignored.
 
 use std::fs;
 use std::io;
@@ -14,7 +14,8 @@ use serde::de::DeserializeOwned;
 use wolfden_os::atomic_files::{self, LockedFile};
 use wolfden_os::process_info;
 
-/// A reader holds the lock briefly while it checks it, so taking a claim is attempted this many times.
+/// A reader holds the lock briefly while it checks it, so taking a claim is attempted this many
+/// times.
 const CLAIM_ATTEMPTS: u32 = 5;
 /// Delay between those attempts.
 const CLAIM_RETRY_DELAY: Duration = Duration::from_millis(10);
@@ -40,7 +41,8 @@ impl ClaimPath {
     }
 }
 
-/// A claim held by this process. Dropping it releases the lock but leaves the record; [`Claim::release`] removes both.
+/// A claim held by this process. Dropping it releases the lock but leaves the record;
+/// [`Claim::release`] removes both.
 #[derive(Debug)]
 pub(crate) struct Claim {
     path: ClaimPath,
@@ -48,7 +50,8 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
-    /// Takes a claim. The inner error is the record of the process that holds it, or `None` if that cannot be read.
+    /// Takes a claim. The inner error is the record of the process that holds it, or `None` if that
+    /// cannot be read.
     pub(crate) fn try_acquire<R: Serialize + DeserializeOwned>(
         path: ClaimPath,
         record: &R,
@@ -58,8 +61,8 @@ impl Claim {
                 std::thread::sleep(CLAIM_RETRY_DELAY);
             }
             if let Some(lock) = LockedFile::try_lock(&path.lock_path())? {
-                // Remove a dead holder's record first: renaming over it would make ext4 flush the new one to disk at
-                // once.
+                // Remove a dead holder's record first: renaming over it would make ext4 flush the
+                // new one to disk at once.
                 let _ = fs::remove_file(path.record_path());
                 let claim = Claim { path, lock };
                 claim.write(record)?;
@@ -71,7 +74,10 @@ impl Claim {
 
     /// Replaces the record.
     pub(crate) fn write<R: Serialize>(&self, record: &R) -> io::Result<()> {
-        atomic_files::replace_without_sync(&self.path.record_path(), &serde_json::to_vec_pretty(record)?)
+        atomic_files::replace_without_sync(
+            &self.path.record_path(),
+            &serde_json::to_vec_pretty(record)?,
+        )
     }
 
     /// Whether the lock file and the record still exist, so that others see the claim.
@@ -114,13 +120,17 @@ impl Drop for HeldClaim {
     fn drop(&mut self) {
         let path = self.path.record_path();
         if let Some(Err(error)) = self.claim.take().map(Claim::release) {
-            self.log.warning(format_args!("{} could not be removed (harmless): {error}", path.display()));
+            self.log.warning(format_args!(
+                "{} could not be removed (harmless): {error}",
+                path.display()
+            ));
         }
     }
 }
 
-/// Frees a claim if its holder is frozen. Called when the cluster has moved the holder's resource: on a real network a
-/// frozen computer would not answer for its address or name either. When it wakes, its claim is no longer intact.
+/// Frees a claim if its holder is frozen. Called when the cluster has moved the holder's resource:
+/// on a real network a frozen computer would not answer for its address or name either. When it
+/// wakes, its claim is no longer intact.
 pub(crate) fn revoke_if_frozen(path: &ClaimPath, holder: u32) {
     if i32::try_from(holder).is_ok_and(process_info::is_frozen) {
         // If this fails, so does taking the claim, with a message that names the holder.
@@ -135,11 +145,18 @@ pub(crate) fn last_record<R: DeserializeOwned>(path: &ClaimPath) -> Option<R> {
 
 /// The record of a claim, if a live process holds it.
 pub(crate) fn live_record<R: DeserializeOwned>(path: &ClaimPath) -> io::Result<Option<R>> {
-    if atomic_files::is_locked(&path.lock_path())? { read_record(&path.record_path()) } else { Ok(None) }
+    if atomic_files::is_locked(&path.lock_path())? {
+        read_record(&path.record_path())
+    } else {
+        Ok(None)
+    }
 }
 
 /// The records of all claims in a folder that live processes hold, sorted by file name.
-pub(crate) fn live_records<R: DeserializeOwned>(folder: &Path, extension: &'static str) -> io::Result<Vec<R>> {
+pub(crate) fn live_records<R: DeserializeOwned>(
+    folder: &Path,
+    extension: &'static str,
+) -> io::Result<Vec<R>> {
     let entries = match fs::read_dir(folder) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -148,7 +165,10 @@ pub(crate) fn live_records<R: DeserializeOwned>(folder: &Path, extension: &'stat
     let mut stems = Vec::new();
     for entry in entries {
         let name = entry?.file_name();
-        let stem = name.to_str().and_then(|name| name.strip_suffix(extension)).and_then(|name| name.strip_suffix('.'));
+        let stem = name
+            .to_str()
+            .and_then(|name| name.strip_suffix(extension))
+            .and_then(|name| name.strip_suffix('.'));
         // Temporary files of a replacement begin with a dot.
         stems.extend(stem.filter(|stem| !stem.starts_with('.')).map(str::to_owned));
     }
@@ -183,7 +203,8 @@ mod tests {
         let first = Claim::try_acquire(claim_path(folder.path(), "x"), &"first".to_owned())
             .expect("no I/O error")
             .expect("free");
-        let second = Claim::try_acquire(claim_path(folder.path(), "x"), &"second".to_owned()).expect("no I/O error");
+        let second = Claim::try_acquire(claim_path(folder.path(), "x"), &"second".to_owned())
+            .expect("no I/O error");
         assert_eq!(second.expect_err("taken"), Some("first".to_owned()));
         assert!(first.is_intact());
         first.release().expect("no I/O error");
@@ -208,18 +229,28 @@ mod tests {
         assert_eq!(records, ["living"]);
         assert_eq!(last_record::<String>(&claim_path(folder.path(), "a")), Some("dead".to_owned()));
         fs::write(folder.path().join("b.claim"), "{ nonsense").expect("written");
-        assert_eq!(live_records::<String>(folder.path(), "claim").expect("no I/O error"), Vec::<String>::new());
+        assert_eq!(
+            live_records::<String>(folder.path(), "claim").expect("no I/O error"),
+            Vec::<String>::new()
+        );
         live.write(&"again".to_owned()).expect("no I/O error");
-        assert_eq!(live_records::<String>(folder.path(), "claim").expect("no I/O error"), ["again"]);
+        assert_eq!(
+            live_records::<String>(folder.path(), "claim").expect("no I/O error"),
+            ["again"]
+        );
     }
 
     #[test]
     fn claim_without_its_lock_file_is_not_intact() {
         let folder = tempfile::tempdir().expect("temp dir");
-        let claim = Claim::try_acquire(claim_path(folder.path(), "x"), &1).expect("no I/O error").expect("free");
+        let claim = Claim::try_acquire(claim_path(folder.path(), "x"), &1)
+            .expect("no I/O error")
+            .expect("free");
         fs::remove_file(folder.path().join("x.lock")).expect("removed externally");
         assert!(!claim.is_intact());
-        let second = Claim::try_acquire(claim_path(folder.path(), "x"), &2).expect("no I/O error").expect("looks free");
+        let second = Claim::try_acquire(claim_path(folder.path(), "x"), &2)
+            .expect("no I/O error")
+            .expect("looks free");
         claim.release().expect("nothing to do");
         assert!(second.is_intact(), "the new claimer keeps its files");
     }

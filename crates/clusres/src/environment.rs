@@ -1,10 +1,11 @@
-//! The monitor's environment: its node, the shared directory, the node's own directory and the application guard
-//! program.
+//! The monitor's environment: its node, the shared directory, the node's own directory and the
+//! application guard program.
 //!
-//! A resource type learns from its environment which computer it runs on: on Windows from the computer name and
-//! attached disks, here from a [`NodeEnvironment`]. A monitor sets it once, with [`init`] or the environment variables
-//! below, before opening any resource. An instance keeps the one it was opened with. A test that simulates several
-//! nodes wraps each Open in [`with_environment`].
+//! A resource type learns from its environment which computer it runs on: on Windows from the
+//! computer name and attached disks, here from a [`NodeEnvironment`]. A monitor sets it once, with
+//! [`init`] or the environment variables below, before opening any resource. An instance keeps the
+//! one it was opened with. A test that simulates several nodes wraps each Open in
+//! [`with_environment`].
 
 use std::cell::RefCell;
 use std::ffi::OsString;
@@ -26,7 +27,8 @@ pub const NODE_VARIABLE: &str = "WOLFDEN_NODE";
 pub const RUN_DIR_VARIABLE: &str = "WOLFDEN_RUN_DIR";
 /// Environment variable: the address and port of this node's Cluster service.
 const SERVICE_VARIABLE: &str = "CLUSTER_ENDPOINT";
-/// Environment variable: the executable that understands `guard ...` (see [`crate::process::process_guard`]).
+/// Environment variable: the executable that understands `guard ...` (see
+/// [`crate::process::process_guard`]).
 pub const GUARD_VARIABLE: &str = "WOLFDEN_GUARD";
 
 /// Environment variable: set if this node is part of a lab. Its value identifies the lab's process.
@@ -53,8 +55,9 @@ thread_local! {
     static OPENING_RESOURCE_ID: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// Sets the process-wide environment. The monitor calls this once, after receiving its node and directories from the
-/// Cluster service. A conflicting second call is refused, because instances keep the first.
+/// Sets the process-wide environment. The monitor calls this once, after receiving its node and
+/// directories from the Cluster service. A conflicting second call is refused, because instances
+/// keep the first.
 ///
 /// # Errors
 /// `ERROR_INVALID_STATE` if a different environment is already set.
@@ -65,12 +68,16 @@ pub fn init(env: NodeEnvironment) -> Result {
     } else {
         Err(Error::new(
             win32::ERROR_INVALID_STATE,
-            format!("this process already belongs to node {}; start another process for {}", existing.node, env.node),
+            format!(
+                "this process already belongs to node {}; start another process for {}",
+                existing.node, env.node
+            ),
         ))
     }
 }
 
-/// Runs `f` with `env` as the environment of every resource that is opened on this thread meanwhile.
+/// Runs `f` with `env` as the environment of every resource that is opened on this thread
+/// meanwhile.
 pub fn with_environment<T>(env: &NodeEnvironment, f: impl FnOnce() -> T) -> T {
     struct PopOnDrop;
     impl Drop for PopOnDrop {
@@ -83,9 +90,10 @@ pub fn with_environment<T>(env: &NodeEnvironment, f: impl FnOnce() -> T) -> T {
     f()
 }
 
-/// Runs `open` with `id` as the id of the resource that it opens. The monitor calls this around Open of a built-in
-/// type, because the resource library interface passes only a name; without it, dependencies on resources whose claims
-/// have to be found (addresses, network names) are recognised by name alone.
+/// Runs `open` with `id` as the id of the resource that it opens. The monitor calls this around
+/// Open of a built-in type, because the resource library interface passes only a name; without it,
+/// dependencies on resources whose claims have to be found (addresses, network names) are
+/// recognised by name alone.
 pub fn with_resource_id<T>(id: &str, open: impl FnOnce() -> T) -> T {
     struct Restore(String);
     impl Drop for Restore {
@@ -102,7 +110,8 @@ pub(crate) fn current_resource_id() -> String {
     OPENING_RESOURCE_ID.with_borrow(Clone::clone)
 }
 
-/// The environment of the resource being opened: from [`with_environment`], else [`init`], else environment variables.
+/// The environment of the resource being opened: from [`with_environment`], else [`init`], else
+/// environment variables.
 ///
 /// # Errors
 /// `ERROR_INVALID_STATE` with the name of the variable that is missing.
@@ -121,7 +130,10 @@ fn from_variables(lookup: impl Fn(&str) -> Option<OsString>) -> Result<NodeEnvir
         lookup(name).filter(|value| !value.is_empty()).ok_or_else(|| {
             Error::new(
                 win32::ERROR_INVALID_STATE,
-                format!("the environment variable {name} is not set; the Resource Monitor has to set it before it opens resources"),
+                format!(
+                    "the environment variable {name} is not set; the Resource Monitor has to set \
+                     it before it opens resources"
+                ),
             )
         })
     };
@@ -143,7 +155,8 @@ fn from_variables(lookup: impl Fn(&str) -> Option<OsString>) -> Result<NodeEnvir
 
 /// The IP address of this node's Cluster service, or 127.0.0.1 if that is unknown.
 pub(crate) fn service_host() -> String {
-    let service = std::env::var(SERVICE_VARIABLE).ok().and_then(|address| address.parse::<SocketAddr>().ok());
+    let service =
+        std::env::var(SERVICE_VARIABLE).ok().and_then(|address| address.parse::<SocketAddr>().ok());
     service.map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |address| address.ip()).to_string()
 }
 
@@ -194,12 +207,14 @@ pub(crate) fn names_dir(shared_dir: &Path) -> PathBuf {
     shared_dir.join("names")
 }
 
-/// Encodes `text` as a file name: letters, digits, `-`, `_` and a non-leading `.` stay, and every other byte is
-/// percent-encoded, so different texts never share a file.
+/// Encodes `text` as a file name: letters, digits, `-`, `_` and a non-leading `.` stay, and every
+/// other byte is percent-encoded, so different texts never share a file.
 pub(crate) fn encode_file_name(text: &str) -> String {
     let mut name = String::with_capacity(text.len());
     for (index, byte) in text.bytes().enumerate() {
-        let is_safe = byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_') || (byte == b'.' && index > 0);
+        let is_safe = byte.is_ascii_alphanumeric()
+            || matches!(byte, b'-' | b'_')
+            || (byte == b'.' && index > 0);
         if is_safe {
             name.push(char::from(byte));
         } else {
@@ -225,8 +240,12 @@ mod tests {
 
     #[test]
     fn each_missing_variable_is_named() {
-        let variables =
-            [(NODE_VARIABLE, "n1"), (SHARED_DIR_VARIABLE, "/s"), (RUN_DIR_VARIABLE, "/r"), (GUARD_VARIABLE, "/g")];
+        let variables = [
+            (NODE_VARIABLE, "n1"),
+            (SHARED_DIR_VARIABLE, "/s"),
+            (RUN_DIR_VARIABLE, "/r"),
+            (GUARD_VARIABLE, "/g"),
+        ];
         let without = |missing: &str| {
             from_variables(|name| {
                 variables
@@ -248,7 +267,9 @@ mod tests {
     #[test]
     fn innermost_thread_environment_wins() {
         with_environment(&test_environment("outer"), || {
-            with_environment(&test_environment("inner"), || assert_eq!(current().expect("set").node, "inner"));
+            with_environment(&test_environment("inner"), || {
+                assert_eq!(current().expect("set").node, "inner")
+            });
             assert_eq!(current().expect("set").node, "outer");
         });
     }

@@ -1,4 +1,5 @@
-//! Addresses, network names and the Samba server: what the network types and file servers are built on.
+//! Addresses, network names and the Samba server: what the network types and file servers are built
+//! on.
 
 mod address_lease;
 pub mod address_mapping;

@@ -1,5 +1,5 @@
-//! Programs that resources run: their command lines and unit files, and the guard that keeps them from outliving their
-//! monitor.
+//! Programs that resources run: their command lines and unit files, and the guard that keeps them
+//! from outliving their monitor.
 
 pub(crate) mod command_line;
 pub mod guarded_application;

@@ -16,7 +16,8 @@ pub(crate) struct Instance {
     pub(crate) context: Context,
     /// Node and directories.
     pub(crate) env: NodeEnvironment,
-    /// The id of the resource; empty if the monitor did not supply it (see [`environment::with_resource_id`]).
+    /// The id of the resource; empty if the monitor did not supply it (see
+    /// [`environment::with_resource_id`]).
     pub(crate) id: String,
 }
 
@@ -26,7 +27,11 @@ impl Instance {
     /// # Errors
     /// `ERROR_INVALID_STATE` if the environment of this process is not set.
     pub(crate) fn open(context: &Context) -> Result<Instance> {
-        Ok(Instance { context: context.clone(), env: environment::current()?, id: environment::current_resource_id() })
+        Ok(Instance {
+            context: context.clone(),
+            env: environment::current()?,
+            id: environment::current_resource_id(),
+        })
     }
 
     /// The name of the resource.
@@ -34,7 +39,8 @@ impl Instance {
         self.context.name()
     }
 
-    /// The base name of the resource's files: its id, which survives renaming, or its name if it has no id.
+    /// The base name of the resource's files: its id, which survives renaming, or its name if it
+    /// has no id.
     pub(crate) fn file_key(&self) -> &str {
         if self.id.is_empty() { self.name() } else { &self.id }
     }
@@ -54,7 +60,8 @@ impl Instance {
         providers::of(&self.context)
     }
 
-    /// The name of the Network Name that this resource depends on; this node's name when it depends on none.
+    /// The name of the Network Name that this resource depends on; this node's name when it depends
+    /// on none.
     pub(crate) fn network_name(&self) -> String {
         self.provider_name().map_or_else(|| self.env.node.clone(), |record| record.name)
     }
@@ -63,21 +70,28 @@ impl Instance {
     pub(crate) fn provider_name(&self) -> Option<NameRecord> {
         let references = self.providers();
         if references.is_empty() {
-            // The shared directory may hang, which must not hold up a resource that does not need it.
+            // The shared directory may hang, which must not hold up a resource that does not need
+            // it.
             return None;
         }
         claim_records::names(&self.env.shared_dir).ok()?.into_iter().find(|record| {
-            record.node == self.env.node && providers::contains(&references, &record.resource_id, &record.resource)
+            record.node == self.env.node
+                && providers::contains(&references, &record.resource_id, &record.resource)
         })
     }
 
     /// Replaces `%WOLFDEN_MOUNT_DIR%` with the folder of this node's mount points.
     pub(crate) fn expand_mount_dir(&self, text: &str) -> String {
-        text.replace(&format!("%{MOUNT_DIR_VARIABLE}%"), &self.env.mounts().folder().to_string_lossy())
+        text.replace(
+            &format!("%{MOUNT_DIR_VARIABLE}%"),
+            &self.env.mounts().folder().to_string_lossy(),
+        )
     }
 
     /// The path of this resource's file with the given extension in the node's run directory.
     pub(crate) fn run_file(&self, extension: &str) -> PathBuf {
-        self.env.run_dir.join(format!("{}.{extension}", environment::encode_file_name(self.file_key())))
+        self.env
+            .run_dir
+            .join(format!("{}.{extension}", environment::encode_file_name(self.file_key())))
     }
 }

@@ -1,5 +1,5 @@
-//! Disks and shares: their folders, mount points, drive letters, responses to storage control codes, and the
-//! reservations stored on them.
+//! Disks and shares: their folders, mount points, drive letters, responses to storage control
+//! codes, and the reservations stored on them.
 
 pub mod cloud_reservation;
 pub mod device;

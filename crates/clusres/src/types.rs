@@ -1,5 +1,5 @@
-//! The built-in resource types, one module each, and the table of them that the Cluster service writes into the
-//! registry of a new cluster.
+//! The built-in resource types, one module each, and the table of them that the Cluster service
+//! writes into the registry of a new cluster.
 
 pub(crate) mod cloud_witness;
 pub(crate) mod distributed_network_name;
@@ -70,7 +70,8 @@ pub struct TypeInfo {
     pub simulated: Option<&'static str>,
 }
 
-/// The types whose display name is not their name, by the output on the page of Get-ClusterResourceType.
+/// The types whose display name is not their name, by the output on the page of
+/// Get-ClusterResourceType.
 const DISPLAY_NAMES: [(&str, &str); 2] =
     [(FileShareWitness::NAME, "File Share Quorum Witness"), ("Microsoft iSNS", "iSNSClusRes")];
 
@@ -78,7 +79,10 @@ impl TypeInfo {
     /// The display name that it has on Windows. Scripts compare it.
     #[must_use]
     pub fn display_name(&self) -> &'static str {
-        DISPLAY_NAMES.iter().find(|(name, _)| *name == self.name).map_or(self.name, |(_, display_name)| *display_name)
+        DISPLAY_NAMES
+            .iter()
+            .find(|(name, _)| *name == self.name)
+            .map_or(self.name, |(_, display_name)| *display_name)
     }
 
     /// Its `Description`: a simulated type says there that it is one.
@@ -125,14 +129,17 @@ built_in!(
 /// Whether this `DllName` means types that are built into the monitor, and no library file.
 #[must_use]
 pub fn is_built_in_dll(dll_name: &str) -> bool {
-    [DLL_NAME, SECOND_DLL_NAME, SIMULATED_DLL_NAME].iter().any(|name| wolfden_api::names::same(name, dll_name))
+    [DLL_NAME, SECOND_DLL_NAME, SIMULATED_DLL_NAME]
+        .iter()
+        .any(|name| wolfden_api::names::same(name, dll_name))
 }
 
-/// Whether these names identify the type that a monitor under Wine also provides, for Windows services (see
-/// [`is_windows_service`](crate::is_windows_service)).
+/// Whether these names identify the type that a monitor under Wine also provides, for Windows
+/// services (see [`is_windows_service`](crate::is_windows_service)).
 #[must_use]
 pub fn is_generic_service(type_name: &str, dll_name: &str) -> bool {
-    wolfden_api::names::same(GenericService::NAME, type_name) && wolfden_api::names::same(DLL_NAME, dll_name)
+    wolfden_api::names::same(GenericService::NAME, type_name)
+        && wolfden_api::names::same(DLL_NAME, dll_name)
 }
 
 const fn simulated_type_info(index: usize) -> TypeInfo {
@@ -169,6 +176,8 @@ fn check_syntax<T: resapi::ResourceType>(name: &str, value: &resapi::Value) -> r
     } else {
         &[]
     };
-    let checked = texts.iter().try_for_each(|text| wolfden_api::built_in_values::check(T::NAME, name, text));
-    checked.map_err(|reason| resapi::Error::new(resapi::codes::win32::ERROR_INVALID_PARAMETER, reason))
+    let checked =
+        texts.iter().try_for_each(|text| wolfden_api::built_in_values::check(T::NAME, name, text));
+    checked
+        .map_err(|reason| resapi::Error::new(resapi::codes::win32::ERROR_INVALID_PARAMETER, reason))
 }

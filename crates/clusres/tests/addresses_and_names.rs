@@ -1,4 +1,5 @@
-//! IP Address, IPv6 Address, Network Name and Distributed Network Name through the function table that a monitor uses.
+//! IP Address, IPv6 Address, Network Name and Distributed Network Name through the function table
+//! that a monitor uses.
 
 use crate::common;
 
@@ -15,16 +16,33 @@ use wolfden_test_requirements::requires;
 /// An address that every computer has. On Linux all of 127.0.0.0/8 works; the tests need only one.
 const ADDRESS: &str = "127.0.0.1";
 
-fn open_address(cluster: &TestCluster, node: &str, name: &str, extra: &[(&str, Value)]) -> Resource {
-    let properties: Vec<_> = [("Address", text(ADDRESS))].into_iter().chain(extra.iter().cloned()).collect();
+fn open_address(
+    cluster: &TestCluster,
+    node: &str,
+    name: &str,
+    extra: &[(&str, Value)],
+) -> Resource {
+    let properties: Vec<_> =
+        [("Address", text(ADDRESS))].into_iter().chain(extra.iter().cloned()).collect();
     cluster.open::<IpAddress>(node, name, &properties)
 }
 
-fn open_name(cluster: &TestCluster, node: &str, resource: &str, name: &str, providers: &[&str]) -> Resource {
+fn open_name(
+    cluster: &TestCluster,
+    node: &str,
+    resource: &str,
+    name: &str,
+    providers: &[&str],
+) -> Resource {
     let opened = cluster.open::<NetworkName>(node, resource, &[("Name", text(name))]);
-    let expression: Vec<String> = providers.iter().map(|provider| format!("[{}]", id_of(provider))).collect();
+    let expression: Vec<String> =
+        providers.iter().map(|provider| format!("[{}]", id_of(provider))).collect();
     let expression = format!("({})", expression.join(" or "));
-    opened.registry().expect("a registry").set_value("DependencyExpression", &text(&expression)).expect("stored");
+    opened
+        .registry()
+        .expect("a registry")
+        .set_value("DependencyExpression", &text(&expression))
+        .expect("stored");
     opened
 }
 
@@ -60,13 +78,26 @@ fn invalid_address_fails_with_its_event_id() {
         assert_logged(&resource, expected);
     };
     check(&[("Address", text("300.0.0.1"))], &["event 1047", "error 87"]);
-    check(&[("Address", text("10.0.0.1")), ("SubnetMask", text("255.0.255.0"))], &["event 1046", "error 87"]);
-    check(&[("Address", text("240.0.2.77")), ("SubnetMask", text("255.255.255.0"))], &["event 1045", "error 5894"]);
-    let unknown_interface =
-        [("Address", text("240.0.2.77")), ("SubnetMask", text("255.255.255.0")), ("Interface", text("none0"))];
+    check(
+        &[("Address", text("10.0.0.1")), ("SubnetMask", text("255.0.255.0"))],
+        &["event 1046", "error 87"],
+    );
+    check(
+        &[("Address", text("240.0.2.77")), ("SubnetMask", text("255.255.255.0"))],
+        &["event 1045", "error 5894"],
+    );
+    let unknown_interface = [
+        ("Address", text("240.0.2.77")),
+        ("SubnetMask", text("255.255.255.0")),
+        ("Interface", text("none0")),
+    ];
     check(&unknown_interface, &["event 1048: none0; 5", "error 5"]);
     check(&[("Address", text(ADDRESS)), ("EnableDhcp", number(1))], &["event 1240", "error 50"]);
-    assert_eq!(claim_records::addresses(&cluster.shared_dir()).expect("no I/O error"), [], "nothing stays claimed");
+    assert_eq!(
+        claim_records::addresses(&cluster.shared_dir()).expect("no I/O error"),
+        [],
+        "nothing stays claimed"
+    );
 }
 
 fn open_ipv6(cluster: &TestCluster, node: &str, address: &str) -> Resource {
@@ -98,14 +129,20 @@ const IN_NAMESPACE_VARIABLE: &str = "TEST_OWN_NETWORK";
 fn an_address_is_added_and_removed_again() {
     if std::env::var_os(IN_NAMESPACE_VARIABLE).is_none() {
         let mut command = std::process::Command::new("unshare");
-        command.args(["--user", "--map-root-user", "--net"]).arg(std::env::current_exe().expect("this test"));
-        command.args(["an_address_is_added_and_removed_again", "--nocapture"]).env(IN_NAMESPACE_VARIABLE, "1");
+        command
+            .args(["--user", "--map-root-user", "--net"])
+            .arg(std::env::current_exe().expect("this test"));
+        command
+            .args(["an_address_is_added_and_removed_again", "--nocapture"])
+            .env(IN_NAMESPACE_VARIABLE, "1");
         let output = command.output().expect("util-linux has unshare");
         let stderr = String::from_utf8_lossy(&output.stderr);
         let stdout = String::from_utf8_lossy(&output.stdout);
         return assert!(output.status.success() && stdout.contains("1 passed"), "{stdout}{stderr}");
     }
-    let ip = |args: &[&str]| std::process::Command::new("ip").args(args).output().expect("iproute2 has ip");
+    let ip = |args: &[&str]| {
+        std::process::Command::new("ip").args(args).output().expect("iproute2 has ip")
+    };
     ip(&["link", "set", "lo", "up"]);
     let cluster = TestCluster::new();
     let resource = open_ipv6(&cluster, "n1", "fd00:77::5");
@@ -167,7 +204,9 @@ fn a_name_has_the_addresses_it_depends_on() {
     assert_eq!(ip.online(), Outcome::Online);
     assert_eq!(shop.online(), Outcome::Online, "{}", log_text(&shop));
     assert!(shop.is_alive());
-    let found = claim_records::look_up(&cluster.shared_dir(), "shop").expect("no I/O error").expect("online");
+    let found = claim_records::look_up(&cluster.shared_dir(), "shop")
+        .expect("no I/O error")
+        .expect("online");
     assert_eq!(
         (found.name.as_str(), found.dns_name.as_str(), found.node.as_str(), found.ttl_s),
         ("SHOP", "shop", "n1", 1200)
@@ -208,8 +247,12 @@ fn a_name_follows_its_addresses() {
     assert_eq!(ip.online(), Outcome::Online);
     let shop = open_name(&cluster, "n1", "shop name", "SHOP", &["ip 1", "ip 2"]);
     assert_eq!(shop.online(), Outcome::Online);
-    let addresses =
-        || claim_records::look_up(&cluster.shared_dir(), "SHOP").expect("no I/O error").expect("online").addresses;
+    let addresses = || {
+        claim_records::look_up(&cluster.shared_dir(), "SHOP")
+            .expect("no I/O error")
+            .expect("online")
+            .addresses
+    };
     let notify_provider_change = |expected: u32| {
         let (code, _) = shop.control(control::CLUSCTL_RESOURCE_PROVIDER_STATE_CHANGE, &[]);
         assert_eq!(code, expected, "{}", log_text(&shop));
@@ -239,8 +282,12 @@ fn a_distributed_name_has_the_addresses_of_the_nodes_that_are_up() {
     };
     let (first, second) = (open("n1"), open("n2"));
     assert_eq!(first.online(), Outcome::Online, "{}", log_text(&first));
-    let addresses =
-        || claim_records::look_up(&cluster.shared_dir(), "farm").expect("no I/O error").expect("online").addresses;
+    let addresses = || {
+        claim_records::look_up(&cluster.shared_dir(), "farm")
+            .expect("no I/O error")
+            .expect("online")
+            .addresses
+    };
     assert_eq!(addresses(), ["127.0.9.1", "127.0.9.2"]);
     let third = open("n3");
     assert!(first.looks_alive());
@@ -251,7 +298,10 @@ fn a_distributed_name_has_the_addresses_of_the_nodes_that_are_up() {
     assert_eq!(first.offline(), Outcome::Offline);
     assert_eq!(third.online(), Outcome::Online, "{}", log_text(&third));
     assert_eq!(
-        claim_records::look_up(&cluster.shared_dir(), "FARM").expect("no I/O error").expect("online").node,
+        claim_records::look_up(&cluster.shared_dir(), "FARM")
+            .expect("no I/O error")
+            .expect("online")
+            .node,
         "n3"
     );
     std::fs::remove_dir_all(cluster.shared_dir().join("names")).expect("removed externally");
@@ -259,7 +309,10 @@ fn a_distributed_name_has_the_addresses_of_the_nodes_that_are_up() {
     let plain = cluster.open::<DistributedNetworkName>("n1", "plain", &[("Name", text("PLAIN"))]);
     assert_eq!(plain.online(), Outcome::Online, "{}", log_text(&plain));
     assert_eq!(
-        claim_records::look_up(&cluster.shared_dir(), "plain").expect("no I/O error").expect("online").addresses,
+        claim_records::look_up(&cluster.shared_dir(), "plain")
+            .expect("no I/O error")
+            .expect("online")
+            .addresses,
         ["127.0.0.1"]
     );
 }
@@ -275,7 +328,10 @@ fn duplicate_and_invalid_names_are_refused() {
     let too_long = open_name(&cluster, "n1", "wrong", "TOO-LONG-FOR-NETBIOS", &["ip"]);
     assert_eq!(first.online(), Outcome::Online, "{}", log_text(&first));
     for (refused, expected) in [
-        (&second, ["duplicate: resource first on node n1", "error 52, ERROR_DUP_NAME) (event 1052)"]),
+        (
+            &second,
+            ["duplicate: resource first on node n1", "error 52, ERROR_DUP_NAME) (event 1052)"],
+        ),
         (&node_name, ["event 1050", "error 52"]),
         (&too_long, ["15", "error 123"]),
     ] {
@@ -306,5 +362,7 @@ fn concurrent_readers_do_not_make_claims_fail() {
             log_text(&resource)
         );
     });
-    eventually("nothing is claimed", || claim_records::addresses(&shared).expect("no I/O error").is_empty());
+    eventually("nothing is claimed", || {
+        claim_records::addresses(&shared).expect("no I/O error").is_empty()
+    });
 }

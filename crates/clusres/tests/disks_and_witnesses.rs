@@ -21,18 +21,20 @@ const DELAY_MS: u32 = 1200;
 type OpenResource = fn(&TestCluster, &str, &[(&str, Value)]) -> Resource;
 
 fn open_disk(cluster: &TestCluster, node: &str, extra: &[(&str, Value)]) -> Resource {
-    let properties: Vec<_> = [("DiskPath", text("d1")), ("ArbitrationIntervalMs", number(INTERVAL_MS))]
-        .into_iter()
-        .chain(extra.iter().cloned())
-        .collect();
+    let properties: Vec<_> =
+        [("DiskPath", text("d1")), ("ArbitrationIntervalMs", number(INTERVAL_MS))]
+            .into_iter()
+            .chain(extra.iter().cloned())
+            .collect();
     cluster.open::<PhysicalDisk>(node, "disk", &properties)
 }
 
 fn open_witness(cluster: &TestCluster, node: &str, extra: &[(&str, Value)]) -> Resource {
-    let properties: Vec<_> = [("SharePath", text("share")), ("ArbitrationDelayMs", number(DELAY_MS))]
-        .into_iter()
-        .chain(extra.iter().cloned())
-        .collect();
+    let properties: Vec<_> =
+        [("SharePath", text("share")), ("ArbitrationDelayMs", number(DELAY_MS))]
+            .into_iter()
+            .chain(extra.iter().cloned())
+            .collect();
     cluster.open::<FileShareWitness>(node, "witness", &properties)
 }
 
@@ -89,14 +91,24 @@ fn fenced_owner_reports_quorum_loss_and_fails() {
         assert_eq!(first.online(), Outcome::Online);
         // A new incarnation on the same node need not wait, and fences the first.
         let second_incarnation = open(&cluster, "n1", &[]);
-        assert_eq!(second_incarnation.arbitrate(), win32::ERROR_SUCCESS, "{}", log_text(&second_incarnation));
+        assert_eq!(
+            second_incarnation.arbitrate(),
+            win32::ERROR_SUCCESS,
+            "{}",
+            log_text(&second_incarnation)
+        );
         eventually("the first incarnation reports the loss of quorum", || first.is_quorum_lost());
         assert!(first.wait_for_failure(TIMEOUT), "the fenced resource fails");
         assert!(!first.is_alive());
 
         assert_logged(&first, &[event]);
         assert!(!second_incarnation.is_quorum_lost());
-        assert_eq!(second_incarnation.online(), Outcome::Online, "{}", log_text(&second_incarnation));
+        assert_eq!(
+            second_incarnation.online(),
+            Outcome::Online,
+            "{}",
+            log_text(&second_incarnation)
+        );
         assert!(second_incarnation.is_alive());
     };
     check(open_disk, "event 1038");
@@ -120,7 +132,11 @@ fn dead_owner_is_preempted_after_the_challenge_wait() {
     let resource = open_disk(&cluster, "n1", &[]);
     let started = Instant::now();
     assert_eq!(resource.arbitrate(), win32::ERROR_SUCCESS, "{}", log_text(&resource));
-    assert!(started.elapsed() > Duration::from_millis(u64::from(2 * INTERVAL_MS)), "{:?}", started.elapsed());
+    assert!(
+        started.elapsed() > Duration::from_millis(u64::from(2 * INTERVAL_MS)),
+        "{:?}",
+        started.elapsed()
+    );
     let cluster = TestCluster::new();
     write_stale_reservation(&cluster.shared_dir().join("share").join(common::id_of("witness")), 1);
     let resource = open_witness(&cluster, "n1", &[]);
@@ -165,7 +181,8 @@ fn disk_folder_follows_from_path_or_signature() {
 #[test]
 fn disk_comes_online_only_on_the_folder_with_its_signature() {
     let cluster = TestCluster::new();
-    let (disk, folder, original) = (open_disk(&cluster, "n1", &[]), disk_folder(&cluster), cluster.path("original"));
+    let (disk, folder, original) =
+        (open_disk(&cluster, "n1", &[]), disk_folder(&cluster), cluster.path("original"));
     let check = |expected: Outcome| {
         assert_eq!(disk.online(), expected, "{}", log_text(&disk));
         disk.terminate();
@@ -174,7 +191,11 @@ fn disk_comes_online_only_on_the_folder_with_its_signature() {
     fs::rename(&folder, &original).expect("moved");
     check(Outcome::Failed);
     assert_logged(&disk, &["event 1034", "has no signature"]);
-    assert_eq!(fs::read_dir(&folder).expect("created").count(), 0, "nothing is written to a foreign disk");
+    assert_eq!(
+        fs::read_dir(&folder).expect("created").count(),
+        0,
+        "nothing is written to a foreign disk"
+    );
     fs::write(folder.join(".signature"), "0123456789abcdef\n").expect("written");
     check(Outcome::Failed);
     assert_logged(&disk, &["has the signature 0123456789abcdef"]);
@@ -198,8 +219,14 @@ fn missing_disk_or_share_fails_with_its_event_id() {
     check(disk(""), win32::ERROR_FILE_NOT_FOUND, &["event 1034", "set DiskPath"]);
     check(disk("/no/such/disk"), win32::ERROR_FILE_NOT_FOUND, &["event 1034", "/no/such/disk"]);
     check(disk("../elsewhere"), win32::ERROR_INVALID_PARAMETER, &["event 1034", "`..`"]);
-    let share = |path: &str| cluster.open::<FileShareWitness>("n1", "witness", &[("SharePath", text(path))]);
-    check(share("/no/such/share"), win32::ERROR_BAD_NETPATH, &["event 1563", "/no/such/share", "error 53"]);
+    let share = |path: &str| {
+        cluster.open::<FileShareWitness>("n1", "witness", &[("SharePath", text(path))])
+    };
+    check(
+        share("/no/such/share"),
+        win32::ERROR_BAD_NETPATH,
+        &["event 1563", "/no/such/share", "error 53"],
+    );
 }
 
 #[test]
@@ -220,7 +247,8 @@ fn the_witness_log_is_locked_by_its_owner() {
     let cluster = TestCluster::new();
     let resource = open_witness(&cluster, "n1", &[]);
     assert_eq!(resource.online(), Outcome::Online);
-    let path = cluster.shared_dir().join("share").join(common::id_of("witness")).join("Witness.log");
+    let path =
+        cluster.shared_dir().join("share").join(common::id_of("witness")).join("Witness.log");
     let log_file = fs::File::open(&path).expect("is there");
     assert!(log_file.try_lock().is_err(), "locked");
     assert_eq!(fs::read_to_string(&path).expect("readable"), "owner n1\n");
@@ -242,7 +270,8 @@ fn a_pool_has_one_owner_and_disks() {
     assert_eq!(first.online(), Outcome::Online, "{}", log_text(&first));
     assert!(first.is_alive());
     assert!(matches!(first.stored("TotalCapacity"), Some(Value::Dword(size)) if size > 0));
-    let disk = [("DiskPath", text("Pool 1/disk 1")), ("ArbitrationIntervalMs", number(INTERVAL_MS))];
+    let disk =
+        [("DiskPath", text("Pool 1/disk 1")), ("ArbitrationIntervalMs", number(INTERVAL_MS))];
     let disk = cluster.open::<PhysicalDisk>("n1", "disk", &disk);
     assert_eq!(disk.online(), Outcome::Online, "{}", log_text(&disk));
     assert_eq!(second.online(), Outcome::Failed, "the owner defends");
@@ -251,7 +280,8 @@ fn a_pool_has_one_owner_and_disks() {
     fs::remove_dir_all(cluster.shared_dir().join("disks")).expect("the pool is gone");
     assert!(!first.is_alive());
     first.terminate();
-    let missing = cluster.open::<StoragePool>("n1", "pool", &[("PoolPath", text("/no/such/folder"))]);
+    let missing =
+        cluster.open::<StoragePool>("n1", "pool", &[("PoolPath", text("/no/such/folder"))]);
     assert_eq!(missing.online(), Outcome::Failed);
     assert_logged(&missing, &["correct PoolPath"]);
 }

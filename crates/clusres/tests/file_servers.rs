@@ -1,4 +1,5 @@
-//! File Server and File Share through the function table that a monitor uses, and through an SMB client.
+//! File Server and File Share through the function table that a monitor uses, and through an SMB
+//! client.
 
 use crate::common;
 
@@ -24,15 +25,29 @@ impl FileServerRole {
     fn new(cluster: &TestCluster, node: &str, address: &'static str, port: u32) -> FileServerRole {
         let with_dependency = |resource: Resource, provider: &str| {
             let provider = text(&format!("[{}]", id_of(provider)));
-            resource.registry().expect("a registry").set_value("DependencyExpression", &provider).expect("stored");
+            resource
+                .registry()
+                .expect("a registry")
+                .set_value("DependencyExpression", &provider)
+                .expect("stored");
             resource
         };
 
-        let share = [("Path", text("disk1/docs")), ("ShareName", text("docs")), ("Remark", text("for all"))];
+        let share = [
+            ("Path", text("disk1/docs")),
+            ("ShareName", text("docs")),
+            ("Remark", text("for all")),
+        ];
         let resources = vec![
             cluster.open::<IpAddress>(node, "ip", &[("Address", text(address))]),
-            with_dependency(cluster.open::<NetworkName>(node, "name", &[("Name", text("FILES"))]), "ip"),
-            with_dependency(cluster.open::<FileServer>(node, "server", &[("Port", number(port))]), "name"),
+            with_dependency(
+                cluster.open::<NetworkName>(node, "name", &[("Name", text("FILES"))]),
+                "ip",
+            ),
+            with_dependency(
+                cluster.open::<FileServer>(node, "server", &[("Port", number(port))]),
+                "name",
+            ),
             with_dependency(cluster.open::<FileShare>(node, "share", &share), "server"),
         ];
         FileServerRole { address, port, resources }
@@ -58,16 +73,25 @@ impl FileServerRole {
         &self.resources[3]
     }
 
-    /// Runs `smbclient` with the cluster's credentials, or anonymously, and returns its output: as `Err` if it failed.
+    /// Runs `smbclient` with the cluster's credentials, or anonymously, and returns its output: as
+    /// `Err` if it failed.
     fn run_smbclient(&self, login: Option<&TestCluster>, commands: &str) -> Result<String, String> {
         let mut command = Command::new("smbclient");
         match login {
             Some(cluster) => command.arg("-A").arg(cluster.path("file-server.login")),
             None => command.arg("-N"),
         };
-        command.args(["-p", &self.port.to_string(), &format!("//{}/docs", self.address), "-c", commands]);
+        command.args([
+            "-p",
+            &self.port.to_string(),
+            &format!("//{}/docs", self.address),
+            "-c",
+            commands,
+        ]);
         let output = command.output().expect("smbclient starts");
-        let combined = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
+        let combined = [output.stdout, output.stderr]
+            .map(|text| String::from_utf8_lossy(&text).into_owned())
+            .concat();
         if output.status.success() { Ok(combined) } else { Err(combined) }
     }
 }
@@ -81,15 +105,20 @@ fn free_port(address: &str) -> u32 {
 fn share_is_served_by_the_node_that_owns_the_group() {
     let (cluster, address) = (TestCluster::new(), "127.0.78.3");
     let port = free_port(address);
-    let (first, second) =
-        (FileServerRole::new(&cluster, "n1", address, port), FileServerRole::new(&cluster, "n2", address, port));
+    let (first, second) = (
+        FileServerRole::new(&cluster, "n1", address, port),
+        FileServerRole::new(&cluster, "n2", address, port),
+    );
     first.online();
     assert_logged(first.share(), &["is served as //FILES/docs"]);
     let upload = cluster.path("letter");
     fs::write(&upload, "dear all").expect("written");
     let put = format!("put {} letter", upload.display());
     first.run_smbclient(Some(&cluster), &put).expect("written by a client");
-    assert_eq!(fs::read_to_string(cluster.shared_dir().join("disks/disk1/docs/letter")).expect("exists"), "dear all");
+    assert_eq!(
+        fs::read_to_string(cluster.shared_dir().join("disks/disk1/docs/letter")).expect("exists"),
+        "dear all"
+    );
     let refused = first.run_smbclient(None, "ls").expect_err("anonymous access is refused");
     assert!(refused.contains("ACCESS_DENIED") || refused.contains("LOGON_FAILURE"), "{refused}");
     first.offline();
@@ -113,7 +142,11 @@ fn running_server_takes_over_a_new_password() {
     role.run_smbclient(Some(&former), "ls").expect("the password is still valid");
     let mut session = Command::new("smbclient");
     session.arg("-A").arg(former.path("file-server.login")).args(["-p", &role.port.to_string()]);
-    let mut session = session.arg(format!("//{address}/docs")).stdin(Stdio::piped()).spawn().expect("smbclient starts");
+    let mut session = session
+        .arg(format!("//{address}/docs"))
+        .stdin(Stdio::piped())
+        .spawn()
+        .expect("smbclient starts");
     let mut commands = session.stdin.take().expect("piped");
     commands.write_all(b"mkdir before\n").expect("written");
     let listing = |login| role.run_smbclient(Some(login), "ls").expect("the password is valid");
@@ -146,9 +179,13 @@ fn lost_folder_and_killed_server_are_detected() {
     assert!(role.server().is_alive(), "the server outlives its share");
     assert!(!role.server().wait_for_failure(Duration::ZERO));
     kill_group(cluster.process_group("n1", "server").expect("it runs"));
-    assert!(role.server().wait_for_failure(common::TIMEOUT), "the failure is reported without a poll");
+    assert!(
+        role.server().wait_for_failure(common::TIMEOUT),
+        "the failure is reported without a poll"
+    );
     role.server().terminate();
-    let taken = TcpListener::bind((address, u16::try_from(role.port).expect("a port"))).expect("free again");
+    let taken = TcpListener::bind((address, u16::try_from(role.port).expect("a port")))
+        .expect("free again");
     assert_eq!(role.server().online(), Outcome::Failed);
     assert_logged(role.server(), &["cannot listen on", "Port"]);
     drop(taken);
@@ -167,9 +204,11 @@ fn share_without_a_file_server_only_checks_its_folder() {
     assert_logged(&share, &["checked and not served: it depends on no File Server"]);
     fs::remove_dir_all(cluster.shared_dir().join("disks/disk1")).expect("the disk is gone");
     assert!(!share.is_alive());
-    for (path, name, expected) in
-        [("/no/such/folder", "docs", "event 1053"), ("../x", "docs", "event 1053"), ("disk1", "a/b", "ShareName")]
-    {
+    for (path, name, expected) in [
+        ("/no/such/folder", "docs", "event 1053"),
+        ("../x", "docs", "event 1053"),
+        ("disk1", "a/b", "ShareName"),
+    ] {
         let share = open(path, name);
         assert_eq!(share.online(), Outcome::Failed, "{path} {name}");
         assert_logged(&share, &[expected]);

@@ -5,19 +5,26 @@ use crate::common;
 use std::time::Duration;
 
 use clusres::{GenericApplication, IpAddress, NetworkName};
-use common::{TestCluster, assert_logged, eventually, id_of, is_group_alive, kill_group, list, number, text};
+use common::{
+    TestCluster, assert_logged, eventually, id_of, is_group_alive, kill_group, list, number, text,
+};
 use resapi::Value;
 use resapi::testing::{Outcome, Resource};
 
 fn open_application(cluster: &TestCluster, command: &str, extra: &[(&str, Value)]) -> Resource {
-    let properties: Vec<_> = [("CommandLine", text(command))].into_iter().chain(extra.iter().cloned()).collect();
+    let properties: Vec<_> =
+        [("CommandLine", text(command))].into_iter().chain(extra.iter().cloned()).collect();
     cluster.open::<GenericApplication>("n1", "app", &properties)
 }
 
 #[test]
 fn online_starts_the_process_and_offline_stops_it() {
     let cluster = TestCluster::new();
-    let app = open_application(&cluster, "sh -c 'echo good morning; echo bad news >&2; exec sleep 600'", &[]);
+    let app = open_application(
+        &cluster,
+        "sh -c 'echo good morning; echo bad news >&2; exec sleep 600'",
+        &[],
+    );
     assert_eq!(app.online(), Outcome::Online, "{}", common::log_text(&app));
     assert!(app.is_alive());
     assert_logged(&app, &["good morning", "bad news"]);
@@ -43,7 +50,11 @@ fn start_failures_are_logged_with_their_cause() {
     check("/no/such/program", &[], &["event 1039", "error 2"]);
     check("/etc/passwd", &[], &["event 1039", "error 5"]);
     check("sleep '600", &[], &["not closed", "error 160"]);
-    check("sleep 600", &[("CurrentDirectory", text("/no/such/folder"))], &["/no/such/folder", "error 2"]);
+    check(
+        "sleep 600",
+        &[("CurrentDirectory", text("/no/such/folder"))],
+        &["/no/such/folder", "error 2"],
+    );
     check("sleep 600", &[("Environment", list(&["nonsense"]))], &["NAME=value", "error 87"]);
 }
 
@@ -74,7 +85,8 @@ fn offline_and_terminate_are_not_reported_as_failures() {
     assert!(!app.has_logged("failed:"), "{}", common::log_text(&app));
 }
 
-const IGNORES_SIGTERM: &str = "sh -c 'trap \"\" TERM; echo trap-installed; while true; do sleep 600; done'";
+const IGNORES_SIGTERM: &str =
+    "sh -c 'trap \"\" TERM; echo trap-installed; while true; do sleep 600; done'";
 
 #[test]
 fn an_application_that_does_not_stop_is_killed() {
@@ -108,11 +120,18 @@ fn terminate_aborts_a_pending_online() {
     let cluster = TestCluster::new();
     // A guard that never reports the start.
     let guard = cluster.write_script("slow-guard", "exec sleep 600");
-    let env = clusres::environment::NodeEnvironment { guard: guard.into(), ..cluster.node_environment("n1") };
+    let env = clusres::environment::NodeEnvironment {
+        guard: guard.into(),
+        ..cluster.node_environment("n1")
+    };
     let app = cluster.open_in::<GenericApplication>(&env, "app", &[("CommandLine", text("true"))]);
     app.start_online();
     common::assert_terminate_aborts(&app);
-    assert_eq!(app.wait_at_most(Duration::ZERO), Outcome::Silent, "a terminated online reports nothing");
+    assert_eq!(
+        app.wait_at_most(Duration::ZERO),
+        Outcome::Silent,
+        "a terminated online reports nothing"
+    );
 }
 
 #[test]
@@ -132,7 +151,8 @@ fn application_gets_its_environment_and_working_directory() {
     std::fs::create_dir(&folder).expect("created");
     let app = open_application(
         &cluster,
-        "sh -c 'echo \"%GREETING% $GREETING, $(pwd), ${_CLUSTER_NETWORK_NAME_-nobody}\"; exec sleep 600'",
+        "sh -c 'echo \"%GREETING% $GREETING, $(pwd), ${_CLUSTER_NETWORK_NAME_-nobody}\"; exec \
+         sleep 600'",
         &[
             ("Environment", list(&["GREETING=hello", "FOLDER=work"])),
             ("CurrentDirectory", text(&format!("{}/%FOLDER%", cluster.path("").display()))),
@@ -154,9 +174,12 @@ fn use_network_name_sets_variables_and_host_name() {
     );
     assert_eq!(app.online(), Outcome::Online);
     // Only root can give a program a different host name.
-    let is_root =
-        std::process::Command::new("unshare").args(["--uts", "true"]).status().is_ok_and(|status| status.success());
-    let host_name = std::fs::read_to_string("/proc/sys/kernel/hostname").expect("the host name is readable");
+    let is_root = std::process::Command::new("unshare")
+        .args(["--uts", "true"])
+        .status()
+        .is_ok_and(|status| status.success());
+    let host_name =
+        std::fs::read_to_string("/proc/sys/kernel/hostname").expect("the host name is readable");
     let host = |name: &str| if is_root { name.to_owned() } else { host_name.trim().to_owned() };
     assert_logged(&app, &[&format!("I am n1, n1, {}", host("n1"))]);
     assert_eq!(app.offline(), Outcome::Offline);
@@ -168,11 +191,16 @@ fn use_network_name_sets_variables_and_host_name() {
     set_dependencies(&app, &["name"]);
     assert_eq!(app.online(), Outcome::Online);
     assert_logged(&app, &[&format!("I am SHOP, SHOP, {}", host("SHOP"))]);
-    assert_eq!(std::fs::read_to_string("/proc/sys/kernel/hostname").ok(), Some(host_name), "the host keeps its name");
+    assert_eq!(
+        std::fs::read_to_string("/proc/sys/kernel/hostname").ok(),
+        Some(host_name),
+        "the host keeps its name"
+    );
 }
 
 fn set_dependencies(resource: &Resource, providers: &[&str]) {
-    let expression: Vec<String> = providers.iter().map(|name| format!("[{}]", id_of(name))).collect();
+    let expression: Vec<String> =
+        providers.iter().map(|name| format!("[{}]", id_of(name))).collect();
     let key = resource.registry().expect("a registry");
     key.set_value("DependencyExpression", &text(&expression.join(" and "))).expect("stored");
 }

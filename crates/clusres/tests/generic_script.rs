@@ -13,8 +13,10 @@ use resapi::testing::{Outcome, Resource};
 /// Opens a resource whose script appends each entry point to the file `calls` and then runs `body`.
 fn open_script(cluster: &TestCluster, body: &str, extra: &[(&str, Value)]) -> Resource {
     let calls = cluster.path("calls");
-    let script = cluster.write_script("script", &format!("echo $1 >> '{}'\n{body}", calls.display()));
-    let properties: Vec<_> = [("ScriptFilepath", text(&script))].into_iter().chain(extra.iter().cloned()).collect();
+    let script =
+        cluster.write_script("script", &format!("echo $1 >> '{}'\n{body}", calls.display()));
+    let properties: Vec<_> =
+        [("ScriptFilepath", text(&script))].into_iter().chain(extra.iter().cloned()).collect();
     cluster.open::<GenericScript>("n1", "scripted", &properties)
 }
 
@@ -24,7 +26,11 @@ fn recorded_calls(cluster: &TestCluster) -> Vec<String> {
 }
 
 fn set_pending_timeout(resource: &Resource, timeout_ms: u32) {
-    resource.registry().expect("a registry").set_value("PendingTimeout", &number(timeout_ms)).expect("stored");
+    resource
+        .registry()
+        .expect("a registry")
+        .set_value("PendingTimeout", &number(timeout_ms))
+        .expect("stored");
 }
 
 #[test]
@@ -48,7 +54,8 @@ fn entry_points_are_called_in_order_with_properties_in_the_environment() {
     assert_logged(&resource, &["scripted: IsAlive at port 8080 8080"]);
 }
 
-/// A process that the shell puts into the background, a daemon, and one with an empty environment: Online starts them.
+/// A process that the shell puts into the background, a daemon, and one with an empty environment:
+/// Online starts them.
 #[wolfden_test_requirements::requires(linux)]
 #[test]
 fn background_processes_end_with_offline_or_terminate() {
@@ -57,7 +64,8 @@ fn background_processes_end_with_offline_or_terminate() {
     let [background, daemon, cleared] = names.map(|name| cluster.path(name).display().to_string());
     let program = common::build_daemon().display().to_string();
     let online = format!(
-        "nohup sleep 600 >/dev/null 2>&1 &\necho $! > '{background}'\n'{program}' '{daemon}'\nenv -i '{program}' '{cleared}'"
+        "nohup sleep 600 >/dev/null 2>&1 &\necho $! > '{background}'\n'{program}' '{daemon}'\n\
+         env -i '{program}' '{cleared}'"
     );
     let resource = open_script(&cluster, &format!("test $1 = Online || exit 0\n{online}"), &[]);
     let started_pids = || {
@@ -113,7 +121,11 @@ fn terminate_calls_the_script_only_while_it_is_open() {
 #[test]
 fn missing_or_non_executable_script_fails_online() {
     let cluster = TestCluster::new();
-    let resource = cluster.open::<GenericScript>("n1", "scripted", &[("ScriptFilepath", text("/no/such/script"))]);
+    let resource = cluster.open::<GenericScript>(
+        "n1",
+        "scripted",
+        &[("ScriptFilepath", text("/no/such/script"))],
+    );
     assert_eq!(resource.online(), Outcome::Failed);
     assert_logged(&resource, &["/no/such/script", "on node n1", "error 2"]);
     let non_executable = cluster.path("plain");
@@ -133,7 +145,11 @@ fn hung_script_is_killed_and_enters_hang_mode() {
     let resource = open_script(&cluster, "test $1 = IsAlive && sleep 600; true", &[]);
     set_pending_timeout(&resource, 2000);
     assert_eq!(resource.online(), Outcome::Online, "{}", log_text(&resource));
-    let group = || common::read_pid(&cluster.path("n1").join(format!("{}.script.pgid", common::id_of("scripted"))));
+    let group = || {
+        common::read_pid(
+            &cluster.path("n1").join(format!("{}.script.pgid", common::id_of("scripted"))),
+        )
+    };
     std::thread::scope(|scope| {
         let polled = scope.spawn(|| resource.is_alive());
         eventually("the script runs", || group().is_some());
@@ -141,12 +157,18 @@ fn hung_script_is_killed_and_enters_hang_mode() {
         assert!(!polled.join().expect("no panic"));
         eventually("the script is dead", || !common::is_group_alive(group));
     });
-    assert_logged(&resource, &["event 1232", "IsAlive of generic script scripted did not finish within 2000 ms"]);
+    assert_logged(
+        &resource,
+        &["event 1232", "IsAlive of generic script scripted did not finish within 2000 ms"],
+    );
     let before = recorded_calls(&cluster);
     assert!(!resource.looks_alive());
     assert_logged(
         &resource,
-        &["LooksAlive of generic script scripted is refused because IsAlive hung", "(event 1233: LooksAlive; IsAlive)"],
+        &[
+            "LooksAlive of generic script scripted is refused because IsAlive hung",
+            "(event 1233: LooksAlive; IsAlive)",
+        ],
     );
     resource.terminate();
     assert_logged(&resource, &["Terminate of generic script scripted is refused"]);
@@ -159,7 +181,9 @@ fn terminate_aborts_a_pending_online() {
     let cluster = TestCluster::new();
     let resource = open_script(&cluster, "test $1 = Online && sleep 600; true", &[]);
     resource.start_online();
-    eventually("the script is in Online", || recorded_calls(&cluster).contains(&"Online".to_owned()));
+    eventually("the script is in Online", || {
+        recorded_calls(&cluster).contains(&"Online".to_owned())
+    });
     let reports = resource.reports().len();
     assert!(resource.wait_for_reports(reports + 1), "a long online reports progress");
     common::assert_terminate_aborts(&resource);
@@ -167,8 +191,8 @@ fn terminate_aborts_a_pending_online() {
     assert_eq!(resource.wait_at_most(Duration::ZERO), Outcome::Silent);
 }
 
-/// Before the script host, three other clients connect to the monitor: one is silent, one sends garbage, one
-/// disconnects.
+/// Before the script host, three other clients connect to the monitor: one is silent, one sends
+/// garbage, one disconnects.
 #[test]
 fn unauthenticated_connections_do_not_block_the_script_host() {
     let cluster = TestCluster::new();
@@ -184,13 +208,20 @@ exec bash -c '
         common::GUARD,
         cluster.path("calls").display()
     );
-    let env =
-        NodeEnvironment { guard: cluster.write_script("engine.sh", &body).into(), ..cluster.node_environment("n1") };
+    let env = NodeEnvironment {
+        guard: cluster.write_script("engine.sh", &body).into(),
+        ..cluster.node_environment("n1")
+    };
     let script = cluster.write_script("web.vbs", "");
     std::fs::write(&script, "Function Online\nEnd Function\n").expect("written");
-    let resource = cluster.open_in::<GenericScript>(&env, "scripted", &[("ScriptFilepath", text(&script))]);
+    let resource =
+        cluster.open_in::<GenericScript>(&env, "scripted", &[("ScriptFilepath", text(&script))]);
     assert_eq!(resource.online(), Outcome::Online, "{}", log_text(&resource));
-    assert!(recorded_calls(&cluster).contains(&"call\tOnline".to_owned()), "{:?}", recorded_calls(&cluster));
+    assert!(
+        recorded_calls(&cluster).contains(&"call\tOnline".to_owned()),
+        "{:?}",
+        recorded_calls(&cluster)
+    );
 }
 
 #[test]

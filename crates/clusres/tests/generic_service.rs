@@ -16,20 +16,26 @@ fn write_unit(cluster: &TestCluster, name: &str, unit: &str) {
 }
 
 fn open_service(cluster: &TestCluster, name: &str, parameters: &str) -> Resource {
-    let properties =
-        [("ServiceName", text(name)), ("StartupParameters", text(parameters)), ("UseNetworkName", number(1))];
+    let properties = [
+        ("ServiceName", text(name)),
+        ("StartupParameters", text(parameters)),
+        ("UseNetworkName", number(1)),
+    ];
     cluster.open::<GenericService>("n1", "clerk", &properties)
 }
 
 #[test]
 fn service_is_started_with_the_settings_of_its_unit() {
     let cluster = TestCluster::new();
-    let script = cluster
-        .write_script("clerk", "echo \"$GREETING from $PWD as $_CLUSTER_NETWORK_NAME_: $1, $2\"; exec sleep 600");
+    let script = cluster.write_script(
+        "clerk",
+        "echo \"$GREETING from $PWD as $_CLUSTER_NETWORK_NAME_: $1, $2\"; exec sleep 600",
+    );
     let folder = cluster.path("");
     let folder = folder.canonicalize().expect("exists");
     let unit = format!(
-        "[Unit]\nDescription=Clerk\n[Service]\nExecStart={script} one\nUser=nobody\nWorkingDirectory={}\nEnvironment=GREETING=Hello\n",
+        "[Unit]\nDescription=Clerk\n[Service]\nExecStart={script} one\nUser=nobody\n\
+         WorkingDirectory={}\nEnvironment=GREETING=Hello\n",
         folder.display()
     );
     write_unit(&cluster, "Clerk", &unit);

@@ -1,5 +1,5 @@
-//! The maintenance mode of a Physical Disk. Sources: MS-CMRP 3.1.4.3.1.42 and 43, and the pages of the two control codes
-//! below learn.microsoft.com/previous-versions/windows/desktop/mscs.
+//! The maintenance mode of a Physical Disk. Sources: MS-CMRP 3.1.4.3.1.42 and 43, and the pages of
+//! the two control codes below learn.microsoft.com/previous-versions/windows/desktop/mscs.
 
 use std::fs;
 use std::path::PathBuf;
@@ -33,7 +33,11 @@ fn by_control_code(disk: &Resource, mode: u32) -> u32 {
 }
 
 fn by_property(disk: &Resource, mode: u32) -> u32 {
-    disk.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &property_list::build([("MaintenanceMode", number(mode))])).0
+    disk.control(
+        CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
+        &property_list::build([("MaintenanceMode", number(mode))]),
+    )
+    .0
 }
 
 fn query(disk: &Resource) -> (u32, Vec<u8>) {
@@ -71,7 +75,11 @@ fn disk_stays_online_while_it_is_away_and_may_come_back_empty() {
         fs::create_dir(&folder).expect("the resource has not created it again");
         assert_eq!(switch(&disk, 0), ERROR_SUCCESS);
         assert!(disk.is_alive(), "{}", log_text(&disk));
-        assert_eq!((disk.offline(), disk.online()), (Outcome::Offline, Outcome::Online), "its new signature counts");
+        assert_eq!(
+            (disk.offline(), disk.online()),
+            (Outcome::Offline, Outcome::Online),
+            "its new signature counts"
+        );
     }
 }
 
@@ -100,7 +108,10 @@ fn query_reports_mode_and_internal_state() {
     let cluster = TestCluster::new();
     let (disk, _) = disk_in_maintenance(&cluster, by_control_code);
     assert_eq!(query(&disk), (ERROR_SUCCESS, bytes(&[1, 1, ONLINE, SIGNATURE])));
-    assert_eq!(disk.control(CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE, &bytes(&[1, 3, 0, SIGNATURE])).0, ERROR_SUCCESS);
+    assert_eq!(
+        disk.control(CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE, &bytes(&[1, 3, 0, SIGNATURE])).0,
+        ERROR_SUCCESS
+    );
     assert_eq!(query(&disk), (ERROR_SUCCESS, bytes(&[1, 3, OFFLINE, SIGNATURE])));
     assert_eq!(disk.stored("MaintenanceMode"), Some(number(3)));
     assert_eq!(by_property(&disk, 0), ERROR_SUCCESS);
@@ -118,7 +129,11 @@ fn refusals_have_the_documented_codes_and_change_nothing() {
         (vec![1], win32::ERROR_INVALID_PARAMETER),
         (bytes(&[1, 4, 0, SIGNATURE]), win32::ERROR_INVALID_PARAMETER),
     ] {
-        assert_eq!(disk.control(CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE, &input).0, code, "{input:?}");
+        assert_eq!(
+            disk.control(CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE, &input).0,
+            code,
+            "{input:?}"
+        );
     }
     assert_eq!(disk.arbitrate(), ERROR_SUCCESS);
     let of_quorum_resource = [by_control_code(&disk, 1), by_property(&disk, 1), query(&disk).0];

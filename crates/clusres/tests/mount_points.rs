@@ -1,4 +1,5 @@
-//! A disk's path exists only on its owner and only while it is online, and nothing keeps using it afterwards.
+//! A disk's path exists only on its owner and only while it is online, and nothing keeps using it
+//! afterwards.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -7,14 +8,21 @@ use std::path::{Path, PathBuf};
 use clusres::{FileShare, GenericApplication, PhysicalDisk};
 use resapi::Value;
 use resapi::codes::control::{
-    CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE, CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS,
+    CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
+    CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS,
 };
 use resapi::testing::{Outcome, Resource};
 
-use crate::common::{TIMEOUT, TestCluster, assert_logged, list, log_text, number, text, wait_for_pid};
+use crate::common::{
+    TIMEOUT, TestCluster, assert_logged, list, log_text, number, text, wait_for_pid,
+};
 
 fn open_disk(cluster: &TestCluster, node: &str) -> Resource {
-    cluster.open::<PhysicalDisk>(node, "disk", &[("DiskPath", text("d1")), ("ArbitrationIntervalMs", number(400))])
+    cluster.open::<PhysicalDisk>(
+        node,
+        "disk",
+        &[("DiskPath", text("d1")), ("ArbitrationIntervalMs", number(400))],
+    )
 }
 
 fn online(resource: Resource) -> Resource {
@@ -59,12 +67,16 @@ fn path_follows_the_owner() {
     fs::write(mount_point(&cluster, "n1").join("letter"), "dear all").expect("written");
     assert_eq!(first.offline(), Outcome::Offline);
     assert_eq!(mounted(), [false, false]);
-    fs::create_dir_all(mount_point(&cluster, "n2").join("early")).expect("a program does not wait for the disk");
+    fs::create_dir_all(mount_point(&cluster, "n2").join("early"))
+        .expect("a program does not wait for the disk");
     let second = online(second);
     assert_logged(&second, &["while the disk was not online here", "d1.stray1"]);
     assert!(mount_point(&cluster, "n2").with_extension("stray1").join("early").is_dir());
     assert_eq!(mounted(), [false, true]);
-    assert_eq!(fs::read(mount_point(&cluster, "n2").join("letter")).expect("moved with the disk"), b"dear all");
+    assert_eq!(
+        fs::read(mount_point(&cluster, "n2").join("letter")).expect("moved with the disk"),
+        b"dear all"
+    );
     fs::remove_file(mount_point(&cluster, "n2")).expect("removed externally");
     assert!(!second.is_alive());
 }
@@ -83,7 +95,9 @@ fn programs_that_use_a_disk_end_however_it_goes() {
             cluster.node_environment("n1").storage_path().set_cut(true).expect("cut");
             assert!(disk.wait_for_failure(TIMEOUT));
         }),
-        ("storage cut", |cluster, _| cluster.node_environment("n1").mounts().set_cut(true).expect("cut")),
+        ("storage cut", |cluster, _| {
+            cluster.node_environment("n1").mounts().set_cut(true).expect("cut")
+        }),
         ("next monitor", |cluster, _| drop(open_disk(cluster, "n1"))),
     ];
     for (name, disrupt) in disruptions {
@@ -105,8 +119,13 @@ fn programs_that_use_a_disk_end_however_it_goes() {
 fn owners_and_modes_on_a_disk_are_kept() {
     let mode = |path: &Path| fs::metadata(path).expect("exists").permissions().mode() & 0o777;
     let cluster = TestCluster::new();
-    let open_share =
-        |node| cluster.open::<FileShare>(node, "share", &[("Path", text("d1/docs")), ("ShareName", text("docs"))]);
+    let open_share = |node| {
+        cluster.open::<FileShare>(
+            node,
+            "share",
+            &[("Path", text("d1/docs")), ("ShareName", text("docs"))],
+        )
+    };
     let (root, docs) = (device(&cluster), device(&cluster).join("docs"));
     let resources = [online(open_disk(&cluster, "n1")), online(open_share("n1"))];
     assert_eq!([mode(&root), mode(&docs)], [0o755, 0o700]);
@@ -131,7 +150,9 @@ fn application_that_names_the_device_runs_only_where_the_disk_is_online() {
     let device = device(&cluster).display().to_string();
     let in_directory = [("CommandLine", text("sleep 600")), ("CurrentDirectory", text(&device))];
     let in_command = [("CommandLine", text(&format!("sh -c 'exec sleep 600 >>{device}/log'")))];
-    let open = |node, properties: &[(&str, Value)]| cluster.open::<GenericApplication>(node, "app", properties);
+    let open = |node, properties: &[(&str, Value)]| {
+        cluster.open::<GenericApplication>(node, "app", properties)
+    };
     let assert_refused = |application: Resource| {
         assert_eq!(application.online(), Outcome::Failed);
         assert_logged(&application, &["not online on this node", "add a dependency"]);

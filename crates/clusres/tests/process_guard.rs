@@ -47,14 +47,17 @@ fn exit_code_and_output_are_forwarded() {
 #[test]
 fn start_failures_are_reported_with_their_cause() {
     let cluster = TestCluster::new();
-    let result = spawn_guarded(&cluster.path("a.pgid"), &["/no/such/program"]).wait_with_output().expect("exits");
+    let result = spawn_guarded(&cluster.path("a.pgid"), &["/no/such/program"])
+        .wait_with_output()
+        .expect("exits");
     assert_eq!(result.status.code(), Some(EXIT_NOT_STARTED));
     let stderr = String::from_utf8_lossy(&result.stderr).into_owned();
     assert!(stderr.contains("No such file") && stderr.contains("error 2"), "{stderr}");
     let folder = cluster.path("folder");
     std::fs::create_dir(&folder).expect("created");
-    let result =
-        spawn_guarded(&folder, &["sleep", "600"]).wait_with_output().expect("a process file that cannot be written");
+    let result = spawn_guarded(&folder, &["sleep", "600"])
+        .wait_with_output()
+        .expect("a process file that cannot be written");
     assert_eq!(result.status.code(), Some(EXIT_NOT_STARTED));
     let usage_error = Command::new(GUARD).args(["guard", "true"]).output().expect("exits");
     assert_eq!(usage_error.status.code(), Some(EXIT_USAGE));
@@ -77,11 +80,14 @@ impl Drop for Monitor {
     }
 }
 
-/// Starts a program with a child, both of which ignore SIGTERM. Returns its monitor and its process group.
+/// Starts a program with a child, both of which ignore SIGTERM. Returns its monitor and its process
+/// group.
 fn spawn_process_tree(cluster: &TestCluster) -> (Monitor, Pid) {
     let pid_file = cluster.path("family.pgid");
-    let mut monitor =
-        Monitor(spawn_guarded(&pid_file, &["sh", "-c", "trap '' TERM; sleep 600 & echo ready; sleep 600; sleep 600"]));
+    let mut monitor = Monitor(spawn_guarded(
+        &pid_file,
+        &["sh", "-c", "trap '' TERM; sleep 600 & echo ready; sleep 600; sleep 600"],
+    ));
     let mut line = String::new();
     BufReader::new(monitor.0.stdout.take().expect("piped")).read_line(&mut line).expect("reads");
     assert_eq!(line, "ready\n");
@@ -170,7 +176,8 @@ fn spare_daemons_kills_only_the_process_group() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("the guard exists");
-    let mut reports = BufReader::new(guard.stdout.take().expect("piped")).lines().map_while(Result::ok);
+    let mut reports =
+        BufReader::new(guard.stdout.take().expect("piped")).lines().map_while(Result::ok);
     assert!(reports.next().is_some_and(|line| line.starts_with("started ")));
     assert_eq!([reports.next(), reports.next()], [Some("exited 0".into()), Some("left".into())]);
     let [background, daemon] = [background, daemon].map(|path| common::wait_for_pid(&path));

@@ -1,11 +1,12 @@
-//! The built-in types against the tables of the reference: properties with defaults and ranges, libraries, classes,
-//! required dependencies.
+//! The built-in types against the tables of the reference: properties with defaults and ranges,
+//! libraries, classes, required dependencies.
 
 use crate::common;
 
 use clusres::{
-    CloudWitness, DistributedNetworkName, FileServer, FileShare, FileShareWitness, GenericApplication, GenericScript,
-    GenericService, IpAddress, Ipv6Address, LocalQuorum, NetworkName, PhysicalDisk, StoragePool, TYPES, TypeInfo,
+    CloudWitness, DistributedNetworkName, FileServer, FileShare, FileShareWitness,
+    GenericApplication, GenericScript, GenericService, IpAddress, Ipv6Address, LocalQuorum,
+    NetworkName, PhysicalDisk, StoragePool, TYPES, TypeInfo,
 };
 use common::TestCluster;
 use resapi::codes::{control, win32};
@@ -21,22 +22,23 @@ const CLUSPROP_SYNTAX_NAME: u32 = 0x0004_0003;
 
 /// Properties that the Windows types do not have, and why Wolfden's have them.
 const EXTENSIONS: &[(&str, &str)] = &[
-    ("Generic Application", "Environment"),        // variables of the program
-    ("Generic Application", "StopTimeoutMs"),      // there is a graceful stop here
-    ("IP Address", "Interface"),                   // there are no cluster networks to find it by
-    ("IPv6 Address", "Interface"),                 // the same
-    ("IP Address", "MappedAddress"),               // a lab serves addresses on loopback
-    ("IPv6 Address", "MappedAddress"),             // the same
-    ("File Server", "Port"),                       // 445 needs privileges
+    ("Generic Application", "Environment"), // variables of the program
+    ("Generic Application", "StopTimeoutMs"), // there is a graceful stop here
+    ("IP Address", "Interface"),            // there are no cluster networks to find it by
+    ("IPv6 Address", "Interface"),          // the same
+    ("IP Address", "MappedAddress"),        // a lab serves addresses on loopback
+    ("IPv6 Address", "MappedAddress"),      // the same
+    ("File Server", "Port"),                // 445 needs privileges
     ("Distributed Network Name", "NodeAddresses"), // nodes on one machine have one address
-    ("Storage Pool", "PoolPath"),                  // a pool is a folder
-    ("Physical Disk", "ArbitrationIntervalMs"),    // arbitration in less than a second, for demonstrations
-    ("File Share Witness", "ArbitrationDelayMs"),  // the same
-    ("Cloud Witness", "ArbitrationDelayMs"),       // the same
+    ("Storage Pool", "PoolPath"),           // a pool is a folder
+    ("Physical Disk", "ArbitrationIntervalMs"), // arbitration in less than a second, for demonstrations
+    ("File Share Witness", "ArbitrationDelayMs"), // the same
+    ("Cloud Witness", "ArbitrationDelayMs"),    // the same
 ];
 
-/// Properties that are read-only in the table but deliberately writable here. resource-types.csv lists Network among
-/// those that a user has to set; and an IPv6 address is derived from the network on Windows, but configured here.
+/// Properties that are read-only in the table but deliberately writable here. resource-types.csv
+/// lists Network among those that a user has to set; and an IPv6 address is derived from the
+/// network on Windows, but configured here.
 const WRITABLE_HERE: &[(&str, &str)] = &[
     ("IP Address", "Network"),
     ("IPv6 Address", "Network"),
@@ -45,7 +47,8 @@ const WRITABLE_HERE: &[(&str, &str)] = &[
 ];
 
 /// The opposite: credentials are not kept in properties here.
-const READ_ONLY_HERE: &[(&str, &str)] = &[("Cloud Witness", "PrimaryKey"), ("Cloud Witness", "PrimaryToken")];
+const READ_ONLY_HERE: &[(&str, &str)] =
+    &[("Cloud Witness", "PrimaryKey"), ("Cloud Witness", "PrimaryToken")];
 
 /// One row of private-properties.csv.
 struct ReferenceRow<'a> {
@@ -63,7 +66,13 @@ fn reference_row(resource_type: &str, property: &str) -> Option<ReferenceRow<'st
             [row_type, name, kind, default, minimum, maximum, read_only]
                 if row_type == resource_type && name == property =>
             {
-                Some(ReferenceRow { kind, default, minimum, maximum, is_read_only: read_only == "yes" })
+                Some(ReferenceRow {
+                    kind,
+                    default,
+                    minimum,
+                    maximum,
+                    is_read_only: read_only == "yes",
+                })
             }
             _ => None,
         }
@@ -83,12 +92,15 @@ fn read_properties(resource: &Resource, code: u32) -> Vec<(String, Value)> {
     let (result, output) = resource.control(code, &[]);
     assert_eq!(result, win32::ERROR_SUCCESS);
     let list = property_list::parse(&output).expect("a property list");
-    list.iter().map(|property| (property.name.to_string(), property.value().expect("a value"))).collect()
+    list.iter()
+        .map(|property| (property.name.to_string(), property.value().expect("a value")))
+        .collect()
 }
 
 fn is_valid(resource: &Resource, name: &str, value: u32) -> bool {
     let list = property_list::build([(name, Value::Dword(value))]);
-    resource.control(control::CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list).0 == win32::ERROR_SUCCESS
+    resource.control(control::CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list).0
+        == win32::ERROR_SUCCESS
 }
 
 /// Compares each declared property with its row, and returns how many were compared.
@@ -97,7 +109,10 @@ fn check_properties<T: ResourceType>() -> usize {
     let resource = cluster.open::<T>("n1", "a resource", &[]);
     let writable = read_properties(&resource, control::CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES);
     let read_only = read_properties(&resource, control::CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES);
-    assert_eq!(writable.len() + read_only.len(), <T::Properties as resapi::Properties>::TABLE.len());
+    assert_eq!(
+        writable.len() + read_only.len(),
+        <T::Properties as resapi::Properties>::TABLE.len()
+    );
     let declared = writable
         .into_iter()
         .map(|property| (property, false))
@@ -109,21 +124,35 @@ fn check_properties<T: ResourceType>() -> usize {
             assert!(reference_row(T::NAME, &name).is_none(), "{label} is in the reference");
             continue;
         }
-        let row = reference_row(T::NAME, &name).unwrap_or_else(|| panic!("{label} is not in the reference"));
-        let is_exception = [WRITABLE_HERE, READ_ONLY_HERE].concat().contains(&(T::NAME, name.as_str()));
+        let row = reference_row(T::NAME, &name)
+            .unwrap_or_else(|| panic!("{label} is not in the reference"));
+        let is_exception =
+            [WRITABLE_HERE, READ_ONLY_HERE].concat().contains(&(T::NAME, name.as_str()));
         assert_eq!(is_read_only, row.is_read_only != is_exception, "{label}: read only");
         match (row.kind, value) {
             ("DWORD", Value::Dword(default)) => {
                 assert_eq!(default, parse_number(row.default, 0), "{label}: default");
-                let (minimum, maximum) = (parse_number(row.minimum, 0), parse_number(row.maximum, u32::MAX));
-                for value in [0, minimum.saturating_sub(1), minimum, maximum, maximum.saturating_add(1), u32::MAX] {
+                let (minimum, maximum) =
+                    (parse_number(row.minimum, 0), parse_number(row.maximum, u32::MAX));
+                for value in [
+                    0,
+                    minimum.saturating_sub(1),
+                    minimum,
+                    maximum,
+                    maximum.saturating_add(1),
+                    u32::MAX,
+                ] {
                     let expected = !is_read_only && (minimum..=maximum).contains(&value);
                     assert_eq!(is_valid(&resource, &name, value), expected, "{label} = {value}");
                 }
             }
             ("SZ", Value::Sz(default)) => assert_eq!(default, row.default, "{label}: default"),
-            ("MULTI_SZ", Value::MultiSz(default)) => assert!(default.is_empty(), "{label}: default"),
-            ("BINARY" | "FILETIME", Value::Binary(default)) => assert!(default.is_empty(), "{label}: default"),
+            ("MULTI_SZ", Value::MultiSz(default)) => {
+                assert!(default.is_empty(), "{label}: default")
+            }
+            ("BINARY" | "FILETIME", Value::Binary(default)) => {
+                assert!(default.is_empty(), "{label}: default")
+            }
             ("FILETIME", Value::FileTime(default)) => assert_eq!(default, 0, "{label}: default"),
             (kind, value) => panic!("{label} is {kind} in the reference and {value:?} here"),
         }
@@ -159,18 +188,31 @@ fn read_only_properties_of_an_address_are_in_the_order_of_windows() {
     let names: Vec<String> = list.into_iter().map(|(name, _)| name).collect();
     let (extension, names) = names.split_last().expect("there are properties");
     assert_eq!(extension, "MappedAddress");
-    assert_eq!(names, ["LeaseObtainedTime", "LeaseExpiresTime", "DhcpServer", "DhcpAddress", "DhcpSubnetMask"]);
+    assert_eq!(
+        names,
+        ["LeaseObtainedTime", "LeaseExpiresTime", "DhcpServer", "DhcpAddress", "DhcpSubnetMask"]
+    );
 }
 
 #[test]
 fn type_table_matches_the_reference() {
     for info in TYPES {
-        let TypeInfo { name, dll_name, looks_alive_ms, is_alive_ms, quorum_capable, class, simulated } = *info;
-        let line = TYPES_TABLE.lines().find(|line| line.starts_with(&format!("{name},"))).expect(name);
+        let TypeInfo {
+            name,
+            dll_name,
+            looks_alive_ms,
+            is_alive_ms,
+            quorum_capable,
+            class,
+            simulated,
+        } = *info;
+        let line =
+            TYPES_TABLE.lines().find(|line| line.starts_with(&format!("{name},"))).expect(name);
         let cells: Vec<&str> = line.split(',').collect();
         let (dll_cell, class_cell, quorum_cell) = (cells[2], cells[3], cells[8]);
         let (looks_alive_cell, emulated_cell) = (cells[10], cells[11]);
-        // A simulated type is always built in, wherever the real one is, and is never quorum-capable.
+        // A simulated type is always built in, wherever the real one is, and is never
+        // quorum-capable.
         let is_simulated = simulated.is_some();
         // Source: the output on the page of Get-ClusterResourceType.
         let display_name = match name {
@@ -179,7 +221,11 @@ fn type_table_matches_the_reference() {
             other => other,
         };
         assert_eq!(info.display_name(), display_name);
-        assert_eq!(info.description().is_some_and(|text| text.starts_with("Simulated: ")), is_simulated, "{name}");
+        assert_eq!(
+            info.description().is_some_and(|text| text.starts_with("Simulated: ")),
+            is_simulated,
+            "{name}"
+        );
         assert_eq!(emulated_cell, if is_simulated { "no" } else { "yes" }, "{name}");
         let real = dll_cell.trim_end_matches(" (unverified)");
         assert!(dll_name == if is_simulated { "clusres.dll" } else { real }, "{name}: {dll_name}");
@@ -202,15 +248,21 @@ fn type_table_matches_the_reference() {
 fn required_dependencies<T: ResourceType>() -> Result<Vec<String>, u32> {
     let cluster = TestCluster::new();
     let resource = cluster.open::<T>("n1", "a resource", &[]);
-    let (code, output) = resource.type_control(control::CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES, &[]);
+    let (code, output) =
+        resource.type_control(control::CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES, &[]);
     if code != win32::ERROR_SUCCESS {
         return Err(code);
     }
-    let names = property_list::parse_values(&output).expect("a value list").into_iter().map(|entry| {
-        assert_eq!(entry.syntax, CLUSPROP_SYNTAX_NAME);
-        let units: Vec<u16> = entry.data.chunks_exact(2).map(|unit| u16::from_le_bytes([unit[0], unit[1]])).collect();
-        String::from_utf16(&units).expect("valid UTF-8").trim_end_matches('\0').to_owned()
-    });
+    let names =
+        property_list::parse_values(&output).expect("a value list").into_iter().map(|entry| {
+            assert_eq!(entry.syntax, CLUSPROP_SYNTAX_NAME);
+            let units: Vec<u16> = entry
+                .data
+                .chunks_exact(2)
+                .map(|unit| u16::from_le_bytes([unit[0], unit[1]]))
+                .collect();
+            String::from_utf16(&units).expect("valid UTF-8").trim_end_matches('\0').to_owned()
+        });
     Ok(names.collect())
 }
 

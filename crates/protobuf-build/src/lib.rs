@@ -1,11 +1,12 @@
 //! Generates raft-proto's message types without `protoc`.
 //!
-//! raft-proto 0.7 uses the crate `protobuf-build`, which accepts only `protoc` 3 and bundles that program for a few
-//! hosts. Apple silicon is not one of them (<https://github.com/tikv/raft-rs/issues/535>). A `[patch]` section replaces
-//! that crate with this one, which has only the methods that raft-proto calls.
+//! raft-proto 0.7 uses the crate `protobuf-build`, which accepts only `protoc` 3 and bundles that
+//! program for a few hosts. Apple silicon is not one of them
+//! (<https://github.com/tikv/raft-rs/issues/535>). A `[patch]` section replaces that crate with
+//! this one, which has only the methods that raft-proto calls.
 //!
-//! The generated parsers keep an unknown enum value as an unknown field, where the original crate makes it an error.
-//! Wolfden parses no protobuf from outside the process.
+//! The generated parsers keep an unknown enum value as an unknown field, where the original crate
+//! makes it an error. Wolfden parses no protobuf from outside the process.
 
 use std::fs;
 use std::path::PathBuf;
@@ -53,14 +54,18 @@ impl Builder {
     /// # Panics
     /// If a schema is invalid, or the output cannot be written.
     pub fn generate(&self) {
-        let out_dir = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it")).join("protos");
+        let out_dir =
+            PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it")).join("protos");
         fs::create_dir_all(&out_dir).expect("OUT_DIR is writable");
 
         protobuf_codegen_pure::Codegen::new()
             .inputs(&self.schemas)
             .includes(&self.import_dirs)
             .out_dir(&out_dir)
-            .customize(protobuf_codegen_pure::Customize { gen_mod_rs: Some(true), ..Default::default() })
+            .customize(protobuf_codegen_pure::Customize {
+                gen_mod_rs: Some(true),
+                ..Default::default()
+            })
             .run()
             .expect("the schemas are valid");
     }

@@ -1,7 +1,8 @@
 //! Virtual time: lets a host control how long [`Worker::sleep`](crate::Worker::sleep) takes.
 //!
-//! The host registers a [`Clock`] for a resource before `Open`, advances it when idle, and checks [`Clock::wakes_at`]
-//! to see whether the resource is sleeping. A resource without a clock waits in real time.
+//! The host registers a [`Clock`] for a resource before `Open`, advances it when idle, and checks
+//! [`Clock::wakes_at`] to see whether the resource is sleeping. A resource without a clock waits in
+//! real time.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
@@ -27,8 +28,13 @@ struct State {
 }
 
 impl Clock {
-    /// Switches the resource with this handle to virtual time. `on_sleep` is called whenever it starts to sleep.
-    pub fn register(handle: RESOURCE_HANDLE, now: u64, on_sleep: impl Fn() + Send + Sync + 'static) -> Arc<Clock> {
+    /// Switches the resource with this handle to virtual time. `on_sleep` is called whenever it
+    /// starts to sleep.
+    pub fn register(
+        handle: RESOURCE_HANDLE,
+        now: u64,
+        on_sleep: impl Fn() + Send + Sync + 'static,
+    ) -> Arc<Clock> {
         let state = Mutex::new(State { now, sleepers: Vec::new() });
         let clock = Arc::new(Clock { state, on_sleep: Box::new(on_sleep) });
         CLOCKS.write().unwrap_or_else(PoisonError::into_inner).insert(handle, Arc::clone(&clock));
@@ -44,17 +50,26 @@ impl Clock {
     pub fn set(&self, now: u64) {
         let mut state = self.lock();
         state.now = state.now.max(now);
-        let due: Vec<Arc<Task>> =
-            state.sleepers.extract_if(.., |(until, _)| *until <= now).map(|(_, worker)| worker).collect();
+        let due: Vec<Arc<Task>> = state
+            .sleepers
+            .extract_if(.., |(until, _)| *until <= now)
+            .map(|(_, worker)| worker)
+            .collect();
         drop(state);
         due.iter().for_each(|worker| worker.wake());
     }
 
-    /// The earliest wake-up time, ignoring threads that were asked to stop; `None` if there is none.
+    /// The earliest wake-up time, ignoring threads that were asked to stop; `None` if there is
+    /// none.
     pub fn wakes_at(&self) -> Option<u64> {
-        // A copy, to avoid a deadlock: a sleeping worker reads the time while it holds its own lock.
+        // A copy, to avoid a deadlock: a sleeping worker reads the time while it holds its own
+        // lock.
         let sleepers = self.lock().sleepers.clone();
-        sleepers.iter().filter(|(_, worker)| !worker.is_stop_requested()).map(|(until, _)| *until).min()
+        sleepers
+            .iter()
+            .filter(|(_, worker)| !worker.is_stop_requested())
+            .map(|(until, _)| *until)
+            .min()
     }
 
     pub(crate) fn for_resource(handle: RESOURCE_HANDLE) -> Option<Arc<Clock>> {
@@ -65,7 +80,8 @@ impl Clock {
     pub(crate) fn sleep(&self, worker: &Arc<Task>, duration: Duration) -> bool {
         let until = {
             let mut state = self.lock();
-            let until = state.now.saturating_add(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
+            let until =
+                state.now.saturating_add(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
             if until > state.now {
                 state.sleepers.push((until, Arc::clone(worker)));
             }
@@ -74,7 +90,9 @@ impl Clock {
         (self.on_sleep)();
         let is_complete = worker.sleep_until(|| self.lock().now >= until);
         // After a stop request the entry is still in the list.
-        self.lock().sleepers.retain(|(wake_time, sleeper)| *wake_time != until || !Arc::ptr_eq(sleeper, worker));
+        self.lock()
+            .sleepers
+            .retain(|(wake_time, sleeper)| *wake_time != until || !Arc::ptr_eq(sleeper, worker));
         is_complete
     }
 

@@ -1,4 +1,5 @@
-//! What every method of a resource receives: its name, properties, log, registry key and failure notice.
+//! What every method of a resource receives: its name, properties, log, registry key and failure
+//! notice.
 
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -69,7 +70,8 @@ impl Context {
         self.shared.type_name
     }
 
-    /// The private properties by name, for those that have no field. [`Context::property`] reads the others.
+    /// The private properties by name, for those that have no field. [`Context::property`] reads
+    /// the others.
     pub fn stored(&self) -> &Stored {
         &self.shared.properties
     }
@@ -79,15 +81,16 @@ impl Context {
         Log { monitor: self.shared.monitor }
     }
 
-    /// The resource's cluster registry key, for its own state; properties are in the `Parameters` subkey. `None` if the
-    /// host has no registry.
+    /// The resource's cluster registry key, for its own state; properties are in the `Parameters`
+    /// subkey. `None` if the host has no registry.
     pub fn resource_key(&self) -> Option<&RegistryKey> {
         self.shared.key.as_ref()
     }
 
-    /// Returns a handle for reporting a later failure instead of being polled: `looks_alive` is no longer called. Call
-    /// it in `open` or `online`. A notice from `open` is valid whenever the resource is online; one from `online` only
-    /// for that online period, so a late watcher cannot fail the next.
+    /// Returns a handle for reporting a later failure instead of being polled: `looks_alive` is no
+    /// longer called. Call it in `open` or `online`. A notice from `open` is valid whenever the
+    /// resource is online; one from `online` only for that online period, so a late watcher cannot
+    /// fail the next.
     pub fn failure_notice(&self) -> FailureNotice {
         let mut notice = self.notice();
         notice.is_requested = true;
@@ -95,7 +98,8 @@ impl Context {
         FailureNotice { context: self.clone(), generation }
     }
 
-    /// Fails the resource if it is in service, without ending the polling as [`Context::failure_notice`] does.
+    /// Fails the resource if it is in service, without ending the polling as
+    /// [`Context::failure_notice`] does.
     pub(crate) fn fail(&self, reason: impl Display) {
         FailureNotice { context: self.clone(), generation: None }.fire(reason);
     }
@@ -138,7 +142,8 @@ impl Context {
         self.notice().is_armed = true;
     }
 
-    /// Creates the event to report with Online; 0 if no failure notice was requested or the host has no events.
+    /// Creates the event to report with Online; 0 if no failure notice was requested or the host
+    /// has no events.
     pub(crate) fn create_failure_event(&self) -> usize {
         let is_requested = self.notice().is_requested;
         let (true, Some(host)) = (is_requested, self.shared.host) else { return 0 };
@@ -194,7 +199,8 @@ struct NoticeState {
     event: Option<usize>,
 }
 
-/// Reports an asynchronous failure, such as a dead process or a broken connection. Clone it into any thread.
+/// Reports an asynchronous failure, such as a dead process or a broken connection. Clone it into
+/// any thread.
 #[derive(Clone, Debug)]
 pub struct FailureNotice {
     context: Context,
@@ -202,12 +208,13 @@ pub struct FailureNotice {
 }
 
 impl FailureNotice {
-    /// Fails the resource: the monitor wakes and finds it not alive, and the reason is logged. Only the first call
-    /// counts. Does nothing while the resource is not in service.
+    /// Fails the resource: the monitor wakes and finds it not alive, and the reason is logged. Only
+    /// the first call counts. Does nothing while the resource is not in service.
     pub fn fire(&self, reason: impl Display) {
         let event = {
             let mut notice = self.context.notice();
-            let is_current = self.generation.is_none_or(|generation| generation == notice.generation);
+            let is_current =
+                self.generation.is_none_or(|generation| generation == notice.generation);
             if !is_current || !notice.is_armed || notice.failure_reason.is_some() {
                 return;
             }
@@ -219,7 +226,8 @@ impl FailureNotice {
             && let Err(code) = host.set_event(event)
         {
             let message = format_args!(
-                "the failure could not be signalled to the host (error {code}): the next poll will report it"
+                "the failure could not be signalled to the host (error {code}): the next poll will \
+                 report it"
             );
             self.context.log().warning(message);
         }

@@ -10,15 +10,17 @@ use wolfden_api::codes::win32;
 use wolfden_api::failure_event::FailureEvent;
 
 /// The flags with which Offline is declined.
-pub(crate) const DECLINE_FLAGS: u32 = CLUSRESDLL_STATUS_OFFLINE_BUSY | CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED;
+pub(crate) const DECLINE_FLAGS: u32 =
+    CLUSRESDLL_STATUS_OFFLINE_BUSY | CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED;
 
 /// The result of a resource's method. `Result` alone is `Result<(), Error>`.
 pub type Result<T = (), E = Error> = std::result::Result<T, E>;
 
 /// Why an operation failed. The code goes to the cluster, and the message goes to the cluster log.
 ///
-/// As with `anyhow`, `?` converts any standard error, so this type is not one itself. An `io::Error` gets the matching
-/// Win32 code, and other errors get 31. A good message says what to do:
+/// As with `anyhow`, `?` converts any standard error, so this type is not one itself. An
+/// `io::Error` gets the matching Win32 code, and other errors get 31. A good message says what to
+/// do:
 ///
 /// ```
 /// use resapi::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_DATA};
@@ -82,19 +84,22 @@ impl Error {
         Self { code: code.into(), message: message.into(), flags: 0, event: None }
     }
 
-    /// The call was cancelled (995). [`crate::Worker::checkpoint`] and [`crate::Worker::sleep`] return this error.
+    /// The call was cancelled (995). [`crate::Worker::checkpoint`] and [`crate::Worker::sleep`]
+    /// return this error.
     pub fn cancelled() -> Self {
         Self::new(win32::ERROR_OPERATION_ABORTED, "stopped on request")
     }
 
-    /// From `online`: this node lacks something. The resource is not restarted here; its group fails over at once.
+    /// From `online`: this node lacks something. The resource is not restarted here; its group
+    /// fails over at once.
     pub fn not_on_this_node(message: impl Into<String>) -> Self {
         let failure = Self::new(win32::ERROR_NODE_CANT_HOST_RESOURCE, message);
         Self { flags: CLUSRESDLL_STATUS_INSUFFICIENT_OTHER_RESOURCES, ..failure }
     }
 
-    /// Makes Wolfden log an event of [`crate::codes::events`] with this failure. `parameters` are the event's own,
-    /// without the resource's name if that is the first. On Windows, the event appears only in the cluster log.
+    /// Makes Wolfden log an event of [`crate::codes::events`] with this failure. `parameters` are
+    /// the event's own, without the resource's name if that is the first. On Windows, the event
+    /// appears only in the cluster log.
     #[must_use]
     pub fn with_event(self, id: u32, parameters: &[&dyn fmt::Display]) -> Self {
         Self { event: Some(FailureEvent::new(id, parameters)), ..self }
@@ -126,8 +131,8 @@ impl fmt::Display for Error {
 impl<E: std::error::Error + 'static> From<E> for Error {
     fn from(error: E) -> Self {
         let error: &dyn std::error::Error = &error;
-        let io_error =
-            std::iter::successors(Some(error), |error| error.source()).find_map(|cause| cause.downcast_ref());
+        let io_error = std::iter::successors(Some(error), |error| error.source())
+            .find_map(|cause| cause.downcast_ref());
         Self::new(io_error.map_or(win32::ERROR_GEN_FAILURE, io_error_code), error.to_string())
     }
 }
@@ -135,9 +140,10 @@ impl<E: std::error::Error + 'static> From<E> for Error {
 impl Decline {
     pub(crate) fn into_error(self) -> Error {
         match self {
-            Self::Busy(message) => {
-                Error { flags: CLUSRESDLL_STATUS_OFFLINE_BUSY, ..Error::new(win32::ERROR_BUSY, message) }
-            }
+            Self::Busy(message) => Error {
+                flags: CLUSRESDLL_STATUS_OFFLINE_BUSY,
+                ..Error::new(win32::ERROR_BUSY, message)
+            },
             Self::DestinationRejected(message) => Error {
                 flags: CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED,
                 ..Error::new(win32::ERROR_NODE_CANT_HOST_RESOURCE, message)

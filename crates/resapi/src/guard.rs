@@ -10,8 +10,8 @@ use crate::{Context, Error, Log, Result};
 
 /// A value whose cleanup runs once: when the guard is closed or dropped, or when Terminate arrives.
 ///
-/// `Drop` alone is not enough for Terminate, because a blocked call still holds the value. Anything that must never
-/// exist on two nodes belongs in a guard. Create one with [`Context::guard`].
+/// `Drop` alone is not enough for Terminate, because a blocked call still holds the value. Anything
+/// that must never exist on two nodes belongs in a guard. Create one with [`Context::guard`].
 #[must_use = "dropping a guard runs its cleanup at once"]
 pub struct Guard<T> {
     value: Arc<T>,
@@ -21,8 +21,9 @@ pub struct Guard<T> {
 impl Context {
     /// Attaches a cleanup to something that has just been acquired.
     ///
-    /// The cleanup may run on another thread while the value is in use, and should unblock that use. Wherever the
-    /// guard is kept, its cleanup has run by the time the resource is next offline. Errors and panics are logged.
+    /// The cleanup may run on another thread while the value is in use, and should unblock that
+    /// use. Wherever the guard is kept, its cleanup has run by the time the resource is next
+    /// offline. Errors and panics are logged.
     ///
     /// ```
     /// use std::net::{Shutdown, TcpStream};
@@ -44,7 +45,11 @@ impl Context {
         let value = Arc::new(value);
         let shared = Arc::clone(&value);
         let action: Action = Box::new(move || cleanup(&shared));
-        let cleanup = Cleanup { action: Mutex::new(Some(action)), completion: Arc::default(), log: self.log() };
+        let cleanup = Cleanup {
+            action: Mutex::new(Some(action)),
+            completion: Arc::default(),
+            log: self.log(),
+        };
         let guard = Guard { value, cleanup: Arc::new(cleanup) };
         self.scope().register(&guard.cleanup)?;
         Ok(guard)

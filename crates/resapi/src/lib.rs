@@ -1,8 +1,9 @@
 #![doc = include_str!("../README.md")]
 //!
-//! Start with [`ResourceType`]. Then see [`properties`] for settings, [`process`] to run programs, [`Guard`] to clean
-//! up anything else, and [`testing`] for unit tests. [`Worker`] finds the disk and the address that a resource depends
-//! on. A quorum resource also uses [`Clock`], [`Device`] and [`Context::start_defender`].
+//! Start with [`ResourceType`]. Then see [`properties`] for settings, [`process`] to run programs,
+//! [`Guard`] to clean up anything else, and [`testing`] for unit tests. [`Worker`] finds the disk
+//! and the address that a resource depends on. A quorum resource also uses [`Clock`], [`Device`]
+//! and [`Context::start_defender`].
 #![warn(missing_docs)]
 
 mod arbitration;

@@ -1,4 +1,5 @@
-//! What a running resource can tell a monitor of version 2: locked mode and embedded failure (reference 01.4).
+//! What a running resource can tell a monitor of version 2: locked mode and embedded failure
+//! (reference 01.4).
 
 use wolfden_api::codes::win32::ERROR_SUCCESS;
 
@@ -12,9 +13,9 @@ pub struct Lock {
 }
 
 impl Context {
-    /// Enters locked mode, as for a backup: the cluster refuses to move the group or take it offline, unless the
-    /// request ignores locks. `reason` is a code defined by the type. The mode ends when the last lock is dropped.
-    /// Fails with 50 in a version 1 monitor.
+    /// Enters locked mode, as for a backup: the cluster refuses to move the group or take it
+    /// offline, unless the request ignores locks. `reason` is a code defined by the type. The mode
+    /// ends when the last lock is dropped. Fails with 50 in a version 1 monitor.
     pub fn lock(&self, reason: u32) -> Result<Lock> {
         let mut count = self.lock_count();
         match self.monitor().set_locked_mode(Some(reason)) {
@@ -24,8 +25,9 @@ impl Context {
         Ok(Lock { context: self.clone() })
     }
 
-    /// Reports that something inside the resource has failed, such as a service in a virtual machine, while the
-    /// resource itself works. Its EmbeddedFailureAction determines the response. Fails with 50 in a version 1 monitor.
+    /// Reports that something inside the resource has failed, such as a service in a virtual
+    /// machine, while the resource itself works. Its EmbeddedFailureAction determines the response.
+    /// Fails with 50 in a version 1 monitor.
     pub fn report_embedded_failure(&self, failure: &Error) -> Result {
         self.log().error(format_args!("embedded failure: {failure}"));
         match self.monitor().signal_embedded_failure(failure.code.get()) {

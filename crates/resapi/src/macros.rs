@@ -1,8 +1,9 @@
-//! The two macros that turn resource types into a startup function. They only name things; all code is in the `ffi`
-//! module.
+//! The two macros that turn resource types into a startup function. They only name things; all code
+//! is in the `ffi` module.
 
-/// Exports resource types from a `cdylib`. Defines `StartupEx` (versions 1 to 4) and `Startup` (version 1), one of
-/// which a monitor looks up by name. The library reaches the cluster registry through the cluster API, as any other does.
+/// Exports resource types from a `cdylib`. Defines `StartupEx` (versions 1 to 4) and `Startup`
+/// (version 1), one of which a monitor looks up by name. The library reaches the cluster registry
+/// through the cluster API, as any other does.
 ///
 /// Once per library, with every type in it: `resapi::export!(Mailbox, Printer);`
 #[macro_export]
@@ -12,7 +13,8 @@ macro_rules! export {
             #[unsafe(no_mangle)] Startup, $($resource_type),+
         }
 
-        /// Returns the newest function table the monitor supports for one of this library's resource types.
+        /// Returns the newest function table the monitor supports for one of this library's
+        /// resource types.
         ///
         /// # Safety
         /// As for `Startup`; `callbacks` is NULL or a full table.
@@ -32,7 +34,8 @@ macro_rules! export {
             }
         }
 
-        /// Lists the resource type names for tools: NUL-terminated strings, ending with an empty one.
+        /// Lists the resource type names for tools: NUL-terminated strings, ending with an empty
+        /// one.
         #[unsafe(no_mangle)]
         #[allow(non_snake_case)]
         extern "system" fn WolfdenResourceTypes() -> $crate::sys::abi::LPCWSTR {
@@ -60,11 +63,12 @@ macro_rules! export {
     };
 }
 
-/// Defines a constant with the startup function of some resource types, without exporting anything: for types that
-/// are linked into the monitor, and for tests.
+/// Defines a constant with the startup function of some resource types, without exporting anything:
+/// for types that are linked into the monitor, and for tests.
 ///
-/// `resapi::table!(pub STARTUP = GenericApplication, GenericScript);` gives `pub const STARTUP: STARTUP_ROUTINE`.
-/// The process calls `resapi::ffi::bind_host` once before it calls the function.
+/// `resapi::table!(pub STARTUP = GenericApplication, GenericScript);` gives
+/// `pub const STARTUP: STARTUP_ROUTINE`. The process calls `resapi::ffi::bind_host` once before it
+/// calls the function.
 #[macro_export]
 macro_rules! table {
     ($(#[$attribute:meta])* $visibility:vis $name:ident = $($resource_type:ty),+ $(,)?) => {
@@ -84,8 +88,8 @@ macro_rules! startup_function {
         /// Gives a monitor the function table of one of the resource types of this library.
         ///
         /// # Safety
-        /// The caller is a monitor: text is NUL-terminated UTF-16, the callbacks may be called from any thread as
-        /// long as the library is loaded, and `table` is NULL or writable.
+        /// The caller is a monitor: text is NUL-terminated UTF-16, the callbacks may be called from
+        /// any thread as long as the library is loaded, and `table` is NULL or writable.
         #[$attribute]
         #[allow(non_snake_case)]
         unsafe extern "system" fn $name(

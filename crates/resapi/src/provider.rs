@@ -1,7 +1,7 @@
 //! A resource's place in its cluster: its node, its group, and the resources that it depends on.
 //!
-//! All of it is asked of the Cluster service, which Windows allows only on a worker (reference 06): call these methods in
-//! `online` and `offline`, and keep what `is_alive` needs.
+//! All of it is asked of the Cluster service, which Windows allows only on a worker (reference 06):
+//! call these methods in `online` and `offline`, and keep what `is_alive` needs.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -19,10 +19,12 @@ use wolfden_api::codes::win32::{
 
 use crate::{Context, Error, RegistryKey, ResourceClass, Result, Value, Worker};
 
-/// How many partitions of a disk are asked for their paths. On Windows the first may be a reserved one without any.
+/// How many partitions of a disk are asked for their paths. On Windows the first may be a reserved
+/// one without any.
 const MAX_PARTITIONS: u32 = 4;
 
-/// A resource that another depends on. Its name, type and state are a snapshot taken when it was listed.
+/// A resource that another depends on. Its name, type and state are a snapshot taken when it was
+/// listed.
 #[derive(Clone, Debug)]
 pub struct Provider {
     /// The key of the resource that asks.
@@ -41,7 +43,8 @@ impl Context {
     }
 
     fn describe(&self) -> Result<Provider> {
-        let no_cluster = || Error::new(ERROR_NOT_READY, "this host does not provide the Cluster API");
+        let no_cluster =
+            || Error::new(ERROR_NOT_READY, "this host does not provide the Cluster API");
         Provider::describe(self.resource_key().ok_or_else(no_cluster)?, "")
     }
 }
@@ -53,18 +56,20 @@ impl Worker {
         Ok(self.describe()?.summary.group)
     }
 
-    /// The resources that this one depends on directly. With an `or` dependency, some may not be online.
+    /// The resources that this one depends on directly. With an `or` dependency, some may not be
+    /// online.
     pub fn providers(&self) -> Result<Vec<Provider>> {
         self.describe()?.providers()
     }
 
-    /// The local path of the nearest online disk that the resource depends on. Fails with 5002 if there is none.
+    /// The local path of the nearest online disk that the resource depends on. Fails with 5002 if
+    /// there is none.
     pub fn disk_path(&self) -> Result<PathBuf> {
         self.find_in_providers("disk", "a Physical Disk", Provider::path)
     }
 
-    /// The nearest online address that the resource depends on, including through a Network Name. Fails with 5002 if
-    /// there is none.
+    /// The nearest online address that the resource depends on, including through a Network Name.
+    /// Fails with 5002 if there is none.
     pub fn address(&self) -> Result<IpAddr> {
         self.find_in_providers("address", "an IP Address", Provider::address)
     }
@@ -85,8 +90,10 @@ impl Worker {
                 }
             }
         }
-        let message =
-            format!("the resource depends on no {noun} that is online: add a dependency on {remedy} of its group");
+        let message = format!(
+            "the resource depends on no {noun} that is online: add a dependency on {remedy} of its \
+             group"
+        );
         Err(Error::new(ERROR_DEPENDENCY_NOT_FOUND, message))
     }
 }
@@ -112,12 +119,17 @@ impl Provider {
         let output = self.control(CLUSCTL_RESOURCE_GET_CLASS_INFO, &[])?;
         let number = output.first_chunk().map_or(0, |bytes| u32::from_le_bytes(*bytes));
         let known = [ResourceClass::Unknown, ResourceClass::Storage, ResourceClass::Network];
-        Ok(known.into_iter().find(|class| class.number() == number).unwrap_or(ResourceClass::User(number)))
+        Ok(known
+            .into_iter()
+            .find(|class| class.number() == number)
+            .unwrap_or(ResourceClass::User(number)))
     }
 
     /// One of its private properties, read-only ones included; `None` if there is no such property.
     pub fn property(&self, name: &str) -> Result<Option<Value>> {
-        for code in [CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES] {
+        for code in
+            [CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES]
+        {
             let output = self.control(code, &[])?;
             let list = property_list::parse(&output).unwrap_or_default();
             if let Some(property) = property_list::find(&list, name) {
@@ -137,7 +149,10 @@ impl Provider {
             match self.control(CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, &partition.to_le_bytes()) {
                 Ok(output) => {
                     // A drive letter has no root outside Windows, and under Wine it need not exist.
-                    let paths = wide::decode_multi_sz(&output).unwrap_or_default().into_iter().map(PathBuf::from);
+                    let paths = wide::decode_multi_sz(&output)
+                        .unwrap_or_default()
+                        .into_iter()
+                        .map(PathBuf::from);
                     let paths: Vec<PathBuf> = paths.filter(|path| path.has_root()).collect();
                     if let Some(path) = paths.iter().find(|path| path.is_dir()).or(paths.first()) {
                         return Ok(Some(path.clone()));
@@ -150,7 +165,8 @@ impl Provider {
         first_failure.map_or(Ok(None), Err)
     }
 
-    /// The address to bind, if it is an address resource: its private property `Address`, or in a lab its `MappedAddress`.
+    /// The address to bind, if it is an address resource: its private property `Address`, or in a
+    /// lab its `MappedAddress`.
     pub fn address(&self) -> Result<Option<IpAddr>> {
         if self.class()? != ResourceClass::Network {
             return Ok(None);
@@ -172,8 +188,10 @@ impl Provider {
 
     fn describe(key: &RegistryKey, id: &str) -> Result<Provider> {
         let output = key.query_cluster(id, DESCRIBE_RESOURCE, &[]);
-        let summary = output.and_then(|output| ResourceSummary::decode(&output).ok_or(ERROR_INVALID_DATA));
-        let summary = summary.map_err(|code| Error::from_code(code, "cannot query the cluster for the resource"))?;
+        let summary =
+            output.and_then(|output| ResourceSummary::decode(&output).ok_or(ERROR_INVALID_DATA));
+        let summary = summary
+            .map_err(|code| Error::from_code(code, "cannot query the cluster for the resource"))?;
         Ok(Provider { key: key.clone(), id: id.to_owned(), summary })
     }
 

@@ -1,9 +1,11 @@
-//! A resource's dependencies, read from its key, and how they are matched in the cluster's tables. For the built-in types:
-//! others use [`crate::Worker::providers`], which also works in a real cluster.
+//! A resource's dependencies, read from its key, and how they are matched in the cluster's tables.
+//! For the built-in types: others use [`crate::Worker::providers`], which also works in a real
+//! cluster.
 //!
-//! The key of a resource holds `DependencyExpression`, such as `([id] or [id]) and [id]` (reference 03.1, 03.4). A resource
-//! library sees nothing of other resources but what they publish themselves, so a Network Name finds its addresses, and an
-//! application its network name, by comparing these ids with those in the claims.
+//! The key of a resource holds `DependencyExpression`, such as `([id] or [id]) and [id]` (reference
+//! 03.1, 03.4). A resource library sees nothing of other resources but what they publish
+//! themselves, so a Network Name finds its addresses, and an application its network name, by
+//! comparing these ids with those in the claims.
 
 use crate::{Context, Value};
 
@@ -34,14 +36,18 @@ fn parse(expression: &str) -> Vec<String> {
 /// Whether any reference matches the resource with this id or name.
 #[must_use]
 pub fn contains(references: &[String], id: &str, name: &str) -> bool {
-    references.iter().any(|reference| is_same_id(reference, id) || wolfden_api::names::same(reference, name))
+    references
+        .iter()
+        .any(|reference| is_same_id(reference, id) || wolfden_api::names::same(reference, name))
 }
 
 /// Ids are written with or without braces and hyphens.
 fn is_same_id(first: &str, second: &str) -> bool {
     let digits = |id: &str| id.chars().filter_map(|digit| digit.to_digit(16)).collect::<Vec<u32>>();
-    let is_id =
-        |id: &str| !id.is_empty() && id.chars().all(|ch| ch.is_ascii_hexdigit() || matches!(ch, '-' | '{' | '}'));
+    let is_id = |id: &str| {
+        !id.is_empty()
+            && id.chars().all(|ch| ch.is_ascii_hexdigit() || matches!(ch, '-' | '{' | '}'))
+    };
     is_id(first) && is_id(second) && digits(first) == digits(second)
 }
 
@@ -51,7 +57,9 @@ mod tests {
 
     #[test]
     fn references_are_parsed_from_an_expression() {
-        let check = |expression: &str, expected: &[&str]| assert_eq!(parse(expression), expected, "{expression}");
+        let check = |expression: &str, expected: &[&str]| {
+            assert_eq!(parse(expression), expected, "{expression}")
+        };
         check("", &[]);
         check("[a]", &["a"]);
         check("([6b1a] or [99c2]) and [Disk 3]", &["6b1a", "99c2", "Disk 3"]);
@@ -62,8 +70,9 @@ mod tests {
     #[test]
     fn ids_and_names_are_recognised() {
         let references = ["{6B1A0000-0000-0000-0000-00000000000F}".to_owned(), "Disk 3".to_owned()];
-        let check =
-            |id: &str, name: &str, expected: bool| assert_eq!(contains(&references, id, name), expected, "{id} {name}");
+        let check = |id: &str, name: &str, expected: bool| {
+            assert_eq!(contains(&references, id, name), expected, "{id} {name}")
+        };
         check("6b1a000000000000000000000000000f", "x", true);
         check("6b1a0000-0000-0000-0000-00000000000f", "x", true);
         check("6b1a0000-0000-0000-0000-00000000000e", "x", false);

@@ -13,7 +13,8 @@ use crate::{Error, Result};
 /// Maximum number of values or keys that one listing returns.
 const MAX_LISTED_ITEMS: u32 = 10_000;
 
-/// An open key of the cluster registry, replicated to all nodes. Closed when the last clone is dropped.
+/// An open key of the cluster registry, replicated to all nodes. Closed when the last clone is
+/// dropped.
 ///
 /// A write blocks until the cluster commits it, so avoid needless writes on the monitor's thread.
 #[derive(Clone, Debug)]
@@ -36,7 +37,8 @@ impl Drop for KeyHandle {
 }
 
 impl RegistryKey {
-    /// Reopens the key that a monitor passed to `Open`, because that handle is not ours to keep or close.
+    /// Reopens the key that a monitor passed to `Open`, because that handle is not ours to keep or
+    /// close.
     pub(crate) fn duplicate(host: HostClient, borrowed_key: usize) -> Result<Self> {
         let key = host
             .open_key(borrowed_key, "", KEY_ALL_ACCESS)
@@ -76,7 +78,10 @@ impl RegistryKey {
     /// Names and values of this key.
     pub fn values(&self) -> Result<Vec<(String, Value)>> {
         let stored = self.raw_values()?;
-        stored.into_iter().map(|(name, value)| self.decode(&name, &value).map(|value| (name, value))).collect()
+        stored
+            .into_iter()
+            .map(|(name, value)| self.decode(&name, &value).map(|value| (name, value)))
+            .collect()
     }
 
     /// Writes a value.
@@ -99,7 +104,12 @@ impl RegistryKey {
     }
 
     /// Asks the cluster about the resource with this id; `""` is the one that this key belongs to.
-    pub(crate) fn query_cluster(&self, resource: &str, code: u32, input: &[u8]) -> Result<Vec<u8>, u32> {
+    pub(crate) fn query_cluster(
+        &self,
+        resource: &str,
+        code: u32,
+        input: &[u8],
+    ) -> Result<Vec<u8>, u32> {
         #[cfg(windows)]
         if self.handle.host.table().QueryCluster.is_none() {
             // The name in the key follows a renaming.
@@ -125,10 +135,13 @@ impl RegistryKey {
         self.enumerate(|index| self.handle.host.value_at(self.handle.key, index))
     }
 
-    /// Consults the call guard for a type that is linked into its monitor, as `libclusapi` does for a library.
+    /// Consults the call guard for a type that is linked into its monitor, as `libclusapi` does for
+    /// a library.
     fn check_call(&self, function: &str) -> Result {
         let verdict = self.handle.host.guard_call(function, 0);
-        verdict.map_err(|code| Error::from_code(code, &format!("the call guard has refused {function}")))
+        verdict.map_err(|code| {
+            Error::from_code(code, &format!("the call guard has refused {function}"))
+        })
     }
 
     fn child(&self, key: usize) -> Self {

@@ -1,4 +1,5 @@
-//! Work that can be asked to stop and waited for, in real time or through the simulator's scheduler.
+//! Work that can be asked to stop and waited for, in real time or through the simulator's
+//! scheduler.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{JoinHandle, ThreadId};
@@ -6,10 +7,12 @@ use std::time::{Duration, Instant};
 
 use crate::arbitration::scheduler::{self, Scheduler};
 
-/// The thread of the worker that finished last. The next one joins it, so idle resources keep no stacks.
+/// The thread of the worker that finished last. The next one joins it, so idle resources keep no
+/// stacks.
 static FINISHED_THREAD: Mutex<Option<JoinHandle<()>>> = Mutex::new(None);
 
-/// The shared state of one worker thread: its stop and completion flags, and its checkpoint counter.
+/// The shared state of one worker thread: its stop and completion flags, and its checkpoint
+/// counter.
 #[derive(Debug, Default)]
 pub(crate) struct Task {
     state: Mutex<TaskState>,
@@ -28,8 +31,13 @@ struct TaskState {
 }
 
 impl Task {
-    /// Runs `body` as this worker, on a new thread. What `body` owns is dropped before the worker counts as finished.
-    pub(crate) fn spawn(self: &Arc<Self>, name: &str, body: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
+    /// Runs `body` as this worker, on a new thread. What `body` owns is dropped before the worker
+    /// counts as finished.
+    pub(crate) fn spawn(
+        self: &Arc<Self>,
+        name: &str,
+        body: impl FnOnce() + Send + 'static,
+    ) -> std::io::Result<()> {
         let worker = Arc::clone(self);
         let run = move || {
             worker.lock().thread_id = Some(std::thread::current().id());
@@ -37,7 +45,9 @@ impl Task {
             worker.mark_finished();
         };
         if let Some(scheduler) = scheduler::current() {
-            return scheduler.spawn(&name.replace('\0', " "), run).inspect_err(|_| self.mark_finished());
+            return scheduler
+                .spawn(&name.replace('\0', " "), run)
+                .inspect_err(|_| self.mark_finished());
         }
         let thread = std::thread::Builder::new().name(name.replace('\0', " ")).spawn(run);
         let thread = thread.inspect_err(|_| self.mark_finished())?;
@@ -73,7 +83,8 @@ impl Task {
         let deadline = Instant::now().checked_add(duration);
         let mut state = self.lock();
         while !state.is_stop_requested {
-            let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+            let remaining =
+                deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
             if remaining == Some(Duration::ZERO) {
                 return true;
             }
@@ -82,8 +93,8 @@ impl Task {
         false
     }
 
-    /// Sleeps until `is_done` holds, which is checked after each [`Task::wake`]. Returns false if a stop was
-    /// requested first.
+    /// Sleeps until `is_done` holds, which is checked after each [`Task::wake`]. Returns false if a
+    /// stop was requested first.
     pub(crate) fn sleep_until(&self, is_done: impl Fn() -> bool) -> bool {
         let mut state = self.lock();
         while !state.is_stop_requested {
@@ -102,7 +113,8 @@ impl Task {
         self.changed.notify_all();
     }
 
-    /// Requests a stop and discards the result: the resource was terminated, or a newer worker replaces this one.
+    /// Requests a stop and discards the result: the resource was terminated, or a newer worker
+    /// replaces this one.
     pub(crate) fn abandon(&self) {
         self.lock().is_terminated = true;
         self.request_stop();
@@ -120,7 +132,8 @@ impl Task {
         state.is_stop_requested && (state.is_terminated || !state.is_cancelled)
     }
 
-    /// Whether the monitor has answered a report with "terminated", and neither Terminate nor a newer worker has come.
+    /// Whether the monitor has answered a report with "terminated", and neither Terminate nor a
+    /// newer worker has come.
     pub(crate) fn is_dismissed(&self) -> bool {
         let state = self.lock();
         state.is_stop_requested && !state.is_terminated && !state.is_cancelled
@@ -132,8 +145,8 @@ impl Task {
         state.checkpoint
     }
 
-    /// Waits for the worker to finish, without limit for `None`, and returns whether it has. Returns false at once on
-    /// the worker's own thread, where waiting would deadlock.
+    /// Waits for the worker to finish, without limit for `None`, and returns whether it has.
+    /// Returns false at once on the worker's own thread, where waiting would deadlock.
     pub(crate) fn join(self: &Arc<Self>, timeout: Option<Duration>) -> bool {
         let deadline = timeout.map(|timeout| Instant::now() + timeout);
         let mut state = self.lock();
@@ -145,7 +158,8 @@ impl Task {
             return self.join_simulated(&scheduler, timeout);
         }
         while !state.is_finished {
-            let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+            let remaining =
+                deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
             if remaining == Some(Duration::ZERO) {
                 return false;
             }
@@ -172,9 +186,15 @@ impl Task {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn sleep<'s>(&self, state: MutexGuard<'s, TaskState>, duration: Option<Duration>) -> MutexGuard<'s, TaskState> {
+    fn sleep<'s>(
+        &self,
+        state: MutexGuard<'s, TaskState>,
+        duration: Option<Duration>,
+    ) -> MutexGuard<'s, TaskState> {
         match duration {
-            Some(duration) => self.changed.wait_timeout(state, duration).unwrap_or_else(PoisonError::into_inner).0,
+            Some(duration) => {
+                self.changed.wait_timeout(state, duration).unwrap_or_else(PoisonError::into_inner).0
+            }
             None => self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
         }
     }

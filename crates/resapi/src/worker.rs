@@ -1,4 +1,5 @@
-//! What `online` and `offline` receive: progress reports, and waits that end when the call is cancelled.
+//! What `online` and `offline` receive: progress reports, and waits that end when the call is
+//! cancelled.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -12,8 +13,8 @@ use crate::{Context, Error, Result};
 
 /// The [`Context`] of `online` and `offline`, which run on a worker thread and may block.
 ///
-/// It adds the operations that Windows allows only on a worker thread, so asking for a disk's path in a health check
-/// does not compile:
+/// It adds the operations that Windows allows only on a worker thread, so asking for a disk's path
+/// in a health check does not compile:
 ///
 /// ```compile_fail,E0599
 /// fn is_alive(cx: &resapi::Context) {
@@ -55,14 +56,15 @@ impl Worker {
         &self.request
     }
 
-    /// Reports progress, which restarts PendingTimeout (3 minutes by default). A loop that reports progress therefore
-    /// needs a limit of its own.
+    /// Reports progress, which restarts PendingTimeout (3 minutes by default). A loop that reports
+    /// progress therefore needs a limit of its own.
     ///
     /// # Errors
     /// [`Error::cancelled`] if the call has been cancelled. Propagate it with `?`.
     pub fn checkpoint(&self) -> Result {
         self.check_cancelled()?;
-        let may_continue = self.monitor().report(self.pending_state, self.task.next_checkpoint(), 0);
+        let may_continue =
+            self.monitor().report(self.pending_state, self.task.next_checkpoint(), 0);
         if !may_continue {
             self.task.request_stop();
         }
@@ -81,7 +83,8 @@ impl Worker {
         if is_complete { Ok(()) } else { Err(Error::cancelled()) }
     }
 
-    /// Whether Terminate, Cancel or a newer request has cancelled the call. This is for callbacks that cannot use `?`.
+    /// Whether Terminate, Cancel or a newer request has cancelled the call. This is for callbacks
+    /// that cannot use `?`.
     #[must_use]
     pub fn is_cancelled(&self) -> bool {
         self.task.is_stop_requested()

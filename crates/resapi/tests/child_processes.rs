@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use resapi::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_PROCESS_ABORTED, ERROR_TIMEOUT};
+use resapi::codes::win32::{
+    ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_PROCESS_ABORTED, ERROR_TIMEOUT,
+};
 use resapi::process::{Exit, Signal};
 use resapi::testing::{self, Outcome, WAIT};
 use resapi::{Context, Process, Program, Properties, ResourceType, Result, Value, Worker};
@@ -57,9 +59,12 @@ impl ResourceType for Shell {
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<Server> {
         settings.script(&settings.setup).run(settings.limit("setup"), cx)?;
-        let process = Process::spawn(&settings.script(&settings.server).stop_signal(Signal::Hangup), cx)?;
+        let process =
+            Process::spawn(&settings.script(&settings.server).stop_signal(Signal::Hangup), cx)?;
         if let Some(ready) = &settings.ready {
-            process.wait_until_ready(settings.limit("start"), cx, || settings.script(ready).run(WAIT, cx))?;
+            process.wait_until_ready(settings.limit("start"), cx, || {
+                settings.script(ready).run(WAIT, cx)
+            })?;
         }
         Ok(Server { process, settings })
     }
@@ -84,7 +89,8 @@ impl ResourceType for Shell {
 const FAMILY: &str = "sleep 600 & echo ids $! $$; wait";
 
 fn open(properties: &[(&str, &str)]) -> testing::Resource {
-    let properties: Vec<_> = properties.iter().map(|(name, text)| (*name, Value::Sz((*text).to_owned()))).collect();
+    let properties: Vec<_> =
+        properties.iter().map(|(name, text)| (*name, Value::Sz((*text).to_owned()))).collect();
     testing::open::<Shell>("shell", &properties).unwrap()
 }
 
@@ -93,12 +99,15 @@ fn eventually<T>(what: &str, check: impl Fn() -> Option<T>) -> T {
 }
 
 fn logged_ids(resource: &testing::Resource) -> Vec<String> {
-    let find = || resource.log().iter().find_map(|(_, line)| line.strip_prefix("sh: ids ").map(str::to_owned));
+    let find = || {
+        resource.log().iter().find_map(|(_, line)| line.strip_prefix("sh: ids ").map(str::to_owned))
+    };
     eventually("the ids are logged", find).split(' ').map(str::to_owned).collect()
 }
 
 fn is_running(id: &str) -> bool {
-    let state = std::process::Command::new("ps").args(["-o", "state=", "-p", id]).output().unwrap().stdout;
+    let state =
+        std::process::Command::new("ps").args(["-o", "state=", "-p", id]).output().unwrap().stdout;
     state.trim_ascii().first().is_some_and(|state| *state != b'Z')
 }
 
@@ -107,8 +116,12 @@ fn is_running(id: &str) -> bool {
 fn processes_and_their_descendants_end_with_the_resource() {
     type End = fn(testing::Resource) -> Option<testing::Resource>;
     let terminate: End = |resource| Some(resource).inspect(testing::Resource::terminate);
-    let offline: End = |resource| Some(resource).inspect(|resource| assert_eq!(resource.offline(), Outcome::Offline));
-    for (script, end) in [("Server", terminate), ("Server", offline), ("Server", |_| None), ("Setup", terminate)] {
+    let offline: End = |resource| {
+        Some(resource).inspect(|resource| assert_eq!(resource.offline(), Outcome::Offline))
+    };
+    for (script, end) in
+        [("Server", terminate), ("Server", offline), ("Server", |_| None), ("Setup", terminate)]
+    {
         let resource = open(&[(script, FAMILY)]);
         resource.start_online();
         assert!(script == "Setup" || resource.wait() == Outcome::Online);
@@ -125,7 +138,8 @@ fn processes_and_their_descendants_end_with_the_resource() {
 #[test]
 fn stop_sends_the_chosen_signal_and_kills_after_the_timeout() {
     let check = |trap: &str, impatient: &str, logged: &str| {
-        let resource = open(&[("Server", &format!("trap '{trap}' HUP; {FAMILY}")), ("Impatient", impatient)]);
+        let resource =
+            open(&[("Server", &format!("trap '{trap}' HUP; {FAMILY}")), ("Impatient", impatient)]);
         assert_eq!(resource.online(), Outcome::Online);
         let ids = logged_ids(&resource);
         assert_eq!(resource.offline(), Outcome::Offline);
@@ -148,15 +162,29 @@ fn an_exit_fails_the_resource_with_its_code_and_last_line() {
             .success()
     );
     assert!(resource.wait_for_failure(WAIT) && !resource.is_alive());
-    assert!(resource.has_logged("sh ended with exit code 7; its last line was: no space"), "{:?}", resource.log());
+    assert!(
+        resource.has_logged("sh ended with exit code 7; its last line was: no space"),
+        "{:?}",
+        resource.log()
+    );
 }
 
 #[test]
 fn failures_to_start_say_why() {
     for (name, text, code, logged) in [
-        ("Setup", "echo broken; exit 2", ERROR_PROCESS_ABORTED, "sh ended with exit code 2; its last line was: broken"),
+        (
+            "Setup",
+            "echo broken; exit 2",
+            ERROR_PROCESS_ABORTED,
+            "sh ended with exit code 2; its last line was: broken",
+        ),
         ("Shell", "/no/such/shell", ERROR_FILE_NOT_FOUND, "/no/such/shell cannot be started"),
-        ("Account", "no-such-user", ERROR_INVALID_PARAMETER, "this node has no account no-such-user"),
+        (
+            "Account",
+            "no-such-user",
+            ERROR_INVALID_PARAMETER,
+            "this node has no account no-such-user",
+        ),
     ] {
         let resource = open(&[(name, text)]);
         assert_eq!((resource.online(), resource.error_code()), (Outcome::Failed, code));
@@ -167,8 +195,11 @@ fn failures_to_start_say_why() {
 #[test]
 fn a_program_runs_under_its_account_or_not_at_all() {
     let is_root = std::process::Command::new("id").arg("-u").output().unwrap().stdout == b"0\n";
-    let resource =
-        open(&[("Account", "nobody"), ("Setup", "echo as $(id -un) $USER; ! id -G | grep -qw 0"), ("Server", FAMILY)]);
+    let resource = open(&[
+        ("Account", "nobody"),
+        ("Setup", "echo as $(id -un) $USER; ! id -G | grep -qw 0"),
+        ("Server", FAMILY),
+    ]);
     let (outcome, logged) = match is_root {
         true => (Outcome::Online, "sh: as nobody nobody"),
         false => (Outcome::Failed, "only root can use the account nobody"),
@@ -182,39 +213,62 @@ fn output_is_returned_unless_the_program_takes_too_long() {
     assert!(resource.online() == Outcome::Online && resource.is_alive(), "{:?}", resource.log());
     let resource = open(&[("Server", FAMILY), ("Check", "sleep 600"), ("Impatient", "check")]);
     assert!(resource.online() == Outcome::Online && !resource.is_alive());
-    assert!(resource.has_logged(&format!("sh did not end within 50ms (error {ERROR_TIMEOUT}")), "{:?}", resource.log());
+    assert!(
+        resource.has_logged(&format!("sh did not end within 50ms (error {ERROR_TIMEOUT}")),
+        "{:?}",
+        resource.log()
+    );
 }
 
 #[test]
 fn a_hung_start_fails_with_the_last_check_and_is_killed() {
-    let resource = open(&[("Server", FAMILY), ("Ready", "echo still loading; exit 1"), ("Impatient", "start")]);
+    let resource = open(&[
+        ("Server", FAMILY),
+        ("Ready", "echo still loading; exit 1"),
+        ("Impatient", "start"),
+    ]);
     assert_eq!((resource.online(), resource.error_code()), (Outcome::Failed, ERROR_TIMEOUT));
-    let reason = "sh was not ready within 50ms: sh ended with exit code 1; its last line was: still loading";
-    assert!(resource.has_logged(reason) && resource.has_logged(") was killed"), "{:?}", resource.log());
+    let reason =
+        "sh was not ready within 50ms: sh ended with exit code 1; its last line was: still loading";
+    assert!(
+        resource.has_logged(reason) && resource.has_logged(") was killed"),
+        "{:?}",
+        resource.log()
+    );
 
     let resource = open(&[("Setup", FAMILY), ("Impatient", "setup")]);
     assert_eq!((resource.online(), resource.error_code()), (Outcome::Failed, ERROR_TIMEOUT));
 
     let resource = open(&[("Server", "exit 4"), ("Ready", "false")]);
-    assert_eq!((resource.online(), resource.error_code()), (Outcome::Failed, ERROR_PROCESS_ABORTED));
+    assert_eq!(
+        (resource.online(), resource.error_code()),
+        (Outcome::Failed, ERROR_PROCESS_ABORTED)
+    );
 }
 
 #[test]
 fn a_stop_command_replaces_the_signal_unless_it_fails() {
-    let server = format!("trap 'echo by command; exit' USR1; trap 'echo by signal; exit' HUP; {FAMILY}");
+    let server =
+        format!("trap 'echo by command; exit' USR1; trap 'echo by signal; exit' HUP; {FAMILY}");
     for (stop, logged) in [("kill -USR1 $0", "sh: by command"), ("false", "sh: by signal")] {
         let resource = open(&[("Server", &server), ("Stop", stop)]);
         assert_eq!(resource.online(), Outcome::Online);
         logged_ids(&resource);
         assert_eq!(resource.offline(), Outcome::Offline);
-        assert!(resource.has_logged(logged) && !resource.has_logged("killed"), "{:?}", resource.log());
+        assert!(
+            resource.has_logged(logged) && !resource.has_logged("killed"),
+            "{:?}",
+            resource.log()
+        );
     }
 }
 
 #[test]
 fn stop_signal_works_under_nohup() {
     let mut nohup = std::process::Command::new("nohup");
-    nohup.arg(std::env::current_exe().unwrap()).arg("a_stop_command_replaces_the_signal_unless_it_fails");
+    nohup
+        .arg(std::env::current_exe().unwrap())
+        .arg("a_stop_command_replaces_the_signal_unless_it_fails");
     let output = nohup.output().unwrap();
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed; 0 failed"), "{output:?}");
 }

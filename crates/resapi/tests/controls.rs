@@ -1,15 +1,19 @@
-//! Control codes for private properties, class and dependencies, all derived from the declarations of a type.
+//! Control codes for private properties, class and dependencies, all derived from the declarations
+//! of a type.
 
 use resapi::codes::control::*;
 use resapi::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_EXCEPTION_IN_RESOURCE_CALL,
-    ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER, ERROR_RESOURCE_PROPERTIES_STORED,
-    ERROR_SUCCESS,
+    ERROR_ACCESS_DENIED, ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
+    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION,
+    ERROR_INVALID_PARAMETER, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
 };
 use resapi::sys::property_list::{self, Format, syntax};
 use resapi::sys::wide;
 use resapi::testing::{self, Outcome};
-use resapi::{Context, Control, Error, Properties, Required, ResourceClass, ResourceType, Result, Value, Worker};
+use resapi::{
+    Context, Control, Error, Properties, Required, ResourceClass, ResourceType, Result, Value,
+    Worker,
+};
 
 struct Site;
 
@@ -29,7 +33,8 @@ struct Settings {
 impl ResourceType for Site {
     const NAME: &str = "Site";
     const CLASS: ResourceClass = ResourceClass::Network;
-    const REQUIRED_DEPENDENCIES: &[Required] = &[Required::Type("IP Address"), Required::Class(ResourceClass::Storage)];
+    const REQUIRED_DEPENDENCIES: &[Required] =
+        &[Required::Type("IP Address"), Required::Class(ResourceClass::Storage)];
     type Properties = Settings;
     type Running = ();
 
@@ -49,13 +54,24 @@ impl ResourceType for Site {
         Ok(())
     }
 
-    fn resource_control(&self, _: Option<&mut ()>, code: u32, input: &[u8], cx: &Context) -> Result<Control> {
+    fn resource_control(
+        &self,
+        _: Option<&mut ()>,
+        code: u32,
+        input: &[u8],
+        cx: &Context,
+    ) -> Result<Control> {
         Ok(match code {
             CLUSCTL_RESOURCE_GET_FLAGS => Control::Done(vec![1, 0, 0, 0]),
             CLUSCTL_RESOURCE_SET_NAME => {
-                return Err(Error::new(ERROR_ACCESS_DENIED, format!("{} bytes of name", input.len())));
+                return Err(Error::new(
+                    ERROR_ACCESS_DENIED,
+                    format!("{} bytes of name", input.len()),
+                ));
             }
-            CLUSCTL_RESOURCE_GET_NETWORK_NAME => Control::Done(wide::to_bytes(&cx.property(Settings::PATH)?)),
+            CLUSCTL_RESOURCE_GET_NETWORK_NAME => {
+                Control::Done(wide::to_bytes(&cx.property(Settings::PATH)?))
+            }
             CLUSCTL_RESOURCE_DELETE => Control::done(),
             CLUSCTL_RESOURCE_EVICT_NODE => Control::Stored,
             CLUSCTL_RESOURCE_ADD_OWNER => panic!("told to panic"),
@@ -94,7 +110,10 @@ fn names_values_and_formats_follow_from_the_table() {
     let site = open_site();
     let (code, output) = site.control(CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES, &[]);
     let names = ["Path", "Port", "Aliases", "Secret", "Home", "Hits"];
-    assert_eq!((code, wide::decode_multi_sz(&output).unwrap()), (ERROR_SUCCESS, names.map(str::to_owned).to_vec()));
+    assert_eq!(
+        (code, wide::decode_multi_sz(&output).unwrap()),
+        (ERROR_SUCCESS, names.map(str::to_owned).to_vec())
+    );
 
     let (code, output) = site.control(CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, &[]);
     assert_eq!(code, ERROR_SUCCESS);
@@ -109,32 +128,58 @@ fn names_values_and_formats_follow_from_the_table() {
         ]
     );
     let (code, output) = site.control(CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, &[]);
-    assert_eq!((code, parse_properties(&output)), (ERROR_SUCCESS, vec![pair("Hits", Value::Dword(0))]));
+    assert_eq!(
+        (code, parse_properties(&output)),
+        (ERROR_SUCCESS, vec![pair("Hits", Value::Dword(0))])
+    );
 
-    let formats = [Format::Sz, Format::Dword, Format::MultiSz, Format::Binary, Format::ExpandSz, Format::Dword];
-    let expected: Vec<_> =
-        names.iter().zip(formats).map(|(name, format)| pair(name, Value::Word(format as u16))).collect();
+    let formats = [
+        Format::Sz,
+        Format::Dword,
+        Format::MultiSz,
+        Format::Binary,
+        Format::ExpandSz,
+        Format::Dword,
+    ];
+    let expected: Vec<_> = names
+        .iter()
+        .zip(formats)
+        .map(|(name, format)| pair(name, Value::Word(format as u16)))
+        .collect();
     let (code, output) = site.control(CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS, &[]);
     assert_eq!((code, parse_properties(&output)), (ERROR_SUCCESS, expected.clone()));
-    let (code, output) = site.type_control(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS, &[]);
+    let (code, output) =
+        site.type_control(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS, &[]);
     assert_eq!((code, parse_properties(&output)), (ERROR_SUCCESS, expected));
 }
 
 #[test]
 fn set_and_validate_check_every_value_before_writing_any() {
-    /// Sends a valid Port followed by the given value, so that a refused list shows whether anything was written.
+    /// Sends a valid Port followed by the given value, so that a refused list shows whether
+    /// anything was written.
     fn check(name: &str, value: Value, code: u32, stored: Option<Value>) {
         let site = open_site();
         let list = property_list::build([("Port", Value::Dword(8080)), (name, value)]);
-        assert_eq!(site.control(CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list).0, code, "validate {name}");
+        assert_eq!(
+            site.control(CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list).0,
+            code,
+            "validate {name}"
+        );
         assert_eq!(site.stored("Port"), None, "validate wrote");
-        assert_eq!(site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0, code, "set {name}");
+        assert_eq!(
+            site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0,
+            code,
+            "set {name}"
+        );
         let is_written = site.stored("Port") == Some(Value::Dword(8080)) || name == "Port";
         assert_eq!(is_written, code == ERROR_SUCCESS || name == "Port", "{name}: all or nothing");
         assert_eq!(site.stored(name), stored, "{name}");
     }
     let original_path = || Some(Value::Sz("/srv".into()));
-    let raw_value = |format: Format, data: &[u8]| Value::Other { syntax: format.list_value(), data: data.to_vec() };
+    let raw_value = |format: Format, data: &[u8]| Value::Other {
+        syntax: format.list_value(),
+        data: data.to_vec(),
+    };
     // Accepted; names are case-insensitive.
     check("Path", Value::Sz("/data".into()), ERROR_SUCCESS, Some(Value::Sz("/data".into())));
     check("pATH", Value::Sz("/data".into()), ERROR_SUCCESS, Some(Value::Sz("/data".into())));
@@ -145,7 +190,12 @@ fn set_and_validate_check_every_value_before_writing_any() {
         Some(Value::MultiSz(vec!["a".into(), "b".into()])),
     );
     check("Secret", Value::Binary(vec![1, 2]), ERROR_SUCCESS, Some(Value::Binary(vec![1, 2])));
-    check("Home", Value::ExpandSz("%HOME%".into()), ERROR_SUCCESS, Some(Value::ExpandSz("%HOME%".into())));
+    check(
+        "Home",
+        Value::ExpandSz("%HOME%".into()),
+        ERROR_SUCCESS,
+        Some(Value::ExpandSz("%HOME%".into())),
+    );
     check("Home", Value::Sz("/home".into()), ERROR_SUCCESS, Some(Value::Sz("/home".into())));
     // Refused.
     check("Hits", Value::Dword(1), ERROR_INVALID_PARAMETER, None);
@@ -153,10 +203,20 @@ fn set_and_validate_check_every_value_before_writing_any() {
     check("Path", Value::Sz(String::new()), ERROR_INVALID_PARAMETER, original_path());
     check("Path", raw_value(Format::Sz, &[]), ERROR_INVALID_PARAMETER, original_path());
     check("Path", Value::Dword(1), ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, original_path());
-    check("Path", Value::ExpandSz("x".into()), ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, original_path());
+    check(
+        "Path",
+        Value::ExpandSz("x".into()),
+        ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
+        original_path(),
+    );
     check("Path", raw_value(Format::Sz, &[65, 0, 66]), ERROR_INVALID_DATA, original_path());
     check("Aliases", Value::Sz("a".into()), ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, None);
-    check("Secret", Value::SecurityDescriptor(vec![1]), ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, None);
+    check(
+        "Secret",
+        Value::SecurityDescriptor(vec![1]),
+        ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
+        None,
+    );
 }
 
 #[test]
@@ -168,7 +228,8 @@ fn numbers_outside_their_range_are_refused() {
         assert_eq!(site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0, code);
         assert_eq!(site.stored("Port"), stored);
     }
-    let raw_value = |data: &[u8]| Value::Other { syntax: Format::Dword.list_value(), data: data.to_vec() };
+    let raw_value =
+        |data: &[u8]| Value::Other { syntax: Format::Dword.list_value(), data: data.to_vec() };
     check(Value::Dword(1), ERROR_SUCCESS, Some(Value::Dword(1)));
     check(Value::Dword(65535), ERROR_SUCCESS, Some(Value::Dword(65535)));
     check(Value::Dword(0), ERROR_INVALID_PARAMETER, None);
@@ -183,8 +244,14 @@ fn numbers_outside_their_range_are_refused() {
 fn malformed_lists_are_invalid() {
     fn check(list: &[u8]) {
         let site = open_site();
-        assert_eq!(site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, list).0, ERROR_INVALID_DATA);
-        assert_eq!(site.control(CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, list).0, ERROR_INVALID_DATA);
+        assert_eq!(
+            site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, list).0,
+            ERROR_INVALID_DATA
+        );
+        assert_eq!(
+            site.control(CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, list).0,
+            ERROR_INVALID_DATA
+        );
         assert!(site.has_logged("refused"), "{:?}", site.log());
     }
     check(&[]);
@@ -207,7 +274,11 @@ fn properties_set_while_online_apply_at_the_next_online() {
     assert_eq!(set(8081), ERROR_RESOURCE_PROPERTIES_STORED, "in service: stored");
     assert_eq!(set(8081), ERROR_SUCCESS, "nothing changes, so nothing is pending");
     assert_eq!(site.stored("Port"), Some(Value::Dword(8081)));
-    assert_eq!(site.stored("Hits"), Some(Value::Dword(1)), "the resource itself may write a read-only property");
+    assert_eq!(
+        site.stored("Hits"),
+        Some(Value::Dword(1)),
+        "the resource itself may write a read-only property"
+    );
     assert_eq!(site.offline(), Outcome::Offline);
     assert_eq!(set(8082), ERROR_SUCCESS);
     assert_eq!(site.online(), Outcome::Online);
@@ -218,9 +289,11 @@ fn properties_set_while_online_apply_at_the_next_online() {
 fn an_empty_entry_deletes_and_the_default_returns() {
     let site = open_site();
     let empty = |format: Format| Value::Other { syntax: format.list_value(), data: Vec::new() };
-    let list = property_list::build([("Port", Value::Dword(8080)), ("Secret", Value::Binary(vec![1]))]);
+    let list =
+        property_list::build([("Port", Value::Dword(8080)), ("Secret", Value::Binary(vec![1]))]);
     assert_eq!(site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0, ERROR_SUCCESS);
-    let list = property_list::build([("Port", empty(Format::Dword)), ("Secret", empty(Format::Binary))]);
+    let list =
+        property_list::build([("Port", empty(Format::Dword)), ("Secret", empty(Format::Binary))]);
     assert_eq!(site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0, ERROR_SUCCESS);
     assert_eq!((site.stored("Port"), site.stored("Secret")), (None, None));
     let (_, output) = site.control(CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, &[]);
@@ -258,7 +331,10 @@ fn class_info_dependencies_and_custom_codes_are_dispatched() {
             .iter()
             .map(|entry| (entry.syntax, entry.data.to_vec()))
             .collect();
-        assert_eq!(entries, [(syntax::NAME, wide::to_bytes("IP Address")), (syntax::RESCLASS, vec![1, 0, 0, 0])]);
+        assert_eq!(
+            entries,
+            [(syntax::NAME, wide::to_bytes("IP Address")), (syntax::RESCLASS, vec![1, 0, 0, 0])]
+        );
     }
     fn check(response: (u32, Vec<u8>), code: u32, output: &[u8]) {
         assert_eq!(response, (code, output.to_vec()));
@@ -267,21 +343,36 @@ fn class_info_dependencies_and_custom_codes_are_dispatched() {
     check(site.type_control(CLUSCTL_RESOURCE_TYPE_UNKNOWN, &[]), ERROR_SUCCESS, &[]);
     check(site.control(CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[]), ERROR_INVALID_FUNCTION, &[]);
     check(site.control(CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, &[]), ERROR_INVALID_FUNCTION, &[]);
-    check(site.type_control(CLUSCTL_RESOURCE_TYPE_GET_COMMON_PROPERTIES, &[]), ERROR_INVALID_FUNCTION, &[]);
+    check(
+        site.type_control(CLUSCTL_RESOURCE_TYPE_GET_COMMON_PROPERTIES, &[]),
+        ERROR_INVALID_FUNCTION,
+        &[],
+    );
     check(site.control(CLUSCTL_RESOURCE_GET_FLAGS, &[]), ERROR_SUCCESS, &[1, 0, 0, 0]);
     check(site.control(CLUSCTL_RESOURCE_SET_NAME, &[1, 2, 3]), ERROR_ACCESS_DENIED, &[]);
-    assert!(site.has_logged("CLUSCTL_RESOURCE_SET_NAME refused: 3 bytes of name (error 5, ERROR_ACCESS_DENIED)"));
+    assert!(site.has_logged(
+        "CLUSCTL_RESOURCE_SET_NAME refused: 3 bytes of name (error 5, ERROR_ACCESS_DENIED)"
+    ));
     check(site.control(CLUSCTL_RESOURCE_DELETE, &[]), ERROR_SUCCESS, &[]);
     check(site.control(CLUSCTL_RESOURCE_EVICT_NODE, &[]), ERROR_RESOURCE_PROPERTIES_STORED, &[]);
     check(site.control(CLUSCTL_RESOURCE_ADD_OWNER, &[]), ERROR_EXCEPTION_IN_RESOURCE_CALL, &[]);
     check(site.type_control(CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2, &[]), ERROR_SUCCESS, &[]);
-    check(site.type_control(CLUSCTL_RESOURCE_TYPE_EVICT_NODE, &[]), ERROR_EXCEPTION_IN_RESOURCE_CALL, &[]);
+    check(
+        site.type_control(CLUSCTL_RESOURCE_TYPE_EVICT_NODE, &[]),
+        ERROR_EXCEPTION_IN_RESOURCE_CALL,
+        &[],
+    );
     check(site.control(0xFFFF_FFFF, &[0; 9]), ERROR_INVALID_FUNCTION, &[]);
-    // Longer than the test driver's initial buffer, so the call takes the ERROR_MORE_DATA (234) path.
+    // Longer than the test driver's initial buffer, so the call takes the ERROR_MORE_DATA (234)
+    // path.
     let long = "/srv/".repeat(40);
     site.set("Path", Value::Sz(long.clone()));
     assert_eq!(site.online(), Outcome::Online);
-    check(site.control(CLUSCTL_RESOURCE_GET_NETWORK_NAME, &[]), ERROR_SUCCESS, &wide::to_bytes(&long));
+    check(
+        site.control(CLUSCTL_RESOURCE_GET_NETWORK_NAME, &[]),
+        ERROR_SUCCESS,
+        &wide::to_bytes(&long),
+    );
 }
 
 /// A type that accepts undeclared properties.
@@ -321,16 +412,25 @@ impl ResourceType for Extensible {
 #[test]
 fn unknown_properties_are_stored_if_the_type_accepts_them() {
     let resource = testing::open::<Extensible>("open", &[]).unwrap();
-    let list = property_list::build([("Invented", Value::Sz("x".into())), ("Known", Value::Dword(2))]);
+    let list =
+        property_list::build([("Invented", Value::Sz("x".into())), ("Known", Value::Dword(2))]);
     assert_eq!(resource.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0, ERROR_SUCCESS);
     assert_eq!(resource.online(), Outcome::Online);
     let (_, output) = resource.control(CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, &[]);
     assert_eq!(
         parse_properties(&output),
-        [pair("Known", Value::Dword(2)), pair("Invented", Value::Sz("x".into())), pair("Own", Value::ULargeInteger(5)),]
+        [
+            pair("Known", Value::Dword(2)),
+            pair("Invented", Value::Sz("x".into())),
+            pair("Own", Value::ULargeInteger(5)),
+        ]
     );
     let (_, output) = resource.control(CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES, &[]);
     assert_eq!(wide::decode_multi_sz(&output).unwrap(), ["Known", "Invented", "Own"]);
-    // No required dependencies: the code is left to the monitor, which reads "unsupported" as "none".
-    assert_eq!(resource.control(CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES, &[]).0, ERROR_INVALID_FUNCTION);
+    // No required dependencies: the code is left to the monitor, which reads "unsupported" as
+    // "none".
+    assert_eq!(
+        resource.control(CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES, &[]).0,
+        ERROR_INVALID_FUNCTION
+    );
 }

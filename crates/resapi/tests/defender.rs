@@ -50,8 +50,11 @@ impl ResourceType for Locker {
             return Err(Error::new(ERROR_BUSY, "it is locked"));
         }
         cx.start_defender(move || {
-            let result =
-                if mode == "loses" { Err(Error::new(ERROR_BUSY, "taken")) } else { context.clock().sleep(FOR_EVER) };
+            let result = if mode == "loses" {
+                Err(Error::new(ERROR_BUSY, "taken"))
+            } else {
+                context.clock().sleep(FOR_EVER)
+            };
             context.log().info("the defender ends");
             result
         })
@@ -92,7 +95,10 @@ fn release_joins_the_defender_first_and_reports_no_loss() {
 #[test]
 fn offline_and_terminate_join_the_defender() {
     let (first, second) = (open("offline", ""), open("terminated", ""));
-    assert_eq!((first.arbitrate(), first.online(), first.offline()), (0, Outcome::Online, Outcome::Offline));
+    assert_eq!(
+        (first.arbitrate(), first.online(), first.offline()),
+        (0, Outcome::Online, Outcome::Offline)
+    );
     assert_eq!(second.arbitrate(), 0);
     second.terminate();
     assert!(first.has_logged("the defender ends") && second.has_logged("the defender ends"));
@@ -115,7 +121,10 @@ fn close_joins_the_defender_first_and_ends_the_lock() {
         }
 
         fn is_alive(&self, _: &mut (), cx: &Context) -> Result {
-            assert_eq!((cx.device().read("closed")?.as_str(), cx.device().lock()?), ("undefended", true));
+            assert_eq!(
+                (cx.device().read("closed")?.as_str(), cx.device().lock()?),
+                ("undefended", true)
+            );
             Ok(())
         }
 

@@ -6,7 +6,9 @@ use std::time::Duration;
 use resapi::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES;
 use resapi::codes::win32::ERROR_RESOURCE_PROPERTIES_STORED;
 use resapi::testing::{self, Outcome, Resource, WAIT};
-use resapi::{Context, Control, Guard, Properties, ResourceType, Result, Value, Worker, property_list};
+use resapi::{
+    Context, Control, Guard, Properties, ResourceType, Result, Value, Worker, property_list,
+};
 use wolfden_test_wait::holds_within;
 
 const IS_RUNNING: u32 = 0x0120_0001;
@@ -62,7 +64,11 @@ impl ResourceType for Guarded {
     fn online(&self, settings: Settings, cx: &Worker) -> Result<Running> {
         let (sender, cleaned) = mpsc::channel();
         let first = guard("first", &sender, cx)?;
-        let second = guard(if settings.mode == "cleanup panics" { "panicking" } else { "second" }, &sender, cx)?;
+        let second = guard(
+            if settings.mode == "cleanup panics" { "panicking" } else { "second" },
+            &sender,
+            cx,
+        )?;
         match settings.mode.as_str() {
             "fails" => return Err(std::fmt::Error.into()),
             "panics" => panic!("told to"),
@@ -99,7 +105,13 @@ impl ResourceType for Guarded {
         step(cx, &format!("level {}, {}", settings.level, settings.mode));
     }
 
-    fn resource_control(&self, running: Option<&mut Running>, code: u32, _: &[u8], _: &Context) -> Result<Control> {
+    fn resource_control(
+        &self,
+        running: Option<&mut Running>,
+        code: u32,
+        _: &[u8],
+        _: &Context,
+    ) -> Result<Control> {
         assert_ne!(code, PANIC);
         Ok(Control::Done(vec![running.is_some().into()]))
     }
@@ -110,7 +122,11 @@ fn open(mode: &str) -> Resource {
 }
 
 fn steps(resource: &Resource) -> Vec<String> {
-    resource.log().iter().filter_map(|(_, line)| line.strip_prefix("step: ").map(str::to_owned)).collect()
+    resource
+        .log()
+        .iter()
+        .filter_map(|(_, line)| line.strip_prefix("step: ").map(str::to_owned))
+        .collect()
 }
 
 fn wait_until_blocked(resource: &Resource) {
@@ -171,8 +187,12 @@ fn an_immediate_change_during_online_is_delivered_without_the_other_changes() {
     resource.start_online();
     wait_until_blocked(&resource);
     assert_eq!(resource.control(IS_RUNNING, &[]).1, [0]);
-    let list = property_list::build([("Level", Value::Dword(3)), ("Mode", Value::Sz("other".into()))]);
-    assert_eq!(resource.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0, ERROR_RESOURCE_PROPERTIES_STORED);
+    let list =
+        property_list::build([("Level", Value::Dword(3)), ("Mode", Value::Sz("other".into()))]);
+    assert_eq!(
+        resource.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0,
+        ERROR_RESOURCE_PROPERTIES_STORED
+    );
     assert_eq!(resource.wait(), Outcome::Online);
     assert_eq!(steps(&resource), ["blocked", "level 3, awaits a change"]);
 }

@@ -1,15 +1,18 @@
-//! The lifecycle of a resource through the function table: workers, stop requests, panics, failure notices, quorum.
+//! The lifecycle of a resource through the function table: workers, stop requests, panics, failure
+//! notices, quorum.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use resapi::codes::win32::{
-    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_PARAMETER, ERROR_IO_PENDING, ERROR_RESOURCE_FAILED,
-    ERROR_RESOURCE_NOT_ONLINE,
+    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_PARAMETER, ERROR_IO_PENDING,
+    ERROR_RESOURCE_FAILED, ERROR_RESOURCE_NOT_ONLINE,
 };
 use resapi::testing::{self, Outcome, WAIT};
-use resapi::{Context, Error, FailureNotice, Properties, QuorumLost, ResourceType, Result, Value, Worker};
+use resapi::{
+    Context, Error, FailureNotice, Properties, QuorumLost, ResourceType, Result, Value, Worker,
+};
 use wolfden_test_wait::holds_within;
 
 /// The recorded calls of all resources, in order: resource name and entry.
@@ -157,7 +160,8 @@ fn unique_name() -> String {
 
 fn open_scripted(behaviour: &[(&str, &str)]) -> (testing::Resource, String) {
     let name = unique_name();
-    let mut properties: Vec<_> = behaviour.iter().map(|(name, text)| (*name, Value::Sz((*text).to_owned()))).collect();
+    let mut properties: Vec<_> =
+        behaviour.iter().map(|(name, text)| (*name, Value::Sz((*text).to_owned()))).collect();
     properties.push(("Needed", Value::Sz("something".into())));
     (testing::open::<ScriptedResource>(&name, &properties).unwrap(), name)
 }
@@ -172,7 +176,10 @@ fn full_lifecycle_reports_checkpoints_and_calls_methods_in_order() {
     let (resource, name) = open_scripted(&[("online", "checkpoints")]);
     assert_eq!(resource.start_online(), ERROR_IO_PENDING);
     assert_eq!(resource.wait(), Outcome::Online);
-    assert_eq!(resource.reports(), [(ONLINE_PENDING, 1), (ONLINE_PENDING, 2), (ONLINE_PENDING, 3), (ONLINE, 4)]);
+    assert_eq!(
+        resource.reports(),
+        [(ONLINE_PENDING, 1), (ONLINE_PENDING, 2), (ONLINE_PENDING, 3), (ONLINE, 4)]
+    );
     assert!(resource.looks_alive() && resource.is_alive());
     assert!(!resource.has_failure_event(), "nobody asked for a notice, so the monitor must poll");
     assert_eq!(resource.offline(), Outcome::Offline);
@@ -191,8 +198,18 @@ fn failed_online_is_reported_and_logged() {
         assert!(resource.has_logged(logged), "{online}: {:?}", resource.log());
         resource.terminate();
     }
-    check("fail", Outcome::Failed, FAILED, "Online failed: online is told to fail (error 5038, ERROR_RESOURCE_FAILED)");
-    check("panic", Outcome::Failed, FAILED, "panicked in online: online is told to panic (error 5930");
+    check(
+        "fail",
+        Outcome::Failed,
+        FAILED,
+        "Online failed: online is told to fail (error 5038, ERROR_RESOURCE_FAILED)",
+    );
+    check(
+        "panic",
+        Outcome::Failed,
+        FAILED,
+        "panicked in online: online is told to panic (error 5930",
+    );
     check("fire", Outcome::Failed, FAILED, "failed: fired during online");
 }
 
@@ -214,7 +231,10 @@ fn failed_offline_is_logged_and_terminated_before_close() {
 fn failed_open_sets_the_last_error() {
     fn check(open: &str, code: u32) {
         let properties = [("open", Value::Sz(open.into()))];
-        assert_eq!(testing::open::<ScriptedResource>(&unique_name(), &properties).err(), Some(code));
+        assert_eq!(
+            testing::open::<ScriptedResource>(&unique_name(), &properties).err(),
+            Some(code)
+        );
     }
     check("fail", ERROR_INVALID_PARAMETER);
     check("panic", ERROR_EXCEPTION_IN_RESOURCE_CALL);
@@ -263,7 +283,11 @@ fn terminate_response_to_a_report_stops_the_worker() {
     resource.start_online();
     assert!(resource.wait_for_reports(1));
     resource.terminate();
-    assert_eq!(resource.reports(), [(ONLINE_PENDING, 1)], "the worker stops after the first response");
+    assert_eq!(
+        resource.reports(),
+        [(ONLINE_PENDING, 1)],
+        "the worker stops after the first response"
+    );
     let mut calls = calls_of(&name);
     // The worker undoes its Online too, unless Terminate came first.
     calls.dedup();
@@ -299,7 +323,8 @@ fn a_fired_notice_fails_the_resource() {
     assert!(!resource.is_alive() && !resource.looks_alive());
     assert!(resource.has_logged("failed: 100% dead"), "{:?}", resource.log());
     resource.terminate();
-    // Online again: the old failure and the old event are gone, and the notice of the previous online has no effect.
+    // Online again: the old failure and the old event are gone, and the notice of the previous
+    // online has no effect.
     resource.set("online", Value::Sz(String::new()));
     assert_eq!(resource.online(), Outcome::Online);
     assert!(!resource.wait_for_failure(Duration::ZERO));
@@ -318,7 +343,8 @@ fn quorum_is_won_and_lost() {
     assert_eq!(resource.release(), 0);
 }
 
-/// A node that never had the resource online arbitrates with the current properties, not those read at Open.
+/// A node that never had the resource online arbitrates with the current properties, not those read
+/// at Open.
 #[test]
 fn arbitrate_reads_the_properties_unless_they_are_in_use() {
     let (resource, name) = open_scripted(&[]);
@@ -367,7 +393,8 @@ impl ResourceType for Plain {
     }
 
     fn online(&self, _: (), cx: &Worker) -> Result {
-        let key = cx.resource_key().expect("the test host has a registry").create_key("Own\\Deep")?;
+        let key =
+            cx.resource_key().expect("the test host has a registry").create_key("Own\\Deep")?;
         key.set_value("Count", &Value::Dword(3))?;
         assert_eq!(cx.resource_key().unwrap().keys()?, ["Own"]);
         cx.log().info("50% done, %1!s! and %n stay as they are");
@@ -391,7 +418,12 @@ fn a_plain_type_is_not_quorum_capable_and_may_use_its_key() {
     assert_eq!(resource.online(), Outcome::Online);
     assert!(resource.has_logged("50% done, %1!s! and %n stay as they are"), "{:?}", resource.log());
 
-    let deep = resource.registry().unwrap().key("own\\DEEP").unwrap().expect("created while coming online");
+    let deep = resource
+        .registry()
+        .unwrap()
+        .key("own\\DEEP")
+        .unwrap()
+        .expect("created while coming online");
     assert_eq!(deep.values().unwrap(), [("Count".to_owned(), Value::Dword(3))]);
 }
 

@@ -3,11 +3,15 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use resapi::codes::control::{CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES};
+use resapi::codes::control::{
+    CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
+};
 use resapi::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
 use resapi::property_list::{self, Choice, DESCRIBE_PROPERTY_TABLE, Description};
 use resapi::testing::{self, Outcome};
-use resapi::{Context, Error, Properties, PropertyValue, ResourceType, Result, Secret, Value, Worker};
+use resapi::{
+    Context, Error, Properties, PropertyValue, ResourceType, Result, Secret, Value, Worker,
+};
 
 struct Pool;
 
@@ -83,10 +87,21 @@ fn set(pool: &testing::Resource, values: &[(&str, Value)]) -> u32 {
 #[test]
 fn properties_are_checked_against_each_other_as_they_would_be() {
     let pool = testing::open::<Pool>("pool", &[]).unwrap();
-    assert_eq!(set(&pool, &[("Least", Value::Dword(20))]), ERROR_INVALID_PARAMETER, "above the default");
+    assert_eq!(
+        set(&pool, &[("Least", Value::Dword(20))]),
+        ERROR_INVALID_PARAMETER,
+        "above the default"
+    );
     assert_eq!(pool.stored("Least"), None);
-    assert_eq!(set(&pool, &[("least", Value::Dword(20)), ("Most", Value::Dword(30))]), ERROR_SUCCESS);
-    assert_eq!(set(&pool, &[("Most", Value::Dword(15))]), ERROR_INVALID_PARAMETER, "below what is stored");
+    assert_eq!(
+        set(&pool, &[("least", Value::Dword(20)), ("Most", Value::Dword(30))]),
+        ERROR_SUCCESS
+    );
+    assert_eq!(
+        set(&pool, &[("Most", Value::Dword(15))]),
+        ERROR_INVALID_PARAMETER,
+        "below what is stored"
+    );
     pool.set("Least", Value::Dword(31));
     assert_eq!((pool.online(), pool.error_code()), (Outcome::Failed, ERROR_INVALID_PARAMETER));
     assert!(pool.has_logged("Online failed: Least is above Most"), "{:?}", pool.log());
@@ -95,7 +110,10 @@ fn properties_are_checked_against_each_other_as_they_would_be() {
 #[test]
 fn only_the_choices_are_accepted() {
     let pool = testing::open::<Pool>("pool", &[]).unwrap();
-    assert_eq!(set(&pool, &[("Mode", Value::Sz("SMART".into())), ("Level", Value::Dword(5))]), ERROR_SUCCESS);
+    assert_eq!(
+        set(&pool, &[("Mode", Value::Sz("SMART".into())), ("Level", Value::Dword(5))]),
+        ERROR_SUCCESS
+    );
     assert_eq!(pool.stored("Mode"), Some(Value::Sz("smart".into())));
     for (name, value, message) in [
         ("Mode", Value::Sz("slow".into()), "property Mode is \"slow\": choose one of smart, fast"),
@@ -110,9 +128,15 @@ fn only_the_choices_are_accepted() {
 
 #[test]
 fn the_type_describes_its_table() {
-    let (code, output) = testing::open::<Pool>("pool", &[]).unwrap().type_control(DESCRIBE_PROPERTY_TABLE, &[]);
-    let [_, most, mode, level, ..] = &Description::decode(&output)[..] else { panic!("{code}: {output:?}") };
-    assert_eq!((most.unit.as_deref(), most.help.as_deref()), (Some("connections"), Some("The size of the pool.")));
+    let (code, output) =
+        testing::open::<Pool>("pool", &[]).unwrap().type_control(DESCRIBE_PROPERTY_TABLE, &[]);
+    let [_, most, mode, level, ..] = &Description::decode(&output)[..] else {
+        panic!("{code}: {output:?}")
+    };
+    assert_eq!(
+        (most.unit.as_deref(), most.help.as_deref()),
+        (Some("connections"), Some("The size of the pool."))
+    );
     let choice = |name: &str, number| Choice { name: name.into(), number };
     assert_eq!(mode.choices, [choice("smart", None), choice("fast", None)]);
     assert_eq!(level.choices, [choice("off", Some(0)), choice("on", Some(5))]);
@@ -120,8 +144,15 @@ fn the_type_describes_its_table() {
 
 #[test]
 fn online_receives_typed_values() {
-    let pool =
-        testing::open::<Pool>("pool", &[("Level", Value::Dword(5)), ("Password", Value::Sz("sesame".into()))]).unwrap();
+    let pool = testing::open::<Pool>(
+        "pool",
+        &[("Level", Value::Dword(5)), ("Password", Value::Sz("sesame".into()))],
+    )
+    .unwrap();
     assert_eq!(pool.online(), Outcome::Online);
-    assert!(pool.has_logged(r#"(Fast, On, None, Some([redacted]), "resapi/100%/%NOT SET%")"#), "{:?}", pool.log());
+    assert!(
+        pool.has_logged(r#"(Fast, On, None, Some([redacted]), "resapi/100%/%NOT SET%")"#),
+        "{:?}",
+        pool.log()
+    );
 }

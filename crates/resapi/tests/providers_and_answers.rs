@@ -52,7 +52,13 @@ impl ResourceType for Shop {
         Ok(())
     }
 
-    fn resource_control(&self, _: Option<&mut ()>, code: u32, _: &[u8], cx: &Context) -> Result<Control> {
+    fn resource_control(
+        &self,
+        _: Option<&mut ()>,
+        code: u32,
+        _: &[u8],
+        cx: &Context,
+    ) -> Result<Control> {
         match code {
             LOCK => self.locks.lock().unwrap().push(cx.lock(7).unwrap()),
             UNLOCK => drop(self.locks.lock().unwrap().pop()),

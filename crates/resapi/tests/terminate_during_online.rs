@@ -8,7 +8,8 @@ use resapi::testing::{self, Outcome};
 use resapi::{Context, Control, Properties, ResourceType, Result, Value, Worker};
 use wolfden_test_wait::holds_within;
 
-/// A control code whose output says whether the service runs, and whether `online` has been entered.
+/// A control code whose output says whether the service runs, and whether `online` has been
+/// entered.
 const GET_STATE: u32 = 0x0120_0001;
 
 /// Starts its service at the end of `online`, without looking for a stop request.
@@ -61,8 +62,18 @@ impl ResourceType for Careless {
         Ok(())
     }
 
-    fn resource_control(&self, _: Option<&mut Service>, _: u32, _: &[u8], _: &Context) -> Result<Control> {
-        Ok(Control::Done([&*self.is_running, &self.is_entered].map(|flag| flag.load(Ordering::SeqCst).into()).to_vec()))
+    fn resource_control(
+        &self,
+        _: Option<&mut Service>,
+        _: u32,
+        _: &[u8],
+        _: &Context,
+    ) -> Result<Control> {
+        Ok(Control::Done(
+            [&*self.is_running, &self.is_entered]
+                .map(|flag| flag.load(Ordering::SeqCst).into())
+                .to_vec(),
+        ))
     }
 }
 
@@ -70,7 +81,8 @@ fn open(late_ms: u32) -> testing::Resource {
     testing::open::<Careless>("careless", &[("LateMs", Value::Dword(late_ms))]).unwrap()
 }
 
-/// Whether the service runs once no worker is left: an Offline, which stops nothing here, waits for them all.
+/// Whether the service runs once no worker is left: an Offline, which stops nothing here, waits for
+/// them all.
 fn is_running_in_the_end(resource: &testing::Resource) -> bool {
     resource.start_offline();
     while resource.wait() == Outcome::Online {}

@@ -1,8 +1,8 @@
 //! A sweep: what becomes of a cluster after every single fault, and after every pair of them.
 //!
-//! Each case is a separate world, built from a [`Source`]. It settles, the faults are injected, and it settles again. The
-//! outcome is what is online where, whether there is quorum, and how long each group was unavailable. The source
-//! cluster is not affected.
+//! Each case is a separate world, built from a [`Source`]. It settles, the faults are injected, and
+//! it settles again. The outcome is what is online where, whether there is quorum, and how long
+//! each group was unavailable. The source cluster is not affected.
 
 use std::collections::VecDeque;
 
@@ -25,16 +25,18 @@ use crate::report::align_columns;
 
 /// With more members than this, the table lists the missing ones instead.
 const MAX_LISTED_MEMBERS: usize = 8;
-/// With more nodes or sites than this, single links are not cut: their number grows with the square.
+/// With more nodes or sites than this, single links are not cut: their number grows with the
+/// square.
 pub const MAX_NODES_FOR_LINKS: usize = 8;
 /// Most nodes that a sweep takes: as many as a cluster can have.
 pub const MAX_NODES: usize = limits::NODES;
 /// Most resources: each fails once, and the whole cluster is simulated for it.
 pub const MAX_RESOURCES: usize = 1024;
 
-const LAB_TIMING: &str = "The scenario uses the short lab timeouts. To use the Windows timeouts, pass --timing real.";
-const PACKET_LOSS: &str =
-    "Windows tolerates less packet loss than Wolfden does; `cluster validate` gives the threshold that Windows needs.";
+const LAB_TIMING: &str =
+    "The scenario uses the short lab timeouts. To use the Windows timeouts, pass --timing real.";
+const PACKET_LOSS: &str = "Windows tolerates less packet loss than Wolfden does; `cluster \
+    validate` gives the threshold that Windows needs.";
 
 /// A cluster of which any number of simulated copies can be made.
 #[derive(Clone, Debug)]
@@ -43,7 +45,8 @@ pub enum Source {
     State(Box<ClusterState>),
     /// A running cluster, with the faults that are in force and the times of its resources.
     Copy(Box<ClusterCopy>),
-    /// The setup of a scenario. It also has what no state holds, such as the times of devices and resources.
+    /// The setup of a scenario. It also has what no state holds, such as the times of devices and
+    /// resources.
     Script(Box<Script>),
     /// A simulated cluster at some moment.
     Snapshot(Box<Snapshot>),
@@ -52,11 +55,15 @@ pub enum Source {
 }
 
 impl Source {
-    /// The cluster of a scenario file at its `begin`; `windows` takes the place of the version that it names.
+    /// The cluster of a scenario file at its `begin`; `windows` takes the place of the version that
+    /// it names.
     ///
     /// # Errors
     /// When the file cannot be parsed.
-    pub fn from_scenario(text: &str, windows: Option<WindowsVersion>) -> Result<Source, Vec<Failure>> {
+    pub fn from_scenario(
+        text: &str,
+        windows: Option<WindowsVersion>,
+    ) -> Result<Source, Vec<Failure>> {
         parse_setup(text, windows).map(Box::new).map(Source::Script)
     }
 
@@ -84,8 +91,8 @@ impl Source {
                 world
             }
             Source::Adjusted(original, changes) => {
-                let mut world =
-                    run_to_end(changes, SimRunner::from_copy(original.world(seed)?)).map_err(SweepError::Setup)?;
+                let mut world = run_to_end(changes, SimRunner::from_copy(original.world(seed)?))
+                    .map_err(SweepError::Setup)?;
                 let _ = world.settle();
                 world.shift_phase();
                 world
@@ -107,8 +114,12 @@ impl Source {
     pub fn caveats(&self) -> Vec<&'static str> {
         match self {
             Source::Script(script) => script_caveats(script),
-            Source::Adjusted(original, changes) => [original.caveats(), script_caveats(changes)].concat(),
-            Source::Copy(copy) if copy.conditions.site_links.iter().any(|link| link.quality.loss_ppm > 0) => {
+            Source::Adjusted(original, changes) => {
+                [original.caveats(), script_caveats(changes)].concat()
+            }
+            Source::Copy(copy)
+                if copy.conditions.site_links.iter().any(|link| link.quality.loss_ppm > 0) =>
+            {
                 vec![PACKET_LOSS]
             }
             Source::Copy(_) | Source::State(_) | Source::Snapshot(_) => Vec::new(),
@@ -119,9 +130,11 @@ impl Source {
     pub(crate) fn definition(&self) -> Vec<u8> {
         match self {
             Source::State(state) => state.to_bytes(),
-            Source::Copy(copy) => {
-                [copy.state.to_bytes(), format!("{:?}{:?}", copy.conditions, copy.witness).into_bytes()].concat()
-            }
+            Source::Copy(copy) => [
+                copy.state.to_bytes(),
+                format!("{:?}{:?}", copy.conditions, copy.witness).into_bytes(),
+            ]
+            .concat(),
             Source::Script(script) => format!("{script:?}").into_bytes(),
             Source::Snapshot(snapshot) => format!("{snapshot:?}").into_bytes(),
             Source::Adjusted(original, changes) => {
@@ -133,10 +146,13 @@ impl Source {
 
 pub(crate) fn script_caveats(script: &Script) -> Vec<&'static str> {
     let caveats = script.steps.iter().filter_map(|step| match &step.kind {
-        StepKind::Setup(Setup::Nodes { profile, .. }) if *profile == Profile::default() => Some(LAB_TIMING),
-        StepKind::Action(Action::Fault(Fault::Site { fault: SiteFault::Distance { quality, .. }, .. })) => {
-            (quality.loss_ppm > 0).then_some(PACKET_LOSS)
+        StepKind::Setup(Setup::Nodes { profile, .. }) if *profile == Profile::default() => {
+            Some(LAB_TIMING)
         }
+        StepKind::Action(Action::Fault(Fault::Site {
+            fault: SiteFault::Distance { quality, .. },
+            ..
+        })) => (quality.loss_ppm > 0).then_some(PACKET_LOSS),
         _ => None,
     });
     let mut caveats: Vec<_> = caveats.collect();
@@ -158,12 +174,16 @@ pub fn single_faults(world: &World) -> Vec<Fault> {
     faults.extend(nodes.iter().map(|node| Fault::of_node(ServiceFault::Freeze, node)));
     faults.extend(nodes.iter().map(|node| Fault::Cables { node: node.clone(), cut: true }));
     if !world.devices().is_empty() {
-        faults.extend(nodes.iter().map(|node| Fault::Storage { nodes: vec![node.clone()], cut: true }));
+        faults.extend(
+            nodes.iter().map(|node| Fault::Storage { nodes: vec![node.clone()], cut: true }),
+        );
     }
     if state.quorum.witness.is_some() {
         faults.push(Fault::Witness { cut: true });
     }
-    for resource in state.resources.values().filter(|resource| !state.is_quorum_resource(resource.id)) {
+    for resource in
+        state.resources.values().filter(|resource| !state.is_quorum_resource(resource.id))
+    {
         faults.push(Fault::FailPermanently(resource.config.name.clone()));
     }
     if nodes.len() <= MAX_NODES_FOR_LINKS {
@@ -171,10 +191,15 @@ pub fn single_faults(world: &World) -> Vec<Fault> {
     }
     if sites.len() > 1 {
         faults.extend(sites.iter().map(|site| of_site(site, SiteFault::Power { is_on: false })));
-        faults.extend(sites.iter().map(|site| of_site(site, SiteFault::Cut { other: None, cut: true })));
+        faults.extend(
+            sites.iter().map(|site| of_site(site, SiteFault::Cut { other: None, cut: true })),
+        );
     }
     if sites.len() <= MAX_NODES_FOR_LINKS {
-        faults.extend(pairs(sites).map(|(a, b)| of_site(a, SiteFault::Cut { other: Some(b.clone()), cut: true })));
+        faults.extend(
+            pairs(sites)
+                .map(|(a, b)| of_site(a, SiteFault::Cut { other: Some(b.clone()), cut: true })),
+        );
     }
     faults
 }
@@ -191,7 +216,8 @@ pub enum SweepError {
     #[error("no node is up, so there is nothing to test; start the cluster first")]
     NoNodeUp,
     #[error(
-        "at most {limit} {noun} can be simulated, and this cluster has {found}; describe a smaller one in a scenario file"
+        "at most {limit} {noun} can be simulated, and this cluster has {found}; describe a smaller \
+         one in a scenario file"
     )]
     TooMany {
         noun: &'static str,
@@ -306,14 +332,19 @@ fn no_cluster() -> Vec<Failure> {
 }
 
 fn check_limits(state: &ClusterState) -> Result<(), SweepError> {
-    for (noun, limit, found) in
-        [("nodes", MAX_NODES, state.nodes.len()), ("resources", MAX_RESOURCES, state.resources.len())]
-    {
+    for (noun, limit, found) in [
+        ("nodes", MAX_NODES, state.nodes.len()),
+        ("resources", MAX_RESOURCES, state.resources.len()),
+    ] {
         if found > limit {
             return Err(SweepError::TooMany { noun, limit, found });
         }
     }
-    if state.nodes.values().any(|node| node.state == NodeState::Up) { Ok(()) } else { Err(SweepError::NoNodeUp) }
+    if state.nodes.values().any(|node| node.state == NodeState::Up) {
+        Ok(())
+    } else {
+        Err(SweepError::NoNodeUp)
+    }
 }
 
 pub(crate) fn has_quorum(world: &World) -> bool {
@@ -323,11 +354,13 @@ pub(crate) fn has_quorum(world: &World) -> bool {
 pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
     let members: Vec<&wolfden_sim::machine::Machine> =
         world.machines.values().filter(|m| m.is_quorate(world.now)).collect();
-    let quorate_state = members.iter().filter_map(|m| world.state_of(m.id)).max_by_key(|s| s.applied);
+    let quorate_state =
+        members.iter().filter_map(|m| world.state_of(m.id)).max_by_key(|s| s.applied);
     let mut groups = Vec::new();
     if let Some(newest) = quorate_state.or_else(|| world.newest_state()) {
         for group in newest.groups.values() {
-            let mut resources = newest.resources.values().filter(|r| r.group == group.id).peekable();
+            let mut resources =
+                newest.resources.values().filter(|r| r.group == group.id).peekable();
             if resources.peek().is_none() {
                 continue;
             }
@@ -336,20 +369,30 @@ pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
                 ids.iter().any(|id| m.instances.get(id).is_some_and(|i| i.is_running))
             };
             let node = world.machines.values().find(runs).map(|m| m.name.clone());
-            let state = quorate_state.map_or("Offline", |s| s.group_state(group.id).as_str()).to_owned();
+            let state =
+                quorate_state.map_or("Offline", |s| s.group_state(group.id).as_str()).to_owned();
             groups.push(GroupStatus { name: group.config.name.clone(), node, state });
         }
     }
     groups.sort_by(|a, b| a.name.cmp(&b.name));
-    ClusterStatus { quorum: !members.is_empty(), members: members.iter().map(|m| m.name.clone()).collect(), groups }
+    ClusterStatus {
+        quorum: !members.is_empty(),
+        members: members.iter().map(|m| m.name.clone()).collect(),
+        groups,
+    }
 }
 
 impl Case {
-    /// Injects faults into a settled world, at once or one after the other, exactly as a forecast does.
+    /// Injects faults into a settled world, at once or one after the other, exactly as a forecast
+    /// does.
     ///
     /// # Errors
     /// If a fault is not a valid line for this cluster.
-    pub fn run(world: World, faults: &[impl AsRef<str>], is_sequence: bool) -> Result<Case, ForecastError> {
+    pub fn run(
+        world: World,
+        faults: &[impl AsRef<str>],
+        is_sequence: bool,
+    ) -> Result<Case, ForecastError> {
         let faults: Vec<String> = faults.iter().map(|fault| fault.as_ref().to_owned()).collect();
         let mut question = Question::default();
         for fault in &faults {
@@ -378,7 +421,9 @@ impl Case {
     /// The longest total outage of any group, in virtual ms; `None` if a group stays down.
     #[must_use]
     pub fn worst_outage_ms(&self) -> Option<u64> {
-        self.outages.iter().try_fold(0, |worst: u64, outage| (!outage.is_down).then_some(worst.max(outage.total_ms)))
+        self.outages.iter().try_fold(0, |worst: u64, outage| {
+            (!outage.is_down).then_some(worst.max(outage.total_ms))
+        })
     }
 }
 
@@ -389,9 +434,12 @@ impl Sweep {
         let mut faults = single_faults(world);
         faults.retain(|fault| options.resources || !matches!(fault, Fault::FailPermanently(_)));
         let faults: Vec<String> = faults.iter().map(Fault::to_string).collect();
-        let mut remaining: VecDeque<_> = faults.iter().map(|fault| (vec![fault.clone()], false)).collect();
+        let mut remaining: VecDeque<_> =
+            faults.iter().map(|fault| (vec![fault.clone()], false)).collect();
         if options.pairs {
-            remaining.extend(pairs(&faults).map(|(first, second)| (vec![first.clone(), second.clone()], false)));
+            remaining.extend(
+                pairs(&faults).map(|(first, second)| (vec![first.clone(), second.clone()], false)),
+            );
         }
         if options.sequences {
             for first in &faults {
@@ -428,7 +476,8 @@ impl Sweep {
         let Some((faults, is_sequence)) = self.remaining.pop_front() else { return Ok(()) };
         match Case::run(world, &faults, is_sequence) {
             Ok(case) => self.cases.push(case),
-            // The first fault has stopped every node, so there is nothing left for the second to affect.
+            // The first fault has stopped every node, so there is nothing left for the second to
+            // affect.
             Err(ForecastError::Line { line, .. }) if line != faults[0] => {}
             Err(error) => return Err(error.into()),
         }

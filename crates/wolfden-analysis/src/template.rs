@@ -1,4 +1,5 @@
-//! A cluster as the user describes it to `what-if`, `validate` or `study`, before a study has set its parameters.
+//! A cluster as the user describes it to `what-if`, `validate` or `study`, before a study has set
+//! its parameters.
 
 use wolfden_api::Witness;
 use wolfden_api::names::same;
@@ -32,7 +33,8 @@ pub struct Template {
 /// Where a cluster comes from.
 #[derive(Clone, Debug)]
 pub enum Origin {
-    /// The text of a scenario file, which may have `${placeholders}`. What `profile` sets overrides the file.
+    /// The text of a scenario file, which may have `${placeholders}`. What `profile` sets overrides
+    /// the file.
     Scenario {
         text: String,
         profile: Profile,
@@ -43,7 +45,13 @@ pub enum Origin {
 impl Template {
     #[must_use]
     pub fn new(origin: Origin) -> Template {
-        Template { origin, witness_site: None, has_static_votes: false, labels: Vec::new(), loader: None }
+        Template {
+            origin,
+            witness_site: None,
+            has_static_votes: false,
+            labels: Vec::new(),
+            loader: None,
+        }
     }
 
     #[must_use]
@@ -51,7 +59,8 @@ impl Template {
         Template::new(Origin::Scenario { text: text.to_owned(), profile: Profile::default() })
     }
 
-    /// A new cluster with one role, labelled with `nodes` and `model`. It has Windows' timing unless `profile` says otherwise.
+    /// A new cluster with one role, labelled with `nodes` and `model`. It has Windows' timing
+    /// unless `profile` says otherwise.
     #[must_use]
     pub fn of_model(nodes: u32, model: Model, profile: Profile) -> Template {
         let quorum = match model {
@@ -61,13 +70,15 @@ impl Template {
             Model::DiskOnly => "disk Witness\nquorum disk only Witness",
         };
         let text = format!(
-            "nodes {nodes} timing real\n{quorum}\ngroup Role on n1\nresource App in Role\nonline Role\nbegin\n"
+            "nodes {nodes} timing real\n{quorum}\ngroup Role on n1\nresource App in Role\n\
+             online Role\nbegin\n"
         );
         let labels = vec![Setting::new("nodes", nodes), Setting::new("model", model)];
         Template { labels, ..Template::new(Origin::Scenario { text, profile }) }
     }
 
-    /// The cluster with these values. In a scenario, properties and links are set just before `begin`.
+    /// The cluster with these values. In a scenario, properties and links are set just before
+    /// `begin`.
     ///
     /// # Errors
     /// If the scenario cannot be parsed, a parameter is unknown, or there is no witness to move.
@@ -77,13 +88,16 @@ impl Template {
             settings.insert(0, Setting::new("DynamicQuorum", 0));
         }
         match &self.origin {
-            Origin::Cluster(source) if settings.is_empty() && self.witness_site.is_none() => Ok(source.clone()),
+            Origin::Cluster(source) if settings.is_empty() && self.witness_site.is_none() => {
+                Ok(source.clone())
+            }
             Origin::Cluster(source) => {
                 let mut source = source.clone();
                 set_witness_of_copy(&mut source, &mut settings)?;
                 let runner = SimRunner::from_copy(source.world(DEFAULT_SEED)?);
-                let witness =
-                    runner.cluster_state().and_then(|state| Some(state.quorum_resource()?.config.name.clone()));
+                let witness = runner
+                    .cluster_state()
+                    .and_then(|state| Some(state.quorum_resource()?.config.name.clone()));
                 let mut changes = Script { names: runner.names(), ..Script::default() };
                 self.adjust(&mut changes, witness, &settings)?;
                 Ok(Source::Adjusted(Box::new(source), Box::new(changes)))
@@ -91,30 +105,46 @@ impl Template {
             Origin::Scenario { text, profile } => {
                 let mut script = parse_with_placeholders(text, &mut settings)?;
                 if let Some(own) = script.profile_mut() {
-                    *own = Profile { windows: profile.windows.or(own.windows), timing: profile.timing.or(own.timing) };
+                    *own = Profile {
+                        windows: profile.windows.or(own.windows),
+                        timing: profile.timing.or(own.timing),
+                    };
                 }
-                let begin =
-                    script.steps.iter().position(|step| step.kind == StepKind::Begin).expect("the parser requires it");
+                let begin = script
+                    .steps
+                    .iter()
+                    .position(|step| step.kind == StepKind::Begin)
+                    .expect("the parser requires it");
                 let rest = script.steps.split_off(begin);
                 let witness = witness_of(&script);
                 self.adjust(&mut script, witness, &settings)?;
                 script.steps.extend(rest);
                 if let Some(loader) = &self.loader {
-                    script
-                        .load_witness(loader)
-                        .map_err(|failure| StudyError::Scenario { settings, message: failure.to_string() })?;
+                    script.load_witness(loader).map_err(|failure| StudyError::Scenario {
+                        settings,
+                        message: failure.to_string(),
+                    })?;
                 }
                 Ok(Source::Script(Box::new(script)))
             }
         }
     }
 
-    fn adjust(&self, setup: &mut Script, witness: Option<String>, settings: &[Setting]) -> Result<(), StudyError> {
+    fn adjust(
+        &self,
+        setup: &mut Script,
+        witness: Option<String>,
+        settings: &[Setting],
+    ) -> Result<(), StudyError> {
         if let Some(site) = &self.witness_site {
             let device = witness.ok_or(StudyError::NoWitness)?;
             let site = find_site(&setup.names, site).unwrap_or_else(|| site.clone());
             setup.names.sites.place_device(&site, device.clone());
-            push_step(setup, format!("{device} at site {site}"), StepKind::Setup(Setup::DeviceSite { device, site }));
+            push_step(
+                setup,
+                format!("{device} at site {site}"),
+                StepKind::Setup(Setup::DeviceSite { device, site }),
+            );
         }
         settings.iter().try_for_each(|setting| apply_setting(setup, setting))
     }
@@ -125,27 +155,34 @@ fn parse_with_placeholders(text: &str, settings: &mut Vec<Setting>) -> Result<Sc
     let lines: Vec<&str> = golden::split(text).0.lines().map(scenario::strip_comment).collect();
     let mut text = lines.join("\n");
     let placeholder = |setting: &Setting| format!("${{{}}}", setting.name);
-    let used: Vec<Setting> = settings.extract_if(.., |setting| text.contains(&placeholder(setting))).collect();
+    let used: Vec<Setting> =
+        settings.extract_if(.., |setting| text.contains(&placeholder(setting))).collect();
     for setting in &used {
         text = text.replace(&placeholder(setting), &setting.value);
     }
-    scenario::parse(&text)
-        .map_err(|failures| StudyError::Scenario { settings: used, message: scenario::join_failures(&failures) })
+    scenario::parse(&text).map_err(|failures| StudyError::Scenario {
+        settings: used,
+        message: scenario::join_failures(&failures),
+    })
 }
 
 /// The private property of a custom witness that a setting such as `LeaseMs of Q` names.
 fn private_property(setting: &Setting, witness: &str) -> Option<String> {
     let words = scenario::split_words(&setting.name)?;
     let [property, of, object @ ..] = &words[..] else { return None };
-    let is_private =
-        of == "of" && same(&object.join(" "), witness) && properties::find(Kind::Resource, property).is_none();
+    let is_private = of == "of"
+        && same(&object.join(" "), witness)
+        && properties::find(Kind::Resource, property).is_none();
     is_private.then(|| property.clone())
 }
 
 /// Applies and removes the settings that are private properties of a copy's custom witness.
 fn set_witness_of_copy(source: &mut Source, settings: &mut Vec<Setting>) -> Result<(), StudyError> {
     let Source::Copy(copy) = source else { return Ok(()) };
-    let (Some(algorithm), Some(resource)) = (&mut copy.witness, copy.state.quorum_resource()) else { return Ok(()) };
+    let (Some(algorithm), Some(resource)) = (&mut copy.witness, copy.state.quorum_resource())
+    else {
+        return Ok(());
+    };
     let all = std::mem::take(settings);
     for setting in &all {
         match private_property(setting, &resource.config.name) {
@@ -153,7 +190,10 @@ fn set_witness_of_copy(source: &mut Source, settings: &mut Vec<Setting>) -> Resu
             None => settings.push(setting.clone()),
         }
     }
-    algorithm.calibrate().map(drop).map_err(|error| StudyError::Scenario { settings: all, message: error.to_string() })
+    algorithm
+        .calibrate()
+        .map(drop)
+        .map_err(|error| StudyError::Scenario { settings: all, message: error.to_string() })
 }
 
 /// The witness that the last `quorum` or `witness` line names.
@@ -182,19 +222,27 @@ fn apply_setting(setup: &mut Script, setting: &Setting) -> Result<(), StudyError
     }
     let unknown = || StudyError::UnknownParameter(name.clone());
     let missing = |line: String| StudyError::NoSuchLine { parameter: name.clone(), line };
-    let invalid = |message: String| StudyError::Scenario { settings: vec![setting.clone()], message };
+    let invalid =
+        |message: String| StudyError::Scenario { settings: vec![setting.clone()], message };
     let words = scenario::split_words(name).ok_or_else(unknown)?;
     let (first, rest) = words.split_first().ok_or_else(unknown)?;
     let line = match (first.to_ascii_lowercase().as_str(), rest) {
-        (_, []) if properties::find(Kind::Cluster, first).is_some() => format!("set {first} {}", quote_name(value)),
+        (_, []) if properties::find(Kind::Cluster, first).is_some() => {
+            format!("set {first} {}", quote_name(value))
+        }
         (_, [of, object @ ..]) if of == "of" && !object.is_empty() => {
             format!("set {first} {} of {}", quote_name(value), quote_name(&object.join(" ")))
         }
         (option @ ("latency" | "jitter" | "loss"), [site, other]) => {
-            let site = find_site(&setup.names, site).ok_or_else(|| missing(format!("site {site}")))?;
-            let other = find_site(&setup.names, other).ok_or_else(|| missing(format!("site {other}")))?;
-            let link =
-                setup.names.sites.links().find(|(a, b, _)| [*a, *b] == [&site, &other] || [*b, *a] == [&site, &other]);
+            let site =
+                find_site(&setup.names, site).ok_or_else(|| missing(format!("site {site}")))?;
+            let other =
+                find_site(&setup.names, other).ok_or_else(|| missing(format!("site {other}")))?;
+            let link = setup
+                .names
+                .sites
+                .links()
+                .find(|(a, b, _)| [*a, *b] == [&site, &other] || [*b, *a] == [&site, &other]);
             let quality = link.map(|(_, _, quality)| quality).unwrap_or_default();
             // Of two values for one option, the later one counts.
             format!("link {} {} {quality} {option} {value}", quote_name(&site), quote_name(&other))
@@ -202,9 +250,14 @@ fn apply_setting(setup: &mut Script, setting: &Setting) -> Result<(), StudyError
         (option @ ("delay" | "interval"), [device]) => {
             let is_disk = option == "interval";
             let verb = if is_disk { "disk" } else { "share" };
-            let span = scenario::parse_duration(value).filter(|span| (1..=MAX_DEVICE_INTERVAL.0).contains(&span.0));
-            let span = span
-                .ok_or_else(|| invalid(format!("specify a duration from 1ms to {}s", MAX_DEVICE_INTERVAL.0 / 1_000)))?;
+            let span = scenario::parse_duration(value)
+                .filter(|span| (1..=MAX_DEVICE_INTERVAL.0).contains(&span.0));
+            let span = span.ok_or_else(|| {
+                invalid(format!(
+                    "specify a duration from 1ms to {}s",
+                    MAX_DEVICE_INTERVAL.0 / 1_000
+                ))
+            })?;
             for step in &mut setup.steps {
                 if let StepKind::Setup(Setup::Device { name, kind, interval, .. }) = &mut step.kind
                     && same(name, device)
@@ -218,8 +271,12 @@ fn apply_setting(setup: &mut Script, setting: &Setting) -> Result<(), StudyError
         }
         _ => return Err(unknown()),
     };
-    let kind = scenario::parse_line(&line, setup.names.clone()).map_err(|failure| invalid(failure.text))?;
-    if let StepKind::Action(Action::Fault(Fault::Site { site, fault: SiteFault::Distance { other, quality } })) = &kind
+    let kind = scenario::parse_line(&line, setup.names.clone())
+        .map_err(|failure| invalid(failure.text))?;
+    if let StepKind::Action(Action::Fault(Fault::Site {
+        site,
+        fault: SiteFault::Distance { other, quality },
+    })) = &kind
     {
         setup.names.sites.set_quality(site, other, *quality);
     }

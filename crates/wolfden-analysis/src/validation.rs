@@ -1,8 +1,10 @@
-//! The report of `cluster validate`: what Test-Cluster says of a cluster, as far as that needs no hardware.
+//! The report of `cluster validate`: what Test-Cluster says of a cluster, as far as that needs no
+//! hardware.
 //!
-//! The configuration is read, the quorum is judged by [`advise`], and each single fault of a [sweep](crate::sweep) is
-//! played on a copy. A test fails if something is broken now, or if the loss of one node takes a group down for good.
-//! Everything else that deserves attention is a warning.
+//! The configuration is read, the quorum is judged by [`advise`], and each single fault of a
+//! [sweep](crate::sweep) is played on a copy. A test fails if something is broken now, or if the
+//! loss of one node takes a group down for good. Everything else that deserves attention is a
+//! warning.
 
 mod advice;
 
@@ -24,13 +26,16 @@ use crate::report::align_columns;
 use crate::study::statistics::{self, two_digits};
 use crate::sweep::{Case, Options, Source, Sweep, SweepError, single_faults};
 
-/// The shortest time to miss a node with the defaults of any Windows: 1 s x 5, in 2012 R2 (reference 07.2).
+/// The shortest time to miss a node with the defaults of any Windows: 1 s x 5, in 2012 R2
+/// (reference 07.2).
 const MIN_DETECTION_MS: u64 = 5_000;
 /// Losses that remove a healthy node more often than this, per day, get a warning: once a year.
 const MAX_FALSE_REMOVALS_PER_DAY: f64 = 1.0 / 365.0;
-/// A cluster with more single faults is copied for each case: building it line by line would take far longer.
+/// A cluster with more single faults is copied for each case: building it line by line would take
+/// far longer.
 const MAX_FAULTS_FOR_NEW_WORLDS: usize = 100;
-/// For how long the effect of packet loss is measured, unless that takes more steps than `MAX_LOSS_STEPS`.
+/// For how long the effect of packet loss is measured, unless that takes more steps than
+/// `MAX_LOSS_STEPS`.
 const LOSS_OBSERVATION: Millis = Millis(8 * 3_600_000);
 const MAX_LOSS_STEPS: u64 = 500_000;
 const DAY_MS: f64 = 86_400_000.0;
@@ -38,9 +43,10 @@ const DAY_MS: f64 = 86_400_000.0;
 const RESTART_AND_FAIL_OVER: u32 = 2;
 
 /// What every report says of its limits.
-pub const SCOPE: &str = "The faults were injected into simulated copies of the cluster. Hardware, drivers and \
-     resource code were not tested.\nEach fault was run once; `cluster what-if` gives the range of its \
-     downtime.\nWhen only links between nodes or sites are cut, clients are assumed to reach every node.";
+pub const SCOPE: &str = "The faults were injected into simulated copies of the cluster. Hardware, \
+    drivers and resource code were not tested.\n\
+    Each fault was run once; `cluster what-if` gives the range of its downtime.\n\
+    When only links between nodes or sites are cut, clients are assumed to reach every node.";
 
 /// How a test went; the worst is the greatest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -111,8 +117,8 @@ pub enum ValidationError {
     Quorum(#[from] VotesError),
 }
 
-/// Validates the cluster of which `new_world` makes settled copies. `status` is that of a live cluster; with `None`, the
-/// copy's is taken. `progress` receives (faults done, total faults).
+/// Validates the cluster of which `new_world` makes settled copies. `status` is that of a live
+/// cluster; with `None`, the copy's is taken. `progress` receives (faults done, total faults).
 ///
 /// # Errors
 /// Those of `new_world`, or no node has a vote.
@@ -145,7 +151,8 @@ pub struct Validation {
     faults: Vec<(&'static str, String)>,
     sweep: Sweep,
     advice: Advice,
-    /// The sweep of the advised configuration, or why that cannot be applied; `None` if it is the current one.
+    /// The sweep of the advised configuration, or why that cannot be applied; `None` if it is the
+    /// current one.
     advised: Option<Result<Sweep, SimError>>,
     /// A link loses packets, and the effect of that has yet to be measured.
     is_loss_pending: bool,
@@ -157,10 +164,15 @@ impl Validation {
     ///
     /// # Errors
     /// If no node runs, or none has a vote.
-    pub fn new(copy: World, status: Option<Status>, options: Options) -> Result<Validation, ValidationError> {
+    pub fn new(
+        copy: World,
+        status: Option<Status>,
+        options: Options,
+    ) -> Result<Validation, ValidationError> {
         let world = &copy;
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
-        let (layout, status) = (layout_of(world, state), status.unwrap_or_else(|| status_of(state)));
+        let (layout, status) =
+            (layout_of(world, state), status.unwrap_or_else(|| status_of(state)));
         let advice = advise(&layout)?;
         let configuration = "Cluster Configuration";
         let tests = vec![
@@ -169,7 +181,8 @@ impl Validation {
             test(
                 configuration,
                 "Validate Resource Status",
-                [resource_status(&status), cut_storage(world, state), shared_volumes(state)].concat(),
+                [resource_status(&status), cut_storage(world, state), shared_volumes(state)]
+                    .concat(),
             ),
             test(configuration, QUORUM, quorum(&layout, &status, &advice)),
             test(configuration, "Validate Failover Settings", failover_settings(state)),
@@ -181,7 +194,8 @@ impl Validation {
             test("Network", HEARTBEATS, heartbeats(world, state)),
         ];
         let faults = if state.nodes.len() > 1 { single_faults(world) } else { Vec::new() };
-        let faults = faults.iter().filter_map(|fault| Some((failover_test(fault)?, fault.to_string())));
+        let faults =
+            faults.iter().filter_map(|fault| Some((failover_test(fault)?, fault.to_string())));
         let cluster = state.config.name.clone();
         let sweep = Sweep::new(world, options);
         let is_loss_pending = world.sites.links().any(|(_, _, quality)| quality.loss_ppm > 0);
@@ -189,7 +203,10 @@ impl Validation {
         let advised = if best.is_current {
             None
         } else {
-            Some(advice::reconfigure(copy, &best.layout).map(|world| Sweep::new(&world, Options::default())))
+            Some(
+                advice::reconfigure(copy, &best.layout)
+                    .map(|world| Sweep::new(&world, Options::default())),
+            )
         };
         Ok(Validation {
             cluster,
@@ -245,27 +262,48 @@ impl Validation {
     #[must_use]
     pub fn report(&self) -> Report {
         let mut tests = self.tests.clone();
-        add_finding(&mut tests, QUORUM, advice::conclude(&self.advice, &self.sweep, self.advised.as_ref()));
+        add_finding(
+            &mut tests,
+            QUORUM,
+            advice::conclude(&self.advice, &self.sweep, self.advised.as_ref()),
+        );
         for name in [NODE_FAILURE, NETWORK_FAILURE, STORAGE_FAILURE, SITE_FAILURE] {
             let severity = |case: &Case| {
-                // Windows only warns of a missing witness, which cannot be added before the cluster exists.
+                // Windows only warns of a missing witness, which cannot be added before the cluster
+                // exists.
                 let lacks_witness = !case.after.quorum && !self.has_witness;
-                if name == NODE_FAILURE && !lacks_witness { Outcome::Failed } else { Outcome::Warning }
+                if name == NODE_FAILURE && !lacks_witness {
+                    Outcome::Failed
+                } else {
+                    Outcome::Warning
+                }
             };
-            let own = self.sweep.cases.iter().filter(|case| self.faults.contains(&(name, case.label())));
-            let findings = own.map(|case| Finding { lines: case.faults.clone(), ..judge_case(case, severity(case)) });
+            let own =
+                self.sweep.cases.iter().filter(|case| self.faults.contains(&(name, case.label())));
+            let findings = own.map(|case| Finding {
+                lines: case.faults.clone(),
+                ..judge_case(case, severity(case))
+            });
             tests.push(test("Failover", name, findings.collect()));
         }
         let outcome = tests.iter().map(|test| test.outcome).max().unwrap_or(Outcome::Success);
-        Report { cluster: self.cluster.clone(), outcome, tests, sweep: self.sweep.clone(), advice: self.advice.clone() }
+        Report {
+            cluster: self.cluster.clone(),
+            outcome,
+            tests,
+            sweep: self.sweep.clone(),
+            advice: self.advice.clone(),
+        }
     }
 }
 
-/// A sentence for a witness whose site has no nodes, as a misspelt one has too; `None` for any other.
+/// A sentence for a witness whose site has no nodes, as a misspelt one has too; `None` for any
+/// other.
 #[must_use]
 pub fn describe_separate_witness_site(layout: &Layout) -> Option<String> {
     let (site, sites) = (layout.witness_site.as_deref()?, layout.sites());
-    let is_separate = !sites.is_empty() && !sites.iter().any(|other| wolfden_api::names::same(other, site));
+    let is_separate =
+        !sites.is_empty() && !sites.iter().any(|other| wolfden_api::names::same(other, site));
     is_separate.then(|| {
         format!(
             "The witness's site '{site}' has no nodes, so it is treated as separate from '{}'.",
@@ -283,7 +321,14 @@ pub fn is_witness_site_unknown(layout: &Layout) -> bool {
 /// The layout of a world's cluster, with the site of its witness.
 #[must_use]
 pub fn layout_of(world: &World, state: &ClusterState) -> Layout {
-    Layout::of(state, state.quorum.witness.as_ref().and_then(|witness| world.sites.site_of_device(&witness.resource)))
+    Layout::of(
+        state,
+        state
+            .quorum
+            .witness
+            .as_ref()
+            .and_then(|witness| world.sites.site_of_device(&witness.resource)),
+    )
 }
 
 const QUORUM: &str = "Validate Quorum Configuration";
@@ -293,7 +338,8 @@ const NETWORK_FAILURE: &str = "Validate Network Failure";
 const STORAGE_FAILURE: &str = "Validate Witness Failure";
 const SITE_FAILURE: &str = "Validate Site Failure";
 
-/// The test to which a fault belongs. A resource that fails on every node says nothing about the cluster.
+/// The test to which a fault belongs. A resource that fails on every node says nothing about the
+/// cluster.
 fn failover_test(fault: &Fault) -> Option<&'static str> {
     match fault {
         Fault::Service { .. } => Some(NODE_FAILURE),
@@ -305,9 +351,17 @@ fn failover_test(fault: &Fault) -> Option<&'static str> {
 }
 
 fn judge_case(case: &Case, severity: Outcome) -> Finding {
-    let down: Vec<&str> =
-        case.outages.iter().filter(|outage| outage.is_down).map(|outage| outage.name.as_str()).collect();
-    let worst = case.outages.iter().filter(|outage| outage.total_ms > 0).max_by_key(|outage| outage.total_ms);
+    let down: Vec<&str> = case
+        .outages
+        .iter()
+        .filter(|outage| outage.is_down)
+        .map(|outage| outage.name.as_str())
+        .collect();
+    let worst = case
+        .outages
+        .iter()
+        .filter(|outage| outage.total_ms > 0)
+        .max_by_key(|outage| outage.total_ms);
     let (outcome, text) = if !case.after.quorum {
         (severity, "the cluster loses quorum".to_owned())
     } else if let Some(pending) = &case.pending {
@@ -332,10 +386,13 @@ fn status_of(state: &ClusterState) -> Status {
 fn inventory(layout: &Layout) -> Vec<Finding> {
     let nodes = layout.nodes.iter().map(|node| {
         let site = node.site.as_ref().map(|site| format!(", at site {site}")).unwrap_or_default();
-        finding(Outcome::Success, format!("{}: NodeWeight {}{site}.", node.name, u8::from(node.has_weight)))
+        finding(
+            Outcome::Success,
+            format!("{}: NodeWeight {}{site}.", node.name, u8::from(node.has_weight)),
+        )
     });
-    let alone =
-        (layout.nodes.len() == 1).then(|| warning("A single-node cluster cannot fail over. Add a second node.".into()));
+    let alone = (layout.nodes.len() == 1)
+        .then(|| warning("A single-node cluster cannot fail over. Add a second node.".into()));
     nodes.chain(alone).collect()
 }
 
@@ -345,7 +402,10 @@ fn node_status(status: &Status) -> Vec<Finding> {
         NodeState::Paused => Some(warning(format!(
             "{name} is paused and accepts no groups. To resume it, run: cluster node resume {name}"
         ))),
-        _ => Some(finding(Outcome::Failed, format!("{name} is {state}; start it, or repair its network."))),
+        _ => Some(finding(
+            Outcome::Failed,
+            format!("{name} is {state}; start it, or repair its network."),
+        )),
     });
     or_success(findings.collect(), "All nodes are up.")
 }
@@ -353,9 +413,10 @@ fn node_status(status: &Status) -> Vec<Finding> {
 fn resource_status(status: &Status) -> Vec<Finding> {
     let findings = status.resources.iter().filter_map(|(name, state)| match state {
         ResourceState::Online => None,
-        ResourceState::Failed => {
-            Some(finding(Outcome::Failed, format!("'{name}' has failed. Run `cluster events --why` to see the cause.")))
-        }
+        ResourceState::Failed => Some(finding(
+            Outcome::Failed,
+            format!("'{name}' has failed. Run `cluster events --why` to see the cause."),
+        )),
         _ => Some(warning(format!("'{name}' is {state}."))),
     });
     or_success(findings.collect(), "All resources are online.")
@@ -367,7 +428,8 @@ fn shared_volumes(state: &ClusterState) -> Vec<Finding> {
         let name = &volume.group.config.name;
         let warnings = state.nodes.values().filter_map(|node| {
             let access = state.volume_state(volume, node.id);
-            let text = format!("Shared volume '{name}' is {} on {}.", access.name(), node.config.name);
+            let text =
+                format!("Shared volume '{name}' is {} on {}.", access.name(), node.config.name);
             (access != VolumeState::Direct).then(|| warning(text))
         });
         findings.extend(or_success(
@@ -379,38 +441,54 @@ fn shared_volumes(state: &ClusterState) -> Vec<Finding> {
 }
 
 fn quorum(layout: &Layout, status: &Status, advice: &Advice) -> Vec<Finding> {
-    let mut findings = vec![finding(Outcome::Success, format!("The quorum model is {}.", layout.model))];
+    let mut findings =
+        vec![finding(Outcome::Success, format!("The quorum model is {}.", layout.model))];
     if !status.has_quorum {
-        findings.push(finding(Outcome::Failed, "The cluster has no quorum; see `cluster quorum show`.".into()));
+        findings.push(finding(
+            Outcome::Failed,
+            "The cluster has no quorum; see `cluster quorum show`.".into(),
+        ));
     }
     if is_witness_site_unknown(layout) {
         findings.push(warning(UNKNOWN_WITNESS_SITE.into()));
     }
-    findings.extend(describe_separate_witness_site(layout).map(|text| finding(Outcome::Success, text)));
+    findings
+        .extend(describe_separate_witness_site(layout).map(|text| finding(Outcome::Success, text)));
     findings.extend(advice.warnings.iter().cloned().map(warning));
     findings
 }
 
 /// What to tell the user of a cluster with sites, and with a witness that is at none.
-pub const UNKNOWN_WITNESS_SITE: &str = "The witness is assumed to be at a separate site from all nodes. If it is \
-     not, specify its site on the command line: `cluster validate --witness-site SITE`.";
+pub const UNKNOWN_WITNESS_SITE: &str = "The witness is assumed to be at a separate site from all \
+    nodes. If it is not, specify its site on the command line: `cluster validate --witness-site \
+    SITE`.";
 
 fn failover_settings(state: &ClusterState) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for resource in state.resources.values().filter(|r| state.nodes.len() > 1 && !state.is_quorum_resource(r.id)) {
+    for resource in state
+        .resources
+        .values()
+        .filter(|r| state.nodes.len() > 1 && !state.is_quorum_resource(r.id))
+    {
         let (config, name) = (&resource.config, &resource.config.name);
         if config.possible_owners.as_ref().is_some_and(|owners| owners.len() < 2) {
-            findings.push(warning(format!("'{name}' has fewer than two possible owners, so it cannot fail over.")));
+            findings.push(warning(format!(
+                "'{name}' has fewer than two possible owners, so it cannot fail over."
+            )));
         }
         if config.restart_action != RESTART_AND_FAIL_OVER {
             let action = config.restart_action;
-            findings
-                .push(warning(format!("'{name}' has RestartAction {action}: its failure does not move its group.")));
+            findings.push(warning(format!(
+                "'{name}' has RestartAction {action}: its failure does not move its group."
+            )));
         }
     }
     for config in state.groups.values().map(|group| &group.config) {
         let name = &config.name;
-        if config.auto_failback && config.preferred_owners.is_empty() && !CORE_GROUPS.contains(&name.as_str()) {
+        if config.auto_failback
+            && config.preferred_owners.is_empty()
+            && !CORE_GROUPS.contains(&name.as_str())
+        {
             findings.push(warning(format!("'{name}' allows failback but has no preferred owner.")));
         }
     }
@@ -421,24 +499,39 @@ fn failover_settings(state: &ClusterState) -> Vec<Finding> {
 fn cut_storage(world: &World, state: &ClusterState) -> Vec<Finding> {
     let names = world.storage_cuts().iter().map(|node| state.node_name(*node));
     names
-        .map(|name| warning(format!("{name} cannot reach the storage; the faults were simulated with that path cut.")))
+        .map(|name| {
+            warning(format!(
+                "{name} cannot reach the storage; the faults were simulated with that path cut."
+            ))
+        })
         .collect()
 }
 
 /// The links that are cut in the copy, as in the cluster, on one network or on all.
 fn cut_links(world: &World, state: &ClusterState) -> Vec<Finding> {
-    let links = world.cuts().iter().copied().chain(world.network_cuts().iter().map(|(a, b, _)| (*a, *b)));
+    let links =
+        world.cuts().iter().copied().chain(world.network_cuts().iter().map(|(a, b, _)| (*a, *b)));
     let pairs: BTreeSet<_> = links.map(|(a, b)| (a.min(b), a.max(b))).collect();
-    let names = pairs.into_iter().map(|(a, b)| format!("{} and {}", state.node_name(a), state.node_name(b)));
+    let names = pairs
+        .into_iter()
+        .map(|(a, b)| format!("{} and {}", state.node_name(a), state.node_name(b)));
     names
-        .map(|pair| warning(format!("A link between {pair} is cut; the faults were simulated without that link.")))
+        .map(|pair| {
+            warning(format!(
+                "A link between {pair} is cut; the faults were simulated without that link."
+            ))
+        })
         .collect()
 }
 
 /// Names the first pair of nodes that has one route only, and counts the others.
 fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
-    let pairs = state.nodes.keys().flat_map(|a| state.nodes.keys().filter(move |b| a < *b).map(move |b| (*a, *b)));
-    let mut pairs = pairs.filter(|(a, b)| state.routes(*a, *b).filter(|route| route.local.role != 0).count() < 2);
+    let pairs = state
+        .nodes
+        .keys()
+        .flat_map(|a| state.nodes.keys().filter(move |b| a < *b).map(move |b| (*a, *b)));
+    let mut pairs = pairs
+        .filter(|(a, b)| state.routes(*a, *b).filter(|route| route.local.role != 0).count() < 2);
     match pairs.next() {
         Some((a, b)) => {
             let (a, b) = (state.node_name(a), state.node_name(b));
@@ -446,8 +539,10 @@ fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
                 0 => String::new(),
                 count => format!(" The same applies to {count} other pair(s) of nodes."),
             };
-            let text =
-                format!("{a} and {b} are connected by only one network, which is a single point of failure.{others}");
+            let text = format!(
+                "{a} and {b} are connected by only one network, which is a single point of \
+                 failure.{others}"
+            );
             vec![warning(text)]
         }
         None if state.nodes.len() == 1 => Vec::new(),
@@ -456,17 +551,27 @@ fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
 }
 
 fn heartbeats(world: &World, state: &ClusterState) -> Vec<Finding> {
-    let detection_ms = state.config.same_subnet.detection_time().0.min(state.config.detection_time().0);
+    let detection_ms =
+        state.config.same_subnet.detection_time().0.min(state.config.detection_time().0);
     let mut findings = vec![match detection_ms < MIN_DETECTION_MS {
         true => warning(format!(
-            "A node is removed after {detection_ms} ms of silence. That suits a lab; Windows waits at least \
-             {MIN_DETECTION_MS} ms."
+            "A node is removed after {detection_ms} ms of silence. That suits a lab; Windows waits \
+             at least {MIN_DETECTION_MS} ms."
         )),
-        false => finding(Outcome::Success, format!("A node is removed after at least {detection_ms} ms of silence.")),
+        false => finding(
+            Outcome::Success,
+            format!("A node is removed after at least {detection_ms} ms of silence."),
+        ),
     }];
     for (a, b, quality) in world.sites.links() {
-        if let Some((near, far)) = world.sites.nodes_at(a).first().zip(world.sites.nodes_at(b).last()) {
-            findings.push(judge_link(&format!("{a} and {b}"), quality, state.heartbeats_between(*near, *far)));
+        if let Some((near, far)) =
+            world.sites.nodes_at(a).first().zip(world.sites.nodes_at(b).last())
+        {
+            findings.push(judge_link(
+                &format!("{a} and {b}"),
+                quality,
+                state.heartbeats_between(*near, *far),
+            ));
         }
     }
     findings
@@ -480,12 +585,15 @@ fn judge_link(sites: &str, quality: LinkQuality, heartbeats: HeartbeatSettings) 
     let series_per_day = DAY_MS / delay.0.max(1) as f64 * (1.0 - loss);
     let needed_threshold = (MAX_FALSE_REMOVALS_PER_DAY / series_per_day).log(loss).ceil();
     if round_trip_ms >= delay.0 {
-        warning(format!("Between {sites} a round trip takes up to {round_trip_ms} ms; raise {span}Delay above that."))
+        warning(format!(
+            "Between {sites} a round trip takes up to {round_trip_ms} ms; raise {span}Delay above \
+             that."
+        ))
     } else if loss > 0.0 && f64::from(threshold) < needed_threshold {
         warning(format!(
-            "Between {sites}, too many packets are lost. Windows counts only heartbeats, and so tolerates less loss than the \
-             simulation: raise {span}Threshold from {threshold} to at least {needed_threshold}, for less than one \
-             false removal a year."
+            "Between {sites}, too many packets are lost. Windows counts only heartbeats, and so \
+             tolerates less loss than the simulation: raise {span}Threshold from {threshold} to at \
+             least {needed_threshold}, for less than one false removal a year."
         ))
     } else {
         finding(Outcome::Success, format!("Between {sites}, the heartbeats tolerate {quality}."))
@@ -504,14 +612,17 @@ fn measure_packet_loss(mut world: World) -> Finding {
     let Outages { duration_ms, false_removals, .. } = world.outages();
     let rate = statistics::rate(&[(false_removals as f64, duration_ms as f64 / DAY_MS)]);
     let (outcome, per_day) = match rate.interval {
-        Some((_, high)) if false_removals == 0 => (Outcome::Success, format!("fewer than {}", two_digits(high))),
+        Some((_, high)) if false_removals == 0 => {
+            (Outcome::Success, format!("fewer than {}", two_digits(high)))
+        }
         _ => (Outcome::Warning, format!("about {}", two_digits(rate.value))),
     };
     let minutes = duration_ms / 60_000;
     finding(
         outcome,
         format!(
-            "In the simulation, packet loss removes a running node {per_day} times a day ({false_removals} in {minutes} minutes)."
+            "In the simulation, packet loss removes a running node {per_day} times a day \
+             ({false_removals} in {minutes} minutes)."
         ),
     )
 }
@@ -523,7 +634,8 @@ fn add_finding(tests: &mut [Test], name: &str, finding: Finding) {
 }
 
 fn test(category: &'static str, name: &'static str, findings: Vec<Finding>) -> Test {
-    let outcome = findings.iter().map(|finding| finding.outcome).max().unwrap_or(Outcome::NotApplicable);
+    let outcome =
+        findings.iter().map(|finding| finding.outcome).max().unwrap_or(Outcome::NotApplicable);
     Test { category, name, outcome, findings }
 }
 
@@ -553,15 +665,21 @@ impl Outcome {
 }
 
 impl Report {
-    /// Keeps the tests that `include` names, or all if it is empty, except those that `ignore` names. A name is that of a test or
-    /// a category, in any case. Returns the names that match nothing, such as those of the hardware tests of Windows.
+    /// Keeps the tests that `include` names, or all if it is empty, except those that `ignore`
+    /// names. A name is that of a test or a category, in any case. Returns the names that match
+    /// nothing, such as those of the hardware tests of Windows.
     pub fn select<'a>(&mut self, include: &'a [String], ignore: &'a [String]) -> Vec<&'a String> {
-        let is_named =
-            |test: &Test, name: &str| test.name.eq_ignore_ascii_case(name) || test.category.eq_ignore_ascii_case(name);
-        let is_among = |test: &Test, names: &[String]| names.iter().any(|name| is_named(test, name));
+        let is_named = |test: &Test, name: &str| {
+            test.name.eq_ignore_ascii_case(name) || test.category.eq_ignore_ascii_case(name)
+        };
+        let is_among =
+            |test: &Test, names: &[String]| names.iter().any(|name| is_named(test, name));
         let all = include.iter().chain(ignore);
-        let unknown = all.filter(|name| !self.tests.iter().any(|test| is_named(test, name))).collect();
-        self.tests.retain(|test| (include.is_empty() || is_among(test, include)) && !is_among(test, ignore));
+        let unknown =
+            all.filter(|name| !self.tests.iter().any(|test| is_named(test, name))).collect();
+        self.tests.retain(|test| {
+            (include.is_empty() || is_among(test, include)) && !is_among(test, ignore)
+        });
         self.outcome = self.tests.iter().map(|test| test.outcome).max().unwrap_or(Outcome::Success);
         unknown
     }
@@ -575,11 +693,20 @@ impl Report {
             .chain(rows)
             .map(|row| row.map(str::to_owned).to_vec())
             .collect();
-        let mut text = format!("Validation of {}: {}\n\n{}", self.cluster, self.outcome.as_str(), align_columns(&rows));
+        let mut text = format!(
+            "Validation of {}: {}\n\n{}",
+            self.cluster,
+            self.outcome.as_str(),
+            align_columns(&rows)
+        );
         for test in self.tests.iter().filter(|test| !test.findings.is_empty()) {
             text += &format!("\n{}\n", test.name);
             for Finding { outcome, text: lines, .. } in &test.findings {
-                let label = if *outcome > Outcome::Success { format!("{}: ", outcome.as_str()) } else { String::new() };
+                let label = if *outcome > Outcome::Success {
+                    format!("{}: ", outcome.as_str())
+                } else {
+                    String::new()
+                };
                 text += &format!("  {label}{}\n", lines.replace('\n', "\n    "));
             }
         }

@@ -20,7 +20,8 @@ fn layout(setup: &str) -> Layout {
 
 fn validate(setup: &str) -> Report {
     let source = source(setup);
-    validation::validate(&|| source.world(1), None, Options::default(), &mut |_, _| {}).expect("a report")
+    validation::validate(&|| source.world(1), None, Options::default(), &mut |_, _| {})
+        .expect("a report")
 }
 
 /// Asserts that a test of the report has this outcome, and a finding with this text.
@@ -33,19 +34,25 @@ fn assert_finding(report: &Report, name: &str, outcome: Outcome, part: &str) {
     );
 }
 
-/// Microsoft, "Configure and manage quorum": with two equal sites the witness belongs at a third one.
+/// Microsoft, "Configure and manage quorum": with two equal sites the witness belongs at a third
+/// one.
 #[test]
 fn witness_at_one_of_two_sites_is_advised_to_move_to_a_third() {
-    let advice = advise(&layout(&format!("{TWO_AND_TWO}share W at site A\nquorum node and share W\n"))).expect("valid");
+    let advice =
+        advise(&layout(&format!("{TWO_AND_TWO}share W at site A\nquorum node and share W\n")))
+            .expect("valid");
     assert_eq!(advice.warnings, ["The witness is at site A: losing A stops the cluster."]);
     assert_eq!(
         advice.recommendation,
         ["Put the witness at a third site.", "The cluster then has no single point of failure."]
     );
-    let current: Vec<_> = advice.candidates.iter().filter(|candidate| candidate.is_current).collect();
+    let current: Vec<_> =
+        advice.candidates.iter().filter(|candidate| candidate.is_current).collect();
     let score = |survived, cases| Score { survived, cases };
     // Of five votes any two may go; A's three may not.
-    assert!(matches!(current[..], [only] if only.scores() == [score(5, 5), score(3, 4), score(20, 20), score(10, 10)]));
+    assert!(
+        matches!(current[..], [only] if only.scores() == [score(5, 5), score(3, 4), score(20, 20), score(10, 10)])
+    );
 }
 
 #[test]
@@ -53,7 +60,11 @@ fn advice_adds_a_witness_gives_votes_back_and_leaves_a_good_cluster_alone() {
     let check = |setup: &str, warning: Option<&str>, first: &str| {
         let advice = advise(&layout(setup)).expect("valid");
         assert_eq!(advice.warnings.first().map(String::as_str), warning, "{setup}");
-        assert!(advice.recommendation[0].starts_with(first), "{setup}: {:?}", advice.recommendation);
+        assert!(
+            advice.recommendation[0].starts_with(first),
+            "{setup}: {:?}",
+            advice.recommendation
+        );
     };
     check("nodes 2\n", Some("Losing n2 stops the cluster."), "Use a disk witness:");
     check(
@@ -80,7 +91,9 @@ fn configuration_lines(layout: &Layout) -> String {
     let place = layout.witness_site.as_deref().unwrap_or("C");
     let witness = match layout.model {
         Model::NodeAndDiskMajority => format!("disk W at site {place}\nquorum node and disk W\n"),
-        Model::NodeAndFileShareMajority => format!("share W at site {place}\nquorum node and share W\n"),
+        Model::NodeAndFileShareMajority => {
+            format!("share W at site {place}\nquorum node and share W\n")
+        }
         Model::NodeMajority | Model::DiskOnly => String::new(),
     };
     let without_vote = layout.nodes.iter().filter(|node| !node.has_weight);
@@ -91,9 +104,15 @@ fn configuration_lines(layout: &Layout) -> String {
 fn every_candidate_meets_the_failure_of_a_site_as_predicted() {
     let preferring = format!("{TWO_AND_TWO}set PreferredSite B\n");
     let mut mismatches = Vec::new();
-    for (nodes, weightings) in [(preferring.as_str(), 3 * 3 - 1), ("nodes 3\nsite A n1 n2\nsite B n3\n", 3 * 2 - 1)] {
+    for (nodes, weightings) in
+        [(preferring.as_str(), 3 * 3 - 1), ("nodes 3\nsite A n1 n2\nsite B n3\n", 3 * 2 - 1)]
+    {
         let candidates = advise(&layout(nodes)).expect("valid").candidates;
-        assert_eq!(candidates.len(), 7 * weightings, "seven witnesses, and every weighting with a vote");
+        assert_eq!(
+            candidates.len(),
+            7 * weightings,
+            "seven witnesses, and every weighting with a vote"
+        );
         for layout in candidates.iter().map(|candidate| &candidate.layout) {
             for failure in explore_layout(layout).expect("valid").sites {
                 let verb = if failure.kind == SiteFailureKind::Lost { "kill" } else { "cut" };
@@ -106,7 +125,9 @@ fn every_candidate_meets_the_failure_of_a_site_as_predicted() {
                     let fate = if failure.survivors.contains(&node.id) { "kept" } else { "lost" };
                     text += &format!("expect quorum {fate} at {}\n", node.name);
                 }
-                mismatches.extend(scenario::run(&text).failures.first().map(|failure| format!("{text}{failure}")));
+                mismatches.extend(
+                    scenario::run(&text).failures.first().map(|failure| format!("{text}{failure}")),
+                );
             }
         }
     }
@@ -117,8 +138,12 @@ fn every_candidate_meets_the_failure_of_a_site_as_predicted() {
 fn large_cluster_is_explored_to_a_bounded_depth() {
     // Of nine votes, four may go at once. Of the 64 nodes, 63 vote.
     let nine = explore_layout(&Layout::uniform(9, Model::NodeMajority, true)).expect("valid");
-    let rows: Vec<_> = nine.at_once.iter().map(|row| (row.nodes_lost, row.survived, row.cases)).collect();
-    assert_eq!((rows, nine.splits.len()), (vec![(1, 9, 9), (2, 36, 36), (3, 84, 84), (4, 126, 126)], 255));
+    let rows: Vec<_> =
+        nine.at_once.iter().map(|row| (row.nodes_lost, row.survived, row.cases)).collect();
+    assert_eq!(
+        (rows, nine.splits.len()),
+        (vec![(1, 9, 9), (2, 36, 36), (3, 84, 84), (4, 126, 126)], 255)
+    );
     let largest = explore_layout(&Layout::uniform(64, Model::NodeMajority, true)).expect("valid");
     let rows: Vec<_> = largest.one_by_one.iter().map(|row| (row.survived, row.orders)).collect();
     assert_eq!((rows, largest.splits.len()), (vec![(64, 64), (64 * 63, 64 * 63)], 0));
@@ -126,19 +151,32 @@ fn large_cluster_is_explored_to_a_bounded_depth() {
 
 #[test]
 fn sound_cluster_is_validated_without_a_warning() {
-    let report = validate(&format!("nodes 2 networks 2 windows 2022\nshare W\nquorum node and share W\n{WEB}"));
+    let report = validate(&format!(
+        "nodes 2 networks 2 windows 2022\nshare W\nquorum node and share W\n{WEB}"
+    ));
     assert_eq!(report.outcome, Outcome::Success, "{}", report.to_text());
-    assert_finding(&report, "Validate Node Failure", Outcome::Success, "kill n1: the longest outage is ");
+    assert_finding(
+        &report,
+        "Validate Node Failure",
+        Outcome::Success,
+        "kill n1: the longest outage is ",
+    );
     assert_finding(&report, "Validate Node Failure", Outcome::Success, "kill n2: no outage.");
 }
 
 #[test]
 fn votes_of_unequal_sites_are_evened_and_confirmed_by_simulation() {
-    for (nodes, spare) in [("nodes 5\nsite A n1 n2 n3\nsite B n4 n5", "n3"), ("nodes 3\nsite A n1 n2\nsite B n3", "n2")]
-    {
-        let report = validate(&format!("timing real\n{nodes}\ncloud W at site C\nquorum node and cloud W\n"));
-        let advice =
-            format!("{spare} NodeWeight=0\nWith this change, quorum survives every single fault in simulation.");
+    for (nodes, spare) in [
+        ("nodes 5\nsite A n1 n2 n3\nsite B n4 n5", "n3"),
+        ("nodes 3\nsite A n1 n2\nsite B n3", "n2"),
+    ] {
+        let report = validate(&format!(
+            "timing real\n{nodes}\ncloud W at site C\nquorum node and cloud W\n"
+        ));
+        let advice = format!(
+            "{spare} NodeWeight=0\n\
+             With this change, quorum survives every single fault in simulation."
+        );
         assert_finding(&report, "Validate Quorum Configuration", Outcome::Warning, &advice);
     }
 }
@@ -164,16 +202,42 @@ fn advice_does_not_promise_what_the_simulation_refutes() {
 fn validation_finds_what_one_failure_takes_down() {
     let report = validate(&format!("nodes 2\n{WEB}"));
     assert_eq!(report.outcome, Outcome::Warning);
-    assert_finding(&report, "Validate Node Failure", Outcome::Warning, "kill n2: the cluster loses quorum.");
-    assert_finding(&report, "Validate Quorum Configuration", Outcome::Warning, "Use a disk witness");
-    assert_finding(&report, "Validate Network Communication", Outcome::Warning, "n1 and n2 are connected by only one");
-    assert_finding(&report, "Validate Heartbeat Settings", Outcome::Warning, "after 1000 ms of silence");
+    assert_finding(
+        &report,
+        "Validate Node Failure",
+        Outcome::Warning,
+        "kill n2: the cluster loses quorum.",
+    );
+    assert_finding(
+        &report,
+        "Validate Quorum Configuration",
+        Outcome::Warning,
+        "Use a disk witness",
+    );
+    assert_finding(
+        &report,
+        "Validate Network Communication",
+        Outcome::Warning,
+        "n1 and n2 are connected by only one",
+    );
+    assert_finding(
+        &report,
+        "Validate Heartbeat Settings",
+        Outcome::Warning,
+        "after 1000 ms of silence",
+    );
 
     let report = validate(
-        "nodes 3\ngroup Db on n2 set AutoFailbackType 1\nresource Sql in Db possible n2 set RestartAction 1\nonline Db\n\
+        "nodes 3\ngroup Db on n2 set AutoFailbackType 1\n\
+         resource Sql in Db possible n2 set RestartAction 1\nonline Db\n\
          group Idle on n1\nresource Spare in Idle\npause n3\n",
     );
-    assert_finding(&report, "Validate Node Failure", Outcome::Failed, "kill n2: no node makes 'Db' available again.");
+    assert_finding(
+        &report,
+        "Validate Node Failure",
+        Outcome::Failed,
+        "kill n2: no node makes 'Db' available again.",
+    );
     for part in ["fewer than two possible owners", "RestartAction 1", "no preferred owner"] {
         assert_finding(&report, "Validate Failover Settings", Outcome::Warning, part);
     }
@@ -185,9 +249,24 @@ fn validation_finds_what_one_failure_takes_down() {
 fn validation_warns_of_sites_and_their_links() {
     let stretch = format!("{TWO_AND_TWO}{FAST}share W at site A\nquorum node and share W\n{WEB}");
     let report = validate(&format!("{stretch}link A B loss 20%\n"));
-    assert_finding(&report, "Validate Site Failure", Outcome::Warning, "kill site A: the cluster loses quorum.");
+    assert_finding(
+        &report,
+        "Validate Site Failure",
+        Outcome::Warning,
+        "kill site A: the cluster loses quorum.",
+    );
     // 345,600 heartbeats a day x 0.8 x 0.2^n is less than once a year from n = 12 on.
-    assert_finding(&report, "Validate Heartbeat Settings", Outcome::Warning, "from 10 to at least 12");
+    assert_finding(
+        &report,
+        "Validate Heartbeat Settings",
+        Outcome::Warning,
+        "from 10 to at least 12",
+    );
     let report = validate(&format!("{stretch}link A B latency 120ms jitter 10ms\n"));
-    assert_finding(&report, "Validate Heartbeat Settings", Outcome::Warning, "up to 260 ms; raise CrossSiteDelay");
+    assert_finding(
+        &report,
+        "Validate Heartbeat Settings",
+        Outcome::Warning,
+        "up to 260 ms; raise CrossSiteDelay",
+    );
 }

@@ -1,4 +1,5 @@
-//! Forecasts on copies of simulated clusters. The expected outcomes follow from the rules of quorum and placement.
+//! Forecasts on copies of simulated clusters. The expected outcomes follow from the rules of quorum
+//! and placement.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +13,17 @@ use wolfden_view::simulation::{ConditionSource, Conditions, CutLink, measure_cal
 use wolfden_view::trace::{EntryPointFault, FaultKind};
 
 const THREE_NODES: &str = "nodes 3\ngroup Web on n2 preferred n2 n3 n1\nresource App in Web\n";
-const WITH_DISK: &str = "nodes 3\ndisk Q\nquorum node and disk Q\ngroup Web on n1\nresource App in Web\n";
+const WITH_DISK: &str =
+    "nodes 3\ndisk Q\nquorum node and disk Q\ngroup Web on n1\nresource App in Web\n";
 
 /// A simulated cluster that stands for the running one.
 struct Cluster(SimRunner);
 
 impl Cluster {
     fn new(setup: &str, lines: &str) -> Cluster {
-        let script = scenario::parse_file(&format!("{setup}online Web\nbegin\n{lines}\nwait 10s\n")).expect("a script");
+        let script =
+            scenario::parse_file(&format!("{setup}online Web\nbegin\n{lines}\nwait 10s\n"))
+                .expect("a script");
         let mut runner = SimRunner::new(Replicas::Shared);
         assert_eq!(scenario::run_script(&script, &mut runner), []);
         runner.record_history();
@@ -48,7 +52,11 @@ impl Cluster {
         let names = |is_meant: &dyn Fn(&wolfden_sim::machine::Machine) -> bool| -> Vec<String> {
             world.machines.values().filter(|m| is_meant(m)).map(|m| m.name.clone()).collect()
         };
-        let link = |&(a, b): &(_, _)| CutLink { from: state.node_name(a), to: state.node_name(b), network: None };
+        let link = |&(a, b): &(_, _)| CutLink {
+            from: state.node_name(a),
+            to: state.node_name(b),
+            network: None,
+        };
         let notices: Vec<_> = state.recent_notices.notices().collect();
         let conditions = Conditions {
             source: ConditionSource::Lab,
@@ -69,25 +77,39 @@ impl Cluster {
     }
 
     fn judge(&self, answer: &Forecast) -> Option<forecast::Verdict> {
-        forecast::verdict(answer, &self.0.history().expect("it is recorded"), None, &self.copy().conditions)
+        forecast::verdict(
+            answer,
+            &self.0.history().expect("it is recorded"),
+            None,
+            &self.copy().conditions,
+        )
     }
 }
 
 fn ask(copy: &ClusterCopy, line: &str) -> Result<Forecast, ForecastError> {
-    forecast::forecast(copy, &Question { setup: Vec::new(), lines: vec![line.to_owned()], runs: Some(4) })
+    forecast::forecast(
+        copy,
+        &Question { setup: Vec::new(), lines: vec![line.to_owned()], runs: Some(4) },
+    )
 }
 
 /// Where the affected groups end; `-` for nowhere.
 fn destinations(answer: &Forecast) -> BTreeMap<&str, Vec<&str>> {
     let mut nodes = BTreeMap::new();
     for group in &answer.groups {
-        nodes.insert(group.name.as_str(), group.to.iter().map(|to| to.node.as_deref().unwrap_or("-")).collect());
+        nodes.insert(
+            group.name.as_str(),
+            group.to.iter().map(|to| to.node.as_deref().unwrap_or("-")).collect(),
+        );
     }
     nodes
 }
 
 fn assert_mentions(sentences: &[String], part: &str) {
-    assert!(sentences.iter().any(|sentence| sentence.contains(part)), "no '{part}' in {sentences:?}");
+    assert!(
+        sentences.iter().any(|sentence| sentence.contains(part)),
+        "no '{part}' in {sentences:?}"
+    );
 }
 
 #[test]
@@ -99,7 +121,10 @@ fn healthy_cluster_survives_any_node_and_follows_preferred_owners() {
     assert_mentions(&answer.assumed, "No link or storage path is cut");
     assert_eq!(cluster.ask("kill n1").unaffected, ["Web"]);
     assert_eq!(cluster.ask("kill n1 n2").quorum, QuorumForecast::Lost);
-    assert_eq!(forecast::tolerance(&cluster.copy()).expect("it is known").text, "Survives the loss of any one node.");
+    assert_eq!(
+        forecast::tolerance(&cluster.copy()).expect("it is known").text,
+        "Survives the loss of any one node."
+    );
 }
 
 #[test]
@@ -125,9 +150,12 @@ fn verdict_counts_the_rest_of_an_outage_that_had_begun() {
 #[test]
 fn partly_failed_or_unstartable_role_is_reported() {
     let failure = "set RestartAction 0 of Disk\nfail Disk";
-    let answer = Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), failure).ask("kill n2");
+    let answer =
+        Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), failure).ask("kill n2");
     assert!(
-        answer.groups[0].text.starts_with("Web has already failed. It moves to n3, and its remaining resources"),
+        answer.groups[0]
+            .text
+            .starts_with("Web has already failed. It moves to n3, and its remaining resources"),
         "{answer:?}"
     );
     let answer = Cluster::new(THREE_NODES, "pause n1\npause n3").ask("kill n2");
@@ -150,18 +178,32 @@ fn role_that_comes_back_unforeseen_makes_a_forecast_wrong() {
 
 #[test]
 fn forced_quorum_and_a_role_taken_offline_get_a_verdict() {
-    for (before, lines) in [("kill n1 n2", &["kill n3", "force n3"][..]), ("wait 1s", &["offline Web"][..])] {
+    for (before, lines) in
+        [("kill n1 n2", &["kill n3", "force n3"][..]), ("wait 1s", &["offline Web"][..])]
+    {
         let mut cluster = Cluster::new(THREE_NODES, "");
         cluster.play(&[before, "wait 10s"]);
-        let question = Question { lines: lines.iter().map(|line| (*line).to_owned()).collect(), ..Question::default() };
-        let answer = forecast::forecast(&cluster.copy(), &Question { runs: Some(4), ..question }).expect("a forecast");
+        let question = Question {
+            lines: lines.iter().map(|line| (*line).to_owned()).collect(),
+            ..Question::default()
+        };
+        let answer = forecast::forecast(&cluster.copy(), &Question { runs: Some(4), ..question })
+            .expect("a forecast");
         cluster.play(&["wait 1s"]);
         cluster.play(lines);
         // After a forced start Web waits two minutes for n2, which it prefers.
-        assert_eq!(answer.groups[0].text.contains("ClusterGroupWaitDelay"), lines.contains(&"force n3"), "{answer:?}");
+        assert_eq!(
+            answer.groups[0].text.contains("ClusterGroupWaitDelay"),
+            lines.contains(&"force n3"),
+            "{answer:?}"
+        );
         cluster.play(&["wait 130s"]);
         let verdict = cluster.judge(&answer);
-        assert_eq!(verdict.as_ref().map(|verdict| verdict.kind), Some(VerdictKind::Held), "{verdict:?}\n{answer:?}");
+        assert_eq!(
+            verdict.as_ref().map(|verdict| verdict.kind),
+            Some(VerdictKind::Held),
+            "{verdict:?}\n{answer:?}"
+        );
     }
 }
 
@@ -173,7 +215,11 @@ fn forced_quorum_is_judged_although_the_node_took_a_while_to_start() {
     let question = Question { lines, runs: Some(4), ..Question::default() };
     let answer = forecast::forecast(&cluster.copy(), &question).expect("a forecast");
     cluster.play(&["wait 1s", "kill n3", "wait 2s", "force n3", "wait 130s"]);
-    assert_eq!(cluster.judge(&answer).map(|verdict| verdict.kind), Some(VerdictKind::Held), "{answer:?}");
+    assert_eq!(
+        cluster.judge(&answer).map(|verdict| verdict.kind),
+        Some(VerdictKind::Held),
+        "{answer:?}"
+    );
 }
 
 #[test]
@@ -186,7 +232,8 @@ fn summary_names_the_losing_side_of_a_partition() {
 
 #[test]
 fn role_that_stays_down_when_quorum_comes_back_is_named() {
-    let mut cluster = Cluster::new("nodes 3\ngroup Web on n1\nresource App in Web possible n1\n", "");
+    let mut cluster =
+        Cluster::new("nodes 3\ngroup Web on n1\nresource App in Web possible n1\n", "");
     cluster.play(&["kill n1 n2", "wait 10s"]);
     let answer = cluster.ask("start n2");
     assert_eq!(answer.summary, "Web cannot start and quorum is regained");
@@ -200,15 +247,24 @@ fn role_that_stays_down_when_quorum_comes_back_is_named() {
 fn other_side_of_a_forced_quorum_is_said_to_be_left_out() {
     let mut cluster = Cluster::new(THREE_NODES, "");
     cluster.play(&["partition n1 | n2 n3", "wait 5s", "kill n1", "force n1", "wait 5s"]);
-    let forced = cluster.world().machines.values().find(|machine| machine.name == "n1").expect("it is a node");
-    let copy = ClusterCopy { state: cluster.world().state_of(forced.id).expect("it runs").clone(), ..cluster.copy() };
+    let forced = cluster
+        .world()
+        .machines
+        .values()
+        .find(|machine| machine.name == "n1")
+        .expect("it is a node");
+    let copy = ClusterCopy {
+        state: cluster.world().state_of(forced.id).expect("it runs").clone(),
+        ..cluster.copy()
+    };
     assert_mentions(&ask(&copy, "kill n1").expect("a forecast").left_out, "Roles on n2 and n3");
     assert_eq!(forecast::tolerance(&copy), None);
 }
 
 #[test]
 fn cut_link_is_in_the_copy() {
-    // Without dynamic quorum two of three votes are needed, and n1 and n3 cannot count on each other.
+    // Without dynamic quorum two of three votes are needed, and n1 and n3 cannot count on each
+    // other.
     let cluster = Cluster::new(THREE_NODES, "dynamic quorum off\ncut n1 n3");
     let answer = cluster.ask("kill n2");
     assert_eq!((answer.quorum, &destinations(&answer)["Web"]), (QuorumForecast::Lost, &vec!["-"]));
@@ -229,7 +285,9 @@ fn cut_storage_is_in_the_copy() {
 fn copying_moves_nothing() {
     // A node that started would lose its groups if paused, and get them back if preferred.
     let failback = "set AutoFailbackType 1 of Web\nmove Web to n1";
-    for (lines, owner) in [("pause n2", "n2"), (failback, "n1"), ("freeze n2", "n3"), ("kill n2", "n3")] {
+    for (lines, owner) in
+        [("pause n2", "n2"), (failback, "n1"), ("freeze n2", "n3"), ("kill n2", "n3")]
+    {
         let answer = Cluster::new(THREE_NODES, lines).ask("offline Web");
         assert_eq!(answer.groups[0].from.as_deref(), Some(owner), "{lines}");
         assert!(
@@ -264,7 +322,8 @@ fn measured_times_and_injected_faults_count() {
     assert_eq!(destinations(&answer)["Web"], ["n1"]);
     assert_mentions(&answer.left_out, "The time to start App");
 
-    copy.conditions.resources.get_mut("App").expect("it has a fault").faults[0].fault = FaultKind::Lie;
+    copy.conditions.resources.get_mut("App").expect("it has a fault").faults[0].fault =
+        FaultKind::Lie;
     assert_mentions(
         &ask(&copy, "kill n2").expect("a forecast").left_out,
         "health check detects that App is not running",
@@ -275,8 +334,14 @@ fn measured_times_and_injected_faults_count() {
 fn failed_witness_is_out_of_order_only_while_the_nodes_do_not_reach_it() {
     let setup = WITH_DISK.replace("disk Q\nquorum", "disk Q\nset RestartAction 0 of Q\nquorum");
     let mut copy = Cluster::new(&setup, "fail Q on request").copy();
-    let kill_holder = format!("kill {}", copy.state.node_name(copy.state.quorum_owner().expect("it has a witness")));
-    assert_mentions(&ask(&copy, &kill_holder).expect("a forecast").assumed, "The witness Q remains unavailable");
+    let kill_holder = format!(
+        "kill {}",
+        copy.state.node_name(copy.state.quorum_owner().expect("it has a witness"))
+    );
+    assert_mentions(
+        &ask(&copy, &kill_holder).expect("a forecast").assumed,
+        "The witness Q remains unavailable",
+    );
 
     copy.conditions.is_witness_reachable = true;
     let answer = ask(&copy, &kill_holder).expect("a forecast");
@@ -287,9 +352,14 @@ fn failed_witness_is_out_of_order_only_while_the_nodes_do_not_reach_it() {
 
 #[test]
 fn earlier_failure_is_not_attributed_to_the_forecast_fault() {
-    let cluster =
-        Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), "set RestartAction 0 of Disk\nfail Disk");
-    assert_eq!(cluster.ask("kill n1 n3").groups[0].text, "Web has already failed, and its remaining resources stop.");
+    let cluster = Cluster::new(
+        &format!("{THREE_NODES}resource Disk in Web\n"),
+        "set RestartAction 0 of Disk\nfail Disk",
+    );
+    assert_eq!(
+        cluster.ask("kill n1 n3").groups[0].text,
+        "Web has already failed, and its remaining resources stop."
+    );
     let mut copy = cluster.copy().world(1);
     copy.record_history();
     copy.run_for(1_000);
@@ -301,7 +371,9 @@ fn earlier_failure_is_not_attributed_to_the_forecast_fault() {
 fn refusals_are_forecast_and_wrong_lines_are_errors() {
     let copy = Cluster::new(WITH_DISK, "").copy();
     assert!(ask(&copy, "delete Q").expect("a forecast").refusal.is_some());
-    assert!(matches!(ask(&copy, "kill n9"), Err(ForecastError::Line { problem, .. }) if problem.contains("n9")));
+    assert!(
+        matches!(ask(&copy, "kill n9"), Err(ForecastError::Line { problem, .. }) if problem.contains("n9"))
+    );
     assert_eq!(ask(&copy, " "), Err(ForecastError::NoQuestion));
 }
 
@@ -319,7 +391,10 @@ fn verdict_is_about_exactly_that_fault_from_exactly_that_state() {
         (&["wait 10s"], None),
         (&["kill n2", "wait 200ms"], Some(VerdictKind::Pending)),
         (&["kill n2", "wait 10s"], Some(VerdictKind::Held)),
-        (&["kill n2", "wait 10s", "start n2", "wait 10s", "kill n3", "wait 10s"], Some(VerdictKind::Held)),
+        (
+            &["kill n2", "wait 10s", "start n2", "wait 10s", "kill n3", "wait 10s"],
+            Some(VerdictKind::Held),
+        ),
         (&["move Web to n1", "wait 10s", "kill n2", "wait 10s"], None),
         (&["offline Web", "wait 10s", "kill n2", "wait 10s"], None),
         (&["kill n1 n2", "wait 10s"], None),
@@ -331,7 +406,11 @@ fn verdict_is_about_exactly_that_fault_from_exactly_that_state() {
         cluster.play(&["wait 1s"]);
         cluster.play(lines);
         let verdict = cluster.judge(&answer);
-        assert_eq!(verdict.as_ref().map(|verdict| verdict.kind), expected, "{lines:?}: {verdict:?}");
+        assert_eq!(
+            verdict.as_ref().map(|verdict| verdict.kind),
+            expected,
+            "{lines:?}: {verdict:?}"
+        );
     }
 }
 
@@ -354,14 +433,20 @@ fn verdict_finds_a_cut_that_follows_another_closely() {
     let answer = cluster.ask("partition n2 | n1 n3");
     cluster.play(&["wait 500ms", "partition n2 | n1 n3", "wait 10s"]);
     let verdict = cluster.judge(&answer);
-    assert_eq!(verdict.as_ref().map(|verdict| verdict.kind), Some(VerdictKind::Held), "{verdict:?}");
+    assert_eq!(
+        verdict.as_ref().map(|verdict| verdict.kind),
+        Some(VerdictKind::Held),
+        "{verdict:?}"
+    );
 }
 
 #[test]
 fn what_follows_from_the_fault_does_not_supersede_its_forecast() {
     // A resource fails on the first node that is tried; the node that was pruned joins again.
     let five_nodes = THREE_NODES.replace("nodes 3", "nodes 5");
-    for (setup, lines) in [(THREE_NODES, "App fails online on n3"), (five_nodes.as_str(), "cut n2 n5")] {
+    for (setup, lines) in
+        [(THREE_NODES, "App fails online on n3"), (five_nodes.as_str(), "cut n2 n5")]
+    {
         let mut cluster = Cluster::new(setup, lines);
         let mut copy = cluster.copy();
         if lines.contains("fails") {
@@ -379,7 +464,11 @@ fn what_follows_from_the_fault_does_not_supersede_its_forecast() {
         let answer = ask(&copy, "kill n2").expect("a forecast");
         cluster.play(&["wait 1s", "kill n2", "wait 20s"]);
         let verdict = cluster.judge(&answer);
-        assert_eq!(verdict.as_ref().map(|verdict| verdict.kind), Some(VerdictKind::Held), "{lines}: {verdict:?}");
+        assert_eq!(
+            verdict.as_ref().map(|verdict| verdict.kind),
+            Some(VerdictKind::Held),
+            "{lines}: {verdict:?}"
+        );
     }
 }
 
@@ -390,25 +479,39 @@ fn slow_failover_is_not_a_wrong_forecast_and_names_its_largest_cause() {
     cluster.play(&["App takes 8s online", "wait 1s", "kill n2", "wait 20s"]);
     let verdict = cluster.judge(&answer).expect("it has happened");
     assert_eq!(verdict.kind, VerdictKind::TimingDiffered);
-    assert!(verdict.title.starts_with("Placement as forecast; ") && verdict.title.ends_with(" s slower"));
+    assert!(
+        verdict.title.starts_with("Placement as forecast; ")
+            && verdict.title.ends_with(" s slower")
+    );
     assert_mentions(&verdict.reasons, "App took 8.0 s to start");
     let history = cluster.0.history().expect("it is recorded");
-    assert_eq!(forecast::verdict(&answer, &history, Some(answer.time + 1), &Conditions::default()), None);
+    assert_eq!(
+        forecast::verdict(&answer, &history, Some(answer.time + 1), &Conditions::default()),
+        None
+    );
 }
 
 /// A role whose Server needs its Disk and one of two addresses.
 fn draft_lines() -> Vec<String> {
     let resources = ["A", "B", "Disk", "Server"]
         .map(|name| format!("cluster resource create {name} --group Files --type Simulated"));
-    let last = ["cluster resource depend Server \"([A] or [B]) and [Disk]\"", "cluster group online Files --node n1"];
-    ["cluster group create Files".to_owned()].into_iter().chain(resources).chain(last.map(str::to_owned)).collect()
+    let last = [
+        "cluster resource depend Server \"([A] or [B]) and [Disk]\"",
+        "cluster group online Files --node n1",
+    ];
+    ["cluster group create Files".to_owned()]
+        .into_iter()
+        .chain(resources)
+        .chain(last.map(str::to_owned))
+        .collect()
 }
 
 #[test]
 fn voters_are_listed_if_a_node_has_no_vote() {
     // Dynamic quorum takes one of four votes away, so half of the nodes can be a majority.
     let source = Source::from_scenario("nodes 4\nbegin\n", None).expect("a scenario");
-    let question = Question { setup: Vec::new(), lines: vec!["kill n1 n2".to_owned()], runs: Some(1) };
+    let question =
+        Question { setup: Vec::new(), lines: vec!["kill n1 n2".to_owned()], runs: Some(1) };
     let answer = forecast::forecast_source(&source, &question).expect("a forecast");
     assert_eq!(answer.quorum, QuorumForecast::Kept);
     assert_mentions(&answer.assumed, "Voters at the start: node 'n2', node 'n3', node 'n4'");
@@ -418,9 +521,15 @@ fn voters_are_listed_if_a_node_has_no_vote() {
 fn draft_starts_in_dependency_order_with_the_times_that_are_known() {
     let copy = Cluster::new(&format!("{THREE_NODES}App takes 2s online\n"), "").copy();
     let guesses = BTreeMap::from([("Disk".to_owned(), 5_000), ("Server".to_owned(), 1_000)]);
-    let trial = forecast::try_role(&copy, &draft_lines(), "Files", &guesses).expect("the draft is valid");
-    let start = |name: &str| trial.resources.iter().find(|each| each.name == name).expect("it is in the draft");
-    assert_eq!((start("A").source, start("Disk").source), (TimeSource::SameType, TimeSource::Guessed));
+    let trial =
+        forecast::try_role(&copy, &draft_lines(), "Files", &guesses).expect("the draft is valid");
+    let start = |name: &str| {
+        trial.resources.iter().find(|each| each.name == name).expect("it is in the draft")
+    };
+    assert_eq!(
+        (start("A").source, start("Disk").source),
+        (TimeSource::SameType, TimeSource::Guessed)
+    );
     assert_eq!(start("Server").text, "waits for (A or B) and Disk");
     assert!(start("Server").called_ms >= start("Disk").online_ms, "{trial:?}");
     // The addresses take 2 s beside the disk's 5 s, and the server follows.
@@ -428,8 +537,15 @@ fn draft_starts_in_dependency_order_with_the_times_that_are_known() {
 
     let copy = ClusterCopy { conditions: trial.conditions.clone(), ..copy };
     let ask = |title: &str| {
-        let lines = trial.faults.iter().find(|fault| fault.title == title).expect("it is suggested").lines.clone();
-        forecast::forecast(&copy, &Question { setup: draft_lines(), lines, runs: Some(2) }).expect("a forecast")
+        let lines = trial
+            .faults
+            .iter()
+            .find(|fault| fault.title == title)
+            .expect("it is suggested")
+            .lines
+            .clone();
+        forecast::forecast(&copy, &Question { setup: draft_lines(), lines, runs: Some(2) })
+            .expect("a forecast")
     };
     assert!(ask("n1 dies").groups[0].outage.as_ref().is_some_and(|outage| outage.min_ms > 6_000));
     assert_mentions(&ask("n1 dies").assumed, "as estimated for the draft");
@@ -444,17 +560,29 @@ fn new_disk_of_a_draft_waits_for_the_reservation_of_a_dead_node() {
         "cluster resource create Disk --group Files --type \"Physical Disk\"",
         "cluster group online Files --node n1",
     ];
-    let question = Question { setup: setup.map(str::to_owned).into(), lines: vec!["kill n1".into()], runs: Some(2) };
+    let question = Question {
+        setup: setup.map(str::to_owned).into(),
+        lines: vec!["kill n1".into()],
+        runs: Some(2),
+    };
     let mut cluster = Cluster::new(THREE_NODES, "");
     let (name, dll_name) = ("Physical Disk".to_owned(), "clusres.dll".to_owned());
     let display_name = name.clone();
-    let register =
-        wolfden_api::Operation::CreateType { name, display_name, dll_name, looks_alive_ms: 5000, is_alive_ms: 60_000 };
+    let register = wolfden_api::Operation::CreateType {
+        name,
+        display_name,
+        dll_name,
+        looks_alive_ms: 5000,
+        is_alive_ms: 60_000,
+    };
     assert!(matches!(cluster.0.request(register), Ok(Ok(_))));
     cluster.play(&["wait 1s"]);
     let answer = forecast::forecast(&cluster.copy(), &question).expect("a forecast");
     // A challenger leaves the holder two intervals of 3 s for its defence.
-    assert!(answer.groups[0].outage.as_ref().is_some_and(|outage| outage.min_ms > 6_000), "{answer:?}");
+    assert!(
+        answer.groups[0].outage.as_ref().is_some_and(|outage| outage.min_ms > 6_000),
+        "{answer:?}"
+    );
 }
 
 #[test]
@@ -462,7 +590,11 @@ fn restart_lasts_for_the_stop_and_the_start_and_brings_dependents_back() {
     let setup = format!("{THREE_NODES}App takes 2s offline\nApp takes 3s online\n");
     let slow = Cluster::new(&setup, "restart App\nuntil App is Online");
     let answer = slow.ask("restart App");
-    assert_eq!((&answer.refusal, answer.groups[0].to[0].node.as_deref()), (&None, Some("n2")), "{answer:?}");
+    assert_eq!(
+        (&answer.refusal, answer.groups[0].to[0].node.as_deref()),
+        (&None, Some("n2")),
+        "{answer:?}"
+    );
     let outage = answer.groups[0].outage.as_ref().expect("it comes back");
     assert!(outage.min_ms >= 3_000 && outage.max_ms < 6_000, "{answer:?}");
 
@@ -475,7 +607,8 @@ fn restart_lasts_for_the_stop_and_the_start_and_brings_dependents_back() {
 fn draft_that_the_copy_refuses_is_an_error_with_its_line() {
     let copy = Cluster::new(THREE_NODES, "").copy();
     let setup = ["cluster group create Web".to_owned()];
-    let error = forecast::try_role(&copy, &setup, "Web", &BTreeMap::new()).expect_err("the name is taken");
+    let error =
+        forecast::try_role(&copy, &setup, "Web", &BTreeMap::new()).expect_err("the name is taken");
     assert!(matches!(error, ForecastError::Line { line, .. } if line == setup[0]));
 }
 

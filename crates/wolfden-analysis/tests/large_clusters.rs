@@ -9,9 +9,11 @@ use wolfden_sim::scenario;
 fn setup_script(nodes: u32, groups: u32) -> String {
     let mut script = format!("nodes {nodes}\n");
     for group in 0..groups {
-        writeln!(script, "group G{group} on n{}", nodes - group % nodes).expect("writing to a String");
-        (0..5)
-            .for_each(|index| writeln!(script, "resource R{group}x{index} in G{group}").expect("writing to a String"));
+        writeln!(script, "group G{group} on n{}", nodes - group % nodes)
+            .expect("writing to a String");
+        (0..5).for_each(|index| {
+            writeln!(script, "resource R{group}x{index} in G{group}").expect("writing to a String")
+        });
         writeln!(script, "online G{group}").expect("writing to a String");
     }
     script + "begin\n"
@@ -20,7 +22,8 @@ fn setup_script(nodes: u32, groups: u32) -> String {
 #[test]
 fn scenario_runs_with_64_nodes_or_10_000_resources() {
     for (nodes, groups) in [(64, 64), (3, 2_000)] {
-        let steps = format!("kill n{nodes}\nuntil settled\nexpect n{nodes} Down\nexpect G0 Online\n");
+        let steps =
+            format!("kill n{nodes}\nuntil settled\nexpect n{nodes} Down\nexpect G0 Online\n");
         assert_eq!(
             scenario::run(&(setup_script(nodes, groups) + &steps)).failures,
             [],
@@ -29,7 +32,8 @@ fn scenario_runs_with_64_nodes_or_10_000_resources() {
     }
 }
 
-/// From 33 nodes on, a sweep has more than 64 faults and takes all its shortcuts for large clusters.
+/// From 33 nodes on, a sweep has more than 64 faults and takes all its shortcuts for large
+/// clusters.
 #[test]
 fn sweep_of_a_large_cluster_lists_the_missing_members() {
     let state = sweep::state_from_scenario(&setup_script(33, 0)).expect("a cluster");

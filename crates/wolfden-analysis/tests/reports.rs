@@ -1,4 +1,5 @@
-//! Golden tests of the report formats. `UPDATE_EXPECT=1` rewrites the expected files; review them afterwards.
+//! Golden tests of the report formats. `UPDATE_EXPECT=1` rewrites the expected files; review them
+//! afterwards.
 
 use expect_test::{ExpectFile, expect_file};
 
@@ -9,8 +10,10 @@ use wolfden_sim::{Outcome, Settings, scenario};
 use wolfden_view::history::NodeStatus::{Down, Frozen, Joining, NoQuorum, Paused, Up};
 use wolfden_view::history::RoleStatus::{Away, Online, Starting};
 
-/// A small scenario with a fault, an event, a refused request, a wrong expectation and a log that differs.
-const FAILING_SCENARIO: &str = "# The owner of <Web> & its twin dies; \"another\" node takes over.\n\
+/// A small scenario with a fault, an event, a refused request, a wrong expectation and a log that
+/// differs.
+const FAILING_SCENARIO: &str = "# The owner of <Web> & its twin dies; \"another\" node takes \
+    over.\n\
     nodes 3 seed 7\n\
     group \"<Web> & Co\" on n1\n\
     resource App in \"<Web> & Co\"\n\
@@ -25,7 +28,8 @@ const FAILING_SCENARIO: &str = "# The owner of <Web> & its twin dies; \"another\
     +0.000    something else\n";
 
 fn run_scenario(file: &str, text: &str) -> ScenarioRun {
-    let (file, text, report) = (file.to_owned(), text.to_owned(), scenario::run_with_history(text, None));
+    let (file, text, report) =
+        (file.to_owned(), text.to_owned(), scenario::run_with_history(text, None));
     ScenarioRun { file, text, report, updated: false, runner: RunnerKind::Simulated }
 }
 
@@ -53,9 +57,18 @@ fn scenario_reports_match_the_golden_files() {
     let texts: String = runs.iter().map(scenarios::text).collect();
     let verdicts: Vec<_> = runs.iter().map(|p| p.report.verdict).collect();
     assert_golden(&(texts + &scenarios::summary(&verdicts)), expect_file!["goldens/scenarios.txt"]);
-    assert_golden(&runs.iter().map(scenarios::json).collect::<String>(), expect_file!["goldens/scenarios.json"]);
-    assert_golden(&junit::xml(&runs).expect("it is written to memory"), expect_file!["goldens/scenarios.xml"]);
-    assert_golden(&html::scenarios_page(&runs[..1], None), expect_file!["goldens/report_without_chart.html"]);
+    assert_golden(
+        &runs.iter().map(scenarios::json).collect::<String>(),
+        expect_file!["goldens/scenarios.json"],
+    );
+    assert_golden(
+        &junit::xml(&runs).expect("it is written to memory"),
+        expect_file!["goldens/scenarios.xml"],
+    );
+    assert_golden(
+        &html::scenarios_page(&runs[..1], None),
+        expect_file!["goldens/report_without_chart.html"],
+    );
     assert_golden(
         &html::scenarios_page(&runs[..1], Some(&stub_chart_assets())),
         expect_file!["goldens/report_with_chart.html"],
@@ -96,33 +109,43 @@ fn junit_report_is_well_formed_xml() {
 
 #[test]
 fn history_lanes_track_nodes_and_groups() {
-    let script = "nodes 3\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\nkill n1\nuntil settled\nstart n1\n\
-        until settled\npause n1\nuntil settled\nfreeze n3\nuntil n3 is Down\nthaw n3\nuntil settled\n";
-    let run = scenario::run_with_history(script, None).history.expect("the scenario reaches `begin`");
+    let script = "nodes 3\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\nkill n1\n\
+        until settled\nstart n1\n\
+        until settled\npause n1\nuntil settled\nfreeze n3\nuntil n3 is Down\nthaw n3\n\
+        until settled\n";
+    let run =
+        scenario::run_with_history(script, None).history.expect("the scenario reaches `begin`");
     let lane = |node: &str| &run.history.node(node).expect("it has a lane").spans;
     let states = |node: &str| lane(node).iter().map(|span| span.state).collect::<Vec<_>>();
     assert_eq!(states("n1"), [Up, Down, Joining, Up, Paused]);
     assert_eq!(lane("n1")[1].from, run.began);
     // Its lease has ended while it was frozen, and it is no member until it has joined again.
     assert_eq!(states("n3"), [Up, Frozen, NoQuorum, Joining, Up]);
-    // It is missed 1 s after its last heartbeat, of which it sends four a second. Agreeing on that takes a few ms.
+    // It is missed 1 s after its last heartbeat, of which it sends four a second. Agreeing on that
+    // takes a few ms.
     let frozen = &lane("n3")[1];
     assert!((750..1_020).contains(&(frozen.to - frozen.from)), "{frozen:?}");
 
     let web = run.history.role("Web").expect("it has a lane");
-    let places: Vec<_> = web.spans.iter().map(|span| (span.state, span.node.as_deref().unwrap_or("-"))).collect();
+    let places: Vec<_> =
+        web.spans.iter().map(|span| (span.state, span.node.as_deref().unwrap_or("-"))).collect();
     assert_eq!(places, [(Online, "n1"), (Away, "n1"), (Starting, "n2"), (Online, "n2")]);
     assert_eq!(web.spans[1].from, run.began);
     // The fence takes a further fifth of a second.
     assert!((950..1_220).contains(&(web.spans[2].from - run.began)), "{web:?}");
     let [outage] = web.outages.as_slice() else { panic!("{web:?}") };
     assert_eq!(outage.to, Some(web.spans[3].from));
-    assert_eq!((outage.from, outage.from_node.as_str(), outage.to_node.as_deref()), (run.began, "n1", Some("n2")));
+    assert_eq!(
+        (outage.from, outage.from_node.as_str(), outage.to_node.as_deref()),
+        (run.began, "n1", Some("n2"))
+    );
 }
 
 #[test]
 fn scenario_that_never_begins_has_no_history() {
-    for text in ["", "jump\n", "nodes 1\ngroup Web on n1\nresource App in Web depends [Nobody]\nbegin\n"] {
+    for text in
+        ["", "jump\n", "nodes 1\ngroup Web on n1\nresource App in Web depends [Nobody]\nbegin\n"]
+    {
         assert_eq!(scenario::run_with_history(text, None).history, None, "{text}");
     }
     let empty = scenario::run_with_history("nodes 1\nbegin\n", None).history.expect("it begins");
@@ -132,11 +155,20 @@ fn scenario_that_never_begins_has_no_history() {
 #[test]
 fn storm_reports_match_the_golden_files() {
     let settings = Settings::from_seed(5);
-    let violation = Violation { invariant: "one_host", message: "'A' runs on n1 and n2".to_owned() };
-    let passed =
-        Outcome { settings, violation: None, acknowledged: 13, steps: 5_400, digest: 255, settled_after_ms: 1_600 };
+    let violation =
+        Violation { invariant: "one_host", message: "'A' runs on n1 and n2".to_owned() };
+    let passed = Outcome {
+        settings,
+        violation: None,
+        acknowledged: 13,
+        steps: 5_400,
+        digest: 255,
+        settled_after_ms: 1_600,
+    };
     let failed = Outcome { violation: Some(violation), ..passed.clone() };
-    let text = storms::settings_text(&settings) + &storms::outcome_text(&passed) + &storms::outcome_text(&failed);
+    let text = storms::settings_text(&settings)
+        + &storms::outcome_text(&passed)
+        + &storms::outcome_text(&failed);
     assert_golden(&text, expect_file!["goldens/storm.txt"]);
     assert_golden(
         &(storms::json(&passed, None) + &storms::json(&failed, Some("1 a\n2 b\n"))),

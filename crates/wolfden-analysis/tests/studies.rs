@@ -9,12 +9,13 @@ use wolfden_analysis::template::Template;
 use wolfden_sim::scenario;
 
 /// Web runs on n1 and Db on n2. A node is missed after a second.
-const SETUP: &str =
-    "nodes 3\ngroup Web on n1\nresource App in Web\ngroup Db on n2\nresource Sql in Db\nonline Web\nonline Db\n";
+const SETUP: &str = "nodes 3\ngroup Web on n1\nresource App in Web\ngroup Db on n2\n\
+    resource Sql in Db\nonline Web\nonline Db\n";
 const FAILOVER: &str = "begin\nkill n1\nuntil settled\n";
 
 fn study(text: &str, vary: &[&str], count: u64) -> Result<Study, StudyError> {
-    let parameters: Vec<Parameter> = vary.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
+    let parameters: Vec<Parameter> =
+        vary.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
     Study::of_lines(&[Template::of_scenario(text)], &[], &parameters, Seeds { first: 1, count })
 }
 
@@ -26,34 +27,51 @@ fn rows(text: &str, vary: &[&str], count: u64) -> Vec<Row> {
 /// The mean outage of Web at each combination of values, in seconds.
 fn outages_s(text: &str, vary: &[&str]) -> Vec<f64> {
     let summary = Summary::new(&rows(text, vary, 4));
-    assert!(summary.points.iter().all(|point| point.failed_runs == 0), "{}", report::study::table(&summary));
-    let web = summary.points.iter().flat_map(|point| &point.groups).filter(|group| group.name == "Web");
+    assert!(
+        summary.points.iter().all(|point| point.failed_runs == 0),
+        "{}",
+        report::study::table(&summary)
+    );
+    let web =
+        summary.points.iter().flat_map(|point| &point.groups).filter(|group| group.name == "Web");
     web.map(|group| group.mean_s.value).collect()
 }
 
 #[test]
 fn outage_is_what_ran_nowhere_whatever_the_state_says() {
     // Nobody has missed n1 yet.
-    let early = "begin\nkill n1\nafter 500ms\nexpect Web Online on n1\nexpect outage of Web above 499ms\n\
-                 expect outage of Web below 501ms\nuntil settled\nexpect outage of Db 0s\n";
+    let early = "begin\nkill n1\nafter 500ms\nexpect Web Online on n1\n\
+        expect outage of Web above 499ms\n\
+        expect outage of Web below 501ms\nuntil settled\nexpect outage of Db 0s\n";
     assert_eq!(scenario::run(&format!("{SETUP}{early}")).failures, []);
-    let unattended = "begin\nkill n1 n2 n3\nafter 1h\nexpect outage of Db above 3599s\nexpect outage of Db 0s\n";
+    let unattended =
+        "begin\nkill n1 n2 n3\nafter 1h\nexpect outage of Db above 3599s\nexpect outage of Db 0s\n";
     let failures = scenario::run(&format!("{SETUP}{unattended}")).failures;
-    assert!(failures.len() == 1 && failures[0].text.contains("0s: it was unavailable for 3"), "{failures:?}");
+    assert!(
+        failures.len() == 1 && failures[0].text.contains("0s: it was unavailable for 3"),
+        "{failures:?}"
+    );
     // A resource is not online before it says so, and outages add up.
-    let moves = "App takes 7s online\nbegin\nmove Web to n2\nuntil settled\nmove Web to n3\nuntil settled\n\
-                 expect outage of Web above 14s\nexpect outage of Web below 14200ms\n";
+    let moves = "App takes 7s online\nbegin\nmove Web to n2\nuntil settled\nmove Web to n3\n\
+        until settled\n\
+        expect outage of Web above 14s\nexpect outage of Web below 14200ms\n";
     assert_eq!(scenario::run(&format!("{SETUP}{moves}")).failures, []);
 }
 
 #[test]
 fn seeds_spread_a_fault_over_the_heartbeat_interval() {
     let text = format!("timing real\n{SETUP}{FAILOVER}");
-    let outages: VecSet<u64> = rows(&text, &[], 30).iter().map(|row| row.groups[1].outage_ms).collect();
+    let outages: VecSet<u64> =
+        rows(&text, &[], 30).iter().map(|row| row.groups[1].outage_ms).collect();
     // Heartbeats come every second.
     assert!(outages.len() > 20 && outages[outages.len() - 1] - outages[0] > 500, "{outages:?}");
-    let log = |seed: u64| scenario::run(&text.replace("nodes 3", &format!("nodes 3 seed {seed}"))).log;
-    assert_eq!(study(&text, &[], 7).expect("a study").run(6).1, log(7), "a study plays a seed as a scenario does");
+    let log =
+        |seed: u64| scenario::run(&text.replace("nodes 3", &format!("nodes 3 seed {seed}"))).log;
+    assert_eq!(
+        study(&text, &[], 7).expect("a study").run(6).1,
+        log(7),
+        "a study plays a seed as a scenario does"
+    );
 }
 
 #[test]
@@ -69,11 +87,18 @@ fn every_kind_of_parameter_takes_effect() {
         (format!("{SETUP}App takes ${{start}} online\n{FAILOVER}"), "start=1..9s:8", 7.5),
         (format!("# ${{SameSubnetThreshold}}\n{plain}"), "SameSubnetThreshold=4,24", 4.5),
         (witness("share"), "delay W=2s,12s", 9.0),
-        (witness("disk").replace("W\nquorum", "W interval 9s # comment\nquorum"), "interval W=1s,4s", 6.0),
+        (
+            witness("disk").replace("W\nquorum", "W interval 9s # comment\nquorum"),
+            "interval W=1s,4s",
+            6.0,
+        ),
         (format!("{SETUP}begin\nfail App\nafter 12s\n"), "RestartDelay of App=500,8500", 7.5),
     ] {
         let outages = outages_s(&text, &[vary]);
-        assert!((longer_s..longer_s + 4.0).contains(&(outages[1] - outages[0])), "{vary}: {outages:?}");
+        assert!(
+            (longer_s..longer_s + 4.0).contains(&(outages[1] - outages[0])),
+            "{vary}: {outages:?}"
+        );
     }
 }
 
@@ -81,20 +106,23 @@ fn every_kind_of_parameter_takes_effect() {
 fn links_between_sites_can_be_varied() {
     let sites = "set CrossSiteDelay 250 CrossSiteThreshold 10\nsite A n1 n2\nsite B n3\n";
     // A move to the other site needs at least one message across, and one back.
-    let moved = format!("{SETUP}{sites}link B A latency 1ms loss 0%\nbegin\nmove Web to n3\nuntil settled\n");
+    let moved = format!(
+        "{SETUP}{sites}link B A latency 1ms loss 0%\nbegin\nmove Web to n3\nuntil settled\n"
+    );
     let outages = outages_s(&moved, &["latency A B=0ms,100ms", "jitter A B=0ms"]);
     assert!(outages[1] - outages[0] > 0.05, "{outages:?}");
 
     let lossy = format!("{SETUP}{sites}set QuarantineThreshold 0\nbegin\nafter 1min\n");
     let summary = Summary::new(&rows(&lossy, &["loss A B=0%,90%"], 2));
-    let rates: Vec<f64> = summary.points.iter().map(|point| point.false_removals_per_day.value).collect();
+    let rates: Vec<f64> =
+        summary.points.iter().map(|point| point.false_removals_per_day.value).collect();
     assert!(rates[0] == 0.0 && rates[1] > 0.0, "{rates:?}");
 }
 
 #[test]
 fn packet_loss_starts_at_begin() {
-    let text =
-        SETUP.replace("nodes 3\n", "nodes 3\nsite A n1\nsite B n2 n3\nlink A B loss 99%\n") + "begin\nafter 3min\n";
+    let text = SETUP.replace("nodes 3\n", "nodes 3\nsite A n1\nsite B n2 n3\nlink A B loss 99%\n")
+        + "begin\nafter 3min\n";
     for row in rows(&text, &[], 3) {
         assert!(row.failure.is_none() && row.false_removals > 0, "{row:?}");
     }
@@ -109,14 +137,23 @@ fn downtime_that_was_never_seen_is_not_called_impossible() {
 
 #[test]
 fn removal_of_a_dead_or_cut_off_node_is_not_false() {
-    let removals = |lines: &str| rows(&format!("{SETUP}begin\n{lines}\nuntil settled\n"), &[], 1)[0].false_removals;
+    let removals = |lines: &str| {
+        rows(&format!("{SETUP}begin\n{lines}\nuntil settled\n"), &[], 1)[0].false_removals
+    };
     assert_eq!(removals("kill n3\nuntil settled\nstart n3"), 0);
-    assert_eq!(removals("partition n1 n2 | n3\nafter 5s\nheal\nuntil settled\nkill n1\nuntil settled\nstart n1"), 0);
+    assert_eq!(
+        removals(
+            "partition n1 n2 | n3\nafter 5s\nheal\nuntil settled\nkill n1\nuntil settled\nstart n1"
+        ),
+        0
+    );
 }
 
 #[test]
 fn forced_quorum_beside_a_running_cluster_has_two_owners() {
-    let text = format!("{SETUP}begin\npartition n1 n2 | n3\nuntil settled\nkill n3\nforce n3\nafter 2min\n");
+    let text = format!(
+        "{SETUP}begin\npartition n1 n2 | n3\nuntil settled\nkill n3\nforce n3\nafter 2min\n"
+    );
     let rows = rows(&text, &[], 1);
     assert!(rows[0].two_owners_ms > 1_000, "{rows:?}");
     assert_eq!(Summary::new(&rows).points[0].two_owners_runs, 1);
@@ -126,18 +163,28 @@ fn forced_quorum_beside_a_running_cluster_has_two_owners() {
 fn failed_lines_and_endless_outages_are_reported() {
     let text = format!("{SETUP}begin\nkill ${{nodes}}\nafter 10s\nexpect Web Online\n");
     let summary = Summary::new(&rows(&text, &["nodes=n1,n1 n2"], 3));
-    let counts = |index: usize| (summary.points[index].failed_runs, summary.points[index].groups[1].down_at_end_runs);
+    let counts = |index: usize| {
+        (summary.points[index].failed_runs, summary.points[index].groups[1].down_at_end_runs)
+    };
     assert_eq!([counts(0), counts(1)], [(0, 0), (3, 3)]);
     let table = report::study::table(&summary);
-    assert!(table.contains("no recovery in 3") && table.contains("Failed run: expect Web Online"), "{table}");
+    assert!(
+        table.contains("no recovery in 3") && table.contains("Failed run: expect Web Online"),
+        "{table}"
+    );
 }
 
 #[test]
 fn page_has_a_plot_for_each_group_and_escapes_names() {
     let text = format!("{SETUP}{FAILOVER}").replace("Db", "<Db>");
-    let summary = Summary::new(&rows(&text, &["SameSubnetThreshold=4,8,16", "SameSubnetDelay=250,500"], 2));
+    let summary =
+        Summary::new(&rows(&text, &["SameSubnetThreshold=4,8,16", "SameSubnetDelay=250,500"], 2));
     let page = report::study::page(&summary);
-    assert!(page.contains("Outage by SameSubnetThreshold and SameSubnetDelay") && !page.contains("<Db>"), "{page}");
+    assert!(
+        page.contains("Outage by SameSubnetThreshold and SameSubnetDelay")
+            && !page.contains("<Db>"),
+        "{page}"
+    );
     // Two groups and the false removals, each with a line for each delay.
     assert_eq!((page.matches("<svg").count(), page.matches("<polyline").count()), (3, 6));
     assert!(!page.contains("NaN") && !page.contains("inf,"), "{page}");
@@ -165,12 +212,16 @@ fn bad_parameters_are_refused_with_the_reason() {
         (&["delay W=1s"], "with the line 'share W'"),
         (&["loss A B=1%"], "with the line 'site A'"),
         (&["SameSubnetDelay=250", "samesubnetdelay=500"], "varied twice"),
-        (&["SameSubnetDelay=250..300", "SameSubnetThreshold=4..40"], "limited to 1000 combinations"),
+        (
+            &["SameSubnetDelay=250..300", "SameSubnetThreshold=4..40"],
+            "limited to 1000 combinations",
+        ),
     ] {
         let error = study(&text, vary, 1).expect_err("the study is refused").to_string();
         assert!(error.contains(part), "{vary:?}: {error}");
     }
-    let error = study(&format!("{SETUP}begin\njump\n"), &["SameSubnetDelay=250"], 1).expect_err("no such verb");
+    let error = study(&format!("{SETUP}begin\njump\n"), &["SameSubnetDelay=250"], 1)
+        .expect_err("no such verb");
     assert!(error.to_string().contains("line 9, column 1: "), "{error}");
 }
 
@@ -178,13 +229,20 @@ fn bad_parameters_are_refused_with_the_reason() {
 fn intervals_agree_with_the_tables() {
     let check = |estimate: Estimate, expected: [f64; 3]| {
         let (low, high) = estimate.interval.expect("an interval");
-        let is_close = [estimate.value, low, high].iter().zip(expected).all(|(a, b)| (a - b).abs() < 0.002);
+        let is_close =
+            [estimate.value, low, high].iter().zip(expected).all(|(a, b)| (a - b).abs() < 0.002);
         assert!(is_close, "{estimate:?} is not {expected:?}");
     };
     // Standard errors of 1/sqrt(3) and 1; t is 4.303 with 2 degrees of freedom, and 2.201 with 11.
     check(statistics::mean(&[9.0, 10.0, 11.0]), [10.0, 7.516, 12.484]);
-    check(statistics::mean(&[10.0 - 11_f64.sqrt(), 10.0 + 11_f64.sqrt()].repeat(6)), [10.0, 7.799, 12.201]);
-    check(statistics::share(0.5, &[(-9.0, 100.0), (-10.0, 100.0), (-11.0, 100.0)]), [0.4, 0.375, 0.425]);
+    check(
+        statistics::mean(&[10.0 - 11_f64.sqrt(), 10.0 + 11_f64.sqrt()].repeat(6)),
+        [10.0, 7.799, 12.201],
+    );
+    check(
+        statistics::share(0.5, &[(-9.0, 100.0), (-10.0, 100.0), (-11.0, 100.0)]),
+        [0.4, 0.375, 0.425],
+    );
     check(statistics::rate(&[(0.0, 1.0), (0.0, 1.0)]), [0.0, 0.0, 1.921]);
     assert_eq!(statistics::mean(&[3.0]), Estimate { value: 3.0, interval: None });
     let values: Vec<f64> = (1..=200).map(f64::from).collect();

@@ -1,7 +1,7 @@
 //! The syntax of those private properties of the built-in resource types that are not free text.
 //!
-//! The types' library checks a value when it is set, and again at Online, since anybody may write to the registry. The role
-//! editor and the simulator, which load no library, use the same rules.
+//! The types' library checks a value when it is set, and again at Online, since anybody may write
+//! to the registry. The role editor and the simulator, which load no library, use the same rules.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Component, Path};
@@ -18,25 +18,33 @@ const RESERVED_SHARE_NAMES: [&str; 4] = ["global", "homes", "printers", "IPC$"];
 /// Wine uses these itself.
 const RESERVED_DRIVE_LETTERS: [char; 2] = ['c', 'z'];
 
-/// Checks a text, or one item of a list, for a private property of a type. An empty text passes, and so does any for a
-/// property without a rule.
+/// Checks a text, or one item of a list, for a private property of a type. An empty text passes,
+/// and so does any for a property without a rule.
 ///
 /// # Errors
-/// A clause that names the property and says what to write: `SubnetMask cannot be "24": write a mask such as ...`.
+/// A clause that names the property and says what to write:
+/// `SubnetMask cannot be "24": write a mask such as ...`.
 pub fn check(resource_type: &str, property: &str, text: &str) -> Result<(), String> {
-    let is = |wanted_type: &str, wanted: &str| same(resource_type, wanted_type) && same(property, wanted);
+    let is = |wanted_type: &str, wanted: &str| {
+        same(resource_type, wanted_type) && same(property, wanted)
+    };
     let result = match () {
         () if text.is_empty() => Ok(()),
         () if is("IP Address", "Address") => ipv4_address(text).map(drop),
         () if is("IP Address", "SubnetMask") => subnet_mask(text).map(drop),
         () if is("IPv6 Address", "Address") => ipv6_address(text).map(drop),
-        () if is("Network Name", "Name") || is("Distributed Network Name", "Name") => network_name(text).map(drop),
+        () if is("Network Name", "Name") || is("Distributed Network Name", "Name") => {
+            network_name(text).map(drop)
+        }
         () if is("Distributed Network Name", "NodeAddresses") => node_address(text),
         () if is("File Share", "ShareName") => share_name(text).map(drop),
         () if is("Physical Disk", "Drive") => drive_letter(text).map(drop),
         () if is("Generic Application", "Environment") => variable(text).map(drop),
         () if is("Physical Disk", "DiskPath") || is("Storage Pool", "PoolPath") => folder(text),
-        () if is("File Share", "Path") || is("Local Quorum", "Path") || is("File Share Witness", "SharePath") => {
+        () if is("File Share", "Path")
+            || is("Local Quorum", "Path")
+            || is("File Share Witness", "SharePath") =>
+        {
             folder(text)
         }
         () => Ok(()),
@@ -50,7 +58,8 @@ pub fn check(resource_type: &str, property: &str, text: &str) -> Result<(), Stri
 /// Those of [`check`].
 pub fn check_typed(resource_type: &str, property: &str, text: &str) -> Result<(), String> {
     let is_list = same(property, "NodeAddresses") || same(property, "Environment");
-    text.split(|letter: char| is_list && letter == ';').try_for_each(|item| check(resource_type, property, item.trim()))
+    text.split(|letter: char| is_list && letter == ';')
+        .try_for_each(|item| check(resource_type, property, item.trim()))
 }
 
 /// A unicast IPv4 address.
@@ -58,7 +67,8 @@ pub fn check_typed(resource_type: &str, property: &str, text: &str) -> Result<()
 /// # Errors
 /// What to write instead, as in all functions below.
 pub fn ipv4_address(text: &str) -> Result<Ipv4Addr, &'static str> {
-    let address: Ipv4Addr = text.trim().parse().map_err(|_| "write four numbers from 0 to 255, such as 127.0.10.1")?;
+    let address: Ipv4Addr =
+        text.trim().parse().map_err(|_| "write four numbers from 0 to 255, such as 127.0.10.1")?;
     if address.is_unspecified() || address.is_broadcast() || address.is_multicast() {
         return Err("write a unicast address, such as 127.0.10.1");
     }
@@ -81,7 +91,8 @@ pub fn subnet_mask(text: &str) -> Result<u32, &'static str> {
 /// # Errors
 /// Also for a link-local one.
 pub fn ipv6_address(text: &str) -> Result<Ipv6Addr, &'static str> {
-    let address: Ipv6Addr = text.trim().parse().map_err(|_| "write an IPv6 address, such as fd00::7")?;
+    let address: Ipv6Addr =
+        text.trim().parse().map_err(|_| "write an IPv6 address, such as fd00::7")?;
     if address.is_unspecified() || address.is_multicast() || address.is_unicast_link_local() {
         return Err("write a unicast address that is not link-local, such as fd00::7");
     }
@@ -94,8 +105,10 @@ pub fn ipv6_address(text: &str) -> Result<Ipv6Addr, &'static str> {
 /// If it is empty, too long, or has a character that a computer's name cannot have.
 pub fn network_name(text: &str) -> Result<&str, &'static str> {
     let name = text.trim();
-    let is_allowed = |letter: char| letter.is_ascii_graphic() && !NOT_IN_NETWORK_NAMES.contains(letter);
-    let is_valid = (1..=MAX_NETWORK_NAME_CHARS).contains(&name.len()) && name.chars().all(is_allowed);
+    let is_allowed =
+        |letter: char| letter.is_ascii_graphic() && !NOT_IN_NETWORK_NAMES.contains(letter);
+    let is_valid =
+        (1..=MAX_NETWORK_NAME_CHARS).contains(&name.len()) && name.chars().all(is_allowed);
     is_valid.then_some(name).ok_or("use up to 15 letters, digits and hyphens")
 }
 
@@ -116,7 +129,8 @@ pub fn share_name(text: &str) -> Result<&str, &'static str> {
         return Err("choose a name that is not reserved");
     }
     let is_allowed = |letter: char| !letter.is_control() && !NOT_IN_SHARE_NAMES.contains(letter);
-    let is_valid = (1..=MAX_SHARE_NAME_CHARS).contains(&name.chars().count()) && name.chars().all(is_allowed);
+    let is_valid =
+        (1..=MAX_SHARE_NAME_CHARS).contains(&name.chars().count()) && name.chars().all(is_allowed);
     is_valid.then_some(name).ok_or("use up to 80 letters, digits, spaces and hyphens")
 }
 
@@ -125,8 +139,15 @@ pub fn share_name(text: &str) -> Result<&str, &'static str> {
 /// # Errors
 /// For anything else, and for the letters of Wine.
 pub fn drive_letter(text: &str) -> Result<char, &'static str> {
-    let letter = text.trim().trim_end_matches('\\').trim_end_matches(':').to_ascii_lowercase().parse::<char>().ok();
-    let letter = letter.filter(|letter| letter.is_ascii_alphabetic() && !RESERVED_DRIVE_LETTERS.contains(letter));
+    let letter = text
+        .trim()
+        .trim_end_matches('\\')
+        .trim_end_matches(':')
+        .to_ascii_lowercase()
+        .parse::<char>()
+        .ok();
+    let letter = letter
+        .filter(|letter| letter.is_ascii_alphabetic() && !RESERVED_DRIVE_LETTERS.contains(letter));
     letter.ok_or("write a letter other than C and Z, like Q:")
 }
 
@@ -135,7 +156,9 @@ pub fn drive_letter(text: &str) -> Result<char, &'static str> {
 /// # Errors
 /// Unless it is `NAME=value`, without a NUL.
 pub fn variable(text: &str) -> Result<(&str, &str), &'static str> {
-    text.split_once('=').filter(|(name, _)| !name.is_empty() && !text.contains('\0')).ok_or("write NAME=value")
+    text.split_once('=')
+        .filter(|(name, _)| !name.is_empty() && !text.contains('\0'))
+        .ok_or("write NAME=value")
 }
 
 /// An absolute path, or a relative one that stays below the shared directory.
@@ -149,6 +172,7 @@ pub fn folder(text: &str) -> Result<(), &'static str> {
 }
 
 fn node_address(text: &str) -> Result<(), &'static str> {
-    let address = text.split_once('=').and_then(|(_, address)| address.trim().parse::<IpAddr>().ok());
+    let address =
+        text.split_once('=').and_then(|(_, address)| address.trim().parse::<IpAddr>().ok());
     address.map(drop).ok_or("write a node and its address, such as n1=127.0.9.1")
 }

@@ -1,7 +1,8 @@
 //! Resource calls and their results, shared by the engine and the Resource Monitor.
 //!
-//! The engine knows nothing of DLLs. It issues "bring this resource online, call number 7" and receives the outcome of
-//! call 7. The service relays both between the engine and the monitor processes.
+//! The engine knows nothing of DLLs. It issues "bring this resource online, call number 7" and
+//! receives the outcome of call 7. The service relays both between the engine and the monitor
+//! processes.
 
 use std::sync::Arc;
 
@@ -29,20 +30,21 @@ pub enum EntryPoint {
     Close,
     /// Its intervals and limits changed. Nothing is reported.
     Configure(Timing),
-    /// Acquire the quorum device and start defending it. Ends in Arbitrated. Its generation counts this node's
-    /// arbitrations, not calls to the resource.
+    /// Acquire the quorum device and start defending it. Ends in Arbitrated. Its generation counts
+    /// this node's arbitrations, not calls to the resource.
     Arbitrate,
     /// Stop defending the quorum device. Ends in Released.
     Release,
-    /// Abort a pending Online or Offline, if the library supports it (version 2 and later). Only the end of that call
-    /// is reported. Uses that call's generation.
+    /// Abort a pending Online or Offline, if the library supports it (version 2 and later). Only
+    /// the end of that call is reported. Uses that call's generation.
     Cancel,
-    /// Ask whether the resource vetoes a drain. Ends in DrainAnswered. Its generation is the drain round.
+    /// Ask whether the resource vetoes a drain. Ends in DrainAnswered. Its generation is the drain
+    /// round.
     CheckDrain,
 }
 
-/// What Online and Offline of interface version 2 and later are told beside the resource (reference 01.3). Empty
-/// for all other entry points.
+/// What Online and Offline of interface version 2 and later are told beside the resource (reference
+/// 01.3). Empty for all other entry points.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Arguments {
     /// `CLUS_RESDLL_ONLINE_*` or `CLUS_RESDLL_OFFLINE_*` bits.
@@ -53,7 +55,8 @@ pub struct Arguments {
     pub input: Vec<u8>,
 }
 
-/// What a library tells about its resource beside the state. It lives in memory, and ends with the instance.
+/// What a library tells about its resource beside the state. It lives in memory, and ends with the
+/// instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusDetails {
     /// The common property ResourceSpecificStatus.
@@ -83,11 +86,13 @@ pub struct OpenSpec {
 pub struct TypeSpec {
     /// The exact type name, as registered.
     pub name: String,
-    /// The registered `DllName`. `clusres.dll` and `clusres2.dll` are the types built into the monitor, native or under Wine.
+    /// The registered `DllName`. `clusres.dll` and `clusres2.dll` are the types built into the
+    /// monitor, native or under Wine.
     pub dll_name: String,
 }
 
-/// Intervals and limits of a resource, resolved against its type (reference 04, resource and resource_type rows).
+/// Intervals and limits of a resource, resolved against its type (reference 04, resource and
+/// resource_type rows).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timing {
     /// Between LooksAlive polls.
@@ -164,7 +169,8 @@ pub enum Status {
     },
 }
 
-/// Why a library of version 2 or later declines Offline (`CLUSRESDLL_STATUS_OFFLINE_*`, reference 01.4).
+/// Why a library of version 2 or later declines Offline (`CLUSRESDLL_STATUS_OFFLINE_*`, reference
+/// 01.4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Decline {
     /// Busy or throttled: it wants to be asked again.
@@ -173,7 +179,8 @@ pub enum Decline {
     DestinationRejected,
 }
 
-/// What a node lacks to run a resource (`CLUSRESDLL_STATUS_INSUFFICIENT_*`, `_NETWORK_NOT_AVAILABLE`, reference 01.4).
+/// What a node lacks to run a resource (`CLUSRESDLL_STATUS_INSUFFICIENT_*`,
+/// `_NETWORK_NOT_AVAILABLE`, reference 01.4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Shortage {
     Memory,
@@ -268,7 +275,8 @@ pub enum Cause {
         code: u32,
         shortage: Shortage,
     },
-    /// The library reported ClusterResourceCannotComeOnlineOnThisNode or ClusterResourceCannotComeOnlineOnAnyNode.
+    /// The library reported ClusterResourceCannotComeOnlineOnThisNode or
+    /// ClusterResourceCannotComeOnlineOnAnyNode.
     CannotComeOnline {
         on_any_node: bool,
         /// Win32 code.
@@ -302,7 +310,11 @@ impl Cause {
     /// What the node lacks, if the library has said that the resource cannot run there.
     #[must_use]
     pub fn shortage(&self) -> Option<Shortage> {
-        if let Cause::NotOnThisNode { shortage, .. } = self.detected() { Some(*shortage) } else { None }
+        if let Cause::NotOnThisNode { shortage, .. } = self.detected() {
+            Some(*shortage)
+        } else {
+            None
+        }
     }
 
     /// The cause as the monitor detected it, without the library's explanation.
@@ -324,21 +336,28 @@ impl Cause {
 impl std::fmt::Display for Cause {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Cause::CallFailed { call, code, message } => write!(f, "{call} failed with {code}: {message}"),
+            Cause::CallFailed { call, code, message } => {
+                write!(f, "{call} failed with {code}: {message}")
+            }
             Cause::PendingTimeout { call, limit_ms } => {
                 write!(f, "{call} made no progress for {limit_ms} ms (PendingTimeout)")
             }
             Cause::IsAlive => f.write_str("IsAlive has indicated failure"),
-            Cause::EventSignalled => f.write_str("its event handle was signalled and IsAlive confirmed it"),
+            Cause::EventSignalled => {
+                f.write_str("its event handle was signalled and IsAlive confirmed it")
+            }
             Cause::Reported { code } => write!(f, "the resource DLL reported failure, code {code}"),
             Cause::Exception { call, text } => write!(f, "exception in {call}: {text}"),
-            Cause::Misbehaved { call, text } => write!(f, "the resource DLL broke a rule in {call}: {text}"),
+            Cause::Misbehaved { call, text } => {
+                write!(f, "the resource DLL broke a rule in {call}: {text}")
+            }
             Cause::LeaseLost => f.write_str("the node lost contact with the quorate cluster"),
             Cause::NotOpen { code, message } => write!(f, "Open failed with {code}: {message}"),
             Cause::Deadlock { call, culprit } => {
                 write!(
                     f,
-                    "{call} of '{culprit}' did not return within DeadlockTimeout; its Resource Monitor was terminated"
+                    "{call} of '{culprit}' did not return within DeadlockTimeout; its Resource \
+                     Monitor was terminated"
                 )
             }
             Cause::MonitorDied { text } => write!(f, "its Resource Monitor ended: {text}"),
@@ -349,7 +368,11 @@ impl std::fmt::Display for Cause {
             }
             Cause::CannotComeOnline { on_any_node, code } => {
                 let node = if *on_any_node { "any" } else { "this" };
-                write!(f, "the resource DLL reported that it cannot come online on {node} node, code {code}")
+                write!(
+                    f,
+                    "the resource DLL reported that it cannot come online on {node} node, code \
+                     {code}"
+                )
             }
         }
     }

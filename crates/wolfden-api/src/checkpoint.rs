@@ -1,6 +1,7 @@
-//! Where registry checkpoints live in the cluster registry (reference 06.7): `Checkpoints\<resource>` has one key each,
-//! holding the name and content of a key in the node's local registry. The engine adds and deletes them; the monitor
-//! that hosts the resource saves and restores the content.
+//! Where registry checkpoints live in the cluster registry (reference 06.7):
+//! `Checkpoints\<resource>` has one key each, holding the name and content of a key in the node's
+//! local registry. The engine adds and deletes them; the monitor that hosts the resource saves and
+//! restores the content.
 
 /// The value holding the key's name.
 pub const KEY_VALUE: &str = "Key";

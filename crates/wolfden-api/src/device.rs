@@ -1,8 +1,8 @@
 //! The device that a quorum-capable resource type arbitrates on, as a state machine.
 //!
-//! It offers what real devices do: named records of text, compare-and-swap, a SCSI reservation, the lock of an open
-//! file on a share, and the lease of a blob. Labs and the simulator both answer every request with
-//! [`DeviceState::apply`]. Authors use it through `resapi::Device`.
+//! It offers what real devices do: named records of text, compare-and-swap, a SCSI reservation, the
+//! lock of an open file on a share, and the lease of a blob. Labs and the simulator both answer
+//! every request with [`DeviceState::apply`]. Authors use it through `resapi::Device`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,21 +13,26 @@ use crate::fields::{FieldReader, FieldWriter, Fields};
 pub const MAX_RECORDS: usize = 256;
 /// The length of a record, and of its name, in bytes.
 pub const MAX_RECORD_BYTES: usize = 4_096;
-/// While this file is in a node's run directory, the node cannot reach any disk, share or other device.
+/// While this file is in a node's run directory, the node cannot reach any disk, share or other
+/// device.
 pub const CUT_FILE: &str = "storage.cut";
-/// Beside [`CUT_FILE`]: the single devices that the node cannot reach. Each has two lines: the id of its resource, and its
-/// [`folder_name`].
+/// Beside [`CUT_FILE`]: the single devices that the node cannot reach. Each has two lines: the id
+/// of its resource, and its [`folder_name`].
 pub const CUT_DEVICES_FILE: &str = "devices.cut";
-/// Beside [`CUT_FILE`]: the link to the site of the storage as text, or [`UNREACHABLE`]. Absent if the link is ideal.
+/// Beside [`CUT_FILE`]: the link to the site of the storage as text, or [`UNREACHABLE`]. Absent if
+/// the link is ideal.
 pub const LINK_FILE: &str = "storage.link";
 /// The text of [`LINK_FILE`] while that site is out of reach.
 pub const UNREACHABLE: &str = "unreachable";
 
-/// The name of the folder that holds the device of a custom resource. It is a digest, because a resource's name may hold any
-/// character and be longer than a file's.
+/// The name of the folder that holds the device of a custom resource. It is a digest, because a
+/// resource's name may hold any character and be longer than a file's.
 #[must_use]
 pub fn folder_name(resource_name: &str) -> String {
-    format!("{:08x}", crate::digest(crate::DIGEST_BASIS, crate::names::fold(resource_name).as_bytes()))
+    format!(
+        "{:08x}",
+        crate::digest(crate::DIGEST_BASIS, crate::names::fold(resource_name).as_bytes())
+    )
 }
 
 /// Who sends a request.
@@ -44,7 +49,8 @@ pub struct Initiator {
 pub enum DeviceRequest {
     /// Answered with the text of the record, which is empty if it was never written. Never refused.
     Read { record: String },
-    /// Answered with [`DeviceAnswer::Conflict`] while another has the reservation, the lock or the lease.
+    /// Answered with [`DeviceAnswer::Conflict`] while another has the reservation, the lock or the
+    /// lease.
     Write { record: String, text: String },
     /// As `Write`, but refused unless the record holds `expected`.
     CompareAndSwap { record: String, expected: String, text: String },
@@ -64,7 +70,8 @@ pub enum DeviceRequest {
     Unlock,
     /// Refused while the lease of another connection runs. The duration is by the device's clock.
     AcquireLease { duration_ms: u64 },
-    /// Starts the duration again, even after it is over, unless another connection has had the lease since.
+    /// Starts the duration again, even after it is over, unless another connection has had the
+    /// lease since.
     RenewLease,
     /// Refused if the last lease was not this connection's.
     ReleaseLease,
@@ -107,33 +114,51 @@ pub struct DeviceState {
 
 impl DeviceState {
     /// Carries out a request that arrives at `now_ms` by the device's clock.
-    pub fn apply(&mut self, sender: &Initiator, request: &DeviceRequest, now_ms: u64) -> DeviceAnswer {
+    pub fn apply(
+        &mut self,
+        sender: &Initiator,
+        request: &DeviceRequest,
+        now_ms: u64,
+    ) -> DeviceAnswer {
         let is_reserved = self.reservation.as_ref() == Some(&sender.node);
         let is_leased = self.lease.as_ref().is_some_and(|lease| lease.holder == *sender);
         match request {
-            DeviceRequest::Read { record } => DeviceAnswer::Text(self.records.get(record).cloned().unwrap_or_default()),
+            DeviceRequest::Read { record } => {
+                DeviceAnswer::Text(self.records.get(record).cloned().unwrap_or_default())
+            }
             DeviceRequest::Write { record, text } => self.write(sender, record, None, text, now_ms),
             DeviceRequest::CompareAndSwap { record, expected, text } => {
                 self.write(sender, record, Some(expected), text, now_ms)
             }
-            DeviceRequest::Reserve => {
-                done_if(is_reserved || self.reservation.is_none(), || self.reservation = Some(sender.node.clone()))
-            }
+            DeviceRequest::Reserve => done_if(is_reserved || self.reservation.is_none(), || {
+                self.reservation = Some(sender.node.clone())
+            }),
             DeviceRequest::Release => done_if(is_reserved, || self.reservation = None),
             DeviceRequest::Reset => done_if(true, || self.reservation = None),
             DeviceRequest::Preempt { holder } => {
-                let is_expected = is_reserved || self.reservation.as_ref().is_none_or(|node| node == holder);
+                let is_expected =
+                    is_reserved || self.reservation.as_ref().is_none_or(|node| node == holder);
                 done_if(is_expected, || self.reservation = Some(sender.node.clone()))
             }
-            DeviceRequest::ReadReservation => DeviceAnswer::Text(self.reservation.clone().unwrap_or_default()),
-            DeviceRequest::Lock => {
-                done_if(self.lock.as_ref().is_none_or(|holder| holder == sender), || self.lock = Some(sender.clone()))
+            DeviceRequest::ReadReservation => {
+                DeviceAnswer::Text(self.reservation.clone().unwrap_or_default())
             }
-            DeviceRequest::Unlock => done_if(self.lock.as_ref() == Some(sender), || self.lock = None),
+            DeviceRequest::Lock => {
+                done_if(self.lock.as_ref().is_none_or(|holder| holder == sender), || {
+                    self.lock = Some(sender.clone())
+                })
+            }
+            DeviceRequest::Unlock => {
+                done_if(self.lock.as_ref() == Some(sender), || self.lock = None)
+            }
             DeviceRequest::AcquireLease { duration_ms } => {
                 done_if(is_leased || self.lease_holder(now_ms).is_none(), || {
                     let expires_ms = now_ms.saturating_add(*duration_ms);
-                    self.lease = Some(Lease { holder: sender.clone(), duration_ms: *duration_ms, expires_ms });
+                    self.lease = Some(Lease {
+                        holder: sender.clone(),
+                        duration_ms: *duration_ms,
+                        expires_ms,
+                    });
                 })
             }
             DeviceRequest::RenewLease => done_if(is_leased, || {
@@ -162,8 +187,10 @@ impl DeviceState {
         text: &str,
         now_ms: u64,
     ) -> DeviceAnswer {
-        let other =
-            [self.lock.as_ref(), self.lease_holder(now_ms)].into_iter().flatten().find(|holder| *holder != sender);
+        let other = [self.lock.as_ref(), self.lease_holder(now_ms)]
+            .into_iter()
+            .flatten()
+            .find(|holder| *holder != sender);
         let reserved_by = self.reservation.as_ref().filter(|node| **node != sender.node);
         if let Some(node) = reserved_by.or(other.map(|holder| &holder.node)) {
             return DeviceAnswer::Conflict(node.clone());
@@ -217,7 +244,9 @@ impl fmt::Display for DeviceRequest {
             DeviceRequest::ReadReservation => f.write_str("reads the reservation"),
             DeviceRequest::Lock => f.write_str("locks"),
             DeviceRequest::Unlock => f.write_str("unlocks"),
-            DeviceRequest::AcquireLease { duration_ms } => write!(f, "acquires a lease of {duration_ms} ms"),
+            DeviceRequest::AcquireLease { duration_ms } => {
+                write!(f, "acquires a lease of {duration_ms} ms")
+            }
             DeviceRequest::RenewLease => f.write_str("renews the lease"),
             DeviceRequest::ReleaseLease => f.write_str("releases the lease"),
         }
@@ -294,11 +323,16 @@ mod tests {
         Write { record: "r".into(), text: text.into() }
     }
 
-    /// Each step is a time, a sender, a request and its answer. Everything must also survive being encoded.
+    /// Each step is a time, a sender, a request and its answer. Everything must also survive being
+    /// encoded.
     fn check(steps: &[(u64, u64, DeviceRequest, DeviceAnswer)]) -> DeviceState {
         let mut state = DeviceState::default();
         for (at, sender, request, expected) in steps {
-            assert_eq!(state.apply(&node(*sender), request, *at), *expected, "at {at} n{sender} {request}");
+            assert_eq!(
+                state.apply(&node(*sender), request, *at),
+                *expected,
+                "at {at} n{sender} {request}"
+            );
             assert_eq!(DeviceState::decode(&state.encode()).as_ref(), Some(&state));
             assert_eq!(DeviceRequest::decode(&request.encode()).as_ref(), Some(request));
             assert_eq!(DeviceAnswer::decode(&expected.encode()).as_ref(), Some(expected));
@@ -308,7 +342,11 @@ mod tests {
 
     #[test]
     fn a_swap_needs_the_expected_text() {
-        let swap = |from: &str, to: &str| CompareAndSwap { record: "r".into(), expected: from.into(), text: to.into() };
+        let swap = |from: &str, to: &str| CompareAndSwap {
+            record: "r".into(),
+            expected: from.into(),
+            text: to.into(),
+        };
         check(&[
             (0, 1, swap("", "ä:1,"), Done),
             (1, 2, swap("", "b"), Refused),
@@ -334,7 +372,8 @@ mod tests {
 
     #[test]
     fn a_lock_ends_with_its_connection() {
-        let mut state = check(&[(0, 1, Lock, Done), (1, 2, Lock, Refused), (2, 2, Unlock, Refused)]);
+        let mut state =
+            check(&[(0, 1, Lock, Done), (1, 2, Lock, Refused), (2, 2, Unlock, Refused)]);
         state.disconnect(&node(2));
         assert_eq!(state.apply(&node(2), &write("b"), 3), Conflict("n1".into()));
         state.disconnect(&node(1));

@@ -1,7 +1,8 @@
 //! The event that a resource library attaches to a failure.
 //!
-//! The Resource API lets a library explain a failure only in a log line. The event therefore crosses the ABI at the end
-//! of that line, as in `(event 1049: 127.0.0.9)`. This module is the only place that writes or reads that form.
+//! The Resource API lets a library explain a failure only in a log line. The event therefore
+//! crosses the ABI at the end of that line, as in `(event 1049: 127.0.0.9)`. This module is the
+//! only place that writes or reads that form.
 
 use std::fmt;
 
@@ -24,7 +25,9 @@ impl FailureEvent {
     /// An event whose parameters are truncated to 260 characters each.
     #[must_use]
     pub fn new(id: u32, parameters: &[&dyn fmt::Display]) -> FailureEvent {
-        let parameters = parameters.iter().map(|value| value.to_string().chars().take(MAX_PARAMETER_CHARS).collect());
+        let parameters = parameters
+            .iter()
+            .map(|value| value.to_string().chars().take(MAX_PARAMETER_CHARS).collect());
         FailureEvent { id, parameters: parameters.collect() }
     }
 
@@ -61,7 +64,10 @@ fn escape(parameter: &str) -> String {
 }
 
 fn unescape(parameter: &str) -> String {
-    ESCAPES.iter().rev().fold(parameter.to_owned(), |text, (plain, escaped)| text.replace(escaped, plain))
+    ESCAPES
+        .iter()
+        .rev()
+        .fold(parameter.to_owned(), |text, (plain, escaped)| text.replace(escaped, plain))
 }
 
 #[cfg(test)]
@@ -73,7 +79,10 @@ mod tests {
         for awkward in ["/no/Share (old)/w", "a; b", "", "%3B", "::1", "x (event 1: y)"] {
             let event = FailureEvent::new(1563, &[&awkward, &5]);
             let text = format!("{awkward} is missing (error 53)");
-            assert_eq!(FailureEvent::split_line(&format!("{text} {event}")), (text.as_str(), Some(event)));
+            assert_eq!(
+                FailureEvent::split_line(&format!("{text} {event}")),
+                (text.as_str(), Some(event))
+            );
             assert_eq!(FailureEvent::split_line(&text), (text.as_str(), None));
         }
     }

@@ -1,7 +1,7 @@
 //! Values as text, in fields of the form `LENGTH:TEXT,` (netstrings).
 //!
-//! For what a resource library exchanges with its device and with the simulator. Such a library depends on no other
-//! crates than ours, so it has no serde.
+//! For what a resource library exchanges with its device and with the simulator. Such a library
+//! depends on no other crates than ours, so it has no serde.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Which flags the calls of clusapi and MS-CMRP accept. Both interfaces check them here before they make an operation.
+//! Which flags the calls of clusapi and MS-CMRP accept. Both interfaces check them here before they
+//! make an operation.
 //!
 //! Each function returns the Win32 code with which the call is refused.
 
@@ -21,13 +22,17 @@ pub fn check_online_group(flags: u32) -> Result<(), u32> {
 pub fn check_move_group(flags: u32) -> Result<(), u32> {
     /// IGNORE_RESOURCE_STATUS and QUEUE_ENABLED.
     const MUTUALLY_EXCLUSIVE: u32 = 0x1 | 0x4;
-    if flags & MUTUALLY_EXCLUSIVE == MUTUALLY_EXCLUSIVE { Err(ERROR_INVALID_PARAMETER) } else { Ok(()) }
+    if flags & MUTUALLY_EXCLUSIVE == MUTUALLY_EXCLUSIVE {
+        Err(ERROR_INVALID_PARAMETER)
+    } else {
+        Ok(())
+    }
 }
 
 /// OnlineClusterResourceEx (MS-CMRP 3.1.4.2.134).
 pub fn check_online_resource(flags: u32) -> Result<(), u32> {
-    /// IGNORE_RESOURCE_STATUS, DO_NOT_UPDATE_PERSISTENT_STATE, NECESSARY_FOR_QUORUM, BEST_POSSIBLE_NODE and
-    /// IGNORE_AFFINITY_RULE.
+    /// IGNORE_RESOURCE_STATUS, DO_NOT_UPDATE_PERSISTENT_STATE, NECESSARY_FOR_QUORUM,
+    /// BEST_POSSIBLE_NODE and IGNORE_AFFINITY_RULE.
     const DEFINED: u32 = 0x1 | 0x2 | 0x4 | 0x8 | 0x20;
     check_only(flags, DEFINED)
 }

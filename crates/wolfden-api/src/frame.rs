@@ -1,9 +1,10 @@
 //! Frames: how a message becomes bytes on a connection or in a file.
 //!
-//! A frame is a 4-byte little-endian length and that many bytes of postcard. Each protocol has its own [`FrameCodec`]
-//! with a maximum body length. Any input yields a message or a [`FrameError`], never a panic and never an allocation
-//! beyond that length. A blocking socket or a file uses [`FrameCodec::read`] and [`FrameCodec::write`]; other callers
-//! use [`FrameCodec::encode`], [`FrameCodec::body_length`] and [`decode`].
+//! A frame is a 4-byte little-endian length and that many bytes of postcard. Each protocol has its
+//! own [`FrameCodec`] with a maximum body length. Any input yields a message or a [`FrameError`],
+//! never a panic and never an allocation beyond that length. A blocking socket or a file uses
+//! [`FrameCodec::read`] and [`FrameCodec::write`]; other callers use [`FrameCodec::encode`],
+//! [`FrameCodec::body_length`] and [`decode`].
 
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -17,7 +18,10 @@ pub const LENGTH_BYTES: usize = 4;
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
     /// The peer announced, or we tried to send, more than the protocol allows.
-    #[error("a frame of {bytes} bytes is over the limit of {limit}; the other side speaks another protocol or version")]
+    #[error(
+        "a frame of {bytes} bytes is over the limit of {limit}; the other side speaks another \
+         protocol or version"
+    )]
     TooLong {
         /// The length announced.
         bytes: u64,
@@ -60,7 +64,9 @@ impl From<FrameError> for io::Error {
         match error {
             FrameError::Io(error) => error,
             FrameError::Truncated { .. } => io::Error::new(ErrorKind::UnexpectedEof, error),
-            FrameError::TooLong { .. } | FrameError::Malformed { .. } => io::Error::new(ErrorKind::InvalidData, error),
+            FrameError::TooLong { .. } | FrameError::Malformed { .. } => {
+                io::Error::new(ErrorKind::InvalidData, error)
+            }
         }
     }
 }
@@ -85,8 +91,10 @@ impl FrameCodec {
     /// [`FrameError::TooLong`].
     pub fn encode<T: Serialize>(self, message: &T) -> Result<Vec<u8>, FrameError> {
         let frame = postcard::to_extend(message, vec![0; LENGTH_BYTES]);
-        let mut frame =
-            frame.map_err(|error| FrameError::Malformed { bytes: 0, reason: MalformedBody::Postcard(error) })?;
+        let mut frame = frame.map_err(|error| FrameError::Malformed {
+            bytes: 0,
+            reason: MalformedBody::Postcard(error),
+        })?;
         let length = self.check_length((frame.len() - LENGTH_BYTES) as u64)?;
         frame[..LENGTH_BYTES].copy_from_slice(&length.to_le_bytes());
         Ok(frame)
@@ -104,7 +112,11 @@ impl FrameCodec {
     ///
     /// # Errors
     /// [`FrameError::TooLong`], [`FrameError::Io`].
-    pub fn write<T: Serialize>(self, mut writer: impl Write, message: &T) -> Result<(), FrameError> {
+    pub fn write<T: Serialize>(
+        self,
+        mut writer: impl Write,
+        message: &T,
+    ) -> Result<(), FrameError> {
         writer.write_all(&self.encode(message)?)?;
         writer.flush()?;
         Ok(())
@@ -122,7 +134,8 @@ impl FrameCodec {
             received => return Err(FrameError::Truncated { received, expected: LENGTH_BYTES }),
         }
         let expected = self.body_length(length)?;
-        // The buffer grows with the bytes received, so a large length prefix alone allocates nothing.
+        // The buffer grows with the bytes received, so a large length prefix alone allocates
+        // nothing.
         let mut body = Vec::new();
         reader.take(expected as u64).read_to_end(&mut body)?;
         if body.len() < expected {

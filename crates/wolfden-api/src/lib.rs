@@ -1,7 +1,8 @@
 //! The vocabulary shared by all of Wolfden: cluster queries, operations and responses.
 //!
-//! The engine, the Cluster service and the Resource Monitor use these types, and every client interface translates to
-//! and from them. Pure: no clock, socket or file, and no dependency on our other crates.
+//! The engine, the Cluster service and the Resource Monitor use these types, and every client
+//! interface translates to and from them. Pure: no clock, socket or file, and no dependency on our
+//! other crates.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -67,16 +68,16 @@ pub use self::{
     id::{Guid, NodeId, ParseGuidError},
     log_level::Level,
     operation::{
-        ChangeOptions, DrainMode, Failback, GroupRef, NetworkRef, NodeRef, Operation, ProviderChange, ResourceRef,
-        TypeRef, Witness,
+        ChangeOptions, DrainMode, Failback, GroupRef, NetworkRef, NodeRef, Operation,
+        ProviderChange, ResourceRef, TypeRef, Witness,
     },
     refusal::{Refusal, RequestError},
     time::{Millis, Time},
     windows_version::{ParseWindowsVersionError, WindowsVersion},
 };
 
-/// Feeds text into a digest (FNV-1a). A protocol's version is the digest of the source that defines it, so programs
-/// built from different sources detect the mismatch.
+/// Feeds text into a digest (FNV-1a). A protocol's version is the digest of the source that defines
+/// it, so programs built from different sources detect the mismatch.
 #[must_use]
 pub const fn digest(mut digest: u32, text: &[u8]) -> u32 {
     let mut index = 0;

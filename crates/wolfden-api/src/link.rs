@@ -1,4 +1,5 @@
-//! The latency, jitter and loss of the link between two sites, which the simulator and labs emulate alike.
+//! The latency, jitter and loss of the link between two sites, which the simulator and labs emulate
+//! alike.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +8,8 @@ use std::str::FromStr;
 const MILLION: u32 = 1_000_000;
 /// One per cent, in parts per million.
 const PERCENT: u32 = MILLION / 100;
-/// The first retransmission timeout of TCP on Linux, in ms. It doubles with each further loss (RFC 6298, 5.5).
+/// The first retransmission timeout of TCP on Linux, in ms. It doubles with each further loss (RFC
+/// 6298, 5.5).
 const RETRANSMISSION_TIMEOUT_MS: u64 = 200;
 /// The most retransmissions that delay one round trip.
 const MAX_RETRANSMISSIONS: u32 = 8;
@@ -44,9 +46,12 @@ impl fmt::Display for LinkQualityError {
             LinkQualityError::Syntax => {
                 "a link has a latency, a jitter and a loss, as in latency 40ms jitter 5ms loss 1%"
             }
-            LinkQualityError::Delay => "latency and jitter are times such as 40ms or 2s, of at most 60s",
+            LinkQualityError::Delay => {
+                "latency and jitter are times such as 40ms or 2s, of at most 60s"
+            }
             LinkQualityError::Loss => {
-                "loss is a percentage such as 1% or 0.05%, below 100%; to lose everything, cut the link"
+                "loss is a percentage such as 1% or 0.05%, below 100%; to lose everything, cut the \
+                 link"
             }
         })
     }
@@ -67,27 +72,32 @@ impl LinkQuality {
     /// A delay above [`MAX_DELAY_MS`], or a loss of everything.
     pub fn check(self) -> Result<LinkQuality, LinkQualityError> {
         match () {
-            () if self.latency_ms.max(self.jitter_ms) > MAX_DELAY_MS => Err(LinkQualityError::Delay),
+            () if self.latency_ms.max(self.jitter_ms) > MAX_DELAY_MS => {
+                Err(LinkQualityError::Delay)
+            }
             () if self.loss_ppm >= MILLION => Err(LinkQualityError::Loss),
             () => Ok(self),
         }
     }
 
-    /// How long one message takes, in ms; `None`: it is lost. `random` gives uniform numbers, and is not called for a
-    /// link without jitter and loss.
+    /// How long one message takes, in ms; `None`: it is lost. `random` gives uniform numbers, and
+    /// is not called for a link without jitter and loss.
     pub fn draw_delay_ms(self, random: &mut impl FnMut() -> u64) -> Option<u64> {
         if self.loss_ppm > 0 && random() % u64::from(MILLION) < u64::from(self.loss_ppm) {
             return None;
         }
-        let jitter_ms = if self.jitter_ms > 0 { random() % self.jitter_ms.saturating_add(1) } else { 0 };
+        let jitter_ms =
+            if self.jitter_ms > 0 { random() % self.jitter_ms.saturating_add(1) } else { 0 };
         Some(self.latency_ms.saturating_add(jitter_ms))
     }
 
-    /// How long a request and its response take over TCP, in ms. A loss fails nothing: it costs a retransmission.
+    /// How long a request and its response take over TCP, in ms. A loss fails nothing: it costs a
+    /// retransmission.
     pub fn draw_round_trip_ms(self, random: &mut impl FnMut() -> u64) -> u64 {
         let mut waited_ms = 0;
         for attempt in 0..MAX_RETRANSMISSIONS {
-            if let Some((there, back)) = self.draw_delay_ms(random).zip(self.draw_delay_ms(random)) {
+            if let Some((there, back)) = self.draw_delay_ms(random).zip(self.draw_delay_ms(random))
+            {
                 return waited_ms + there + back;
             }
             waited_ms += (RETRANSMISSION_TIMEOUT_MS + 2 * self.latency_ms) << attempt;
@@ -139,8 +149,12 @@ pub fn parse_loss_ppm(text: &str) -> Result<u32, LinkQualityError> {
     let parse = || {
         let number = text.strip_suffix('%')?;
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-        let is_number = !whole.is_empty() && whole.bytes().chain(fraction.bytes()).all(|digit| digit.is_ascii_digit());
-        format!("{whole}{fraction:0<4}").parse::<u32>().ok().filter(|_| is_number && fraction.len() <= 4)
+        let is_number = !whole.is_empty()
+            && whole.bytes().chain(fraction.bytes()).all(|digit| digit.is_ascii_digit());
+        format!("{whole}{fraction:0<4}")
+            .parse::<u32>()
+            .ok()
+            .filter(|_| is_number && fraction.len() <= 4)
     };
     parse().filter(|ppm| *ppm < MILLION).ok_or(LinkQualityError::Loss)
 }
@@ -174,7 +188,10 @@ mod tests {
         let quality = LinkQuality { latency_ms: 40, jitter_ms: 0, loss_ppm: 10 };
         let check = |draws: &[u64], expected_ms: u64| {
             let mut draws = draws.iter().copied();
-            assert_eq!(quality.draw_round_trip_ms(&mut || draws.next().expect("enough draws")), expected_ms);
+            assert_eq!(
+                quality.draw_round_trip_ms(&mut || draws.next().expect("enough draws")),
+                expected_ms
+            );
         };
         check(&[10, 10], 80);
         check(&[9, 10, 10, 10], 280 + 80);

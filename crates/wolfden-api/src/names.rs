@@ -1,12 +1,13 @@
-//! Name comparison. Names of nodes, groups, resources, types, properties, keys and values are case-preserving and
-//! case-insensitive. This is the single definition, used by the cluster registry, the engine, every client interface
-//! and resource libraries.
+//! Name comparison. Names of nodes, groups, resources, types, properties, keys and values are
+//! case-preserving and case-insensitive. This is the single definition, used by the cluster
+//! registry, the engine, every client interface and resource libraries.
 //!
-//! Two names are the same when their **folded** forms are equal. Folding follows Windows, which maps one UTF-16 unit to
-//! one: each character becomes its upper-case form if that form is a single character. So `ß` stays `ß` (its upper case
-//! would be two letters), characters beyond U+FFFF stay as they are, and no non-ASCII letter ever becomes an ASCII one
-//! (`ı` stays `ı`). For that reason ASCII words can be compared here as well. The upper-case table comes from Rust's
-//! standard library; ASCII and the alphabets in use are the same in every version of it.
+//! Two names are the same when their **folded** forms are equal. Folding follows Windows, which
+//! maps one UTF-16 unit to one: each character becomes its upper-case form if that form is a single
+//! character. So `ß` stays `ß` (its upper case would be two letters), characters beyond U+FFFF stay
+//! as they are, and no non-ASCII letter ever becomes an ASCII one (`ı` stays `ı`). For that reason
+//! ASCII words can be compared here as well. The upper-case table comes from Rust's standard
+//! library; ASCII and the alphabets in use are the same in every version of it.
 //!
 //! ```
 //! assert!(wolfden_api::names::same("Änne", "änne"));
@@ -15,8 +16,8 @@
 
 use std::cmp::Ordering;
 
-/// The environment variable that gives a program its client-facing name: the Network Name that its resource depends on
-/// (reference 09.2).
+/// The environment variable that gives a program its client-facing name: the Network Name that its
+/// resource depends on (reference 09.2).
 pub const NETWORK_NAME_VARIABLE: &str = "_CLUSTER_NETWORK_NAME_";
 
 /// All variables with that name.
@@ -29,7 +30,8 @@ pub fn fold(name: &str) -> String {
     if name.is_ascii() { name.to_ascii_uppercase() } else { name.chars().map(fold_char).collect() }
 }
 
-/// Runs a lookup with the folded form of a name. Most names are short and ASCII, and need no allocation.
+/// Runs a lookup with the folded form of a name. Most names are short and ASCII, and need no
+/// allocation.
 pub fn with_folded<T>(name: &str, look_up: impl FnOnce(&str) -> T) -> T {
     let mut buffer = [0; 64];
     if let Some(copy) = buffer.get_mut(..name.len()).filter(|_| name.is_ascii()) {
@@ -40,7 +42,8 @@ pub fn with_folded<T>(name: &str, look_up: impl FnOnce(&str) -> T) -> T {
     look_up(&fold(name))
 }
 
-/// Returns a function that compares a folded name with `name`. Suited to many short names that differ early.
+/// Returns a function that compares a folded name with `name`. Suited to many short names that
+/// differ early.
 pub fn comparator(name: &str) -> impl Fn(&str) -> Ordering {
     let folded = (!name.is_ascii()).then(|| fold(name));
     move |other| match &folded {
@@ -52,7 +55,8 @@ pub fn comparator(name: &str) -> impl Fn(&str) -> Ordering {
 /// Whether two names are the same.
 #[must_use]
 pub fn same(left: &str, right: &str) -> bool {
-    // Fast path: only ASCII letters fold to ASCII, and most names differ in the last byte (many end in a number).
+    // Fast path: only ASCII letters fold to ASCII, and most names differ in the last byte (many end
+    // in a number).
     if let (Some(left_last), Some(right_last)) = (left.as_bytes().last(), right.as_bytes().last())
         && left_last.is_ascii()
         && right_last.is_ascii()
@@ -63,12 +67,17 @@ pub fn same(left: &str, right: &str) -> bool {
     if left.eq_ignore_ascii_case(right) {
         return true;
     }
-    !(left.is_ascii() && right.is_ascii()) && left.chars().map(fold_char).eq(right.chars().map(fold_char))
+    !(left.is_ascii() && right.is_ascii())
+        && left.chars().map(fold_char).eq(right.chars().map(fold_char))
 }
 
-/// Finds `name` in `items`: an exact match, or else the first case-insensitive one. Names that differ only in case may
-/// remain from before names were compared this way.
-pub fn find<T>(items: impl IntoIterator<Item = T>, name: &str, name_of: impl Fn(&T) -> &str) -> Option<T> {
+/// Finds `name` in `items`: an exact match, or else the first case-insensitive one. Names that
+/// differ only in case may remain from before names were compared this way.
+pub fn find<T>(
+    items: impl IntoIterator<Item = T>,
+    name: &str,
+    name_of: impl Fn(&T) -> &str,
+) -> Option<T> {
     let mut case_insensitive_match = None;
     for item in items {
         if name_of(&item) == name {
@@ -87,7 +96,9 @@ fn fold_char(c: char) -> char {
     }
     let mut upper = c.to_uppercase();
     match (upper.next(), upper.next()) {
-        (Some(folded), None) if !folded.is_ascii() && c <= '\u{FFFF}' && folded <= '\u{FFFF}' => folded,
+        (Some(folded), None) if !folded.is_ascii() && c <= '\u{FFFF}' && folded <= '\u{FFFF}' => {
+            folded
+        }
         _ => c,
     }
 }

@@ -38,7 +38,8 @@ impl Object {
         }
     }
 
-    /// Its id as programs know it: a GUID, the number of a node, the name of a type or rule; empty for the cluster.
+    /// Its id as programs know it: a GUID, the number of a node, the name of a type or rule; empty
+    /// for the cluster.
     #[must_use]
     pub fn id(&self) -> String {
         match self {

@@ -1,8 +1,8 @@
 //! Operations: every change that a client can ask of the cluster.
 //!
-//! REST, clusapi, MS-CMRP, scenarios and `cluster apply` all produce an [`Operation`], and the replicated log stores it
-//! as it is. Names are resolved, defaults filled in and rules checked when its entry is applied, by the same code on the
-//! same state on every node.
+//! REST, clusapi, MS-CMRP, scenarios and `cluster apply` all produce an [`Operation`], and the
+//! replicated log stores it as it is. Names are resolved, defaults filled in and rules checked when
+//! its entry is applied, by the same code on the same state on every node.
 
 use std::fmt;
 
@@ -14,17 +14,20 @@ use crate::{Guid, NodeId, rpc};
 
 /// A change to the cluster.
 ///
-/// The `id` of a new object is drawn by whoever submits the operation to the engine, which has no source of randomness;
-/// a client of the service sends [`Guid::NIL`].
+/// The `id` of a new object is drawn by whoever submits the operation to the engine, which has no
+/// source of randomness; a client of the service sends [`Guid::NIL`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
     // ---- the cluster ----
-    /// Stop-Cluster: every group goes offline on its owner, then all services stop. The next start begins where this ends.
+    /// Stop-Cluster: every group goes offline on its owner, then all services stop. The next start
+    /// begins where this ends.
     StopCluster,
-    /// ClusterUpgradeFunctionalLevel: all nodes emulate one version of Windows, so this only checks that they are up.
+    /// ClusterUpgradeFunctionalLevel: all nodes emulate one version of Windows, so this only checks
+    /// that they are up.
     UpdateLevel,
-    /// SetClusterQuorumResource. No `resource`: node majority. `kind` is what the resource's library says it is; a client
-    /// of the service sends `None`, and the service asks. `size` is MaxQuorumLogSize, which also selects the model.
+    /// SetClusterQuorumResource. No `resource`: node majority. `kind` is what the resource's
+    /// library says it is; a client of the service sends `None`, and the service asks. `size` is
+    /// MaxQuorumLogSize, which also selects the model.
     SetQuorum { resource: Option<ResourceRef>, kind: Option<Witness>, size: u32, path: String },
     /// SetClusterNetworkPriorityOrder: the first one is used first.
     SetNetworkPriorities { networks: Vec<NetworkRef> },
@@ -38,9 +41,11 @@ pub enum Operation {
     /// Start-ClusterNode -ClearQuarantine.
     ClearQuarantine { node: NodeRef },
     // ---- groups ----
-    /// CreateClusterGroup(Ex). The group starts offline, owned by the proposing node. No `group_type`: an ordinary group.
+    /// CreateClusterGroup(Ex). The group starts offline, owned by the proposing node. No
+    /// `group_type`: an ordinary group.
     CreateGroup { id: Guid, name: String, group_type: Option<u32> },
-    /// DeleteClusterGroup; with `force` DestroyClusterGroup: resources are taken offline and deleted first.
+    /// DeleteClusterGroup; with `force` DestroyClusterGroup: resources are taken offline and
+    /// deleted first.
     DeleteGroup { group: GroupRef, force: bool },
     /// SetClusterGroupNodeList: preferred owners in order. Empty: none.
     SetPreferredOwners { group: GroupRef, nodes: Vec<NodeRef> },
@@ -53,26 +58,37 @@ pub enum Operation {
     /// CancelClusterGroupOperation: cancels a move that has not yet changed the owner.
     CancelMove { group: GroupRef },
     // ---- group sets and affinity rules ----
-    /// CreateClusterGroupSet, CreateClusterAvailabilitySet, ClusterCreateAffinityRule. `settings` are numbers by name.
+    /// CreateClusterGroupSet, CreateClusterAvailabilitySet, ClusterCreateAffinityRule. `settings`
+    /// are numbers by name.
     CreateSet { set: Object, name: String, settings: Vec<(String, u32)> },
     /// DeleteClusterGroupSet, ClusterRemoveAffinityRule.
     DeleteSet { set: Object },
-    /// ClusterAddGroupToGroupSet, ClusterAddGroupToAffinityRule. `domains`: fault domain and update domain.
+    /// ClusterAddGroupToGroupSet, ClusterAddGroupToAffinityRule. `domains`: fault domain and update
+    /// domain.
     AddToSet { set: Object, group: GroupRef, domains: Option<(u32, u32)> },
-    /// ClusterRemoveGroupFromGroupSet (no `set`: the one it is in), ClusterRemoveGroupFromAffinityRule.
+    /// ClusterRemoveGroupFromGroupSet (no `set`: the one it is in),
+    /// ClusterRemoveGroupFromAffinityRule.
     RemoveFromSet { set: Option<Object>, group: GroupRef },
-    /// ApiMoveGroupToGroupSet: atomically moves a group from its current group set, if any, to this one.
+    /// ApiMoveGroupToGroupSet: atomically moves a group from its current group set, if any, to this
+    /// one.
     MoveToSet { set: Object, group: GroupRef },
     /// AddClusterGroupDependency, SetClusterGroupSetDependencyExpression and related functions.
     SetProviders { dependent: Object, change: ProviderChange },
     // ---- resources ----
     /// CreateClusterResource. The resource starts offline.
-    CreateResource { id: Guid, group: GroupRef, name: String, type_name: TypeRef, separate_monitor: bool },
+    CreateResource {
+        id: Guid,
+        group: GroupRef,
+        name: String,
+        type_name: TypeRef,
+        separate_monitor: bool,
+    },
     /// DeleteClusterResource.
     DeleteResource { resource: ResourceRef },
     /// OnlineClusterResource.
     OnlineResource { resource: ResourceRef, options: ChangeOptions },
-    /// OfflineClusterResource. `force`: terminate instead (CLUSAPI_RESOURCE_OFFLINE_FORCE_WITH_TERMINATION).
+    /// OfflineClusterResource. `force`: terminate instead
+    /// (CLUSAPI_RESOURCE_OFFLINE_FORCE_WITH_TERMINATION).
     OfflineResource { resource: ResourceRef, force: bool, options: ChangeOptions },
     /// FailClusterResource.
     FailResource { resource: ResourceRef },
@@ -94,7 +110,13 @@ pub enum Operation {
     DeleteCheckpoint { resource: ResourceRef, key: String },
     // ---- resource types ----
     /// CreateClusterResourceType. The library is not loaded by this.
-    CreateType { name: String, display_name: String, dll_name: String, looks_alive_ms: u32, is_alive_ms: u32 },
+    CreateType {
+        name: String,
+        display_name: String,
+        dll_name: String,
+        looks_alive_ms: u32,
+        is_alive_ms: u32,
+    },
     /// DeleteClusterResourceType.
     DeleteType { name: TypeRef },
     // ---- every kind of object ----
@@ -107,21 +129,24 @@ pub enum Operation {
     // ---- the cluster registry ----
     /// A batch on the cluster registry.
     Registry { batch: Batch },
-    /// ClusterRegDeleteValue. Unlike DELETE_VALUE in a batch, it is refused if the value is missing.
+    /// ClusterRegDeleteValue. Unlike DELETE_VALUE in a batch, it is refused if the value is
+    /// missing.
     DeleteRegistryValue { key: String, name: String },
-    /// Imports `.reg` text: keys to create, values to set, and deletions. `exact`: each key in the text is made to
-    /// match it, and anything extra is deleted.
+    /// Imports `.reg` text: keys to create, values to set, and deletions. `exact`: each key in the
+    /// text is made to match it, and anything extra is deleted.
     Import { text: Batch, exact: bool },
 
     // ---- shared volumes ----
-    /// AddResourceToClusterSharedVolumes. `volume` names its folder and its group; by default the first free `VolumeN`.
+    /// AddResourceToClusterSharedVolumes. `volume` names its folder and its group; by default the
+    /// first free `VolumeN`.
     ShareDisk { resource: ResourceRef, volume: Option<String> },
     /// RemoveResourceFromClusterSharedVolumes.
     UnshareDisk { resource: ResourceRef },
 }
 
 impl Operation {
-    /// ClusterCreateAffinityRule. `rule_type`: SameFaultDomain 1, SameNode 2, DifferentFaultDomain 3, DifferentNode 4.
+    /// ClusterCreateAffinityRule. `rule_type`: SameFaultDomain 1, SameNode 2, DifferentFaultDomain
+    /// 3, DifferentNode 4.
     #[must_use]
     pub fn create_affinity_rule(name: String, rule_type: u32) -> Operation {
         let settings = vec![("RuleType".to_owned(), rule_type)];
@@ -129,19 +154,24 @@ impl Operation {
     }
 }
 
-/// What OnlineClusterGroupEx, MoveClusterGroupEx and related functions add to a change of state (reference 2.7). The
-/// default is what the functions without Ex do. Libraries of version 2 and later see it in Online and Offline.
+/// What OnlineClusterGroupEx, MoveClusterGroupEx and related functions add to a change of state
+/// (reference 2.7). The default is what the functions without Ex do. Libraries of version 2 and
+/// later see it in Online and Offline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeOptions {
     /// IGNORE_RESOURCE_STATUS: carried out although a resource is locked or refuses.
     pub ignore_locks: bool,
-    /// RETURN_TO_SOURCE_NODE_ON_ERROR: a group that fails to start on the destination of its move goes back.
+    /// RETURN_TO_SOURCE_NODE_ON_ERROR: a group that fails to start on the destination of its move
+    /// goes back.
     pub return_on_error: bool,
-    /// QUEUE_ENABLED: a move for which a resource is too busy is tried again until it succeeds or is cancelled.
+    /// QUEUE_ENABLED: a move for which a resource is too busy is tried again until it succeeds or
+    /// is cancelled.
     pub queue_if_busy: bool,
-    /// DO_NOT_UPDATE_PERSISTENT_STATE of an offline: the dependents come online again with the resource.
+    /// DO_NOT_UPDATE_PERSISTENT_STATE of an offline: the dependents come online again with the
+    /// resource.
     pub keep_persistent_state: bool,
-    /// A property list for the libraries, passed on unread. At most [`ChangeOptions::MAX_INPUT_BYTES`].
+    /// A property list for the libraries, passed on unread. At most
+    /// [`ChangeOptions::MAX_INPUT_BYTES`].
     pub input: Vec<u8>,
 }
 
@@ -154,12 +184,17 @@ impl ChangeOptions {
         ChangeOptions { ignore_locks, ..ChangeOptions::default() }
     }
 
-    /// From the arguments of OnlineClusterGroupEx, OfflineClusterGroupEx or OnlineClusterResourceEx.
+    /// From the arguments of OnlineClusterGroupEx, OfflineClusterGroupEx or
+    /// OnlineClusterResourceEx.
     #[must_use]
     pub fn from_flags(flags: u32, input: &[u8]) -> ChangeOptions {
-        // CLUSAPI_{GROUP,RESOURCE}_{ONLINE,OFFLINE}_IGNORE_RESOURCE_STATUS and CLUSAPI_GROUP_MOVE_IGNORE_RESOURCE_STATUS.
+        // CLUSAPI_{GROUP,RESOURCE}_{ONLINE,OFFLINE}_IGNORE_RESOURCE_STATUS and
+        // CLUSAPI_GROUP_MOVE_IGNORE_RESOURCE_STATUS.
         const IGNORE_RESOURCE_STATUS: u32 = 1;
-        ChangeOptions { input: input.to_vec(), ..ChangeOptions::ignoring_locks(flags & IGNORE_RESOURCE_STATUS != 0) }
+        ChangeOptions {
+            input: input.to_vec(),
+            ..ChangeOptions::ignoring_locks(flags & IGNORE_RESOURCE_STATUS != 0)
+        }
     }
 
     /// From the arguments of MoveClusterGroupEx.
@@ -190,8 +225,8 @@ macro_rules! reference {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         pub enum $name {
             Id($id),
-            /// Text from a user, looked up as OpenClusterResource does: ignoring case, as a name first and then as an id.
-            /// If nothing matches, the refusal lists the names that exist.
+            /// Text from a user, looked up as OpenClusterResource does: ignoring case, as a name
+            /// first and then as an id. If nothing matches, the refusal lists the names that exist.
             Name(String),
         }
 
@@ -227,7 +262,8 @@ reference! {
     NetworkRef(Guid)
 }
 reference! {
-    /// A resource type. Its id is the name under which it is registered; `Name` also matches its display name.
+    /// A resource type. Its id is the name under which it is registered; `Name` also matches its
+    /// display name.
     TypeRef(String)
 }
 
@@ -259,7 +295,8 @@ impl DrainMode {
         }
     }
 
-    /// The mode for the arguments of PauseClusterNodeEx, where a drain without flags is a forced one.
+    /// The mode for the arguments of PauseClusterNodeEx, where a drain without flags is a forced
+    /// one.
     #[must_use]
     pub fn from_flags(drain: bool, flags: u32) -> DrainMode {
         // CLUSAPI_NODE_PAUSE_REMAIN_ON_PAUSED_NODE_ON_MOVE_ERROR.

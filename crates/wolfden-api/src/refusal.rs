@@ -14,7 +14,8 @@ pub struct Refusal {
     pub message: String,
     /// The facts in the message, as (name, value).
     pub facts: Vec<(String, String)>,
-    /// For a registry batch: the index of the command that failed, from 0. REST clients get it as a fact only.
+    /// For a registry batch: the index of the command that failed, from 0. REST clients get it as a
+    /// fact only.
     pub failed_command: Option<u32>,
 }
 
@@ -32,7 +33,8 @@ impl Refusal {
         self
     }
 
-    /// The same refusal with another code, for a call to which Windows gives its own code for a common condition.
+    /// The same refusal with another code, for a call to which Windows gives its own code for a
+    /// common condition.
     #[must_use]
     pub fn with_code(self, code: u32) -> Refusal {
         Refusal { code, ..self }
@@ -42,11 +44,15 @@ impl Refusal {
     #[must_use]
     pub fn with_failed_command(self, index: Option<usize>) -> Refusal {
         let Some(index) = index else { return self };
-        Refusal { failed_command: u32::try_from(index).ok(), ..self.with_fact("FailedCommand", index) }
+        Refusal {
+            failed_command: u32::try_from(index).ok(),
+            ..self.with_fact("FailedCommand", index)
+        }
     }
 }
 
-/// Why a request was not confirmed. The variant, never the error code, determines whether anything may have changed.
+/// Why a request was not confirmed. The variant, never the error code, determines whether anything
+/// may have changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum RequestError {
     /// It was refused. It has changed nothing, and never will.
@@ -61,7 +67,8 @@ pub enum RequestError {
 }
 
 /// What to do about an unknown outcome.
-const UNKNOWN_OUTCOME_HINT: &str = "The request may have taken effect, or may do so later; check before you retry.";
+const UNKNOWN_OUTCOME_HINT: &str =
+    "The request may have taken effect, or may do so later; check before you retry.";
 
 impl RequestError {
     /// An unknown outcome. The reason is a sentence, or the whole message of another node.
@@ -69,11 +76,15 @@ impl RequestError {
     pub fn unknown(reason: impl Into<String>) -> RequestError {
         let reason = reason.into();
         RequestError::Unknown(
-            reason.strip_suffix(UNKNOWN_OUTCOME_HINT).map_or(reason.as_str(), str::trim_end).to_owned(),
+            reason
+                .strip_suffix(UNKNOWN_OUTCOME_HINT)
+                .map_or(reason.as_str(), str::trim_end)
+                .to_owned(),
         )
     }
 
-    /// The Win32 code, for programs that see only codes. `ERROR_TIMEOUT` always means an unknown outcome.
+    /// The Win32 code, for programs that see only codes. `ERROR_TIMEOUT` always means an unknown
+    /// outcome.
     #[must_use]
     pub fn code(&self) -> u32 {
         match self {

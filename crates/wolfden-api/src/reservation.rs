@@ -1,31 +1,37 @@
-//! Shared disk ownership: persistent reservations as a pure state machine (reference 07.4). These are the rules
-//! of the built-in disk and share wherever they run: the resource types add files and threads, the simulator virtual
-//! time. `N` is what a driver names a node by.
+//! Shared disk ownership: persistent reservations as a pure state machine (reference 07.4). These
+//! are the rules of the built-in disk and share wherever they run: the resource types add files and
+//! threads, the simulator virtual time. `N` is what a driver names a node by.
 //!
-//! Every node that wants the disk registers a key. One registrant may reserve it and becomes the *holder*. The holder
-//! defends by incrementing a counter in the record once per interval. A challenger cannot ask the holder, it can only
-//! watch: when the counter stalls for more than twice the interval, the holder is dead or cut off, and the challenger
-//! preempts it. Three rules make that safe:
+//! Every node that wants the disk registers a key. One registrant may reserve it and becomes the
+//! *holder*. The holder defends by incrementing a counter in the record once per interval. A
+//! challenger cannot ask the holder, it can only watch: when the counter stalls for more than twice
+//! the interval, the holder is dead or cut off, and the challenger preempts it. Three rules make
+//! that safe:
 //!
-//! 1. Clocks are never compared. The challenger measures, on its own clock, how long the record did not change.
-//! 2. A holder that could not defend for two intervals considers the disk lost ([`DefenceTimer::is_lost`]), before the
-//!    earliest moment at which a challenger may preempt (`challenge_wait_ms`).
-//! 3. Taking, defending and preempting name the record they are based on; the store refuses a change based on a stale
-//!    one.
+//! 1. Clocks are never compared. The challenger measures, on its own clock, how long the record did
+//!    not change.
+//! 2. A holder that could not defend for two intervals considers the disk lost
+//!    ([`DefenceTimer::is_lost`]), before the earliest moment at which a challenger may preempt
+//!    (`challenge_wait_ms`).
+//! 3. Taking, defending and preempting name the record they are based on; the store refuses a
+//!    change based on a stale one.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// How many times per defence interval a waiting challenger reads the record, and a failed defence is retried.
+/// How many times per defence interval a waiting challenger reads the record, and a failed defence
+/// is retried.
 const POLLS_PER_INTERVAL: u64 = 5;
-/// How many times the owner of a share defends within ArbitrationDelay, so that a challenger sees it alive.
+/// How many times the owner of a share defends within ArbitrationDelay, so that a challenger sees
+/// it alive.
 const DEFENCES_PER_DELAY: u64 = 3;
 /// The defence interval of a share whose ArbitrationDelay is 0.
 const INTERVAL_WITHOUT_DELAY_MS: u64 = 1000;
 
-/// How the log lines begin with which the built-in types tell of an access to their device. The Resource API passes only
-/// text to the log, so the dashboard's sequence diagram knows the accesses of a live cluster by these words.
+/// How the log lines begin with which the built-in types tell of an access to their device. The
+/// Resource API passes only text to the log, so the dashboard's sequence diagram knows the accesses
+/// of a live cluster by these words.
 pub mod logged {
     /// A challenger has read the record, and found a holder.
     pub const FOUND_HOLDER: &str = "challenge begun: node";
@@ -77,7 +83,8 @@ impl ArbitrationTiming {
         ArbitrationTiming { interval_ms, min_wait_ms: delay_ms }
     }
 
-    /// How long the record of a holder with this timing must be unchanged before it counts as dead, in milliseconds.
+    /// How long the record of a holder with this timing must be unchanged before it counts as dead,
+    /// in milliseconds.
     #[must_use]
     pub fn challenge_wait_ms(self) -> u64 {
         challenge_wait_ms(self.interval_ms).max(self.min_wait_ms)
@@ -138,8 +145,8 @@ impl<N: Ord> Default for Reservation<N> {
 }
 
 impl<N: Clone + Ord> Reservation<N> {
-    /// Registers the contender's key. An older key of the same node belongs to a previous incarnation: it is replaced,
-    /// and its reservation is dropped.
+    /// Registers the contender's key. An older key of the same node belongs to a previous
+    /// incarnation: it is replaced, and its reservation is dropped.
     pub fn register(&mut self, contender: &Contender<N>) {
         if self.registrations.get(&contender.node) == Some(&contender.key) {
             return;
@@ -155,7 +162,11 @@ impl<N: Clone + Ord> Reservation<N> {
     ///
     /// # Errors
     /// It is not registered, or another holds the disk.
-    pub fn reserve(&mut self, contender: &Contender<N>, interval_ms: u64) -> Result<(), ReservationError<N>> {
+    pub fn reserve(
+        &mut self,
+        contender: &Contender<N>,
+        interval_ms: u64,
+    ) -> Result<(), ReservationError<N>> {
         if !self.is_registered(contender) {
             return Err(ReservationError::NotRegistered);
         }
@@ -246,14 +257,15 @@ impl<N: Ord> Holder<N> {
     }
 }
 
-/// How long the record must stay unchanged before the holder counts as dead, in milliseconds: two intervals and a
-/// third, 7 s for the usual 3 s (reference 07.4: more than twice the renew time; later systems 6 to 7 s).
+/// How long the record must stay unchanged before the holder counts as dead, in milliseconds: two
+/// intervals and a third, 7 s for the usual 3 s (reference 07.4: more than twice the renew time;
+/// later systems 6 to 7 s).
 fn challenge_wait_ms(interval_ms: u64) -> u64 {
     interval_ms.saturating_mul(7).div_ceil(3)
 }
 
-/// One attempt to acquire the disk. Call `observe` with each read of the record until it returns something other than
-/// [`ChallengeStep::Wait`].
+/// One attempt to acquire the disk. Call `observe` with each read of the record until it returns
+/// something other than [`ChallengeStep::Wait`].
 #[derive(Clone, Debug)]
 pub struct Challenge<N = String> {
     contender: Contender<N>,
@@ -273,8 +285,8 @@ pub enum ChallengeStep<N: Ord = String> {
 }
 
 impl<N: Clone + Ord> Challenge<N> {
-    /// A challenge by `contender`, which will defend with `timing` after winning. A holder is watched for as long as
-    /// that timing or its own interval requires.
+    /// A challenge by `contender`, which will defend with `timing` after winning. A holder is
+    /// watched for as long as that timing or its own interval requires.
     #[must_use]
     pub fn new(contender: Contender<N>, timing: ArbitrationTiming) -> Challenge<N> {
         Challenge { contender, timing, watched: None }
@@ -292,18 +304,22 @@ impl<N: Clone + Ord> Challenge<N> {
         self.watched.is_some()
     }
 
-    /// Decides the next step from the record as read at `now_ms`, on the challenger's own monotonic clock.
+    /// Decides the next step from the record as read at `now_ms`, on the challenger's own monotonic
+    /// clock.
     pub fn observe(&mut self, now_ms: u64, record: &Reservation<N>) -> ChallengeStep<N> {
         let victim = record.holder.as_ref().filter(|holder| holder.node != self.contender.node);
         if let Some(holder) = victim {
-            let (first_observed, since_ms) = self.watched.get_or_insert_with(|| (holder.clone(), now_ms));
+            let (first_observed, since_ms) =
+                self.watched.get_or_insert_with(|| (holder.clone(), now_ms));
             if *first_observed != *holder {
                 return ChallengeStep::Refused(holder.clone());
             }
             let waited_ms = now_ms.saturating_sub(*since_ms);
             let wait_ms = self.wait_ms(holder);
             if waited_ms <= wait_ms {
-                return ChallengeStep::Wait(poll_ms(self.timing.interval_ms).min(wait_ms - waited_ms + 1));
+                return ChallengeStep::Wait(
+                    poll_ms(self.timing.interval_ms).min(wait_ms - waited_ms + 1),
+                );
             }
         }
         let mut proposed = record.clone();
@@ -311,12 +327,16 @@ impl<N: Clone + Ord> Challenge<N> {
         let taken = match victim {
             Some(holder) => proposed.preempt(&self.contender, holder, self.timing.interval_ms),
             None => {
-                // A reservation of its own begins a new tenure too: whoever watches the old one must see a change.
+                // A reservation of its own begins a new tenure too: whoever watches the old one
+                // must see a change.
                 proposed.holder = None;
                 proposed.reserve(&self.contender, self.timing.interval_ms)
             }
         };
-        assert!(taken.is_ok(), "a registered challenger was refused the record that it has just read");
+        assert!(
+            taken.is_ok(),
+            "a registered challenger was refused the record that it has just read"
+        );
         ChallengeStep::Take(proposed)
     }
 }

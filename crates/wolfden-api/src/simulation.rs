@@ -1,14 +1,17 @@
-//! What the simulator and a library made with `resapi` tell each other, to run a quorum-capable type in virtual time.
+//! What the simulator and a library made with `resapi` tell each other, to run a quorum-capable
+//! type in virtual time.
 //!
-//! The simulator sends a [`Command`]. The library runs the instance's threads, one at a time, until each has ended or
-//! waits, and replies with a list of [`Report`]s. Both are encoded as [`Fields`](crate::fields::Fields).
+//! The simulator sends a [`Command`]. The library runs the instance's threads, one at a time, until
+//! each has ended or waits, and replies with a list of [`Report`]s. Both are encoded as
+//! [`Fields`](crate::fields::Fields).
 
 use std::collections::BTreeMap;
 
 use crate::device::{DeviceAnswer, DeviceRequest, Initiator};
 use crate::fields::{for_enum, for_struct};
 
-/// Raised with every change to the types here or in [`crate::device`]. A library does not reply to another version.
+/// Raised with every change to the types here or in [`crate::device`]. A library does not reply to
+/// another version.
 pub const VERSION: u32 = 4;
 
 /// A command, with the version of its sender.
@@ -23,7 +26,8 @@ pub struct Message {
 pub enum Command {
     /// Answered by a [`Report::Type`] for each type of the library.
     ListTypes,
-    /// Answered by [`Report::Opened`] or [`Report::Refused`]. `is_watched` asks for [`Report::Blocked`].
+    /// Answered by [`Report::Opened`] or [`Report::Refused`]. `is_watched` asks for
+    /// [`Report::Blocked`].
     Open {
         type_name: String,
         initiator: Initiator,
@@ -86,7 +90,8 @@ pub enum Report {
         wait: u64,
         ms: u64,
     },
-    /// A thread waits for the device. `location` is that of the call in the type's source, as `FILE:LINE`.
+    /// A thread waits for the device. `location` is that of the call in the type's source, as
+    /// `FILE:LINE`.
     Requests {
         wait: u64,
         request: DeviceRequest,
@@ -108,7 +113,8 @@ pub enum Report {
     Panicked {
         text: String,
     },
-    /// A thread seems to have waited in real time. A busy machine can cause this too, but not each time.
+    /// A thread seems to have waited in real time. A busy machine can cause this too, but not each
+    /// time.
     Blocked,
     /// It has certainly left virtual time, in the way that `text` describes.
     Escaped {

@@ -4,12 +4,17 @@ use std::ops::{Add, Sub};
 
 use serde::{Deserialize, Serialize};
 
-/// A point in time, in milliseconds since 1970-01-01 UTC by the caller's clock. The caller's clock must not go back.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// A point in time, in milliseconds since 1970-01-01 UTC by the caller's clock. The caller's clock
+/// must not go back.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Time(pub u64);
 
 /// A span of time in milliseconds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Millis(pub u64);
 
 impl Time {
@@ -30,7 +35,8 @@ impl Time {
     pub fn time_of_day(self, utc_offset_minutes: i16) -> Millis {
         const DAY_MS: u64 = 86_400_000;
         // A day is added, so that an offset to the west cannot lead below zero.
-        let local = (self.0 % DAY_MS + DAY_MS).saturating_add_signed(i64::from(utc_offset_minutes) * 60_000);
+        let local = (self.0 % DAY_MS + DAY_MS)
+            .saturating_add_signed(i64::from(utc_offset_minutes) * 60_000);
         Millis(local % DAY_MS)
     }
 }
@@ -64,7 +70,8 @@ impl Millis {
 
     /// Parses a number with the unit `ms`, `s`, `m`, `min`, `h` or `d`, such as `500ms` or `1.5s`.
     ///
-    /// Returns `None` for any other text, and for a span that is too long or not a whole number of milliseconds.
+    /// Returns `None` for any other text, and for a span that is too long or not a whole number of
+    /// milliseconds.
     #[must_use]
     pub fn parse(text: &str) -> Option<Millis> {
         let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.')?);
@@ -103,12 +110,19 @@ mod tests {
 
     #[test]
     fn spans_have_a_unit_and_may_have_a_fraction() {
-        for (text, ms) in
-            [("0s", 0), ("500ms", 500), ("1.5s", 1_500), ("2m", 120_000), ("2min", 120_000), ("0.5d", 43_200_000)]
-        {
+        for (text, ms) in [
+            ("0s", 0),
+            ("500ms", 500),
+            ("1.5s", 1_500),
+            ("2m", 120_000),
+            ("2min", 120_000),
+            ("0.5d", 43_200_000),
+        ] {
             assert_eq!(Millis::parse(text), Some(Millis(ms)), "{text}");
         }
-        for text in ["", "5", "s", ".s", "-1s", "1.2.3s", "0.5ms", "2 s", "2sec", "18446744073709551615h"] {
+        for text in
+            ["", "5", "s", ".s", "-1s", "1.2.3s", "0.5ms", "2 s", "2sec", "18446744073709551615h"]
+        {
             assert_eq!(Millis::parse(text), None, "{text}");
         }
     }

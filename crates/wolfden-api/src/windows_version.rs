@@ -1,4 +1,5 @@
-//! The versions of Windows Server that a cluster can emulate, and the numbers by which each identifies itself.
+//! The versions of Windows Server that a cluster can emulate, and the numbers by which each
+//! identifies itself.
 //!
 //! What differs in their properties stands in docs/reference/data/common-properties.csv.
 
@@ -25,12 +26,15 @@ pub enum WindowsVersion {
 
 /// A word that names no [`WindowsVersion`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{0}' is not a version of Windows Server that is emulated; use 2012R2, 2016, 2019 or 2022")]
+#[error(
+    "'{0}' is not a version of Windows Server that is emulated; use 2012R2, 2016, 2019 or 2022"
+)]
 pub struct ParseWindowsVersionError(String);
 
 impl WindowsVersion {
     /// Oldest first.
-    pub const ALL: [WindowsVersion; 4] = [Self::Server2012R2, Self::Server2016, Self::Server2019, Self::Server2022];
+    pub const ALL: [WindowsVersion; 4] =
+        [Self::Server2012R2, Self::Server2016, Self::Server2019, Self::Server2022];
 
     /// The word for it in scenarios, documents and on the command line.
     #[must_use]
@@ -54,8 +58,9 @@ impl WindowsVersion {
         }
     }
 
-    /// The version of the cluster's inner protocols: the functional level in the high word, and the upgrade version in the
-    /// low one, where 2012 R2 has its build (reference 07.1; the `*_UPGRADE_VERSION` constants of the SDK).
+    /// The version of the cluster's inner protocols: the functional level in the high word, and the
+    /// upgrade version in the low one, where 2012 R2 has its build (reference 07.1; the
+    /// `*_UPGRADE_VERSION` constants of the SDK).
     #[must_use]
     pub const fn cluster_version(self) -> u32 {
         match self {
@@ -66,7 +71,8 @@ impl WindowsVersion {
         }
     }
 
-    /// `NodeLowestVersion`: the cluster version of the previous release. Windows Server 2012 is build 9200.
+    /// `NodeLowestVersion`: the cluster version of the previous release. Windows Server 2012 is
+    /// build 9200.
     #[must_use]
     pub const fn lowest_cluster_version(self) -> u32 {
         match self {
@@ -123,9 +129,24 @@ mod tests {
 
     #[test]
     fn builds_and_levels_that_are_not_emulated_get_the_nearest_version() {
-        let builds = [7601, 9600, 14393, 17762, 17763, 20348, 26100].map(WindowsVersion::nearest_to_build);
-        assert_eq!(builds, [Server2012R2, Server2012R2, Server2016, Server2016, Server2019, Server2022, Server2022]);
+        let builds =
+            [7601, 9600, 14393, 17762, 17763, 20348, 26100].map(WindowsVersion::nearest_to_build);
+        assert_eq!(
+            builds,
+            [
+                Server2012R2,
+                Server2012R2,
+                Server2016,
+                Server2016,
+                Server2019,
+                Server2022,
+                Server2022
+            ]
+        );
         let levels = [7, 8, 9, 10, 11, 12].map(WindowsVersion::nearest_to_functional_level);
-        assert_eq!(levels, [Server2012R2, Server2012R2, Server2016, Server2019, Server2022, Server2022]);
+        assert_eq!(
+            levels,
+            [Server2012R2, Server2012R2, Server2016, Server2019, Server2022, Server2022]
+        );
     }
 }

@@ -1,6 +1,6 @@
-//! Finds the local cluster. In the Wine prefix of a node it is that node. Elsewhere it is the one named by the
-//! environment variable `CLUSTER_ENDPOINT` (a Resource Monitor has it set to its own node), else
-//! the lab whose address is in `wolfden/lab.json` in the user's state directory.
+//! Finds the local cluster. In the Wine prefix of a node it is that node. Elsewhere it is the one
+//! named by the environment variable `CLUSTER_ENDPOINT` (a Resource Monitor has it set to its own
+//! node), else the lab whose address is in `wolfden/lab.json` in the user's state directory.
 
 use std::path::PathBuf;
 
@@ -11,10 +11,12 @@ use crate::resolver::{is_name_of, is_this_computer};
 /// Environment variable: where the local cluster is.
 pub const ENDPOINT_VARIABLE: &str = "CLUSTER_ENDPOINT";
 
-/// Instead of an address: this monitor has no cluster and must not look for one. Used for a library under test.
+/// Instead of an address: this monitor has no cluster and must not look for one. Used for a library
+/// under test.
 pub const NO_CLUSTER: &str = "none";
 
-/// The file with the address of the node, in its Wine prefix. Services there inherit no environment.
+/// The file with the address of the node, in its Wine prefix. Services there inherit no
+/// environment.
 pub const NODE_ENDPOINT_FILE: &str = r"C:\windows\Cluster\endpoint.txt";
 
 /// A cluster's default port.
@@ -27,7 +29,8 @@ pub struct LabRecord {
     pub url: String,
     /// The lab's own process.
     pub pid: u32,
-    /// When that began, as `process_info::start_time` says. It tells the lab from a later process with the same id.
+    /// When that began, as `process_info::start_time` says. It tells the lab from a later process
+    /// with the same id.
     pub start_time: Option<String>,
     /// The name of its cluster.
     pub name: String,
@@ -65,7 +68,9 @@ pub fn configured_endpoint() -> Option<String> {
     {
         return Some(address);
     }
-    std::env::var(ENDPOINT_VARIABLE).ok().filter(|value| !value.is_empty() && !is_this_computer(value))
+    std::env::var(ENDPOINT_VARIABLE)
+        .ok()
+        .filter(|value| !value.is_empty() && !is_this_computer(value))
 }
 
 /// The address of a cluster on this computer that uses the default port.
@@ -79,17 +84,21 @@ pub fn recorded_labs() -> Vec<LabRecord> {
     serde_json::from_slice(&text).unwrap_or_default()
 }
 
-/// The file in which a running lab publishes its address: `wolfden/lab.json` in the user's state directory. `None`
-/// without a home.
+/// The file in which a running lab publishes its address: `wolfden/lab.json` in the user's state
+/// directory. `None` without a home.
 pub fn lab_file() -> Option<PathBuf> {
     state_folder().map(|folder| folder.join("lab.json"))
 }
 
 /// `wolfden` in the user's state directory. `None` without a home.
 pub fn state_folder() -> Option<PathBuf> {
-    let env_path =
-        |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(|value| to_native_path(value.into()));
-    let state = env_path("XDG_STATE_HOME").or_else(|| Some(env_path(HOME_VARIABLE)?.join(".local/state")))?;
+    let env_path = |name| {
+        std::env::var_os(name)
+            .filter(|value| !value.is_empty())
+            .map(|value| to_native_path(value.into()))
+    };
+    let state = env_path("XDG_STATE_HOME")
+        .or_else(|| Some(env_path(HOME_VARIABLE)?.join(".local/state")))?;
     Some(state.join("wolfden"))
 }
 
@@ -106,11 +115,12 @@ pub(crate) fn to_native_path(path: PathBuf) -> PathBuf {
     if cfg!(windows) { path.to_str().map(wine_path).unwrap_or(path) } else { path }
 }
 
-/// A path of the host under Wine, where drive Z: is its whole file system: `/x`, or as the kernel of Windows writes it,
-/// `\??\Z:\x` or `\??\unix\x`.
+/// A path of the host under Wine, where drive Z: is its whole file system: `/x`, or as the kernel
+/// of Windows writes it, `\??\Z:\x` or `\??\unix\x`.
 fn wine_path(text: &str) -> PathBuf {
     let plain = text.strip_prefix(r"\??\").unwrap_or(text);
-    let rest = plain.strip_prefix(r"unix").filter(|rest| rest.starts_with('\\') || rest.starts_with('/'));
+    let rest =
+        plain.strip_prefix(r"unix").filter(|rest| rest.starts_with('\\') || rest.starts_with('/'));
     match rest.or_else(|| Some(plain).filter(|plain| plain.starts_with('/'))) {
         Some(rest) => PathBuf::from(format!("Z:{rest}")),
         None => PathBuf::from(plain),

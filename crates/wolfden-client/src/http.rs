@@ -1,4 +1,5 @@
-//! The minimal HTTP needed to reach a node: one request at a time on one connection, and the response headers.
+//! The minimal HTTP needed to reach a node: one request at a time on one connection, and the
+//! response headers.
 
 use std::io::{Error, ErrorKind, Read, Result, Write};
 use std::net::{IpAddr, TcpStream, ToSocketAddrs};
@@ -23,15 +24,18 @@ pub(crate) struct ResponseHead {
 
 /// `host:port` of an address that may be written as a URL.
 pub(crate) fn authority(address: &str) -> &str {
-    let rest = address.strip_prefix("http://").or_else(|| address.strip_prefix(SCHEME)).unwrap_or(address);
+    let rest =
+        address.strip_prefix("http://").or_else(|| address.strip_prefix(SCHEME)).unwrap_or(address);
     rest.split('/').next().unwrap_or(rest)
 }
 
 /// Whether an address names this computer by a loopback address or as `localhost`.
 pub(crate) fn is_loopback(address: &str) -> bool {
     let authority = authority(address);
-    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host).trim_matches(['[', ']']);
-    host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+    let host =
+        authority.rsplit_once(':').map_or(authority, |(host, _)| host).trim_matches(['[', ']']);
+    host.eq_ignore_ascii_case("localhost")
+        || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
 /// Connects; `timeout` applies to each read and write.
@@ -54,8 +58,8 @@ pub(crate) fn dial(address: &str, timeout: Duration) -> Result<TcpStream> {
     Err(last_error)
 }
 
-/// Sends `GET path` with these headers and reads the response head. `version` is 1.1, or 1.0 for a body that ends with
-/// the connection and has no encoding.
+/// Sends `GET path` with these headers and reads the response head. `version` is 1.1, or 1.0 for a
+/// body that ends with the connection and has no encoding.
 ///
 /// # Errors
 /// If the connection breaks or the response is not HTTP.
@@ -97,7 +101,10 @@ impl ResponseHead {
     /// The value of a header.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         let fields = self.text.lines().skip(1).filter_map(|line| line.split_once(':'));
-        fields.into_iter().find(|(field_name, _)| field_name.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
+        fields
+            .into_iter()
+            .find(|(field_name, _)| field_name.eq_ignore_ascii_case(name))
+            .map(|(_, value)| value.trim())
     }
 
     /// Reads the body, up to the declared length or else the end of the connection.
@@ -118,9 +125,13 @@ mod tests {
 
     #[test]
     fn reads_exactly_one_response() {
-        let mut stream: &[u8] = b"HTTP/1.1 401 Unauthorized\r\nX-Where:  /a b \r\ncontent-length: 2\r\n\r\nokHTTP";
+        let mut stream: &[u8] =
+            b"HTTP/1.1 401 Unauthorized\r\nX-Where:  /a b \r\ncontent-length: 2\r\n\r\nokHTTP";
         let head = ResponseHead::read(&mut stream).expect("a head");
-        assert_eq!((head.status, head.header("x-where"), head.header("none")), (401, Some("/a b"), None));
+        assert_eq!(
+            (head.status, head.header("x-where"), head.header("none")),
+            (401, Some("/a b"), None)
+        );
         assert_eq!(head.body(&mut stream).expect("a body"), b"ok");
         assert_eq!(stream, b"HTTP");
         assert!(ResponseHead::read(&mut &b"nonsense\r\n\r\n"[..]).is_err());
@@ -129,9 +140,13 @@ mod tests {
 
     #[test]
     fn extracts_authority_from_url() {
-        for address in
-            ["127.0.0.1:1", "http://127.0.0.1:1", "http://127.0.0.1:1/", "http://127.0.0.1:1/x", "https://127.0.0.1:1/"]
-        {
+        for address in [
+            "127.0.0.1:1",
+            "http://127.0.0.1:1",
+            "http://127.0.0.1:1/",
+            "http://127.0.0.1:1/x",
+            "https://127.0.0.1:1/",
+        ] {
             assert_eq!(authority(address), "127.0.0.1:1", "{address}");
         }
     }

@@ -1,5 +1,5 @@
-//! How a program reaches a cluster. Used by `libclusapi` and the command line, and by the Cluster service for its own
-//! side of authentication.
+//! How a program reaches a cluster. Used by `libclusapi` and the command line, and by the Cluster
+//! service for its own side of authentication.
 //!
 //! | module | what it holds |
 //! |---|---|

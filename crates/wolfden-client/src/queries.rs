@@ -15,8 +15,8 @@ use crate::session::Session;
 
 /// Where security descriptors of keys are kept: values named by the path of their key.
 const SECURITY_KEY: &str = "KeySecurity";
-/// What a key without a descriptor of its own has: owner and group Administrators; full control for Administrators and
-/// SYSTEM, reading for everybody (reference 06.8).
+/// What a key without a descriptor of its own has: owner and group Administrators; full control for
+/// Administrators and SYSTEM, reading for everybody (reference 06.8).
 const DEFAULT_SECURITY: &str = concat!(
     "0100048014000000240000000000000034000000", // self-relative, with a discretionary list
     "01020000000000052000000020020000",         // Administrators
@@ -41,7 +41,11 @@ impl Session {
     ///
     /// # Errors
     /// The index of the refused command (-1 if not attributable to one) and the Win32 code.
-    pub fn apply_registry_batch(&self, base: String, commands: Vec<RegCommand>) -> Result<(), (i32, u32)> {
+    pub fn apply_registry_batch(
+        &self,
+        base: String,
+        commands: Vec<RegCommand>,
+    ) -> Result<(), (i32, u32)> {
         match self.request(&Request::RegistryBatch { base, commands }) {
             Ok(Response::BatchFailed { failed_index: failed, code }) => Err((failed, code)),
             Ok(_) => Ok(()),
@@ -49,12 +53,16 @@ impl Session {
         }
     }
 
-    /// The self-relative security descriptor of a key of the cluster registry: the one that was set, or the default.
+    /// The self-relative security descriptor of a key of the cluster registry: the one that was
+    /// set, or the default.
     ///
     /// # Errors
     /// The Win32 code.
     pub fn key_security(&self, path: &str) -> Result<Vec<u8>, u32> {
-        match self.request(&Request::ReadValue { path: SECURITY_KEY.into(), name: security_value_name(path) }) {
+        match self.request(&Request::ReadValue {
+            path: SECURITY_KEY.into(),
+            name: security_value_name(path),
+        }) {
             Ok(Response::Value(value)) => Ok(value.bytes),
             Ok(_) => Err(RPC_S_CALL_FAILED),
             Err(ERROR_FILE_NOT_FOUND) => Ok(default_security()),
@@ -92,7 +100,8 @@ impl Session {
             }
         };
         let (node, network) = (resolve_id(Kind::Node, node)?, resolve_id(Kind::Network, network)?);
-        let Response::Objects(interfaces) = self.request(&Request::List(Kind::NetInterface))? else {
+        let Response::Objects(interfaces) = self.request(&Request::List(Kind::NetInterface))?
+        else {
             return Err(RPC_S_CALL_FAILED);
         };
         let matches_filter = |filter: &Option<String>, actual: &str| {
@@ -101,12 +110,14 @@ impl Session {
         Ok(interfaces
             .into_iter()
             .filter(|interface| {
-                matches_filter(&node, &interface.parent) && matches_filter(&network, &interface.type_name)
+                matches_filter(&node, &interface.parent)
+                    && matches_filter(&network, &interface.type_name)
             })
             .collect())
     }
 
-    /// The requested common properties of a group or resource, as two property lists; `None` if not requested.
+    /// The requested common properties of a group or resource, as two property lists; `None` if not
+    /// requested.
     ///
     /// # Errors
     /// The Win32 code.
@@ -124,16 +135,25 @@ impl Session {
             if names.is_empty() {
                 return Ok(None);
             }
-            let request =
-                Request::Control { target: object.id.clone(), host: None, code, input: Vec::new(), as_user: false };
-            let Response::ControlResult { code: ERROR_SUCCESS, output } = self.request(&request)? else {
+            let request = Request::Control {
+                target: object.id.clone(),
+                host: None,
+                code,
+                input: Vec::new(),
+                as_user: false,
+            };
+            let Response::ControlResult { code: ERROR_SUCCESS, output } = self.request(&request)?
+            else {
                 return Err(ERROR_CLUSTER_CANNOT_RETURN_PROPERTIES);
             };
             let properties = property_list::parse(&output).map_err(|error| error.win32())?;
-            let is_wanted =
-                |name: &str| names.iter().any(|entry| entry == "*" || wolfden_api::names::same(entry, name));
+            let is_wanted = |name: &str| {
+                names.iter().any(|entry| entry == "*" || wolfden_api::names::same(entry, name))
+            };
             let selected = properties.iter().filter(|entry| is_wanted(&entry.name));
-            Ok(Some(property_list::build(selected.filter_map(|entry| Some((entry.name.clone(), entry.value().ok()?))))))
+            Ok(Some(property_list::build(
+                selected.filter_map(|entry| Some((entry.name.clone(), entry.value().ok()?))),
+            )))
         };
         Ok([list(&selection.common, get_common)?, list(&selection.read_only, get_read_only)?])
     }

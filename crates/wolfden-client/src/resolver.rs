@@ -1,8 +1,8 @@
 //! Finds the cluster and the node that a computer name refers to, as DNS does for Windows.
 //!
-//! `OpenCluster` and `cluster --cluster` call [`resolve`], and the PowerShell modules call it through `cluster token`.
-//! Cluster names take precedence over node names, and node names over online network names. Wolfden has no domain, so a
-//! full name may end in any domain.
+//! `OpenCluster` and `cluster --cluster` call [`resolve`], and the PowerShell modules call it
+//! through `cluster token`. Cluster names take precedence over node names, and node names over
+//! online network names. Wolfden has no domain, so a full name may end in any domain.
 
 use std::net::Ipv4Addr;
 
@@ -39,8 +39,8 @@ pub enum Error {
     Unreachable { address: String, code: u32 },
 }
 
-/// Resolves a name or an address. The cluster that this process is configured to use is searched before the labs,
-/// because most labs have the same node names.
+/// Resolves a name or an address. The cluster that this process is configured to use is searched
+/// before the labs, because most labs have the same node names.
 ///
 /// # Errors
 /// If no cluster is known to have the name.
@@ -63,7 +63,9 @@ pub fn resolve(name: &str, list_labs: fn() -> Vec<LabRecord>) -> Result<Destinat
         // The unreachable cluster may have a node or a role of the same name.
         (None | Some(Destination { matched: Match::Node(_), .. }), Some(failure)) => Err(failure),
         (Some(destination), _) => Ok(destination),
-        (None, None) => Err(Error::Unknown { clusters: clusters.into_iter().map(|cluster| cluster.name).collect() }),
+        (None, None) => Err(Error::Unknown {
+            clusters: clusters.into_iter().map(|cluster| cluster.name).collect(),
+        }),
     }
 }
 
@@ -100,31 +102,53 @@ pub(crate) fn is_name_of(computer: &str, name: &str) -> bool {
 }
 
 fn preferred_address(labs: &[LabRecord]) -> Option<String> {
-    let configured = match discovery::configured_endpoint().filter(|endpoint| endpoint != NO_CLUSTER) {
-        Some(name) if !is_address(&name) => search(&name, labs, fetch_network_names).map(|found| found.address),
-        address => address,
-    };
+    let configured =
+        match discovery::configured_endpoint().filter(|endpoint| endpoint != NO_CLUSTER) {
+            Some(name) if !is_address(&name) => {
+                search(&name, labs, fetch_network_names).map(|found| found.address)
+            }
+            address => address,
+        };
     configured.or_else(|| labs.is_empty().then(discovery::default_address))
 }
 
-/// The names of a cluster and its nodes. A lab's record has them even while none of its nodes is running.
+/// The names of a cluster and its nodes. A lab's record has them even while none of its nodes is
+/// running.
 fn describe(address: &str, labs: &[LabRecord]) -> Result<LabRecord, u32> {
-    if let Some(lab) = labs.iter().find(|lab| http::authority(&lab.url) == http::authority(address)) {
+    if let Some(lab) = labs.iter().find(|lab| http::authority(&lab.url) == http::authority(address))
+    {
         return Ok(lab.clone());
     }
     let session = Session::open(address, None)?;
     let nodes = session.nodes().into_iter().map(|node| node.name).collect();
-    Ok(LabRecord { url: address.to_owned(), name: session.cluster()?.name, nodes, ..LabRecord::default() })
+    Ok(LabRecord {
+        url: address.to_owned(),
+        name: session.cluster()?.name,
+        nodes,
+        ..LabRecord::default()
+    })
 }
 
-fn search(name: &str, clusters: &[LabRecord], network_names: fn(&str) -> Vec<NetworkName>) -> Option<Destination> {
+fn search(
+    name: &str,
+    clusters: &[LabRecord],
+    network_names: fn(&str) -> Vec<NetworkName>,
+) -> Option<Destination> {
     if let Some(cluster) = clusters.iter().find(|cluster| is_name_of(&cluster.name, name)) {
-        return Some(Destination { address: cluster.url.clone(), matched: Match::Cluster(cluster.name.clone()) });
+        return Some(Destination {
+            address: cluster.url.clone(),
+            matched: Match::Cluster(cluster.name.clone()),
+        });
     }
     for cluster in clusters {
         // A node name may contain dots, so the longest match wins.
-        if let Some(node) = cluster.nodes.iter().filter(|node| is_name_of(node, name)).max_by_key(|node| node.len()) {
-            return Some(Destination { address: cluster.url.clone(), matched: Match::Node(node.clone()) });
+        if let Some(node) =
+            cluster.nodes.iter().filter(|node| is_name_of(node, name)).max_by_key(|node| node.len())
+        {
+            return Some(Destination {
+                address: cluster.url.clone(),
+                matched: Match::Node(node.clone()),
+            });
         }
     }
     for cluster in clusters {
@@ -136,7 +160,8 @@ fn search(name: &str, clusters: &[LabRecord], network_names: fn(&str) -> Vec<Net
     Some(Destination::at(format!("{host}:{DEFAULT_PORT}")))
 }
 
-/// An entry of `GET /names`. libclusapi cannot use `wolfden_view::NameView` without linking the engine.
+/// An entry of `GET /names`. libclusapi cannot use `wolfden_view::NameView` without linking the
+/// engine.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct NetworkName {
@@ -148,8 +173,10 @@ struct NetworkName {
 
 impl NetworkName {
     fn has_name_or_address(&self, text: &str) -> bool {
-        let mut hosts = self.aliases.iter().chain([&self.name]).filter_map(|name| name.split('.').next());
-        hosts.any(|host| is_name_of(host, text)) || self.addresses.iter().any(|address| address == text)
+        let mut hosts =
+            self.aliases.iter().chain([&self.name]).filter_map(|name| name.split('.').next());
+        hosts.any(|host| is_name_of(host, text))
+            || self.addresses.iter().any(|address| address == text)
     }
 }
 
@@ -176,7 +203,11 @@ mod tests {
                              "OwnerNode": "web"}]"#;
             serde_json::from_str(if address == "old" { names } else { "[]" }).expect("valid JSON")
         });
-        assert_eq!(found.as_ref().map(|found| (found.address.as_str(), found.matched.clone())), expected, "{name}");
+        assert_eq!(
+            found.as_ref().map(|found| (found.address.as_str(), found.matched.clone())),
+            expected,
+            "{name}"
+        );
     }
 
     #[test]

@@ -1,12 +1,13 @@
 //! Connections to a cluster: node selection, and what happens when a node does not respond.
 //!
-//! A [`Session`] belongs to a cluster handle and all handles that came from it. It knows the nodes of the cluster and
-//! pools idle connections; a call takes one, or makes a new one, so that threads do not wait for each other. When a
-//! node is gone, or says that it has no contact with a majority, the next one is asked.
+//! A [`Session`] belongs to a cluster handle and all handles that came from it. It knows the nodes
+//! of the cluster and pools idle connections; a call takes one, or makes a new one, so that threads
+//! do not wait for each other. When a node is gone, or says that it has no contact with a majority,
+//! the next one is asked.
 //!
-//! As in Windows RPC, the result code of a change gives one of three outcomes: done; not done, with nothing changed; or
-//! unknown (1726 if the connection broke after the request was sent, 1460 if the cluster did not commit in time). The
-//! last is never retried automatically.
+//! As in Windows RPC, the result code of a change gives one of three outcomes: done; not done, with
+//! nothing changed; or unknown (1726 if the connection broke after the request was sent, 1460 if
+//! the cluster did not commit in time). The last is never retried automatically.
 
 use std::io::ErrorKind;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,8 +15,9 @@ use std::time::Duration;
 
 use resapi_sys_mock::host::HostClient;
 use wolfden_api::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_CLUSTER_NO_QUORUM, ERROR_CLUSTER_NODE_NOT_READY, ERROR_CLUSTER_SHUTTING_DOWN,
-    ERROR_IO_PENDING, ERROR_TIMEOUT, RPC_S_CALL_FAILED, RPC_S_SERVER_UNAVAILABLE,
+    ERROR_ACCESS_DENIED, ERROR_CLUSTER_NO_QUORUM, ERROR_CLUSTER_NODE_NOT_READY,
+    ERROR_CLUSTER_SHUTTING_DOWN, ERROR_IO_PENDING, ERROR_TIMEOUT, RPC_S_CALL_FAILED,
+    RPC_S_SERVER_UNAVAILABLE,
 };
 use wolfden_api::rpc::{self, Cluster, NodeAddress, Request, Response};
 use wolfden_api::{Operation, frame};
@@ -27,7 +29,8 @@ mod standalone;
 
 /// Timeout for a write request. Longer than the service's commit timeout.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
-/// Timeout for a read request, after which the next node is tried. Longer than the longest watch poll.
+/// Timeout for a read request, after which the next node is tried. Longer than the longest watch
+/// poll.
 pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout for a node's first response, which is immediate unless the node is frozen.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -55,7 +58,8 @@ pub struct Session {
 type InProcessNode = Box<dyn Fn(&Request) -> Response + Send + Sync>;
 
 impl Session {
-    /// A session for a library in a standalone monitor: only the registry below the key passed to Open.
+    /// A session for a library in a standalone monitor: only the registry below the key passed to
+    /// Open.
     pub fn standalone(monitor: HostClient, key: usize, path: String) -> Session {
         let standalone = Some(standalone::StandaloneRegistry { monitor, key, path });
         Session {
@@ -67,10 +71,17 @@ impl Session {
         }
     }
 
-    /// A session whose requests go to a function, with which an interface is tested without a network.
+    /// A session whose requests go to a function, with which an interface is tested without a
+    /// network.
     pub fn in_process(node: impl Fn(&Request) -> Response + Send + Sync + 'static) -> Session {
         let (nodes, idle) = (Mutex::default(), Mutex::default());
-        Session { endpoint: String::new(), nodes, idle, standalone: None, in_process: Some(Box::new(node)) }
+        Session {
+            endpoint: String::new(),
+            nodes,
+            idle,
+            standalone: None,
+            in_process: Some(Box::new(node)),
+        }
     }
 
     /// Connects to the cluster at an address. `prefer` names the node to ask first.
@@ -83,8 +94,13 @@ impl Session {
             _ => RPC_S_SERVER_UNAVAILABLE,
         })?;
         let endpoint = endpoint.to_owned();
-        let session =
-            Session { endpoint, nodes: Mutex::new(nodes), idle: Mutex::default(), standalone: None, in_process: None };
+        let session = Session {
+            endpoint,
+            nodes: Mutex::new(nodes),
+            idle: Mutex::default(),
+            standalone: None,
+            in_process: None,
+        };
         if let Some(prefer) = prefer {
             session.lock_nodes().sort_by_key(|node| !wolfden_api::names::same(&node.name, prefer));
         }
@@ -120,7 +136,8 @@ impl Session {
                 Response::Unknown(_) => return Err(ERROR_TIMEOUT),
                 Response::Stale(stale) => response = *stale,
                 Response::Redirect(node) => {
-                    response = self.request_node(&node.address, request).map_err(TransportError::code)?
+                    response =
+                        self.request_node(&node.address, request).map_err(TransportError::code)?
                 }
                 response => return Ok(response),
             }
@@ -136,8 +153,8 @@ impl Session {
         }
     }
 
-    /// Tries each node in turn. A stale response or a node-specific refusal is returned only if no node gives a better
-    /// one.
+    /// Tries each node in turn. A stale response or a node-specific refusal is returned only if no
+    /// node gives a better one.
     fn request_any_node(&self, request: &Request) -> Result<Response, u32> {
         let mut fallback = None;
         for attempt in 0..2 {
@@ -145,7 +162,8 @@ impl Session {
                 let Ok(nodes) = list_nodes(&self.endpoint) else { break };
                 *self.lock_nodes() = nodes;
             }
-            let addresses: Vec<String> = self.lock_nodes().iter().map(|node| node.address.clone()).collect();
+            let addresses: Vec<String> =
+                self.lock_nodes().iter().map(|node| node.address.clone()).collect();
             for address in addresses.iter().filter(|address| !address.is_empty()) {
                 match self.request_node(address, request) {
                     Ok(Response::Stale(response)) => fallback = Some(*response),
@@ -177,7 +195,11 @@ impl Session {
         connection.socket().set_read_timeout(Some(timeout)).map_err(|_| TransportError::NotSent)?;
         // The server ignores a partially written request.
         rpc::FRAMES.write(&mut connection, request).map_err(|_| TransportError::NotSent)?;
-        let response = rpc::FRAMES.read(&mut connection).ok().flatten().ok_or(TransportError::MaybeDelivered)?;
+        let response = rpc::FRAMES
+            .read(&mut connection)
+            .ok()
+            .flatten()
+            .ok_or(TransportError::MaybeDelivered)?;
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         if idle.len() < MAX_IDLE {
             idle.push((address.to_owned(), connection));
@@ -212,7 +234,10 @@ impl Session {
 
 /// Whether a refusal concerns only the node that was asked, so that another node may succeed.
 fn is_node_specific_error(code: u32) -> bool {
-    matches!(code, ERROR_CLUSTER_NO_QUORUM | ERROR_CLUSTER_SHUTTING_DOWN | ERROR_CLUSTER_NODE_NOT_READY)
+    matches!(
+        code,
+        ERROR_CLUSTER_NO_QUORUM | ERROR_CLUSTER_SHUTTING_DOWN | ERROR_CLUSTER_NODE_NOT_READY
+    )
 }
 
 /// A connection failure, classified by whether the request may have been delivered.
@@ -239,18 +264,21 @@ fn is_alive(connection: &Connection) -> bool {
     if connection.set_nonblocking(true).is_err() {
         return false;
     }
-    let is_idle = matches!(connection.peek(&mut [0]), Err(error) if error.kind() == ErrorKind::WouldBlock);
+    let is_idle =
+        matches!(connection.peek(&mut [0]), Err(error) if error.kind() == ErrorKind::WouldBlock);
     is_idle && connection.set_nonblocking(false).is_ok()
 }
 
-/// Connects, authenticates and upgrades to the RPC protocol. `endpoint` is where the node's address was learnt.
+/// Connects, authenticates and upgrades to the RPC protocol. `endpoint` is where the node's address
+/// was learnt.
 fn connect(address: &str, endpoint: &str) -> std::io::Result<Connection> {
     // An address on the network names no token file; the endpoint does, whatever its port.
     let token = token::discover_token(if http::is_loopback(address) { address } else { endpoint })?;
     let (mut stream, token) = token::connect_with(address, token, HANDSHAKE_TIMEOUT)?;
     stream.socket().set_write_timeout(Some(WRITE_TIMEOUT))?;
     let token = format!("Bearer {token}");
-    let headers = [("authorization", token.as_str()), ("connection", "upgrade"), ("upgrade", rpc::UPGRADE)];
+    let headers =
+        [("authorization", token.as_str()), ("connection", "upgrade"), ("upgrade", rpc::UPGRADE)];
     match http::get(&mut stream, address, rpc::PATH, "1.1", &headers)?.status {
         HTTP_SWITCHING_PROTOCOLS => Ok(stream),
         HTTP_UNAUTHORIZED => Err(ErrorKind::PermissionDenied.into()),

@@ -1,8 +1,10 @@
-//! TLS connections to nodes and labs, on this computer as on others, with no certificates to install.
+//! TLS connections to nodes and labs, on this computer as on others, with no certificates to
+//! install.
 //!
-//! All node certificates are signed by the cluster's CA, whose fingerprint is part of every token. A node sends the CA
-//! certificate along with its own; if the CA does not match, the connection is closed before any data is sent. Any node
-//! can represent the cluster, so names in certificates are not checked.
+//! All node certificates are signed by the cluster's CA, whose fingerprint is part of every token.
+//! A node sends the CA certificate along with its own; if the CA does not match, the connection is
+//! closed before any data is sent. Any node can represent the cluster, so names in certificates are
+//! not checked.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -14,8 +16,8 @@ use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signat
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{
-    CertificateError, ClientConfig, ClientConnection, ConfigBuilder, DigitallySignedStruct, Error, RootCertStore,
-    SignatureScheme, StreamOwned,
+    CertificateError, ClientConfig, ClientConnection, ConfigBuilder, DigitallySignedStruct, Error,
+    RootCertStore, SignatureScheme, StreamOwned,
 };
 use sha2::{Digest, Sha256};
 
@@ -26,12 +28,13 @@ const FINGERPRINT_CHARS: usize = 32;
 /// The prefix of a node's network address.
 pub const SCHEME: &str = "https://";
 
-/// The fingerprint of an authority's public key, so its certificate can be reissued. `None` if the input is not a
-/// certificate.
+/// The fingerprint of an authority's public key, so its certificate can be reissued. `None` if the
+/// input is not a certificate.
 pub fn fingerprint(authority: &CertificateDer<'_>) -> Option<String> {
     let mut roots = RootCertStore::empty();
     roots.add(authority.clone().into_owned()).ok()?;
-    let mut text = hex::encode(Sha256::digest(roots.roots.first()?.subject_public_key_info.as_ref()));
+    let mut text =
+        hex::encode(Sha256::digest(roots.roots.first()?.subject_public_key_info.as_ref()));
     text.truncate(FINGERPRINT_CHARS);
     Some(text)
 }
@@ -47,8 +50,9 @@ pub fn token_fingerprint(token: &str) -> Option<&str> {
     (fingerprint.len() == FINGERPRINT_CHARS).then_some(fingerprint)
 }
 
-/// The start of the URLs with which `token` is sent to `address`: `https://host:port`, whatever scheme the address has.
-/// A text that names no authority is no credential, and leaves the address as it is.
+/// The start of the URLs with which `token` is sent to `address`: `https://host:port`, whatever
+/// scheme the address has. A text that names no authority is no credential, and leaves the address
+/// as it is.
 pub fn base_url(address: &str, token: &str) -> String {
     match token_fingerprint(token) {
         Some(_) => format!("{SCHEME}{}", crate::http::authority(address)),
@@ -56,12 +60,15 @@ pub fn base_url(address: &str, token: &str) -> String {
     }
 }
 
-/// Whether `error`, or one of its causes, is that the server has no certificate from the token's authority.
+/// Whether `error`, or one of its causes, is that the server has no certificate from the token's
+/// authority.
 pub fn is_foreign_server(error: &(dyn std::error::Error + 'static)) -> bool {
     if let Some(error) = error.downcast_ref::<Error>() {
         return matches!(
             error,
-            Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)
+            Error::InvalidCertificate(
+                CertificateError::UnknownIssuer | CertificateError::BadSignature
+            )
         );
     }
     // The `source` of an I/O error skips the error that it wraps.
@@ -74,9 +81,9 @@ pub fn is_foreign_server(error: &(dyn std::error::Error + 'static)) -> bool {
 /// What a user is told when [`is_foreign_server`] holds.
 pub(crate) fn foreign_server_message(address: &str) -> String {
     format!(
-        "The server at {address} does not match this token's cluster, so nothing was sent to it. The token may have \
-         been replaced or may belong to another cluster. Unset CLUSTER_TOKEN, or set it to the output of `cluster \
-         token` on a node."
+        "The server at {address} does not match this token's cluster, so nothing was sent to it. \
+         The token may have been replaced or may belong to another cluster. Unset CLUSTER_TOKEN, \
+         or set it to the output of `cluster token` on a node."
     )
 }
 
@@ -97,13 +104,20 @@ pub fn client_config(fingerprint: &str) -> ClientConfig {
     client_config_builder(&[fingerprint]).with_no_client_auth()
 }
 
-/// As [`client_config`], for a client that presents a certificate. Any one of these authorities is trusted.
-pub fn client_config_builder(fingerprints: &[&str]) -> ConfigBuilder<ClientConfig, rustls::client::WantsClientCert> {
+/// As [`client_config`], for a client that presents a certificate. Any one of these authorities is
+/// trusted.
+pub fn client_config_builder(
+    fingerprints: &[&str],
+) -> ConfigBuilder<ClientConfig, rustls::client::WantsClientCert> {
     let provider = provider();
     let fingerprints = fingerprints.iter().map(|&fingerprint| fingerprint.to_owned()).collect();
     let verifier = PinnedCaVerifier { fingerprints, provider: Arc::clone(&provider) };
-    let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[&rustls::version::TLS13]);
-    builder.expect("the provider knows TLS 1.3").dangerous().with_custom_certificate_verifier(Arc::new(verifier))
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_protocol_versions(&[&rustls::version::TLS13]);
+    builder
+        .expect("the provider knows TLS 1.3")
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier))
 }
 
 /// Accepts every certificate that one of these authorities has signed.
@@ -126,12 +140,19 @@ impl ServerCertVerifier for PinnedCaVerifier {
             fingerprint(other).is_some_and(|candidate| self.fingerprints.contains(&candidate))
         };
         let authority = intermediates.iter().find(is_trusted);
-        let authority = authority.ok_or(Error::InvalidCertificate(CertificateError::UnknownIssuer))?;
+        let authority =
+            authority.ok_or(Error::InvalidCertificate(CertificateError::UnknownIssuer))?;
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone().into_owned())?;
         let certificate = ParsedCertificate::try_from(certificate)?;
         let algorithms = self.provider.signature_verification_algorithms.all;
-        verify_server_cert_signed_by_trust_anchor(&certificate, &roots, intermediates, now, algorithms)?;
+        verify_server_cert_signed_by_trust_anchor(
+            &certificate,
+            &roots,
+            intermediates,
+            now,
+            algorithms,
+        )?;
         Ok(ServerCertVerified::assertion())
     }
 
@@ -141,7 +162,12 @@ impl ServerCertVerifier for PinnedCaVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.provider.signature_verification_algorithms)
+        verify_tls12_signature(
+            message,
+            certificate,
+            signature,
+            &self.provider.signature_verification_algorithms,
+        )
     }
 
     fn verify_tls13_signature(
@@ -150,7 +176,12 @@ impl ServerCertVerifier for PinnedCaVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.provider.signature_verification_algorithms)
+        verify_tls13_signature(
+            message,
+            certificate,
+            signature,
+            &self.provider.signature_verification_algorithms,
+        )
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -168,7 +199,8 @@ impl Connection {
     /// If it is not, or the connection breaks.
     pub fn secure(mut socket: TcpStream, authority: &str) -> io::Result<Connection> {
         let name = socket.peer_addr()?.ip().into();
-        let mut tls = ClientConnection::new(Arc::new(client_config(authority)), name).map_err(io::Error::other)?;
+        let mut tls = ClientConnection::new(Arc::new(client_config(authority)), name)
+            .map_err(io::Error::other)?;
         while tls.is_handshaking() {
             tls.complete_io(&mut socket)?;
         }
@@ -180,9 +212,11 @@ impl Connection {
         &self.0.sock
     }
 
-    /// The SHA-256 of the server's public key (its SubjectPublicKeyInfo), by which other programs can pin it.
+    /// The SHA-256 of the server's public key (its SubjectPublicKeyInfo), by which other programs
+    /// can pin it.
     pub fn server_key_digest(&self) -> Option<[u8; 32]> {
-        let certificate = ParsedCertificate::try_from(self.0.conn.peer_certificates()?.first()?).ok()?;
+        let certificate =
+            ParsedCertificate::try_from(self.0.conn.peer_certificates()?.first()?).ok()?;
         Some(Sha256::digest(certificate.subject_public_key_info().as_ref()).into())
     }
 }

@@ -1,14 +1,17 @@
 //! Client authentication without user input.
 //!
-//! Access requires the cluster token, kept in a file that only the cluster's owner can read. A client gets from an
-//! address on this computer to the token as follows:
+//! Access requires the cluster token, kept in a file that only the cluster's owner can read. A
+//! client gets from an address on this computer to the token as follows:
 //!
-//! 1. It sends a request without credentials. The server refuses (401) and says where the file is ([`FILE_HEADER`]).
+//! 1. It sends a request without credentials. The server refuses (401) and says where the file is
+//!    ([`FILE_HEADER`]).
 //! 2. It reads the file. The token in it names the cluster's certificate authority.
-//! 3. It connects with TLS, and sends the token once the server has shown a certificate of that authority.
+//! 3. It connects with TLS, and sends the token once the server has shown a certificate of that
+//!    authority.
 //!
-//! The answer in step 1 needs no trust: an impostor fails step 3 whichever file it names, and a relay passes on what it
-//! cannot read. The scheme of an address makes no difference; a token is never sent without TLS.
+//! The answer in step 1 needs no trust: an impostor fails step 3 whichever file it names, and a
+//! relay passes on what it cannot read. The scheme of an address makes no difference; a token is
+//! never sent without TLS.
 
 use std::fs::File;
 use std::io::{Error, ErrorKind, Read, Result};
@@ -43,7 +46,8 @@ pub fn hmac_hex(token: &str, text: &str) -> String {
 }
 
 fn mac(token: &str, text: &str) -> [u8; 32] {
-    let mut mac = Hmac::<Sha256>::new_from_slice(token.as_bytes()).expect("HMAC accepts a key of any length");
+    let mut mac =
+        Hmac::<Sha256>::new_from_slice(token.as_bytes()).expect("HMAC accepts a key of any length");
     mac.update(text.as_bytes());
     mac.finalize().into_bytes().into()
 }
@@ -59,50 +63,61 @@ pub fn is_token(text: &str) -> bool {
     text.starts_with(TOKEN_PREFIX) && text.len() <= MAX_TOKEN_CHARS && is_plain
 }
 
-/// The token for the cluster at an address: from [`TOKEN_VARIABLE`], or else discovered as the module documentation
-/// describes. For another machine it is the local node's token, which all nodes of a cluster share. It always names an
-/// authority.
+/// The token for the cluster at an address: from [`TOKEN_VARIABLE`], or else discovered as the
+/// module documentation describes. For another machine it is the local node's token, which all
+/// nodes of a cluster share. It always names an authority.
 ///
 /// # Errors
-/// `PermissionDenied` when the cluster belongs to somebody else, or the variable holds no token; `TimedOut` when the
-/// cluster is slow; otherwise connection errors.
+/// `PermissionDenied` when the cluster belongs to somebody else, or the variable holds no token;
+/// `TimedOut` when the cluster is slow; otherwise connection errors.
 pub fn discover_token(address: &str) -> Result<String> {
     if let Some(token) = token_from_env() {
         let text = format!(
-            "{TOKEN_VARIABLE} is not a valid cluster token. Set it to the output of `cluster token`, or unset it"
+            "{TOKEN_VARIABLE} is not a valid cluster token. Set it to the output of `cluster \
+             token`, or unset it"
         );
         return if is_cluster_token(&token) { Ok(token) } else { Err(denied(text)) };
     }
     if http::is_loopback(address) {
         return local_token(address);
     }
-    let local_endpoint = discovery::local_endpoint().filter(|local_endpoint| http::is_loopback(local_endpoint));
+    let local_endpoint =
+        discovery::local_endpoint().filter(|local_endpoint| http::is_loopback(local_endpoint));
     let local_endpoint = local_endpoint.unwrap_or_else(discovery::default_address);
     local_token(&local_endpoint).map_err(|error| {
         if error.kind() == ErrorKind::TimedOut {
             return error;
         }
         denied(format!(
-            "there is no token for {address}, because this computer has no node of a multi-machine cluster. Set \
-             {TOKEN_VARIABLE} to the output of `cluster token` on one of the cluster's nodes"
+            "there is no token for {address}, because this computer has no node of a multi-machine \
+             cluster. Set {TOKEN_VARIABLE} to the output of `cluster token` on one of the \
+             cluster's nodes"
         ))
     })
 }
 
-/// Connects to the cluster at an address and returns its token. `timeout` applies to reads and writes.
+/// Connects to the cluster at an address and returns its token. `timeout` applies to reads and
+/// writes.
 ///
 /// # Errors
-/// As [`discover_token`]; `PermissionDenied` also when the server is not the cluster that the token names.
+/// As [`discover_token`]; `PermissionDenied` also when the server is not the cluster that the token
+/// names.
 pub fn connect(address: &str, timeout: Duration) -> Result<(Connection, String)> {
     connect_with(address, discover_token(address)?, timeout)
 }
 
 /// [`connect`] with a token that is known already.
-pub(crate) fn connect_with(address: &str, token: String, timeout: Duration) -> Result<(Connection, String)> {
+pub(crate) fn connect_with(
+    address: &str,
+    token: String,
+    timeout: Duration,
+) -> Result<(Connection, String)> {
     let authority = tls::token_fingerprint(&token).unwrap_or_default();
     match Connection::secure(http::dial(address, timeout)?, authority) {
         Ok(connection) => Ok((connection, token)),
-        Err(error) if tls::is_foreign_server(&error) => Err(denied(tls::foreign_server_message(address))),
+        Err(error) if tls::is_foreign_server(&error) => {
+            Err(denied(tls::foreign_server_message(address)))
+        }
         Err(error) => Err(error),
     }
 }
@@ -116,7 +131,10 @@ fn is_cluster_token(text: &str) -> bool {
 }
 
 fn token_from_env() -> Option<String> {
-    std::env::var(TOKEN_VARIABLE).ok().map(|token| token.trim().to_owned()).filter(|token| !token.is_empty())
+    std::env::var(TOKEN_VARIABLE)
+        .ok()
+        .map(|token| token.trim().to_owned())
+        .filter(|token| !token.is_empty())
 }
 
 /// The token in the file that the server at a loopback address names.
@@ -124,7 +142,8 @@ fn local_token(address: &str) -> Result<String> {
     let explain_timeout = |error: Error| match error.kind() {
         ErrorKind::TimedOut | ErrorKind::WouldBlock => {
             let text = format!(
-                "the cluster at {address} is slow or suspended, and did not respond within {} seconds. Try again",
+                "the cluster at {address} is slow or suspended, and did not respond within {} \
+                 seconds. Try again",
                 CHALLENGE_TIMEOUT.as_secs()
             );
             Error::new(ErrorKind::TimedOut, text)
@@ -135,18 +154,21 @@ fn local_token(address: &str) -> Result<String> {
     let head = http::get(&mut stream, address, PATH, "1.0", &[]).map_err(explain_timeout)?;
     head.body(&mut stream).map_err(explain_timeout)?;
     let Some(file) = head.header(FILE_HEADER) else {
-        return Err(Error::other(format!("{address} does not appear to be a cluster of this Wolfden version")));
+        return Err(Error::other(format!(
+            "{address} does not appear to be a cluster of this Wolfden version"
+        )));
     };
     read_token_file(file).map_err(|error| {
         denied(format!(
-            "the token for the cluster at {address} is stored in {}, which cannot be used ({error}). Ask the \
-             cluster's owner for a token, and set {TOKEN_VARIABLE} to it",
+            "the token for the cluster at {address} is stored in {}, which cannot be used \
+             ({error}). Ask the cluster's owner for a token, and set {TOKEN_VARIABLE} to it",
             file.replace(char::is_control, "?")
         ))
     })
 }
 
-/// The token in a file of this user, given by its path on the host. The path may come from an impostor.
+/// The token in a file of this user, given by its path on the host. The path may come from an
+/// impostor.
 fn read_token_file(file: &str) -> Result<String> {
     if !file.starts_with('/') || Path::new(file).file_name().is_none_or(|name| name != FILE_NAME) {
         return Err(Error::other("the token file name is invalid"));
@@ -155,14 +177,19 @@ fn read_token_file(file: &str) -> Result<String> {
     let mut text = String::new();
     open_own_file(&path)?.take(2 * MAX_TOKEN_CHARS as u64).read_to_string(&mut text)?;
     let token = text.trim();
-    if is_cluster_token(token) { Ok(token.to_owned()) } else { Err(Error::other("the file contains no token")) }
+    if is_cluster_token(token) {
+        Ok(token.to_owned())
+    } else {
+        Err(Error::other("the file contains no token"))
+    }
 }
 
-/// Opens a file whose content only this user can have chosen. With a token of an impostor's own, this program would take
-/// the impostor for the user's cluster.
+/// Opens a file whose content only this user can have chosen. With a token of an impostor's own,
+/// this program would take the impostor for the user's cluster.
 ///
-/// The owner alone does not show that: anybody can fill some files of root in `/proc` and `/sys`, and give them any name by a
-/// link, or by a mount below `/proc/PID/root`. So the file must be private, have a size, and have its name in our own mounts.
+/// The owner alone does not show that: anybody can fill some files of root in `/proc` and `/sys`,
+/// and give them any name by a link, or by a mount below `/proc/PID/root`. So the file must be
+/// private, have a size, and have its name in our own mounts.
 #[cfg(unix)]
 fn open_own_file(path: &Path) -> Result<File> {
     use std::os::unix::fs::MetadataExt;
@@ -170,7 +197,8 @@ fn open_own_file(path: &Path) -> Result<File> {
     use rustix::fs::{Mode, OFlags};
 
     // Opening a pipe or a device could block.
-    let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
+    let flags =
+        OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     let path = path.parent().unwrap_or(path).canonicalize()?.join(FILE_NAME);
     let file = File::from(rustix::fs::open(path, flags, Mode::empty())?);
     let metadata = file.metadata()?;
@@ -189,7 +217,11 @@ fn open_own_file(path: &Path) -> Result<File> {
 /// Under Wine the owner of a file is not known.
 #[cfg(not(unix))]
 fn open_own_file(path: &Path) -> Result<File> {
-    if std::fs::metadata(path)?.is_file() { File::open(path) } else { Err(Error::other("it is not a file")) }
+    if std::fs::metadata(path)?.is_file() {
+        File::open(path)
+    } else {
+        Err(Error::other("it is not a file"))
+    }
 }
 
 #[cfg(test)]
@@ -198,7 +230,8 @@ mod tests {
 
     /// A temporary file is private.
     fn write_private(path: &Path, content: &str) {
-        let file = tempfile::NamedTempFile::new_in(path.parent().expect("in a folder")).expect("created");
+        let file =
+            tempfile::NamedTempFile::new_in(path.parent().expect("in a folder")).expect("created");
         std::fs::write(&file, content).expect("written");
         file.persist(path).expect("renamed");
     }
@@ -214,8 +247,14 @@ mod tests {
         let token = tls::format_token(&"a".repeat(32), "0123");
         assert_eq!(read(FILE_NAME, &format!("{token}\n")), Ok(token.clone()));
         assert_eq!(read("id_rsa", &token), Err("the token file name is invalid".to_owned()));
-        for content in ["not a token", "wolfden-0123456789abcdef", "wolfden-join-0123", &token.repeat(9)] {
-            assert_eq!(read(FILE_NAME, content), Err("the file contains no token".to_owned()), "{content}");
+        for content in
+            ["not a token", "wolfden-0123456789abcdef", "wolfden-join-0123", &token.repeat(9)]
+        {
+            assert_eq!(
+                read(FILE_NAME, content),
+                Err("the file contains no token".to_owned()),
+                "{content}"
+            );
         }
     }
 
@@ -229,7 +268,8 @@ mod tests {
         read_token_file(&link.display().to_string()).expect_err("a link");
         std::fs::rename(&target, &link).expect("moved");
         read_token_file(&link.display().to_string()).expect("the same content in a file");
-        std::fs::set_permissions(&link, std::os::unix::fs::PermissionsExt::from_mode(0o644)).expect("ours");
+        std::fs::set_permissions(&link, std::os::unix::fs::PermissionsExt::from_mode(0o644))
+            .expect("ours");
         read_token_file(&link.display().to_string()).expect_err("as the files in /sys are");
     }
 

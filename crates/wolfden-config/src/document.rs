@@ -1,7 +1,8 @@
-//! The document: a whole configuration by name, without ids, node addresses or anything else unique to one cluster.
+//! The document: a whole configuration by name, without ids, node addresses or anything else unique
+//! to one cluster.
 //!
-//! Applying a document leaves whatever it omits unchanged, so the same types can describe a whole cluster or one
-//! property of one group.
+//! Applying a document leaves whatever it omits unchanged, so the same types can describe a whole
+//! cluster or one property of one group.
 
 use std::collections::BTreeMap;
 
@@ -78,12 +79,14 @@ pub struct SimpleObject {
     pub parameters: Settings,
 }
 
-/// A network. Its subnet and its nodes describe a cluster for the simulator; applying a document does not change them.
+/// A network. Its subnet and its nodes describe a cluster for the simulator; applying a document
+/// does not change them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Network {
     pub name: String,
-    /// As in `10.0.1.0/24`. An address that names no network belongs to the one whose subnet contains it.
+    /// As in `10.0.1.0/24`. An address that names no network belongs to the one whose subnet
+    /// contains it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subnet: Option<String>,
     /// The nodes that have an interface on it. When it is left out, all of them have.
@@ -105,8 +108,8 @@ pub struct ResourceType {
     /// The display name, when it differs from the name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub display_name: Option<String>,
-    /// Its library. [`SIMULATED`](crate::SIMULATED) stands for whatever library the cluster has for this type, and for a
-    /// simulated one when it has none.
+    /// Its library. [`SIMULATED`](crate::SIMULATED) stands for whatever library the cluster has for
+    /// this type, and for a simulated one when it has none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub library: String,
     /// Common properties.
@@ -216,18 +219,26 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 impl Document {
     /// The resources with their groups.
     pub fn resources(&self) -> impl Iterator<Item = (&Group, &Resource)> {
-        self.groups.iter().flat_map(|group| group.resources.iter().map(move |resource| (group, resource)))
+        self.groups
+            .iter()
+            .flat_map(|group| group.resources.iter().map(move |resource| (group, resource)))
     }
 
-    /// Writes down those defaults of its version of Windows that other versions do not share, so that its resources
-    /// behave the same in a cluster of any version.
+    /// Writes down those defaults of its version of Windows that other versions do not share, so
+    /// that its resources behave the same in a cluster of any version.
     pub(crate) fn spell_out_resource_defaults(&mut self) {
         let Some(version) = self.cluster.windows else { return };
         for resource in self.groups.iter_mut().flat_map(|group| &mut group.resources) {
             let settings = &mut resource.properties;
-            for property in properties::for_kind(Kind::Resource).filter(|property| property.has_earlier_defaults()) {
-                let given = |name: &str| settings.iter().find(|(given, _)| wolfden_api::names::same(given, name));
-                let Some(default) = property.default_in(version).filter(|_| given(property.name).is_none()) else {
+            for property in properties::for_kind(Kind::Resource)
+                .filter(|property| property.has_earlier_defaults())
+            {
+                let given = |name: &str| {
+                    settings.iter().find(|(given, _)| wolfden_api::names::same(given, name))
+                };
+                let Some(default) =
+                    property.default_in(version).filter(|_| given(property.name).is_none())
+                else {
                     continue;
                 };
                 // A RetryPeriodOnFailure that is written down must not be less than RestartPeriod.
@@ -243,7 +254,9 @@ impl Document {
     /// Sorts everything by name, so that equal configurations give equal text.
     pub fn sort(&mut self) {
         fn by_name<T>(items: &mut [T], name: impl Fn(&T) -> &str) {
-            items.sort_by_cached_key(|item| (wolfden_api::names::fold(name(item)), name(item).to_owned()));
+            items.sort_by_cached_key(|item| {
+                (wolfden_api::names::fold(name(item)), name(item).to_owned())
+            });
         }
         by_name(&mut self.nodes, |item| &item.name);
         by_name(&mut self.networks, |item| &item.name);

@@ -69,13 +69,24 @@ impl Treatment {
 
 impl Findings {
     /// Records a finding.
-    pub fn add(&mut self, treatment: Treatment, subject: impl Into<String>, reason: impl Into<String>) {
-        self.push(Finding { treatment, subject: subject.into(), reason: reason.into(), simulated_type: None });
+    pub fn add(
+        &mut self,
+        treatment: Treatment,
+        subject: impl Into<String>,
+        reason: impl Into<String>,
+    ) {
+        self.push(Finding {
+            treatment,
+            subject: subject.into(),
+            reason: reason.into(),
+            simulated_type: None,
+        });
     }
 
     /// Records that a resource type is simulated.
     pub(crate) fn add_simulated(&mut self, type_name: &str, reason: String) {
-        let (subject, simulated_type) = (format!("resource type '{type_name}'"), Some(type_name.to_owned()));
+        let (subject, simulated_type) =
+            (format!("resource type '{type_name}'"), Some(type_name.to_owned()));
         self.push(Finding { treatment: Treatment::Simulated, subject, reason, simulated_type });
     }
 

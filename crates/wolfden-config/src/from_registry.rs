@@ -1,7 +1,7 @@
 //! Converts a cluster registry, Wolfden's or a real one, to a document.
 //!
-//! Both have the same keys (reference 06.2). Undocumented or system-dependent data is read in every plausible way, and
-//! the findings say so.
+//! Both have the same keys (reference 06.2). Undocumented or system-dependent data is read in every
+//! plausible way, and the findings say so.
 
 mod dependencies;
 
@@ -23,14 +23,15 @@ use wolfden_engine::state::{ClusterConfig, ClusterState, Subnet};
 
 use crate::NODE_ID_PROPERTIES;
 use crate::document::{
-    AffinityRule, Checkpoint, Cluster, Document, Group, GroupSet, Network, Quorum, Resource, ResourceType, SimpleObject,
+    AffinityRule, Checkpoint, Cluster, Document, Group, GroupSet, Network, Quorum, Resource,
+    ResourceType, SimpleObject,
 };
 use crate::findings::{Findings, Treatment, join_names};
 use crate::name_references::{NameIndex, subkeys};
 use crate::setting::{Setting, Settings};
 
-/// Registry values that are not exported as properties: the document has them in other fields, or they are unique to
-/// one cluster.
+/// Registry values that are not exported as properties: the document has them in other fields, or
+/// they are unique to one cluster.
 const NON_PROPERTY_VALUES: [&str; 17] = [
     "Name",
     "Type",
@@ -120,7 +121,11 @@ impl HiveReader<'_> {
         let mut objects = Vec::new();
         for key in subkeys(self.hive, folder(kind)) {
             let Some(name) = string_value(&key, name_value) else {
-                self.findings.add(Treatment::LeftOut, format!("key '{}'", key.path()), "it has no name");
+                self.findings.add(
+                    Treatment::LeftOut,
+                    format!("key '{}'", key.path()),
+                    "it has no name",
+                );
                 continue;
             };
             let properties = self.read_properties(kind, &key, &name);
@@ -129,20 +134,29 @@ impl HiveReader<'_> {
         objects
     }
 
-    /// Reads the networks. Their subnets and nodes are given only if the nodes are not all on the same networks.
+    /// Reads the networks. Their subnets and nodes are given only if the nodes are not all on the
+    /// same networks.
     fn read_networks(&mut self) -> Vec<Network> {
         let known = ClusterConfig::read(self.hive).networks;
-        let node = |key: Key<'_>| Some((NodeId(key.name().parse().ok()?), self.names.node(key.name())?.to_owned()));
-        let nodes: Vec<(NodeId, String)> = subkeys(self.hive, folder(Kind::Node)).filter_map(node).collect();
+        let node = |key: Key<'_>| {
+            Some((NodeId(key.name().parse().ok()?), self.names.node(key.name())?.to_owned()))
+        };
+        let nodes: Vec<(NodeId, String)> =
+            subkeys(self.hive, folder(Kind::Node)).filter_map(node).collect();
         // Nothing is known of a node without any interface, so it is taken to be on every network.
         let is_known = |node: NodeId| known.iter().any(|network| network.has_node(node));
         let mut networks = Vec::new();
-        for SimpleObject { name, properties, parameters } in self.read_simple_objects(Kind::Network, "Name") {
+        for SimpleObject { name, properties, parameters } in
+            self.read_simple_objects(Kind::Network, "Name")
+        {
             let stored = known.iter().find(|network| network.name == name);
-            let members = stored.filter(|network| nodes.iter().any(|(id, _)| network.has_node(*id))).map(|network| {
-                let members = nodes.iter().filter(|(id, _)| network.has_node(*id) || !is_known(*id));
-                members.map(|(_, name)| name.clone()).collect::<Vec<_>>()
-            });
+            let members = stored
+                .filter(|network| nodes.iter().any(|(id, _)| network.has_node(*id)))
+                .map(|network| {
+                    let members =
+                        nodes.iter().filter(|(id, _)| network.has_node(*id) || !is_known(*id));
+                    members.map(|(_, name)| name.clone()).collect::<Vec<_>>()
+                });
             let subnet = stored.and_then(|network| network.subnet).map(|subnet| subnet.to_string());
             let subnet = subnet.filter(|text| text.parse::<Subnet>().is_ok());
             let nodes = members.filter(|members| members.len() < nodes.len());
@@ -159,7 +173,8 @@ impl HiveReader<'_> {
         for key in subkeys(self.hive, folder(Kind::ResourceType)) {
             let name = key.name().to_owned();
             types.push(ResourceType {
-                display_name: string_value(&key, "Name").filter(|display_name| *display_name != name),
+                display_name: string_value(&key, "Name")
+                    .filter(|display_name| *display_name != name),
                 library: string_value(&key, common::resource_type::DLL_NAME).unwrap_or_default(),
                 properties: self.read_properties(Kind::ResourceType, &key, &name),
                 parameters: self.read_parameters(&key),
@@ -175,7 +190,8 @@ impl HiveReader<'_> {
             let Some(name) = string_value(&key, "Name") else { continue };
             sets.push(GroupSet {
                 groups: Some(self.group_names(&key, "Groups")),
-                depends_on: Some(self.group_names(&key, "ProviderGroups")).filter(|sets| !sets.is_empty()),
+                depends_on: Some(self.group_names(&key, "ProviderGroups"))
+                    .filter(|sets| !sets.is_empty()),
                 properties: self.read_properties(Kind::GroupSet, &key, &name),
                 name,
             });
@@ -188,8 +204,10 @@ impl HiveReader<'_> {
         for key in subkeys(self.hive, folder(Kind::AffinityRule)) {
             let name = string_value(&key, "Name").unwrap_or_else(|| key.name().to_owned());
             let number = key.value("RuleType").and_then(Value::as_dword).unwrap_or(0);
-            let type_name =
-                RULE_TYPES.iter().find(|(_, type_name)| *type_name == number).map(|(label, _)| (*label).to_owned());
+            let type_name = RULE_TYPES
+                .iter()
+                .find(|(_, type_name)| *type_name == number)
+                .map(|(label, _)| (*label).to_owned());
             let Some(rule_type) = type_name else {
                 self.findings.add(
                     Treatment::LeftOut,
@@ -200,48 +218,79 @@ impl HiveReader<'_> {
             };
             let is_disabled = key.value("Enabled").and_then(Value::as_dword) == Some(0);
             let enabled = is_disabled.then_some(false);
-            rules.push(AffinityRule { groups: Some(self.group_names(&key, "Groups")), rule_type, enabled, name });
+            rules.push(AffinityRule {
+                groups: Some(self.group_names(&key, "Groups")),
+                rule_type,
+                enabled,
+                name,
+            });
         }
         rules
     }
 
     fn read_groups(&mut self) -> Vec<Group> {
-        let mut ungrouped: BTreeMap<Guid, Key<'_>> =
-            subkeys(self.hive, "Resources").filter_map(|key| Some((key.name().parse().ok()?, key))).collect();
-        let separate_dependencies = dependencies::read_dependencies_key(self.hive, &self.names, self.findings);
+        let mut ungrouped: BTreeMap<Guid, Key<'_>> = subkeys(self.hive, "Resources")
+            .filter_map(|key| Some((key.name().parse().ok()?, key)))
+            .collect();
+        let separate_dependencies =
+            dependencies::read_dependencies_key(self.hive, &self.names, self.findings);
         let mut groups = Vec::new();
         for key in subkeys(self.hive, "Groups") {
             let Some(name) = string_value(&key, "Name") else {
-                self.findings.add(Treatment::LeftOut, format!("key '{}'", key.path()), "it has no name");
+                self.findings.add(
+                    Treatment::LeftOut,
+                    format!("key '{}'", key.path()),
+                    "it has no name",
+                );
                 continue;
             };
             let contents = key.value("Contains").and_then(Value::as_multi_sz).unwrap_or_default();
-            let members = contents.iter().filter_map(|id| id.parse().ok()).filter_map(|id| ungrouped.remove(&id));
+            let members = contents
+                .iter()
+                .filter_map(|id| id.parse().ok())
+                .filter_map(|id| ungrouped.remove(&id));
             let members: Vec<Key<'_>> = members.collect();
             groups.push(Group {
                 group_type: key
                     .value(common::group::GROUP_TYPE)
                     .and_then(Value::as_dword)
                     .filter(|kind| *kind != crate::ORDINARY_GROUP),
-                preferred_owners: Some(self.node_names(&key, "PreferredOwners")).filter(|nodes| !nodes.is_empty()),
-                depends_on: Some(self.group_names(&key, "ProviderGroups")).filter(|groups| !groups.is_empty()),
+                preferred_owners: Some(self.node_names(&key, "PreferredOwners"))
+                    .filter(|nodes| !nodes.is_empty()),
+                depends_on: Some(self.group_names(&key, "ProviderGroups"))
+                    .filter(|groups| !groups.is_empty()),
                 properties: self.read_properties(Kind::Group, &key, &name),
                 parameters: self.read_parameters(&key),
-                resources: members.iter().filter_map(|key| self.read_resource(key, &separate_dependencies)).collect(),
+                resources: members
+                    .iter()
+                    .filter_map(|key| self.read_resource(key, &separate_dependencies))
+                    .collect(),
                 name,
             });
         }
         for key in ungrouped.values() {
             let name = string_value(key, "Name").unwrap_or_else(|| key.name().to_owned());
-            self.findings.add(Treatment::LeftOut, format!("resource '{name}'"), "it does not belong to any group");
+            self.findings.add(
+                Treatment::LeftOut,
+                format!("resource '{name}'"),
+                "it does not belong to any group",
+            );
         }
         groups
     }
 
-    fn read_resource(&mut self, key: &Key<'_>, separate_dependencies: &BTreeMap<Guid, Expression>) -> Option<Resource> {
+    fn read_resource(
+        &mut self,
+        key: &Key<'_>,
+        separate_dependencies: &BTreeMap<Guid, Expression>,
+    ) -> Option<Resource> {
         let (name, type_name) = (string_value(key, "Name"), string_value(key, "Type"));
         let (Some(name), Some(type_name)) = (name, type_name) else {
-            self.findings.add(Treatment::LeftOut, format!("key '{}'", key.path()), "its name or type is missing");
+            self.findings.add(
+                Treatment::LeftOut,
+                format!("key '{}'", key.path()),
+                "its name or type is missing",
+            );
             return None;
         };
         let checkpoints = subkeys(self.hive, &format!("Checkpoints\\{}", key.name()));
@@ -265,7 +314,9 @@ impl HiveReader<'_> {
                 &self.names,
                 self.findings,
             ),
-            possible_owners: key.value("PossibleOwners").map(|_| self.node_names(key, "PossibleOwners")),
+            possible_owners: key
+                .value("PossibleOwners")
+                .map(|_| self.node_names(key, "PossibleOwners")),
             properties: self.read_properties(Kind::Resource, key, &name),
             parameters,
             keys,
@@ -280,9 +331,13 @@ impl HiveReader<'_> {
         let mut settings = Settings::new();
         for (name, value) in key.values() {
             let Some(definition) = properties::find(kind, name) else {
-                let is_expected = NON_PROPERTY_VALUES.iter().any(|other| same(other, name)) || !self.is_foreign;
+                let is_expected =
+                    NON_PROPERTY_VALUES.iter().any(|other| same(other, name)) || !self.is_foreign;
                 let key_name = folder(kind);
-                let unknown = self.unknown.entry(if key_name.is_empty() { "Cluster" } else { key_name }).or_default();
+                let unknown = self
+                    .unknown
+                    .entry(if key_name.is_empty() { "Cluster" } else { key_name })
+                    .or_default();
                 if !is_expected && !unknown.iter().any(|other| same(other, name)) {
                     unknown.push(name.to_owned());
                 }
@@ -293,17 +348,25 @@ impl HiveReader<'_> {
                 continue;
             }
             if let Err(refusal) = properties::check_in(self.windows, kind, name, Some(value)) {
-                self.findings.add(Treatment::LeftOut, format!("{name} of '{owner}'"), refusal.message);
+                self.findings.add(
+                    Treatment::LeftOut,
+                    format!("{name} of '{owner}'"),
+                    refusal.message,
+                );
                 continue;
             }
-            let node =
-                value.as_dword().filter(|_| NODE_ID_PROPERTIES.contains(&definition.name)).map(|id| id.to_string());
+            let node = value
+                .as_dword()
+                .filter(|_| NODE_ID_PROPERTIES.contains(&definition.name))
+                .map(|id| id.to_string());
             let setting = match node {
                 Some(id) => match self.names.node(&id) {
                     Some(node) => Setting::Text(node.to_owned()),
                     None => continue,
                 },
-                None => self.to_setting(value, |value| Setting::from_property(value, definition.kind)),
+                None => {
+                    self.to_setting(value, |value| Setting::from_property(value, definition.kind))
+                }
             };
             settings.insert(definition.name.to_owned(), setting);
         }
@@ -315,14 +378,24 @@ impl HiveReader<'_> {
     }
 
     fn read_values(&self, key: &Key<'_>) -> Settings {
-        key.values().map(|(name, value)| (name.to_owned(), self.to_setting(value, Setting::from_value))).collect()
+        key.values()
+            .map(|(name, value)| (name.to_owned(), self.to_setting(value, Setting::from_value)))
+            .collect()
     }
 
     fn read_subkeys(&mut self, key: &Key<'_>, path: &str, keys: &mut BTreeMap<String, Settings>) {
         for subkey in key.subkeys() {
-            let path = if path.is_empty() { subkey.name().to_owned() } else { format!("{path}\\{}", subkey.name()) };
+            let path = if path.is_empty() {
+                subkey.name().to_owned()
+            } else {
+                format!("{path}\\{}", subkey.name())
+            };
             if path.matches('\\').count() >= MAX_DEPTH {
-                self.findings.add(Treatment::LeftOut, format!("key '{}'", subkey.path()), "it is nested too deeply");
+                self.findings.add(
+                    Treatment::LeftOut,
+                    format!("key '{}'", subkey.path()),
+                    "it is nested too deeply",
+                );
                 continue;
             }
             self.read_subkeys(&subkey, &path, keys);
@@ -351,15 +424,21 @@ impl HiveReader<'_> {
     /// The names of the groups and group sets in a list of ids.
     fn group_names(&self, key: &Key<'_>, name: &str) -> Vec<String> {
         let ids = key.value(name).and_then(Value::as_multi_sz).unwrap_or_default();
-        let name = |id: Guid| self.names.object(Kind::Group, id).or_else(|| self.names.object(Kind::GroupSet, id));
+        let name = |id: Guid| {
+            self.names.object(Kind::Group, id).or_else(|| self.names.object(Kind::GroupSet, id))
+        };
         ids.iter().filter_map(|id| name(id.parse().ok()?)).map(str::to_owned).collect()
     }
 
     /// Infers the quorum model from the size of the quorum log and the type of the witness.
     fn read_quorum(&self, document: &Document) -> Quorum {
         let witness = self.hive.sz("Quorum", "Resource").and_then(|id| id.parse().ok());
-        let witness = witness.and_then(|id| self.names.object(Kind::Resource, id)).map(str::to_owned);
-        let resource = document.resources().map(|(_, resource)| resource).find(|r| Some(&r.name) == witness.as_ref());
+        let witness =
+            witness.and_then(|id| self.names.object(Kind::Resource, id)).map(str::to_owned);
+        let resource = document
+            .resources()
+            .map(|(_, resource)| resource)
+            .find(|r| Some(&r.name) == witness.as_ref());
         let Some(resource) = resource else {
             return Quorum { model: Model::NodeMajority.name().to_owned(), witness: None };
         };
@@ -368,13 +447,18 @@ impl HiveReader<'_> {
             true => (Witness::FileShare, Model::NodeAndFileShareMajority),
             false => (Witness::Disk, Model::NodeAndDiskMajority),
         };
-        let size = self.hive.dword("Quorum", "MaxQuorumLogSize").filter(|size| *size == Model::DiskOnly.size());
+        let size = self
+            .hive
+            .dword("Quorum", "MaxQuorumLogSize")
+            .filter(|size| *size == Model::DiskOnly.size());
         let model = size.and_then(|size| Model::from_size(size, kind)).unwrap_or(model);
         Quorum { model: model.name().to_owned(), witness }
     }
 
     fn report_unknown_values(&mut self) {
-        for (kind, names) in std::mem::take(&mut self.unknown).into_iter().filter(|(_, names)| !names.is_empty()) {
+        for (kind, names) in
+            std::mem::take(&mut self.unknown).into_iter().filter(|(_, names)| !names.is_empty())
+        {
             self.findings.add(
                 Treatment::LeftOut,
                 format!("values of {kind}"),
@@ -387,8 +471,8 @@ impl HiveReader<'_> {
 /// Whether a value is empty or equal to the property's default in this version.
 pub(crate) fn is_default(windows: WindowsVersion, definition: &Property, value: &Value) -> bool {
     let number = value.as_dword().map(u64::from).or_else(|| value.as_qword());
-    let is_empty =
-        value.as_sz().is_some_and(|text| text.is_empty()) || value.as_multi_sz().is_some_and(|items| items.is_empty());
+    let is_empty = value.as_sz().is_some_and(|text| text.is_empty())
+        || value.as_multi_sz().is_some_and(|items| items.is_empty());
     let is_unset = definition.has_unset_value && number == Some(u64::from(u32::MAX));
     is_empty || is_unset || (number.is_some() && number == definition.default_in(windows))
 }

@@ -1,5 +1,5 @@
-//! A whole configuration as a document: exported from a cluster, compared with one, applied to one, or imported from a
-//! real cluster.
+//! A whole configuration as a document: exported from a cluster, compared with one, applied to one,
+//! or imported from a real cluster.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -14,8 +14,8 @@
 //!
 //! Pure: no files, clock or randomness. The service, the command line and the web page all use it.
 //!
-//! Deliberately absent: registry keys that belong to no object (`cluster registry export` has them), and run-time
-//! state: owners, states, history.
+//! Deliberately absent: registry keys that belong to no object (`cluster registry export` has
+//! them), and run-time state: owners, states, history.
 
 #![forbid(unsafe_code)]
 // A pure crate: see clippy.toml.
@@ -39,7 +39,8 @@ use wolfden_api::rpc::Kind;
 use wolfden_engine::state::properties::common;
 
 pub use document::{
-    AffinityRule, Checkpoint, Cluster, Document, Group, GroupSet, Network, Quorum, Resource, ResourceType, SimpleObject,
+    AffinityRule, Checkpoint, Cluster, Document, Group, GroupSet, Network, Quorum, Resource,
+    ResourceType, SimpleObject,
 };
 pub use findings::{Finding, Findings, Treatment};
 pub use from_registry::export;
@@ -49,8 +50,8 @@ pub use serialization::{Format, ParseError};
 pub use setting::{Setting, SettingError, Settings};
 pub use validation::Problem;
 
-/// A placeholder for the library of a resource type: the cluster's own library is used if it has the type; otherwise
-/// resources of the type are simulated.
+/// A placeholder for the library of a resource type: the cluster's own library is used if it has
+/// the type; otherwise resources of the type are simulated.
 pub const SIMULATED: &str = "simulated.dll";
 
 /// The CLUSGROUP_TYPE of the groups that every cluster has once: ClusGroupTypeCoreCluster and
@@ -59,7 +60,8 @@ pub(crate) const CORE_GROUP_TYPES: [u32; 2] = [1, 2];
 /// The CLUSGROUP_TYPE of an ordinary group, which a document omits.
 pub(crate) const ORDINARY_GROUP: u32 = 9999;
 
-/// The private property in which an address resource reports its mapping on this computer. It is not configuration.
+/// The private property in which an address resource reports its mapping on this computer. It is
+/// not configuration.
 pub(crate) const MAPPED_ADDRESS: &str = "MappedAddress";
 
 /// Whether resources of this type have the property [`MAPPED_ADDRESS`].
@@ -71,12 +73,14 @@ pub(crate) fn is_address_type(type_name: &str) -> bool {
 pub(crate) const NODE_ID_PROPERTIES: [&str; 2] =
     [common::group::DEFAULT_OWNER, common::cluster::LOWER_QUORUM_PRIORITY_NODE_ID];
 
-/// A deterministic id for a new object, hashed from its kind, its name and `salt`. With the log index as salt, a later
-/// object of the same name gets another id.
+/// A deterministic id for a new object, hashed from its kind, its name and `salt`. With the log
+/// index as salt, a later object of the same name gets another id.
 pub(crate) fn derive_id(kind: Kind, name: &str, salt: u64) -> Guid {
     // FNV-1a, 128 bits.
     const OFFSET_BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
     const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
     let text = format!("{kind:?}\0{salt}\0{}", wolfden_api::names::fold(name));
-    Guid(text.bytes().fold(OFFSET_BASIS, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)))
+    Guid(
+        text.bytes().fold(OFFSET_BASIS, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)),
+    )
 }

@@ -1,8 +1,9 @@
 //! Translates between object ids and name references in text.
 //!
-//! Registry values refer to objects by id, and ids are specific to one cluster. In a document, an id inside a string
-//! becomes a reference such as `[[resource Web IP]]`, which is resolved to the object's id in the target cluster.
-//! Object names cannot contain square brackets, so the end is unambiguous.
+//! Registry values refer to objects by id, and ids are specific to one cluster. In a document, an
+//! id inside a string becomes a reference such as `[[resource Web IP]]`, which is resolved to the
+//! object's id in the target cluster. Object names cannot contain square brackets, so the end is
+//! unambiguous.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +16,10 @@ use wolfden_engine::state::{ClusterState, kind_label_and_code};
 
 /// Length of a GUID with its hyphens.
 const ID_CHARS: usize = 36;
-/// The kinds of objects that have GUIDs. Where one kind's name is a prefix of another's, the longer comes first.
-const KINDS: [Kind; 5] = [Kind::GroupSet, Kind::Group, Kind::Resource, Kind::NetInterface, Kind::Network];
+/// The kinds of objects that have GUIDs. Where one kind's name is a prefix of another's, the longer
+/// comes first.
+const KINDS: [Kind; 5] =
+    [Kind::GroupSet, Kind::Group, Kind::Resource, Kind::NetInterface, Kind::Network];
 
 /// The names of a registry's objects and nodes, by id.
 #[derive(Debug, Default)]
@@ -47,7 +50,10 @@ impl NameIndex {
 
     /// The name of an object of this kind.
     pub(crate) fn object(&self, kind: Kind, id: Guid) -> Option<&str> {
-        self.objects.get(&id).filter(|(object_kind, _)| *object_kind == kind).map(|(_, name)| name.as_str())
+        self.objects
+            .get(&id)
+            .filter(|(object_kind, _)| *object_kind == kind)
+            .map(|(_, name)| name.as_str())
     }
 
     pub(crate) fn node(&self, id: &str) -> Option<&str> {
@@ -65,9 +71,13 @@ impl NameIndex {
         while !rest.is_empty() {
             let end = rest.find(|ch| !is_id_char(ch)).unwrap_or(rest.len());
             let (token, after) = rest.split_at(end);
-            let id = Some(token).filter(|token| token.len() == ID_CHARS).and_then(|token| token.parse::<Guid>().ok());
+            let id = Some(token)
+                .filter(|token| token.len() == ID_CHARS)
+                .and_then(|token| token.parse::<Guid>().ok());
             match id.and_then(|id| self.objects.get(&id)) {
-                Some((kind, name)) => result.push_str(&format!("[[{} {name}]]", kind_label_and_code(*kind).0)),
+                Some((kind, name)) => {
+                    result.push_str(&format!("[[{} {name}]]", kind_label_and_code(*kind).0))
+                }
                 None => result.push_str(token),
             }
             let next = after.find(is_id_char).unwrap_or(after.len());
@@ -78,13 +88,15 @@ impl NameIndex {
     }
 }
 
-/// Replaces references in a text with the ids that `find` returns. An unknown reference is left unchanged.
+/// Replaces references in a text with the ids that `find` returns. An unknown reference is left
+/// unchanged.
 pub(crate) fn resolve(text: &str, find: &dyn Fn(Kind, &str) -> Option<String>) -> String {
     let mut result = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(start) = rest.find("[[") {
         let inside = &rest[start + 2..];
-        let found = inside.find("]]").and_then(|end| Some((reference_id(&inside[..end], find)?, end)));
+        let found =
+            inside.find("]]").and_then(|end| Some((reference_id(&inside[..end], find)?, end)));
         let (id, end) = match found {
             Some((id, end)) => (id, start + 2 + end + 2),
             None => ("[[".to_owned(), start + 2),

@@ -7,7 +7,9 @@ use wolfden_api::{Operation, Refusal, Time, Witness};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::replica::Voters;
 use wolfden_engine::state::properties::{Profile, Timing};
-use wolfden_engine::state::{ClusterState, Command, FormSpec, NetworkSpec, NodeCommand, ResourceState};
+use wolfden_engine::state::{
+    ClusterState, Command, FormSpec, NetworkSpec, NodeCommand, ResourceState,
+};
 
 use crate::document::{Document, Network};
 use crate::plan::plan;
@@ -31,7 +33,8 @@ pub fn build_cluster(document: &Document) -> Result<ClusterState, Vec<Problem>> 
         return Err(problems);
     }
     let Some(first) = document.nodes.first() else {
-        let reason = "a cluster needs at least one node; add a [[nodes]] entry with a name".to_owned();
+        let reason =
+            "a cluster needs at least one node; add a [[nodes]] entry with a name".to_owned();
         return Err(vec![Problem { subject: "nodes".to_owned(), reason }]);
     };
     let mut scratch = ScratchCluster::new(form_cluster(document, &first.name));
@@ -47,7 +50,9 @@ pub fn build_cluster(document: &Document) -> Result<ClusterState, Vec<Problem>> 
     }
     if !plan.operations.is_empty() {
         let batch = Command::batch(plan.operations);
-        scratch.apply(batch).map_err(|refusal| vec![problem("the configuration as a whole", &refusal)])?;
+        scratch
+            .apply(batch)
+            .map_err(|refusal| vec![problem("the configuration as a whole", &refusal)])?;
     }
     scratch.settle();
     if let Some(quorum) = &plan.quorum {
@@ -74,7 +79,8 @@ fn form_cluster(document: &Document, node: &str) -> ClusterState {
         group_ids: [group("Cluster Group"), group("Available Storage")],
         core: None,
         types: Vec::new(),
-        properties: Profile { windows: document.cluster.windows, timing: Some(Timing::Real) }.cluster_properties(),
+        properties: Profile { windows: document.cluster.windows, timing: Some(Timing::Real) }
+            .cluster_properties(),
         at: NOON,
     }
     .initial_state()
@@ -86,7 +92,9 @@ fn join_node(scratch: &mut ScratchCluster, name: &str) -> Result<(), Refusal> {
     }
     let Some(node) = scratch.state.find_node(name).map(|node| node.id) else { return Ok(()) };
     let (address, version) = (name.to_owned(), String::new());
-    scratch.apply(NodeCommand::NodeStarted { node, incarnation: INCARNATION, address, version }).map(drop)
+    scratch
+        .apply(NodeCommand::NodeStarted { node, incarnation: INCARNATION, address, version })
+        .map(drop)
 }
 
 /// Replaces the initial network by those of the document, if it has any.
@@ -94,7 +102,11 @@ fn create_networks(state: &mut ClusterState, document: &Document) -> Result<(), 
     if document.networks.is_empty() {
         return Ok(());
     }
-    let specs = document.networks.iter().map(|network| network_spec(state, network)).collect::<Result<Vec<_>, _>>()?;
+    let specs = document
+        .networks
+        .iter()
+        .map(|network| network_spec(state, network))
+        .collect::<Result<Vec<_>, _>>()?;
     state.describe_networks(&specs).map_err(|refusal| problem("networks", &refusal))
 }
 
@@ -118,22 +130,35 @@ fn set_quorum(scratch: &mut ScratchCluster, quorum: &crate::Quorum) -> Result<()
     let Some(resource) = scratch.state.find_resource(name) else { return Ok(()) };
     let (id, state) = (resource.id, resource.state);
     if state != ResourceState::Online {
-        scratch.apply(Operation::OnlineResource { resource: id.into(), options: Default::default() })?;
+        scratch.apply(Operation::OnlineResource {
+            resource: id.into(),
+            options: Default::default(),
+        })?;
         scratch.settle();
     }
     let model = quorum.model.parse().unwrap_or(Model::NodeMajority);
     let kind = model.witness().unwrap_or(Witness::Disk);
-    let command =
-        Operation::SetQuorum { resource: Some(id.into()), kind: Some(kind), size: model.size(), path: String::new() };
+    let command = Operation::SetQuorum {
+        resource: Some(id.into()),
+        kind: Some(kind),
+        size: model.size(),
+        path: String::new(),
+    };
     scratch.apply(command).map(drop)
 }
 
-/// The voters with all nodes up: every node that has a vote, and the witness if their number is even.
+/// The voters with all nodes up: every node that has a vote, and the witness if their number is
+/// even.
 fn initial_voters(state: &ClusterState) -> Voters {
-    let has_vote = |node: &&wolfden_engine::state::Node| state.quorum.model.has_node_votes() && node.config.weight == 1;
-    let mut voters: Vec<u64> = state.nodes.values().filter(has_vote).map(|node| node.voter.0).collect();
-    let learners: Vec<u64> = state.nodes.values().filter(|node| !has_vote(node)).map(|node| node.voter.0).collect();
-    if let Some(witness) = state.quorum.witness.as_ref().filter(|_| voters.len().is_multiple_of(2)) {
+    let has_vote = |node: &&wolfden_engine::state::Node| {
+        state.quorum.model.has_node_votes() && node.config.weight == 1
+    };
+    let mut voters: Vec<u64> =
+        state.nodes.values().filter(has_vote).map(|node| node.voter.0).collect();
+    let learners: Vec<u64> =
+        state.nodes.values().filter(|node| !has_vote(node)).map(|node| node.voter.0).collect();
+    if let Some(witness) = state.quorum.witness.as_ref().filter(|_| voters.len().is_multiple_of(2))
+    {
         voters.push(witness.voter.0);
     }
     Voters::new(&voters, &learners)

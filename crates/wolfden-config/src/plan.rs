@@ -1,11 +1,13 @@
 //! Plans the commands that make a cluster match a document.
 //!
-//! 1. Everything in the document is applied. What it omits is kept, except in exact mode, where it is removed.
-//! 2. New objects are created by one import (`Operation::Import`), which places groups and starts what should run.
-//!    Existing objects are changed by ordinary commands.
-//! 3. Each command is tried on a copy first. A refusal is reported as a problem, with the engine's message.
-//! 4. If the cluster already matches, the plan is empty. Some steps must wait for others to settle (a resource must be
-//!    offline before it is deleted) and are left to a later plan.
+//! 1. Everything in the document is applied. What it omits is kept, except in exact mode, where it
+//!    is removed.
+//! 2. New objects are created by one import (`Operation::Import`), which places groups and starts
+//!    what should run. Existing objects are changed by ordinary commands.
+//! 3. Each command is tried on a copy first. A refusal is reported as a problem, with the engine's
+//!    message.
+//! 4. If the cluster already matches, the plan is empty. Some steps must wait for others to settle
+//!    (a resource must be offline before it is deleted) and are left to a later plan.
 
 mod create;
 mod owners;
@@ -35,14 +37,15 @@ pub struct Plan {
     pub differences: Vec<Difference>,
     /// To be applied atomically: all or none.
     pub operations: Vec<Operation>,
-    /// Parts of the document that name nodes this cluster lacks. The rest can be applied without them.
+    /// Parts of the document that name nodes this cluster lacks. The rest can be applied without
+    /// them.
     pub skipped: Vec<Problem>,
     /// What cannot be done. The plan should not be applied until these are fixed.
     pub problems: Vec<Problem>,
     /// What has to wait until the commands have taken effect. A later plan does it.
     pub deferred: Vec<String>,
-    /// The quorum to set last. Only a resource's library knows whether it can be the witness, so this is not among the
-    /// commands: the caller sets it through the API, which asks the library.
+    /// The quorum to set last. Only a resource's library knows whether it can be the witness, so
+    /// this is not among the commands: the caller sets it through the API, which asks the library.
     pub quorum: Option<Quorum>,
 }
 
@@ -162,7 +165,8 @@ pub fn difference(state: &ClusterState, document: &Document, exact: bool) -> Vec
 pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     let mut problems = document.problems();
     if exact && document.groups.is_empty() {
-        let reason = "it has no groups; an export always has some, so the file may be truncated".to_owned();
+        let reason =
+            "it has no groups; an export always has some, so the file may be truncated".to_owned();
         problems.push(Problem { subject: "the document".to_owned(), reason });
     }
     if !problems.is_empty() {
@@ -183,7 +187,10 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         replaced: BTreeSet::new(),
     };
     if let Some(version) = other_version {
-        let reason = format!("it stays {}; only the resources get the defaults of {version}", state.config.windows);
+        let reason = format!(
+            "it stays {}; only the resources get the defaults of {version}",
+            state.config.windows
+        );
         planner.skip(&Subject::object(Kind::Cluster, ""), reason);
     }
     planner.find_replaced();
@@ -197,7 +204,8 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     planner.move_resources();
     planner.change_dependencies();
     planner.plan_quorum();
-    // Delete before the following changes start anything: a resource that is coming online cannot be deleted.
+    // Delete before the following changes start anything: a resource that is coming online cannot
+    // be deleted.
     planner.remove();
     planner.change_cluster();
     planner.change_objects();
@@ -206,13 +214,17 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     planner.change_resources();
     let Planner { scratch, mut plan, .. } = planner;
     plan.operations = scratch.operations;
-    plan.differences
-        .sort_by_cached_key(|difference| (difference.subject.rank(), fold(&difference.subject.to_string())));
+    plan.differences.sort_by_cached_key(|difference| {
+        (difference.subject.rank(), fold(&difference.subject.to_string()))
+    });
     // The batch may be refused although each command was accepted alone.
     if !plan.operations.is_empty() && plan.problems.is_empty() {
         let batch = Command::batch(plan.operations.clone());
         if let Err(refusal) = ScratchCluster::new(state.clone()).apply(batch) {
-            plan.problems.push(Problem { subject: "the configuration as a whole".to_owned(), reason: refusal.message });
+            plan.problems.push(Problem {
+                subject: "the configuration as a whole".to_owned(),
+                reason: refusal.message,
+            });
         }
     }
     plan
@@ -225,19 +237,21 @@ struct Planner<'a> {
     document: &'a Document,
     exact: bool,
     plan: Plan,
-    /// Resources whose type differs from the document's. In exact mode they are deleted, and created again by a later
-    /// plan.
+    /// Resources whose type differs from the document's. In exact mode they are deleted, and
+    /// created again by a later plan.
     replaced: BTreeSet<Guid>,
 }
 
 impl Planner<'_> {
-    /// Applies an operation to the scratch state. A refusal is recorded as a problem of `subject`; returns whether it
-    /// succeeded.
+    /// Applies an operation to the scratch state. A refusal is recorded as a problem of `subject`;
+    /// returns whether it succeeded.
     fn try_operation(&mut self, subject: impl fmt::Display, operation: Operation) -> bool {
         match self.scratch.apply_and_record(operation) {
             Ok(_) => true,
             Err(refusal) => {
-                self.plan.problems.push(Problem { subject: subject.to_string(), reason: refusal.message });
+                self.plan
+                    .problems
+                    .push(Problem { subject: subject.to_string(), reason: refusal.message });
                 false
             }
         }
@@ -245,7 +259,8 @@ impl Planner<'_> {
 
     /// Records a difference. Changes to an object that is already listed are merged into its entry.
     fn record_difference(&mut self, action: DiffAction, subject: &Subject, details: Vec<String>) {
-        let existing = self.plan.differences.iter_mut().find(|existing| existing.subject == *subject);
+        let existing =
+            self.plan.differences.iter_mut().find(|existing| existing.subject == *subject);
         if let Some(existing) = existing.filter(|_| action == DiffAction::Change) {
             existing.details.extend(details);
             return;
@@ -262,17 +277,22 @@ impl Planner<'_> {
             let existing = self.scratch.state.find_resource(&resource.name);
             // A witness can be replaced after a change of quorum, but the cluster's name never can.
             let state = &self.scratch.state;
-            let existing = existing.filter(|it| !state.is_core_resource(it.id) || state.is_quorum_resource(it.id));
-            if let Some(existing) = existing.filter(|existing| !same(&existing.config.type_name, &resource.type_name)) {
-                self.plan
-                    .deferred
-                    .push(format!("resource '{}' is created again as a '{}'", resource.name, resource.type_name));
+            let existing = existing
+                .filter(|it| !state.is_core_resource(it.id) || state.is_quorum_resource(it.id));
+            if let Some(existing) =
+                existing.filter(|existing| !same(&existing.config.type_name, &resource.type_name))
+            {
+                self.plan.deferred.push(format!(
+                    "resource '{}' is created again as a '{}'",
+                    resource.name, resource.type_name
+                ));
                 self.replaced.insert(existing.id);
             }
         }
     }
 
-    /// Plans the quorum change. One with a witness is left to the caller, who must wait until the witness is online.
+    /// Plans the quorum change. One with a witness is left to the caller, who must wait until the
+    /// witness is online.
     fn plan_quorum(&mut self) {
         let Some(wanted) = &self.document.quorum else { return };
         let state = &self.scratch.state;
@@ -295,13 +315,16 @@ impl Planner<'_> {
             describe(&wanted.model, &wanted.witness)
         );
         let Some(name) = &wanted.witness else {
-            let node_majority = Operation::SetQuorum { resource: None, kind: None, size: 0, path: String::new() };
+            let node_majority =
+                Operation::SetQuorum { resource: None, kind: None, size: 0, path: String::new() };
             if self.try_operation(Subject::Quorum, node_majority) {
                 self.record_difference(DiffAction::Change, &Subject::Quorum, vec![change]);
             }
             return;
         };
-        let Some(is_online) = state.find_resource(name).map(|resource| resource.state == ResourceState::Online) else {
+        let Some(is_online) =
+            state.find_resource(name).map(|resource| resource.state == ResourceState::Online)
+        else {
             let reason = format!("there is no resource '{name}' to use as the witness");
             self.plan.problems.push(Problem { subject: Subject::Quorum.to_string(), reason });
             return;
@@ -329,7 +352,8 @@ fn find_object(state: &ClusterState, kind: Kind, name: &str) -> Option<Object> {
         | Kind::GroupSet
         | Kind::AffinityRule => {
             let all = all();
-            wolfden_api::names::find(all.iter(), name, |(_, object_name)| object_name).map(|(object, _)| object.clone())
+            wolfden_api::names::find(all.iter(), name, |(_, object_name)| object_name)
+                .map(|(object, _)| object.clone())
         }
     }
 }

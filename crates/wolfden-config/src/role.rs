@@ -1,8 +1,9 @@
 //! Plans the commands that make a role match a draft.
 //!
-//! Unlike [`plan`](crate::plan()), which imports new objects at once, this uses only commands that a person could type, so
-//! that resource libraries check their properties and each refusal belongs to one field. Each command is tried on a copy
-//! of the state. A plan holds only what is still missing, so a draft that was applied in part can be applied again.
+//! Unlike [`plan`](crate::plan()), which imports new objects at once, this uses only commands that
+//! a person could type, so that resource libraries check their properties and each refusal belongs
+//! to one field. Each command is tried on a copy of the state. A plan holds only what is still
+//! missing, so a draft that was applied in part can be applied again.
 
 mod checks;
 mod relations;
@@ -17,8 +18,8 @@ use wolfden_engine::state::{ClusterState, Command, check_name};
 use wolfden_view::admin_command::verbs::{GroupChange, ObjectChange, ResourceChange};
 use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments};
 use wolfden_view::role::{
-    PropertyTables, ResourceDraft, RoleChange, RoleDraft, RoleFinding, RolePart, RolePlanView, RoleStepView,
-    TextValues, group_fields,
+    PropertyTables, ResourceDraft, RoleChange, RoleDraft, RoleFinding, RolePart, RolePlanView,
+    RoleStepView, TextValues, group_fields,
 };
 
 use crate::scratch_cluster::ScratchCluster;
@@ -54,19 +55,27 @@ impl RoleStep {
     #[must_use]
     pub fn problem(&self, refusal: &Refusal) -> RoleFinding {
         let (common, private): (&[String], &[String]) = match &self.command.command {
-            AdminCommand::Resource(ResourceChange::Create { properties, parameters, .. }) => (properties, parameters),
+            AdminCommand::Resource(ResourceChange::Create { properties, parameters, .. }) => {
+                (properties, parameters)
+            }
             AdminCommand::Object(_, ObjectChange::Properties(assign)) => (&assign.values, &[]),
             AdminCommand::Object(_, ObjectChange::Params(assign)) => (&[], &assign.values),
             _ => (&[], &[]),
         };
         let [common, private] = [common, private].map(assignments::to_pairs);
 
-        let fact =
-            |wanted: &str| refusal.facts.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
-        // A library gives its reason as text only, and the message around it lists all that was to be set.
-        let text = fact("Property").or(fact("Reason")).or(fact("Properties").map(|_| "")).unwrap_or(&refusal.message);
+        let fact = |wanted: &str| {
+            refusal.facts.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str())
+        };
+        // A library gives its reason as text only, and the message around it lists all that was to
+        // be set.
+        let text = fact("Property")
+            .or(fact("Reason"))
+            .or(fact("Properties").map(|_| ""))
+            .unwrap_or(&refusal.message);
         let fields = private.iter().map(|entry| (RolePart::Parameters, entry));
-        let fields: Vec<_> = fields.chain(common.iter().map(|entry| (RolePart::Properties, entry))).collect();
+        let fields: Vec<_> =
+            fields.chain(common.iter().map(|entry| (RolePart::Properties, entry))).collect();
         let words = || text.split(|c: char| !c.is_alphanumeric() && c != '_');
         let named = words().find_map(|word| fields.iter().find(|(_, (name, _))| name == word));
         let is_from_library = fact("Properties").is_some();
@@ -89,18 +98,33 @@ impl RolePlan {
     /// The plan for a client, after `done` of its steps.
     #[must_use]
     pub fn into_view(self, done: usize) -> RolePlanView {
-        let view = |step: RoleStep| RoleStepView { command: step.command.line(), resource: step.resource, note: None };
+        let view = |step: RoleStep| RoleStepView {
+            command: step.command.line(),
+            resource: step.resource,
+            note: None,
+        };
         let RolePlan { steps, problems, warnings, document } = self;
-        RolePlanView { steps: steps.into_iter().map(view).collect(), done, problems, warnings, document }
+        RolePlanView {
+            steps: steps.into_iter().map(view).collect(),
+            done,
+            problems,
+            warnings,
+            document,
+        }
     }
 }
 
-/// Plans a change of a role. Changes nothing. `tables` has the property tables of its types, as far as they are known.
+/// Plans a change of a role. Changes nothing. `tables` has the property tables of its types, as far
+/// as they are known.
 ///
 /// # Errors
-/// `ERROR_INVALID_PARAMETER` for a draft that no editor makes: too large, or with ids that are malformed or repeated.
-/// What a person can get wrong is among the problems of the plan.
-pub fn plan_role(state: &ClusterState, change: &RoleChange, tables: &PropertyTables) -> Result<RolePlan, Refusal> {
+/// `ERROR_INVALID_PARAMETER` for a draft that no editor makes: too large, or with ids that are
+/// malformed or repeated. What a person can get wrong is among the problems of the plan.
+pub fn plan_role(
+    state: &ClusterState,
+    change: &RoleChange,
+    tables: &PropertyTables,
+) -> Result<RolePlan, Refusal> {
     check_ids(change)?;
     let mut planner = Planner {
         scratch: ScratchCluster::new(state.clone()),
@@ -138,12 +162,17 @@ fn check_ids(RoleChange { draft, base, .. }: &RoleChange) -> Result<(), Refusal>
         let mut seen = BTreeSet::new();
         for id in role.resources.iter().map(|resource| &resource.id).chain([&role.id]) {
             if to_guid(id) == Guid::NIL || to_guid(id).to_string() != *id || !seen.insert(id) {
-                return refuse(format!("'{id}' is not a valid id. Give each object a unique lower-case GUID."));
+                return refuse(format!(
+                    "'{id}' is not a valid id. Give each object a unique lower-case GUID."
+                ));
             }
         }
-        let mut providers = role.resources.iter().flat_map(|resource| resource.depends_on.iter().flatten());
+        let mut providers =
+            role.resources.iter().flat_map(|resource| resource.depends_on.iter().flatten());
         if let Some(id) = providers.find(|id| !seen.contains(id)) {
-            return refuse(format!("A resource depends on '{id}', which is not a resource in the draft."));
+            return refuse(format!(
+                "A resource depends on '{id}', which is not a resource in the draft."
+            ));
         }
     }
     Ok(())
@@ -174,7 +203,11 @@ impl<'a> Planner<'a> {
         let base = base.as_ref().filter(|_| self.scratch.state.groups.contains_key(&self.group));
         if !self.scratch.state.groups.contains_key(&self.group) {
             let name = self.usable_name(None, &draft.name);
-            if !self.run(None, RolePart::Name, AdminCommand::Group(GroupChange::Create { name, group_type: None })) {
+            if !self.run(
+                None,
+                RolePart::Name,
+                AdminCommand::Group(GroupChange::Create { name, group_type: None }),
+            ) {
                 return;
             }
         } else if is_edited(base.map(|base| &base.name), &draft.name, &self.group_name()) {
@@ -185,19 +218,43 @@ impl<'a> Planner<'a> {
             self.run(None, RolePart::Name, rename);
         }
         let state = &self.scratch.state;
-        let Some(current) = state.groups.get(&self.group).map(|group| RoleDraft::new(state, group)) else { return };
-        if is_edited(base.map(|base| &base.preferred_owners), &draft.preferred_owners, &current.preferred_owners) {
+        let Some(current) = state.groups.get(&self.group).map(|group| RoleDraft::new(state, group))
+        else {
+            return;
+        };
+        if is_edited(
+            base.map(|base| &base.preferred_owners),
+            &draft.preferred_owners,
+            &current.preferred_owners,
+        ) {
             let nodes = draft.preferred_owners.clone();
             self.run(
                 None,
                 RolePart::Owners,
-                AdminCommand::Group(GroupChange::Owners { name: current.name.clone(), clear: nodes.is_empty(), nodes }),
+                AdminCommand::Group(GroupChange::Owners {
+                    name: current.name.clone(),
+                    clear: nodes.is_empty(),
+                    nodes,
+                }),
             );
         }
-        let values = edited_values(base.map(|base| &base.properties), &draft.properties, &current.properties);
-        let values = self.valid_values(None, RolePart::Properties, &group_fields(&self.scratch.state), values);
+        let values = edited_values(
+            base.map(|base| &base.properties),
+            &draft.properties,
+            &current.properties,
+        );
+        let values = self.valid_values(
+            None,
+            RolePart::Properties,
+            &group_fields(&self.scratch.state),
+            values,
+        );
         if !values.is_empty() {
-            self.run(None, RolePart::Properties, AdminCommand::set_properties(Kind::Group, current.name, &values));
+            self.run(
+                None,
+                RolePart::Properties,
+                AdminCommand::set_properties(Kind::Group, current.name, &values),
+            );
         }
     }
 
@@ -205,18 +262,23 @@ impl<'a> Planner<'a> {
         let subject = Some(draft.id.as_str());
         let current = self.current(&draft.id);
         if current.is_none() && self.scratch.state.resources.contains_key(&to_guid(&draft.id)) {
-            let text = format!("'{}' now belongs to another role. Remove it from the draft.", draft.name);
+            let text =
+                format!("'{}' now belongs to another role. Remove it from the draft.", draft.name);
             self.plan.problems.push(finding(subject, RolePart::Whole, text));
             return;
         }
-        let (base, nothing) = (current.as_ref().and(self.base(&draft.id)), ResourceDraft::default());
+        let (base, nothing) =
+            (current.as_ref().and(self.base(&draft.id)), ResourceDraft::default());
         let stored = current.as_ref().unwrap_or(&nothing);
         let table = self.tables.get(&draft.resource_type);
-        let (common, private) =
-            table.map(|table| (table.properties.as_slice(), table.parameters.as_slice())).unwrap_or_default();
-        let properties = edited_values(base.map(|base| &base.properties), &draft.properties, &stored.properties);
+        let (common, private) = table
+            .map(|table| (table.properties.as_slice(), table.parameters.as_slice()))
+            .unwrap_or_default();
+        let properties =
+            edited_values(base.map(|base| &base.properties), &draft.properties, &stored.properties);
         let properties = self.valid_values(subject, RolePart::Properties, common, properties);
-        let parameters = edited_values(base.map(|base| &base.parameters), &draft.parameters, &stored.parameters);
+        let parameters =
+            edited_values(base.map(|base| &base.parameters), &draft.parameters, &stored.parameters);
         self.check_parameters(draft, private, &parameters, current.is_none());
         let parameters = self.valid_values(subject, RolePart::Parameters, private, parameters);
         let Some(current) = current else {
@@ -257,13 +319,19 @@ impl<'a> Planner<'a> {
             self.run(subject, RolePart::Properties, set);
         }
         if !parameters.is_empty() {
-            self.run(subject, RolePart::Parameters, AdminCommand::set_parameters(Kind::Resource, name, &parameters));
+            self.run(
+                subject,
+                RolePart::Parameters,
+                AdminCommand::set_parameters(Kind::Resource, name, &parameters),
+            );
         }
     }
 
-    /// The name for a new object. One that cannot be had is a problem, and planning goes on with a placeholder.
+    /// The name for a new object. One that cannot be had is a problem, and planning goes on with a
+    /// placeholder.
     fn usable_name(&mut self, subject: Subject<'_>, wanted: &str) -> String {
-        let (kind, noun) = if subject.is_some() { (Kind::Resource, "resource") } else { (Kind::Group, "role") };
+        let (kind, noun) =
+            if subject.is_some() { (Kind::Resource, "resource") } else { (Kind::Group, "role") };
         let state = &self.scratch.state;
         let is_taken = |name: &str| match kind == Kind::Group {
             true => state.find_group(name).is_some(),
@@ -272,18 +340,25 @@ impl<'a> Planner<'a> {
         let text = match check_name(noun, wanted) {
             _ if wanted.is_empty() => format!("Give the {noun} a name."),
             Err(refusal) => refusal.message,
-            Ok(()) if is_taken(wanted) => format!("There is already a {noun} '{wanted}'. Choose another name."),
+            Ok(()) if is_taken(wanted) => {
+                format!("There is already a {noun} '{wanted}'. Choose another name.")
+            }
             Ok(()) => return wanted.to_owned(),
         };
-        let mut candidates =
-            std::iter::once("NAME".to_owned()).chain((2..usize::MAX).map(|number| format!("NAME{number}")));
+        let mut candidates = std::iter::once("NAME".to_owned())
+            .chain((2..usize::MAX).map(|number| format!("NAME{number}")));
         let placeholder = candidates.find(|name| !is_taken(name)).unwrap_or_default();
         self.plan.problems.push(finding(subject, RolePart::Name, text));
         placeholder
     }
 
     /// Adds a command to the plan, or its refusal to the problems. Returns whether it was accepted.
-    fn run(&mut self, subject: Subject<'_>, part: RolePart, command: impl Into<CommandLine>) -> bool {
+    fn run(
+        &mut self,
+        subject: Subject<'_>,
+        part: RolePart,
+        command: impl Into<CommandLine>,
+    ) -> bool {
         let command = command.into();
         let step = self.step(subject, part, command.clone());
         let Err(refusal) = self.try_run(subject, part, command) else { return true };
@@ -299,7 +374,8 @@ impl<'a> Planner<'a> {
         command: impl Into<CommandLine>,
     ) -> Result<(), Refusal> {
         let step = self.step(subject, part, command.into());
-        let table = subject.and_then(|id| self.tables.get(&self.change.draft.resource(id)?.resource_type));
+        let table =
+            subject.and_then(|id| self.tables.get(&self.change.draft.resource(id)?.resource_type));
         let fields = table.map(|table| table.parameters.as_slice()).unwrap_or_default();
         let operations = step.command.command.operations(&self.scratch.state, step.id, fields)?;
         self.scratch.apply(Command::batch(operations))?;
@@ -311,13 +387,19 @@ impl<'a> Planner<'a> {
     }
 
     fn step(&self, subject: Subject<'_>, part: RolePart, command: CommandLine) -> RoleStep {
-        RoleStep { command, id: subject.map_or(self.group, to_guid), resource: subject.map(str::to_owned), part }
+        RoleStep {
+            command,
+            id: subject.map_or(self.group, to_guid),
+            resource: subject.map(str::to_owned),
+            part,
+        }
     }
 
     /// A resource of the role, as the commands so far have left it.
     fn current(&self, id: &str) -> Option<ResourceDraft> {
         let state = &self.scratch.state;
-        let resource = state.resources.get(&to_guid(id)).filter(|resource| resource.group == self.group)?;
+        let resource =
+            state.resources.get(&to_guid(id)).filter(|resource| resource.group == self.group)?;
         Some(ResourceDraft::new(state, resource))
     }
 
@@ -327,7 +409,12 @@ impl<'a> Planner<'a> {
     }
 
     fn group_name(&self) -> String {
-        self.scratch.state.groups.get(&self.group).map(|group| group.config.name.clone()).unwrap_or_default()
+        self.scratch
+            .state
+            .groups
+            .get(&self.group)
+            .map(|group| group.config.name.clone())
+            .unwrap_or_default()
     }
 
     fn resource_name(&self, id: &str) -> String {
@@ -340,15 +427,28 @@ fn is_edited<T: PartialEq>(base: Option<&T>, wanted: &T, current: &T) -> bool {
     base != Some(wanted) && wanted != current
 }
 
-fn edited_values(base: Option<&TextValues>, wanted: &TextValues, current: &TextValues) -> Assignments {
+fn edited_values(
+    base: Option<&TextValues>,
+    wanted: &TextValues,
+    current: &TextValues,
+) -> Assignments {
     let nothing = String::new();
     let is_due = |(name, text): &(&String, &String)| {
-        let stored = current.iter().find(|(stored, _)| same(stored, name)).map_or(&nothing, |(_, value)| value);
+        let stored = current
+            .iter()
+            .find(|(stored, _)| same(stored, name))
+            .map_or(&nothing, |(_, value)| value);
         is_edited(base.and_then(|base| base.get(*name)), *text, stored)
     };
     wanted.iter().filter(is_due).map(|(name, text)| (name.clone(), text.clone())).collect()
 }
 
 fn finding(subject: Subject<'_>, part: RolePart, message: String) -> RoleFinding {
-    RoleFinding { resource: subject.map(str::to_owned), part, property: None, message, suggestion: None }
+    RoleFinding {
+        resource: subject.map(str::to_owned),
+        part,
+        property: None,
+        message,
+        suggestion: None,
+    }
 }

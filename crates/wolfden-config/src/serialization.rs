@@ -6,8 +6,8 @@ use crate::document::Document;
 const MAX_DOCUMENT_BYTES: usize = 16 << 20;
 
 /// The comment at the top of a TOML export.
-const HEADING: &str = "# A cluster configuration, written by 'cluster export'. 'cluster apply FILE --dry-run' shows how a \
-                       cluster differs from it.\n\n";
+const HEADING: &str = "# A cluster configuration, written by 'cluster export'. 'cluster apply FILE \
+    --dry-run' shows how a cluster differs from it.\n\n";
 
 /// How a document is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +33,11 @@ impl Format {
     /// The format of a text: JSON begins with a brace.
     #[must_use]
     pub fn detect(text: &str) -> Format {
-        if text.trim_start_matches('\u{FEFF}').trim_start().starts_with('{') { Format::Json } else { Format::Toml }
+        if text.trim_start_matches('\u{FEFF}').trim_start().starts_with('{') {
+            Format::Json
+        } else {
+            Format::Toml
+        }
     }
 
     /// The format implied by a file name: TOML unless it ends in `.json`.
@@ -49,9 +53,13 @@ impl Document {
     #[must_use]
     pub fn to_text(&self, format: Format) -> String {
         match format {
-            Format::Toml => format!("{HEADING}{}", toml::to_string(self).expect("a document serializes to TOML")),
+            Format::Toml => format!(
+                "{HEADING}{}",
+                toml::to_string(self).expect("a document serializes to TOML")
+            ),
             Format::Json => {
-                let text = serde_json::to_string_pretty(self).expect("a document serializes to JSON");
+                let text =
+                    serde_json::to_string_pretty(self).expect("a document serializes to JSON");
                 format!("{text}\n")
             }
         }

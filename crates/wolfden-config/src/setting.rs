@@ -1,8 +1,8 @@
 //! A property value as written in a document.
 //!
-//! People write `Priority = 3000`, `Address = "10.0.0.9"` and `Owners = ["n1", "n2"]`; that is enough for nearly
-//! everything. A value that would not round-trip in this form states its type: `{ type = "REG_QWORD", value = "5" }`,
-//! and if even that is lossy, its bytes.
+//! People write `Priority = 3000`, `Address = "10.0.0.9"` and `Owners = ["n1", "n2"]`; that is
+//! enough for nearly everything. A value that would not round-trip in this form states its type:
+//! `{ type = "REG_QWORD", value = "5" }`, and if even that is lossy, its bytes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -73,28 +73,34 @@ impl Setting {
             _ => None,
         };
         let typed = || Setting::Typed { kind: value.kind, text: value.to_string() };
-        let is_exact = |setting: &Setting| setting.to_value(None).is_ok_and(|parsed| parsed == *value);
+        let is_exact =
+            |setting: &Setting| setting.to_value(None).is_ok_and(|parsed| parsed == *value);
         simple.filter(is_exact).or_else(|| Some(typed()).filter(is_exact)).unwrap_or_else(|| {
             let text = Value::binary(value.data.clone()).to_string();
             Setting::Bytes { kind: value.kind, text }
         })
     }
 
-    /// Like [`Setting::from_value`], for a property of known type: a 64-bit number is written as a plain number.
+    /// Like [`Setting::from_value`], for a property of known type: a 64-bit number is written as a
+    /// plain number.
     #[must_use]
     pub fn from_property(value: &Value, kind: ValueType) -> Setting {
-        let number = value.as_qword().filter(|number| kind == ValueType::QWORD && i64::try_from(*number).is_ok());
+        let number = value
+            .as_qword()
+            .filter(|number| kind == ValueType::QWORD && i64::try_from(*number).is_ok());
         number.map_or_else(|| Setting::from_value(value), Setting::Number)
     }
 
-    /// Converts to a registry value. `expected` is the property's type, if known; a number converts to either numeric
-    /// type.
+    /// Converts to a registry value. `expected` is the property's type, if known; a number converts
+    /// to either numeric type.
     ///
     /// # Errors
     /// When the setting does not fit that type or cannot be stored.
     pub fn to_value(&self, expected: Option<ValueType>) -> Result<Value, SettingError> {
         let check_type = |value: Value| match expected {
-            Some(kind) if kind != value.kind => Err(SettingError::WrongType { expected: kind, found: value.kind }),
+            Some(kind) if kind != value.kind => {
+                Err(SettingError::WrongType { expected: kind, found: value.kind })
+            }
             Some(_) | None => Ok(value),
         };
         match self {
@@ -108,7 +114,9 @@ impl Setting {
             },
             Setting::Text(text) if text.contains('\0') => Err(SettingError::ContainsNul),
             Setting::Text(text) => check_type(Value::sz(text)),
-            Setting::List(items) if items.iter().any(|item| item.is_empty() || item.contains('\0')) => {
+            Setting::List(items)
+                if items.iter().any(|item| item.is_empty() || item.contains('\0')) =>
+            {
                 Err(SettingError::InvalidListItem)
             }
             Setting::List(items) => check_type(Value::multi_sz(items)),
@@ -158,7 +166,10 @@ impl<'de> Deserialize<'de> for Setting {
             type Value = Setting;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a number, a string, a list of strings, or { type = \"REG_...\", value = \"...\" }")
+                f.write_str(
+                    "a number, a string, a list of strings, or { type = \"REG_...\", value = \
+                     \"...\" }",
+                )
             }
 
             fn visit_bool<E: de::Error>(self, is_set: bool) -> Result<Setting, E> {
@@ -170,7 +181,8 @@ impl<'de> Deserialize<'de> for Setting {
             }
 
             fn visit_i64<E: de::Error>(self, number: i64) -> Result<Setting, E> {
-                let number = u64::try_from(number).map_err(|_| E::custom("a property cannot be a negative number"))?;
+                let number = u64::try_from(number)
+                    .map_err(|_| E::custom("a property cannot be a negative number"))?;
                 Ok(Setting::Number(number))
             }
 
@@ -192,18 +204,23 @@ impl<'de> Deserialize<'de> for Setting {
                     match name.as_str() {
                         TYPE => {
                             let number = text.strip_prefix("REG_TYPE_").unwrap_or(&text);
-                            kind = Some(clusreg::parse_value_type(number).map_err(de::Error::custom)?);
+                            kind =
+                                Some(clusreg::parse_value_type(number).map_err(de::Error::custom)?);
                         }
                         VALUE => value = Some(text),
                         BYTES => bytes = Some(text),
-                        other => return Err(de::Error::unknown_field(other, &[TYPE, VALUE, BYTES])),
+                        other => {
+                            return Err(de::Error::unknown_field(other, &[TYPE, VALUE, BYTES]));
+                        }
                     }
                 }
                 let kind = kind.ok_or_else(|| de::Error::missing_field(TYPE))?;
                 match (value, bytes) {
                     (Some(text), None) => Ok(Setting::Typed { kind, text }),
                     (None, Some(text)) => Ok(Setting::Bytes { kind, text }),
-                    (Some(_), Some(_)) | (None, None) => Err(de::Error::custom("it takes either value or bytes")),
+                    (Some(_), Some(_)) | (None, None) => {
+                        Err(de::Error::custom("it takes either value or bytes"))
+                    }
                 }
             }
         }

@@ -38,30 +38,48 @@ struct Validator {
 }
 
 impl Document {
-    /// All problems of the document, in document order. If there are none, the document can be applied as far as the
-    /// cluster allows.
+    /// All problems of the document, in document order. If there are none, the document can be
+    /// applied as far as the cluster allows.
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
         let mut validator = Validator::default();
         validator.check_properties(Kind::Cluster, "the cluster", &self.cluster.properties);
-        validator.check_names(Kind::Node, self.nodes.iter().map(|item| (item.name.as_str(), &item.properties)));
-        validator.check_names(Kind::Network, self.networks.iter().map(|item| (item.name.as_str(), &item.properties)));
+        validator.check_names(
+            Kind::Node,
+            self.nodes.iter().map(|item| (item.name.as_str(), &item.properties)),
+        );
+        validator.check_names(
+            Kind::Network,
+            self.networks.iter().map(|item| (item.name.as_str(), &item.properties)),
+        );
         validator.check_names(
             Kind::ResourceType,
             self.resource_types.iter().map(|item| (item.name.as_str(), &item.properties)),
         );
-        validator
-            .check_names(Kind::GroupSet, self.group_sets.iter().map(|item| (item.name.as_str(), &item.properties)));
+        validator.check_names(
+            Kind::GroupSet,
+            self.group_sets.iter().map(|item| (item.name.as_str(), &item.properties)),
+        );
         let no_properties = Settings::new();
         validator.check_names(
             Kind::AffinityRule,
             self.affinity_rules.iter().map(|item| (item.name.as_str(), &no_properties)),
         );
-        validator.check_names(Kind::Group, self.groups.iter().map(|item| (item.name.as_str(), &item.properties)));
-        validator.check_names(Kind::Resource, self.resources().map(|(_, item)| (item.name.as_str(), &item.properties)));
+        validator.check_names(
+            Kind::Group,
+            self.groups.iter().map(|item| (item.name.as_str(), &item.properties)),
+        );
+        validator.check_names(
+            Kind::Resource,
+            self.resources().map(|(_, item)| (item.name.as_str(), &item.properties)),
+        );
         for network in &self.networks {
             if let Some(Err(error)) = network.subnet.as_deref().map(str::parse::<Subnet>) {
-                validator.add(Kind::Network, &network.name, format!("its subnet is invalid; {error}"));
+                validator.add(
+                    Kind::Network,
+                    &network.name,
+                    format!("its subnet is invalid; {error}"),
+                );
             }
         }
         for rule in &self.affinity_rules {
@@ -77,13 +95,17 @@ impl Document {
         if let Some(quorum) = &self.quorum {
             let reason = match quorum.model.parse::<Model>() {
                 Err(error) => Some(error.to_string()),
-                Ok(model) if model.witness().is_some() != quorum.witness.is_some() => Some(format!(
-                    "{model} {}",
-                    if quorum.witness.is_some() { "has no witness" } else { "needs a witness" }
-                )),
+                Ok(model) if model.witness().is_some() != quorum.witness.is_some() => {
+                    Some(format!(
+                        "{model} {}",
+                        if quorum.witness.is_some() { "has no witness" } else { "needs a witness" }
+                    ))
+                }
                 Ok(_) => None,
             };
-            validator.problems.extend(reason.map(|reason| Problem { subject: "quorum".to_owned(), reason }));
+            validator
+                .problems
+                .extend(reason.map(|reason| Problem { subject: "quorum".to_owned(), reason }));
         }
         for group in &self.groups {
             validator.check_dependencies(group);
@@ -97,40 +119,62 @@ impl Document {
     }
 }
 
-/// The private properties of an IP Address that should be IPv4 addresses and are not, each with the reason.
+/// The private properties of an IP Address that should be IPv4 addresses and are not, each with the
+/// reason.
 ///
-/// The built-in types refuse more, but an export of Windows may have `0.0.0.0`, or a name that they cannot use.
+/// The built-in types refuse more, but an export of Windows may have `0.0.0.0`, or a name that they
+/// cannot use.
 pub(crate) fn malformed_addresses(resource: &Resource) -> Vec<(String, String)> {
     let malformed = |(name, setting): (&String, &Setting)| {
         let Setting::Text(text) = setting else { return None };
         let reason = wolfden_api::built_in_values::check(&resource.type_name, name, text).err()?;
         text.parse::<std::net::Ipv4Addr>().is_err().then(|| (name.clone(), reason))
     };
-    resource.parameters.iter().filter(|_| same(&resource.type_name, "IP Address")).filter_map(malformed).collect()
+    resource
+        .parameters
+        .iter()
+        .filter(|_| same(&resource.type_name, "IP Address"))
+        .filter_map(malformed)
+        .collect()
 }
 
 impl Validator {
     fn add(&mut self, kind: Kind, name: &str, reason: String) {
-        self.problems.push(Problem { subject: format!("{} '{name}'", kind_label_and_code(kind).0), reason });
+        self.problems
+            .push(Problem { subject: format!("{} '{name}'", kind_label_and_code(kind).0), reason });
     }
 
-    fn check_names<'a>(&mut self, kind: Kind, objects: impl Iterator<Item = (&'a str, &'a Settings)>) {
+    fn check_names<'a>(
+        &mut self,
+        kind: Kind,
+        objects: impl Iterator<Item = (&'a str, &'a Settings)>,
+    ) {
         let mut seen = BTreeMap::new();
         for (name, properties) in objects {
             if let Err(refusal) = check_name(kind_label_and_code(kind).0, name) {
                 self.add(kind, name, refusal.message);
             }
             if let Some(other) = seen.insert(fold(name), name) {
-                self.add(kind, name, format!("the document already has '{other}'; names are case-insensitive"));
+                self.add(
+                    kind,
+                    name,
+                    format!("the document already has '{other}'; names are case-insensitive"),
+                );
             }
-            self.check_properties(kind, &format!("{} '{name}'", kind_label_and_code(kind).0), properties);
+            self.check_properties(
+                kind,
+                &format!("{} '{name}'", kind_label_and_code(kind).0),
+                properties,
+            );
         }
     }
 
     fn check_properties(&mut self, kind: Kind, subject: &str, properties: &Settings) {
         let mut seen = BTreeSet::new();
         for (name, setting) in properties {
-            let mut report = |reason: String| self.problems.push(Problem { subject: subject.to_owned(), reason });
+            let mut report = |reason: String| {
+                self.problems.push(Problem { subject: subject.to_owned(), reason })
+            };
             if !seen.insert(fold(name)) {
                 report(format!("'{name}' is listed twice"));
             }
@@ -144,7 +188,10 @@ impl Validator {
             if NODE_ID_PROPERTIES.contains(&definition.name) {
                 continue;
             }
-            match setting.to_value(Some(definition.kind)).map(|value| properties::check(kind, name, Some(&value))) {
+            match setting
+                .to_value(Some(definition.kind))
+                .map(|value| properties::check(kind, name, Some(&value)))
+            {
                 Err(error) => report(format!("'{name}': {error}")),
                 Ok(Err(refusal)) => report(refusal.message),
                 Ok(Ok(_)) => {}
@@ -172,8 +219,8 @@ impl Validator {
     }
 }
 
-/// Parses a dependency expression, with each resource's index in the group as its id. A name that the group lacks may
-/// exist in the cluster, and gets a derived id.
+/// Parses a dependency expression, with each resource's index in the group as its id. A name that
+/// the group lacks may exist in the cluster, and gets a derived id.
 pub(crate) fn parse_expression(group: &Group, text: &str) -> Result<Expression, Refusal> {
     Expression::parse(text, |name| {
         let numbered = (0_u128..).zip(&group.resources);

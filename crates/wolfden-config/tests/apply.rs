@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use expect_test::expect;
 use wolfden_analysis::forecast::{self, Question};
 use wolfden_analysis::sweep::Source;
-use wolfden_config::{Document, Format, Group, Plan, Setting, build_cluster, difference, export, plan};
+use wolfden_config::{
+    Document, Format, Group, Plan, Setting, build_cluster, difference, export, plan,
+};
 use wolfden_engine::state::{ClusterState, ResourceState};
 use wolfden_sim::scenario::{self, SimRunner};
 
@@ -38,7 +40,12 @@ fn document_round_trips_through_a_cluster() {
     let mut expected = parse(SHOP);
     // Every cluster has the group `Available Storage`.
     let properties = [("PersistentState".to_owned(), Setting::Number(1))].into();
-    let storage = Group { name: "Available Storage".to_owned(), group_type: Some(2), properties, ..Group::default() };
+    let storage = Group {
+        name: "Available Storage".to_owned(),
+        group_type: Some(2),
+        properties,
+        ..Group::default()
+    };
     expected.groups.insert(0, storage);
     assert_eq!(exported.to_text(Format::Toml), expected.to_text(Format::Toml));
     for format in [Format::Toml, Format::Json] {
@@ -59,18 +66,26 @@ fn export_applied_afresh_gives_the_same_forecasts() {
     let script = scenario::parse_file(&format!("{text}begin\n")).expect("a valid scenario");
     let mut runner = SimRunner::default().with_random_guids(1);
     assert_eq!(scenario::run_script(&script, &mut runner), []);
-    let original = runner.world_ref().and_then(|world| world.newest_state()).expect("the cluster runs");
+    let original =
+        runner.world_ref().and_then(|world| world.newest_state()).expect("the cluster runs");
     let copy = cluster(&export(original).to_text(Format::Toml));
 
     // A document does not say where groups run.
-    let moves = original.groups.values().map(|group| format!("cluster group move '{}' n1 --wait", group.config.name));
+    let moves = original
+        .groups
+        .values()
+        .map(|group| format!("cluster group move '{}' n1 --wait", group.config.name));
     let setup: Vec<String> = moves.collect();
     for line in ["kill n1", "pause n1 drain", "stop n1"] {
-        let question = Question { setup: setup.clone(), lines: vec![line.to_owned()], runs: Some(1) };
+        let question =
+            Question { setup: setup.clone(), lines: vec![line.to_owned()], runs: Some(1) };
         let destinations = |state: &ClusterState| {
             let source = Source::State(Box::new(state.clone()));
             let groups = forecast::forecast_source(&source, &question).expect("a forecast").groups;
-            groups.into_iter().map(|group| (group.name, group.to[0].node.clone())).collect::<BTreeMap<_, _>>()
+            groups
+                .into_iter()
+                .map(|group| (group.name, group.to[0].node.clone()))
+                .collect::<BTreeMap<_, _>>()
         };
         let expected = destinations(original);
         assert_eq!(expected.len(), 5, "{line}: {expected:?}");
@@ -82,12 +97,19 @@ fn export_applied_afresh_gives_the_same_forecasts() {
 fn export_of_every_release_still_applies() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases");
     for entry in std::fs::read_dir(folder).expect("the folder is readable") {
-        let text = std::fs::read_to_string(entry.expect("an entry").path()).expect("the file is readable");
+        let text =
+            std::fs::read_to_string(entry.expect("an entry").path()).expect("the file is readable");
         let mut state = cluster("nodes = [{ name = 'n1' }, { name = 'n2' }, { name = 'n3' }]");
         converge(&mut state, &parse(&text), false);
 
-        assert_eq!(state.quorum_resource().map(|witness| witness.config.name.as_str()), Some("Cluster Disk 1"));
-        assert_eq!(state.find_resource("Ledger IP").map(|address| address.state), Some(ResourceState::Online));
+        assert_eq!(
+            state.quorum_resource().map(|witness| witness.config.name.as_str()),
+            Some("Cluster Disk 1")
+        );
+        assert_eq!(
+            state.find_resource("Ledger IP").map(|address| address.state),
+            Some(ResourceState::Online)
+        );
     }
 }
 
@@ -168,7 +190,10 @@ fn exact_apply_refuses_a_document_without_groups() {
     let state = cluster(SHOP);
     for text in ["", "[cluster]\nname = 'SHOP'"] {
         let plan = plan(&state, &parse(text), true);
-        assert!(plan.operations.is_empty() && plan.to_string().contains("the file may be truncated"), "{plan}");
+        assert!(
+            plan.operations.is_empty() && plan.to_string().contains("the file may be truncated"),
+            "{plan}"
+        );
         assert_eq!(wolfden_config::plan(&state, &parse(text), false), Plan::default());
     }
 }
@@ -216,9 +241,12 @@ fn invalid_documents_are_reported_as_problems() {
         "[quorum]\ntype = 'DiskOnly'\nwitness = 'Nobody'",
         "groups = [{ name = 'A' }, { name = 'a' }]",
         "groups = [{ name = 'A[1]' }]",
-        "groups = [{ name = 'A', resources = [{ name = 'x', type = 'IP Address', depends_on = '[y]' }, { name = 'y', type = 'IP Address', depends_on = '[X]' }] }]",
-        "groups = [{ name = 'A', resources = [{ name = 'x', type = 'IP Address', depends_on = '[Web IP' }] }]",
-        "groups = [{ name = 'A', resources = [{ name = 'x', type = 'IP Address', depends_on = '[Nobody]' }] }]",
+        "groups = [{ name = 'A', resources = [{ name = 'x', type = 'IP Address', depends_on = \
+         '[y]' }, { name = 'y', type = 'IP Address', depends_on = '[X]' }] }]",
+        "groups = [{ name = 'A', resources = [{ name = 'x', type = 'IP Address', depends_on = \
+         '[Web IP' }] }]",
+        "groups = [{ name = 'A', resources = [{ name = 'x', type = 'IP Address', depends_on = \
+         '[Nobody]' }] }]",
         "groups = [{ name = 'A', resources = [{ name = 'x', type = 'Unheard Of' }] }]",
         "groups = [{ name = 'Web', resources = [{ name = 'Web IP', type = 'Physical Disk' }] }]",
         "groups = [{ name = 'Database', depends_on = ['Database'] }]",
@@ -228,9 +256,14 @@ fn invalid_documents_are_reported_as_problems() {
         let plan = plan(&state, &parse(text), false);
         assert!(!plan.problems.is_empty(), "{text}: {plan:?}");
         // Leave out the list of all properties, which changes over time.
-        let strip_property_list =
-            |text: String| text.split(" Properties that can be set").next().unwrap_or_default().to_owned();
-        output.extend(plan.problems.iter().map(|problem| format!("{}\n", strip_property_list(problem.to_string()))));
+        let strip_property_list = |text: String| {
+            text.split(" Properties that can be set").next().unwrap_or_default().to_owned()
+        };
+        output.extend(
+            plan.problems
+                .iter()
+                .map(|problem| format!("{}\n", strip_property_list(problem.to_string()))),
+        );
     }
     expect![[r#"
         the cluster: There is no common property 'SameSubnetDelai'.
@@ -324,23 +357,31 @@ fn parse_errors_name_line_and_column() {
 fn running_resource_can_be_given_a_provider_that_is_not_online() {
     let text = |resources: &str| {
         format!(
-            "[[nodes]]\nname = 'n1'\n[[resource_types]]\nname = 'T'\nlibrary = 'simulated.dll'\n[[groups]]\nname = 'G'\nproperties = {{ PersistentState = 1 }}\nresources = [{resources}]"
+            "[[nodes]]\nname = 'n1'\n[[resource_types]]\nname = 'T'\nlibrary = 'simulated.dll'\n\
+             [[groups]]\nname = 'G'\nproperties = {{ PersistentState = 1 }}\n\
+             resources = [{resources}]"
         )
     };
     let mut state = cluster(&text("{ name = 'App', type = 'T' }"));
-    let state_of = |state: &ClusterState, name| state.find_resource(name).expect("the resource exists").state;
+    let state_of =
+        |state: &ClusterState, name| state.find_resource(name).expect("the resource exists").state;
     assert_eq!(state_of(&state, "App"), ResourceState::Online);
-    let with_disk = text("{ name = 'App', type = 'T', depends_on = '[Disk]' }, { name = 'Disk', type = 'T' }");
+    let with_disk =
+        text("{ name = 'App', type = 'T', depends_on = '[Disk]' }, { name = 'Disk', type = 'T' }");
     converge(&mut state, &parse(&with_disk), false);
-    let [app, disk] = ["App", "Disk"].map(|name| state.find_resource(name).expect("the resource exists"));
+    let [app, disk] =
+        ["App", "Disk"].map(|name| state.find_resource(name).expect("the resource exists"));
     assert!(app.config.dependencies.contains(disk.id));
     assert_eq!([app.state, disk.state], [ResourceState::Online; 2]);
 }
 
 #[test]
 fn disabled_affinity_rule_survives_an_export() {
-    let document = |fields: &str| format!("{EMPTY}\naffinity_rules = [{{ name = 'x', type = 'SameNode'{fields} }}]");
-    let is_disabled = |state: &ClusterState| state.hive.dword("AffinityRules\\x", "Enabled") == Some(0);
+    let document = |fields: &str| {
+        format!("{EMPTY}\naffinity_rules = [{{ name = 'x', type = 'SameNode'{fields} }}]")
+    };
+    let is_disabled =
+        |state: &ClusterState| state.hive.dword("AffinityRules\\x", "Enabled") == Some(0);
     let mut copy = cluster(&export(&cluster(&document(", enabled = false"))).to_text(Format::Toml));
     assert!(is_disabled(&copy));
 

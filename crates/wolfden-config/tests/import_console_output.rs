@@ -1,5 +1,6 @@
-//! What cmdlets print, in the layouts of Microsoft's pages on Get-Cluster, Get-ClusterGroup, Get-ClusterResource,
-//! Get-ClusterParameter, Get-ClusterOwnerNode and Get-ClusterQuorum, with invented names.
+//! What cmdlets print, in the layouts of Microsoft's pages on Get-Cluster, Get-ClusterGroup,
+//! Get-ClusterResource, Get-ClusterParameter, Get-ClusterOwnerNode and Get-ClusterQuorum, with
+//! invented names.
 
 use wolfden_config::{Setting, Settings, build_cluster};
 
@@ -79,15 +80,27 @@ fn a_pasted_session_is_read() {
         let imported = import(&[&text], false);
         let document = &imported.document;
         assert_eq!(document.cluster.name.as_deref(), Some("BROOK"));
-        assert_eq!(document.cluster.properties.get("SameSubnetDelay"), Some(&Setting::Number(1500)));
-        assert_eq!(document.nodes.iter().map(|node| &node.name).collect::<Vec<_>>(), ["perch", "trout"]);
-        assert_eq!(document.quorum.as_ref().and_then(|quorum| quorum.witness.as_deref()), Some("Quorum Ledger"));
+        assert_eq!(
+            document.cluster.properties.get("SameSubnetDelay"),
+            Some(&Setting::Number(1500))
+        );
+        assert_eq!(
+            document.nodes.iter().map(|node| &node.name).collect::<Vec<_>>(),
+            ["perch", "trout"]
+        );
+        assert_eq!(
+            document.quorum.as_ref().and_then(|quorum| quorum.witness.as_deref()),
+            Some("Quorum Ledger")
+        );
         let [core, group] = document.groups.as_slice() else { panic!("{:?}", document.groups) };
         assert_eq!((core.group_type, group.group_type), (Some(1), Some(100)));
         assert_eq!(group.preferred_owners, Some(vec!["perch".to_owned(), "trout".to_owned()]));
         let description = "The files of the accounts department, kept for ten years: do not move";
         let properties = settings([
-            ("AntiAffinityClassNames", Setting::List(vec!["heavy ledger".to_owned(), "audited".to_owned()])),
+            (
+                "AntiAffinityClassNames",
+                Setting::List(vec!["heavy ledger".to_owned(), "audited".to_owned()]),
+            ),
             ("Description", Setting::Text(description.to_owned())),
             ("FailoverPeriod", Setting::Number(3)),
             ("Priority", Setting::Number(3000)),
@@ -95,11 +108,15 @@ fn a_pasted_session_is_read() {
         assert_eq!(group.properties, properties);
         let [disk, address] = group.resources.as_slice() else { panic!("{:?}", group.resources) };
         assert_eq!(disk.properties, settings([("SeparateMonitor", Setting::Number(1))]));
-        let parameters = [("Address", Setting::Text("10.4.0.9".to_owned())), ("ProbePort", Setting::Number(59999))];
+        let parameters = [
+            ("Address", Setting::Text("10.4.0.9".to_owned())),
+            ("ProbePort", Setting::Number(59999)),
+        ];
         assert_eq!(address.parameters, settings(parameters));
         let findings = imported.findings.to_string();
         assert!(
-            findings.contains("values of Name, SharedVolumeSecurityDescriptor: the console truncated"),
+            findings
+                .contains("values of Name, SharedVolumeSecurityDescriptor: the console truncated"),
             "{findings}"
         );
         build_cluster(document).expect("a cluster");
@@ -108,7 +125,8 @@ fn a_pasted_session_is_read() {
 
 #[test]
 fn selected_members_are_enough_without_the_command() {
-    let text = "SameSubnetDelay     : 2000\nSameSubnetThreshold : 7\n\nName      : Files\nOwnerNode : alpha\nState     : Online\n";
+    let text = "SameSubnetDelay     : 2000\nSameSubnetThreshold : 7\n\nName      : Files\n\
+        OwnerNode : alpha\nState     : Online\n";
     let document = import(&[text], false).document;
     assert_eq!(document.cluster.properties.get("SameSubnetThreshold"), Some(&Setting::Number(7)));
     assert_eq!([&document.groups[0].name, &document.nodes[0].name], ["Files", "alpha"]);

@@ -10,12 +10,16 @@ const LOG: &str = include_str!("exports/cluster.log");
 const CMDLETS: &str = include_str!("exports/resources.json");
 
 fn history_json(history: &[Event]) -> String {
-    history.iter().map(|event| serde_json::to_string(event).expect("an event is JSON") + "\n").collect()
+    history
+        .iter()
+        .map(|event| serde_json::to_string(event).expect("an event is JSON") + "\n")
+        .collect()
 }
 
 #[test]
 fn log_yields_objects_and_history() {
-    let imported = read(&[Source { name: "farm1_cluster.log", bytes: LOG.as_bytes() }], false).expect("a log");
+    let imported =
+        read(&[Source { name: "farm1_cluster.log", bytes: LOG.as_bytes() }], false).expect("a log");
     expect![[r##"
         # A cluster configuration, written by 'cluster export'. 'cluster apply FILE --dry-run' shows how a cluster differs from it.
 
@@ -86,7 +90,8 @@ fn log_yields_objects_and_history() {
 #[test]
 fn history_of_a_log_has_its_outages_and_incidents() {
     let history_of = |text: &str| {
-        let imported = read(&[Source { name: "log", bytes: text.as_bytes() }], false).expect("a log");
+        let imported =
+            read(&[Source { name: "log", bytes: text.as_bytes() }], false).expect("a log");
         log_history(&imported).expect("something happened")
     };
     let log = history_of(include_str!("exports/failover_cluster.log"));
@@ -97,37 +102,59 @@ fn history_of_a_log_has_its_outages_and_incidents() {
     let outages = |role: &str| -> Vec<_> {
         let outages = history.role(role).expect("it has a lane").outages.iter();
         outages
-            .map(|o| (o.to.map(|to| to - o.from), o.from_node.clone(), o.to_node.clone().unwrap_or_default()))
+            .map(|o| {
+                (
+                    o.to.map(|to| to - o.from),
+                    o.from_node.clone(),
+                    o.to_node.clone().unwrap_or_default(),
+                )
+            })
             .collect()
     };
-    // From 09:12:00.340 to 09:12:09.450, and from 20 missed heartbeats before the view of 13:40:05.180 to 13:40:09.150.
+    // From 09:12:00.340 to 09:12:09.450, and from 20 missed heartbeats before the view of
+    // 13:40:05.180 to 13:40:09.150.
     assert_eq!(outages("SQL"), [(Some(9_110), "farm1".to_owned(), "farm1".to_owned())]);
     assert_eq!(outages("Files"), [(Some(23_970), "farm2".to_owned(), "farm1".to_owned())]);
     assert_eq!(outages("Print"), []);
     let kinds: Vec<_> = history.incidents.iter().map(|incident| incident.kind).collect();
     assert_eq!(kinds, [IncidentKind::Failed, IncidentKind::Silent, IncidentKind::Repaired]);
-    let states = |node| history.node(node).expect("a lane").spans.iter().map(|span| span.state).collect::<Vec<_>>();
+    let states = |node| {
+        history.node(node).expect("a lane").spans.iter().map(|span| span.state).collect::<Vec<_>>()
+    };
     assert_eq!(states("farm1"), [NodeStatus::Up]);
     assert_eq!(
         states("farm2"),
         [NodeStatus::Up, NodeStatus::Unknown, NodeStatus::Up],
         "the log does not say that it died"
     );
-    assert!(history.quorum.iter().all(|span| span.state == QuorumStatus::Kept), "{:?}", history.quorum);
+    assert!(
+        history.quorum.iter().all(|span| span.state == QuorumStatus::Kept),
+        "{:?}",
+        history.quorum
+    );
 
-    // Without tables, objects are inferred from the log lines. Going offline by itself is no outage.
-    let line = "1.2::2021/03/04-10:00:05.000 INFO  Cluster resource 'App' in clustered role 'Web' has transitioned from state \
-        Online to state Offline.";
+    // Without tables, objects are inferred from the log lines. Going offline by itself is no
+    // outage.
+    let line = "1.2::2021/03/04-10:00:05.000 INFO  Cluster resource 'App' in clustered role 'Web' \
+        has transitioned from state Online to state Offline.";
     let history = history_of(line).history;
     let web = history.role("Web").expect("it has a lane");
-    assert_eq!((web.spans.last().map(|span| span.state), web.outages.len()), (Some(RoleStatus::Offline), 0));
+    assert_eq!(
+        (web.spans.last().map(|span| span.state), web.outages.len()),
+        (Some(RoleStatus::Offline), 0)
+    );
     assert_eq!(log_history(&Imported::default()), None);
 }
 
 #[test]
 fn events_logged_by_two_nodes_are_deduplicated() {
-    let other = LOG.replace("name (farm1) id (1)", "name (farm2) id (2)").replace("10:00:01.000", "10:00:01.040");
-    let files = [Source { name: "1", bytes: other.as_bytes() }, Source { name: "2", bytes: LOG.as_bytes() }];
+    let other = LOG
+        .replace("name (farm1) id (1)", "name (farm2) id (2)")
+        .replace("10:00:01.000", "10:00:01.040");
+    let files = [
+        Source { name: "1", bytes: other.as_bytes() },
+        Source { name: "2", bytes: LOG.as_bytes() },
+    ];
     let both = read(&files, false).expect("two logs");
     let one = read(&files[..1], false).expect("a log");
     // Each of the two nodes has lost quorum itself.
@@ -141,15 +168,23 @@ fn quickly_repeated_changes_are_not_deduplicated() {
         format!("1.2::2021/03/04-10:00:{time} INFO  [RCM] TransitionToState(Farm Disk) {change}.\n")
     };
     let (failure, recovery) = ("Online-->ProcessingFailure", "OnlinePending-->Online");
-    let changes =
-        [line("10.000", failure), line("11.000", recovery), line("13.000", failure), line("14.000", recovery)].concat();
+    let changes = [
+        line("10.000", failure),
+        line("11.000", recovery),
+        line("13.000", failure),
+        line("14.000", recovery),
+    ]
+    .concat();
     // Another channel of the same log repeats one of these state changes.
     let channel = format!("[Operational] {}", line("11.005", recovery));
     let log = format!("{LOG}{changes}{channel}");
     // The clock of the other node is ahead.
     let other = log.replace("name (farm1) id (1)", "name (farm2) id (2)");
     let other = other.replace("10.000 INFO", "10.900 INFO").replace("13.000 INFO", "13.900 INFO");
-    let files = [Source { name: "1", bytes: log.as_bytes() }, Source { name: "2", bytes: other.as_bytes() }];
+    let files = [
+        Source { name: "1", bytes: log.as_bytes() },
+        Source { name: "2", bytes: other.as_bytes() },
+    ];
     for files in [&files[..1], &files] {
         let imported = read(files, false).expect("logs");
         let disk: Vec<&str> = imported
@@ -171,7 +206,8 @@ fn quickly_repeated_changes_are_not_deduplicated() {
 
 #[test]
 fn outputs_of_several_cmdlets_are_merged() {
-    let imported = read(&[Source { name: "farm.json", bytes: CMDLETS.as_bytes() }], false).expect("JSON");
+    let imported =
+        read(&[Source { name: "farm.json", bytes: CMDLETS.as_bytes() }], false).expect("JSON");
     expect![[r##"
         # A cluster configuration, written by 'cluster export'. 'cluster apply FILE --dry-run' shows how a cluster differs from it.
 
@@ -242,10 +278,15 @@ fn outputs_of_several_cmdlets_are_merged() {
     .assert_eq(&imported.findings.to_string());
     build_cluster(&imported.document).expect("a cluster");
     // The log adds only history. With anonymizing, no node name remains in either.
-    let files =
-        [Source { name: "farm.log", bytes: LOG.as_bytes() }, Source { name: "farm.json", bytes: CMDLETS.as_bytes() }];
+    let files = [
+        Source { name: "farm.log", bytes: LOG.as_bytes() },
+        Source { name: "farm.json", bytes: CMDLETS.as_bytes() },
+    ];
     let both = read(&files, true).expect("both");
-    assert!(!both.document.to_text(Format::Toml).contains("farm1") && !history_json(&both.history).contains("farm1"));
+    assert!(
+        !both.document.to_text(Format::Toml).contains("farm1")
+            && !history_json(&both.history).contains("farm1")
+    );
 }
 
 proptest! {

@@ -13,7 +13,8 @@ const RETAIL: &str = include_str!("../../../examples/exports/retail.reg");
 const HEADER: &str = "Windows Registry Editor Version 5.00\r\n\r\n";
 
 fn import(texts: &[&str], rename: bool) -> Imported {
-    let sources: Vec<Source<'_>> = texts.iter().map(|text| Source { name: "a file", bytes: text.as_bytes() }).collect();
+    let sources: Vec<Source<'_>> =
+        texts.iter().map(|text| Source { name: "a file", bytes: text.as_bytes() }).collect();
     read(&sources, rename).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -21,8 +22,9 @@ fn import(texts: &[&str], rename: bool) -> Imported {
 fn assert_usable(imported: &Imported) {
     let problems = imported.document.problems();
     assert_eq!(problems, [], "{}", imported.document.to_text(Format::Toml));
-    let state = build_cluster(&imported.document)
-        .unwrap_or_else(|problems| panic!("{problems:#?}\n{}", imported.document.to_text(Format::Toml)));
+    let state = build_cluster(&imported.document).unwrap_or_else(|problems| {
+        panic!("{problems:#?}\n{}", imported.document.to_text(Format::Toml))
+    });
     let replan = plan(&state, &imported.document, false);
     assert!(replan.is_empty(), "{replan}");
 }
@@ -30,10 +32,12 @@ fn assert_usable(imported: &Imported) {
 #[test]
 fn an_empty_group_set_loses_its_dependency_on_itself() {
     let id = "22222222-2222-4222-8222-222222222222";
-    let utf16: Vec<String> = id.bytes().chain([0, 0]).map(|byte| format!("{byte:02x},00")).collect();
+    let utf16: Vec<String> =
+        id.bytes().chain([0, 0]).map(|byte| format!("{byte:02x},00")).collect();
     let key = "HKEY_LOCAL_MACHINE\\Cluster";
     let values = format!("\"Name\"=\"A\"\n\"ProviderGroups\"=hex(7):{}\n", utf16.join(","));
-    let imported = import(&[&format!("{HEADER}[{key}]\n\n[{key}\\GroupSets\\{id}]\n{values}")], false);
+    let imported =
+        import(&[&format!("{HEADER}[{key}]\n\n[{key}\\GroupSets\\{id}]\n{values}")], false);
     assert_usable(&imported);
     assert!(imported.findings.to_string().contains("circular dependency"), "{}", imported.findings);
 }
@@ -43,7 +47,8 @@ fn a_registry_export_becomes_a_cluster() {
     let imported = import(&[RETAIL], false);
     expect_file!["documents/retail.toml"].assert_eq(&imported.document.to_text(Format::Toml));
     expect_file!["documents/retail.findings"].assert_eq(&imported.findings.to_string());
-    let state = build_cluster(&imported.document).unwrap_or_else(|problems| panic!("{problems:#?}"));
+    let state =
+        build_cluster(&imported.document).unwrap_or_else(|problems| panic!("{problems:#?}"));
     assert!(state.resources.values().all(|r| r.state == ResourceState::Online));
 
     let sweep = sweep::Sweep::run(
@@ -59,19 +64,26 @@ fn a_registry_export_becomes_a_cluster() {
     );
     assert!(sweep.cases.iter().all(|case| case.after.quorum), "{}", sweep.table());
     let after = |fault: &str, group: &str| {
-        let case = sweep.cases.iter().find(|case| case.faults == [fault]).expect("a fault of the sweep");
-        let group = case.after.groups.iter().find(|candidate| candidate.name == group).expect("a group");
+        let case =
+            sweep.cases.iter().find(|case| case.faults == [fault]).expect("a fault of the sweep");
+        let group =
+            case.after.groups.iter().find(|candidate| candidate.name == group).expect("a group");
         (group.node.clone(), group.state.clone())
     };
     let online = |node: &str| (Some(node.to_owned()), "Online".to_owned());
-    assert_eq!(after("kill RTL-SQL01", "SQL Server (STORES)"), online("RTL-SQL02"), "the other node that it prefers");
+    assert_eq!(
+        after("kill RTL-SQL01", "SQL Server (STORES)"),
+        online("RTL-SQL02"),
+        "the other node that it prefers"
+    );
     assert_eq!(after("kill RTL-SQL03", "SQL Server (STORES)"), online("RTL-SQL01"));
 }
 
 #[test]
 fn export_is_read_as_utf16_and_under_another_hive_name() {
     let expected = import(&[RETAIL], false).document;
-    let utf16: Vec<u8> = RETAIL.replace('\n', "\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> =
+        RETAIL.replace('\n', "\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let with_bom = [&[0xFF, 0xFE], utf16.as_slice()].concat();
     for bytes in [utf16, with_bom] {
         let imported = read(&[Source { name: "x", bytes: &bytes }], false).expect("UTF-16");
@@ -81,7 +93,12 @@ fn export_is_read_as_utf16_and_under_another_hive_name() {
     let others = "[HKEY_LOCAL_MACHINE\\SOFTWARE\\Cluster]\n\"Name\"=\"x\"\n\n[HKEY_LOCAL_MACHINE\\Other\\Groups]\n";
     let imported = import(&[&format!("{loaded}\n{others}")], false);
     assert_eq!(imported.document, expected);
-    assert!(imported.findings.with_treatment(Treatment::Guessed).any(|row| row.subject.contains("TmpClus")));
+    assert!(
+        imported
+            .findings
+            .with_treatment(Treatment::Guessed)
+            .any(|row| row.subject.contains("TmpClus"))
+    );
 }
 
 #[test]
@@ -98,19 +115,23 @@ fn import_removes_secrets_and_anonymizes_hosts() {
     }
     assert_usable(&imported);
     let secrets = format!(
-        "{HEADER}[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\{0}]\n\"Name\"=\"A\"\n\"Contains\"=hex(7):{1}\n\
+        "{HEADER}[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\{0}]\n\"Name\"=\"A\"\n\
+         \"Contains\"=hex(7):{1}\n\
          [HKEY_LOCAL_MACHINE\\Cluster\\Resources\\{0}]\n\"Name\"=\"a\"\n\"Type\"=\"X\"\n\
-         [HKEY_LOCAL_MACHINE\\Cluster\\Resources\\{0}\\Parameters]\n\"Service Password\"=\"hunter2\"\n\"PrimaryKey\"=\"hunter2\"\n\
-         \"Connection\"=\"Server=x;Pwd=hunter2\"\n\"CommandLine\"=\"run /password:hunter2\"\n\"Port\"=dword:5\n\
+         [HKEY_LOCAL_MACHINE\\Cluster\\Resources\\{0}\\Parameters]\n\"Service \
+         Password\"=\"hunter2\"\n\"PrimaryKey\"=\"hunter2\"\n\
+         \"Connection\"=\"Server=x;Pwd=hunter2\"\n\"CommandLine\"=\"run /password:hunter2\"\n\
+         \"Port\"=dword:5\n\
          [HKEY_LOCAL_MACHINE\\Cluster\\Resources\\{0}\\Parameters\\CryptoKeys]\n\"x\"=\"hunter2\"\n",
         "11111111-1111-4111-8111-111111111111",
-        "11111111-1111-4111-8111-111111111111".encode_utf16().flat_map(u16::to_le_bytes).chain([0; 4]).fold(
-            String::new(),
-            |mut text, byte| {
+        "11111111-1111-4111-8111-111111111111"
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .chain([0; 4])
+            .fold(String::new(), |mut text, byte| {
                 let _ = write!(text, "{}{byte:02x}", if text.is_empty() { "" } else { "," });
                 text
-            }
-        )
+            })
     );
     let imported = import(&[&secrets], false);
     let text = imported.document.to_text(Format::Toml);
@@ -118,12 +139,14 @@ fn import_removes_secrets_and_anonymizes_hosts() {
     assert!(!imported.findings.to_string().contains("hunter2"));
 }
 
-/// A registry export with `nodes` nodes and one group. Each resource is a name and extra lines for its key.
+/// A registry export with `nodes` nodes and one group. Each resource is a name and extra lines for
+/// its key.
 fn small_export(nodes: usize, resources: &[(&str, &str)]) -> String {
     let id = |number: usize| format!("11111111-1111-4111-8111-{number:012}");
     let multi_sz = |texts: Vec<String>| {
         let units = texts.iter().flat_map(|text| text.encode_utf16().chain([0])).chain([0]);
-        let bytes: Vec<String> = units.flat_map(u16::to_le_bytes).map(|byte| format!("{byte:02x}")).collect();
+        let bytes: Vec<String> =
+            units.flat_map(u16::to_le_bytes).map(|byte| format!("{byte:02x}")).collect();
         format!("hex(7):{}", bytes.join(","))
     };
     let root = "HKEY_LOCAL_MACHINE\\Cluster";
@@ -135,30 +158,46 @@ fn small_export(nodes: usize, resources: &[(&str, &str)]) -> String {
     let _ = write!(text, "[{root}\\Groups\\{}]\n\"Name\"=\"A\"\n\"Contains\"={members}\n\n", id(0));
     for (number, (name, lines)) in (1..).zip(resources) {
         let key = format!("{root}\\Resources\\{}", id(number));
-        let _ = write!(text, "[{key}]\n\"Name\"=\"{name}\"\n\"Type\"=\"X\"\n{}\n\n", lines.replace("KEY", &key));
+        let _ = write!(
+            text,
+            "[{key}]\n\"Name\"=\"{name}\"\n\"Type\"=\"X\"\n{}\n\n",
+            lines.replace("KEY", &key)
+        );
     }
     text
 }
 
 #[test]
 fn anonymizing_drops_unknown_values_and_keys() {
-    let lines = "\n[KEY\\Parameters]\n\"Port of srv1\"=dword:5\n\"Cache\"=hex:68,00,6f,00\n\n[KEY\\Parameters\\Peers\\srv2]\n\"srv1\"=\"x\"\n\"Blob\"=hex(3):01\n";
+    let lines = "\n[KEY\\Parameters]\n\"Port of srv1\"=dword:5\n\"Cache\"=hex:68,00,6f,00\n\n\
+        [KEY\\Parameters\\Peers\\srv2]\n\"srv1\"=\"x\"\n\"Blob\"=hex(3):01\n";
     let imported = import(&[&small_export(2, &[("a", lines)])], true);
     assert_usable(&imported);
     let (_, resource) = imported.document.resources().next().expect("the resource");
     assert!(resource.parameters.is_empty() && resource.keys.is_empty(), "{resource:?}");
     let findings = imported.findings.to_string();
-    assert!(findings.contains("4 values: they may contain names") && !findings.contains("srv"), "{findings}");
+    assert!(
+        findings.contains("4 values: they may contain names") && !findings.contains("srv"),
+        "{findings}"
+    );
 }
 
 #[test]
 fn anonymizing_keeps_each_node_at_its_site() {
     let mut text = small_export(3, &[("a", "")]);
-    for (node, domain) in [("srv1", "Oslo/R1"), ("srv2", "Oslo/R2"), ("srv3", "22222222-2222-4222-8222-222222222222")] {
-        text = text.replace(&format!("\"{node}\"\n"), &format!("\"{node}\"\n\"FaultDomainId\"=\"{domain}\"\n"));
+    for (node, domain) in
+        [("srv1", "Oslo/R1"), ("srv2", "Oslo/R2"), ("srv3", "22222222-2222-4222-8222-222222222222")]
+    {
+        text = text.replace(
+            &format!("\"{node}\"\n"),
+            &format!("\"{node}\"\n\"FaultDomainId\"=\"{domain}\"\n"),
+        );
     }
     let nodes = format!("{:?}", import(&[&text], true).document.nodes);
-    assert!(nodes.contains("Site1/Rack1") && nodes.contains("Site1/Rack2") && !nodes.contains("Site2"), "{nodes}");
+    assert!(
+        nodes.contains("Site1/Rack1") && nodes.contains("Site1/Rack2") && !nodes.contains("Site2"),
+        "{nodes}"
+    );
 }
 
 #[test]
@@ -171,7 +210,8 @@ fn only_the_dependency_that_closes_a_cycle_is_dropped() {
     let (b, c) = (depends(&[&ids[2]]), depends(&[&ids[0], &ids[1]]));
     let imported = import(&[&small_export(1, &[("a", ""), ("b", &b), ("c", &c)])], false);
     assert_usable(&imported);
-    let texts: Vec<_> = imported.document.resources().map(|(_, resource)| resource.depends_on.as_deref()).collect();
+    let texts: Vec<_> =
+        imported.document.resources().map(|(_, resource)| resource.depends_on.as_deref()).collect();
     assert_eq!(texts, [None, Some("([c])"), Some("([a])")], "{}", imported.findings);
 }
 
@@ -185,7 +225,8 @@ fn more_nodes_than_a_cluster_can_have_are_left_out() {
 
 #[test]
 fn zero_weights_are_dropped_if_no_node_would_have_a_vote() {
-    let imported = import(&[r#"[{ "Name": "a", "NodeWeight": 0 }, { "Name": "b", "NodeWeight": 0 }]"#], false);
+    let imported =
+        import(&[r#"[{ "Name": "a", "NodeWeight": 0 }, { "Name": "b", "NodeWeight": 0 }]"#], false);
     assert_usable(&imported);
     let findings = imported.findings.to_string();
     assert!(findings.contains("NodeWeight 0 of a, b"), "{findings}");
@@ -205,7 +246,8 @@ fn unrecognized_input_is_refused_with_advice() {
         "[[groups]]",
         "[{\"Name\": \"x\"}]",
     ] {
-        let error = read(&[Source { name: "x.reg", bytes: text.as_bytes() }], false).expect_err(text);
+        let error =
+            read(&[Source { name: "x.reg", bytes: text.as_bytes() }], false).expect_err(text);
         output.push_str(&format!("{error}\n"));
     }
     expect![[r#"
@@ -221,7 +263,8 @@ fn unrecognized_input_is_refused_with_advice() {
     "#]].assert_eq(&output);
 }
 
-/// Random `.reg` sections with values of every kind, drawn from few names and ids so that they refer to each other.
+/// Random `.reg` sections with values of every kind, drawn from few names and ids so that they
+/// refer to each other.
 fn random_sections() -> impl Strategy<Value = String> {
     let ids = [
         "11111111-1111-4111-8111-111111111111",
@@ -247,7 +290,11 @@ fn random_sections() -> impl Strategy<Value = String> {
         "Quorum",
     ];
     let list = prop::collection::vec(id(), 0..3).prop_map(|ids| {
-        let bytes = ids.iter().flat_map(|id| id.encode_utf16().chain([0])).chain([0]).flat_map(u16::to_le_bytes);
+        let bytes = ids
+            .iter()
+            .flat_map(|id| id.encode_utf16().chain([0]))
+            .chain([0])
+            .flat_map(u16::to_le_bytes);
         format!("hex(7):{}", bytes.map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(","))
     });
     let names = [
@@ -299,12 +346,17 @@ fn random_sections() -> impl Strategy<Value = String> {
         1 => Just("hex(4):01".to_owned()),
         1 => Just("dword:zz".to_owned()),
     ];
-    let key = (prop::sample::select(tops.to_vec()), id(), any::<bool>()).prop_map(|(top, id, below)| {
-        format!("[HKEY_LOCAL_MACHINE\\Cluster\\{top}\\{id}{}]", if below { "\\Parameters" } else { "" })
-    });
+    let key =
+        (prop::sample::select(tops.to_vec()), id(), any::<bool>()).prop_map(|(top, id, below)| {
+            format!(
+                "[HKEY_LOCAL_MACHINE\\Cluster\\{top}\\{id}{}]",
+                if below { "\\Parameters" } else { "" }
+            )
+        });
     let section = (key, prop::collection::vec((prop::sample::select(names.to_vec()), value), 0..8));
     let section = section.prop_map(|(key, values)| {
-        let values: String = values.into_iter().map(|(name, value)| format!("\"{name}\"={value}\n")).collect();
+        let values: String =
+            values.into_iter().map(|(name, value)| format!("\"{name}\"={value}\n")).collect();
         format!("{key}\n{values}\n")
     });
     prop::collection::vec(section, 0..16).prop_map(|all| all.concat())

@@ -2,8 +2,8 @@
 
 use proptest::prelude::*;
 use wolfden_config::{
-    AffinityRule, Document, Format, Group, GroupSet, Plan, Quorum, Resource, ResourceType, Setting, Settings,
-    SimpleObject, build_cluster, export, plan,
+    AffinityRule, Document, Format, Group, GroupSet, Plan, Quorum, Resource, ResourceType, Setting,
+    Settings, SimpleObject, build_cluster, export, plan,
 };
 
 use crate::common;
@@ -23,11 +23,14 @@ fn parameters() -> impl Strategy<Value = Settings> {
         any::<u32>().prop_map(|number| Setting::Number(number.into())),
         "[ -~äß\t\n]{0,12}".prop_map(Setting::Text),
         prop::collection::vec("[a-z;\"]{1,4}", 0..3).prop_map(Setting::List),
-        any::<u64>().prop_map(move |n| typed(wolfden_api::registry::ValueType::QWORD, &n.to_string())),
-        prop::collection::vec(any::<u8>(), 0..4).prop_map(|bytes| Setting::from_value(&wolfden_api::registry::Value {
-            kind: wolfden_api::registry::ValueType(77),
-            data: bytes
-        })),
+        any::<u64>()
+            .prop_map(move |n| typed(wolfden_api::registry::ValueType::QWORD, &n.to_string())),
+        prop::collection::vec(any::<u8>(), 0..4).prop_map(|bytes| Setting::from_value(
+            &wolfden_api::registry::Value {
+                kind: wolfden_api::registry::ValueType(77),
+                data: bytes
+            }
+        )),
         Just(Setting::Text("x [[group A]] [[resource b]]".to_owned())),
     ];
     prop::collection::btree_map("[A-C]", value, 0..3)
@@ -39,9 +42,17 @@ fn owners() -> impl Strategy<Value = Vec<String>> {
     others.prop_map(|others| others.into_iter().chain([NODES[0]]).map(str::to_owned).collect())
 }
 
-/// Up to four groups, A to D, with up to two resources each: a to h. A resource may depend on the one before it.
+/// Up to four groups, A to D, with up to two resources each: a to h. A resource may depend on the
+/// one before it.
 fn groups() -> impl Strategy<Value = Vec<Group>> {
-    let resource = (any::<bool>(), pick(&TYPES), any::<bool>(), prop::option::of(owners()), parameters(), 0u64..3);
+    let resource = (
+        any::<bool>(),
+        pick(&TYPES),
+        any::<bool>(),
+        prop::option::of(owners()),
+        parameters(),
+        0u64..3,
+    );
     let group = (
         any::<bool>(),
         prop::collection::vec(resource, 0..3),
@@ -52,17 +63,27 @@ fn groups() -> impl Strategy<Value = Vec<Group>> {
     );
     prop::collection::vec(group, 4).prop_map(|specs| {
         let mut groups: Vec<Group> = Vec::new();
-        for (number, (is_present, members, preferred_owners, priority, is_online, has_dependency)) in (0..).zip(specs) {
+        for (
+            number,
+            (is_present, members, preferred_owners, priority, is_online, has_dependency),
+        ) in (0..).zip(specs)
+        {
             if !is_present {
                 continue;
             }
-            let name = |first: u8, number: usize| char::from(first + u8::try_from(number).expect("few")).to_string();
+            let name = |first: u8, number: usize| {
+                char::from(first + u8::try_from(number).expect("few")).to_string()
+            };
             let mut resources: Vec<Resource> = Vec::new();
-            for (index, (_, type_name, depends_on_previous, possible_owners, parameters, threshold)) in
-                members.into_iter().enumerate()
+            for (
+                index,
+                (_, type_name, depends_on_previous, possible_owners, parameters, threshold),
+            ) in members.into_iter().enumerate()
             {
-                let before =
-                    resources.last().filter(|_| depends_on_previous).map(|before| format!("([{}])", before.name));
+                let before = resources
+                    .last()
+                    .filter(|_| depends_on_previous)
+                    .map(|before| format!("([{}])", before.name));
                 let properties = if threshold == 0 {
                     Settings::new()
                 } else {
@@ -78,12 +99,16 @@ fn groups() -> impl Strategy<Value = Vec<Group>> {
                     ..Resource::default()
                 });
             }
-            let provider = groups.last().filter(|_| has_dependency).map(|before: &Group| vec![before.name.clone()]);
+            let provider = groups
+                .last()
+                .filter(|_| has_dependency)
+                .map(|before: &Group| vec![before.name.clone()]);
             let mut properties = Settings::new();
             properties.insert("Priority".to_owned(), Setting::Number(priority));
             properties.insert("PersistentState".to_owned(), Setting::Number(is_online.into()));
-            properties
-                .retain(|_, value| *value != Setting::Number(2000) && *value != Setting::Number(0) || priority == 0);
+            properties.retain(|_, value| {
+                *value != Setting::Number(2000) && *value != Setting::Number(0) || priority == 0
+            });
             groups.push(Group {
                 name: name(b'A', number),
                 preferred_owners,
@@ -98,40 +123,46 @@ fn groups() -> impl Strategy<Value = Vec<Group>> {
 }
 
 fn documents() -> impl Strategy<Value = Document> {
-    (groups(), any::<bool>(), any::<bool>(), 250u64..2000).prop_map(|(groups, has_set, has_rule, delay)| {
-        let names: Vec<String> = groups.iter().map(|group| group.name.clone()).collect();
-        let node = |name: &str| SimpleObject { name: name.to_owned(), ..SimpleObject::default() };
-        let resource_type = |name: &&str| ResourceType {
-            name: (*name).to_owned(),
-            library: "x.dll".to_owned(),
-            ..ResourceType::default()
-        };
-        let mut document = Document {
-            quorum: Some(Quorum { model: "NodeMajority".to_owned(), witness: None }),
-            nodes: NODES.map(node).to_vec(),
-            resource_types: TYPES.iter().map(resource_type).collect(),
-            groups,
-            ..Document::default()
-        };
-        document.cluster.properties.insert("SameSubnetDelay".to_owned(), Setting::Number(delay));
-        if has_set {
-            document.group_sets.push(GroupSet {
-                name: "Set".to_owned(),
-                groups: Some(names.clone()),
-                ..GroupSet::default()
-            });
-        }
-        if has_rule {
-            let rule_type = "DifferentNode".to_owned();
-            document.affinity_rules.push(AffinityRule {
-                name: "Rule".to_owned(),
-                rule_type,
-                enabled: None,
-                groups: Some(names),
-            });
-        }
-        document
-    })
+    (groups(), any::<bool>(), any::<bool>(), 250u64..2000).prop_map(
+        |(groups, has_set, has_rule, delay)| {
+            let names: Vec<String> = groups.iter().map(|group| group.name.clone()).collect();
+            let node =
+                |name: &str| SimpleObject { name: name.to_owned(), ..SimpleObject::default() };
+            let resource_type = |name: &&str| ResourceType {
+                name: (*name).to_owned(),
+                library: "x.dll".to_owned(),
+                ..ResourceType::default()
+            };
+            let mut document = Document {
+                quorum: Some(Quorum { model: "NodeMajority".to_owned(), witness: None }),
+                nodes: NODES.map(node).to_vec(),
+                resource_types: TYPES.iter().map(resource_type).collect(),
+                groups,
+                ..Document::default()
+            };
+            document
+                .cluster
+                .properties
+                .insert("SameSubnetDelay".to_owned(), Setting::Number(delay));
+            if has_set {
+                document.group_sets.push(GroupSet {
+                    name: "Set".to_owned(),
+                    groups: Some(names.clone()),
+                    ..GroupSet::default()
+                });
+            }
+            if has_rule {
+                let rule_type = "DifferentNode".to_owned();
+                document.affinity_rules.push(AffinityRule {
+                    name: "Rule".to_owned(),
+                    rule_type,
+                    enabled: None,
+                    groups: Some(names),
+                });
+            }
+            document
+        },
+    )
 }
 
 proptest! {

@@ -5,7 +5,8 @@ use wolfden_config::role::{RolePlan, plan_role};
 use wolfden_engine::state::ClusterState;
 use wolfden_sim::scenario::{self, SimRunner};
 use wolfden_view::role::{
-    FieldView, PropertyTableView, PropertyTables, ResourceDraft, RoleChange, RoleDraft, RolePart, TextValues,
+    FieldView, PropertyTableView, PropertyTables, ResourceDraft, RoleChange, RoleDraft, RolePart,
+    TextValues,
 };
 
 const CLUSTER: &str = "nodes 3
@@ -44,7 +45,12 @@ fn values(pairs: &[(&str, &str)]) -> TextValues {
 }
 
 fn resource(number: u128, name: &str) -> ResourceDraft {
-    ResourceDraft { id: id(number), name: name.into(), resource_type: "Simulated".into(), ..ResourceDraft::default() }
+    ResourceDraft {
+        id: id(number),
+        name: name.into(),
+        resource_type: "Simulated".into(),
+        ..ResourceDraft::default()
+    }
 }
 
 fn new_role(resources: Vec<ResourceDraft>) -> RoleChange {
@@ -81,7 +87,9 @@ cluster resource depend "Files Name" "[A] or [B]"
 cluster group online Files --node n3
 "#;
     assert_eq!(lines, expected);
-    let state = state_after(&format!("{lines}until Files is Online on n3\nkill n3\nuntil Files is Online on n2"));
+    let state = state_after(&format!(
+        "{lines}until Files is Online on n3\nkill n3\nuntil Files is Online on n2"
+    ));
     let made = RoleDraft::new(&state, state.find_group("Files").expect("it was created"));
     assert_eq!(made.resources[2].parameters, change.draft.resources[2].parameters);
 }
@@ -123,19 +131,25 @@ fn dependency_can_be_turned_around() {
     let mut change = edit_web(&state);
     change.draft.resources[0].depends_on = vec![vec![change.draft.resources[2].id.clone()]];
     change.draft.resources[2].depends_on.remove(0);
-    let expected = "cluster resource depend Site \"[Data]\"\ncluster resource depend Address \"[Site]\"\n";
+    let expected =
+        "cluster resource depend Site \"[Data]\"\ncluster resource depend Address \"[Site]\"\n";
     assert_eq!(lines(&plan(&state, &change)), expected);
 }
 
 #[test]
 fn draft_that_was_applied_in_part_plans_only_the_rest() {
-    let change = new_role(vec![resource(1, "A"), ResourceDraft { depends_on: vec![vec![id(1)]], ..resource(2, "B") }]);
+    let change = new_role(vec![
+        resource(1, "A"),
+        ResourceDraft { depends_on: vec![vec![id(1)]], ..resource(2, "B") },
+    ]);
     let mut state = state_after("");
     let steps = plan(&state, &change).steps;
     assert_eq!(steps.len(), 5);
     for (done, step) in steps.iter().enumerate() {
         assert_eq!(plan(&state, &change).steps, steps[done..]);
-        for operation in step.command.command.operations(&state, step.id, &[]).expect("it was planned") {
+        for operation in
+            step.command.command.operations(&state, step.id, &[]).expect("it was planned")
+        {
             crate::common::apply_command(&mut state, operation);
         }
     }
@@ -147,8 +161,13 @@ fn every_problem_is_reported_at_its_field() {
     let mut state = state_after("");
     let (name, dll_name) = ("IP Address".to_owned(), "simulated.dll".to_owned());
     let display_name = name.clone();
-    let register =
-        wolfden_api::Operation::CreateType { name, display_name, dll_name, looks_alive_ms: 5000, is_alive_ms: 60_000 };
+    let register = wolfden_api::Operation::CreateType {
+        name,
+        display_name,
+        dll_name,
+        looks_alive_ms: 5000,
+        is_alive_ms: 60_000,
+    };
     crate::common::apply_command(&mut state, register);
     let address = |number, name: &str, pairs: &[(&str, &str)]| ResourceDraft {
         resource_type: "IP Address".into(),
@@ -159,7 +178,10 @@ fn every_problem_is_reported_at_its_field() {
         address(1, "First", &[("Address", "127.0.5.1")]),
         address(2, "Same", &[("Address", "127.0.5.1")]),
         address(3, "Missing", &[("ProbePort", "70000"), ("SubnetMask", "banana")]),
-        ResourceDraft { properties: values(&[("RetryPeriodOnFailure", "1")]), ..resource(4, "Site") },
+        ResourceDraft {
+            properties: values(&[("RetryPeriodOnFailure", "1")]),
+            ..resource(4, "Site")
+        },
         ResourceDraft { depends_on: vec![vec![id(6)]], ..resource(5, "Hen") },
         ResourceDraft { depends_on: vec![vec![id(5)]], ..resource(6, "Egg") },
     ]);
@@ -167,13 +189,29 @@ fn every_problem_is_reported_at_its_field() {
     change.draft.name = "web".into();
     change.draft.properties = values(&[("FailoverPeriod", "soon")]);
     let parameters = vec![
-        FieldView { name: "Address".into(), kind: "REG_SZ".into(), required: true, ..FieldView::default() },
-        FieldView { name: "ProbePort".into(), kind: "REG_DWORD".into(), maximum: Some(65_535), ..FieldView::default() },
+        FieldView {
+            name: "Address".into(),
+            kind: "REG_SZ".into(),
+            required: true,
+            ..FieldView::default()
+        },
+        FieldView {
+            name: "ProbePort".into(),
+            kind: "REG_DWORD".into(),
+            maximum: Some(65_535),
+            ..FieldView::default()
+        },
     ];
-    let tables = [("IP Address".to_owned(), PropertyTableView { parameters, ..PropertyTableView::default() })].into();
+    let tables = [(
+        "IP Address".to_owned(),
+        PropertyTableView { parameters, ..PropertyTableView::default() },
+    )]
+    .into();
     let problems = plan_role(&state, &change, &tables).expect("the ids are valid").problems;
-    let fields: Vec<_> =
-        problems.iter().map(|each| (each.resource.clone(), each.part, each.property.as_deref())).collect();
+    let fields: Vec<_> = problems
+        .iter()
+        .map(|each| (each.resource.clone(), each.part, each.property.as_deref()))
+        .collect();
     let expected = [
         (None, RolePart::Name, None),
         (None, RolePart::Properties, Some("FailoverPeriod")),
@@ -194,11 +232,14 @@ fn every_problem_is_reported_at_its_field() {
 fn malformed_and_repeated_ids_are_refused() {
     let state = state_after("");
     let dangling = ResourceDraft { depends_on: vec![vec![id(9)]], ..resource(1, "A") };
-    for resources in
-        [vec![resource(0, "A")], vec![ResourceDraft { id: "7".into(), ..resource(1, "A") }], vec![dangling]]
-    {
+    for resources in [
+        vec![resource(0, "A")],
+        vec![ResourceDraft { id: "7".into(), ..resource(1, "A") }],
+        vec![dangling],
+    ] {
         assert_eq!(
-            plan_role(&state, &new_role(resources), &PropertyTables::new()).map_err(|refusal| refusal.code),
+            plan_role(&state, &new_role(resources), &PropertyTables::new())
+                .map_err(|refusal| refusal.code),
             Err(87)
         );
     }
@@ -206,7 +247,9 @@ fn malformed_and_repeated_ids_are_refused() {
 
 #[test]
 fn node_that_joins_in_a_scenario_can_own_a_role() {
-    state_after("join n4\nuntil n4 is Up\ncluster group move Web n4 --wait\nexpect Web Online on n4");
+    state_after(
+        "join n4\nuntil n4 is Up\ncluster group move Web n4 --wait\nexpect Web Online on n4",
+    );
 }
 
 #[test]
@@ -214,14 +257,20 @@ fn malformed_address_is_refused_in_a_document_and_in_a_simulation() {
     let document = |mask: &str| {
         let resource = "[[groups.resources]]\nname = 'IP'\ntype = 'IP Address'";
         let text = format!(
-            "[[groups]]\nname = 'G'\n{resource}\nparameters = {{ Address = '0.0.0.0', SubnetMask = '{mask}' }}"
+            "[[groups]]\nname = 'G'\n{resource}\n\
+             parameters = {{ Address = '0.0.0.0', SubnetMask = '{mask}' }}"
         );
         wolfden_config::Document::parse(&text).expect("it is TOML")
     };
-    assert_eq!(document("255.255.255.0").problems(), [], "an address of Windows that waits for DHCP");
+    assert_eq!(
+        document("255.255.255.0").problems(),
+        [],
+        "an address of Windows that waits for DHCP"
+    );
     assert!(document("banana").problems()[0].reason.starts_with("SubnetMask cannot be"));
 
-    let line = r#"cluster resource create IP --group Web --type "IP Address" --param SubnetMask=banana"#;
+    let line =
+        r#"cluster resource create IP --group Web --type "IP Address" --param SubnetMask=banana"#;
     let script = scenario::parse(&format!("{CLUSTER}{line}\n")).expect("it is a scenario");
     let failures = scenario::run_script(&script, &mut SimRunner::default());
     assert!(failures[0].text.contains("SubnetMask cannot be"), "{failures:?}");

@@ -8,7 +8,8 @@ use wolfden_engine::state::{ClusterState, GroupState, HeartbeatSpan, ResourceSta
 const AVAILABILITY_GROUP: &str = include_str!("../../../examples/exports/availability-group.reg");
 
 fn import(text: &str) -> Imported {
-    read(&[Source { name: "a file", bytes: text.as_bytes() }], false).unwrap_or_else(|error| panic!("{error}"))
+    read(&[Source { name: "a file", bytes: text.as_bytes() }], false)
+        .unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn build(document: &Document) -> ClusterState {
@@ -18,7 +19,10 @@ fn build(document: &Document) -> ClusterState {
 /// Each network as `NAME SUBNET NODE...`.
 fn networks(document: &Document) -> Vec<String> {
     let describe = |network: &wolfden_config::Network| {
-        let words = [&network.name].into_iter().chain(&network.subnet).chain(network.nodes.iter().flatten());
+        let words = [&network.name]
+            .into_iter()
+            .chain(&network.subnet)
+            .chain(network.nodes.iter().flatten());
         words.map(String::as_str).collect::<Vec<_>>().join(" ")
     };
     document.networks.iter().map(describe).collect()
@@ -33,8 +37,12 @@ fn only_the_address_of_the_owners_subnet_is_online() {
     assert_eq!(networks(&export(&state)), expected);
     assert_eq!(state.config.heartbeat_span, HeartbeatSpan::CrossSubnet);
     let group = state.find_group("Orders").expect("imported");
-    assert_eq!((state.group_state(group.id), state.node_name(group.owner).as_str()), (GroupState::Online, "ORD-SQL01"));
-    let addresses = ["Orders_10.30.1.20", "Orders_10.31.1.20"].map(|name| state.find_resource(name).map(|r| r.state));
+    assert_eq!(
+        (state.group_state(group.id), state.node_name(group.owner).as_str()),
+        (GroupState::Online, "ORD-SQL01")
+    );
+    let addresses = ["Orders_10.30.1.20", "Orders_10.31.1.20"]
+        .map(|name| state.find_resource(name).map(|r| r.state));
     assert_eq!(addresses, [Some(ResourceState::Online), Some(ResourceState::Offline)]);
 }
 
@@ -59,7 +67,11 @@ fn possible_owners_stand_for_subnets_in_another_cluster() {
     let mut imported = import(AVAILABILITY_GROUP);
     imported.adapt_to_cluster(&["n1", "n2", "n3"].map(str::to_owned));
     let owners = |name: &str| {
-        let (_, resource) = imported.document.resources().find(|(_, resource)| resource.name == name).expect("kept");
+        let (_, resource) = imported
+            .document
+            .resources()
+            .find(|(_, resource)| resource.name == name)
+            .expect("kept");
         resource.possible_owners.as_ref().map(|owners| owners.join(" "))
     };
     assert_eq!(owners("Orders_10.30.1.20").as_deref(), Some("n1 n2"));
@@ -81,7 +93,9 @@ fn cmdlet_output_gives_the_nodes_of_each_network() {
 #[test]
 fn invalid_networks_are_reported() {
     let check = |network: &str, expected: &str| {
-        let document = Document::parse(&format!("nodes = [{{ name = 'n1' }}]\nnetworks = [{network}]")).expect("TOML");
+        let document =
+            Document::parse(&format!("nodes = [{{ name = 'n1' }}]\nnetworks = [{network}]"))
+                .expect("TOML");
         let problems = build_cluster(&document).expect_err(network);
         assert!(problems[0].to_string().contains(expected), "{problems:?}");
     };

@@ -1,4 +1,5 @@
-//! The version of Windows in imports and documents: what is left out has the defaults of that version.
+//! The version of Windows in imports and documents: what is left out has the defaults of that
+//! version.
 
 use wolfden_api::{Millis, WindowsVersion};
 use wolfden_config::import::{Imported, Source, read_as};
@@ -14,13 +15,15 @@ const CMDLETS: &str = r#"[
 ]"#;
 
 fn import(windows: Option<WindowsVersion>) -> Imported {
-    read_as(&[Source { name: "cluster.json", bytes: CMDLETS.as_bytes() }], false, windows).expect("JSON of cmdlets")
+    read_as(&[Source { name: "cluster.json", bytes: CMDLETS.as_bytes() }], false, windows)
+        .expect("JSON of cmdlets")
 }
 
 /// RestartPeriod and RetryPeriodOnFailure of the resource, in minutes.
 fn periods(state: &ClusterState) -> [u64; 2] {
     let config = &state.find_resource("App").expect("it was imported").config;
-    [config.restart_period, config.retry_period.expect("it is tried again")].map(|Millis(ms)| ms / 60_000)
+    [config.restart_period, config.retry_period.expect("it is tried again")]
+        .map(|Millis(ms)| ms / 60_000)
 }
 
 #[test]
@@ -28,13 +31,15 @@ fn an_import_has_the_version_of_its_nodes_unless_another_is_given() {
     let state = build_cluster(&import(None).document).expect("a cluster");
     assert_eq!((state.config.detection_time(), periods(&state)), (Millis::seconds(5), [15, 60]));
     assert_eq!(export(&state).cluster.windows, Some(WindowsVersion::Server2012R2));
-    let state = build_cluster(&import(Some(WindowsVersion::Server2022)).document).expect("a cluster");
+    let state =
+        build_cluster(&import(Some(WindowsVersion::Server2022)).document).expect("a cluster");
     assert_eq!((state.config.detection_time(), periods(&state)), (Millis::seconds(20), [15, 10]));
 }
 
 #[test]
 fn resources_keep_their_defaults_in_a_cluster_of_another_version() {
-    let mut state = build_cluster(&Document::parse("[[nodes]]\nname = 'a'").expect("a document")).expect("a cluster");
+    let mut state = build_cluster(&Document::parse("[[nodes]]\nname = 'a'").expect("a document"))
+        .expect("a cluster");
     converge(&mut state, &import(None).document, false);
     assert_eq!((state.config.windows, periods(&state)), (WindowsVersion::Server2022, [15, 60]));
 }

@@ -15,7 +15,8 @@ pub struct EngineConfig {
     pub incarnation: u64,
     /// Where other nodes reach it.
     pub address: String,
-    /// Its addresses, one per network, as in `127.1.0.1/16`. If empty, it has only the address above.
+    /// Its addresses, one per network, as in `127.1.0.1/16`. If empty, it has only the address
+    /// above.
     pub interfaces: Vec<String>,
     /// The program version, for display.
     pub version: String,
@@ -23,9 +24,11 @@ pub struct EngineConfig {
     pub seed: u64,
     /// The lineage of its store.
     pub lineage: Lineage,
-    /// This incarnation was started with force quorum: its store was made a cluster of its own, in a new lineage.
+    /// This incarnation was started with force quorum: its store was made a cluster of its own, in
+    /// a new lineage.
     pub forced: bool,
-    /// This incarnation was started with prevent quorum: it neither votes nor leads until it has joined.
+    /// This incarnation was started with prevent quorum: it neither votes nor leads until it has
+    /// joined.
     pub prevent_quorum: bool,
     /// Rules deliberately disabled to test the simulator.
     #[doc(hidden)]
@@ -35,11 +38,14 @@ pub struct EngineConfig {
 /// How an engine applies committed entries.
 #[derive(Clone, Debug)]
 pub enum ApplyMode {
-    /// By itself, with an [`Effect::Updated`](crate::Effect::Updated) for each command. The service runs so.
+    /// By itself, with an [`Effect::Updated`](crate::Effect::Updated) for each command. The service
+    /// runs so.
     Normal,
-    /// As `Normal`, and the state after each entry or snapshot is emitted as [`Effect::Applied`](crate::Effect::Applied).
+    /// As `Normal`, and the state after each entry or snapshot is emitted as
+    /// [`Effect::Applied`](crate::Effect::Applied).
     Traced,
-    /// Reuses the result of another engine in this process that has applied the entry. Commands yield no updates.
+    /// Reuses the result of another engine in this process that has applied the entry. Commands
+    /// yield no updates.
     Shared(SharedApplyCache),
 }
 
@@ -77,7 +83,8 @@ pub struct EngineSabotage {
     pub no_learner_campaign: bool,
     /// Entries are sent to a file share witness before they are durable on the leader.
     pub share_runs_ahead: bool,
-    /// A node's arbitration backoff continues when quorum returns, and when quorum comes to depend on the witness.
+    /// A node's arbitration backoff continues when quorum returns, and when quorum comes to depend
+    /// on the witness.
     pub keep_backoff: bool,
     /// G1: the grant of any one voter extends grace.
     pub grace_without_majority: bool,
@@ -95,9 +102,11 @@ pub struct EngineSabotage {
     pub prune_at_once: bool,
     /// A pruned node reports that it runs nothing before its resources have terminated.
     pub self_fence_while_running: bool,
-    /// After the entry at this index, node 2 has a different cluster time, until the next entry overwrites it.
+    /// After the entry at this index, node 2 has a different cluster time, until the next entry
+    /// overwrites it.
     pub diverge_at: Option<u64>,
-    /// After the entry at this index, the typed configuration of every node differs from the registry.
+    /// After the entry at this index, the typed configuration of every node differs from the
+    /// registry.
     pub stale_cache_at: Option<u64>,
     /// A node keeps its shared volumes when its lease and its grace have ended.
     pub volumes_ignore_lease: bool,

@@ -1,4 +1,5 @@
-//! What every part of the engine reads: this node's identity, the time, and its copy of the replicated state.
+//! What every part of the engine reads: this node's identity, the time, and its copy of the
+//! replicated state.
 
 use std::sync::Arc;
 
@@ -134,7 +135,9 @@ impl Context {
     /// Whether the state shows this incarnation of the node as up.
     pub(crate) fn is_member(&self) -> bool {
         let node = self.state().nodes.get(&self.node());
-        node.is_some_and(|node| node.state == NodeState::Up && node.incarnation == self.incarnation())
+        node.is_some_and(|node| {
+            node.state == NodeState::Up && node.incarnation == self.incarnation()
+        })
     }
 
     /// The node whose own store has this voter id.
@@ -187,7 +190,8 @@ impl Context {
         Some(applied)
     }
 
-    /// Replaces the state with a serialized one. If that is unreadable, drops the state and returns false.
+    /// Replaces the state with a serialized one. If that is unreadable, drops the state and returns
+    /// false.
     pub(crate) fn restore(&mut self, data: &Bytes) -> bool {
         let read = || ClusterState::from_bytes(data).ok();
         self.state = match &self.apply_mode {
@@ -202,7 +206,12 @@ impl Context {
 
     // ---- notices, dated by this node's clock ----
 
-    pub(crate) fn notice(&self, level: Level, component: Component, text: impl Into<String>) -> Notice {
+    pub(crate) fn notice(
+        &self,
+        level: Level,
+        component: Component,
+        text: impl Into<String>,
+    ) -> Notice {
         Notice::new(self.clock(), level, component, text.into())
     }
 

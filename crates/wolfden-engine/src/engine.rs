@@ -1,11 +1,12 @@
 //! One node as a pure state machine: events in, effects out.
 //!
-//! `step` dispatches the event, runs every component until no work is left, and returns the effects in order. All
-//! components are level-triggered: each step ends by comparing desired and actual state, so a lost message causes a
-//! delay, never a hang.
+//! `step` dispatches the event, runs every component until no work is left, and returns the effects
+//! in order. All components are level-triggered: each step ends by comparing desired and actual
+//! state, so a lost message causes a delay, never a hang.
 //!
-//! The engine owns the components and decides in which order they run. Each keeps its fields to itself and is given what
-//! it needs: the [`Context`], other components by reference, and the [`Outbox`].
+//! The engine owns the components and decides in which order they run. Each keeps its fields to
+//! itself and is given what it needs: the [`Context`], other components by reference, and the
+//! [`Outbox`].
 
 use std::sync::Arc;
 
@@ -57,11 +58,16 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// Starts a node's engine at `now` from its store. Nothing from an earlier incarnation may be running.
+    /// Starts a node's engine at `now` from its store. Nothing from an earlier incarnation may be
+    /// running.
     ///
     /// # Errors
     /// When the store is inconsistent.
-    pub fn new(config: EngineConfig, stored: StoredState, now: Time) -> Result<Engine, ReplicaError> {
+    pub fn new(
+        config: EngineConfig,
+        stored: StoredState,
+        now: Time,
+    ) -> Result<Engine, ReplicaError> {
         Engine::with_apply_mode(ApplyMode::Normal, config, stored, now)
     }
 
@@ -98,7 +104,11 @@ impl Engine {
     pub fn step(&mut self, now: Time, event: Event) -> Vec<Effect> {
         let elapsed = self.cx.advance_to(now);
         self.executor.begin_step();
-        if hang_detection::detect_hang(self.membership.contact(&self.cx, &self.consensus), elapsed, &mut self.out) {
+        if hang_detection::detect_hang(
+            self.membership.contact(&self.cx, &self.consensus),
+            elapsed,
+            &mut self.out,
+        ) {
             self.stop();
         }
         self.ticker.replay_idle_ticks(&self.cx, self.consensus.replicas_mut().own_mut());
@@ -111,7 +121,13 @@ impl Engine {
                 break;
             }
         }
-        self.membership.send_heartbeats(&self.cx, &self.consensus, &self.arbiter, &self.executor, &mut self.out);
+        self.membership.send_heartbeats(
+            &self.cx,
+            &self.consensus,
+            &self.arbiter,
+            &self.executor,
+            &mut self.out,
+        );
         self.membership.copy_to_all_networks(&self.cx, &mut self.out);
         let idle_ticks = self.replicas().own().idle_ticks();
         self.ticker.sleep(if idle_ticks > 0 && self.is_idle() { idle_ticks } else { 0 });
@@ -129,7 +145,12 @@ impl Engine {
             next = next.min(until);
         }
         let others = [
-            self.membership.local().is_in_grace().then(|| self.runs_until()).flatten().filter(|at| *at > now),
+            self.membership
+                .local()
+                .is_in_grace()
+                .then(|| self.runs_until())
+                .flatten()
+                .filter(|at| *at > now),
             self.consensus.next_deadline(&self.cx, self.membership.peers()),
             self.next_ownership_check(),
             self.arbiter.next_deadline(),
@@ -138,10 +159,12 @@ impl Engine {
         Some(others.into_iter().flatten().fold(next, Time::min).max(now + Millis(1)))
     }
 
-    /// The log entries that have not been applied or prepared yet, as a job for another thread; `None` if there are none.
+    /// The log entries that have not been applied or prepared yet, as a job for another thread;
+    /// `None` if there are none.
     ///
-    /// Pass the job's result to [`Engine::add_prepared`] before taking the next job, and before reporting
-    /// [`Event::Persisted`] for its entries. That shortens the step that commits them, and changes no effect.
+    /// Pass the job's result to [`Engine::add_prepared`] before taking the next job, and before
+    /// reporting [`Event::Persisted`] for its entries. That shortens the step that commits them,
+    /// and changes no effect.
     pub fn next_apply_job(&mut self) -> Option<ApplyJob> {
         if !self.has_state() {
             return None;
@@ -154,8 +177,8 @@ impl Engine {
         self.prepared.append(results);
     }
 
-    /// Makes `node` the leader, if this node leads and `node` has a vote. Lets tests check that no result depends on
-    /// which node leads.
+    /// Makes `node` the leader, if this node leads and `node` has a vote. Lets tests check that no
+    /// result depends on which node leads.
     #[doc(hidden)]
     pub fn transfer_leadership(&mut self, node: NodeId) -> bool {
         let voter = self.state().nodes.get(&node).map(|node| node.voter);
@@ -164,8 +187,9 @@ impl Engine {
             .is_some_and(|(voter, leading)| leading.transfer(voter).is_ok())
     }
 
-    /// For a simulator that continues an incarnation of a copied cluster: counts the resources that the state shows as
-    /// online on this node as running, and returns them. `None` until the node may run them and has opened them.
+    /// For a simulator that continues an incarnation of a copied cluster: counts the resources that
+    /// the state shows as online on this node as running, and returns them. `None` until the node
+    /// may run them and has opened them.
     pub fn adopt_online_resources(&mut self) -> Option<Vec<Guid>> {
         if !self.membership.local().may_run() {
             return None;
@@ -243,19 +267,22 @@ impl Engine {
         self.contact().lease()
     }
 
-    /// Whether this node is in contact with a majority. If not, its state may be stale, and it starts nothing.
+    /// Whether this node is in contact with a majority. If not, its state may be stale, and it
+    /// starts nothing.
     #[must_use]
     pub fn is_quorate(&self, now: Time) -> bool {
         self.contact().is_quorate_at(now)
     }
 
-    /// Until when resources may keep running here, by lease or by grace. `None`: there never was a lease.
+    /// Until when resources may keep running here, by lease or by grace. `None`: there never was a
+    /// lease.
     #[must_use]
     pub fn runs_until(&self) -> Option<Time> {
         self.membership.grace().runs_until(self.contact())
     }
 
-    /// Does this node keep its resources running without quorum, for example while it arbitrates for the witness?
+    /// Does this node keep its resources running without quorum, for example while it arbitrates
+    /// for the witness?
     #[must_use]
     pub fn is_in_grace(&self, now: Time) -> bool {
         self.membership.local().keeps_running()
@@ -285,7 +312,9 @@ impl Engine {
     pub fn is_cut_off_from_clients(&self) -> bool {
         let pulled = self.membership.disconnected_networks();
         !pulled.is_empty()
-            && self.state().is_cut_off_from_clients(self.config().node, |network| pulled.contains(&network))
+            && self
+                .state()
+                .is_cut_off_from_clients(self.config().node, |network| pulled.contains(&network))
     }
 
     /// How the last step has changed [`Engine::activities`], in order.
@@ -294,15 +323,16 @@ impl Engine {
         self.executor.changes()
     }
 
-    /// The shared volumes that this node may use. It has none without a lease or grace, even if a role runs on in isolation.
+    /// The shared volumes that this node may use. It has none without a lease or grace, even if a
+    /// role runs on in isolation.
     pub fn accessible_volumes(&self, now: Time) -> impl Iterator<Item = SharedVolume<'_>> {
         let has_right = (self.membership.local().may_use_volumes()
             && self.runs_until().is_some_and(|until| now < until))
             || self.config().sabotage.volumes_ignore_lease;
         let state = self.state();
-        state
-            .shared_volumes()
-            .filter(move |volume| has_right && state.volume_state(*volume, self.cx.node()) != VolumeState::Unavailable)
+        state.shared_volumes().filter(move |volume| {
+            has_right && state.volume_state(*volume, self.cx.node()) != VolumeState::Unavailable
+        })
     }
 
     /// When a monitor's lease expires.
@@ -311,24 +341,32 @@ impl Engine {
         self.membership.local().monitor_lease(&self.cx, monitor, self.runs_until())
     }
 
-    /// When the node's watchdog must kill a monitor and everything that it has started: half the fence margin after the
-    /// monitor's right to run resources ends. It is in the past if this node never had that right.
+    /// When the node's watchdog must kill a monitor and everything that it has started: half the
+    /// fence margin after the monitor's right to run resources ends. It is in the past if this node
+    /// never had that right.
     #[must_use]
     pub fn fence_deadline(&self, monitor: MonitorKey) -> Time {
-        // A new lease does not postpone the deadline until the resources of the old one have stopped.
+        // A new lease does not postpone the deadline until the resources of the old one have
+        // stopped.
         let right_ends_at = self.membership.local().lapsed_at().or_else(|| self.runs_until());
-        right_ends_at
-            .map_or(Time(0), |at| at + self.isolation_period(monitor) + terminate_grace(self.cx.grace_timeout()))
+        right_ends_at.map_or(Time(0), |at| {
+            at + self.isolation_period(monitor) + terminate_grace(self.cx.grace_timeout())
+        })
     }
 
-    /// The monitors that may still run a resource although this node has lost its lease and its grace.
+    /// The monitors that may still run a resource although this node has lost its lease and its
+    /// grace.
     #[must_use]
     pub fn monitors_running_without_lease(&self) -> VecSet<MonitorKey> {
-        if self.membership.local().keeps_running() { VecSet::new() } else { self.executor.active_monitors() }
+        if self.membership.local().keeps_running() {
+            VecSet::new()
+        } else {
+            self.executor.active_monitors()
+        }
     }
 
-    /// For how long a monitor's resource may run on an isolated node; 0 for most. Such a resource has its own monitor, which
-    /// also outlives a service that crashes.
+    /// For how long a monitor's resource may run on an isolated node; 0 for most. Such a resource
+    /// has its own monitor, which also outlives a service that crashes.
     #[must_use]
     pub fn isolation_period(&self, monitor: MonitorKey) -> Millis {
         local_node::isolation_period(&self.cx, monitor)
@@ -337,7 +375,11 @@ impl Engine {
     /// When a node was last heard.
     #[must_use]
     pub fn last_heard(&self, node: NodeId) -> Option<Time> {
-        if node == self.cx.node() { Some(self.cx.now()) } else { self.membership.peers().last_heard(node) }
+        if node == self.cx.node() {
+            Some(self.cx.now())
+        } else {
+            self.membership.peers().last_heard(node)
+        }
     }
 
     /// The nodes that this one is in contact with, itself included.
@@ -376,7 +418,8 @@ impl Engine {
         self.executor.is_settled() && local.may_run() && !local.is_leaving()
     }
 
-    /// Whether nothing is in progress that needs ticks, so that the engine may sleep until its next deadline.
+    /// Whether nothing is in progress that needs ticks, so that the engine may sleep until its next
+    /// deadline.
     fn is_idle(&self) -> bool {
         self.is_steady()
             && self.requests.is_empty()
@@ -395,16 +438,25 @@ impl Engine {
             Event::UtcOffset { minutes } => self.membership.set_utc_offset(minutes),
             Event::Clock { wall_time } => self.cx.set_clock(wall_time),
             Event::Client { ticket, command } => {
-                let is_cut_off = self.membership.lineage().is_rejoining() || self.contact().is_leaderless();
+                let is_cut_off =
+                    self.membership.lineage().is_rejoining() || self.contact().is_leaderless();
                 self.requests.add_for_client(&self.cx, ticket, command, is_cut_off, &mut self.out);
             }
             Event::Read { ticket } => self.reads.on_read_request(&self.cx, ticket, &mut self.out),
             Event::Peer { from, message } => self.on_peer_message(from, message),
             Event::Persisted { n } => self.consensus.replicas_mut().own_mut().persisted(n),
             Event::SnapshotSerialized { index, data } => {
-                self.snapshots.on_serialized(&self.cx, self.consensus.replicas_mut(), index, data, &mut self.out);
+                self.snapshots.on_serialized(
+                    &self.cx,
+                    self.consensus.replicas_mut(),
+                    index,
+                    data,
+                    &mut self.out,
+                );
             }
-            Event::Resource { resource, generation, status } => self.on_resource_status(resource, generation, status),
+            Event::Resource { resource, generation, status } => {
+                self.on_resource_status(resource, generation, status)
+            }
             Event::MonitorLost { monitor, culprit, text } => {
                 let reason = ExitReason::Failed { culprit, has_crashed: false, text };
                 self.on_monitor_lost(&MonitorLoss { monitor, only: None, reason });
@@ -414,9 +466,15 @@ impl Engine {
                 self.on_monitor_lost(&MonitorLoss { monitor, only: Some(resources), reason });
             }
             Event::MonitorFenced { monitor, resources } => {
-                self.on_monitor_lost(&MonitorLoss { monitor, only: resources, reason: ExitReason::Fenced });
+                self.on_monitor_lost(&MonitorLoss {
+                    monitor,
+                    only: resources,
+                    reason: ExitReason::Fenced,
+                });
             }
-            Event::MonitorHung { monitor, culprit } => self.out.push(Effect::KillMonitor { monitor, culprit }),
+            Event::MonitorHung { monitor, culprit } => {
+                self.out.push(Effect::KillMonitor { monitor, culprit })
+            }
             Event::QuorumResourceLost { resource } => {
                 self.with_arbiter(|arbiter, env| arbiter.on_quorum_resource_lost(env, resource));
             }
@@ -426,7 +484,9 @@ impl Engine {
                 });
             }
             Event::WitnessRefused { round, missing, text } => {
-                self.with_arbiter(|arbiter, env| arbiter.on_witness_refused(env, round, missing, &text));
+                self.with_arbiter(|arbiter, env| {
+                    arbiter.on_witness_refused(env, round, missing, &text)
+                });
             }
             Event::WitnessPersisted { epoch, n } => {
                 self.with_arbiter(|arbiter, env| arbiter.on_witness_persisted(env, epoch, n));
@@ -439,10 +499,18 @@ impl Engine {
             }
             Event::WitnessPolled { resource, voter, stamp, records } => {
                 let poll = PollResult { resource, voter, stamp, records };
-                self.membership.on_witness_polled(&self.cx, &self.consensus, &self.arbiter, poll, &mut self.out);
+                self.membership.on_witness_polled(
+                    &self.cx,
+                    &self.consensus,
+                    &self.arbiter,
+                    poll,
+                    &mut self.out,
+                );
             }
             Event::Batch(events) => events.into_iter().for_each(|event| self.dispatch(event)),
-            Event::MediaSense { disconnected } => self.membership.on_media_sense(&self.cx, disconnected, &mut self.out),
+            Event::MediaSense { disconnected } => {
+                self.membership.on_media_sense(&self.cx, disconnected, &mut self.out)
+            }
             Event::WitnessReach { reports } => self.cx.reach_reports = Some(reports),
             Event::StoragePath { is_cut } => self.storage_path.is_cut = is_cut,
             Event::Stop => self.stop(),
@@ -453,11 +521,24 @@ impl Engine {
     /// Handles a message from another engine, or from the witness that this node hosts.
     fn on_peer_message(&mut self, from: NodeId, message: PeerMessage) {
         let replicas = self.consensus.replicas();
-        match self.membership.admit(&self.cx, replicas, &self.executor, from, &message, &mut self.out) {
+        match self.membership.admit(
+            &self.cx,
+            replicas,
+            &self.executor,
+            from,
+            &message,
+            &mut self.out,
+        ) {
             Admission::Accepted { has_duplicate_heartbeat } => {
                 let voter = message.sender.voter;
-                let is_new = |body: &PeerBody| !has_duplicate_heartbeat || !matches!(body, PeerBody::Heartbeat(_));
-                message.bodies.into_iter().filter(is_new).for_each(|body| self.on_peer_body(from, voter, body));
+                let is_new = |body: &PeerBody| {
+                    !has_duplicate_heartbeat || !matches!(body, PeerBody::Heartbeat(_))
+                };
+                message
+                    .bodies
+                    .into_iter()
+                    .filter(is_new)
+                    .for_each(|body| self.on_peer_body(from, voter, body));
             }
             Admission::Dropped => {}
             Admission::RolledBack => self.abort_client_requests(),
@@ -470,7 +551,9 @@ impl Engine {
             PeerBody::Raft(message) => {
                 let replicas = self.consensus.replicas_mut();
                 let is_for_witness = replicas.witness_with_voter(message.to).is_some();
-                if is_for_witness || !self.membership.lineage().is_blocked_by_prevent_quorum(&message) {
+                if is_for_witness
+                    || !self.membership.lineage().is_blocked_by_prevent_quorum(&message)
+                {
                     replicas.receive(cx, from, message, out);
                 }
             }
@@ -483,12 +566,25 @@ impl Engine {
                         witness.checked_age,
                     );
                 }
-                self.membership.on_heartbeat(cx, &self.consensus, &self.arbiter, (from, voter), &heartbeat, out);
+                self.membership.on_heartbeat(
+                    cx,
+                    &self.consensus,
+                    &self.arbiter,
+                    (from, voter),
+                    &heartbeat,
+                    out,
+                );
             }
             PeerBody::Proposals(proposals) => self.consensus.enqueue(proposals),
             PeerBody::ReadIndexRequest { incarnation, number } => {
                 // If this node does not lead, the requester retries with the next leader.
-                let _ = self.reads.on_read_index_request(cx, self.consensus.replicas_mut(), from, incarnation, number);
+                let _ = self.reads.on_read_index_request(
+                    cx,
+                    self.consensus.replicas_mut(),
+                    from,
+                    incarnation,
+                    number,
+                );
             }
             PeerBody::ReadIndexResponse { incarnation, number, index } => {
                 self.reads.on_read_index_response(cx, incarnation, number, index);
@@ -500,17 +596,23 @@ impl Engine {
 
     fn on_resource_status(&mut self, resource: Guid, generation: u64, status: Status) {
         if matches!(status, Status::Arbitrated { .. } | Status::Released { .. }) {
-            return self
-                .with_arbiter(|arbiter, env| arbiter.on_quorum_call_returned(env, resource, generation, &status));
+            return self.with_arbiter(|arbiter, env| {
+                arbiter.on_quorum_call_returned(env, resource, generation, &status)
+            });
         }
         if matches!(status, Status::Terminated | Status::Closed) {
             self.with_arbiter(|arbiter, env| arbiter.on_instance_ended(env, resource));
         }
-        let is_terminating =
-            || self.state().resources.get(&resource).is_some_and(|current| current.state == ResourceState::Terminating);
+        let is_terminating = || {
+            self.state()
+                .resources
+                .get(&resource)
+                .is_some_and(|current| current.state == ResourceState::Terminating)
+        };
         // Terminations caused by a lease lapse are covered by one report for the whole node.
-        let is_covered =
-            status == Status::Terminated && self.membership.local().has_unreported_lapse() && !is_terminating();
+        let is_covered = status == Status::Terminated
+            && self.membership.local().has_unreported_lapse()
+            && !is_terminating();
         let report = self.executor.on_status(resource, generation, status, self.cx.now());
         self.requests.add_all(report.filter(|_| !is_covered));
     }
@@ -519,7 +621,9 @@ impl Engine {
         loss.report(&self.cx, &mut self.requests, &mut self.out);
         // A quorum device that the dead monitor defended is lost.
         let quorum_resource = self.state().quorum.witness.as_ref().map(|witness| witness.resource);
-        if let Some(resource) = quorum_resource.filter(|resource| self.executor.was_in_lost_monitor(*resource, loss)) {
+        if let Some(resource) =
+            quorum_resource.filter(|resource| self.executor.was_in_lost_monitor(*resource, loss))
+        {
             self.with_arbiter(|arbiter, env| match loss.reason {
                 ExitReason::Fenced => arbiter.on_instance_ended(env, resource),
                 ExitReason::Failed { .. } => arbiter.on_quorum_resource_lost(env, resource),
@@ -529,7 +633,9 @@ impl Engine {
     }
 
     fn on_witness_checked(&mut self, epoch: u64, stamp: Time, grace_requests: &[DeviceRecord]) {
-        if let Some(hosted) = self.consensus.replicas_mut().witness_in_epoch(epoch).filter(|_| stamp <= self.cx.now()) {
+        if let Some(hosted) =
+            self.consensus.replicas_mut().witness_in_epoch(epoch).filter(|_| stamp <= self.cx.now())
+        {
             hosted.on_checked(stamp);
             self.membership.on_witness_checked(&self.cx, grace_requests, &mut self.out);
         }
@@ -546,13 +652,21 @@ impl Engine {
 
 impl Engine {
     fn run_timers(&mut self) {
-        let TickOutcome { has_ticked, has_raft_heartbeat } = self.ticker.run(&self.cx, self.consensus.replicas_mut());
+        let TickOutcome { has_ticked, has_raft_heartbeat } =
+            self.ticker.run(&self.cx, self.consensus.replicas_mut());
         // The leader sends its membership heartbeats together with its Raft heartbeats.
         let is_heartbeat_due = has_raft_heartbeat || self.out.next_heartbeat() <= self.cx.now();
         if is_heartbeat_due || has_ticked {
-            self.membership.update_connectivity(&self.cx, self.consensus.replicas(), &self.executor, &mut self.out);
+            self.membership.update_connectivity(
+                &self.cx,
+                self.consensus.replicas(),
+                &self.executor,
+                &mut self.out,
+            );
         }
-        if is_heartbeat_due || has_ticked && self.membership.is_grace_expiring(&self.cx, &self.consensus, &self.arbiter)
+        if is_heartbeat_due
+            || has_ticked
+                && self.membership.is_grace_expiring(&self.cx, &self.consensus, &self.arbiter)
         {
             self.heartbeat_now();
         }
@@ -596,11 +710,12 @@ impl Engine {
         self.send_requests();
         self.reads.process(&self.cx, &mut self.consensus, &self.membership, &mut self.out);
 
-        let has_more =
-            self.consensus.replicas_mut().take_needs_drain() || self.snapshots.is_due(&self.cx, self.replicas());
+        let has_more = self.consensus.replicas_mut().take_needs_drain()
+            || self.snapshots.is_due(&self.cx, self.replicas());
         // Done once every component has seen the replicas' output.
         let after = self.out.effects().len();
-        let is_done = after == before || after == drained && self.replicas().is_drained() && self.is_steady();
+        let is_done =
+            after == before || after == drained && self.replicas().is_drained() && self.is_steady();
         has_more || !is_done
     }
 
@@ -608,7 +723,12 @@ impl Engine {
     fn update_leadership(&mut self) {
         if self.consensus.has_leadership_changed() {
             self.membership.on_leadership_change(&self.consensus);
-            self.consensus.change_leadership(&self.cx, self.membership.peers(), &mut self.requests, &mut self.out);
+            self.consensus.change_leadership(
+                &self.cx,
+                self.membership.peers(),
+                &mut self.requests,
+                &mut self.out,
+            );
             self.reads.clear_leader_reads();
             self.on_leader_changed();
         } else if self.consensus.take_first_grant(&self.cx, &self.membership) {
@@ -621,7 +741,9 @@ impl Engine {
     /// A node that has to rejoin gives up everything first.
     fn update_lineage(&mut self) {
         if self.membership.lineage().is_rejoin_due() {
-            self.with_arbiter(|arbiter, env| arbiter.relinquish(env, "this node rejoins another lineage"));
+            self.with_arbiter(|arbiter, env| {
+                arbiter.relinquish(env, "this node rejoins another lineage")
+            });
             self.executor.terminate_all(&mut self.out);
             if !self.executor.is_active() {
                 self.abort_client_requests();
@@ -693,11 +815,22 @@ impl Engine {
                         self.send(to, PeerBody::Raft(message));
                     }
                 }
-                ReplicaOutput::Committed { index, term, payload } => self.on_committed(index, term, payload),
+                ReplicaOutput::Committed { index, term, payload } => {
+                    self.on_committed(index, term, payload)
+                }
                 ReplicaOutput::Restored(snapshot) => self.on_snapshot_restored(&snapshot.data),
-                ReplicaOutput::Role { term, leader, is_leader } => self.on_role_changed(term, leader, is_leader),
+                ReplicaOutput::Role { term, leader, is_leader } => {
+                    self.on_role_changed(term, leader, is_leader)
+                }
                 ReplicaOutput::ReadReady { context, index } => {
-                    self.reads.on_read_confirmed(&self.cx, replicas, &self.membership, context, index, &mut self.out);
+                    self.reads.on_read_confirmed(
+                        &self.cx,
+                        replicas,
+                        &self.membership,
+                        context,
+                        index,
+                        &mut self.out,
+                    );
                 }
                 ReplicaOutput::ReadLost { context } => self.reads.on_read_lost(context),
             }
@@ -712,7 +845,8 @@ impl Engine {
         let (cx, replicas, membership) = (&self.cx, self.consensus.replicas(), &self.membership);
         for (to, message) in messages {
             if let Some(to) = self.contact().node_of(to) {
-                let message = membership.new_message(cx, replicas, to, vec![PeerBody::Raft(message)]);
+                let message =
+                    membership.new_message(cx, replicas, to, vec![PeerBody::Raft(message)]);
                 self.out.push(Effect::WitnessSend { epoch, to, message });
             }
         }
@@ -721,9 +855,14 @@ impl Engine {
         }
         for (context, index) in reads {
             match index {
-                Some(index) => {
-                    self.reads.on_read_confirmed_by_witness(cx, replicas, membership, context, index, &mut self.out)
-                }
+                Some(index) => self.reads.on_read_confirmed_by_witness(
+                    cx,
+                    replicas,
+                    membership,
+                    context,
+                    index,
+                    &mut self.out,
+                ),
                 None => self.reads.on_read_lost(context),
             }
         }
@@ -737,20 +876,29 @@ impl Engine {
             return;
         }
         let is_change_of_voters = matches!(payload, Payload::Voters(_));
-        if matches!(&payload, Payload::Voters(next) if next.voters != self.state().quorum.voters.voters) {
+        if matches!(&payload, Payload::Voters(next) if next.voters != self.state().quorum.voters.voters)
+        {
             self.membership.on_vote_change(index);
         }
         let prepared = self.prepared.take(index, term, &payload);
-        let Some(applied) = self.cx.apply(index, payload, prepared) else { return self.stop_on_unreadable_log() };
-        let Applied { outcomes, notices, touched, affects_only_owners, updates, panics } = &*applied;
+        let Some(applied) = self.cx.apply(index, payload, prepared) else {
+            return self.stop_on_unreadable_log();
+        };
+        let Applied { outcomes, notices, touched, affects_only_owners, updates, panics } =
+            &*applied;
         self.out.extend(updates.iter().cloned().map(Effect::Updated));
         self.out.extend(notices.iter().cloned().map(Effect::Notice));
-        self.out.extend(panics.iter().map(|message| Effect::Panicked { index, message: message.clone() }));
+        self.out.extend(
+            panics.iter().map(|message| Effect::Panicked { index, message: message.clone() }),
+        );
         self.trace_state();
-        let is_local = |id: &Guid| self.cx.state().groups.get(id).is_none_or(|group| group.owner == self.cx.node());
+        let is_local = |id: &Guid| {
+            self.cx.state().groups.get(id).is_none_or(|group| group.owner == self.cx.node())
+        };
         let is_relevant = |id: &Guid| !affects_only_owners || is_local(id);
-        self.executor
-            .on_state_changed(touched.as_ref().map(|groups| groups.iter().copied().filter(is_relevant).collect()));
+        self.executor.on_state_changed(
+            touched.as_ref().map(|groups| groups.iter().copied().filter(is_relevant).collect()),
+        );
         if is_change_of_voters {
             self.membership.on_voters_changed(&self.cx);
         }
@@ -784,10 +932,17 @@ impl Engine {
         }
     }
 
-    /// Stops the service, because skipping an entry would make this node's state differ from the others'.
+    /// Stops the service, because skipping an entry would make this node's state differ from the
+    /// others'.
     fn stop_on_unreadable_log(&mut self) {
-        let text = "the replicated log cannot be read; run the same build of Wolfden on every node".to_owned();
-        self.out.log(&self.cx, Level::Error, Component::Cs, format!("The Cluster service ends: {text}."));
+        let text = "the replicated log cannot be read; run the same build of Wolfden on every node"
+            .to_owned();
+        self.out.log(
+            &self.cx,
+            Level::Error,
+            Component::Cs,
+            format!("The Cluster service ends: {text}."),
+        );
         self.out.push(Effect::Fatal(text));
         self.out.push(Effect::Stopped);
     }
@@ -795,8 +950,9 @@ impl Engine {
     fn on_role_changed(&mut self, term: u64, leader: Option<VoterId>, is_leader: bool) {
         self.membership.enter_term(&self.consensus);
         if !is_leader {
-            let name =
-                leader.and_then(|leader_voter| self.contact().node_of(leader_voter)).map(|n| self.state().node_name(n));
+            let name = leader
+                .and_then(|leader_voter| self.contact().node_of(leader_voter))
+                .map(|n| self.state().node_name(n));
             let text = match name {
                 Some(name) => format!("'{name}' leads, term {term}."),
                 None => format!("No leader is known, term {term}."),

@@ -23,13 +23,15 @@ use crate::witness::reach::ReachReports;
 pub enum Event {
     /// Time has passed; at the latest at `Engine::next_deadline`.
     Tick,
-    /// A client of this node wants a change. Answered by exactly one [`Effect::Reply`] with the same `ticket`.
+    /// A client of this node wants a change. Answered by exactly one [`Effect::Reply`] with the
+    /// same `ticket`.
     Client {
         /// Chosen by the driver; echoed.
         ticket: u64,
         command: Command,
     },
-    /// A local client requests an up-to-date read. Answered by exactly one [`Effect::Read`] with the same `ticket`.
+    /// A local client requests an up-to-date read. Answered by exactly one [`Effect::Read`] with
+    /// the same `ticket`.
     Read {
         /// Chosen by the driver; echoed.
         ticket: u64,
@@ -67,8 +69,8 @@ pub enum Event {
         culprit: Option<(Guid, String)>,
         text: String,
     },
-    /// A monitor that spans several processes (transparently to the engine) lost the one hosting these resources. Its
-    /// other resources keep running.
+    /// A monitor that spans several processes (transparently to the engine) lost the one hosting
+    /// these resources. Its other resources keep running.
     MonitorPartLost {
         monitor: MonitorKey,
         /// The resources open, or due to be opened, in the process.
@@ -79,20 +81,21 @@ pub enum Event {
         has_crashed: bool,
         text: String,
     },
-    /// A call into a monitor process on this node exceeded DeadlockTimeout. The monitor still responds but cannot abort
-    /// the call, so it must be killed.
+    /// A call into a monitor process on this node exceeded DeadlockTimeout. The monitor still
+    /// responds but cannot abort the call, so it must be killed.
     MonitorHung {
         monitor: MonitorKey,
         /// The resource and call at fault, if known.
         culprit: Option<(Guid, String)>,
     },
-    /// The resource library says that it lost the quorum device that Arbitrate had won (QuorumResourceLost).
+    /// The resource library says that it lost the quorum device that Arbitrate had won
+    /// (QuorumResourceLost).
     QuorumResourceLost {
         /// The quorum resource.
         resource: Guid,
     },
-    /// [`Effect::WitnessTake`] succeeded: the epoch is raised durably and the newest store of the witness is copied and
-    /// open.
+    /// [`Effect::WitnessTake`] succeeded: the epoch is raised durably and the newest store of the
+    /// witness is copied and open.
     WitnessTaken {
         /// The round that asked.
         round: u64,
@@ -111,8 +114,9 @@ pub enum Event {
         missing: bool,
         text: String,
     },
-    /// Everything up to [`Effect::WitnessPersist`] number `n` is durable on the device, and *after* that the ownership
-    /// was checked and still belongs to this epoch (docs/internals/witness.md R2).
+    /// Everything up to [`Effect::WitnessPersist`] number `n` is durable on the device, and *after*
+    /// that the ownership was checked and still belongs to this epoch (docs/internals/witness.md
+    /// R2).
     WitnessPersisted {
         epoch: u64,
         /// The number of the effect.
@@ -134,12 +138,13 @@ pub enum Event {
         /// `None`: the device could not be written or read.
         records: Option<DeviceRecords>,
     },
-    /// A check failed or the device cannot be used any more. The driver has closed the store and does nothing for this
-    /// epoch any more (docs/internals/witness.md R6).
+    /// A check failed or the device cannot be used any more. The driver has closed the store and
+    /// does nothing for this epoch any more (docs/internals/witness.md R6).
     WitnessLost { epoch: u64, text: String },
     /// The service was asked to shut down gracefully. Answered by [`Effect::Stopped`].
     Stop,
-    /// The wall clock was set, or advanced while the computer slept. The time passed to each step is unaffected.
+    /// The wall clock was set, or advanced while the computer slept. The time passed to each step
+    /// is unaffected.
     Clock {
         /// Its new reading.
         wall_time: Time,
@@ -153,20 +158,24 @@ pub enum Event {
         /// Local time is UTC plus this much.
         minutes: i16,
     },
-    /// What the node's adapters say about their cables. Until the first such event all are connected.
+    /// What the node's adapters say about their cables. Until the first such event all are
+    /// connected.
     MediaSense {
         /// The networks on which the cable of this node is disconnected.
         disconnected: VecSet<Guid>,
     },
-    /// What the nodes have seen of the quorum device. Until the first such event all are taken to reach the same one.
+    /// What the nodes have seen of the quorum device. Until the first such event all are taken to
+    /// reach the same one.
     WitnessReach { reports: ReachReports },
-    /// The watchdog killed a monitor at its [`fence_deadline`](crate::Engine::fence_deadline). No resource is to blame.
+    /// The watchdog killed a monitor at its [`fence_deadline`](crate::Engine::fence_deadline). No
+    /// resource is to blame.
     MonitorFenced {
         monitor: MonitorKey,
         /// The resources in the process that was killed; `None` for all of the monitor's resources.
         resources: Option<Vec<Guid>>,
     },
-    /// Whether this node's path to the disks is cut. It matters only while there are shared volumes.
+    /// Whether this node's path to the disks is cut. It matters only while there are shared
+    /// volumes.
     StoragePath { is_cut: bool },
 }
 
@@ -207,8 +216,8 @@ pub enum Effect {
     /// The answer to [`Event::Read`]: the client may read the state as it is now.
     Read {
         ticket: u64,
-        /// The state includes everything completed before the request. If false, this is unconfirmed and the state may
-        /// be stale.
+        /// The state includes everything completed before the request. If false, this is
+        /// unconfirmed and the state may be stale.
         is_current: bool,
     },
     /// Serialize this state in the background, then report [`Event::SnapshotSerialized`].
@@ -217,9 +226,10 @@ pub enum Effect {
         index: u64,
         state: Arc<ClusterState>,
     },
-    /// Take over the witness's store on the quorum device that this node just won: durably raise the ownership epoch,
-    /// copy the newest complete store, and open the copy. Answered by [`Event::WitnessTaken`] or
-    /// [`Event::WitnessRefused`], unless [`Effect::WitnessEnd`] cancels the round first.
+    /// Take over the witness's store on the quorum device that this node just won: durably raise
+    /// the ownership epoch, copy the newest complete store, and open the copy. Answered by
+    /// [`Event::WitnessTaken`] or [`Event::WitnessRefused`], unless [`Effect::WitnessEnd`] cancels
+    /// the round first.
     WitnessTake {
         /// Identifies this arbitration attempt within the incarnation.
         round: u64,
@@ -230,35 +240,37 @@ pub enum Effect {
         /// The voter has never voted, so a missing store is created empty.
         may_create: bool,
     },
-    /// Make this durable in the witness's store, in one atomic write, after everything before it; check the ownership;
-    /// report [`Event::WitnessPersisted`], or [`Event::WitnessLost`].
+    /// Make this durable in the witness's store, in one atomic write, after everything before it;
+    /// check the ownership; report [`Event::WitnessPersisted`], or [`Event::WitnessLost`].
     WitnessPersist {
         epoch: u64,
         /// Counts up.
         n: u64,
         writes: Vec<Write>,
     },
-    /// Check ownership, then send this message as the witness (docs/internals/witness.md R3). A message to this node returns as
-    /// [`Event::Peer`]. Ordered with this epoch's other effects.
+    /// Check ownership, then send this message as the witness (docs/internals/witness.md R3). A
+    /// message to this node returns as [`Event::Peer`]. Ordered with this epoch's other effects.
     WitnessSend { epoch: u64, to: NodeId, message: PeerMessage },
-    /// Write this epoch's host heartbeat; *then* check the ownership and read the grace requests. Report
-    /// [`Event::WitnessChecked`] with the heartbeat's stamp, or [`Event::WitnessLost`] if any of the three fails.
+    /// Write this epoch's host heartbeat; *then* check the ownership and read the grace requests.
+    /// Report [`Event::WitnessChecked`] with the heartbeat's stamp, or [`Event::WitnessLost`] if
+    /// any of the three fails.
     WitnessCheck { epoch: u64, heartbeat: DeviceRecord },
-    /// Without owning the quorum device, read its records and report [`Event::WitnessPolled`]. Never waits for the other
-    /// effects on the witness.
+    /// Without owning the quorum device, read its records and report [`Event::WitnessPolled`].
+    /// Never waits for the other effects on the witness.
     WitnessPoll {
         /// The quorum resource, which locates the device.
         resource: Guid,
         voter: VoterId,
         stamp: Time,
-        /// First write this node's grace request with that stamp, if the device has a store of that voter.
+        /// First write this node's grace request with that stamp, if the device has a store of that
+        /// voter.
         requests_grace: bool,
     },
     /// Close the witness's store that this node holds, or is about to take. Nothing is answered.
     WitnessEnd,
-    /// This node's store must no longer be used: its lineage was superseded (event 5396), or it was rolled back and
-    /// lost its promises. The driver stops the engine, sets the store aside and rejoins through `via` with an empty
-    /// store. Everything that ran here has been terminated.
+    /// This node's store must no longer be used: its lineage was superseded (event 5396), or it was
+    /// rolled back and lost its promises. The driver stops the engine, sets the store aside and
+    /// rejoins through `via` with an empty store. Everything that ran here has been terminated.
     Rejoin {
         /// The lineage now in quorum. If this node's own, its store was rolled back.
         lineage: Lineage,
@@ -267,14 +279,17 @@ pub enum Effect {
     },
     /// For the cluster log and the event history.
     Notice(Arc<Notice>),
-    /// A command was applied: inform resource libraries and notification ports. Precedes the calls that it causes.
+    /// A command was applied: inform resource libraries and notification ports. Precedes the calls
+    /// that it causes.
     Updated(Arc<Update>),
-    /// The state after an entry or a snapshot; only with [`ApplyMode::Traced`](crate::ApplyMode::Traced).
+    /// The state after an entry or a snapshot; only with
+    /// [`ApplyMode::Traced`](crate::ApplyMode::Traced).
     Applied(Arc<ClusterState>),
-    /// A bug: the state machine panicked on a command of this entry, which was refused. The service goes on.
+    /// A bug: the state machine panicked on a command of this entry, which was refused. The service
+    /// goes on.
     Panicked { index: u64, message: String },
-    /// The service is stopping because of a fault. The process must exit with an error so that its supervisor restarts
-    /// it. [`Effect::Stopped`] follows.
+    /// The service is stopping because of a fault. The process must exit with an error so that its
+    /// supervisor restarts it. [`Effect::Stopped`] follows.
     Fatal(String),
     /// The node has given up everything; the process may end.
     Stopped,
@@ -283,10 +298,12 @@ pub enum Effect {
 /// A message between engines.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PeerMessage {
-    /// The sender's lineage. A lower one than the receiver's is rejected; a higher one supersedes it.
+    /// The sender's lineage. A lower one than the receiver's is rejected; a higher one supersedes
+    /// it.
     pub lineage: Lineage,
     pub sender: Sender,
-    /// The network of the receiver's interface to send it to; `None`: use the receiver's known address.
+    /// The network of the receiver's interface to send it to; `None`: use the receiver's known
+    /// address.
     pub network: Option<Guid>,
     /// The payload. Empty in a reply to an older lineage, which needs only the lineage.
     pub bodies: Vec<PeerBody>,
@@ -329,15 +346,18 @@ pub enum PeerBody {
         /// The commit index when the request arrived.
         index: u64,
     },
-    /// Notifies an incarnation that its store is behind what the sender recorded for an earlier one.
+    /// Notifies an incarnation that its store is behind what the sender recorded for an earlier
+    /// one.
     RolledBack { incarnation: u64 },
-    /// Nodes that the sender hears on some networks but not another. Sent with a heartbeat; omitted if none.
+    /// Nodes that the sender hears on some networks but not another. Sent with a heartbeat; omitted
+    /// if none.
     Missed(Vec<SilentLink>),
     /// Who has lost whom. Sent with every heartbeat.
     LinkStates(LinkStates),
 }
 
-/// One request of one node's engine. Every proposal carries one, so that it takes effect once however often it is sent.
+/// One request of one node's engine. Every proposal carries one, so that it takes effect once
+/// however often it is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RequestId {
     /// Where the request was made.
@@ -348,9 +368,11 @@ pub struct RequestId {
     pub sequence: u64,
 }
 
-/// A store's lineage. Force quorum begins a new one. Messages from an older one are rejected, so superseded state
-/// cannot return (docs/internals/witness.md, force quorum).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// A store's lineage. Force quorum begins a new one. Messages from an older one are rejected, so
+/// superseded state cannot return (docs/internals/witness.md, force quorum).
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Lineage {
     /// Raised by one with each forced quorum. 0: never forced.
     pub number: u64,
@@ -361,26 +383,36 @@ pub struct Lineage {
 
 impl fmt::Display for Lineage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.number == 0 { f.write_str("0") } else { write!(f, "{}-{:016x}", self.number, self.tie_breaker) }
+        if self.number == 0 {
+            f.write_str("0")
+        } else {
+            write!(f, "{}-{:016x}", self.number, self.tie_breaker)
+        }
     }
 }
 
-/// Largest Raft payload that counts as liveness traffic. A new leader's first entries must arrive before the leases
-/// end.
+/// Largest Raft payload that counts as liveness traffic. A new leader's first entries must arrive
+/// before the leases end.
 const MAX_LIVENESS_BYTES: usize = 1024;
 
 impl PeerBody {
     /// Whether this is a small message that membership or leadership depends on.
     pub(crate) fn is_liveness_traffic(&self) -> bool {
         match self {
-            PeerBody::Heartbeat(_) | PeerBody::Missed(_) | PeerBody::LinkStates(_) | PeerBody::RolledBack { .. } => {
-                true
-            }
+            PeerBody::Heartbeat(_)
+            | PeerBody::Missed(_)
+            | PeerBody::LinkStates(_)
+            | PeerBody::RolledBack { .. } => true,
             PeerBody::Raft(message) => {
-                let bytes = |entry: &LogEntry| if let EntryBody::Data(data) = &entry.body { data.len() } else { 0 };
-                message.snapshot.is_none() && message.entries.iter().map(bytes).sum::<usize>() <= MAX_LIVENESS_BYTES
+                let bytes = |entry: &LogEntry| {
+                    if let EntryBody::Data(data) = &entry.body { data.len() } else { 0 }
+                };
+                message.snapshot.is_none()
+                    && message.entries.iter().map(bytes).sum::<usize>() <= MAX_LIVENESS_BYTES
             }
-            PeerBody::Proposals(_) | PeerBody::ReadIndexRequest { .. } | PeerBody::ReadIndexResponse { .. } => false,
+            PeerBody::Proposals(_)
+            | PeerBody::ReadIndexRequest { .. }
+            | PeerBody::ReadIndexResponse { .. } => false,
         }
     }
 }

@@ -1,9 +1,9 @@
 //! One node of a failover cluster as a pure state machine.
 //!
-//! [`Engine::step`] takes one [`Event`] and the time, and returns a list of [`Effect`]s. There is no clock, socket,
-//! thread, file, log or randomness inside; the same events at the same times give the same effects. Three things drive
-//! it: the Cluster service (real processes, real time), the simulator (virtual time, seeds, faults), and the
-//! dashboard's what-if.
+//! [`Engine::step`] takes one [`Event`] and the time, and returns a list of [`Effect`]s. There is
+//! no clock, socket, thread, file, log or randomness inside; the same events at the same times give
+//! the same effects. Three things drive it: the Cluster service (real processes, real time), the
+//! simulator (virtual time, seeds, faults), and the dashboard's what-if.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -54,6 +54,8 @@ pub use membership::connectivity::LinkStates;
 pub use membership::grace_period::{DeviceRecord, DeviceRecords, GraceHeartbeat, GrantAges};
 pub use membership::network_links::SilentLink;
 pub use network_layout::{LayoutError, NetworkLayout};
-pub use notice::{ArbitrationStep, Change, Component, Notice, NoticePosition, ProcessState, Subject};
+pub use notice::{
+    ArbitrationStep, Change, Component, Notice, NoticePosition, ProcessState, Subject,
+};
 pub use topology::{StateVersion, Topology};
 pub use witness::reach::{Reach, ReachReport, ReachReports};

@@ -1,5 +1,5 @@
-//! What only a node itself knows: its membership phase in the cluster, and what its resources do. The replicated state learns of
-//! both later, and without quorum not at all.
+//! What only a node itself knows: its membership phase in the cluster, and what its resources do.
+//! The replicated state learns of both later, and without quorum not at all.
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;

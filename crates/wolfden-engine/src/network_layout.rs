@@ -1,8 +1,9 @@
-//! Which nodes are on which network, for the drivers that make up a cluster: the simulator and a lab.
+//! Which nodes are on which network, for the drivers that make up a cluster: the simulator and a
+//! lab.
 //!
-//! Nodes and networks are numbered from 1. The networks that all nodes share come first, then the subnets that only some
-//! of them are in. A cluster names its networks in the order in which joining nodes bring them, so network 2 of a layout
-//! becomes `Cluster Network 2`.
+//! Nodes and networks are numbered from 1. The networks that all nodes share come first, then the
+//! subnets that only some of them are in. A cluster names its networks in the order in which
+//! joining nodes bring them, so network 2 of a layout becomes `Cluster Network 2`.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +21,9 @@ pub struct NetworkLayout {
 pub enum LayoutError {
     #[error("a cluster has 1 to {NETWORKS} networks, not {0}")]
     Count(usize),
-    #[error("subnets are numbered as their nodes join; list them in the order of their first nodes")]
+    #[error(
+        "subnets are numbered as their nodes join; list them in the order of their first nodes"
+    )]
     Order,
     #[error("node {0} is on no network; put it into a subnet")]
     NodeWithoutNetwork(u32),
@@ -41,12 +44,16 @@ impl NetworkLayout {
         NetworkLayout { shared: count.clamp(1, NETWORKS), subnets: Vec::new() }
     }
 
-    /// `shared` networks with all of the `nodes`, and a subnet for each list of node numbers. Without `shared` there is
-    /// one such network if there are no subnets, and else none.
+    /// `shared` networks with all of the `nodes`, and a subnet for each list of node numbers.
+    /// Without `shared` there is one such network if there are no subnets, and else none.
     ///
     /// # Errors
     /// [`LayoutError`].
-    pub fn new(nodes: u32, shared: Option<u32>, subnets: Vec<Vec<u32>>) -> Result<NetworkLayout, LayoutError> {
+    pub fn new(
+        nodes: u32,
+        shared: Option<u32>,
+        subnets: Vec<Vec<u32>>,
+    ) -> Result<NetworkLayout, LayoutError> {
         let layout = NetworkLayout { shared: shared.unwrap_or(subnets.is_empty().into()), subnets };
         layout.check(nodes).map(|()| layout)
     }
@@ -60,7 +67,8 @@ impl NetworkLayout {
         if !(1..=NETWORKS as usize).contains(&count) {
             return Err(LayoutError::Count(count));
         }
-        if let Some(&node) = self.subnets.iter().flatten().find(|node| !(1..=nodes).contains(*node)) {
+        if let Some(&node) = self.subnets.iter().flatten().find(|node| !(1..=nodes).contains(*node))
+        {
             return Err(LayoutError::UnknownNode { node, nodes });
         }
         if !self.subnets.iter().is_sorted_by_key(|subnet| subnet.iter().min()) {
@@ -95,9 +103,11 @@ impl NetworkLayout {
 
     /// The numbers of the networks that a node is on.
     pub fn networks_of(&self, node: u32) -> impl Iterator<Item = u8> {
-        self.networks().filter(move |network| match usize::from(*network).checked_sub(self.shared as usize + 1) {
-            Some(subnet) => self.subnets[subnet].contains(&node),
-            None => true,
+        self.networks().filter(move |network| {
+            match usize::from(*network).checked_sub(self.shared as usize + 1) {
+                Some(subnet) => self.subnets[subnet].contains(&node),
+                None => true,
+            }
         })
     }
 
@@ -126,10 +136,18 @@ mod tests {
 
     #[test]
     fn shared_networks_are_numbered_before_subnets() {
-        let check = |shared: Option<u32>, subnets: &[&[u32]], expected: Result<[&[u8]; 3], LayoutError>| {
-            let layout = NetworkLayout::new(3, shared, subnets.iter().map(|nodes| nodes.to_vec()).collect());
-            let networks = layout.map(|layout| [1, 2, 3].map(|node| layout.networks_of(node).collect::<Vec<_>>()));
-            assert_eq!(networks, expected.map(|lists| lists.map(<[u8]>::to_vec)), "{shared:?} {subnets:?}");
+        let check = |shared: Option<u32>,
+                     subnets: &[&[u32]],
+                     expected: Result<[&[u8]; 3], LayoutError>| {
+            let layout =
+                NetworkLayout::new(3, shared, subnets.iter().map(|nodes| nodes.to_vec()).collect());
+            let networks = layout
+                .map(|layout| [1, 2, 3].map(|node| layout.networks_of(node).collect::<Vec<_>>()));
+            assert_eq!(
+                networks,
+                expected.map(|lists| lists.map(<[u8]>::to_vec)),
+                "{shared:?} {subnets:?}"
+            );
         };
         check(None, &[], Ok([&[1], &[1], &[1]]));
         check(None, &[&[1, 2], &[3]], Ok([&[1], &[1], &[2]]));

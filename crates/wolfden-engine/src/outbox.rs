@@ -1,4 +1,5 @@
-//! What a step puts out: its effects in order, at most one message per node, and the heartbeats that are due at its end.
+//! What a step puts out: its effects in order, at most one message per node, and the heartbeats
+//! that are due at its end.
 
 use clusreg::VecSet;
 use wolfden_api::{Level, Millis, NodeId, Time};
@@ -57,14 +58,28 @@ impl Outbox {
         self.push(Effect::Notice(notice.into()));
     }
 
-    pub(crate) fn log(&mut self, cx: &Context, level: Level, component: Component, text: impl Into<String>) {
+    pub(crate) fn log(
+        &mut self,
+        cx: &Context,
+        level: Level,
+        component: Component,
+        text: impl Into<String>,
+    ) {
         self.notice(cx.notice(level, component, text));
     }
 
-    /// Appends `body` to this step's message to that node. If there is none yet, `new_message` makes it.
-    pub(crate) fn send(&mut self, to: NodeId, body: PeerBody, new_message: impl FnOnce(Vec<PeerBody>) -> PeerMessage) {
+    /// Appends `body` to this step's message to that node. If there is none yet, `new_message`
+    /// makes it.
+    pub(crate) fn send(
+        &mut self,
+        to: NodeId,
+        body: PeerBody,
+        new_message: impl FnOnce(Vec<PeerBody>) -> PeerMessage,
+    ) {
         let existing = self.messages.iter().find(|(node, _)| *node == to);
-        if let Some(Effect::Send { message, .. }) = existing.and_then(|(_, index)| self.effects.get_mut(*index)) {
+        if let Some(Effect::Send { message, .. }) =
+            existing.and_then(|(_, index)| self.effects.get_mut(*index))
+        {
             return message.bodies.push(body);
         }
         self.messages.push((to, self.effects.len()));
@@ -77,7 +92,8 @@ impl Outbox {
     /// Sends heartbeats to all peers in this step instead of at the next interval.
     pub(crate) fn heartbeat_now(&mut self, cx: &Context, is_leader: bool) {
         let delay = cx.state().heartbeat_delay().0;
-        // Followers align their heartbeats to the wall clock, so that a receiver wakes up once for many of them.
+        // Followers align their heartbeats to the wall clock, so that a receiver wakes up once for
+        // many of them.
         let early = if is_leader { 0 } else { cx.clock().0.checked_rem(delay).unwrap_or(0) };
         self.next_heartbeat = cx.now() + Millis(delay - early);
         self.heartbeats.to_all = true;

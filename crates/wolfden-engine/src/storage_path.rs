@@ -20,7 +20,10 @@ impl StoragePath {
         }
         self.request.take_if(|sequence| !requests.is_pending(*sequence));
         if self.request.is_none() && state.has_disk_connectivity(node) == self.is_cut {
-            let command = Command::Node(NodeCommand::SetDiskConnectivity { node, is_connected: !self.is_cut });
+            let command = Command::Node(NodeCommand::SetDiskConnectivity {
+                node,
+                is_connected: !self.is_cut,
+            });
             self.request = Some(requests.add(command));
         }
     }

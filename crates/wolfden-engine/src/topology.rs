@@ -1,7 +1,9 @@
-//! Where the machines and quorum devices of a lab or a simulation stand, and the links between those sites.
+//! Where the machines and quorum devices of a lab or a simulation stand, and the links between
+//! those sites.
 //!
-//! A node's site is cluster configuration, its `FaultDomainId`. [`Topology::follow`] keeps a copy, which remains available
-//! while no node runs. The engine knows nothing of the rest. What is at no site is reached from everywhere, without delay.
+//! A node's site is cluster configuration, its `FaultDomainId`. [`Topology::follow`] keeps a copy,
+//! which remains available while no node runs. The engine knows nothing of the rest. What is at no
+//! site is reached from everywhere, without delay.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
@@ -75,24 +77,32 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         self.add(site);
     }
 
-    /// Moves nodes to a site, in a topology that only holds the names for a parser and follows no cluster.
+    /// Moves nodes to a site, in a topology that only holds the names for a parser and follows no
+    /// cluster.
     pub fn place_nodes(&mut self, site: &str, nodes: impl IntoIterator<Item = N>) {
         let site = self.add(site);
         self.nodes.extend(nodes.into_iter().map(|node| (node, site)));
     }
 
-    /// Copies the sites of all nodes from a cluster's state, unless a newer state is known. Returns whether a node moved.
-    pub fn follow<'a>(&mut self, version: StateVersion, configured: impl IntoIterator<Item = (N, &'a str)>) -> bool {
+    /// Copies the sites of all nodes from a cluster's state, unless a newer state is known. Returns
+    /// whether a node moved.
+    pub fn follow<'a>(
+        &mut self,
+        version: StateVersion,
+        configured: impl IntoIterator<Item = (N, &'a str)>,
+    ) -> bool {
         if Some(version) <= self.version {
             return false;
         }
         self.version = Some(version);
-        let nodes: VecMap<N, usize> = configured.into_iter().map(|(node, site)| (node, self.add(site))).collect();
+        let nodes: VecMap<N, usize> =
+            configured.into_iter().map(|(node, site)| (node, self.add(site))).collect();
         if nodes == self.nodes {
             return false;
         }
 
-        let former_sites: VecSet<usize> = std::mem::replace(&mut self.nodes, nodes).into_values().collect();
+        let former_sites: VecSet<usize> =
+            std::mem::replace(&mut self.nodes, nodes).into_values().collect();
         // From the last to the first, because a removal shifts the later indexes.
         for site in former_sites.iter().rev() {
             self.remove_if_unused(*site);
@@ -126,7 +136,11 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
     #[must_use]
     pub fn nodes_at(&self, site: &str) -> Vec<N> {
         let site = self.index_of(site);
-        self.nodes.iter().filter(|(_, at)| Some(**at) == site).map(|(node, _)| node.clone()).collect()
+        self.nodes
+            .iter()
+            .filter(|(_, at)| Some(**at) == site)
+            .map(|(node, _)| node.clone())
+            .collect()
     }
 
     /// Sets the link between two sites, or within one if both are the same.
@@ -138,7 +152,9 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
 
     /// The links that are not ideal, with their sites.
     pub fn links(&self) -> impl Iterator<Item = (&str, &str, LinkQuality)> {
-        self.qualities.iter().map(|((a, b), quality)| (self.sites[*a].as_str(), self.sites[*b].as_str(), *quality))
+        self.qualities
+            .iter()
+            .map(|((a, b), quality)| (self.sites[*a].as_str(), self.sites[*b].as_str(), *quality))
     }
 
     /// The link between two nodes.
@@ -162,12 +178,22 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         Some(link.and_then(|link| self.qualities.get(&link).copied()).unwrap_or_default())
     }
 
-    /// Cuts or repairs the link between two sites, or with `None` those to all others, for the paths to devices. Returns
-    /// the pairs of nodes, among `all`, whose links the caller has to cut or repair with it.
-    pub fn set_cut(&mut self, site: &str, other: Option<&str>, cut: bool, all: &[N]) -> Vec<(N, N)> {
+    /// Cuts or repairs the link between two sites, or with `None` those to all others, for the
+    /// paths to devices. Returns the pairs of nodes, among `all`, whose links the caller has to cut
+    /// or repair with it.
+    pub fn set_cut(
+        &mut self,
+        site: &str,
+        other: Option<&str>,
+        cut: bool,
+        all: &[N],
+    ) -> Vec<(N, N)> {
         let (site, other) = (self.add(site), other.map(|other| self.add(other)));
-        let is_beyond = |at: Option<usize>| at != Some(site) && other.is_none_or(|other| at == Some(other));
-        for link in (0..self.sites.len()).filter(|at| is_beyond(Some(*at))).map(|at| ordered(site, at)) {
+        let is_beyond =
+            |at: Option<usize>| at != Some(site) && other.is_none_or(|other| at == Some(other));
+        for link in
+            (0..self.sites.len()).filter(|at| is_beyond(Some(*at))).map(|at| ordered(site, at))
+        {
             if cut {
                 self.cuts.insert(link);
             } else {
@@ -177,7 +203,11 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         let site_of = |node: &N| self.nodes.get(node).copied();
         let mut pairs = Vec::new();
         for near in all.iter().filter(|node| site_of(node) == Some(site)) {
-            pairs.extend(all.iter().filter(|node| is_beyond(site_of(node))).map(|far| (near.clone(), far.clone())));
+            pairs.extend(
+                all.iter()
+                    .filter(|node| is_beyond(site_of(node)))
+                    .map(|far| (near.clone(), far.clone())),
+            );
         }
         pairs
     }
@@ -187,7 +217,8 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         self.cuts.clear();
     }
 
-    /// Takes a site's power, or gives it back, for the devices there. Its nodes are left to the caller.
+    /// Takes a site's power, or gives it back, for the devices there. Its nodes are left to the
+    /// caller.
     pub fn set_down(&mut self, site: &str, is_down: bool) {
         let site = self.add(site);
         if is_down {
@@ -205,7 +236,8 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
     /// Removes a site that has no node, device, link or fault.
     fn remove_if_unused(&mut self, site: usize) {
         let is_occupied = self.nodes.values().chain(self.devices.values()).any(|at| *at == site);
-        let is_linked = self.qualities.keys().chain(self.cuts.iter()).any(|(a, b)| *a == site || *b == site);
+        let is_linked =
+            self.qualities.keys().chain(self.cuts.iter()).any(|(a, b)| *a == site || *b == site);
         if is_occupied || is_linked || self.down.contains(&site) {
             return;
         }
@@ -215,7 +247,11 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         for at in self.nodes.values_mut().chain(self.devices.values_mut()) {
             *at = shift(*at);
         }
-        self.qualities = self.qualities.iter().map(|((a, b), quality)| ((shift(*a), shift(*b)), *quality)).collect();
+        self.qualities = self
+            .qualities
+            .iter()
+            .map(|((a, b), quality)| ((shift(*a), shift(*b)), *quality))
+            .collect();
         self.cuts = self.cuts.iter().map(|(a, b)| (shift(*a), shift(*b))).collect();
         self.down = self.down.iter().map(|at| shift(*at)).collect();
     }

@@ -9,7 +9,10 @@ use wolfden_engine::state::model::dependency::{Expression, check_dependency_grap
 const NAMES: [&str; 4] = ["IP 1", "IP 2", "Disk 3", "or"];
 
 fn resolve(name: &str) -> Result<Guid, Refusal> {
-    let by_name = NAMES.iter().position(|n| n.eq_ignore_ascii_case(name)).map(|index| Guid(index as u128 + 1));
+    let by_name = NAMES
+        .iter()
+        .position(|n| n.eq_ignore_ascii_case(name))
+        .map(|index| Guid(index as u128 + 1));
     let by_id = || name.parse().ok();
     by_name.or_else(by_id).ok_or_else(|| Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, "unknown"))
 }
@@ -20,7 +23,8 @@ fn resource_name(id: Guid) -> String {
 
 /// Asserts the normal form, with names, or the code of the refusal.
 fn assert_parses_to(text: &str, expected: Result<&str, u32>) {
-    let parsed = Expression::parse(text, resolve).map(|e| e.display(resource_name)).map_err(|r| r.code);
+    let parsed =
+        Expression::parse(text, resolve).map(|e| e.display(resource_name)).map_err(|r| r.code);
     assert_eq!(parsed.as_deref().map_err(|c| *c), expected, "{text}");
 }
 
@@ -75,7 +79,11 @@ fn invalid_expressions_are_refused() {
 #[test]
 fn syntax_error_gives_the_expected_token_and_position() {
     let refusal = Expression::parse("[IP 1] und [IP 2]", resolve).expect_err("no such keyword");
-    assert!(refusal.message.contains("'and' was expected before 'und [IP 2]'"), "{}", refusal.message);
+    assert!(
+        refusal.message.contains("'and' was expected before 'und [IP 2]'"),
+        "{}",
+        refusal.message
+    );
     assert_eq!(refusal.facts, [("Position".to_owned(), "7".to_owned())]);
 }
 
@@ -95,7 +103,9 @@ fn cycles_and_too_deep_trees_are_refused() {
     let depends_on = |provider: u128| Expression::default().with(Guid(provider));
     // 1 <- 2 <- 3 ... each depends on the one before it.
     let chain = |length: u128| -> VecMap<Guid, Expression> {
-        (1..=length).map(|n| (Guid(n), if n == 1 { Expression::default() } else { depends_on(n - 1) })).collect()
+        (1..=length)
+            .map(|n| (Guid(n), if n == 1 { Expression::default() } else { depends_on(n - 1) }))
+            .collect()
     };
     let error_code = |dependent, provider, all: &VecMap<Guid, Expression>| {
         check_dependency_graph(Guid(dependent), &depends_on(provider), all).err().map(|r| r.code)
@@ -115,13 +125,15 @@ fn cycles_and_too_deep_trees_are_refused() {
 
 /// Expressions in which no provider appears twice.
 fn expressions() -> impl Strategy<Value = Vec<Vec<u128>>> {
-    (Just((1..=12_u128).collect::<Vec<_>>()).prop_shuffle(), prop::collection::vec(1..4_usize, 0..5)).prop_map(
-        |(ids, sizes)| {
+    (
+        Just((1..=12_u128).collect::<Vec<_>>()).prop_shuffle(),
+        prop::collection::vec(1..4_usize, 0..5),
+    )
+        .prop_map(|(ids, sizes)| {
             let mut ids = ids.into_iter();
             let sets = sizes.into_iter().map(|size| ids.by_ref().take(size).collect::<Vec<_>>());
             sets.filter(|set| !set.is_empty()).collect()
-        },
-    )
+        })
 }
 
 fn resolve_id(text: &str) -> Result<Guid, Refusal> {

@@ -22,7 +22,12 @@ fn property_values_are_validated() {
             Some(Value::sz("2")),
             Some(win32::ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH),
         ),
-        Case(Kind::Resource, "Name", Some(Value::sz("x")), Some(win32::ERROR_RESOURCE_PROPERTY_UNCHANGEABLE)),
+        Case(
+            Kind::Resource,
+            "Name",
+            Some(Value::sz("x")),
+            Some(win32::ERROR_RESOURCE_PROPERTY_UNCHANGEABLE),
+        ),
         Case(Kind::Group, "FailoverPeriod", dword(1193), None),
         Case(Kind::Group, "FailoverPeriod", dword(1194), Some(win32::ERROR_INVALID_PARAMETER)),
         // Outside of the range, but the default: "no window".
@@ -33,7 +38,8 @@ fn property_values_are_validated() {
         Case(Kind::Cluster, "SameSubnetDelay", dword(2001), Some(win32::ERROR_INVALID_PARAMETER)),
     ];
     for Case(kind, name, value, expected) in cases {
-        let actual = properties::check(kind, name, value.as_ref()).err().map(|refusal| refusal.code);
+        let actual =
+            properties::check(kind, name, value.as_ref()).err().map(|refusal| refusal.code);
         assert_eq!(actual, expected, "{kind:?} {name} = {value:?}");
     }
 }
@@ -41,16 +47,25 @@ fn property_values_are_validated() {
 #[test]
 fn every_dword_property_accepts_its_bounds_and_nothing_beyond() {
     for property in TABLE.iter().filter(|p| !p.read_only && p.kind == ValueType::DWORD) {
-        let value = |n: u64| Value::dword(u32::try_from(n).expect("a DWORD property has limits that are DWORDs"));
-        let is_ok = |n: u64| properties::check(property.object, property.name, Some(&value(n))).is_ok();
+        let value = |n: u64| {
+            Value::dword(u32::try_from(n).expect("a DWORD property has limits that are DWORDs"))
+        };
+        let is_ok =
+            |n: u64| properties::check(property.object, property.name, Some(&value(n))).is_ok();
         let default = property.default_in(WindowsVersion::default());
         for bound in [property.min, property.max, default].into_iter().flatten() {
             assert!(is_ok(bound), "{} does not take its own {bound}", property.name);
         }
         if let Some(min) = property.min.filter(|min| *min > 0 && default != Some(min - 1)) {
-            assert!(!is_ok(min - 1), "{} takes {}, its least value is {min}", property.name, min - 1);
+            assert!(
+                !is_ok(min - 1),
+                "{} takes {}, its least value is {min}",
+                property.name,
+                min - 1
+            );
         }
-        let above_max = property.max.map(|max| max + 1).filter(|n| *n <= 0xFFFF_FFFF && default != Some(*n));
+        let above_max =
+            property.max.map(|max| max + 1).filter(|n| *n <= 0xFFFF_FFFF && default != Some(*n));
         if let Some(above_max) = above_max {
             assert!(!is_ok(above_max), "{} takes {above_max}", property.name);
         }

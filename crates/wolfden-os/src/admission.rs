@@ -1,12 +1,14 @@
 //! Admission control: which connections a listener keeps. Every listener of Wolfden uses it.
 //!
-//! Anybody can connect, so a connection begins *unauthenticated*. There are few of those and they have little time. A
-//! new one is never refused: it displaces the oldest from the address that has the most, so silent connections cannot
-//! lock anybody out. Once its client has authenticated, a connection moves to a [`Pool`]. Each pool has its own limit,
-//! so one kind of client cannot use up the connections of another.
+//! Anybody can connect, so a connection begins *unauthenticated*. There are few of those and they
+//! have little time. A new one is never refused: it displaces the oldest from the address that has
+//! the most, so silent connections cannot lock anybody out. Once its client has authenticated, a
+//! connection moves to a [`Pool`]. Each pool has its own limit, so one kind of client cannot use up
+//! the connections of another.
 //!
-//! [`Admission`] does no I/O. An asynchronous server closes what it is told to and watches [`Permit::time_left`]; a
-//! server with threads uses [`blocking`]. How much is read before authentication is for each protocol to limit.
+//! [`Admission`] does no I/O. An asynchronous server closes what it is told to and watches
+//! [`Permit::time_left`]; a server with threads uses [`blocking`]. How much is read before
+//! authentication is for each protocol to limit.
 
 pub mod blocking;
 
@@ -29,7 +31,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// For clients that authenticate as soon as they connect. The time allows for a machine that is very busy.
+    /// For clients that authenticate as soon as they connect. The time allows for a machine that is
+    /// very busy.
     pub const DEFAULT: Limits = Limits { connections: 64, timeout: Duration::from_secs(20) };
 }
 
@@ -54,7 +57,9 @@ pub enum Refused {
 impl std::fmt::Display for Refused {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Refused::Full(pool) => write!(f, "{} connections are in use by {}", pool.connections, pool.clients),
+            Refused::Full(pool) => {
+                write!(f, "{} connections are in use by {}", pool.connections, pool.clients)
+            }
             Refused::Evicted => f.write_str("the connection had to make room for another"),
         }
     }
@@ -101,8 +106,8 @@ impl Admission {
         Admission { limits, table: Arc::default() }
     }
 
-    /// Takes in a connection that was just accepted from `source` (`None` for a Unix socket). `close` is called if it
-    /// is evicted; it must not block, and must not use this admission.
+    /// Takes in a connection that was just accepted from `source` (`None` for a Unix socket).
+    /// `close` is called if it is evicted; it must not block, and must not use this admission.
     #[must_use]
     pub fn admit(&self, source: Option<IpAddr>, close: impl FnOnce() + Send + 'static) -> Permit {
         let mut table = self.lock();
@@ -111,12 +116,14 @@ impl Admission {
         }
         table.sequence += 1;
         let id = table.sequence;
-        table.entries.insert(id, Entry { source, pool: None, idle_since: None, close: Box::new(close) });
+        table
+            .entries
+            .insert(id, Entry { source, pool: None, idle_since: None, close: Box::new(close) });
         Permit { admission: self.clone(), id, deadline: Instant::now() + self.limits.timeout }
     }
 
-    /// Evicts one connection when file descriptors are short: an unauthenticated one, or else the longest idle. False
-    /// if there is neither.
+    /// Evicts one connection when file descriptors are short: an unauthenticated one, or else the
+    /// longest idle. False if there is neither.
     pub fn evict_one(&self) -> bool {
         let mut table = self.lock();
         table.evict_unauthenticated() || table.evict_idle(|_| true)
@@ -128,13 +135,14 @@ impl Admission {
         self.lock().count(pool)
     }
 
-    /// Counts a client that was turned away. Returns how many were so far, if this one is to be logged: the first few
-    /// are, then ever fewer, so that nobody can fill the log.
+    /// Counts a client that was turned away. Returns how many were so far, if this one is to be
+    /// logged: the first few are, then ever fewer, so that nobody can fill the log.
     #[must_use]
     pub fn count_rejection(&self) -> Option<u64> {
         let mut table = self.lock();
         table.rejections += 1;
-        Some(table.rejections).filter(|count| *count <= LOGGED_REJECTIONS || count.is_power_of_two())
+        Some(table.rejections)
+            .filter(|count| *count <= LOGGED_REJECTIONS || count.is_power_of_two())
     }
 
     fn lock(&self) -> MutexGuard<'_, Table> {
@@ -143,8 +151,8 @@ impl Admission {
 }
 
 impl Permit {
-    /// Moves the connection to `pool`, because its client has authenticated; it may move again later. In a full pool it
-    /// displaces the longest idle connection.
+    /// Moves the connection to `pool`, because its client has authenticated; it may move again
+    /// later. In a full pool it displaces the longest idle connection.
     ///
     /// # Errors
     /// [`Refused`]; the connection stays where it was.
@@ -153,7 +161,9 @@ impl Permit {
         if table.entries.get(&self.id).ok_or(Refused::Evicted)?.pool == Some(pool) {
             return Ok(());
         }
-        if table.count(Some(pool)) >= pool.connections && !table.evict_idle(|entry| entry.pool == Some(pool)) {
+        if table.count(Some(pool)) >= pool.connections
+            && !table.evict_idle(|entry| entry.pool == Some(pool))
+        {
             return Err(Refused::Full(pool));
         }
         table.entries.entry(self.id).and_modify(|entry| entry.pool = Some(pool));
@@ -172,7 +182,8 @@ impl Permit {
         self.pool().is_none().then(|| self.deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// Says whether the client would lose nothing if the connection were closed now. At first it would.
+    /// Says whether the client would lose nothing if the connection were closed now. At first it
+    /// would.
     pub fn set_idle(&self, is_idle: bool) {
         let mut table = self.admission.lock();
         table.sequence += 1;
@@ -238,7 +249,9 @@ mod tests {
 
         fn connect(&self, name: &'static str, host: u8) -> Permit {
             let closed = self.closed.0.clone();
-            self.admission.admit(Some([10, 0, 0, host].into()), move || closed.send(name).expect("the test listens"))
+            self.admission.admit(Some([10, 0, 0, host].into()), move || {
+                closed.send(name).expect("the test listens")
+            })
         }
 
         fn closed(&self) -> Vec<&'static str> {
@@ -256,14 +269,21 @@ mod tests {
         assert!(owner.time_left().is_some());
         assert_eq!((owner.assign(OWNERS), owner.time_left()), (Ok(()), None));
         drop(flood);
-        assert_eq!((listener.admission.count(None), listener.admission.count(Some(OWNERS))), (0, 1));
+        assert_eq!(
+            (listener.admission.count(None), listener.admission.count(Some(OWNERS))),
+            (0, 1)
+        );
     }
 
     #[test]
     fn full_pool_displaces_its_longest_idle_connection_and_no_other() {
         let listener = Listener::new();
-        let [first, second, third] = ["first", "second", "third"].map(|name| listener.connect(name, 1));
-        assert_eq!([&first, &second, &third].map(|reader| reader.assign(READERS).is_ok()), [true, true, false]);
+        let [first, second, third] =
+            ["first", "second", "third"].map(|name| listener.connect(name, 1));
+        assert_eq!(
+            [&first, &second, &third].map(|reader| reader.assign(READERS).is_ok()),
+            [true, true, false]
+        );
         let owner = listener.connect("owner", 1);
         assert_eq!(owner.assign(OWNERS), Ok(()));
         owner.set_idle(true);
@@ -276,7 +296,8 @@ mod tests {
     #[test]
     fn shortage_of_descriptors_takes_the_unauthenticated_first_and_never_a_busy_connection() {
         let listener = Listener::new();
-        let [busy, idle, _silent] = ["busy", "idle", "silent"].map(|name| listener.connect(name, 1));
+        let [busy, idle, _silent] =
+            ["busy", "idle", "silent"].map(|name| listener.connect(name, 1));
         assert_eq!((busy.assign(OWNERS), idle.assign(READERS)), (Ok(()), Ok(())));
         idle.set_idle(true);
         while listener.admission.evict_one() {}

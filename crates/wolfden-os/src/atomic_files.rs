@@ -1,8 +1,9 @@
 //! Files shared between processes: atomic replacement, and locks held for the owner's lifetime.
 //!
 //! With [`replace`] a reader sees either the old or the new content, even after a power failure;
-//! [`replace_without_sync`] is atomic too, but not durable, and does not wait for the disk. A [`LockedFile`] is a
-//! claim: the lock is released however its process exits, so it never outlives its owner.
+//! [`replace_without_sync`] is atomic too, but not durable, and does not wait for the disk. A
+//! [`LockedFile`] is a claim: the lock is released however its process exits, so it never outlives
+//! its owner.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
@@ -24,7 +25,8 @@ pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     sync_parent_dir(path)
 }
 
-/// Like [`replace`], but without fsync: for files that describe a live process and mean nothing after a power failure.
+/// Like [`replace`], but without fsync: for files that describe a live process and mean nothing
+/// after a power failure.
 ///
 /// # Errors
 /// File system errors; the file then has the old content.
@@ -32,13 +34,18 @@ pub fn replace_without_sync(path: &Path, content: &[u8]) -> io::Result<()> {
     write_and_rename(path, content, |_| Ok(()))
 }
 
-fn write_and_rename(path: &Path, content: &[u8], sync: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
+fn write_and_rename(
+    path: &Path,
+    content: &[u8],
+    sync: impl FnOnce(&File) -> io::Result<()>,
+) -> io::Result<()> {
     let temporary = write_temporary(path, content, sync)?;
     fs::rename(&temporary, path).inspect_err(|_| drop(fs::remove_file(&temporary)))
 }
 
-/// Atomically publishes `content` as `path`, or returns `Ok(false)` if it exists. The file is durable on return. Of
-/// several callers publishing the same name, one succeeds, regardless of timing.
+/// Atomically publishes `content` as `path`, or returns `Ok(false)` if it exists. The file is
+/// durable on return. Of several callers publishing the same name, one succeeds, regardless of
+/// timing.
 ///
 /// # Errors
 /// File system errors; the file was then either not published or may not be durable.
@@ -50,7 +57,8 @@ pub fn publish_new(path: &Path, content: &[u8]) -> io::Result<bool> {
     Ok(is_published)
 }
 
-/// Like [`publish_new`], but does not wait for the disk. After a power failure the file may be missing or empty.
+/// Like [`publish_new`], but does not wait for the disk. After a power failure the file may be
+/// missing or empty.
 pub fn publish_new_without_sync(path: &Path, content: &[u8]) -> io::Result<bool> {
     link_new(&write_temporary(path, content, |_| Ok(()))?, path)
 }
@@ -66,12 +74,17 @@ fn link_new(temporary: &Path, path: &Path) -> io::Result<bool> {
     }
 }
 
-fn write_temporary(path: &Path, content: &[u8], sync: impl FnOnce(&File) -> io::Result<()>) -> io::Result<PathBuf> {
+fn write_temporary(
+    path: &Path,
+    content: &[u8],
+    sync: impl FnOnce(&File) -> io::Result<()>,
+) -> io::Result<PathBuf> {
     static COUNTER: AtomicU64 = AtomicU64::new(0);
     let number = COUNTER.fetch_add(1, Ordering::Relaxed);
     let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?.to_string_lossy().into_owned();
     let temporary = path.with_file_name(format!(".{name}.{}.{number}.tmp", std::process::id()));
-    let created = private_files::open_options().write(true).create(true).truncate(true).open(&temporary);
+    let created =
+        private_files::open_options().write(true).create(true).truncate(true).open(&temporary);
     let written = created.and_then(|mut file| {
         file.write_all(content)?;
         sync(&file)
@@ -94,8 +107,8 @@ fn sync_parent_dir(path: &Path) -> io::Result<()> {
 
 /// A file whose lock is released as soon as this is dropped.
 ///
-/// Closing the file is not enough. If another thread is starting a program, the child has a copy of the descriptor, and
-/// with it the lock, until it calls exec.
+/// Closing the file is not enough. If another thread is starting a program, the child has a copy of
+/// the descriptor, and with it the lock, until it calls exec.
 #[derive(Debug)]
 pub struct UnlockOnDrop(pub File);
 
@@ -128,20 +141,28 @@ impl LockedFile {
             private_files::create_dir(folder)?;
         }
         for _ in 0..MAX_LOCK_ATTEMPTS {
-            let file = private_files::open_options().create(true).truncate(false).read(true).write(true).open(path)?;
+            let file = private_files::open_options()
+                .create(true)
+                .truncate(false)
+                .read(true)
+                .write(true)
+                .open(path)?;
             match file.try_lock() {
                 Ok(()) => {}
                 Err(TryLockError::WouldBlock) => return Ok(None),
                 Err(TryLockError::Error(error)) => return Err(error),
             }
             let locked = LockedFile { file: UnlockOnDrop(file), path: path.to_owned() };
-            // The former owner may have unlinked the file after it was opened here; the lock is then on a file that no
-            // other process can find.
+            // The former owner may have unlinked the file after it was opened here; the lock is
+            // then on a file that no other process can find.
             if locked.is_in_place()? {
                 return Ok(Some(locked));
             }
         }
-        Err(io::Error::other(format!("{} cannot be locked: another process keeps replacing it", path.display())))
+        Err(io::Error::other(format!(
+            "{} cannot be locked: another process keeps replacing it",
+            path.display()
+        )))
     }
 
     /// Whether the path still refers to the locked file.
@@ -170,8 +191,8 @@ impl LockedFile {
     }
 }
 
-/// Whether a live process has locked `path`. The check holds a shared lock briefly, so a [`LockedFile::try_lock`]
-/// at the same moment may fail and should be retried.
+/// Whether a live process has locked `path`. The check holds a shared lock briefly, so a
+/// [`LockedFile::try_lock`] at the same moment may fail and should be retried.
 pub fn is_locked(path: &Path) -> io::Result<bool> {
     let file = match File::open(path) {
         Ok(file) => UnlockOnDrop(file),
@@ -219,7 +240,10 @@ mod tests {
         let third = LockedFile::try_lock(&path).expect("no I/O error").expect("a new file");
         fs::remove_file(&path).expect("removed externally");
         assert!(!third.is_in_place().expect("no I/O error"));
-        assert!(LockedFile::try_lock(&path).expect("no I/O error").is_some(), "the new name can be taken");
+        assert!(
+            LockedFile::try_lock(&path).expect("no I/O error").is_some(),
+            "the new name can be taken"
+        );
     }
 
     #[test]

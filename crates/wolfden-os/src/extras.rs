@@ -1,4 +1,5 @@
-//! Features that only Linux has. Wolfden works without them: each function then does nothing, or reports nothing.
+//! Features that only Linux has. Wolfden works without them: each function then does nothing, or
+//! reports nothing.
 //!
 //! `WOLFDEN_PORTABLE=1` turns all of them off, so that Linux runs the code paths that macOS runs.
 
@@ -20,14 +21,16 @@ pub use system_calls::*;
 
 /// The environment variable that turns the extras off when it is `1`.
 pub const PORTABLE_VARIABLE: &str = "WOLFDEN_PORTABLE";
-/// What identifies a machine: its installation (machine-id(5)) and its hardware (the SMBIOS UUID, which only root can read).
+/// What identifies a machine: its installation (machine-id(5)) and its hardware (the SMBIOS UUID,
+/// which only root can read).
 const MACHINE_ID_FILES: [&str; 2] = ["/etc/machine-id", "/sys/class/dmi/id/product_uuid"];
 
 /// Whether this process uses the extras.
 #[must_use]
 pub fn are_enabled() -> bool {
     static ENABLED: LazyLock<bool> = LazyLock::new(|| {
-        cfg!(target_os = "linux") && std::env::var_os(PORTABLE_VARIABLE).is_none_or(|value| value != "1")
+        cfg!(target_os = "linux")
+            && std::env::var_os(PORTABLE_VARIABLE).is_none_or(|value| value != "1")
     });
     *ENABLED
 }
@@ -35,8 +38,14 @@ pub fn are_enabled() -> bool {
 /// The identifiers of this machine that can be read, by the path of their file.
 #[must_use]
 pub fn machine_ids() -> BTreeMap<String, String> {
-    let read = |path: &str| Some((path.to_owned(), fs::read_to_string(path).ok()?.trim().to_owned()));
-    MACHINE_ID_FILES.into_iter().filter(|_| are_enabled()).filter_map(read).filter(|(_, id)| !id.is_empty()).collect()
+    let read =
+        |path: &str| Some((path.to_owned(), fs::read_to_string(path).ok()?.trim().to_owned()));
+    MACHINE_ID_FILES
+        .into_iter()
+        .filter(|_| are_enabled())
+        .filter_map(read)
+        .filter(|(_, id)| !id.is_empty())
+        .collect()
 }
 
 /// The type of the file system that contains `path`, such as `ext4` or `9p`.
@@ -48,7 +57,8 @@ pub fn file_system_type(path: &Path) -> Option<String> {
         let mut fields = line.split(' ').skip(1);
         Some((fields.next()?.replace("\\040", " "), fields.next()?))
     });
-    let innermost = mounts.filter(|(point, _)| path.starts_with(point)).max_by_key(|(point, _)| point.len());
+    let innermost =
+        mounts.filter(|(point, _)| path.starts_with(point)).max_by_key(|(point, _)| point.len());
     innermost.map(|(_, kind)| kind.to_owned())
 }
 
@@ -58,7 +68,8 @@ pub fn running_executable() -> Option<PathBuf> {
     proc_path("self/exe")
 }
 
-/// The memory mappings of a process, in the format of proc_pid_maps(5). Empty without permission to debug the process.
+/// The memory mappings of a process, in the format of proc_pid_maps(5). Empty without permission to
+/// debug the process.
 #[must_use]
 pub fn memory_maps(pid: i32) -> String {
     read_proc(&format!("{pid}/maps")).unwrap_or_default()
@@ -68,7 +79,10 @@ pub fn memory_maps(pid: i32) -> String {
 #[must_use]
 pub fn has_debugger() -> bool {
     let status = read_proc("self/status").unwrap_or_default();
-    status.lines().filter_map(|line| line.strip_prefix("TracerPid:")).any(|process| process.trim() != "0")
+    status
+        .lines()
+        .filter_map(|line| line.strip_prefix("TracerPid:"))
+        .any(|process| process.trim() != "0")
 }
 
 /// Whether Yama lets only root attach a debugger to a running process.
@@ -77,17 +91,27 @@ pub fn is_debugging_restricted() -> bool {
     read_proc("sys/kernel/yama/ptrace_scope").is_some_and(|setting| setting.trim() != "0")
 }
 
-/// The children of a process, zombies included, if the kernel lists them. This is much faster than reading the process table.
+/// The children of a process, zombies included, if the kernel lists them. This is much faster than
+/// reading the process table.
 #[must_use]
 pub fn children(parent: i32) -> Option<Vec<i32>> {
     if !proc_path("thread-self/children")?.exists() {
         return None;
     }
-    let tasks: Vec<_> = fs::read_dir(proc_path(&format!("{parent}/task"))?).into_iter().flatten().flatten().collect();
-    // The children of a thread that exits pass to the first thread, so that is read last; they may be listed twice then.
-    let lists: String =
-        tasks.iter().rev().filter_map(|task| fs::read_to_string(task.path().join("children")).ok()).collect();
-    let children: BTreeSet<i32> = lists.split_ascii_whitespace().filter_map(|pid| pid.parse().ok()).collect();
+    let tasks: Vec<_> = fs::read_dir(proc_path(&format!("{parent}/task"))?)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .collect();
+    // The children of a thread that exits pass to the first thread, so that is read last; they may
+    // be listed twice then.
+    let lists: String = tasks
+        .iter()
+        .rev()
+        .filter_map(|task| fs::read_to_string(task.path().join("children")).ok())
+        .collect();
+    let children: BTreeSet<i32> =
+        lists.split_ascii_whitespace().filter_map(|pid| pid.parse().ok()).collect();
     Some(children.into_iter().collect())
 }
 

@@ -1,10 +1,13 @@
-//! The lab clock: monotonic time that all processes of a lab share, and that leaves out stalls of their computer.
+//! The lab clock: monotonic time that all processes of a lab share, and that leaves out stalls of
+//! their computer.
 //!
-//! The clock runs at the rate of the system's monotonic clock, but only up to a *horizon*, which a keeper thread keeps
-//! moving ahead. If the computer is paused, the keeper does not run either, so the clock stops at the horizon and later
-//! continues from there. Leases stay sound, because the nodes that hold them and the nodes that wait for them lose the same time.
+//! The clock runs at the rate of the system's monotonic clock, but only up to a *horizon*, which a
+//! keeper thread keeps moving ahead. If the computer is paused, the keeper does not run either, so
+//! the clock stops at the horizon and later continues from there. Leases stay sound, because the
+//! nodes that hold them and the nodes that wait for them lose the same time.
 //!
-//! A process finds the clock through [`VARIABLE`]. Without that variable, this is the system's monotonic clock.
+//! A process finds the clock through [`VARIABLE`]. Without that variable, this is the system's
+//! monotonic clock.
 
 #[cfg(unix)]
 mod keeper;
@@ -25,13 +28,15 @@ pub const VARIABLE: &str = "WOLFDEN_LAB_CLOCK";
 /// How often a read is repeated if it overlaps a write.
 const READ_ATTEMPTS: usize = 100;
 
-static INHERITED: LazyLock<io::Result<Option<LabClock>>> =
-    LazyLock::new(|| std::env::var_os(VARIABLE).map(|path| LabClock::open(Path::new(&path))).transpose());
+static INHERITED: LazyLock<io::Result<Option<LabClock>>> = LazyLock::new(|| {
+    std::env::var_os(VARIABLE).map(|path| LabClock::open(Path::new(&path))).transpose()
+});
 
 /// The clock that [`VARIABLE`] names; `None` outside a lab.
 ///
 /// # Errors
-/// When the file cannot be read. [`now_ms`] then uses the system's clock, which the lab's other processes do not.
+/// When the file cannot be read. [`now_ms`] then uses the system's clock, which the lab's other
+/// processes do not.
 pub fn inherited() -> Result<Option<&'static LabClock>, &'static io::Error> {
     INHERITED.as_ref().map(Option::as_ref)
 }
@@ -59,7 +64,8 @@ fn system_ms() -> u64 {
     u64::try_from(ORIGIN.elapsed().as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Like [`std::time::Instant`], on the clock of [`now_ms`]. Use it for timeouts that a stall of the computer must not expire.
+/// Like [`std::time::Instant`], on the clock of [`now_ms`]. Use it for timeouts that a stall of the
+/// computer must not expire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Instant(Duration);
 
@@ -88,8 +94,8 @@ impl Add<Duration> for Instant {
     }
 }
 
-/// What the keeper publishes. The file holds these fields as little-endian numbers, twice, so that a reader recognises a
-/// write in progress. `resapi` reads the first field without this crate.
+/// What the keeper publishes. The file holds these fields as little-endian numbers, twice, so that
+/// a reader recognises a write in progress. `resapi` reads the first field without this crate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct ClockState {
     /// The lab time of the keeper's last tick. A lab's clock starts at the wall-clock time.
@@ -158,7 +164,8 @@ impl LabClock {
         })
     }
 
-    /// The value of [`VARIABLE`] for the children of this process. It stays valid if the lab itself is killed.
+    /// The value of [`VARIABLE`] for the children of this process. It stays valid if the lab itself
+    /// is killed.
     #[cfg(unix)]
     #[must_use]
     pub fn path(&self) -> &Path {
@@ -172,8 +179,10 @@ impl LabClock {
         // A state stays valid until its horizon, so most calls read no file.
         if cfg!(windows) || now_ms >= cache.state.horizon_ms {
             cache.state = ClockState::read(&self.file).unwrap_or(cache.state);
-            // Wine's monotonic clock is not the host's, so time advances in the keeper's ticks there.
-            now_ms = if cfg!(windows) { cache.state.lab_ms } else { cache.state.time_at(system_ms()) };
+            // Wine's monotonic clock is not the host's, so time advances in the keeper's ticks
+            // there.
+            now_ms =
+                if cfg!(windows) { cache.state.lab_ms } else { cache.state.time_at(system_ms()) };
         }
         cache.latest_ms = cache.latest_ms.max(now_ms);
         cache.latest_ms

@@ -1,7 +1,8 @@
 //! Wolfden's operating system layer. Other crates do not ask whether they run on Linux or macOS.
 //!
-//! Everything here works on both, except [`extras`]: features that only Linux has, and that Wolfden can do without.
-//! The modules without `cfg(unix)` also build for Windows, for the Resource Monitor under Wine.
+//! Everything here works on both, except [`extras`]: features that only Linux has, and that Wolfden
+//! can do without. The modules without `cfg(unix)` also build for Windows, for the Resource Monitor
+//! under Wine.
 //!
 //! This crate depends on none of our other crates.
 
@@ -33,8 +34,9 @@ pub mod searchable_dirs;
 #[cfg(unix)]
 pub mod timed_calls;
 
-/// The file of this program. Unlike [`std::env::current_exe`], it follows the link in an installation's `bin` folder on macOS too.
-/// If a build or an upgrade has replaced the file, this is the new one.
+/// The file of this program. Unlike [`std::env::current_exe`], it follows the link in an
+/// installation's `bin` folder on macOS too. If a build or an upgrade has replaced the file, this
+/// is the new one.
 ///
 /// # Errors
 /// The system cannot find the file.

@@ -1,4 +1,5 @@
-//! The paths that make nodes on one file system look like separate machines, in labs and in both test tools.
+//! The paths that make nodes on one file system look like separate machines, in labs and in both
+//! test tools.
 //!
 //! | Below the shared folder | What it is |
 //! |---|---|
@@ -27,7 +28,8 @@ pub struct NodePaths {
     node: String,
 }
 
-/// The path of a disk on whichever node owns it. While no node does, the link dangles, which also defeats `mkdir -p`.
+/// The path of a disk on whichever node owns it. While no node does, the link dangles, which also
+/// defeats `mkdir -p`.
 #[must_use]
 pub fn volume(shared_dir: &Path, disk: &str) -> PathBuf {
     shared_dir.join("volumes").join(disk)
@@ -50,13 +52,17 @@ impl NodePaths {
         let volume = volume(&self.shared_dir, disk);
         if !volume.is_symlink() && volume.exists() {
             // A program has created it before the disk's first mount.
-            fs::rename(&volume, volume.with_file_name(format!("{disk}.stray-{}", crate::random::token())))?;
+            fs::rename(
+                &volume,
+                volume.with_file_name(format!("{disk}.stray-{}", crate::random::token())),
+            )?;
         }
         // The link is relative, so that a copy of the shared folder does not lead to the original.
         replace_link(&volume, &Path::new("..").join(MOUNTS_DIR).join(&self.node).join(disk))
     }
 
-    /// Makes this node's mount point dangle. The volume is left alone, because it may already belong to the next owner.
+    /// Makes this node's mount point dangle. The volume is left alone, because it may already
+    /// belong to the next owner.
     pub fn unmount(&self, disk: &str) -> io::Result<()> {
         replace_link(&self.mount_dir().join(disk), Path::new("the disk is not online/here"))
     }

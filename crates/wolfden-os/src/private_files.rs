@@ -1,5 +1,5 @@
-//! Owner-only folders and files. A node's data would let another local user impersonate it, and shows what its monitors
-//! run with the owner's privileges.
+//! Owner-only folders and files. A node's data would let another local user impersonate it, and
+//! shows what its monitors run with the owner's privileges.
 
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
 use std::io;
@@ -15,7 +15,8 @@ const FILE_MODE: u32 = 0o600;
 /// The permission bits of group and others.
 const GROUP_OTHER_BITS: u32 = 0o077;
 
-/// Creates a folder and any missing parents, accessible only to this user. An existing folder is made private.
+/// Creates a folder and any missing parents, accessible only to this user. An existing folder is
+/// made private.
 ///
 /// # Errors
 /// File system errors, or the folder belongs to another user, who could put anything in it.
@@ -24,9 +25,10 @@ pub fn create_dir(path: &Path) -> io::Result<()> {
     make_private(path)
 }
 
-/// Prepares a user-specified folder, which anyone may own. It is made private if missing, or if empty and owned by this
-/// user. A non-empty one keeps its permissions, because others may use it; what a cluster creates inside is private
-/// anyway. Missing parents are made searchable, since disks may lie beside it. Returns whether it was made private.
+/// Prepares a user-specified folder, which anyone may own. It is made private if missing, or if
+/// empty and owned by this user. A non-empty one keeps its permissions, because others may use it;
+/// what a cluster creates inside is private anyway. Missing parents are made searchable, since
+/// disks may lie beside it. Returns whether it was made private.
 ///
 /// # Errors
 /// File system errors.
@@ -42,9 +44,10 @@ pub fn prepare_user_dir(path: &Path) -> io::Result<bool> {
     Ok(!keeps_permissions)
 }
 
-/// Checks that nobody but this user and root can change what is directly in a folder, or has left something there.
-/// Whoever can replace a cluster's files can make it run any program. The user's primary group counts as the user, as
-/// it does on systems whose umask is 002. The `skipped` entries are not looked at: mount points, which may hang.
+/// Checks that nobody but this user and root can change what is directly in a folder, or has left
+/// something there. Whoever can replace a cluster's files can make it run any program. The user's
+/// primary group counts as the user, as it does on systems whose umask is 002. The `skipped`
+/// entries are not looked at: mount points, which may hang.
 ///
 /// # Errors
 /// `PermissionDenied` with advice; file system errors.
@@ -56,11 +59,12 @@ pub fn check_no_other_writer(path: &Path, skipped: &[&str]) -> io::Result<()> {
         check_permissions_are_stored(path)?;
         return Err(foreign_owner(metadata.uid()));
     }
-    let write_bits = if metadata.gid() == rustix::process::getegid().as_raw() { 0o002 } else { 0o022 };
+    let write_bits =
+        if metadata.gid() == rustix::process::getegid().as_raw() { 0o002 } else { 0o022 };
     if metadata.mode() & write_bits != 0 {
         check_permissions_are_stored(path)?;
-        let text = "other users can write to it, and so change what this cluster runs; choose a new folder, or use `chmod \
-             go-w`";
+        let text = "other users can write to it, and so change what this cluster runs; choose a \
+            new folder, or use `chmod go-w`";
         return denied(text.to_owned());
     }
     for entry in fs::read_dir(path)? {
@@ -68,8 +72,8 @@ pub fn check_no_other_writer(path: &Path, skipped: &[&str]) -> io::Result<()> {
         let is_skipped = skipped.iter().any(|name| entry.file_name() == *name);
         if !is_skipped && entry.metadata().is_ok_and(|metadata| is_foreign(&metadata)) {
             return denied(format!(
-                "{:?} in it belongs to another user, who could change what this cluster runs; choose a new folder, \
-                 or remove that entry",
+                "{:?} in it belongs to another user, who could change what this cluster runs; \
+                 choose a new folder, or remove that entry",
                 entry.file_name()
             ));
         }
@@ -77,12 +81,16 @@ pub fn check_no_other_writer(path: &Path, skipped: &[&str]) -> io::Result<()> {
     Ok(())
 }
 
-/// Creates an owner-only folder in `parent`, named `prefix` and some random characters. It is removed on drop.
+/// Creates an owner-only folder in `parent`, named `prefix` and some random characters. It is
+/// removed on drop.
 ///
 /// # Errors
 /// File system errors.
 pub fn temp_dir_in(parent: &Path, prefix: &str) -> io::Result<TempDir> {
-    tempfile::Builder::new().prefix(prefix).permissions(Permissions::from_mode(FOLDER_MODE)).tempdir_in(parent)
+    tempfile::Builder::new()
+        .prefix(prefix)
+        .permissions(Permissions::from_mode(FOLDER_MODE))
+        .tempdir_in(parent)
 }
 
 /// Makes this user's file or folder private.
@@ -101,16 +109,19 @@ pub fn make_private(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(metadata.mode() & !GROUP_OTHER_BITS))
 }
 
-/// Refuses a folder in which neither `chmod` nor `chown` would help, such as one on a Windows drive under WSL.
+/// Refuses a folder in which neither `chmod` nor `chown` would help, such as one on a Windows drive
+/// under WSL.
 fn check_permissions_are_stored(folder: &Path) -> io::Result<()> {
     let probe = temp_dir_in(folder, ".probe-").and_then(|probe| fs::metadata(probe.path()));
     if !probe.is_ok_and(|probe| probe.mode() & GROUP_OTHER_BITS != 0) {
         return Ok(());
     }
-    let kind = crate::extras::file_system_type(folder).map(|kind| format!(" ({kind})")).unwrap_or_default();
+    let kind = crate::extras::file_system_type(folder)
+        .map(|kind| format!(" ({kind})"))
+        .unwrap_or_default();
     let text = format!(
-        "its file system{kind} does not store permissions, so other users could change what this cluster runs; \
-         choose a folder on another file system, such as one in your home folder"
+        "its file system{kind} does not store permissions, so other users could change what this \
+         cluster runs; choose a folder on another file system, such as one in your home folder"
     );
     Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
 }
@@ -118,8 +129,9 @@ fn check_permissions_are_stored(folder: &Path) -> io::Result<()> {
 fn foreign_owner(owner: u32) -> io::Error {
     let uid = effective_uid();
     let text = format!(
-        "it belongs to the user with the number {owner}, who could change what this cluster runs, and this is user {uid}; \
-         start the cluster as that user, name another folder, or give this one to user {uid} with `chown -R {uid}`"
+        "it belongs to the user with the number {owner}, who could change what this cluster runs, \
+         and this is user {uid}; start the cluster as that user, name another folder, or give this \
+         one to user {uid} with `chown -R {uid}`"
     );
     io::Error::new(io::ErrorKind::PermissionDenied, text)
 }
@@ -145,8 +157,8 @@ pub fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     io::Write::write_all(&mut file, content.as_ref())
 }
 
-/// Atomically creates or replaces a file. The new file is private, whatever the old one's permissions. Links are
-/// preserved, and anything other than a regular file is written in place.
+/// Atomically creates or replaces a file. The new file is private, whatever the old one's
+/// permissions. Links are preserved, and anything other than a regular file is written in place.
 ///
 /// # Errors
 /// File system errors; the old file is then unchanged.
@@ -167,7 +179,8 @@ mod tests {
     }
 
     fn set_mode(path: &Path, mode: u32) {
-        fs::set_permissions(path, Permissions::from_mode(mode)).expect("the file belongs to this user");
+        fs::set_permissions(path, Permissions::from_mode(mode))
+            .expect("the file belongs to this user");
     }
 
     #[test]
@@ -216,8 +229,12 @@ mod tests {
     #[test]
     fn folder_that_others_can_write_or_have_written_is_refused() {
         let temp = tempfile::tempdir().expect("temp dir");
-        let refusal =
-            || check_no_other_writer(temp.path(), &[]).err().map(|error| error.to_string()).unwrap_or_default();
+        let refusal = || {
+            check_no_other_writer(temp.path(), &[])
+                .err()
+                .map(|error| error.to_string())
+                .unwrap_or_default()
+        };
         for mode in [0o777, 0o1777] {
             set_mode(temp.path(), mode);
             assert!(refusal().contains("chmod go-w"), "{mode:o}");
@@ -241,6 +258,9 @@ mod tests {
         let is_chowned = std::os::unix::fs::chown(&foreign, Some(12345), None).is_ok();
         let foreign = if is_chowned { foreign.as_path() } else { Path::new("/") };
         let text = create_dir(foreign).expect_err("refused").to_string();
-        assert!(text.contains("belongs to the user with the number") && text.contains("chown"), "{text}");
+        assert!(
+            text.contains("belongs to the user with the number") && text.contains("chown"),
+            "{text}"
+        );
     }
 }

@@ -1,8 +1,9 @@
-//! Process identity. PIDs are reused, so a PID file alone does not prove that the process it names is the one that was
-//! started.
+//! Process identity. PIDs are reused, so a PID file alone does not prove that the process it names
+//! is the one that was started.
 //!
-//! Next to `<name>.pgid` the guard writes `<name>.pgid.birth`, with the process start time reported by the OS.
-//! [`kill_left_over`] uses both to kill an application whose monitor *and* guard were killed together.
+//! Next to `<name>.pgid` the guard writes `<name>.pgid.birth`, with the process start time reported
+//! by the OS. [`kill_left_over`] uses both to kill an application whose monitor *and* guard were
+//! killed together.
 
 use std::fs;
 use std::io;
@@ -14,7 +15,8 @@ use rustix::process::Pid;
 use crate::process_info;
 use crate::process_set::ProcessSet;
 
-/// How long a surviving guard is given to kill its application before the next start does so itself.
+/// How long a surviving guard is given to kill its application before the next start does so
+/// itself.
 const GUARD_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -40,13 +42,18 @@ pub fn remove_start_time(path: &Path) {
     let _ = fs::remove_file(start_time_path(path));
 }
 
-/// Kills the application that the pid file `path` names, if it is still running. Called before a new one is started
-/// under the same name. A guard that has just lost its monitor is first given time to do it.
+/// Kills the application that the pid file `path` names, if it is still running. Called before a
+/// new one is started under the same name. A guard that has just lost its monitor is first given
+/// time to do it.
 pub fn kill_left_over(path: &Path) -> LeftOver {
     let start = Instant::now();
     while let Some(group) = live_group(path) {
         if start.elapsed() >= GUARD_TIMEOUT {
-            ProcessSet { process_groups: vec![group.as_raw_nonzero().get()], ..ProcessSet::default() }.kill();
+            ProcessSet {
+                process_groups: vec![group.as_raw_nonzero().get()],
+                ..ProcessSet::default()
+            }
+            .kill();
             let _ = fs::remove_file(path);
             remove_start_time(path);
             return LeftOver::Killed;
@@ -56,7 +63,8 @@ pub fn kill_left_over(path: &Path) -> LeftOver {
     LeftOver::None
 }
 
-/// The process group that the pid file names, if its leader is alive and has the recorded start time.
+/// The process group that the pid file names, if its leader is alive and has the recorded start
+/// time.
 fn live_group(path: &Path) -> Option<Pid> {
     let pid: i32 = fs::read_to_string(path).ok()?.trim().parse().ok()?;
     // 1 and below would mean every process of the user.

@@ -1,10 +1,11 @@
 //! The process table: start times, ancestry, environments and open files.
 //!
-//! PIDs are reused, but a PID plus a start time is unique. A daemon leaves its process group and loses its parent, but it
-//! can still be recognized by the environment that it was started with, or by a file that it has inherited.
+//! PIDs are reused, but a PID plus a start time is unique. A daemon leaves its process group and
+//! loses its parent, but it can still be recognized by the environment that it was started with, or
+//! by a file that it has inherited.
 //!
-//! Only the submodule that reads the table differs between Linux and macOS. Both systems hide the environment and the
-//! files of another user's process.
+//! Only the submodule that reads the table differs between Linux and macOS. Both systems hide the
+//! environment and the files of another user's process.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -43,8 +44,8 @@ impl OpenFile {
     }
 }
 
-/// A live process's start time in the system's format, useful only for comparison. `None` if it has exited, whether or
-/// not it has been reaped.
+/// A live process's start time in the system's format, useful only for comparison. `None` if it has
+/// exited, whether or not it has been reaped.
 #[must_use]
 pub fn start_time(pid: i32) -> Option<String> {
     system::status(pid).map(|status| status.start_time)
@@ -68,7 +69,8 @@ pub fn has_variable(pid: i32, variable: &str, values: &[&[u8]]) -> bool {
     let environment = system::environment(pid);
     let mut entries = environment.split(|byte| *byte == 0);
     entries.any(|entry| {
-        let value = entry.strip_prefix(variable.as_bytes()).and_then(|rest| rest.strip_prefix(b"="));
+        let value =
+            entry.strip_prefix(variable.as_bytes()).and_then(|rest| rest.strip_prefix(b"="));
         value.is_some_and(|value| values.contains(&value))
     })
 }
@@ -92,10 +94,15 @@ pub fn with_descendants(mut members: BTreeSet<i32>) -> BTreeSet<i32> {
 /// The live children of a process.
 #[must_use]
 pub fn children(parent: i32) -> Vec<i32> {
-    all_pids().filter_map(system::status).filter(|stat| stat.parent == parent).map(|stat| stat.pid).collect()
+    all_pids()
+        .filter_map(system::status)
+        .filter(|stat| stat.parent == parent)
+        .map(|stat| stat.pid)
+        .collect()
 }
 
-/// The process group of a live process. It is 0 if the group was created outside this PID namespace.
+/// The process group of a live process. It is 0 if the group was created outside this PID
+/// namespace.
 #[must_use]
 pub fn process_group(pid: i32) -> Option<i32> {
     system::status(pid).map(|stat| stat.group)
@@ -120,13 +127,15 @@ pub fn open_files(pid: i32) -> Vec<OpenFile> {
     system::open_files(pid)
 }
 
-/// The working directory of a process and its open files, as canonical paths. With [`extras`], also its mapped files.
+/// The working directory of a process and its open files, as canonical paths. With [`extras`], also
+/// its mapped files.
 #[must_use]
 pub fn files_in_use(pid: i32) -> Vec<PathBuf> {
     let open = open_files(pid).into_iter().map(|file| file.path);
     let maps = extras::memory_maps(pid);
     // No field before the path has a slash.
-    let mapped = maps.lines().filter_map(|line| line.find('/').map(|start| PathBuf::from(&line[start..])));
+    let mapped =
+        maps.lines().filter_map(|line| line.find('/').map(|start| PathBuf::from(&line[start..])));
     open.chain(system::working_directory(pid)).chain(mapped).collect()
 }
 
@@ -150,13 +159,16 @@ mod tests {
         let script = "echo ready; read line";
         let mut command = Command::new("sh");
         command.args(["-c", script, "", "a b"]).current_dir("/");
-        let mut shell = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(file.reopen()?).spawn()?;
+        let mut shell =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(file.reopen()?).spawn()?;
         BufReader::new(shell.stdout.take().expect("piped")).read_line(&mut String::new())?;
         let pid = shell.id().cast_signed();
 
         // The command keeps its own descriptor of the file.
         drop(command);
-        let position = |pid| open_files(pid).iter().find(|open| open.path == path).and_then(OpenFile::position);
+        let position = |pid| {
+            open_files(pid).iter().find(|open| open.path == path).and_then(OpenFile::position)
+        };
         std::io::Write::write_all(&mut file.as_file(), b"four")?;
         assert_eq!(position(pid), Some(0));
         assert_eq!(position(std::process::id().cast_signed()), Some(4));
@@ -164,13 +176,19 @@ mod tests {
         assert!(is_running(pid) && files_in_use(pid).contains(&PathBuf::from("/")));
 
         shell.kill()?;
-        waitid(WaitId::Pid(Pid::from_child(&shell)), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT)?;
+        waitid(
+            WaitId::Pid(Pid::from_child(&shell)),
+            WaitIdOptions::EXITED | WaitIdOptions::NOWAIT,
+        )?;
         assert_eq!(start_time(pid), None);
         shell.wait().map(drop)
     }
 
     #[test]
-    #[cfg_attr(target_os = "macos", ignore = "System Integrity Protection hides the environment of sh")]
+    #[cfg_attr(
+        target_os = "macos",
+        ignore = "System Integrity Protection hides the environment of sh"
+    )]
     fn processes_are_found_by_environment_and_ancestry() {
         let own_pid = i32::try_from(std::process::id()).expect("a process number");
         // The grandchild has an empty environment.
@@ -192,7 +210,10 @@ mod tests {
                 && find_by_environment("MARK", &[b"a mark"]).is_empty()
         );
         let family = with_descendants(marked);
-        assert!(family.contains(&pid) && family.contains(&grandchild) && !family.contains(&own_pid), "{family:?}");
+        assert!(
+            family.contains(&pid) && family.contains(&grandchild) && !family.contains(&own_pid),
+            "{family:?}"
+        );
         assert!(children(own_pid).contains(&pid) && !children(own_pid).contains(&grandchild));
         assert!(start_time(pid).is_some() && start_time(grandchild).is_some());
 

@@ -1,7 +1,8 @@
 //! Finds, stops and kills the processes of a node, a monitor or an application.
 //!
-//! Labs, the watchdog, a starting service and disks all use [`ProcessSet`], and differ only in the scope that they give
-//! it. "Process tracking" in docs/reference/resource-api.md states which daemons can escape.
+//! Labs, the watchdog, a starting service and disks all use [`ProcessSet`], and differ only in the
+//! scope that they give it. "Process tracking" in docs/reference/resource-api.md states which
+//! daemons can escape.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -15,12 +16,15 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::extras::cgroup;
 use crate::process_info;
 
-/// Inherited descriptors share their file position. A program that opens the empty file itself never gets this far.
+/// Inherited descriptors share their file position. A program that opens the empty file itself
+/// never gets this far.
 const INHERITED_POSITION: u64 = 0x574F_4C46;
-/// How often the search is repeated while new processes appear. Processes of another user cannot be stopped.
+/// How often the search is repeated while new processes appear. Processes of another user cannot be
+/// stopped.
 const MAX_SEARCHES: usize = 20;
 
-/// The processes that show at least one of these signs, and their descendants. The calling process is never among them.
+/// The processes that show at least one of these signs, and their descendants. The calling process
+/// is never among them.
 #[derive(Clone, Debug, Default)]
 pub struct ProcessSet {
     /// Process IDs. The caller has made sure that they were not reused.
@@ -34,7 +38,8 @@ pub struct ProcessSet {
     pub inherited_files: Vec<PathBuf>,
 }
 
-/// Makes the processes that are started while `file` is open inherit it, for [`ProcessSet::inherited_files`].
+/// Makes the processes that are started while `file` is open inherit it, for
+/// [`ProcessSet::inherited_files`].
 ///
 /// # Errors
 /// File system errors.
@@ -60,7 +65,8 @@ impl ProcessSet {
             found.len()
         };
 
-        // The watchdog has little time, so the quickest searches come first. Reading all open files is the slowest.
+        // The watchdog has little time, so the quickest searches come first. Reading all open files
+        // is the slowest.
         stop(self.live_roots().collect());
         stop(self.search(BTreeSet::new()));
         let heirs = self.heirs();
@@ -85,10 +91,11 @@ impl ProcessSet {
 
     /// Like [`ProcessSet::kill`], for the processes for which `is_wanted` is true.
     pub fn kill_if(&self, is_wanted: impl Fn(i32) -> bool) -> BTreeSet<i32> {
-        // All are found and stopped before any is killed. A daemon may be known only by its ancestors, and no process
-        // must get to react to the death of another.
+        // All are found and stopped before any is killed. A daemon may be known only by its
+        // ancestors, and no process must get to react to the death of another.
         let stopped = self.stop_if(is_wanted);
-        // The kernel wakes a stopped process group that loses its parent, so the younger processes go first.
+        // The kernel wakes a stopped process group that loses its parent, so the younger processes
+        // go first.
         send(stopped.iter().rev(), Signal::KILL);
         stopped
     }
@@ -98,8 +105,10 @@ impl ProcessSet {
         found.extend(self.live_roots());
         found.extend(self.control_groups.iter().flat_map(|group| cgroup::processes(group)));
         if !self.process_groups.is_empty() {
-            let is_member =
-                |pid: &i32| process_info::process_group(*pid).is_some_and(|group| self.process_groups.contains(&group));
+            let is_member = |pid: &i32| {
+                process_info::process_group(*pid)
+                    .is_some_and(|group| self.process_groups.contains(&group))
+            };
             found.extend(process_info::all_pids().filter(is_member));
         }
         if let Some((name, values)) = &self.variable {
@@ -112,7 +121,10 @@ impl ProcessSet {
     }
 
     fn live_roots(&self) -> impl Iterator<Item = i32> {
-        self.roots.iter().copied().filter(|pid| may_signal(*pid) && process_info::start_time(*pid).is_some())
+        self.roots
+            .iter()
+            .copied()
+            .filter(|pid| may_signal(*pid) && process_info::start_time(*pid).is_some())
     }
 
     fn heirs(&self) -> BTreeSet<i32> {
@@ -122,11 +134,14 @@ impl ProcessSet {
         let is_inherited = |file: &process_info::OpenFile| {
             self.inherited_files.contains(&file.path) && file.position() == Some(INHERITED_POSITION)
         };
-        process_info::all_pids().filter(|pid| process_info::open_files(*pid).iter().any(is_inherited)).collect()
+        process_info::all_pids()
+            .filter(|pid| process_info::open_files(*pid).iter().any(is_inherited))
+            .collect()
     }
 }
 
-/// Every process descends from 1, and a control group lists the processes of other PID namespaces as 0.
+/// Every process descends from 1, and a control group lists the processes of other PID namespaces
+/// as 0.
 fn may_signal(pid: i32) -> bool {
     pid > 1 && pid != std::process::id().cast_signed()
 }

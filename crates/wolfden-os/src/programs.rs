@@ -11,12 +11,14 @@ use rustix::fs::{Access, access};
 /// How much of a `#!` line Linux reads.
 const MAX_SHEBANG_BYTES: u64 = 256;
 
-/// Like [`Command::new`], but an executable script also runs from a file system that is mounted `noexec`.
+/// Like [`Command::new`], but an executable script also runs from a file system that is mounted
+/// `noexec`.
 #[must_use]
 pub fn command(program: &Path) -> Command {
     // A bare name is looked up in the PATH.
     let is_path = program.components().count() > 1;
-    let is_executable = is_path && program.metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o100 != 0);
+    let is_executable =
+        is_path && program.metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o100 != 0);
     if is_executable
         && access(program, Access::EXEC_OK).is_err()
         && let Some(command) = interpreter_command(program)
@@ -26,9 +28,11 @@ pub fn command(program: &Path) -> Command {
     Command::new(program)
 }
 
-/// What the system would run for a script. The rest of the `#!` line is one argument, as in execve(2).
+/// What the system would run for a script. The rest of the `#!` line is one argument, as in
+/// execve(2).
 fn interpreter_command(script: &Path) -> Option<Command> {
-    let line = BufReader::new(File::open(script).ok()?.take(MAX_SHEBANG_BYTES)).lines().next()?.ok()?;
+    let line =
+        BufReader::new(File::open(script).ok()?.take(MAX_SHEBANG_BYTES)).lines().next()?.ok()?;
     let mut parts = line.strip_prefix("#!")?.trim().splitn(2, [' ', '\t']);
     let mut command = Command::new(parts.next()?);
     command.args(parts.map(str::trim)).arg(script);

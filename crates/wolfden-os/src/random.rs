@@ -1,6 +1,8 @@
-//! Cryptographically secure random values, for secrets, nonces and tie breakers. Ids of objects are UUIDs instead.
+//! Cryptographically secure random values, for secrets, nonces and tie breakers. Ids of objects are
+//! UUIDs instead.
 //!
-//! Every function panics if the operating system has no random number generator: no fallback would be safe.
+//! Every function panics if the operating system has no random number generator: no fallback would
+//! be safe.
 
 /// `N` uniformly distributed bytes.
 #[must_use]
@@ -29,7 +31,11 @@ mod tests {
     #[test]
     fn tokens_are_32_hexadecimal_digits_and_differ() {
         let (first, second) = (token(), token());
-        assert!(first.len() == 32 && first.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')), "{first}");
+        assert!(
+            first.len() == 32
+                && first.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')),
+            "{first}"
+        );
         assert_ne!(first, second);
     }
 }

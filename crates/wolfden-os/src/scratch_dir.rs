@@ -1,7 +1,9 @@
-//! Temporary folders that are removed however their process ends, including by Ctrl-C and `kill -9`.
+//! Temporary folders that are removed however their process ends, including by Ctrl-C and
+//! `kill -9`.
 //!
-//! Each folder has a *cleaner*: a shell that waits for the end of a pipe, and then removes the folder. This process and
-//! all that it starts hold the other end, so the cleaner acts only when nothing can write to the folder any more.
+//! Each folder has a *cleaner*: a shell that waits for the end of a pipe, and then removes the
+//! folder. This process and all that it starts hold the other end, so the cleaner acts only when
+//! nothing can write to the folder any more.
 
 use std::fs::File;
 use std::io::{self, PipeWriter};
@@ -16,7 +18,8 @@ use crate::{private_files, searchable_dirs};
 
 const CLEANER_SCRIPT: &str = r#"trap '' HUP INT TERM; read -r _; rm -rf -- "$1""#;
 
-/// A new folder that only this user can enter. It is removed when this is dropped, or soon after the process has died.
+/// A new folder that only this user can enter. It is removed when this is dropped, or soon after
+/// the process has died.
 #[derive(Debug)]
 pub struct ScratchDir {
     /// Declared before the cleaner, so that the cleaner takes over if the removal is interrupted.
@@ -33,7 +36,8 @@ struct Cleaner {
 }
 
 impl ScratchDir {
-    /// Creates a folder in the system's temporary folder. Its name is `prefix` and some random characters.
+    /// Creates a folder in the system's temporary folder. Its name is `prefix` and some random
+    /// characters.
     ///
     /// # Errors
     /// The folder cannot be created, or its cleaner cannot be started.
@@ -41,14 +45,17 @@ impl ScratchDir {
         ScratchDir::new_in(&std::env::temp_dir(), prefix)
     }
 
-    /// Like [`ScratchDir::new`], for the files of a user's programs. Other accounts can pass through the folder, and its
-    /// path is safe in a script that does not quote it. If `TMPDIR` does not allow that, the folder is in `/tmp`.
+    /// Like [`ScratchDir::new`], for the files of a user's programs. Other accounts can pass
+    /// through the folder, and its path is safe in a script that does not quote it. If `TMPDIR`
+    /// does not allow that, the folder is in `/tmp`.
     ///
     /// # Errors
     /// As [`ScratchDir::new`].
     pub fn for_programs(prefix: &str) -> io::Result<ScratchDir> {
-        let configured = std::env::temp_dir().canonicalize().ok().filter(|parent| suits_programs(parent));
-        let scratch = ScratchDir::new_in(&configured.unwrap_or_else(|| PathBuf::from("/tmp")), prefix)?;
+        let configured =
+            std::env::temp_dir().canonicalize().ok().filter(|parent| suits_programs(parent));
+        let scratch =
+            ScratchDir::new_in(&configured.unwrap_or_else(|| PathBuf::from("/tmp")), prefix)?;
         searchable_dirs::allow_search(scratch.path())?;
         Ok(scratch)
     }
@@ -102,9 +109,12 @@ impl Drop for Cleaner {
 }
 
 fn suits_programs(parent: &Path) -> bool {
-    let is_plain = parent.to_string_lossy().chars().all(|letter| letter.is_alphanumeric() || "/._-+@".contains(letter));
+    let is_plain = parent
+        .to_string_lossy()
+        .chars()
+        .all(|letter| letter.is_alphanumeric() || "/._-+@".contains(letter));
     // Only root can run programs under other accounts.
-    let is_reachable =
-        !rustix::process::geteuid().is_root() || searchable_dirs::private_ancestor(&parent.join("child")).is_none();
+    let is_reachable = !rustix::process::geteuid().is_root()
+        || searchable_dirs::private_ancestor(&parent.join("child")).is_none();
     is_plain && is_reachable
 }

@@ -1,5 +1,5 @@
-//! Folders that other accounts may pass through on their way to something that is meant for them. They can neither list
-//! nor change such a folder, and what is private in it stays private.
+//! Folders that other accounts may pass through on their way to something that is meant for them.
+//! They can neither list nor change such a folder, and what is private in it stays private.
 
 use std::fs::{self, DirBuilder, Permissions};
 use std::io;
@@ -11,8 +11,8 @@ pub const SEARCHABLE_MODE: u32 = 0o711;
 /// The search permission of group and others.
 const SEARCH_BITS: u32 = 0o011;
 
-/// Creates a folder with `mode`, whatever the umask, and its missing parents as searchable ones. A folder that exists
-/// keeps its owner and permissions.
+/// Creates a folder with `mode`, whatever the umask, and its missing parents as searchable ones. A
+/// folder that exists keeps its owner and permissions.
 ///
 /// # Errors
 /// File system errors.
@@ -43,7 +43,9 @@ pub fn allow_search(path: &Path) -> io::Result<()> {
 /// The outermost folder above `path` that only its owner may search.
 #[must_use]
 pub fn private_ancestor(path: &Path) -> Option<&Path> {
-    let is_private = |folder: &&Path| fs::metadata(folder).is_ok_and(|metadata| metadata.mode() & SEARCH_BITS == 0);
+    let is_private = |folder: &&Path| {
+        fs::metadata(folder).is_ok_and(|metadata| metadata.mode() & SEARCH_BITS == 0)
+    };
     path.ancestors().skip(1).filter(is_private).last()
 }
 
@@ -54,7 +56,8 @@ mod tests {
     #[test]
     fn only_new_folders_get_their_mode() {
         let mode = |path: &Path| fs::metadata(path).expect("exists").mode() & 0o777;
-        let temp = crate::private_files::temp_dir_in(&std::env::temp_dir(), "searchable-").expect("created");
+        let temp = crate::private_files::temp_dir_in(&std::env::temp_dir(), "searchable-")
+            .expect("created");
         let (parent, folder) = (temp.path().join("a"), temp.path().join("a/b"));
         create(&folder, 0o775).expect("created");
         create(&folder, 0o700).expect("there already");

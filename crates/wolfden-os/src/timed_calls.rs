@@ -1,5 +1,5 @@
-//! Calls that may hang for ever. One into a dead network file system cannot be cancelled, so it is made on a thread that
-//! can be left behind.
+//! Calls that may hang for ever. One into a dead network file system cannot be cancelled, so it is
+//! made on a thread that can be left behind.
 
 use std::io;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -7,7 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-/// A timeout is counted in this many waits, so that a process that was suspended does not blame its storage.
+/// A timeout is counted in this many waits, so that a process that was suspended does not blame its
+/// storage.
 const WAITS: u32 = 10;
 
 /// The calls to one piece of storage.
@@ -23,8 +24,8 @@ impl TimedCalls {
         TimedCalls { left_behind: Mutex::new(Vec::new()) }
     }
 
-    /// Calls `access` and waits for it for at most `timeout`. After that it goes on by itself, and until it returns no
-    /// further call is made.
+    /// Calls `access` and waits for it for at most `timeout`. After that it goes on by itself, and
+    /// until it returns no further call is made.
     ///
     /// # Errors
     /// `TimedOut` if this call or an earlier one has not returned; the error of starting a thread.
@@ -39,7 +40,8 @@ impl TimedCalls {
         self.start(timeout, access)
     }
 
-    /// As [`TimedCalls::call`], for cleaning up: while an earlier call hangs, this one is made but not waited for.
+    /// As [`TimedCalls::call`], for cleaning up: while an earlier call hangs, this one is made but
+    /// not waited for.
     ///
     /// # Errors
     /// As [`TimedCalls::call`].
@@ -63,9 +65,13 @@ impl TimedCalls {
         access: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<T> {
         let (sender, result) = mpsc::channel();
-        let thread = thread::Builder::new().name("storage".into()).spawn(move || drop(sender.send(access())))?;
+        let thread = thread::Builder::new()
+            .name("storage".into())
+            .spawn(move || drop(sender.send(access())))?;
         let mut waits = (0..WAITS).map(|_| result.recv_timeout(timeout / WAITS));
-        let Some(received) = waits.find(|received| !matches!(received, Err(RecvTimeoutError::Timeout))) else {
+        let Some(received) =
+            waits.find(|received| !matches!(received, Err(RecvTimeoutError::Timeout)))
+        else {
             self.lock().push(thread);
             return Err(io::ErrorKind::TimedOut.into());
         };
@@ -89,7 +95,8 @@ mod tests {
         let (calls, long) = (TimedCalls::new(), Duration::from_secs(600));
         assert_eq!(calls.call(long, || 1).ok(), Some(1));
         let (release, hang) = mpsc::channel::<()>();
-        let error = calls.call(Duration::from_millis(10), move || hang.recv()).expect_err("it hangs");
+        let error =
+            calls.call(Duration::from_millis(10), move || hang.recv()).expect_err("it hangs");
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
         assert!(calls.call(long, || 2).is_err());
         let (done, cleaned_up) = mpsc::channel();

@@ -6,7 +6,8 @@ use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_RESOURCE_NOT_FOUND, E
 use wolfden_api::{Guid, NodeId, Refusal};
 use wolfden_engine::state::{ClusterState, ResourceState};
 
-/// The bits of a control code that ask for write access, or say that it is internal or modifies (reference 05).
+/// The bits of a control code that ask for write access, or say that it is internal or modifies
+/// (reference 05).
 const NOT_READ_ONLY: u32 = 0x2 | 1 << 20 | 1 << 22;
 
 /// How a query is handled.
@@ -21,24 +22,39 @@ pub enum QueryAction {
 /// Evaluates a query of a monitor of `node`; `None` for any other call.
 pub fn evaluate(state: &ClusterState, node: NodeId, call: &RegistryCall) -> Option<QueryAction> {
     let RegistryCall::QueryCluster { path, resource, code, input } = call else { return None };
-    let id = if resource.is_empty() { path.split('\\').nth(1).unwrap_or_default() } else { resource };
+    let id =
+        if resource.is_empty() { path.split('\\').nth(1).unwrap_or_default() } else { resource };
     let refuse = |code, text: String| Some(QueryAction::Respond(Err(Refusal::new(code, text))));
     let Some(resource) = id.parse::<Guid>().ok().and_then(|id| state.resources.get(&id)) else {
         return refuse(ERROR_RESOURCE_NOT_FOUND, format!("there is no resource {id}"));
     };
     if code & NOT_READ_ONLY != 0 {
-        return refuse(ERROR_ACCESS_DENIED, format!("the control code {code:#010x} is not read-only"));
+        return refuse(
+            ERROR_ACCESS_DENIED,
+            format!("the control code {code:#010x} is not read-only"),
+        );
     }
     if *code != DESCRIBE_RESOURCE {
-        return Some(QueryAction::Control { resource: resource.id, code: *code, input: input.clone() });
+        return Some(QueryAction::Control {
+            resource: resource.id,
+            code: *code,
+            input: input.clone(),
+        });
     }
     let summary = ResourceSummary {
         name: resource.config.name.clone(),
         type_name: resource.config.type_name.clone(),
-        group: state.groups.get(&resource.group).map(|group| group.config.name.clone()).unwrap_or_default(),
+        group: state
+            .groups
+            .get(&resource.group)
+            .map(|group| group.config.name.clone())
+            .unwrap_or_default(),
         node: state.node_name(node),
         // A provider that is to go offline runs until its dependents have stopped.
-        is_online: matches!(resource.state, ResourceState::Online | ResourceState::WaitingToGoOffline),
+        is_online: matches!(
+            resource.state,
+            ResourceState::Online | ResourceState::WaitingToGoOffline
+        ),
         providers: resource.config.dependencies.providers().map(|id| id.to_string()).collect(),
     };
     Some(QueryAction::Respond(control_response(ERROR_SUCCESS, summary.encode())))

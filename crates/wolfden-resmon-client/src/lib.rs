@@ -1,7 +1,8 @@
-//! The Cluster service's side of the Resource Monitor protocol: what a monitor's messages mean to an engine.
+//! The Cluster service's side of the Resource Monitor protocol: what a monitor's messages mean to
+//! an engine.
 //!
-//! The monitor knows nothing of the engine, nor the engine of the monitor. Whoever connects the two, a node or a test
-//! cluster in virtual time, uses these functions. They do no I/O.
+//! The monitor knows nothing of the engine, nor the engine of the monitor. Whoever connects the
+//! two, a node or a test cluster in virtual time, uses these functions. They do no I/O.
 #![forbid(unsafe_code)]
 // A pure crate: see clippy.toml.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -24,8 +25,8 @@ pub enum EngineInput {
     Command(Command),
 }
 
-/// Translates a message of `monitor`; `None` if it does not concern the engine. For [`FromMonitor::Registry`] see
-/// [`registry_calls`].
+/// Translates a message of `monitor`; `None` if it does not concern the engine. For
+/// [`FromMonitor::Registry`] see [`registry_calls`].
 #[must_use]
 pub fn engine_input(monitor: MonitorKey, message: &FromMonitor) -> Option<EngineInput> {
     Some(match *message {
@@ -36,16 +37,18 @@ pub fn engine_input(monitor: MonitorKey, message: &FromMonitor) -> Option<Engine
             let culprit = resource.map(|resource| (resource, call.clone()));
             EngineInput::Event(Event::MonitorHung { monitor, culprit })
         }
-        FromMonitor::QuorumResourceLost { resource } => EngineInput::Event(Event::QuorumResourceLost { resource }),
+        FromMonitor::QuorumResourceLost { resource } => {
+            EngineInput::Event(Event::QuorumResourceLost { resource })
+        }
         FromMonitor::Locked { resource, reason } => {
             EngineInput::Command(NodeCommand::LockResource { resource, reason }.into())
         }
         FromMonitor::EmbeddedFailure { resource, code } => {
             EngineInput::Command(NodeCommand::EmbeddedFailure { resource, code }.into())
         }
-        FromMonitor::StatusDetails { resource, ref details } => {
-            EngineInput::Command(NodeCommand::SetStatusDetails { resource, details: details.clone() }.into())
-        }
+        FromMonitor::StatusDetails { resource, ref details } => EngineInput::Command(
+            NodeCommand::SetStatusDetails { resource, details: details.clone() }.into(),
+        ),
         FromMonitor::TypeNotification { ref type_name, ref payload } => {
             let (type_name, payload) = (type_name.clone(), payload.clone());
             EngineInput::Command(NodeCommand::RaiseTypeNotification { type_name, payload }.into())

@@ -11,7 +11,9 @@ pub fn open_failed(resource: Guid, code: u32, message: &str) -> String {
 /// For `FromMonitor::Deadlocked`. `name` is that of the resource, or else of its type.
 #[must_use]
 pub fn deadlock(call: &str, name: &str, dll_name: &str, waited_ms: u64) -> String {
-    format!("{call} of '{name}' ({dll_name}) did not return for {waited_ms} ms; terminating the monitor")
+    format!(
+        "{call} of '{name}' ({dll_name}) did not return for {waited_ms} ms; terminating the monitor"
+    )
 }
 
 /// For `FromMonitor::Slow`.

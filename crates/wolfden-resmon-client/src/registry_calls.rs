@@ -1,4 +1,5 @@
-//! Cluster registry calls from resource libraries: reads from the state of this node, writes through the cluster.
+//! Cluster registry calls from resource libraries: reads from the state of this node, writes
+//! through the cluster.
 
 use clusreg::Hive;
 use resmon::protocol::{RegistryCall, RegistryResponse};
@@ -21,7 +22,8 @@ pub enum RegistryAction {
     },
 }
 
-/// Evaluates a call in the current state. A host that has a cluster asks [`crate::cluster_queries::evaluate`] first.
+/// Evaluates a call in the current state. A host that has a cluster asks
+/// [`crate::cluster_queries::evaluate`] first.
 pub fn evaluate(hive: &Hive, call: RegistryCall) -> RegistryAction {
     match call {
         RegistryCall::Open { path } => RegistryAction::Respond(match hive.key(&path) {
@@ -34,26 +36,33 @@ pub fn evaluate(hive: &Hive, call: RegistryCall) -> RegistryAction {
         },
         RegistryCall::Query { path, name } => {
             RegistryAction::Respond(match (hive.key(&path), hive.value(&path, &name)) {
-                (Some(_), Some(value)) => Ok(RegistryResponse::Value { kind: value.kind.0, bytes: value.data.clone() }),
+                (Some(_), Some(value)) => {
+                    Ok(RegistryResponse::Value { kind: value.kind.0, bytes: value.data.clone() })
+                }
                 (Some(_), None) => Err(no_value(&path, &name)),
                 (None, _) => Err(no_key(&path)),
             })
         }
-        RegistryCall::Set { path, name, kind, bytes } => {
-            write_action(Batch::at(path).set_value(name, Value { kind: ValueType(kind), data: bytes }), false)
-        }
+        RegistryCall::Set { path, name, kind, bytes } => write_action(
+            Batch::at(path).set_value(name, Value { kind: ValueType(kind), data: bytes }),
+            false,
+        ),
         RegistryCall::Delete { path, name } => match (hive.key(&path), hive.value(&path, &name)) {
             (Some(_), Some(_)) => write_action(Batch::at(path).delete_value(name), false),
             (Some(_), None) => RegistryAction::Respond(Err(no_value(&path, &name))),
             (None, _) => RegistryAction::Respond(Err(no_key(&path))),
         },
-        RegistryCall::QueryCluster { .. } => {
-            RegistryAction::Respond(Err(Refusal::new(ERROR_NOT_SUPPORTED, "there is a registry here, but no cluster")))
-        }
+        RegistryCall::QueryCluster { .. } => RegistryAction::Respond(Err(Refusal::new(
+            ERROR_NOT_SUPPORTED,
+            "there is a registry here, but no cluster",
+        ))),
         RegistryCall::DeleteKey { path } => write_action(Batch::at("").delete_key(path), false),
         RegistryCall::List { path } => RegistryAction::Respond(match hive.key(&path) {
             Some(key) => Ok(RegistryResponse::Listing {
-                values: key.values().map(|(name, value)| (name.to_owned(), value.kind.0, value.data.clone())).collect(),
+                values: key
+                    .values()
+                    .map(|(name, value)| (name.to_owned(), value.kind.0, value.data.clone()))
+                    .collect(),
                 subkeys: key.subkeys().map(|sub| sub.name().to_owned()).collect(),
             }),
             None => Err(no_key(&path)),
@@ -65,11 +74,17 @@ pub fn evaluate(hive: &Hive, call: RegistryCall) -> RegistryAction {
 ///
 /// # Errors
 /// The code and text of the refusal, or of the unknown outcome.
-pub fn write_response(result: Result<CommandOutput, RequestError>, created: bool) -> Result<RegistryResponse, Refusal> {
+pub fn write_response(
+    result: Result<CommandOutput, RequestError>,
+    created: bool,
+) -> Result<RegistryResponse, Refusal> {
     match result {
-        Ok(CommandOutput::Done | CommandOutput::Pending | CommandOutput::Node { .. } | CommandOutput::Imported(_)) => {
-            Ok(RegistryResponse::Done { created })
-        }
+        Ok(
+            CommandOutput::Done
+            | CommandOutput::Pending
+            | CommandOutput::Node { .. }
+            | CommandOutput::Imported(_),
+        ) => Ok(RegistryResponse::Done { created }),
         Err(error) => Err(Refusal::new(error.code(), error.to_string())),
     }
 }
@@ -79,11 +94,17 @@ fn write_action(batch: Batch, created: bool) -> RegistryAction {
 }
 
 fn no_key(path: &str) -> Refusal {
-    Refusal::new(ERROR_FILE_NOT_FOUND, format!("the cluster registry has no key {path:?}; create it first"))
+    Refusal::new(
+        ERROR_FILE_NOT_FOUND,
+        format!("the cluster registry has no key {path:?}; create it first"),
+    )
 }
 
 fn no_value(path: &str, name: &str) -> Refusal {
-    Refusal::new(ERROR_FILE_NOT_FOUND, format!("the key {path:?} has no value {name:?}; set it first"))
+    Refusal::new(
+        ERROR_FILE_NOT_FOUND,
+        format!("the key {path:?} has no value {name:?}; set it first"),
+    )
 }
 
 #[cfg(test)]
@@ -93,7 +114,8 @@ mod tests {
 
     fn hive() -> Hive {
         let mut hive = Hive::new();
-        let batch = Batch::at("").create_key("Resources\\a\\Parameters").set_value("Port", Value::dword(7));
+        let batch =
+            Batch::at("").create_key("Resources\\a\\Parameters").set_value("Port", Value::dword(7));
         hive.apply(&batch, FileTime(1)).expect("valid batch");
         hive
     }
@@ -109,26 +131,48 @@ mod tests {
             }
             other => panic!("{other:?}"),
         };
-        let check = |call: RegistryCall, expected: RegistryAction| assert_eq!(evaluate(&hive(), call), expected);
-        check(RegistryCall::Open { path: path() }, answer(RegistryResponse::Done { created: false }));
-        check(RegistryCall::Create { path: path() }, answer(RegistryResponse::Done { created: false }));
-        check(RegistryCall::Create { path: missing() }, write_action(Batch::at("").create_key(missing()), true));
+        let check = |call: RegistryCall, expected: RegistryAction| {
+            assert_eq!(evaluate(&hive(), call), expected)
+        };
+        check(
+            RegistryCall::Open { path: path() },
+            answer(RegistryResponse::Done { created: false }),
+        );
+        check(
+            RegistryCall::Create { path: path() },
+            answer(RegistryResponse::Done { created: false }),
+        );
+        check(
+            RegistryCall::Create { path: missing() },
+            write_action(Batch::at("").create_key(missing()), true),
+        );
         check(
             RegistryCall::Query { path: path(), name: "PORT".into() },
             answer(RegistryResponse::Value { kind: ValueType::DWORD.0, bytes: vec![7, 0, 0, 0] }),
         );
         check(
-            RegistryCall::Set { path: path(), name: "x".into(), kind: ValueType::DWORD.0, bytes: vec![1, 0, 0, 0] },
+            RegistryCall::Set {
+                path: path(),
+                name: "x".into(),
+                kind: ValueType::DWORD.0,
+                bytes: vec![1, 0, 0, 0],
+            },
             write_action(Batch::at(path()).set_value("x", Value::dword(1)), false),
         );
         check(
             RegistryCall::Delete { path: path(), name: "port".into() },
             write_action(Batch::at(path()).delete_value("port"), false),
         );
-        check(RegistryCall::DeleteKey { path: path() }, write_action(Batch::at("").delete_key(path()), false));
+        check(
+            RegistryCall::DeleteKey { path: path() },
+            write_action(Batch::at("").delete_key(path()), false),
+        );
         check(
             RegistryCall::List { path: "Resources\\a".into() },
-            answer(RegistryResponse::Listing { values: vec![], subkeys: vec!["Parameters".into()] }),
+            answer(RegistryResponse::Listing {
+                values: vec![],
+                subkeys: vec!["Parameters".into()],
+            }),
         );
         assert_not_found(RegistryCall::Open { path: missing() });
         assert_not_found(RegistryCall::Query { path: missing(), name: "x".into() });

@@ -1,7 +1,8 @@
 //! New projects for resource types: names and templates in, files out. The caller writes them.
 //!
-//! A project has only the author's files. The crates and headers that it builds with, and the virtual-time cluster that
-//! it is tested in, are the [`sdk`]: projects share one copy, which each reaches through a link.
+//! A project has only the author's files. The crates and headers that it builds with, and the
+//! virtual-time cluster that it is tested in, are the [`sdk`]: projects share one copy, which each
+//! reaches through a link.
 #![forbid(unsafe_code)]
 
 pub mod sdk;
@@ -45,7 +46,8 @@ pub struct Names {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NameError {
     /// It is empty or too long, or has a character that is not allowed.
-    #[error("{0:?} is not a valid project name: use 1 to {max} letters, digits, spaces, hyphens and underscores", max = MAX_NAME_CHARS)]
+    #[error("{0:?} is not a valid project name: use 1 to {max} letters, digits, spaces, hyphens \
+        and underscores", max = MAX_NAME_CHARS)]
     Invalid(String),
     #[error("{0:?} is not a valid project name: begin with a letter")]
     NoInitialLetter(String),
@@ -61,7 +63,8 @@ impl Names {
     pub fn parse(display: &str) -> Result<Names, NameError> {
         let display = display.trim();
         let is_allowed = |ch: char| ch.is_ascii_alphanumeric() || matches!(ch, ' ' | '-' | '_');
-        if display.is_empty() || display.len() > MAX_NAME_CHARS || !display.chars().all(is_allowed) {
+        if display.is_empty() || display.len() > MAX_NAME_CHARS || !display.chars().all(is_allowed)
+        {
             return Err(NameError::Invalid(display.to_owned()));
         }
         if !display.starts_with(|ch: char| ch.is_ascii_alphabetic()) {
@@ -77,7 +80,8 @@ impl Names {
     }
 }
 
-/// Names that a package of Rust, a library beside those of Wolfden, or the type in the source cannot have.
+/// Names that a package of Rust, a library beside those of Wolfden, or the type in the source
+/// cannot have.
 #[rustfmt::skip]
 const RESERVED: &[&str] = &[
     // Packages and libraries.
@@ -95,8 +99,8 @@ const RESERVED: &[&str] = &[
     "resource-type", "running", "sample-server", "settings", "socket-addr", "startup", "tcp-stream", "worker", "write",
 ];
 
-/// Splits a name into lowercase words at spaces, hyphens, underscores, and where an uppercase letter follows a
-/// lowercase one or a digit.
+/// Splits a name into lowercase words at spaces, hyphens, underscores, and where an uppercase
+/// letter follows a lowercase one or a digit.
 fn split_words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_lowercase = false;
@@ -129,13 +133,16 @@ const RUST: [Template; 5] = [
     ("tests/failover.scenario", include_str!("../templates/rust/tests/failover.scenario.in")),
     ("tests/failover.rs", include_str!("../templates/rust/tests/failover.rs.in")),
 ];
-const C: [Template; 2] =
-    [("Makefile", include_str!("../templates/c/Makefile.in")), ("@file@.c", include_str!("../templates/c/type.c.in"))];
+const C: [Template; 2] = [
+    ("Makefile", include_str!("../templates/c/Makefile.in")),
+    ("@file@.c", include_str!("../templates/c/type.c.in")),
+];
 const CPP: [Template; 2] = [
     ("Makefile", include_str!("../templates/cpp/Makefile.in")),
     ("@file@.cpp", include_str!("../templates/cpp/type.cpp.in")),
 ];
-const NATIVE: [Template; 1] = [("tests/failover.scenario", include_str!("../templates/common/failover.scenario.in"))];
+const NATIVE: [Template; 1] =
+    [("tests/failover.scenario", include_str!("../templates/common/failover.scenario.in"))];
 const COMMON: [Template; 3] = [
     (".github/workflows/test.yml", include_str!("../templates/common/test.yml.in")),
     (".gitignore", include_str!("../templates/common/gitignore.in")),
@@ -157,17 +164,24 @@ pub fn project(names: &Names, language: Language) -> Vec<File> {
         Language::C | Language::Cpp => "lib@package@.so --property 'Path={dir}/file-{}'",
     };
     let fill = |text: &str| {
-        let pairs = [("@type@", &names.display), ("@package@", &names.package), ("@file@", &names.file)];
-        let text = pairs
-            .iter()
-            .fold(text.replace("@verify@", verify), |text, (placeholder, name)| text.replace(placeholder, name));
-        text.replace("@Ident@", &names.ident).replace("@test@", test).replace("@suffix@", std::env::consts::DLL_SUFFIX)
+        let pairs =
+            [("@type@", &names.display), ("@package@", &names.package), ("@file@", &names.file)];
+        let text =
+            pairs.iter().fold(text.replace("@verify@", verify), |text, (placeholder, name)| {
+                text.replace(placeholder, name)
+            });
+        text.replace("@Ident@", &names.ident)
+            .replace("@test@", test)
+            .replace("@suffix@", std::env::consts::DLL_SUFFIX)
     };
     let templates = language_templates.iter().chain(native).chain(&COMMON);
     // The dependency versions that this was tested with. Cargo prunes what a project does not need.
-    let lock =
-        matches!(language, Language::Rust).then(|| sdk::files().into_iter().find(|file| file.path == "Cargo.lock"));
-    templates.map(|(path, text)| File { path: fill(path), text: fill(text) }).chain(lock.flatten()).collect()
+    let lock = matches!(language, Language::Rust)
+        .then(|| sdk::files().into_iter().find(|file| file.path == "Cargo.lock"));
+    templates
+        .map(|(path, text)| File { path: fill(path), text: fill(text) })
+        .chain(lock.flatten())
+        .collect()
 }
 
 #[cfg(test)]
@@ -196,9 +210,13 @@ mod tests {
             for line in text.lines().filter(|line| !line.trim_start().starts_with("//")) {
                 // Skip string literals, and take only the first segment of a path.
                 for code in line.split('"').step_by(2) {
-                    let words = code.split(|ch: char| !ch.is_ascii_alphanumeric() && !matches!(ch, ':' | '_' | '@'));
+                    let words = code.split(|ch: char| {
+                        !ch.is_ascii_alphanumeric() && !matches!(ch, ':' | '_' | '@')
+                    });
                     let names = words.filter_map(|word| word.split("::").next());
-                    for name in names.filter(|name| name.starts_with(|ch: char| ch.is_ascii_uppercase())) {
+                    for name in
+                        names.filter(|name| name.starts_with(|ch: char| ch.is_ascii_uppercase()))
+                    {
                         let is_constant = name.chars().all(|ch| !ch.is_ascii_lowercase());
                         assert!(is_constant || Names::parse(name).is_err(), "{path} names {name}");
                     }
@@ -217,7 +235,9 @@ mod tests {
             let files = project(&names, language);
             assert!(files.iter().any(|file| file.path == ".github/workflows/test.yml"));
             for file in files {
-                for placeholder in ["@type@", "@package@", "@file@", "@Ident@", "@test@", "@verify@"] {
+                for placeholder in
+                    ["@type@", "@package@", "@file@", "@Ident@", "@test@", "@verify@"]
+                {
                     assert!(
                         !file.text.contains(placeholder) && !file.path.contains(placeholder),
                         "{placeholder} in {}",

@@ -1,8 +1,8 @@
-//! What the largest cluster costs: 64 nodes with 5,000 resources, one node is lost, simulated until everything runs
-//! again.
+//! What the largest cluster costs: 64 nodes with 5,000 resources, one node is lost, simulated until
+//! everything runs again.
 //!
-//! `cargo run --release -p wolfden-sim --example large_cluster [NODES RESOURCES]` prints virtual time, CPU seconds and the peak
-//! of memory.
+//! `cargo run --release -p wolfden-sim --example large_cluster [NODES RESOURCES]` prints virtual
+//! time, CPU seconds and the peak of memory.
 
 use wolfden_api::{Guid, Millis, NodeId, Operation, Time};
 use wolfden_engine::RequestId;
@@ -22,7 +22,8 @@ const POLL_INTERVAL: Millis = Millis(250);
 const TICKS_PER_S: f64 = 100.0;
 
 fn main() {
-    let mut numbers = std::env::args().skip(1).map(|arg| arg.parse::<u32>().expect("NODES RESOURCES"));
+    let mut numbers =
+        std::env::args().skip(1).map(|arg| arg.parse::<u32>().expect("NODES RESOURCES"));
     let (nodes, resources) = (numbers.next().unwrap_or(64), numbers.next().unwrap_or(5_000));
     let mut world = World::from_state(1, &build_cluster(nodes, resources));
     println!("{nodes} nodes, {resources} resources");
@@ -30,20 +31,27 @@ fn main() {
     run_until_all_online(&mut world, None);
     print_cost("all of them online", started_at, &world);
     let (lost, killed_at) = (NodeId(nodes), world.now);
-    let moving = world.machines[&lost].instances.values().filter(|instance| instance.is_running).count();
+    let moving =
+        world.machines[&lost].instances.values().filter(|instance| instance.is_running).count();
     world.kill(lost);
     run_until_all_online(&mut world, Some(lost));
-    print_cost(&format!("node {lost} lost, its {moving} resources online elsewhere"), killed_at, &world);
+    print_cost(
+        &format!("node {lost} lost, its {moving} resources online elsewhere"),
+        killed_at,
+        &world,
+    );
 }
 
 fn print_cost(label: &str, since: Time, world: &World) {
-    let read = |name: &str| std::fs::read_to_string(format!("/proc/self/{name}")).unwrap_or_default();
+    let read =
+        |name: &str| std::fs::read_to_string(format!("/proc/self/{name}")).unwrap_or_default();
     // User and system time are the 12th and 13th field after the name.
     let stat = read("stat");
     let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11).take(2);
     let cpu = fields.filter_map(|ticks| ticks.parse::<f64>().ok()).sum::<f64>() / TICKS_PER_S;
     let status = read("status");
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or("unknown").trim();
+    let peak =
+        status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or("unknown").trim();
     println!(
         "{label} after {} ms of virtual time; so far {cpu:.1} s of CPU, {peak} of memory",
         world.now.since(since).0
@@ -54,8 +62,12 @@ fn print_cost(label: &str, since: Time, world: &World) {
 fn run_until_all_online(world: &mut World, lost: Option<NodeId>) {
     let limit = world.now + TIMEOUT;
     let is_done = |state: &ClusterState| {
-        let has_live_owner = |group: Guid| state.groups.get(&group).is_some_and(|group| Some(group.owner) != lost);
-        state.resources.values().all(|r| r.state == ResourceState::Online && has_live_owner(r.group))
+        let has_live_owner =
+            |group: Guid| state.groups.get(&group).is_some_and(|group| Some(group.owner) != lost);
+        state
+            .resources
+            .values()
+            .all(|r| r.state == ResourceState::Online && has_live_owner(r.group))
     };
     let is_done_everywhere = |world: &World| {
         let alive = world.machines.keys().filter(|id| Some(**id) != lost);
@@ -103,27 +115,51 @@ fn build_cluster(nodes: u32, resources: u32) -> ClusterState {
         sequence += 1;
         let id = RequestId { node: NodeId(node), incarnation: 1, sequence };
         let proposals = vec![Proposal { id, done_below: sequence, command }];
-        let applied = state.apply_without_updates(state.applied + 1, &LogBatch { at: state.at, proposals });
-        applied.outcomes.into_iter().for_each(|(_, outcome)| drop(outcome.expect("the command is accepted")));
+        let applied =
+            state.apply_without_updates(state.applied + 1, &LogBatch { at: state.at, proposals });
+        applied
+            .outcomes
+            .into_iter()
+            .for_each(|(_, outcome)| drop(outcome.expect("the command is accepted")));
     };
     for node in 1..=nodes {
         let (name, address) = (format!("n{node}"), format!("127.0.0.1:{node}"));
         if node > 1 {
             apply(1, NodeCommand::AddNode { name, address: address.clone() }.into());
         }
-        apply(1, NodeCommand::NodeStarted { node: NodeId(node), incarnation: 1, address, version: text("1") }.into());
+        apply(
+            1,
+            NodeCommand::NodeStarted {
+                node: NodeId(node),
+                incarnation: 1,
+                address,
+                version: text("1"),
+            }
+            .into(),
+        );
     }
     for number in 0..resources {
-        let (group, owner) = (number / RESOURCES_PER_GROUP, number / RESOURCES_PER_GROUP % nodes + 1);
+        let (group, owner) =
+            (number / RESOURCES_PER_GROUP, number / RESOURCES_PER_GROUP % nodes + 1);
         let group_id = Guid((2 << 64) + u128::from(group));
         if number % RESOURCES_PER_GROUP == 0 {
             apply(
                 owner,
-                Operation::CreateGroup { id: group_id, name: format!("Group {group}"), group_type: None }.into(),
+                Operation::CreateGroup {
+                    id: group_id,
+                    name: format!("Group {group}"),
+                    group_type: None,
+                }
+                .into(),
             );
             apply(
                 owner,
-                Operation::OnlineGroup { group: group_id.into(), node: None, options: Default::default() }.into(),
+                Operation::OnlineGroup {
+                    group: group_id.into(),
+                    node: None,
+                    options: Default::default(),
+                }
+                .into(),
             );
         }
         let (id, name) = (Guid((3 << 64) + u128::from(number)), format!("Resource {number}"));
@@ -139,7 +175,10 @@ fn build_cluster(nodes: u32, resources: u32) -> ClusterState {
             }
             .into(),
         );
-        apply(owner, Operation::OnlineResource { resource: id.into(), options: Default::default() }.into());
+        apply(
+            owner,
+            Operation::OnlineResource { resource: id.into(), options: Default::default() }.into(),
+        );
     }
     let voters: Vec<u64> = (1..=nodes).map(u64::from).collect();
     let _ = state.on_voters_changed(state.applied + 1, &Voters::new(&voters, &[]));

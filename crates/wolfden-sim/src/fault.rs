@@ -1,7 +1,8 @@
 //! The faults of a cluster, and their repairs.
 //!
-//! Scenarios, forecasts, validation, studies, storms and `cluster lab` all use [`Fault`]. Its `Display` writes the scenario
-//! line that is parsed back into it, and [`World::inject`](crate::World::inject) applies it to a simulated cluster.
+//! Scenarios, forecasts, validation, studies, storms and `cluster lab` all use [`Fault`]. Its
+//! `Display` writes the scenario line that is parsed back into it, and
+//! [`World::inject`](crate::World::inject) applies it to a simulated cluster.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -56,8 +57,8 @@ pub enum Fault {
     Device { device: String, fault: DeviceFault },
     /// Something happens to a node's copy of the cluster database.
     Store { node: String, fault: StoreFault },
-    /// All links, cables, storage paths, devices and stores are restored, and every node is started or thawed. What the
-    /// cluster has given up on stays as it is; see [`Unhealed`].
+    /// All links, cables, storage paths, devices and stores are restored, and every node is started
+    /// or thawed. What the cluster has given up on stays as it is; see [`Unhealed`].
     Heal,
     /// From now on the local time of these nodes is UTC plus this much.
     TimeZone { utc_offset_minutes: i16, nodes: Vec<String> },
@@ -69,7 +70,8 @@ pub enum Fault {
     FailPermanently(String),
     /// A resource that is online crashes its Resource Monitor during a health check.
     Crash(String),
-    /// The Resource Monitor that hosts a resource on its owner is killed, while no call is in progress.
+    /// The Resource Monitor that hosts a resource on its owner is killed, while no call is in
+    /// progress.
     KillMonitor(String),
     /// A node's shared Resource Monitor is killed, or the one for its core resources.
     KillNodeMonitor { node: String, is_core: bool },
@@ -105,10 +107,16 @@ impl Unhealed {
     #[must_use]
     pub fn sentences(&self) -> Vec<String> {
         let resources = self.failed_resources.iter().map(|name| {
-            format!("{name} is still failed. To restart it now, run: cluster resource online {}", quote_name(name))
+            format!(
+                "{name} is still failed. To restart it now, run: cluster resource online {}",
+                quote_name(name)
+            )
         });
         let nodes = self.quarantined_nodes.iter().map(|name| {
-            format!("{name} is still quarantined. To let it join, run: cluster node start {name} --clear-quarantine")
+            format!(
+                "{name} is still quarantined. To let it join, run: cluster node start {name} \
+                 --clear-quarantine"
+            )
         });
         resources.chain(nodes).collect()
     }
@@ -128,7 +136,10 @@ impl NetworkPart {
     /// The pairs among `nodes` whose link is cut or repaired.
     #[must_use]
     pub fn links<'a>(&self, nodes: &'a [String], cut: bool) -> Vec<(&'a String, &'a String)> {
-        let pairs = nodes.iter().enumerate().flat_map(|(index, a)| nodes[index + 1..].iter().map(move |b| (a, b)));
+        let pairs = nodes
+            .iter()
+            .enumerate()
+            .flat_map(|(index, a)| nodes[index + 1..].iter().map(move |b| (a, b)));
         let is_affected = |pair: &(&String, &String)| match self {
             NetworkPart::All => true,
             // A pulled cable needs no cut links besides, but a repair ends both.
@@ -295,17 +306,20 @@ impl Fault {
         Fault::Link { a: a.to_owned(), b: b.to_owned(), one_way: false, cut }
     }
 
-    /// What undoes the loss of a node, a site, a connection or a device; `None` for any other fault.
+    /// What undoes the loss of a node, a site, a connection or a device; `None` for any other
+    /// fault.
     #[must_use]
     pub fn repair(&self) -> Option<Fault> {
         let mut repair = self.clone();
         match &mut repair {
-            Fault::Service { kind: kind @ (ServiceFault::Kill | ServiceFault::KillService), .. } => {
-                *kind = ServiceFault::Start
-            }
-            Fault::Service { kind: kind @ (ServiceFault::Freeze | ServiceFault::FreezeService), .. } => {
-                *kind = ServiceFault::Thaw
-            }
+            Fault::Service {
+                kind: kind @ (ServiceFault::Kill | ServiceFault::KillService),
+                ..
+            } => *kind = ServiceFault::Start,
+            Fault::Service {
+                kind: kind @ (ServiceFault::Freeze | ServiceFault::FreezeService),
+                ..
+            } => *kind = ServiceFault::Thaw,
             Fault::Site { fault: SiteFault::Power { is_on }, .. } => *is_on = true,
             Fault::Device { fault: DeviceFault::Broken(is_broken), .. } => *is_broken = false,
             Fault::Link { cut, .. }
@@ -326,11 +340,17 @@ impl fmt::Display for Fault {
         let verb = |cut: &bool| if *cut { "cut" } else { "restore" };
         let name = |name: &String| quote_name(name);
         let names = |names: &[String]| names.iter().map(name).collect::<Vec<_>>().join(" ");
-        let on = |nodes: &[String]| if nodes.is_empty() { String::new() } else { format!(" on {}", names(nodes)) };
+        let on = |nodes: &[String]| {
+            if nodes.is_empty() { String::new() } else { format!(" on {}", names(nodes)) }
+        };
         match self {
             Fault::Service { kind, nodes } => write!(f, "{kind} {}", names(nodes)),
-            Fault::Link { a, b, one_way: false, cut } => write!(f, "{} {} {}", verb(cut), name(a), name(b)),
-            Fault::Link { a, b, one_way: true, cut } => write!(f, "{} {} to {}", verb(cut), name(a), name(b)),
+            Fault::Link { a, b, one_way: false, cut } => {
+                write!(f, "{} {} {}", verb(cut), name(a), name(b))
+            }
+            Fault::Link { a, b, one_way: true, cut } => {
+                write!(f, "{} {} to {}", verb(cut), name(a), name(b))
+            }
             Fault::Network { network, part, cut } => {
                 write!(f, "{} network {}", verb(cut), name(network))?;
                 match part {
@@ -350,12 +370,18 @@ impl fmt::Display for Fault {
                     SiteFault::Cut { other: Some(other), cut } => {
                         write!(f, "{} site {site} {}", verb(cut), name(other))
                     }
-                    SiteFault::Distance { other, quality } => write!(f, "link {site} {} {quality}", name(other)),
+                    SiteFault::Distance { other, quality } => {
+                        write!(f, "link {site} {} {quality}", name(other))
+                    }
                 }
             }
             Fault::RepairLinks => f.write_str("restore all"),
             Fault::Partition { sides } => {
-                write!(f, "partition {}", sides.iter().map(|side| names(side)).collect::<Vec<_>>().join(" | "))
+                write!(
+                    f,
+                    "partition {}",
+                    sides.iter().map(|side| names(side)).collect::<Vec<_>>().join(" | ")
+                )
             }
             Fault::Storage { nodes, cut } => write!(f, "{} storage of {}", verb(cut), names(nodes)),
             Fault::Witness { cut } => write!(f, "{} witness", verb(cut)),
@@ -367,7 +393,9 @@ impl fmt::Display for Fault {
                 let minutes = utc_offset_minutes.unsigned_abs();
                 write!(f, "zone {sign}{:02}:{:02} of {}", minutes / 60, minutes % 60, names(nodes))
             }
-            Fault::CustomWitness { node, action } => f.write_str(&action.scenario_line(&name(node))),
+            Fault::CustomWitness { node, action } => {
+                f.write_str(&action.scenario_line(&name(node)))
+            }
             Fault::Fail(resource) => write!(f, "fail {}", name(resource)),
             Fault::FailPermanently(resource) => write!(f, "fail {} permanently", name(resource)),
             Fault::Crash(resource) => write!(f, "{} crashes", name(resource)),
@@ -385,7 +413,13 @@ impl fmt::Display for Fault {
                     EntryPointFault::Lie => "lie".to_owned(),
                     EntryPointFault::Delay(span) => format!("delay {}ms", span.0),
                 };
-                write!(f, "fault {} {entry} {fault}{}{}", name(resource), if *once { " once" } else { "" }, on(nodes))
+                write!(
+                    f,
+                    "fault {} {entry} {fault}{}{}",
+                    name(resource),
+                    if *once { " once" } else { "" },
+                    on(nodes)
+                )
             }
         }
     }
@@ -436,11 +470,14 @@ impl fmt::Display for StoreFault {
 impl fmt::Display for Behaviour {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let word = |call: Call| if call == Call::Online { "online" } else { "offline" };
-        let times = |count: u32| if count == u32::MAX { String::new() } else { format!(" {count} times") };
+        let times =
+            |count: u32| if count == u32::MAX { String::new() } else { format!(" {count} times") };
         match *self {
             Behaviour::Fails(call, count) => write!(f, "fails {}{}", word(call), times(count)),
             Behaviour::Hangs(call) => write!(f, "hangs {}", word(call)),
-            Behaviour::FailsCheck(check, count) => write!(f, "fails {}{}", check.entry_point(), times(count)),
+            Behaviour::FailsCheck(check, count) => {
+                write!(f, "fails {}{}", check.entry_point(), times(count))
+            }
             Behaviour::HangsInCheck(check) => write!(f, "hangs {}", check.entry_point()),
             Behaviour::Takes(call, span) => write!(f, "takes {}ms {}", span.0, word(call)),
             Behaviour::CannotOpen => f.write_str("cannot open"),

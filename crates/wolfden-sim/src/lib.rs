@@ -1,8 +1,8 @@
 //! A cluster of engines in virtual time, driven from one seed, with faults.
 //!
-//! The same engine as in the service, raft included, on simulated machines, disks and links ([`World`]). A [`storm`]
-//! turns faults on and checks every invariant after every step, then turns them off and requires that everything
-//! settles.
+//! The same engine as in the service, raft included, on simulated machines, disks and links
+//! ([`World`]). A [`storm`] turns faults on and checks every invariant after every step, then turns
+//! them off and requires that everything settles.
 
 #![forbid(unsafe_code)]
 // A pure crate: see clippy.toml.

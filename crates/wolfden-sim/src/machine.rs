@@ -1,8 +1,8 @@
 //! A simulated machine: the store, the service process, and the resources that its monitors run.
 //!
-//! The store keeps what was written to the disk, in order; a crash loses what had not reached it. Resources run in
-//! monitors, which are separate processes: when the service crashes or freezes they keep running until they notice it
-//! is gone or their lease expires, as in reality.
+//! The store keeps what was written to the disk, in order; a crash loses what had not reached it.
+//! Resources run in monitors, which are separate processes: when the service crashes or freezes
+//! they keep running until they notice it is gone or their lease expires, as in reality.
 
 use std::collections::VecDeque;
 
@@ -77,9 +77,11 @@ pub struct Instance {
     pub is_falsely_online: bool,
     /// The generation and kind of the call in progress.
     pub call: Option<(u64, CallKind)>,
-    /// The generation of the last call of Online: a failure that was found before it is not reported after it.
+    /// The generation of the last call of Online: a failure that was found before it is not
+    /// reported after it.
     pub online_generation: u64,
-    /// When it last reported Online, in world time. The intervals of the health checks count from then.
+    /// When it last reported Online, in world time. The intervals of the health checks count from
+    /// then.
     pub online_since: Time,
     pub health_check: CheckState,
     pub timing: Timing,
@@ -109,10 +111,14 @@ impl Instance {
         matches!(self.health_check, CheckState::Hung { .. })
     }
 
-    /// Whether a call has to wait for a health check that hangs. Only Terminate may overlap another entry point
-    /// (reference 01.3), and the others named here do not enter the library.
+    /// Whether a call has to wait for a health check that hangs. Only Terminate may overlap another
+    /// entry point (reference 01.3), and the others named here do not enter the library.
     fn blocks(&self, entry: &EntryPoint) -> bool {
-        self.is_hung() && !matches!(entry, EntryPoint::Terminate | EntryPoint::Cancel | EntryPoint::Configure(_))
+        self.is_hung()
+            && !matches!(
+                entry,
+                EntryPoint::Terminate | EntryPoint::Cancel | EntryPoint::Configure(_)
+            )
     }
 
     /// Stops the resource instance completely.
@@ -145,23 +151,27 @@ pub struct Machine {
     pub engine: Option<Engine>,
     /// Frozen (SIGSTOP): the service does nothing, but its resources run until the lease expires.
     pub frozen: bool,
-    /// Its monitors and resources are frozen together with the service, so they neither serve clients nor defend devices.
+    /// Its monitors and resources are frozen together with the service, so they neither serve
+    /// clients nor defend devices.
     pub is_suspended: bool,
     /// Which incarnation of the service.
     pub incarnation: u64,
     /// Online resources that died with their monitor, not yet reported to the service.
     pub unreported_losses: clusreg::VecSet<Guid>,
-    /// Resources that failed spontaneously since they last came online. The cluster finds out shortly afterwards.
+    /// Resources that failed spontaneously since they last came online. The cluster finds out
+    /// shortly afterwards.
     pub unreported_failures: clusreg::VecSet<Guid>,
     /// Resources in monitors.
     pub instances: VecMap<Guid, Instance>,
-    /// The resources that have outlived the service, and when their monitors' leases expire, in world time.
+    /// The resources that have outlived the service, and when their monitors' leases expire, in
+    /// world time.
     pub isolated_until: VecMap<Guid, Time>,
     /// The machine's clock offset, ms.
     pub skew: i64,
     /// Its local time is UTC plus this much.
     pub utc_offset_minutes: i16,
-    /// How much faster than the world's the machine's clock runs, parts per million, up to [`MAX_DRIFT`] either way.
+    /// How much faster than the world's the machine's clock runs, parts per million, up to
+    /// [`MAX_DRIFT`] either way.
     pub drift: i64,
     /// The service stopped on request.
     pub stopped: bool,
@@ -385,7 +395,10 @@ impl Machine {
                 instance.online_generation = generation;
                 if behaviour.hang_online {
                     let limit = instance.timing.pending_timeout.0;
-                    return vec![(1, Status::OnlinePending { checkpoint: 1 }), (1 + limit, timeout("Online", limit))];
+                    return vec![
+                        (1, Status::OnlinePending { checkpoint: 1 }),
+                        (1 + limit, timeout("Online", limit)),
+                    ];
                 }
                 if behaviour.fail_online > 0 {
                     behaviour.fail_online -= 1;
@@ -403,11 +416,16 @@ impl Machine {
                 vec![(behaviour.online_ms, Status::Online)]
             }
             EntryPoint::Offline => {
-                let Some(instance) = self.instances.get_mut(&resource) else { return vec![(1, Status::Offline)] };
+                let Some(instance) = self.instances.get_mut(&resource) else {
+                    return vec![(1, Status::Offline)];
+                };
                 instance.call = Some((generation, CallKind::Offline));
                 if behaviour.hang_offline {
                     let limit = instance.timing.pending_timeout.0;
-                    return vec![(1, Status::OfflinePending { checkpoint: 1 }), (1 + limit, timeout("Offline", limit))];
+                    return vec![
+                        (1, Status::OfflinePending { checkpoint: 1 }),
+                        (1 + limit, timeout("Offline", limit)),
+                    ];
                 }
                 if behaviour.fail_offline > 0 {
                     behaviour.fail_offline -= 1;
@@ -416,16 +434,20 @@ impl Machine {
                 vec![(behaviour.offline_ms, Status::Offline)]
             }
             EntryPoint::Terminate => {
-                let Some(instance) = self.instances.get_mut(&resource) else { return vec![(1, Status::Terminated)] };
+                let Some(instance) = self.instances.get_mut(&resource) else {
+                    return vec![(1, Status::Terminated)];
+                };
                 instance.call = None;
                 if behaviour.hang_terminate { Vec::new() } else { vec![(2, Status::Terminated)] }
             }
         }
     }
 
-    /// Emits a report from the monitor, unless its call was aborted. True if the engine receives it.
+    /// Emits a report from the monitor, unless its call was aborted. True if the engine receives
+    /// it.
     pub fn apply_report(&mut self, report: &StatusReport) -> bool {
-        // While the service is frozen, a duplicate can overtake the report that ends its call. Then it ends the call itself.
+        // While the service is frozen, a duplicate can overtake the report that ends its call. Then
+        // it ends the call itself.
         let call = self.instances.get(&report.resource).and_then(|instance| instance.call);
         if report.is_stray && call.is_none_or(|(generation, _)| generation != report.generation) {
             return true;
@@ -447,7 +469,8 @@ impl Machine {
                 | Status::Failed(_) => false,
             };
         };
-        let is_current_call = instance.call.is_some_and(|(generation, _)| generation == report.generation);
+        let is_current_call =
+            instance.call.is_some_and(|(generation, _)| generation == report.generation);
         match report.status {
             Status::OnlinePending { .. } | Status::OfflinePending { .. } => is_current_call,
             Status::Online => {
@@ -466,7 +489,8 @@ impl Machine {
                 }
                 is_current_call
             }
-            // The monitor terminated the resource when the lease expired; this is the delayed report of that.
+            // The monitor terminated the resource when the lease expired; this is the delayed
+            // report of that.
             Status::Failed(wolfden_api::call::Cause::LeaseLost) => true,
             Status::Offline | Status::Failed(_) => {
                 // A failure outside a call is spontaneous.
@@ -486,8 +510,10 @@ impl Machine {
                     )
                 );
                 let is_since_last_online = report.generation >= instance.online_generation;
-                let is_idle = instance.call.is_none() && (instance.is_running || instance.is_falsely_online);
-                let is_accepted = is_current_call || (is_spontaneous && is_since_last_online && is_idle);
+                let is_idle =
+                    instance.call.is_none() && (instance.is_running || instance.is_falsely_online);
+                let is_accepted =
+                    is_current_call || (is_spontaneous && is_since_last_online && is_idle);
                 if is_accepted && is_spontaneous {
                     self.unreported_failures.insert(report.resource);
                 }
@@ -520,7 +546,8 @@ impl Machine {
         self.isolated_until.clear();
     }
 
-    /// Ends all resources but those still in isolation, once the monitors notice that the service is gone.
+    /// Ends all resources but those still in isolation, once the monitors notice that the service
+    /// is gone.
     pub(crate) fn end_resources_unless_isolated(&mut self, now: Time) {
         let (mut isolated, mut instances) =
             (std::mem::take(&mut self.isolated_until), std::mem::take(&mut self.instances));
@@ -532,10 +559,15 @@ impl Machine {
 
     /// The running resources that may continue in isolation, and until when, in world time.
     pub(crate) fn isolation_deadlines(&self) -> impl Iterator<Item = (Guid, Time)> + '_ {
-        self.instances.iter().filter(|(_, instance)| instance.is_running).filter_map(|(id, instance)| {
-            let engine = self.engine.as_ref().filter(|engine| engine.isolation_period(instance.monitor).0 > 0)?;
-            Some((*id, self.to_world_time(engine.monitor_lease(instance.monitor)?)))
-        })
+        self.instances.iter().filter(|(_, instance)| instance.is_running).filter_map(
+            |(id, instance)| {
+                let engine = self
+                    .engine
+                    .as_ref()
+                    .filter(|engine| engine.isolation_period(instance.monitor).0 > 0)?;
+                Some((*id, self.to_world_time(engine.monitor_lease(instance.monitor)?)))
+            },
+        )
     }
 
     /// The store was replaced: discards what was recorded about it.

@@ -16,8 +16,12 @@ pub fn digest(entry: &LogEntry) -> u64 {
         EntryBody::Empty => 1,
         EntryBody::Data(bytes) => {
             let start = 0xcbf2_9ce4_8422_2325 ^ bytes.len() as u64;
-            let mix = |hash: u64, word: u64| (hash ^ word).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(29);
-            let words = bytes.chunks(8).map(|chunk| chunk.iter().fold(0, |word, byte| word << 8 | u64::from(*byte)));
+            let mix = |hash: u64, word: u64| {
+                (hash ^ word).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(29)
+            };
+            let words = bytes
+                .chunks(8)
+                .map(|chunk| chunk.iter().fold(0, |word, byte| word << 8 | u64::from(*byte)));
             words.fold(start, mix)
         }
         EntryBody::Change(change) => format!("{change:?}")

@@ -43,7 +43,8 @@ impl Rng {
         items.get(index)
     }
 
-    /// An independent generator, so that one part of the simulation does not affect the random numbers of another.
+    /// An independent generator, so that one part of the simulation does not affect the random
+    /// numbers of another.
     #[must_use]
     pub fn fork(&mut self) -> Rng {
         Rng::new(self.next_u64())

@@ -1,8 +1,9 @@
-//! Rules disabled on purpose to test the simulator: each invariant must be able to catch a violation.
+//! Rules disabled on purpose to test the simulator: each invariant must be able to catch a
+//! violation.
 //!
-//! The switches of [`EngineSabotage`] break the engine; those here break the world below it: a disk that acknowledges
-//! too early, a monitor that drops reports, a witness that is not fenced. Only tests set them, and a
-//! scenario whose witness is `trusted`.
+//! The switches of [`EngineSabotage`] break the engine; those here break the world below it: a disk
+//! that acknowledges too early, a monitor that drops reports, a witness that is not fenced. Only
+//! tests set them, and a scenario whose witness is `trusted`.
 //! R1 to R6 are the rules of docs/internals/witness.md.
 
 use wolfden_engine::EngineSabotage;
@@ -41,7 +42,8 @@ pub struct Sabotage {
     pub clocks_run_fast: bool,
     /// A service that sleeps until its next deadline is not woken.
     pub timers_lost: bool,
-    /// A machine repeats its request to rejoin without waiting for the reply, and is given a second voter id.
+    /// A machine repeats its request to rejoin without waiting for the reply, and is given a second
+    /// voter id.
     pub rejoins_twice: bool,
     /// The checker of restart thresholds dates a failure by its commit, which raises false alarms.
     pub failures_dated_by_commit: bool,

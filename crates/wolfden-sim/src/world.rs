@@ -1,7 +1,7 @@
 //! A world of machines and links in virtual time.
 //!
-//! It has one time-ordered event queue and one random number generator. Nothing here is concurrent, so the same seed
-//! gives the same world on every machine, to the byte.
+//! It has one time-ordered event queue and one random number generator. Nothing here is concurrent,
+//! so the same seed gives the same world on every machine, to the byte.
 
 pub mod arbitration;
 mod behaviours;
@@ -35,7 +35,9 @@ use wolfden_api::{Guid, Millis, NodeId, RequestError, Time, Witness};
 use wolfden_engine::replica::StoredState;
 use wolfden_engine::state::policy::characteristics;
 use wolfden_engine::state::properties::Profile;
-use wolfden_engine::state::{ClusterState, Command, CommandOutput, FormSpec, FormType, NodeCommand};
+use wolfden_engine::state::{
+    ClusterState, Command, CommandOutput, FormSpec, FormType, NodeCommand,
+};
 use wolfden_engine::{ApplyMode, Engine, Event, NetworkLayout, Notice, SharedApplyCache};
 
 use self::event_queue::EventQueue;
@@ -70,19 +72,27 @@ pub struct FaultRates {
 
 impl FaultRates {
     /// No loss, and 1 ms of latency for messages and writes.
-    pub const NONE: FaultRates =
-        FaultRates { loss: 0, duplication: 0, min_delay_ms: 1, max_delay_ms: 1, min_disk_ms: 1, max_disk_ms: 1 };
+    pub const NONE: FaultRates = FaultRates {
+        loss: 0,
+        duplication: 0,
+        min_delay_ms: 1,
+        max_delay_ms: 1,
+        min_disk_ms: 1,
+        max_disk_ms: 1,
+    };
 }
 
-/// Whether simulated nodes compute their states independently. The course of a simulation is the same either way.
+/// Whether simulated nodes compute their states independently. The course of a simulation is the
+/// same either way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Replicas {
-    /// Every node applies every entry itself and produces updates, as a real one does. After each entry the states are
-    /// validated and compared.
+    /// Every node applies every entry itself and produces updates, as a real one does. After each
+    /// entry the states are validated and compared.
     #[default]
     Independent,
-    /// One node applies an entry and the others reuse the result. For experiments and large clusters: it is faster, but
-    /// finds no nondeterminism, corrupt state or missing notification in the engine.
+    /// One node applies an entry and the others reuse the result. For experiments and large
+    /// clusters: it is faster, but finds no nondeterminism, corrupt state or missing notification
+    /// in the engine.
     Shared,
 }
 
@@ -133,8 +143,8 @@ pub struct World {
     pub steps: u64,
     /// The node whose engine made the last step.
     pub last_stepped: NodeId,
-    /// Facts for the invariants that are no longer visible when a step is over; cleared when the observations are
-    /// taken.
+    /// Facts for the invariants that are no longer visible when a step is over; cleared when the
+    /// observations are taken.
     pub facts: Vec<Fact>,
     /// How many of them were taken before.
     pub facts_taken: usize,
@@ -194,7 +204,8 @@ pub type Observer = Box<dyn FnMut(&World, ObservationPoint)>;
 pub enum ObservationPoint {
     /// The clock is about to move.
     EndOfInstant,
-    /// An engine has taken a step, or a service is about to be thawed or to end. More may happen at the same time.
+    /// An engine has taken a step, or a service is about to be thawed or to end. More may happen at
+    /// the same time.
     Step,
 }
 
@@ -282,7 +293,13 @@ impl World {
     /// A cluster of one node, `n1`, that has just formed.
     #[must_use]
     pub fn form(seed: u64, sabotage: impl Into<Sabotage>) -> World {
-        World::form_with_networks(seed, sabotage, NetworkLayout::default(), Replicas::Independent, Profile::default())
+        World::form_with_networks(
+            seed,
+            sabotage,
+            NetworkLayout::default(),
+            Replicas::Independent,
+            Profile::default(),
+        )
     }
 
     /// Like [`World::form`], with these networks between the machines, and this version and timing.
@@ -335,10 +352,9 @@ impl World {
             let id = numbered_guid(self.next_guid);
             self.next_guid += 1;
             // A world that began as a copy of a simulated one has such ids already.
-            if self
-                .newest_state()
-                .is_none_or(|state| !state.groups.contains_key(&id) && !state.resources.contains_key(&id))
-            {
+            if self.newest_state().is_none_or(|state| {
+                !state.groups.contains_key(&id) && !state.resources.contains_key(&id)
+            }) {
                 return id;
             }
         }
@@ -403,7 +419,12 @@ impl World {
     }
 
     /// Adds a quorum device with custom timing, for a resource yet to be created.
-    pub fn add_device(&mut self, resource: Guid, kind: Witness, timing: ArbitrationTiming) -> &mut Device {
+    pub fn add_device(
+        &mut self,
+        resource: Guid,
+        kind: Witness,
+        timing: ArbitrationTiming,
+    ) -> &mut Device {
         self.devices.insert(resource, Device::new(kind, timing));
         self.devices.get_mut(&resource).expect("it was just inserted")
     }
@@ -421,11 +442,15 @@ impl World {
         self.report_failed_is_alive(id, resource)
     }
 
-    /// Reports that IsAlive has failed on a node. False if no service runs there that knows the resource.
+    /// Reports that IsAlive has failed on a node. False if no service runs there that knows the
+    /// resource.
     fn report_failed_is_alive(&mut self, id: NodeId, resource: Guid) -> bool {
         let machine = &self.machines[&id];
-        let Some(generation) =
-            machine.engine.as_ref().and_then(|e| e.state().resources.get(&resource)).map(|r| r.generation)
+        let Some(generation) = machine
+            .engine
+            .as_ref()
+            .and_then(|e| e.state().resources.get(&resource))
+            .map(|r| r.generation)
         else {
             return false;
         };
@@ -441,7 +466,8 @@ impl World {
         self.client_request(id, |ticket| Event::Client { ticket, command: command.into() })
     }
 
-    /// Submits a client's linearizable read to a node. Returns the ticket that the reply will carry.
+    /// Submits a client's linearizable read to a node. Returns the ticket that the reply will
+    /// carry.
     pub fn read(&mut self, id: NodeId) -> u64 {
         self.client_request(id, |ticket| Event::Read { ticket })
     }
@@ -449,7 +475,9 @@ impl World {
     fn client_request(&mut self, id: NodeId, event: impl FnOnce(u64) -> Event) -> u64 {
         let ticket = self.next_ticket;
         self.next_ticket += 1;
-        if let Some(incarnation) = self.machines.get(&id).filter(|m| m.is_responsive()).map(|m| m.incarnation) {
+        if let Some(incarnation) =
+            self.machines.get(&id).filter(|m| m.is_responsive()).map(|m| m.incarnation)
+        {
             self.facts.push(Fact::Requested { node: id, incarnation, ticket });
             self.step(id, event(ticket));
         }
@@ -484,7 +512,8 @@ impl World {
     /// A node that is responsive and has not been evicted, preferably one in quorum.
     #[must_use]
     pub fn responsive_node(&self) -> Option<NodeId> {
-        let is_evicted = |m: &Machine| self.state_of(m.id).is_some_and(|state| !state.nodes.contains_key(&m.id));
+        let is_evicted =
+            |m: &Machine| self.state_of(m.id).is_some_and(|state| !state.nodes.contains_key(&m.id));
         let responsive = || self.machines.values().filter(|m| m.is_responsive() && !is_evicted(m));
         let is_quorate = |m: &&Machine| m.holds_lease(self.now);
         responsive().find(|m| is_quorate(m)).or_else(|| responsive().next()).map(|m| m.id)

@@ -33,7 +33,8 @@ fn run_until_settled(world: &mut World) {
     }
 }
 
-/// Creates a group with one online resource whose RestartDelay is five minutes. Returns the resource.
+/// Creates a group with one online resource whose RestartDelay is five minutes. Returns the
+/// resource.
 fn create_online_resource(world: &mut World) -> Guid {
     let [group, resource] = [world.next_guid(), world.next_guid()];
     let simulated = "Simulated".to_owned();
@@ -88,7 +89,9 @@ fn event_times_recover_when_the_clock_is_corrected() {
     );
     let now = world.now;
     let late = world.take_observations().into_iter().filter_map(|observation| match observation {
-        Observation::Notice { notice, .. } => Some(notice).filter(|n| n.at.since(now) > MAX_CLOCK_SKEW),
+        Observation::Notice { notice, .. } => {
+            Some(notice).filter(|n| n.at.since(now) > MAX_CLOCK_SKEW)
+        }
         Observation::Reply { .. } | Observation::Read { .. } | Observation::Action(_) => None,
     });
     assert_eq!(late.collect::<Vec<_>>(), []);
@@ -108,7 +111,8 @@ fn one_wrong_clock_of_three_does_not_affect_cluster_time() {
             }
             create_online_resource(&mut world);
             for node in [1, 2, 3].map(NodeId) {
-                // The node restarts with a wrong clock and leads; then it restarts with a correct clock.
+                // The node restarts with a wrong clock and leads; then it restarts with a correct
+                // clock.
                 for skew in [skew, 0] {
                     world.kill_service(node);
                     world.run_for(500);
@@ -138,14 +142,17 @@ fn cluster_time_follows_a_clock_change_at_runtime() {
     let mut world = World::form(1, Sabotage::default());
     world.run_for(2_000);
     create_online_resource(&mut world);
-    let generation_sum =
-        |world: &World| world.newest_state().expect("a state").resources.values().map(|r| r.generation).sum::<u64>();
+    let generation_sum = |world: &World| {
+        world.newest_state().expect("a state").resources.values().map(|r| r.generation).sum::<u64>()
+    };
     let before = generation_sum(&world);
     for offset_ms in [TEN_YEARS_MS, 8 * 3_600_000, 0, -TEN_YEARS_MS] {
         let at = Time(world.now.0.saturating_add_signed(offset_ms));
         world.set_clock(NodeId(1), at);
         world.run_for(5_000);
-        world.execute(Operation::Registry { batch: Batch::at("").create_key("Written") }).expect("accepted");
+        world
+            .execute(Operation::Registry { batch: Batch::at("").create_key("Written") })
+            .expect("accepted");
         assert!(
             (cluster_time_offset_ms(&world) - offset_ms).unsigned_abs() < 10_000,
             "{} ms instead of {offset_ms}",
@@ -158,7 +165,8 @@ fn cluster_time_follows_a_clock_change_at_runtime() {
 
 #[test]
 fn isolation_period_is_unchanged_by_a_new_leader_with_clock_skew() {
-    // The new leader's clock is less than a minute past the last timestamp in one case, and more in the other.
+    // The new leader's clock is less than a minute past the last timestamp in one case, and more in
+    // the other.
     [20_000, 60_000].into_iter().for_each(check_isolation);
 }
 
@@ -180,9 +188,15 @@ fn check_isolation(leader_dies_after_ms: u64) {
     let state = world.newest_state().expect("a state");
     let (group, detection) = (state.resources[&resource].group, state.config.detection_time());
     let values = vec![("ResiliencyPeriod".to_owned(), Some(Value::dword(120)))];
-    world.execute(Operation::SetProperties { object: Object::Group(group), values }).expect("accepted");
     world
-        .execute(Operation::MoveGroup { group: group.into(), to: Some(owner.into()), options: Default::default() })
+        .execute(Operation::SetProperties { object: Object::Group(group), values })
+        .expect("accepted");
+    world
+        .execute(Operation::MoveGroup {
+            group: group.into(),
+            to: Some(owner.into()),
+            options: Default::default(),
+        })
         .expect("accepted");
     run_until_settled(&mut world);
     assert!(world.elect(leader));
@@ -200,7 +214,9 @@ fn check_isolation(leader_dies_after_ms: u64) {
     world.run_for(leader_dies_after_ms);
     assert_eq!(hosts(&world), [owner]);
     world.kill_service(leader);
-    world.run_until(isolation_end, |world| assert!(hosts(world).len() <= 1, "it runs on {:?}", hosts(world)));
+    world.run_until(isolation_end, |world| {
+        assert!(hosts(world).len() <= 1, "it runs on {:?}", hosts(world))
+    });
     assert!(
         matches!(hosts(&world)[..], [host] if others.contains(&host)),
         "the isolation period was restarted: {:?}",

@@ -1,42 +1,65 @@
-//! The table "How long a failover takes" of docs/internals/membership.md, in virtual time. `--nocapture` prints the figures.
+//! The table "How long a failover takes" of docs/internals/membership.md, in virtual time.
+//! `--nocapture` prints the figures.
 
 use wolfden_sim::scenario;
 
-const SHARE: &str =
-    "nodes 2\nset SameSubnetDelay 1000 SameSubnetThreshold 10\nshare W delay 6s\nquorum node and share W\n";
-const DISK: &str =
-    "nodes 2\nset SameSubnetDelay 1000 SameSubnetThreshold 10\ndisk W interval 3s\nquorum node and disk W\n";
-const SITES: &str =
-    "nodes 4\nset SameSubnetDelay 1000 SameSubnetThreshold 20\nshare W delay 6s\nquorum node and share W\n";
+const SHARE: &str = "nodes 2\nset SameSubnetDelay 1000 SameSubnetThreshold 10\nshare W delay 6s\n\
+    quorum node and share W\n";
+const DISK: &str = "nodes 2\nset SameSubnetDelay 1000 SameSubnetThreshold 10\ndisk W interval 3s\n\
+    quorum node and disk W\n";
+const SITES: &str = "nodes 4\nset SameSubnetDelay 1000 SameSubnetThreshold 20\nshare W delay 6s\n\
+    quorum node and share W\n";
 const THREE: &str = "nodes 3\nset SameSubnetDelay 1000 SameSubnetThreshold 10\n";
 
-/// Milliseconds from `fault` until the group of node `lost` runs on node `survivor`, whose own group is never interrupted.
+/// Milliseconds from `fault` until the group of node `lost` runs on node `survivor`, whose own
+/// group is never interrupted.
 fn failover_ms(cluster: &str, fault: &str, lost: &str, survivor: &str) -> u64 {
     let script = format!(
-        "{cluster}group Lost on {lost}\nresource A in Lost possible {lost} {survivor}\nonline Lost\n\
+        "{cluster}group Lost on {lost}\nresource A in Lost possible {lost} {survivor}\n\
+         online Lost\n\
          group Kept on {survivor}\nresource B in Kept\nonline Kept\nbegin\n\
-         {fault}\nuntil A is Online on {survivor}\nexpect no event 1177 at {survivor}\nexpect {survivor} runs B\n"
+         {fault}\nuntil A is Online on {survivor}\nexpect no event 1177 at {survivor}\n\
+         expect {survivor} runs B\n"
     );
     let report = scenario::run(&script);
     assert!(report.failures.is_empty(), "{script}\n{:?}", report.failures);
-    assert!(!report.log.iter().any(|line| line.contains("TransitionToState(B)")), "{script}\n{:#?}", report.log);
+    assert!(
+        !report.log.iter().any(|line| line.contains("TransitionToState(B)")),
+        "{script}\n{:#?}",
+        report.log
+    );
     report.entries.last().expect("the resource came online").at_ms
 }
 
-/// The limits are sums of the settings. A node is missed after 10.5 s or 21 s and fenced after 12.65 s or 24.2 s, counted from
-/// its last heartbeat, which may be 1 s old. The arbitration for the witness of a lost host takes 6 s, or 7 s for a disk.
+/// The limits are sums of the settings. A node is missed after 10.5 s or 21 s and fenced after
+/// 12.65 s or 24.2 s, counted from its last heartbeat, which may be 1 s old. The arbitration for
+/// the witness of a lost host takes 6 s, or 7 s for a disk.
 #[test]
 fn a_failover_takes_as_long_as_the_timeouts_say() {
     for (name, cluster, fault, lost, survivor, limits) in [
         ("share, the host dies", SHARE, "kill n1", "n1", "n2", 11_650..17_500),
-        ("share, the host loses network and share", SHARE, "cut storage of n1\ncut n1 n2", "n1", "n2", 11_650..17_500),
+        (
+            "share, the host loses network and share",
+            SHARE,
+            "cut storage of n1\ncut n1 n2",
+            "n1",
+            "n2",
+            11_650..17_500,
+        ),
         ("share, the host freezes", SHARE, "freeze n1", "n1", "n2", 11_650..18_500),
         ("share, the host stops cleanly", SHARE, "stop n1", "n1", "n2", 0..1_000),
         ("share, the other node dies", SHARE, "kill n2", "n2", "n1", 11_650..13_650),
         ("share, the link is cut", SHARE, "cut n1 n2", "n2", "n1", 11_650..13_650),
         ("disk, the host dies", DISK, "kill n1", "n1", "n2", 11_650..18_500),
         ("2 + 2, the host's site is lost", SITES, "kill n1\nkill n2", "n1", "n3", 23_200..28_000),
-        ("2 + 2, the sites are split", SITES, "partition n1 n2 | n3 n4", "n3", "n1", 23_200..25_200),
+        (
+            "2 + 2, the sites are split",
+            SITES,
+            "partition n1 n2 | n3 n4",
+            "n3",
+            "n1",
+            23_200..25_200,
+        ),
         ("3 nodes, a node dies", THREE, "kill n3", "n3", "n2", 11_650..13_650),
         ("3 nodes, a link is cut", THREE, "cut n2 n3", "n3", "n2", 11_650..13_650),
     ] {

@@ -5,12 +5,13 @@ use wolfden_sim::scenario::script::{Action, StepKind};
 use wolfden_sim::scenario::{self, Verdict};
 use wolfden_sim::storm::{self, Kind, Settings};
 
-const SETUP: &str = "nodes 3 networks 2\nsite A n1 n2\nsite \"Far East\" n3\nshare W\nquorum node and share W\n\
+const SETUP: &str = "nodes 3 networks 2\nsite A n1 n2\nsite \"Far East\" n3\nshare W\n\
+    quorum node and share W\n\
     group Web on n1\nresource \"Bob's DB\" in Web\nresource App in Web\nonline Web\nbegin\n";
 
 fn parse(line: &str) -> StepKind {
-    let mut script =
-        scenario::parse(&format!("{SETUP}{line}\n")).unwrap_or_else(|failures| panic!("{line}: {failures:?}"));
+    let mut script = scenario::parse(&format!("{SETUP}{line}\n"))
+        .unwrap_or_else(|failures| panic!("{line}: {failures:?}"));
     script.steps.pop().expect("a step").kind
 }
 
@@ -31,7 +32,9 @@ fn every_fault_is_written_as_it_is_parsed() {
         App works on n1 n2; fault App Online fail 5 once on n1; fault App Close hang; fault App Open lie
         fault App Offline delay 7ms; arbitrate n1; arbitrate n1 until won; release n1; stall n1 for 5ms"#;
     for line in lines.trim().split([';', '\n']).map(str::trim) {
-        let StepKind::Action(Action::Fault(fault)) = parse(line) else { panic!("{line} is not a fault") };
+        let StepKind::Action(Action::Fault(fault)) = parse(line) else {
+            panic!("{line} is not a fault")
+        };
         assert_eq!(fault.to_string(), line);
     }
 }
@@ -55,7 +58,8 @@ fn commands_mean_the_same_as_their_short_verbs() {
     ] {
         assert_eq!(parse(&format!("cluster {command}")), parse(line), "{command}");
     }
-    let failures = scenario::parse(&format!("{SETUP}cluster resource debug App\n")).expect_err("it is refused");
+    let failures = scenario::parse(&format!("{SETUP}cluster resource debug App\n"))
+        .expect_err("it is refused");
     assert!(failures[0].text.contains("cannot be simulated"), "{failures:?}");
 }
 
@@ -69,8 +73,12 @@ fn resource_can_be_named_while_no_node_runs() {
 
 #[test]
 fn storms_kill_and_freeze_both_machines_and_services() {
-    let runs = (0..6).flat_map(|seed| [Kind::Freezing, Kind::RollingCrashes].map(|kind| Settings::new(seed, kind)));
-    let actions = runs.flat_map(|settings| storm::run_with_actions(settings, Sabotage::default(), None, false).actions);
+    let runs = (0..6).flat_map(|seed| {
+        [Kind::Freezing, Kind::RollingCrashes].map(|kind| Settings::new(seed, kind))
+    });
+    let actions = runs.flat_map(|settings| {
+        storm::run_with_actions(settings, Sabotage::default(), None, false).actions
+    });
     let lines: Vec<String> = actions.map(|timed| timed.action.to_string()).collect();
     for start in ["kill n", "kill service of n", "freeze n", "freeze service of n"] {
         assert!(lines.iter().any(|line| line.starts_with(start)), "{start}");

@@ -1,9 +1,10 @@
-//! When the health checks of a simulated resource come, and which node a fault applies to. What Windows does about such
-//! faults is in `tests/conformance/faults`.
+//! When the health checks of a simulated resource come, and which node a fault applies to. What
+//! Windows does about such faults is in `tests/conformance/faults`.
 
 use wolfden_sim::scenario;
 
-/// LooksAlive is due every 10 s and IsAlive every 25 s, from the end of the `until`, a few milliseconds after `begin`.
+/// LooksAlive is due every 10 s and IsAlive every 25 s, from the end of the `until`, a few
+/// milliseconds after `begin`.
 const SETUP: &str = "nodes 3\ngroup Web on n1 set FailoverThreshold 0\n\
     resource App in Web set RestartAction 0 DeadlockTimeout 30000 PendingTimeout 2000\n\
     set LooksAlivePollInterval 10000 IsAlivePollInterval 25000 of App\nbegin\n";
@@ -28,7 +29,10 @@ fn fault_shows_at_the_next_check() {
         // A call that has begun to hang stays so.
         ("App hangs LooksAlive\nat 11s\nApp works", 1230, 40),
     ] {
-        check(&format!("{faults}\nat {}s\nexpect no event {event}\nuntil event {event} within 1100ms", second - 1));
+        check(&format!(
+            "{faults}\nat {}s\nexpect no event {event}\nuntil event {event} within 1100ms",
+            second - 1
+        ));
     }
 }
 
@@ -55,7 +59,14 @@ fn offline_waits_behind_a_hung_check() {
 #[test]
 fn each_named_node_counts_its_own_failures() {
     let attempt = |node: &str| {
-        format!("move Web to {node}\nuntil App is Failed on {node}\nonline Web\nuntil App is Online on {node}\n")
+        format!(
+            "move Web to {node}\nuntil App is Failed on {node}\nonline Web\n\
+             until App is Online on {node}\n"
+        )
     };
-    check(&format!("App fails online 1 time on n2 n3\n{}{}expect event 1069 2 times", attempt("n2"), attempt("n3")));
+    check(&format!(
+        "App fails online 1 time on n2 n3\n{}{}expect event 1069 2 times",
+        attempt("n2"),
+        attempt("n3")
+    ));
 }

@@ -4,8 +4,11 @@ use wolfden_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Stor
 use wolfden_sim::raft_log::entry;
 
 fn entries(from: u64, to: u64, term: u64) -> Write {
-    let entry =
-        |index| LogEntry { index, term, body: EntryBody::Data(vec![u8::try_from(index % 256).unwrap_or(0)].into()) };
+    let entry = |index| LogEntry {
+        index,
+        term,
+        body: EntryBody::Data(vec![u8::try_from(index % 256).unwrap_or(0)].into()),
+    };
     Write::Entries((from..=to).map(entry).collect())
 }
 
@@ -27,7 +30,8 @@ fn new_entries_replace_the_tail_above_the_snapshot() {
     for (batch, runs) in steps {
         stored.write(&batch);
         let found: Vec<_> = stored.entries.iter().map(|entry| (entry.index, entry.term)).collect();
-        let expected = runs.into_iter().flat_map(|(indexes, term)| indexes.map(move |index| (index, term)));
+        let expected =
+            runs.into_iter().flat_map(|(indexes, term)| indexes.map(move |index| (index, term)));
         assert_eq!(found, expected.collect::<Vec<_>>(), "after {batch:?}");
     }
     assert_eq!(entry(&stored, 11).map(|e| e.term), Some(4));

@@ -1,5 +1,5 @@
-//! A node that was declared down reconnects, and cannot complete its rejoin. Its groups neither run twice nor stay
-//! down.
+//! A node that was declared down reconnects, and cannot complete its rejoin. Its groups neither run
+//! twice nor stay down.
 
 use wolfden_sim::scenario;
 
@@ -20,10 +20,13 @@ fn setup_script(quarantine_threshold: u32) -> String {
 #[test]
 fn groups_fail_over_when_an_isolated_node_fails_during_its_rejoin() {
     // The second cut ends so late that the period of isolation is over before the new lease is.
-    for (cut_ms, fault) in [(10_000, "kill service of"), (10_000, "freeze service of"), (20_500, "freeze service of")] {
+    for (cut_ms, fault) in
+        [(10_000, "kill service of"), (10_000, "freeze service of"), (20_500, "freeze service of")]
+    {
         for ms in 0..270 {
             assert_passes(&format!(
-                "{}partition n3 | n1 n2\nafter {cut_ms}ms\nheal\nafter {ms}ms\n{fault} n3\nafter 25s\n\
+                "{}partition n3 | n1 n2\nafter {cut_ms}ms\nheal\nafter {ms}ms\n{fault} n3\n\
+                 after 25s\n\
                  expect n3 runs nothing\nexpect Vm Online\nexpect not Vm Online on n3\n",
                 setup_script(0)
             ));
@@ -31,27 +34,33 @@ fn groups_fail_over_when_an_isolated_node_fails_during_its_rejoin() {
     }
 }
 
-/// The node is fenced 200 ms after it was declared down, unless it reconnects. It returns before and after that.
+/// The node is fenced 200 ms after it was declared down, unless it reconnects. It returns before
+/// and after that.
 #[test]
 fn groups_of_a_quarantined_node_move_although_it_reconnects() {
-    for (fault, repair) in
-        [("kill service of n3", "start n3"), ("freeze service of n3", "thaw n3"), ("partition n3 | n1 n2", "heal")]
-    {
+    for (fault, repair) in [
+        ("kill service of n3", "start n3"),
+        ("freeze service of n3", "thaw n3"),
+        ("partition n3 | n1 n2", "heal"),
+    ] {
         for ms in (0..400).step_by(10) {
             assert_passes(&format!(
-                "{}{fault}\nuntil event 1672\nafter {ms}ms\n{repair}\nafter 2s\nexpect n3 Down\nexpect n3 runs nothing\n\
-                 expect Web Online\nexpect not Web Online on n3\nexpect Vm Online\nexpect not Vm Online on n3\n",
+                "{}{fault}\nuntil event 1672\nafter {ms}ms\n{repair}\nafter 2s\nexpect n3 Down\n\
+                 expect n3 runs nothing\n\
+                 expect Web Online\nexpect not Web Online on n3\nexpect Vm Online\n\
+                 expect not Vm Online on n3\n",
                 setup_script(1)
             ));
         }
     }
 }
 
-/// The order to stop reaches the nodes at each moment between regaining their leases and reporting the lost resources.
+/// The order to stop reaches the nodes at each moment between regaining their leases and reporting
+/// the lost resources.
 #[test]
 fn cluster_stops_although_its_nodes_have_just_lost_their_resources() {
-    let text =
-        "nodes 3\ngroup Web on n2\nresource App in Web\nonline Web\nbegin\nfreeze n1 n2 n3\nafter 3s\nthaw n1 n2 n3\n";
+    let text = "nodes 3\ngroup Web on n2\nresource App in Web\nonline Web\nbegin\nfreeze n1 n2 n3\n\
+        after 3s\nthaw n1 n2 n3\n";
     let script = scenario::parse_file(text).expect("the script is valid");
     for ms in (0..40).chain((40..600).step_by(7)) {
         let mut runner = scenario::SimRunner::new(wolfden_sim::Replicas::Independent);

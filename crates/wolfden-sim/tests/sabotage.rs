@@ -1,7 +1,8 @@
-//! Each rule has a recorded fault schedule that passes with the rule, and violates an invariant without it.
+//! Each rule has a recorded fault schedule that passes with the rule, and violates an invariant
+//! without it.
 //!
-//! A change to the engine's timing can make a schedule miss its fault. The test then fails, and `UPDATE_EXPECT=1`
-//! records a new schedule.
+//! A change to the engine's timing can make a schedule miss its fault. The test then fails, and
+//! `UPDATE_EXPECT=1` records a new schedule.
 
 use wolfden_api::{Guid, NodeId, Operation};
 use wolfden_engine::{EngineSabotage, replica};
@@ -30,24 +31,32 @@ fn world_sabotage(change: impl Fn(&mut Sabotage)) -> Sabotage {
     sabotage
 }
 
-/// Asserts that the schedule of this name violates one of `invariants` with the sabotage, and none without it.
+/// Asserts that the schedule of this name violates one of `invariants` with the sabotage, and none
+/// without it.
 fn assert_detected(name: &str, sabotage: Sabotage, kind: Kind, invariants: &[&str]) {
-    let is_expected =
-        |violation: Option<Violation>| violation.is_some_and(|found| invariants.contains(&found.invariant));
+    let is_expected = |violation: Option<Violation>| {
+        violation.is_some_and(|found| invariants.contains(&found.invariant))
+    };
     if std::env::var_os("UPDATE_EXPECT").is_some() {
-        let schedule = find_schedule(name, sabotage, kind, is_expected).expect("some storm detects the sabotage");
+        let schedule = find_schedule(name, sabotage, kind, is_expected)
+            .expect("some storm detects the sabotage");
         schedule.save(name).expect("the schedule can be written");
     }
 
     let advice = "To record a new schedule, run this test with UPDATE_EXPECT=1.";
-    let schedule = Schedule::load(name).unwrap_or_else(|error| panic!("cannot load the schedule: {error}. {advice}"));
+    let schedule = Schedule::load(name)
+        .unwrap_or_else(|error| panic!("cannot load the schedule: {error}. {advice}"));
     assert_eq!(schedule.run(Sabotage::default()), None, "the schedule fails without any sabotage");
     let violation = schedule.run(sabotage);
-    assert!(is_expected(violation.clone()), "expected a violation of {invariants:?}, found {violation:?}. {advice}");
+    assert!(
+        is_expected(violation.clone()),
+        "expected a violation of {invariants:?}, found {violation:?}. {advice}"
+    );
 }
 
-/// Returns the recorded schedule if it still detects the sabotage, if necessary with other message delays. Otherwise
-/// searches the storms of a kind from `WOLFDEN_FIRST_SEED` on, and shrinks the first one that does.
+/// Returns the recorded schedule if it still detects the sabotage, if necessary with other message
+/// delays. Otherwise searches the storms of a kind from `WOLFDEN_FIRST_SEED` on, and shrinks the
+/// first one that does.
 fn find_schedule(
     name: &str,
     sabotage: Sabotage,
@@ -65,7 +74,8 @@ fn find_schedule(
 
     let first = crate::storms::env_number("WOLFDEN_FIRST_SEED", 0);
     let mut storms = (first..first + MAX_SEEDS).map(|seed| Settings::new(seed, kind));
-    let settings = storms.find(|settings| is_expected(storm::run(*settings, sabotage, false).0.violation))?;
+    let settings =
+        storms.find(|settings| is_expected(storm::run(*settings, sabotage, false).0.violation))?;
     let shrunk = shrink::shrink(settings, sabotage, shrink::MAX_RUNS, &mut |_, _| {})?;
     Some(Schedule { settings: shrunk.settings, actions: shrunk.actions })
 }
@@ -127,8 +137,8 @@ sabotage_tests! {
     detects_timers_lost: world_sabotage(|w| w.timers_lost = true), NodeMajority, ["heals"];
     detects_rejoining_twice: world_sabotage(|w| w.rejoins_twice = true), ForcedQuorum, ["heals"];
     detects_failures_dated_by_commit: world_sabotage(|w| w.failures_dated_by_commit = true), DiskOnly, ["threshold_kept"];
-    // The rules of the witness (docs/internals/witness.md). Disabling R2 alone shows nothing: R3 and R5 come after the flush and
-    // hold.
+    // The rules of the witness (docs/internals/witness.md). Disabling R2 alone shows nothing: R3
+    // and R5 come after the flush and hold.
     detects_r1_shared_store: world_sabotage(|w| w.witness_shares_store = true), DiskOnly,
         ["acknowledged_is_kept", "same_state", "one_quorum", "heals"];
     detects_r1_copy_before_raising_the_epoch: world_sabotage(|w| w.witness_copies_first = true), DiskOnly,
@@ -141,13 +151,21 @@ sabotage_tests! {
     detects_r6_failed_check_ignored: world_sabotage(|w| w.witness_ignores_failed_check = true), DiskOnly, ["acknowledged_is_kept", "same_state", "one_quorum"];
 }
 
-/// Rules whose violation takes a sequence of events that a storm seldom generates. Each scenario passes with the rule
-/// enabled.
+/// Rules whose violation takes a sequence of events that a storm seldom generates. Each scenario
+/// passes with the rule enabled.
 #[test]
 fn scenario_fails_when_its_rule_is_disabled() {
     for (name, sabotage, failure) in [
-        ("lease-returns-before-the-log", engine_sabotage(|e| e.trust_stale_state = true), "one_host"),
-        ("threshold-lowered-while-a-node-is-down", engine_sabotage(|e| e.grant_without_length = true), "was violated"),
+        (
+            "lease-returns-before-the-log",
+            engine_sabotage(|e| e.trust_stale_state = true),
+            "one_host",
+        ),
+        (
+            "threshold-lowered-while-a-node-is-down",
+            engine_sabotage(|e| e.grant_without_length = true),
+            "was violated",
+        ),
         (
             "threshold-lowered-before-a-stale-node-leads",
             engine_sabotage(|e| e.lease_before_apply = true),
@@ -158,22 +176,36 @@ fn scenario_fails_when_its_rule_is_disabled() {
             engine_sabotage(|e| e.forget_timeouts_early = true),
             "was violated",
         ),
-        ("forced-quorum-waits-for-a-node-in-grace", engine_sabotage(|e| e.ignore_device_grants = true), "one_host"),
-        ("witness-host-stalls-during-a-cut", engine_sabotage(|e| e.ignore_device_grants = true), "was violated"),
+        (
+            "forced-quorum-waits-for-a-node-in-grace",
+            engine_sabotage(|e| e.ignore_device_grants = true),
+            "one_host",
+        ),
+        (
+            "witness-host-stalls-during-a-cut",
+            engine_sabotage(|e| e.ignore_device_grants = true),
+            "was violated",
+        ),
         (
             "witness-share-learner-has-the-newest-log",
             engine_sabotage(|e| e.no_learner_campaign = true),
             "until quorum kept",
         ),
     ] {
-        let path = format!("{}/../../examples/scenarios/{name}.scenario", env!("CARGO_MANIFEST_DIR"));
-        let script = scenario::parse_file(&std::fs::read_to_string(path).expect("the file")).expect("it parses");
+        let path =
+            format!("{}/../../examples/scenarios/{name}.scenario", env!("CARGO_MANIFEST_DIR"));
+        let script = scenario::parse_file(&std::fs::read_to_string(path).expect("the file"))
+            .expect("it parses");
         let failures = scenario::run_script(&script, &mut SimRunner::sabotaged(sabotage.engine));
-        assert!(failures.iter().any(|actual| actual.text.contains(failure)), "{name}: {failures:?}");
+        assert!(
+            failures.iter().any(|actual| actual.text.contains(failure)),
+            "{name}: {failures:?}"
+        );
     }
 }
 
-/// Terminate usually returns before the report of a pruned node has arrived, so only one that hangs tests this rule.
+/// Terminate usually returns before the report of a pruned node has arrived, so only one that hangs
+/// tests this rule.
 #[test]
 fn pruned_node_is_not_fenced_while_terminate_hangs() {
     let settings = Settings {
@@ -191,8 +223,12 @@ fn pruned_node_is_not_fenced_while_terminate_hangs() {
             at_ms: 0,
             action: Action::Client(
                 NodeId(1),
-                Operation::MoveGroup { group: group.into(), to: Some(NodeId(3).into()), options: Default::default() }
-                    .into(),
+                Operation::MoveGroup {
+                    group: group.into(),
+                    to: Some(NodeId(3).into()),
+                    options: Default::default(),
+                }
+                .into(),
             ),
         },
         TimedAction {
@@ -206,10 +242,16 @@ fn pruned_node_is_not_fenced_while_terminate_hangs() {
         },
         TimedAction { at_ms: 1_000, action: Fault::of_link("n2", "n3", true).into() },
     ];
-    // Whether the leader acts before the hung monitor is killed depends on the phases of the heartbeats.
+    // Whether the leader acts before the hung monitor is killed depends on the phases of the
+    // heartbeats.
     let violated = |sabotage| -> Vec<_> {
         let run = |heartbeat_delay| {
-            storm::run_with_actions(Settings { heartbeat_delay, ..settings }, sabotage, Some(&actions), false)
+            storm::run_with_actions(
+                Settings { heartbeat_delay, ..settings },
+                sabotage,
+                Some(&actions),
+                false,
+            )
         };
         (250..500)
             .step_by(10)

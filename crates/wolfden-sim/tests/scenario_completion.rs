@@ -1,4 +1,5 @@
-//! What the editor offers for an unfinished line. The expected words are read off the forms in docs/reference/scenario-language.md.
+//! What the editor offers for an unfinished line. The expected words are read off the forms in
+//! docs/reference/scenario-language.md.
 
 use wolfden_sim::scenario::{complete, keywords};
 
@@ -41,7 +42,11 @@ fn first_word_depends_on_the_place_in_the_script() {
         ("nodes", [false, false]),
         ("Q", [false, false]),
     ] {
-        assert_eq!([&before, &after].map(|words| words.iter().any(|offered| offered == word)), is_offered, "{word}");
+        assert_eq!(
+            [&before, &after].map(|words| words.iter().any(|offered| offered == word)),
+            is_offered,
+            "{word}"
+        );
     }
 }
 

@@ -1,6 +1,7 @@
 //! Every scenario in `examples/scenarios` meets its expectations and produces the log below it.
 //!
-//! `UPDATE_EXPECT=1` writes the actual log into the file; `SCENARIO=name` runs those whose name contains it.
+//! `UPDATE_EXPECT=1` writes the actual log into the file; `SCENARIO=name` runs those whose name
+//! contains it.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -21,8 +22,11 @@ fn scenario_files() -> Vec<PathBuf> {
         let entries = fs::read_dir(folder).expect("the scenarios are part of the source");
         entries.map(|e| e.expect("a readable folder").path())
     };
-    let mut files: Vec<PathBuf> = list(scenario_dir()).chain(list(scenario_dir().join("quorum"))).collect();
-    files.retain(|f| f.extension().is_some_and(|e| e == "scenario") && f.to_string_lossy().contains(&filter));
+    let mut files: Vec<PathBuf> =
+        list(scenario_dir()).chain(list(scenario_dir().join("quorum"))).collect();
+    files.retain(|f| {
+        f.extension().is_some_and(|e| e == "scenario") && f.to_string_lossy().contains(&filter)
+    });
     files.sort();
     files
 }
@@ -43,7 +47,8 @@ fn check_scenario(file: &Path, update: bool) -> Option<String> {
         // The last failure is the difference in the log, which has just been rewritten.
         problems.pop();
     } else if !update && !has_golden {
-        problems.push("it has no expected log; write it with UPDATE_EXPECT=1 and read it".to_owned());
+        problems
+            .push("it has no expected log; write it with UPDATE_EXPECT=1 and read it".to_owned());
     }
     if let Some(line) = report.log.iter().find(|line| line.contains("-4000-8000-")) {
         problems.push(format!("the log has an id instead of a name: {line}"));
@@ -61,17 +66,31 @@ fn every_example_scenario_passes() {
     let update = std::env::var("UPDATE_EXPECT").is_ok_and(|v| v == "1");
     let files = scenario_files();
     let problems: Vec<String> = files.iter().filter_map(|f| check_scenario(f, update)).collect();
-    assert!(problems.is_empty(), "{} of {} scenarios:\n\n{}", problems.len(), files.len(), problems.join("\n"));
+    assert!(
+        problems.is_empty(),
+        "{} of {} scenarios:\n\n{}",
+        problems.len(),
+        files.len(),
+        problems.join("\n")
+    );
     assert!(!files.is_empty(), "no scenario was found");
 }
 
 /// Where each group is, and the state of each resource, after a scenario.
 fn outcome(script: &Script, mut runner: SimRunner) -> BTreeSet<String> {
     let failures = scenario::run_script(script, &mut runner);
-    let mut facts: BTreeSet<String> = failures.iter().map(|failure| format!("line {} failed", failure.line)).collect();
+    let mut facts: BTreeSet<String> =
+        failures.iter().map(|failure| format!("line {} failed", failure.line)).collect();
     if let Some(state) = runner.world_ref().and_then(World::newest_state) {
-        facts.extend(state.groups.values().map(|group| format!("{} on {}", group.config.name, group.owner)));
-        facts.extend(state.resources.values().map(|resource| format!("{} {:?}", resource.config.name, resource.state)));
+        facts.extend(
+            state.groups.values().map(|group| format!("{} on {}", group.config.name, group.owner)),
+        );
+        facts.extend(
+            state
+                .resources
+                .values()
+                .map(|resource| format!("{} {:?}", resource.config.name, resource.state)),
+        );
     }
     facts
 }
@@ -80,7 +99,10 @@ fn outcome(script: &Script, mut runner: SimRunner) -> BTreeSet<String> {
 fn scenarios_with_ties() -> Vec<String> {
     let mut setup = "nodes 4\n".to_owned();
     for name in ["Web", "Mail", "Sql", "Files", "Print"] {
-        setup += &format!("group {name} on n2\nresource {name}App in {name} set RestartThreshold 0\nonline {name}\n");
+        setup += &format!(
+            "group {name} on n2\nresource {name}App in {name} set RestartThreshold 0\n\
+             online {name}\n"
+        );
     }
     let faults = [
         "kill n2",
@@ -96,7 +118,8 @@ fn scenarios_with_ties() -> Vec<String> {
 
 #[test]
 fn scenarios_end_the_same_with_other_guids() {
-    let examples = scenario_files().into_iter().map(|file| fs::read_to_string(file).expect("a readable file"));
+    let examples =
+        scenario_files().into_iter().map(|file| fs::read_to_string(file).expect("a readable file"));
     let mut differences = Vec::new();
     for text in examples.chain(scenarios_with_ties()) {
         let script = scenario::parse_file(&text).expect("a valid scenario");
@@ -108,13 +131,20 @@ fn scenarios_end_the_same_with_other_guids() {
             }
         }
     }
-    assert!(differences.is_empty(), "{} runs differ:\n{}", differences.len(), differences.join("\n\n"));
+    assert!(
+        differences.is_empty(),
+        "{} runs differ:\n{}",
+        differences.len(),
+        differences.join("\n\n")
+    );
 }
 
 #[test]
 fn cloud_witness_is_never_called_a_file_share() {
-    let report =
-        scenario::run("nodes 2\ncloud C\nquorum node and cloud C\nbegin\nkill n1\nwait 30s\ncut witness\nwait 30s\n");
+    let report = scenario::run(
+        "nodes 2\ncloud C\nquorum node and cloud C\nbegin\nkill n1\nwait 30s\ncut witness\n\
+         wait 30s\n",
+    );
     let log = report.log.join("\n");
     assert!(log.contains("The cloud witness votes") && !log.contains("file share"), "{log}");
 }
@@ -140,15 +170,20 @@ fn assert_parse_error_at(script: &str, line: usize, column: Option<usize>, parts
 
 #[test]
 fn parse_errors_give_line_column_and_syntax() {
-    let with_line =
-        |line: &str| format!("nodes 2\ngroup Web on n1\nresource App in Web\ndisk Q\nshare W\nbegin\n{line}\n");
+    let with_line = |line: &str| {
+        format!("nodes 2\ngroup Web on n1\nresource App in Web\ndisk Q\nshare W\nbegin\n{line}\n")
+    };
     for (column, line, parts) in [
         (1, "jump n1", &["'jump' is neither a keyword nor a resource", "move"][..]),
         (1, "drian n1", &["did you mean 'drain'?"]),
         (1, "node pause n1", &["did you mean `cluster node`?"]),
         (1, "group move Web", &["write 'cluster' before it"]),
         (1, "cluster node pause n1 --drian", &["a similar argument exists: '--drain'"]),
-        (13, "move Web to n3", &["'n3' is not the name of a node (known: n1, n2)", "Write: move GROUP"]),
+        (
+            13,
+            "move Web to n3",
+            &["'n3' is not the name of a node (known: n1, n2)", "Write: move GROUP"],
+        ),
         (8, "  move Wbe to n2", &["'Wbe' is not the name of a group", "Web"]),
         (10, "move Web n2", &["'n2' is unexpected", "Write: move GROUP [to NODE]"]),
         (12, "move Web to", &["the name of a node is expected after 'to'"]),
@@ -160,18 +195,38 @@ fn parse_errors_give_line_column_and_syntax() {
         (4, "at 25:00", &["is expected, not '25:00'"]),
         (4, "at 9:00", &["is expected, not '9:00'"]),
         (11, "until Web Online", &["'is' is expected before 'Online'"]),
-        (14, "until Web is Onlien", &["'Onlien' is not a group or resource state (known: Online, Offline"]),
+        (
+            14,
+            "until Web is Onlien",
+            &["'Onlien' is not a group or resource state (known: Online, Offline"],
+        ),
         (11, "expect n1 Online", &["'Online' is not a node state (known: Up, Down"]),
         (16, "expect refused 5071 move Web", &["an error code and a colon, such as '5071:'"]),
-        (16, "expect refused many", &["an error code, as in 5071 or 5071:, is expected, not 'many'"]),
-        (22, "expect refused 5071: kill n1", &["'kill' is not a cluster operation (known: online", "quorum, dynamic"]),
+        (
+            16,
+            "expect refused many",
+            &["an error code, as in 5071 or 5071:, is expected, not 'many'"],
+        ),
+        (
+            22,
+            "expect refused 5071: kill n1",
+            &["'kill' is not a cluster operation (known: online", "quorum, dynamic"],
+        ),
         (14, "expect event many", &["an event id is expected, not 'many'"]),
         (19, "expect event 1 at n7", &["'n7' is not the name of a node"]),
-        (11, "App fails onlien", &["'online' or 'offline' is expected, not 'onlien'", "Write: RESOURCE fails"]),
+        (
+            11,
+            "App fails onlien",
+            &["'online' or 'offline' is expected, not 'onlien'", "Write: RESOURCE fails"],
+        ),
         (21, "App fails online on n3", &["'n3' is not the name of a node", "[on NODE...]"]),
         (21, "App hangs IsAlive on", &["the name of a node is expected after 'on'"]),
         (13, "App crashes on n1", &["'on' is unexpected", "Write: RESOURCE crashes"]),
-        (17, "kill monitor of Web", &["'Web' is not the name of a resource", "kill monitor of RESOURCE"]),
+        (
+            17,
+            "kill monitor of Web",
+            &["'Web' is not the name of a resource", "kill monitor of RESOURCE"],
+        ),
         (12, "App cannot swim", &["'open' is expected before 'swim'"]),
         (5, "App sleeps", &["'sleeps' is not a resource behaviour (known: fails, hangs"]),
         (1, "Q fails online", &["'Q' is a quorum device; cut its storage paths"]),
@@ -186,10 +241,18 @@ fn parse_errors_give_line_column_and_syntax() {
         (9, "plug n1 for 1s", &["'for' is unexpected"]),
         (6, "heal n1", &["'n1' is unexpected"]),
         (10, "force n1 n2", &["'n2' is unexpected", "Write: force NODE"]),
-        (8, "quorum nodes", &["'nodes' is not a quorum model (known: node, disk)", "quorum node and disk NAME"]),
+        (
+            8,
+            "quorum nodes",
+            &["'nodes' is not a quorum model (known: node, disk)", "quorum node and disk NAME"],
+        ),
         (19, "expect quorum lost", &["Write: expect quorum kept|lost at NODE"]),
         (12, "quorum node", &["'and' is expected after 'node'"]),
-        (17, "quorum node and tape Q", &["'tape' is not a quorum device (known: disk, share, cloud)"]),
+        (
+            17,
+            "quorum node and tape Q",
+            &["'tape' is not a quorum device (known: disk, share, cloud)"],
+        ),
         (22, "quorum node and disk W", &["'W' is not the name of a disk witness (known: Q)"]),
         (18, "quorum disk only W", &["'W' is not the name of a disk witness (known: Q)"]),
         (16, "dynamic quorum maybe", &["'maybe' is not a dynamic quorum setting (known: on, off)"]),
@@ -197,7 +260,11 @@ fn parse_errors_give_line_column_and_syntax() {
         (14, "expect votes nobody", &["'nobody' is not the name of a node"]),
         (16, "expect witness at n1", &["'at' is not a witness location (known: on, nowhere)"]),
         (15, "expect quorum held at n1", &["'held' is not a quorum outcome (known: kept, lost)"]),
-        (13, "expect step Winning", &["'Winning' is not an arbitration step (known: Needed, Challenge"]),
+        (
+            13,
+            "expect step Winning",
+            &["'Winning' is not an arbitration step (known: Needed, Challenge"],
+        ),
         (21, "expect acknowledged n1", &["'n1' is unexpected"]),
         (13, "set Priority", &["a value of 'Priority' is expected"]),
         (1, "set", &["a property and its value are expected"]),
@@ -224,10 +291,26 @@ fn parse_errors_give_line_column_and_syntax() {
     assert_parse_error("nodes 1\nnodes 1\n", 2, &["are already declared"]);
     assert_parse_error("nodes 1\nat 1s\n", 2, &["must come after 'begin'"]);
     assert_parse_error("nodes 1\ngroup n1 on n1\n", 2, &["the name 'n1' is already in use"]);
-    assert_parse_error("nodes 1 clock 24:00\n", 1, &["a time of day such as 21:58 is expected, not '24:00'"]);
-    assert_parse_error("nodes 1\ndisk Q interval 0ms\n", 2, &["a time from 1ms to 60000ms is expected"]);
-    assert_parse_error("nodes 1\ndisk Q delay 1s\n", 2, &["'delay' is unexpected", "disk NAME [interval SPAN]"]);
-    assert_parse_error("nodes 1\ndisk Q\nresource Q in Web\n", 3, &["the name 'Q' is already in use"]);
+    assert_parse_error(
+        "nodes 1 clock 24:00\n",
+        1,
+        &["a time of day such as 21:58 is expected, not '24:00'"],
+    );
+    assert_parse_error(
+        "nodes 1\ndisk Q interval 0ms\n",
+        2,
+        &["a time from 1ms to 60000ms is expected"],
+    );
+    assert_parse_error(
+        "nodes 1\ndisk Q delay 1s\n",
+        2,
+        &["'delay' is unexpected", "disk NAME [interval SPAN]"],
+    );
+    assert_parse_error(
+        "nodes 1\ndisk Q\nresource Q in Web\n",
+        3,
+        &["the name 'Q' is already in use"],
+    );
     assert_parse_error(&"# x\n".repeat(20_001), 20_001, &["at most 20000 lines"]);
 }
 
@@ -248,7 +331,9 @@ fn unmet_expectations_and_failed_actions_are_reported() {
     let with_lines = |lines: &str| format!("{web}{lines}");
     // Unmet expectations are collected; a failed action ends the scenario.
     assert_failures(
-        &with_lines("expect Web Offline\nexpect not App Online\nexpect event 1069\nexpect n1 runs nothing\n"),
+        &with_lines(
+            "expect Web Offline\nexpect not App Online\nexpect event 1069\nexpect n1 runs nothing\n",
+        ),
         &[
             (6, "Web is Online on n1"),
             (7, "the condition was unexpectedly met"),
@@ -270,9 +355,18 @@ fn unmet_expectations_and_failed_actions_are_reported() {
         &[(6, "was accepted"), (7, "Online")],
     );
     assert_failures(&with_lines("set Prioritty 1 of Web\n"), &[(6, "was refused with 87")]);
-    assert_failures(&with_lines("offline App\nuntil settled\nfail App\n"), &[(8, "'App' is not running anywhere")]);
-    assert_failures(&with_lines("offline App\nuntil settled\nApp crashes\n"), &[(8, "'App' is not running anywhere")]);
-    assert_failures(&with_lines("after 3s\nat 1s\n"), &[(7, "3000 ms of the scenario have already passed")]);
+    assert_failures(
+        &with_lines("offline App\nuntil settled\nfail App\n"),
+        &[(8, "'App' is not running anywhere")],
+    );
+    assert_failures(
+        &with_lines("offline App\nuntil settled\nApp crashes\n"),
+        &[(8, "'App' is not running anywhere")],
+    );
+    assert_failures(
+        &with_lines("after 3s\nat 1s\n"),
+        &[(7, "3000 ms of the scenario have already passed")],
+    );
     assert_failures(&with_lines("kill n1\nonline Web\n"), &[(7, "No node is running")]);
     assert_failures(&with_lines("kill n1\nexpect Web Online\n"), &[(7, "no node has quorum")]);
     assert_failures(
@@ -283,7 +377,8 @@ fn unmet_expectations_and_failed_actions_are_reported() {
 
 #[test]
 fn log_mismatch_is_shown_as_a_line_diff() {
-    let script = "nodes 1\ngroup Web on n1\nresource App in Web\nbegin\nonline Web\nuntil settled\n";
+    let script =
+        "nodes 1\ngroup Web on n1\nresource App in Web\nbegin\nonline Web\nuntil settled\n";
     let log = scenario::run(script).log;
     assert!(log.len() >= 3, "{log:?}");
     let golden = golden::with_log(script, &log);
@@ -296,20 +391,28 @@ fn log_mismatch_is_shown_as_a_line_diff() {
     assert_eq!(report.failures.iter().map(|f| f.line).collect::<Vec<_>>(), [7]);
     let diff = report.diff.expect("it differs");
     assert!(diff.ends_with(&format!("- +9.999    something else\n+ {last}\n")), "{diff}");
-    assert!(scenario::run(&format!("{script}---\n")).diff.is_some(), "an empty expected log does not match");
+    assert!(
+        scenario::run(&format!("{script}---\n")).diff.is_some(),
+        "an empty expected log does not match"
+    );
 }
 
 /// With an engine rule disabled, an invariant fails during the scenario.
 #[test]
 fn invariants_are_checked_during_a_scenario() {
-    let text = "nodes 3\ngroup Web on n2\nresource App in Web\nonline Web\nbegin\ncut n2 n1\ncut n2 n3\nuntil Web is Online on n3\n";
+    let text = "nodes 3\ngroup Web on n2\nresource App in Web\nonline Web\nbegin\ncut n2 n1\n\
+        cut n2 n3\nuntil Web is Online on n3\n";
     let script = scenario::parse(text).expect("it parses");
     let baseline = scenario::run_script(&script, &mut SimRunner::default());
     assert!(baseline.is_empty(), "{baseline:?}");
     let sabotage = EngineSabotage { ignore_lease: true, ..EngineSabotage::default() };
     let sabotaged = scenario::run_script(&script, &mut SimRunner::sabotaged(sabotage));
     assert_eq!(sabotaged.len(), 1, "{sabotaged:?}");
-    assert!(sabotaged[0].text.contains("the invariant fenced_has_stopped was violated"), "{}", sabotaged[0]);
+    assert!(
+        sabotaged[0].text.contains("the invariant fenced_has_stopped was violated"),
+        "{}",
+        sabotaged[0]
+    );
 }
 
 /// Sweeps and the dashboard rely on this.
@@ -329,7 +432,8 @@ fn shared_replicas_produce_the_same_log() {
 #[test]
 fn scenario_fails_when_one_node_applies_an_entry_differently() {
     let script =
-        scenario::parse_file("nodes 3\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\n").expect("it parses");
+        scenario::parse_file("nodes 3\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\n")
+            .expect("it parses");
     let mut baseline = SimRunner::default();
     assert_eq!(scenario::run_script(&script, &mut baseline), []);
     let last = baseline.cluster_state().expect("a cluster").applied;

@@ -1,7 +1,8 @@
-//! Recorded fault schedules: storms that are replayed from a file, so that they do not depend on the generator.
+//! Recorded fault schedules: storms that are replayed from a file, so that they do not depend on
+//! the generator.
 //!
-//! A file in `schedules` has one JSON value per line: first the settings, then each action with its time in
-//! milliseconds. Faults are written as in a scenario.
+//! A file in `schedules` has one JSON value per line: first the settings, then each action with its
+//! time in milliseconds. Faults are written as in a scenario.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -31,7 +32,9 @@ enum RecordedAction {
 
 impl Schedule {
     pub(crate) fn run(&self, sabotage: Sabotage) -> Option<Violation> {
-        storm::run_with_actions(self.settings, sabotage, Some(&self.actions), false).outcome.violation
+        storm::run_with_actions(self.settings, sabotage, Some(&self.actions), false)
+            .outcome
+            .violation
     }
 
     pub(crate) fn load(name: &str) -> Result<Schedule, Box<dyn std::error::Error>> {
@@ -43,9 +46,9 @@ impl Schedule {
         for line in lines {
             let (at_ms, recorded) = serde_json::from_str(line)?;
             let action = match recorded {
-                RecordedAction::Faults(lines) => {
-                    Action::Faults(lines.iter().map(|line| parse_fault(line)).collect::<Result<_, _>>()?)
-                }
+                RecordedAction::Faults(lines) => Action::Faults(
+                    lines.iter().map(|line| parse_fault(line)).collect::<Result<_, _>>()?,
+                ),
                 RecordedAction::Client(node, command) => Action::Client(node, command),
                 RecordedAction::Write(node, count) => Action::Write(node, count),
                 RecordedAction::Read(node, count) => Action::Read(node, count),
@@ -59,7 +62,9 @@ impl Schedule {
         let mut lines = vec![serde_json::to_string(&self.settings)?];
         for TimedAction { at_ms, action } in self.actions {
             let recorded = match action {
-                Action::Faults(faults) => RecordedAction::Faults(faults.iter().map(Fault::to_string).collect()),
+                Action::Faults(faults) => {
+                    RecordedAction::Faults(faults.iter().map(Fault::to_string).collect())
+                }
                 Action::Client(node, command) => RecordedAction::Client(node, command),
                 Action::Write(node, count) => RecordedAction::Write(node, count),
                 Action::Read(node, count) => RecordedAction::Read(node, count),
@@ -77,7 +82,8 @@ fn path(name: &str) -> PathBuf {
 fn parse_fault(line: &str) -> Result<Fault, String> {
     // A scenario would have to name every node, and shrinking may have removed some.
     if let Some(sides) = line.strip_prefix("partition ") {
-        let sides = sides.split('|').map(|side| side.split_whitespace().map(str::to_owned).collect());
+        let sides =
+            sides.split('|').map(|side| side.split_whitespace().map(str::to_owned).collect());
         return Ok(Fault::Partition { sides: sides.collect() });
     }
 
@@ -90,7 +96,8 @@ fn parse_fault(line: &str) -> Result<Fault, String> {
     }
 
     let parsed = scenario::parse(&format!("{setup}begin\n{line}\n"));
-    let mut script = parsed.map_err(|failures| format!("{line}: {}", scenario::join_failures(&failures)))?;
+    let mut script =
+        parsed.map_err(|failures| format!("{line}: {}", scenario::join_failures(&failures)))?;
     match script.steps.pop().map(|step| step.kind) {
         Some(StepKind::Action(script::Action::Fault(fault))) => Ok(fault),
         _ => Err(format!("'{line}' is not a fault")),

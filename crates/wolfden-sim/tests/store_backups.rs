@@ -47,7 +47,8 @@ fn rolled_back_store_is_detected_and_the_node_rejoins() {
         )
     };
     assert!(
-        has_notice("'n2' was rolled back to an earlier state") && has_notice("has seen it at a later log position")
+        has_notice("'n2' was rolled back to an earlier state")
+            && has_notice("has seen it at a later log position")
     );
     let is_halt_event = |observation: &Observation| matches!(observation, Observation::Notice { notice, .. } if notice.event == Some(NODE_HALTED));
     assert!(world.observations.iter().any(is_halt_event), "the node logs event 1073 when it halts");
@@ -63,7 +64,13 @@ fn copied_store_forms_a_new_cluster_that_other_nodes_join() {
     world.run_for(1_000);
     let machine = &world.machines[&NodeId(2)];
     let (id, lineage) = (Guid(77), Lineage { number: 1, tie_breaker: 5 });
-    let cluster_copy = ClusterCopy { id: Some(id), lineage, node: NodeId(2), voter: machine.voter, relocation: None };
+    let cluster_copy = ClusterCopy {
+        id: Some(id),
+        lineage,
+        node: NodeId(2),
+        voter: machine.voter,
+        relocation: None,
+    };
     let stored = cluster_copy.to_stored_state(&machine.stored).expect("the source store is valid");
     stored.check().expect("the new store is valid");
     assert!(stored.log_position().covers(machine.stored.log_position()));
@@ -71,7 +78,8 @@ fn copied_store_forms_a_new_cluster_that_other_nodes_join() {
     assert_eq!(state.config.id, id);
     let keys = |path: &str| state.hive.key(path).map_or(0, |key| key.subkeys().count());
     assert_eq!((keys("Networks"), keys("NetworkInterfaces")), (1, 3));
-    let network = state.hive.key("Networks").and_then(|key| Some(key.subkeys().next()?.name().to_owned()));
+    let network =
+        state.hive.key("Networks").and_then(|key| Some(key.subkeys().next()?.name().to_owned()));
     for interface in state.hive.key("NetworkInterfaces").expect("the key exists").subkeys() {
         assert_eq!(interface.value("Network").and_then(|value| value.as_sz()), network);
     }
@@ -85,6 +93,9 @@ fn copied_store_forms_a_new_cluster_that_other_nodes_join() {
     }
     let state = copy.newest_state().expect("a state");
     assert!(state.nodes.values().all(|node| node.state == NodeState::Up), "{:?}", state.nodes);
-    assert!(state.quorum.voters.voters.iter().all(|voter| *voter != VoterId(1)), "the stores of the others are new");
+    assert!(
+        state.quorum.voters.voters.iter().all(|voter| *voter != VoterId(1)),
+        "the stores of the others are new"
+    );
     assert_eq!(liveness::unsettled(&copy), "");
 }

@@ -11,14 +11,21 @@ fn no_fence_delay() -> Sabotage {
 #[test]
 fn shrunk_storm_violates_the_same_invariant() {
     let seed = (0..200).find(|seed| {
-        let run = storm::run_with_actions(Settings::new(*seed, Kind::Freezing), no_fence_delay(), None, false);
+        let run = storm::run_with_actions(
+            Settings::new(*seed, Kind::Freezing),
+            no_fence_delay(),
+            None,
+            false,
+        );
         // A storm that fails within its first few actions has nothing to remove.
-        run.actions.len() >= 40 && run.outcome.violation.is_some_and(|b| b.invariant == "fenced_has_stopped")
+        run.actions.len() >= 40
+            && run.outcome.violation.is_some_and(|b| b.invariant == "fenced_has_stopped")
     });
     let settings = Settings::new(seed.expect("the sabotage is found"), Kind::Freezing);
     let mut reported_runs = 0;
-    let shrunk = shrink::shrink(settings, no_fence_delay(), 150, &mut |runs, _| reported_runs = runs)
-        .expect("the storm violates an invariant");
+    let shrunk =
+        shrink::shrink(settings, no_fence_delay(), 150, &mut |runs, _| reported_runs = runs)
+            .expect("the storm violates an invariant");
     assert_eq!(shrunk.outcome.violation.as_ref().map(|b| b.invariant), Some("fenced_has_stopped"));
     assert!(
         shrunk.actions.len() * 4 < shrunk.original_action_count,
@@ -27,7 +34,8 @@ fn shrunk_storm_violates_the_same_invariant() {
         shrunk.original_action_count
     );
     assert!(shrunk.runs <= 150 && reported_runs == shrunk.runs);
-    let replayed = storm::run_with_actions(shrunk.settings, no_fence_delay(), Some(&shrunk.actions), false);
+    let replayed =
+        storm::run_with_actions(shrunk.settings, no_fence_delay(), Some(&shrunk.actions), false);
     assert_eq!(replayed.outcome, shrunk.outcome, "the violation is reproducible");
     let text = scenario_export::to_scenario(&shrunk);
     scenario::parse_file(&text).unwrap_or_else(|failures| panic!("{failures:?}\n{text}"));

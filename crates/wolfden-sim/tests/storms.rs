@@ -17,19 +17,30 @@ fn assert_invariants_hold(kind: Kind) {
     let mut failures = Vec::new();
     let mut acknowledged = 0;
     for seed in first..first + count {
-        let run = std::panic::catch_unwind(|| storm::run(Settings::new(seed, kind), Sabotage::default(), false));
+        let run = std::panic::catch_unwind(|| {
+            storm::run(Settings::new(seed, kind), Sabotage::default(), false)
+        });
         let Ok((outcome, _)) = run else {
             panic!("the storm panicked; replay it with: cluster sim --seed {seed} --kind {kind}")
         };
         acknowledged += outcome.acknowledged;
         if let Some(violation) = &outcome.violation {
-            failures.push(format!("{}: {}: {}", outcome.replay_command(), violation.invariant, violation.message));
+            failures.push(format!(
+                "{}: {}: {}",
+                outcome.replay_command(),
+                violation.invariant,
+                violation.message
+            ));
         }
     }
     assert!(failures.is_empty(), "{} of {count} seeds:\n{}", failures.len(), failures.join("\n"));
     // These kinds only kill and restart nodes; they submit no writes.
     assert!(
-        acknowledged > 0 || matches!(kind, Kind::RollingCrashes | Kind::RedundantNetworks | Kind::WitnessSurvival),
+        acknowledged > 0
+            || matches!(
+                kind,
+                Kind::RollingCrashes | Kind::RedundantNetworks | Kind::WitnessSurvival
+            ),
         "the storms wrote nothing"
     );
 }
@@ -85,7 +96,8 @@ fn replaying_recorded_actions_gives_the_same_outcome() {
     for (seed, kind) in [(2, Kind::NodeMajority), (4, Kind::DiskOnly), (6, Kind::ForcedQuorum)] {
         let settings = Settings::new(seed, kind);
         let original = storm::run_with_actions(settings, Sabotage::default(), None, false);
-        let replayed = storm::run_with_actions(settings, Sabotage::default(), Some(&original.actions), false);
+        let replayed =
+            storm::run_with_actions(settings, Sabotage::default(), Some(&original.actions), false);
         assert_eq!(original.outcome, replayed.outcome, "seed {seed}, {kind}");
     }
 }
@@ -94,5 +106,9 @@ fn replaying_recorded_actions_gives_the_same_outcome() {
 fn benchmark_load_violates_no_invariant() {
     let outcome = storm::benchmark::run_benchmark(1, 10);
     assert_eq!(outcome.violation, None);
-    assert!(outcome.acknowledged > 1_500, "{} writes of about 2000 were acknowledged", outcome.acknowledged);
+    assert!(
+        outcome.acknowledged > 1_500,
+        "{} writes of about 2000 were acknowledged",
+        outcome.acknowledged
+    );
 }

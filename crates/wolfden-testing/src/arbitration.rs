@@ -8,7 +8,8 @@
 //! # Ok(()) }
 //! ```
 //!
-//! The type runs in the test's own process, on `Context::clock`, `Context::device` and `Context::start_defender`.
+//! The type runs in the test's own process, on `Context::clock`, `Context::device` and
+//! `Context::start_defender`.
 
 use std::sync::Arc;
 
@@ -16,14 +17,15 @@ use resapi::ResourceType;
 use resmon::SimulationExport;
 use wolfden_sim::arbitration::{self as simulator, Loader};
 pub use wolfden_sim::arbitration::{
-    Action, Attempt, Calibration, CallFault, Calls, Consequence, Coverage, DeviceCall, Entry, Error, Finding,
-    Invariant, Limits, LogLine, Options, Outcome, Schedule, Step, Takeover, TestReport, Violation,
+    Action, Attempt, Calibration, CallFault, Calls, Consequence, Coverage, DeviceCall, Entry,
+    Error, Finding, Invariant, Limits, LogLine, Options, Outcome, Schedule, Step, Takeover,
+    TestReport, Violation,
 };
 
 use crate::library::{Library, Source};
 
-/// A quorum-capable type with its properties. It has the methods `test`, `limits`, `consequence` and
-/// `run` of its target.
+/// A quorum-capable type with its properties. It has the methods `test`, `limits`, `consequence`
+/// and `run` of its target.
 #[derive(Clone, Debug)]
 pub struct Algorithm(simulator::Algorithm);
 
@@ -56,11 +58,16 @@ impl std::ops::Deref for Algorithm {
     }
 }
 
-/// Finds the type of a `witness` line among the libraries of the test, whatever file the line names.
+/// Finds the type of a `witness` line among the libraries of the test, whatever file the line
+/// names.
 pub(crate) fn loader(libraries: Vec<Library>) -> Loader {
     Arc::new(move |type_name: &str, _file: Option<&str>| {
-        let library = libraries.iter().find(|library| wolfden_api::names::same(library.type_name(), type_name));
-        load(library.ok_or_else(|| Error::Library(format!("no library was given for the type '{type_name}'")))?)
+        let library = libraries
+            .iter()
+            .find(|library| wolfden_api::names::same(library.type_name(), type_name));
+        load(library.ok_or_else(|| {
+            Error::Library(format!("no library was given for the type '{type_name}'"))
+        })?)
     })
 }
 
@@ -73,9 +80,14 @@ fn load(library: &Library) -> Result<simulator::Algorithm, Error> {
         }
         Source::File(_) => {
             let file = &library.spec.dll_name;
-            let export = SimulationExport::load(file).map_err(|error| Error::Library(error.to_string()))?;
+            let export =
+                SimulationExport::load(file).map_err(|error| Error::Library(error.to_string()))?;
             let export = export.ok_or(Error::NotSimulated)?;
-            simulator::Algorithm::new(Arc::new(move |message: &str| export.exchange(message)), name, Some(file.clone()))
+            simulator::Algorithm::new(
+                Arc::new(move |message: &str| export.exchange(message)),
+                name,
+                Some(file.clone()),
+            )
         }
     }
 }

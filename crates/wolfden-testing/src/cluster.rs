@@ -19,7 +19,9 @@ use wolfden_engine::state::{ClusterState, properties};
 use wolfden_sim::World;
 use wolfden_sim::scenario::log_entry::{Entry, EntryKind, NoticeEntry};
 use wolfden_sim::scenario::script::{Action, Moment, Setup, StepKind};
-use wolfden_sim::scenario::{Runner, SimRunner, parse_line, run_script, script::Script, script::Step};
+use wolfden_sim::scenario::{
+    Runner, SimRunner, parse_line, run_script, script::Script, script::Step,
+};
 
 use crate::error::{StepError, format_win32_code};
 use crate::library::Library;
@@ -29,21 +31,23 @@ use crate::{EntryPoint, Fault, Setting};
 
 /// The timeout for any operation, in virtual time. It exceeds all default time limits.
 pub const WITHIN: Duration = Duration::from_secs(20 * 60);
-/// Minimum virtual time between two checks of a condition. The interval grows with the time already waited.
+/// Minimum virtual time between two checks of a condition. The interval grows with the time already
+/// waited.
 const MIN_POLL_INTERVAL: Millis = Millis(10);
 /// The poll interval is the time already waited, divided by this.
 const POLL_BACKOFF_DIVISOR: u64 = 100;
-/// Heartbeats as in Windows Server 2016: one per second, and a node is down after ten are missed. Fewer heartbeats make the
-/// simulation faster.
-const HEARTBEAT_PROPERTIES: [(&str, u32); 2] = [("SameSubnetDelay", 1_000), ("SameSubnetThreshold", 10)];
+/// Heartbeats as in Windows Server 2016: one per second, and a node is down after ten are missed.
+/// Fewer heartbeats make the simulation faster.
+const HEARTBEAT_PROPERTIES: [(&str, u32); 2] =
+    [("SameSubnetDelay", 1_000), ("SameSubnetThreshold", 10)];
 /// A type's default health poll intervals.
 const LOOKS_ALIVE_MS: u32 = 5_000;
 const IS_ALIVE_MS: u32 = 60_000;
 
 /// A failover cluster in virtual time, whose resources are real code.
 ///
-/// Its nodes are `n1`, `n2` and so on. A failed operation or a wait that times out fails the test and prints the log.
-/// See the [crate] for an example.
+/// Its nodes are `n1`, `n2` and so on. A failed operation or a wait that times out fails the test
+/// and prints the log. See the [crate] for an example.
 pub struct Cluster {
     pub(crate) runner: SimRunner,
     pub(crate) host: Rc<RefCell<ResourceHost>>,
@@ -66,11 +70,15 @@ impl Cluster {
             profile: properties::Profile::default(),
         };
         let values = HEARTBEAT_PROPERTIES
-            .map(|(name, value)| (name.to_owned(), Some(wolfden_api::registry::Value::dword(value))))
+            .map(|(name, value)| {
+                (name.to_owned(), Some(wolfden_api::registry::Value::dword(value)))
+            })
             .to_vec();
         let set_heartbeat = Operation::SetProperties { object: Object::Cluster, values };
-        let formed =
-            runner.setup(&form).and_then(|()| runner.request(set_heartbeat).map(drop)).and_then(|()| runner.begin());
+        let formed = runner
+            .setup(&form)
+            .and_then(|()| runner.request(set_heartbeat).map(drop))
+            .and_then(|()| runner.begin());
         formed.expect("a cluster without faults forms");
         cluster.attach_host();
         cluster
@@ -96,35 +104,38 @@ impl Cluster {
     #[track_caller]
     fn with_type(mut self, library: Library) -> Cluster {
         self.host.borrow_mut().libraries.push(library.clone());
-        self.create_type(library.type_name(), &library.spec.dll_name).unwrap_or_else(|error| self.fail(error));
+        self.create_type(library.type_name(), &library.spec.dll_name)
+            .unwrap_or_else(|error| self.fail(error));
         self
     }
 
     pub(crate) fn create_type(&mut self, name: &str, dll_name: &str) -> Result<(), StepError> {
         let [name, display_name, dll_name] = [name, name, dll_name].map(str::to_owned);
         let (looks_alive_ms, is_alive_ms) = (LOOKS_ALIVE_MS, IS_ALIVE_MS);
-        let create = Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms };
+        let create =
+            Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms };
         self.runner.request(create)?.map(drop).map_err(StepError::Request)
     }
 
-    /// How much real time resource code may take before virtual time advances anyway; 5 s by default. Raise it if
-    /// `online` starts something large; lower it if a call is meant to hang.
+    /// How much real time resource code may take before virtual time advances anyway; 5 s by
+    /// default. Raise it if `online` starts something large; lower it if a call is meant to hang.
     #[must_use]
     pub fn patience(self, duration: Duration) -> Cluster {
         self.host.borrow_mut().real_time_limit = duration;
         self
     }
 
-    /// Makes `Worker::sleep` use real time. Use it for a type that waits for something external, such as a child
-    /// process: in virtual time it would time out before the process had done anything.
+    /// Makes `Worker::sleep` use real time. Use it for a type that waits for something external,
+    /// such as a child process: in virtual time it would time out before the process had done
+    /// anything.
     #[must_use]
     pub fn with_real_time_waits(self) -> Cluster {
         self.host.borrow_mut().uses_virtual_clock = false;
         self
     }
 
-    /// Logs a forbidden call instead of failing the test. `call` is the function or control code named in the failure
-    /// message.
+    /// Logs a forbidden call instead of failing the test. `call` is the function or control code
+    /// named in the failure message.
     #[must_use]
     pub fn allow_call(self, call: &str) -> Cluster {
         self.host.borrow_mut().allowed_calls.push(call.to_owned());
@@ -139,11 +150,16 @@ impl Cluster {
         let existing = self.cluster_state().find_group(group).map(|group| group.id);
         let group = existing.unwrap_or_else(|| {
             let id = self.new_id();
-            self.submit_or_fail(Operation::CreateGroup { id, name: group.to_owned(), group_type: None });
+            self.submit_or_fail(Operation::CreateGroup {
+                id,
+                name: group.to_owned(),
+                group_type: None,
+            });
             id
         });
         let id = self.new_id();
-        let is_provider = self.ensure_provider_type(type_name).unwrap_or_else(|error| self.fail(error));
+        let is_provider =
+            self.ensure_provider_type(type_name).unwrap_or_else(|error| self.fail(error));
         if is_provider || self.host.borrow().library(type_name).is_some() {
             self.world().hosted.insert(id);
         }
@@ -165,7 +181,10 @@ impl Cluster {
     #[track_caller]
     pub fn set(&mut self, resource: &str, property: &str, value: impl Setting) {
         if let Err(code) = self.try_set(resource, property, value) {
-            self.fail(format_args!("setting {property} of '{resource}' was refused with {}", format_win32_code(code)));
+            self.fail(format_args!(
+                "setting {property} of '{resource}' was refused with {}",
+                format_win32_code(code)
+            ));
         }
     }
 
@@ -180,7 +199,8 @@ impl Cluster {
         let is_common = properties::find(object.kind(), name).is_some();
         if is_common || self.hosted_id(resource).is_none() {
             let (kind, data) = value.to_registry();
-            let value = wolfden_api::registry::Value { kind: wolfden_api::registry::ValueType(kind), data };
+            let value =
+                wolfden_api::registry::Value { kind: wolfden_api::registry::ValueType(kind), data };
             let values = vec![(name.to_owned(), Some(value))];
             let set = match is_common {
                 true => Operation::SetProperties { object, values },
@@ -191,7 +211,8 @@ impl Cluster {
         self.set_private(resource, name, value).unwrap_or_else(|error| self.fail(error))
     }
 
-    /// Sets a private property through the library. The inner error is the Win32 code of its refusal.
+    /// Sets a private property through the library. The inner error is the Win32 code of its
+    /// refusal.
     pub(crate) fn set_private(
         &mut self,
         resource: &str,
@@ -212,14 +233,19 @@ impl Cluster {
         self.submit_or_fail(Operation::SetDependencies { dependent: dependent.into(), expression });
     }
 
-    /// Adds a registry checkpoint to a resource: this key of its owner's [registry](Cluster::local_registry), such as
-    /// `Software\App`, then travels with it.
+    /// Adds a registry checkpoint to a resource: this key of its owner's
+    /// [registry](Cluster::local_registry), such as `Software\App`, then travels with it.
     #[track_caller]
     pub fn add_checkpoint(&mut self, resource: &str, key: &str) {
         let local = LocalRegistry::for_node(&self.host.borrow().subdir(&self.owner(resource)));
-        let content = local.export_key(key).unwrap_or_else(|error| self.fail(error)).unwrap_or_default();
+        let content =
+            local.export_key(key).unwrap_or_else(|error| self.fail(error)).unwrap_or_default();
         let resource = self.resource_id(resource);
-        self.submit_or_fail(Operation::AddCheckpoint { resource: resource.into(), key: key.to_owned(), content });
+        self.submit_or_fail(Operation::AddCheckpoint {
+            resource: resource.into(),
+            key: key.to_owned(),
+            content,
+        });
     }
 
     /// Brings a resource online and waits up to [`WITHIN`] for it.
@@ -234,7 +260,10 @@ impl Cluster {
     pub fn start_online(&mut self, resource: &str) {
         let id = self.resource_id(resource);
         self.log_action(format_args!("online {resource}"));
-        self.submit_or_fail(Operation::OnlineResource { resource: id.into(), options: Default::default() });
+        self.submit_or_fail(Operation::OnlineResource {
+            resource: id.into(),
+            options: Default::default(),
+        });
     }
 
     /// Takes a resource offline and waits up to [`WITHIN`] for it.
@@ -270,8 +299,8 @@ impl Cluster {
         self.play(&format!("move {group:?} to {node}"));
     }
 
-    /// Sends a control code to a resource on its owner node, and does not wait for the answer. Fails when the resource is not open
-    /// there within [`WITHIN`].
+    /// Sends a control code to a resource on its owner node, and does not wait for the answer.
+    /// Fails when the resource is not open there within [`WITHIN`].
     #[track_caller]
     pub fn start_control(&mut self, resource: &str, code: u32, input: &[u8]) {
         if let Err(error) = self.send_control(resource, code, input) {
@@ -280,16 +309,25 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn send_control(&mut self, resource: &str, code: u32, input: &[u8]) -> Result<RequestId, StepError> {
+    fn send_control(
+        &mut self,
+        resource: &str,
+        code: u32,
+        input: &[u8],
+    ) -> Result<RequestId, StepError> {
         let id = self.resource_id(resource);
         // The resource is reopened when its monitor is replaced.
-        self.poll(&format!("'{resource}' is not open on its owner, so it cannot handle control codes"), |cluster| {
-            let owner = cluster.owner_id(resource);
-            cluster.host.borrow_mut().send_control(owner, id, code, input)
-        })
+        self.poll(
+            &format!("'{resource}' is not open on its owner, so it cannot handle control codes"),
+            |cluster| {
+                let owner = cluster.owner_id(resource);
+                cluster.host.borrow_mut().send_control(owner, id, code, input)
+            },
+        )
     }
 
-    /// Sends a control code to a resource on its owner node; returns status and output. Times out after [`WITHIN`].
+    /// Sends a control code to a resource on its owner node; returns status and output. Times out
+    /// after [`WITHIN`].
     #[track_caller]
     pub fn control(&mut self, resource: &str, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         match self.try_control(resource, code, input) {
@@ -299,7 +337,12 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn try_control(&mut self, resource: &str, code: u32, input: &[u8]) -> Result<(u32, Vec<u8>), StepError> {
+    fn try_control(
+        &mut self,
+        resource: &str,
+        code: u32,
+        input: &[u8],
+    ) -> Result<(u32, Vec<u8>), StepError> {
         let request = self.send_control(resource, code, input)?;
         self.poll(&format!("'{resource}' does not answer the control code {code:#x}"), |cluster| {
             cluster.host.borrow_mut().take_control_response(request)
@@ -309,21 +352,25 @@ impl Cluster {
     /// Sends a control code to a resource type that has a resource; returns status and output.
     #[track_caller]
     pub fn type_control(&mut self, type_name: &str, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
-        let request = self.poll(&format!("no resource of the type '{type_name}' is open; create one"), |cluster| {
-            cluster.host.borrow_mut().send_type_control(type_name, code, input)
-        });
-        let unanswered = format!("the type '{type_name}' does not answer the control code {code:#x}");
+        let request = self.poll(
+            &format!("no resource of the type '{type_name}' is open; create one"),
+            |cluster| cluster.host.borrow_mut().send_type_control(type_name, code, input),
+        );
+        let unanswered =
+            format!("the type '{type_name}' does not answer the control code {code:#x}");
         let response = request.and_then(|request| {
-            self.poll(&unanswered, |cluster| cluster.host.borrow_mut().take_control_response(request))
+            self.poll(&unanswered, |cluster| {
+                cluster.host.borrow_mut().take_control_response(request)
+            })
         });
         response.unwrap_or_else(|error| self.fail(error))
     }
 
     // ---- what happens to a cluster ----
 
-    /// Cuts a node's power. No entry point is called and nothing is dropped: the resources' processes and their
-    /// children are killed immediately, and their files remain. The other nodes notice after ten seconds, as in a real
-    /// cluster.
+    /// Cuts a node's power. No entry point is called and nothing is dropped: the resources'
+    /// processes and their children are killed immediately, and their files remain. The other nodes
+    /// notice after ten seconds, as in a real cluster.
     #[track_caller]
     pub fn kill(&mut self, node: &str) {
         self.play(&format!("kill {node}"));
@@ -382,12 +429,16 @@ impl Cluster {
     #[track_caller]
     fn inject_fault(&mut self, resource: &str, entry: EntryPoint, fault: Fault, once: bool) {
         let id = self.resource_id(resource);
-        self.log_action(format_args!("{} of {resource}: {fault:?}{}", entry.name(), if once { ", once" } else { "" }));
+        self.log_action(format_args!(
+            "{} of {resource}: {fault:?}{}",
+            entry.name(),
+            if once { ", once" } else { "" }
+        ));
         self.host.borrow_mut().set_fault(id, &self.all_nodes(), entry.name(), (fault, once));
     }
 
-    /// Runs any scenario line that is valid after `begin`, such as `pause n1 drain`, `until event 1135 at n1`,
-    /// `fault Lamp Online fail 5 on n2` or `Lamp crashes`.
+    /// Runs any scenario line that is valid after `begin`, such as `pause n1 drain`,
+    /// `until event 1135 at n1`, `fault Lamp Online fail 5 on n2` or `Lamp crashes`.
     #[track_caller]
     pub fn play(&mut self, line: &str) {
         self.prepare_quorum_line(line);
@@ -395,8 +446,10 @@ impl Cluster {
             Ok(kind) => kind,
             Err(failure) => self.fail(failure),
         };
-        let is_read_only =
-            !matches!(kind, StepKind::Action(Action::Operation(_) | Action::Fault(_) | Action::Write(_)));
+        let is_read_only = !matches!(
+            kind,
+            StepKind::Action(Action::Operation(_) | Action::Fault(_) | Action::Write(_))
+        );
         let steps = vec![Step { line: 1, text: line.to_owned(), kind }];
         let failures = run_script(&Script { steps, ..Script::default() }, &mut LibraryRunner(self));
         if let Some(failure) = failures.first() {
@@ -419,8 +472,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until a resource is actually online, not just reported as such: a dead node takes time to detect. Like all
-    /// waits here, it fails after [`WITHIN`].
+    /// Waits until a resource is actually online, not just reported as such: a dead node takes time
+    /// to detect. Like all waits here, it fails after [`WITHIN`].
     #[track_caller]
     pub fn until_online(&mut self, resource: &str) {
         self.until(&format!("'{resource}' is not Online"), |cluster| {
@@ -433,21 +486,26 @@ impl Cluster {
     fn is_running(&self, resource: &str) -> bool {
         let (id, owner) = (self.resource_id(resource), self.owner_id(resource));
         let machine = self.runner.world_ref().and_then(|world| world.machines.get(&owner));
-        machine.and_then(|machine| machine.instances.get(&id)).is_some_and(|instance| instance.is_online)
+        machine
+            .and_then(|machine| machine.instances.get(&id))
+            .is_some_and(|instance| instance.is_online)
     }
 
-    /// Waits up to [`WITHIN`] for a resource to fail permanently: no restarts remain and no other node can take it.
+    /// Waits up to [`WITHIN`] for a resource to fail permanently: no restarts remain and no other
+    /// node can take it.
     #[track_caller]
     pub fn until_failed(&mut self, resource: &str) {
         self.until_state(resource, "Failed");
     }
 
-    /// Waits up to [`WITHIN`] for a resource to reach a state, named as clients see it: `Online`, `Offline`, `Failed`,
-    /// `OnlinePending`...
+    /// Waits up to [`WITHIN`] for a resource to reach a state, named as clients see it: `Online`,
+    /// `Offline`, `Failed`, `OnlinePending`...
     #[track_caller]
     pub fn until_state(&mut self, resource: &str, state: &str) {
         self.resource_id(resource);
-        self.until(&format!("'{resource}' is not {state}"), |cluster| cluster.state(resource) == state);
+        self.until(&format!("'{resource}' is not {state}"), |cluster| {
+            cluster.state(resource) == state
+        });
     }
 
     /// Waits up to [`WITHIN`] for a condition. `message` is the failure message on timeout.
@@ -458,8 +516,13 @@ impl Cluster {
         }
     }
 
-    /// Lets time pass until `check` gives a value. Fails after [`WITHIN`], or when an invariant is violated.
-    fn poll<T>(&mut self, message: &str, mut check: impl FnMut(&mut Cluster) -> Option<T>) -> Result<T, StepError> {
+    /// Lets time pass until `check` gives a value. Fails after [`WITHIN`], or when an invariant is
+    /// violated.
+    fn poll<T>(
+        &mut self,
+        message: &str,
+        mut check: impl FnMut(&mut Cluster) -> Option<T>,
+    ) -> Result<T, StepError> {
         let started_at = self.world().now;
         loop {
             if let Some(value) = check(self) {
@@ -481,7 +544,10 @@ impl Cluster {
     #[track_caller]
     pub fn state(&self, resource: &str) -> &'static str {
         let id = self.resource_id(resource);
-        self.cluster_state().resources.get(&id).map_or("Unknown", |record| record.state.client_name())
+        self.cluster_state()
+            .resources
+            .get(&id)
+            .map_or("Unknown", |record| record.state.client_name())
     }
 
     /// The node that owns a resource.
@@ -491,30 +557,34 @@ impl Cluster {
         self.cluster_state().node_name(self.owner_id(resource))
     }
 
-    /// Why a resource failed, quoting its type's logged error, if any. Empty if it has not failed or was restarted.
+    /// Why a resource failed, quoting its type's logged error, if any. Empty if it has not failed
+    /// or was restarted.
     #[must_use]
     #[track_caller]
     pub fn reason(&self, resource: &str) -> String {
         let id = self.resource_id(resource);
-        let cause = self.cluster_state().resources.get(&id).and_then(|record| record.last_cause.clone());
+        let cause =
+            self.cluster_state().resources.get(&id).and_then(|record| record.last_cause.clone());
         cause.map(|cause| cause.to_string()).unwrap_or_default()
     }
 
-    /// The process in which a resource is open on its owner, for a debugger; `None` while there is none.
+    /// The process in which a resource is open on its owner, for a debugger; `None` while there is
+    /// none.
     #[must_use]
     #[track_caller]
     pub fn process_id(&self, resource: &str) -> Option<u32> {
         self.host.borrow().process_id(self.owner_id(resource), self.resource_id(resource))
     }
 
-    /// The `.reg` file that stands in for a node's own registry. It does not exist until the test writes it or a
-    /// checkpoint is restored, and is removed with the cluster.
+    /// The `.reg` file that stands in for a node's own registry. It does not exist until the test
+    /// writes it or a checkpoint is restored, and is removed with the cluster.
     #[must_use]
     pub fn local_registry(&self, node: &str) -> PathBuf {
         self.host.borrow().subdir(node).join(local_registry::FILE_NAME)
     }
 
-    /// How often an event was logged since the cluster was formed, e.g. 1069: a resource has failed.
+    /// How often an event was logged since the cluster was formed, e.g. 1069: a resource has
+    /// failed.
     #[must_use]
     pub fn events(&self, id: u32) -> usize {
         let is_match = |entry: &&Entry| matches!(&entry.kind, EntryKind::Notice(notice) if notice.event == Some(id));
@@ -535,7 +605,8 @@ impl Cluster {
             .collect()
     }
 
-    /// The log so far: the test's actions, the cluster's notices with their reasons, and the library's output.
+    /// The log so far: the test's actions, the cluster's notices with their reasons, and the
+    /// library's output.
     #[must_use]
     pub fn log(&self) -> String {
         let lines = self.runner.entries().iter().flat_map(Entry::lines);
@@ -552,7 +623,11 @@ impl Cluster {
 
     /// A cluster whose nodes have yet to be set up; [`Cluster::attach_host`] follows that.
     pub(crate) fn unformed() -> Cluster {
-        Cluster { runner: SimRunner::default(), host: Rc::new(RefCell::new(ResourceHost::new())), is_shut_down: false }
+        Cluster {
+            runner: SimRunner::default(),
+            host: Rc::new(RefCell::new(ResourceHost::new())),
+            is_shut_down: false,
+        }
     }
 
     pub(crate) fn attach_host(&mut self) {
@@ -563,15 +638,16 @@ impl Cluster {
     /// The id of the resource with this name, if a library runs it.
     pub(crate) fn hosted_id(&self, resource: &str) -> Option<Guid> {
         let world = self.runner.world_ref()?;
-        Some(world.newest_state()?.find_resource(resource)?.id).filter(|id| world.hosted.contains(id))
+        Some(world.newest_state()?.find_resource(resource)?.id)
+            .filter(|id| world.hosted.contains(id))
     }
 
     pub(crate) fn all_nodes(&self) -> Vec<NodeId> {
         self.runner.world_ref().iter().flat_map(|world| world.machines.keys().copied()).collect()
     }
 
-    /// Terminates and closes all resources. That, too, may crash or make a forbidden call. Also fails for an invariant of
-    /// arbitration that was broken and not expected.
+    /// Terminates and closes all resources. That, too, may crash or make a forbidden call. Also
+    /// fails for an invariant of arbitration that was broken and not expected.
     pub(crate) fn shut_down(&mut self) -> Result<(), StepError> {
         if std::mem::replace(&mut self.is_shut_down, true) {
             return Ok(());
@@ -651,7 +727,9 @@ impl Cluster {
     pub(crate) fn resource_id(&self, resource: &str) -> Guid {
         match self.cluster_state().find_resource(resource) {
             Some(record) => record.id,
-            None => self.fail(format_args!("there is no resource '{resource}'; make it with Cluster::resource")),
+            None => self.fail(format_args!(
+                "there is no resource '{resource}'; make it with Cluster::resource"
+            )),
         }
     }
 

@@ -1,4 +1,5 @@
-//! Why a step of a test fails. A [`Cluster`](crate::Cluster) panics with it, and a scenario reports it.
+//! Why a step of a test fails. A [`Cluster`](crate::Cluster) panics with it, and a scenario reports
+//! it.
 
 use wolfden_api::RequestError;
 use wolfden_api::codes::win32;
@@ -24,11 +25,14 @@ pub(crate) enum StepError {
     Crashed { resource: String, node: String, status: String },
     /// `place` is the entry point or the kind of thread.
     #[error(
-        "the library of '{resource}' on {node} called {call} {place}, which can deadlock a real cluster ({advice}). \
-         To allow the call: allow_call(\"{call}\"), or --allow-call {call}"
+        "the library of '{resource}' on {node} called {call} {place}, which can deadlock a real \
+         cluster ({advice}). To allow the call: allow_call(\"{call}\"), or --allow-call {call}"
     )]
     ForbiddenCall { resource: String, node: String, call: String, place: String, advice: String },
-    #[error("'{placeholder}' names no {noun}; declare it above with: resource NAME of \"{type_name}\" in GROUP")]
+    #[error(
+        "'{placeholder}' names no {noun}; declare it above with: resource NAME of \"{type_name}\" \
+         in GROUP"
+    )]
     NoProvider { placeholder: String, noun: &'static str, type_name: &'static str },
     #[error("{path} exists")]
     FileExists { path: String },
@@ -36,13 +40,18 @@ pub(crate) enum StepError {
     FileMissing { path: String },
     #[error("the path must begin with {{dir}}, {{disk:NAME}} or /")]
     RelativePath,
-    #[error("no resource of the types under test is online or comes online, so a storm would test nothing")]
+    #[error(
+        "no resource of the types under test is online or comes online, so a storm would test \
+         nothing"
+    )]
     NothingOnline,
     /// `unmet` says what is wrong with a resource that was online before the storm.
     #[error("after all faults were cleared, {unmet}")]
     NotRecovered { unmet: String },
     /// `script` has the storm's lines so far.
-    #[error("in the storm with the seed {seed}: {error}\n\nThe storm, as lines of a scenario:\n{script}")]
+    #[error(
+        "in the storm with the seed {seed}: {error}\n\nThe storm, as lines of a scenario:\n{script}"
+    )]
     Storm { seed: u64, error: Box<StepError>, script: String },
 }
 

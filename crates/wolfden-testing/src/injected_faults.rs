@@ -1,4 +1,5 @@
-//! The faults that a test has injected. They outlive monitors, and one for a single call is used up on all nodes together.
+//! The faults that a test has injected. They outlive monitors, and one for a single call is used up
+//! on all nodes together.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +39,11 @@ impl InjectedFaults {
 
     /// The points at which a resource has a fault on these nodes.
     pub(crate) fn points(&self, resource: Guid, nodes: &[NodeId]) -> Vec<InjectionPoint> {
-        self.by_point.keys().copied().filter(|(node, id, _)| *id == resource && nodes.contains(node)).collect()
+        self.by_point
+            .keys()
+            .copied()
+            .filter(|(node, id, _)| *id == resource && nodes.contains(node))
+            .collect()
     }
 
     pub(crate) fn clear(&mut self, points: &[InjectionPoint]) {
@@ -47,7 +52,9 @@ impl InjectedFaults {
 
     /// Records a call, and returns the points whose fault it has used up.
     pub(crate) fn on_called(&mut self, point: InjectionPoint) -> Vec<InjectionPoint> {
-        let Some(used) = self.by_point.get(&point).copied().filter(|used| used.is_once) else { return Vec::new() };
+        let Some(used) = self.by_point.get(&point).copied().filter(|used| used.is_once) else {
+            return Vec::new();
+        };
         let same = self.by_point.iter().filter(|(_, injection)| injection.number == used.number);
         let points: Vec<InjectionPoint> = same.map(|(point, _)| *point).collect();
         self.clear(&points);

@@ -1,8 +1,9 @@
 //! Test your resource type against a simulated failover cluster that runs in virtual time.
 //!
-//! Nodes, elections, heartbeats, restarts and failover use the same code as Wolfden's Cluster service. A simulated
-//! minute takes milliseconds. Your type is called through the function table that its library exports. The Resource
-//! Monitor's own code handles health checks, timeouts, locked mode and registry checkpoints.
+//! Nodes, elections, heartbeats, restarts and failover use the same code as Wolfden's Cluster
+//! service. A simulated minute takes milliseconds. Your type is called through the function table
+//! that its library exports. The Resource Monitor's own code handles health checks, timeouts,
+//! locked mode and registry checkpoints.
 //!
 //! ```
 //! use std::path::PathBuf;
@@ -59,29 +60,32 @@
 //! assert_ne!(cluster.owner("My flag"), "n1");
 //! ```
 //!
-//! You can give a role a [disk](Cluster::disk) and an [address](Cluster::address), and give the cluster a
-//! [witness](Cluster::disk_witness). A [storm](Cluster::storm) generates random faults from a seed. A quorum-capable
-//! type can be [the witness](Cluster::witness_of_type), and has [tests of its own](arbitration).
+//! You can give a role a [disk](Cluster::disk) and an [address](Cluster::address), and give the
+//! cluster a [witness](Cluster::disk_witness). A [storm](Cluster::storm) generates random faults
+//! from a seed. A quorum-capable type can be [the witness](Cluster::witness_of_type), and has
+//! [tests of its own](arbitration).
 //!
 //! # How the simulation works
-//! Each resource runs on each node in a process of its own, on real files and sockets. That process is a new instance
-//! of the test program, so a test shares no statics with its type, and observes it through files, sockets, properties
-//! and the log. [`Cluster::kill`] is a power failure: it kills those processes and their children without calling any
-//! entry point. Written data survives, whether or not it was flushed to the disk.
+//! Each resource runs on each node in a process of its own, on real files and sockets. That process
+//! is a new instance of the test program, so a test shares no statics with its type, and observes
+//! it through files, sockets, properties and the log. [`Cluster::kill`] is a power failure: it
+//! kills those processes and their children without calling any entry point. Written data survives,
+//! whether or not it was flushed to the disk.
 //!
-//! Virtual time stops while resource code runs, and advances while it sleeps in `Worker::sleep`; `std::thread::sleep`
-//! takes real time ([`Cluster::patience`]). A crash fails the test, and so does a call that can deadlock a real cluster,
-//! in any entry point and on any thread ([`Cluster::allow_call`]). When the cluster is dropped, its resources are
-//! terminated and closed.
+//! Virtual time stops while resource code runs, and advances while it sleeps in `Worker::sleep`;
+//! `std::thread::sleep` takes real time ([`Cluster::patience`]). A crash fails the test, and so
+//! does a call that can deadlock a real cluster, in any entry point and on any thread
+//! ([`Cluster::allow_call`]). When the cluster is dropped, its resources are terminated and closed.
 //!
-//! For types in C, C++ and other languages, use [`Cluster::with_library`], or a [scenario] and the program
-//! `wolfden-test`. Their calls of `ClusterReg*` and `ResUtil*` work on the resource's key and its subkeys.
-//! `OpenCluster` works only in a lab (`cluster demo`).
+//! For types in C, C++ and other languages, use [`Cluster::with_library`], or a [scenario] and the
+//! program `wolfden-test`. Their calls of `ClusterReg*` and `ResUtil*` work on the resource's key
+//! and its subkeys. `OpenCluster` works only in a lab (`cluster demo`).
 //!
 //! # Building
-//! The Raft library generates code with `protoc`, and includes a copy for Linux, Windows and Intel Macs. On other hosts,
-//! such as Apple silicon, set the environment variable `PROTOC` to the path of a `protoc` from 3.1 to 3.21. Later
-//! versions are rejected. A project from `cluster restype new` can avoid `protoc` with this section in `Cargo.toml`:
+//! The Raft library generates code with `protoc`, and includes a copy for Linux, Windows and Intel
+//! Macs. On other hosts, such as Apple silicon, set the environment variable `PROTOC` to the path
+//! of a `protoc` from 3.1 to 3.21. Later versions are rejected. A project from
+//! `cluster restype new` can avoid `protoc` with this section in `Cargo.toml`:
 //!
 //! ```toml
 //! [patch.crates-io]

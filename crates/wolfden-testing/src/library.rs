@@ -1,4 +1,5 @@
-//! Where the code of a resource type comes from. The test's own process calls it only for [`crate::arbitration`].
+//! Where the code of a resource type comes from. The test's own process calls it only for
+//! [`crate::arbitration`].
 
 use std::path::{Path, PathBuf};
 
@@ -36,7 +37,8 @@ impl Library {
     #[must_use]
     pub fn from_type<T: ResourceType>() -> Library {
         let construct = virtual_monitor::Library::from_type::<T>;
-        let spec = TypeSpec { name: T::NAME.to_owned(), dll_name: construct().dll_name().to_owned() };
+        let spec =
+            TypeSpec { name: T::NAME.to_owned(), dll_name: construct().dll_name().to_owned() };
         Library {
             spec,
             source: Source::Linked(entry::Constructor::new(construct)),
@@ -44,8 +46,8 @@ impl Library {
         }
     }
 
-    /// A type from a prebuilt library, which is first loaded in a separate process as a check. A bare name is resolved
-    /// with the monitor's search path.
+    /// A type from a prebuilt library, which is first loaded in a separate process as a check. A
+    /// bare name is resolved with the monitor's search path.
     ///
     /// # Errors
     /// If it cannot be loaded, or its Startup fails or crashes.

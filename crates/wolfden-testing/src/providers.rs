@@ -1,7 +1,8 @@
 //! The disks and addresses that a resource under test depends on.
 //!
-//! They are resources of the simulator, so they cost no real time; a disk is arbitrated for and defended like a quorum
-//! disk. What the code under test sees of them is real: a folder, and an address of the loopback network.
+//! They are resources of the simulator, so they cost no real time; a disk is arbitrated for and
+//! defended like a quorum disk. What the code under test sees of them is real: a folder, and an
+//! address of the loopback network.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -31,15 +32,20 @@ pub(crate) fn is_provider_type(type_name: &str) -> bool {
     TYPES.iter().any(|name| names::same(name, type_name))
 }
 
-/// An address of 127.0.0.0/8 that no other test of this process has, and most likely none of another process.
-/// It is 127.0.0.1 on a computer that has no other loopback address.
+/// An address of 127.0.0.0/8 that no other test of this process has, and most likely none of
+/// another process. It is 127.0.0.1 on a computer that has no other loopback address.
 pub(crate) fn new_address() -> IpAddr {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     const HOSTS: u32 = 250;
     let count = COUNT.fetch_add(1, Ordering::Relaxed);
     let [.., high, low] = std::process::id().wrapping_add(count / HOSTS).to_be_bytes();
     // Labs have their addresses in the lower half.
-    wolfden_os::network::loopback_fallback(IpAddr::from([127, high | 0x80, low, (count % HOSTS + 1) as u8]))
+    wolfden_os::network::loopback_fallback(IpAddr::from([
+        127,
+        high | 0x80,
+        low,
+        (count % HOSTS + 1) as u8,
+    ]))
 }
 
 impl Disks {
@@ -52,7 +58,8 @@ impl Disks {
         let Some(state) = world.state_of(node).filter(|_| !self.contains(id)) else { return };
         let timing = Device::for_resource(state, id, Witness::Disk).timing;
         world.add_device(id, Witness::Disk, timing);
-        std::fs::create_dir_all(self.contents(id)).expect("a test needs a writable temporary directory");
+        std::fs::create_dir_all(self.contents(id))
+            .expect("a test needs a writable temporary directory");
         self.mounts.insert(id, BTreeSet::new());
         // This leaves the volume dangling, so that nothing can be created in its place.
         self.set_mounted(id, node, true);
@@ -72,13 +79,19 @@ impl Disks {
         node_paths::volume(&self.dir, &disk_name(id))
     }
 
-    /// The path that the disk names to its dependents on a node. It leads to the disk only while that is online there.
+    /// The path that the disk names to its dependents on a node. It leads to the disk only while
+    /// that is online there.
     pub(crate) fn path_on(&self, id: Guid, node: NodeId) -> PathBuf {
         self.paths(node).mount_dir().join(disk_name(id))
     }
 
     /// What answers the control codes of a disk or an address; `None` for any other resource.
-    pub(crate) fn mock_provider(&self, state: &ClusterState, id: Guid, node: NodeId) -> Option<MockProvider> {
+    pub(crate) fn mock_provider(
+        &self,
+        state: &ClusterState,
+        id: Guid,
+        node: NodeId,
+    ) -> Option<MockProvider> {
         if self.contains(id) {
             return Some(MockProvider::Disk(self.path_on(id, node)));
         }
@@ -91,15 +104,25 @@ impl Disks {
         self.dir.join(disk_name(id))
     }
 
-    /// With `true`, mounts the disks that have come online; with `false`, unmounts those that no longer are.
+    /// With `true`, mounts the disks that have come online; with `false`, unmounts those that no
+    /// longer are.
     pub(crate) fn update(&mut self, world: &World, is_mounting: bool) {
         let is_online = |id: Guid, node: NodeId| {
-            world.machines.get(&node).and_then(|machine| machine.instances.get(&id)).is_some_and(|disk| disk.is_online)
+            world
+                .machines
+                .get(&node)
+                .and_then(|machine| machine.instances.get(&id))
+                .is_some_and(|disk| disk.is_online)
         };
         let mut changed = Vec::new();
         for (id, nodes) in &self.mounts {
-            let candidates = world.machines.keys().filter(|node| nodes.contains(node) != is_mounting);
-            changed.extend(candidates.filter(|node| is_online(*id, **node) == is_mounting).map(|node| (*id, *node)));
+            let candidates =
+                world.machines.keys().filter(|node| nodes.contains(node) != is_mounting);
+            changed.extend(
+                candidates
+                    .filter(|node| is_online(*id, **node) == is_mounting)
+                    .map(|node| (*id, *node)),
+            );
         }
         for (id, node) in changed {
             let nodes = self.mounts.entry(id).or_default();
@@ -115,8 +138,11 @@ impl Disks {
 
     fn set_mounted(&self, id: Guid, node: NodeId, is_mounted: bool) {
         let paths = self.paths(node);
-        let result =
-            if is_mounted { paths.mount(&disk_name(id), &self.contents(id)) } else { paths.unmount(&disk_name(id)) };
+        let result = if is_mounted {
+            paths.mount(&disk_name(id), &self.contents(id))
+        } else {
+            paths.unmount(&disk_name(id))
+        };
         result.expect("a test needs a writable temporary directory");
     }
 

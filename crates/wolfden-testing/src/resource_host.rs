@@ -1,8 +1,9 @@
-//! Hosts the real resources: stands between the simulated nodes' engines and one monitor process per resource and node.
+//! Hosts the real resources: stands between the simulated nodes' engines and one monitor process
+//! per resource and node.
 //!
-//! The simulation gives it a turn after every event. A turn ends when no resource code needs real time: it has
-//! returned, is sleeping in `Worker::sleep`, is waiting for the cluster registry, or has timed out. Resources run one
-//! at a time, so a test always produces the same log.
+//! The simulation gives it a turn after every event. A turn ends when no resource code needs real
+//! time: it has returned, is sleeping in `Worker::sleep`, is waiting for the cluster registry, or
+//! has timed out. Resources run one at a time, so a test always produces the same log.
 
 mod reports;
 
@@ -16,7 +17,9 @@ use std::time::Duration;
 
 use resmon::protocol::{LogComponent, RequestId, ToMonitor};
 use wolfden_api::call::{EntryPoint, MonitorKey, OpenSpec, Status};
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO,
+};
 use wolfden_api::{Guid, NodeId, Time, names};
 use wolfden_os::node_paths::NodePaths;
 use wolfden_os::scratch_dir::ScratchDir;
@@ -31,12 +34,15 @@ use crate::monitor_process::MonitorProcess;
 use crate::monitor_process::protocol::{Input, Report, Setup};
 use crate::providers::{self, Disks};
 
-/// How often a monitor that is silent in its turn is checked for life. Its connection may outlive it in a forked child.
+/// How often a monitor that is silent in its turn is checked for life. Its connection may outlive
+/// it in a forked child.
 const LIVENESS_INTERVAL: Duration = Duration::from_millis(500);
-/// A monitor outlives Close, as a real one does, so that a thread that was left running shows. This many are kept.
+/// A monitor outlives Close, as a real one does, so that a thread that was left running shows. This
+/// many are kept.
 const MAX_CLOSED_MONITORS: usize = 16;
 /// What every type is asked once, as by any tool that lists resource types.
-const TYPE_QUERIES: [u32; 2] = [CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO];
+const TYPE_QUERIES: [u32; 2] =
+    [CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO];
 
 /// A call of an entry point.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,7 +72,8 @@ struct HostedResource {
     process: MonitorProcess,
     /// The monitor that the engine believes it to be in; `None` once the engine no longer hears it.
     monitor_key: Option<MonitorKey>,
-    /// Close has been requested: the simulation no longer lists it, though it has yet to report that it is closed.
+    /// Close has been requested: the simulation no longer lists it, though it has yet to report
+    /// that it is closed.
     is_closing: bool,
     /// Close has returned, or Open has failed. It gets no more calls.
     is_closed: bool,
@@ -113,7 +120,8 @@ pub(crate) struct ResourceHost {
 
 impl ResourceHost {
     pub(crate) fn new() -> ResourceHost {
-        let dir = ScratchDir::for_programs("wolfden-test-").expect("a test needs a writable temporary directory");
+        let dir = ScratchDir::for_programs("wolfden-test-")
+            .expect("a test needs a writable temporary directory");
         let (report_sender, reports) = channel();
         ResourceHost {
             hosted: BTreeMap::new(),
@@ -143,8 +151,8 @@ impl ResourceHost {
         self.libraries.iter().find(|library| names::same(library.type_name(), type_name))
     }
 
-    /// The subdirectory `name`, which is created on first use and removed with the cluster. Each node has a directory
-    /// named after it.
+    /// The subdirectory `name`, which is created on first use and removed with the cluster. Each
+    /// node has a directory named after it.
     pub(crate) fn subdir(&self, name: &str) -> PathBuf {
         let dir = self.dir.path().join(name);
         std::fs::create_dir_all(&dir).expect("a test needs a writable temporary directory");
@@ -153,7 +161,10 @@ impl ResourceHost {
 
     /// The process in which a resource is open on a node.
     pub(crate) fn process_id(&self, node: NodeId, resource: Guid) -> Option<u32> {
-        self.hosted.get(&(node, resource)).filter(|hosted| !hosted.is_closed).map(|hosted| hosted.process.id())
+        self.hosted
+            .get(&(node, resource))
+            .filter(|hosted| !hosted.is_closed)
+            .map(|hosted| hosted.process.id())
     }
 
     /// The first crash or forbidden call since the last check, as an error.
@@ -161,9 +172,17 @@ impl ResourceHost {
         std::mem::take(&mut self.errors).into_iter().next().map_or(Ok(()), Err)
     }
 
-    /// Injects a fault into an entry point of a resource on these nodes; with `true`, into the next call on any of them.
-    pub(crate) fn set_fault(&mut self, resource: Guid, nodes: &[NodeId], entry: &'static str, fault: (Fault, bool)) {
-        let points: Vec<InjectionPoint> = nodes.iter().map(|node| (*node, resource, entry)).collect();
+    /// Injects a fault into an entry point of a resource on these nodes; with `true`, into the next
+    /// call on any of them.
+    pub(crate) fn set_fault(
+        &mut self,
+        resource: Guid,
+        nodes: &[NodeId],
+        entry: &'static str,
+        fault: (Fault, bool),
+    ) {
+        let points: Vec<InjectionPoint> =
+            nodes.iter().map(|node| (*node, resource, entry)).collect();
         self.faults.inject(&points, fault.0, fault.1);
         self.send_faults(&points);
     }
@@ -185,9 +204,15 @@ impl ResourceHost {
         }
     }
 
-    /// Sends a control code to a resource on a node. Returns the id for [`ResourceHost::take_control_response`], or
-    /// `None` if it is not open there.
-    pub(crate) fn send_control(&mut self, node: NodeId, resource: Guid, code: u32, input: &[u8]) -> Option<RequestId> {
+    /// Sends a control code to a resource on a node. Returns the id for
+    /// [`ResourceHost::take_control_response`], or `None` if it is not open there.
+    pub(crate) fn send_control(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        code: u32,
+        input: &[u8],
+    ) -> Option<RequestId> {
         let request = RequestId(self.next_number());
         let message = ToMonitor::Control { request, resource, code, input: input.to_vec() };
         self.find_open((node, resource))?.process.push_message(message);
@@ -195,11 +220,24 @@ impl ResourceHost {
     }
 
     /// The same for a type, in any monitor that has it loaded.
-    pub(crate) fn send_type_control(&mut self, type_name: &str, code: u32, input: &[u8]) -> Option<RequestId> {
+    pub(crate) fn send_type_control(
+        &mut self,
+        type_name: &str,
+        code: u32,
+        input: &[u8],
+    ) -> Option<RequestId> {
         let request = RequestId(self.next_number());
-        let hosted = self.hosted.values_mut().find(|hosted| names::same(&hosted.spec.resource_type.name, type_name))?;
+        let hosted = self
+            .hosted
+            .values_mut()
+            .find(|hosted| names::same(&hosted.spec.resource_type.name, type_name))?;
         let resource_type = hosted.spec.resource_type.clone();
-        hosted.process.push_message(ToMonitor::TypeControl { request, resource_type, code, input: input.to_vec() });
+        hosted.process.push_message(ToMonitor::TypeControl {
+            request,
+            resource_type,
+            code,
+            input: input.to_vec(),
+        });
         Some(request)
     }
 
@@ -219,7 +257,8 @@ impl ResourceHost {
                 self.dispatch_call(world, call);
             }
             self.reap_dead_monitors(world);
-            let due = self.hosted.iter().filter(|(_, hosted)| hosted.process.needs_turn(world.now.0));
+            let due =
+                self.hosted.iter().filter(|(_, hosted)| hosted.process.needs_turn(world.now.0));
             for key in due.map(|(key, _)| *key).collect::<Vec<_>>() {
                 self.run_until_idle(world, key);
             }
@@ -231,8 +270,14 @@ impl ResourceHost {
         self.disks.update(world, false);
         self.limit_closed_monitors();
         let soon = world.now.0 + 1;
-        let deadline = |process: &MonitorProcess| process.needs_turn(soon).then_some(soon).or(process.next_deadline);
-        self.hosted.values().filter_map(|hosted| deadline(&hosted.process)).min().map(|at| Time(at.max(soon)))
+        let deadline = |process: &MonitorProcess| {
+            process.needs_turn(soon).then_some(soon).or(process.next_deadline)
+        };
+        self.hosted
+            .values()
+            .filter_map(|hosted| deadline(&hosted.process))
+            .min()
+            .map(|at| Time(at.max(soon)))
     }
 
     fn dispatch_call(&mut self, world: &mut World, call: HostedCall) {
@@ -240,7 +285,12 @@ impl ResourceHost {
         let EntryPoint::Open(spec) = entry else {
             let Some(hosted) = self.find_open((node, resource)) else { return };
             hosted.is_closing |= entry == EntryPoint::Close;
-            return hosted.process.push_message(ToMonitor::Call { resource, generation, entry, arguments });
+            return hosted.process.push_message(ToMonitor::Call {
+                resource,
+                generation,
+                entry,
+                arguments,
+            });
         };
         let Some(library) = self.library(&spec.resource_type.name).cloned() else {
             // A disk or an address: the simulator plays it from here on.
@@ -282,7 +332,8 @@ impl ResourceHost {
         self.send_faults(&self.faults.points(resource, &[node]));
     }
 
-    /// Asks the type of a resource that has just been opened [`TYPE_QUERIES`], unless it has been asked.
+    /// Asks the type of a resource that has just been opened [`TYPE_QUERIES`], unless it has been
+    /// asked.
     fn query_type(&mut self, type_name: &str) {
         if self.queried_types.insert(type_name.to_owned()) {
             for code in TYPE_QUERIES {
@@ -294,14 +345,18 @@ impl ResourceHost {
     /// Runs one resource until it can do nothing more at the current virtual time.
     fn run_until_idle(&mut self, world: &mut World, key: Key) {
         let now = world.now.0;
-        while let Some(hosted) = self.hosted.get_mut(&key).filter(|hosted| hosted.process.needs_turn(now)) {
+        while let Some(hosted) =
+            self.hosted.get_mut(&key).filter(|hosted| hosted.process.needs_turn(now))
+        {
             hosted.process.begin_turn(now);
             while self.hosted.values().any(|hosted| hosted.process.is_running) {
                 self.receive(world);
-                // Its code may be waiting for a thread of another resource, which in turn waits for the registry.
+                // Its code may be waiting for a thread of another resource, which in turn waits for
+                // the registry.
                 if self.hosted.get(&key).is_some_and(|hosted| hosted.process.is_running) {
                     let processes = self.hosted.values_mut().map(|hosted| &mut hosted.process);
-                    let waiting = processes.filter(|process| process.has_work && !process.is_running);
+                    let waiting =
+                        processes.filter(|process| process.has_work && !process.is_running);
                     waiting.for_each(|process| process.begin_turn(now));
                 }
             }
@@ -311,26 +366,32 @@ impl ResourceHost {
     /// Waits for the next report of any monitor, and handles it.
     fn receive(&mut self, world: &mut World) {
         let received = self.reports.recv_timeout(LIVENESS_INTERVAL).ok().or_else(|| {
-            self.hosted.values().find(|hosted| hosted.process.has_ended()).map(|hosted| (hosted.serial, None))
+            self.hosted
+                .values()
+                .find(|hosted| hosted.process.has_ended())
+                .map(|hosted| (hosted.serial, None))
         });
         if let Some((serial, report)) = received {
             self.handle_report(world, serial, report);
         }
     }
 
-    /// Brings the processes in line with the simulation. Those of a node that has lost its power and of a monitor that
-    /// was killed end without any call; those of a service that has stopped are closed; on a frozen node the lease ends.
+    /// Brings the processes in line with the simulation. Those of a node that has lost its power
+    /// and of a monitor that was killed end without any call; those of a service that has stopped
+    /// are closed; on a frozen node the lease ends.
     pub(crate) fn reap_dead_monitors(&mut self, world: &mut World) {
         let (mut killed, mut stopped) = (Vec::new(), Vec::new());
         for (key, hosted) in &mut self.hosted {
             let machine = world.machines.get(&key.0);
             let Some(machine) = machine.filter(|machine| machine.engine.is_some()) else {
-                let is_orderly = machine.is_none_or(|machine| machine.stopped || machine.rejoining.is_some());
+                let is_orderly =
+                    machine.is_none_or(|machine| machine.stopped || machine.rejoining.is_some());
                 if is_orderly { &mut stopped } else { &mut killed }.push(*key);
                 continue;
             };
             let simulated = machine.instances.get(&key.1);
-            let has_lost_lease = machine.frozen && simulated.is_some_and(|instance| !instance.is_running);
+            let has_lost_lease =
+                machine.frozen && simulated.is_some_and(|instance| !instance.is_running);
             if has_lost_lease && !hosted.has_lost_lease {
                 hosted.process.push(Input::LoseLease);
             }
@@ -350,7 +411,8 @@ impl ResourceHost {
         }
     }
 
-    /// Terminates and closes a resource without the engine, and ends its process whether or not that succeeds.
+    /// Terminates and closes a resource without the engine, and ends its process whether or not
+    /// that succeeds.
     fn shut_down(&mut self, world: &mut World, key: Key) {
         let Some(hosted) = self.hosted.get_mut(&key) else { return };
         hosted.monitor_key = None;
@@ -362,7 +424,8 @@ impl ResourceHost {
     /// Ends the oldest monitors of closed resources, beyond [`MAX_CLOSED_MONITORS`].
     fn limit_closed_monitors(&mut self) {
         let closed = self.hosted.iter().filter(|(_, hosted)| hosted.is_closed);
-        let by_age: BTreeMap<u64, Key> = closed.map(|(key, hosted)| (hosted.serial, *key)).collect();
+        let by_age: BTreeMap<u64, Key> =
+            closed.map(|(key, hosted)| (hosted.serial, *key)).collect();
         by_age.into_values().rev().skip(MAX_CLOSED_MONITORS).for_each(|key| self.end(key));
     }
 

@@ -9,7 +9,9 @@ use wolfden_api::{Guid, Millis, Operation, Witness};
 use wolfden_engine::quorum::HYBRID_SIZE;
 use wolfden_sim::arbitration::DEFAULT_TIME_MAX_MS;
 use wolfden_sim::quorum_device::Device;
-use wolfden_sim::scenario::script::{Action, AdminCommand, CustomWitness, Setup, StepKind, WitnessMode};
+use wolfden_sim::scenario::script::{
+    Action, AdminCommand, CustomWitness, Setup, StepKind, WitnessMode,
+};
 use wolfden_sim::scenario::{Runner, parse_line};
 
 use crate::Cluster;
@@ -19,13 +21,15 @@ use crate::scenario::LibraryRunner;
 
 /// The private property of an IP Address.
 const ADDRESS: &str = "Address";
-/// The name of the resource that [`Cluster::disk_witness`] and [`Cluster::file_share_witness`] create.
+/// The name of the resource that [`Cluster::disk_witness`] and [`Cluster::file_share_witness`]
+/// create.
 const WITNESS: &str = "Witness";
 
 impl Cluster {
-    /// Creates an offline Physical Disk, and returns its path. Like a drive letter, the path is the same on every node
-    /// and exists only while the disk is online. One node owns the disk at a time, and `cut storage of n1` disconnects
-    /// a node from it. `Worker::disk_path` gives a dependent another path, which exists only on the disk's owner.
+    /// Creates an offline Physical Disk, and returns its path. Like a drive letter, the path is the
+    /// same on every node and exists only while the disk is online. One node owns the disk at a
+    /// time, and `cut storage of n1` disconnects a node from it. `Worker::disk_path` gives a
+    /// dependent another path, which exists only on the disk's owner.
     #[track_caller]
     pub fn disk(&mut self, name: &str, group: &str) -> PathBuf {
         self.resource(name, DISK_TYPE, group);
@@ -43,17 +47,20 @@ impl Cluster {
         self.host.borrow().disks.contents(id)
     }
 
-    /// Creates an offline IP Address, and returns a loopback address that is unique to this test, so a fixed port is
-    /// safe. On macOS the address is always 127.0.0.1, so each test needs its own port.
+    /// Creates an offline IP Address, and returns a loopback address that is unique to this test,
+    /// so a fixed port is safe. On macOS the address is always 127.0.0.1, so each test needs its
+    /// own port.
     #[track_caller]
     pub fn address(&mut self, name: &str, group: &str) -> Ipv4Addr {
         self.resource(name, ADDRESS_TYPE, group);
         let address = self.address_of(self.resource_id(name)).and_then(|text| text.parse().ok());
-        address.unwrap_or_else(|| self.fail(format_args!("the test has registered its own type '{ADDRESS_TYPE}'")))
+        address.unwrap_or_else(|| {
+            self.fail(format_args!("the test has registered its own type '{ADDRESS_TYPE}'"))
+        })
     }
 
-    /// Gives the cluster a disk as its witness, named `Witness`. A two-node cluster then survives the loss of either
-    /// node.
+    /// Gives the cluster a disk as its witness, named `Witness`. A two-node cluster then survives
+    /// the loss of either node.
     #[track_caller]
     pub fn disk_witness(&mut self) {
         self.add_witness(Witness::Disk);
@@ -65,8 +72,8 @@ impl Cluster {
         self.add_witness(Witness::FileShare);
     }
 
-    /// Makes an online resource the witness. It must be a disk or implement Arbitrate and Release. Waits in those calls
-    /// take real time here; see [`Cluster::witness_of_type`].
+    /// Makes an online resource the witness. It must be a disk or implement Arbitrate and Release.
+    /// Waits in those calls take real time here; see [`Cluster::witness_of_type`].
     #[track_caller]
     pub fn witness(&mut self, resource: &str) {
         let id = self.resource_id(resource);
@@ -74,10 +81,11 @@ impl Cluster {
         self.set_witness(id, Witness::Disk);
     }
 
-    /// Creates a resource of a registered quorum-capable type, with these private properties, and makes it the witness.
-    /// Its clock, device and defender are simulated, in the test's own process, and lines such as `stall n1 for 8s`
-    /// apply. When the cluster is dropped, the test fails if an [invariant](crate::arbitration::Invariant) was violated
-    /// without a matching `expect broken` line.
+    /// Creates a resource of a registered quorum-capable type, with these private properties, and
+    /// makes it the witness. Its clock, device and defender are simulated, in the test's own
+    /// process, and lines such as `stall n1 for 8s` apply. When the cluster is dropped, the test
+    /// fails if an [invariant](crate::arbitration::Invariant) was violated without a matching
+    /// `expect broken` line.
     #[track_caller]
     pub fn witness_of_type(&mut self, name: &str, type_name: &str, properties: &[(&str, &str)]) {
         let mut witness = CustomWitness {
@@ -87,7 +95,10 @@ impl Cluster {
             library: None,
             mode: WitnessMode::Fenced,
             time_max: Millis(DEFAULT_TIME_MAX_MS),
-            values: properties.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
+            values: properties
+                .iter()
+                .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+                .collect(),
         };
         let loader = crate::arbitration::loader(self.host.borrow().libraries.clone());
         if let Err(error) = witness.load(&loader) {
@@ -113,7 +124,8 @@ impl Cluster {
 
     #[track_caller]
     fn add_witness(&mut self, kind: Witness) {
-        let created = self.runner.setup(&Setup::Device { name: WITNESS.to_owned(), kind, interval: None });
+        let created =
+            self.runner.setup(&Setup::Device { name: WITNESS.to_owned(), kind, interval: None });
         created.unwrap_or_else(|error| self.fail(error));
         self.set_witness(self.resource_id(WITNESS), kind);
     }
@@ -121,9 +133,19 @@ impl Cluster {
     #[track_caller]
     fn set_witness(&mut self, id: Guid, kind: Witness) {
         let (resource, kind) = (Some(id.into()), Some(kind));
-        self.submit_or_fail(Operation::SetQuorum { resource, kind, size: HYBRID_SIZE, path: String::new() });
+        self.submit_or_fail(Operation::SetQuorum {
+            resource,
+            kind,
+            size: HYBRID_SIZE,
+            path: String::new(),
+        });
         self.until("the witness has no vote", |cluster| {
-            cluster.cluster_state().quorum.witness.as_ref().is_some_and(|witness| witness.host.is_some())
+            cluster
+                .cluster_state()
+                .quorum
+                .witness
+                .as_ref()
+                .is_some_and(|witness| witness.host.is_some())
         });
         self.play("until settled within 600s");
     }
@@ -136,9 +158,12 @@ impl Cluster {
         }
     }
 
-    /// Registers the type of a disk or an address before its first resource. False for any other type.
+    /// Registers the type of a disk or an address before its first resource. False for any other
+    /// type.
     pub(crate) fn ensure_provider_type(&mut self, type_name: &str) -> Result<bool, StepError> {
-        if !providers::is_provider_type(type_name) || self.host.borrow().library(type_name).is_some() {
+        if !providers::is_provider_type(type_name)
+            || self.host.borrow().library(type_name).is_some()
+        {
             return Ok(false);
         }
         if !self.cluster_state().types.contains_key(&wolfden_api::names::fold(type_name)) {
@@ -148,17 +173,26 @@ impl Cluster {
     }
 
     /// Gives a new resource that the simulator plays what it needs: an address has its `Address`.
-    pub(crate) fn configure_provider(&mut self, name: &str, type_name: &str) -> Result<(), StepError> {
+    pub(crate) fn configure_provider(
+        &mut self,
+        name: &str,
+        type_name: &str,
+    ) -> Result<(), StepError> {
         if !wolfden_api::names::same(type_name, ADDRESS_TYPE) {
             return Ok(());
         }
         let object = Object::Resource(self.resource_id(name));
-        let values = vec![(ADDRESS.to_owned(), Some(Value::sz(&providers::new_address().to_string())))];
-        self.runner.request(Operation::SetPrivate { object, values })?.map(drop).map_err(StepError::Request)
+        let values =
+            vec![(ADDRESS.to_owned(), Some(Value::sz(&providers::new_address().to_string())))];
+        self.runner
+            .request(Operation::SetPrivate { object, values })?
+            .map(drop)
+            .map_err(StepError::Request)
     }
 
     pub(crate) fn address_of(&self, id: Guid) -> Option<String> {
-        let value = self.cluster_state().hive.value(&Object::Resource(id).parameters_key(), ADDRESS)?;
+        let value =
+            self.cluster_state().hive.value(&Object::Resource(id).parameters_key(), ADDRESS)?;
         resapi_sys_mock::wide::decode(&value.data)
     }
 }

@@ -1,4 +1,5 @@
-//! Scenarios whose resources run a library's code: tests for types in any language, written as lines of text.
+//! Scenarios whose resources run a library's code: tests for types in any language, written as
+//! lines of text.
 //!
 //! ```text
 //! nodes 3
@@ -12,9 +13,10 @@
 //! until Lamp is Online on n2
 //! ```
 //!
-//! The language is that of `cluster scenario run` (`cluster scenario forms` lists its lines). In a private property of
-//! such a resource and in `expect file`, `{dir}` is an empty folder that is removed at the end. Resources `of "Physical Disk"` and
-//! `of "IP Address"` need no library; `{disk:NAME}` is the path of one, and `{address:NAME}` the address.
+//! The language is that of `cluster scenario run` (`cluster scenario forms` lists its lines). In a
+//! private property of such a resource and in `expect file`, `{dir}` is an empty folder that is
+//! removed at the end. Resources `of "Physical Disk"` and `of "IP Address"` need no library;
+//! `{disk:NAME}` is the path of one, and `{address:NAME}` the address.
 
 use std::time::Duration;
 
@@ -49,11 +51,15 @@ pub struct Options {
     pub storm_seed: Option<u64>,
 }
 
-/// Runs the text of a scenario file with these types, and compares the log if the file has one. `real_time_limit` is
-/// that of [`Cluster::patience`].
+/// Runs the text of a scenario file with these types, and compares the log if the file has one.
+/// `real_time_limit` is that of [`Cluster::patience`].
 #[must_use]
 pub fn run(text: &str, libraries: &[Library], real_time_limit: Duration) -> Report {
-    run_with(text, libraries, &Options { real_time_limit, allowed_calls: Vec::new(), storm_seed: None })
+    run_with(
+        text,
+        libraries,
+        &Options { real_time_limit, allowed_calls: Vec::new(), storm_seed: None },
+    )
 }
 
 /// Runs a scenario with additional options. The log of a storm is not compared.
@@ -63,11 +69,17 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
     cluster.host.borrow_mut().libraries = libraries.to_vec();
     cluster.host.borrow_mut().allowed_calls.clone_from(&options.allowed_calls);
     let mut report =
-        scenario::run_with(text, Some(crate::arbitration::loader(libraries.to_vec())), |_| LibraryRunner(&mut cluster));
+        scenario::run_with(text, Some(crate::arbitration::loader(libraries.to_vec())), |_| {
+            LibraryRunner(&mut cluster)
+        });
     let last_line = scenario::golden::split(text).0.lines().count().max(1);
-    if let Some(seed) = options.storm_seed.filter(|_| report.verdict == Verdict::Passed && report.sequence.is_none()) {
+    if let Some(seed) = options
+        .storm_seed
+        .filter(|_| report.verdict == Verdict::Passed && report.sequence.is_none())
+    {
         let error = storm::run(&mut cluster, seed, &mut |_| {}).err();
-        let failures = error.map(|error| Failure::at(last_line, error.to_string())).into_iter().collect();
+        let failures =
+            error.map(|error| Failure::at(last_line, error.to_string())).into_iter().collect();
         report = Report::from_runner(failures, &LibraryRunner(&mut cluster));
     }
     if let Err(error) = cluster.shut_down() {
@@ -81,9 +93,12 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
 pub(crate) struct LibraryRunner<'a>(pub(crate) &'a mut Cluster);
 
 impl LibraryRunner<'_> {
-    /// Runs a step in the simulator, and adds what the libraries logged meanwhile. A crash or a forbidden call
-    /// comes first among errors, being the likely cause of another.
-    fn simulate<R>(&mut self, step: impl FnOnce(&mut SimRunner) -> Result<R, SimError>) -> Result<R, StepError> {
+    /// Runs a step in the simulator, and adds what the libraries logged meanwhile. A crash or a
+    /// forbidden call comes first among errors, being the likely cause of another.
+    fn simulate<R>(
+        &mut self,
+        step: impl FnOnce(&mut SimRunner) -> Result<R, SimError>,
+    ) -> Result<R, StepError> {
         let result = step(&mut self.0.runner);
         self.0.flush_log_lines();
         self.0.host.borrow_mut().check()?;
@@ -97,14 +112,18 @@ impl LibraryRunner<'_> {
         for resource in self.0.cluster_state().resources.values() {
             let (id, name) = (resource.id, &resource.config.name);
             if host.disks.contains(id) {
-                text = text.replace(&format!("{{disk:{name}}}"), &host.disks.path(id).display().to_string());
+                text = text.replace(
+                    &format!("{{disk:{name}}}"),
+                    &host.disks.path(id).display().to_string(),
+                );
             } else if let Some(address) = self.0.address_of(id) {
                 text = text.replace(&format!("{{address:{name}}}"), &address);
             }
         }
         for (noun, type_name) in [("disk", DISK_TYPE), ("address", ADDRESS_TYPE)] {
             if let Some(start) = text.find(&format!("{{{noun}:")) {
-                let placeholder = text[start..].split_inclusive('}').next().unwrap_or_default().to_owned();
+                let placeholder =
+                    text[start..].split_inclusive('}').next().unwrap_or_default().to_owned();
                 return Err(StepError::NoProvider { placeholder, noun, type_name });
             }
         }
@@ -132,14 +151,16 @@ impl LibraryRunner<'_> {
         names.iter().map(|name| self.0.runner.find_node(name)).collect()
     }
 
-    /// Sets private properties through the library, as a client would. The inner error is its refusal.
+    /// Sets private properties through the library, as a client would. The inner error is its
+    /// refusal.
     fn set_private(
         &mut self,
         resource: &str,
         values: &[(String, String)],
     ) -> Result<Result<(), RequestError>, StepError> {
         for (name, text) in values {
-            // A scenario does not state the type of a property, so a numeric value is tried as a number first.
+            // A scenario does not state the type of a property, so a numeric value is tried as a
+            // number first.
             if let Ok(number) = text.parse()
                 && self.0.set_private(resource, name, Value::Dword(number))?.is_ok()
             {
@@ -147,7 +168,10 @@ impl LibraryRunner<'_> {
             }
             let value = Value::Sz(self.expand(text)?);
             if let Err(code) = self.0.set_private(resource, name, value)? {
-                let refusal = Refusal::new(code, format!("The library of '{resource}' does not accept this {name}."));
+                let refusal = Refusal::new(
+                    code,
+                    format!("The library of '{resource}' does not accept this {name}."),
+                );
                 return Ok(Err(RequestError::Refused(refusal)));
             }
         }
@@ -174,7 +198,9 @@ impl Runner for LibraryRunner<'_> {
         if matches!(step, Setup::Nodes { .. }) {
             self.0.attach_host();
             let libraries = self.0.host.borrow().libraries.clone();
-            libraries.iter().try_for_each(|library| self.0.create_type(library.type_name(), &library.spec.dll_name))?;
+            libraries.iter().try_for_each(|library| {
+                self.0.create_type(library.type_name(), &library.spec.dll_name)
+            })?;
         }
         Ok(())
     }
@@ -187,9 +213,15 @@ impl Runner for LibraryRunner<'_> {
         self.simulate(|runner| runner.advance(to))
     }
 
-    fn execute(&mut self, operation: &AdminRequest, text: &str) -> Result<Result<(), RequestError>, StepError> {
-        if let Some(AdminCommand::Object(_, ObjectChange::Params(Assign { name: resource, values }))) =
-            operation.single_command()
+    fn execute(
+        &mut self,
+        operation: &AdminRequest,
+        text: &str,
+    ) -> Result<Result<(), RequestError>, StepError> {
+        if let Some(AdminCommand::Object(
+            _,
+            ObjectChange::Params(Assign { name: resource, values }),
+        )) = operation.single_command()
             && self.0.hosted_id(resource).is_some()
         {
             self.0.log_action(text);
@@ -208,14 +240,21 @@ impl Runner for LibraryRunner<'_> {
                 EntryPointFault::Lie => Fault::Lie,
                 EntryPointFault::Delay(span) => Fault::Delay(Duration::from_millis(span.0)),
             };
-            self.0.host.borrow_mut().set_fault(id, &self.affected_nodes(nodes)?, entry, (fault, *once));
+            self.0.host.borrow_mut().set_fault(
+                id,
+                &self.affected_nodes(nodes)?,
+                entry,
+                (fault, *once),
+            );
         } else if let fault::Fault::SetBehaviour { resource, behaviour, nodes } = fault
             && let Some(id) = self.0.hosted_id(resource)
         {
             let (nodes, mut host) = (self.affected_nodes(nodes)?, self.0.host.borrow_mut());
             match behaviour {
                 Behaviour::Works => host.clear_faults(id, &nodes),
-                Behaviour::HangsInCheck(check) => host.set_fault(id, &nodes, check.entry_point(), (Fault::Hang, false)),
+                Behaviour::HangsInCheck(check) => {
+                    host.set_fault(id, &nodes, check.entry_point(), (Fault::Hang, false))
+                }
                 _ => return Err(StepError::NotSimulated { resource: resource.clone() }),
             }
         } else {

@@ -1,8 +1,8 @@
 //! Storms: faults and requests drawn from a seed, for the cluster and the resources of a test.
 //!
-//! Each is a line of a scenario, so a storm that fails is printed as one. The simulator checks its invariants after
-//! every step, and crashes and forbidden calls count as ever. Afterwards everything is restored, and what was online must
-//! come online again and pass its health checks.
+//! Each is a line of a scenario, so a storm that fails is printed as one. The simulator checks its
+//! invariants after every step, and crashes and forbidden calls count as ever. Afterwards
+//! everything is restored, and what was online must come online again and pass its health checks.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -25,29 +25,34 @@ const ACTIONS: u32 = 24;
 const MAX_SHORT_PAUSE_MS: u64 = 1_500;
 /// The other pauses: long enough to lose a node and to win its disk.
 const MAX_LONG_PAUSE_MS: u64 = 30_000;
-/// How often a resource is asked to come online afterwards: the storm may have used up its restarts.
+/// How often a resource is asked to come online afterwards: the storm may have used up its
+/// restarts.
 const ONLINE_ATTEMPTS: u32 = 3;
 /// How long it must then stay online: two rounds of IsAlive, at the default interval.
 const OBSERVATION: Duration = Duration::from_secs(125);
 /// The event "Cluster resource failed".
 const RESOURCE_FAILED: u32 = 1069;
 
-/// The seeds from 1 to `count`, or only the one in the environment variable `WOLFDEN_SEED`, to repeat a storm.
+/// The seeds from 1 to `count`, or only the one in the environment variable `WOLFDEN_SEED`, to
+/// repeat a storm.
 ///
 /// # Panics
 /// If that variable is not a number.
 #[must_use]
 pub fn seeds(count: u64) -> RangeInclusive<u64> {
     let Ok(text) = std::env::var(SEED_VARIABLE) else { return 1..=count };
-    let seed = text.parse().unwrap_or_else(|_| panic!("{SEED_VARIABLE} is {text:?}; set it to the number of a seed"));
+    let seed = text
+        .parse()
+        .unwrap_or_else(|_| panic!("{SEED_VARIABLE} is {text:?}; set it to the number of a seed"));
     seed..=seed
 }
 
 impl Cluster {
-    /// Injects random faults generated from `seed`. For several minutes, nodes lose power, freeze and stop, links and
-    /// storage are cut, monitors are killed, entry points fail, and groups are moved and restarted. Then everything is
-    /// restored, and injected faults are cleared. Fails unless every resource that was online before comes online again
-    /// and stays online. If no resource of the types under test is online, their groups are brought online first.
+    /// Injects random faults generated from `seed`. For several minutes, nodes lose power, freeze
+    /// and stop, links and storage are cut, monitors are killed, entry points fail, and groups are
+    /// moved and restarted. Then everything is restored, and injected faults are cleared. Fails
+    /// unless every resource that was online before comes online again and stays online. If no
+    /// resource of the types under test is online, their groups are brought online first.
     ///
     /// The same seed gives the same storm in the same cluster. See [`seeds`].
     #[track_caller]
@@ -55,7 +60,8 @@ impl Cluster {
         self.storm_with(seed, |_| {});
     }
 
-    /// Like [`Cluster::storm`], but calls `check` after every action and at the end. Panic in `check` to fail the test.
+    /// Like [`Cluster::storm`], but calls `check` after every action and at the end. Panic in
+    /// `check` to fail the test.
     #[track_caller]
     pub fn storm_with(&mut self, seed: u64, mut check: impl FnMut(&mut Cluster)) {
         if let Err(error) = run(self, seed, &mut check) {
@@ -74,13 +80,27 @@ struct Storm<'a> {
     script: Vec<String>,
 }
 
-pub(crate) fn run(cluster: &mut Cluster, seed: u64, check: &mut dyn FnMut(&mut Cluster)) -> Result<(), StepError> {
-    let state =
-        cluster.world().newest_state().is_some().then(|| cluster.cluster_state()).ok_or(SimError::NoNodeRuns)?;
-    let configs = state.resources.values().filter(|resource| cluster.hosted_id(&resource.config.name).is_some());
+pub(crate) fn run(
+    cluster: &mut Cluster,
+    seed: u64,
+    check: &mut dyn FnMut(&mut Cluster),
+) -> Result<(), StepError> {
+    let state = cluster
+        .world()
+        .newest_state()
+        .is_some()
+        .then(|| cluster.cluster_state())
+        .ok_or(SimError::NoNodeRuns)?;
+    let configs = state
+        .resources
+        .values()
+        .filter(|resource| cluster.hosted_id(&resource.config.name).is_some());
     let targets = configs
         .filter_map(|resource| {
-            Some((resource.config.name.clone(), state.groups.get(&resource.group)?.config.name.clone()))
+            Some((
+                resource.config.name.clone(),
+                state.groups.get(&resource.group)?.config.name.clone(),
+            ))
         })
         .collect();
     let mut storm = Storm { cluster, seed, rng: Rng::new(seed), targets, script: Vec::new() };
@@ -90,13 +110,18 @@ pub(crate) fn run(cluster: &mut Cluster, seed: u64, check: &mut dyn FnMut(&mut C
         storm.check_recovery(&online)?;
         Ok(storm.cluster.runner.end()?)
     });
-    result.map_err(|error| StepError::Storm { seed, error: Box::new(error), script: storm.script.join("\n") })?;
+    result.map_err(|error| StepError::Storm {
+        seed,
+        error: Box::new(error),
+        script: storm.script.join("\n"),
+    })?;
     check(storm.cluster);
     Ok(())
 }
 
 impl Storm<'_> {
-    /// Brings the groups under test online if none of their code is. Returns the resources that must survive.
+    /// Brings the groups under test online if none of their code is. Returns the resources that
+    /// must survive.
     fn begin(&mut self) -> Result<Vec<String>, StepError> {
         self.settle()?;
         if !self.is_any_target_online() {
@@ -108,7 +133,12 @@ impl Storm<'_> {
         if !self.is_any_target_online() && !self.cluster.world().has_custom_witness() {
             return Err(StepError::NothingOnline);
         }
-        let names = self.cluster.cluster_state().resources.values().map(|resource| resource.config.name.clone());
+        let names = self
+            .cluster
+            .cluster_state()
+            .resources
+            .values()
+            .map(|resource| resource.config.name.clone());
         Ok(names.filter(|name| self.cluster.state(name) == "Online").collect())
     }
 
@@ -123,7 +153,8 @@ impl Storm<'_> {
             for line in self.next_lines() {
                 self.play(&line)?;
             }
-            let longest = if self.rng.chance_permille(500) { MAX_SHORT_PAUSE_MS } else { MAX_LONG_PAUSE_MS };
+            let longest =
+                if self.rng.chance_permille(500) { MAX_SHORT_PAUSE_MS } else { MAX_LONG_PAUSE_MS };
             let pause = self.rng.between(1, longest);
             self.play(&format!("after {pause}ms"))?;
             check(self.cluster);
@@ -134,10 +165,13 @@ impl Storm<'_> {
     /// Draws the next action. Faults of nodes prefer the owner of a resource under test.
     fn next_lines(&mut self) -> Vec<String> {
         let nodes = self.nodes(|_| true);
-        let (down, frozen) = (self.nodes(|node| node.engine.is_none()), self.nodes(|node| node.frozen));
+        let (down, frozen) =
+            (self.nodes(|node| node.engine.is_none()), self.nodes(|node| node.frozen));
         let (other, target) = (self.pick(&nodes), self.rng.pick(&self.targets).cloned());
         let owner = target.as_ref().filter(|_| self.rng.chance_permille(700));
-        let node = owner.map(|(resource, _)| self.cluster.owner(resource)).filter(|owner| nodes.contains(owner));
+        let node = owner
+            .map(|(resource, _)| self.cluster.owner(resource))
+            .filter(|owner| nodes.contains(owner));
         let node = node.unwrap_or_else(|| self.pick(&nodes));
         let has_custom_witness = self.cluster.world().has_custom_witness();
         let has_disks = has_custom_witness || !self.cluster.host.borrow().disks.is_empty();
@@ -153,7 +187,8 @@ impl Storm<'_> {
             (5, _) if has_spare => format!("stop {node}"),
             (6, _) if node != other => format!("cut {node} {other}"),
             (7, _) if nodes.len() > 1 => {
-                let rest: Vec<&str> = nodes.iter().map(String::as_str).filter(|name| *name != node).collect();
+                let rest: Vec<&str> =
+                    nodes.iter().map(String::as_str).filter(|name| *name != node).collect();
                 format!("partition {node} | {}", rest.join(" "))
             }
             (8, _) if has_disks => format!("cut storage of {node}"),
@@ -169,7 +204,9 @@ impl Storm<'_> {
             }
             (16, Some((_, group))) => format!("offline {group:?}"),
             (17..=18, Some((_, group))) => format!("online {group:?}"),
-            _ if has_custom_witness && self.rng.chance_permille(600) => self.next_call_fault(&other),
+            _ if has_custom_witness && self.rng.chance_permille(600) => {
+                self.next_call_fault(&other)
+            }
             _ => "heal".to_owned(),
         };
         vec![line]
@@ -198,8 +235,12 @@ impl Storm<'_> {
         }
         // Twice: a node that was draining stops only when the others are back.
         for _ in 0..2 {
-            let thaws = self.nodes(|node| node.frozen).into_iter().map(|node| format!("thaw {node}"));
-            let starts = self.nodes(|node| node.engine.is_none()).into_iter().map(|node| format!("start {node}"));
+            let thaws =
+                self.nodes(|node| node.frozen).into_iter().map(|node| format!("thaw {node}"));
+            let starts = self
+                .nodes(|node| node.engine.is_none())
+                .into_iter()
+                .map(|node| format!("start {node}"));
             for line in thaws.chain(starts) {
                 self.play(&line)?;
             }
@@ -214,14 +255,18 @@ impl Storm<'_> {
             for resource in resources {
                 let resource = self.cluster.resource_id(resource).into();
                 // A refusal shows in the state.
-                let _ =
-                    self.cluster.runner.request(Operation::OnlineResource { resource, options: Default::default() })?;
+                let _ = self
+                    .cluster
+                    .runner
+                    .request(Operation::OnlineResource { resource, options: Default::default() })?;
             }
             self.settle()?;
         }
         if let Some(resource) = self.first_not_online(resources) {
             let (state, reason) = (self.cluster.state(resource), self.cluster.reason(resource));
-            return Err(StepError::NotRecovered { unmet: format!("'{resource}' stayed {state}: {reason}") });
+            return Err(StepError::NotRecovered {
+                unmet: format!("'{resource}' stayed {state}: {reason}"),
+            });
         }
         let failures = self.cluster.events(RESOURCE_FAILED);
         self.play(&format!("after {}s", OBSERVATION.as_secs()))?;
@@ -242,14 +287,19 @@ impl Storm<'_> {
         LibraryRunner(self.cluster).wait(&Condition::Settled, Millis(WITHIN.as_secs() * 1_000))
     }
 
-    /// Runs a line. One that the cluster refuses, or that does not apply at this moment, becomes a comment.
+    /// Runs a line. One that the cluster refuses, or that does not apply at this moment, becomes a
+    /// comment.
     fn play(&mut self, line: &str) -> Result<(), StepError> {
         let step = parse_line(line, self.cluster.runner.names());
         self.script.push(line.to_owned());
         let mut runner = LibraryRunner(self.cluster);
         let is_done = match step {
-            Ok(StepKind::Advance(pause @ Moment::After(_))) => runner.advance(pause).map(|()| true)?,
-            Ok(StepKind::Action(Action::Operation(request))) => runner.execute(&request, line)?.is_ok(),
+            Ok(StepKind::Advance(pause @ Moment::After(_))) => {
+                runner.advance(pause).map(|()| true)?
+            }
+            Ok(StepKind::Action(Action::Operation(request))) => {
+                runner.execute(&request, line)?.is_ok()
+            }
             Ok(StepKind::Action(Action::Fault(fault))) => match runner.inject_fault(&fault, line) {
                 Err(StepError::Simulator(SimError::NoMonitor { .. })) => false,
                 result => result.map(|()| true)?,
@@ -263,7 +313,8 @@ impl Storm<'_> {
     }
 
     fn nodes(&self, is_wanted: impl Fn(&wolfden_sim::machine::Machine) -> bool) -> Vec<String> {
-        let machines = self.cluster.runner.world_ref().into_iter().flat_map(|world| world.machines.values());
+        let machines =
+            self.cluster.runner.world_ref().into_iter().flat_map(|world| world.machines.values());
         machines.filter(|machine| is_wanted(machine)).map(|machine| machine.name.clone()).collect()
     }
 
@@ -276,7 +327,11 @@ impl Drop for Storm<'_> {
     /// A check of the test's own that panics says nothing of the storm.
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("in the storm with the seed {}, after:\n{}", self.seed, self.script.join("\n"));
+            eprintln!(
+                "in the storm with the seed {}, after:\n{}",
+                self.seed,
+                self.script.join("\n")
+            );
         }
     }
 }

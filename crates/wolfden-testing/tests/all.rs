@@ -19,6 +19,7 @@ const RESOURCE_FAILED: u32 = 1069;
 /// The message with which a test of an author would fail.
 #[track_caller]
 fn failure_of(test: impl FnOnce()) -> String {
-    let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(test)).expect_err("the test should have failed");
+    let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(test))
+        .expect_err("the test should have failed");
     panic.downcast_ref::<String>().expect("a text").clone()
 }

@@ -1,9 +1,13 @@
-//! What the cluster makes of the answers of version 2 and of required dependencies, and what a type learns from it.
+//! What the cluster makes of the answers of version 2 and of required dependencies, and what a type
+//! learns from it.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use resapi::{Context, Control, Decline, Error, Properties, Required, ResourceClass, ResourceType, Result, Worker};
+use resapi::{
+    Context, Control, Decline, Error, Properties, Required, ResourceClass, ResourceType, Result,
+    Worker,
+};
 use wolfden_testing::Cluster;
 
 use crate::RESOURCE_FAILED;
@@ -28,8 +32,11 @@ struct Settings {
 
 impl<const NEEDS_PROVIDERS: bool> ResourceType for Shop<NEEDS_PROVIDERS> {
     const NAME: &str = if NEEDS_PROVIDERS { "Store" } else { "Stall" };
-    const REQUIRED_DEPENDENCIES: &[Required] =
-        if NEEDS_PROVIDERS { &[Required::Class(ResourceClass::Storage), Required::Type("IP Address")] } else { &[] };
+    const REQUIRED_DEPENDENCIES: &[Required] = if NEEDS_PROVIDERS {
+        &[Required::Class(ResourceClass::Storage), Required::Type("IP Address")]
+    } else {
+        &[]
+    };
     type Properties = Settings;
     type Running = Settings;
 
@@ -65,9 +72,17 @@ impl<const NEEDS_PROVIDERS: bool> ResourceType for Shop<NEEDS_PROVIDERS> {
         Ok(())
     }
 
-    fn resource_control(&self, _: Option<&mut Settings>, code: u32, _: &[u8], cx: &Context) -> Result<Control> {
+    fn resource_control(
+        &self,
+        _: Option<&mut Settings>,
+        code: u32,
+        _: &[u8],
+        cx: &Context,
+    ) -> Result<Control> {
         match code {
-            FAIL_INSIDE => cx.report_embedded_failure(&Error::new(31, "the till is stuck")).map(|()| Control::done()),
+            FAIL_INSIDE => cx
+                .report_embedded_failure(&Error::new(31, "the till is stuck"))
+                .map(|()| Control::done()),
             _ => Ok(Control::Default),
         }
     }
@@ -104,15 +119,18 @@ fn online_needs_the_required_dependencies_which_may_be_indirect() {
             cluster.depends("Store", expression);
         }
         cluster.start_online("Store");
-        cluster
-            .until(missing, |cluster| cluster.state("Store") == "Failed" && cluster.reason("Store").contains(missing));
+        cluster.until(missing, |cluster| {
+            cluster.state("Store") == "Failed" && cluster.reason("Store").contains(missing)
+        });
     }
     assert!(cluster.calls("Store").iter().all(|call| call.entry != "Online"));
     cluster.depends("Stall", "[Disk]");
     cluster.online("Store");
     for node in ["n2", "n1"] {
         cluster.move_group("Market", node);
-        cluster.until("it has moved", |cluster| cluster.owner("Store") == node && cluster.state("Store") == "Online");
+        cluster.until("it has moved", |cluster| {
+            cluster.owner("Store") == node && cluster.state("Store") == "Online"
+        });
         let facts = std::fs::read_to_string(cluster.disk_contents("Disk").join("facts")).unwrap();
         assert_eq!(facts, format!("Market on {node} at {address}"));
     }
@@ -122,10 +140,13 @@ fn online_needs_the_required_dependencies_which_may_be_indirect() {
 fn a_busy_resource_is_asked_again_and_then_moves() {
     let mut cluster = stall("BusyCount", 2);
     cluster.move_group("Market", "n2");
-    cluster.until("it has moved", |cluster| cluster.owner("Stall") == "n2" && cluster.state("Stall") == "Online");
+    cluster.until("it has moved", |cluster| {
+        cluster.owner("Stall") == "n2" && cluster.state("Stall") == "Online"
+    });
     assert_eq!((count(&cluster, "n1", "Offline"), count(&cluster, "n1", "Terminate")), (3, 0));
     assert!(
-        cluster.has_logged("'Stall' is busy: a customer is paying") && cluster.events(RESOURCE_FAILED) == 0,
+        cluster.has_logged("'Stall' is busy: a customer is paying")
+            && cluster.events(RESOURCE_FAILED) == 0,
         "{}",
         cluster.log()
     );
@@ -136,9 +157,16 @@ fn a_move_is_given_up_if_the_resource_rejects_it_or_stays_busy() {
     for mut cluster in [stall("Rejects", "n2"), stall("BusyCount", 1_000_000)] {
         cluster.set("Stall", "PendingTimeout", 10_000);
         cluster.move_group("Market", "n2");
-        cluster.until("the move is given up", |cluster| cluster.has_logged("was abandoned; it stays on 'n1'"));
+        cluster.until("the move is given up", |cluster| {
+            cluster.has_logged("was abandoned; it stays on 'n1'")
+        });
         cluster.pass(Duration::from_secs(30));
-        assert_eq!((cluster.owner("Stall").as_str(), cluster.state("Stall")), ("n1", "Online"), "{}", cluster.log());
+        assert_eq!(
+            (cluster.owner("Stall").as_str(), cluster.state("Stall")),
+            ("n1", "Online"),
+            "{}",
+            cluster.log()
+        );
         assert_eq!((count(&cluster, "n1", "Online"), count(&cluster, "n1", "Terminate")), (1, 0));
         assert_eq!(cluster.events(RESOURCE_FAILED), 0);
     }

@@ -1,13 +1,17 @@
-//! An author's own arbitration in virtual time: the faults, the invariants, the searches, and the type as a witness.
+//! An author's own arbitration in virtual time: the faults, the invariants, the searches, and the
+//! type as a witness.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use resapi::codes::win32::{ERROR_NOT_READY, ERROR_OPERATION_ABORTED, ERROR_QUORUM_OWNER_ALIVE, ERROR_TIMEOUT};
+use resapi::codes::win32::{
+    ERROR_NOT_READY, ERROR_OPERATION_ABORTED, ERROR_QUORUM_OWNER_ALIVE, ERROR_TIMEOUT,
+};
 use resapi::{Context, Properties, QuorumLost, ResourceType, Result, Worker};
 use wolfden_testing::Cluster;
 use wolfden_testing::arbitration::{
-    Action, Algorithm, CallFault, Calls, Entry, Error, Finding, Invariant, Options, Outcome, Schedule,
+    Action, Algorithm, CallFault, Calls, Entry, Error, Finding, Invariant, Options, Outcome,
+    Schedule,
 };
 use wolfden_testing::scenario::{self, Library, Report, Verdict};
 
@@ -75,7 +79,9 @@ impl Lease {
         }
         let (since, claim) = (clock.now(), new_claim(&context)?);
         let is_won = match flaw.as_str() {
-            "no swap" => device.read(RECORD)? == before && device.write(RECORD, &claim).map(|()| true)?,
+            "no swap" => {
+                device.read(RECORD)? == before && device.write(RECORD, &claim).map(|()| true)?
+            }
             "never takes" if !before.is_empty() => false,
             _ => device.compare_and_swap(RECORD, &before, &claim)?,
         };
@@ -99,7 +105,9 @@ fn defend(context: &Context, flaw: &str, mut since: Duration) -> Result {
             return Err(taken());
         }
         match device.compare_and_swap(RECORD, &claim, &new_claim(context)?) {
-            Ok(true) => since = if flaw == "counts from the answer" { clock.now() } else { started },
+            Ok(true) => {
+                since = if flaw == "counts from the answer" { clock.now() } else { started }
+            }
             Ok(false) => return Err(taken()),
             Err(_) => {}
         }
@@ -110,7 +118,11 @@ fn misbehave(context: &Context, flaw: &str) {
     static CALLS: AtomicU64 = AtomicU64::new(0);
     let clock = context.clock();
     match flaw {
-        "sleeps" => std::thread::sleep(Duration::from_millis(if cfg!(target_os = "linux") { 20 } else { 300 })),
+        "sleeps" => std::thread::sleep(Duration::from_millis(if cfg!(target_os = "linux") {
+            20
+        } else {
+            300
+        })),
         "own thread" => drop(std::thread::spawn(move || clock.sleep(RENEWAL)).join()),
         "static" => context.log().info(CALLS.fetch_add(1, Ordering::Relaxed)),
         "spins" => {
@@ -135,7 +147,11 @@ fn lease(flaw: &str) -> Algorithm {
 }
 
 fn find(algorithm: &Algorithm) -> Finding {
-    algorithm.test(&Options { seeds: 0..5_000, ..Options::default() }).unwrap().finding.expect("a flaw is found")
+    algorithm
+        .test(&Options { seeds: 0..5_000, ..Options::default() })
+        .unwrap()
+        .finding
+        .expect("a flaw is found")
 }
 
 fn run_scenario(text: &str) -> Report {
@@ -153,10 +169,19 @@ fn each_fault_of_a_call_has_its_effect() {
     // A new device is won with two calls, of 2 ms each.
     let check = |action: Action, expected: (u64, u32), is_written: bool| {
         let outcome = lease("")
-            .run(&Schedule::new(1).at(0, 1, action).at(0, 1, Action::Call(Entry::Arbitrate)).until(100))
+            .run(
+                &Schedule::new(1)
+                    .at(0, 1, action)
+                    .at(0, 1, Action::Call(Entry::Arbitrate))
+                    .until(100),
+            )
             .unwrap();
         assert_eq!(attempts(&outcome, 1), [expected], "{action:?}");
-        assert_eq!(outcome.log.iter().any(|line| line.text.ends_with(": done")), is_written, "{action:?}");
+        assert_eq!(
+            outcome.log.iter().any(|line| line.text.ends_with(": done")),
+            is_written,
+            "{action:?}"
+        );
         outcome.log.iter().find(|line| line.text.starts_with("swaps")).map(|line| line.at_ms)
     };
     let at_swap = |fault| Action::AtCall { calls: Calls::nth(2), fault, ms: 50 };
@@ -175,11 +200,10 @@ fn each_fault_of_a_call_has_its_effect() {
 #[test]
 fn a_fast_clock_shortens_a_wait_and_release_aborts_it() {
     let challenge = |action: Action, at_ms| {
-        let schedule = Schedule::new(2).at(0, 1, Action::Call(Entry::Arbitrate)).at(10, 1, Action::Kill).at(
-            10,
-            2,
-            Action::Call(Entry::Arbitrate),
-        );
+        let schedule = Schedule::new(2)
+            .at(0, 1, Action::Call(Entry::Arbitrate))
+            .at(10, 1, Action::Kill)
+            .at(10, 2, Action::Call(Entry::Arbitrate));
         attempts(&lease("").run(&schedule.at(at_ms, 2, action).until(1_000)).unwrap(), 2)
     };
     assert_eq!(challenge(Action::Restore, 0), [(10 + 700 + 4, 0)]);
@@ -191,7 +215,12 @@ fn a_fast_clock_shortens_a_wait_and_release_aborts_it() {
 fn release_and_death_end_the_defence() {
     for action in [Action::Call(Entry::Release), Action::Kill] {
         let outcome = lease("")
-            .run(&Schedule::new(1).at(0, 1, Action::Call(Entry::Arbitrate)).at(250, 1, action).until(2_000))
+            .run(
+                &Schedule::new(1)
+                    .at(0, 1, Action::Call(Entry::Arbitrate))
+                    .at(250, 1, action)
+                    .until(2_000),
+            )
             .unwrap();
         // The win, and the renewals at 104 and 208 ms.
         assert_eq!((outcome.calls.len(), outcome.losses), (6, Vec::new()), "{action:?}");
@@ -200,11 +229,10 @@ fn release_and_death_end_the_defence() {
 
 #[test]
 fn an_owner_that_was_paused_is_measured_and_not_blamed() {
-    let schedule = Schedule::new(2).at(0, 1, Action::Call(Entry::Arbitrate)).at(10, 1, Action::Pause { ms: 2_000 }).at(
-        10,
-        2,
-        Action::Call(Entry::Arbitrate),
-    );
+    let schedule = Schedule::new(2)
+        .at(0, 1, Action::Call(Entry::Arbitrate))
+        .at(10, 1, Action::Pause { ms: 2_000 })
+        .at(10, 2, Action::Call(Entry::Arbitrate));
     let outcome = lease("").run(&schedule.until(3_000)).unwrap();
     assert_eq!((outcome.violations, outcome.losses), (Vec::new(), vec![(1, 2_010)]));
     assert_eq!(outcome.longest_stale_ms, 2_010 - 714);
@@ -229,14 +257,19 @@ fn each_flaw_breaks_its_invariant_in_a_short_schedule_that_replays() {
         let finding = find(&algorithm);
         assert_eq!(finding.violation.invariant, invariant, "{:#?}", finding.log);
         assert!(finding.schedule.steps.len() <= max_steps, "{:#?}", finding.log);
-        let report = run_scenario(&format!("{}expect broken {}\n", finding.scenario, invariant.name()));
+        let report =
+            run_scenario(&format!("{}expect broken {}\n", finding.scenario, invariant.name()));
         assert!(
             report.failures.iter().all(|failure| !failure.text.contains(invariant.name())),
             "{:#?}",
             report.failures
         );
         let unexpected = run_scenario(&finding.scenario);
-        assert!(unexpected.failures[0].text.contains(invariant.name()), "{:#?}", unexpected.failures);
+        assert!(
+            unexpected.failures[0].text.contains(invariant.name()),
+            "{:#?}",
+            unexpected.failures
+        );
         finding
     };
     check(lease("always"), Invariant::OneOwner, 3);
@@ -253,7 +286,8 @@ fn each_flaw_breaks_its_invariant_in_a_short_schedule_that_replays() {
 
 #[test]
 fn a_panic_is_a_finding() {
-    let outcome = lease("panics").run(&Schedule::new(1).at(0, 1, Action::Call(Entry::Arbitrate))).unwrap();
+    let outcome =
+        lease("panics").run(&Schedule::new(1).at(0, 1, Action::Call(Entry::Arbitrate))).unwrap();
     assert_eq!(outcome.violations[0].invariant, Invariant::NoPanic);
     assert!(outcome.violations[0].text.contains("on purpose"));
 }
@@ -282,17 +316,25 @@ fn code_that_escapes_virtual_time_is_told_so() {
         ("spins", "loops without letting time advance"),
     ] {
         let result = lease(flaw).test(&Options::default());
-        assert!(matches!(&result, Err(Error::Escaped(text)) if text.contains(expected)), "{flaw}: {result:?}");
+        assert!(
+            matches!(&result, Err(Error::Escaped(text)) if text.contains(expected)),
+            "{flaw}: {result:?}"
+        );
     }
 }
 
 #[test]
 fn wrong_properties_are_refused_before_anything_runs() {
-    for (name, value, expected) in
-        [("Wait", "1", "this type has Flaw, WaitMs"), ("WaitMs", "soon", "is a number"), ("WaitMs", "5001", "5000")]
-    {
+    for (name, value, expected) in [
+        ("Wait", "1", "this type has Flaw, WaitMs"),
+        ("WaitMs", "soon", "is a number"),
+        ("WaitMs", "5001", "5000"),
+    ] {
         let result = lease("").set(name, value).calibrate();
-        assert!(matches!(&result, Err(Error::Refused(text)) if text.contains(expected)), "{result:?}");
+        assert!(
+            matches!(&result, Err(Error::Refused(text)) if text.contains(expected)),
+            "{result:?}"
+        );
     }
 }
 
@@ -300,7 +342,10 @@ fn wrong_properties_are_refused_before_anything_runs() {
 fn a_cluster_that_trusts_a_flawed_arbitrate_runs_a_group_twice() {
     let always = lease("always");
     let consequence = always.consequence(&find(&always)).unwrap().expect("it does harm");
-    assert!(consequence.broken.contains(&"one_host".to_owned()) && consequence.two_hosts_ms > 0, "{consequence:#?}");
+    assert!(
+        consequence.broken.contains(&"one_host".to_owned()) && consequence.two_hosts_ms > 0,
+        "{consequence:#?}"
+    );
     assert!(consequence.is_safe_with_epochs);
     let report = run_scenario(&consequence.scenario);
     assert_eq!(report.verdict, Verdict::Passed, "{}{:#?}", consequence.scenario, report.failures);
@@ -309,13 +354,21 @@ fn a_cluster_that_trusts_a_flawed_arbitrate_runs_a_group_twice() {
 #[test]
 fn an_own_type_is_the_witness_of_a_scenario() {
     let report = run_scenario(
-        "nodes 2\ngroup Web on n1\nresource App in Web\nwitness Q type Lease set WaitMs 900\nonline Web\nbegin\n\
+        "nodes 2\ngroup Web on n1\nresource App in Web\nwitness Q type Lease set WaitMs 900\n\
+         online Web\nbegin\n\
          expect votes n1 n2 witness\nexpect witness on n1\n\
          cut n1 n2\nuntil step lost at n2\nexpect quorum kept at n1\nrestore all\nuntil settled\n\
-         stall n1 for 20s\nuntil witness on n2 within 19s\nuntil Web is Online on n2\nafter 20s\nuntil settled\n\
+         stall n1 for 20s\nuntil witness on n2 within 19s\nuntil Web is Online on n2\nafter 20s\n\
+         until settled\n\
          kill n2\nuntil witness on n1\nuntil Web is Online on n1\n",
     );
-    assert_eq!(report.verdict, Verdict::Passed, "{:#?}\n{}", report.failures, report.log.join("\n"));
+    assert_eq!(
+        report.verdict,
+        Verdict::Passed,
+        "{:#?}\n{}",
+        report.failures,
+        report.log.join("\n")
+    );
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Both sides of the rule for excusing a second owner, and flaws that need a particular kind of operation.
+//! Both sides of the rule for excusing a second owner, and flaws that need a particular kind of
+//! operation.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,7 +7,9 @@ use std::time::Duration;
 
 use resapi::codes::win32::{ERROR_QUORUM_OWNER_ALIVE, ERROR_TIMEOUT};
 use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
-use wolfden_testing::arbitration::{Action, Algorithm, CallFault, Calls, Entry, Invariant, Options, Schedule};
+use wolfden_testing::arbitration::{
+    Action, Algorithm, CallFault, Calls, Entry, Invariant, Options, Schedule,
+};
 use wolfden_testing::scenario::{self, Library};
 
 const LEASE: Duration = Duration::from_secs(15);
@@ -86,7 +89,9 @@ fn defend(cx: &Context, flaw: &str, renewed_ms: &AtomicU64) -> Result {
         require(flaw != "8-bit counter" || count < 256)?;
         let sent_ms = now_ms(cx);
         let mut answer = cx.device().renew_lease();
-        while flaw == "retries timeouts" && answer.as_ref().is_err_and(|error| error.code.get() == ERROR_TIMEOUT) {
+        while flaw == "retries timeouts"
+            && answer.as_ref().is_err_and(|error| error.code.get() == ERROR_TIMEOUT)
+        {
             answer = cx.device().renew_lease();
         }
         if let Ok(is_renewed) = answer {
@@ -107,19 +112,29 @@ fn now_ms(cx: &Context) -> u64 {
 }
 
 fn require(is_ours: bool) -> Result {
-    if is_ours { Ok(()) } else { Err(Error::new(ERROR_QUORUM_OWNER_ALIVE, "the lease is not ours")) }
+    if is_ours {
+        Ok(())
+    } else {
+        Err(Error::new(ERROR_QUORUM_OWNER_ALIVE, "the lease is not ours"))
+    }
 }
 
 fn lease(flaw: &str) -> Algorithm {
     Algorithm::of::<DeviceLease>().set("Flaw", flaw)
 }
 
-/// When `one_owner` is violated, if it is. n1 wins at 2 ms, and its first renewal reaches the device at 2003 ms.
+/// When `one_owner` is violated, if it is. n1 wins at 2 ms, and its first renewal reaches the
+/// device at 2003 ms.
 fn violated_at(flaw: &str, steps: &[(u64, u32, Action)]) -> Option<u64> {
     let owned = Schedule::new(2).at(0, 1, ARBITRATE).until(100_000);
-    let schedule = steps.iter().fold(owned, |schedule, (at_ms, node, action)| schedule.at(*at_ms, *node, *action));
+    let schedule = steps
+        .iter()
+        .fold(owned, |schedule, (at_ms, node, action)| schedule.at(*at_ms, *node, *action));
     let violations = lease(flaw).run(&schedule).unwrap().violations;
-    violations.iter().find(|violation| violation.invariant == Invariant::OneOwner).map(|violation| violation.at_ms)
+    violations
+        .iter()
+        .find(|violation| violation.invariant == Invariant::OneOwner)
+        .map(|violation| violation.at_ms)
 }
 
 fn at_next_call(fault: CallFault, ms: u64) -> Action {
@@ -133,7 +148,11 @@ fn a_stalled_owner_is_excused_until_it_can_react_and_no_longer() {
         assert_eq!(violated_at("", &steps), None, "{fault:?}");
         // The answer comes at 32004 ms, and the node then has 20 ms.
         let is_late_success = matches!(fault, CallFault::PauseAfter | CallFault::DelayAnswer);
-        assert_eq!(violated_at("trusts a late answer", &steps), is_late_success.then_some(32_024), "{fault:?}");
+        assert_eq!(
+            violated_at("trusts a late answer", &steps),
+            is_late_success.then_some(32_024),
+            "{fault:?}"
+        );
     }
 }
 
@@ -146,8 +165,11 @@ fn a_belief_that_was_never_true_is_not_excused() {
 
 #[test]
 fn a_series_of_timeouts_excuses_only_ten_calls() {
-    let black_hole =
-        Action::AtCall { calls: Calls { count: 90, ..Calls::nth(1) }, fault: CallFault::LoseRequest, ms: 998 };
+    let black_hole = Action::AtCall {
+        calls: Calls { count: 90, ..Calls::nth(1) },
+        fault: CallFault::LoseRequest,
+        ms: 998,
+    };
     let steps = [(1_000, 1, black_hole), (20_500, 2, ARBITRATE)];
     // The calls begin a second apart, and that at 21002 ms is the first in the overlap.
     assert_eq!(violated_at("retries timeouts", &steps), Some(31_002));
@@ -166,12 +188,26 @@ fn the_search_finds_each_flaw_and_saves_a_regression_test() {
         ("32-bit clock", 2, 4),
         ("8-bit counter", 1, 1),
     ] {
-        let finding =
-            lease(flaw).test(&Options { seeds: 0..5_000, ..Options::default() }).unwrap().finding.expect(flaw);
-        assert_eq!((finding.schedule.nodes, finding.schedule.steps.len()), (nodes, steps), "{}", finding.scenario);
-        let run =
-            |text: &str| scenario::run(text, &[Library::from_type::<DeviceLease>()], Duration::from_secs(60)).failures;
-        assert!(run(&finding.scenario)[0].text.contains(&finding.violation.text), "{}", finding.scenario);
+        let finding = lease(flaw)
+            .test(&Options { seeds: 0..5_000, ..Options::default() })
+            .unwrap()
+            .finding
+            .expect(flaw);
+        assert_eq!(
+            (finding.schedule.nodes, finding.schedule.steps.len()),
+            (nodes, steps),
+            "{}",
+            finding.scenario
+        );
+        let run = |text: &str| {
+            scenario::run(text, &[Library::from_type::<DeviceLease>()], Duration::from_secs(60))
+                .failures
+        };
+        assert!(
+            run(&finding.scenario)[0].text.contains(&finding.violation.text),
+            "{}",
+            finding.scenario
+        );
         assert_eq!(run(&finding.scenario.replace(flaw, "")), []);
     }
 }

@@ -1,4 +1,5 @@
-//! Flaws that only a second handover or a race of 2 ms shows. The search finds them, and nothing once they are fixed.
+//! Flaws that only a second handover or a race of 2 ms shows. The search finds them, and nothing
+//! once they are fixed.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -74,9 +75,11 @@ impl ResourceType for FlawedAlgorithm {
     }
 }
 
-/// A cut ends a lock unknown to its holder, so the next holder waits, unless the device was released.
+/// A cut ends a lock unknown to its holder, so the next holder waits, unless the device was
+/// released.
 ///
-/// The flaw: who is spared the wait leaves the record as it is. When its path is cut, the next does not wait either.
+/// The flaw: who is spared the wait leaves the record as it is. When its path is cut, the next does
+/// not wait either.
 fn acquire_by_lock(context: &Context, is_fixed: bool) -> Result {
     let (device, mut record) = (context.device(), name(context)?);
     require(device.lock()?)?;
@@ -89,7 +92,8 @@ fn acquire_by_lock(context: &Context, is_fixed: bool) -> Result {
         context.clock().sleep(WAIT)?;
     }
     let check = move |context: &Context| {
-        let result = context.device().compare_and_swap("holder", &record, &record).and_then(require);
+        let result =
+            context.device().compare_and_swap("holder", &record, &record).and_then(require);
         result.inspect_err(|_| drop(context.device().unlock()))
     };
     let since = context.clock().now();
@@ -97,11 +101,14 @@ fn acquire_by_lock(context: &Context, is_fixed: bool) -> Result {
     defend(context, since, check)
 }
 
-/// Challengers append their names to the owner's, which removes them. One that is still listed after its wait takes over.
+/// Challengers append their names to the owner's, which removes them. One that is still listed
+/// after its wait takes over.
 ///
-/// The flaw: the owner takes a failed swap for a loss, although a second challenger's name makes it fail too.
+/// The flaw: the owner takes a failed swap for a loss, although a second challenger's name makes it
+/// fail too.
 fn acquire_by_list(context: &Context, is_fixed: bool) -> Result {
-    let (device, claim) = (context.device(), format!("{} at {:?}", name(context)?, context.clock().now()));
+    let (device, claim) =
+        (context.device(), format!("{} at {:?}", name(context)?, context.clock().now()));
     let mut list = device.read("list")?;
     if !list.is_empty() {
         require(device.compare_and_swap("list", &list, &format!("{list}|{claim}"))?)?;
@@ -123,7 +130,11 @@ fn acquire_by_list(context: &Context, is_fixed: bool) -> Result {
     })
 }
 
-fn defend(context: &Context, mut since: Duration, check: impl Fn(&Context) -> Result + Send + 'static) -> Result {
+fn defend(
+    context: &Context,
+    mut since: Duration,
+    check: impl Fn(&Context) -> Result + Send + 'static,
+) -> Result {
     let (own_context, clock) = (context.clone(), context.clock());
     context.start_defender(move || {
         loop {
@@ -142,22 +153,39 @@ fn name(context: &Context) -> Result<String> {
 }
 
 fn require(is_done: bool) -> Result {
-    if is_done { Ok(()) } else { Err(Error::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device")) }
+    if is_done {
+        Ok(())
+    } else {
+        Err(Error::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device"))
+    }
 }
 
 /// Checks that the flaw is found, and that its scenario fails until it is fixed.
 #[track_caller]
 fn check_found(name: &str, invariant: Invariant) -> Finding {
     let flawed = Algorithm::of::<FlawedAlgorithm>().set("Algorithm", name).set("Fixed", 0);
-    let finding =
-        flawed.test(&Options { seeds: 0..5_000, max_pause_ms: Some(0), ..Options::default() }).unwrap().finding;
+    let finding = flawed
+        .test(&Options { seeds: 0..5_000, max_pause_ms: Some(0), ..Options::default() })
+        .unwrap()
+        .finding;
     let finding = finding.expect("the flaw is found");
     assert_eq!(finding.violation.invariant, invariant, "{:#?}", finding.log);
-    let run =
-        |text: &str| scenario::run(text, &[Library::from_type::<FlawedAlgorithm>()], Duration::from_secs(60)).verdict;
+    let run = |text: &str| {
+        scenario::run(text, &[Library::from_type::<FlawedAlgorithm>()], Duration::from_secs(60))
+            .verdict
+    };
     assert_eq!(run(&finding.scenario), Verdict::Failed);
-    assert_eq!(run(&finding.scenario.replace("Fixed \"0", "Fixed \"1")), Verdict::Passed, "{:#?}", finding.log);
-    let fixed = flawed.set("Fixed", 1).test(&Options { seeds: 0..300, max_pause_ms: Some(0), ..Options::default() });
+    assert_eq!(
+        run(&finding.scenario.replace("Fixed \"0", "Fixed \"1")),
+        Verdict::Passed,
+        "{:#?}",
+        finding.log
+    );
+    let fixed = flawed.set("Fixed", 1).test(&Options {
+        seeds: 0..300,
+        max_pause_ms: Some(0),
+        ..Options::default()
+    });
     assert_eq!(fixed.unwrap().finding.map(|finding| finding.log), None);
     finding
 }

@@ -24,22 +24,41 @@ fn live(cluster: Cluster, type_name: &str, misbehaviour: &str) -> String {
 #[test]
 fn forbidden_call_or_crash_fails_the_test() {
     for (type_name, misbehaviour, fragment) in [
-        ("Misbehave forbidden-call-in-startup", "nothing", "called OnlineClusterResource in Startup"),
+        (
+            "Misbehave forbidden-call-in-startup",
+            "nothing",
+            "called OnlineClusterResource in Startup",
+        ),
         // Again: what one cluster has found does not hide it from the next.
-        ("Misbehave forbidden-call-in-startup", "nothing", "called OnlineClusterResource in Startup"),
-        ("Misbehave forbidden-call-in-type-control", "nothing", "called OnlineClusterResource in ResourceTypeControl"),
+        (
+            "Misbehave forbidden-call-in-startup",
+            "nothing",
+            "called OnlineClusterResource in Startup",
+        ),
+        (
+            "Misbehave forbidden-call-in-type-control",
+            "nothing",
+            "called OnlineClusterResource in ResourceTypeControl",
+        ),
         ("Misbehave", "forbidden-call-in-online", "called OnlineClusterResource in Online"),
         ("Misbehave", "writes-registry-in-online", "called ClusterRegSetValue in Online"),
         ("Misbehave", "enumerates-groups-in-is-alive", "called CLUSCTL_GROUP_GET_NAME in IsAlive"),
         ("Misbehave", "forbidden-call-on-worker", "called MoveClusterGroup on a worker"),
-        ("Misbehave", "forbidden-call-on-own-thread", "called MoveClusterGroup on a thread of its own"),
+        (
+            "Misbehave",
+            "forbidden-call-on-own-thread",
+            "called MoveClusterGroup on a thread of its own",
+        ),
         ("Misbehave", "forbidden-call-in-close", "called MoveClusterGroup in Close"),
         ("Misbehave", "crash-in-is-alive", "ended its process on n1 (signal: 11"),
         ("Misbehave", "exit-in-online", "ended its process on n1 (exit status: 3)"),
         ("Misbehave crash-in-startup", "nothing", "ended its process in Startup (signal: 11"),
     ] {
         let failure = failure_of(|| drop(live(Cluster::new(1), type_name, misbehaviour)));
-        assert!(failure.lines().next().is_some_and(|line| line.contains(fragment)), "{fragment:?}: {failure}");
+        assert!(
+            failure.lines().next().is_some_and(|line| line.contains(fragment)),
+            "{fragment:?}: {failure}"
+        );
     }
 }
 
@@ -85,16 +104,21 @@ impl ResourceType for EagerWriter {
 
 #[test]
 fn rust_type_is_guarded_too() {
-    let failure = failure_of(|| Cluster::new(1).with::<EagerWriter>().resource("R", "Eager Writer", "Group"));
+    let failure =
+        failure_of(|| Cluster::new(1).with::<EagerWriter>().resource("R", "Eager Writer", "Group"));
     assert!(
-        failure.starts_with("the library of 'R' on n1 called ClusterReg") && failure.contains(" in Open,"),
+        failure.starts_with("the library of 'R' on n1 called ClusterReg")
+            && failure.contains(" in Open,"),
         "{failure}"
     );
 
-    let mut cluster =
-        Cluster::new(1).with::<EagerWriter>().allow_call("ClusterRegCreateKey").allow_call("ClusterRegSetValue");
+    let mut cluster = Cluster::new(1)
+        .with::<EagerWriter>()
+        .allow_call("ClusterRegCreateKey")
+        .allow_call("ClusterRegSetValue");
     cluster.resource("R", "Eager Writer", "Group");
-    let (code, class_info) = cluster.type_control("Eager Writer", CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, &[]);
+    let (code, class_info) =
+        cluster.type_control("Eager Writer", CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, &[]);
     assert_eq!((code, class_info.len()), (ERROR_SUCCESS, 8));
 }
 
@@ -103,15 +127,21 @@ fn forbidden_call_fails_a_scenario_whatever_cluster_the_environment_names() {
     let dir = tempfile::tempdir().expect("a folder");
     let file = dir.path().join("close.scenario");
     let script = "nodes 1\ngroup G on n1\nresource R of Misbehave in G\n\
-        set private Misbehaviour forbidden-call-in-close of R\nonline R\nbegin\nwait 1s\nexpect R Online\n";
+        set private Misbehaviour forbidden-call-in-close of R\nonline R\nbegin\nwait 1s\n\
+        expect R Online\n";
     std::fs::write(&file, script).expect("writable");
-    // Stands in for a lab. The library learns how to misbehave from the registry, which must be the scenario's.
+    // Stands in for a lab. The library learns how to misbehave from the registry, which must be the
+    // scenario's.
     let lab = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let run = |options: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_wolfden-test"));
         command.env("CLUSTER_ENDPOINT", lab.local_addr().expect("bound").to_string()).args(options);
-        let output =
-            command.arg("--library").arg(misbehave_library()).args(["--type", "Misbehave"]).arg(&file).output();
+        let output = command
+            .arg("--library")
+            .arg(misbehave_library())
+            .args(["--type", "Misbehave"])
+            .arg(&file)
+            .output();
         let output = output.expect("it was built");
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
     };

@@ -1,8 +1,8 @@
-//! A library that misbehaves on request, in virtual time: the cluster keeps running, other resources are unaffected,
-//! and the log names the culprit.
+//! A library that misbehaves on request, in virtual time: the cluster keeps running, other
+//! resources are unaffected, and the log names the culprit.
 //!
-//! This is the library of the test with real processes, without the cases that kill a process: crashes, exits, memory
-//! corruption, stack overflow.
+//! This is the library of the test with real processes, without the cases that kill a process:
+//! crashes, exits, memory corruption, stack overflow.
 
 use std::path::Path;
 use std::process::Command;
@@ -42,9 +42,17 @@ const CASES: &[(&str, Trigger, &[&str])] = &[
     ("hang-in-open", Trigger::Reopen, &["Open of 'hang-in-open'", "did not return"]),
     ("hang-in-online", Trigger::Online, &["Online of 'hang-in-online'", "did not return"]),
     ("hang-in-offline", Trigger::Offline, &["Offline of 'hang-in-offline'", "did not return"]),
-    ("hang-in-terminate", Trigger::Terminate, &["Terminate of 'hang-in-terminate'", "did not return"]),
+    (
+        "hang-in-terminate",
+        Trigger::Terminate,
+        &["Terminate of 'hang-in-terminate'", "did not return"],
+    ),
     ("hang-in-close", Trigger::Delete, &["Close of 'hang-in-close'", "did not return"]),
-    ("hang-in-looks-alive", Trigger::Poll, &["LooksAlive of 'hang-in-looks-alive'", "did not return"]),
+    (
+        "hang-in-looks-alive",
+        Trigger::Poll,
+        &["LooksAlive of 'hang-in-looks-alive'", "did not return"],
+    ),
     ("hang-in-is-alive", Trigger::Poll, &["IsAlive of 'hang-in-is-alive'", "did not return"]),
     (
         "hang-in-resource-control",
@@ -57,9 +65,16 @@ const CASES: &[(&str, Trigger, &[&str])] = &[
     (
         "status-without-pending",
         Trigger::Online,
-        &["<status-without-pending>", "OfflinePending (CheckPoint 9) does not fit the phase Online"],
+        &[
+            "<status-without-pending>",
+            "OfflinePending (CheckPoint 9) does not fit the phase Online",
+        ],
     ),
-    ("checkpoint-lie", Trigger::Online, &["checkpoint-lie", "counts as progress only when CheckPoint grows"]),
+    (
+        "checkpoint-lie",
+        Trigger::Online,
+        &["checkpoint-lie", "counts as progress only when CheckPoint grows"],
+    ),
     ("pending-for-ever", Trigger::Online, &["pending-for-ever", "PendingTimeout"]),
     ("scribbled-handle", Trigger::Online, &["0x3039, which was never given to anyone"]),
     ("null-status", Trigger::Online, &["SetResourceStatus with a NULL status"]),
@@ -88,8 +103,14 @@ const INVALID_TYPES: &[(&str, &str)] = &[
 
 /// Runs one of [`CASES`], and describes what went wrong, if anything did.
 fn check_misbehaviour(name: &str, trigger: Trigger, fragments: &[&str]) -> Option<String> {
-    let mut cluster = Cluster::new(1).with_library("Misbehave", misbehave_library()).patience(REAL_TIME_LIMIT);
-    for call in ["OnlineClusterResource", "MoveClusterGroup", "ClusterRegSetValue", "CLUSCTL_GROUP_GET_NAME"] {
+    let mut cluster =
+        Cluster::new(1).with_library("Misbehave", misbehave_library()).patience(REAL_TIME_LIMIT);
+    for call in [
+        "OnlineClusterResource",
+        "MoveClusterGroup",
+        "ClusterRegSetValue",
+        "CLUSCTL_GROUP_GET_NAME",
+    ] {
         cluster = cluster.allow_call(call);
     }
     cluster.resource("bystander", "Misbehave", "Others");
@@ -121,8 +142,9 @@ fn check_misbehaviour(name: &str, trigger: Trigger, fragments: &[&str]) -> Optio
         }
         Trigger::Control => cluster.start_control(name, CLUSCTL_RESOURCE_GET_CLASS_INFO, &[]),
     }
-    let is_logged =
-        |cluster: &Cluster| cluster.log().lines().any(|line| fragments.iter().all(|fragment| line.contains(fragment)));
+    let is_logged = |cluster: &Cluster| {
+        cluster.log().lines().any(|line| fragments.iter().all(|fragment| line.contains(fragment)))
+    };
     // All time limits are within ten minutes, and threads of the library take real time.
     let started_at = Instant::now();
     for second in 0.. {
@@ -155,8 +177,11 @@ fn a_cluster_copes_with_a_library_that_misbehaves() {
 fn library_with_an_invalid_function_table_is_refused() {
     for (kind, fragment) in INVALID_TYPES {
         let name = format!("Misbehave {kind}");
-        let refused = std::panic::catch_unwind(|| Cluster::new(1).with_library(&name, misbehave_library())).err();
-        let text = refused.and_then(|panic| panic.downcast_ref::<String>().cloned()).unwrap_or_default();
+        let refused =
+            std::panic::catch_unwind(|| Cluster::new(1).with_library(&name, misbehave_library()))
+                .err();
+        let text =
+            refused.and_then(|panic| panic.downcast_ref::<String>().cloned()).unwrap_or_default();
         assert!(text.contains(fragment), "{kind}: {text}");
     }
 }
@@ -164,20 +189,30 @@ fn library_with_an_invalid_function_table_is_refused() {
 #[test]
 fn a_wrong_command_line_is_refused() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_wolfden-test"));
-    let output = command.args(["--library", "x.so", "--type", "X", "--patience", "abc", "x.scenario"]).output();
+    let output = command
+        .args(["--library", "x.so", "--type", "X", "--patience", "abc", "x.scenario"])
+        .output();
     let output = output.expect("it was built");
     let printed = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(2) && printed.contains("invalid value 'abc' for '--patience"), "{output:?}");
+    assert!(
+        output.status.code() == Some(2) && printed.contains("invalid value 'abc' for '--patience"),
+        "{output:?}"
+    );
 }
 
 #[test]
 fn wolfden_test_runs_a_scenario_file_against_a_c_library() {
     let run = |scenario: &str| {
-        let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.scenario", std::process::id()));
+        let file =
+            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.scenario", std::process::id()));
         std::fs::write(&file, scenario).expect("the folder of the tests is writable");
         let mut command = Command::new(env!("CARGO_BIN_EXE_wolfden-test"));
-        let output =
-            command.arg("--library").arg(misbehave_library()).args(["--type", "Misbehave"]).arg(&file).output();
+        let output = command
+            .arg("--library")
+            .arg(misbehave_library())
+            .args(["--type", "Misbehave"])
+            .arg(&file)
+            .output();
         let output = output.expect("it was built");
         let _ = std::fs::remove_file(&file);
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())

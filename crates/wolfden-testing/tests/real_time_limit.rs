@@ -1,4 +1,5 @@
-//! The code of a resource needs real time: how long the cluster waits for it, and what other resources notice.
+//! The code of a resource needs real time: how long the cluster waits for it, and what other
+//! resources notice.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,8 +8,8 @@ use std::time::Duration;
 use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
 use wolfden_testing::Cluster;
 
-/// Comes online in steps, each with a little real work and a second of virtual waiting. While it is online, a thread of
-/// its own writes to the registry. Its Terminate is slow.
+/// Comes online in steps, each with a little real work and a second of virtual waiting. While it is
+/// online, a thread of its own writes to the registry. Its Terminate is slow.
 struct RegistryWriter;
 
 /// Real time of a step.
@@ -94,5 +95,9 @@ fn registry_writes_succeed_while_another_resource_is_closed() {
     }
     cluster.kill("n2");
     cluster.until_online("D");
-    assert!(!cluster.log().lines().any(|line| line.contains("<C>") && line.contains("is lost")), "{}", cluster.log());
+    assert!(
+        !cluster.log().lines().any(|line| line.contains("<C>") && line.contains("is lost")),
+        "{}",
+        cluster.log()
+    );
 }

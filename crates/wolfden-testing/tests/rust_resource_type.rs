@@ -1,4 +1,5 @@
-//! What the author of a resource type can see in a test: polling, waiting, time limits, properties, faults, failover.
+//! What the author of a resource type can see in a test: polling, waiting, time limits, properties,
+//! faults, failover.
 
 use std::path::PathBuf;
 
@@ -10,8 +11,8 @@ use tempfile::TempDir;
 use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_PARAMETER};
 use wolfden_testing::{Cluster, EntryPoint, Fault};
 
-/// Takes `Seconds` to come online, with a checkpoint every second if `ReportsProgress`. A file that all nodes see exists while it
-/// runs.
+/// Takes `Seconds` to come online, with a checkpoint every second if `ReportsProgress`. A file that
+/// all nodes see exists while it runs.
 struct Sleeper;
 
 #[derive(Properties)]
@@ -106,8 +107,12 @@ fn resource_fails_over_when_its_node_dies() {
         cluster.start(&owner);
         cluster.play("until settled");
     }
-    let onlines: Vec<String> =
-        cluster.calls("S").into_iter().filter(|call| call.entry == "Online").map(|call| call.node).collect();
+    let onlines: Vec<String> = cluster
+        .calls("S")
+        .into_iter()
+        .filter(|call| call.entry == "Online")
+        .map(|call| call.node)
+        .collect();
     assert_eq!(onlines.len(), 3, "{onlines:?}");
     assert_eq!(onlines[0], "n1");
 }
@@ -134,7 +139,11 @@ fn injected_faults_are_detected_and_recovered_from() {
     cluster.fault_once("S", EntryPoint::Online, Fault::Lie);
     cluster.start_online("S");
     cluster.until("the resource was not restarted", |_| path.exists());
-    assert!(cluster.has_logged("clustered role 'Group' failed: the resource is not online"), "{}", cluster.log());
+    assert!(
+        cluster.has_logged("clustered role 'Group' failed: the resource is not online"),
+        "{}",
+        cluster.log()
+    );
     cluster.until_online("S");
     // IsAlive hangs: DeadlockTimeout ends the monitor, and the restart helps.
     let before = cluster.calls("S").len();
@@ -178,7 +187,9 @@ fn timed_out_wait_panics_with_the_log() {
     });
     let text = text.expect_err("it cannot come online");
     let text = text.downcast_ref::<String>().expect("a text");
-    for fragment in ["'S' is not Online", "What happened:", "> online S", "calls Online of 'S'", "1069"] {
+    for fragment in
+        ["'S' is not Online", "What happened:", "> online S", "calls Online of 'S'", "1069"]
+    {
         assert!(text.contains(fragment), "{fragment:?} is not in\n{text}");
     }
 }
@@ -188,7 +199,8 @@ fn resapi_testing_and_a_cluster_coexist_in_one_process() {
     let (mut cluster, dir, path) = cluster_with_sleeper(3);
     let other = dir.path().join("other").display().to_string();
     let standalone =
-        resapi::testing::open::<Sleeper>("alone", &[("Path", resapi::Value::Sz(other))]).expect("it opens");
+        resapi::testing::open::<Sleeper>("alone", &[("Path", resapi::Value::Sz(other))])
+            .expect("it opens");
     cluster.online("S");
     assert_eq!(standalone.online(), Outcome::Online);
     assert!(standalone.has_logged("awake") && cluster.has_logged("<S>: awake"));

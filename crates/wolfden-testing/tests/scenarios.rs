@@ -6,8 +6,8 @@ use wolfden_testing::scenario::{self, Library, Report};
 
 use crate::c_libraries::{mailbox_library, v2_library};
 
-const SETUP: &str =
-    "nodes 1\ngroup G on n1\nresource keeps-properties of Modern in G set RestartAction 0\nresource Plain in G\n";
+const SETUP: &str = "nodes 1\ngroup G on n1\n\
+    resource keeps-properties of Modern in G set RestartAction 0\nresource Plain in G\n";
 
 fn run(lines: &[&str]) -> Report {
     run_text(&format!("{SETUP}{}", lines.join("\n")))
@@ -36,18 +36,22 @@ fn fault_lasts_until_the_resource_works() {
 fn fault_on_one_node_spares_the_others() {
     let script = "nodes 2\ngroup G on n1 set FailoverThreshold 1\n\
         resource keeps-properties of Modern in G set RestartThreshold 0\nbegin\n\
-        fault keeps-properties Online fail 5 on n2\nonline G\nuntil G is Online on n1\nexpect no event 1069\n\
+        fault keeps-properties Online fail 5 on n2\nonline G\nuntil G is Online on n1\n\
+        expect no event 1069\n\
         move G to n2\nuntil event 1069\nuntil G is Online on n1\n\
-        keeps-properties works on n2\nmove G to n2\nuntil G is Online on n2\nexpect event 1069 1 time";
+        keeps-properties works on n2\nmove G to n2\nuntil G is Online on n2\n\
+        expect event 1069 1 time";
     let report = run_text(script);
     assert_eq!(report.failures, [], "{:#?}", report.log);
 }
 
 #[test]
 fn monitor_of_a_library_hangs_crashes_and_is_killed() {
-    for (fault, culprit_events) in
-        [("keeps-properties hangs LooksAlive", 1), ("keeps-properties crashes", 1), ("kill monitor of Plain", 0)]
-    {
+    for (fault, culprit_events) in [
+        ("keeps-properties hangs LooksAlive", 1),
+        ("keeps-properties crashes", 1),
+        ("kill monitor of Plain", 0),
+    ] {
         let report = run(&[
             "set DeadlockTimeout 10000 of keeps-properties",
             "online G",
@@ -86,14 +90,20 @@ fn line_that_does_not_fit_its_resource_is_an_error() {
         ("fault keeps-properties Start hang", "'Start' is not an entry point"),
     ] {
         let failures = run(&[line, "begin"]).failures;
-        assert!(matches!(&failures[..], [only] if only.line == 5 && only.text.contains(fragment)), "{failures:?}");
+        assert!(
+            matches!(&failures[..], [only] if only.line == 5 && only.text.contains(fragment)),
+            "{failures:?}"
+        );
     }
 }
 
 #[test]
 fn simulator_alone_refuses_a_resource_with_a_library() {
     let failures = wolfden_sim::scenario::run(&format!("{SETUP}begin")).failures;
-    assert!(matches!(&failures[..], [only] if only.line == 3 && only.text.contains("wolfden-test")), "{failures:?}");
+    assert!(
+        matches!(&failures[..], [only] if only.line == 3 && only.text.contains("wolfden-test")),
+        "{failures:?}"
+    );
 }
 
 #[test]
@@ -104,9 +114,12 @@ fn c_type_runs_on_a_disk_behind_an_address() {
     let library = [Library::load("Mailbox", mailbox_library()).expect("a valid library")];
     let run = |script: &str| scenario::run(script, &library, Duration::from_secs(60));
 
-    let failover = "online Mail\nbegin\nkill n1\nuntil Box is Online on n2 within 300s\nexpect no event 1069";
-    let report =
-        run(&format!("{}{failover}", setup.replace("Mailbox in Mail", "Mailbox in Mail depends [Data] and [IP]")));
+    let failover =
+        "online Mail\nbegin\nkill n1\nuntil Box is Online on n2 within 300s\nexpect no event 1069";
+    let report = run(&format!(
+        "{}{failover}",
+        setup.replace("Mailbox in Mail", "Mailbox in Mail depends [Data] and [IP]")
+    ));
     assert_eq!(report.failures, [], "{:#?}", report.log);
     // The dependency was forgotten, so the disk is not there.
     let report = run(&format!("{setup}begin\nonline Box\nuntil event 1069"));

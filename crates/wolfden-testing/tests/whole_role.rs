@@ -15,9 +15,9 @@ use crate::{RESOURCE_FAILED, failure_of};
 
 const PORT: u16 = 5432;
 
-/// While online it listens, holds a lock on its folder, and has a marker file there, which names the disk's path on
-/// its node. With `TrustsMarker` it takes a marker that it finds for a running server, which is the mistake that a power
-/// failure reveals.
+/// While online it listens, holds a lock on its folder, and has a marker file there, which names
+/// the disk's path on its node. With `TrustsMarker` it takes a marker that it finds for a running
+/// server, which is the mistake that a power failure reveals.
 struct Server;
 
 struct Running {
@@ -54,12 +54,16 @@ impl ResourceType for Server {
         lock.try_lock().map_err(std::io::Error::from)?;
         let listener = TcpListener::bind((settings.address.as_str(), PORT))?;
         fs::write(settings.folder.join("marker"), cx.disk_path()?.as_os_str().as_encoded_bytes())?;
-        fs::write(settings.folder.join("temp"), std::env::temp_dir().as_os_str().as_encoded_bytes())?;
+        fs::write(
+            settings.folder.join("temp"),
+            std::env::temp_dir().as_os_str().as_encoded_bytes(),
+        )?;
         if settings.starts_daemon {
             let script = r#"setsid sh -c 'sleep 600 & echo $! >"$0"' "$0" >/dev/null 2>&1"#;
             Command::new("sh").args(["-c", script]).arg(settings.folder.join("daemon")).status()?;
         }
-        let marker = cx.guard(settings.folder.join("marker"), |marker| Ok(fs::remove_file(marker)?))?;
+        let marker =
+            cx.guard(settings.folder.join("marker"), |marker| Ok(fs::remove_file(marker)?))?;
         Ok(Running { marker, _listener: listener, _lock: lock })
     }
 
@@ -82,7 +86,10 @@ fn role(nodes: u32, switches: &[&str]) -> (Cluster, PathBuf, SocketAddr) {
     cluster.set("S", "Folder", &disk);
     cluster.set("S", "Address", address.to_string());
     switches.iter().for_each(|name| cluster.set("S", name, 1));
-    assert!(!disk.exists() && fs::create_dir_all(disk.join("data")).is_err(), "the disk is offline");
+    assert!(
+        !disk.exists() && fs::create_dir_all(disk.join("data")).is_err(),
+        "the disk is offline"
+    );
     cluster.online("S");
     assert_eq!(cluster.owner("S"), "n1");
     (cluster, disk, (address, PORT).into())
@@ -92,7 +99,13 @@ fn role(nodes: u32, switches: &[&str]) -> (Cluster, PathBuf, SocketAddr) {
 fn power_failure_calls_nothing_and_ends_sockets_locks_and_daemons() {
     let (mut cluster, disk, server) = role(3, &["StartsDaemon"]);
     let contents = cluster.disk_contents("Disk");
-    let daemon = || fs::read_to_string(contents.join("daemon")).expect("written").trim().parse().expect("a number");
+    let daemon = || {
+        fs::read_to_string(contents.join("daemon"))
+            .expect("written")
+            .trim()
+            .parse()
+            .expect("a number")
+    };
     let is_alive = |process: i32| wolfden_os::process_info::start_time(process).is_some();
     let (first, calls) = (daemon(), cluster.calls("S"));
     assert!(is_alive(first) && TcpStream::connect(server).is_ok());
@@ -109,7 +122,11 @@ fn power_failure_calls_nothing_and_ends_sockets_locks_and_daemons() {
     let (second, calls) = (daemon(), cluster.calls("S").len());
     cluster.play("kill monitor of S");
     assert!(!is_alive(second));
-    assert!(cluster.calls("S")[calls..].first().is_none_or(|call| call.entry == "Open"), "{}", cluster.log());
+    assert!(
+        cluster.calls("S")[calls..].first().is_none_or(|call| call.entry == "Open"),
+        "{}",
+        cluster.log()
+    );
     cluster.until_online("S");
     let third = daemon();
     drop(cluster);
@@ -145,17 +162,20 @@ fn role_leaves_a_node_that_has_lost_its_storage() {
     let (mut cluster, disk, _) = role(3, &[]);
     cluster.play("cut storage of n1");
     cluster.until("the path of the disk is still there", |_| !disk.exists());
-    cluster.until("the role has not moved", |cluster| cluster.owner("S") != "n1" && cluster.state("S") == "Online");
+    cluster.until("the role has not moved", |cluster| {
+        cluster.owner("S") != "n1" && cluster.state("S") == "Online"
+    });
     assert!(disk.join("marker").exists());
 }
 
 #[test]
 fn one_of_two_nodes_goes_on_only_with_a_witness() {
-    let witnesses: [fn(&mut Cluster); 3] = [Cluster::disk_witness, Cluster::file_share_witness, |cluster| {
-        cluster.disk("Quorum Disk", "Cluster Group");
-        cluster.online("Quorum Disk");
-        cluster.witness("Quorum Disk");
-    }];
+    let witnesses: [fn(&mut Cluster); 3] =
+        [Cluster::disk_witness, Cluster::file_share_witness, |cluster| {
+            cluster.disk("Quorum Disk", "Cluster Group");
+            cluster.online("Quorum Disk");
+            cluster.witness("Quorum Disk");
+        }];
     for add_witness in witnesses {
         let (mut cluster, ..) = role(2, &[]);
         cluster.play("dynamic quorum off");
@@ -180,7 +200,9 @@ fn arbitrate_of_the_type_under_test_decides_who_has_the_witness() {
     cluster.witness("Q");
     cluster.fault("Q", EntryPoint::Arbitrate, Fault::Fail(170));
     cluster.kill("n1");
-    let is_called = |cluster: &Cluster, entry| cluster.calls("Q").contains(&RecordedCall { node: "n2".into(), entry });
+    let is_called = |cluster: &Cluster, entry| {
+        cluster.calls("Q").contains(&RecordedCall { node: "n2".into(), entry })
+    };
     cluster.until("n2 has not arbitrated", |cluster| is_called(cluster, "Arbitrate"));
     cluster.pass(Duration::from_secs(120));
     assert!(!is_called(&cluster, "Online"), "{}", cluster.log());
@@ -226,7 +248,10 @@ fn correct_type_survives_storms() {
         }
         let mut checks = 0;
         cluster.storm_with(seed, |_| checks += 1);
-        assert!(checks > 20 && disk.join("marker").exists() && TcpStream::connect(server).is_ok(), "seed {seed}");
+        assert!(
+            checks > 20 && disk.join("marker").exists() && TcpStream::connect(server).is_ok(),
+            "seed {seed}"
+        );
     }
 }
 
@@ -256,8 +281,11 @@ fn storm_finds_the_stale_marker_and_its_seed_repeats_it() {
         failure.split("What happened:").next().expect("a first part").to_owned()
     });
     assert_eq!(first, second);
-    for fragment in [&format!("with the seed {seed}: after all faults were cleared, 'S' stayed"), "\nkill ", "\nheal\n"]
-    {
+    for fragment in [
+        &format!("with the seed {seed}: after all faults were cleared, 'S' stayed"),
+        "\nkill ",
+        "\nheal\n",
+    ] {
         assert!(first.contains(fragment), "{fragment:?} is not in\n{first}");
     }
 }
@@ -265,7 +293,8 @@ fn storm_finds_the_stale_marker_and_its_seed_repeats_it() {
 #[test]
 fn temporary_folder_belongs_to_a_node_and_lasts_until_it_boots() {
     let (mut cluster, disk, _) = role(3, &[]);
-    let temp_dir = || PathBuf::from(fs::read_to_string(disk.join("temp")).expect("online has written it"));
+    let temp_dir =
+        || PathBuf::from(fs::read_to_string(disk.join("temp")).expect("online has written it"));
     let file = temp_dir().join("scratch");
     fs::write(&file, "").expect("the folder exists");
     cluster.play("kill monitor of S");

@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 use wolfden_api::object::Object;
 use wolfden_api::{Guid, NodeId};
-use wolfden_engine::state::{ClusterState, DrainStatus, ImportReport, ImportRow, NodeState, ResourceState};
+use wolfden_engine::state::{
+    ClusterState, DrainStatus, ImportReport, ImportRow, NodeState, ResourceState,
+};
 
 use super::{GroupView, NodeView, QuorumView, ResourceView, ViewContext};
 
@@ -83,7 +85,15 @@ impl Accepted {
         };
         let ImportReport { created, changed, skipped, rows } = report;
         let rows = rows.iter().map(row).collect();
-        Accepted { import: Some(ImportView { created: *created, changed: *changed, left_out: *skipped, rows }), ..self }
+        Accepted {
+            import: Some(ImportView {
+                created: *created,
+                changed: *changed,
+                left_out: *skipped,
+                rows,
+            }),
+            ..self
+        }
     }
 }
 
@@ -91,9 +101,13 @@ impl Accepted {
     /// The change is committed, but the node stopped before it could report the resulting state.
     #[must_use]
     pub fn without_state(target: ChangeTarget) -> Accepted {
-        let note = "The change was made. The Cluster service on the responding node is stopping; ask another node \
-             for the current state.";
-        Accepted { pending: target != ChangeTarget::Setting, note: Some(note.to_owned()), ..Accepted::done_at(0) }
+        let note = "The change was made. The Cluster service on the responding node is stopping; \
+            ask another node for the current state.";
+        Accepted {
+            pending: target != ChangeTarget::Setting,
+            note: Some(note.to_owned()),
+            ..Accepted::done_at(0)
+        }
     }
 
     /// A change that was complete at log index `applied`, with nothing to show or wait for.
@@ -153,13 +167,18 @@ impl ChangeTarget {
         let is_settled = match self {
             ChangeTarget::Setting => true,
             ChangeTarget::Node(id) => state.nodes.get(&id).is_none_or(|n| {
-                !n.evicting && n.drain != DrainStatus::InProgress && (!n.leaving || n.state == NodeState::Down)
+                !n.evicting
+                    && n.drain != DrainStatus::InProgress
+                    && (!n.leaving || n.state == NodeState::Down)
             }),
             ChangeTarget::Group(id) => is_group_settled(state, id),
             ChangeTarget::Resource(id) => state.resources.get(&id).is_none_or(|r| {
-                is_state_settled(r.state) && state.groups.get(&r.group).is_none_or(|g| g.moving.is_none())
+                is_state_settled(r.state)
+                    && state.groups.get(&r.group).is_none_or(|g| g.moving.is_none())
             }),
-            ChangeTarget::Quorum => state.quorum.witness.as_ref().is_none_or(|w| w.host.is_some() && !w.is_leaving),
+            ChangeTarget::Quorum => {
+                state.quorum.witness.as_ref().is_none_or(|w| w.host.is_some() && !w.is_leaving)
+            }
         };
         if is_settled { SettleStatus::Settled } else { SettleStatus::InProgress }
     }
@@ -174,8 +193,12 @@ impl ChangeTarget {
         };
         match self {
             ChangeTarget::Setting => {}
-            ChangeTarget::Node(id) => accepted.node = state.nodes.get(&id).map(|n| NodeView::new(context, n)),
-            ChangeTarget::Group(id) => accepted.group = state.groups.get(&id).map(|g| GroupView::new(context, g)),
+            ChangeTarget::Node(id) => {
+                accepted.node = state.nodes.get(&id).map(|n| NodeView::new(context, n))
+            }
+            ChangeTarget::Group(id) => {
+                accepted.group = state.groups.get(&id).map(|g| GroupView::new(context, g))
+            }
             ChangeTarget::Resource(id) => {
                 accepted.resource = state.resources.get(&id).map(|r| ResourceView::new(context, r))
             }
@@ -190,7 +213,9 @@ impl ChangeTarget {
 
 fn is_group_settled(state: &ClusterState, id: Guid) -> bool {
     let Some(group) = state.groups.get(&id) else { return true };
-    group.moving.is_none() && !group.deleting && state.resources_of(id).all(|r| is_state_settled(r.state))
+    group.moving.is_none()
+        && !group.deleting
+        && state.resources_of(id).all(|r| is_state_settled(r.state))
 }
 
 fn is_state_settled(state: ResourceState) -> bool {

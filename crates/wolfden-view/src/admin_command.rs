@@ -1,8 +1,8 @@
 //! The one grammar of the commands that change a cluster.
 //!
-//! The program `cluster` includes the [`verbs`] in its own command line. Scenarios, forecasts and `POST /commands` read
-//! the same words with [`CommandLine::parse`]. [`AdminCommand::operations`] translates a command for the engine, and
-//! [`CommandLine::words`] prints it.
+//! The program `cluster` includes the [`verbs`] in its own command line. Scenarios, forecasts and
+//! `POST /commands` read the same words with [`CommandLine::parse`]. [`AdminCommand::operations`]
+//! translates a command for the engine, and [`CommandLine::words`] prints it.
 
 pub mod assignments;
 mod operations;
@@ -18,10 +18,12 @@ use wolfden_api::rpc::Kind;
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::ClusterState;
 
-pub use self::parse::{CommandError, WAIT_FOREVER, grammar, parse_wait_seconds, suggest_other_noun};
+pub use self::parse::{
+    CommandError, WAIT_FOREVER, grammar, parse_wait_seconds, suggest_other_noun,
+};
 use self::verbs::{
-    AffinityRuleChange, Assign, DependencyVerb, DiskChange, GroupChange, GroupSetChange, LabChange, Named,
-    NetworkChange, NodeChange, ObjectChange, ResourceChange, SetQuorum, TypeChange,
+    AffinityRuleChange, Assign, DependencyVerb, DiskChange, GroupChange, GroupSetChange, LabChange,
+    Named, NetworkChange, NodeChange, ObjectChange, ResourceChange, SetQuorum, TypeChange,
 };
 use crate::ChangeTarget;
 
@@ -68,10 +70,19 @@ impl CommandLine {
     /// What must be carried out before this command's own operations: the first half of a restart.
     #[must_use]
     pub fn preparation(&self) -> Option<CommandLine> {
-        let AdminCommand::Resource(ResourceChange::Restart(Named { name })) = &self.command else { return None };
-        let offline =
-            ResourceChange::Offline { name: name.clone(), force: false, temporary: true, ignore_locked: false };
-        Some(CommandLine { command: AdminCommand::Resource(offline), wait: self.wait.or(Some(DEFAULT_WAIT_S)) })
+        let AdminCommand::Resource(ResourceChange::Restart(Named { name })) = &self.command else {
+            return None;
+        };
+        let offline = ResourceChange::Offline {
+            name: name.clone(),
+            force: false,
+            temporary: true,
+            ignore_locked: false,
+        };
+        Some(CommandLine {
+            command: AdminCommand::Resource(offline),
+            wait: self.wait.or(Some(DEFAULT_WAIT_S)),
+        })
     }
 }
 
@@ -92,13 +103,19 @@ impl AdminCommand {
     /// Sets common properties, given as names and values. An empty value resets its property.
     #[must_use]
     pub fn set_properties(kind: Kind, name: String, values: &[(String, String)]) -> AdminCommand {
-        AdminCommand::Object(kind, ObjectChange::Properties(Assign { name, values: assignments::from_pairs(values) }))
+        AdminCommand::Object(
+            kind,
+            ObjectChange::Properties(Assign { name, values: assignments::from_pairs(values) }),
+        )
     }
 
     /// Like [`AdminCommand::set_properties`], for private properties.
     #[must_use]
     pub fn set_parameters(kind: Kind, name: String, values: &[(String, String)]) -> AdminCommand {
-        AdminCommand::Object(kind, ObjectChange::Params(Assign { name, values: assignments::from_pairs(values) }))
+        AdminCommand::Object(
+            kind,
+            ObjectChange::Params(Assign { name, values: assignments::from_pairs(values) }),
+        )
     }
 
     /// The command with `--wait`.
@@ -138,15 +155,17 @@ impl AdminCommand {
             | Self::Disk(DiskChange::Share { volume: Some(name), .. }) => Some((Kind::Group, name)),
             Self::Resource(ResourceChange::Create { name, .. }) => Some((Kind::Resource, name)),
             Self::GroupSet(GroupSetChange::Create { name }) => Some((Kind::GroupSet, name)),
-            Self::AffinityRule(AffinityRuleChange::Create { name, .. }) => Some((Kind::AffinityRule, name)),
+            Self::AffinityRule(AffinityRuleChange::Create { name, .. }) => {
+                Some((Kind::AffinityRule, name))
+            }
             Self::Object(kind, ObjectChange::Rename { new_name, .. }) => Some((*kind, new_name)),
             _ => None,
         }
     }
 }
 
-/// Whether a change was refused only because its group is moving or its resource is pending. A failing resource restarts
-/// and fails over by itself, so with `--wait` the change is tried again.
+/// Whether a change was refused only because its group is moving or its resource is pending. A
+/// failing resource restarts and fails over by itself, so with `--wait` the change is tried again.
 #[must_use]
 pub fn is_busy(refusal: &Refusal) -> bool {
     let is_pending = |(name, state): &(String, String)| {

@@ -8,7 +8,9 @@ use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, NodeId, Refusal};
-use wolfden_engine::state::{ClusterState, NetworkState, NodeState, Resource, ResourceState, properties};
+use wolfden_engine::state::{
+    ClusterState, NetworkState, NodeState, Resource, ResourceState, properties,
+};
 
 use super::{ViewContext, rfc3339};
 use crate::lookup;
@@ -25,11 +27,13 @@ pub struct ClusterView {
     pub id: String,
     /// The responding node.
     pub answered_by: String,
-    /// An internal: which node leads the replicated log, as far as this one knows. Nothing that the cluster does depends on it.
+    /// An internal: which node leads the replicated log, as far as this one knows. Nothing that the
+    /// cluster does depends on it.
     pub leader: Option<String>,
     /// This node is in contact with a majority of votes.
     pub quorate: bool,
-    /// It is not, but keeps its groups running and starts none, for example while it arbitrates for the witness.
+    /// It is not, but keeps its groups running and starts none, for example while it arbitrates for
+    /// the witness.
     pub in_grace: bool,
     /// Why this node is no member any more, and how it can join again. Absent for a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -97,7 +101,9 @@ impl ClusterView {
 
 /// Common properties of the cluster that stand in the registry.
 fn stored_properties(state: &ClusterState) -> BTreeMap<String, Value> {
-    let stored = |p: &properties::Property| state.hive.value("", p.name).map(|v| (p.name.to_owned(), to_json(v)));
+    let stored = |p: &properties::Property| {
+        state.hive.value("", p.name).map(|v| (p.name.to_owned(), to_json(v)))
+    };
     properties::for_kind(Kind::Cluster).filter_map(stored).collect()
 }
 
@@ -110,8 +116,8 @@ pub struct NetworkView {
     pub name: String,
     /// Its id.
     pub id: String,
-    /// With several networks: `Up`, `Partitioned`, `Down` or `Unavailable`, based on heartbeats. With one: `Up`, or
-    /// `Down` if no node is up.
+    /// With several networks: `Up`, `Partitioned`, `Down` or `Unavailable`, based on heartbeats.
+    /// With one: `Up`, or `Down` if no node is up.
     pub state: String,
     /// Property Role: 0 none, 1 cluster, 2 clients, 3 both.
     pub role: u32,
@@ -159,7 +165,8 @@ pub struct InterfaceView {
     pub network: String,
     /// Its address.
     pub address: String,
-    /// `Up` if its node is up and heard on it; else `Failed`, or `Unreachable` if the fault may be elsewhere.
+    /// `Up` if its node is up and heard on it; else `Failed`, or `Unreachable` if the fault may be
+    /// elsewhere.
     pub state: String,
 }
 
@@ -170,10 +177,13 @@ impl InterfaceView {
     /// `ERROR_CLUSTER_NETINTERFACE_NOT_FOUND` when it is not there.
     pub fn new(state: &ClusterState, interface: &Object) -> Result<InterfaceView, Refusal> {
         let stored = |name: &str| state.hive.sz(&interface.key(), name).unwrap_or_default();
-        let named = |kind: Kind, id: &str| Object::from_id(kind, id).and_then(|other| state.name_of(&other).ok());
+        let named = |kind: Kind, id: &str| {
+            Object::from_id(kind, id).and_then(|other| state.name_of(&other).ok())
+        };
         let node = stored("Node");
         let owner = node.parse().ok().map(NodeId);
-        let is_up = || owner.and_then(|id| state.nodes.get(&id)).is_some_and(|n| n.state == NodeState::Up);
+        let is_up =
+            || owner.and_then(|id| state.nodes.get(&id)).is_some_and(|n| n.state == NodeState::Up);
         let status = match state.find_network_if_multiple(&stored("Network")).zip(owner) {
             Some((network, owner)) => state.interface_state(network, owner).as_str(),
             None if is_up() => "Up",
@@ -193,8 +203,10 @@ impl InterfaceView {
     #[must_use]
     pub fn all(state: &ClusterState) -> Vec<InterfaceView> {
         let views = state.objects(Kind::NetInterface);
-        let mut views: Vec<InterfaceView> =
-            views.iter().filter_map(|(interface, _)| InterfaceView::new(state, interface).ok()).collect();
+        let mut views: Vec<InterfaceView> = views
+            .iter()
+            .filter_map(|(interface, _)| InterfaceView::new(state, interface).ok())
+            .collect();
         views.sort_by_cached_key(|view| view.name.clone());
         views
     }
@@ -206,7 +218,8 @@ pub fn network_state(context: ViewContext<'_>, network: &Object) -> NetworkState
     if let Some(tracked) = context.state.find_network_if_multiple(&network.id()) {
         return context.state.network_state(tracked);
     }
-    // Members that cannot reach each other on the only network are removed, so those that remain are connected.
+    // Members that cannot reach each other on the only network are removed, so those that remain
+    // are connected.
     let has_member = context.state.nodes.values().any(|node| node.state == NodeState::Up);
     if has_member { NetworkState::Up } else { NetworkState::Down }
 }
@@ -220,9 +233,9 @@ pub struct NameView {
     pub name: String,
     /// The other names of the resource, from its DnsName and Aliases properties.
     pub aliases: Vec<String>,
-    /// For a Network Name, the addresses of its providers that are online, or with RegisterAllProvidersIP of all;
-    /// for a Distributed Network Name,
-    /// those of the nodes that are up. A lab gives the mapped addresses, which clients can connect to.
+    /// For a Network Name, the addresses of its providers that are online, or with
+    /// RegisterAllProvidersIP of all; for a Distributed Network Name, those of the nodes that are
+    /// up. A lab gives the mapped addresses, which clients can connect to.
     pub addresses: Vec<String>,
     /// Where it is served.
     pub owner_node: String,
@@ -237,9 +250,12 @@ impl NameView {
         let is_distributed = |r: &Resource| same(&r.config.type_name, "Distributed Network Name");
         let is_name = |r: &Resource| same(&r.config.type_name, "Network Name") || is_distributed(r);
         let online = |r: &&Resource| r.state == ResourceState::Online && is_name(r);
-        let parameter = |id: Guid, name: &str| state.hive.sz(&format!("Resources\\{id}\\Parameters"), name);
+        let parameter =
+            |id: Guid, name: &str| state.hive.sz(&format!("Resources\\{id}\\Parameters"), name);
         let effective_address = |id| {
-            parameter(id, "MappedAddress").filter(|mapped| !mapped.is_empty()).or_else(|| parameter(id, "Address"))
+            parameter(id, "MappedAddress")
+                .filter(|mapped| !mapped.is_empty())
+                .or_else(|| parameter(id, "Address"))
         };
         let name = |r: &Resource| {
             parameter(r.id, "Name")
@@ -248,7 +264,9 @@ impl NameView {
                 .unwrap_or_else(|| r.config.name.clone())
         };
         let aliases = |r: &Resource| -> Vec<String> {
-            let list = ["DnsName", "Aliases"].map(|property| parameter(r.id, property).unwrap_or_default()).join(" ");
+            let list = ["DnsName", "Aliases"]
+                .map(|property| parameter(r.id, property).unwrap_or_default())
+                .join(" ");
             let is_alias = |alias: &&str| !alias.is_empty() && !same(alias, &name(r));
             list.split([',', ';', ' ']).filter(is_alias).map(str::to_owned).collect()
         };
@@ -258,26 +276,41 @@ impl NameView {
             addresses: if is_distributed(r) {
                 node_addresses(state, r.id)
             } else {
-                let registers_all =
-                    state.hive.dword(&format!("Resources\\{}\\Parameters", r.id), "RegisterAllProvidersIP") == Some(1);
+                let registers_all = state
+                    .hive
+                    .dword(&format!("Resources\\{}\\Parameters", r.id), "RegisterAllProvidersIP")
+                    == Some(1);
                 let is_registered = |id: &Guid| {
-                    registers_all || state.resources.get(id).is_some_and(|p| p.state == ResourceState::Online)
+                    registers_all
+                        || state.resources.get(id).is_some_and(|p| p.state == ResourceState::Online)
                 };
-                r.config.dependencies.providers().filter(is_registered).filter_map(effective_address).collect()
+                r.config
+                    .dependencies
+                    .providers()
+                    .filter(is_registered)
+                    .filter_map(effective_address)
+                    .collect()
             },
-            owner_node: state.groups.get(&r.group).map(|g| lookup::node_name(state, g.owner)).unwrap_or_default(),
+            owner_node: state
+                .groups
+                .get(&r.group)
+                .map(|g| lookup::node_name(state, g.owner))
+                .unwrap_or_default(),
             resource: r.config.name.clone(),
         };
         state.resources.values().filter(online).map(view).collect()
     }
 }
 
-/// The distinct addresses of the nodes that are up: from the resource's NodeAddresses property, else from their
-/// interfaces.
+/// The distinct addresses of the nodes that are up: from the resource's NodeAddresses property,
+/// else from their interfaces.
 fn node_addresses(state: &ClusterState, resource: Guid) -> Vec<String> {
-    let configured =
-        state.hive.multi_sz(&format!("Resources\\{resource}\\Parameters"), "NodeAddresses").unwrap_or_default();
-    let configured: Vec<(&str, &str)> = configured.iter().filter_map(|line| line.split_once('=')).collect();
+    let configured = state
+        .hive
+        .multi_sz(&format!("Resources\\{resource}\\Parameters"), "NodeAddresses")
+        .unwrap_or_default();
+    let configured: Vec<(&str, &str)> =
+        configured.iter().filter_map(|line| line.split_once('=')).collect();
     let mut addresses = Vec::new();
     for node in state.nodes.values().filter(|node| node.state == NodeState::Up) {
         let name = lookup::node_name(state, node.id);
@@ -285,7 +318,8 @@ fn node_addresses(state: &ClusterState, resource: Guid) -> Vec<String> {
             .iter()
             .find(|(node_name, _)| same(node_name.trim(), &name))
             .map(|(_, address)| address.trim().to_owned());
-        let interfaces = || InterfaceView::all(state).into_iter().filter(|view| same(&view.node, &name));
+        let interfaces =
+            || InterfaceView::all(state).into_iter().filter(|view| same(&view.node, &name));
         for address in configured_address.map_or_else(
             || interfaces().map(|view| view.address).collect(),
             |configured_address| vec![configured_address],

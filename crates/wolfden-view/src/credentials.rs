@@ -20,6 +20,7 @@ pub struct RotationView {
     pub token: String,
     /// Members that were down and must rejoin.
     pub left_out: Vec<String>,
-    /// Members that have the secret and do not use it yet, because they have not heard from the others since.
+    /// Members that have the secret and do not use it yet, because they have not heard from the
+    /// others since.
     pub behind: Vec<String>,
 }

@@ -18,13 +18,15 @@ pub struct DiskView {
     pub signature: u32,
     /// As in `\\?\Volume{GUID}\`.
     pub volume_name: String,
-    /// The name of its partition: the drive, such as `Q:`, or else the volume name without its last backslash.
+    /// The name of its partition: the drive, such as `Q:`, or else the volume name without its last
+    /// backslash.
     pub device_name: String,
     /// `NTFS`, or `CSVFS` for a shared volume.
     pub file_system: String,
     /// The folder, on the node that answers.
     pub path: String,
-    /// The path for programs and properties. It works on whichever node owns the disk, while the disk is online.
+    /// The path for programs and properties. It works on whichever node owns the disk, while the
+    /// disk is online.
     pub volume_path: String,
     /// The size of the folder's file system, in bytes; 0 if that is not known.
     pub size: u64,
@@ -32,7 +34,8 @@ pub struct DiskView {
     pub free_space: u64,
     /// The resource that uses it; null while it is available.
     pub resource: Option<String>,
-    /// The name of that resource or, while the disk is available, the name that its resource gets by default.
+    /// The name of that resource or, while the disk is available, the name that its resource gets
+    /// by default.
     pub resource_name: String,
     /// Absent unless it is a Cluster Shared Volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -64,7 +64,8 @@ impl GroupView {
     #[must_use]
     pub fn new(context: ViewContext<'_>, group: &Group) -> GroupView {
         let state = context.state;
-        let mut resources: Vec<String> = state.resources_of(group.id).map(|r| r.config.name.clone()).collect();
+        let mut resources: Vec<String> =
+            state.resources_of(group.id).map(|r| r.config.name.clone()).collect();
         resources.sort_unstable();
         GroupView {
             name: group.config.name.clone(),
@@ -73,13 +74,18 @@ impl GroupView {
             owner_node: lookup::node_name(state, group.owner),
             group_type: group.config.group_type,
             persistent_state: u32::from(group.config.persistent),
-            preferred_owners: group.config.preferred_owners.iter().map(|n| lookup::node_name(state, *n)).collect(),
+            preferred_owners: group
+                .config
+                .preferred_owners
+                .iter()
+                .map(|n| lookup::node_name(state, *n))
+                .collect(),
             depends_on: sorted_names(state, state.providers(&Object::Group(group.id))),
             group_set: state.group_set_of(group.id).and_then(|set| state.name_of(&set).ok()),
-            moving: group
-                .moving
-                .as_ref()
-                .map(|m| MovingView { to: lookup::node_name(state, m.to), kind: move_kind_name(m.kind).to_owned() }),
+            moving: group.moving.as_ref().map(|m| MovingView {
+                to: lookup::node_name(state, m.to),
+                kind: move_kind_name(m.kind).to_owned(),
+            }),
             deleting: group.deleting,
             status_information: status_information(context, group),
             resources,
@@ -91,7 +97,8 @@ impl GroupView {
     /// All groups, by name.
     #[must_use]
     pub fn all(context: ViewContext<'_>) -> Vec<GroupView> {
-        let mut views: Vec<GroupView> = context.state.groups.values().map(|g| GroupView::new(context, g)).collect();
+        let mut views: Vec<GroupView> =
+            context.state.groups.values().map(|g| GroupView::new(context, g)).collect();
         views.sort_by_cached_key(|view| view.name.clone());
         views
     }
@@ -165,8 +172,9 @@ impl PlacementView {
     #[must_use]
     pub fn new(state: &ClusterState, group: &Group) -> PlacementView {
         let decision = placement::choose_node(state, group, MoveKind::Failure);
-        let chosen_for =
-            |kind| placement::choose_node(state, group, kind).chosen.map(|id| lookup::node_name(state, id));
+        let chosen_for = |kind| {
+            placement::choose_node(state, group, kind).chosen.map(|id| lookup::node_name(state, id))
+        };
         PlacementView {
             chosen: decision.chosen.map(|id| lookup::node_name(state, id)),
             chosen_on_node_loss: chosen_for(MoveKind::NodeDown),

@@ -35,8 +35,12 @@ pub struct RuleView {
 }
 
 /// The sorted names of these groups and group sets.
-pub(super) fn sorted_names(state: &ClusterState, objects: impl IntoIterator<Item = Object>) -> Vec<String> {
-    let mut names: Vec<String> = objects.into_iter().filter_map(|object| state.name_of(&object).ok()).collect();
+pub(super) fn sorted_names(
+    state: &ClusterState,
+    objects: impl IntoIterator<Item = Object>,
+) -> Vec<String> {
+    let mut names: Vec<String> =
+        objects.into_iter().filter_map(|object| state.name_of(&object).ok()).collect();
     names.sort_unstable();
     names
 }
@@ -72,7 +76,10 @@ impl RuleView {
     #[must_use]
     pub fn new(state: &ClusterState, rule: &Object) -> RuleView {
         let number = state.hive.dword(&rule.key(), "RuleType");
-        let rule_type = RULE_TYPES.iter().find(|(_, known)| Some(*known) == number).map_or("None", |(name, _)| name);
+        let rule_type = RULE_TYPES
+            .iter()
+            .find(|(_, known)| Some(*known) == number)
+            .map_or("None", |(name, _)| name);
         let name = state.name_of(rule).unwrap_or_default();
         RuleView { name, rule_type: rule_type.to_owned(), groups: group_names(state, rule) }
     }
@@ -80,6 +87,10 @@ impl RuleView {
     /// All affinity rules, by name.
     #[must_use]
     pub fn all(state: &ClusterState) -> Vec<RuleView> {
-        state.objects(Kind::AffinityRule).iter().map(|(rule, _)| RuleView::new(state, rule)).collect()
+        state
+            .objects(Kind::AffinityRule)
+            .iter()
+            .map(|(rule, _)| RuleView::new(state, rule))
+            .collect()
     }
 }

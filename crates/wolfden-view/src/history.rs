@@ -1,14 +1,17 @@
-//! The history of a cluster: what ran where and when, its outages and their causes, and the headline.
+//! The history of a cluster: what ran where and when, its outages and their causes, and the
+//! headline.
 //!
 //! It is made here alone; the dashboard, the command line and reports only draw it.
 //!
-//! 1. Each node has a [`Recorder`], which notes what that node knows: its membership phase, what its resources do, and the
-//!    replicated state. A lab or the simulator notes the faults that it injects. These are [`Record`]s.
-//! 2. A [`HistoryBuilder`] takes the records of all, in any order, and folds them forwards in time into a [`History`].
+//! 1. Each node has a [`Recorder`], which notes what that node knows: its membership phase, what
+//!    its resources do, and the replicated state. A lab or the simulator notes the faults that it
+//!    injects. These are [`Record`]s.
+//! 2. A [`HistoryBuilder`] takes the records of all, in any order, and folds them forwards in time
+//!    into a [`History`].
 //!
-//! A node's own records say what runs on it. Where they are missing, the replicated state does, for as long as the node is
-//! a member that others hear. Beyond that the history says *unknown*: without a lab, nobody can tell a dead node from one
-//! that is cut off.
+//! A node's own records say what runs on it. Where they are missing, the replicated state does, for
+//! as long as the node is a member that others hear. Beyond that the history says *unknown*:
+//! without a lab, nobody can tell a dead node from one that is cut off.
 
 mod builder;
 mod fold;
@@ -31,13 +34,14 @@ pub use wolfden_engine::{Activity, MembershipPhase};
 pub use self::builder::HistoryBuilder;
 pub use self::observer::{NodeObserver, StateObserver};
 pub use self::output::{
-    CutSpan, Headline, HeadlineSeverity, History, Incident, IncidentCause, IncidentKind, IncidentPhase, IncidentStep,
-    NamedKind, NodeLane, NodeSpan, NodeStatus, Outage, QuorumSpan, QuorumStatus, ResourceLane, RoleLane, RoleSpan,
-    RoleStatus, Text, TextPart, WitnessSpan, WitnessStatus,
+    CutSpan, Headline, HeadlineSeverity, History, Incident, IncidentCause, IncidentKind,
+    IncidentPhase, IncidentStep, NamedKind, NodeLane, NodeSpan, NodeStatus, Outage, QuorumSpan,
+    QuorumStatus, ResourceLane, RoleLane, RoleSpan, RoleStatus, Text, TextPart, WitnessSpan,
+    WitnessStatus,
 };
 pub use self::record::{
-    Cuts, Delay, Fact, FailureDecision, Member, MemberState, Membership, NodeRecords, NodeReport, Process, Record,
-    RecordCursor, Replicated, Role, RoleResource, StopReason, Version, Witness,
+    Cuts, Delay, Fact, FailureDecision, Member, MemberState, Membership, NodeRecords, NodeReport,
+    Process, Record, RecordCursor, Replicated, Role, RoleResource, StopReason, Version, Witness,
 };
 pub use self::recorder::Recorder;
 pub use self::text::format_duration;

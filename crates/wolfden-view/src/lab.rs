@@ -152,7 +152,8 @@ pub struct LinkQualitySchema {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(tag = "Action", deny_unknown_fields)]
 pub enum SiteAction {
-    /// Creates the site unless it exists, and moves these nodes there, and with `witness` all disks and shares.
+    /// Creates the site unless it exists, and moves these nodes there, and with `witness` all disks
+    /// and shares.
     #[serde(rename_all = "PascalCase")]
     Place {
         #[serde(default)]
@@ -204,7 +205,8 @@ fn default_true() -> bool {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub struct NewNode {
-    /// 1 to 15 letters, digits, hyphens and underscores. Without one, the lab's prefix and the next free number.
+    /// 1 to 15 letters, digits, hyphens and underscores. Without one, the lab's prefix and the next
+    /// free number.
     pub name: Option<String>,
     /// The subnets of a new node, among `Subnets` of the lab. It is on all other networks anyway.
     #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
@@ -237,7 +239,8 @@ pub struct FaultScope {
     pub service_only: bool,
 }
 
-/// `PUT /lab/partition`. Every node that is not evicted is on one side; a single side restores all links and cables.
+/// `PUT /lab/partition`. Every node that is not evicted is on one side; a single side restores all
+/// links and cables.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
@@ -288,13 +291,16 @@ impl StartSwitches {
     /// Parses a request body; an empty one sets no switch.
     ///
     /// # Errors
-    /// `ERROR_INVALID_DATA` for an invalid body, `ERROR_INVALID_PARAMETER` for more than one switch.
+    /// `ERROR_INVALID_DATA` for an invalid body, `ERROR_INVALID_PARAMETER` for more than one
+    /// switch.
     pub fn parse(body: &[u8]) -> Result<StartSwitches, Refusal> {
         if body.iter().all(u8::is_ascii_whitespace) {
             return Ok(StartSwitches::default());
         }
         let switches: StartSwitches = serde_json::from_slice(body).map_err(|error| {
-            let text = format!("invalid request: {error}; send {{ ForceQuorum?, PreventQuorum?, Rebuild? }}");
+            let text = format!(
+                "invalid request: {error}; send {{ ForceQuorum?, PreventQuorum?, Rebuild? }}"
+            );
             Refusal::new(win32::ERROR_INVALID_DATA, text)
         })?;
         if [switches.force_quorum, switches.prevent_quorum, switches.rebuild]
@@ -303,8 +309,8 @@ impl StartSwitches {
             .count()
             > 1
         {
-            let text =
-                "the start options are mutually exclusive; send only one of ForceQuorum, PreventQuorum and Rebuild";
+            let text = "the start options are mutually exclusive; send only one of ForceQuorum, \
+                PreventQuorum and Rebuild";
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
         Ok(switches)
@@ -328,7 +334,11 @@ mod tests {
         let check = |body: &str, expected: Result<&[&str], u32>| {
             let parsed = StartSwitches::parse(body.as_bytes());
             let args = parsed.map(|s| s.to_args().collect::<Vec<_>>()).map_err(|r| r.code);
-            assert_eq!(args, expected.map(|args| args.iter().map(|w| (*w).to_owned()).collect()), "{body}");
+            assert_eq!(
+                args,
+                expected.map(|args| args.iter().map(|w| (*w).to_owned()).collect()),
+                "{body}"
+            );
         };
         check("", Ok(&[]));
         check(" \n", Ok(&[]));
@@ -336,7 +346,10 @@ mod tests {
         check(r#"{"ForceQuorum": true}"#, Ok(&["--force-quorum"]));
         check(r#"{"PreventQuorum": true, "ForceQuorum": false}"#, Ok(&["--prevent-quorum"]));
         check(r#"{"Rebuild": true}"#, Ok(&["--rebuild"]));
-        check(r#"{"PreventQuorum": true, "ForceQuorum": true}"#, Err(win32::ERROR_INVALID_PARAMETER));
+        check(
+            r#"{"PreventQuorum": true, "ForceQuorum": true}"#,
+            Err(win32::ERROR_INVALID_PARAMETER),
+        );
         check(r#"{"Rebuild": true, "ForceQuorum": true}"#, Err(win32::ERROR_INVALID_PARAMETER));
         for invalid in ["{", "[7]", "7", r#"{"ForceQuorum": 1}"#, r#"{"Force": true}"#] {
             check(invalid, Err(win32::ERROR_INVALID_DATA));

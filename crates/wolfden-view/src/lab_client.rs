@@ -1,4 +1,5 @@
-//! The client that a demo runs against its role Ledger: what it sends, and what it has seen (`GET /lab/client`).
+//! The client that a demo runs against its role Ledger: what it sends, and what it has seen
+//! (`GET /lab/client`).
 
 use serde::{Deserialize, Serialize};
 
@@ -54,7 +55,8 @@ pub struct ClientOutage {
     pub failed: u64,
 }
 
-/// The body of `POST /entries` of the ledger, and a line of its file. Sending it again appends nothing.
+/// The body of `POST /entries` of the ledger, and a line of its file. Sending it again appends
+/// nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct LedgerEntry {

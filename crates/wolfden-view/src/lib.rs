@@ -1,8 +1,9 @@
 //! External views: what JSON clients and users see of the cluster.
 //!
-//! Fields are named after the real properties. Every view is built from a [`ViewContext`], so one read of the state gives a
-//! consistent picture. The `cluster` command parses responses with the same types. Pure: the Cluster service, the
-//! command line and a simulator show a cluster identically.
+//! Fields are named after the real properties. Every view is built from a [`ViewContext`], so one
+//! read of the state gives a consistent picture. The `cluster` command parses responses with the
+//! same types. Pure: the Cluster service, the command line and a simulator show a cluster
+//! identically.
 #![forbid(unsafe_code)]
 // A pure crate: see clippy.toml.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -49,10 +50,12 @@ pub use self::group_sets::{RuleView, SetView};
 pub use self::library::{ControlResult, FindingView, LibraryView, VersionsView};
 pub use self::node::NodeView;
 pub use self::notices::{
-    ChangeView, Cursor, NoticeView, ParameterView, Snapshot, SubjectView, level_name, parse_level, rfc3339,
-    subject_parts,
+    ChangeView, Cursor, NoticeView, ParameterView, Snapshot, SubjectView, level_name, parse_level,
+    rfc3339, subject_parts,
 };
 pub use self::quorum::{QuorumView, VoterView, WitnessProblemView, WitnessView};
 pub use self::refusal::{Outcome, RefusalBody, RefusalView, code_name};
-pub use self::registry::{ChoiceView, KeyView, PropertyView, RegistryValue, properties, property_value};
+pub use self::registry::{
+    ChoiceView, KeyView, PropertyView, RegistryValue, properties, property_value,
+};
 pub use self::resource::{ResourceView, TypeImplementation, TypeView};

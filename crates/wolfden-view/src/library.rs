@@ -1,4 +1,5 @@
-//! Resource libraries: their loaded versions, their rule violations, and their answers to control codes.
+//! Resource libraries: their loaded versions, their rule violations, and their answers to control
+//! codes.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,5 @@
-//! Object lookup by name or id, as in `OpenClusterResource` and similar (reference 08.1): case-insensitive, with a
-//! not-found code for each kind of object.
+//! Object lookup by name or id, as in `OpenClusterResource` and similar (reference 08.1):
+//! case-insensitive, with a not-found code for each kind of object.
 
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;

@@ -23,13 +23,17 @@ pub struct NodeView {
     pub quorum_owner: bool,
     /// The vote assigned by the administrator.
     pub node_weight: u32,
-    /// 1 if its vote counts; 0 if the cluster removed it because the node is not up or to keep the total odd.
+    /// 1 if its vote counts; 0 if the cluster removed it because the node is not up or to keep the
+    /// total odd.
     pub dynamic_weight: u32,
-    /// `Normal`, `Quarantined` (may not join for a while) or `Isolated` (silent, and may still run something).
+    /// `Normal`, `Quarantined` (may not join for a while) or `Isolated` (silent, and may still run
+    /// something).
     pub status_information: String,
-    /// Time until its quarantine expires, ms; null if it is not quarantined or must be released manually.
+    /// Time until its quarantine expires, ms; null if it is not quarantined or must be released
+    /// manually.
     pub quarantine_ends_ms: Option<u64>,
-    /// 1: quorum was forced elsewhere while this node was away; it has to join, and must not form a cluster.
+    /// 1: quorum was forced elsewhere while this node was away; it has to join, and must not form a
+    /// cluster.
     pub needs_prevent_quorum: u32,
     /// `NotInitiated`, `InProgress`, `Completed` or `Failed`.
     pub drain_status: String,
@@ -55,7 +59,8 @@ impl NodeView {
         let peer = peers.get(&node.id);
         let is_self = node.id == node_info.node;
         let last_heard_ms = || local.last_heard.get(&node.id).map(|at| local.now.since(*at).0);
-        let groups = state.groups.values().filter(|g| g.owner == node.id).map(|g| g.config.name.clone());
+        let groups =
+            state.groups.values().filter(|g| g.owner == node.id).map(|g| g.config.name.clone());
         NodeView {
             name: node.config.name.clone(),
             id: node.id.to_string(),
@@ -97,7 +102,8 @@ fn dynamic_weight(state: &ClusterState, node: &Node) -> u32 {
     u32::from(state.quorum.voters.voters.contains(&node.voter))
 }
 
-/// NeedsPreventQuorum: quorum was forced, and this node has not joined the forced cluster yet (reference 7.6).
+/// NeedsPreventQuorum: quorum was forced, and this node has not joined the forced cluster yet
+/// (reference 7.6).
 fn needs_prevent_quorum(state: &ClusterState, node: &Node) -> u32 {
     u32::from(state.needs_prevent_quorum(node))
 }

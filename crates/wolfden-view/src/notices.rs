@@ -17,7 +17,8 @@ use crate::group::move_kind_name;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct NoticeView {
-    /// Replicated log position, `<index>.<number>`, the same on every node; null for node-local notices.
+    /// Replicated log position, `<index>.<number>`, the same on every node; null for node-local
+    /// notices.
     pub id: Option<String>,
     /// When.
     pub time: String,
@@ -38,8 +39,8 @@ pub struct NoticeView {
     pub why: Vec<String>,
     /// The reporting node; null for cluster-wide notices.
     pub node: Option<String>,
-    /// The quorum device arbitration step: `Needed`, `Challenge`, `Said`, `Won`, `Lost`, `TakenOver`, `Refused`,
-    /// `Hosted` or `Ended`; null for everything else.
+    /// The quorum device arbitration step: `Needed`, `Challenge`, `Said`, `Won`, `Lost`,
+    /// `TakenOver`, `Refused`, `Hosted` or `Ended`; null for everything else.
     #[serde(default)]
     pub step: Option<String>,
     /// The state change it reports, if any.
@@ -52,8 +53,9 @@ pub struct NoticeView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ChangeView {
-    /// `State`, `Restart` or `Invariant` of a resource; `Owner` or `Move` of a group; `Member`, `Quorum`, `Pause` or `Process` of a
-    /// node; `Object` of any of them; `Vote`, `Model`, `Cluster` or `Links` of the cluster.
+    /// `State`, `Restart` or `Invariant` of a resource; `Owner` or `Move` of a group; `Member`,
+    /// `Quorum`, `Pause` or `Process` of a node; `Object` of any of them; `Vote`, `Model`,
+    /// `Cluster` or `Links` of the cluster.
     pub what: String,
     /// The previous value; null if implied.
     pub from: Option<String>,
@@ -67,19 +69,27 @@ pub struct ChangeView {
 impl From<&Change> for ChangeView {
     fn from(change: &Change) -> ChangeView {
         let (kind, from, to) = match change {
-            Change::Resource { from, to, .. } => ("State", Some(from.client_name()), to.client_name()),
+            Change::Resource { from, to, .. } => {
+                ("State", Some(from.client_name()), to.client_name())
+            }
             Change::Owner { from, to } => ("Owner", Some(from.as_str()), to.as_str()),
             Change::Member(is_member) => ("Member", None, if *is_member { "Up" } else { "Down" }),
             Change::Left => ("Member", Some("Leaving"), "Down"),
-            Change::Quorum(is_quorate) => ("Quorum", None, if *is_quorate { "Kept" } else { "Lost" }),
-            Change::Paused(is_paused) => ("Pause", None, if *is_paused { "Paused" } else { "Resumed" }),
+            Change::Quorum(is_quorate) => {
+                ("Quorum", None, if *is_quorate { "Kept" } else { "Lost" })
+            }
+            Change::Paused(is_paused) => {
+                ("Pause", None, if *is_paused { "Paused" } else { "Resumed" })
+            }
             Change::Processes(ProcessState::Running) => ("Process", None, "running"),
             Change::Processes(ProcessState::Frozen) => ("Process", None, "frozen"),
             Change::Processes(ProcessState::Ended) => ("Process", None, "stopped"),
             Change::RestartScheduled => ("Restart", None, "Scheduled"),
             Change::MoveStarted(kind) => ("Move", None, move_kind_name(*kind)),
             Change::Deleted => ("Object", None, "Deleted"),
-            Change::Vote { has_vote, .. } => ("Vote", None, if *has_vote { "Granted" } else { "Removed" }),
+            Change::Vote { has_vote, .. } => {
+                ("Vote", None, if *has_vote { "Granted" } else { "Removed" })
+            }
             Change::Model(model) => ("Model", None, model.name()),
             Change::ClusterStopped => ("Cluster", None, "Stopped"),
             Change::LinksRestored => ("Links", None, "Restored"),
@@ -91,19 +101,24 @@ impl From<&Change> for ChangeView {
 }
 
 impl ChangeView {
-    /// Converts a view back, for clients that follow a cluster's notices. `None` if this version does not know it.
+    /// Converts a view back, for clients that follow a cluster's notices. `None` if this version
+    /// does not know it.
     ///
-    /// A view has less than [`Change::Resource`]: the id is nil, and all pending states are `OnlinePending` or
-    /// `OfflinePending`.
+    /// A view has less than [`Change::Resource`]: the id is nil, and all pending states are
+    /// `OnlinePending` or `OfflinePending`.
     #[must_use]
     pub fn to_change(&self) -> Option<Change> {
         use MoveKind::{Drain, Failback, Failure, Manual, NodeDown};
         use ResourceState::{Failed, Offline, OfflinePending, Online, OnlinePending};
         let state = |name: &str| {
-            [Offline, OnlinePending, Online, OfflinePending, Failed].into_iter().find(|s| s.client_name() == name)
+            [Offline, OnlinePending, Online, OfflinePending, Failed]
+                .into_iter()
+                .find(|s| s.client_name() == name)
         };
         Some(match (self.what.as_str(), self.from.as_deref(), self.to.as_str()) {
-            ("State", Some(from), to) => Change::Resource { resource: Guid(0), from: state(from)?, to: state(to)? },
+            ("State", Some(from), to) => {
+                Change::Resource { resource: Guid(0), from: state(from)?, to: state(to)? }
+            }
             ("Owner", Some(from), to) => Change::Owner { from: from.to_owned(), to: to.to_owned() },
             ("Member", Some("Leaving"), "Down") => Change::Left,
             ("Member", _, to) => Change::Member(to == "Up"),
@@ -114,7 +129,9 @@ impl ChangeView {
             ("Process", _, "stopped") => Change::Processes(ProcessState::Ended),
             ("Restart", _, "Scheduled") => Change::RestartScheduled,
             ("Move", _, to) => Change::MoveStarted(
-                [Manual, Failure, NodeDown, Drain, Failback].into_iter().find(|kind| move_kind_name(*kind) == to)?,
+                [Manual, Failure, NodeDown, Drain, Failback]
+                    .into_iter()
+                    .find(|kind| move_kind_name(*kind) == to)?,
             ),
             ("Object", _, "Deleted") => Change::Deleted,
             ("Vote", _, to) => Change::Vote { node: self.node.clone(), has_vote: to == "Granted" },
@@ -162,7 +179,10 @@ impl SubjectView {
     #[must_use]
     pub fn to_subject(&self) -> Option<Subject> {
         let kinds = [Subject::Node, Subject::Group, Subject::Resource, Subject::ResourceType];
-        kinds.into_iter().map(|kind| kind(self.name.clone())).find(|subject| subject_parts(subject).0 == self.kind)
+        kinds
+            .into_iter()
+            .map(|kind| kind(self.name.clone()))
+            .find(|subject| subject_parts(subject).0 == self.kind)
     }
 }
 
@@ -235,7 +255,10 @@ impl FromStr for Cursor {
 
     fn from_str(text: &str) -> Result<Cursor, ()> {
         let (index, number) = text.split_once('.').ok_or(())?;
-        Ok(Cursor(NoticePosition { index: index.parse().map_err(|_| ())?, number: number.parse().map_err(|_| ())? }))
+        Ok(Cursor(NoticePosition {
+            index: index.parse().map_err(|_| ())?,
+            number: number.parse().map_err(|_| ())?,
+        }))
     }
 }
 
@@ -273,7 +296,8 @@ impl Snapshot {
 /// A time as clients see it, with milliseconds: `2026-01-31T12:00:00.123Z`.
 #[must_use]
 pub fn rfc3339(time: Time) -> String {
-    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000).unwrap_or(UtcDateTime::MAX);
+    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000)
+        .unwrap_or(UtcDateTime::MAX);
     let (hour, minute, second, ms) = at.as_hms_milli();
     format!("{}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z", at.date())
 }
@@ -288,7 +312,11 @@ mod tests {
     fn every_change_is_recovered_from_its_view() {
         let both = |change: fn(bool) -> Change| [true, false].map(change);
         let others = [
-            Change::Resource { resource: Guid(0), from: ResourceState::OfflinePending, to: ResourceState::Failed },
+            Change::Resource {
+                resource: Guid(0),
+                from: ResourceState::OfflinePending,
+                to: ResourceState::Failed,
+            },
             Change::Owner { from: "n1".to_owned(), to: "n2".to_owned() },
             Change::Left,
             Change::RestartScheduled,
@@ -303,7 +331,10 @@ mod tests {
         let changes = [Change::Member, Change::Quorum, Change::Paused]
             .into_iter()
             .flat_map(both)
-            .chain([ProcessState::Running, ProcessState::Frozen, ProcessState::Ended].map(Change::Processes))
+            .chain(
+                [ProcessState::Running, ProcessState::Frozen, ProcessState::Ended]
+                    .map(Change::Processes),
+            )
             .chain(Model::ALL.map(Change::Model))
             .chain(others);
         for change in changes {

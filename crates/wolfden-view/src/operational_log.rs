@@ -1,7 +1,7 @@
 //! The event log Microsoft-Windows-FailoverClustering/Operational (docs/reference/events.md).
 //!
-//! Its events repeat state changes that notices already report, so they are derived when somebody reads them. Nothing is
-//! stored, and a node, a lab and the simulator give the same events.
+//! Its events repeat state changes that notices already report, so they are derived when somebody
+//! reads them. Nothing is stored, and a node, a lab and the simulator give the same events.
 
 use std::collections::BTreeMap;
 
@@ -28,13 +28,16 @@ const ROLE_MOVING: u32 = 1641;
 const MESSAGES: [(u32, &str); 10] = [
     (NODE_JOINED, "This node has successfully joined the failover cluster."),
     (SERVICE_STOPPED, "The Cluster service was successfully stopped."),
-    (ROLE_FAILING_OVER, "The Cluster service is attempting to fail over the clustered role '{role}' from node '{from}' to node '{to}'."),
-    (ROLE_FAILING_BACK, "The Cluster service is attempting to fail back the clustered role '{role}' from node '{from}' to node '{to}'."),
+    (ROLE_FAILING_OVER, "The Cluster service is attempting to fail over the clustered role \
+        '{role}' from node '{from}' to node '{to}'."),
+    (ROLE_FAILING_BACK, "The Cluster service is attempting to fail back the clustered role \
+        '{role}' from node '{from}' to node '{to}'."),
     (ROLE_COMING_ONLINE, "The Cluster service is attempting to bring the clustered role '{role}' online."),
     (ROLE_ONLINE, "The Cluster service successfully brought the clustered role '{role}' online."),
     (ROLE_GOING_OFFLINE, "The Cluster service is attempting to bring the clustered role '{role}' offline."),
     (ROLE_OFFLINE, "The Cluster service successfully brought the clustered role '{role}' offline."),
-    (RESOURCE_TRANSITIONED, "Cluster resource '{resource}' in clustered role '{role}' has transitioned from state {from} to state {to}."),
+    (RESOURCE_TRANSITIONED, "Cluster resource '{resource}' in clustered role '{role}' has \
+        transitioned from state {from} to state {to}."),
     (ROLE_MOVING, "Clustered role '{role}' is moving from cluster node '{from}' to cluster node '{to}'."),
 ];
 
@@ -82,7 +85,10 @@ pub struct Event<'a> {
 
 impl Event<'_> {
     fn template(&self) -> impl Iterator<Item = &'static str> {
-        MESSAGES.iter().filter(|(id, _)| *id == self.id).flat_map(|(_, message)| message.split(['{', '}']))
+        MESSAGES
+            .iter()
+            .filter(|(id, _)| *id == self.id)
+            .flat_map(|(_, message)| message.split(['{', '}']))
     }
 
     /// The name and the value of each insertion parameter.
@@ -122,8 +128,8 @@ impl Role<'_> {
     }
 }
 
-/// Derives the events from the subjects and changes of notices, oldest first. Resources that have since been deleted or renamed
-/// are left out.
+/// Derives the events from the subjects and changes of notices, oldest first. Resources that have
+/// since been deleted or renamed are left out.
 #[must_use]
 pub fn derive<'a>(
     resources: &'a [CurrentResource],
@@ -163,8 +169,12 @@ pub fn derive<'a>(
             derived.events.push(Event { index, id, node, values: values.to_vec() })
         };
         match (subject, change) {
-            (Some(Subject::Node(node)), Some(Change::Member(true))) => log(index, NODE_JOINED, node, &[]),
-            (Some(Subject::Node(node)), Some(Change::Left)) => log(index, SERVICE_STOPPED, node, &[]),
+            (Some(Subject::Node(node)), Some(Change::Member(true))) => {
+                log(index, NODE_JOINED, node, &[])
+            }
+            (Some(Subject::Node(node)), Some(Change::Left)) => {
+                log(index, SERVICE_STOPPED, node, &[])
+            }
             _ => {}
         }
         let Some(name) = role_name(subject) else { continue };
@@ -176,8 +186,12 @@ pub fn derive<'a>(
             (_, Some(Change::MoveStarted(kind))) => role.move_kind = Some(*kind),
             (_, Some(Change::Owner { from, to })) => {
                 match role.move_kind.take() {
-                    Some(MoveKind::Failure) => log(index, ROLE_FAILING_OVER, from, &[name, from, to]),
-                    Some(MoveKind::Failback) => log(index, ROLE_FAILING_BACK, from, &[name, from, to]),
+                    Some(MoveKind::Failure) => {
+                        log(index, ROLE_FAILING_OVER, from, &[name, from, to])
+                    }
+                    Some(MoveKind::Failback) => {
+                        log(index, ROLE_FAILING_BACK, from, &[name, from, to])
+                    }
                     _ => {}
                 }
                 log(index, ROLE_MOVING, to, &[name, from, to]);
@@ -191,11 +205,17 @@ pub fn derive<'a>(
                     log(index, ROLE_COMING_ONLINE, role.owner, &[name]);
                 }
                 role.resources.insert(resource, to);
-                // Only the loss of its node takes a resource straight offline, and that node logs nothing.
+                // Only the loss of its node takes a resource straight offline, and that node logs
+                // nothing.
                 if (from, to) == (Online, Offline) {
                     continue;
                 }
-                log(index, RESOURCE_TRANSITIONED, role.owner, &[resource, name, from.name(), to.name()]);
+                log(
+                    index,
+                    RESOURCE_TRANSITIONED,
+                    role.owner,
+                    &[resource, name, from.name(), to.name()],
+                );
                 if to == Online && role.all(|state| matches!(state, Online | Offline)) {
                     log(index, ROLE_ONLINE, role.owner, &[name]);
                 } else if to == Offline

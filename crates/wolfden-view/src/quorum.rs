@@ -1,7 +1,8 @@
 //! Quorum: who votes, where the witness is, how many votes are needed, and what that means now.
 //!
-//! The votes are those of the log at the last change that the answering node has applied, and the sentences are
-//! computed by running each failure through the engine's own arithmetic ([`wolfden_engine::quorum::explain`]).
+//! The votes are those of the log at the last change that the answering node has applied, and the
+//! sentences are computed by running each failure through the engine's own arithmetic
+//! ([`wolfden_engine::quorum::explain`]).
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,8 @@ use crate::states;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct QuorumView {
-    /// How votes are counted: `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`.
+    /// How votes are counted: `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or
+    /// `DiskOnly`.
     pub quorum_type: String,
     /// The witness, if there is one.
     pub quorum_resource: Option<String>,
@@ -32,7 +34,8 @@ pub struct QuorumView {
     /// The node that gives up its vote first when one has to; 0 for none.
     #[serde(rename = "LowerQuorumPriorityNodeID")]
     pub lower_quorum_priority_node_id: u32,
-    /// 1: quorum was forced, and quorum settings are ignored until the normal vote count is restored.
+    /// 1: quorum was forced, and quorum settings are ignored until the normal vote count is
+    /// restored.
     pub fix_quorum: u32,
     /// The node that forced quorum.
     pub forced_by: Option<String>,
@@ -103,7 +106,8 @@ pub struct WitnessView {
     pub healthy: bool,
     /// Why its vote is inactive; null if active.
     pub why: Option<String>,
-    /// The voting nodes that are up and cannot use it, or have not confirmed yet that they reach it. Omitted if none.
+    /// The voting nodes that are up and cannot use it, or have not confirmed yet that they reach
+    /// it. Omitted if none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_reached_by: Vec<WitnessProblemView>,
 }
@@ -127,15 +131,20 @@ impl QuorumView {
         let votes = state.votes();
         let up = nodes_up(context);
         let healthy = witness_is_healthy(context);
-        let voters: Vec<VoterView> = state.nodes.values().map(|n| voter_view(context, &votes, &up, n)).collect();
-        let witness = state.quorum.witness.as_ref().map(|w| witness_view(context, &votes, w, healthy));
+        let voters: Vec<VoterView> =
+            state.nodes.values().map(|n| voter_view(context, &votes, &up, n)).collect();
+        let witness =
+            state.quorum.witness.as_ref().map(|w| witness_view(context, &votes, w, healthy));
         let from_witness = u32::from(healthy && votes.witness_has_vote());
         let present = voters.iter().filter(|v| v.up).map(|v| v.vote).sum::<u32>() + from_witness;
         QuorumView {
             quorum_type: state.quorum.model.name().to_owned(),
             quorum_resource: state.chosen_quorum_resource().map(|r| r.config.name.clone()),
             path: state.hive.sz("Quorum", "Path").unwrap_or_default(),
-            max_quorum_log_size: state.hive.dword("Quorum", "MaxQuorumLogSize").unwrap_or(state.quorum.model.size()),
+            max_quorum_log_size: state
+                .hive
+                .dword("Quorum", "MaxQuorumLogSize")
+                .unwrap_or(state.quorum.model.size()),
             dynamic_quorum: u32::from(votes.dynamic_quorum),
             lower_quorum_priority_node_id: votes.lower_priority.map_or(0, |id| id.0),
             fix_quorum: u32::from(state.quorum.forced_by.is_some()),
@@ -151,8 +160,9 @@ impl QuorumView {
         }
     }
 
-    /// Converts a cluster's response back to the inputs of the engine's quorum arithmetic: the votes, the nodes that
-    /// are up, and whether the witness is usable. For `cluster quorum explain`.
+    /// Converts a cluster's response back to the inputs of the engine's quorum arithmetic: the
+    /// votes, the nodes that are up, and whether the witness is usable. For
+    /// `cluster quorum explain`.
     #[must_use]
     pub fn to_votes(&self) -> (Votes, VecSet<NodeId>, bool) {
         let vote = |v: &VoterView| {
@@ -162,7 +172,10 @@ impl QuorumView {
         let lower = NodeId(self.lower_quorum_priority_node_id);
         let votes = Votes {
             nodes: self.voters.iter().map(vote).collect(),
-            witness: self.witness.as_ref().map(|w| WitnessVote { kind: w.kind, dynamic: w.dynamic_weight == 1 }),
+            witness: self
+                .witness
+                .as_ref()
+                .map(|w| WitnessVote { kind: w.kind, dynamic: w.dynamic_weight == 1 }),
             dynamic_quorum: self.dynamic_quorum == 1,
             lower_priority: self.voters.iter().any(|v| NodeId(v.id) == lower).then_some(lower),
         };
@@ -171,8 +184,9 @@ impl QuorumView {
     }
 }
 
-/// The nodes in the responding node's partition, as far as it knows. Without quorum no node is declared down, so those
-/// heard from within half the detection time count; the others have been silent for longer.
+/// The nodes in the responding node's partition, as far as it knows. Without quorum no node is
+/// declared down, so those heard from within half the detection time count; the others have been
+/// silent for longer.
 fn nodes_up(context: ViewContext<'_>) -> VecSet<NodeId> {
     let ViewContext { state, local, node_info, .. } = context;
     let limit = Millis(state.config.detection_time().0 / 2);
@@ -180,18 +194,20 @@ fn nodes_up(context: ViewContext<'_>) -> VecSet<NodeId> {
         if local.quorate {
             return n.state == NodeState::Up;
         }
-        n.id == node_info.node || local.last_heard.get(&n.id).is_some_and(|at| local.now.since(*at) <= limit)
+        n.id == node_info.node
+            || local.last_heard.get(&n.id).is_some_and(|at| local.now.since(*at) <= limit)
     };
     state.nodes.values().filter(is_up).map(|n| n.id).collect()
 }
 
-/// The witness can be used when its resource is online and the node that hosts it is a member. A node without quorum
-/// cannot know.
+/// The witness can be used when its resource is online and the node that hosts it is a member. A
+/// node without quorum cannot know.
 fn witness_is_healthy(context: ViewContext<'_>) -> bool {
     let ViewContext { state, local, .. } = context;
     let is_online = state.quorum_resource().is_some_and(|r| r.state == ResourceState::Online);
     let host = state.quorum.witness.as_ref().and_then(|w| w.host);
-    let has_host = host.is_some_and(|h| state.nodes.get(&h.node).is_some_and(|n| n.state == NodeState::Up));
+    let has_host =
+        host.is_some_and(|h| state.nodes.get(&h.node).is_some_and(|n| n.state == NodeState::Up));
     let has_vote = state.votes().witness_has_vote();
     let allows_use = |(node, report): &(NodeId, ReachReport)| match report.reach {
         _ if report.host == Some(*node) && report.problem.is_some() => false,
@@ -214,7 +230,10 @@ fn missing_reach(context: ViewContext<'_>) -> Vec<(NodeId, ReachReport)> {
 /// Whether the nodes are still confirming the witness, or the votes have yet to follow that.
 pub(crate) fn is_witness_being_confirmed(context: ViewContext<'_>) -> bool {
     let ViewContext { state, local, .. } = context;
-    if local.reach_reports.is_none() || state.quorum.witness.is_none() || state.quorum.forced_by.is_some() {
+    if local.reach_reports.is_none()
+        || state.quorum.witness.is_none()
+        || state.quorum.forced_by.is_some()
+    {
         return false;
     }
     let (missing, votes) = (missing_reach(context), state.votes());
@@ -224,9 +243,15 @@ pub(crate) fn is_witness_being_confirmed(context: ViewContext<'_>) -> bool {
     }
 }
 
-fn voter_view(context: ViewContext<'_>, votes: &Votes, up: &VecSet<NodeId>, node: &Node) -> VoterView {
+fn voter_view(
+    context: ViewContext<'_>,
+    votes: &Votes,
+    up: &VecSet<NodeId>,
+    node: &Node,
+) -> VoterView {
     let ViewContext { local, node_info, .. } = context;
-    let vote = votes.nodes.get(&node.id).copied().unwrap_or(NodeVote { weight: false, dynamic: false });
+    let vote =
+        votes.nodes.get(&node.id).copied().unwrap_or(NodeVote { weight: false, dynamic: false });
     let is_up = up.contains(&node.id);
     let reason = match (votes.has_vote(node.id), vote.weight, is_up) {
         (true, _, _) => None,
@@ -248,7 +273,12 @@ fn voter_view(context: ViewContext<'_>, votes: &Votes, up: &VecSet<NodeId>, node
     }
 }
 
-fn witness_view(context: ViewContext<'_>, votes: &Votes, witness: &WitnessState, healthy: bool) -> WitnessView {
+fn witness_view(
+    context: ViewContext<'_>,
+    votes: &Votes,
+    witness: &WitnessState,
+    healthy: bool,
+) -> WitnessView {
     let ViewContext { state, local, .. } = context;
     let resource = state.quorum_resource();
     let has_vote = votes.witness_has_vote();
@@ -256,7 +286,8 @@ fn witness_view(context: ViewContext<'_>, votes: &Votes, witness: &WitnessState,
         node: lookup::node_name(state, node),
         problem: report.problem,
     };
-    let not_reached_by: Vec<WitnessProblemView> = missing_reach(context).into_iter().map(problem_view).collect();
+    let not_reached_by: Vec<WitnessProblemView> =
+        missing_reach(context).into_iter().map(problem_view).collect();
     let reason = match (has_vote, healthy) {
         (true, _) => None,
         (false, _) if local.quorate && not_reached_by.iter().any(|node| node.problem.is_some()) => {
@@ -280,30 +311,46 @@ fn witness_view(context: ViewContext<'_>, votes: &Votes, witness: &WitnessState,
     }
 }
 
-fn explanation(context: ViewContext<'_>, votes: &Votes, up: &VecSet<NodeId>, healthy: bool) -> Vec<String> {
+fn explanation(
+    context: ViewContext<'_>,
+    votes: &Votes,
+    up: &VecSet<NodeId>,
+    healthy: bool,
+) -> Vec<String> {
     let ViewContext { state, local, .. } = context;
     // What the votes say of the next failure presumes that the survivors reach the witness.
     let misses_witness = missing_reach(context).iter().any(|(_, report)| report.problem.is_some());
-    let explain = if misses_witness && votes.witness_has_vote() { quorum::explain_present } else { quorum::explain };
+    let explain = if misses_witness && votes.witness_has_vote() {
+        quorum::explain_present
+    } else {
+        quorum::explain
+    };
     let name_of = |id: NodeId| lookup::node_name(state, id);
-    let mut sentences =
-        if local.quorate { explain(votes, up, healthy, &name_of) } else { quorum::explain_last_known(votes, &name_of) };
+    let mut sentences = if local.quorate {
+        explain(votes, up, healthy, &name_of)
+    } else {
+        quorum::explain_last_known(votes, &name_of)
+    };
     for (node, report) in missing_reach(context) {
         let name = lookup::node_name(state, node);
-        sentences.extend(report.problem.map(|problem| format!("{name} cannot count on the witness: {problem}.")));
+        sentences.extend(
+            report.problem.map(|problem| format!("{name} cannot count on the witness: {problem}.")),
+        );
     }
     if let Some(id) = state.quorum.forced_by {
         let name = lookup::node_name(state, id);
         sentences.push(format!(
-            "Quorum was forced on {name}: quorum settings are ignored until the normal vote count is restored."
+            "Quorum was forced on {name}: quorum settings are ignored until the normal vote count \
+             is restored."
         ));
     }
     if local.in_grace {
-        let text = "This node has no quorum yet. While it arbitrates or waits for the other nodes, it keeps its \
-             groups running but starts no new ones.";
+        let text = "This node has no quorum yet. While it arbitrates or waits for the other nodes, \
+            it keeps its groups running but starts no new ones.";
         sentences.push(text.to_owned());
     } else if !local.quorate {
-        let text = "This node has no quorum: it runs nothing, reports its last known state, and keeps trying to join.";
+        let text = "This node has no quorum: it runs nothing, reports its last known state, and \
+            keeps trying to join.";
         sentences.push(text.to_owned());
     }
     sentences

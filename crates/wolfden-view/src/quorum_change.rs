@@ -34,36 +34,53 @@ impl SetQuorum {
         check_log_size(model, self.max_quorum_log_size)?;
         if !self.has_witness()? {
             if self.quorum_resource.is_some() || self.path.is_some() {
-                let text =
-                    "NodeMajority has no witness: leave QuorumResource and Path out, or choose another QuorumType.";
+                let text = "NodeMajority has no witness: leave QuorumResource and Path out, or \
+                    choose another QuorumType.";
                 return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
             }
             return Ok(None);
         }
 
-        if self.path.as_ref().is_some_and(|path| path.chars().count() > MAX_PATH_CHARS || path.contains('\0')) {
+        if self
+            .path
+            .as_ref()
+            .is_some_and(|path| path.chars().count() > MAX_PATH_CHARS || path.contains('\0'))
+        {
             let text = format!("'Path' has at most {MAX_PATH_CHARS} characters and no NUL.");
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_PATH_CHARS));
+            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
+                .with_fact("Maximum", MAX_PATH_CHARS));
         }
 
         match &self.quorum_resource {
             Some(name) => lookup::resource(state, name).map(Some),
             None => state.quorum_resource().map(Some).ok_or_else(|| {
-                let model = model.map_or_else(|| "This quorum".to_owned(), |model| model.to_string());
-                let text = format!("{model} needs a witness. Name it: QuorumResource (cluster quorum set --help).");
+                let model =
+                    model.map_or_else(|| "This quorum".to_owned(), |model| model.to_string());
+                let text = format!(
+                    "{model} needs a witness. Name it: QuorumResource (cluster quorum set --help)."
+                );
                 Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
             }),
         }
     }
 
-    /// The operation that applies the settings. `kind` is what the witness's library says that it is; without it, the
-    /// witness is assumed to suit the model.
+    /// The operation that applies the settings. `kind` is what the witness's library says that it
+    /// is; without it, the witness is assumed to suit the model.
     ///
     /// # Errors
     /// As [`SetQuorum::witness`], or the witness does not suit the model.
-    pub fn operation(&self, state: &ClusterState, kind: Option<Witness>) -> Result<Operation, Refusal> {
+    pub fn operation(
+        &self,
+        state: &ClusterState,
+        kind: Option<Witness>,
+    ) -> Result<Operation, Refusal> {
         let Some(witness) = self.witness(state)? else {
-            return Ok(Operation::SetQuorum { resource: None, kind: None, size: 0, path: String::new() });
+            return Ok(Operation::SetQuorum {
+                resource: None,
+                kind: None,
+                size: 0,
+                path: String::new(),
+            });
         };
         let model = self.model()?;
         let kind = kind.or(model.and_then(Model::witness)).unwrap_or(Witness::Disk);
@@ -71,7 +88,8 @@ impl SetQuorum {
 
         let default_size = match model {
             Some(model) => model.size(),
-            // Keep the current model if the new device suits it; otherwise the nodes and the witness vote.
+            // Keep the current model if the new device suits it; otherwise the nodes and the
+            // witness vote.
             None if state.quorum.model.witness() == Some(kind) => state.quorum.model.size(),
             None => HYBRID_SIZE,
         };
@@ -97,7 +115,8 @@ impl SetQuorum {
 
 fn parse_model(name: &str) -> Result<Model, Refusal> {
     name.parse().map_err(|error: wolfden_engine::quorum::UnknownModelError| {
-        Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("QuorumType: {error}.")).with_fact("QuorumType", name)
+        Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("QuorumType: {error}."))
+            .with_fact("QuorumType", name)
     })
 }
 
@@ -108,8 +127,8 @@ fn check_log_size(model: Option<Model>, size: Option<u32>) -> Result<(), Refusal
         return Ok(());
     }
     let text = format!(
-        "MaxQuorumLogSize also selects the model: that of {model} is {}. Leave it out, or leave QuorumType out to \
-         set the size of the log.",
+        "MaxQuorumLogSize also selects the model: that of {model} is {}. Leave it out, or leave \
+         QuorumType out to set the size of the log.",
         model.size()
     );
     Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
@@ -124,13 +143,16 @@ fn check_witness_kind(model: Option<Model>, kind: Witness, name: &str) -> Result
         (true, true) | (false, false) => Ok(()),
         (true, false) => {
             let text = format!(
-                "'{name}' is not a storage resource (its class is not CLUS_RESCLASS_STORAGE), and this model needs a \
-                 disk. Use NodeAndFileShareMajority with it, or another resource."
+                "'{name}' is not a storage resource (its class is not CLUS_RESCLASS_STORAGE), and \
+                 this model needs a disk. Use NodeAndFileShareMajority with it, or another \
+                 resource."
             );
             Err(Refusal::new(win32::ERROR_NOT_QUORUM_CLASS, text).with_fact("Resource", name))
         }
         (false, true) => {
-            let text = format!("'{name}' is a disk. Use NodeAndDiskMajority with it, or name a file share witness.");
+            let text = format!(
+                "'{name}' is a disk. Use NodeAndDiskMajority with it, or name a file share witness."
+            );
             Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Resource", name))
         }
     }

@@ -36,7 +36,8 @@ pub struct KeyView {
 pub struct RegistryValue {
     /// Its name; empty for the default value of the key.
     pub name: String,
-    /// `REG_SZ`, `REG_EXPAND_SZ`, `REG_BINARY`, `REG_DWORD`, `REG_MULTI_SZ`, `REG_QWORD`; a number for others.
+    /// `REG_SZ`, `REG_EXPAND_SZ`, `REG_BINARY`, `REG_DWORD`, `REG_MULTI_SZ`, `REG_QWORD`; a number
+    /// for others.
     #[serde(rename = "Type")]
     pub kind: String,
     /// Text, number, list of strings; base64 for all others.
@@ -107,12 +108,15 @@ pub struct ChoiceView {
     pub value: Json,
 }
 
-/// The common properties of an object, by name: those that the cluster's version of Windows has, and others that are set.
+/// The common properties of an object, by name: those that the cluster's version of Windows has,
+/// and others that are set.
 #[must_use]
 pub fn properties(context: ViewContext<'_>, object: &Object) -> BTreeMap<String, PropertyView> {
     let (windows, key) = (context.state.config.windows, object.key());
-    let is_shown =
-        |p: &&Property| p.is_listed_in(windows) || (!p.read_only && context.state.hive.value(&key, p.name).is_some());
+    let is_shown = |p: &&Property| {
+        p.is_listed_in(windows)
+            || (!p.read_only && context.state.hive.value(&key, p.name).is_some())
+    };
     let view = |p: &Property| {
         let default = p.default_in(windows).map_or(Json::Null, Json::from);
         let value = property_value(context, object, p).map_or(Json::Null, |v| to_json(&v));
@@ -130,19 +134,34 @@ pub fn properties(context: ViewContext<'_>, object: &Object) -> BTreeMap<String,
             choices,
         }
     };
-    properties::for_kind(object.kind()).filter(is_shown).map(|p| (p.name.to_owned(), view(p))).collect()
+    properties::for_kind(object.kind())
+        .filter(is_shown)
+        .map(|p| (p.name.to_owned(), view(p)))
+        .collect()
 }
 
 /// The value of MonitorProcessId, from the owner node's last report of its processes.
-fn monitor_process_id_value(context: ViewContext<'_>, object: &Object, property: &Property) -> Option<Value> {
+fn monitor_process_id_value(
+    context: ViewContext<'_>,
+    object: &Object,
+    property: &Property,
+) -> Option<Value> {
     let Object::Resource(id) = object else { return None };
-    let resource = context.state.resources.get(id).filter(|_| property.name == common::resource::MONITOR_PROCESS_ID)?;
+    let resource = context
+        .state
+        .resources
+        .get(id)
+        .filter(|_| property.name == common::resource::MONITOR_PROCESS_ID)?;
     monitor_process_id(context, resource).map(Value::dword)
 }
 
 /// The current value of a common property: computed, stored, or the default.
 #[must_use]
-pub fn property_value(context: ViewContext<'_>, object: &Object, property: &Property) -> Option<Value> {
+pub fn property_value(
+    context: ViewContext<'_>,
+    object: &Object,
+    property: &Property,
+) -> Option<Value> {
     if (object, property.name) == (&Object::Cluster, common::cluster::PREVENT_QUORUM) {
         return Some(Value::dword(u32::from(context.local.prevent_quorum)));
     }

@@ -1,4 +1,5 @@
-//! The bodies of REST requests, shared by the server and its clients. Their comments are the text of `openapi.json`.
+//! The bodies of REST requests, shared by the server and its clients. Their comments are the text
+//! of `openapi.json`.
 
 use std::collections::BTreeMap;
 
@@ -69,8 +70,8 @@ pub enum FailbackMode {
     /// Fail groups back immediately
     #[value(alias = "immediate")]
     Immediate,
-    /// Fail back the groups that are configured to allow failback. Groups that are on a paused node also fail back. The
-    /// failback window is ignored
+    /// Fail back the groups that are configured to allow failback. Groups that are on a paused node
+    /// also fail back. The failback window is ignored
     #[value(alias = "policy")]
     Policy,
 }
@@ -275,7 +276,8 @@ impl ResourceDetails {
     /// The value of `with`.
     #[must_use]
     pub fn to_query(self) -> String {
-        let names = [self.properties.then_some("properties"), self.parameters.then_some("parameters")];
+        let names =
+            [self.properties.then_some("properties"), self.parameters.then_some("parameters")];
         names.into_iter().flatten().collect::<Vec<_>>().join(",")
     }
 }
@@ -284,12 +286,16 @@ impl TryFrom<String> for ResourceDetails {
     type Error = wolfden_api::Refusal;
 
     fn try_from(query: String) -> Result<ResourceDetails, Self::Error> {
-        query.split_terminator(',').try_fold(ResourceDetails::default(), |details, name| match name {
+        query.split_terminator(',').try_fold(ResourceDetails::default(), |details, name| match name
+        {
             "properties" => Ok(ResourceDetails { properties: true, ..details }),
             "parameters" => Ok(ResourceDetails { parameters: true, ..details }),
             other => Err(wolfden_api::Refusal::new(
                 wolfden_api::codes::win32::ERROR_INVALID_PARAMETER,
-                format!("'{other}' cannot be included; write with=properties,parameters, or one of the two"),
+                format!(
+                    "'{other}' cannot be included; write with=properties,parameters, or one of the \
+                     two"
+                ),
             )),
         })
     }
@@ -300,14 +306,15 @@ impl TryFrom<String> for ResourceDetails {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub struct SetQuorum {
-    /// `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`. If omitted, inferred from the
-    /// resource kind and `MaxQuorumLogSize`.
+    /// `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`. If omitted,
+    /// inferred from the resource kind and `MaxQuorumLogSize`.
     pub quorum_type: Option<String>,
     /// The witness: name or id of a resource that is online.
     pub quorum_resource: Option<String>,
     /// Path of the quorum log on the device; defaults to `MSCS`.
     pub path: Option<String>,
-    /// Quorum log size in bytes, or a special value that selects the model: 0, 1024, 4194304 (reference 7.4).
+    /// Quorum log size in bytes, or a special value that selects the model: 0, 1024, 4194304
+    /// (reference 7.4).
     pub max_quorum_log_size: Option<u32>,
 }
 
@@ -316,18 +323,19 @@ pub struct SetQuorum {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub struct CloudWitness {
-    /// The name of a new resource. If omitted, the Cloud Witness that has this account and endpoint gets the key, or one is
-    /// created.
+    /// The name of a new resource. If omitted, the Cloud Witness that has this account and endpoint
+    /// gets the key, or one is created.
     pub name: Option<String>,
-    /// 3 to 24 lower-case letters and digits; defaults to `wolfden`, which suits `cluster witness serve`.
+    /// 3 to 24 lower-case letters and digits; defaults to `wolfden`, which suits
+    /// `cluster witness serve`.
     pub account_name: Option<String>,
     /// The account's key in Base64. It is stored encrypted, and no request returns it.
     pub access_key: Option<String>,
-    /// A URL such as `http://10.0.0.3:10000`, or the DNS suffix of an Azure cloud. Defaults to `core.windows.net`; in a lab, to
-    /// the lab's own server and its key.
+    /// A URL such as `http://10.0.0.3:10000`, or the DNS suffix of an Azure cloud. Defaults to
+    /// `core.windows.net`; in a lab, to the lab's own server and its key.
     pub endpoint: Option<String>,
-    /// How long a node waits for a silent owner, ms, at most 60000; 6000 for a new resource, and 2000 on the server of a lab
-    /// with short times.
+    /// How long a node waits for a silent owner, ms, at most 60000; 6000 for a new resource, and
+    /// 2000 on the server of a lab with short times.
     pub arbitration_delay_ms: Option<u32>,
 }
 
@@ -395,7 +403,8 @@ impl ArbitrationTest {
     /// Arguments for the `cluster` program. `scenario` is the file for the scenario of a finding.
     #[must_use]
     pub fn to_args(&self, library: &str, scenario: &str) -> Vec<String> {
-        let mut args: Vec<String> = ["arbitration", "test", "--json", "--progress"].map(str::to_owned).into();
+        let mut args: Vec<String> =
+            ["arbitration", "test", "--json", "--progress"].map(str::to_owned).into();
         args.extend([format!("--type={}", self.resource_type), format!("--scenario={scenario}")]);
         args.extend(self.properties.iter().map(|property| format!("--set={property}")));
         args.extend(self.seeds.map(|count| format!("--runs={count}")));

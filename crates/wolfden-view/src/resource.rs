@@ -23,7 +23,8 @@ pub struct ResourceView {
     pub id: String,
     /// `Online`, `Offline`, `Failed`, `OnlinePending` or `OfflinePending`.
     pub state: states::ResourceState,
-    /// The detailed state, as in the cluster log: `WaitingToComeOnline`, `OnlineCallIssued` and so on.
+    /// The detailed state, as in the cluster log: `WaitingToComeOnline`, `OnlineCallIssued` and so
+    /// on.
     pub internal_state: String,
     /// The group it is in.
     pub owner_group: String,
@@ -80,10 +81,15 @@ impl ResourceView {
         let ViewContext { state, local, .. } = context;
         let config = &resource.config;
         let group = state.groups.get(&resource.group);
-        let name_of =
-            |id| state.resources.get(&id).map_or_else(|| id.to_string(), |r: &Resource| r.config.name.clone());
+        let name_of = |id| {
+            state
+                .resources
+                .get(&id)
+                .map_or_else(|| id.to_string(), |r: &Resource| r.config.name.clone())
+        };
         let remaining_ms = |at: Option<Time>| at.map(|at| at.since(local.cluster_time).0);
-        let is_possible_owner = |id: &NodeId| config.possible_owners.as_ref().is_none_or(|list| list.contains(id));
+        let is_possible_owner =
+            |id: &NodeId| config.possible_owners.as_ref().is_none_or(|list| list.contains(id));
         ResourceView {
             name: config.name.clone(),
             id: resource.id.to_string(),
@@ -170,7 +176,9 @@ impl TypeView {
         let mut resources: Vec<String> = users.map(|r| r.config.name.clone()).collect();
         resources.sort_unstable();
         let key = wolfden_api::object::Object::ResourceType(config.name.clone()).key();
-        let description = state.hive.sz(&key, wolfden_engine::state::properties::common::resource_type::DESCRIPTION);
+        let description = state
+            .hive
+            .sz(&key, wolfden_engine::state::properties::common::resource_type::DESCRIPTION);
         TypeView {
             name: config.name.clone(),
             display_name: config.display_name.clone(),
@@ -207,7 +215,8 @@ impl TypeImplementation {
     #[must_use]
     pub fn of(name: &str, dll_name: &str) -> TypeImplementation {
         let has_built_in_dll = same(dll_name, "clusres.dll") || same(dll_name, "clusres2.dll");
-        let built_in = crate::implemented_types::TYPES.iter().find(|(built_in, _)| same(built_in, name));
+        let built_in =
+            crate::implemented_types::TYPES.iter().find(|(built_in, _)| same(built_in, name));
         match built_in.filter(|_| has_built_in_dll) {
             Some((_, true)) => TypeImplementation::BuiltIn,
             Some((_, false)) => TypeImplementation::StandIn,

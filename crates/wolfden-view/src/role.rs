@@ -1,7 +1,8 @@
-//! A role, which is a group with its resources, as the dashboard edits it: the draft, the fields of its forms, and the plan
-//! that makes the cluster match the draft.
+//! A role, which is a group with its resources, as the dashboard edits it: the draft, the fields of
+//! its forms, and the plan that makes the cluster match the draft.
 //!
-//! Values are text, as people type them: numbers in decimal, lists separated by semicolons, bytes in base64.
+//! Values are text, as people type them: numbers in decimal, lists separated by semicolons, bytes
+//! in base64.
 
 mod common_fields;
 
@@ -30,7 +31,8 @@ pub type TextValues = BTreeMap<String, String>;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct RoleDraft {
-    /// A GUID. The client draws that of a new object, so that applying a draft twice creates it once.
+    /// A GUID. The client draws that of a new object, so that applying a draft twice creates it
+    /// once.
     pub id: String,
     pub name: String,
     /// Node names, in order.
@@ -68,8 +70,9 @@ pub struct ResourceDraft {
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct RoleChange {
     pub draft: RoleDraft,
-    /// The role as it was read. Only what the draft has differently is changed, so what others have changed since then
-    /// stays. A resource is deleted only if it is in here and not in the draft. Null for a new role.
+    /// The role as it was read. Only what the draft has differently is changed, so what others have
+    /// changed since then stays. A resource is deleted only if it is in here and not in the draft.
+    /// Null for a new role.
     pub base: Option<RoleDraft>,
     /// Bring the role online afterwards.
     pub start: bool,
@@ -82,7 +85,8 @@ pub struct RoleChange {
 pub struct RolePlanView {
     /// In order; empty if the cluster matches the draft.
     pub steps: Vec<RoleStepView>,
-    /// How many steps were carried out. If not all were, `Problems` says why, and the draft can be applied again.
+    /// How many steps were carried out. If not all were, `Problems` says why, and the draft can be
+    /// applied again.
     pub done: usize,
     /// Nothing is carried out while planning finds one.
     pub problems: Vec<RoleFinding>,
@@ -101,7 +105,8 @@ pub struct RoleStepView {
     pub command: String,
     /// The id of the resource that it concerns; null for the role.
     pub resource: Option<String>,
-    /// Set if it was carried out, and the resource uses the new properties only once it is restarted.
+    /// Set if it was carried out, and the resource uses the new properties only once it is
+    /// restarted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
 }
@@ -173,7 +178,8 @@ pub struct PropertyTableView {
     /// The resource types among those.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub required_dependency_types: Vec<String>,
-    /// Its library says that its resources can be the witness (CLUS_CHAR_QUORUM); null if it did not answer.
+    /// Its library says that its resources can be the witness (CLUS_CHAR_QUORUM); null if it did
+    /// not answer.
     pub is_quorum_capable: Option<bool>,
     /// Why the private properties may be incomplete.
     pub note: Option<String>,
@@ -200,8 +206,8 @@ impl RoleFormView {
 }
 
 impl PropertyTableView {
-    /// The table of a type whose library declares `parameters`. What the type's resources have stored is added, since
-    /// many libraries declare nothing.
+    /// The table of a type whose library declares `parameters`. What the type's resources have
+    /// stored is added, since many libraries declare nothing.
     #[must_use]
     pub fn new(
         state: &ClusterState,
@@ -209,34 +215,48 @@ impl PropertyTableView {
         mut parameters: Vec<FieldView>,
     ) -> PropertyTableView {
         if parameters.is_empty() {
-            let is_of_type = |resource: &&Resource| same(&resource.config.type_name, &resource_type.config.name);
+            let is_of_type =
+                |resource: &&Resource| same(&resource.config.type_name, &resource_type.config.name);
             for resource in state.resources.values().filter(is_of_type) {
                 for (name, value) in stored_parameters(state, resource.id) {
                     if !parameters.iter().any(|field| same(&field.name, &name)) {
-                        parameters.push(FieldView { name, kind: type_name(value.kind), ..FieldView::default() });
+                        parameters.push(FieldView {
+                            name,
+                            kind: type_name(value.kind),
+                            ..FieldView::default()
+                        });
                     }
                 }
             }
         }
-        if ["Network Name", "Distributed Network Name"].iter().any(|name| same(name, &resource_type.config.name)) {
+        if ["Network Name", "Distributed Network Name"]
+            .iter()
+            .any(|name| same(name, &resource_type.config.name))
+        {
             // DnsName would do as well, but the editor has to ask for one of the two.
             for field in parameters.iter_mut().filter(|field| field.name == "Name") {
                 field.required = true;
             }
         }
-        if ["IP Address", "IPv6 Address"].iter().any(|name| same(name, &resource_type.config.name)) {
+        if ["IP Address", "IPv6 Address"].iter().any(|name| same(name, &resource_type.config.name))
+        {
             // Only a lab can assign an address, so the editor asks for one and suggests a free one.
             for field in parameters.iter_mut().filter(|field| field.name == "Address") {
                 field.required = true;
             }
             let names = || state.config.networks.iter().map(|network| &network.name);
             for field in parameters.iter_mut().filter(|field| field.name == "Network") {
-                field.choices =
-                    names().map(|name| ChoiceView { name: name.clone(), value: name.as_str().into() }).collect();
+                field.choices = names()
+                    .map(|name| ChoiceView { name: name.clone(), value: name.as_str().into() })
+                    .collect();
             }
         }
         parameters.sort_by_key(|field| !field.required);
-        PropertyTableView { parameters, properties: resource_fields(state, resource_type), ..Self::default() }
+        PropertyTableView {
+            parameters,
+            properties: resource_fields(state, resource_type),
+            ..Self::default()
+        }
     }
 }
 
@@ -244,12 +264,18 @@ impl RoleDraft {
     /// A group as it is. Properties that are not stored are left out.
     #[must_use]
     pub fn new(state: &ClusterState, group: &Group) -> RoleDraft {
-        let mut resources: Vec<_> = state.resources_of(group.id).map(|each| ResourceDraft::new(state, each)).collect();
+        let mut resources: Vec<_> =
+            state.resources_of(group.id).map(|each| ResourceDraft::new(state, each)).collect();
         resources.sort_by(|left, right| left.name.cmp(&right.name));
         RoleDraft {
             id: group.id.to_string(),
             name: group.config.name.clone(),
-            preferred_owners: group.config.preferred_owners.iter().map(|id| node_name(state, *id)).collect(),
+            preferred_owners: group
+                .config
+                .preferred_owners
+                .iter()
+                .map(|id| node_name(state, *id))
+                .collect(),
             properties: common_fields::stored(state, Kind::Group, &Object::Group(group.id).key()),
             resources,
         }
@@ -267,7 +293,9 @@ impl ResourceDraft {
     #[must_use]
     pub fn new(state: &ClusterState, resource: &Resource) -> ResourceDraft {
         let config = &resource.config;
-        let is_excluded = |id: &&NodeId| config.possible_owners.as_ref().is_some_and(|owners| !owners.contains(*id));
+        let is_excluded = |id: &&NodeId| {
+            config.possible_owners.as_ref().is_some_and(|owners| !owners.contains(*id))
+        };
         let ids = |set: &Vec<Guid>| set.iter().map(ToString::to_string).collect();
         let parameters = stored_parameters(state, resource.id).into_iter();
         ResourceDraft {
@@ -275,8 +303,17 @@ impl ResourceDraft {
             name: config.name.clone(),
             resource_type: config.type_name.clone(),
             depends_on: config.dependencies.sets().iter().map(ids).collect(),
-            excluded_owners: state.nodes.keys().filter(is_excluded).map(|id| node_name(state, *id)).collect(),
-            properties: common_fields::stored(state, Kind::Resource, &Object::Resource(resource.id).key()),
+            excluded_owners: state
+                .nodes
+                .keys()
+                .filter(is_excluded)
+                .map(|id| node_name(state, *id))
+                .collect(),
+            properties: common_fields::stored(
+                state,
+                Kind::Resource,
+                &Object::Resource(resource.id).key(),
+            ),
             parameters: parameters.map(|(name, value)| (name, value_text(&value))).collect(),
         }
     }
@@ -294,5 +331,8 @@ pub fn value_text(value: &Value) -> String {
 
 fn stored_parameters(state: &ClusterState, resource: Guid) -> Vec<(String, Value)> {
     let key = state.hive.key(&Object::Resource(resource).parameters_key());
-    key.into_iter().flat_map(|key| key.values()).map(|(name, value)| (name.to_owned(), value.clone())).collect()
+    key.into_iter()
+        .flat_map(|key| key.values())
+        .map(|(name, value)| (name.to_owned(), value.clone()))
+        .collect()
 }

@@ -1,4 +1,5 @@
-//! What a simulation needs to continue a running cluster: its replicated state, and the conditions that no state holds.
+//! What a simulation needs to continue a running cluster: its replicated state, and the conditions
+//! that no state holds.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -23,14 +24,17 @@ const MAX_SAMPLES: usize = 3;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct SimulationState {
-    /// The replicated state in the engine's snapshot encoding, as base64. Only the same version of Wolfden can read it.
+    /// The replicated state in the engine's snapshot encoding, as base64. Only the same version of
+    /// Wolfden can read it.
     pub state: String,
     pub conditions: Conditions,
-    /// Changes with the configuration, the membership, the owners, the states of resources and the faults.
+    /// Changes with the configuration, the membership, the owners, the states of resources and the
+    /// faults.
     pub fingerprint: String,
 }
 
-/// The faults that are in force, and how long resources take. Nodes and resources are given by name.
+/// The faults that are in force, and how long resources take. Nodes and resources are given by
+/// name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", default)]
@@ -38,11 +42,13 @@ pub struct Conditions {
     pub source: ConditionSource,
     /// When they were read, in ms since 1970 by the cluster's clock.
     pub time: u64,
-    /// The responding node has no quorum, so its state may show nodes and resources that have ended.
+    /// The responding node has no quorum, so its state may show nodes and resources that have
+    /// ended.
     pub lacks_quorum: bool,
     /// The raft leader, whose loss costs an election.
     pub leader: Option<String>,
-    /// The nodes whose service runs, members or not. Those that are neither here nor `frozen` are dead.
+    /// The nodes whose service runs, members or not. Those that are neither here nor `frozen` are
+    /// dead.
     pub running: Vec<String>,
     pub frozen: Vec<String>,
     pub cut_links: Vec<CutLink>,
@@ -52,7 +58,8 @@ pub struct Conditions {
     pub storage_cut: Vec<String>,
     /// The resources whose device no node reaches.
     pub cut_devices: Vec<String>,
-    /// The latest probes of all members have found no problem with the witness's device, even if its resource has failed.
+    /// The latest probes of all members have found no problem with the witness's device, even if
+    /// its resource has failed.
     pub is_witness_reachable: bool,
     pub sites: Vec<SiteView>,
     pub site_links: Vec<SiteLinkView>,
@@ -90,7 +97,8 @@ pub struct CutLink {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", default)]
 pub struct ResourceConditions {
-    /// From the call of Online until the resource was online, in ms, newest first; empty if it was never measured.
+    /// From the call of Online until the resource was online, in ms, newest first; empty if it was
+    /// never measured.
     pub online_ms: Vec<u64>,
     /// The same for Offline.
     pub offline_ms: Vec<u64>,
@@ -106,7 +114,8 @@ pub struct ResourceConditions {
 pub struct NodeReport {
     /// The nodes that it has heard within the failure detection time.
     pub hears: Vec<String>,
-    /// Its injected faults, and the times from its traces of those resources whose events have been dropped.
+    /// Its injected faults, and the times from its traces of those resources whose events have been
+    /// dropped.
     pub resources: BTreeMap<String, ResourceConditions>,
 }
 
@@ -114,7 +123,11 @@ impl SimulationState {
     #[must_use]
     pub fn new(state: &ClusterState, conditions: Conditions) -> SimulationState {
         let mut hasher = DefaultHasher::new();
-        format!("{:?}", (&state.config, state.quorum.model, &state.quorum.voters, &state.lost_links)).hash(&mut hasher);
+        format!(
+            "{:?}",
+            (&state.config, state.quorum.model, &state.quorum.voters, &state.lost_links)
+        )
+        .hash(&mut hasher);
         for node in state.nodes.values() {
             format!("{:?}", (&node.config, node.state, node.paused)).hash(&mut hasher);
         }
@@ -141,11 +154,15 @@ impl SimulationState {
         conditions.cut_devices.clone_from(&lab.cut_devices);
         conditions.cut_links.clear();
         for link in &lab.links {
-            let networks = link.cut.then_some(None).into_iter().chain(link.cut_on.iter().copied().map(Some));
+            let networks =
+                link.cut.then_some(None).into_iter().chain(link.cut_on.iter().copied().map(Some));
             let cut = |network| CutLink { from: link.from.clone(), to: link.to.clone(), network };
             conditions.cut_links.extend(networks.map(cut));
         }
-        let cables = lab.nodes.iter().flat_map(|node| node.unplugged.iter().map(|net| (node.name.clone(), *net)));
+        let cables = lab
+            .nodes
+            .iter()
+            .flat_map(|node| node.unplugged.iter().map(|net| (node.name.clone(), *net)));
         conditions.unplugged = cables.collect();
         (conditions.sites, conditions.site_links) = (lab.sites.clone(), lab.site_links.clone());
         conditions.silent.retain(|node| conditions.running.contains(node));
@@ -159,7 +176,8 @@ impl SimulationState {
 /// `ERROR_INVALID_DATA` if it is damaged or from another version.
 pub fn decode_state(text: &str) -> Result<ClusterState, Refusal> {
     BASE64.decode(text).ok().and_then(|bytes| ClusterState::from_bytes(&bytes).ok()).ok_or_else(|| {
-        let text = "This copy of a cluster is damaged, or another version of Wolfden made it. Make a new copy.";
+        let text = "This copy of a cluster is damaged, or another version of Wolfden made it. Make \
+            a new copy.";
         Refusal::new(win32::ERROR_INVALID_DATA, text)
     })
 }
@@ -169,13 +187,20 @@ impl NodeReport {
     #[must_use]
     pub fn new(context: ViewContext<'_>) -> NodeReport {
         let ViewContext { state, local, .. } = context;
-        let heard = local.last_heard.iter().filter(|(_, at)| local.now.since(**at) <= state.config.detection_time());
-        NodeReport { hears: heard.map(|(id, _)| state.node_name(*id)).collect(), resources: BTreeMap::new() }
+        let heard = local
+            .last_heard
+            .iter()
+            .filter(|(_, at)| local.now.since(**at) <= state.config.detection_time());
+        NodeReport {
+            hears: heard.map(|(id, _)| state.node_name(*id)).collect(),
+            resources: BTreeMap::new(),
+        }
     }
 }
 
 impl Conditions {
-    /// Merges the `reports` of the nodes that have answered, by name, with the times from [`measure_calls`].
+    /// Merges the `reports` of the nodes that have answered, by name, with the times from
+    /// [`measure_calls`].
     #[must_use]
     pub fn from_reports(
         context: ViewContext<'_>,
@@ -183,19 +208,29 @@ impl Conditions {
         mut resources: BTreeMap<String, ResourceConditions>,
     ) -> Conditions {
         let ViewContext { state, local, .. } = context;
-        let is_member =
-            |name: &String| local.quorate && state.find_node(name).is_some_and(|n| n.state == NodeState::Up);
+        let is_member = |name: &String| {
+            local.quorate && state.find_node(name).is_some_and(|n| n.state == NodeState::Up)
+        };
         let is_heard = |name: &String| reports.values().any(|report| report.hears.contains(name));
         let all = || state.nodes.values().map(|node| node.config.name.clone());
-        let running: Vec<String> =
-            all().filter(|name| is_member(name) || reports.contains_key(name) || is_heard(name)).collect();
-        let misses = |to: &String, from: &String| reports.get(to).map(|report| !report.hears.contains(from));
+        let running: Vec<String> = all()
+            .filter(|name| is_member(name) || reports.contains_key(name) || is_heard(name))
+            .collect();
+        let misses =
+            |to: &String, from: &String| reports.get(to).map(|report| !report.hears.contains(from));
         let mut cut_links = Vec::new();
         for from in &running {
-            // Members all hear each other. Where the receiver has not answered, the other direction stands in.
-            let receivers = running.iter().filter(|to| *to != from && !(is_member(from) && is_member(to)));
-            let cut = receivers.filter(|to| misses(to, from).or_else(|| misses(from, to)).unwrap_or(false));
-            cut_links.extend(cut.map(|to| CutLink { from: from.clone(), to: to.clone(), network: None }));
+            // Members all hear each other. Where the receiver has not answered, the other direction
+            // stands in.
+            let receivers =
+                running.iter().filter(|to| *to != from && !(is_member(from) && is_member(to)));
+            let cut = receivers
+                .filter(|to| misses(to, from).or_else(|| misses(from, to)).unwrap_or(false));
+            cut_links.extend(cut.map(|to| CutLink {
+                from: from.clone(),
+                to: to.clone(),
+                network: None,
+            }));
         }
         for (name, reported) in reports.values().flat_map(|report| &report.resources) {
             let known = resources.entry(name.clone()).or_default();
@@ -204,7 +239,8 @@ impl Conditions {
                 known.online_ms.clone_from(&reported.online_ms);
             }
         }
-        let reach: Vec<_> = local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports)).collect();
+        let reach: Vec<_> =
+            local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports)).collect();
         let with_problem = reach.iter().filter(|(_, seen)| seen.problem.is_some());
         let storage_cut: Vec<String> = with_problem.map(|(id, _)| state.node_name(*id)).collect();
         Conditions {
@@ -226,13 +262,15 @@ impl Conditions {
         let mut hasher = DefaultHasher::new();
         (previous, self.lacks_quorum, &self.running, &self.frozen).hash(&mut hasher);
         (&self.cut_links, &self.unplugged, &self.storage_cut, &self.cut_devices).hash(&mut hasher);
-        let faults: Vec<_> = self.resources.values().flat_map(|resource| &resource.faults).collect();
+        let faults: Vec<_> =
+            self.resources.values().flat_map(|resource| &resource.faults).collect();
         format!("{:?}", (faults, &self.sites, &self.site_links)).hash(&mut hasher);
         format!("{:016x}", hasher.finish())
     }
 }
 
-/// How long the latest successful calls of Online and Offline took, by resource. `notices` are oldest first.
+/// How long the latest successful calls of Online and Offline took, by resource. `notices` are
+/// oldest first.
 #[must_use]
 pub fn measure_calls<'a>(
     state: &ClusterState,

@@ -85,8 +85,12 @@ impl From<engine::ResourceState> for ResourceState {
             Online => Self::Online,
             Offline => Self::Offline,
             Failed => Self::Failed,
-            WaitingToComeOnline | OnlineCallIssued | OnlinePending | DelayRestartingResource => Self::OnlinePending,
-            WaitingToGoOffline | OfflineCallIssued | OfflinePending | Terminating => Self::OfflinePending,
+            WaitingToComeOnline | OnlineCallIssued | OnlinePending | DelayRestartingResource => {
+                Self::OnlinePending
+            }
+            WaitingToGoOffline | OfflineCallIssued | OfflinePending | Terminating => {
+                Self::OfflinePending
+            }
         }
     }
 }

@@ -22,12 +22,15 @@ pub struct TraceView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct TraceRecordView {
-    /// `<node>.<process>.<number>`, or the id of an event. A call that was in progress comes again, with the same id.
+    /// `<node>.<process>.<number>`, or the id of an event. A call that was in progress comes again,
+    /// with the same id.
     pub id: String,
-    /// The call or worker inside of which it happened; for a worker, the call that created it. It may have been dropped.
+    /// The call or worker inside of which it happened; for a worker, the call that created it. It
+    /// may have been dropped.
     pub parent: Option<String>,
     pub kind: TraceRecordKind,
-    /// The function; for a status report the state, for a warning or finding the rule, for an event its number.
+    /// The function; for a status report the state, for a warning or finding the rule, for an event
+    /// its number.
     pub name: String,
     /// The arguments of a call, or the text of a line.
     pub detail: String,
@@ -53,9 +56,10 @@ pub struct TraceRecordView {
     pub location: Option<String>,
 }
 
-/// `EntryPoint`, `Worker` and `ApiCall` take time. `Status` is SetResourceStatus, `Log` is LogEvent, `Monitor` a line of the
-/// Resource Monitor, `Guard` a warning of the call guard, `Finding` one of the verifier, `Fault` an injected fault that
-/// takes effect, and `Event` what the cluster made of it all.
+/// `EntryPoint`, `Worker` and `ApiCall` take time. `Status` is SetResourceStatus, `Log` is
+/// LogEvent, `Monitor` a line of the Resource Monitor, `Guard` a warning of the call guard,
+/// `Finding` one of the verifier, `Fault` an injected fault that takes effect, and `Event` what the
+/// cluster made of it all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum TraceRecordKind {
@@ -75,8 +79,10 @@ impl TraceRecordView {
     /// Whether it is a call or a worker that has not ended.
     #[must_use]
     pub fn is_in_progress(&self) -> bool {
-        let takes_time =
-            matches!(self.kind, TraceRecordKind::EntryPoint | TraceRecordKind::Worker | TraceRecordKind::ApiCall);
+        let takes_time = matches!(
+            self.kind,
+            TraceRecordKind::EntryPoint | TraceRecordKind::Worker | TraceRecordKind::ApiCall
+        );
         takes_time && self.duration_us.is_none()
     }
 
@@ -90,7 +96,8 @@ impl TraceRecordView {
             }
             TraceRecordKind::Status => {
                 let checkpoint = self.checkpoint.filter(|_| name.ends_with("Pending"));
-                let checkpoint = checkpoint.map(|number| format!(", checkpoint {number}")).unwrap_or_default();
+                let checkpoint =
+                    checkpoint.map(|number| format!(", checkpoint {number}")).unwrap_or_default();
                 format!("SetResourceStatus {name}{checkpoint} {detail}")
             }
             TraceRecordKind::Log => format!("log, {}: {detail}", self.level.to_lowercase()),
@@ -101,7 +108,8 @@ impl TraceRecordView {
             TraceRecordKind::Event if name.is_empty() => format!("cluster: {detail}"),
             TraceRecordKind::Event => format!("cluster: {detail} (event {name})"),
         };
-        let location = self.location.as_ref().map(|location| format!(" [{location}]")).unwrap_or_default();
+        let location =
+            self.location.as_ref().map(|location| format!(" [{location}]")).unwrap_or_default();
         format!("{}{location}", text.trim_end())
     }
 }
@@ -170,8 +178,8 @@ pub struct EntryPointFault {
     pub nodes: Vec<String>,
 }
 
-/// `Fail` skips the call and returns the code, or FALSE; `Hang` never returns; `Lie` skips the call and reports success;
-/// `Delay` makes the call, and returns late.
+/// `Fail` skips the call and returns the code, or FALSE; `Hang` never returns; `Lie` skips the call
+/// and reports success; `Delay` makes the call, and returns late.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum FaultKind {

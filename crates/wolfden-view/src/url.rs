@@ -17,7 +17,9 @@ mod tests {
 
     #[test]
     fn only_unreserved_characters_stay_unescaped() {
-        for (name, segment) in [("a-Z_0.~", "a-Z_0.~"), ("a b/c%", "a%20b%2Fc%25"), ("ö+", "%C3%B6%2B")] {
+        for (name, segment) in
+            [("a-Z_0.~", "a-Z_0.~"), ("a b/c%", "a%20b%2Fc%25"), ("ö+", "%C3%B6%2B")]
+        {
             assert_eq!(encode_segment(name), segment);
         }
     }

@@ -1,7 +1,7 @@
 //! Registry values in JSON and back.
 //!
-//! Strings are strings, numbers are numbers, lists are arrays of strings. Binary, and whatever does not fit its type,
-//! is base64 text. Nothing is guessed on the way in when the type is known.
+//! Strings are strings, numbers are numbers, lists are arrays of strings. Binary, and whatever does
+//! not fit its type, is base64 text. Nothing is guessed on the way in when the type is known.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -35,62 +35,80 @@ pub fn type_name(kind: ValueType) -> String {
 /// `ERROR_INVALID_DATA` for an unknown name.
 pub fn parse_type_name(name: &str) -> Result<ValueType, Refusal> {
     let number = name.strip_prefix("REG_TYPE_").unwrap_or(name);
-    clusreg::parse_value_type(number)
-        .map_err(|e| Refusal::new(win32::ERROR_INVALID_DATA, to_sentence(&e.to_string())).with_fact("Type", name))
+    clusreg::parse_value_type(number).map_err(|e| {
+        Refusal::new(win32::ERROR_INVALID_DATA, to_sentence(&e.to_string())).with_fact("Type", name)
+    })
 }
 
 /// A JSON value as a registry value of a known type.
 ///
 /// # Errors
-/// `ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH` if the JSON has another type, `ERROR_INVALID_DATA` if its value is
-/// invalid (a number too large, bad base64).
+/// `ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH` if the JSON has another type, `ERROR_INVALID_DATA`
+/// if its value is invalid (a number too large, bad base64).
 pub fn from_json(name: &str, kind: ValueType, json: &Json) -> Result<Value, Refusal> {
     let type_mismatch = |expected: &str| {
-        let text =
-            format!("'{name}' is {} and takes {expected}; {} was given.", type_name(kind), describe_json_type(json));
+        let text = format!(
+            "'{name}' is {} and takes {expected}; {} was given.",
+            type_name(kind),
+            describe_json_type(json)
+        );
         Refusal::new(win32::ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, text)
             .with_fact("Property", name)
             .with_fact("Type", type_name(kind))
     };
     let invalid_data = |problem: &str| {
-        Refusal::new(win32::ERROR_INVALID_DATA, format!("'{name}' {problem}.")).with_fact("Property", name)
+        Refusal::new(win32::ERROR_INVALID_DATA, format!("'{name}' {problem}."))
+            .with_fact("Property", name)
     };
     match kind {
-        ValueType::SZ => Ok(Value::sz(check_no_nul(name, json.as_str().ok_or_else(|| type_mismatch("text"))?)?)),
-        ValueType::EXPAND_SZ => {
-            Ok(Value::expand_sz(check_no_nul(name, json.as_str().ok_or_else(|| type_mismatch("text"))?)?))
+        ValueType::SZ => {
+            Ok(Value::sz(check_no_nul(name, json.as_str().ok_or_else(|| type_mismatch("text"))?)?))
         }
+        ValueType::EXPAND_SZ => Ok(Value::expand_sz(check_no_nul(
+            name,
+            json.as_str().ok_or_else(|| type_mismatch("text"))?,
+        )?)),
         ValueType::DWORD | ValueType::DWORD_BIG_ENDIAN => {
             let number = json.as_number().ok_or_else(|| type_mismatch("a number"))?;
             let number = number.as_u64().and_then(|n| u32::try_from(n).ok());
-            let number = number.ok_or_else(|| invalid_data("takes a whole number from 0 to 4294967295"))?;
-            let bytes = if kind == ValueType::DWORD { number.to_le_bytes() } else { number.to_be_bytes() };
+            let number =
+                number.ok_or_else(|| invalid_data("takes a whole number from 0 to 4294967295"))?;
+            let bytes =
+                if kind == ValueType::DWORD { number.to_le_bytes() } else { number.to_be_bytes() };
             Ok(Value { kind, data: bytes.to_vec() })
         }
         ValueType::QWORD => {
             let number = json.as_number().ok_or_else(|| type_mismatch("a number"))?;
-            Ok(Value::qword(number.as_u64().ok_or_else(|| invalid_data("takes a whole number from 0 to 2^64 - 1"))?))
+            Ok(Value::qword(
+                number
+                    .as_u64()
+                    .ok_or_else(|| invalid_data("takes a whole number from 0 to 2^64 - 1"))?,
+            ))
         }
         ValueType::MULTI_SZ => {
             let items = json.as_array().ok_or_else(|| type_mismatch("a list of strings"))?;
             let texts: Option<Vec<&str>> = items.iter().map(Json::as_str).collect();
             let texts = texts.ok_or_else(|| type_mismatch("a list of strings"))?;
             if texts.iter().any(|t| t.is_empty()) {
-                return Err(invalid_data("has an empty string in its list, which would terminate the list"));
+                return Err(invalid_data(
+                    "has an empty string in its list, which would terminate the list",
+                ));
             }
-            let texts: Result<Vec<&str>, Refusal> = texts.into_iter().map(|t| check_no_nul(name, t)).collect();
+            let texts: Result<Vec<&str>, Refusal> =
+                texts.into_iter().map(|t| check_no_nul(name, t)).collect();
             Ok(Value::multi_sz(texts?))
         }
         other => {
             let text = json.as_str().ok_or_else(|| type_mismatch("base64 text"))?;
-            let data = BASE64.decode(text).map_err(|e| invalid_data(&format!("is not base64 ({e})")))?;
+            let data =
+                BASE64.decode(text).map_err(|e| invalid_data(&format!("is not base64 ({e})")))?;
             Ok(Value { kind: other, data })
         }
     }
 }
 
-/// A JSON value without a known type: text is REG_SZ, a number REG_DWORD (REG_QWORD when it is larger), a list REG_MULTI_SZ,
-/// true and false 1 and 0.
+/// A JSON value without a known type: text is REG_SZ, a number REG_DWORD (REG_QWORD when it is
+/// larger), a list REG_MULTI_SZ, true and false 1 and 0.
 ///
 /// # Errors
 /// `ERROR_INVALID_DATA` for anything else.
@@ -104,15 +122,17 @@ pub fn from_json_inferred(name: &str, json: &Json) -> Result<Value, Refusal> {
         Json::Array(_) => from_json(name, ValueType::MULTI_SZ, json),
         Json::Bool(b) => Ok(Value::dword(u32::from(*b))),
         Json::Null | Json::Object(_) => {
-            let text =
-                format!("'{name}' takes text, a number or a list of strings; {} was given.", describe_json_type(json));
+            let text = format!(
+                "'{name}' takes text, a number or a list of strings; {} was given.",
+                describe_json_type(json)
+            );
             Err(Refusal::new(win32::ERROR_INVALID_DATA, text).with_fact("Property", name))
         }
     }
 }
 
-/// As [`from_json`], but text for a number and a number for text are understood: for values typed by people into a field
-/// whose type only the resource library knows.
+/// As [`from_json`], but text for a number and a number for text are understood: for values typed
+/// by people into a field whose type only the resource library knows.
 ///
 /// # Errors
 /// As [`from_json`].
@@ -138,7 +158,9 @@ pub fn from_json_lenient(name: &str, kind: ValueType, json: &Json) -> Result<Val
 /// If it is not a value of that type.
 pub fn parse_value(kind: ValueType, text: &str) -> Result<Value, clusreg::Error> {
     if kind == ValueType::MULTI_SZ {
-        return Ok(Value::multi_sz(text.split([',', ';']).map(str::trim).filter(|t| !t.is_empty())));
+        return Ok(Value::multi_sz(
+            text.split([',', ';']).map(str::trim).filter(|t| !t.is_empty()),
+        ));
     }
     clusreg::parse_value(kind, text)
 }
@@ -169,13 +191,17 @@ pub fn describe_json_type(json: &Json) -> &'static str {
 #[must_use]
 pub fn to_sentence(text: &str) -> String {
     let mut chars = text.trim_end_matches('.').chars();
-    chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).chain(['.']).collect())
+    chars
+        .next()
+        .map_or_else(String::new, |first| first.to_uppercase().chain(chars).chain(['.']).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use wolfden_api::codes::win32::{ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_INVALID_DATA};
+    use wolfden_api::codes::win32::{
+        ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_INVALID_DATA,
+    };
 
     use super::*;
 
@@ -193,7 +219,11 @@ mod tests {
             Value::none(),
         ];
         for value in values {
-            assert_eq!(from_json("x", value.kind, &to_json(&value)), Ok(value.clone()), "{value:?}");
+            assert_eq!(
+                from_json("x", value.kind, &to_json(&value)),
+                Ok(value.clone()),
+                "{value:?}"
+            );
             assert_eq!(parse_type_name(&type_name(value.kind)), Ok(value.kind));
         }
     }
@@ -226,7 +256,10 @@ mod tests {
         check(json!(4_294_967_296_u64), Value::qword(1 << 32));
         check(json!(true), Value::dword(1));
         check(json!(["a"]), Value::multi_sz(["a"]));
-        assert_eq!(from_json_inferred("x", &json!(null)).map_err(|r| r.code), Err(ERROR_INVALID_DATA));
+        assert_eq!(
+            from_json_inferred("x", &json!(null)).map_err(|r| r.code),
+            Err(ERROR_INVALID_DATA)
+        );
         let lenient = |kind, json: Json| from_json_lenient("x", kind, &json);
         assert_eq!(lenient(ValueType::DWORD, json!("8080")), Ok(Value::dword(8080)));
         assert_eq!(lenient(ValueType::SZ, json!(8080)), Ok(Value::sz("8080")));

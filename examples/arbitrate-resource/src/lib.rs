@@ -1,8 +1,9 @@
-//! A quorum-capable resource type with a device of its own: "File Lock", an exclusive lock on a file that all nodes see.
+//! A quorum-capable resource type with a device of its own: "File Lock", an exclusive lock on a
+//! file that all nodes see.
 //!
-//! The file system grants the lock atomically and drops it when the owner dies, so no thread has to defend it. The price is
-//! that a paused owner keeps the device. On a network file system, an owner must also notice when it is disconnected; this
-//! example does not.
+//! The file system grants the lock atomically and drops it when the owner dies, so no thread has to
+//! defend it. The price is that a paused owner keeps the device. On a network file system, an owner
+//! must also notice when it is disconnected; this example does not.
 //!
 //! A real file cannot run in virtual time, so test the type in real time:
 //!
@@ -44,7 +45,8 @@ impl ResourceType for FileLock {
     }
 
     fn release(&self, _: &Context) -> Result {
-        // The file stays. If it were removed, two nodes could lock two different files of the same name.
+        // The file stays. If it were removed, two nodes could lock two different files of the same
+        // name.
         *self.file() = None;
         Ok(())
     }
@@ -55,7 +57,11 @@ impl ResourceType for FileLock {
     }
 
     fn is_alive(&self, _: &mut (), _: &Context) -> Result {
-        if self.file().is_some() { Ok(()) } else { Err(Error::new(ERROR_INVALID_STATE, "the lock was released")) }
+        if self.file().is_some() {
+            Ok(())
+        } else {
+            Err(Error::new(ERROR_INVALID_STATE, "the lock was released"))
+        }
     }
 
     fn offline(&self, _: (), cx: &Worker) -> Result {
@@ -68,7 +74,8 @@ impl ResourceType for FileLock {
 }
 
 impl FileLock {
-    /// The cluster also calls Arbitrate and Online on the owner, so this succeeds if the lock is already held.
+    /// The cluster also calls Arbitrate and Online on the owner, so this succeeds if the lock is
+    /// already held.
     fn acquire(&self, path: &Path) -> Result {
         let mut held = self.file();
         if held.is_none() {
@@ -101,7 +108,8 @@ mod tests {
     fn the_lock_has_one_owner_until_it_is_released() {
         let folder = tempfile::tempdir().unwrap();
         let properties = [("Path", Value::Sz(folder.path().join("lock").display().to_string()))];
-        let [first, second] = ["one", "two"].map(|name| testing::open::<FileLock>(name, &properties).unwrap());
+        let [first, second] =
+            ["one", "two"].map(|name| testing::open::<FileLock>(name, &properties).unwrap());
         assert_eq!(first.arbitrate(), 0);
         assert_eq!(first.arbitrate(), 0, "the owner wins again");
         assert_eq!(second.arbitrate(), ERROR_QUORUM_OWNER_ALIVE);

@@ -1,7 +1,9 @@
-//! The lease of a blob store: the device's own clock ends it, and the device refuses everybody else's writes meanwhile.
-//! So a dead owner is replaced within the lease, and there are never two writers, whatever the nodes believe.
+//! The lease of a blob store: the device's own clock ends it, and the device refuses everybody
+//! else's writes meanwhile. So a dead owner is replaced within the lease, and there are never two
+//! writers, whatever the nodes believe.
 //!
-//! The twin relies on that, and gives up only when the device refuses a renewal. An owner whose path is cut is never told.
+//! The twin relies on that, and gives up only when the device refuses a renewal. An owner whose
+//! path is cut is never told.
 
 use std::time::Duration;
 

@@ -1,14 +1,16 @@
-//! The Physical Disk and the File Share Witness of Wolfden: the state machine that those types and the simulator run
-//! ([`wolfden_api::reservation`]), here with its record on the device.
+//! The Physical Disk and the File Share Witness of Wolfden: the state machine that those types and
+//! the simulator run ([`wolfden_api::reservation`]), here with its record on the device.
 //!
-//! The twin of the disk overlooks the holder's counter of defences, and so takes a holder that stays the same for dead. That
-//! of the share is [`crate::tag_share`].
+//! The twin of the disk overlooks the holder's counter of defences, and so takes a holder that
+//! stays the same for dead. That of the share is [`crate::tag_share`].
 
 use std::time::Duration;
 
 use resapi::codes::win32::{ERROR_INVALID_DATA, ERROR_RETRY};
 use resapi::{Context, Error, Properties, ResourceClass, Result};
-use wolfden_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Reservation};
+use wolfden_api::reservation::{
+    ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Reservation,
+};
 
 use crate::{Algorithm, owned_by_another};
 
@@ -70,7 +72,8 @@ fn challenge(context: &Context, timing: ArbitrationTiming, ignores_defences: boo
         match challenge.observe(now_ms, &record) {
             ChallengeStep::Take(proposed) => {
                 if swap(context, &text, &proposed)? {
-                    let (own_context, timer) = (context.clone(), DefenceTimer::new(timing.interval_ms, now_ms));
+                    let (own_context, timer) =
+                        (context.clone(), DefenceTimer::new(timing.interval_ms, now_ms));
                     return context.start_defender(move || defend(&own_context, timer));
                 }
             }
@@ -105,7 +108,11 @@ fn defend_once(context: &Context) -> Result<bool> {
     if record.defend(&contender(context)?).is_err() {
         return Ok(false);
     }
-    if swap(context, &text, &record)? { Ok(true) } else { Err(Error::new(ERROR_RETRY, "the record has changed")) }
+    if swap(context, &text, &record)? {
+        Ok(true)
+    } else {
+        Err(Error::new(ERROR_RETRY, "the record has changed"))
+    }
 }
 
 fn release(context: &Context) -> Result {
@@ -120,12 +127,20 @@ fn release(context: &Context) -> Result {
 /// The record, as it is stored and decoded.
 fn read(context: &Context) -> Result<(String, Reservation)> {
     let text = context.device().read(RECORD)?;
-    let record = if text.is_empty() { Reservation::default() } else { serde_json::from_str(&text).map_err(invalid)? };
+    let record = if text.is_empty() {
+        Reservation::default()
+    } else {
+        serde_json::from_str(&text).map_err(invalid)?
+    };
     Ok((text, record))
 }
 
 fn swap(context: &Context, expected: &str, record: &Reservation) -> Result<bool> {
-    context.device().compare_and_swap(RECORD, expected, &serde_json::to_string(record).map_err(invalid)?)
+    context.device().compare_and_swap(
+        RECORD,
+        expected,
+        &serde_json::to_string(record).map_err(invalid)?,
+    )
 }
 
 fn invalid(error: serde_json::Error) -> Error {

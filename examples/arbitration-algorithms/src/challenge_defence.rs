@@ -1,9 +1,9 @@
-//! Challenge and defence on a SCSI disk (reference 07.4): the owner reserves every 3 s; a challenger resets the bus, waits
-//! 10 s, and reserves unless the owner has done so again.
+//! Challenge and defence on a SCSI disk (reference 07.4): the owner reserves every 3 s; a
+//! challenger resets the bus, waits 10 s, and reserves unless the owner has done so again.
 //!
-//! That is enough for two nodes. Among three, one challenger's reset can land just before the other reserves, which then
-//! wins against a healthy owner. So the owner also writes a record with each renewal, and a challenger wins only if that is
-//! unchanged.
+//! That is enough for two nodes. Among three, one challenger's reset can land just before the other
+//! reserves, which then wins against a healthy owner. So the owner also writes a record with each
+//! renewal, and a challenger wins only if that is unchanged.
 //!
 //! The twin waits 2 s, so a third of its challenges fall between two renewals.
 
@@ -30,7 +30,8 @@ pub(crate) struct Settings<const IS_FLAWED: bool> {
 }
 
 impl<const IS_FLAWED: bool> Algorithm for ChallengeDefence<IS_FLAWED> {
-    const NAME: &str = if IS_FLAWED { "Challenge Defence With Short Wait" } else { "Challenge Defence" };
+    const NAME: &str =
+        if IS_FLAWED { "Challenge Defence With Short Wait" } else { "Challenge Defence" };
     type Properties = Settings<IS_FLAWED>;
 
     fn acquire(settings: Self::Properties, context: &Context) -> Result {

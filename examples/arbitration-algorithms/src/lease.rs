@@ -24,7 +24,8 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
-    /// Starts the defender. `renew` returns false if the device is another's, and an error if it cannot tell.
+    /// Starts the defender. `renew` returns false if the device is another's, and an error if it
+    /// cannot tell.
     pub(crate) fn defend(self, context: &Context, renew: fn(&Context) -> Result<bool>) -> Result {
         let (own_context, clock) = (context.clone(), context.clock());
         context.start_defender(move || {
@@ -36,21 +37,26 @@ impl Lease {
                     clock.sleep(wait)?;
                 }
                 let started = clock.now();
-                // An owner that has only stalled asks the device, which knows whether anybody has won meanwhile.
+                // An owner that has only stalled asks the device, which knows whether anybody has
+                // won meanwhile.
                 if let Some(failure) = failure.take().filter(|_| started >= expiry) {
                     return Err(failure);
                 }
                 match renew(&own_context) {
                     Ok(true) => (renewed_at, due) = (started, started + self.interval),
                     Ok(false) => return Err(owned_by_another()),
-                    Err(error) => (failure, due) = (Some(error), clock.now() + self.interval / RETRIES_PER_INTERVAL),
+                    Err(error) => {
+                        (failure, due) =
+                            (Some(error), clock.now() + self.interval / RETRIES_PER_INTERVAL)
+                    }
                 }
             }
         })
     }
 }
 
-/// A text for [`OWNER`] that names this instance and was never written before, so that a challenger sees every renewal.
+/// A text for [`OWNER`] that names this instance and was never written before, so that a challenger
+/// sees every renewal.
 pub(crate) fn new_claim(context: &Context) -> Result<String> {
     Ok(format!("{}{}", claim_prefix(context)?, context.clock().now().as_micros()))
 }
@@ -61,12 +67,16 @@ pub(crate) fn own_claim(context: &Context) -> Result<Option<String>> {
     Ok(Some(context.device().read(OWNER)?).filter(|claim| claim.starts_with(&prefix)))
 }
 
-/// Changes [`OWNER`] if it names this instance. It is read first, because a renewal whose answer was lost may have
-/// been carried out.
+/// Changes [`OWNER`] if it names this instance. It is read first, because a renewal whose answer
+/// was lost may have been carried out.
 pub(crate) fn renew_claim(context: &Context) -> Result<bool> {
     let Some(claim) = own_claim(context)? else { return Ok(false) };
     let is_renewed = context.device().compare_and_swap(OWNER, &claim, &new_claim(context)?)?;
-    if is_renewed { Ok(true) } else { Err(Error::new(ERROR_RETRY, "the record has changed during a renewal")) }
+    if is_renewed {
+        Ok(true)
+    } else {
+        Err(Error::new(ERROR_RETRY, "the record has changed during a renewal"))
+    }
 }
 
 /// Empties [`OWNER`] if it names this instance.

@@ -1,7 +1,8 @@
-//! Classic arbitration algorithms on the clock, the device and the defender of `resapi`, each with a flawed twin that
-//! `cluster arbitration test` catches. README.md compares them.
+//! Classic arbitration algorithms on the clock, the device and the defender of `resapi`, each with
+//! a flawed twin that `cluster arbitration test` catches. README.md compares them.
 //!
-//! An algorithm says how its device is won, defended and given up (`Algorithm`); `Witness` makes a resource type of it.
+//! An algorithm says how its device is won, defended and given up (`Algorithm`); `Witness` makes a
+//! resource type of it.
 #![forbid(unsafe_code)]
 
 mod blob_lease;
@@ -39,7 +40,8 @@ resapi::export!(
     Witness<TagShare>,
 );
 
-/// A way to make sure that a device has one owner. All its state is on the device or in its defender.
+/// A way to make sure that a device has one owner. All its state is on the device or in its
+/// defender.
 trait Algorithm: Send + Sync + 'static {
     /// The name of its resource type.
     const NAME: &'static str;
@@ -78,7 +80,11 @@ impl<A: Algorithm> ResourceType for Witness<A> {
 
     fn is_alive(&self, _: &mut (), cx: &Context) -> Result {
         let is_defending = cx.is_defending();
-        if is_defending { Ok(()) } else { Err(Error::new(ERROR_INVALID_STATE, "the device is not defended")) }
+        if is_defending {
+            Ok(())
+        } else {
+            Err(Error::new(ERROR_INVALID_STATE, "the device is not defended"))
+        }
     }
 
     fn offline(&self, _: (), cx: &Worker) -> Result {

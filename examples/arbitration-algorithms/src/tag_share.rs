@@ -1,9 +1,10 @@
-//! The file share witness of Windows (reference 07.5), as far as it is published. The owner keeps no lock and does not
-//! defend. When the cluster splits, both sides arbitrate: the owner at once, any other node after ArbitrationDelay. The
-//! first to raise the tag, under a short lock, wins.
+//! The file share witness of Windows (reference 07.5), as far as it is published. The owner keeps
+//! no lock and does not defend. When the cluster splits, both sides arbitrate: the owner at once,
+//! any other node after ArbitrationDelay. The first to raise the tag, under a short lock, wins.
 //!
-//! So an owner that notices the split more than that delay after the other side loses, although it is alive. On Windows the
-//! tag then keeps its side from going on. Judged as an Arbitrate alone, it is the flawed twin of the built-in share.
+//! So an owner that notices the split more than that delay after the other side loses, although it
+//! is alive. On Windows the tag then keeps its side from going on. Judged as an Arbitrate alone, it
+//! is the flawed twin of the built-in share.
 
 use std::time::Duration;
 
@@ -52,8 +53,9 @@ impl Algorithm for TagShare {
 /// Replaces the tag, unless another node has done so since it was read.
 fn raise_tag(context: &Context, tag: &str) -> Result {
     let device = context.device();
-    let raise =
-        || -> Result<bool> { Ok(device.lock()? && device.compare_and_swap(OWNER, tag, &lease::new_claim(context)?)?) };
+    let raise = || -> Result<bool> {
+        Ok(device.lock()? && device.compare_and_swap(OWNER, tag, &lease::new_claim(context)?)?)
+    };
     let is_raised = raise();
     device.unlock()?;
     if is_raised? { Ok(()) } else { Err(owned_by_another()) }

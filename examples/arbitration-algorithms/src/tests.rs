@@ -1,4 +1,5 @@
-//! The rows of the table in README.md. A device call takes 1 ms each way, hence a few milliseconds on every figure.
+//! The rows of the table in README.md. A device call takes 1 ms each way, hence a few milliseconds
+//! on every figure.
 
 use std::ops::RangeInclusive;
 
@@ -10,7 +11,8 @@ use super::*;
 
 /// More than the device calls of one Arbitrate take.
 const CALLS_MS: u64 = 30;
-/// In how many schedules an algorithm must be sound, unless `WOLFDEN_ARBITRATION_SEEDS` says otherwise.
+/// In how many schedules an algorithm must be sound, unless `WOLFDEN_ARBITRATION_SEEDS` says
+/// otherwise.
 const SEEDS: u64 = 200;
 /// Within how many schedules a twin must be caught.
 const SEEDS_FOR_A_FLAW: u64 = 1_000;
@@ -31,7 +33,9 @@ fn play(algorithm: &bench::Algorithm, schedule: Schedule) -> Outcome {
 /// When `node` won, if it did.
 fn won_at(outcome: &Outcome, node: u32) -> Option<u64> {
     let mut attempts = outcome.arbitrations.iter();
-    attempts.find(|attempt| attempt.node == node && attempt.code == 0).map(|attempt| attempt.ended_ms)
+    attempts
+        .find(|attempt| attempt.node == node && attempt.code == 0)
+        .map(|attempt| attempt.ended_ms)
 }
 
 fn breaks(outcome: &Outcome, invariant: Invariant) -> bool {
@@ -41,7 +45,10 @@ fn breaks(outcome: &Outcome, invariant: Invariant) -> bool {
 /// The owner dies at 500 ms, and is challenged at once.
 #[track_caller]
 fn check_takeover(algorithm: &bench::Algorithm, expected_ms: RangeInclusive<u64>) {
-    let outcome = play(algorithm, owned().at(500, 1, Action::Kill).at(500, 2, Action::Call(Entry::Arbitrate)));
+    let outcome = play(
+        algorithm,
+        owned().at(500, 1, Action::Kill).at(500, 2, Action::Call(Entry::Arbitrate)),
+    );
     let took_ms = won_at(&outcome, 2).map(|at_ms| at_ms - 500);
     assert!(took_ms.is_some_and(|ms| expected_ms.contains(&ms)), "{took_ms:?}: {:#?}", outcome.log);
 }
@@ -49,10 +56,13 @@ fn check_takeover(algorithm: &bench::Algorithm, expected_ms: RangeInclusive<u64>
 /// Seeded schedules find nothing in `S`, and break an invariant of its twin `F`.
 #[track_caller]
 fn check_pair<S: Algorithm, F: Algorithm>() {
-    let seeds = std::env::var("WOLFDEN_ARBITRATION_SEEDS").map_or(SEEDS, |text| text.parse().unwrap());
+    let seeds =
+        std::env::var("WOLFDEN_ARBITRATION_SEEDS").map_or(SEEDS, |text| text.parse().unwrap());
     let sound = algorithm::<S>().test(&Options { seeds: 0..seeds, ..Options::default() }).unwrap();
     assert!(sound.finding.is_none(), "{:#?}", sound.finding);
-    let flawed = algorithm::<F>().test(&Options { seeds: 0..SEEDS_FOR_A_FLAW, ..Options::default() }).unwrap();
+    let flawed = algorithm::<F>()
+        .test(&Options { seeds: 0..SEEDS_FOR_A_FLAW, ..Options::default() })
+        .unwrap();
     let invariant = flawed.finding.expect("the twin is caught").violation.invariant;
     assert!(matches!(invariant, Invariant::OneOwner | Invariant::OwnerKeeps), "{invariant:?}");
 }
@@ -86,9 +96,11 @@ fn built_in_share_is_sound_and_its_twin_caught() {
 fn challenge_defence_wins_after_10_s_and_survives_a_stall_of_7_s() {
     let classic = algorithm::<ChallengeDefence<SOUND>>();
     check_takeover(&classic, 10_000..=10_000 + CALLS_MS);
-    // At worst the challenge begins just after the renewal at 3 s, and the stall just before that at 6 s.
+    // At worst the challenge begins just after the renewal at 3 s, and the stall just before that
+    // at 6 s.
     let is_lost_after = |ms| {
-        let schedule = owned().at(3_020, 2, Action::Call(Entry::Arbitrate)).at(5_990, 1, Action::Pause { ms });
+        let schedule =
+            owned().at(3_020, 2, Action::Call(Entry::Arbitrate)).at(5_990, 1, Action::Pause { ms });
         won_at(&play(&classic, schedule), 2).is_some()
     };
     assert!(!is_lost_after(7_000));
@@ -100,7 +112,8 @@ fn waiting_2_s_robs_a_healthy_owner_in_a_third_of_the_challenges() {
     // A challenge that begins in the first of the 3 s after a renewal ends before the next.
     let robberies = |algorithm: bench::Algorithm| {
         let starts = (3_050..6_000).step_by(100);
-        let outcomes = starts.map(|at_ms| play(&algorithm, owned().at(at_ms, 2, Action::Call(Entry::Arbitrate))));
+        let outcomes = starts
+            .map(|at_ms| play(&algorithm, owned().at(at_ms, 2, Action::Call(Entry::Arbitrate))));
         outcomes.filter(|outcome| breaks(outcome, Invariant::OwnerKeeps)).count()
     };
     assert_eq!(robberies(algorithm::<ChallengeDefence<FLAWED>>()), 10, "of 30");
@@ -109,16 +122,22 @@ fn waiting_2_s_robs_a_healthy_owner_in_a_third_of_the_challenges() {
 
 #[test]
 fn timed_lease_has_no_overlap_up_to_a_drift_of_7_7_percent() {
-    // (1 + d) / (1 - d) = 7 / 6 gives d = 1 / 13. At worst the owner is cut off and challenged right after it has written.
+    // (1 + d) / (1 - d) = 7 / 6 gives d = 1 / 13. At worst the owner is cut off and challenged
+    // right after it has written.
     let overlaps_at = |ppm: i32| {
-        let clocks = Schedule::new(2).at(0, 1, Action::Drift { ppm: -ppm }).at(0, 2, Action::Drift { ppm });
+        let clocks =
+            Schedule::new(2).at(0, 1, Action::Drift { ppm: -ppm }).at(0, 2, Action::Drift { ppm });
         let schedule = clocks.at(0, 1, Action::Call(Entry::Arbitrate)).at(6, 1, Action::Cut).at(
             6,
             2,
             Action::Call(Entry::Arbitrate),
         );
         let outcome = play(&algorithm::<TimedLease<SOUND>>(), schedule);
-        assert!(won_at(&outcome, 1).is_some() && won_at(&outcome, 2).is_some(), "{:#?}", outcome.log);
+        assert!(
+            won_at(&outcome, 1).is_some() && won_at(&outcome, 2).is_some(),
+            "{:#?}",
+            outcome.log
+        );
         breaks(&outcome, Invariant::OneOwner)
     };
     assert!(!overlaps_at(76_000));
@@ -129,14 +148,26 @@ fn timed_lease_has_no_overlap_up_to_a_drift_of_7_7_percent() {
 fn one_pause_gives_two_owners_without_compare_and_swap() {
     // The second call of n2 is its last look, or its swap. n3 comes 20 ms later.
     let has_two_owners = |algorithm: bench::Algorithm, pause_ms| {
-        let pause = Action::AtCall { calls: Calls::nth(2), fault: CallFault::PauseAfter, ms: pause_ms };
+        let pause =
+            Action::AtCall { calls: Calls::nth(2), fault: CallFault::PauseAfter, ms: pause_ms };
         let schedule = owned().at(500, 1, Action::Kill).at(500, 2, pause);
         let outcome = play(
             &algorithm,
-            schedule.at(500, 2, Action::Call(Entry::Arbitrate)).at(520, 3, Action::Call(Entry::Arbitrate)),
+            schedule.at(500, 2, Action::Call(Entry::Arbitrate)).at(
+                520,
+                3,
+                Action::Call(Entry::Arbitrate),
+            ),
         );
-        assert_eq!(breaks(&outcome, Invariant::OwnerKeeps), won_at(&outcome, 3).is_some(), "{:#?}", outcome.log);
-        won_at(&outcome, 2).is_some() && won_at(&outcome, 3).is_some() && breaks(&outcome, Invariant::OneOwner)
+        assert_eq!(
+            breaks(&outcome, Invariant::OwnerKeeps),
+            won_at(&outcome, 3).is_some(),
+            "{:#?}",
+            outcome.log
+        );
+        won_at(&outcome, 2).is_some()
+            && won_at(&outcome, 3).is_some()
+            && breaks(&outcome, Invariant::OneOwner)
     };
     assert!(has_two_owners(algorithm::<TimedLease<FLAWED>>(), 50));
     assert!(!has_two_owners(algorithm::<TimedLease<FLAWED>>(), 1));
@@ -146,8 +177,11 @@ fn one_pause_gives_two_owners_without_compare_and_swap() {
 #[test]
 fn owner_of_a_tag_share_loses_if_it_notices_the_split_more_than_6_s_later() {
     let play_with_delay = |late_ms: u64| {
-        let schedule =
-            owned().at(500, 2, Action::Call(Entry::Arbitrate)).at(500 + late_ms, 1, Action::Call(Entry::Arbitrate));
+        let schedule = owned().at(500, 2, Action::Call(Entry::Arbitrate)).at(
+            500 + late_ms,
+            1,
+            Action::Call(Entry::Arbitrate),
+        );
         let outcome = play(&algorithm::<TagShare>(), schedule);
         (won_at(&outcome, 2).is_some(), breaks(&outcome, Invariant::OwnerKeeps))
     };
@@ -169,7 +203,11 @@ fn blob_lease_is_taken_over_within_the_lease_and_has_one_writer() {
         owned().at(4_000, 1, pause).at(8_000, 2, Action::Call(Entry::Arbitrate)),
     );
     assert!(won_at(&outcome, 2).is_some_and(|at_ms| at_ms < 25_000), "{:#?}", outcome.log);
-    assert!(outcome.log.iter().any(|line| line.text.contains("conflict with n2")), "{:#?}", outcome.log);
+    assert!(
+        outcome.log.iter().any(|line| line.text.contains("conflict with n2")),
+        "{:#?}",
+        outcome.log
+    );
     assert!(outcome.violations.is_empty(), "{:#?}", outcome.log);
 }
 

@@ -1,10 +1,12 @@
-//! A lease by time alone: the holder gives up after L without a renewal, and a challenger takes a record that has not
-//! changed for W.
+//! A lease by time alone: the holder gives up after L without a renewal, and a challenger takes a
+//! record that has not changed for W.
 //!
-//! If the holder's clock is slow by d and the challenger's fast by d, the holder believes for L / (1 - d) and the challenger
-//! waits for W / (1 + d). So they do not overlap while (1 + d) / (1 - d) < W / L.
+//! If the holder's clock is slow by d and the challenger's fast by d, the holder believes for L /
+//! (1 - d) and the challenger waits for W / (1 + d). So they do not overlap while (1 + d) / (1 - d)
+//! < W / L.
 //!
-//! The twin looks and then writes, without compare-and-swap: whoever is paused between the two overwrites a winner.
+//! The twin looks and then writes, without compare-and-swap: whoever is paused between the two
+//! overwrites a winner.
 
 use std::time::Duration;
 
@@ -47,7 +49,8 @@ impl<const IS_FLAWED: bool> Algorithm for TimedLease<IS_FLAWED> {
             return Err(owned_by_another());
         }
         let duration = settings.lease;
-        Lease { since, interval: duration / RENEWALS_PER_LEASE, duration }.defend(context, lease::renew_claim)
+        Lease { since, interval: duration / RENEWALS_PER_LEASE, duration }
+            .defend(context, lease::renew_claim)
     }
 
     fn give_up(context: &Context) -> Result {

@@ -11,10 +11,12 @@ use resapi::{Error, Result, Worker};
 use crate::Settings;
 use crate::installation::Installation;
 
-/// Its first line is the server's process id, its eighth the server's status (PostgreSQL's `pidfile.h`).
+/// Its first line is the server's process id, its eighth the server's status (PostgreSQL's
+/// `pidfile.h`).
 const LOCK_FILE: &str = "postmaster.pid";
 const STATUS_LINE: usize = 7;
-/// Lets clients of any address sign in with a password; `initdb` admits only those of this computer.
+/// Lets clients of any address sign in with a password; `initdb` admits only those of this
+/// computer.
 const CLIENT_RULE: &str = "host all all all scram-sha-256";
 
 pub(crate) struct DataDirectory {
@@ -26,10 +28,19 @@ impl DataDirectory {
         self.path.exists()
     }
 
-    /// Runs `initdb` in another folder and renames the result, so that a node that dies meanwhile leaves no half of it.
-    pub(crate) fn initialize(&self, installation: &Installation, settings: &Settings, cx: &Worker) -> Result {
+    /// Runs `initdb` in another folder and renames the result, so that a node that dies meanwhile
+    /// leaves no half of it.
+    pub(crate) fn initialize(
+        &self,
+        installation: &Installation,
+        settings: &Settings,
+        cx: &Worker,
+    ) -> Result {
         let Some(password) = &settings.initial_password else {
-            let text = format!("{} does not exist; set InitialPassword to have it created", self.path.display());
+            let text = format!(
+                "{} does not exist; set InitialPassword to have it created",
+                self.path.display()
+            );
             return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
         };
         let staging = self.path.with_file_name(format!(".{}.initdb", settings.data_directory));
@@ -41,9 +52,19 @@ impl DataDirectory {
         change_owner(&staging, &installation.account)?;
 
         let new = staging.join("data");
-        let options =
-            ["--username=postgres", "--auth=scram-sha-256", "--encoding=UTF8", "--no-locale", "--data-checksums"];
-        let initdb = installation.program("initdb").args(options).arg("--pwfile").arg(password_file.path()).arg(&new);
+        let options = [
+            "--username=postgres",
+            "--auth=scram-sha-256",
+            "--encoding=UTF8",
+            "--no-locale",
+            "--data-checksums",
+        ];
+        let initdb = installation
+            .program("initdb")
+            .args(options)
+            .arg("--pwfile")
+            .arg(password_file.path())
+            .arg(&new);
         initdb.run(settings.start_timeout, cx)?;
         let mut rules = File::options().append(true).open(new.join("pg_hba.conf"))?;
         writeln!(rules, "{CLIENT_RULE}")?;
@@ -57,18 +78,22 @@ impl DataDirectory {
         Ok(fs::remove_dir_all(&staging)?)
     }
 
-    /// Removes the lock file of a server that died. Its process id may be that of another computer, where it means
-    /// nothing; that only one server runs is for the cluster to ensure.
+    /// Removes the lock file of a server that died. Its process id may be that of another computer,
+    /// where it means nothing; that only one server runs is for the cluster to ensure.
     pub(crate) fn remove_lock_file(&self) -> io::Result<()> {
         ignore_missing(fs::remove_file(self.path.join(LOCK_FILE)))
     }
 
-    /// Checks that this very process accepts connections. An answer at the port could come from another server.
+    /// Checks that this very process accepts connections. An answer at the port could come from
+    /// another server.
     pub(crate) fn check_served_by(&self, process_id: u32) -> Result {
         let text = fs::read_to_string(self.path.join(LOCK_FILE)).unwrap_or_default();
         let line = |index| text.lines().nth(index).map(str::trim);
         if line(0) != Some(&process_id.to_string()) {
-            return Err(Error::new(win32::ERROR_NOT_READY, format!("it has not written {LOCK_FILE}")));
+            return Err(Error::new(
+                win32::ERROR_NOT_READY,
+                format!("it has not written {LOCK_FILE}"),
+            ));
         }
         match line(STATUS_LINE).unwrap_or("starting") {
             "ready" | "standby" => Ok(()),
@@ -78,5 +103,6 @@ impl DataDirectory {
 }
 
 fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
-    result.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    result
+        .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }

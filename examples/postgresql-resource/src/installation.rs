@@ -31,7 +31,8 @@ impl Installation {
 
 fn newest_version() -> Option<PathBuf> {
     let versions = fs::read_dir(VERSIONS_DIR).ok()?.flatten().filter_map(|entry| {
-        let (number, bin) = (entry.file_name().to_str()?.parse::<u32>().ok()?, entry.path().join("bin"));
+        let (number, bin) =
+            (entry.file_name().to_str()?.parse::<u32>().ok()?, entry.path().join("bin"));
         bin.join("postgres").exists().then_some((number, bin))
     });
     versions.max().map(|(_, bin)| bin)

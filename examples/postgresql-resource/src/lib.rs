@@ -1,5 +1,5 @@
-//! PostgreSQL as a resource type. Its data is on the disk that it depends on, and it listens at the address that it
-//! depends on. README.md shows the whole role.
+//! PostgreSQL as a resource type. Its data is on the disk that it depends on, and it listens at the
+//! address that it depends on. README.md shows the whole role.
 #![forbid(unsafe_code)]
 
 mod data_directory;
@@ -13,7 +13,8 @@ use std::time::Duration;
 use resapi::codes::win32;
 use resapi::process::Signal;
 use resapi::{
-    Context, Error, Process, Program, Properties, Required, ResourceClass, ResourceType, Result, Secret, Worker,
+    Context, Error, Process, Program, Properties, Required, ResourceClass, ResourceType, Result,
+    Secret, Worker,
 };
 
 use crate::data_directory::DataDirectory;
@@ -48,7 +49,8 @@ struct Settings {
     bin_directory: Option<PathBuf>,
     /// Settings of the server, such as shared_buffers=1GB.
     settings: Vec<String>,
-    /// How long the server may take to answer a health check. Other calls for the resource wait meanwhile.
+    /// How long the server may take to answer a health check. Other calls for the resource wait
+    /// meanwhile.
     #[property(default = 3, range = 1..=60, unit = "s")]
     probe_timeout: Duration,
     /// How long the server may take to start, including the replay of its log after a failover.
@@ -61,7 +63,8 @@ struct Settings {
 
 impl ResourceType for PostgreSql {
     const NAME: &str = "PostgreSQL";
-    const REQUIRED_DEPENDENCIES: &[Required] = &[Required::Class(ResourceClass::Storage), Required::Type("IP Address")];
+    const REQUIRED_DEPENDENCIES: &[Required] =
+        &[Required::Class(ResourceClass::Storage), Required::Type("IP Address")];
     type Properties = Settings;
     type Running = Server;
 
@@ -79,9 +82,11 @@ impl ResourceType for PostgreSql {
         }
         data.remove_lock_file()?;
 
-        // What was committed is in the write-ahead log, so Terminate may kill the server at any moment.
+        // What was committed is in the write-ahead log, so Terminate may kill the server at any
+        // moment.
         let process = Process::spawn(&settings.server_program(&installation, &data, address), cx)?;
-        process.wait_until_ready(settings.start_timeout, cx, || data.check_served_by(process.id()))?;
+        process
+            .wait_until_ready(settings.start_timeout, cx, || data.check_served_by(process.id()))?;
         Ok(Server {
             process,
             probe: settings.probe_program(&installation, address),
@@ -94,7 +99,10 @@ impl ResourceType for PostgreSql {
         if output.exit.is_success() {
             return Ok(());
         }
-        Err(Error::new(win32::ERROR_RESOURCE_FAILED, format!("pg_isready says: {}", output.text.trim())))
+        Err(Error::new(
+            win32::ERROR_RESOURCE_FAILED,
+            format!("pg_isready says: {}", output.text.trim()),
+        ))
     }
 
     fn offline(&self, server: Server, cx: &Worker) -> Result {
@@ -103,21 +111,29 @@ impl ResourceType for PostgreSql {
 
     fn validate_properties(&self, proposed: &Settings) -> Result {
         let folder = &proposed.data_directory;
-        if !matches!(Path::new(folder).components().collect::<Vec<_>>()[..], [Component::Normal(_)]) {
-            let text = format!("DataDirectory is `{folder}`; name one folder of the disk, such as pgdata");
+        if !matches!(Path::new(folder).components().collect::<Vec<_>>()[..], [Component::Normal(_)])
+        {
+            let text =
+                format!("DataDirectory is `{folder}`; name one folder of the disk, such as pgdata");
             return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
         }
         match proposed.settings.iter().find(|setting| !setting.contains('=')) {
-            Some(setting) => {
-                Err(Error::new(win32::ERROR_INVALID_PARAMETER, format!("write `{setting}` in Settings as name=value")))
-            }
+            Some(setting) => Err(Error::new(
+                win32::ERROR_INVALID_PARAMETER,
+                format!("write `{setting}` in Settings as name=value"),
+            )),
             None => Ok(()),
         }
     }
 }
 
 impl Settings {
-    fn server_program(&self, installation: &Installation, data: &DataDirectory, address: IpAddr) -> Program {
+    fn server_program(
+        &self,
+        installation: &Installation,
+        data: &DataDirectory,
+        address: IpAddr,
+    ) -> Program {
         installation
             .program("postgres")
             .arg("-D")

@@ -1,6 +1,6 @@
-//! A stand-in's behaviour, set in the file `behaviour`: one word and one number per line. The lines after `node NAME` hold
-//! for that node only. Read on every call, and replaced atomically by the scenario runner, or by the stand-in when it
-//! counts a failure.
+//! A stand-in's behaviour, set in the file `behaviour`: one word and one number per line. The lines
+//! after `node NAME` hold for that node only. Read on every call, and replaced atomically by the
+//! scenario runner, or by the stand-in when it counts a failure.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -62,8 +62,8 @@ impl Default for Behaviour {
     }
 }
 
-/// The behaviour of a resource on each node. Failures are counted across all nodes, except that a node that was singled
-/// out counts by itself, as in the simulator.
+/// The behaviour of a resource on each node. Failures are counted across all nodes, except that a
+/// node that was singled out counts by itself, as in the simulator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Behaviours {
     common: Behaviour,
@@ -95,8 +95,8 @@ pub fn running_lock_path(folder: &Path, node: &str) -> PathBuf {
     folder.join(format!("{node}.runs"))
 }
 
-/// Whether the resource of this folder is really online on this node, whatever the cluster believes. Used by the
-/// scenario runner.
+/// Whether the resource of this folder is really online on this node, whatever the cluster
+/// believes. Used by the scenario runner.
 ///
 /// # Errors
 /// File system errors.
@@ -130,7 +130,8 @@ pub fn read(folder: &Path) -> io::Result<Behaviours> {
 /// # Errors
 /// Those of [`read`].
 pub fn update<T>(folder: &Path, change: impl FnOnce(&mut Behaviours) -> T) -> io::Result<T> {
-    let lock = File::options().create(true).truncate(false).write(true).open(folder.join(LOCK_FILE))?;
+    let lock =
+        File::options().create(true).truncate(false).write(true).open(folder.join(LOCK_FILE))?;
     lock.lock()?;
     let before = read(folder)?;
     let mut behaviours = before.clone();
@@ -179,7 +180,10 @@ fn parse(text: &str) -> io::Result<Behaviours> {
 }
 
 fn serialize(behaviours: &Behaviours) -> String {
-    let sections = behaviours.by_node.iter().map(|(node, behaviour)| format!("node {node}\n{}", settings(behaviour)));
+    let sections = behaviours
+        .by_node
+        .iter()
+        .map(|(node, behaviour)| format!("node {node}\n{}", settings(behaviour)));
     std::iter::once(settings(&behaviours.common)).chain(sections).collect()
 }
 

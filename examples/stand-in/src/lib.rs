@@ -1,5 +1,5 @@
-//! A resource type that stands in for any other: it delays, fails, hangs and crashes on demand. `cluster scenario run --real`
-//! uses it for a scenario's resources.
+//! A resource type that stands in for any other: it delays, fails, hangs and crashes on demand.
+//! `cluster scenario run --real` uses it for a scenario's resources.
 //!
 //! All its state is in one shared folder, named by the private property `Folder`:
 //!
@@ -65,9 +65,13 @@ impl ResourceType for StandIn {
         file.lock_shared()?;
         let lock = cx.guard(file, |file| Ok(file.unlock()?))?;
         let behaviour = self.behaviour()?;
-        self.simulate_call("Online", cx, behaviour.hangs_online, behaviour.online_ms, |settings| {
-            &mut settings.fail_online
-        })?;
+        self.simulate_call(
+            "Online",
+            cx,
+            behaviour.hangs_online,
+            behaviour.online_ms,
+            |settings| &mut settings.fail_online,
+        )?;
         Ok(lock)
     }
 
@@ -76,13 +80,17 @@ impl ResourceType for StandIn {
             std::process::abort();
         }
         let result = self.behaviour().and_then(|behaviour| {
-            self.simulate_check("LooksAlive", behaviour.hangs_looks_alive, |settings| &mut settings.fail_looks_alive)
+            self.simulate_check("LooksAlive", behaviour.hangs_looks_alive, |settings| {
+                &mut settings.fail_looks_alive
+            })
         });
         result.is_ok() && !self.folder().join(FAIL_FILE).exists()
     }
 
     fn is_alive(&self, _: &mut Guard<File>, _: &Context) -> Result {
-        self.simulate_check("IsAlive", self.behaviour()?.hangs_is_alive, |settings| &mut settings.fail_is_alive)?;
+        self.simulate_check("IsAlive", self.behaviour()?.hangs_is_alive, |settings| {
+            &mut settings.fail_is_alive
+        })?;
         match fs::remove_file(self.folder().join(FAIL_FILE)) {
             Ok(()) => Err(Error::new(win32::ERROR_RESOURCE_FAILED, "it was told to fail")),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -92,9 +100,13 @@ impl ResourceType for StandIn {
 
     fn offline(&self, lock: Guard<File>, cx: &Worker) -> Result {
         let behaviour = self.behaviour()?;
-        self.simulate_call("Offline", cx, behaviour.hangs_offline, behaviour.offline_ms, |settings| {
-            &mut settings.fail_offline
-        })?;
+        self.simulate_call(
+            "Offline",
+            cx,
+            behaviour.hangs_offline,
+            behaviour.offline_ms,
+            |settings| &mut settings.fail_offline,
+        )?;
         lock.close()
     }
 }
@@ -116,7 +128,12 @@ impl StandIn {
         self.count_failure(call, failures)
     }
 
-    fn simulate_check(&self, call: &str, hangs: bool, failures: fn(&mut Behaviour) -> &mut u32) -> Result {
+    fn simulate_check(
+        &self,
+        call: &str,
+        hangs: bool,
+        failures: fn(&mut Behaviour) -> &mut u32,
+    ) -> Result {
         if hangs {
             self.context.clock().sleep(FOREVER)?;
         }
@@ -129,7 +146,8 @@ impl StandIn {
             let remaining = failures(behaviours.on(&node_name()));
             let is_failing = *remaining > 0;
             // `u32::MAX` means always, and is not counted down.
-            *remaining = if *remaining == u32::MAX { *remaining } else { remaining.saturating_sub(1) };
+            *remaining =
+                if *remaining == u32::MAX { *remaining } else { remaining.saturating_sub(1) };
             is_failing
         })?;
         match is_failing {

@@ -38,7 +38,9 @@ fn running_lock_is_held_only_while_online() {
 #[test]
 fn fails_the_configured_number_of_times() {
     let folder = tempfile::tempdir().expect("a folder");
-    change(folder.path(), &[], |settings| (settings.fail_online, settings.fail_offline) = (1, u32::MAX));
+    change(folder.path(), &[], |settings| {
+        (settings.fail_online, settings.fail_offline) = (1, u32::MAX)
+    });
     let app = open(folder.path());
     assert_eq!(app.online(), Outcome::Failed);
     app.terminate();
@@ -64,7 +66,9 @@ fn delays_and_hangs_as_configured() {
     assert_eq!(app.wait_at_most(Duration::from_millis(50)), Outcome::Silent);
     app.terminate();
     assert!(!behaviour::is_running_on(folder.path(), NODE).expect("readable"));
-    change(folder.path(), &[], |settings| *settings = Behaviour { online_ms: 20, ..Behaviour::default() });
+    change(folder.path(), &[], |settings| {
+        *settings = Behaviour { online_ms: 20, ..Behaviour::default() }
+    });
     let started_at = std::time::Instant::now();
     assert_eq!(app.online(), Outcome::Online);
     assert!(started_at.elapsed() >= Duration::from_millis(20));

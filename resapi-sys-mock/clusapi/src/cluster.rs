@@ -42,8 +42,10 @@ fn open(name: Option<String>, access: u32) -> Result<HANDLE, u32> {
     Ok(insert(HandleTarget::Cluster(Arc::new(OpenObject { session, id: Id::cluster(), access }))))
 }
 
-static REASON_HANDLER: RwLock<ReasonHandler> =
-    RwLock::new(ReasonHandler(CLUSAPI_REASON_HANDLER { lpParameter: std::ptr::null_mut(), pfnHandler: None }));
+static REASON_HANDLER: RwLock<ReasonHandler> = RwLock::new(ReasonHandler(CLUSAPI_REASON_HANDLER {
+    lpParameter: std::ptr::null_mut(),
+    pfnHandler: None,
+}));
 
 /// The handler that was set last.
 struct ReasonHandler(CLUSAPI_REASON_HANDLER);
@@ -206,7 +208,8 @@ exports! {
         if flags & !VALID_FLAGS != 0 {
             return Err(ERROR_INVALID_PARAMETER);
         }
-        // Changes reach a majority before they are acknowledged, so a round trip is enough to synchronize.
+        // Changes reach a majority before they are acknowledged, so a round trip is enough to
+        // synchronize.
         object.session.cluster().map(drop)
     }
 
@@ -237,12 +240,14 @@ fn rename(cluster: HANDLE, name: String, reason: String) -> Result<(), u32> {
         return Err(ERROR_INVALID_PARAMETER);
     }
     object.execute(Operation::Rename { object: object.to_object()?, name }, reason)?;
-    // As documented: stored, and clients see the new name when the cluster's name resource comes online again.
+    // As documented: stored, and clients see the new name when the cluster's name resource comes
+    // online again.
     Err(ERROR_RESOURCE_PROPERTIES_STORED)
 }
 
 fn set_quorum(resource: HANDLE, device: String, size: u32, reason: String) -> Result<(), u32> {
     let object = handles::object(resource, Kind::Resource)?;
-    let operation = Operation::SetQuorum { resource: Some(object.id.to_ref()), kind: None, size, path: device };
+    let operation =
+        Operation::SetQuorum { resource: Some(object.id.to_ref()), kind: None, size, path: device };
     object.execute(operation, reason).map(drop)
 }

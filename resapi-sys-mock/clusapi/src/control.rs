@@ -1,12 +1,15 @@
-//! Control codes (reference 05): one function for each kind of object, each with its later variants.
+//! Control codes (reference 05): one function for each kind of object, each with its later
+//! variants.
 //!
-//! Output is fitted to the caller's buffer here: a short buffer returns 234 and the required size. Codes with the
-//! "write" access bit need a handle with change access.
+//! Output is fitted to the caller's buffer here: a short buffer returns 234 and the required size.
+//! Codes with the "write" access bit need a handle with change access.
 
 use core::ffi::c_void;
 
 use resapi_sys_mock::abi::*;
-use resapi_sys_mock::export::pointers::{read_bytes, read_optional_string, read_string, write_bytes, write_out};
+use resapi_sys_mock::export::pointers::{
+    read_bytes, read_optional_string, read_string, write_bytes, write_out,
+};
 use resapi_sys_mock::{exports, wide};
 use wolfden_api::codes::control::{CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, fit_output};
 use wolfden_api::codes::win32::*;
@@ -57,26 +60,37 @@ unsafe fn send_control(
     }
     // SAFETY: the caller's promise.
     unsafe { write_out(buffers.returned, 0) };
-    match object.session.request(&Request::Control { target: target_id, host, code, input, as_user })? {
+    match object.session.request(&Request::Control {
+        target: target_id,
+        host,
+        code,
+        input,
+        as_user,
+    })? {
         Response::ControlResult { code: ERROR_SUCCESS, mut output } => {
             if cfg!(windows) && code == CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS {
                 output = windows_mount_points(output);
             }
             let output = fit_output(code, output, buffers.output_size);
             // SAFETY: the caller's promise.
-            unsafe { write_bytes(buffers.output.cast(), buffers.output_size, buffers.returned, &output) }
+            unsafe {
+                write_bytes(buffers.output.cast(), buffers.output_size, buffers.returned, &output)
+            }
         }
         Response::ControlResult { code, output } => {
             // Some non-zero statuses come with output, such as ERROR_RESOURCE_PROPERTIES_STORED.
             // SAFETY: the caller's promise.
-            let _ = unsafe { write_bytes(buffers.output.cast(), buffers.output_size, buffers.returned, &output) };
+            let _ = unsafe {
+                write_bytes(buffers.output.cast(), buffers.output_size, buffers.returned, &output)
+            };
             Err(code)
         }
         _ => Err(RPC_S_CALL_FAILED),
     }
 }
 
-/// Translates the host's paths in a list of mount points. Under Wine, drive Z: is the file system of the host.
+/// Translates the host's paths in a list of mount points. Under Wine, drive Z: is the file system
+/// of the host.
 fn windows_mount_points(list: Vec<u8>) -> Vec<u8> {
     let Some(mut paths) = wide::decode_multi_sz(&list) else { return list };
     for path in paths.iter_mut().filter(|path| path.starts_with('/')) {

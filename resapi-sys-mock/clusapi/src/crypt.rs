@@ -1,5 +1,5 @@
-//! Encryption on behalf of `libresutils`, which exports the public functions. The node encrypts, so clients never hold
-//! a key.
+//! Encryption on behalf of `libresutils`, which exports the public functions. The node encrypts, so
+//! clients never hold a key.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, read_bytes, read_string, write_out};
@@ -12,8 +12,8 @@ use crate::handles;
 /// Maximum input size of one call.
 const MAX_BYTES: u32 = 16 << 20;
 
-/// Encrypts (`encrypt` not 0) or decrypts for a resource with the named key. The caller frees the output with
-/// LocalFree.
+/// Encrypts (`encrypt` not 0) or decrypts for a resource with the named key. The caller frees the
+/// output with LocalFree.
 ///
 /// # Safety
 /// The name is NUL-terminated, `data` readable for `size` bytes, and both targets are writable.
@@ -39,7 +39,12 @@ pub unsafe extern "system" fn WolfdenCrypt(
         check_non_null(output)?;
         check_non_null(output_size)?;
         let action = if encrypt == 0 { CryptAction::Decrypt } else { CryptAction::Encrypt };
-        match object.session.request(&Request::Crypt { resource: object.id.clone(), key, action, data })? {
+        match object.session.request(&Request::Crypt {
+            resource: object.id.clone(),
+            key,
+            action,
+            data,
+        })? {
             Response::ControlResult { code: ERROR_SUCCESS, output: result } => {
                 // SAFETY: the caller's promise.
                 unsafe {

@@ -1,18 +1,22 @@
 //! Enumerations that return names (reference 08.2): open, count, iterate, close.
 //!
-//! The list is fixed when opened. Reading past the end returns 259; a short buffer returns 234 and the required length.
+//! The list is fixed when opened. Reading past the end returns 259; a short buffer returns 234 and
+//! the required length.
 
 use std::sync::Arc;
 
 use resapi_sys_mock::abi::*;
-use resapi_sys_mock::export::pointers::{check_non_null, read_optional_string, read_string, write_out, write_string};
+use resapi_sys_mock::export::pointers::{
+    check_non_null, read_optional_string, read_string, write_out, write_string,
+};
 use resapi_sys_mock::exports;
 use wolfden_api::codes::win32::*;
 use wolfden_api::rpc::{Id, Kind, Object, Relation, Request, Response};
 
 use crate::handles::{self, HandleTarget, OpenObject, insert};
 
-/// The API family that opened an enumeration. Functions of another family return `ERROR_INVALID_HANDLE`.
+/// The API family that opened an enumeration. Functions of another family return
+/// `ERROR_INVALID_HANDLE`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EnumFamily {
     Cluster,
@@ -56,15 +60,21 @@ const SHARED_VOLUME_RESOURCE: u32 = 0x4000_0000;
 const INTERNAL_NETWORK: u32 = 0x8000_0000;
 
 /// Lists the cluster's objects of the kinds selected by `mask`.
-pub(crate) fn list_cluster_objects(target: &OpenObject, mask: u32) -> Result<Vec<(u32, Object)>, u32> {
-    let valid_bits = CLUSTER_KINDS.iter().fold(SHARED_VOLUMES | INTERNAL_NETWORK, |bits, (bit, _)| bits | bit);
+pub(crate) fn list_cluster_objects(
+    target: &OpenObject,
+    mask: u32,
+) -> Result<Vec<(u32, Object)>, u32> {
+    let valid_bits =
+        CLUSTER_KINDS.iter().fold(SHARED_VOLUMES | INTERNAL_NETWORK, |bits, (bit, _)| bits | bit);
     if mask == 0 || mask & !valid_bits != 0 {
         return Err(ERROR_INVALID_PARAMETER);
     }
     let mut items = Vec::new();
     for (bit, kind) in CLUSTER_KINDS.into_iter().filter(|(bit, _)| mask & bit != 0) {
         items.extend(
-            into_objects(target.session.request(&Request::List(kind))?)?.into_iter().map(|object| (bit, object)),
+            into_objects(target.session.request(&Request::List(kind))?)?
+                .into_iter()
+                .map(|object| (bit, object)),
         );
     }
     if mask & SHARED_VOLUMES != 0 {
@@ -72,11 +82,15 @@ pub(crate) fn list_cluster_objects(target: &OpenObject, mask: u32) -> Result<Vec
         let mut groups = into_objects(target.session.request(&Request::List(Kind::Group))?)?;
         groups.retain(|group| disks.iter().any(|disk| disk.parent == group.id.id));
         for (bit, objects) in [(SHARED_VOLUME_GROUP, groups), (SHARED_VOLUME_RESOURCE, disks)] {
-            items.extend(objects.into_iter().filter(|_| mask & bit != 0).map(|object| (bit, object)));
+            items.extend(
+                objects.into_iter().filter(|_| mask & bit != 0).map(|object| (bit, object)),
+            );
         }
     }
     if mask & INTERNAL_NETWORK != 0 {
-        items.extend(internal_networks(target)?.into_iter().map(|object| (INTERNAL_NETWORK, object)));
+        items.extend(
+            internal_networks(target)?.into_iter().map(|object| (INTERNAL_NETWORK, object)),
+        );
     }
     Ok(items)
 }
@@ -84,8 +98,13 @@ pub(crate) fn list_cluster_objects(target: &OpenObject, mask: u32) -> Result<Vec
 /// Networks with the cluster's own traffic (Role 1 or 3), by the value `Priority`.
 fn internal_networks(object: &OpenObject) -> Result<Vec<Object>, u32> {
     let read_dword = |key: &str, name: &str, default: u32| -> Result<u32, u32> {
-        match object.session.request(&Request::ReadValue { path: key.to_owned(), name: name.to_owned() }) {
-            Ok(Response::Value(value)) => Ok(value.bytes.first_chunk().map_or(default, |b| u32::from_le_bytes(*b))),
+        match object
+            .session
+            .request(&Request::ReadValue { path: key.to_owned(), name: name.to_owned() })
+        {
+            Ok(Response::Value(value)) => {
+                Ok(value.bytes.first_chunk().map_or(default, |b| u32::from_le_bytes(*b)))
+            }
             Ok(_) | Err(ERROR_FILE_NOT_FOUND) => Ok(default),
             Err(code) => Err(code),
         }
@@ -110,8 +129,17 @@ pub(crate) fn into_objects(response: Response) -> Result<Vec<Object>, u32> {
 }
 
 /// Creates an enumeration handle.
-pub(crate) fn open(family: EnumFamily, object: Arc<OpenObject>, items: Vec<(u32, Object)>) -> HANDLE {
-    insert(HandleTarget::Enumeration(Arc::new(Enumeration { family, object, items, properties: Default::default() })))
+pub(crate) fn open(
+    family: EnumFamily,
+    object: Arc<OpenObject>,
+    items: Vec<(u32, Object)>,
+) -> HANDLE {
+    insert(HandleTarget::Enumeration(Arc::new(Enumeration {
+        family,
+        object,
+        items,
+        properties: Default::default(),
+    })))
 }
 
 /// Opens an enumeration of the objects related to `object_id` by the relations selected by `mask`.
@@ -128,7 +156,9 @@ pub(crate) fn open_related(
     }
     let mut items = Vec::new();
     for (bit, relation) in relations.iter().filter(|(bit, _)| mask & bit != 0) {
-        let response = target.session.request(&Request::Related { object: object_id.clone(), relation: *relation })?;
+        let response = target
+            .session
+            .request(&Request::Related { object: object_id.clone(), relation: *relation })?;
         items.extend(into_objects(response)?.into_iter().map(|object| (*bit, object)));
     }
     Ok(open(family, target, items))
@@ -136,8 +166,9 @@ pub(crate) fn open_related(
 
 /// Looks up an enumeration handle, which must belong to `family`.
 pub(crate) fn find(handle: HANDLE, family: EnumFamily) -> Result<Arc<Enumeration>, u32> {
-    handles::enumeration(handle)
-        .and_then(|enumeration| if enumeration.family == family { Ok(enumeration) } else { Err(ERROR_INVALID_HANDLE) })
+    handles::enumeration(handle).and_then(|enumeration| {
+        if enumeration.family == family { Ok(enumeration) } else { Err(ERROR_INVALID_HANDLE) }
+    })
 }
 
 pub(crate) fn count(handle: HANDLE, family: EnumFamily) -> Result<u32, u32> {

@@ -1,7 +1,7 @@
 //! Enumerations that return items: id, name, owner and properties in one buffer (reference 08.2).
 //!
-//! The buffer holds the structure, followed by the data it points to. A missing or short buffer returns 234 and the
-//! required size.
+//! The buffer holds the structure, followed by the data it points to. A missing or short buffer
+//! returns 234 and the required size.
 
 use std::sync::Arc;
 
@@ -14,7 +14,8 @@ use wolfden_api::rpc::{Kind, Object, Relation, Request};
 use wolfden_client::queries::PropertySelection;
 
 use crate::enumeration::{
-    EnumFamily, Enumeration, close, count, find, into_objects, list_cluster_objects, open, open_related,
+    EnumFamily, Enumeration, close, count, find, into_objects, list_cluster_objects, open,
+    open_related,
 };
 use crate::handles::{self, HandleTarget, insert};
 
@@ -26,7 +27,8 @@ pub(crate) const NODE_RELATIONS: &[(u32, Relation)] = &[
 ];
 /// The version of all three item structures.
 const ITEM_VERSION: u32 = 1;
-/// What follows the structure begins at a multiple of this, so that texts and property lists are aligned.
+/// What follows the structure begins at a multiple of this, so that texts and property lists are
+/// aligned.
 const ALIGNMENT: usize = 8;
 
 /// Builds the caller's buffer: a fixed-size structure followed by the data it points to.
@@ -81,7 +83,11 @@ impl ItemBuffer {
         // SAFETY: the buffer has room for `needed` bytes: the structure, and behind it the rest.
         unsafe {
             write_out(self.base.cast::<T>(), item);
-            std::ptr::copy_nonoverlapping(self.tail.as_ptr(), self.base.add(self.header_size), self.tail.len());
+            std::ptr::copy_nonoverlapping(
+                self.tail.as_ptr(),
+                self.base.add(self.header_size),
+                self.tail.len(),
+            );
         }
         Ok(())
     }
@@ -129,12 +135,20 @@ unsafe fn open_with_properties(
 ) -> Result<HANDLE, u32> {
     let target = handles::cluster(cluster)?;
     // SAFETY: the caller's promise.
-    let properties =
-        unsafe { PropertySelection { common: read_name_list(common)?, read_only: read_name_list(read_only)? } };
+    let properties = unsafe {
+        PropertySelection { common: read_name_list(common)?, read_only: read_name_list(read_only)? }
+    };
     let family = if kind == Kind::Group { EnumFamily::GroupEx } else { EnumFamily::ResourceEx };
-    let items =
-        into_objects(target.session.request(&Request::List(kind))?)?.into_iter().map(|object| (0, object)).collect();
-    Ok(insert(HandleTarget::Enumeration(Arc::new(Enumeration { family, object: target, items, properties }))))
+    let items = into_objects(target.session.request(&Request::List(kind))?)?
+        .into_iter()
+        .map(|object| (0, object))
+        .collect();
+    Ok(insert(HandleTarget::Enumeration(Arc::new(Enumeration {
+        family,
+        object: target,
+        items,
+        properties,
+    }))))
 }
 
 /// # Safety

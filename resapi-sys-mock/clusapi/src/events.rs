@@ -1,6 +1,8 @@
-//! The three functions of kernel32 with which a resource library signals a failure, for systems without kernel32.
+//! The three functions of kernel32 with which a resource library signals a failure, for systems
+//! without kernel32.
 //!
-//! An event is an object of the Resource Monitor, which alone waits for it. Elsewhere they fail with 120.
+//! An event is an object of the Resource Monitor, which alone waits for it. Elsewhere they fail
+//! with 120.
 
 use core::ffi::c_void;
 
@@ -14,7 +16,12 @@ use crate::thread_state::set_last_error;
 /// Makes an event; NULL on failure. Security and name are ignored.
 #[unsafe(no_mangle)]
 #[allow(non_snake_case)]
-pub extern "system" fn CreateEventW(_security: *mut c_void, manual_reset: BOOL, state: BOOL, _name: LPCWSTR) -> HANDLE {
+pub extern "system" fn CreateEventW(
+    _security: *mut c_void,
+    manual_reset: BOOL,
+    state: BOOL,
+    _name: LPCWSTR,
+) -> HANDLE {
     let event = with_monitor(|monitor| monitor.create_event_with(manual_reset != 0, state != 0));
     event.map_or(core::ptr::null_mut(), |event| event as HANDLE)
 }
@@ -23,17 +30,25 @@ pub extern "system" fn CreateEventW(_security: *mut c_void, manual_reset: BOOL, 
 #[unsafe(no_mangle)]
 #[allow(non_snake_case)]
 pub extern "system" fn SetEvent(event: HANDLE) -> BOOL {
-    with_monitor(|monitor| monitor.set_event(event as usize).map_err(|_| ERROR_INVALID_HANDLE)).is_some().into()
+    with_monitor(|monitor| monitor.set_event(event as usize).map_err(|_| ERROR_INVALID_HANDLE))
+        .is_some()
+        .into()
 }
 
 /// Closes an event.
 #[unsafe(no_mangle)]
 #[allow(non_snake_case)]
 pub extern "system" fn CloseHandle(event: HANDLE) -> BOOL {
-    with_monitor(|monitor| monitor.close_event(event as usize).map_err(|_| ERROR_INVALID_HANDLE)).is_some().into()
+    with_monitor(|monitor| monitor.close_event(event as usize).map_err(|_| ERROR_INVALID_HANDLE))
+        .is_some()
+        .into()
 }
 
 /// `None` on failure, whose code is then the last error.
 fn with_monitor<T>(call: impl FnOnce(&HostClient) -> Result<T, u32>) -> Option<T> {
-    call_guard::monitor().ok_or(ERROR_CALL_NOT_IMPLEMENTED).and_then(call).map_err(set_last_error).ok()
+    call_guard::monitor()
+        .ok_or(ERROR_CALL_NOT_IMPLEMENTED)
+        .and_then(call)
+        .map_err(set_last_error)
+        .ok()
 }

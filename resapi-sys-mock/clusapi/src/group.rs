@@ -107,12 +107,14 @@ exports! {
         move_to(group, node, 0, &[], String::new())
     }
 
-    notes "HIGH_PRIORITY_START and IGNORE_AFFINITY_RULE are ignored; a move is queued only if a library is busy"
+    notes "HIGH_PRIORITY_START and IGNORE_AFFINITY_RULE are ignored; a move is queued only if a \
+        library is busy"
     fn MoveClusterGroupEx(group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
         move_to(group, node, flags, read_bytes(input, size)?, String::new())
     }
 
-    notes "HIGH_PRIORITY_START and IGNORE_AFFINITY_RULE are ignored; a move is queued only if a library is busy"
+    notes "HIGH_PRIORITY_START and IGNORE_AFFINITY_RULE are ignored; a move is queued only if a \
+        library is busy"
     fn MoveClusterGroupEx2(
         group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
     ) -> Code {
@@ -147,8 +149,10 @@ exports! {
 
 fn create(cluster: HANDLE, name: String, group_type: Option<u32>) -> Result<HANDLE, u32> {
     let object = handles::cluster(cluster)?;
-    let created =
-        into_object(object.execute(Operation::CreateGroup { id: Guid::NIL, name, group_type }, String::new())?)?;
+    let created = into_object(
+        object
+            .execute(Operation::CreateGroup { id: Guid::NIL, name, group_type }, String::new())?,
+    )?;
     Ok(object.open(created.id))
 }
 
@@ -162,26 +166,45 @@ fn set_preferred_owners(group: HANDLE, nodes: &[HANDLE], reason: String) -> Resu
     let object = handles::object(group, Kind::Group)?;
     let nodes: Result<Vec<_>, u32> =
         nodes.iter().map(|node| Ok(handles::object(*node, Kind::Node)?.id.to_ref())).collect();
-    object.execute(Operation::SetPreferredOwners { group: object.id.to_ref(), nodes: nodes? }, reason).map(drop)
+    object
+        .execute(Operation::SetPreferredOwners { group: object.id.to_ref(), nodes: nodes? }, reason)
+        .map(drop)
 }
 
-fn online(group: HANDLE, node: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<(), u32> {
+fn online(
+    group: HANDLE,
+    node: HANDLE,
+    flags: u32,
+    input: &[u8],
+    reason: String,
+) -> Result<(), u32> {
     wolfden_api::flags::check_online_group(flags)?;
     let object = handles::object(group, Kind::Group)?;
     let node = handles::optional_node(node)?;
-    let operation =
-        Operation::OnlineGroup { group: object.id.to_ref(), node, options: ChangeOptions::from_flags(flags, input) };
+    let operation = Operation::OnlineGroup {
+        group: object.id.to_ref(),
+        node,
+        options: ChangeOptions::from_flags(flags, input),
+    };
     object.execute(operation, reason).map(drop)
 }
 
 fn offline(group: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<(), u32> {
     let object = handles::object(group, Kind::Group)?;
-    let operation =
-        Operation::OfflineGroup { group: object.id.to_ref(), options: ChangeOptions::from_flags(flags, input) };
+    let operation = Operation::OfflineGroup {
+        group: object.id.to_ref(),
+        options: ChangeOptions::from_flags(flags, input),
+    };
     object.execute(operation, reason).map(drop)
 }
 
-fn move_to(group: HANDLE, node: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<(), u32> {
+fn move_to(
+    group: HANDLE,
+    node: HANDLE,
+    flags: u32,
+    input: &[u8],
+    reason: String,
+) -> Result<(), u32> {
     wolfden_api::flags::check_move_group(flags)?;
     let object = handles::object(group, Kind::Group)?;
     let node = handles::optional_node(node)?;

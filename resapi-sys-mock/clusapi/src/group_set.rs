@@ -1,5 +1,5 @@
-//! Group sets, dependencies between groups and sets, and affinity rules (reference 03.6). Groups start in the order
-//! that dependencies and sets require; affinity rules influence their placement.
+//! Group sets, dependencies between groups and sets, and affinity rules (reference 03.6). Groups
+//! start in the order that dependencies and sets require; affinity rules influence their placement.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_in, read_optional_string, read_string};
@@ -195,14 +195,18 @@ fn delete_set(set: HANDLE) -> Result<(), u32> {
 }
 
 fn add_to_set(set: HANDLE, group: HANDLE, domains: Option<(u32, u32)>) -> Result<(), u32> {
-    let (object, group) = (handles::object(set, Kind::GroupSet)?, handles::object(group, Kind::Group)?);
-    let operation = Operation::AddToSet { set: object.to_object()?, group: group.id.to_ref(), domains };
+    let (object, group) =
+        (handles::object(set, Kind::GroupSet)?, handles::object(group, Kind::Group)?);
+    let operation =
+        Operation::AddToSet { set: object.to_object()?, group: group.id.to_ref(), domains };
     object.execute(operation, String::new()).map(drop)
 }
 
 fn remove_from_set(group: HANDLE) -> Result<(), u32> {
     let object = handles::object(group, Kind::Group)?;
-    object.execute(Operation::RemoveFromSet { set: None, group: object.id.to_ref() }, String::new()).map(drop)
+    object
+        .execute(Operation::RemoveFromSet { set: None, group: object.id.to_ref() }, String::new())
+        .map(drop)
 }
 
 fn update_dependency(
@@ -212,21 +216,30 @@ fn update_dependency(
     provider_kind: Kind,
     add: bool,
 ) -> Result<(), u32> {
-    let (object, provider) = (handles::object(dependent, kind)?, handles::object(provider, provider_kind)?);
+    let (object, provider) =
+        (handles::object(dependent, kind)?, handles::object(provider, provider_kind)?);
     let change = if add { ProviderChange::Add } else { ProviderChange::Remove };
-    let operation = Operation::SetProviders { dependent: object.to_object()?, change: change(provider.to_object()?) };
+    let operation = Operation::SetProviders {
+        dependent: object.to_object()?,
+        change: change(provider.to_object()?),
+    };
     object.execute(operation, String::new()).map(drop)
 }
 
 /// Replaces all providers by what an expression names (reference 03.4).
 fn set_expression(handle: HANDLE, kind: Kind, expression: &str) -> Result<(), u32> {
     let object = handles::object(handle, kind)?;
-    let operation =
-        Operation::SetProviders { dependent: object.to_object()?, change: ProviderChange::All(expression.to_owned()) };
+    let operation = Operation::SetProviders {
+        dependent: object.to_object()?,
+        change: ProviderChange::All(expression.to_owned()),
+    };
     object.execute(operation, String::new()).map(drop)
 }
 
-fn find_affinity_rule(cluster: HANDLE, name: String) -> Result<(std::sync::Arc<OpenObject>, Object), u32> {
+fn find_affinity_rule(
+    cluster: HANDLE,
+    name: String,
+) -> Result<(std::sync::Arc<OpenObject>, Object), u32> {
     let object = handles::cluster(cluster)?;
     let rule = object.find(Kind::AffinityRule, name)?;
     Ok((object, Object::AffinityRule(rule.id.id)))

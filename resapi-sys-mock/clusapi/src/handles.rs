@@ -1,7 +1,8 @@
 //! Handles: numbers that identify this library's objects (reference 08.1).
 //!
-//! Numbers are never reused within a process, so a closed, forged or wrong-kind handle is detected and returns 6.
-//! Objects are reference counted, so a call completes safely if its handle is closed meanwhile.
+//! Numbers are never reused within a process, so a closed, forged or wrong-kind handle is detected
+//! and returns 6. Objects are reference counted, so a call completes safely if its handle is closed
+//! meanwhile.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
@@ -76,7 +77,8 @@ pub(crate) fn insert(target: HandleTarget) -> HANDLE {
     handle as HANDLE
 }
 
-/// Allocates a handle for a key. A monitor is told, so that it notices a resource that never closes it.
+/// Allocates a handle for a key. A monitor is told, so that it notices a resource that never closes
+/// it.
 pub(crate) fn insert_key(key: OpenKey) -> HANDLE {
     let handle = insert(HandleTarget::Key(Arc::new(key)));
     if let Some(monitor) = call_guard::monitor() {
@@ -159,9 +161,12 @@ pub(crate) fn close(handle: HANDLE, kind: Kind) -> Result<bool, u32> {
     Ok(true)
 }
 
-/// Looks up a key handle: one issued by this library or a [`MonitorKey`], for what the monitor cannot do with it.
+/// Looks up a key handle: one issued by this library or a [`MonitorKey`], for what the monitor
+/// cannot do with it.
 pub(crate) fn key(handle: HANDLE) -> Result<Arc<OpenKey>, u32> {
-    let Some(MonitorKey { monitor, access, .. }) = MonitorKey::find(handle) else { return local_key(handle) };
+    let Some(MonitorKey { monitor, access, .. }) = MonitorKey::find(handle) else {
+        return local_key(handle);
+    };
     let path = monitor.key_path(handle as usize).map_err(|_| ERROR_INVALID_HANDLE)?;
     let session = if discovery::is_standalone() {
         Arc::new(Session::standalone(*monitor, handle as usize, path.clone()))

@@ -1,9 +1,11 @@
-//! The cluster API as a native library (`libclusapi.so`): every function of `clusapi.dll`, with its name and C signature.
+//! The cluster API as a native library (`libclusapi.so`): every function of `clusapi.dll`, with its
+//! name and C signature.
 //!
-//! A program opens a cluster, gets handles to its objects and makes requests through them. These are served by the
-//! Cluster service of a node, over the protocol of [`wolfden_api::rpc`]. The library works in any program, and in a
-//! Resource Monitor, which binds it by [`WolfdenBindClusapi`]: then each call is checked by the call guard first, and
-//! the key that Open was given can be used.
+//! A program opens a cluster, gets handles to its objects and makes requests through them. These
+//! are served by the Cluster service of a node, over the protocol of [`wolfden_api::rpc`]. The
+//! library works in any program, and in a Resource Monitor, which binds it
+//! by [`WolfdenBindClusapi`]: then each call is checked by the call guard first, and the key that
+//! Open was given can be used.
 //!
 //! | file | what it holds |
 //! |---|---|
@@ -14,7 +16,8 @@
 //! | `notify_port` | notification ports |
 //! | `crypt` | encryption for `libresutils` |
 //!
-//! On Linux there is no kernel32: GetLastError, SetLastError, LocalAlloc, LocalFree and `events` are exported here as well.
+//! On Linux there is no kernel32: GetLastError, SetLastError, LocalAlloc, LocalFree and `events`
+//! are exported here as well.
 #![allow(unsafe_code, reason = "this is the C ABI")]
 #![warn(missing_docs)]
 
@@ -88,8 +91,8 @@ pub unsafe extern "system" fn WolfdenBindClusapi(table: *const HostTable) -> u32
     unsafe { call_guard::bind(table) }
 }
 
-/// The table of the monitor that has bound this library; NULL in any other program. With it `resapi` tells Wolfden's
-/// monitor what Windows has no function for.
+/// The table of the monitor that has bound this library; NULL in any other program. With it
+/// `resapi` tells Wolfden's monitor what Windows has no function for.
 #[unsafe(no_mangle)]
 #[allow(non_snake_case)]
 pub extern "system" fn WolfdenHostTable() -> *const HostTable {

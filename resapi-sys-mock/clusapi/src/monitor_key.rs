@@ -1,8 +1,9 @@
 //! The key that a Resource Monitor passes to Open, and the keys opened below it.
 //!
-//! These are the monitor's own handles. Opening, reading, writing and listing go through the monitor, so they work
-//! wherever it runs, with or without a cluster, and it knows which keys a resource leaves open. Batches, notifications
-//! and security descriptors need a session: see [`crate::handles::key`].
+//! These are the monitor's own handles. Opening, reading, writing and listing go through the
+//! monitor, so they work wherever it runs, with or without a cluster, and it knows which keys a
+//! resource leaves open. Batches, notifications and security descriptors need a session: see
+//! [`crate::handles::key`].
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -13,10 +14,13 @@ use resapi_sys_mock::host::{HostClient, Value};
 use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_FILE_NOT_FOUND};
 use wolfden_api::rpc::RegValue;
 
-use crate::registry::{KEY_CREATE_SUB_KEY, KEY_ENUMERATE_SUB_KEYS, KEY_QUERY_VALUE, KEY_SET_VALUE, effective_access};
+use crate::registry::{
+    KEY_CREATE_SUB_KEY, KEY_ENUMERATE_SUB_KEYS, KEY_QUERY_VALUE, KEY_SET_VALUE, effective_access,
+};
 use crate::{handles, notify_port};
 
-/// The rights of the keys that were opened here, by handle. The monitor enforces none, and the key of Open has all.
+/// The rights of the keys that were opened here, by handle. The monitor enforces none, and the key
+/// of Open has all.
 static ACCESS: Mutex<BTreeMap<usize, u32>> = Mutex::new(BTreeMap::new());
 
 /// A handle that the monitor has issued, or will refuse.
@@ -47,7 +51,8 @@ impl MonitorKey {
             Err(ERROR_FILE_NOT_FOUND) => self.check_access(KEY_CREATE_SUB_KEY)?,
             result => return result.map(|opened| (opened, false)),
         }
-        let created = self.monitor.create_key(self.handle, sub_key.trim_end_matches('\\'), access)?;
+        let created =
+            self.monitor.create_key(self.handle, sub_key.trim_end_matches('\\'), access)?;
         lock_access().insert(created, effective_access(access));
         Ok((created as HANDLE, true))
     }

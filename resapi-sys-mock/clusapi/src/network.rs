@@ -34,8 +34,8 @@ exports! {
         cluster_of(network, Kind::Network)
     }
 
-    notes "with several networks, the state follows each network's heartbeats; a single network is up while any node \
-         is up"
+    notes "with several networks, the state follows each network's heartbeats; a single network is \
+        up while any node is up"
     fn GetClusterNetworkState(network: HNETWORK) -> State {
         Ok(handles::object(network, Kind::Network)?.fetch()?.state)
     }
@@ -74,8 +74,8 @@ exports! {
         cluster_of(interface, Kind::NetInterface)
     }
 
-    notes "with several networks, the state follows each network's heartbeats; a single network is up while any node \
-         is up"
+    notes "with several networks, the state follows each network's heartbeats; a single network is \
+        up while any node is up"
     fn GetClusterNetInterfaceState(interface: HNETINTERFACE) -> State {
         Ok(handles::object(interface, Kind::NetInterface)?.fetch()?.state)
     }

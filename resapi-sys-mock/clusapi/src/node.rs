@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use resapi_sys_mock::abi::*;
-use resapi_sys_mock::export::pointers::{read_optional_string, read_string, write_out, write_string};
+use resapi_sys_mock::export::pointers::{
+    read_optional_string, read_string, write_out, write_string,
+};
 use resapi_sys_mock::exports;
 use wolfden_api::codes::win32::*;
 use wolfden_api::rpc::Kind;
@@ -21,15 +23,23 @@ pub(crate) fn open(cluster: HANDLE, kind: Kind, name: String) -> Result<HANDLE, 
 }
 
 /// Opens an object with rights of its own, never more than those of the cluster's handle.
-pub(crate) fn open_ex(cluster: HANDLE, kind: Kind, name: String, desired: u32) -> Result<(HANDLE, u32), u32> {
+pub(crate) fn open_ex(
+    cluster: HANDLE,
+    kind: Kind,
+    name: String,
+    desired: u32,
+) -> Result<(HANDLE, u32), u32> {
     let object = handles::cluster(cluster)?;
     let access = grant_access(desired)? & object.access;
     if access == 0 {
         return Err(ERROR_ACCESS_DENIED);
     }
     let id = object.find(kind, name)?.id;
-    let handle =
-        insert(HandleTarget::Object(Arc::new(OpenObject { session: Arc::clone(&object.session), id, access })));
+    let handle = insert(HandleTarget::Object(Arc::new(OpenObject {
+        session: Arc::clone(&object.session),
+        id,
+        access,
+    })));
     Ok((handle, access))
 }
 
@@ -132,12 +142,17 @@ exports! {
 fn pause(node: HANDLE, drain: DrainMode, target: HANDLE, reason: String) -> Result<(), u32> {
     let object = handles::object(node, Kind::Node)?;
     let target = handles::optional_node(target)?;
-    object.execute(Operation::PauseNode { node: object.id.to_ref(), drain, target }, reason).map(drop)
+    object
+        .execute(Operation::PauseNode { node: object.id.to_ref(), drain, target }, reason)
+        .map(drop)
 }
 
 fn resume(node: HANDLE, failback: i32, reason: String) -> Result<(), u32> {
     let object = handles::object(node, Kind::Node)?;
-    let failback = u32::try_from(failback).ok().and_then(Failback::from_code).ok_or(ERROR_INVALID_PARAMETER)?;
+    let failback = u32::try_from(failback)
+        .ok()
+        .and_then(Failback::from_code)
+        .ok_or(ERROR_INVALID_PARAMETER)?;
     object.execute(Operation::ResumeNode { node: object.id.to_ref(), failback }, reason).map(drop)
 }
 

@@ -1,6 +1,7 @@
 //! Notification ports of version 1 and 2 (reference 08.3).
 //!
-//! On Linux the event handle of a port is a file descriptor that is readable while events wait: give it to poll().
+//! On Linux the event handle of a port is a file descriptor that is readable while events wait:
+//! give it to poll().
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
@@ -30,9 +31,16 @@ fn get_or_create_port(change: HANDLE) -> Result<(HANDLE, Arc<Port>, bool), u32> 
     Ok((change, handles::port(change)?, false))
 }
 
-/// Creates or reuses a port and registers the filters. A new port is closed again if registration fails.
-fn create(change: HANDLE, cluster: HANDLE, key: usize, filters: Vec<Filter>) -> Result<HANDLE, u32> {
-    let open_object = if cluster == INVALID_HANDLE_VALUE { None } else { Some(handles::cluster(cluster)?) };
+/// Creates or reuses a port and registers the filters. A new port is closed again if registration
+/// fails.
+fn create(
+    change: HANDLE,
+    cluster: HANDLE,
+    key: usize,
+    filters: Vec<Filter>,
+) -> Result<HANDLE, u32> {
+    let open_object =
+        if cluster == INVALID_HANDLE_VALUE { None } else { Some(handles::cluster(cluster)?) };
     if open_object.is_none() && change != INVALID_HANDLE_VALUE {
         return Err(ERROR_INVALID_PARAMETER);
     }
@@ -81,7 +89,12 @@ fn new_registration(object: HANDLE, key: usize, filter: Filter) -> Result<Regist
         };
         let scope = Scope::Key(registry_key.path.clone(), with_subtree);
         let subscription = Subscription { filter, scope };
-        return Ok(Registration { session: Arc::clone(&registry_key.session), handle, key, subscription });
+        return Ok(Registration {
+            session: Arc::clone(&registry_key.session),
+            handle,
+            key,
+            subscription,
+        });
     }
     let register_scope = |open_object: Arc<OpenObject>, scope| Registration {
         session: Arc::clone(&open_object.session),

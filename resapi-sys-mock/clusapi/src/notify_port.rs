@@ -1,8 +1,9 @@
-//! Notification ports: event queues, registrations, and the threads that fetch events (reference 08.3).
+//! Notification ports: event queues, registrations, and the threads that fetch events (reference
+//! 08.3).
 //!
-//! A session with ports has one thread that polls its node and delivers each event to every port registered for it. It
-//! exits when no port is left. Ports receive CLUSTER_CHANGE_CLUSTER_STATE when the node is lost, and
-//! CLUSTER_CHANGE_CLUSTER_RECONNECT when one responds again.
+//! A session with ports has one thread that polls its node and delivers each event to every port
+//! registered for it. It exits when no port is left. Ports receive CLUSTER_CHANGE_CLUSTER_STATE
+//! when the node is lost, and CLUSTER_CHANGE_CLUSTER_RECONNECT when one responds again.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
@@ -12,7 +13,9 @@ use resapi_sys_mock::abi::{self, HANDLE, INFINITE};
 use wolfden_api::codes::win32::{
     ERROR_INVALID_HANDLE, ERROR_MORE_DATA, ERROR_NOT_ENOUGH_MEMORY, RPC_S_CALL_FAILED, WAIT_TIMEOUT,
 };
-use wolfden_api::rpc::{Event, Filter, MAX_WATCH_MS, NotificationBatch, Request, Response, Subscription, object_type};
+use wolfden_api::rpc::{
+    Event, Filter, MAX_WATCH_MS, NotificationBatch, Request, Response, Subscription, object_type,
+};
 
 use crate::registry_batch::BatchPort;
 use crate::wait_handle::WaitHandle;
@@ -108,13 +111,15 @@ impl Port {
         self.wait_handle.handle()
     }
 
-    /// Waits for the next event and passes it to `consume`. The event stays queued if that returns `ERROR_MORE_DATA`.
+    /// Waits for the next event and passes it to `consume`. The event stays queued if that returns
+    /// `ERROR_MORE_DATA`.
     pub(crate) fn wait_for_event<R>(
         &self,
         wait_ms: u32,
         consume: impl FnOnce(&QueuedEvent) -> Result<R, u32>,
     ) -> Result<R, u32> {
-        let deadline = (wait_ms != INFINITE).then(|| Instant::now() + Duration::from_millis(u64::from(wait_ms)));
+        let deadline = (wait_ms != INFINITE)
+            .then(|| Instant::now() + Duration::from_millis(u64::from(wait_ms)));
         let mut inner = lock(&self.inner);
         loop {
             if inner.is_closed {
@@ -135,7 +140,10 @@ impl Port {
                     if remaining.is_zero() {
                         return Err(WAIT_TIMEOUT);
                     }
-                    self.ready.wait_timeout(inner, remaining).unwrap_or_else(PoisonError::into_inner).0
+                    self.ready
+                        .wait_timeout(inner, remaining)
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .0
                 }
             };
         }
@@ -171,18 +179,23 @@ impl Port {
             .registrations
             .iter()
             .filter(|registration| Arc::ptr_eq(&registration.session, session))
-            .filter_map(|registration| Some((registration.key, registration.subscription.filter_event(event)?)))
+            .filter_map(|registration| {
+                Some((registration.key, registration.subscription.filter_event(event)?))
+            })
             .collect();
         for (key, event) in matches {
             self.push(&mut inner, QueuedEvent { key, event });
         }
     }
 
-    /// Removes the registrations of a closed handle, queueing a handle-close event for those that asked for one.
+    /// Removes the registrations of a closed handle, queueing a handle-close event for those that
+    /// asked for one.
     fn on_handle_closed(&self, handle: usize) {
         let mut inner = lock(&self.inner);
-        let (closed, remaining) =
-            inner.registrations.drain(..).partition(|registration: &Registration| registration.handle == handle);
+        let (closed, remaining) = inner
+            .registrations
+            .drain(..)
+            .partition(|registration: &Registration| registration.handle == handle);
         inner.registrations = remaining;
         let closed: Vec<Registration> = closed;
         for registration in closed {
@@ -197,7 +210,9 @@ impl Registration {
     fn handle_close_event(&self) -> Option<Event> {
         let empty = cluster_event((0, 0));
         match self.subscription.filter {
-            Filter::V1(bits) => (bits & HANDLE_CLOSE != 0).then_some(Event { filter: HANDLE_CLOSE, ..empty }),
+            Filter::V1(bits) => {
+                (bits & HANDLE_CLOSE != 0).then_some(Event { filter: HANDLE_CLOSE, ..empty })
+            }
             Filter::V2 { object_type: type_id, flags } => {
                 let bit = match type_id {
                     object_type::CLUSTER => abi::CLUSTER_CHANGE_CLUSTER_HANDLE_CLOSE_V2,
@@ -205,7 +220,9 @@ impl Registration {
                     object_type::RESOURCE => abi::CLUSTER_CHANGE_RESOURCE_HANDLE_CLOSE_V2,
                     object_type::NODE => abi::CLUSTER_CHANGE_NODE_HANDLE_CLOSE_V2,
                     object_type::NETWORK => abi::CLUSTER_CHANGE_NETWORK_HANDLE_CLOSE_V2,
-                    object_type::NETWORK_INTERFACE => abi::CLUSTER_CHANGE_NETINTERFACE_HANDLE_CLOSE_V2,
+                    object_type::NETWORK_INTERFACE => {
+                        abi::CLUSTER_CHANGE_NETINTERFACE_HANDLE_CLOSE_V2
+                    }
                     object_type::REGISTRY => abi::CLUSTER_CHANGE_REGISTRY_HANDLE_CLOSE_V2,
 
                     _ => 0,
@@ -241,7 +258,10 @@ fn watch(session: &Arc<Session>) -> Result<(), u32> {
     let session = Arc::clone(session);
     watched.push(Arc::downgrade(&session));
     let builder = std::thread::Builder::new().name("clusapi-notify".into());
-    builder.spawn(move || run_watcher(&session, last)).map(drop).map_err(|_| ERROR_NOT_ENOUGH_MEMORY)
+    builder
+        .spawn(move || run_watcher(&session, last))
+        .map(drop)
+        .map_err(|_| ERROR_NOT_ENOUGH_MEMORY)
 }
 
 fn poll_events(session: &Session, after: Option<u64>) -> Result<NotificationBatch, u32> {
@@ -268,8 +288,12 @@ fn run_watcher(session: &Arc<Session>, start_after: u64) {
                 for entry in batch.items {
                     entry.events.iter().for_each(|event| broadcast(session, event));
                     if !entry.keys.is_empty() {
-                        let is_same_session = |port: &Arc<BatchPort>| Arc::ptr_eq(&port.key.session, session);
-                        batch_ports().into_iter().filter(is_same_session).for_each(|port| port.enqueue(&entry.keys));
+                        let is_same_session =
+                            |port: &Arc<BatchPort>| Arc::ptr_eq(&port.key.session, session);
+                        batch_ports()
+                            .into_iter()
+                            .filter(is_same_session)
+                            .for_each(|port| port.enqueue(&entry.keys));
                     }
                 }
             }
@@ -283,7 +307,8 @@ fn run_watcher(session: &Arc<Session>, start_after: u64) {
             }
         }
     }
-    lock(&WATCHED).retain(|other| !other.upgrade().is_some_and(|other| Arc::ptr_eq(&other, session)));
+    lock(&WATCHED)
+        .retain(|other| !other.upgrade().is_some_and(|other| Arc::ptr_eq(&other, session)));
 }
 
 /// Whether any port is still registered with the session.
@@ -293,11 +318,14 @@ fn has_subscribers(session: &Arc<Session>) -> bool {
         inner.registrations.iter().any(|registration| Arc::ptr_eq(&registration.session, session))
     };
     // The thread starts before the registration is added, so check again after a delay.
-    if ports().iter().any(is_subscribed) || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session)) {
+    if ports().iter().any(is_subscribed)
+        || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
+    {
         return true;
     }
     std::thread::sleep(RETRY_INTERVAL);
-    ports().iter().any(is_subscribed) || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
+    ports().iter().any(is_subscribed)
+        || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
 }
 
 fn broadcast(session: &Arc<Session>, event: &Event) {

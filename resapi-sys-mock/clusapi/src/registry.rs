@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
-    check_non_null, read_bytes, read_in, read_optional_string, read_string, write_out, write_string, write_value,
+    check_non_null, read_bytes, read_in, read_optional_string, read_string, write_out,
+    write_string, write_value,
 };
 use resapi_sys_mock::exports;
 use wolfden_api::codes::win32::*;
@@ -21,7 +22,11 @@ pub(crate) const KEY_CREATE_SUB_KEY: u32 = 4;
 pub(crate) const KEY_ENUMERATE_SUB_KEYS: u32 = 8;
 const GENERIC_WRITE: u32 = 0x4000_0000;
 /// Applies registry commands atomically.
-pub(crate) fn apply_commands(session: &Session, base: String, commands: Vec<RegCommand>) -> Result<(), u32> {
+pub(crate) fn apply_commands(
+    session: &Session,
+    base: String,
+    commands: Vec<RegCommand>,
+) -> Result<(), u32> {
     session.apply_registry_batch(base, commands).map_err(|(_, code)| code)
 }
 
@@ -57,7 +62,11 @@ impl OpenKey {
     }
 
     fn open_subkey(&self, path: String, access: u32) -> HANDLE {
-        insert_key(OpenKey { session: Arc::clone(&self.session), path, access: effective_access(access) })
+        insert_key(OpenKey {
+            session: Arc::clone(&self.session),
+            path,
+            access: effective_access(access),
+        })
     }
 }
 
@@ -299,7 +308,11 @@ fn create_key(
         Err(code) => return Err(code),
     }
     key.check_access(KEY_CREATE_SUB_KEY)?;
-    apply_commands(&key.session, String::new(), vec![command(CLUSREG_CREATE_KEY, path.clone(), empty_value())])?;
+    apply_commands(
+        &key.session,
+        String::new(),
+        vec![command(CLUSREG_CREATE_KEY, path.clone(), empty_value())],
+    )?;
     Ok((key.open_subkey(path, access), true))
 }
 
@@ -309,7 +322,11 @@ fn delete_key(key: HANDLE, sub_key: String) -> Result<(), u32> {
     if path.is_empty() {
         return Err(ERROR_ACCESS_DENIED);
     }
-    apply_commands(&key.session, String::new(), vec![command(RegCommand::DELETE_ONE_KEY, path, empty_value())])
+    apply_commands(
+        &key.session,
+        String::new(),
+        vec![command(RegCommand::DELETE_ONE_KEY, path, empty_value())],
+    )
 }
 
 fn query_value(key: HANDLE, name: String) -> Result<RegValue, u32> {
@@ -352,7 +369,11 @@ fn delete_value(key: HANDLE, name: String) -> Result<(), u32> {
     let key = handles::key(key)?;
     key.check_access(KEY_SET_VALUE)?;
     // Unlike in a batch, a single DELETE_VALUE fails if the value does not exist.
-    apply_commands(&key.session, key.path.clone(), vec![command(CLUSREG_DELETE_VALUE, name, empty_value())])
+    apply_commands(
+        &key.session,
+        key.path.clone(),
+        vec![command(CLUSREG_DELETE_VALUE, name, empty_value())],
+    )
 }
 
 /// # Safety
@@ -376,7 +397,12 @@ unsafe fn read_security_descriptor(descriptor: *const u8) -> Result<Vec<u8>, u32
     // SAFETY: every descriptor has this header.
     let header = unsafe { read_bytes(descriptor, HEADER_BYTES) }?;
     let read_u32 = |offset: usize| {
-        u32::from_le_bytes([header[offset], header[offset + 1], header[offset + 2], header[offset + 3]])
+        u32::from_le_bytes([
+            header[offset],
+            header[offset + 1],
+            header[offset + 2],
+            header[offset + 3],
+        ])
     };
     let (revision, control) = (header[0], u16::from_le_bytes([header[2], header[3]]));
     if revision != 1 || control & SELF_RELATIVE == 0 {
@@ -393,8 +419,11 @@ unsafe fn read_security_descriptor(descriptor: *const u8) -> Result<Vec<u8>, u32
         }
         // SAFETY: an offset of a whole descriptor; both parts begin with at least four bytes.
         let part = unsafe { read_bytes(descriptor.add(start as usize), 4) }?;
-        let length =
-            if is_acl { u32::from(u16::from_le_bytes([part[2], part[3]])) } else { 8 + 4 * u32::from(part[1]) };
+        let length = if is_acl {
+            u32::from(u16::from_le_bytes([part[2], part[3]]))
+        } else {
+            8 + 4 * u32::from(part[1])
+        };
         end = end.max(start + length);
     }
     if end > MAX_BYTES {
@@ -416,14 +445,20 @@ mod tests {
         let mut absolute = bytes;
         absolute[3] = 0;
         // SAFETY: as above; only its header is read.
-        assert_eq!(unsafe { read_security_descriptor(absolute.as_ptr()) }, Err(ERROR_INVALID_SECURITY_DESCR));
+        assert_eq!(
+            unsafe { read_security_descriptor(absolute.as_ptr()) },
+            Err(ERROR_INVALID_SECURITY_DESCR)
+        );
     }
 
     #[test]
     fn expands_generic_access_rights() {
         assert_eq!(effective_access(0), u32::MAX);
         assert_eq!(effective_access(MAXIMUM_ALLOWED), u32::MAX);
-        assert_eq!(effective_access(GENERIC_READ) & (KEY_SET_VALUE | KEY_QUERY_VALUE), KEY_QUERY_VALUE);
+        assert_eq!(
+            effective_access(GENERIC_READ) & (KEY_SET_VALUE | KEY_QUERY_VALUE),
+            KEY_QUERY_VALUE
+        );
         assert_eq!(effective_access(KEY_WRITE) & (KEY_SET_VALUE | KEY_QUERY_VALUE), KEY_SET_VALUE);
     }
 }

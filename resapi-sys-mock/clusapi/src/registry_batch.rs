@@ -1,11 +1,13 @@
-//! Cluster registry batches (reference 06.4): atomic changes, batched reads, and notifications that deliver other
-//! clients' changes in the same form.
+//! Cluster registry batches (reference 06.4): atomic changes, batched reads, and notifications that
+//! deliver other clients' changes in the same form.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
 use resapi_sys_mock::abi::*;
-use resapi_sys_mock::export::pointers::{check_non_null, read_bytes, read_optional_string, read_string, write_out};
+use resapi_sys_mock::export::pointers::{
+    check_non_null, read_bytes, read_optional_string, read_string, write_out,
+};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::*;
@@ -280,11 +282,13 @@ unsafe fn close_batch(batch: HANDLE, commit: bool, failed_index: *mut i32) -> Re
     if !commit || commands.is_empty() {
         return Ok(());
     }
-    batch.key.session.apply_registry_batch(batch.key.path.clone(), commands).map_err(|(index, code)| {
-        // SAFETY: the caller's promise.
-        unsafe { write_out(failed_index, index) };
-        code
-    })
+    batch.key.session.apply_registry_batch(batch.key.path.clone(), commands).map_err(
+        |(index, code)| {
+            // SAFETY: the caller's promise.
+            unsafe { write_out(failed_index, index) };
+            code
+        },
+    )
 }
 
 /// Executes all reads of a batch in one request.
@@ -308,7 +312,13 @@ unsafe fn execute_read_batch(batch: HANDLE, reply: *mut HANDLE) -> Result<(), u3
             Ok(None) => (CLUSREG_READ_KEY, 0, Vec::new()),
             Err(code) => (CLUSREG_READ_ERROR, 0, code.to_le_bytes().to_vec()),
         };
-        BatchEntry { command, kind, name: wide::to_units(sub_key), value: value.as_deref().map(wide::to_units), bytes }
+        BatchEntry {
+            command,
+            kind,
+            name: wide::to_units(sub_key),
+            value: value.as_deref().map(wide::to_units),
+            bytes,
+        }
     });
     let batch_reply = ReadBatchReply { entries: entries.collect(), cursor: Mutex::new(0) };
     // SAFETY: the caller's promise.

@@ -231,12 +231,19 @@ exports! {
     }
 }
 
-fn create(group: HANDLE, name: String, type_name: String, flags: u32, reason: String) -> Result<HANDLE, u32> {
+fn create(
+    group: HANDLE,
+    name: String,
+    type_name: String,
+    flags: u32,
+    reason: String,
+) -> Result<HANDLE, u32> {
     let object = handles::object(group, Kind::Group)?;
     wolfden_api::flags::check_create_resource(flags)?;
     let separate_monitor = flags & SEPARATE_MONITOR != 0;
     let (group, type_name) = (object.id.to_ref(), TypeRef::Name(type_name));
-    let operation = Operation::CreateResource { id: Guid::NIL, group, name, type_name, separate_monitor };
+    let operation =
+        Operation::CreateResource { id: Guid::NIL, group, name, type_name, separate_monitor };
     let created = into_object(object.execute(operation, reason)?)?;
     Ok(object.open(created.id))
 }
@@ -255,7 +262,10 @@ fn online(resource: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<
     wolfden_api::flags::check_online_resource(flags)?;
     execute_on_resource(
         resource,
-        |resource| Operation::OnlineResource { resource, options: ChangeOptions::from_flags(flags, input) },
+        |resource| Operation::OnlineResource {
+            resource,
+            options: ChangeOptions::from_flags(flags, input),
+        },
         reason,
     )
 }
@@ -281,7 +291,11 @@ fn restart(resource: HANDLE, reason: String) -> Result<(), u32> {
 
 fn change_group(resource: HANDLE, group: HANDLE, reason: String) -> Result<(), u32> {
     let group = handles::object(group, Kind::Group)?.id.to_ref();
-    execute_on_resource(resource, |resource| Operation::ChangeResourceGroup { resource, group }, reason)
+    execute_on_resource(
+        resource,
+        |resource| Operation::ChangeResourceGroup { resource, group },
+        reason,
+    )
 }
 
 fn update_possible_owner(
@@ -295,7 +309,12 @@ fn update_possible_owner(
     object.execute(build(object.id.to_ref(), node), reason).map(drop)
 }
 
-fn update_dependency(dependent: HANDLE, provider: HANDLE, add: bool, reason: String) -> Result<(), u32> {
+fn update_dependency(
+    dependent: HANDLE,
+    provider: HANDLE,
+    add: bool,
+    reason: String,
+) -> Result<(), u32> {
     let object = handles::object(dependent, Kind::Resource)?;
     let provider = handles::object(provider, Kind::Resource)?.id.to_ref();
     let dependent = object.id.to_ref();
@@ -313,8 +332,10 @@ fn find_network_name(object: &OpenObject) -> Result<Object, u32> {
     for _ in 0..MAX_LEVELS {
         let mut next = Vec::new();
         for resource_id in level {
-            let Response::Objects(providers) =
-                object.session.request(&Request::Related { object: resource_id, relation: Relation::DependsOn })?
+            let Response::Objects(providers) = object.session.request(&Request::Related {
+                object: resource_id,
+                relation: Relation::DependsOn,
+            })?
             else {
                 return Err(RPC_S_CALL_FAILED);
             };

@@ -51,10 +51,14 @@ fn create(
         return Err(ERROR_INVALID_PARAMETER);
     }
     // 0 and `u32::MAX` (CLUSTER_RESTYPE_DEFAULT_LOOKS_ALIVE and the like) select the default.
-    let or_default = |value: u32, default: u32| if value == 0 || value == u32::MAX { default } else { value };
+    let or_default =
+        |value: u32, default: u32| if value == 0 || value == u32::MAX { default } else { value };
     let looks_alive_ms = or_default(intervals_ms.0, DEFAULT_POLL_INTERVALS_MS.0);
     let is_alive_ms = or_default(intervals_ms.1, DEFAULT_POLL_INTERVALS_MS.1);
     object
-        .execute(Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms }, reason)
+        .execute(
+            Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms },
+            reason,
+        )
         .map(drop)
 }

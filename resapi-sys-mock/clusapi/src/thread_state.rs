@@ -1,7 +1,7 @@
 //! Per-thread state: the last error, and whether a call is nested in another.
 //!
-//! `libresutils` is built on this library. It marks its nested calls with [`WolfdenInside`] so that the call guard does
-//! not check them again.
+//! `libresutils` is built on this library. It marks its nested calls with [`WolfdenInside`] so that
+//! the call guard does not check them again.
 
 #[cfg(not(windows))]
 use core::ffi::c_void;
@@ -23,7 +23,8 @@ unsafe extern "system" {
     fn SetLastError(code: u32);
 }
 
-/// Stores an error for GetLastError and, in a monitor, for the monitor, which reads it when Open returns NULL.
+/// Stores an error for GetLastError and, in a monitor, for the monitor, which reads it when Open
+/// returns NULL.
 pub(crate) fn set_last_error(code: u32) {
     if let Some(monitor) = call_guard::monitor() {
         monitor.set_last_error(code);
@@ -91,7 +92,8 @@ pub extern "system" fn SetLastError(code: u32) {
 #[cfg(not(windows))]
 const LMEM_ZEROINIT: u32 = 0x40;
 
-/// Allocates `bytes` bytes; NULL if out of memory. Of the flags, only `LMEM_ZEROINIT` (0x40) has an effect.
+/// Allocates `bytes` bytes; NULL if out of memory. Of the flags, only `LMEM_ZEROINIT` (0x40) has an
+/// effect.
 #[cfg(not(windows))]
 #[unsafe(no_mangle)]
 #[allow(non_snake_case)]

@@ -1,5 +1,6 @@
-//! Functions that make no sense outside of Windows, or that no part of the emulator can carry out: each checks its
-//! arguments and returns the documented error. `docs/reference/api-coverage.md` lists them with the reasons.
+//! Functions that make no sense outside of Windows, or that no part of the emulator can carry out:
+//! each checks its arguments and returns the documented error. `docs/reference/api-coverage.md`
+//! lists them with the reasons.
 
 use core::ffi::c_void;
 
@@ -140,7 +141,8 @@ exports! {
         Err(UNSUPPORTED)
     }
 
-    refuses "clients with the token of the cluster have full access; there are no accounts to grant it to"
+    refuses "clients with the token of the cluster have full access; there are no accounts to \
+        grant it to"
     fn ClusterSetAccountAccess(cluster: HCLUSTER, sid: LPCWSTR, _access: DWORD, _control: DWORD) -> Code {
         handles::cluster(cluster)?;
         read_string(sid)?;

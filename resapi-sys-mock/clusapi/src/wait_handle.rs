@@ -1,6 +1,7 @@
 //! A notification port's waitable handle, signalled while events are queued.
 //!
-//! On Windows it is an event for WaitForSingleObject; elsewhere, a descriptor that polls as readable.
+//! On Windows it is an event for WaitForSingleObject; elsewhere, a descriptor that polls as
+//! readable.
 
 use resapi_sys_mock::abi::HANDLE;
 
@@ -58,7 +59,12 @@ mod event {
 
     #[link(name = "kernel32", kind = "raw-dylib")]
     unsafe extern "system" {
-        fn CreateEventW(security: *mut c_void, manual_reset: BOOL, initial_state: BOOL, name: LPCWSTR) -> HANDLE;
+        fn CreateEventW(
+            security: *mut c_void,
+            manual_reset: BOOL,
+            initial_state: BOOL,
+            name: LPCWSTR,
+        ) -> HANDLE;
         fn SetEvent(event: HANDLE) -> BOOL;
         fn ResetEvent(event: HANDLE) -> BOOL;
         fn CloseHandle(handle: HANDLE) -> BOOL;

@@ -1,7 +1,7 @@
-/* Stands in for <windows.h> outside of Windows, so that a resource library which includes it need not be changed: compile
- * with this folder among those that are searched for headers. It has what the cluster API is written in (wolfden_types.h)
- * and the words that such sources are full of. What else Windows has is not there: such a library is built with mingw-w64
- * and runs under Wine. */
+/* Stands in for <windows.h> outside of Windows, so that a resource library which includes it need
+ * not be changed: compile with this folder among those that are searched for headers. It has what
+ * the cluster API is written in (wolfden_types.h) and the words that such sources are full of. What
+ * else Windows has is not there: such a library is built with mingw-w64 and runs under Wine. */
 #ifndef WOLFDEN_PORTABLE_WINDOWS_H
 #define WOLFDEN_PORTABLE_WINDOWS_H
 
@@ -21,19 +21,23 @@
 #define UNREFERENCED_PARAMETER(parameter) ((void)(parameter))
 #define CopyMemory(destination, source, length) memcpy((destination), (source), (length))
 
-/* The monitor calls DllMain with DLL_PROCESS_ATTACH before Startup. It sends no notifications about threads. */
+/* The monitor calls DllMain with DLL_PROCESS_ATTACH before Startup. It sends no notifications about
+ * threads. */
 typedef HANDLE HINSTANCE, HMODULE;
 #define APIENTRY WINAPI
 #define DLL_PROCESS_DETACH 0
 #define DLL_PROCESS_ATTACH 1
 #define DLL_THREAD_ATTACH 2
 #define DLL_THREAD_DETACH 3
-static inline BOOL DisableThreadLibraryCalls(HMODULE module) { return module != 0; }
+static inline BOOL DisableThreadLibraryCalls(HMODULE module) {
+    return module != 0;
+}
 
 /* Windows needs no export for DllMain, so sources do not ask for one. */
 #ifdef __cplusplus
 extern "C"
 #endif
-__attribute__((visibility("default"))) BOOL WINAPI DllMain(HINSTANCE module, DWORD reason, LPVOID reserved);
+    __attribute__((visibility("default"))) BOOL WINAPI DllMain(HINSTANCE module, DWORD reason,
+                                                               LPVOID reserved);
 
 #endif

@@ -1,6 +1,7 @@
 //! Encryption of a resource's secrets: data encrypted on one node can be decrypted on any other.
 //!
-//! A provider is a resource and the name of one of its keys. The Cluster service does the work and has the keys.
+//! A provider is a resource and the name of one of its keys. The Cluster service does the work and
+//! has the keys.
 
 use core::ffi::{c_char, c_void};
 use std::collections::BTreeMap;
@@ -18,7 +19,8 @@ use crate::imports::WolfdenCrypt;
 
 /// The first provider handle, chosen not to overlap libclusapi's or the workers' handles.
 const FIRST_HANDLE: usize = 0x7000_0001;
-/// CLUS_CREATE_CRYPT_CONTAINER_NOT_FOUND, the only flag. It has no effect, because every key always exists.
+/// CLUS_CREATE_CRYPT_CONTAINER_NOT_FOUND, the only flag. It has no effect, because every key always
+/// exists.
 const CREATE: u32 = 1;
 
 /// An open provider.
@@ -62,7 +64,9 @@ unsafe fn crypt(
     output: *mut *mut u8,
     output_size: *mut DWORD,
 ) -> Result<(), u32> {
-    let entry = lock().as_ref().and_then(|providers| providers.by_handle.get(&(provider as usize)).cloned());
+    let entry = lock()
+        .as_ref()
+        .and_then(|providers| providers.by_handle.get(&(provider as usize)).cloned());
     let provider = entry.ok_or(ERROR_INVALID_HANDLE)?;
     let cluster = Cluster::local()?;
     let resource = handles::open_resource(cluster.0, &provider.resource, 0)?;
@@ -95,15 +99,16 @@ exports! {
         closed.map(drop).ok_or(ERROR_INVALID_HANDLE)
     }
 
-    notes "anyone with full access to the cluster can decrypt the data; the registry, exports and checkpoints contain \
-         only ciphertext"
+    notes "anyone with full access to the cluster can decrypt the data; the registry, exports and \
+        checkpoints contain only ciphertext"
     fn ClusterEncrypt(
         provider: HCLUSCRYPTPROVIDER, data: *const u8, size: DWORD, output: *mut *mut u8, output_size: *mut DWORD
     ) -> Code {
         crypt(provider, true, (data, size), output, output_size)
     }
 
-    notes "returns error 13 if the data was modified, or was encrypted by another resource, key or cluster"
+    notes "returns error 13 if the data was modified, or was encrypted by another resource, key or \
+        cluster"
     fn ClusterDecrypt(
         provider: HCLUSCRYPTPROVIDER, data: *const u8, size: DWORD, output: *mut *mut u8, output_size: *mut DWORD
     ) -> Code {

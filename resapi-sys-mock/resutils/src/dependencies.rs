@@ -5,7 +5,9 @@ use core::ffi::c_void;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_in, read_string};
 use resapi_sys_mock::exports;
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE,
+};
 use wolfden_api::codes::win32::*;
 
 use crate::handles::{self, Cluster};
@@ -24,8 +26,8 @@ fn type_of(resource: HRESOURCE) -> Result<String, u32> {
     handles::resource_control_string(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE)
 }
 
-/// Opens the first provider that satisfies `is_match`: breadth first if `recursive`, else among direct providers.
-/// Returns `ERROR_DEPENDENCY_NOT_FOUND` if there is none.
+/// Opens the first provider that satisfies `is_match`: breadth first if `recursive`, else among
+/// direct providers. Returns `ERROR_DEPENDENCY_NOT_FOUND` if there is none.
 fn find_provider(
     cluster: HCLUSTER,
     resource: HRESOURCE,
@@ -72,7 +74,9 @@ fn find_provider_by_class(
     recursive: bool,
     desired: u32,
 ) -> Result<HRESOURCE, u32> {
-    find_provider(cluster, resource, recursive, desired, |candidate| class_of(candidate) == Ok(class_info.rc))
+    find_provider(cluster, resource, recursive, desired, |candidate| {
+        class_of(candidate) == Ok(class_info.rc)
+    })
 }
 
 exports! {

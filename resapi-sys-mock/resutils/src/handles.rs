@@ -83,7 +83,8 @@ pub(crate) fn list_names(cluster: HCLUSTER, mask: u32) -> Result<Vec<String>, u3
 /// Names of the objects related to a resource. `mask` has `CLUSTER_RESOURCE_ENUM_*` bits.
 pub(crate) fn related_names(resource: HRESOURCE, mask: u32) -> Result<Vec<String>, u32> {
     // SAFETY: libclusapi checks the handle.
-    let enumeration = ResourceEnumHandle::from_raw(unsafe { ClusterResourceOpenEnum(resource, mask) })?;
+    let enumeration =
+        ResourceEnumHandle::from_raw(unsafe { ClusterResourceOpenEnum(resource, mask) })?;
     read_names(|index, name, units| {
         let mut kind = 0;
         // SAFETY: the buffer has the room stated.
@@ -150,15 +151,24 @@ pub(crate) fn network_control(cluster: HCLUSTER, name: &str, code: u32) -> Resul
 }
 
 /// ClusterResourceControl, or its like for another kind of handle.
-type ControlFn<H> =
-    unsafe extern "system" fn(H, HNODE, DWORD, *const c_void, DWORD, *mut c_void, DWORD, *mut DWORD) -> DWORD;
+type ControlFn<H> = unsafe extern "system" fn(
+    H,
+    HNODE,
+    DWORD,
+    *const c_void,
+    DWORD,
+    *mut c_void,
+    DWORD,
+    *mut DWORD,
+) -> DWORD;
 
 fn control<H>(function: ControlFn<H>, object: H, code: u32) -> Result<Vec<u8>, u32> {
     let mut output = vec![0_u8; OUTPUT_BYTES];
     let (no_node, no_input, mut returned) = (std::ptr::null_mut(), std::ptr::null(), 0);
     let (buffer, capacity) = (output.as_mut_ptr().cast(), OUTPUT_BYTES as u32);
     // SAFETY: libclusapi checks the handle; the buffer has the room stated; there is no input.
-    let status = unsafe { function(object, no_node, code, no_input, 0, buffer, capacity, &mut returned) };
+    let status =
+        unsafe { function(object, no_node, code, no_input, 0, buffer, capacity, &mut returned) };
     crate::registry_key::check_status(status)?;
     output.truncate(returned as usize);
     Ok(output)

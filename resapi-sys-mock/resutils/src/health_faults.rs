@@ -2,7 +2,9 @@
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
-use resapi_sys_mock::export::pointers::{check_non_null, read_in, read_optional_string, read_string, write_out};
+use resapi_sys_mock::export::pointers::{
+    check_non_null, read_in, read_optional_string, read_string, write_out,
+};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::*;
@@ -21,7 +23,11 @@ fn open_root_key(cluster: HCLUSTER) -> Result<OwnedKey, u32> {
 }
 
 fn fault_key_path(id: &str) -> Result<String, u32> {
-    if id.is_empty() || id.contains('\\') { Err(ERROR_INVALID_PARAMETER) } else { Ok(format!("{FAULTS_KEY}\\{id}")) }
+    if id.is_empty() || id.contains('\\') {
+        Err(ERROR_INVALID_PARAMETER)
+    } else {
+        Ok(format!("{FAULTS_KEY}\\{id}"))
+    }
 }
 
 /// Frees a fault's strings and zeroes it.
@@ -60,8 +66,9 @@ fn read_faults(root: &OwnedKey) -> Result<Vec<CLUSTER_HEALTH_FAULT>, u32> {
     for id in faults_key.0.subkeys()? {
         // Removed meanwhile.
         let Ok(key) = faults_key.0.open(&id) else { continue };
-        let string_value =
-            |name: &str| key.0.read(name).ok().and_then(|(_, bytes)| wide::decode(&bytes)).unwrap_or_default();
+        let string_value = |name: &str| {
+            key.0.read(name).ok().and_then(|(_, bytes)| wide::decode(&bytes)).unwrap_or_default()
+        };
         let dword_value = |name: &str| {
             let bytes = key.0.read(name).map(|(_, bytes)| bytes).unwrap_or_default();
             bytes.first_chunk().map_or(0, |bytes| u32::from_le_bytes(*bytes))

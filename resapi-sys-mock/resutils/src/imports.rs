@@ -98,9 +98,18 @@ unsafe extern "system" {
         device_units: *mut DWORD,
         max_log: *mut DWORD,
     ) -> DWORD;
-    pub(crate) fn GetClusterResourceNetworkName(resource: HRESOURCE, buffer: LPWSTR, units: *mut DWORD) -> BOOL;
+    pub(crate) fn GetClusterResourceNetworkName(
+        resource: HRESOURCE,
+        buffer: LPWSTR,
+        units: *mut DWORD,
+    ) -> BOOL;
     pub(crate) fn GetClusterKey(cluster: HCLUSTER, access: REGSAM) -> HKEY;
-    pub(crate) fn ClusterRegOpenKey(key: HKEY, sub_key: LPCWSTR, access: REGSAM, result: *mut HKEY) -> LONG;
+    pub(crate) fn ClusterRegOpenKey(
+        key: HKEY,
+        sub_key: LPCWSTR,
+        access: REGSAM,
+        result: *mut HKEY,
+    ) -> LONG;
     pub(crate) fn ClusterRegCreateKey(
         key: HKEY,
         sub_key: LPCWSTR,
@@ -118,7 +127,13 @@ unsafe extern "system" {
         data: *mut u8,
         size: *mut DWORD,
     ) -> LONG;
-    pub(crate) fn ClusterRegSetValue(key: HKEY, name: LPCWSTR, kind: DWORD, data: *const u8, size: DWORD) -> DWORD;
+    pub(crate) fn ClusterRegSetValue(
+        key: HKEY,
+        name: LPCWSTR,
+        kind: DWORD,
+        data: *const u8,
+        size: DWORD,
+    ) -> DWORD;
     pub(crate) fn ClusterRegDeleteValue(key: HKEY, name: LPCWSTR) -> DWORD;
     pub(crate) fn ClusterRegEnumValue(
         key: HKEY,

@@ -1,8 +1,8 @@
-//! The utilities for resource DLLs as a native library (`libresutils.so`): every function of `resutils.dll`, with its name and
-//! C signature.
+//! The utilities for resource DLLs as a native library (`libresutils.so`): every function of
+//! `resutils.dll`, with its name and C signature.
 //!
-//! As on Windows it is built on `libclusapi` and knows nothing of the Cluster service itself. The logic is safe code in
-//! `resapi_sys_mock`: property lists, property tables, parameter blocks.
+//! As on Windows it is built on `libclusapi` and knows nothing of the Cluster service itself. The
+//! logic is safe code in `resapi_sys_mock`: property lists, property tables, parameter blocks.
 //!
 //! | file | functions |
 //! |---|---|
@@ -40,7 +40,8 @@ use resapi_sys_mock::export::{Export, ExportHooks};
 use resapi_sys_mock::host::HostTable;
 
 /// Hooks that run on entry to and exit from every exported function.
-pub(crate) static HOOKS: ExportHooks = ExportHooks { is_nested: || false, enter, leave, set_last_error };
+pub(crate) static HOOKS: ExportHooks =
+    ExportHooks { is_nested: || false, enter, leave, set_last_error };
 
 fn enter(function: &'static str) -> Result<(), u32> {
     call_guard::enter(function)?;
@@ -58,7 +59,8 @@ fn adjust_nesting(delta: i32) {
     unsafe { imports::WolfdenInside(delta) }
 }
 
-/// Runs a callback of the caller one nesting level up, so that the call guard checks the calls it makes.
+/// Runs a callback of the caller one nesting level up, so that the call guard checks the calls it
+/// makes.
 pub(crate) fn run_callback<R>(callback: impl FnOnce() -> R) -> R {
     struct RestoreNesting;
     impl Drop for RestoreNesting {

@@ -9,8 +9,8 @@ use resapi_sys_mock::export::pointers::{
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
 use wolfden_api::codes::control::{
-    CLUSCTL_GROUP_GET_ID, CLUSCTL_GROUP_GET_RO_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_FLAGS, CLUSCTL_RESOURCE_GET_ID,
-    CLUSCTL_RESOURCE_GET_NAME, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE,
+    CLUSCTL_GROUP_GET_ID, CLUSCTL_GROUP_GET_RO_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_FLAGS,
+    CLUSCTL_RESOURCE_GET_ID, CLUSCTL_RESOURCE_GET_NAME, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE,
 };
 use wolfden_api::codes::win32::*;
 
@@ -23,7 +23,8 @@ use crate::{last_error, run_callback};
 /// ClusterRoleClustered, ClusterRoleUnclustered.
 const ROLE_CLUSTERED: i32 = 0;
 const ROLE_UNCLUSTERED: i32 = 1;
-/// A callback returns this to end an enumeration successfully; any other error ends it with that error.
+/// A callback returns this to end an enumeration successfully; any other error ends it with that
+/// error.
 const STOP_ENUMERATION: u32 = ERROR_NO_MORE_ITEMS;
 
 /// The resource type behind each CLUSTER_ROLE, in the order of their numbers.
@@ -71,8 +72,11 @@ fn for_each_resource(
     desired: u32,
     mut visit: impl FnMut(HRESOURCE) -> u32,
 ) -> Result<(), u32> {
-    let caller_id =
-        if caller.is_null() { None } else { Some(handles::resource_control_string(caller, CLUSCTL_RESOURCE_GET_ID)?) };
+    let caller_id = if caller.is_null() {
+        None
+    } else {
+        Some(handles::resource_control_string(caller, CLUSCTL_RESOURCE_GET_ID)?)
+    };
     for name in handles::list_names(cluster, CLUSTER_ENUM_RESOURCE)? {
         let resource = match handles::open_resource(cluster, &name, desired) {
             Ok(resource) => resource,
@@ -81,7 +85,8 @@ fn for_each_resource(
             Err(code) => return Err(code),
         };
         if caller_id.is_some()
-            && handles::resource_control_string(resource.0, CLUSCTL_RESOURCE_GET_ID).ok() == caller_id
+            && handles::resource_control_string(resource.0, CLUSCTL_RESOURCE_GET_ID).ok()
+                == caller_id
         {
             continue;
         }
@@ -108,15 +113,20 @@ fn for_each_group(
     group_type: Option<u32>,
     mut visit: impl FnMut(HGROUP) -> u32,
 ) -> Result<(), u32> {
-    let caller_id =
-        if caller.is_null() { None } else { Some(handles::group_control_string(caller, CLUSCTL_GROUP_GET_ID)?) };
+    let caller_id = if caller.is_null() {
+        None
+    } else {
+        Some(handles::group_control_string(caller, CLUSCTL_GROUP_GET_ID)?)
+    };
     for name in handles::list_names(cluster, CLUSTER_ENUM_GROUP)? {
         let group = match handles::open_group(cluster, &name) {
             Ok(group) => group,
             Err(ERROR_GROUP_NOT_FOUND) => continue,
             Err(code) => return Err(code),
         };
-        if caller_id.is_some() && handles::group_control_string(group.0, CLUSCTL_GROUP_GET_ID).ok() == caller_id {
+        if caller_id.is_some()
+            && handles::group_control_string(group.0, CLUSCTL_GROUP_GET_ID).ok() == caller_id
+        {
             continue;
         }
         if group_type.is_some_and(|expected_type| type_of_group(group.0) != Ok(expected_type)) {
@@ -134,7 +144,8 @@ fn for_each_group(
 fn type_of_group(group: HGROUP) -> Result<u32, u32> {
     let list = handles::group_control(group, CLUSCTL_GROUP_GET_RO_COMMON_PROPERTIES)?;
     let parsed = resapi_sys_mock::property_list::parse(&list).map_err(|error| error.win32())?;
-    let property = resapi_sys_mock::property_list::find(&parsed, "GroupType").ok_or(ERROR_FILE_NOT_FOUND)?;
+    let property =
+        resapi_sys_mock::property_list::find(&parsed, "GroupType").ok_or(ERROR_FILE_NOT_FOUND)?;
     let bytes = property.first().data.try_into().map_err(|_| ERROR_INVALID_DATA)?;
     Ok(u32::from_le_bytes(bytes))
 }
@@ -143,10 +154,14 @@ fn type_of_group(group: HGROUP) -> Result<u32, u32> {
 fn core_name(cluster: HCLUSTER, desired: u32) -> Result<Option<Resource>, u32> {
     for name in handles::list_names(cluster, CLUSTER_ENUM_RESOURCE)? {
         let Ok(resource) = handles::open_resource(cluster, &name, desired) else { continue };
-        let flags = handles::resource_control(resource.0, CLUSCTL_RESOURCE_GET_FLAGS).unwrap_or_default();
-        let is_core = flags.first_chunk().is_some_and(|bits| u32::from_le_bytes(*bits) & CLUS_FLAG_CORE != 0);
+        let flags =
+            handles::resource_control(resource.0, CLUSCTL_RESOURCE_GET_FLAGS).unwrap_or_default();
+        let is_core =
+            flags.first_chunk().is_some_and(|bits| u32::from_le_bytes(*bits) & CLUS_FLAG_CORE != 0);
         if is_core
-            && ["Network Name", "Distributed Network Name"].iter().any(|type_name| is_of_type(resource.0, type_name))
+            && ["Network Name", "Distributed Network Name"]
+                .iter()
+                .any(|type_name| is_of_type(resource.0, type_name))
         {
             return Ok(Some(resource));
         }
@@ -172,7 +187,11 @@ fn quorum_resource(cluster: HCLUSTER, desired: u32) -> Result<Option<Resource>, 
     };
     crate::registry_key::check_status(code)?;
     let name = String::from_utf16_lossy(&name[..units as usize]);
-    if name.is_empty() { Ok(None) } else { handles::open_resource(cluster, &name, desired).map(Some) }
+    if name.is_empty() {
+        Ok(None)
+    } else {
+        handles::open_resource(cluster, &name, desired).map(Some)
+    }
 }
 
 exports! {
@@ -335,7 +354,8 @@ exports! {
 
     fn ResUtilVerifyShutdownSafe(_flags: DWORD, _reason: DWORD, result: *mut DWORD) -> Code {
         check_non_null(result)?;
-        // A stopping node moves its groups by itself, so shutdown is safe whenever the local cluster is reachable.
+        // A stopping node moves its groups by itself, so shutdown is safe whenever the local
+        // cluster is reachable.
         Cluster::local()?;
         write_out(result, ERROR_SUCCESS);
         Ok(())
@@ -347,7 +367,8 @@ fn paxos_sort_key(tag: &PaxosTagCStruct) -> (i32, i32, i32) {
     (tag.Epoch_Value, tag.NextEpoch_Value, tag.Sequence)
 }
 
-/// Hands out the core resources that were asked for. The name resource must be there, the others may be missing.
+/// Hands out the core resources that were asked for. The name resource must be there, the others
+/// may be missing.
 ///
 /// # Safety
 /// The targets are NULL or writable.
@@ -369,7 +390,8 @@ unsafe fn get_core_resources(
     if !address.is_null()
         && let Some(name) = core_name(cluster, desired)?
     {
-        let find = |type_name| find_provider_by_type(cluster, name.0, type_name, false, desired).ok();
+        let find =
+            |type_name| find_provider_by_type(cluster, name.0, type_name, false, desired).ok();
         resources[1] = ["IP Address", "IPv6 Address"].into_iter().find_map(find).map(Resource);
     }
     if !quorum.is_null() {

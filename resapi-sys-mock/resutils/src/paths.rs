@@ -42,7 +42,8 @@ fn is_valid_path(path: &str) -> bool {
         && chars.next() == Some('\\');
     let is_absolute = path.starts_with('/') || path.starts_with("\\\\") || has_drive;
     let rest = if has_drive { &path[2..] } else { path };
-    let is_clean = !rest.contains(['<', '>', '"', '|', '?', '*', ':']) && !rest.chars().any(char::is_control);
+    let is_clean =
+        !rest.contains(['<', '>', '"', '|', '?', '*', ':']) && !rest.chars().any(char::is_control);
     is_absolute && is_clean && path.chars().count() <= MAX_PATH_CHARS
 }
 

@@ -1,13 +1,16 @@
 //! Property lists: finding one property by name, and parsing one entry after the other.
 //!
-//! Pointers returned by the find functions are LocalAlloc copies; a malformed list returns 13, a missing property 2. A
-//! parse function checks one entry against the old value and the range, then advances the list.
+//! Pointers returned by the find functions are LocalAlloc copies; a malformed list returns 13, a
+//! missing property 2. A parse function checks one entry against the old value and the range, then
+//! advances the list.
 
 use core::ffi::c_void;
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
-use resapi_sys_mock::export::pointers::{check_non_null, read_bytes, read_in, read_string, write_out};
+use resapi_sys_mock::export::pointers::{
+    check_non_null, read_bytes, read_in, read_string, write_out,
+};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::property_list::{self, Format};
 use resapi_sys_mock::wide;
@@ -20,9 +23,16 @@ const HEADER_BYTES: usize = 8;
 ///
 /// # Safety
 /// The list is NULL or readable for `size` bytes, the name is NULL or NUL-terminated.
-unsafe fn find(list: *const c_void, size: u32, name: LPCWSTR, formats: &[Format]) -> Result<Vec<u8>, u32> {
+unsafe fn find(
+    list: *const c_void,
+    size: u32,
+    name: LPCWSTR,
+    formats: &[Format],
+) -> Result<Vec<u8>, u32> {
     // SAFETY: the caller's promise.
-    let (name, list) = unsafe { (read_string(name)?, read_bytes(list.cast(), size).map_err(|_| ERROR_INVALID_DATA)?) };
+    let (name, list) = unsafe {
+        (read_string(name)?, read_bytes(list.cast(), size).map_err(|_| ERROR_INVALID_DATA)?)
+    };
     let parsed = property_list::parse(list).map_err(|error| error.win32())?;
     let property = property_list::find(&parsed, &name).ok_or(ERROR_FILE_NOT_FOUND)?;
     let entry = property.first();
@@ -134,12 +144,12 @@ exports! {
     }
 }
 
-/// Returns the data of the entry at `value`, which must have this format, and advances the list past it.
+/// Returns the data of the entry at `value`, which must have this format, and advances the list
+/// past it.
 ///
 /// # Safety
-/// The entry is NULL or lies in a list with at least `*remaining` bytes from it on; the list's pointer and size are
-/// NULL or
-/// readable and writable.
+/// The entry is NULL or lies in a list with at least `*remaining` bytes from it on; the list's
+/// pointer and size are NULL or readable and writable.
 unsafe fn take_entry<'a>(
     value: *const u8,
     format: Format,
@@ -153,7 +163,8 @@ unsafe fn take_entry<'a>(
         return Err(ERROR_INVALID_DATA);
     }
     // SAFETY: the caller promised `available` bytes, of which the header is the first part.
-    let (syntax, length) = unsafe { (read_in(value.cast::<u32>())?, read_in(value.add(4).cast::<u32>())?) };
+    let (syntax, length) =
+        unsafe { (read_in(value.cast::<u32>())?, read_in(value.add(4).cast::<u32>())?) };
     let padded = (length as usize).checked_next_multiple_of(4).ok_or(ERROR_INVALID_DATA)?;
     let entry_size = HEADER_BYTES.checked_add(padded).ok_or(ERROR_INVALID_DATA)?;
     if syntax != format.list_value() || HEADER_BYTES + length as usize > available as usize {

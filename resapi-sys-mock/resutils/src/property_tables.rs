@@ -1,7 +1,7 @@
 //! Property tables and parameter blocks (reference 08.4).
 //!
-//! Buffer convention: `returned` receives how many bytes were written, `required` how many are needed when the buffer
-//! is too small (234).
+//! Buffer convention: `returned` receives how many bytes were written, `required` how many are
+//! needed when the buffer is too small (234).
 
 use core::ffi::c_void;
 
@@ -42,7 +42,8 @@ unsafe fn write_list(
     Ok(())
 }
 
-/// Copies a table from which a library answers a control code, and tells the monitor its defaults and ranges.
+/// Copies a table from which a library answers a control code, and tells the monitor its defaults
+/// and ranges.
 ///
 /// # Safety
 /// As [`Table::read`].
@@ -71,7 +72,11 @@ unsafe fn optional_list<'a>(pointer: *const c_void, size: u32) -> Result<Option<
 ///
 /// # Safety
 /// The block is NULL, or as large as the table says.
-unsafe fn fill_block(table: &Table, checked: &[ValidatedProperty], target: *mut u8) -> Result<(), u32> {
+unsafe fn fill_block(
+    table: &Table,
+    checked: &[ValidatedProperty],
+    target: *mut u8,
+) -> Result<(), u32> {
     if target.is_null() {
         return Ok(());
     }
@@ -103,7 +108,8 @@ unsafe fn set_table(
     unsafe { fill_block(&table, &checked, target) }
 }
 
-/// Writes a parameter block to a key, then what the table does not know from a list, and copies the block.
+/// Writes a parameter block to a key, then what the table does not know from a list, and copies the
+/// block.
 ///
 /// # Safety
 /// The pointers as the header says.
@@ -145,7 +151,8 @@ unsafe fn set_block(
 fn set_unknown(key: &Key, table: &Table, input: &[u8]) -> Result<(), u32> {
     let is_declared = |name: &str| table.find(name).is_some();
     let checked = Table { items: Vec::new() }.verify(true, Some(input))?;
-    let unknown: Vec<ValidatedProperty> = checked.into_iter().filter(|property| !is_declared(&property.name)).collect();
+    let unknown: Vec<ValidatedProperty> =
+        checked.into_iter().filter(|property| !is_declared(&property.name)).collect();
     table.store(&unknown, key, false)
 }
 

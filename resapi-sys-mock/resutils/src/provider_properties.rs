@@ -50,14 +50,16 @@ exports! {
     }
 }
 
-/// Address, SubnetMask and Network of the first IP Address. What was left out is what the cluster has taken for it.
+/// Address, SubnetMask and Network of the first IP Address. What was left out is what the cluster
+/// has taken for it.
 fn address_properties(cluster: HCLUSTER, resource: HRESOURCE) -> Result<[String; 3], u32> {
     let provider = match find_provider_by_type(cluster, resource, "IP Address", false, 0) {
         Err(ERROR_DEPENDENCY_NOT_FOUND) => return Err(ERROR_NO_MORE_ITEMS),
         found => Resource::from_raw(found?)?,
     };
     let list = handles::resource_control(provider.0, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES)?;
-    let [address, mut mask, mut network] = ["Address", "SubnetMask", "Network"].map(|name| text_in(&list, name));
+    let [address, mut mask, mut network] =
+        ["Address", "SubnetMask", "Network"].map(|name| text_in(&list, name));
     if let Ok(parsed) = address.trim().parse::<Ipv4Addr>() {
         if mask.is_empty() && parsed.is_loopback() {
             mask = LOOPBACK_MASK.to_owned();
@@ -67,7 +69,8 @@ fn address_properties(cluster: HCLUSTER, resource: HRESOURCE) -> Result<[String;
         }
     }
     // In a lab, the caller needs the address that it can bind.
-    let read_only = handles::resource_control(provider.0, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES);
+    let read_only =
+        handles::resource_control(provider.0, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES);
     let mapped = text_in(&read_only.unwrap_or_default(), "MappedAddress");
     if !mapped.is_empty() {
         return Ok([mapped, LOOPBACK_MASK.to_owned(), network]);
@@ -75,15 +78,18 @@ fn address_properties(cluster: HCLUSTER, resource: HRESOURCE) -> Result<[String;
     Ok([address, mask, network])
 }
 
-/// The name of the cluster network that has this address: the only one, or that whose subnet contains it.
+/// The name of the cluster network that has this address: the only one, or that whose subnet
+/// contains it.
 fn network_of(cluster: HCLUSTER, address: Ipv4Addr) -> Result<Option<String>, u32> {
     let mut names = handles::list_names(cluster, CLUSTER_ENUM_NETWORK)?;
     if names.len() == 1 {
         return Ok(names.pop());
     }
     for name in names {
-        let list = handles::network_control(cluster, &name, CLUSCTL_NETWORK_GET_RO_COMMON_PROPERTIES)?;
-        if let [Ok(subnet), Ok(mask)] = ["Address", "AddressMask"].map(|name| text_in(&list, name).parse::<Ipv4Addr>())
+        let list =
+            handles::network_control(cluster, &name, CLUSCTL_NETWORK_GET_RO_COMMON_PROPERTIES)?;
+        if let [Ok(subnet), Ok(mask)] =
+            ["Address", "AddressMask"].map(|name| text_in(&list, name).parse::<Ipv4Addr>())
             && address & mask == subnet & mask
         {
             return Ok(Some(name));
@@ -98,7 +104,8 @@ fn drive_letter(cluster: HCLUSTER, resource: HRESOURCE) -> Result<String, u32> {
     for name in handles::related_names(resource, CLUSTER_RESOURCE_ENUM_DEPENDS)? {
         let provider = handles::open_resource(cluster, &name, 0)?;
         if class_of(provider.0) == Ok(CLUS_RESCLASS_STORAGE) {
-            let info = handles::resource_control(provider.0, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO);
+            let info =
+                handles::resource_control(provider.0, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO);
             match info.ok().and_then(|info| first_partition(&info)) {
                 Some(drive) => return Ok(drive),
                 // Storage without partitions, such as a pool.
@@ -116,7 +123,10 @@ fn first_partition(disk_info: &[u8]) -> Option<String> {
     if matches!(device.as_bytes(), [_, b':', ..]) {
         return Some(device);
     }
-    Some(format!("Disk{}Partition1", u32::from_le_bytes(*data(syntax::DISK_NUMBER)?.first_chunk()?)))
+    Some(format!(
+        "Disk{}Partition1",
+        u32::from_le_bytes(*data(syntax::DISK_NUMBER)?.first_chunk()?)
+    ))
 }
 
 /// A text of a property list; empty if it is missing or no text.
@@ -128,7 +138,8 @@ fn text_in(list: &[u8], name: &str) -> String {
     }
 }
 
-/// Like [`write_string`], but the count includes the NUL, as the documentation of these two functions has it.
+/// Like [`write_string`], but the count includes the NUL, as the documentation of these two
+/// functions has it.
 ///
 /// # Safety
 /// As for [`write_string`].

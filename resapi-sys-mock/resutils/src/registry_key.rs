@@ -1,4 +1,5 @@
-//! A cluster registry key accessed through libclusapi: the store behind property tables, and value helpers.
+//! A cluster registry key accessed through libclusapi: the store behind property tables, and value
+//! helpers.
 
 use resapi_sys_mock::abi::{HKEY, KEY_ALL_ACCESS, KEY_READ};
 use resapi_sys_mock::property_table::{Store, StoredValue};
@@ -35,7 +36,9 @@ impl Key {
     pub(crate) fn open(self, path: &str) -> Result<OwnedKey, u32> {
         let (path, mut result) = (wide::to_units(path), std::ptr::null_mut());
         // SAFETY: the text is NUL-terminated, `result` is ours; libclusapi checks the handle.
-        check_status(unsafe { ClusterRegOpenKey(self.0, path.as_ptr(), KEY_READ, &mut result) } as u32)?;
+        check_status(
+            unsafe { ClusterRegOpenKey(self.0, path.as_ptr(), KEY_READ, &mut result) } as u32
+        )?;
         Ok(OwnedKey(Key(result)))
     }
 
@@ -45,7 +48,15 @@ impl Key {
         let (no_security, no_disposition) = (std::ptr::null(), std::ptr::null_mut());
         // SAFETY: as above; both NULLs are allowed.
         let code = unsafe {
-            ClusterRegCreateKey(self.0, path.as_ptr(), 0, KEY_ALL_ACCESS, no_security, &mut result, no_disposition)
+            ClusterRegCreateKey(
+                self.0,
+                path.as_ptr(),
+                0,
+                KEY_ALL_ACCESS,
+                no_security,
+                &mut result,
+                no_disposition,
+            )
         };
         check_status(code as u32)?;
         Ok(OwnedKey(Key(result)))
@@ -55,16 +66,26 @@ impl Key {
     pub(crate) fn read(self, name: &str) -> Result<(u32, Vec<u8>), u32> {
         let name = wide::to_units(name);
         let (mut kind, mut size) = (0, 0);
-        // SAFETY: the text is NUL-terminated, the numbers are ours; without a buffer only the size is told.
-        let status = unsafe { ClusterRegQueryValue(self.0, name.as_ptr(), &mut kind, std::ptr::null_mut(), &mut size) };
+        // SAFETY: the text is NUL-terminated, the numbers are ours; without a buffer only the size
+        // is told.
+        let status = unsafe {
+            ClusterRegQueryValue(self.0, name.as_ptr(), &mut kind, std::ptr::null_mut(), &mut size)
+        };
         check_status(status as u32)?;
         for _ in 0..MAX_READ_ATTEMPTS {
             // One byte more, so that an empty value does not look like a missing buffer.
             let mut bytes = vec![0; size as usize + 1];
             let mut capacity = bytes.len() as u32;
             // SAFETY: as above; the buffer has the room stated.
-            let code =
-                unsafe { ClusterRegQueryValue(self.0, name.as_ptr(), &mut kind, bytes.as_mut_ptr(), &mut capacity) };
+            let code = unsafe {
+                ClusterRegQueryValue(
+                    self.0,
+                    name.as_ptr(),
+                    &mut kind,
+                    bytes.as_mut_ptr(),
+                    &mut capacity,
+                )
+            };
             match code as u32 {
                 ERROR_SUCCESS => {
                     bytes.truncate(capacity as usize);
@@ -82,7 +103,9 @@ impl Key {
         let name = wide::to_units(name);
         let size = u32::try_from(bytes.len()).map_err(|_| ERROR_INVALID_PARAMETER)?;
         // SAFETY: the text is NUL-terminated, the bytes are `size` long.
-        check_status(unsafe { ClusterRegSetValue(self.0, name.as_ptr(), kind, bytes.as_ptr(), size) })
+        check_status(unsafe {
+            ClusterRegSetValue(self.0, name.as_ptr(), kind, bytes.as_ptr(), size)
+        })
     }
 
     /// Deletes a value. `ERROR_FILE_NOT_FOUND` if it is missing.
@@ -100,7 +123,13 @@ impl Key {
             let mut units = MAX_NAME_UNITS as u32;
             // SAFETY: the buffer has the room stated; NULL for the time is allowed.
             let code = unsafe {
-                ClusterRegEnumKey(self.0, names.len() as u32, name.as_mut_ptr(), &mut units, std::ptr::null_mut())
+                ClusterRegEnumKey(
+                    self.0,
+                    names.len() as u32,
+                    name.as_mut_ptr(),
+                    &mut units,
+                    std::ptr::null_mut(),
+                )
             };
             match code as u32 {
                 ERROR_SUCCESS => names.push(String::from_utf16_lossy(&name[..units as usize])),

@@ -1,4 +1,5 @@
-//! Values of a key of the cluster registry: reading with a default, writing with a copy for the caller (reference 08.4).
+//! Values of a key of the cluster registry: reading with a default, writing with a copy for the
+//! caller (reference 08.4).
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
@@ -10,12 +11,20 @@ use wolfden_api::codes::win32::*;
 use crate::paths::expand_variables;
 use crate::registry_key::Key;
 
-/// Reads an integer value. Returns `default` if it is missing, `ERROR_INVALID_DATA` if it has another type.
-fn read_integer<const N: usize>(key: HKEY, name: &str, kind: u32, default: [u8; N]) -> Result<[u8; N], u32> {
+/// Reads an integer value. Returns `default` if it is missing, `ERROR_INVALID_DATA` if it has
+/// another type.
+fn read_integer<const N: usize>(
+    key: HKEY,
+    name: &str,
+    kind: u32,
+    default: [u8; N],
+) -> Result<[u8; N], u32> {
     match Key(key).read(name) {
         Err(ERROR_FILE_NOT_FOUND) => Ok(default),
         Err(code) => Err(code),
-        Ok((actual_kind, bytes)) if actual_kind == kind => bytes.as_slice().try_into().map_err(|_| ERROR_INVALID_DATA),
+        Ok((actual_kind, bytes)) if actual_kind == kind => {
+            bytes.as_slice().try_into().map_err(|_| ERROR_INVALID_DATA)
+        }
         Ok(_) => Err(ERROR_INVALID_DATA),
     }
 }
@@ -24,7 +33,13 @@ fn read_integer<const N: usize>(key: HKEY, name: &str, kind: u32, default: [u8; 
 ///
 /// # Safety
 /// The texts are NUL-terminated or NULL, the target is NULL or writable.
-unsafe fn set_text(key: HKEY, name: LPCWSTR, kind: u32, value: LPCWSTR, copy: *mut LPWSTR) -> Result<(), u32> {
+unsafe fn set_text(
+    key: HKEY,
+    name: LPCWSTR,
+    kind: u32,
+    value: LPCWSTR,
+    copy: *mut LPWSTR,
+) -> Result<(), u32> {
     // SAFETY: the caller's promise.
     let (name, value) = unsafe { (read_string(name)?, read_string(value)?) };
     Key(key).write(&name, kind, &wide::to_bytes(&value))?;
@@ -172,5 +187,7 @@ fn delete_tree(key: Key, path: &str) -> Result<(), u32> {
     }
     let path = wide::to_units(path);
     // SAFETY: the text is NUL-terminated; libclusapi checks the handle.
-    crate::registry_key::check_status(unsafe { crate::imports::ClusterRegDeleteKey(key.0, path.as_ptr()) } as u32)
+    crate::registry_key::check_status(unsafe {
+        crate::imports::ClusterRegDeleteKey(key.0, path.as_ptr())
+    } as u32)
 }

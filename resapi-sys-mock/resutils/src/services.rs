@@ -1,7 +1,7 @@
 //! Windows services: started, stopped and described by resource DLLs (reference 08).
 //!
-//! In the Windows build these functions drive the service control manager. Elsewhere they check their arguments and
-//! report that the service does not exist.
+//! In the Windows build these functions drive the service control manager. Elsewhere they check
+//! their arguments and report that the service does not exist.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_string, write_out};
@@ -63,7 +63,8 @@ exports! {
     }
 
     refuses_elsewhere "there is no service control manager, so no service exists (1060)"
-    notes "writes the variables of the network name; the service control manager of Wine 8 does not give them to the service"
+    notes "writes the variables of the network name; the service control manager of Wine 8 does \
+        not give them to the service"
     fn ResUtilSetResourceServiceEnvironment(
         name: LPCWSTR, resource: HRESOURCE, _log: PLOG_EVENT_ROUTINE, _handle: RESOURCE_HANDLE
     ) -> Code {

@@ -1,4 +1,5 @@
-//! Cluster Shared Volumes. The backup functions only check their arguments and return the documented error.
+//! Cluster Shared Volumes. The backup functions only check their arguments and return the
+//! documented error.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, read_string};

@@ -1,7 +1,8 @@
 //! Workers: the threads of a resource DLL (reference 01.10).
 //!
-//! A worker is an OS thread plus a structure that signals it to stop. The handle in the structure is a number issued by
-//! this library. The caller owns the structure, which must outlive the worker.
+//! A worker is an OS thread plus a structure that signals it to stop. The handle in the structure
+//! is a number issued by this library. The caller owns the structure, which must outlive the
+//! worker.
 
 use core::ffi::c_void;
 use std::collections::HashMap;
@@ -51,12 +52,14 @@ fn remove_thread(handle: HANDLE) {
 }
 
 impl Thread {
-    /// Waits for the thread to exit. Returns `false` on timeout, or when called from the thread itself.
+    /// Waits for the thread to exit. Returns `false` on timeout, or when called from the thread
+    /// itself.
     fn wait(&self, timeout_ms: u32) -> bool {
         if *lock(&self.id) == Some(std::thread::current().id()) {
             return false;
         }
-        let deadline = (timeout_ms != INFINITE).then(|| Instant::now() + Duration::from_millis(u64::from(timeout_ms)));
+        let deadline = (timeout_ms != INFINITE)
+            .then(|| Instant::now() + Duration::from_millis(u64::from(timeout_ms)));
         let mut has_ended = lock(&self.has_ended);
         while !*has_ended {
             has_ended = match deadline {
@@ -66,7 +69,10 @@ impl Thread {
                     if remaining.is_zero() {
                         return false;
                     }
-                    self.ended.wait_timeout(has_ended, remaining).unwrap_or_else(PoisonError::into_inner).0
+                    self.ended
+                        .wait_timeout(has_ended, remaining)
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .0
                 }
             };
         }
@@ -91,8 +97,8 @@ struct StartArgs {
     parameter: *mut c_void,
 }
 
-// SAFETY: the caller of ClusWorkerCreate promised that routine, structure and parameter may be used on another thread; that is
-// what the function is for.
+// SAFETY: the caller of ClusWorkerCreate promised that routine, structure and parameter may be used
+// on another thread; that is what the function is for.
 unsafe impl Send for StartArgs {}
 
 impl StartArgs {
@@ -115,7 +121,11 @@ unsafe fn terminate_flag<'a>(worker: *const CLUS_WORKER) -> &'a AtomicI32 {
 ///
 /// # Safety
 /// NULL, or a structure that ClusWorkerCreate has filled, or one of zeroes.
-unsafe fn terminate(worker: *const CLUS_WORKER, timeout_ms: u32, wait_only: bool) -> Result<(), u32> {
+unsafe fn terminate(
+    worker: *const CLUS_WORKER,
+    timeout_ms: u32,
+    wait_only: bool,
+) -> Result<(), u32> {
     // SAFETY: the caller's promise.
     let handle = unsafe { read_in(worker) }?.hThread;
     // A structure of zeroes, or of a worker that has ended: nothing to do, as on Windows.

@@ -1,7 +1,7 @@
 //! Scalars, handles, states and the structures that carry a status across the interface.
 //!
-//! Sizes are those of 64-bit Windows (reference 01.2, 01.4); `tests/resource_api_layout.rs` compares each of them with the
-//! published bindings.
+//! Sizes are those of 64-bit Windows (reference 01.2, 01.4); `tests/resource_api_layout.rs`
+//! compares each of them with the published bindings.
 
 use core::ffi::c_void;
 
@@ -23,13 +23,16 @@ pub type HANDLE = *mut c_void;
 pub type HKEY = *mut c_void;
 /// Bit mask of rights asked for when a key is opened (`KEY_READ`, `KEY_ALL_ACCESS`).
 pub type REGSAM = u32;
-/// What `Open` returned: the resource DLL's own name for an instance. NULL means that `Open` failed.
+/// What `Open` returned: the resource DLL's own name for an instance. NULL means that `Open`
+/// failed.
 pub type RESID = *mut c_void;
-/// The monitor's name for an instance, given to `Open`, valid only for callbacks. The DLL never closes it.
+/// The monitor's name for an instance, given to `Open`, valid only for callbacks. The DLL never
+/// closes it.
 pub type RESOURCE_HANDLE = isize;
 /// Severity of a log line, `LOG_INFORMATION` (0) to `LOG_SEVERE` (3).
 pub type LOG_LEVEL = i32;
-/// State of a resource, `ClusterResourceStateUnknown` (-1) to `ClusterResourceOfflinePending` (130).
+/// State of a resource, `ClusterResourceStateUnknown` (-1) to `ClusterResourceOfflinePending`
+/// (130).
 pub type CLUSTER_RESOURCE_STATE = i32;
 /// Answer to a status report: continue (0) or stop at once (1).
 pub type RESOURCE_EXIT_STATE = i32;
@@ -131,7 +134,8 @@ pub struct CLUS_WORKER {
     pub Terminate: BOOL,
 }
 
-/// Answer to `CLUSCTL_RESOURCE_GET_CLASS_INFO`: no header, these eight bytes as they are (reference 04.3).
+/// Answer to `CLUSCTL_RESOURCE_GET_CLASS_INFO`: no header, these eight bytes as they are (reference
+/// 04.3).
 #[repr(C)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CLUS_RESOURCE_CLASS_INFO {

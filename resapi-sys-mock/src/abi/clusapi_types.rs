@@ -1,4 +1,5 @@
-//! Handles, structures and callbacks of `clusapi.h`: what programs outside of a monitor use (reference 08).
+//! Handles, structures and callbacks of `clusapi.h`: what programs outside of a monitor use
+//! (reference 08).
 //!
 //! `tests/cluster_api_layout.rs` compares each structure with the published bindings.
 
@@ -166,16 +167,33 @@ pub type PCLUSTER_SETUP_PROGRESS_CALLBACK = Option<
 pub type PCLUSTER_UPGRADE_PROGRESS_CALLBACK =
     Option<unsafe extern "system" fn(pvCallbackArg: *mut c_void, eUpgradePhase: i32) -> BOOL>;
 /// Called for each resource of ResUtilEnumResources.
-pub type LPRESOURCE_CALLBACK =
-    Option<unsafe extern "system" fn(hSelf: HRESOURCE, hOther: HRESOURCE, pParameter: *mut c_void) -> u32>;
+pub type LPRESOURCE_CALLBACK = Option<
+    unsafe extern "system" fn(hSelf: HRESOURCE, hOther: HRESOURCE, pParameter: *mut c_void) -> u32,
+>;
 /// Called for each resource of the later enumerations.
 pub type LPRESOURCE_CALLBACK_EX = Option<
-    unsafe extern "system" fn(hCluster: HCLUSTER, hSelf: HRESOURCE, hOther: HRESOURCE, pParameter: *mut c_void) -> u32,
+    unsafe extern "system" fn(
+        hCluster: HCLUSTER,
+        hSelf: HRESOURCE,
+        hOther: HRESOURCE,
+        pParameter: *mut c_void,
+    ) -> u32,
 >;
 /// Called for each group.
 pub type LPGROUP_CALLBACK_EX = Option<
-    unsafe extern "system" fn(hCluster: HCLUSTER, hSelf: HGROUP, hOther: HGROUP, pParameter: *mut c_void) -> u32,
+    unsafe extern "system" fn(
+        hCluster: HCLUSTER,
+        hSelf: HGROUP,
+        hOther: HGROUP,
+        pParameter: *mut c_void,
+    ) -> u32,
 >;
 /// Called for each node with its state.
-pub type LPNODE_CALLBACK =
-    Option<unsafe extern "system" fn(hCluster: HCLUSTER, hNode: HNODE, state: i32, pParameter: *mut c_void) -> u32>;
+pub type LPNODE_CALLBACK = Option<
+    unsafe extern "system" fn(
+        hCluster: HCLUSTER,
+        hNode: HNODE,
+        state: i32,
+        pParameter: *mut c_void,
+    ) -> u32,
+>;

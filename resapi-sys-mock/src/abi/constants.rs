@@ -1,8 +1,10 @@
-//! Values in `resapi.h` and `clusapi.h` that are neither control codes nor errors (reference 01, 02.1).
+//! Values in `resapi.h` and `clusapi.h` that are neither control codes nor errors (reference 01,
+//! 02.1).
 
 use super::base_types::{
     CLUSTER_RESOURCE_APPLICATION_STATE, CLUSTER_RESOURCE_CLASS, CLUSTER_RESOURCE_STATE,
-    CLUSTER_RESOURCE_STATE_CHANGE_REASON, FAILURE_TYPE, LOG_LEVEL, REGSAM, RESOURCE_EXIT_STATE, RESOURCE_MONITOR_STATE,
+    CLUSTER_RESOURCE_STATE_CHANGE_REASON, FAILURE_TYPE, LOG_LEVEL, REGSAM, RESOURCE_EXIT_STATE,
+    RESOURCE_MONITOR_STATE,
 };
 
 /// Declares documented constants of one type, and a `(name, value)` table of them.
@@ -231,7 +233,8 @@ constants! {
 }
 
 constants! {
-    /// The flag of version 2 notifications that asks for an event when the registered handle is closed.
+    /// The flag of version 2 notifications that asks for an event when the registered handle is
+    /// closed.
     HANDLE_CLOSE_FLAGS: u64 {
         CLUSTER_CHANGE_CLUSTER_HANDLE_CLOSE_V2 = 8, "Of a cluster.";
         CLUSTER_CHANGE_GROUP_HANDLE_CLOSE_V2 = 0x200, "Of a group.";
@@ -243,7 +246,8 @@ constants! {
     }
 }
 
-/// The tables above that the C headers also define: all but the monitor states, which no author sees.
+/// The tables above that the C headers also define: all but the monitor states, which no author
+/// sees.
 pub const HEADER_TABLES: [&[(&str, i64)]; 13] = [
     VERSIONS,
     RESOURCE_STATES,

@@ -1,9 +1,11 @@
 //! The function tables that the two sides exchange at startup (reference 01.2).
 //!
-//! A resource DLL hands out one [`CLRES_FUNCTION_TABLE`] per resource type. `TableSize` is the size of the
-//! version's functions alone (88, 96, 96 or 112 bytes), not of the whole structure.
+//! A resource DLL hands out one [`CLRES_FUNCTION_TABLE`] per resource type. `TableSize` is the size
+//! of the version's functions alone (88, 96, 96 or 112 bytes), not of the whole structure.
 
-use super::constants::{CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00};
+use super::constants::{
+    CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00,
+};
 use super::routines::*;
 
 /// Size that a V1 table states.
@@ -31,7 +33,8 @@ macro_rules! table {
 }
 
 table! {
-    /// The eleven entry points of a V1 resource type. `Arbitrate`, `Release` and the two control functions may be NULL.
+    /// The eleven entry points of a V1 resource type. `Arbitrate`, `Release` and the two control
+    /// functions may be NULL.
     CLRES_V1_FUNCTIONS {
         Open: POPEN_ROUTINE,
         Close: PCLOSE_ROUTINE,
@@ -104,7 +107,8 @@ table! {
 }
 
 table! {
-    /// The callbacks that `StartupEx` receives. Server 2012 had the first five; later versions appended.
+    /// The callbacks that `StartupEx` receives. Server 2012 had the first five; later versions
+    /// appended.
     CLRES_CALLBACK_FUNCTION_TABLE {
         LogEvent: PLOG_EVENT_ROUTINE,
         SetResourceStatusEx: PSET_RESOURCE_STATUS_ROUTINE_EX,

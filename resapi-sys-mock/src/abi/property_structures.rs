@@ -1,12 +1,14 @@
 //! Structures of property lists and of control codes (reference 04.2 - 04.4, 05.5, 05.6).
 //!
-//! Layout only. Reading lists goes through [`crate::property_list`], which trusts no length; these types are for those who
-//! write such buffers in place, as C code does. Eight-byte values inside a list are aligned to four bytes only: copy them.
+//! Layout only. Reading lists goes through [`crate::property_list`], which trusts no length; these
+//! types are for those who write such buffers in place, as C code does. Eight-byte values inside a
+//! list are aligned to four bytes only: copy them.
 
 use core::ffi::c_void;
 
 use super::base_types::{
-    BOOL, CLUS_RESOURCE_CLASS_INFO, CLUSTER_RESOURCE_CLASS, CLUSTER_RESOURCE_STATE, FILETIME, LPWSTR, WCHAR,
+    BOOL, CLUS_RESOURCE_CLASS_INFO, CLUSTER_RESOURCE_CLASS, CLUSTER_RESOURCE_STATE, FILETIME,
+    LPWSTR, WCHAR,
 };
 
 /// Declares structures whose fields need no more words than their names.

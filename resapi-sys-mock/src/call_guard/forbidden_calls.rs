@@ -1,7 +1,8 @@
-//! The table of calls that a resource DLL should not make, and the verdict on one call (reference 01.9).
+//! The table of calls that a resource DLL should not make, and the verdict on one call (reference
+//! 01.9).
 //!
-//! Pure: names in, verdict out. The monitor determines a call's origin, its [`CallSite`]. Anything not in the table is
-//! allowed, including newer variants with different names.
+//! Pure: names in, verdict out. The monitor determines a call's origin, its [`CallSite`]. Anything
+//! not in the table is allowed, including newer variants with different names.
 
 /// An entry point of a resource DLL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -113,10 +114,16 @@ impl Usage {
     /// What to do instead.
     pub const fn remedy(self) -> &'static str {
         match self {
-            Self::DoNotUse => "a resource DLL must not make this call on any thread; only management tools may make it",
-            Self::WorkerThreadOnly => "make it on a worker (ClusWorkerCreate), never on the thread of an entry point",
+            Self::DoNotUse => {
+                "a resource DLL must not make this call on any thread; only management tools may \
+                 make it"
+            }
+            Self::WorkerThreadOnly => {
+                "make it on a worker (ClusWorkerCreate), never on the thread of an entry point"
+            }
             Self::SomeEntryPointsOk => {
-                "make it on a worker, or in an entry point other than Open, Online, Offline, Terminate and Close"
+                "make it on a worker, or in an entry point other than Open, Online, Offline, \
+                 Terminate and Close"
             }
         }
     }
@@ -126,9 +133,16 @@ impl Usage {
             (Self::DoNotUse, _) | (Self::WorkerThreadOnly, CallSite::EntryPoint(_)) => true,
             (Self::SomeEntryPointsOk, CallSite::EntryPoint(entry)) => matches!(
                 entry,
-                EntryPoint::Open | EntryPoint::Online | EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Close
+                EntryPoint::Open
+                    | EntryPoint::Online
+                    | EntryPoint::Offline
+                    | EntryPoint::Terminate
+                    | EntryPoint::Close
             ),
-            (Self::WorkerThreadOnly | Self::SomeEntryPointsOk, CallSite::Worker | CallSite::Other) => false,
+            (
+                Self::WorkerThreadOnly | Self::SomeEntryPointsOk,
+                CallSite::Worker | CallSite::Other,
+            ) => false,
         }
     }
 }
@@ -141,8 +155,8 @@ pub struct Forbidden {
     pub usage: Usage,
 }
 
-/// Checks a call at a call site; `None` means allowed. `control` is the control code, or 0 for other calls. The code's
-/// row takes precedence over the function's.
+/// Checks a call at a call site; `None` means allowed. `control` is the control code, or 0 for
+/// other calls. The code's row takes precedence over the function's.
 pub fn check_call(function: &str, control: u32, site: CallSite) -> Option<Forbidden> {
     let by_code = (control != 0).then(|| code_row(control)).flatten();
     let by_function = || FUNCTIONS.iter().find(|(name, _)| *name == function);

@@ -1,13 +1,16 @@
 //! The call guard: detects forbidden calls by a resource DLL at run time (reference 01.9).
 //!
-//! [`forbidden_calls`] lists and classifies the 105 calls. The functions here are for the libraries that resource DLLs call
-//! (`clusapi`, `resutils`). Inside a Resource Monitor they ask it, in any other program they do nothing:
+//! [`forbidden_calls`] lists and classifies the 105 calls. The functions here are for the libraries
+//! that resource DLLs call (`clusapi`, `resutils`). Inside a Resource Monitor they ask it, in any
+//! other program they do nothing:
 //!
-//! 1. The monitor binds each such library once, through its export [`CLUSAPI_EXPORT`] or [`RESUTILS_EXPORT`], before
-//!    any resource type that was linked with it starts. The library passes the table on to [`bind`].
-//! 2. Every exported function begins with [`enter`], and a control function with [`enter_control`]. `Err` is what the
-//!    function returns at once, as its result or as last error.
-//! 3. `ClusWorkerCreate` takes a [`WorkerToken`] on the thread of its caller, and the new thread works inside of
+//! 1. The monitor binds each such library once, through its export [`CLUSAPI_EXPORT`] or
+//!    [`RESUTILS_EXPORT`], before any resource type that was linked with it starts. The library
+//!    passes the table on to [`bind`].
+//! 2. Every exported function begins with [`enter`], and a control function with [`enter_control`].
+//!    `Err` is what the function returns at once, as its result or as last error.
+//! 3. `ClusWorkerCreate` takes a [`WorkerToken`] on the thread of its caller, and the new thread
+//!    works inside of
 //!    [`WorkerToken::run`]: that is how the monitor identifies a worker and its owner.
 //!
 //! ```
@@ -27,8 +30,8 @@ use std::sync::OnceLock;
 
 use crate::host::{HostClient, HostTable};
 
-/// The export, of type [`crate::host::BIND_ROUTINE`], by which the monitor finds the cluster API library behind a
-/// resource DLL.
+/// The export, of type [`crate::host::BIND_ROUTINE`], by which the monitor finds the cluster API
+/// library behind a resource DLL.
 pub const CLUSAPI_EXPORT: &str = "WolfdenBindClusapi";
 /// The same for the resource utility library.
 pub const RESUTILS_EXPORT: &str = "WolfdenBindResutils";
@@ -59,13 +62,14 @@ pub fn monitor() -> Option<&'static HostClient> {
 /// Call this first in every exported function. Always `Ok` outside a monitor.
 ///
 /// # Errors
-/// The code that the function returns instead of running, when `CallGuard` of the resource type is `fail`, or when it
-/// is `deadlock` and the call has blocked for as long as DeadlockTimeout.
+/// The code that the function returns instead of running, when `CallGuard` of the resource type is
+/// `fail`, or when it is `deadlock` and the call has blocked for as long as DeadlockTimeout.
 pub fn enter(function: &str) -> Result<(), u32> {
     enter_control(function, 0)
 }
 
-/// Like `enter`, for a control function, e.g. `("ClusterResourceControl", CLUSCTL_RESOURCE_GET_NAME)`.
+/// Like `enter`, for a control function, e.g.
+/// `("ClusterResourceControl", CLUSCTL_RESOURCE_GET_NAME)`.
 ///
 /// # Errors
 /// As [`enter`].

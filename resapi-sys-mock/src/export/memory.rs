@@ -1,6 +1,7 @@
 //! Memory returned to the caller, who frees it with LocalFree.
 //!
-//! It comes from the C library's allocator, which both libraries of a process share; on Windows from LocalAlloc itself.
+//! It comes from the C library's allocator, which both libraries of a process share; on Windows
+//! from LocalAlloc itself.
 
 use core::ffi::c_void;
 use core::ptr;

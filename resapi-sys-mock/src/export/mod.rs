@@ -1,13 +1,16 @@
-//! How `libclusapi` and `libresutils` export functions: one wrapper for all of them, and its support code.
+//! How `libclusapi` and `libresutils` export functions: one wrapper for all of them, and its
+//! support code.
 //!
-//! Define a function with [`exports!`](crate::exports): its name, C arguments, return convention and a body that
-//! returns `Result`. The macro generates the exported symbol. The wrapper traces the call, consults the call guard, runs the body,
-//! catches panics and converts errors to what C expects: the code itself, or FALSE, NULL or -1 with the last error set.
-//! The macro also lists the functions in a table, with a reason for each that only returns a documented error, so
+//! Define a function with [`exports!`](crate::exports): its name, C arguments, return convention
+//! and a body that returns `Result`. The macro generates the exported symbol. The wrapper traces
+//! the call, consults the call guard, runs the body, catches panics and converts errors to what C
+//! expects: the code itself, or FALSE, NULL or -1 with the last error set. The macro also lists the
+//! functions in a table, with a reason for each that only returns a documented error, so
 //! documentation and tests cannot miss one.
 //!
 //! - [`memory`]: what programs free with LocalFree.
-//! - [`pointers`]: reading and writing through the caller's pointers, with the buffer rules of reference 08.3.
+//! - [`pointers`]: reading and writing through the caller's pointers, with the buffer rules of
+//!   reference 08.3.
 
 pub mod memory;
 pub mod pointers;
@@ -27,15 +30,16 @@ pub struct Export {
     pub refuses: &'static str,
     /// Its limitations compared with Windows; empty if none.
     pub note: &'static str,
-    /// Why it works only in Windows programs and returns its documented error elsewhere; empty if it works everywhere
-    /// or nowhere.
+    /// Why it works only in Windows programs and returns its documented error elsewhere; empty if
+    /// it works everywhere or nowhere.
     pub refuses_elsewhere: &'static str,
 }
 
 /// Library-specific hooks.
 #[derive(Clone, Copy)]
 pub struct ExportHooks {
-    /// Whether the other library makes this call as part of one of its own. Such a call is not traced.
+    /// Whether the other library makes this call as part of one of its own. Such a call is not
+    /// traced.
     pub is_nested: fn() -> bool,
     /// May the function run? Called first, with its name.
     pub enter: fn(&'static str) -> Result<(), u32>,
@@ -110,7 +114,8 @@ macro_rules! return_conventions {
 }
 
 return_conventions! {
-    /// A DWORD that is the Win32 code. It is the last error as well: many programs look there first.
+    /// A DWORD that is the Win32 code. It is the last error as well: many programs look there
+    /// first.
     Code: () => u32, |_done| 0, |code, last| { last(code); code };
     /// A LONG that is the Win32 code, and the last error as well.
     Long: () => i32, |_done| 0, |code, last| { last(code); code as i32 };
@@ -128,7 +133,8 @@ return_conventions! {
     Void: () => (), |_done| (), |_code, _last| ();
 }
 
-/// Runs the body of an exported function between the hooks, catching panics and converting the result for C.
+/// Runs the body of an exported function between the hooks, catching panics and converting the
+/// result for C.
 pub fn run<E: ReturnConvention>(
     name: &'static str,
     hooks: &ExportHooks,
@@ -140,7 +146,8 @@ pub fn run<E: ReturnConvention>(
             (self.0)();
         }
     }
-    // On Windows, reading a thread-local clears the last error, which a function that succeeds must leave as it is.
+    // On Windows, reading a thread-local clears the last error, which a function that succeeds must
+    // leave as it is.
     #[cfg(windows)]
     let last_error = std::io::Error::last_os_error().raw_os_error().unwrap_or(0).cast_unsigned();
     let call = AssertUnwindSafe(|| {
@@ -162,11 +169,13 @@ pub fn run<E: ReturnConvention>(
     }
 }
 
-/// Exports functions and lists them in a table: `exports! { TABLE; fn Name(argument: Type) -> Convention { body } }`.
+/// Exports functions and lists them in a table: `exports! { TABLE; fn Name(argument: Type) ->
+/// Convention { body } }`.
 ///
-/// `refuses "reason" fn` marks a function that only returns its documented error, `refuses_elsewhere "reason" fn` one
-/// that works only in Windows programs, `notes "what" fn` one that does less than on Windows. The calling crate has a
-/// `static HOOKS: ExportHooks` at `crate::HOOKS`.
+/// `refuses "reason" fn` marks a function that only returns its documented error,
+/// `refuses_elsewhere "reason" fn` one that works only in Windows programs, `notes "what" fn` one
+/// that does less than on Windows. The calling crate has a `static HOOKS: ExportHooks` at
+/// `crate::HOOKS`.
 // `crate` deliberately refers to the calling crate, which defines the hooks.
 #[allow(clippy::crate_in_macro_def)]
 #[macro_export]
@@ -177,14 +186,15 @@ macro_rules! exports {
             #[doc = concat!("The exported function `", stringify!($name), "`; `docs/reference/windows/08` says what it does.")]
             ///
             /// # Safety
-            /// The caller promises what the header says: each pointer is NULL or valid for the size stated beside it, text
-            /// is NUL-terminated, callbacks have the signature of their type.
+            /// The caller promises what the header says: each pointer is NULL or valid for the size
+            /// stated beside it, text is NUL-terminated, callbacks have the signature of their
+            /// type.
             #[unsafe(no_mangle)]
             #[allow(non_snake_case, unused_unsafe, clippy::too_many_arguments)]
             pub unsafe extern "system" fn $name($($argument: $type),*) -> <$crate::export::$convention as $crate::export::ReturnConvention>::C {
                 $crate::export::run::<$crate::export::$convention>(stringify!($name), &crate::HOOKS, || {
-                    // SAFETY: the caller of this exported function promised valid pointers, as its documentation says;
-                    // whatever needs more than that says so where it is done.
+                    // SAFETY: the caller of this exported function promised valid pointers, as its
+                    // documentation says; whatever needs more than that says so where it is done.
                     unsafe { $body }
                 })
             }
@@ -201,10 +211,14 @@ macro_rules! exports {
     };
 }
 
-/// Whether a path leads through the mount point of a Cluster Shared Volume that is available on this node.
+/// Whether a path leads through the mount point of a Cluster Shared Volume that is available on
+/// this node.
 #[must_use]
 pub fn is_on_shared_volume(path: &str) -> bool {
-    let is_root =
-        |folder: &std::path::Path| folder.file_name().is_some_and(|name| name.eq_ignore_ascii_case("ClusterStorage"));
-    std::path::Path::new(path).ancestors().any(|folder| folder.parent().is_some_and(is_root) && folder.is_dir())
+    let is_root = |folder: &std::path::Path| {
+        folder.file_name().is_some_and(|name| name.eq_ignore_ascii_case("ClusterStorage"))
+    };
+    std::path::Path::new(path)
+        .ancestors()
+        .any(|folder| folder.parent().is_some_and(is_root) && folder.is_dir())
 }

@@ -1,7 +1,7 @@
 //! Reading and writing through the caller's pointers (reference 08.3).
 //!
-//! NULL is always checked; the function used determines whether it is allowed. Everything is read and written
-//! unaligned, because callers point into packed buffers.
+//! NULL is always checked; the function used determines whether it is allowed. Everything is read
+//! and written unaligned, because callers point into packed buffers.
 
 use wolfden_api::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_MORE_DATA};
 
@@ -14,7 +14,9 @@ use crate::{call_trace, wide};
 /// NULL, or NUL-terminated UTF-16.
 pub unsafe fn read_string(pointer: LPCWSTR) -> Result<String, u32> {
     // SAFETY: the caller's promise.
-    unsafe { wide::read(pointer) }.inspect(|text| call_trace::note_argument(text)).ok_or(ERROR_INVALID_PARAMETER)
+    unsafe { wide::read(pointer) }
+        .inspect(|text| call_trace::note_argument(text))
+        .ok_or(ERROR_INVALID_PARAMETER)
 }
 
 /// An optional string; NULL is empty.
@@ -63,7 +65,8 @@ pub unsafe fn read_bytes<'a>(pointer: *const u8, count: u32) -> Result<&'a [u8],
         return Ok(&[]);
     }
     check_non_null(pointer)?;
-    // SAFETY: not NULL, and readable for `count` bytes as the caller promised; bytes have no alignment.
+    // SAFETY: not NULL, and readable for `count` bytes as the caller promised; bytes have no
+    // alignment.
     Ok(unsafe { std::slice::from_raw_parts(pointer, count as usize) })
 }
 
@@ -80,9 +83,9 @@ pub unsafe fn read_array<T: Copy>(pointer: *const T, count: u32) -> Result<Vec<T
     Ok((0..count as usize).map(|index| unsafe { pointer.add(index).read_unaligned() }).collect())
 }
 
-/// Writes a string to a buffer. `*units` gives the capacity in characters, including the NUL, and receives the length
-/// without it. Returns 234 if too small. With no buffer, only the length is reported; with neither, nothing happens; a
-/// buffer without `units` is 87.
+/// Writes a string to a buffer. `*units` gives the capacity in characters, including the NUL, and
+/// receives the length without it. Returns 234 if too small. With no buffer, only the length is
+/// reported; with neither, nothing happens; a buffer without `units` is 87.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `*units` characters, `units` is NULL or readable and writable.
@@ -106,13 +109,17 @@ pub unsafe fn write_string(buffer: LPWSTR, units: *mut DWORD, text: &str) -> Res
     Ok(())
 }
 
-/// Writes bytes to a buffer of `capacity` bytes; `returned` receives their count. Returns 234 if the buffer is too
-/// small,
-/// or missing when there is data.
+/// Writes bytes to a buffer of `capacity` bytes; `returned` receives their count. Returns 234 if
+/// the buffer is too small, or missing when there is data.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `capacity` bytes, `returned` is NULL or writable.
-pub unsafe fn write_bytes(buffer: *mut u8, capacity: u32, returned: *mut DWORD, bytes: &[u8]) -> Result<(), u32> {
+pub unsafe fn write_bytes(
+    buffer: *mut u8,
+    capacity: u32,
+    returned: *mut DWORD,
+    bytes: &[u8],
+) -> Result<(), u32> {
     // SAFETY: the caller's promise.
     unsafe { write_out(returned, bytes.len() as DWORD) };
     if bytes.is_empty() {
@@ -126,8 +133,8 @@ pub unsafe fn write_bytes(buffer: *mut u8, capacity: u32, returned: *mut DWORD, 
     Ok(())
 }
 
-/// Writes a registry value. `*size` gives the capacity in bytes and receives the value's size. With no buffer, only the
-/// size is reported; a buffer without `size` is 87; too small is 234.
+/// Writes a registry value. `*size` gives the capacity in bytes and receives the value's size. With
+/// no buffer, only the size is reported; a buffer without `size` is 87; too small is 234.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `*size` bytes, `size` is NULL or readable and writable.
@@ -177,8 +184,10 @@ mod tests {
         // SAFETY: both are NULL or our own, and large enough.
         let result = unsafe { write_string(buffer, counter, "abc") };
         assert_eq!((result, units), (expected, expected_units));
-        let actual_text =
-            storage.iter().position(|unit| *unit == 0).map(|end| String::from_utf16_lossy(&storage[..end]));
+        let actual_text = storage
+            .iter()
+            .position(|unit| *unit == 0)
+            .map(|end| String::from_utf16_lossy(&storage[..end]));
         assert_eq!(actual_text.unwrap_or_default(), expected_text);
     }
 
@@ -201,7 +210,8 @@ mod tests {
             let mut returned = 99;
             let buffer = capacity.map_or(std::ptr::null_mut(), |_| storage.as_mut_ptr());
             // SAFETY: NULL or our own, and large enough.
-            let result = unsafe { write_bytes(buffer, capacity.unwrap_or(0), &mut returned, bytes) };
+            let result =
+                unsafe { write_bytes(buffer, capacity.unwrap_or(0), &mut returned, bytes) };
             assert_eq!((result, returned), (expected, bytes.len() as u32));
             if result.is_ok() {
                 assert_eq!(&storage[..bytes.len()], bytes);

@@ -1,11 +1,12 @@
 //! The caller side: safe calls through a [`HostTable`].
 //!
-//! A [`HostClient`] is made once, when the table arrives. Its methods convert text and buffers and turn a missing
-//! function into 120 (not implemented), so that a library works with a host that offers less.
+//! A [`HostClient`] is made once, when the table arrives. Its methods convert text and buffers and
+//! turn a missing function into 120 (not implemented), so that a library works with a host that
+//! offers less.
 
 use wolfden_api::codes::win32::{
-    ERROR_CALL_NOT_IMPLEMENTED, ERROR_GEN_FAILURE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_NOT_ENOUGH_MEMORY,
-    ERROR_REVISION_MISMATCH, ERROR_SUCCESS,
+    ERROR_CALL_NOT_IMPLEMENTED, ERROR_GEN_FAILURE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA,
+    ERROR_NOT_ENOUGH_MEMORY, ERROR_REVISION_MISMATCH, ERROR_SUCCESS,
 };
 
 use super::{HOST_TABLE_V1_BYTES, HostTable};
@@ -37,13 +38,13 @@ pub struct HostClient {
 }
 
 impl HostClient {
-    /// Takes the functions out of a table. 87 for NULL or a table shorter than any version, 1306 for version 0.
-    /// Functions beyond the end of an older table are treated as missing.
+    /// Takes the functions out of a table. 87 for NULL or a table shorter than any version, 1306
+    /// for version 0. Functions beyond the end of an older table are treated as missing.
     ///
     /// # Safety
-    /// The host promises that `table` is NULL or points to a table of `size` bytes whose functions have the
-    /// signatures of [`HostTable`], may be called from any thread, check the handles they are given, and stay
-    /// callable as long as this library is loaded.
+    /// The host promises that `table` is NULL or points to a table of `size` bytes whose functions
+    /// have the signatures of [`HostTable`], may be called from any thread, check the handles they
+    /// are given, and stay callable as long as this library is loaded.
     pub unsafe fn new(table: *const HostTable) -> Result<Self, u32> {
         if table.is_null() {
             return Err(ERROR_INVALID_PARAMETER);
@@ -58,10 +59,13 @@ impl HostClient {
         }
         let mut copy = HostTable::EMPTY;
         // Round down to a multiple of the pointer size.
-        let bytes = (size as usize).min(size_of::<HostTable>()) / size_of::<usize>() * size_of::<usize>();
-        // SAFETY: the host promised `size` bytes; versions only append, so the first bytes mean the same in all of them, and
-        // a function pointer that is not there stays NULL.
-        unsafe { std::ptr::copy_nonoverlapping(table.cast::<u8>(), (&raw mut copy).cast::<u8>(), bytes) };
+        let bytes =
+            (size as usize).min(size_of::<HostTable>()) / size_of::<usize>() * size_of::<usize>();
+        // SAFETY: the host promised `size` bytes; versions only append, so the first bytes mean the
+        // same in all of them, and a function pointer that is not there stays NULL.
+        unsafe {
+            std::ptr::copy_nonoverlapping(table.cast::<u8>(), (&raw mut copy).cast::<u8>(), bytes)
+        };
         Ok(Self { table: copy })
     }
 
@@ -75,7 +79,8 @@ impl HostClient {
         let function = self.table.ClusterRegOpenKey.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let path = wide::to_units(path);
         let mut opened: HKEY = std::ptr::null_mut();
-        // SAFETY: signature and thread safety by the promise of `new`; text is NUL-terminated, `opened` is ours.
+        // SAFETY: signature and thread safety by the promise of `new`; text is NUL-terminated,
+        // `opened` is ours.
         check_status(unsafe { function(key as HKEY, path.as_ptr(), access, &mut opened) } as u32)?;
         Ok(opened as usize)
     }
@@ -87,7 +92,17 @@ impl HostClient {
         let mut opened: HKEY = std::ptr::null_mut();
         let (no_security, no_disposition) = (std::ptr::null_mut(), std::ptr::null_mut());
         // SAFETY: as in `open_key`; the two NULLs are allowed.
-        let code = unsafe { function(key as HKEY, path.as_ptr(), 0, access, no_security, &mut opened, no_disposition) };
+        let code = unsafe {
+            function(
+                key as HKEY,
+                path.as_ptr(),
+                0,
+                access,
+                no_security,
+                &mut opened,
+                no_disposition,
+            )
+        };
         check_status(code as u32)?;
         Ok(opened as usize)
     }
@@ -107,7 +122,8 @@ impl HostClient {
         check_status(unsafe { function(key as HKEY, path.as_ptr()) } as u32)
     }
 
-    /// Tells the host that a key which is not its own was opened or closed. The host may ignore this.
+    /// Tells the host that a key which is not its own was opened or closed. The host may ignore
+    /// this.
     pub fn note_key(&self, key: usize, is_open: bool) {
         if let Some(function) = self.table.NoteKey {
             // SAFETY: by the promise of `new`; the host only remembers the number.
@@ -131,7 +147,9 @@ impl HostClient {
         let name = wide::to_units(name);
         let size = u32::try_from(value.data.len()).map_err(|_| ERROR_NOT_ENOUGH_MEMORY)?;
         // SAFETY: by the promise of `new`; `data` is `size` bytes long.
-        check_status(unsafe { function(key as HKEY, name.as_ptr(), value.kind, value.data.as_ptr(), size) })
+        check_status(unsafe {
+            function(key as HKEY, name.as_ptr(), value.kind, value.data.as_ptr(), size)
+        })
     }
 
     /// Deletes a value. `ERROR_FILE_NOT_FOUND` if it is missing.
@@ -151,7 +169,9 @@ impl HostClient {
             let value = read_with_retry(|kind, data, size| {
                 units = capacity as u32;
                 // SAFETY: by the promise of `new`; both buffers have the room stated.
-                unsafe { function(key as HKEY, index, name.as_mut_ptr(), &mut units, kind, data, size) }
+                unsafe {
+                    function(key as HKEY, index, name.as_mut_ptr(), &mut units, kind, data, size)
+                }
             })?;
             Ok((String::from_utf16_lossy(&name[..(units as usize).min(capacity)]), value))
         };
@@ -167,8 +187,11 @@ impl HostClient {
         let function = self.table.ClusterRegEnumKey.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let mut name = vec![0u16; NAME_MAX_UNITS];
         let mut units = NAME_MAX_UNITS as u32;
-        // SAFETY: by the promise of `new`; the buffer has the room stated, NULL for the time is allowed.
-        let status = unsafe { function(key as HKEY, index, name.as_mut_ptr(), &mut units, std::ptr::null_mut()) };
+        // SAFETY: by the promise of `new`; the buffer has the room stated, NULL for the time is
+        // allowed.
+        let status = unsafe {
+            function(key as HKEY, index, name.as_mut_ptr(), &mut units, std::ptr::null_mut())
+        };
         check_status(status as u32)?;
         Ok(String::from_utf16_lossy(&name[..(units as usize).min(NAME_MAX_UNITS)]))
     }
@@ -179,11 +202,21 @@ impl HostClient {
     }
 
     /// Makes an event of either kind.
-    pub fn create_event_with(&self, is_manual_reset: bool, is_signalled: bool) -> Result<usize, u32> {
+    pub fn create_event_with(
+        &self,
+        is_manual_reset: bool,
+        is_signalled: bool,
+    ) -> Result<usize, u32> {
         let function = self.table.CreateEvent.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         // SAFETY: by the promise of `new`; NULL for security and name is allowed.
-        let event =
-            unsafe { function(std::ptr::null_mut(), is_manual_reset.into(), is_signalled.into(), std::ptr::null()) };
+        let event = unsafe {
+            function(
+                std::ptr::null_mut(),
+                is_manual_reset.into(),
+                is_signalled.into(),
+                std::ptr::null(),
+            )
+        };
         if event.is_null() { Err(ERROR_NOT_ENOUGH_MEMORY) } else { Ok(event as usize) }
     }
 
@@ -213,7 +246,8 @@ impl HostClient {
         Ok(String::from_utf16_lossy(&path[..(units as usize).min(NAME_MAX_UNITS)]))
     }
 
-    /// Tells the host the property table behind the control call on this thread. The host may ignore this.
+    /// Tells the host the property table behind the control call on this thread. The host may
+    /// ignore this.
     pub fn declare_properties(&self, table: impl IntoIterator<Item = Description>) {
         let Some(function) = self.table.DeclareProperties else { return };
         let list = Description::encode(table);
@@ -223,16 +257,23 @@ impl HostClient {
         }
     }
 
-    /// The output of a read-only control code, or of [`super::DESCRIBE_RESOURCE`], for the resource with this id; `""`
-    /// is the one that `key` belongs to.
-    pub fn query_cluster(&self, key: usize, resource: &str, code: u32, input: &[u8]) -> Result<Vec<u8>, u32> {
+    /// The output of a read-only control code, or of [`super::DESCRIBE_RESOURCE`], for the resource
+    /// with this id; `""` is the one that `key` belongs to.
+    pub fn query_cluster(
+        &self,
+        key: usize,
+        resource: &str,
+        code: u32,
+        input: &[u8],
+    ) -> Result<Vec<u8>, u32> {
         let function = self.table.QueryCluster.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let resource = wide::to_units(resource);
         let input_size = u32::try_from(input.len()).map_err(|_| ERROR_NOT_ENOUGH_MEMORY)?;
         let mut size = QUERY_BYTES;
         for _ in 0..MAX_READ_ATTEMPTS {
             let mut output = vec![0; size as usize];
-            // SAFETY: by the promise of `new`; text is NUL-terminated, and both buffers have the sizes stated.
+            // SAFETY: by the promise of `new`; text is NUL-terminated, and both buffers have the
+            // sizes stated.
             let status = unsafe {
                 function(
                     key as HKEY,
@@ -260,7 +301,8 @@ impl HostClient {
         check_status(unsafe { guard(function.as_ptr(), control) })
     }
 
-    /// Tells the host that this thread has entered a function of the cluster API. The host may ignore this.
+    /// Tells the host that this thread has entered a function of the cluster API. The host may
+    /// ignore this.
     pub fn call_begins(&self, function: &str) {
         if let Some(begins) = self.table.CallBegins {
             // SAFETY: by the promise of `new`; text is NUL-terminated.
@@ -272,7 +314,9 @@ impl HostClient {
     pub fn call_ends(&self, arguments: &str, code: u32, result: &str) {
         if let Some(ends) = self.table.CallEnds {
             // SAFETY: by the promise of `new`; both texts are NUL-terminated.
-            unsafe { ends(wide::to_units(arguments).as_ptr(), code, wide::to_units(result).as_ptr()) };
+            unsafe {
+                ends(wide::to_units(arguments).as_ptr(), code, wide::to_units(result).as_ptr())
+            };
         }
     }
 

@@ -1,8 +1,10 @@
-//! What a Resource Monitor offers to the code in its process: registry keys, events and the call guard.
+//! What a Resource Monitor offers to the code in its process: registry keys, events and the call
+//! guard.
 //!
-//! A resource library never sees this. It calls `ClusterRegOpenKey` or `CreateEventW`, as on Windows, and `libclusapi`
-//! passes the call on through a [`HostTable`] that the monitor has given it ([`crate::call_guard::bind`]). Only types that
-//! are linked into the monitor are given the table themselves.
+//! A resource library never sees this. It calls `ClusterRegOpenKey` or `CreateEventW`, as on
+//! Windows, and `libclusapi` passes the call on through a [`HostTable`] that the monitor has given
+//! it ([`crate::call_guard::bind`]). Only types that are linked into the monitor are given the
+//! table themselves.
 //!
 //! - [`HostTable`] is the table, with the exact signatures of the real functions (reference 06.3).
 //! - [`Host`] is the host side: a safe trait; [`table`] builds the table from it.
@@ -22,21 +24,23 @@ use crate::abi::{BOOL, DWORD, FILETIME, HANDLE, HKEY, LONG, LPCWSTR, LPWSTR, REG
 
 /// Version of [`HostTable`] described here.
 ///
-/// Version 2 appended the call guard, `GuardCall` and the three functions of workers, and `KeyPath`; version 3
-/// `DeclareProperties`; version 4 the rest.
+/// Version 2 appended the call guard, `GuardCall` and the three functions of workers, and
+/// `KeyPath`; version 3 `DeclareProperties`; version 4 the rest.
 pub const HOST_TABLE_VERSION: u32 = 4;
 /// Size of the version 1 table in bytes: the minimum accepted.
 pub const HOST_TABLE_V1_BYTES: usize = 8 + 12 * size_of::<usize>();
 
-/// Type of the exports by which the monitor binds `libclusapi` and `libresutils`: takes the table, which must live as long as the library is loaded.
-/// Returns 0, 87 for NULL or a short table, 1306 for version 0.
+/// Type of the exports by which the monitor binds `libclusapi` and `libresutils`: takes the table,
+/// which must live as long as the library is loaded. Returns 0, 87 for NULL or a short table, 1306
+/// for version 0.
 #[allow(non_camel_case_types)]
 pub type BIND_ROUTINE = unsafe extern "system" fn(table: *const HostTable) -> u32;
 
 /// Declares the table: `size`, `version`, then nullable functions.
 macro_rules! host_table {
     ($($(#[$doc:meta])* $name:ident: fn($($argument:ident: $type:ty),*) $(-> $result:ty)?;)*) => {
-        /// Functions of the cluster registry and of events. Later versions append; `size` tells how many there are.
+        /// Functions of the cluster registry and of events. Later versions append; `size` tells how
+        /// many there are.
         #[repr(C)]
         #[derive(Clone, Copy, Debug)]
         #[allow(non_snake_case)]
@@ -75,7 +79,8 @@ host_table! {
     ClusterRegSetValue: fn(key: HKEY, name: LPCWSTR, kind: DWORD, data: *const u8, size: DWORD) -> DWORD;
     /// Deletes a value. 2 when missing.
     ClusterRegDeleteValue: fn(key: HKEY, name: LPCWSTR) -> DWORD;
-    /// Value by position. 259 after the last one; `name_units` counts characters, on return without the NUL.
+    /// Value by position. 259 after the last one; `name_units` counts characters, on return without
+    /// the NUL.
     ClusterRegEnumValue: fn(
         key: HKEY, index: DWORD, name: LPWSTR, name_units: *mut DWORD, kind: *mut DWORD, data: *mut u8, size: *mut DWORD
     ) -> DWORD;
@@ -91,31 +96,36 @@ host_table! {
     CloseEvent: fn(event: HANDLE) -> BOOL;
     /// Error of a call that can only return NULL: `Open` sets it before doing so.
     SetLastError: fn(code: DWORD);
-    /// Consults the call guard ([`crate::call_guard`]) before a cluster API function runs. 0 means proceed; anything else is
-    /// the function's result. `control` is the code of a control call, otherwise 0.
+    /// Consults the call guard ([`crate::call_guard`]) before a cluster API function runs. 0 means
+    /// proceed; anything else is the function's result. `control` is the code of a control call,
+    /// otherwise 0.
     GuardCall: fn(function: LPCWSTR, control: DWORD) -> DWORD;
-    /// Names the resource whose entry point runs on this thread, for a worker that is about to be made; 0 for none.
+    /// Names the resource whose entry point runs on this thread, for a worker that is about to be
+    /// made; 0 for none.
     WorkerPass: fn() -> u64;
     /// Marks this thread as a worker of the resource that the number from `WorkerPass` identifies.
     WorkerBegins: fn(pass: u64);
     /// Clears this thread's worker mark.
     WorkerEnds: fn();
-    /// A host key's path from the cluster registry root, so the cluster API library can use the key passed to Open. 6
-    /// for an invalid handle; `units` as in `ClusterRegEnumKey`.
+    /// A host key's path from the cluster registry root, so the cluster API library can use the key
+    /// passed to Open. 6 for an invalid handle; `units` as in `ClusterRegEnumKey`.
     KeyPath: fn(key: HKEY, path: LPWSTR, units: *mut DWORD) -> LONG;
-    /// Tells the host the property table behind the control call that runs on this thread, as encoded by
-    /// [`Description::encode`](crate::property_list::Description::encode).
+    /// Tells the host the property table behind the control call that runs on this thread, as
+    /// encoded by [`Description::encode`](crate::property_list::Description::encode).
     DeclareProperties: fn(list: *const u8, size: DWORD) -> DWORD;
-    /// For the trace ([`crate::call_trace`]): this thread has entered a function of the cluster API.
+    /// For the trace ([`crate::call_trace`]): this thread has entered a function of the cluster
+    /// API.
     CallBegins: fn(function: LPCWSTR) -> DWORD;
-    /// The innermost such function of this thread returns this Win32 code. Both texts are for people, and may be empty.
+    /// The innermost such function of this thread returns this Win32 code. Both texts are for
+    /// people, and may be empty.
     CallEnds: fn(arguments: LPCWSTR, code: DWORD, result: LPCWSTR) -> DWORD;
     /// Deletes a subkey, which must not have subkeys.
     ClusterRegDeleteKey: fn(key: HKEY, sub_key: LPCWSTR) -> LONG;
-    /// Tells the host that `libclusapi` has opened or closed a key that is not the host's, so that it can find leaks.
+    /// Tells the host that `libclusapi` has opened or closed a key that is not the host's, so that
+    /// it can find leaks.
     NoteKey: fn(key: HKEY, is_open: BOOL);
-    /// Sends a read-only control code, or [`DESCRIBE_RESOURCE`], to the resource with this id; `""` is the one that
-    /// `key` belongs to. `output` and `size` as in `ClusterRegQueryValue`.
+    /// Sends a read-only control code, or [`DESCRIBE_RESOURCE`], to the resource with this id; `""`
+    /// is the one that `key` belongs to. `output` and `size` as in `ClusterRegQueryValue`.
     QueryCluster: fn(
         key: HKEY, resource: LPCWSTR, code: DWORD, input: *const u8, input_size: DWORD, output: *mut u8, size: *mut DWORD
     ) -> DWORD;

@@ -2,8 +2,9 @@
 
 use crate::property_list::{Value, build, find, parse};
 
-/// Takes the place of a control code in [`HostTable::QueryCluster`](super::HostTable::QueryCluster). The Cluster service
-/// answers it with a [`ResourceSummary`].
+/// Takes the place of a control code in
+/// [`HostTable::QueryCluster`](super::HostTable::QueryCluster). The Cluster service answers it with
+/// a [`ResourceSummary`].
 pub const DESCRIBE_RESOURCE: u32 = 0;
 
 /// A resource, as seen by the queried node.

@@ -1,17 +1,20 @@
 //! The host side: from the C functions of [`HostTable`] to a safe trait.
 //!
-//! This is the only entry point for calls from resource libraries: pointers are checked, text and buffers copied, and
-//! panics caught here. An implementation of [`Host`] sees only checked Rust values.
+//! This is the only entry point for calls from resource libraries: pointers are checked, text and
+//! buffers copied, and panics caught here. An implementation of [`Host`] sees only checked Rust
+//! values.
 
 use core::ffi::c_void;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use wolfden_api::codes::win32::{
-    ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_SUCCESS,
+    ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA,
+    ERROR_SUCCESS,
 };
 
 use super::{HOST_TABLE_VERSION, HostTable};
 use crate::abi::{
-    BOOL, DWORD, FILETIME, HANDLE, HKEY, LONG, LPCWSTR, LPWSTR, REG_CREATED_NEW_KEY, REG_OPENED_EXISTING_KEY, REGSAM,
+    BOOL, DWORD, FILETIME, HANDLE, HKEY, LONG, LPCWSTR, LPWSTR, REG_CREATED_NEW_KEY,
+    REG_OPENED_EXISTING_KEY, REGSAM,
 };
 use crate::export::pointers::{read_bytes, read_string, write_out};
 use crate::property_list::Description;
@@ -21,13 +24,13 @@ use super::client::Value;
 
 /// A cluster registry and events, as resource libraries see them.
 ///
-/// Keys and events are handles that the implementation issues and checks; 0 is never valid. Errors are Win32 codes.
-/// Methods may be called concurrently from any library thread.
+/// Keys and events are handles that the implementation issues and checks; 0 is never valid. Errors
+/// are Win32 codes. Methods may be called concurrently from any library thread.
 pub trait Host: Send + Sync + 'static {
     /// The one instance of this process: C functions carry no context of their own.
     fn instance() -> &'static Self;
-    /// Opens `path` below `key`; an empty path is `key` itself. `ERROR_FILE_NOT_FOUND` if it is missing,
-    /// `ERROR_INVALID_HANDLE` for a bad key.
+    /// Opens `path` below `key`; an empty path is `key` itself. `ERROR_FILE_NOT_FOUND` if it is
+    /// missing, `ERROR_INVALID_HANDLE` for a bad key.
     fn open_key(&self, key: usize, path: &str, access: u32) -> Result<usize, u32>;
     /// Opens `path` below `key`, creates it when missing; the flag says whether it was created.
     fn create_key(&self, key: usize, path: &str, access: u32) -> Result<(usize, bool), u32>;
@@ -47,7 +50,8 @@ pub trait Host: Send + Sync + 'static {
     fn delete_value(&self, key: usize, name: &str) -> Result<(), u32>;
     /// Name and value at a position. `ERROR_NO_MORE_ITEMS` after the last one.
     fn value_at(&self, key: usize, index: u32) -> Result<(String, Value), u32>;
-    /// Name and last write (100 ns since 1601) of the key at a position. `ERROR_NO_MORE_ITEMS` after the last one.
+    /// Name and last write (100 ns since 1601) of the key at a position. `ERROR_NO_MORE_ITEMS`
+    /// after the last one.
     fn key_at(&self, key: usize, index: u32) -> Result<(String, u64), u32>;
     /// Makes an event.
     fn create_event(&self, manual_reset: bool, signalled: bool) -> Result<usize, u32>;
@@ -57,8 +61,8 @@ pub trait Host: Send + Sync + 'static {
     fn close_event(&self, event: usize) -> Result<(), u32>;
     /// Remembers the last error of the calling thread.
     fn set_last_error(&self, code: u32);
-    /// The call guard: may a library make this call here? `control` is the code of a control call, otherwise 0. `Err`
-    /// is what the call returns.
+    /// The call guard: may a library make this call here? `control` is the code of a control call,
+    /// otherwise 0. `Err` is what the call returns.
     fn guard_call(&self, _function: &str, _control: u32) -> Result<(), u32> {
         Ok(())
     }
@@ -70,20 +74,28 @@ pub trait Host: Send + Sync + 'static {
     fn worker_begins(&self, _token: u64) {}
     /// Clears the calling thread's worker mark.
     fn worker_ends(&self) {}
-    /// Path of one of its keys from the root of the cluster registry. `ERROR_INVALID_HANDLE` for an invalid key.
+    /// Path of one of its keys from the root of the cluster registry. `ERROR_INVALID_HANDLE` for an
+    /// invalid key.
     fn key_path(&self, _key: usize) -> Result<String, u32> {
         Err(ERROR_INVALID_HANDLE)
     }
     /// Receives the property table behind the control call that runs on the calling thread.
     fn declare_properties(&self, _table: Vec<Description>) {}
-    /// The output of a read-only control code, or of [`super::DESCRIBE_RESOURCE`], for the resource with this id; `""`
-    /// is the one that `key` belongs to.
-    fn query_cluster(&self, _key: usize, _resource: &str, _code: u32, _input: &[u8]) -> Result<Vec<u8>, u32> {
+    /// The output of a read-only control code, or of [`super::DESCRIBE_RESOURCE`], for the resource
+    /// with this id; `""` is the one that `key` belongs to.
+    fn query_cluster(
+        &self,
+        _key: usize,
+        _resource: &str,
+        _code: u32,
+        _input: &[u8],
+    ) -> Result<Vec<u8>, u32> {
         Err(wolfden_api::codes::win32::ERROR_CALL_NOT_IMPLEMENTED)
     }
     /// The calling thread has entered this function of the cluster API.
     fn call_begins(&self, _function: &str) {}
-    /// The innermost such function returns `code`. `result` describes its value; both texts may be empty.
+    /// The innermost such function returns `code`. `result` describes its value; both texts may be
+    /// empty.
     fn call_ends(&self, _arguments: &str, _code: u32, _result: &str) {}
 }
 
@@ -118,7 +130,8 @@ pub const fn table<H: Host>() -> HostTable {
     }
 }
 
-/// Runs the body of one C function: an error becomes its code, a panic becomes `ERROR_INTERNAL_ERROR`.
+/// Runs the body of one C function: an error becomes its code, a panic becomes
+/// `ERROR_INTERNAL_ERROR`.
 fn catch_status(body: impl FnOnce() -> Result<(), u32>) -> u32 {
     match catch_unwind(AssertUnwindSafe(body)) {
         Ok(Ok(())) => ERROR_SUCCESS,
@@ -127,7 +140,12 @@ fn catch_status(body: impl FnOnce() -> Result<(), u32>) -> u32 {
     }
 }
 
-unsafe extern "system" fn open_key<H: Host>(key: HKEY, sub_key: LPCWSTR, access: REGSAM, result: *mut HKEY) -> LONG {
+unsafe extern "system" fn open_key<H: Host>(
+    key: HKEY,
+    sub_key: LPCWSTR,
+    access: REGSAM,
+    result: *mut HKEY,
+) -> LONG {
     catch_status(|| {
         if result.is_null() {
             return Err(ERROR_INVALID_PARAMETER);
@@ -157,10 +175,14 @@ unsafe extern "system" fn create_key<H: Host>(
         // SAFETY: the library promised NUL-terminated text or NULL.
         let path = unsafe { read_string(sub_key) }?;
         let (opened, is_new) = H::instance().create_key(key as usize, &path, access)?;
-        // SAFETY: `result` was checked, `disposition` may be NULL; both writable by the library's promise.
+        // SAFETY: `result` was checked, `disposition` may be NULL; both writable by the library's
+        // promise.
         unsafe {
             write_out(result, opened as HKEY);
-            write_out(disposition, if is_new { REG_CREATED_NEW_KEY } else { REG_OPENED_EXISTING_KEY });
+            write_out(
+                disposition,
+                if is_new { REG_CREATED_NEW_KEY } else { REG_OPENED_EXISTING_KEY },
+            );
         }
         Ok(())
     }) as LONG
@@ -172,7 +194,8 @@ unsafe extern "system" fn close_key<H: Host>(key: HKEY) -> LONG {
 
 unsafe extern "system" fn delete_key<H: Host>(key: HKEY, sub_key: LPCWSTR) -> LONG {
     // SAFETY: the library promised NUL-terminated text or NULL.
-    catch_status(|| H::instance().delete_key(key as usize, &unsafe { read_string(sub_key) }?)) as LONG
+    catch_status(|| H::instance().delete_key(key as usize, &unsafe { read_string(sub_key) }?))
+        as LONG
 }
 
 unsafe extern "system" fn note_key<H: Host>(key: HKEY, is_open: BOOL) {
@@ -190,7 +213,8 @@ unsafe extern "system" fn query_value<H: Host>(
         // SAFETY: the library promised NUL-terminated text or NULL, which names the default value.
         let name = unsafe { wide::read(name) }.unwrap_or_default();
         let value = H::instance().query_value(key as usize, &name)?;
-        // SAFETY: the pointers are NULL or writable, `data` for `*size` bytes, by the library's promise.
+        // SAFETY: the pointers are NULL or writable, `data` for `*size` bytes, by the library's
+        // promise.
         unsafe { write_value(&value, kind, data, size) }
     }) as LONG
 }
@@ -237,7 +261,8 @@ unsafe extern "system" fn value_at<H: Host>(
 ) -> DWORD {
     catch_status(|| {
         let (value_name, value) = H::instance().value_at(key as usize, index)?;
-        // SAFETY: the pointers are NULL or writable for the sizes beside them, by the library's promise.
+        // SAFETY: the pointers are NULL or writable for the sizes beside them, by the library's
+        // promise.
         unsafe {
             write_name(&value_name, name, name_units)?;
             write_value(&value, kind, data, size)
@@ -254,7 +279,8 @@ unsafe extern "system" fn key_at<H: Host>(
 ) -> LONG {
     catch_status(|| {
         let (key_name, write_time) = H::instance().key_at(key as usize, index)?;
-        // SAFETY: the pointers are NULL or writable for the sizes beside them, by the library's promise.
+        // SAFETY: the pointers are NULL or writable for the sizes beside them, by the library's
+        // promise.
         unsafe {
             write_name(&key_name, name, name_units)?;
             write_out(last_write, write_time.into());
@@ -307,7 +333,8 @@ fn set_error_on_failure<H: Host>(code: u32) {
     }
 }
 
-/// Copies a name with its NUL. `units` is the capacity on entry, the length without the NUL on return.
+/// Copies a name with its NUL. `units` is the capacity on entry, the length without the NUL on
+/// return.
 ///
 /// # Safety
 /// `units` is NULL or readable and writable; `name` has room for `*units` units.
@@ -328,11 +355,17 @@ unsafe fn write_name(value: &str, name: LPWSTR, units: *mut DWORD) -> Result<(),
     Ok(())
 }
 
-/// Copies a value. Without a buffer only type and size are reported; a short buffer is 234 with the size needed.
+/// Copies a value. Without a buffer only type and size are reported; a short buffer is 234 with the
+/// size needed.
 ///
 /// # Safety
 /// Each pointer is NULL or writable; `data` has room for `*size` bytes.
-unsafe fn write_value(value: &Value, kind: *mut DWORD, data: *mut u8, size: *mut DWORD) -> Result<(), u32> {
+unsafe fn write_value(
+    value: &Value,
+    kind: *mut DWORD,
+    data: *mut u8,
+    size: *mut DWORD,
+) -> Result<(), u32> {
     let length = u32::try_from(value.data.len()).map_err(|_| ERROR_INTERNAL_ERROR)?;
     // SAFETY: NULL or writable by the caller's promise.
     unsafe { write_out(kind, value.kind) };
@@ -405,7 +438,8 @@ unsafe extern "system" fn query_cluster<H: Host>(
         // SAFETY: the library promised NUL-terminated text and `input_size` bytes, or NULL.
         let (resource, input) = unsafe { (read_string(resource)?, read_bytes(input, input_size)?) };
         let data = H::instance().query_cluster(key as usize, &resource, code, input)?;
-        // SAFETY: the pointers are NULL or writable, `output` for `*size` bytes, by the library's promise.
+        // SAFETY: the pointers are NULL or writable, `output` for `*size` bytes, by the library's
+        // promise.
         unsafe { write_value(&Value { kind: 0, data }, std::ptr::null_mut(), output, size) }
     })
 }
@@ -418,7 +452,11 @@ unsafe extern "system" fn call_begins<H: Host>(function: LPCWSTR) -> DWORD {
     })
 }
 
-unsafe extern "system" fn call_ends<H: Host>(arguments: LPCWSTR, code: DWORD, result: LPCWSTR) -> DWORD {
+unsafe extern "system" fn call_ends<H: Host>(
+    arguments: LPCWSTR,
+    code: DWORD,
+    result: LPCWSTR,
+) -> DWORD {
     catch_status(|| {
         // SAFETY: the library promised NUL-terminated texts or NULL.
         let (arguments, result) = unsafe { (wide::read(arguments), wide::read(result)) };

@@ -1,8 +1,9 @@
 //! Everything that is known of a private property, and how that travels as a property list.
 //!
-//! The control codes of Windows tell the format, the value and whether a property is read-only. The rest stands only in
-//! the library's property table. The ResUtil functions pass theirs to the monitor
-//! ([`HostTable::DeclareProperties`](crate::host::HostTable::DeclareProperties)); `resapi` answers [`DESCRIBE_PROPERTY_TABLE`].
+//! The control codes of Windows tell the format, the value and whether a property is read-only. The
+//! rest stands only in the library's property table. The ResUtil functions pass theirs to the
+//! monitor ([`HostTable::DeclareProperties`](crate::host::HostTable::DeclareProperties)); `resapi`
+//! answers [`DESCRIBE_PROPERTY_TABLE`].
 
 use std::ops::RangeInclusive;
 
@@ -13,8 +14,9 @@ use super::{Entry, Format, Property, Value, build_lists, parse};
 /// Stands in a list for a field that has no value.
 const ABSENT: u32 = Format::Unknown.list_value();
 
-/// A type control code of Wolfden's own, with read access. The output is the table of the private properties of the
-/// type's resources, as encoded by [`Description::encode`]. Libraries do not have to handle it.
+/// A type control code of Wolfden's own, with read access. The output is the table of the private
+/// properties of the type's resources, as encoded by [`Description::encode`]. Libraries do not have
+/// to handle it.
 pub const DESCRIBE_PROPERTY_TABLE: u32 = 0x020F_FFFD;
 
 /// One of the values that a property may have.
@@ -72,18 +74,24 @@ impl Description {
         Description { value: Some(value), ..Description::new(name, format) }
     }
 
-    /// Combines a library's property tables with its answers to GET_PRIVATE_PROPERTY_FMTS, GET_PRIVATE_PROPERTIES and
-    /// GET_RO_PRIVATE_PROPERTIES. An answer that is malformed adds nothing.
-    pub fn combine(declared: Vec<Description>, [formats, writable, read_only]: &[Vec<u8>; 3]) -> Vec<Description> {
+    /// Combines a library's property tables with its answers to GET_PRIVATE_PROPERTY_FMTS,
+    /// GET_PRIVATE_PROPERTIES and GET_RO_PRIVATE_PROPERTIES. An answer that is malformed adds
+    /// nothing.
+    pub fn combine(
+        declared: Vec<Description>,
+        [formats, writable, read_only]: &[Vec<u8>; 3],
+    ) -> Vec<Description> {
         let mut all = Vec::new();
         let formats = parse(formats).unwrap_or_default();
-        for description in declared.into_iter().chain(formats.iter().filter_map(from_format_entry)) {
+        for description in declared.into_iter().chain(formats.iter().filter_map(from_format_entry))
+        {
             find_or_add(&mut all, description);
         }
         for (list, is_read_only) in [(writable, false), (read_only, true)] {
             for property in parse(list).unwrap_or_default() {
                 let Ok(value) = property.value() else { continue };
-                let description = find_or_add(&mut all, Description::from_value(&property.name, value.clone()));
+                let description =
+                    find_or_add(&mut all, Description::from_value(&property.name, value.clone()));
                 description.value = Some(value);
                 description.is_read_only |= is_read_only;
             }
@@ -91,11 +99,22 @@ impl Description {
         all
     }
 
-    /// A property list in which each property has one value for each field, and then two for each choice.
+    /// A property list in which each property has one value for each field, and then two for each
+    /// choice.
     pub fn encode(descriptions: impl IntoIterator<Item = Description>) -> Vec<u8> {
         build_lists(descriptions.into_iter().map(|description| {
-            let Description { name, format, is_read_only, is_required, range, default, value, unit, help, choices } =
-                description;
+            let Description {
+                name,
+                format,
+                is_read_only,
+                is_required,
+                range,
+                default,
+                value,
+                unit,
+                help,
+                choices,
+            } = description;
             let (minimum, maximum) = range.map(RangeInclusive::into_inner).unzip();
             let fields = [
                 Some(Value::Word(format as u16)),
@@ -108,9 +127,12 @@ impl Description {
                 unit.map(Value::Sz),
                 help.map(Value::Sz),
             ];
-            let choices =
-                choices.into_iter().flat_map(|choice| [Some(Value::Sz(choice.name)), choice.number.map(Value::Dword)]);
-            let or_absent = |field: Option<Value>| field.unwrap_or(Value::Other { syntax: ABSENT, data: Vec::new() });
+            let choices = choices
+                .into_iter()
+                .flat_map(|choice| [Some(Value::Sz(choice.name)), choice.number.map(Value::Dword)]);
+            let or_absent = |field: Option<Value>| {
+                field.unwrap_or(Value::Other { syntax: ABSENT, data: Vec::new() })
+            };
             (name, fields.into_iter().chain(choices).map(or_absent).collect())
         }))
     }
@@ -120,21 +142,35 @@ impl Description {
         let field = |entry: &Entry<'_>| entry.value().ok().filter(|_| entry.syntax != ABSENT);
         let is_set = |entry: &Entry<'_>| field(entry) == Some(Value::Dword(1));
         let limit = |entry: &Entry<'_>| entry.data.try_into().ok().map(u64::from_le_bytes);
-        let text = |entry: &Entry<'_>| if let Value::Sz(text) = field(entry)? { Some(text) } else { None };
+        let text =
+            |entry: &Entry<'_>| if let Value::Sz(text) = field(entry)? { Some(text) } else { None };
         let choice = |pair: &[Entry<'_>]| {
-            let number = if let Some(Value::Dword(number)) = field(&pair[1]) { Some(number) } else { None };
+            let number =
+                if let Some(Value::Dword(number)) = field(&pair[1]) { Some(number) } else { None };
             Some(Choice { name: text(&pair[0])?, number })
         };
         let decode_one = |property: &Property<'_>| {
-            let [_, is_read_only, is_required, minimum, maximum, default, value, unit, help, choices @ ..] =
-                &property.values[..]
+            let [
+                _,
+                is_read_only,
+                is_required,
+                minimum,
+                maximum,
+                default,
+                value,
+                unit,
+                help,
+                choices @ ..,
+            ] = &property.values[..]
             else {
                 return None;
             };
             Some(Description {
                 is_read_only: is_set(is_read_only),
                 is_required: is_set(is_required),
-                range: limit(minimum).zip(limit(maximum)).map(|(minimum, maximum)| minimum..=maximum),
+                range: limit(minimum)
+                    .zip(limit(maximum))
+                    .map(|(minimum, maximum)| minimum..=maximum),
                 default: field(default),
                 value: field(value),
                 unit: text(unit),
@@ -177,10 +213,20 @@ mod tests {
 
     #[test]
     fn descriptions_survive_encoding() {
-        let empty_text =
-            Description { is_read_only: true, ..Description::from_value("Path", Value::Sz(String::new())) };
-        let choices = vec![Choice { name: String::new(), number: None }, Choice { name: "on".into(), number: Some(1) }];
-        let explained = Description { unit: Some("ms".into()), help: Some("How long.".into()), choices, ..port() };
+        let empty_text = Description {
+            is_read_only: true,
+            ..Description::from_value("Path", Value::Sz(String::new()))
+        };
+        let choices = vec![
+            Choice { name: String::new(), number: None },
+            Choice { name: "on".into(), number: Some(1) },
+        ];
+        let explained = Description {
+            unit: Some("ms".into()),
+            help: Some("How long.".into()),
+            choices,
+            ..port()
+        };
         let all = vec![port(), empty_text, Description::new("Blob", Format::Binary), explained];
         assert_eq!(Description::decode(&Description::encode(all.clone())), all);
     }
@@ -195,7 +241,10 @@ mod tests {
         let expected = [
             Description { value: Some(Value::Dword(8080)), ..port() },
             Description::new("Unset", Format::Long),
-            Description { value: Some(Value::Sz("x".into())), ..Description::new("Extra", Format::Sz) },
+            Description {
+                value: Some(Value::Sz("x".into())),
+                ..Description::new("Extra", Format::Sz)
+            },
             Description {
                 is_read_only: true,
                 value: Some(Value::ULargeInteger(3)),

@@ -1,9 +1,11 @@
-//! Property lists and value lists, the binary format in which properties cross the interface (reference 04.2, 04.3).
+//! Property lists and value lists, the binary format in which properties cross the interface
+//! (reference 04.2, 04.3).
 //!
-//! A *value list* is a series of typed values and an end marker. A *property list* is a count and, for each property,
-//! its name followed by a value list. Everything is little endian and padded to four bytes. Control codes carry such
-//! lists in both directions, so a reader must expect any bytes: [`parse`] and [`parse_values`] refuse malformed input
-//! with the error's offset and never read beyond the end.
+//! A *value list* is a series of typed values and an end marker. A *property list* is a count and,
+//! for each property, its name followed by a value list. Everything is little endian and padded to
+//! four bytes. Control codes carry such lists in both directions, so a reader must expect any
+//! bytes: [`parse`] and [`parse_values`] refuse malformed input with the error's offset and never
+//! read beyond the end.
 //!
 //! ```
 //! use resapi_sys_mock::property_list::{self, Value};

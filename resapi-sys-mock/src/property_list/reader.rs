@@ -44,7 +44,11 @@ impl ListError {
 
 impl fmt::Display for ListError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "malformed property list: {} at byte {}; rebuild the list", self.problem, self.offset)
+        write!(
+            f,
+            "malformed property list: {} at byte {}; rebuild the list",
+            self.problem, self.offset
+        )
     }
 }
 
@@ -104,9 +108,8 @@ pub(super) fn parse_with_length(bytes: &[u8]) -> Result<(Vec<Property<'_>>, usiz
         // Each iteration consumes bytes or fails, so a bogus count stops at the end of the input.
         let name = cursor.read_entry("a name is missing")?;
         let name = match name {
-            Some(Entry { syntax: syntax::NAME, data, offset }) => {
-                wide::decode(data).ok_or(ListError::malformed(offset, "a name has half a character"))?
-            }
+            Some(Entry { syntax: syntax::NAME, data, offset }) => wide::decode(data)
+                .ok_or(ListError::malformed(offset, "a name has half a character"))?,
             Some(Entry { offset, .. }) => {
                 return Err(ListError::malformed(offset, "a name was expected"));
             }

@@ -160,7 +160,9 @@ impl Value {
     /// The bytes written after the header, without padding.
     pub fn bytes(&self) -> Vec<u8> {
         match self {
-            Self::Binary(data) | Self::SecurityDescriptor(data) | Self::Other { data, .. } => data.clone(),
+            Self::Binary(data) | Self::SecurityDescriptor(data) | Self::Other { data, .. } => {
+                data.clone()
+            }
             Self::Dword(number) => number.to_le_bytes().to_vec(),
             Self::Long(number) => number.to_le_bytes().to_vec(),
             Self::Word(number) => number.to_le_bytes().to_vec(),
@@ -173,8 +175,9 @@ impl Value {
 
     /// Reads the bytes of a value. `None` when their length does not fit the format.
     ///
-    /// Text may lack its NUL and ends at the first one. A list value without bytes means "delete this value"
-    /// (reference 04.1); for text that reads as empty, so look at the length of the entry first.
+    /// Text may lack its NUL and ends at the first one. A list value without bytes means "delete
+    /// this value" (reference 04.1); for text that reads as empty, so look at the length of the
+    /// entry first.
     pub fn from_bytes(syntax: u32, data: &[u8]) -> Option<Self> {
         let is_list_value = syntax & 0xFFFF_0000 == syntax::LIST_VALUE;
         let format = is_list_value.then(|| Format::from_number(syntax as u16)).flatten();
@@ -185,9 +188,13 @@ impl Value {
             Some(Format::ExpandSz) => Self::ExpandSz(wide::decode(data)?),
             Some(Format::ExpandedSz) => Self::ExpandedSz(wide::decode(data)?),
             Some(Format::MultiSz) => Self::MultiSz(wide::decode_multi_sz(data)?),
-            Some(Format::ULargeInteger) => Self::ULargeInteger(u64::from_le_bytes(data.try_into().ok()?)),
+            Some(Format::ULargeInteger) => {
+                Self::ULargeInteger(u64::from_le_bytes(data.try_into().ok()?))
+            }
             Some(Format::Long) => Self::Long(i32::from_le_bytes(data.try_into().ok()?)),
-            Some(Format::LargeInteger) => Self::LargeInteger(i64::from_le_bytes(data.try_into().ok()?)),
+            Some(Format::LargeInteger) => {
+                Self::LargeInteger(i64::from_le_bytes(data.try_into().ok()?))
+            }
             Some(Format::Word) => Self::Word(u16::from_le_bytes(data.try_into().ok()?)),
             Some(Format::FileTime) => Self::FileTime(u64::from_le_bytes(data.try_into().ok()?)),
             Some(Format::SecurityDescriptor) => Self::SecurityDescriptor(data.to_vec()),
@@ -211,8 +218,8 @@ impl Value {
         (kind, self.bytes())
     }
 
-    /// The value under which a registry value is shown when no table knows its format (reference 01.8, default
-    /// processing). `None` when the bytes do not fit the registry type.
+    /// The value under which a registry value is shown when no table knows its format (reference
+    /// 01.8, default processing). `None` when the bytes do not fit the registry type.
     pub fn from_registry(kind: u32, data: &[u8]) -> Option<Self> {
         let format = match kind {
             REG_SZ => Format::Sz,

@@ -10,7 +10,9 @@ pub fn build<N: AsRef<str>>(properties: impl IntoIterator<Item = (N, Value)>) ->
 }
 
 /// A property list with any number of values for each property.
-pub fn build_lists<N: AsRef<str>>(properties: impl IntoIterator<Item = (N, Vec<Value>)>) -> Vec<u8> {
+pub fn build_lists<N: AsRef<str>>(
+    properties: impl IntoIterator<Item = (N, Vec<Value>)>,
+) -> Vec<u8> {
     let mut list = vec![0; 4];
     let mut count = 0u32;
     for (name, values) in properties {
@@ -22,8 +24,9 @@ pub fn build_lists<N: AsRef<str>>(properties: impl IntoIterator<Item = (N, Vec<V
     list
 }
 
-/// Appends the end mark of the list as a whole, which the Cluster service of Windows sends after that of the last
-/// property (reference 04.2). The input is unchanged if it is not a list or has trailing bytes.
+/// Appends the end mark of the list as a whole, which the Cluster service of Windows sends after
+/// that of the last property (reference 04.2). The input is unchanged if it is not a list or has
+/// trailing bytes.
 pub fn add_final_end_mark(list: &mut Vec<u8>) {
     if parse_with_length(list).is_ok_and(|(_, length)| length == list.len()) {
         list.extend(syntax::ENDMARK.to_le_bytes());
@@ -40,7 +43,8 @@ pub fn build_values<'a>(values: impl IntoIterator<Item = &'a Value>) -> Vec<u8> 
     list
 }
 
-/// A format list (`GET_*_PROPERTY_FMTS`): each name with the number of its format as a WORD (reference 04.3).
+/// A format list (`GET_*_PROPERTY_FMTS`): each name with the number of its format as a WORD
+/// (reference 04.3).
 pub fn build_formats<N: AsRef<str>>(formats: impl IntoIterator<Item = (N, Format)>) -> Vec<u8> {
     build(formats.into_iter().map(|(name, format)| (name, Value::Word(format as u16))))
 }

@@ -4,7 +4,8 @@ use wolfden_api::codes::win32::{ERROR_BAD_ARGUMENTS, ERROR_INVALID_DATA};
 
 use crate::abi::{RESUTIL_PROPERTY_ITEM, WCHAR};
 use crate::abi::{
-    RESUTIL_PROPITEM_IN_MEMORY, RESUTIL_PROPITEM_READ_ONLY, RESUTIL_PROPITEM_REQUIRED, RESUTIL_PROPITEM_SIGNED,
+    RESUTIL_PROPITEM_IN_MEMORY, RESUTIL_PROPITEM_READ_ONLY, RESUTIL_PROPITEM_REQUIRED,
+    RESUTIL_PROPITEM_SIGNED,
 };
 use crate::property_list::{Description, Format, Value};
 use crate::wide;
@@ -55,11 +56,12 @@ pub struct Table {
 }
 
 impl Table {
-    /// Copies a table. Fails with `ERROR_BAD_ARGUMENTS` for NULL, and `ERROR_INVALID_DATA` for an unknown format.
+    /// Copies a table. Fails with `ERROR_BAD_ARGUMENTS` for NULL, and `ERROR_INVALID_DATA` for an
+    /// unknown format.
     ///
     /// # Safety
-    /// NULL, or an array that ends with an item whose name is NULL; its texts are NUL-terminated, its defaults are NULL or of
-    /// the kind that the format says.
+    /// NULL, or an array that ends with an item whose name is NULL; its texts are NUL-terminated,
+    /// its defaults are NULL or of the kind that the format says.
     pub unsafe fn read(table: *const RESUTIL_PROPERTY_ITEM) -> Result<Table, u32> {
         if table.is_null() {
             return Err(ERROR_BAD_ARGUMENTS);
@@ -89,7 +91,10 @@ impl Item {
     /// # Safety
     /// As [`Table::read`].
     pub unsafe fn read(item: &RESUTIL_PROPERTY_ITEM) -> Result<Item, u32> {
-        let format = u16::try_from(item.Format).ok().and_then(Format::from_number).ok_or(ERROR_INVALID_DATA)?;
+        let format = u16::try_from(item.Format)
+            .ok()
+            .and_then(Format::from_number)
+            .ok_or(ERROR_INVALID_DATA)?;
         // SAFETY: the caller promised texts and defaults of the kind that the format says.
         let (name, key_name, default) = unsafe {
             let default = Self::read_default(item, format)?;
@@ -109,8 +114,12 @@ impl Item {
 
     /// # Safety
     /// As [`Table::read`].
-    unsafe fn read_default(item: &RESUTIL_PROPERTY_ITEM, format: Format) -> Result<DefaultValue, u32> {
-        // SAFETY: all members are plain numbers or pointers of the same place; which one counts is said by the format.
+    unsafe fn read_default(
+        item: &RESUTIL_PROPERTY_ITEM,
+        format: Format,
+    ) -> Result<DefaultValue, u32> {
+        // SAFETY: all members are plain numbers or pointers of the same place; which one counts is
+        // said by the format.
         let (number, pointer) = unsafe { (item.Anonymous.Default, item.Anonymous.lpDefault) };
         Ok(match format {
             Format::Dword | Format::Long | Format::Word => DefaultValue::Number(number),
@@ -122,14 +131,21 @@ impl Item {
                 let bytes = if pointer.is_null() {
                     None
                 } else {
-                    // SAFETY: not NULL; `Minimum` says how long the default of these formats is (reference 04.4).
-                    let bytes = unsafe { std::slice::from_raw_parts(pointer.cast::<u8>(), item.Minimum as usize) };
+                    // SAFETY: not NULL; `Minimum` says how long the default of these formats is
+                    // (reference 04.4).
+                    let bytes = unsafe {
+                        std::slice::from_raw_parts(pointer.cast::<u8>(), item.Minimum as usize)
+                    };
                     Some(bytes.to_vec())
                 };
                 DefaultValue::Bytes(bytes)
             }
-            Format::LargeInteger if pointer.is_null() => DefaultValue::Signed(0, i64::MIN, i64::MAX),
-            Format::ULargeInteger | Format::FileTime if pointer.is_null() => DefaultValue::Unsigned(0, 0, u64::MAX),
+            Format::LargeInteger if pointer.is_null() => {
+                DefaultValue::Signed(0, i64::MIN, i64::MAX)
+            }
+            Format::ULargeInteger | Format::FileTime if pointer.is_null() => {
+                DefaultValue::Unsigned(0, 0, u64::MAX)
+            }
             Format::LargeInteger => {
                 // SAFETY: not NULL, and of this structure, as the caller promised.
                 let range = unsafe { item.Anonymous.LargeIntData.read_unaligned() };
@@ -143,9 +159,15 @@ impl Item {
             Format::FileTime => {
                 // SAFETY: as above.
                 let range = unsafe { item.Anonymous.FileTimeData.read_unaligned() };
-                DefaultValue::Unsigned(range.Default.into(), range.Minimum.into(), range.Maximum.into())
+                DefaultValue::Unsigned(
+                    range.Default.into(),
+                    range.Minimum.into(),
+                    range.Maximum.into(),
+                )
             }
-            Format::Unknown | Format::ValueList | Format::PropertyList => return Err(ERROR_INVALID_DATA),
+            Format::Unknown | Format::ValueList | Format::PropertyList => {
+                return Err(ERROR_INVALID_DATA);
+            }
         })
     }
 
@@ -179,9 +201,9 @@ impl Item {
             (DefaultValue::Text(default), Format::ExpandSz) => Value::ExpandSz(text(default)),
             (DefaultValue::Text(default), Format::ExpandedSz) => Value::ExpandedSz(text(default)),
             (DefaultValue::Text(default), _) => Value::Sz(text(default)),
-            (DefaultValue::Bytes(default), Format::MultiSz) => {
-                Value::MultiSz(default.as_deref().and_then(wide::decode_multi_sz).unwrap_or_default())
-            }
+            (DefaultValue::Bytes(default), Format::MultiSz) => Value::MultiSz(
+                default.as_deref().and_then(wide::decode_multi_sz).unwrap_or_default(),
+            ),
             (DefaultValue::Bytes(default), Format::SecurityDescriptor) => {
                 Value::SecurityDescriptor(default.clone().unwrap_or_default())
             }
@@ -200,7 +222,10 @@ impl Item {
                 Some(self.minimum.into()..=self.maximum.into())
             }
             DefaultValue::Unsigned(_, minimum, maximum) => Some(minimum..=maximum),
-            DefaultValue::Number(_) | DefaultValue::Text(_) | DefaultValue::Bytes(_) | DefaultValue::Signed(..) => None,
+            DefaultValue::Number(_)
+            | DefaultValue::Text(_)
+            | DefaultValue::Bytes(_)
+            | DefaultValue::Signed(..) => None,
         };
         Description {
             is_read_only: self.is_read_only(),
@@ -226,11 +251,16 @@ impl Item {
         match (value, &self.default) {
             (Value::Dword(number), _) => !has_range || within(*number),
             (Value::Word(number), _) => !has_range || within(u32::from(*number)),
-            (Value::Long(number), _) => !has_range || (self.minimum as i32..=self.maximum as i32).contains(number),
-            (Value::LargeInteger(number), DefaultValue::Signed(_, min, max)) => (min..=max).contains(&number),
-            (Value::ULargeInteger(number) | Value::FileTime(number), DefaultValue::Unsigned(_, min, max)) => {
+            (Value::Long(number), _) => {
+                !has_range || (self.minimum as i32..=self.maximum as i32).contains(number)
+            }
+            (Value::LargeInteger(number), DefaultValue::Signed(_, min, max)) => {
                 (min..=max).contains(&number)
             }
+            (
+                Value::ULargeInteger(number) | Value::FileTime(number),
+                DefaultValue::Unsigned(_, min, max),
+            ) => (min..=max).contains(&number),
             _ => true,
         }
     }

@@ -1,9 +1,10 @@
-//! Parameter blocks: the structure in which a resource DLL keeps the values of its properties (reference 04.4).
+//! Parameter blocks: the structure in which a resource DLL keeps the values of its properties
+//! (reference 04.4).
 //!
-//! An item's `Offset` locates its value. Numbers and times are stored inline; a string is a pointer; lists, binary data
-//! and security descriptors are a pointer followed by a DWORD byte count. The data is allocated by
-//! [`crate::export::memory`]. An overwritten pointer is not freed: two blocks may share it, as
-//! ResUtilFreeParameterBlock expects.
+//! An item's `Offset` locates its value. Numbers and times are stored inline; a string is a
+//! pointer; lists, binary data and security descriptors are a pointer followed by a DWORD byte
+//! count. The data is allocated by [`crate::export::memory`]. An overwritten pointer is not freed:
+//! two blocks may share it, as ResUtilFreeParameterBlock expects.
 
 use core::ffi::c_void;
 
@@ -28,9 +29,11 @@ fn layout_of(format: Format) -> Layout {
         Format::Dword | Format::Long | Format::Unknown => Layout::Number32,
         Format::ULargeInteger | Format::LargeInteger | Format::FileTime => Layout::Number64,
         Format::Sz | Format::ExpandSz | Format::ExpandedSz => Layout::Text,
-        Format::Binary | Format::MultiSz | Format::SecurityDescriptor | Format::ValueList | Format::PropertyList => {
-            Layout::Bytes
-        }
+        Format::Binary
+        | Format::MultiSz
+        | Format::SecurityDescriptor
+        | Format::ValueList
+        | Format::PropertyList => Layout::Bytes,
     }
 }
 
@@ -47,7 +50,14 @@ pub unsafe fn read(item: &Item, block: *const u8) -> (Value, bool) {
             Layout::Number16 => (Value::Word(field.cast::<u16>().read_unaligned()), true),
             Layout::Number32 => {
                 let number = field.cast::<u32>().read_unaligned();
-                (if item.format == Format::Long { Value::Long(number as i32) } else { Value::Dword(number) }, true)
+                (
+                    if item.format == Format::Long {
+                        Value::Long(number as i32)
+                    } else {
+                        Value::Dword(number)
+                    },
+                    true,
+                )
             }
             Layout::Number64 => {
                 let number = field.cast::<u64>().read_unaligned();
@@ -71,11 +81,17 @@ pub unsafe fn read(item: &Item, block: *const u8) -> (Value, bool) {
             }
             Layout::Bytes => {
                 let pointer = field.cast::<*const u8>().read_unaligned();
-                let length = field.add(size_of::<*const u8>()).cast::<u32>().read_unaligned() as usize;
-                let bytes =
-                    if pointer.is_null() { Vec::new() } else { std::slice::from_raw_parts(pointer, length).to_vec() };
+                let length =
+                    field.add(size_of::<*const u8>()).cast::<u32>().read_unaligned() as usize;
+                let bytes = if pointer.is_null() {
+                    Vec::new()
+                } else {
+                    std::slice::from_raw_parts(pointer, length).to_vec()
+                };
                 let value = match item.format {
-                    Format::MultiSz => Value::MultiSz(wide::decode_multi_sz(&bytes).unwrap_or_default()),
+                    Format::MultiSz => {
+                        Value::MultiSz(wide::decode_multi_sz(&bytes).unwrap_or_default())
+                    }
                     Format::SecurityDescriptor => Value::SecurityDescriptor(bytes),
                     _ => Value::Binary(bytes),
                 };
@@ -115,7 +131,9 @@ pub unsafe fn write(item: &Item, block: *mut u8, value: Option<&Value>) -> Resul
             }
             Layout::Bytes => {
                 let (pointer, length) = match &bytes {
-                    Some(bytes) if !bytes.is_empty() => (memory::alloc_bytes(bytes)?, bytes.len() as u32),
+                    Some(bytes) if !bytes.is_empty() => {
+                        (memory::alloc_bytes(bytes)?, bytes.len() as u32)
+                    }
                     _ => (std::ptr::null_mut(), 0),
                 };
                 field.cast::<*mut u8>().write_unaligned(pointer);
@@ -129,7 +147,8 @@ pub unsafe fn write(item: &Item, block: *mut u8, value: Option<&Value>) -> Resul
 /// Deep-copies a block, allocating new memory for strings and bytes.
 ///
 /// # Safety
-/// Both blocks are as large as the table says; the pointers of `from` are NULL or valid for their formats.
+/// Both blocks are as large as the table says; the pointers of `from` are NULL or valid for their
+/// formats.
 pub unsafe fn duplicate(table: &Table, to: *mut u8, from: *const u8) -> Result<(), u32> {
     for item in &table.items {
         // SAFETY: the caller's promise.
@@ -143,8 +162,8 @@ pub unsafe fn duplicate(table: &Table, to: *mut u8, from: *const u8) -> Result<(
 /// Frees the strings and bytes that `block` does not share with `other`.
 ///
 /// # Safety
-/// Both blocks are as large as the table says (`other` may be NULL); the pointers of `block` come from this crate's memory or
-/// are shared with `other`, and are not used any more.
+/// Both blocks are as large as the table says (`other` may be NULL); the pointers of `block` come
+/// from this crate's memory or are shared with `other`, and are not used any more.
 pub unsafe fn release(table: &Table, block: *mut u8, other: *const u8) {
     for item in &table.items {
         if !matches!(layout_of(item.format), Layout::Text | Layout::Bytes) {
@@ -154,8 +173,8 @@ pub unsafe fn release(table: &Table, block: *mut u8, other: *const u8) {
         unsafe {
             let field = block.add(item.offset).cast::<*mut c_void>();
             let pointer = field.read_unaligned();
-            let is_shared =
-                !other.is_null() && other.add(item.offset).cast::<*mut c_void>().read_unaligned() == pointer;
+            let is_shared = !other.is_null()
+                && other.add(item.offset).cast::<*mut c_void>().read_unaligned() == pointer;
             if !pointer.is_null() && !is_shared {
                 memory::release(pointer);
                 field.write_unaligned(std::ptr::null_mut());

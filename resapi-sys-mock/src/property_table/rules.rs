@@ -10,7 +10,8 @@ use crate::property_list::{self, Format, ListErrorKind, Value};
 /// Name, registry type and bytes of a stored value.
 pub type StoredValue = (String, u32, Vec<u8>);
 
-/// A key of the cluster registry, with the values of a table in it and in its subkeys. Errors are Win32 codes.
+/// A key of the cluster registry, with the values of a table in it and in its subkeys. Errors are
+/// Win32 codes.
 pub trait Store {
     /// The value, or `None`.
     fn query(&self, key_name: &str, name: &str) -> Result<Option<(u32, Vec<u8>)>, u32>;
@@ -55,15 +56,22 @@ impl Table {
 
     /// The values of the key that the table does not declare.
     pub fn unknown(&self, store: &dyn Store) -> Result<Vec<(String, Value)>, u32> {
-        Ok(read_all_untyped(store)?.into_iter().filter(|(name, _)| self.find(name).is_none()).collect())
+        Ok(read_all_untyped(store)?
+            .into_iter()
+            .filter(|(name, _)| self.find(name).is_none())
+            .collect())
     }
 
     /// Checks a property list against the table (reference 08.4). NULL lists arrive as `None`.
     ///
     /// # Errors
-    /// 13 for a list that is missing or malformed, or a value of the wrong format; 122 for one that is cut short; 87 for an
-    /// unknown property, a read-only one, or a value out of range.
-    pub fn verify(&self, allow_unknown: bool, list: Option<&[u8]>) -> Result<Vec<ValidatedProperty>, u32> {
+    /// 13 for a list that is missing or malformed, or a value of the wrong format; 122 for one that
+    /// is cut short; 87 for an unknown property, a read-only one, or a value out of range.
+    pub fn verify(
+        &self,
+        allow_unknown: bool,
+        list: Option<&[u8]>,
+    ) -> Result<Vec<ValidatedProperty>, u32> {
         let list = list.ok_or(ERROR_INVALID_DATA)?;
         let properties = property_list::parse(list).map_err(|error| match error.kind {
             ListErrorKind::Truncated => ERROR_INSUFFICIENT_BUFFER,
@@ -72,14 +80,23 @@ impl Table {
         properties.iter().map(|property| self.check(property, allow_unknown)).collect()
     }
 
-    fn check(&self, property: &property_list::Property<'_>, allow_unknown: bool) -> Result<ValidatedProperty, u32> {
+    fn check(
+        &self,
+        property: &property_list::Property<'_>,
+        allow_unknown: bool,
+    ) -> Result<ValidatedProperty, u32> {
         let entry = property.first();
-        let position = self.items.iter().position(|item| wolfden_api::names::same(&item.name, &property.name));
+        let position =
+            self.items.iter().position(|item| wolfden_api::names::same(&item.name, &property.name));
         let Some(index) = position else {
             if !allow_unknown {
                 return Err(ERROR_INVALID_PARAMETER);
             }
-            let value = if entry.data.is_empty() { None } else { Some(entry.value().map_err(|e| e.win32())?) };
+            let value = if entry.data.is_empty() {
+                None
+            } else {
+                Some(entry.value().map_err(|e| e.win32())?)
+            };
             return Ok(ValidatedProperty { name: property.name.clone(), item: None, value });
         };
         let item = &self.items[index];
@@ -90,17 +107,28 @@ impl Table {
             return Err(ERROR_INVALID_DATA);
         }
         if entry.data.is_empty() && is_deletable_format(item.format) {
-            return Ok(ValidatedProperty { name: item.name.clone(), item: Some(index), value: None });
+            return Ok(ValidatedProperty {
+                name: item.name.clone(),
+                item: Some(index),
+                value: None,
+            });
         }
-        let value = Value::from_bytes(item.format.list_value(), entry.data).ok_or(ERROR_INVALID_DATA)?;
+        let value =
+            Value::from_bytes(item.format.list_value(), entry.data).ok_or(ERROR_INVALID_DATA)?;
         if !item.allows(&value) {
             return Err(ERROR_INVALID_PARAMETER);
         }
         Ok(ValidatedProperty { name: item.name.clone(), item: Some(index), value: Some(value) })
     }
 
-    /// Writes validated properties to the store. Unchanged values are skipped unless `force` is set.
-    pub fn store(&self, checked: &[ValidatedProperty], store: &dyn Store, force: bool) -> Result<(), u32> {
+    /// Writes validated properties to the store. Unchanged values are skipped unless `force` is
+    /// set.
+    pub fn store(
+        &self,
+        checked: &[ValidatedProperty],
+        store: &dyn Store,
+        force: bool,
+    ) -> Result<(), u32> {
         for property in checked {
             let item = property.item.map(|index| &self.items[index]);
             if item.is_some_and(Item::is_in_memory) {
@@ -159,7 +187,8 @@ fn read_as(format: Format, kind: u32, bytes: &[u8]) -> Option<Value> {
     (stored == kind || (is_text(stored) && is_text(kind))).then_some(value)
 }
 
-/// Whether a value of this syntax may be assigned to this format. String formats are interchangeable.
+/// Whether a value of this syntax may be assigned to this format. String formats are
+/// interchangeable.
 fn is_compatible_syntax(format: Format, syntax: u32) -> bool {
     let string_formats = [Format::Sz, Format::ExpandSz, Format::ExpandedSz];
     let is_text = string_formats.iter().any(|text| text.list_value() == syntax);

@@ -1,7 +1,8 @@
-//! Extracts the names that a header declares: constants, enumerators, structures and their fields. It relies on the
-//! formatting of our own headers and is not a C parser.
+//! Extracts the names that a header declares: constants, enumerators, structures and their fields.
+//! It relies on the formatting of our own headers and is not a C parser.
 
-/// `NAME`, `sizeof(NAME)` and `offsetof(NAME, field)` of all that is declared in the text of a header.
+/// `NAME`, `sizeof(NAME)` and `offsetof(NAME, field)` of all that is declared in the text of a
+/// header.
 pub(super) fn declared_names(text: &str) -> Vec<String> {
     let text = without_comments(text);
     let mut names = Vec::new();
@@ -10,7 +11,8 @@ pub(super) fn declared_names(text: &str) -> Vec<String> {
     }
     // Drop the macros of structures that extend CLUSPROP_VALUE, and preprocessor lines.
     let text = text.replace("CLUS_VALUE_BASE ", "").replace("CLUS_VALUE_MEMBERS", "");
-    let text: String = text.lines().filter(|line| !line.starts_with('#')).flat_map(|line| [line, "\n"]).collect();
+    let text: String =
+        text.lines().filter(|line| !line.starts_with('#')).flat_map(|line| [line, "\n"]).collect();
     for body in typedef_bodies(&text, "enum") {
         let enumerators = body.1.split(',').filter_map(|part| part.split('=').next());
         names.extend(enumerators.map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned));
@@ -35,7 +37,8 @@ fn without_comments(text: &str) -> String {
     out + rest
 }
 
-/// The name of `NAME value`; nothing for a macro with arguments, and for a guard, which has no value.
+/// The name of `NAME value`; nothing for a macro with arguments, and for a guard, which has no
+/// value.
 fn parse_constant_name(definition: &str) -> Option<String> {
     let (name, value) = definition.split_once(' ')?;
     (!name.contains('(') && !value.trim().is_empty()).then(|| name.to_owned())
@@ -61,8 +64,8 @@ fn typedef_bodies<'a>(text: &'a str, kind: &str) -> Vec<(&'a str, &'a str)> {
     definitions.collect()
 }
 
-/// The field name in a declaration, including that of a function pointer. `None` for padding and for the end of an
-/// anonymous member.
+/// The field name in a declaration, including that of a function pointer. `None` for padding and
+/// for the end of an anonymous member.
 fn parse_field_name(declaration: &str) -> Option<&str> {
     let name = match declaration.split_once('*').filter(|(before, _)| before.contains('(')) {
         Some((_, pointer)) => pointer.split(')').next()?,
@@ -73,8 +76,10 @@ fn parse_field_name(declaration: &str) -> Option<&str> {
 
 #[test]
 fn extracts_constants_enumerators_and_fields() {
-    let text = "#ifndef G_H\n#define G_H\n#define A 1u /* one */\n#define M(x) x\ntypedef enum E {\n    B = -1, /* x */\n    C\n} E;\n\
-        typedef struct _S {\n    DWORD a;\n    BYTE b[2];\n    LONG(WINAPI *c)(HKEY key, DWORD *d);\n    union {\n        int e;\n\
+    let text = "#ifndef G_H\n#define G_H\n#define A 1u /* one */\n#define M(x) x\n\
+        typedef enum E {\n    B = -1, /* x */\n    C\n} E;\n\
+        typedef struct _S {\n    DWORD a;\n    BYTE b[2];\n    LONG(WINAPI *c)(HKEY key, DWORD \
+        *d);\n    union {\n        int e;\n\
         void *f;\n    };\n    struct { WORD g; } Part;\n} S, *PS;\ntypedef struct T T;\n";
     let expected = [
         "A",

@@ -1,4 +1,5 @@
-//! What a resource library is written against: basic types, function tables, properties, codes and errors.
+//! What a resource library is written against: basic types, function tables, properties, codes and
+//! errors.
 
 use std::mem::{offset_of, size_of};
 
@@ -80,15 +81,37 @@ pub(super) fn assertions() -> Vec<StaticAssertion> {
         ("CLRES_FUNCTION_TABLE", "V4Functions", offset_of!(CLRES_FUNCTION_TABLE, Anonymous)),
         ("CLUSPROP_SYNTAX", "wFormat", offset_of!(CLUSPROP_SYNTAX_0, wFormat)),
         ("CLUSPROP_SYNTAX", "wType", offset_of!(CLUSPROP_SYNTAX_0, wType)),
-        ("RESUTIL_PROPERTY_ITEM", "DefaultPtr", item + offset_of!(RESUTIL_PROPERTY_ITEM_0, DefaultPtr)),
+        (
+            "RESUTIL_PROPERTY_ITEM",
+            "DefaultPtr",
+            item + offset_of!(RESUTIL_PROPERTY_ITEM_0, DefaultPtr),
+        ),
         ("RESUTIL_PROPERTY_ITEM", "Default", item + offset_of!(RESUTIL_PROPERTY_ITEM_0, Default)),
-        ("RESUTIL_PROPERTY_ITEM", "lpDefault", item + offset_of!(RESUTIL_PROPERTY_ITEM_0, lpDefault)),
-        ("RESUTIL_PROPERTY_ITEM", "LargeIntData", item + offset_of!(RESUTIL_PROPERTY_ITEM_0, LargeIntData)),
-        ("RESUTIL_PROPERTY_ITEM", "ULargeIntData", item + offset_of!(RESUTIL_PROPERTY_ITEM_0, ULargeIntData)),
-        ("RESUTIL_PROPERTY_ITEM", "FileTimeData", item + offset_of!(RESUTIL_PROPERTY_ITEM_0, FileTimeData)),
+        (
+            "RESUTIL_PROPERTY_ITEM",
+            "lpDefault",
+            item + offset_of!(RESUTIL_PROPERTY_ITEM_0, lpDefault),
+        ),
+        (
+            "RESUTIL_PROPERTY_ITEM",
+            "LargeIntData",
+            item + offset_of!(RESUTIL_PROPERTY_ITEM_0, LargeIntData),
+        ),
+        (
+            "RESUTIL_PROPERTY_ITEM",
+            "ULargeIntData",
+            item + offset_of!(RESUTIL_PROPERTY_ITEM_0, ULargeIntData),
+        ),
+        (
+            "RESUTIL_PROPERTY_ITEM",
+            "FileTimeData",
+            item + offset_of!(RESUTIL_PROPERTY_ITEM_0, FileTimeData),
+        ),
     ] {
-        assertions
-            .push(StaticAssertion { expression: format!("offsetof({structure}, {member})"), expected: offset as i64 });
+        assertions.push(StaticAssertion {
+            expression: format!("offsetof({structure}, {member})"),
+            expected: offset as i64,
+        });
     }
     let mut expect_value = |name: &str, expect_value: i64| {
         assertions.push(StaticAssertion { expression: name.to_owned(), expected: expect_value })
@@ -148,7 +171,10 @@ pub(super) fn assertions() -> Vec<StaticAssertion> {
         };
         expect_value(&format!("CLUSPROP_FORMAT_{name}"), format as i64);
         if !matches!(format, Format::Unknown | Format::ValueList) {
-            expect_value(&format!("CLUSPROP_SYNTAX_LIST_VALUE_{name}"), i64::from(format.list_value()));
+            expect_value(
+                &format!("CLUSPROP_SYNTAX_LIST_VALUE_{name}"),
+                i64::from(format.list_value()),
+            );
         }
     }
     let syntaxes = [

@@ -1,4 +1,5 @@
-//! Expected sizes and offsets of every structure in the headers, taken from the published SDK bindings.
+//! Expected sizes and offsets of every structure in the headers, taken from the published SDK
+//! bindings.
 
 use std::mem::{offset_of, size_of};
 
@@ -9,8 +10,8 @@ use windows_sys::core::GUID;
 
 use super::rust_assertions::StaticAssertion;
 
-/// Structures whose size differs from the bindings, which count one element of a trailing flexible array where the SDK
-/// counts none. One structure has grown since.
+/// Structures whose size differs from the bindings, which count one element of a trailing flexible
+/// array where the SDK counts none. One structure has grown since.
 const OTHER_SIZES: [(&str, i64); 6] = [
     ("CLUSPROP_BINARY", 8),
     ("CLUSPROP_SZ", 8),
@@ -20,7 +21,8 @@ const OTHER_SIZES: [(&str, i64); 6] = [
     ("CREATE_CLUSTER_CONFIG", 88),
 ];
 
-/// Structures that the bindings do not have, or have without their newest members: numbers of 64-bit Windows.
+/// Structures that the bindings do not have, or have without their newest members: numbers of
+/// 64-bit Windows.
 const ONLY_IN_THE_SDK: [(&str, i64); 26] = [
     ("offsetof(CREATE_CLUSTER_CONFIG, pszUserName)", 64),
     ("offsetof(CREATE_CLUSTER_CONFIG, pszPassword)", 72),
@@ -50,8 +52,8 @@ const ONLY_IN_THE_SDK: [(&str, i64); 26] = [
     ("CLUSAPI_VERSION", 0xC05),
 ];
 
-/// Generates assertions for the size of each structure and the offsets of its members. Nested members of the bindings
-/// are flat in C.
+/// Generates assertions for the size of each structure and the offsets of its members. Nested
+/// members of the bindings are flat in C.
 macro_rules! structures {
     ($facts:ident, $from:ident: $($name:ident { $($($member:ident).+),* $(,)? })*) => {$({
         let name = stringify!($name);
@@ -308,11 +310,13 @@ pub(super) fn assertions() -> Vec<StaticAssertion> {
         ("offsetof(GUID, Data3)", offset_of!(GUID, data3)),
         ("offsetof(GUID, Data4)", offset_of!(GUID, data4)),
     ];
-    assertions.extend(
-        guid.map(|(expression, number)| StaticAssertion { expression: expression.into(), expected: number as i64 }),
-    );
-    assertions.extend(
-        ONLY_IN_THE_SDK.map(|(expression, number)| StaticAssertion { expression: expression.into(), expected: number }),
-    );
+    assertions.extend(guid.map(|(expression, number)| StaticAssertion {
+        expression: expression.into(),
+        expected: number as i64,
+    }));
+    assertions.extend(ONLY_IN_THE_SDK.map(|(expression, number)| StaticAssertion {
+        expression: expression.into(),
+        expected: number,
+    }));
     assertions
 }

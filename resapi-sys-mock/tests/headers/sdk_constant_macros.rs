@@ -1,4 +1,5 @@
-//! Macros that look names up in the published bindings, for the lists that are made from the table of the headers.
+//! Macros that look names up in the published bindings, for the lists that are made from the table
+//! of the headers.
 
 /// Names of constants, looked up in the published bindings.
 macro_rules! numbers {

@@ -1,6 +1,7 @@
-/* A resource library in the manner of those that were written for Windows Server 2003: property tables with FIELD_OFFSET,
- * value lists under a CLUSPROP_BUFFER_HELPER, codes of its own, workers, the macros of the SDK. It is never run; it must
- * compile without change, as C and as C++, for Windows and elsewhere. */
+/* A resource library in the manner of those that were written for Windows Server 2003: property
+ * tables with FIELD_OFFSET, value lists under a CLUSPROP_BUFFER_HELPER, codes of its own, workers,
+ * the macros of the SDK. It is never run; it must compile without change, as C and as C++, for
+ * Windows and elsewhere. */
 #include <windows.h>
 #include <clusapi.h>
 #include <resapi.h>
@@ -29,9 +30,12 @@ static PSET_RESOURCE_STATUS_ROUTINE g_SetResourceStatus = NULL;
 extern CLRES_FUNCTION_TABLE g_SpoolFunctionTable;
 
 static RESUTIL_PROPERTY_ITEM SpoolPrivateProperties[] = {
-    {(LPWSTR)L"Folder", NULL, CLUSPROP_FORMAT_EXPAND_SZ, 0, 0, 0, RESUTIL_PROPITEM_REQUIRED, FIELD_OFFSET(SPOOL_PROPS, Folder)},
-    {(LPWSTR)SPOOL_DEPTH_NAME, NULL, CLUSPROP_FORMAT_DWORD, 10, 1, 100, 0, FIELD_OFFSET(SPOOL_PROPS, Depth)},
-    {(LPWSTR)L"Balance", NULL, CLUSPROP_FORMAT_LONG, 0, 0, 9, RESUTIL_PROPITEM_SIGNED, FIELD_OFFSET(SPOOL_PROPS, Balance)},
+    {(LPWSTR)L"Folder", NULL, CLUSPROP_FORMAT_EXPAND_SZ, 0, 0, 0, RESUTIL_PROPITEM_REQUIRED,
+     FIELD_OFFSET(SPOOL_PROPS, Folder)},
+    {(LPWSTR)SPOOL_DEPTH_NAME, NULL, CLUSPROP_FORMAT_DWORD, 10, 1, 100, 0,
+     FIELD_OFFSET(SPOOL_PROPS, Depth)},
+    {(LPWSTR)L"Balance", NULL, CLUSPROP_FORMAT_LONG, 0, 0, 9, RESUTIL_PROPITEM_SIGNED,
+     FIELD_OFFSET(SPOOL_PROPS, Balance)},
     {NULL, NULL, 0, 0, 0, 0, 0, 0}};
 
 /* What a spool folder needs: a disk, and a name to be found by. */
@@ -50,10 +54,11 @@ static DWORD WINAPI SpoolOnlineThread(PCLUS_WORKER Worker, LPVOID Context) {
     ResUtilInitializeResourceStatus(&Status);
     Status.ResourceState = ClusterResourceFailed;
     Status.CheckPoint = 1;
-    Error = ResUtilGetPropertiesToParameterBlock(
-        Entry->ParametersKey, SpoolPrivateProperties, (LPBYTE)&Entry->Props, TRUE, &NameOfError);
+    Error = ResUtilGetPropertiesToParameterBlock(Entry->ParametersKey, SpoolPrivateProperties,
+                                                 (LPBYTE)&Entry->Props, TRUE, &NameOfError);
     if (Error != ERROR_SUCCESS) {
-        g_LogEvent(Entry->ResourceHandle, LOG_ERROR, L"Property '%1!ls!' cannot be read, error %2!u!.\n", NameOfError, Error);
+        g_LogEvent(Entry->ResourceHandle, LOG_ERROR,
+                   L"Property '%1!ls!' cannot be read, error %2!u!.\n", NameOfError, Error);
     } else if (!ClusWorkerCheckTerminate(Worker)) {
         Status.ResourceState = ClusterResourceOnline;
     }
@@ -62,18 +67,24 @@ static DWORD WINAPI SpoolOnlineThread(PCLUS_WORKER Worker, LPVOID Context) {
     return Error;
 }
 
-static RESID WINAPI SpoolOpen(LPCWSTR ResourceName, HKEY ResourceKey, RESOURCE_HANDLE ResourceHandle) {
+static RESID WINAPI SpoolOpen(LPCWSTR ResourceName, HKEY ResourceKey,
+                              RESOURCE_HANDLE ResourceHandle) {
     PSPOOL_RESOURCE Entry = (PSPOOL_RESOURCE)LocalAlloc(LMEM_ZEROINIT, sizeof(SPOOL_RESOURCE));
     HCLUSTER hCluster = OpenCluster(NULL);
 
-    if (Entry == NULL || hCluster == NULL) return (RESID)0;
+    if (Entry == NULL || hCluster == NULL) {
+        return (RESID)0;
+    }
     Entry->ResourceHandle = ResourceHandle;
     Entry->hResource = OpenClusterResource(hCluster, ResourceName);
-    SetLastError((DWORD)ClusterRegOpenKey(ResourceKey, L"Parameters", KEY_ALL_ACCESS, &Entry->ParametersKey));
+    SetLastError((DWORD)ClusterRegOpenKey(ResourceKey, L"Parameters", KEY_ALL_ACCESS,
+                                          &Entry->ParametersKey));
     return (RESID)Entry;
 }
 
-static VOID WINAPI SpoolClose(RESID ResourceId) { LocalFree(ResourceId); }
+static VOID WINAPI SpoolClose(RESID ResourceId) {
+    LocalFree(ResourceId);
+}
 
 static DWORD WINAPI SpoolOnline(RESID ResourceId, PHANDLE EventHandle) {
     PSPOOL_RESOURCE Entry = (PSPOOL_RESOURCE)ResourceId;
@@ -87,11 +98,17 @@ static DWORD WINAPI SpoolOffline(RESID ResourceId) {
     return ERROR_SUCCESS;
 }
 
-static VOID WINAPI SpoolTerminate(RESID ResourceId) { SpoolOffline(ResourceId); }
+static VOID WINAPI SpoolTerminate(RESID ResourceId) {
+    SpoolOffline(ResourceId);
+}
 
-static BOOL WINAPI SpoolLooksAlive(RESID ResourceId) { return ResourceId != NULL; }
+static BOOL WINAPI SpoolLooksAlive(RESID ResourceId) {
+    return ResourceId != NULL;
+}
 
-static BOOL WINAPI SpoolIsAlive(RESID ResourceId) { return SpoolLooksAlive(ResourceId); }
+static BOOL WINAPI SpoolIsAlive(RESID ResourceId) {
+    return SpoolLooksAlive(ResourceId);
+}
 
 /* Looks for a number in a list of properties, entry by entry. */
 static DWORD SpoolFindDepth(PVOID List, DWORD Size, LPDWORD Depth) {
@@ -99,9 +116,12 @@ static DWORD SpoolFindDepth(PVOID List, DWORD Size, LPDWORD Depth) {
     DWORD Count;
 
     Props.pb = (BYTE *)List;
-    if (Size < sizeof(CLUSPROP_LIST)) return ERROR_INVALID_DATA;
+    if (Size < sizeof(CLUSPROP_LIST)) {
+        return ERROR_INVALID_DATA;
+    }
     for (Count = Props.pList->nPropertyCount, Props.pdw++; Count > 0; Count--) {
-        BOOL IsDepth = Props.pName->Syntax.dw == CLUSPROP_SYNTAX_NAME && Props.pName->sz[0] == SPOOL_DEPTH_NAME[0];
+        BOOL IsDepth = Props.pName->Syntax.dw == CLUSPROP_SYNTAX_NAME &&
+                       Props.pName->sz[0] == SPOOL_DEPTH_NAME[0];
         Props.pb += sizeof(*Props.pName) + ALIGN_CLUSPROP(Props.pName->cbLength);
         if (IsDepth && Props.pSyntax->wFormat == CLUSPROP_FORMAT_DWORD) {
             *Depth = Props.pDwordValue->dw;
@@ -115,63 +135,79 @@ static DWORD SpoolFindDepth(PVOID List, DWORD Size, LPDWORD Depth) {
     return ERROR_FILE_NOT_FOUND;
 }
 
-static DWORD WINAPI SpoolResourceControl(RESID ResourceId, DWORD ControlCode, PVOID InBuffer, DWORD InBufferSize,
-    PVOID OutBuffer, DWORD OutBufferSize, LPDWORD BytesReturned) {
+static DWORD WINAPI SpoolResourceControl(RESID ResourceId, DWORD ControlCode, PVOID InBuffer,
+                                         DWORD InBufferSize, PVOID OutBuffer, DWORD OutBufferSize,
+                                         LPDWORD BytesReturned) {
     PSPOOL_RESOURCE Entry = (PSPOOL_RESOURCE)ResourceId;
     SPOOL_DEPENDENCIES *Needs = (SPOOL_DEPENDENCIES *)OutBuffer;
     DWORD Required = 0, Depth = 0;
 
     *BytesReturned = 0;
     switch (ControlCode) {
-        case CLUSCTL_RESOURCE_UNKNOWN:
-            return ERROR_SUCCESS;
-        case CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES:
-            *BytesReturned = sizeof(SPOOL_DEPENDENCIES);
-            if (OutBufferSize < sizeof(SPOOL_DEPENDENCIES)) return OutBuffer == NULL ? ERROR_SUCCESS : ERROR_MORE_DATA;
-            ZeroMemory(Needs, sizeof(SPOOL_DEPENDENCIES));
-            Needs->Storage.Syntax.dw = CLUSPROP_SYNTAX_RESCLASS;
-            Needs->Storage.cbLength = sizeof(Needs->Storage.rc);
-            Needs->Storage.rc = CLUS_RESCLASS_STORAGE;
-            Needs->NetName.Syntax.dw = CLUSPROP_SYNTAX_NAME;
-            Needs->NetName.cbLength = sizeof(CLUS_RESTYPE_NAME_NETNAME);
-            CopyMemory(Needs->NetName.sz, CLUS_RESTYPE_NAME_NETNAME, sizeof(CLUS_RESTYPE_NAME_NETNAME));
-            Needs->EndMark.dw = CLUSPROP_SYNTAX_ENDMARK;
-            return ERROR_SUCCESS;
-        case CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES:
-            return ResUtilGetAllProperties(
-                Entry->ParametersKey, SpoolPrivateProperties, OutBuffer, OutBufferSize, BytesReturned, &Required);
-        case CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES:
-            if (SpoolFindDepth(InBuffer, InBufferSize, &Depth) == ERROR_SUCCESS) Entry->Props.Depth = Depth;
-            return ResUtilSetPropertyTable(
-                Entry->ParametersKey, SpoolPrivateProperties, NULL, TRUE, InBuffer, InBufferSize, NULL);
-        case CLUSCTL_RESOURCE_SPOOL_EMPTY:
-            return ERROR_SUCCESS;
-        default:
-            return ERROR_INVALID_FUNCTION;
+    case CLUSCTL_RESOURCE_UNKNOWN:
+        return ERROR_SUCCESS;
+    case CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES:
+        *BytesReturned = sizeof(SPOOL_DEPENDENCIES);
+        if (OutBufferSize < sizeof(SPOOL_DEPENDENCIES)) {
+            return OutBuffer == NULL ? ERROR_SUCCESS : ERROR_MORE_DATA;
+        }
+        ZeroMemory(Needs, sizeof(SPOOL_DEPENDENCIES));
+        Needs->Storage.Syntax.dw = CLUSPROP_SYNTAX_RESCLASS;
+        Needs->Storage.cbLength = sizeof(Needs->Storage.rc);
+        Needs->Storage.rc = CLUS_RESCLASS_STORAGE;
+        Needs->NetName.Syntax.dw = CLUSPROP_SYNTAX_NAME;
+        Needs->NetName.cbLength = sizeof(CLUS_RESTYPE_NAME_NETNAME);
+        CopyMemory(Needs->NetName.sz, CLUS_RESTYPE_NAME_NETNAME, sizeof(CLUS_RESTYPE_NAME_NETNAME));
+        Needs->EndMark.dw = CLUSPROP_SYNTAX_ENDMARK;
+        return ERROR_SUCCESS;
+    case CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES:
+        return ResUtilGetAllProperties(Entry->ParametersKey, SpoolPrivateProperties, OutBuffer,
+                                       OutBufferSize, BytesReturned, &Required);
+    case CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES:
+        if (SpoolFindDepth(InBuffer, InBufferSize, &Depth) == ERROR_SUCCESS) {
+            Entry->Props.Depth = Depth;
+        }
+        return ResUtilSetPropertyTable(Entry->ParametersKey, SpoolPrivateProperties, NULL, TRUE,
+                                       InBuffer, InBufferSize, NULL);
+    case CLUSCTL_RESOURCE_SPOOL_EMPTY:
+        return ERROR_SUCCESS;
+    default:
+        return ERROR_INVALID_FUNCTION;
     }
 }
 
-static DWORD WINAPI SpoolResourceTypeControl(LPCWSTR ResourceTypeName, DWORD ControlCode, PVOID InBuffer,
-    DWORD InBufferSize, PVOID OutBuffer, DWORD OutBufferSize, LPDWORD BytesReturned) {
+static DWORD WINAPI SpoolResourceTypeControl(LPCWSTR ResourceTypeName, DWORD ControlCode,
+                                             PVOID InBuffer, DWORD InBufferSize, PVOID OutBuffer,
+                                             DWORD OutBufferSize, LPDWORD BytesReturned) {
     DWORD Required = 0;
     UNREFERENCED_PARAMETER(ResourceTypeName);
     UNREFERENCED_PARAMETER(InBuffer);
     UNREFERENCED_PARAMETER(InBufferSize);
-    if (ControlCode != CLUSCTL_RESOURCE_TYPE_ENUM_PRIVATE_PROPERTIES) return ERROR_INVALID_FUNCTION;
-    return ResUtilEnumProperties(SpoolPrivateProperties, (LPWSTR)OutBuffer, OutBufferSize, BytesReturned, &Required);
+    if (ControlCode != CLUSCTL_RESOURCE_TYPE_ENUM_PRIVATE_PROPERTIES) {
+        return ERROR_INVALID_FUNCTION;
+    }
+    return ResUtilEnumProperties(SpoolPrivateProperties, (LPWSTR)OutBuffer, OutBufferSize,
+                                 BytesReturned, &Required);
 }
 
-CLRES_V1_FUNCTION_TABLE(
-    g_SpoolFunctionTable, CLRES_VERSION_V1_00, Spool, NULL, NULL, SpoolResourceControl, SpoolResourceTypeControl);
+CLRES_V1_FUNCTION_TABLE(g_SpoolFunctionTable, CLRES_VERSION_V1_00, Spool, NULL, NULL,
+                        SpoolResourceControl, SpoolResourceTypeControl);
 
 DWORD WINAPI Startup(LPCWSTR ResourceType, DWORD MinVersionSupported, DWORD MaxVersionSupported,
-    PSET_RESOURCE_STATUS_ROUTINE SetResourceStatus, PLOG_EVENT_ROUTINE LogEvent, PCLRES_FUNCTION_TABLE *FunctionTable) {
+                     PSET_RESOURCE_STATUS_ROUTINE SetResourceStatus, PLOG_EVENT_ROUTINE LogEvent,
+                     PCLRES_FUNCTION_TABLE *FunctionTable) {
     const WCHAR *Expected = SPOOL_TYPE_NAME;
     g_LogEvent = LogEvent;
     g_SetResourceStatus = SetResourceStatus;
-    if (MinVersionSupported > CLRES_VERSION_V1_00 || MaxVersionSupported < CLRES_VERSION_V1_00) return ERROR_REVISION_MISMATCH;
-    while (*Expected != 0 && *Expected == *ResourceType) Expected++, ResourceType++;
-    if (*Expected != *ResourceType) return ERROR_CLUSTER_RESNAME_NOT_FOUND;
+    if (MinVersionSupported > CLRES_VERSION_V1_00 || MaxVersionSupported < CLRES_VERSION_V1_00) {
+        return ERROR_REVISION_MISMATCH;
+    }
+    while (*Expected != 0 && *Expected == *ResourceType) {
+        Expected++, ResourceType++;
+    }
+    if (*Expected != *ResourceType) {
+        return ERROR_CLUSTER_RESNAME_NOT_FOUND;
+    }
     *FunctionTable = &g_SpoolFunctionTable;
     return ERROR_SUCCESS;
 }

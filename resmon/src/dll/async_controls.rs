@@ -1,4 +1,5 @@
-//! Control calls of interface version 3 and later, which a library may end on another thread (reference 01.6).
+//! Control calls of interface version 3 and later, which a library may end on another thread
+//! (reference 01.6).
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -26,9 +27,12 @@ static ENDED: Condvar = Condvar::new();
 /// No context is used twice, so that a late EndControlCall cannot end another call.
 static NEXT_CONTEXT: AtomicI64 = AtomicI64::new(1);
 
-/// Begins a control call and, if the library completes it asynchronously, waits for EndControlCall. Bounded by
-/// DeadlockTimeout, or by what the library puts in its place.
-pub(super) fn begin_and_wait(resource: Option<RESOURCE_HANDLE>, begin: impl FnOnce(i64, *mut BOOL) -> u32) -> u32 {
+/// Begins a control call and, if the library completes it asynchronously, waits for EndControlCall.
+/// Bounded by DeadlockTimeout, or by what the library puts in its place.
+pub(super) fn begin_and_wait(
+    resource: Option<RESOURCE_HANDLE>,
+    begin: impl FnOnce(i64, *mut BOOL) -> u32,
+) -> u32 {
     let context = NEXT_CONTEXT.fetch_add(1, Ordering::Relaxed);
     lock(&PENDING).insert(context, PendingControl { resource, status: None });
     let mut is_async: BOOL = 0;
@@ -36,14 +40,16 @@ pub(super) fn begin_and_wait(resource: Option<RESOURCE_HANDLE>, begin: impl FnOn
     let is_running = |pending: &mut BTreeMap<i64, PendingControl>| {
         is_async != 0 && pending.get(&context).is_some_and(|call| call.status.is_none())
     };
-    let mut pending = ENDED.wait_while(lock(&PENDING), is_running).unwrap_or_else(PoisonError::into_inner);
+    let mut pending =
+        ENDED.wait_while(lock(&PENDING), is_running).unwrap_or_else(PoisonError::into_inner);
     pending.remove(&context).and_then(|call| call.status).filter(|_| is_async != 0).unwrap_or(code)
 }
 
 /// EndControlCall and EndTypeControlCall.
 pub(super) unsafe extern "system" fn end_control_call(context: i64, status: u32) -> u32 {
     last_error::preserve(|| {
-        let is_known = lock(&PENDING).get_mut(&context).map(|call| call.status = Some(status)).is_some();
+        let is_known =
+            lock(&PENDING).get_mut(&context).map(|call| call.status = Some(status)).is_some();
         if !is_known {
             return refuse("EndControlCall", context);
         }
@@ -59,9 +65,9 @@ pub(super) unsafe extern "system" fn extend_control_call(context: i64, timeout_m
         let owner = lock(&PENDING).get(&context).map(|call| call.resource);
         match owner {
             None => refuse(CALL, context),
-            Some(Some(handle)) => {
-                to_win32_code(with_resource(handle, CALL, |resource| resource.on_control_extended(timeout_ms)))
-            }
+            Some(Some(handle)) => to_win32_code(with_resource(handle, CALL, |resource| {
+                resource.on_control_extended(timeout_ms)
+            })),
             Some(None) => {
                 if let Some(monitor) = monitor() {
                     monitor.extend_type_control(timeout_ms);
@@ -73,6 +79,9 @@ pub(super) unsafe extern "system" fn extend_control_call(context: i64, timeout_m
 }
 
 fn refuse(call: &str, context: i64) -> u32 {
-    log_diagnostic(Level::Error, &format!("{call} with the context {context}, which no control call has; refused"));
+    log_diagnostic(
+        Level::Error,
+        &format!("{call} with the context {context}, which no control call has; refused"),
+    );
     ERROR_INVALID_PARAMETER
 }

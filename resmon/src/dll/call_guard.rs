@@ -1,14 +1,15 @@
-//! The call guard: reports resource DLL calls that would deadlock a real cluster, with the entry point, thread and
-//! resource (reference 01.9).
+//! The call guard: reports resource DLL calls that would deadlock a real cluster, with the entry
+//! point, thread and resource (reference 01.9).
 //!
-//! The service may hold a lock while it waits for an entry point; a call back into the service that needs the same lock
-//! then never returns. That does not happen here, so the mistake would be seen only on Windows.
-//! `resapi_sys_mock::call_guard::forbidden_calls` defines which calls are forbidden where; this file tracks which thread is in which
-//! entry point, and does what `CallGuard` of the resource type says: `off`, `warn` (default), `fail` (the call returns
-//! 1131), or `deadlock` (the call blocks until DeadlockTimeout, as the real one would).
+//! The service may hold a lock while it waits for an entry point; a call back into the service that
+//! needs the same lock then never returns. That does not happen here, so the mistake would be seen
+//! only on Windows. `resapi_sys_mock::call_guard::forbidden_calls` defines which calls are
+//! forbidden where; this file tracks which thread is in which entry point, and does what
+//! `CallGuard` of the resource type says: `off`, `warn` (default), `fail` (the call returns 1131),
+//! or `deadlock` (the call blocks until DeadlockTimeout, as the real one would).
 //!
-//! A thread created by a library has no known owner: its calls are reported without a resource, and it uses the type's
-//! mode if the monitor hosts only one type.
+//! A thread created by a library has no known owner: its calls are reported without a resource, and
+//! it uses the type's mode if the monitor hosts only one type.
 #![forbid(unsafe_code)]
 
 use std::cell::RefCell;
@@ -30,7 +31,8 @@ use crate::watchdog::{CallInfo, TYPE_DEADLOCK_TIMEOUT_MS};
 /// The registry value, in a resource type's key, that holds the guard mode.
 pub(crate) const CALL_GUARD_VALUE: &str = "CallGuard";
 
-/// Maximum number of tokens kept for worker threads that have not started yet; the oldest is dropped first.
+/// Maximum number of tokens kept for worker threads that have not started yet; the oldest is
+/// dropped first.
 const MAX_WORKER_TOKENS: usize = 4_096;
 
 /// Maximum number of distinct findings that are counted.
@@ -77,8 +79,8 @@ pub(crate) fn register_type(type_name: &str, dll_name: &str) {
     lock(&STATE).types.push((type_name.to_owned(), dll_name.to_owned()));
 }
 
-/// Returns a single-use token that ties a worker thread about to be created to the current thread's resource; 0 outside
-/// any call.
+/// Returns a single-use token that ties a worker thread about to be created to the current thread's
+/// resource; 0 outside any call.
 pub(crate) fn new_worker_token() -> u64 {
     let context = THREAD_CONTEXT.with_borrow(|context| match context {
         Some(ThreadContext::EntryPoint(call_info)) => Some(Arc::clone(call_info)),
@@ -100,7 +102,8 @@ pub(crate) fn new_worker_token() -> u64 {
 pub(crate) fn enter_worker(token: u64) {
     let mut state = lock(&STATE);
     let index = state.worker_tokens.iter().position(|(token_id, _)| *token_id == token);
-    let call_info = index.and_then(|index| state.worker_tokens.remove(index)).map(|(_, call_info)| call_info);
+    let call_info =
+        index.and_then(|index| state.worker_tokens.remove(index)).map(|(_, call_info)| call_info);
     drop(state);
     THREAD_CONTEXT.set(Some(ThreadContext::Worker(call_info)));
 }
@@ -110,8 +113,8 @@ pub(crate) fn leave_worker() {
     THREAD_CONTEXT.set(None);
 }
 
-/// Checks a library's call of `function` (`control` is its control code, or 0). `Err` is the Win32 code that the call
-/// must return.
+/// Checks a library's call of `function` (`control` is its control code, or 0). `Err` is the Win32
+/// code that the call must return.
 pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
     let (site, call_info) = current_call_site();
     let Some(forbidden) = check_call(function, control, site) else { return Ok(()) };
@@ -124,7 +127,12 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
     if mode == GuardMode::Off {
         return Ok(());
     }
-    let advice = format!("{} is marked {}: {}", forbidden.row, forbidden.usage.as_str(), forbidden.usage.remedy());
+    let advice = format!(
+        "{} is marked {}: {}",
+        forbidden.row,
+        forbidden.usage.as_str(),
+        forbidden.usage.remedy()
+    );
     trace::remark_at(
         None,
         TraceKind::Guard,
@@ -133,20 +141,37 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
         &advice,
         verifier::caller_location(),
     );
-    let entry_point =
-        call_info.as_ref().filter(|_| matches!(site, CallSite::EntryPoint(_))).map(|call_info| call_info.call);
+    let entry_point = call_info
+        .as_ref()
+        .filter(|_| matches!(site, CallSite::EntryPoint(_)))
+        .map(|call_info| call_info.call);
     let location = entry_point.map_or_else(|| format!("a {}", site.as_str()), str::to_owned);
-    let text = format!("{} in {location} ({}: {})", forbidden.row, forbidden.usage.as_str(), forbidden.usage.remedy());
+    let text = format!(
+        "{} in {location} ({}: {})",
+        forbidden.row,
+        forbidden.usage.as_str(),
+        forbidden.usage.remedy()
+    );
     verifier::on_forbidden_call(function, entry_point, &text);
-    report_violation(&**monitor, forbidden, site, mode, call_info.as_deref(), resource_type, dll_name);
+    report_violation(
+        &**monitor,
+        forbidden,
+        site,
+        mode,
+        call_info.as_deref(),
+        resource_type,
+        dll_name,
+    );
     match mode {
         GuardMode::Off | GuardMode::Warn => Ok(()),
         GuardMode::Fail => Err(ERROR_POSSIBLE_DEADLOCK),
         GuardMode::Deadlock => {
-            let limit_ms = call_info.map_or(TYPE_DEADLOCK_TIMEOUT_MS, |call_info| call_info.deadlock_timeout_ms);
-            // Inside an entry point DeadlockTimeout is enforced, so the service kills this monitor before the sleep
-            // ends.
-            let extra_ms = if matches!(site, CallSite::EntryPoint(_)) { u64::from(limit_ms) } else { 0 };
+            let limit_ms = call_info
+                .map_or(TYPE_DEADLOCK_TIMEOUT_MS, |call_info| call_info.deadlock_timeout_ms);
+            // Inside an entry point DeadlockTimeout is enforced, so the service kills this monitor
+            // before the sleep ends.
+            let extra_ms =
+                if matches!(site, CallSite::EntryPoint(_)) { u64::from(limit_ms) } else { 0 };
             std::thread::sleep(Duration::from_millis(u64::from(limit_ms) + extra_ms));
             Err(ERROR_RESOURCE_CALL_TIMED_OUT)
         }
@@ -179,18 +204,22 @@ fn sole_type() -> Option<(String, String)> {
     }
 }
 
-/// Reads the type's guard mode from the registry. Not cached: violations are rare, and a change applies at once.
+/// Reads the type's guard mode from the registry. Not cached: violations are rare, and a change
+/// applies at once.
 fn read_guard_mode(monitor: &dyn MonitorCallbacks, resource_type: &str) -> GuardMode {
     let path = format!("ResourceTypes\\{resource_type}");
     match monitor.registry(RegistryCall::Query { path, name: CALL_GUARD_VALUE.into() }) {
         Ok(RegistryResponse::Value { bytes, .. }) => {
             wide::decode(&bytes).and_then(|text| GuardMode::parse(&text)).unwrap_or(GuardMode::Warn)
         }
-        Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) | Err(_) => GuardMode::Warn,
+        Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) | Err(_) => {
+            GuardMode::Warn
+        }
     }
 }
 
-/// Counts a violation. The first of its kind is logged; the service is notified whenever the count doubles.
+/// Counts a violation. The first of its kind is logged; the service is notified whenever the count
+/// doubles.
 fn report_violation(
     monitor: &dyn MonitorCallbacks,
     forbidden: Forbidden,
@@ -205,7 +234,12 @@ fn report_violation(
         CallSite::Worker | CallSite::Other => None,
     };
     let resource = call_info.and_then(|call_info| call_info.resource);
-    let key = (resource_type.clone(), resource.map(|id| id.0), forbidden.row, entry_point.unwrap_or(site.as_str()));
+    let key = (
+        resource_type.clone(),
+        resource.map(|id| id.0),
+        forbidden.row,
+        entry_point.unwrap_or(site.as_str()),
+    );
     let count = {
         let mut state = lock(&STATE);
         if state.counts.len() >= MAX_FINDINGS && !state.counts.contains_key(&key) {
@@ -288,7 +322,9 @@ mod tests {
 
     #[test]
     fn calls_are_allowed_when_no_monitor_is_bound() {
-        with_entry_point(&call_info_for("Open"), || assert_eq!(check("OnlineClusterResource", 0), Ok(())));
+        with_entry_point(&call_info_for("Open"), || {
+            assert_eq!(check("OnlineClusterResource", 0), Ok(()))
+        });
     }
 
     #[test]

@@ -1,16 +1,18 @@
-//! Library-to-monitor callbacks: SetResourceStatus, LogEvent, SignalFailure, QuorumResourceLost and the rest of the
-//! callback table (reference 01.4 to 01.6).
+//! Library-to-monitor callbacks: SetResourceStatus, LogEvent, SignalFailure, QuorumResourceLost and
+//! the rest of the callback table (reference 01.4 to 01.6).
 //!
-//! Each of these may be called on any thread of the library at any time, with any argument. The handle is looked up
-//! first; a bad one is refused and logged, and a panic in our code is caught here.
+//! Each of these may be called on any thread of the library at any time, with any argument. The
+//! handle is looked up first; a bad one is refused and logged, and a panic in our code is caught
+//! here.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use resapi_sys_mock::abi::{
-    BOOL, CLRES_CALLBACK_FUNCTION_TABLE, CLUSTER_RESOURCE_APPLICATION_STATE, ClusterResourceApplicationOSHeartBeat,
-    ClusterResourceApplicationReady, ClusterResourceApplicationStateUnknown, FAILURE_TYPE, FAILURE_TYPE_EMBEDDED,
-    LOG_LEVEL, LPCWSTR, RESOURCE_HANDLE, RESOURCE_STATUS, RESOURCE_STATUS_EX, ResourceExitStateContinue,
+    BOOL, CLRES_CALLBACK_FUNCTION_TABLE, CLUSTER_RESOURCE_APPLICATION_STATE,
+    ClusterResourceApplicationOSHeartBeat, ClusterResourceApplicationReady,
+    ClusterResourceApplicationStateUnknown, FAILURE_TYPE, FAILURE_TYPE_EMBEDDED, LOG_LEVEL,
+    LPCWSTR, RESOURCE_HANDLE, RESOURCE_STATUS, RESOURCE_STATUS_EX, ResourceExitStateContinue,
     ResourceExitStateTerminate,
 };
 use resapi_sys_mock::export::pointers::read_bytes;
@@ -19,7 +21,10 @@ use wolfden_api::Level;
 use wolfden_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
 
 use super::handles::{FIRST_RESOURCE, HandleError, find_resource};
-use super::{ResourceCallbacks, async_controls, dump_callbacks, host_table, last_error, log_diagnostic, monitor};
+use super::{
+    ResourceCallbacks, async_controls, dump_callbacks, host_table, last_error, log_diagnostic,
+    monitor,
+};
 use crate::instance::status_report::{ExitState, ReportedState, StatusReport};
 use crate::log_line;
 
@@ -56,22 +61,29 @@ pub(crate) fn install_log_sink() {
     log_event::set_sink(log);
 }
 
-/// Routes LogEvent to [`log`] only for this monitor's handles: a test program contains other hosts too.
+/// Routes LogEvent to [`log`] only for this monitor's handles: a test program contains other hosts
+/// too.
 pub(crate) fn install_log_sink_for_own_handles() {
     log_event::set_sink_from(FIRST_RESOURCE as RESOURCE_HANDLE, log);
 }
 
 /// LogEvent, after its format string has been expanded.
 fn log(handle: RESOURCE_HANDLE, level: LOG_LEVEL, text: &str) {
-    with_resource(handle, "LogEvent", |resource| resource.log(log_line::level_from_number(level), text));
+    with_resource(handle, "LogEvent", |resource| {
+        resource.log(log_line::level_from_number(level), text)
+    });
 }
 
 /// SetResourceStatus of V1.
-pub(crate) unsafe extern "system" fn set_resource_status(handle: RESOURCE_HANDLE, status: *mut RESOURCE_STATUS) -> u32 {
+pub(crate) unsafe extern "system" fn set_resource_status(
+    handle: RESOURCE_HANDLE,
+    status: *mut RESOURCE_STATUS,
+) -> u32 {
     if status.is_null() {
         return refuse_null("SetResourceStatus", "status");
     }
-    // SAFETY: not NULL; the library promised a readable RESOURCE_STATUS by calling. Unaligned, because packed C code exists.
+    // SAFETY: not NULL; the library promised a readable RESOURCE_STATUS by calling. Unaligned,
+    // because packed C code exists.
     let status = unsafe { status.read_unaligned() };
     let report = StatusReport {
         state: ReportedState::from_number(status.ResourceState),
@@ -83,7 +95,10 @@ pub(crate) unsafe extern "system" fn set_resource_status(handle: RESOURCE_HANDLE
 }
 
 /// SetResourceStatusEx of V2 and later.
-unsafe extern "system" fn set_resource_status_ex(handle: RESOURCE_HANDLE, status: *mut RESOURCE_STATUS_EX) -> u32 {
+unsafe extern "system" fn set_resource_status_ex(
+    handle: RESOURCE_HANDLE,
+    status: *mut RESOURCE_STATUS_EX,
+) -> u32 {
     if status.is_null() {
         return refuse_null("SetResourceStatusEx", "status");
     }
@@ -103,14 +118,22 @@ pub(crate) unsafe extern "system" fn quorum_resource_lost(handle: RESOURCE_HANDL
     with_resource(handle, "QuorumResourceLost", |resource| resource.on_quorum_lost());
 }
 
-unsafe extern "system" fn signal_failure(handle: RESOURCE_HANDLE, kind: FAILURE_TYPE, code: u32) -> u32 {
+unsafe extern "system" fn signal_failure(
+    handle: RESOURCE_HANDLE,
+    kind: FAILURE_TYPE,
+    code: u32,
+) -> u32 {
     to_win32_code(with_resource(handle, "SignalFailure", |resource| match kind {
         FAILURE_TYPE_EMBEDDED => resource.on_embedded_failure(code),
         _ => resource.on_failure_signalled(code),
     }))
 }
 
-unsafe extern "system" fn set_resource_locked_mode(handle: RESOURCE_HANDLE, enabled: BOOL, reason: u32) -> u32 {
+unsafe extern "system" fn set_resource_locked_mode(
+    handle: RESOURCE_HANDLE,
+    enabled: BOOL,
+    reason: u32,
+) -> u32 {
     set_locked_mode(handle, "SetResourceLockedMode", enabled, reason)
 }
 
@@ -126,13 +149,21 @@ unsafe extern "system" fn set_resource_locked_mode_ex(
 
 /// Notifies the Cluster service of the locked mode, without waiting for an acknowledgement.
 fn set_locked_mode(handle: RESOURCE_HANDLE, call: &str, enabled: BOOL, reason: u32) -> u32 {
-    to_win32_code(with_resource(handle, call, |resource| resource.on_locked_mode((enabled != 0).then_some(reason))))
+    to_win32_code(with_resource(handle, call, |resource| {
+        resource.on_locked_mode((enabled != 0).then_some(reason))
+    }))
 }
 
-unsafe extern "system" fn set_in_memory_properties(handle: RESOURCE_HANDLE, list: *mut u8, size: u32) -> u32 {
+unsafe extern "system" fn set_in_memory_properties(
+    handle: RESOURCE_HANDLE,
+    list: *mut u8,
+    size: u32,
+) -> u32 {
     const CALL: &str = "SetResourceInMemoryNodeLocalProperties";
     // SAFETY: the library promised a buffer of this size by calling.
-    let Some(list) = (unsafe { read_buffer(CALL, list, size) }) else { return ERROR_INVALID_PARAMETER };
+    let Some(list) = (unsafe { read_buffer(CALL, list, size) }) else {
+        return ERROR_INVALID_PARAMETER;
+    };
     let set = |resource: &Arc<dyn ResourceCallbacks>| match resource.on_in_memory_properties(list) {
         Ok(()) => ERROR_SUCCESS,
         Err(error) => {
@@ -157,10 +188,16 @@ unsafe extern "system" fn set_internal_state(
     } else {
         return refuse(&format!("SetInternalState with the state {state}, which does not exist"));
     };
-    to_win32_code(with_resource(handle, "SetInternalState", |resource| resource.on_internal_state(bits, is_set)))
+    to_win32_code(with_resource(handle, "SetInternalState", |resource| {
+        resource.on_internal_state(bits, is_set)
+    }))
 }
 
-unsafe extern "system" fn raise_type_notification(type_name: LPCWSTR, payload: *const u8, size: u32) -> u32 {
+unsafe extern "system" fn raise_type_notification(
+    type_name: LPCWSTR,
+    payload: *const u8,
+    size: u32,
+) -> u32 {
     const CALL: &str = "RaiseResTypeNotification";
     // SAFETY: the library promised a NUL-terminated name and a buffer of this size by calling.
     let (type_name, payload) = unsafe { (wide::read(type_name), read_buffer(CALL, payload, size)) };
@@ -172,7 +209,8 @@ unsafe extern "system" fn raise_type_notification(type_name: LPCWSTR, payload: *
     ERROR_SUCCESS
 }
 
-/// The bytes that a library passes. `None`, which is logged, if there are too many or the pointer is NULL.
+/// The bytes that a library passes. `None`, which is logged, if there are too many or the pointer
+/// is NULL.
 ///
 /// # Safety
 /// `buffer` is NULL, or readable for `size` bytes while the result is used.
@@ -191,7 +229,8 @@ fn report_status(handle: RESOURCE_HANDLE, mut report: StatusReport, event: usize
         report.code = last_error::preserve(last_error::current);
     }
     let exit = with_resource(handle, "SetResourceStatus", |resource| {
-        let watched_event = (event != 0 && watch_failure_event(resource, handle, event)).then_some(event);
+        let watched_event =
+            (event != 0 && watch_failure_event(resource, handle, event)).then_some(event);
         resource.on_status(report, watched_event)
     });
     match exit {
@@ -201,8 +240,8 @@ fn report_status(handle: RESOURCE_HANDLE, mut report: StatusReport, event: usize
     }
 }
 
-/// Watches the event that a library supplied to signal later failures. Returns false, with a warning, if the handle is
-/// not one of this monitor's events: the resource is then polled.
+/// Watches the event that a library supplied to signal later failures. Returns false, with a
+/// warning, if the handle is not one of this monitor's events: the resource is then polled.
 pub(crate) fn watch_failure_event(
     resource: &Arc<dyn ResourceCallbacks>,
     handle: RESOURCE_HANDLE,
@@ -212,7 +251,9 @@ pub(crate) fn watch_failure_event(
         Ok(()) => true,
         Err(_) => {
             let text = format!(
-                "supplied the event handle {event:#x}, which is not an open event of this monitor; LooksAlive is polled instead. Make events with CreateEvent and keep them open while online"
+                "supplied the event handle {event:#x}, which is not an open event of this monitor; \
+                 LooksAlive is polled instead. Make events with CreateEvent and keep them open \
+                 while online"
             );
             resource.log_diagnostic(Level::Warning, &text);
             false
@@ -238,7 +279,10 @@ pub(super) fn with_resource<R>(
             Ok(result) => Some(result),
             Err(_) => {
                 if let Some(monitor) = monitor() {
-                    monitor.fatal(&format!("{call} of {} hit an internal error of the monitor", resource.dll_name()));
+                    monitor.fatal(&format!(
+                        "{call} of {} hit an internal error of the monitor",
+                        resource.dll_name()
+                    ));
                 }
                 None
             }
@@ -251,7 +295,10 @@ fn refuse_handle(handle: RESOURCE_HANDLE, call: &str, error: HandleError) {
         HandleError::Stale(name) => format!("belonged to {name}, which is closed"),
         HandleError::Unknown => "was never given to anyone".into(),
     };
-    log_diagnostic(Level::Error, &format!("{call} with the resource handle {handle:#x}, which {reason}; refused"));
+    log_diagnostic(
+        Level::Error,
+        &format!("{call} with the resource handle {handle:#x}, which {reason}; refused"),
+    );
 }
 
 pub(super) fn refuse_null(call: &str, argument: &str) -> u32 {

@@ -1,6 +1,8 @@
-//! The callbacks with which a library steers the memory dumps and performance recordings of Windows (reference 01.6).
+//! The callbacks with which a library steers the memory dumps and performance recordings of Windows
+//! (reference 01.6).
 //!
-//! Neither is made here. Each request succeeds and leaves a line in the cluster log, where its author can check it.
+//! Neither is made here. Each request succeeds and leaves a line in the cluster log, where its
+//! author can check it.
 
 use resapi_sys_mock::abi::{BOOL, LPCWSTR, RESOURCE_HANDLE};
 use resapi_sys_mock::wide;
@@ -36,7 +38,11 @@ pub(super) unsafe extern "system" fn change_type_process(
     ERROR_SUCCESS
 }
 
-pub(super) unsafe extern "system" fn request_dump(handle: RESOURCE_HANDLE, is_for_call: BOOL, delay_ms: u32) -> u32 {
+pub(super) unsafe extern "system" fn request_dump(
+    handle: RESOURCE_HANDLE,
+    is_for_call: BOOL,
+    delay_ms: u32,
+) -> u32 {
     let reason = if is_for_call == 0 { "" } else { ", because of the call in progress" };
     log_request(
         handle,
@@ -49,7 +55,10 @@ pub(super) unsafe extern "system" fn set_wpr_policy(handle: RESOURCE_HANDLE, fla
     log_request(handle, "SetResourceWprPolicy", &format!("flags {flags:#x}"))
 }
 
-pub(super) unsafe extern "system" fn arm_wpr_watchdog(handle: RESOURCE_HANDLE, timeout_ms: u64) -> u32 {
+pub(super) unsafe extern "system" fn arm_wpr_watchdog(
+    handle: RESOURCE_HANDLE,
+    timeout_ms: u64,
+) -> u32 {
     let text = format!("Windows would record this call if it lasts more than {timeout_ms} ms");
     log_request(handle, "ArmWprWatchdogForCurrentResourceCall", &text)
 }
@@ -61,5 +70,7 @@ fn describe_change(name: Option<String>, process_id: u32, is_add: BOOL) -> Strin
 
 fn log_request(handle: RESOURCE_HANDLE, call: &str, text: &str) -> u32 {
     let line = format!("{call}: {text}");
-    to_win32_code(with_resource(handle, call, |resource| resource.log_diagnostic(Level::Information, &line)))
+    to_win32_code(with_resource(handle, call, |resource| {
+        resource.log_diagnostic(Level::Information, &line)
+    }))
 }

@@ -1,10 +1,12 @@
 //! The single gateway from the monitor into a library: every entry point call passes through here.
 //!
-//! A [`LoadedType`] is a resource type whose table was accepted. It hides the differences between interface versions. A
-//! library's results are validated before use: a NULL instance is a refusal, and a length beyond the buffer is invalid.
-//! Crashes are not caught; a fault in foreign code ends the monitor by design.
+//! A [`LoadedType`] is a resource type whose table was accepted. It hides the differences between
+//! interface versions. A library's results are validated before use: a NULL instance is a refusal,
+//! and a length beyond the buffer is invalid. Crashes are not caught; a fault in foreign code ends
+//! the monitor by design.
 //!
-//! Not here: which calls may overlap (see [`instance`](crate::instance)) and how long they may take (see the watchdog).
+//! Not here: which calls may overlap (see [`instance`](crate::instance)) and how long they may take
+//! (see the watchdog).
 
 use std::cell::RefCell;
 use std::ffi::c_void;
@@ -13,26 +15,28 @@ use std::sync::{Arc, Once};
 
 use resapi_sys_mock::abi::{
     CLRES_FUNCTION_TABLE, CLRES_V1_FUNCTION_SIZE, CLRES_V2_FUNCTION_SIZE, CLRES_V3_FUNCTION_SIZE,
-    CLRES_V4_FUNCTION_SIZE, CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00, HANDLE,
-    HKEY, PARBITRATE_ROUTINE, PBEGIN_RESCALL_AS_USER_ROUTINE, PBEGIN_RESCALL_ROUTINE,
-    PBEGIN_RESTYPECALL_AS_USER_ROUTINE, PBEGIN_RESTYPECALL_ROUTINE, PCANCEL_ROUTINE, PCLOSE_ROUTINE, PIS_ALIVE_ROUTINE,
-    PLOOKS_ALIVE_ROUTINE, POFFLINE_ROUTINE, POFFLINE_V2_ROUTINE, PONLINE_ROUTINE, PONLINE_V2_ROUTINE, POPEN_ROUTINE,
-    POPEN_V2_ROUTINE, PRELEASE_ROUTINE, PRESOURCE_CONTROL_ROUTINE, PRESOURCE_TYPE_CONTROL_ROUTINE, PTERMINATE_ROUTINE,
-    RESID,
+    CLRES_V4_FUNCTION_SIZE, CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00,
+    CLRES_VERSION_V4_00, HANDLE, HKEY, PARBITRATE_ROUTINE, PBEGIN_RESCALL_AS_USER_ROUTINE,
+    PBEGIN_RESCALL_ROUTINE, PBEGIN_RESTYPECALL_AS_USER_ROUTINE, PBEGIN_RESTYPECALL_ROUTINE,
+    PCANCEL_ROUTINE, PCLOSE_ROUTINE, PIS_ALIVE_ROUTINE, PLOOKS_ALIVE_ROUTINE, POFFLINE_ROUTINE,
+    POFFLINE_V2_ROUTINE, PONLINE_ROUTINE, PONLINE_V2_ROUTINE, POPEN_ROUTINE, POPEN_V2_ROUTINE,
+    PRELEASE_ROUTINE, PRESOURCE_CONTROL_ROUTINE, PRESOURCE_TYPE_CONTROL_ROUTINE,
+    PTERMINATE_ROUTINE, RESID,
 };
 use resapi_sys_mock::wide;
 use wolfden_api::Level;
 use wolfden_api::call::Arguments;
 use wolfden_api::codes::win32::{
-    ERROR_GEN_FAILURE, ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA,
-    ERROR_NOT_QUORUM_CAPABLE, ERROR_SUCCESS,
+    ERROR_GEN_FAILURE, ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER,
+    ERROR_MORE_DATA, ERROR_NOT_QUORUM_CAPABLE, ERROR_SUCCESS,
 };
 
 use super::load_error::FunctionTableError;
 use super::{async_controls, callbacks, last_error, log_diagnostic};
 use crate::protocol::{CONTROL_AS_USER, LibraryVersion};
 
-/// Initial size of a control call's output buffer, in bytes. It grows if the library returns ERROR_MORE_DATA (234).
+/// Initial size of a control call's output buffer, in bytes. It grows if the library returns
+/// ERROR_MORE_DATA (234).
 const INITIAL_CONTROL_BUFFER_BYTES: usize = 4 * 1024;
 
 /// Maximum output of a control call, in bytes.
@@ -52,13 +56,14 @@ pub(crate) struct ProbeResult {
     pub(crate) output: Vec<u8>,
 }
 
-/// The RESID that Open returned: the library's opaque identifier of a resource instance. Beside it, the
-/// RESOURCE_HANDLE that Open was given.
+/// The RESID that Open returned: the library's opaque identifier of a resource instance. Beside it,
+/// the RESOURCE_HANDLE that Open was given.
 #[derive(Debug)]
 pub(crate) struct Resid(RESID, isize);
 
-// SAFETY: the value is opaque to us. That entry points may be called with it on any thread, and Terminate at the same time as
-// others, is what a library promises by implementing the interface (reference 01.3).
+// SAFETY: the value is opaque to us. That entry points may be called with it on any thread, and
+// Terminate at the same time as others, is what a library promises by implementing the interface
+// (reference 01.3).
 unsafe impl Send for Resid {}
 // SAFETY: as above.
 unsafe impl Sync for Resid {}
@@ -79,7 +84,8 @@ pub(crate) struct LoadedType {
     startup_phases: Once,
 }
 
-/// The entry points of a function table of any version. The required ones have been checked to be non-NULL.
+/// The entry points of a function table of any version. The required ones have been checked to be
+/// non-NULL.
 #[derive(Clone, Copy, Debug)]
 struct EntryPoints {
     open: OpenFn,
@@ -137,8 +143,8 @@ impl LoadedType {
     /// Validates a function table.
     ///
     /// # Safety
-    /// The library promised that `table` is NULL or a static table of the size and version it states, whose functions have
-    /// the signatures of the interface.
+    /// The library promised that `table` is NULL or a static table of the size and version it
+    /// states, whose functions have the signatures of the interface.
     pub(crate) unsafe fn from_table(
         type_name: &str,
         dll: Arc<str>,
@@ -151,10 +157,17 @@ impl LoadedType {
         }
         // SAFETY: not NULL; size and version are the first eight bytes of every table.
         let (size, version) = unsafe {
-            (ptr::addr_of!((*table).TableSize).read_unaligned(), ptr::addr_of!((*table).Version).read_unaligned())
+            (
+                ptr::addr_of!((*table).TableSize).read_unaligned(),
+                ptr::addr_of!((*table).Version).read_unaligned(),
+            )
         };
         if !(min_version..=max_version).contains(&version) {
-            return Err(FunctionTableError::VersionNotOffered { version, min: min_version, max: max_version });
+            return Err(FunctionTableError::VersionNotOffered {
+                version,
+                min: min_version,
+                max: max_version,
+            });
         }
         let required_size = match version {
             CLRES_VERSION_V1_00 => CLRES_V1_FUNCTION_SIZE,
@@ -191,14 +204,26 @@ impl LoadedType {
         self.entry_points.arbitrate.is_some() && self.entry_points.release.is_some()
     }
 
-    /// Calls Open. If it returns NULL, `Err` is the library's last error, or ERROR_GEN_FAILURE without one.
-    pub(crate) fn open(&self, name: &str, key: usize, handle: isize, flags: u32) -> Result<Resid, u32> {
+    /// Calls Open. If it returns NULL, `Err` is the library's last error, or ERROR_GEN_FAILURE
+    /// without one.
+    pub(crate) fn open(
+        &self,
+        name: &str,
+        key: usize,
+        handle: isize,
+        flags: u32,
+    ) -> Result<Resid, u32> {
         let name = wide::to_units(name);
         let resid = self.enter(|| match self.entry_points.open {
-            // SAFETY: signature by the library's promise; the name is NUL-terminated and outlives the call.
-            OpenFn::V1(open) => unsafe { open.expect(VALIDATED)(name.as_ptr(), key as HKEY, handle) },
+            // SAFETY: signature by the library's promise; the name is NUL-terminated and outlives
+            // the call.
+            OpenFn::V1(open) => unsafe {
+                open.expect(VALIDATED)(name.as_ptr(), key as HKEY, handle)
+            },
             // SAFETY: as above.
-            OpenFn::V2(open) => unsafe { open.expect(VALIDATED)(name.as_ptr(), key as HKEY, handle, flags) },
+            OpenFn::V2(open) => unsafe {
+                open.expect(VALIDATED)(name.as_ptr(), key as HKEY, handle, flags)
+            },
         });
         match last_error::take() {
             _ if !resid.is_null() => Ok(Resid(resid, handle)),
@@ -209,7 +234,8 @@ impl LoadedType {
 
     /// Calls Close. `resid` must not be used afterwards.
     pub(crate) fn close(&self, resid: &Resid) {
-        // SAFETY: the library returned this RESID from Open; the instance calls Close once, as the last call.
+        // SAFETY: the library returned this RESID from Open; the instance calls Close once, as the
+        // last call.
         self.enter(|| unsafe { self.entry_points.close.expect(VALIDATED)(resid.0) });
     }
 
@@ -237,7 +263,8 @@ impl LoadedType {
         self.enter(|| match self.entry_points.offline {
             // SAFETY: an open RESID of this library.
             OfflineFn::V1(offline) => unsafe { offline.expect(VALIDATED)(resid.0) },
-            // SAFETY: as above; the name is NUL-terminated, the buffer has this size, and both outlive the call.
+            // SAFETY: as above; the name is NUL-terminated, the buffer has this size, and both
+            // outlive the call.
             OfflineFn::V2(offline) => unsafe {
                 offline.expect(VALIDATED)(resid.0, destination, arguments.flags, input, size, 0)
             },
@@ -252,8 +279,8 @@ impl LoadedType {
     /// Cancels a pending Online or Offline; `None` if the type has no Cancel entry point.
     pub(crate) fn cancel(&self, resid: &Resid) -> Option<u32> {
         let cancel = self.entry_points.cancel?;
-        // SAFETY: an open RESID of this library; the interface lets Cancel overlap Online and Offline. The flags are
-        // reserved.
+        // SAFETY: an open RESID of this library; the interface lets Cancel overlap Online and
+        // Offline. The flags are reserved.
         Some(self.enter(|| unsafe { cancel(resid.0, 0) }))
     }
 
@@ -281,37 +308,43 @@ impl LoadedType {
         self.enter(|| unsafe { release(resid.0) })
     }
 
-    /// Calls ResourceControl. `code` may have [`CONTROL_AS_USER`]. Returns the Win32 code and the output.
+    /// Calls ResourceControl. `code` may have [`CONTROL_AS_USER`]. Returns the Win32 code and the
+    /// output.
     pub(crate) fn control(&self, resid: &Resid, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         let as_user = self.entry_points.control_as_user.filter(|_| code & CONTROL_AS_USER != 0);
         let code = code & !CONTROL_AS_USER;
         let Some(control) = as_user else {
             return self.with_buffers(input, |buffers| self.control_into(resid, code, buffers));
         };
-        self.with_buffers(input, |&ControlBuffers { input, input_size, output, output_size, returned }| {
-            async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
-                // SAFETY: an open RESID; each buffer has the stated length, and lives until EndControlCall, for which we wait.
-                unsafe {
-                    control(
-                        resid.0,
-                        user_token(),
-                        code,
-                        input,
-                        input_size,
-                        output,
-                        output_size,
-                        returned,
-                        context,
-                        is_async,
-                    )
-                }
-            })
-        })
+        self.with_buffers(
+            input,
+            |&ControlBuffers { input, input_size, output, output_size, returned }| {
+                async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
+                    // SAFETY: an open RESID; each buffer has the stated length, and lives until
+                    // EndControlCall, for which we wait.
+                    unsafe {
+                        control(
+                            resid.0,
+                            user_token(),
+                            code,
+                            input,
+                            input_size,
+                            output,
+                            output_size,
+                            returned,
+                            context,
+                            is_async,
+                        )
+                    }
+                })
+            },
+        )
     }
 
     fn control_into(&self, resid: &Resid, code: u32, buffers: &ControlBuffers) -> u32 {
         match self.entry_points.control {
-            // The page on CLRES_V1_FUNCTIONS allows NULL. The monitor's default processing then applies.
+            // The page on CLRES_V1_FUNCTIONS allows NULL. The monitor's default processing then
+            // applies.
             ControlFn::Direct(None) | ControlFn::Begin(None) => ERROR_INVALID_FUNCTION,
             // SAFETY: an open RESID; each buffer has the stated length; `returned` is ours.
             ControlFn::Direct(Some(control)) => unsafe {
@@ -325,28 +358,37 @@ impl LoadedType {
                     buffers.returned,
                 )
             },
-            ControlFn::Begin(Some(control)) => async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
-                // SAFETY: as above; the buffers live until the library has called EndControlCall, for which we wait.
-                unsafe {
-                    control(
-                        resid.0,
-                        code,
-                        buffers.input,
-                        buffers.input_size,
-                        buffers.output,
-                        buffers.output_size,
-                        buffers.returned,
-                        context,
-                        is_async,
-                    )
-                }
-            }),
+            ControlFn::Begin(Some(control)) => {
+                async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
+                    // SAFETY: as above; the buffers live until the library has called
+                    // EndControlCall, for which we wait.
+                    unsafe {
+                        control(
+                            resid.0,
+                            code,
+                            buffers.input,
+                            buffers.input_size,
+                            buffers.output,
+                            buffers.output_size,
+                            buffers.returned,
+                            context,
+                            is_async,
+                        )
+                    }
+                })
+            }
         }
     }
 
-    /// Tests the library's buffer handling: calls ResourceControl with an output buffer of exactly `output_bytes`, and
-    /// detects writes beyond its end.
-    pub(crate) fn probe(&self, resid: &Resid, code: u32, input: &[u8], output_bytes: usize) -> ProbeResult {
+    /// Tests the library's buffer handling: calls ResourceControl with an output buffer of exactly
+    /// `output_bytes`, and detects writes beyond its end.
+    pub(crate) fn probe(
+        &self,
+        resid: &Resid,
+        code: u32,
+        input: &[u8],
+        output_bytes: usize,
+    ) -> ProbeResult {
         self.probe_with(input, output_bytes, |buffers| self.control_into(resid, code, buffers))
     }
 
@@ -355,7 +397,12 @@ impl LoadedType {
         self.probe_with(input, output_bytes, |buffers| self.type_control_into(code, buffers))
     }
 
-    fn probe_with(&self, input: &[u8], output_bytes: usize, call: impl FnOnce(&ControlBuffers) -> u32) -> ProbeResult {
+    fn probe_with(
+        &self,
+        input: &[u8],
+        output_bytes: usize,
+        call: impl FnOnce(&ControlBuffers) -> u32,
+    ) -> ProbeResult {
         let mut input = input.to_vec();
         let output_bytes = output_bytes.min(MAX_CONTROL_OUTPUT);
         let mut output = vec![CANARY; output_bytes + CANARY_BYTES];
@@ -373,41 +420,47 @@ impl LoadedType {
         ProbeResult { code, bytes_returned: returned, has_overrun, output }
     }
 
-    /// Calls ResourceTypeControl. Real libraries leave this slot NULL, which is treated as ERROR_INVALID_FUNCTION.
+    /// Calls ResourceTypeControl. Real libraries leave this slot NULL, which is treated as
+    /// ERROR_INVALID_FUNCTION.
     pub(crate) fn type_control(&self, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
-        let as_user = self.entry_points.type_control_as_user.filter(|_| code & CONTROL_AS_USER != 0);
+        let as_user =
+            self.entry_points.type_control_as_user.filter(|_| code & CONTROL_AS_USER != 0);
         let code = code & !CONTROL_AS_USER;
         let Some(control) = as_user else {
             return self.with_buffers(input, |buffers| self.type_control_into(code, buffers));
         };
         let name = wide::to_units(&self.type_name);
-        self.with_buffers(input, |&ControlBuffers { input, input_size, output, output_size, returned }| {
-            async_controls::begin_and_wait(None, |context, is_async| {
-                // SAFETY: the name is NUL-terminated; each buffer has the stated length; all live until EndTypeControlCall,
-                // for which we wait.
-                unsafe {
-                    control(
-                        name.as_ptr(),
-                        user_token(),
-                        code,
-                        input,
-                        input_size,
-                        output,
-                        output_size,
-                        returned,
-                        context,
-                        is_async,
-                    )
-                }
-            })
-        })
+        self.with_buffers(
+            input,
+            |&ControlBuffers { input, input_size, output, output_size, returned }| {
+                async_controls::begin_and_wait(None, |context, is_async| {
+                    // SAFETY: the name is NUL-terminated; each buffer has the stated length; all
+                    // live until EndTypeControlCall, for which we wait.
+                    unsafe {
+                        control(
+                            name.as_ptr(),
+                            user_token(),
+                            code,
+                            input,
+                            input_size,
+                            output,
+                            output_size,
+                            returned,
+                            context,
+                            is_async,
+                        )
+                    }
+                })
+            },
+        )
     }
 
     fn type_control_into(&self, code: u32, buffers: &ControlBuffers) -> u32 {
         let name = wide::to_units(&self.type_name);
         match self.entry_points.type_control {
             TypeControlFn::Direct(None) | TypeControlFn::Begin(None) => ERROR_INVALID_FUNCTION,
-            // SAFETY: the name is NUL-terminated; each buffer has the length beside it; `returned` is ours.
+            // SAFETY: the name is NUL-terminated; each buffer has the length beside it; `returned`
+            // is ours.
             TypeControlFn::Direct(Some(control)) => unsafe {
                 control(
                     name.as_ptr(),
@@ -419,28 +472,33 @@ impl LoadedType {
                     buffers.returned,
                 )
             },
-            TypeControlFn::Begin(Some(control)) => async_controls::begin_and_wait(None, |context, is_async| {
-                // SAFETY: as above; everything lives until the library has called EndTypeControlCall, for which we wait.
-                unsafe {
-                    control(
-                        name.as_ptr(),
-                        code,
-                        buffers.input,
-                        buffers.input_size,
-                        buffers.output,
-                        buffers.output_size,
-                        buffers.returned,
-                        context,
-                        is_async,
-                    )
-                }
-            }),
+            TypeControlFn::Begin(Some(control)) => {
+                async_controls::begin_and_wait(None, |context, is_async| {
+                    // SAFETY: as above; everything lives until the library has called
+                    // EndTypeControlCall, for which we wait.
+                    unsafe {
+                        control(
+                            name.as_ptr(),
+                            code,
+                            buffers.input,
+                            buffers.input_size,
+                            buffers.output,
+                            buffers.output_size,
+                            buffers.returned,
+                            context,
+                            is_async,
+                        )
+                    }
+                })
+            }
         }
     }
 
     /// Runs a control call, and retries with a larger output buffer if the library needs one.
     fn with_buffers(&self, input: &[u8], call: impl Fn(&ControlBuffers) -> u32) -> (u32, Vec<u8>) {
-        let Ok(input_size) = u32::try_from(input.len()) else { return (ERROR_INVALID_PARAMETER, Vec::new()) };
+        let Ok(input_size) = u32::try_from(input.len()) else {
+            return (ERROR_INVALID_PARAMETER, Vec::new());
+        };
         let mut input = input.to_vec();
         let mut output = vec![0_u8; INITIAL_CONTROL_BUFFER_BYTES];
         loop {
@@ -460,7 +518,8 @@ impl LoadedType {
             }
             if code == ERROR_SUCCESS && needed > output.len() {
                 let text = format!(
-                    "a control call says that it returned {needed} bytes in a buffer of {}; refused",
+                    "a control call says that it returned {needed} bytes in a buffer of {}; \
+                     refused",
                     output.len()
                 );
                 log_diagnostic(Level::Error, &text);
@@ -476,7 +535,8 @@ impl LoadedType {
     }
 }
 
-/// The buffers of one control call. The pointers are valid for the lengths beside them during the call.
+/// The buffers of one control call. The pointers are valid for the lengths beside them during the
+/// call.
 struct ControlBuffers {
     input: *mut c_void,
     input_size: u32,
@@ -489,11 +549,13 @@ impl EntryPoints {
     /// # Safety
     /// `table` has the size and the functions of `version`, by the library's promise.
     unsafe fn read(table: *const CLRES_FUNCTION_TABLE, version: u32) -> Self {
-        // SAFETY (all arms): only the member of the stated version is read, which the library promised to be there.
+        // SAFETY (all arms): only the member of the stated version is read, which the library
+        // promised to be there.
         match version {
             CLRES_VERSION_V1_00 => {
                 // SAFETY: see above.
-                let functions = unsafe { ptr::addr_of!((*table).Anonymous.V1Functions).read_unaligned() };
+                let functions =
+                    unsafe { ptr::addr_of!((*table).Anonymous.V1Functions).read_unaligned() };
                 Self {
                     open: OpenFn::V1(functions.Open),
                     close: functions.Close,
@@ -513,7 +575,8 @@ impl EntryPoints {
             }
             CLRES_VERSION_V2_00 => {
                 // SAFETY: see above.
-                let functions = unsafe { ptr::addr_of!((*table).Anonymous.V2Functions).read_unaligned() };
+                let functions =
+                    unsafe { ptr::addr_of!((*table).Anonymous.V2Functions).read_unaligned() };
                 Self {
                     open: OpenFn::V2(functions.Open),
                     close: functions.Close,
@@ -547,7 +610,8 @@ impl EntryPoints {
             }
             _ => {
                 // SAFETY: see above.
-                let functions = unsafe { ptr::addr_of!((*table).Anonymous.V3Functions).read_unaligned() };
+                let functions =
+                    unsafe { ptr::addr_of!((*table).Anonymous.V3Functions).read_unaligned() };
                 Self {
                     open: OpenFn::V2(functions.Open),
                     close: functions.Close,
@@ -623,7 +687,8 @@ pub(super) fn with_current_dll<R>(dll: &Arc<str>, call: impl FnOnce() -> R) -> R
     result
 }
 
-/// The name of the library that this thread is calling into or, on a thread created by a library, all loaded libraries.
+/// The name of the library that this thread is calling into or, on a thread created by a library,
+/// all loaded libraries.
 pub(crate) fn current_dll_name() -> String {
     match CURRENT_DLL.with_borrow(Option::clone) {
         Some(dll) => dll.to_string(),

@@ -1,8 +1,8 @@
 //! Handles: the numbers by which libraries refer to the monitor's objects.
 //!
-//! A handle is never a pointer. Whatever number a library passes is looked up here, so a handle that was never issued
-//! or whose object is gone (stale) is recognised, refused and logged. Numbers are never reused, so a stale handle
-//! cannot refer to a newer object.
+//! A handle is never a pointer. Whatever number a library passes is looked up here, so a handle
+//! that was never issued or whose object is gone (stale) is recognised, refused and logged. Numbers
+//! are never reused, so a stale handle cannot refer to a newer object.
 #![forbid(unsafe_code)]
 
 use std::collections::{HashMap, VecDeque};
@@ -14,7 +14,8 @@ use crate::mutex::lock;
 /// Number of closed objects whose names are kept for log messages.
 const MAX_CLOSED_NAMES: usize = 256;
 
-/// Handles are multiples of this, as those of Windows are multiples of four, so most corrupt values are invalid.
+/// Handles are multiples of this, as those of Windows are multiples of four, so most corrupt values
+/// are invalid.
 const HANDLE_STEP: usize = 8;
 
 /// The open objects of one kind, and the names of recently closed ones.
@@ -36,7 +37,8 @@ pub(crate) enum HandleError {
 }
 
 impl<T> HandleTable<T> {
-    /// Creates a table that issues handles starting at `first`, for at most `limit` objects at a time.
+    /// Creates a table that issues handles starting at `first`, for at most `limit` objects at a
+    /// time.
     pub(crate) fn new(first: usize, limit: usize) -> Self {
         Self { next: first, limit, live: HashMap::new(), closed: VecDeque::new() }
     }
@@ -79,7 +81,8 @@ impl<T> HandleTable<T> {
     }
 
     fn error_for(&self, handle: usize) -> HandleError {
-        let name = self.closed.iter().find(|(number, _)| *number == handle).map(|(_, name)| name.clone());
+        let name =
+            self.closed.iter().find(|(number, _)| *number == handle).map(|(_, name)| name.clone());
         name.map_or(HandleError::Unknown, HandleError::Stale)
     }
 }
@@ -103,7 +106,9 @@ pub(crate) fn register_resource(resource: Weak<dyn ResourceCallbacks>) -> Option
 
 /// The resource behind a handle that came from a library.
 pub(crate) fn find_resource(handle: isize) -> Result<Arc<dyn ResourceCallbacks>, HandleError> {
-    with_resources(|table| table.get(handle as usize).cloned())?.upgrade().ok_or(HandleError::Unknown)
+    with_resources(|table| table.get(handle as usize).cloned())?
+        .upgrade()
+        .ok_or(HandleError::Unknown)
 }
 
 /// Makes the handle stale. `name` describes the resource and its library.
@@ -138,8 +143,9 @@ mod tests {
     #[test]
     fn only_the_latest_names_are_remembered() {
         let mut table = HandleTable::new(8, MAX_CLOSED_NAMES * 2);
-        let all: Vec<usize> =
-            (0..=MAX_CLOSED_NAMES).map(|_| table.insert(()).expect("the table is not full")).collect();
+        let all: Vec<usize> = (0..=MAX_CLOSED_NAMES)
+            .map(|_| table.insert(()).expect("the table is not full"))
+            .collect();
         for handle in &all {
             table.remove(*handle, "x").expect("alive");
         }

@@ -1,9 +1,10 @@
 //! From a library into the monitor: the cluster registry and events of the host table.
 //!
-//! A key is a path with a number; each call on it becomes a request to the Cluster service, and the calling thread
-//! waits for the response (reference 06.3). An event is an object of ours, on every platform: a library creates it,
-//! returns it as the EventHandle of Online, and signals it when the resource fails later. The rights with which a key is
-//! opened are enforced by `libclusapi`, through which libraries call.
+//! A key is a path with a number; each call on it becomes a request to the Cluster service, and the
+//! calling thread waits for the response (reference 06.3). An event is an object of ours, on every
+//! platform: a library creates it, returns it as the EventHandle of Online, and signals it when the
+//! resource fails later. The rights with which a key is opened are enforced by `libclusapi`,
+//! through which libraries call.
 #![forbid(unsafe_code)]
 
 use std::cell::RefCell;
@@ -13,8 +14,8 @@ use std::sync::{Arc, Mutex};
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, Host, HostTable, Value, table};
 use resapi_sys_mock::property_list::Description;
 use wolfden_api::codes::win32::{
-    ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_NAME, ERROR_NO_MORE_ITEMS,
-    ERROR_NOT_ENOUGH_MEMORY, ERROR_NOT_READY,
+    ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_NAME,
+    ERROR_NO_MORE_ITEMS, ERROR_NOT_ENOUGH_MEMORY, ERROR_NOT_READY,
 };
 use wolfden_api::{Guid, Level};
 
@@ -33,7 +34,8 @@ pub(crate) const MAX_EVENTS: usize = 65_536;
 const FIRST_KEY: usize = 0x4000_0000;
 const FIRST_EVENT: usize = 0x5000_0000;
 
-/// What `libclusapi`, `libresutils` and the types that are linked in are given. They consult the call guard themselves.
+/// What `libclusapi`, `libresutils` and the types that are linked in are given. They consult the
+/// call guard themselves.
 pub(crate) static HOST_TABLE: HostTable = table::<RegistryAndEvents>();
 
 /// The monitor's implementation of the host table.
@@ -42,9 +44,11 @@ pub(crate) struct RegistryAndEvents {
     events: Mutex<Option<HandleTable<Event>>>,
 }
 
-static INSTANCE: RegistryAndEvents = RegistryAndEvents { keys: Mutex::new(None), events: Mutex::new(None) };
+static INSTANCE: RegistryAndEvents =
+    RegistryAndEvents { keys: Mutex::new(None), events: Mutex::new(None) };
 
-/// The open keys that `libclusapi` has issued itself, each with the resource on whose thread it was opened.
+/// The open keys that `libclusapi` has issued itself, each with the resource on whose thread it was
+/// opened.
 static SESSION_KEYS: Mutex<BTreeMap<usize, Guid>> = Mutex::new(BTreeMap::new());
 
 thread_local! {
@@ -87,7 +91,8 @@ pub(crate) fn close_resource_keys(owner: isize) -> usize {
     INSTANCE.with_keys(|keys| keys.remove_matching(|key| key.owner == owner)).saturating_sub(1)
 }
 
-/// How many keys from `GetClusterKey` and its like a resource has left open. They stay open, and are counted only once.
+/// How many keys from `GetClusterKey` and its like a resource has left open. They stay open, and
+/// are counted only once.
 pub(crate) fn take_session_keys(resource: Guid) -> usize {
     let mut keys = lock(&SESSION_KEYS);
     let before = keys.len();
@@ -124,7 +129,8 @@ pub(crate) fn unwatch_event(event: usize) {
     });
 }
 
-/// Runs control calls, and returns with their result the property tables that the library answered them from.
+/// Runs control calls, and returns with their result the property tables that the library answered
+/// them from.
 pub(crate) fn collect_declared_properties<R>(calls: impl FnOnce() -> R) -> (R, Vec<Description>) {
     DECLARED.set(Some(Vec::new()));
     let result = calls();
@@ -162,7 +168,8 @@ impl RegistryAndEvents {
             .map_err(|error| reject_handle(key, &error))
     }
 
-    /// Returns the parent key and the full path of its subkey; ERROR_INVALID_NAME if the name starts with a backslash.
+    /// Returns the parent key and the full path of its subkey; ERROR_INVALID_NAME if the name
+    /// starts with a backslash.
     fn resolve_subkey(&self, key: usize, sub_key: &str) -> Result<(Key, String), u32> {
         let parent = self.key(key)?;
         if sub_key.starts_with('\\') {
@@ -187,14 +194,18 @@ impl RegistryAndEvents {
         })
     }
 
-    /// The snapshot that an enumeration reads from. It is taken at index 0, or if there is none yet.
+    /// The snapshot that an enumeration reads from. It is taken at index 0, or if there is none
+    /// yet.
     fn listing(&self, key: usize, index: u32) -> Result<Arc<Listing>, u32> {
         let path = self.key(key)?.path;
-        let cached = self.with_keys(|keys| keys.get(key).ok().and_then(|entry| entry.listing.clone()));
+        let cached =
+            self.with_keys(|keys| keys.get(key).ok().and_then(|entry| entry.listing.clone()));
         if let Some(listing) = cached.filter(|_| index > 0) {
             return Ok(listing);
         }
-        let RegistryResponse::Listing { values, subkeys } = call_registry(RegistryCall::List { path })? else {
+        let RegistryResponse::Listing { values, subkeys } =
+            call_registry(RegistryCall::List { path })?
+        else {
             return Err(ERROR_INTERNAL_ERROR);
         };
         let listing = Arc::new(Listing { values, subkeys });
@@ -226,7 +237,9 @@ impl Host for RegistryAndEvents {
         let (parent, path) = self.resolve_subkey(key, path)?;
         let created = match call_registry(RegistryCall::Create { path: path.clone() })? {
             RegistryResponse::Done { created } => created,
-            RegistryResponse::Value { .. } | RegistryResponse::Listing { .. } => return Err(ERROR_INTERNAL_ERROR),
+            RegistryResponse::Value { .. } | RegistryResponse::Listing { .. } => {
+                return Err(ERROR_INTERNAL_ERROR);
+            }
         };
         Ok((self.insert_key(&parent, path)?, created))
     }
@@ -239,7 +252,9 @@ impl Host for RegistryAndEvents {
             );
             return Err(ERROR_INVALID_HANDLE);
         }
-        self.with_keys(|keys| keys.remove(key, "a registry key")).map(drop).map_err(|error| reject_handle(key, &error))
+        self.with_keys(|keys| keys.remove(key, "a registry key"))
+            .map(drop)
+            .map_err(|error| reject_handle(key, &error))
     }
 
     fn delete_key(&self, key: usize, path: &str) -> Result<(), u32> {
@@ -259,14 +274,22 @@ impl Host for RegistryAndEvents {
         let path = self.key(key)?.path;
         match call_registry(RegistryCall::Query { path, name: name.into() })? {
             RegistryResponse::Value { kind, bytes } => Ok(Value { kind, data: bytes }),
-            RegistryResponse::Done { .. } | RegistryResponse::Listing { .. } => Err(ERROR_INTERNAL_ERROR),
+            RegistryResponse::Done { .. } | RegistryResponse::Listing { .. } => {
+                Err(ERROR_INTERNAL_ERROR)
+            }
         }
     }
 
     fn set_value(&self, key: usize, name: &str, value: Value) -> Result<(), u32> {
         let path = self.key(key)?.path;
         self.cache_listing(key, None);
-        call_registry(RegistryCall::Set { path, name: name.into(), kind: value.kind, bytes: value.data }).map(drop)
+        call_registry(RegistryCall::Set {
+            path,
+            name: name.into(),
+            kind: value.kind,
+            bytes: value.data,
+        })
+        .map(drop)
     }
 
     fn delete_value(&self, key: usize, name: &str) -> Result<(), u32> {
@@ -298,7 +321,10 @@ impl Host for RegistryAndEvents {
     fn create_event(&self, manual_reset: bool, signalled: bool) -> Result<usize, u32> {
         let event = Event { is_manual_reset: manual_reset, is_signalled: signalled, watcher: None };
         self.with_events(|events| events.insert(event)).ok_or_else(|| {
-            log_diagnostic(Level::Error, &format!("{MAX_EVENTS} events exist; close those that are no longer used"));
+            log_diagnostic(
+                Level::Error,
+                &format!("{MAX_EVENTS} events exist; close those that are no longer used"),
+            );
             ERROR_NOT_ENOUGH_MEMORY
         })
     }
@@ -362,7 +388,13 @@ impl Host for RegistryAndEvents {
         self.key(key).map(|entry| entry.path)
     }
 
-    fn query_cluster(&self, key: usize, resource: &str, code: u32, input: &[u8]) -> Result<Vec<u8>, u32> {
+    fn query_cluster(
+        &self,
+        key: usize,
+        resource: &str,
+        code: u32,
+        input: &[u8],
+    ) -> Result<Vec<u8>, u32> {
         // A type that works here has to work through `clusapi.dll` as well.
         match code {
             DESCRIBE_RESOURCE => call_guard::check("GetClusterResourceState", 0),
@@ -375,9 +407,13 @@ impl Host for RegistryAndEvents {
             input: input.into(),
         };
         let monitor = monitor().ok_or(ERROR_NOT_READY)?;
-        match trace::registry_call(call, |call| monitor.registry(call)).map_err(|refusal| refusal.code)? {
+        match trace::registry_call(call, |call| monitor.registry(call))
+            .map_err(|refusal| refusal.code)?
+        {
             RegistryResponse::Value { bytes, .. } => Ok(bytes),
-            RegistryResponse::Done { .. } | RegistryResponse::Listing { .. } => Err(ERROR_INTERNAL_ERROR),
+            RegistryResponse::Done { .. } | RegistryResponse::Listing { .. } => {
+                Err(ERROR_INTERNAL_ERROR)
+            }
         }
     }
 
@@ -390,7 +426,8 @@ impl Host for RegistryAndEvents {
     }
 }
 
-/// Sends a registry call to the Cluster service. Any refusal other than a missing key or value is logged.
+/// Sends a registry call to the Cluster service. Any refusal other than a missing key or value is
+/// logged.
 fn call_registry(call: RegistryCall) -> Result<RegistryResponse, u32> {
     let Some(monitor) = monitor() else { return Err(ERROR_NOT_READY) };
     trace::registry_call(call, |call| monitor.registry(call)).map_err(|refusal| {
@@ -445,9 +482,15 @@ mod tests {
         let host = RegistryAndEvents::instance();
         let root = open_root(77, "Resources\\x".into()).expect("the table is not full");
         assert_eq!(host.close_key(root), Err(ERROR_INVALID_HANDLE));
-        assert_eq!(host.resolve_subkey(root, "Parameters").expect("open").1, "Resources\\x\\Parameters");
+        assert_eq!(
+            host.resolve_subkey(root, "Parameters").expect("open").1,
+            "Resources\\x\\Parameters"
+        );
         assert_eq!(host.resolve_subkey(root, "").expect("open").1, "Resources\\x");
-        assert_eq!(host.resolve_subkey(root, "\\Parameters").map(|entry| entry.1), Err(ERROR_INVALID_NAME));
+        assert_eq!(
+            host.resolve_subkey(root, "\\Parameters").map(|entry| entry.1),
+            Err(ERROR_INVALID_NAME)
+        );
         // Registry calls fail while no monitor is bound.
         assert_eq!(host.open_key(root, "Parameters", 0), Err(ERROR_NOT_READY));
         assert_eq!(close_resource_keys(77), 0);

@@ -1,10 +1,12 @@
 //! Explains what is wrong with a Windows DLL, by reading its file and those of its imports.
 //!
-//! It decides nothing: a DLL that Wine's loader accepts is used. But the loader reports a failure as a bare number, and
-//! accepts an import that does not exist, whose call then ends the monitor. This names the problem: wrong architecture,
-//! a corrupt file, no resource DLL exports, a missing dependency or an unresolved import.
+//! It decides nothing: a DLL that Wine's loader accepts is used. But the loader reports a failure
+//! as a bare number, and accepts an import that does not exist, whose call then ends the monitor.
+//! This names the problem: wrong architecture, a corrupt file, no resource DLL exports, a missing
+//! dependency or an unresolved import.
 //!
-//! Not detected: functions that Wine exports as stubs, and functions that the DLL looks up at run time.
+//! Not detected: functions that Wine exports as stubs, and functions that the DLL looks up at run
+//! time.
 #![forbid(unsafe_code)]
 
 mod pe_file;
@@ -16,8 +18,8 @@ use std::path::{Path, PathBuf};
 use wolfden_api::codes::win32;
 
 use self::pe_file::{
-    Function, ImageError, Import, MAX_FILE_BYTES, parse, read, read_delayed_imports, read_exports, read_imports,
-    resource_dll_imports,
+    Function, ImageError, Import, MAX_FILE_BYTES, parse, read, read_delayed_imports, read_exports,
+    read_imports, resource_dll_imports,
 };
 use crate::protocol::DelayedImport;
 
@@ -27,7 +29,8 @@ const MAX_REPORTED_NAMES: usize = 8;
 /// How many DLLs that lie beside a resource DLL are followed for what they import.
 const MAX_ADJACENT_DLLS: usize = 256;
 
-/// The cluster API libraries. Wolfden's builds of these are always used, whatever else has the same name.
+/// The cluster API libraries. Wolfden's builds of these are always used, whatever else has the same
+/// name.
 const CLUSTER_API_DLLS: [&str; 2] = ["clusapi.dll", "resutils.dll"];
 
 /// Why Wine could not load a DLL. The message names the file and the remedy.
@@ -42,7 +45,8 @@ pub(crate) enum DllError {
     #[error("{importer} needs {path}, which is {error}")]
     BadDependency { importer: PathBuf, path: PathBuf, error: ImageError },
     #[error(
-        "{importer} needs {}, which is neither beside it, on the PATH nor part of Wine. Copy it beside the DLL on every node",
+        "{importer} needs {}, which is neither beside it, on the PATH nor part of Wine. Copy it \
+         beside the DLL on every node",
         .names.join(", ")
     )]
     MissingDlls { importer: PathBuf, names: Vec<String> },
@@ -54,9 +58,13 @@ impl DllError {
     /// The Win32 code with which loading the DLL would fail.
     pub(crate) fn code(&self) -> u32 {
         match self {
-            DllError::Unreadable { .. } | DllError::MissingDlls { .. } => win32::ERROR_MOD_NOT_FOUND,
+            DllError::Unreadable { .. } | DllError::MissingDlls { .. } => {
+                win32::ERROR_MOD_NOT_FOUND
+            }
             DllError::TooLarge { .. } => win32::ERROR_BAD_EXE_FORMAT,
-            DllError::BadImage { error, .. } | DllError::BadDependency { error, .. } => error.code(),
+            DllError::BadImage { error, .. } | DllError::BadDependency { error, .. } => {
+                error.code()
+            }
             DllError::MissingExports { .. } => win32::ERROR_PROC_NOT_FOUND,
         }
     }
@@ -66,25 +74,29 @@ impl DllError {
     }
 }
 
-/// Checks a resource DLL and its imports. `api_dir`: the directory with our cluster API libraries; `search_dirs`: where
-/// imported DLLs may be, besides the DLL's own directory.
+/// Checks a resource DLL and its imports. `api_dir`: the directory with our cluster API libraries;
+/// `search_dirs`: where imported DLLs may be, besides the DLL's own directory.
 ///
 /// # Errors
 /// The first problem that is found.
 pub(crate) fn check(path: &Path, api_dir: &Path, search_dirs: &[PathBuf]) -> Result<(), DllError> {
     let bytes = read(path)?;
-    let direct_imports =
-        resource_dll_imports(&bytes).map_err(|error| DllError::BadImage { path: path.to_owned(), error })?;
+    let direct_imports = resource_dll_imports(&bytes)
+        .map_err(|error| DllError::BadImage { path: path.to_owned(), error })?;
     let search_path = DllSearchPath::new(path, api_dir, search_dirs);
     let (mut pending, mut visited) = (vec![(path.to_owned(), direct_imports)], BTreeSet::new());
     while let Some((importer, imports)) = pending.pop() {
         check_imports(&importer, &imports, &search_path)?;
-        // Adjacent DLLs are loaded with it and have imports of their own. System DLLs are assumed to be fine.
+        // Adjacent DLLs are loaded with it and have imports of their own. System DLLs are assumed
+        // to be fine.
         for file in imports.iter().filter_map(|import| search_path.adjacent_file(import)) {
             if visited.len() < MAX_ADJACENT_DLLS && visited.insert(file.clone()) {
                 let bytes = read(&file)?;
                 let imports = parse(&bytes).and_then(|image| read_imports(&image));
-                pending.push((file.clone(), imports.map_err(|error| DllError::bad_dependency(path, &file, error))?));
+                pending.push((
+                    file.clone(),
+                    imports.map_err(|error| DllError::bad_dependency(path, &file, error))?,
+                ));
             }
         }
     }
@@ -92,22 +104,39 @@ pub(crate) fn check(path: &Path, api_dir: &Path, search_dirs: &[PathBuf]) -> Res
 }
 
 /// Checks that all imports of one DLL can be resolved.
-fn check_imports(path: &Path, imports: &[Import], search_path: &DllSearchPath) -> Result<(), DllError> {
-    let missing = imports.iter().map(|import| &import.dll).filter(|name| !search_path.contains(name));
+fn check_imports(
+    path: &Path,
+    imports: &[Import],
+    search_path: &DllSearchPath,
+) -> Result<(), DllError> {
+    let missing =
+        imports.iter().map(|import| &import.dll).filter(|name| !search_path.contains(name));
     let names: Vec<String> = missing.take(MAX_REPORTED_NAMES).cloned().collect();
     if !names.is_empty() {
         return Err(DllError::MissingDlls { importer: path.to_owned(), names });
     }
     for import in imports {
-        if let Some(MissingExports { file, origin, functions }) = search_path.missing_exports(path, import)? {
-            return Err(DllError::MissingExports { importer: path.to_owned(), file, origin, functions });
+        if let Some(MissingExports { file, origin, functions }) =
+            search_path.missing_exports(path, import)?
+        {
+            return Err(DllError::MissingExports {
+                importer: path.to_owned(),
+                file,
+                origin,
+                functions,
+            });
         }
     }
     Ok(())
 }
 
-/// Checks the delay-loaded imports of a resource DLL. Problems are only warnings: the import may never be called.
-pub(crate) fn check_delayed_imports(path: &Path, api_dir: &Path, search_dirs: &[PathBuf]) -> Vec<DelayedImport> {
+/// Checks the delay-loaded imports of a resource DLL. Problems are only warnings: the import may
+/// never be called.
+pub(crate) fn check_delayed_imports(
+    path: &Path,
+    api_dir: &Path,
+    search_dirs: &[PathBuf],
+) -> Vec<DelayedImport> {
     let Ok(bytes) = read(path) else { return Vec::new() };
     let search_path = DllSearchPath::new(path, api_dir, search_dirs);
     let check_import = |import: Import| {
@@ -116,9 +145,11 @@ pub(crate) fn check_delayed_imports(path: &Path, api_dir: &Path, search_dirs: &[
         } else {
             match search_path.missing_exports(path, &import) {
                 Ok(None) => None,
-                Ok(Some(unresolved)) => {
-                    Some(format!("({}) does not export {}", unresolved.file.display(), unresolved.functions.join(", ")))
-                }
+                Ok(Some(unresolved)) => Some(format!(
+                    "({}) does not export {}",
+                    unresolved.file.display(),
+                    unresolved.functions.join(", ")
+                )),
                 Err(error) => Some(format!("cannot be used: {error}")),
             }
         };
@@ -142,11 +173,15 @@ impl DllOrigin {
     fn remedy(self) -> &'static str {
         match self {
             DllOrigin::ClusterApi => {
-                "It calls the cluster API by a name that no version of Windows documents, or by number; link it with the import library of the SDK"
+                "It calls the cluster API by a name that no version of Windows documents, or by \
+                 number; link it with the import library of the SDK"
             }
-            DllOrigin::Adjacent => "The two are of different versions: copy both from the same place",
+            DllOrigin::Adjacent => {
+                "The two are of different versions: copy both from the same place"
+            }
             DllOrigin::System => {
-                "This version of Wine has no such function: install a newer one, or build the DLL without it, or load it only when it is called (/DELAYLOAD)"
+                "This version of Wine has no such function: install a newer one, or build the DLL \
+                 without it, or load it only when it is called (/DELAYLOAD)"
             }
         }
     }
@@ -171,8 +206,11 @@ impl DllSearchPath {
     fn new(path: &Path, api_dir: &Path, search_dirs: &[PathBuf]) -> DllSearchPath {
         let adjacent = path.parent().map(|dir| (DllOrigin::Adjacent, dir.to_owned()));
         let system = search_dirs.iter().cloned().map(|dir| (DllOrigin::System, dir));
-        let dirs: Vec<_> =
-            [(DllOrigin::ClusterApi, api_dir.to_owned())].into_iter().chain(adjacent).chain(system).collect();
+        let dirs: Vec<_> = [(DllOrigin::ClusterApi, api_dir.to_owned())]
+            .into_iter()
+            .chain(adjacent)
+            .chain(system)
+            .collect();
         let names = dirs.iter().flat_map(|(_, dir)| names_in(dir)).collect();
         DllSearchPath { dirs, names }
     }
@@ -189,12 +227,16 @@ impl DllSearchPath {
         if CLUSTER_API_DLLS.contains(&name.as_str()) { None } else { file_in(dir, &name) }
     }
 
-    /// The functions of this import that the resolved DLL does not export. `None` if there are none, or no such file is
-    /// found.
+    /// The functions of this import that the resolved DLL does not export. `None` if there are
+    /// none, or no such file is found.
     ///
     /// # Errors
     /// When the resolved file is not a valid DLL.
-    fn missing_exports(&self, path: &Path, import: &Import) -> Result<Option<MissingExports>, DllError> {
+    fn missing_exports(
+        &self,
+        path: &Path,
+        import: &Import,
+    ) -> Result<Option<MissingExports>, DllError> {
         let name = file_name_of(&import.dll);
         let is_cluster_api = CLUSTER_API_DLLS.contains(&name.as_str());
         let is_searched = |origin: DllOrigin| match origin {
@@ -214,10 +256,13 @@ impl DllSearchPath {
         let is_exported = |function: &&Function| match function {
             Function::Name(wanted) => exported.names.contains(wanted.as_bytes()),
             // Our ordinals differ from those of the real libraries.
-            Function::Ordinal(wanted) => !is_cluster_api && exported.ordinals.contains(&u32::from(*wanted)),
+            Function::Ordinal(wanted) => {
+                !is_cluster_api && exported.ordinals.contains(&u32::from(*wanted))
+            }
         };
         let missing = import.functions.iter().filter(|function| !is_exported(function));
-        let functions: Vec<String> = missing.take(MAX_REPORTED_NAMES).map(Function::to_string).collect();
+        let functions: Vec<String> =
+            missing.take(MAX_REPORTED_NAMES).map(Function::to_string).collect();
         Ok((!functions.is_empty()).then_some(MissingExports { file, origin, functions }))
     }
 }
@@ -248,7 +293,9 @@ fn file_name_of(dll: &str) -> String {
 
 fn file_in(dir: &Path, name: &str) -> Option<PathBuf> {
     let entries = std::fs::read_dir(dir).ok()?;
-    let mut files = entries.flatten().filter(|entry| entry.file_name().to_string_lossy().to_lowercase() == name);
+    let mut files = entries
+        .flatten()
+        .filter(|entry| entry.file_name().to_string_lossy().to_lowercase() == name);
     files.next().map(|entry| entry.path())
 }
 

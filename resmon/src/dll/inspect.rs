@@ -1,20 +1,23 @@
 //! Inspecting a library without opening any resource: exports, resource types, versions, tables.
 //!
-//! A library does not list its types: its Startup only accepts or rejects a name, so names are probed. Libraries made
-//! with `resapi::export!` also export [`TYPES_EXPORT`], a list of them. All of this runs foreign code, in a throwaway
-//! monitor.
+//! A library does not list its types: its Startup only accepts or rejects a name, so names are
+//! probed. Libraries made with `resapi::export!` also export [`TYPES_EXPORT`], a list of them. All
+//! of this runs foreign code, in a throwaway monitor.
 
 use std::ptr;
 use std::sync::Arc;
 
-use resapi_sys_mock::abi::{CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00};
+use resapi_sys_mock::abi::{
+    CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00,
+};
 use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use super::entry_points::LoadedType;
 use super::type_loader::{StartupExports, call_startup};
 use crate::protocol::{InspectedType, LibraryInspection, VersionNegotiation};
 
-/// The export that lists the type names: takes no argument, returns NUL-terminated strings ended by an empty one.
+/// The export that lists the type names: takes no argument, returns NUL-terminated strings ended by
+/// an empty one.
 pub(crate) const TYPES_EXPORT: &str = "WolfdenResourceTypes";
 
 /// A type name that no library implements.
@@ -37,14 +40,20 @@ const VERSION_RANGES: [(u32, u32); 6] = [
 ];
 
 /// Probes the library's Startup with each candidate type name and version range.
-pub(crate) fn inspect(dll: &Arc<str>, startup: StartupExports, candidates: &[String]) -> LibraryInspection {
+pub(crate) fn inspect(
+    dll: &Arc<str>,
+    startup: StartupExports,
+    candidates: &[String],
+) -> LibraryInspection {
     let accepts_any_name =
-        negotiate(dll, startup, NONEXISTENT_TYPE, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00).code == ERROR_SUCCESS;
+        negotiate(dll, startup, NONEXISTENT_TYPE, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00).code
+            == ERROR_SUCCESS;
     let is_type = |name: &&String| {
         let negotiated = negotiate(dll, startup, name, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00);
         negotiated.code == ERROR_SUCCESS
     };
-    // If the library accepts any name, only the first candidate, the one explicitly requested, is meaningful.
+    // If the library accepts any name, only the first candidate, the one explicitly requested, is
+    // meaningful.
     let names: Vec<&String> = match accepts_any_name {
         true => candidates.iter().take(1).collect(),
         false => candidates.iter().filter(is_type).take(MAX_TYPES).collect(),
@@ -69,7 +78,8 @@ pub(crate) fn inspect(dll: &Arc<str>, startup: StartupExports, candidates: &[Str
 }
 
 fn inspect_type(dll: &Arc<str>, startup: StartupExports, name: &str) -> InspectedType {
-    let negotiated = VERSION_RANGES.iter().map(|(min, max)| negotiate(dll, startup, name, *min, *max)).collect();
+    let negotiated =
+        VERSION_RANGES.iter().map(|(min, max)| negotiate(dll, startup, name, *min, *max)).collect();
     let (min, max) = (CLRES_VERSION_V1_00, CLRES_VERSION_V4_00);
     let (_, table) = call_startup(dll, startup, name, (min, max), false);
     // SAFETY: Startup promised a static table by answering success; NULL is allowed.
@@ -81,14 +91,24 @@ fn inspect_type(dll: &Arc<str>, startup: StartupExports, name: &str) -> Inspecte
     InspectedType { name: name.to_owned(), negotiated, is_quorum_capable, table_fault }
 }
 
-fn negotiate(dll: &Arc<str>, startup: StartupExports, name: &str, min: u32, max: u32) -> VersionNegotiation {
+fn negotiate(
+    dll: &Arc<str>,
+    startup: StartupExports,
+    name: &str,
+    min: u32,
+    max: u32,
+) -> VersionNegotiation {
     let (code, table) = call_startup(dll, startup, name, (min, max), false);
     let (version, table_bytes) = if code != ERROR_SUCCESS || table.is_null() {
         (0, 0)
     } else {
-        // SAFETY: not NULL, and a table by the library's promise; size and version are its first eight bytes.
+        // SAFETY: not NULL, and a table by the library's promise; size and version are its first
+        // eight bytes.
         unsafe {
-            (ptr::addr_of!((*table).Version).read_unaligned(), ptr::addr_of!((*table).TableSize).read_unaligned())
+            (
+                ptr::addr_of!((*table).Version).read_unaligned(),
+                ptr::addr_of!((*table).TableSize).read_unaligned(),
+            )
         }
     };
     VersionNegotiation { min, max, code, version, table_bytes }

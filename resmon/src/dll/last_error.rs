@@ -1,8 +1,9 @@
 //! The last error that a library sets on a thread (reference 01.3, 01.4).
 //!
-//! On Windows it is the system's, which every access to a thread-local variable clears (TlsGetValue). So it is read as
-//! the first thing after a library has had the thread, and written as the last before it gets it. Elsewhere, and from
-//! the types that are linked in, it arrives through the host table.
+//! On Windows it is the system's, which every access to a thread-local variable clears
+//! (TlsGetValue). So it is read as the first thing after a library has had the thread, and written
+//! as the last before it gets it. Elsewhere, and from the types that are linked in, it arrives
+//! through the host table.
 
 use std::cell::Cell;
 
@@ -13,7 +14,8 @@ thread_local! {
     static LAST_ERROR: Cell<u32> = const { Cell::new(0) };
 }
 
-/// Runs an entry point, which begins without a last error. [`take`] returns the one that it has left.
+/// Runs an entry point, which begins without a last error. [`take`] returns the one that it has
+/// left.
 pub(super) fn capture<R>(call: impl FnOnce() -> R) -> R {
     set(0);
     set_of_system(0);

@@ -50,17 +50,27 @@ static LISTED_TYPES: Mutex<Vec<(Arc<str>, Vec<String>)>> = Mutex::new(Vec::new()
 /// The type names that a loaded library exports; empty for most libraries.
 pub(super) fn listed_types(dll_name: &str) -> Vec<String> {
     let listed = lock(&LISTED_TYPES);
-    listed.iter().rev().find(|(name, _)| **name == *dll_name).map(|(_, types)| types.clone()).unwrap_or_default()
+    listed
+        .iter()
+        .rev()
+        .find(|(name, _)| **name == *dll_name)
+        .map(|(_, types)| types.clone())
+        .unwrap_or_default()
 }
 
 /// Describes all loaded libraries, for a diagnostic that cannot be attributed to one of them.
 pub(super) fn describe_loaded() -> String {
     let mut loaded = lock(&LOADED).clone();
     loaded.dedup();
-    if loaded.is_empty() { "a built-in resource type".into() } else { format!("a thread of {}", loaded.join(" or ")) }
+    if loaded.is_empty() {
+        "a built-in resource type".into()
+    } else {
+        format!("a thread of {}", loaded.join(" or "))
+    }
 }
 
-/// The file that a library was loaded from. It is kept open so that it can be compared with a file that replaces it.
+/// The file that a library was loaded from. It is kept open so that it can be compared with a file
+/// that replaces it.
 #[derive(Debug)]
 pub(super) struct LibraryFile {
     file: File,
@@ -69,8 +79,8 @@ pub(super) struct LibraryFile {
 }
 
 impl LibraryFile {
-    /// Opens the file of a registered name. `None` if there is none, and always on Windows, which keeps one module per
-    /// path for the lifetime of the process.
+    /// Opens the file of a registered name. `None` if there is none, and always on Windows, which
+    /// keeps one module per path for the lifetime of the process.
     pub(super) fn open(dll_name: &str) -> Option<LibraryFile> {
         #[cfg(unix)]
         {
@@ -86,8 +96,8 @@ impl LibraryFile {
         }
     }
 
-    /// Whether both are the same file or have the same contents: a build that changes nothing may still write a new
-    /// file.
+    /// Whether both are the same file or have the same contents: a build that changes nothing may
+    /// still write a new file.
     pub(super) fn is_same(&self, other: &LibraryFile) -> bool {
         self.id == other.id || same_bytes(&self.file, &other.file).unwrap_or(false)
     }
@@ -132,11 +142,14 @@ pub(crate) fn is_present(dll_name: &str, loaded: LibraryVersion) -> Option<bool>
     Some(modified_ns(&file)? == loaded.written_ns || version(dll_name)?.digest == loaded.digest)
 }
 
-/// Returns a spelling of `path` that has not been loaded before: the dynamic loader reuses a library loaded under the
-/// same name.
+/// Returns a spelling of `path` that has not been loaded before: the dynamic loader reuses a
+/// library loaded under the same name.
 #[cfg(not(windows))]
 fn unique_load_path(path: PathBuf, load_count: usize) -> PathBuf {
-    let Some((folder, name)) = path.parent().zip(path.file_name()).filter(|_| load_count > 0) else { return path };
+    let Some((folder, name)) = path.parent().zip(path.file_name()).filter(|_| load_count > 0)
+    else {
+        return path;
+    };
     let padding = "./".repeat(load_count);
     // `join` preserves the `./` components, although path comparison ignores them.
     folder.join(padding).join(name)
@@ -150,7 +163,8 @@ fn unique_load_path(path: PathBuf, _load_count: usize) -> PathBuf {
 /// Loads the library that is registered as `dll_name`.
 ///
 /// # Errors
-/// 126 if there is no such file, 193 if it is not a library for this system, 127 if it exports no Startup.
+/// 126 if there is no such file, 193 if it is not a library for this system, 127 if it exports no
+/// Startup.
 pub(super) fn load(dll_name: &str) -> Result<StartupExports, LoadError> {
     let path = find(dll_name)?;
     if !cfg!(windows) {
@@ -166,20 +180,25 @@ pub(super) fn load(dll_name: &str) -> Result<StartupExports, LoadError> {
         loaded.push(Arc::clone(&dll));
         unique_load_path(path, load_count)
     };
-    // SAFETY: the user registered this file as a resource library; that running its initialisers is wanted is their promise.
-    let library = entry_points::with_current_dll(&dll, || unsafe { open(&path) })
-        .map_err(|error| explain(dll_name, &path, LoadError::Loader { path: path.clone(), error }))?;
+    // SAFETY: the user registered this file as a resource library; that running its initialisers is
+    // wanted is their promise.
+    let library =
+        entry_points::with_current_dll(&dll, || unsafe { open(&path) }).map_err(|error| {
+            explain(dll_name, &path, LoadError::Loader { path: path.clone(), error })
+        })?;
     #[cfg(not(windows))]
     let library = entry_points::with_current_dll(&dll, || call_dll_main(library, &path))?;
     // Never unloaded: see the module documentation.
     let library: &'static libloading::Library = Box::leak(Box::new(library));
     bind_call_guard(&dll, library);
     lock(&LISTED_TYPES).push((Arc::clone(&dll), list_types(&dll, library)));
-    // SAFETY: an export of this name has this signature, which the library promises by exporting it (reference 01.2).
+    // SAFETY: an export of this name has this signature, which the library promises by exporting it
+    // (reference 01.2).
     let startup_ex = unsafe { library.get::<STARTUP_EX_ROUTINE>(b"StartupEx\0") };
     // SAFETY: as above.
     let startup = unsafe { library.get::<STARTUP_ROUTINE>(b"Startup\0") };
-    let (startup, startup_ex) = (startup.ok().map(|symbol| *symbol), startup_ex.ok().map(|symbol| *symbol));
+    let (startup, startup_ex) =
+        (startup.ok().map(|symbol| *symbol), startup_ex.ok().map(|symbol| *symbol));
     let startup = StartupExports { startup, startup_ex, version };
     if startup.startup.is_none() && startup.startup_ex.is_none() {
         return Err(explain(dll_name, &path, LoadError::NoStartup { path: path.clone() }));
@@ -191,9 +210,13 @@ pub(super) fn load(dll_name: &str) -> Result<StartupExports, LoadError> {
     Ok(startup)
 }
 
-/// Calls `DllMain` with DLL_PROCESS_ATTACH, if the library exports it. On Windows the loader does that.
+/// Calls `DllMain` with DLL_PROCESS_ATTACH, if the library exports it. On Windows the loader does
+/// that.
 #[cfg(not(windows))]
-fn call_dll_main(library: libloading::Library, path: &Path) -> Result<libloading::Library, LoadError> {
+fn call_dll_main(
+    library: libloading::Library,
+    path: &Path,
+) -> Result<libloading::Library, LoadError> {
     use libloading::os::unix::Library;
     use resapi_sys_mock::abi::{BOOL, HANDLE};
 
@@ -201,8 +224,10 @@ fn call_dll_main(library: libloading::Library, path: &Path) -> Result<libloading
     const DLL_PROCESS_DETACH: u32 = 0;
     const DLL_PROCESS_ATTACH: u32 = 1;
 
-    // SAFETY: an export of this name has this signature, which the library promises by exporting it.
-    let Ok(dll_main) = (unsafe { library.get::<DllMain>(b"DllMain\0") }).map(|symbol| *symbol) else {
+    // SAFETY: an export of this name has this signature, which the library promises by exporting
+    // it.
+    let Ok(dll_main) = (unsafe { library.get::<DllMain>(b"DllMain\0") }).map(|symbol| *symbol)
+    else {
         return Ok(library);
     };
     let module = Library::from(library).into_raw();
@@ -218,10 +243,13 @@ fn call_dll_main(library: libloading::Library, path: &Path) -> Result<libloading
 }
 
 /// Loads a library of which no Startup will be called, and so without the cluster API.
-pub(super) fn load_without_monitor(dll_name: &str) -> Result<&'static libloading::Library, LoadError> {
+pub(super) fn load_without_monitor(
+    dll_name: &str,
+) -> Result<&'static libloading::Library, LoadError> {
     let path = find(dll_name)?;
     check_format(&path)?;
-    // SAFETY: the user named this file as a resource library; that running its initialisers is wanted is their promise.
+    // SAFETY: the user named this file as a resource library; that running its initialisers is
+    // wanted is their promise.
     match unsafe { libloading::Library::new(&path) } {
         Ok(library) => Ok(Box::leak(Box::new(library))),
         Err(error) => Err(LoadError::Loader { path, error }),
@@ -237,16 +265,22 @@ fn explain(_dll_name: &str, _path: &Path, error: LoadError) -> LoadError {
 /// Returns the type names that the library exports, if any.
 fn list_types(dll: &Arc<str>, library: &libloading::Library) -> Vec<String> {
     let name = format!("{TYPES_EXPORT}\0");
-    // SAFETY: an export of this name has this signature, which the library promises by exporting it.
-    let Ok(list) = (unsafe { library.get::<unsafe extern "system" fn() -> LPCWSTR>(name.as_bytes()) }) else {
+    // SAFETY: an export of this name has this signature, which the library promises by exporting
+    // it.
+    let Ok(list) =
+        (unsafe { library.get::<unsafe extern "system" fn() -> LPCWSTR>(name.as_bytes()) })
+    else {
         return Vec::new();
     };
     // SAFETY: as above.
     let mut next = entry_points::with_current_dll(dll, || unsafe { list() });
     let mut names = Vec::new();
     while names.len() < MAX_LISTED_TYPES {
-        // SAFETY: the library promised NUL-terminated texts one after the other, of which the last is empty.
-        let Some(name) = (unsafe { wide::read(next) }).filter(|name| !name.is_empty()) else { break };
+        // SAFETY: the library promised NUL-terminated texts one after the other, of which the last
+        // is empty.
+        let Some(name) = (unsafe { wide::read(next) }).filter(|name| !name.is_empty()) else {
+            break;
+        };
         // SAFETY: behind the NUL of a text that is not the last there is another text.
         next = unsafe { next.add(name.encode_utf16().count() + 1) };
         names.push(name);
@@ -259,20 +293,23 @@ fn list_types(dll: &Arc<str>, library: &libloading::Library) -> Vec<String> {
 #[cfg(not(windows))]
 unsafe fn open(path: &Path) -> Result<libloading::Library, libloading::Error> {
     use libloading::os::unix::{Library, RTLD_LAZY, RTLD_LOCAL, RTLD_NOW};
-    // Without the cluster API, a library that needs it is refused now, and does not end the process at its first call.
+    // Without the cluster API, a library that needs it is refused now, and does not end the process
+    // at its first call.
     let binding = if load_cluster_api(path) { RTLD_LAZY } else { RTLD_NOW };
     // SAFETY: the promise of the caller.
     unsafe { Library::open(Some(path), binding | RTLD_LOCAL) }.map(Into::into)
 }
 
-/// Loads `libclusapi` and `libresutils` for the whole process, once. So a resource library finds their functions, as on
-/// Windows, whether or not it was linked with them. Returns whether `libclusapi` is there.
+/// Loads `libclusapi` and `libresutils` for the whole process, once. So a resource library finds
+/// their functions, as on Windows, whether or not it was linked with them. Returns whether
+/// `libclusapi` is there.
 #[cfg(not(windows))]
 fn load_cluster_api(resource_library: &Path) -> bool {
     use libloading::os::unix::{Library, RTLD_GLOBAL, RTLD_LAZY};
     static IS_LOADED: std::sync::OnceLock<bool> = std::sync::OnceLock::new();
     let load = |name: &str| {
-        let path = cluster_api_paths(name, resource_library).into_iter().find(|path| path.is_file())?;
+        let path =
+            cluster_api_paths(name, resource_library).into_iter().find(|path| path.is_file())?;
         // SAFETY: these libraries have no initialisers but those of Rust's runtime.
         match unsafe { Library::open(Some(&path), RTLD_LAZY | RTLD_GLOBAL) } {
             // Never unloaded, like all libraries.
@@ -288,8 +325,8 @@ fn load_cluster_api(resource_library: &Path) -> bool {
         // In this order: resutils depends on clusapi.
         let Some(clusapi) = load("clusapi") else {
             let text = format!(
-                "libclusapi is not beside this program, so no library can use the cluster registry; put it there, \
-                 or name its folder in {DLL_DIR_VARIABLE}"
+                "libclusapi is not beside this program, so no library can use the cluster \
+                 registry; put it there, or name its folder in {DLL_DIR_VARIABLE}"
             );
             super::log_diagnostic(Level::Warning, &text);
             return false;
@@ -299,46 +336,62 @@ fn load_cluster_api(resource_library: &Path) -> bool {
     })
 }
 
-/// Where a library of the cluster API is looked for: where cargo leaves a dependency, in the folders of bare names,
-/// beside the resource library, and beside the installed `cluster`, which serves the test programs of authors.
+/// Where a library of the cluster API is looked for: where cargo leaves a dependency, in the
+/// folders of bare names, beside the resource library, and beside the installed `cluster`, which
+/// serves the test programs of authors.
 #[cfg(not(windows))]
 fn cluster_api_paths(name: &str, resource_library: &Path) -> Vec<PathBuf> {
     let file = libloading::library_filename(name);
-    let built = wolfden_os::current_exe().ok().map(|executable| executable.with_file_name("deps").join(&file));
+    let built = wolfden_os::current_exe()
+        .ok()
+        .map(|executable| executable.with_file_name("deps").join(&file));
     let search_path = std::env::var_os("PATH").unwrap_or_default();
-    let installed = std::env::split_paths(&search_path).find_map(|dir| dir.join("cluster").canonicalize().ok());
-    let siblings = [Some(resource_library), installed.as_deref()].map(|path| Some(path?.with_file_name(&file)));
+    let installed =
+        std::env::split_paths(&search_path).find_map(|dir| dir.join("cluster").canonicalize().ok());
+    let siblings = [Some(resource_library), installed.as_deref()]
+        .map(|path| Some(path?.with_file_name(&file)));
     built.into_iter().chain(search_paths(name)).chain(siblings.into_iter().flatten()).collect()
 }
 
-/// Passes the host table to the cluster API libraries that this one is linked with, so that the call guard sees its
-/// calls to them. Symbol lookup covers a library and its dependencies.
+/// Passes the host table to the cluster API libraries that this one is linked with, so that the
+/// call guard sees its calls to them. Symbol lookup covers a library and its dependencies.
 fn bind_call_guard(dll: &Arc<str>, library: &libloading::Library) {
     for export in [call_guard::CLUSAPI_EXPORT, call_guard::RESUTILS_EXPORT] {
         let name = format!("{export}\0");
-        // SAFETY: an export of this name has this signature, which the library promises by exporting it.
+        // SAFETY: an export of this name has this signature, which the library promises by
+        // exporting it.
         let Ok(bind) = (unsafe { library.get::<BIND_ROUTINE>(name.as_bytes()) }) else { continue };
         // SAFETY: the table is static; its functions keep the promises of `resapi_sys_mock::host`.
         let code = entry_points::with_current_dll(dll, || unsafe {
             bind(super::verifier::wrap_host_table(&host_table::HOST_TABLE))
         });
         if code != ERROR_SUCCESS {
-            super::log_diagnostic(Level::Warning, &format!("{export} returned {code}, so its calls are not monitored"));
+            super::log_diagnostic(
+                Level::Warning,
+                &format!("{export} returned {code}, so its calls are not monitored"),
+            );
         }
     }
 }
 
-/// Preloads our cluster API DLLs before the first DLL that imports them, so that it gets these and not Wine's stubs:
-/// imports resolve to an already loaded DLL of the same name. On Windows symbol lookup does not cover a DLL's
-/// dependencies, so they are bound here.
+/// Preloads our cluster API DLLs before the first DLL that imports them, so that it gets these and
+/// not Wine's stubs: imports resolve to an already loaded DLL of the same name. On Windows symbol
+/// lookup does not cover a DLL's dependencies, so they are bound here.
 #[cfg(windows)]
 fn load_cluster_libraries() {
     static ONCE: std::sync::Once = std::sync::Once::new();
     ONCE.call_once(|| {
-        let beside = wolfden_os::current_exe().ok().and_then(|executable| executable.parent().map(Path::to_owned));
+        let beside = wolfden_os::current_exe()
+            .ok()
+            .and_then(|executable| executable.parent().map(Path::to_owned));
         for name in ["clusapi.dll", "resutils.dll"] {
-            let Some(path) = beside.as_ref().map(|dir| dir.join(name)).filter(|path| path.is_file()) else {
-                super::log_diagnostic(Level::Warning, &format!("{name} is not beside resmon.exe: Wine's own is empty"));
+            let Some(path) =
+                beside.as_ref().map(|dir| dir.join(name)).filter(|path| path.is_file())
+            else {
+                super::log_diagnostic(
+                    Level::Warning,
+                    &format!("{name} is not beside resmon.exe: Wine's own is empty"),
+                );
                 continue;
             };
             // SAFETY: our own library; its initialisers do not depend on where it is loaded from.
@@ -346,7 +399,8 @@ fn load_cluster_libraries() {
                 // Never unloaded, like all libraries.
                 Ok(library) => bind_call_guard(&name.into(), Box::leak(Box::new(library))),
                 Err(error) => {
-                    let text = format!("{} cannot be loaded: {}", path.display(), loader_message(&error));
+                    let text =
+                        format!("{} cannot be loaded: {}", path.display(), loader_message(&error));
                     super::log_diagnostic(Level::Error, &text);
                 }
             }
@@ -354,8 +408,8 @@ fn load_cluster_libraries() {
     });
 }
 
-/// The file of a registered name. A bare name is looked for in `resources` beside the executable, beside the executable, and
-/// in the directory of [`DLL_DIR_VARIABLE`].
+/// The file of a registered name. A bare name is looked for in `resources` beside the executable,
+/// beside the executable, and in the directory of [`DLL_DIR_VARIABLE`].
 pub(crate) fn find(dll_name: &str) -> Result<PathBuf, LoadError> {
     let paths = search_paths(dll_name);
     if let Some(found) = paths.iter().find(|path| path.is_file()) {
@@ -366,21 +420,32 @@ pub(crate) fn find(dll_name: &str) -> Result<PathBuf, LoadError> {
 
 #[cfg(not(windows))]
 fn search_paths(dll_name: &str) -> Vec<PathBuf> {
-    candidate_paths(dll_name, wolfden_os::current_exe().ok().as_deref(), std::env::var_os(DLL_DIR_VARIABLE))
+    candidate_paths(
+        dll_name,
+        wolfden_os::current_exe().ok().as_deref(),
+        std::env::var_os(DLL_DIR_VARIABLE),
+    )
 }
 
 #[cfg(any(test, not(windows)))]
-fn candidate_paths(dll_name: &str, executable: Option<&Path>, dll_dir: Option<OsString>) -> Vec<PathBuf> {
+fn candidate_paths(
+    dll_name: &str,
+    executable: Option<&Path>,
+    dll_dir: Option<OsString>,
+) -> Vec<PathBuf> {
     let name = Path::new(dll_name);
     if name.is_absolute() {
         return vec![name.to_owned()];
     }
     let exe_dir = executable.and_then(Path::parent);
     let dirs = exe_dir.map(|dir| dir.join(RESOURCES_DIR)).into_iter();
-    let dirs = dirs.chain(exe_dir.map(Path::to_owned)).chain(dll_dir.filter(|dir| !dir.is_empty()).map(PathBuf::from));
+    let dirs = dirs
+        .chain(exe_dir.map(Path::to_owned))
+        .chain(dll_dir.filter(|dir| !dir.is_empty()).map(PathBuf::from));
     let mut names = vec![OsString::from(dll_name)];
     if name.extension().is_none() {
-        // `hello` stands for libhello.so, libhello.dylib or hello.dll, so that one name serves all nodes.
+        // `hello` stands for libhello.so, libhello.dylib or hello.dll, so that one name serves all
+        // nodes.
         names.push(libloading::library_filename(OsStr::new(dll_name)));
     }
     dirs.flat_map(|dir| names.iter().map(move |name| dir.join(name)).collect::<Vec<_>>()).collect()
@@ -392,10 +457,13 @@ fn check_format(path: &Path) -> Result<(), LoadError> {
     let file = File::open(path).map_err(unreadable)?;
     let header = read_at(&file, 0, HEADER_BYTES).map_err(unreadable)?;
     let mismatch = match format_mismatch(&header) {
-        None if is_incomplete_elf(&file, &header).map_err(unreadable)? => Some(FormatMismatch::Incomplete),
+        None if is_incomplete_elf(&file, &header).map_err(unreadable)? => {
+            Some(FormatMismatch::Incomplete)
+        }
         mismatch => mismatch,
     };
-    mismatch.map_or(Ok(()), |mismatch| Err(LoadError::WrongFormat { path: path.to_owned(), mismatch }))
+    mismatch
+        .map_or(Ok(()), |mismatch| Err(LoadError::WrongFormat { path: path.to_owned(), mismatch }))
 }
 
 /// Up to `length` bytes; fewer where the file ends.
@@ -406,19 +474,23 @@ fn read_at(mut file: &File, offset: u64, length: u64) -> std::io::Result<Vec<u8>
     Ok(bytes)
 }
 
-/// Whether a 64-bit ELF file lacks its end. The dynamic loader maps such a file without looking, and the first access to
-/// the missing part ends the process (SIGBUS).
+/// Whether a 64-bit ELF file lacks its end. The dynamic loader maps such a file without looking,
+/// and the first access to the missing part ends the process (SIGBUS).
 ///
-/// Linkers put the table of sections last, so its last entry is missing from a file that is being copied, or is zeros if
-/// the space was allocated first. A file whose table was stripped is not checked.
+/// Linkers put the table of sections last, so its last entry is missing from a file that is being
+/// copied, or is zeros if the space was allocated first. A file whose table was stripped is not
+/// checked.
 fn is_incomplete_elf(file: &File, header: &[u8]) -> std::io::Result<bool> {
     // e_shoff, e_shentsize and e_shnum of Elf64_Ehdr (`man 5 elf`).
     const FIELDS: [std::ops::Range<usize>; 3] = [40..48, 58..60, 60..62];
     if !header.starts_with(b"\x7fELF\x02\x01") {
         return Ok(false);
     }
-    let little_endian = |bytes: &[u8]| bytes.iter().rev().fold(0u64, |number, byte| (number << 8) | u64::from(*byte));
-    let [Some(table), Some(entry_bytes), Some(entries)] = FIELDS.map(|field| header.get(field).map(little_endian))
+    let little_endian = |bytes: &[u8]| {
+        bytes.iter().rev().fold(0u64, |number, byte| (number << 8) | u64::from(*byte))
+    };
+    let [Some(table), Some(entry_bytes), Some(entries)] =
+        FIELDS.map(|field| header.get(field).map(little_endian))
     else {
         return Ok(true);
     };
@@ -452,8 +524,12 @@ fn elf_mismatch(header: &[u8]) -> Option<FormatMismatch> {
     const KIND: usize = 16;
     const MACHINE: usize = 18;
     const SHARED_OBJECT: u16 = 3;
-    let read_u16 = |offset: usize| header.get(offset..offset + 2).map(|bytes| u16::from_le_bytes([bytes[0], bytes[1]]));
-    let (Some(class), Some(kind), Some(machine)) = (header.get(CLASS), read_u16(KIND), read_u16(MACHINE)) else {
+    let read_u16 = |offset: usize| {
+        header.get(offset..offset + 2).map(|bytes| u16::from_le_bytes([bytes[0], bytes[1]]))
+    };
+    let (Some(class), Some(kind), Some(machine)) =
+        (header.get(CLASS), read_u16(KIND), read_u16(MACHINE))
+    else {
         return Some(FormatMismatch::Truncated);
     };
     let own_class = if cfg!(target_pointer_width = "64") { 2 } else { 1 };
@@ -487,8 +563,9 @@ mod tests {
         check("y.so", Some("/d"), &["/opt/w/bin/resources/y.so", "/opt/w/bin/y.so", "/d/y.so"]);
         check("y.so", Some(""), &["/opt/w/bin/resources/y.so", "/opt/w/bin/y.so"]);
         let file = libloading::library_filename("y").into_string().expect("plain text");
-        let all =
-            ["resources/", ""].map(|dir| [format!("/opt/w/bin/{dir}y"), format!("/opt/w/bin/{dir}{file}")]).concat();
+        let all = ["resources/", ""]
+            .map(|dir| [format!("/opt/w/bin/{dir}y"), format!("/opt/w/bin/{dir}{file}")])
+            .concat();
         check("y", None, &all.iter().map(String::as_str).collect::<Vec<_>>());
     }
 
@@ -505,7 +582,8 @@ mod tests {
         // The magic number of Mach-O.
         check(&[0xcf, 0xfa, 0xed, 0xfe, 0, 0], "another operating system");
         check(b"\x7fELF\x02\x01", "truncated");
-        let executable = std::fs::read(std::env::current_exe().expect("a test is a file")).expect("readable");
+        let executable =
+            std::fs::read(std::env::current_exe().expect("a test is a file")).expect("readable");
         let mut header = executable[..64].to_vec();
         header[16] = 3; // e_type: a shared object
         assert_eq!(format_mismatch(&header), None);
@@ -522,6 +600,9 @@ mod tests {
         let error = find("no-such-library.so").expect_err("the file does not exist");
         assert_eq!(error.code(), wolfden_api::codes::win32::ERROR_MOD_NOT_FOUND);
         let message = error.to_string();
-        assert!(message.contains("resources") && message.contains("no-such-library.so"), "{message}");
+        assert!(
+            message.contains("resources") && message.contains("no-such-library.so"),
+            "{message}"
+        );
     }
 }

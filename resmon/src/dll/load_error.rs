@@ -1,5 +1,5 @@
-//! Why a resource library, or one of its types, cannot be used. Each message names the file and the remedy, and includes
-//! its cause.
+//! Why a resource library, or one of its types, cannot be used. Each message names the file and the
+//! remedy, and includes its cause.
 #![forbid(unsafe_code)]
 
 use std::io;
@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 use wolfden_api::call::TypeSpec;
 use wolfden_api::codes::win32::{
-    ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_DLL_INIT_FAILED, ERROR_MOD_NOT_FOUND,
-    ERROR_PROC_NOT_FOUND, ERROR_REVISION_MISMATCH,
+    ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_DLL_INIT_FAILED,
+    ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND, ERROR_REVISION_MISMATCH,
 };
 
 use crate::instance::state_machine::format_win32_code;
@@ -17,7 +17,8 @@ use crate::instance::state_machine::format_win32_code;
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     #[error(
-        "the library {dll_name:?} is not there: looked for {}. Copy it to one of these places on every node, or unregister the type and register it with the full path",
+        "the library {dll_name:?} is not there: looked for {}. Copy it to one of these places on \
+         every node, or unregister the type and register it with the full path",
         join_paths(.searched)
     )]
     NotFound { dll_name: String, searched: Vec<PathBuf> },
@@ -27,17 +28,19 @@ pub enum LoadError {
     WrongFormat { path: PathBuf, mismatch: FormatMismatch },
     /// The dynamic loader of the system has refused the file.
     #[error(
-        "{} cannot be loaded: {}. A library that it needs may be missing on this node, or its initialisation has failed",
+        "{} cannot be loaded: {}. A library that it needs may be missing on this node, or its \
+         initialisation has failed",
         .path.display(),
         loader_message(.error)
     )]
     Loader { path: PathBuf, error: libloading::Error },
-    /// A Windows DLL that Wine's loader has refused, or that has no Startup, with the reason that was found in its file.
+    /// A Windows DLL that Wine's loader has refused, or that has no Startup, with the reason that
+    /// was found in its file.
     #[error("the library {dll_name} cannot be loaded: {reason}")]
     Explained { dll_name: String, code: u32, reason: String },
     #[error(
-        "{} is not a resource library: it exports neither Startup nor StartupEx. In Rust, name the types in \
-         resapi::export!; in C, export Startup",
+        "{} is not a resource library: it exports neither Startup nor StartupEx. In Rust, name the \
+         types in resapi::export!; in C, export Startup",
         .path.display()
     )]
     NoStartup { path: PathBuf },
@@ -55,8 +58,8 @@ pub enum LoadError {
     )]
     Startup { spec: TypeSpec, code: u32, min: u32, max: u32 },
     #[error(
-        "{} misbehaved: {error}, so the type {:?} cannot be used. This is a bug in the library; report it to the \
-         author",
+        "{} misbehaved: {error}, so the type {:?} cannot be used. This is a bug in the library; \
+         report it to the author",
         .spec.dll_name,
         .spec.name
     )]
@@ -68,13 +71,15 @@ impl LoadError {
     #[must_use]
     pub fn code(&self) -> u32 {
         match self {
-            Self::NotFound { .. } | Self::Unreadable { .. } | Self::Loader { .. } => ERROR_MOD_NOT_FOUND,
+            Self::NotFound { .. } | Self::Unreadable { .. } | Self::Loader { .. } => {
+                ERROR_MOD_NOT_FOUND
+            }
             Self::WrongFormat { .. } | Self::InvalidTable { .. } => ERROR_BAD_EXE_FORMAT,
             Self::NoStartup { .. } => ERROR_PROC_NOT_FOUND,
             Self::DllMainFailed { .. } => ERROR_DLL_INIT_FAILED,
-            Self::HostTableRefusedByBuiltIn { code } | Self::Explained { code, .. } | Self::Startup { code, .. } => {
-                *code
-            }
+            Self::HostTableRefusedByBuiltIn { code }
+            | Self::Explained { code, .. }
+            | Self::Startup { code, .. } => *code,
         }
     }
 }
@@ -83,7 +88,8 @@ impl LoadError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FormatMismatch {
     #[error(
-        "a Windows DLL; this monitor is not a Windows program. Register it for a monitor under Wine, or build it for this system"
+        "a Windows DLL; this monitor is not a Windows program. Register it for a monitor under \
+         Wine, or build it for this system"
     )]
     WindowsDll,
     #[error("a library for another operating system; build it for this one")]
@@ -93,12 +99,18 @@ pub enum FormatMismatch {
     #[error("truncated: it ends inside its header. Copy it again")]
     Truncated,
     #[error(
-        "incomplete: its end is missing. If it is still being written, try again afterwards; otherwise copy it again"
+        "incomplete: its end is missing. If it is still being written, try again afterwards; \
+         otherwise copy it again"
     )]
     Incomplete,
-    #[error("a library for another processor (ELF machine {machine}); build it for {}", std::env::consts::ARCH)]
+    #[error(
+        "a library for another processor (ELF machine {machine}); build it for {}",
+        std::env::consts::ARCH
+    )]
     OtherProcessor { machine: u16 },
-    #[error("not a shared library (ELF type {elf_type}); link it with -shared -fPIC, or as a cdylib")]
+    #[error(
+        "not a shared library (ELF type {elf_type}); link it with -shared -fPIC, or as a cdylib"
+    )]
     NotShared { elf_type: u16 },
 }
 
@@ -111,7 +123,10 @@ pub enum FunctionTableError {
     VersionNotOffered { version: u32, min: u32, max: u32 },
     #[error("the function table has version {version:#x}, which does not exist")]
     UnknownVersion { version: u32 },
-    #[error("the function table says that it has {size} bytes, version {version:#x} needs {required_size}")]
+    #[error(
+        "the function table says that it has {size} bytes, version {version:#x} needs \
+         {required_size}"
+    )]
     TooSmall { size: u32, version: u32, required_size: u32 },
     #[error("the function table has NULL for {entry_point}, which every type needs")]
     MissingEntryPoint { entry_point: &'static str },
@@ -128,8 +143,15 @@ fn join_paths(paths: &[PathBuf]) -> String {
 
 fn startup_remedy(code: u32, min: u32, max: u32) -> String {
     match code {
-        ERROR_CLUSTER_RESNAME_NOT_FOUND => "the library does not know a type of this name; compare the name of the resource type with the library's own".into(),
-        ERROR_REVISION_MISMATCH => format!("the library does not support an interface version from {min:#x} to {max:#x}; get a newer one"),
+        ERROR_CLUSTER_RESNAME_NOT_FOUND => {
+            "the library does not know a type of this name; compare the name of the resource type \
+             with the library's own"
+                .into()
+        }
+        ERROR_REVISION_MISMATCH => format!(
+            "the library does not support an interface version from {min:#x} to {max:#x}; get a \
+             newer one"
+        ),
         _ => "see the library's messages in the cluster log".into(),
     }
 }

@@ -1,12 +1,14 @@
 //! The boundary to resource libraries: the only part of the monitor with `unsafe` code.
 //!
-//! A resource library is foreign code written against the C interface of `resapi.h`. There is one gateway in each
-//! direction. From the monitor into a library it is [`entry_points`], over a library that [`library`] has loaded and
-//! [`type_loader`] has started. From a library into the monitor it is [`callbacks`] (status, log, failure) and [`host_table`]
-//! (cluster registry, events); neither trusts a library's input until [`handles`] has validated it.
+//! A resource library is foreign code written against the C interface of `resapi.h`. There is one
+//! gateway in each direction. From the monitor into a library it is [`entry_points`], over a
+//! library that [`library`] has loaded and [`type_loader`] has started. From a library into the
+//! monitor it is [`callbacks`] (status, log, failure) and [`host_table`] (cluster registry,
+//! events); neither trusts a library's input until [`handles`] has validated it.
 //!
-//! A fault in foreign code (a wild pointer, an abort) ends this process, by design: that is why a monitor is a separate
-//! process (reference 01.1). Misuse *within* the interface is refused and logged with the library's name.
+//! A fault in foreign code (a wild pointer, an abort) ends this process, by design: that is why a
+//! monitor is a separate process (reference 01.1). Misuse *within* the interface is refused and
+//! logged with the library's name.
 #![allow(unsafe_code)]
 
 use std::sync::{Arc, OnceLock};
@@ -45,10 +47,12 @@ pub(crate) mod windows_registry;
 #[cfg(windows)]
 pub(crate) mod windows_service;
 
-/// Receives a library's callbacks for one resource. All methods may be called on any thread, and return at
-/// once, except that the last status report of an Online or Offline waits until the registry checkpoints are saved.
+/// Receives a library's callbacks for one resource. All methods may be called on any thread, and
+/// return at once, except that the last status report of an Online or Offline waits until the
+/// registry checkpoints are saved.
 pub(crate) trait ResourceCallbacks: Send + Sync {
-    /// SetResourceStatus. `event` is the failure event that the library supplied, if it is valid and now watched.
+    /// SetResourceStatus. `event` is the failure event that the library supplied, if it is valid
+    /// and now watched.
     fn on_status(&self, report: StatusReport, event: Option<usize>) -> ExitState;
     /// LogEvent.
     fn log(&self, level: Level, text: &str);
@@ -82,12 +86,14 @@ pub(crate) trait MonitorCallbacks: Send + Sync {
     fn registry(&self, call: RegistryCall) -> Result<RegistryResponse, Refusal>;
     /// Writes a line to the cluster log that belongs to no resource.
     fn log_diagnostic(&self, level: Level, text: &str);
-    /// Writes what a library has given to a log of Windows to the cluster log, attributed to `resource` if it is known.
+    /// Writes what a library has given to a log of Windows to the cluster log, attributed to
+    /// `resource` if it is known.
     #[cfg(windows)]
     fn log_library_output(&self, _resource: Option<Guid>, level: Level, text: &str) {
         self.log_diagnostic(level, text);
     }
-    /// Writes a warning of the call guard to the cluster log, attributed to `resource` if it is known.
+    /// Writes a warning of the call guard to the cluster log, attributed to `resource` if it is
+    /// known.
     fn log_forbidden_call(&self, resource: Option<Guid>, text: &str);
     /// Reports a finding of the call guard.
     fn report_finding(&self, finding: Finding);
@@ -101,8 +107,8 @@ pub(crate) trait MonitorCallbacks: Send + Sync {
 
 static MONITOR: OnceLock<Arc<dyn MonitorCallbacks>> = OnceLock::new();
 
-/// Sets the receiver of library callbacks, once per process, because C functions carry no context. Returns false if it
-/// was already set.
+/// Sets the receiver of library callbacks, once per process, because C functions carry no context.
+/// Returns false if it was already set.
 pub(crate) fn bind(monitor: Arc<dyn MonitorCallbacks>) -> bool {
     MONITOR.set(monitor).is_ok()
 }
@@ -112,8 +118,8 @@ pub(crate) fn monitor() -> Option<&'static Arc<dyn MonitorCallbacks>> {
     MONITOR.get()
 }
 
-/// Checks for heap corruption after an entry point has returned, where the system supports it, so that the corruption
-/// can be attributed to that call.
+/// Checks for heap corruption after an entry point has returned, where the system supports it, so
+/// that the corruption can be attributed to that call.
 pub(crate) fn check_heap_after(call: &str) {
     #[cfg(windows)]
     if matches!(call, "Startup" | "Open" | "Online" | "Offline" | "Terminate" | "Close") {
@@ -132,8 +138,8 @@ pub(crate) fn has_debugger() -> bool {
     wolfden_os::extras::has_debugger()
 }
 
-/// Logs a diagnostic about the library that this thread is calling into or, if that is unknown, about all loaded
-/// libraries.
+/// Logs a diagnostic about the library that this thread is calling into or, if that is unknown,
+/// about all loaded libraries.
 fn log_diagnostic(level: Level, text: &str) {
     if let Some(monitor) = monitor() {
         monitor.log_diagnostic(level, &format!("{}: {text}", entry_points::current_dll_name()));

@@ -1,4 +1,5 @@
-//! Loads a library made with `resapi` for the simulator, which runs its quorum-capable types in virtual time.
+//! Loads a library made with `resapi` for the simulator, which runs its quorum-capable types in
+//! virtual time.
 
 use core::ffi::c_void;
 
@@ -20,7 +21,8 @@ impl SimulationExport {
     /// Why it cannot be loaded, with the remedy.
     pub fn load(dll_name: &str) -> Result<Option<SimulationExport>, LoadError> {
         let library = library::load_without_monitor(dll_name)?;
-        // SAFETY: an export of this name has this signature, which the library promises by exporting it.
+        // SAFETY: an export of this name has this signature, which the library promises by
+        // exporting it.
         let export = unsafe { library.get::<SimulateRoutine>(b"WolfdenSimulate\0") };
         Ok(export.ok().map(|symbol| SimulationExport(*symbol)))
     }
@@ -38,6 +40,7 @@ impl SimulationExport {
 unsafe extern "system" fn store_reply(context: *mut c_void, text: *const u8, length: usize) {
     // SAFETY: the library passes the context of `exchange` back, with a text of this length.
     unsafe {
-        *context.cast::<String>() = String::from_utf8_lossy(std::slice::from_raw_parts(text, length)).into_owned()
+        *context.cast::<String>() =
+            String::from_utf8_lossy(std::slice::from_raw_parts(text, length)).into_owned()
     };
 }

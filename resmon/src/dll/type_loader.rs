@@ -1,16 +1,17 @@
-//! Gets the function table of a resource type, from a loaded library or from the types built into the monitor.
+//! Gets the function table of a resource type, from a loaded library or from the types built into
+//! the monitor.
 //!
-//! `Startup` is called once per type in this process (reference 01.2), even under concurrency: the first thread to need
-//! a type loads it while the others wait. A loaded type stays loaded; a failed load is retried on next use, so a user
-//! can repair a file without a restart.
+//! `Startup` is called once per type in this process (reference 01.2), even under concurrency: the
+//! first thread to need a type loads it while the others wait. A loaded type stays loaded; a failed
+//! load is retried on next use, so a user can repair a file without a restart.
 
 use std::collections::BTreeMap;
 use std::ptr;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
 use resapi_sys_mock::abi::{
-    CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00, PLOG_EVENT_ROUTINE,
-    PSET_RESOURCE_STATUS_ROUTINE, STARTUP_EX_ROUTINE, STARTUP_ROUTINE,
+    CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00,
+    PLOG_EVENT_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE, STARTUP_EX_ROUTINE, STARTUP_ROUTINE,
 };
 use resapi_sys_mock::host::HostTable;
 use resapi_sys_mock::{log_event, wide};
@@ -80,10 +81,12 @@ impl TypeLoader {
         Self { linked: Some(startup_ex), ..Self::default() }
     }
 
-    /// The loaded type; loads and starts what is needed. May run foreign code, so no lock may be held.
+    /// The loaded type; loads and starts what is needed. May run foreign code, so no lock may be
+    /// held.
     ///
     /// # Errors
-    /// Those of [`library::load`]; the error that Startup returned; 193 for an invalid function table.
+    /// Those of [`library::load`]; the error that Startup returned; 193 for an invalid function
+    /// table.
     pub(crate) fn load_type(&self, spec: &TypeSpec) -> Result<Arc<LoadedType>, LoadError> {
         self.get_or_load(
             spec,
@@ -95,41 +98,57 @@ impl TypeLoader {
         )
     }
 
-    /// If the library's file has been replaced, evicts its types from the cache so that their next use reloads them.
-    /// Types in use are not affected.
+    /// If the library's file has been replaced, evicts its types from the cache so that their next
+    /// use reloads them. Types in use are not affected.
     pub(crate) fn evict_if_replaced(&self, dll_name: &str) {
-        let Some(current) = LibraryFile::open(dll_name).filter(|_| self.built_in(dll_name).is_none()) else { return };
+        let Some(current) =
+            LibraryFile::open(dll_name).filter(|_| self.built_in(dll_name).is_none())
+        else {
+            return;
+        };
         let mut cache = lock(&self.cache);
         let LoaderCache { libraries, files, types } = &mut *cache;
         let Some(loaded) = files.get_mut(dll_name) else { return };
         let uses_library = |spec: &TypeSpec| spec.dll_name == dll_name;
         if loaded.is_same(&current) {
             *loaded = current;
-        } else if !types.iter().any(|(spec, slot)| uses_library(spec) && matches!(slot, Slot::Loading)) {
+        } else if !types
+            .iter()
+            .any(|(spec, slot)| uses_library(spec) && matches!(slot, Slot::Loading))
+        {
             files.remove(dll_name);
             libraries.remove(dll_name);
             types.retain(|spec, _| !uses_library(spec));
         }
     }
 
-    /// If the verifier has been switched on or off for a type, evicts it, so that its next use starts it again.
+    /// If the verifier has been switched on or off for a type, evicts it, so that its next use
+    /// starts it again.
     pub(crate) fn evict_if_verifier_switched(&self, spec: &TypeSpec) {
         let is_wanted = verifier::is_wanted(&spec.name, self.built_in(&spec.dll_name).is_some());
         let mut cache = lock(&self.cache);
-        if matches!(cache.types.get(spec), Some(Slot::Ready(loaded)) if loaded.is_verified != is_wanted) {
+        if matches!(cache.types.get(spec), Some(Slot::Ready(loaded)) if loaded.is_verified != is_wanted)
+        {
             cache.types.remove(spec);
         }
     }
 
-    /// Loads and inspects a library. Its own list of types, if it has one, is tried before `candidates`.
+    /// Loads and inspects a library. Its own list of types, if it has one, is tried before
+    /// `candidates`.
     ///
     /// # Errors
     /// Those of [`library::load`].
-    pub(crate) fn inspect(&self, dll_name: &str, candidates: &[String]) -> Result<LibraryInspection, LoadError> {
+    pub(crate) fn inspect(
+        &self,
+        dll_name: &str,
+        candidates: &[String],
+    ) -> Result<LibraryInspection, LoadError> {
         let startup = self.load_library(dll_name)?;
         let dll: Arc<str> = dll_name.into();
         let mut names = library::listed_types(dll_name);
-        names.extend(candidates.iter().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>());
+        names.extend(
+            candidates.iter().filter(|name| !names.contains(name)).cloned().collect::<Vec<_>>(),
+        );
         Ok(inspect::inspect(&dll, startup, &names))
     }
 
@@ -143,7 +162,9 @@ impl TypeLoader {
             |cache| &mut cache.libraries,
             || match (self.built_in(dll_name), self.linked) {
                 (Some(built_in), _) => bind_built_in(built_in.bind, Some(built_in.startup), None),
-                (None, Some(startup_ex)) => bind_built_in(resapi::ffi::bind_host, None, Some(startup_ex)),
+                (None, Some(startup_ex)) => {
+                    bind_built_in(resapi::ffi::bind_host, None, Some(startup_ex))
+                }
                 (None, None) => {
                     if let Some(source) = LibraryFile::open(dll_name) {
                         lock(&self.cache).files.insert(dll_name.to_owned(), source);
@@ -155,13 +176,14 @@ impl TypeLoader {
     }
 
     fn built_in(&self, dll_name: &str) -> Option<BuiltIn> {
-        let has_name =
-            |built_in: &&BuiltIn| built_in.dll_names.iter().any(|name| wolfden_api::names::same(name, dll_name));
+        let has_name = |built_in: &&BuiltIn| {
+            built_in.dll_names.iter().any(|name| wolfden_api::names::same(name, dll_name))
+        };
         self.built_in.iter().find(has_name).copied()
     }
 
-    /// Returns the cached value for `key`, or loads it while other threads that need it wait. No lock is held during
-    /// `load`.
+    /// Returns the cached value for `key`, or loads it while other threads that need it wait. No
+    /// lock is held during `load`.
     fn get_or_load<K: Clone + Ord, T: Clone>(
         &self,
         key: &K,
@@ -172,7 +194,9 @@ impl TypeLoader {
         loop {
             match slots(&mut cache).get(key) {
                 Some(Slot::Ready(value)) => return Ok(value.clone()),
-                Some(Slot::Loading) => cache = self.load_finished.wait(cache).unwrap_or_else(PoisonError::into_inner),
+                Some(Slot::Loading) => {
+                    cache = self.load_finished.wait(cache).unwrap_or_else(PoisonError::into_inner)
+                }
                 None => break,
             }
         }
@@ -194,7 +218,8 @@ fn bind_built_in(
     startup: Option<STARTUP_ROUTINE>,
     startup_ex: Option<STARTUP_EX_ROUTINE>,
 ) -> Result<StartupExports, LoadError> {
-    // SAFETY: linked into this program; the table is static and keeps the promises of `resapi_sys_mock::host`.
+    // SAFETY: linked into this program; the table is static and keeps the promises of
+    // `resapi_sys_mock::host`.
     match unsafe { bind(verifier::wrap_host_table(&host_table::HOST_TABLE)) } {
         ERROR_SUCCESS => Ok(StartupExports { startup, startup_ex, version: None }),
         code => Err(LoadError::HostTableRefusedByBuiltIn { code }),
@@ -208,24 +233,28 @@ fn start(startup: StartupExports, spec: &TypeSpec) -> Result<LoadedType, LoadErr
     let max = if startup.startup_ex.is_some() { CLRES_VERSION_V4_00 } else { CLRES_VERSION_V1_00 };
     let is_verified = verifier::is_wanted(&spec.name, startup.version.is_none());
     let call = || call_startup(&dll, startup, &spec.name, (min, max), is_verified);
-    let function = startup
-        .startup_ex
-        .map_or_else(|| startup.startup.map_or(0, |export| export as usize), |export| export as usize);
+    let function = startup.startup_ex.map_or_else(
+        || startup.startup.map_or(0, |export| export as usize),
+        |export| export as usize,
+    );
     // SAFETY: a library is never unloaded, and Startup promises a table of the size that it states.
-    let (code, table) = if is_verified { unsafe { verifier::start_type(function, call) } } else { call() };
+    let (code, table) =
+        if is_verified { unsafe { verifier::start_type(function, call) } } else { call() };
     if code != ERROR_SUCCESS {
         return Err(LoadError::Startup { spec: spec.clone(), code, min, max });
     }
     call_guard::register_type(&spec.name, &spec.dll_name);
     // SAFETY: Startup promised a static table by answering success.
     let loaded_type = unsafe { LoadedType::from_table(&spec.name, dll, table, min, max) };
-    let mut loaded_type = loaded_type.map_err(|error| LoadError::InvalidTable { spec: spec.clone(), error })?;
+    let mut loaded_type =
+        loaded_type.map_err(|error| LoadError::InvalidTable { spec: spec.clone(), error })?;
     (loaded_type.version, loaded_type.is_verified) = (startup.version, is_verified);
     Ok(loaded_type)
 }
 
-/// Calls StartupEx, or else Startup, with a type name and a range of interface versions. Returns the Win32 code and the
-/// unchecked function table. With `is_verified`, the callbacks pass through the verifier.
+/// Calls StartupEx, or else Startup, with a type name and a range of interface versions. Returns
+/// the Win32 code and the unchecked function table. With `is_verified`, the callbacks pass through
+/// the verifier.
 pub(super) fn call_startup(
     dll: &Arc<str>,
     startup: StartupExports,
@@ -235,25 +264,38 @@ pub(super) fn call_startup(
 ) -> (u32, *mut CLRES_FUNCTION_TABLE) {
     let name = wide::to_units(name);
     let mut table: *mut CLRES_FUNCTION_TABLE = ptr::null_mut();
-    let (mut callback_table, mut set_status, mut log): (_, PSET_RESOURCE_STATUS_ROUTINE, PLOG_EVENT_ROUTINE) =
-        (&callbacks::CALLBACKS, Some(callbacks::set_resource_status), Some(log_event::LOG_EVENT));
+    let (mut callback_table, mut set_status, mut log): (
+        _,
+        PSET_RESOURCE_STATUS_ROUTINE,
+        PLOG_EVENT_ROUTINE,
+    ) = (&callbacks::CALLBACKS, Some(callbacks::set_resource_status), Some(log_event::LOG_EVENT));
     if is_verified {
         callback_table = verifier::wrap_callbacks(callback_table);
-        (set_status, log) = (verifier::wrap_status_routine(set_status), verifier::wrap_log_routine(log));
+        (set_status, log) =
+            (verifier::wrap_status_routine(set_status), verifier::wrap_log_routine(log));
     }
-    let code = entry_points::with_current_dll(dll, || match (startup.startup_ex, startup.startup) {
-        (Some(startup_ex), _) => {
-            let callback_table = ptr::from_ref(callback_table).cast_mut();
-            // SAFETY: the library's export; the name is NUL-terminated, the callback table is static and only read, `table` is
-            // ours.
-            unsafe {
-                startup_ex(name.as_ptr(), min, max, callback_table.cast::<CLRES_CALLBACK_FUNCTION_TABLE>(), &mut table)
+    let code =
+        entry_points::with_current_dll(dll, || match (startup.startup_ex, startup.startup) {
+            (Some(startup_ex), _) => {
+                let callback_table = ptr::from_ref(callback_table).cast_mut();
+                // SAFETY: the library's export; the name is NUL-terminated, the callback table is
+                // static and only read, `table` is ours.
+                unsafe {
+                    startup_ex(
+                        name.as_ptr(),
+                        min,
+                        max,
+                        callback_table.cast::<CLRES_CALLBACK_FUNCTION_TABLE>(),
+                        &mut table,
+                    )
+                }
             }
-        }
-        // SAFETY: as above.
-        (None, Some(startup)) => unsafe { startup(name.as_ptr(), min, max, set_status, log, &mut table) },
-        (None, None) => ERROR_CALL_NOT_IMPLEMENTED,
-    });
+            // SAFETY: as above.
+            (None, Some(startup)) => unsafe {
+                startup(name.as_ptr(), min, max, set_status, log, &mut table)
+            },
+            (None, None) => ERROR_CALL_NOT_IMPLEMENTED,
+        });
     (code, table)
 }
 

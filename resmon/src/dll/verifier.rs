@@ -1,5 +1,6 @@
-//! Where the verifier joins the monitor: under `cluster dll test`, and for a type whose key in the cluster registry has
-//! the value `Verifier`. Built without the feature `verifier`, everything passes unchanged.
+//! Where the verifier joins the monitor: under `cluster dll test`, and for a type whose key in the
+//! cluster registry has the value `Verifier`. Built without the feature `verifier`, everything
+//! passes unchanged.
 
 pub(crate) use implementation::*;
 
@@ -10,8 +11,8 @@ mod implementation {
     use wolfden_api::Level;
     use wolfden_verifier::instrumentation;
     pub(crate) use wolfden_verifier::instrumentation::{
-        caller_location, on_forbidden_call, start_type, wrap_callbacks, wrap_host_table, wrap_log_routine,
-        wrap_status_routine,
+        caller_location, on_forbidden_call, start_type, wrap_callbacks, wrap_host_table,
+        wrap_log_routine, wrap_status_routine,
     };
     use wolfden_verifier::protocol::LabFinding;
     use wolfden_verifier::rules::Severity;
@@ -30,23 +31,40 @@ mod implementation {
         instrumentation::connect();
     }
 
-    /// Whether a type is to be instrumented. One that is built in is so only under test. May ask the Cluster service.
+    /// Whether a type is to be instrumented. One that is built in is so only under test. May ask
+    /// the Cluster service.
     pub(crate) fn is_wanted(type_name: &str, is_built_in: bool) -> bool {
         let is_set = || {
-            let call = RegistryCall::Query { path: format!("ResourceTypes\\{type_name}"), name: VERIFIER_VALUE.into() };
+            let call = RegistryCall::Query {
+                path: format!("ResourceTypes\\{type_name}"),
+                name: VERIFIER_VALUE.into(),
+            };
             let response = monitor().map(|monitor| monitor.registry(call));
             matches!(response, Some(Ok(RegistryResponse::Value { bytes, .. })) if bytes.iter().any(|byte| *byte != 0))
         };
-        instrumentation::is_connected() || !is_built_in && IS_MONITOR.load(Ordering::Relaxed) && is_set()
+        instrumentation::is_connected()
+            || !is_built_in && IS_MONITOR.load(Ordering::Relaxed) && is_set()
     }
 
     fn report(finding: LabFinding) {
         let LabFinding { resource, rule, severity, text, location } = finding;
-        let (id, level) =
-            (rule.description().id, if severity == Severity::Error { Level::Error } else { Level::Warning });
-        let line = format!("verifier: {}: {text} [{id}]", location.as_deref().unwrap_or("at an unknown place"));
+        let (id, level) = (
+            rule.description().id,
+            if severity == Severity::Error { Level::Error } else { Level::Warning },
+        );
+        let line = format!(
+            "verifier: {}: {text} [{id}]",
+            location.as_deref().unwrap_or("at an unknown place")
+        );
         let resource = handles::find_resource(resource).ok();
-        trace::remark_at(resource.map(|resource| resource.id()), TraceKind::Finding, level, id, &text, location);
+        trace::remark_at(
+            resource.map(|resource| resource.id()),
+            TraceKind::Finding,
+            level,
+            id,
+            &text,
+            location,
+        );
         if let Some(monitor) = monitor() {
             monitor.log_diagnostic(level, &line);
         }

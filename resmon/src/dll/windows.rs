@@ -1,8 +1,9 @@
 //! Windows-only parts of the monitor: system event handles and crash reports.
 //!
-//! A real resource DLL creates Online's EventHandle with kernel32's `CreateEvent`, not the host table. A thread waits
-//! on it while the resource is online. When a DLL crashes the process, a line on standard error names the fault and the
-//! module. The Cluster service copies it to the cluster log, and finds the resource and entry point in the call record.
+//! A real resource DLL creates Online's EventHandle with kernel32's `CreateEvent`, not the host
+//! table. A thread waits on it while the resource is online. When a DLL crashes the process, a line
+//! on standard error names the fault and the module. The Cluster service copies it to the cluster
+//! log, and finds the resource and entry point in the call record.
 
 use std::collections::BTreeMap;
 use std::ptr;
@@ -10,25 +11,25 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use windows_sys::Win32::Foundation::{
-    CloseHandle, DUPLICATE_SAME_ACCESS, DuplicateHandle, EXCEPTION_ACCESS_VIOLATION, EXCEPTION_ILLEGAL_INSTRUCTION,
-    EXCEPTION_INT_DIVIDE_BY_ZERO, EXCEPTION_STACK_OVERFLOW, GetLastError, HANDLE, SetLastError, WAIT_OBJECT_0,
-    WAIT_TIMEOUT,
+    CloseHandle, DUPLICATE_SAME_ACCESS, DuplicateHandle, EXCEPTION_ACCESS_VIOLATION,
+    EXCEPTION_ILLEGAL_INSTRUCTION, EXCEPTION_INT_DIVIDE_BY_ZERO, EXCEPTION_STACK_OVERFLOW,
+    GetLastError, HANDLE, SetLastError, WAIT_OBJECT_0, WAIT_TIMEOUT,
 };
 use windows_sys::Win32::Security::{
     DuplicateTokenEx, SecurityImpersonation, TOKEN_ALL_ACCESS, TOKEN_DUPLICATE, TokenImpersonation,
 };
 use windows_sys::Win32::System::Diagnostics::Debug::{
-    EXCEPTION_POINTERS, IsDebuggerPresent, SEM_FAILCRITICALERRORS, SEM_NOGPFAULTERRORBOX, SetErrorMode,
-    SetUnhandledExceptionFilter,
+    EXCEPTION_POINTERS, IsDebuggerPresent, SEM_FAILCRITICALERRORS, SEM_NOGPFAULTERRORBOX,
+    SetErrorMode, SetUnhandledExceptionFilter,
 };
 use windows_sys::Win32::System::LibraryLoader::{
-    GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS, GET_MODULE_HANDLE_EX_FLAG_UNCHANGED_REFCOUNT, GetModuleFileNameW,
-    GetModuleHandleExW,
+    GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS, GET_MODULE_HANDLE_EX_FLAG_UNCHANGED_REFCOUNT,
+    GetModuleFileNameW, GetModuleHandleExW,
 };
 use windows_sys::Win32::System::Memory::{GetProcessHeaps, HeapValidate};
 use windows_sys::Win32::System::Threading::{
-    CreateEventW, GetCurrentProcess, INFINITE, OpenProcessToken, SetEvent, TerminateProcess, WaitForMultipleObjects,
-    WaitForSingleObject,
+    CreateEventW, GetCurrentProcess, INFINITE, OpenProcessToken, SetEvent, TerminateProcess,
+    WaitForMultipleObjects, WaitForSingleObject,
 };
 
 use super::handles::find_resource;
@@ -38,27 +39,29 @@ use crate::mutex::lock;
 /// How many events of the system may be watched at the same time.
 const MAX_WATCHED: usize = 1_024;
 
-/// Interval at which an event that stays signalled is rechecked, so that a DLL that never resets it does not keep a
-/// thread busy.
+/// Interval at which an event that stays signalled is rechecked, so that a DLL that never resets it
+/// does not keep a thread busy.
 const SIGNALLED_RECHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// STATUS_HEAP_CORRUPTION of ntstatus.h.
 const STATUS_HEAP_CORRUPTION: i32 = 0xC000_0374_u32 as i32;
 
-/// What Wine raises for a call of a function that it lacks, or has only by name. The parameters are the name of the DLL,
-/// and the name or the ordinal of the function.
+/// What Wine raises for a call of a function that it lacks, or has only by name. The parameters are
+/// the name of the DLL, and the name or the ordinal of the function.
 const EXCEPTION_WINE_STUB: i32 = 0x8000_0100_u32 as i32;
 
 /// Maximum number of process heaps that are validated.
 const MAX_HEAPS: usize = 64;
 
-/// EXCEPTION_EXECUTE_HANDLER of excpt.h: the filter dealt with it, the process ends with the exception's code.
+/// EXCEPTION_EXECUTE_HANDLER of excpt.h: the filter dealt with it, the process ends with the
+/// exception's code.
 const EXECUTE_HANDLER: i32 = 1;
 
 /// Maximum length of a module path, in UTF-16 units.
 const MAX_PATH_UNITS: usize = 1_024;
 
-/// A system handle that is closed on drop. Stored as an integer so that it can be sent between threads.
+/// A system handle that is closed on drop. Stored as an integer so that it can be sent between
+/// threads.
 #[derive(Debug)]
 struct OwnedHandle(usize);
 
@@ -72,8 +75,8 @@ impl Drop for OwnedHandle {
 /// The watched events, each with the event that stops its waiting thread.
 static WATCHED: Mutex<BTreeMap<usize, OwnedHandle>> = Mutex::new(BTreeMap::new());
 
-/// Disables error dialogs, installs the crash handler and the event log, and opens the service control manager. Called once, before the
-/// first DLL is loaded.
+/// Disables error dialogs, installs the crash handler and the event log, and opens the service
+/// control manager. Called once, before the first DLL is loaded.
 pub(crate) fn init() {
     // SAFETY: both only change settings of this process; the filter is a static function.
     unsafe {
@@ -95,11 +98,13 @@ pub(crate) fn thread_id() -> u32 {
     unsafe { windows_sys::Win32::System::Threading::GetCurrentThreadId() }
 }
 
-/// Notifies the resource whenever `event` is signalled. Returns false if the handle cannot be waited on.
+/// Notifies the resource whenever `event` is signalled. Returns false if the handle cannot be
+/// waited on.
 pub(super) fn watch_event(event: usize, resource: isize) -> bool {
     unwatch_event(event);
     let mut duplicate: HANDLE = ptr::null_mut();
-    // SAFETY: the number comes from a library; the call refuses one that is no handle of this process. `duplicate` is ours.
+    // SAFETY: the number comes from a library; the call refuses one that is no handle of this
+    // process. `duplicate` is ours.
     let is_handle = unsafe {
         let own = GetCurrentProcess();
         DuplicateHandle(own, event as HANDLE, own, &mut duplicate, 0, 0, DUPLICATE_SAME_ACCESS) != 0
@@ -142,17 +147,22 @@ fn wait_loop(event: &OwnedHandle, stop_event: &OwnedHandle, resource: isize) {
     let handles = [stop_event.0 as HANDLE, event.0 as HANDLE];
     loop {
         // SAFETY: two live handles that this thread keeps open.
-        if unsafe { WaitForMultipleObjects(2, handles.as_ptr(), 0, INFINITE) } != WAIT_OBJECT_0 + 1 {
+        if unsafe { WaitForMultipleObjects(2, handles.as_ptr(), 0, INFINITE) } != WAIT_OBJECT_0 + 1
+        {
             return;
         }
         if let Ok(resource) = find_resource(resource) {
             resource.on_event_signalled();
         }
-        // The wait above resets an auto-reset event. A manual-reset event stays signalled and is reported periodically.
+        // The wait above resets an auto-reset event. A manual-reset event stays signalled and is
+        // reported periodically.
         // SAFETY: as above.
-        while unsafe { WaitForSingleObject(handles[0], SIGNALLED_RECHECK_INTERVAL.as_millis() as u32) } == WAIT_TIMEOUT
+        while unsafe {
+            WaitForSingleObject(handles[0], SIGNALLED_RECHECK_INTERVAL.as_millis() as u32)
+        } == WAIT_TIMEOUT
         {
-            // SAFETY: as above. This check consumes a new signal of an auto-reset event, so it is reported as well.
+            // SAFETY: as above. This check consumes a new signal of an auto-reset event, so it is
+            // reported as well.
             if unsafe { WaitForSingleObject(handles[1], 0) } != WAIT_OBJECT_0 {
                 break;
             }
@@ -163,8 +173,8 @@ fn wait_loop(event: &OwnedHandle, stop_event: &OwnedHandle, resource: isize) {
     }
 }
 
-/// Prints the exception that ends the process to standard error. Runs on the faulting thread, whose stack may be
-/// exhausted, so it stays small and takes no lock.
+/// Prints the exception that ends the process to standard error. Runs on the faulting thread, whose
+/// stack may be exhausted, so it stays small and takes no lock.
 ///
 /// # Safety
 /// Called by the system, with a valid record.
@@ -172,12 +182,15 @@ unsafe extern "system" fn unhandled_exception_filter(pointers: *const EXCEPTION_
     // SAFETY: the system promises a valid record for the time of the call.
     let (code, address, [dll, function, ..]) = unsafe {
         match pointers.as_ref().and_then(|pointers| pointers.ExceptionRecord.as_ref()) {
-            Some(record) => (record.ExceptionCode, record.ExceptionAddress, record.ExceptionInformation),
+            Some(record) => {
+                (record.ExceptionCode, record.ExceptionAddress, record.ExceptionInformation)
+            }
             None => (0, ptr::null_mut(), Default::default()),
         }
     };
     if code == EXCEPTION_STACK_OVERFLOW {
-        // No stack is left for formatting, and Rust's standard library has already reported the overflow.
+        // No stack is left for formatting, and Rust's standard library has already reported the
+        // overflow.
         // SAFETY: the pseudo handle of this process.
         unsafe { TerminateProcess(GetCurrentProcess(), code as u32) };
     }
@@ -185,9 +198,15 @@ unsafe extern "system" fn unhandled_exception_filter(pointers: *const EXCEPTION_
         let name = |value: usize| match u16::try_from(value) {
             Ok(ordinal) => format!("number {ordinal}"),
             // SAFETY: Wine promises NUL-terminated names with this exception.
-            Err(_) => unsafe { std::ffi::CStr::from_ptr(value as *const _) }.to_string_lossy().into_owned(),
+            Err(_) => unsafe { std::ffi::CStr::from_ptr(value as *const _) }
+                .to_string_lossy()
+                .into_owned(),
         };
-        eprintln!("call of {} of {}, which Wine does not have; the monitor exits", name(function), name(dll));
+        eprintln!(
+            "call of {} of {}, which Wine does not have; the monitor exits",
+            name(function),
+            name(dll)
+        );
         return EXECUTE_HANDLER;
     }
     let description = match code {
@@ -197,24 +216,35 @@ unsafe extern "system" fn unhandled_exception_filter(pointers: *const EXCEPTION_
         STATUS_HEAP_CORRUPTION => "damaged heap",
         _ => "exception",
     };
-    eprintln!("{description} ({:#010x}) in {} at {address:?}; the monitor exits", code as u32, module_path_at(address));
+    eprintln!(
+        "{description} ({:#010x}) in {} at {address:?}; the monitor exits",
+        code as u32,
+        module_path_at(address)
+    );
     EXECUTE_HANDLER
 }
 
-/// Ends the process with a crash report if one of its heaps is corrupt. Called after entry points that change a
-/// resource's state: Wine silently accepts a corrupt block being freed, and another DLL would crash later. Not called
-/// after polls and control codes, because validation is slow.
+/// Ends the process with a crash report if one of its heaps is corrupt. Called after entry points
+/// that change a resource's state: Wine silently accepts a corrupt block being freed, and another
+/// DLL would crash later. Not called after polls and control codes, because validation is slow.
 pub(super) fn exit_if_heap_corrupt(call: &str) {
     let mut heaps = [ptr::null_mut(); MAX_HEAPS];
-    // SAFETY: the array has the length that is stated; each handle is a live heap of this process, and is validated under its lock.
+    // SAFETY: the array has the length that is stated; each handle is a live heap of this process,
+    // and is validated under its lock.
     let is_valid = unsafe {
         let count = GetProcessHeaps(heaps.len() as u32, heaps.as_mut_ptr()) as usize;
-        heaps.iter().take(count).filter(|heap| !heap.is_null()).all(|heap| HeapValidate(*heap, 0, ptr::null()) != 0)
+        heaps
+            .iter()
+            .take(count)
+            .filter(|heap| !heap.is_null())
+            .all(|heap| HeapValidate(*heap, 0, ptr::null()) != 0)
     };
     if is_valid {
         return;
     }
-    eprintln!("damaged heap ({STATUS_HEAP_CORRUPTION:#010x}) found after {call}; the monitor exits");
+    eprintln!(
+        "damaged heap ({STATUS_HEAP_CORRUPTION:#010x}) found after {call}; the monitor exits"
+    );
     // SAFETY: the pseudo handle of this process.
     unsafe { TerminateProcess(GetCurrentProcess(), STATUS_HEAP_CORRUPTION as u32) };
 }
@@ -222,9 +252,11 @@ pub(super) fn exit_if_heap_corrupt(call: &str) {
 /// The file of the module that an address belongs to.
 fn module_path_at(address: *const core::ffi::c_void) -> String {
     let mut module = ptr::null_mut();
-    let flags = GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS | GET_MODULE_HANDLE_EX_FLAG_UNCHANGED_REFCOUNT;
+    let flags =
+        GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS | GET_MODULE_HANDLE_EX_FLAG_UNCHANGED_REFCOUNT;
     let mut path = [0_u16; MAX_PATH_UNITS];
-    // SAFETY: the address is only compared with the ranges of modules; `path` has the length that is stated.
+    // SAFETY: the address is only compared with the ranges of modules; `path` has the length that
+    // is stated.
     let units = unsafe {
         if GetModuleHandleExW(flags, address.cast(), &mut module) == 0 {
             return "no module".into();
@@ -252,12 +284,14 @@ pub(super) fn set_last_error(code: u32) {
     unsafe { SetLastError(code) };
 }
 
-/// An impersonation token of the account of this process, which stays open; NULL if the system gives none.
+/// An impersonation token of the account of this process, which stays open; NULL if the system
+/// gives none.
 pub(super) fn user_token() -> HANDLE {
     static TOKEN: std::sync::OnceLock<usize> = std::sync::OnceLock::new();
     *TOKEN.get_or_init(|| {
         let (mut primary, mut token): (HANDLE, HANDLE) = (ptr::null_mut(), ptr::null_mut());
-        // SAFETY: the pseudo handle of this process; both results are ours, and the first is closed here.
+        // SAFETY: the pseudo handle of this process; both results are ours, and the first is closed
+        // here.
         unsafe {
             if OpenProcessToken(GetCurrentProcess(), TOKEN_DUPLICATE, &mut primary) != 0 {
                 DuplicateTokenEx(

@@ -1,4 +1,5 @@
-//! Loading a Windows DLL. The system's loader alone decides whether that succeeds; `import_check` explains.
+//! Loading a Windows DLL. The system's loader alone decides whether that succeeds; `import_check`
+//! explains.
 
 use std::path::{Path, PathBuf};
 
@@ -23,8 +24,9 @@ pub(super) unsafe fn open(path: &Path) -> Result<libloading::Library, libloading
     unsafe { Library::load_with_flags(path, LOAD_WITH_ALTERED_SEARCH_PATH) }.map(Into::into)
 }
 
-/// Where the file of a registered name may be, in order. `%VARIABLES%` are expanded. A name without a full path is
-/// looked for in the folders that the Cluster service has named, and then wherever LoadLibrary looks.
+/// Where the file of a registered name may be, in order. `%VARIABLES%` are expanded. A name without
+/// a full path is looked for in the folders that the Cluster service has named, and then wherever
+/// LoadLibrary looks.
 pub(super) fn search_paths(dll_name: &str) -> Vec<PathBuf> {
     let mut path = crate::platform::native_path(Path::new(&expand_variables(dll_name)));
     if path.extension().is_none() {
@@ -37,18 +39,22 @@ pub(super) fn search_paths(dll_name: &str) -> Vec<PathBuf> {
     dirs.map(|dir| dir.join(&path)).collect()
 }
 
-/// Replaces the error of a DLL that the loader has refused, or that has no Startup, with its reason if one is found.
+/// Replaces the error of a DLL that the loader has refused, or that has no Startup, with its reason
+/// if one is found.
 pub(super) fn explain(dll_name: &str, path: &Path, error: LoadError) -> LoadError {
     match import_check::check(path, &api_dir(), &system_dirs()) {
         // Wine refuses no DLL for that.
         Ok(()) | Err(DllError::MissingExports { .. }) => error,
-        Err(reason) => {
-            LoadError::Explained { dll_name: dll_name.to_owned(), code: reason.code(), reason: reason.to_string() }
-        }
+        Err(reason) => LoadError::Explained {
+            dll_name: dll_name.to_owned(),
+            code: reason.code(),
+            reason: reason.to_string(),
+        },
     }
 }
 
-/// The imports of a loaded DLL that do not exist, in a sentence. It is a warning if Windows would lack them too.
+/// The imports of a loaded DLL that do not exist, in a sentence. It is a warning if Windows would
+/// lack them too.
 pub(super) fn unresolved_imports(path: &Path) -> Option<(Level, String)> {
     let error = import_check::check(path, &api_dir(), &system_dirs()).err()?;
     let DllError::MissingExports { origin, .. } = &error else { return None };
@@ -62,7 +68,10 @@ pub(super) fn delayed_imports(path: &Path) -> Vec<DelayedImport> {
 
 /// Where Wolfden's clusapi.dll and resutils.dll are: beside this program.
 fn api_dir() -> PathBuf {
-    std::env::current_exe().ok().and_then(|executable| executable.parent().map(Path::to_owned)).unwrap_or_default()
+    std::env::current_exe()
+        .ok()
+        .and_then(|executable| executable.parent().map(Path::to_owned))
+        .unwrap_or_default()
 }
 
 /// The standard search order for DLLs, after the folder of the program.
@@ -86,8 +95,11 @@ fn expand_variables(text: &str) -> String {
     let source = wide::to_units(text);
     let mut expanded = vec![0; MAX_PATH_UNITS];
     // SAFETY: the source is NUL-terminated, and the buffer has the size that is stated.
-    let units = unsafe { ExpandEnvironmentStringsW(source.as_ptr(), expanded.as_mut_ptr(), MAX_PATH_UNITS as u32) };
-    // The count includes the NUL. It is 0 after a failure, and beyond the buffer if that is too small.
+    let units = unsafe {
+        ExpandEnvironmentStringsW(source.as_ptr(), expanded.as_mut_ptr(), MAX_PATH_UNITS as u32)
+    };
+    // The count includes the NUL. It is 0 after a failure, and beyond the buffer if that is too
+    // small.
     match expanded.get(..units as usize) {
         Some([expanded @ .., _nul]) => String::from_utf16_lossy(expanded),
         Some([]) | None => text.to_owned(),

@@ -1,18 +1,20 @@
 //! Puts what a Windows DLL gives to ReportEvent and OutputDebugString into the cluster log.
 //!
-//! Wine has no event log: RegisterEventSource and ReportEvent only return success. The monitor replaces them within its own
-//! process, so that a DLL reaches ours however it has found the function. OutputDebugString raises an exception for
-//! debuggers, which a vectored handler takes.
+//! Wine has no event log: RegisterEventSource and ReportEvent only return success. The monitor
+//! replaces them within its own process, so that a DLL reaches ours however it has found the
+//! function. OutputDebugString raises an exception for debuggers, which a vectored handler takes.
 
 use std::ffi::{CStr, c_char, c_void};
 use std::sync::Mutex;
 
 use resapi_sys_mock::wide;
-use windows_sys::Win32::Foundation::{DBG_PRINTEXCEPTION_C, DBG_PRINTEXCEPTION_WIDE_C, ERROR_INVALID_PARAMETER};
+use windows_sys::Win32::Foundation::{
+    DBG_PRINTEXCEPTION_C, DBG_PRINTEXCEPTION_WIDE_C, ERROR_INVALID_PARAMETER,
+};
 use windows_sys::Win32::Globalization::{CP_ACP, MultiByteToWideChar};
 use windows_sys::Win32::System::Diagnostics::Debug::{
-    AddVectoredExceptionHandler, EXCEPTION_CONTINUE_EXECUTION, EXCEPTION_CONTINUE_SEARCH, EXCEPTION_POINTERS,
-    WriteProcessMemory,
+    AddVectoredExceptionHandler, EXCEPTION_CONTINUE_EXECUTION, EXCEPTION_CONTINUE_SEARCH,
+    EXCEPTION_POINTERS, WriteProcessMemory,
 };
 use windows_sys::Win32::System::LibraryLoader::{GetProcAddress, LoadLibraryW};
 use windows_sys::Win32::System::Threading::GetCurrentProcess;
@@ -35,7 +37,8 @@ const MAX_SOURCES: usize = 256;
 
 static SOURCES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Called once, before the first DLL is loaded and while no other thread can be in one of the functions.
+/// Called once, before the first DLL is loaded and while no other thread can be in one of the
+/// functions.
 pub(super) fn install() {
     let replacements = [
         (c"RegisterEventSourceA", register_event_source::<c_char> as *const ()),
@@ -44,7 +47,8 @@ pub(super) fn install() {
         (c"ReportEventW", report_event::<u16> as *const ()),
     ];
     for (name, replacement) in replacements {
-        // SAFETY: each replacement has the signature of the function, and the caller promises that it is not running.
+        // SAFETY: each replacement has the signature of the function, and the caller promises that
+        // it is not running.
         if !unsafe { replace_function(name, replacement) } {
             eprintln!("resmon: {name:?} cannot be replaced, so its events are not logged");
         }
@@ -53,19 +57,27 @@ pub(super) fn install() {
     unsafe { AddVectoredExceptionHandler(0, Some(on_exception)) };
 }
 
-/// Overwrites the start of a function of advapi32.dll with a jump. The function itself is never run again.
+/// Overwrites the start of a function of advapi32.dll with a jump. The function itself is never run
+/// again.
 ///
 /// # Safety
 /// Both have the same signature, and no thread is in the function.
 unsafe fn replace_function(name: &CStr, replacement: *const ()) -> bool {
     // `mov rax, replacement`, `jmp rax`: 12 bytes, and functions are 16 bytes apart or more.
     let jump = [&[0x48, 0xB8][..], &(replacement as u64).to_le_bytes(), &[0xFF, 0xE0]].concat();
-    // SAFETY: both names are NUL-terminated; WriteProcessMemory makes the page writable, and checks the address.
+    // SAFETY: both names are NUL-terminated; WriteProcessMemory makes the page writable, and checks
+    // the address.
     unsafe {
         let module = LoadLibraryW(wide::to_units("advapi32.dll").as_ptr());
         GetProcAddress(module, name.as_ptr().cast()).is_some_and(|function| {
             let (target, written) = (function as *const c_void, std::ptr::null_mut());
-            WriteProcessMemory(GetCurrentProcess(), target, jump.as_ptr().cast(), jump.len(), written) != 0
+            WriteProcessMemory(
+                GetCurrentProcess(),
+                target,
+                jump.as_ptr().cast(),
+                jump.len(),
+                written,
+            ) != 0
         })
     }
 }
@@ -87,16 +99,24 @@ impl TextUnit for u16 {
 impl TextUnit for c_char {
     unsafe fn read(text: *const c_char) -> Option<String> {
         // SAFETY: the promise of the caller.
-        let bytes = (!text.is_null()).then(|| unsafe { CStr::from_ptr(text) }.to_bytes_with_nul())?;
+        let bytes =
+            (!text.is_null()).then(|| unsafe { CStr::from_ptr(text) }.to_bytes_with_nul())?;
         let (mut units, length) = (vec![0; bytes.len()], i32::try_from(bytes.len()).ok()?);
-        // SAFETY: both buffers have the length that is stated; no code page makes more units than bytes.
-        let count = unsafe { MultiByteToWideChar(CP_ACP, 0, bytes.as_ptr(), length, units.as_mut_ptr(), length) };
+        // SAFETY: both buffers have the length that is stated; no code page makes more units than
+        // bytes.
+        let count = unsafe {
+            MultiByteToWideChar(CP_ACP, 0, bytes.as_ptr(), length, units.as_mut_ptr(), length)
+        };
         Some(String::from_utf16_lossy(&units[..usize::try_from(count - 1).ok()?]))
     }
 }
 
-/// RegisterEventSource. A name always gets the same handle, so DeregisterEventSource has nothing to do.
-unsafe extern "system" fn register_event_source<T: TextUnit>(_server: *const T, source: *const T) -> usize {
+/// RegisterEventSource. A name always gets the same handle, so DeregisterEventSource has nothing to
+/// do.
+unsafe extern "system" fn register_event_source<T: TextUnit>(
+    _server: *const T,
+    source: *const T,
+) -> usize {
     // SAFETY: the library promised a text by calling.
     let Some(name) = (unsafe { T::read(source) }) else { return refuse() };
     let mut sources = lock(&SOURCES);
@@ -107,7 +127,8 @@ unsafe extern "system" fn register_event_source<T: TextUnit>(_server: *const T, 
     FIRST_SOURCE + index
 }
 
-/// ReportEvent. The line has the insertion strings, not the message that a message file would make of them.
+/// ReportEvent. The line has the insertion strings, not the message that a message file would make
+/// of them.
 unsafe extern "system" fn report_event<T: TextUnit>(
     source: usize,
     kind: u16,
@@ -123,9 +144,13 @@ unsafe extern "system" fn report_event<T: TextUnit>(
         return refuse();
     }
     // SAFETY: the library promised `count` texts by calling.
-    let texts = (0..usize::from(count)).map(|index| unsafe { T::read(strings.add(index).read_unaligned()) });
+    let texts = (0..usize::from(count))
+        .map(|index| unsafe { T::read(strings.add(index).read_unaligned()) });
     let texts: Vec<String> = texts.map(Option::unwrap_or_default).collect();
-    let name = lock(&SOURCES).get(source.wrapping_sub(FIRST_SOURCE)).cloned().unwrap_or_else(|| "unknown".into());
+    let name = lock(&SOURCES)
+        .get(source.wrapping_sub(FIRST_SOURCE))
+        .cloned()
+        .unwrap_or_else(|| "unknown".into());
     let level = match kind {
         EVENTLOG_ERROR_TYPE => Level::Error,
         EVENTLOG_WARNING_TYPE | EVENTLOG_AUDIT_FAILURE => Level::Warning,
@@ -147,12 +172,17 @@ fn refuse() -> usize {
 /// # Safety
 /// Called by the system, with a valid record.
 unsafe extern "system" fn on_exception(pointers: *mut EXCEPTION_POINTERS) -> i32 {
-    // SAFETY: the system promises the record; in these two exceptions the second parameter is the library's text.
+    // SAFETY: the system promises the record; in these two exceptions the second parameter is the
+    // library's text.
     let text = unsafe {
         let record = &*(*pointers).ExceptionRecord;
         match (record.ExceptionCode, record.NumberParameters) {
-            (DBG_PRINTEXCEPTION_C, 2..) => c_char::read(record.ExceptionInformation[1] as *const c_char),
-            (DBG_PRINTEXCEPTION_WIDE_C, 2..) => u16::read(record.ExceptionInformation[1] as *const u16),
+            (DBG_PRINTEXCEPTION_C, 2..) => {
+                c_char::read(record.ExceptionInformation[1] as *const c_char)
+            }
+            (DBG_PRINTEXCEPTION_WIDE_C, 2..) => {
+                u16::read(record.ExceptionInformation[1] as *const u16)
+            }
             _ => return EXCEPTION_CONTINUE_SEARCH,
         }
     };

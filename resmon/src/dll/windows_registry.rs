@@ -1,6 +1,8 @@
-//! The registry of the Wine prefix, behind safe types. Paths are relative to HKEY_LOCAL_MACHINE unless a [`Root`] is named.
+//! The registry of the Wine prefix, behind safe types. Paths are relative to HKEY_LOCAL_MACHINE
+//! unless a [`Root`] is named.
 //!
-//! Values are carried as they are, of any type and with any bytes, which the wrappers on crates.io do not allow.
+//! Values are carried as they are, of any type and with any bytes, which the wrappers on crates.io
+//! do not allow.
 
 use std::os::windows::io::{AsRawHandle, FromRawHandle, OwnedHandle};
 use std::path::Path;
@@ -9,17 +11,19 @@ use std::time::Duration;
 
 use resapi_sys_mock::wide;
 use windows_sys::Win32::Foundation::{
-    ERROR_FILE_NOT_FOUND, ERROR_KEY_DELETED, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS, WAIT_OBJECT_0,
+    ERROR_FILE_NOT_FOUND, ERROR_KEY_DELETED, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS,
+    WAIT_OBJECT_0,
 };
 use windows_sys::Win32::Security::{
-    AdjustTokenPrivileges, LookupPrivilegeValueW, SE_BACKUP_NAME, SE_PRIVILEGE_ENABLED, TOKEN_ADJUST_PRIVILEGES,
-    TOKEN_PRIVILEGES,
+    AdjustTokenPrivileges, LookupPrivilegeValueW, SE_BACKUP_NAME, SE_PRIVILEGE_ENABLED,
+    TOKEN_ADJUST_PRIVILEGES, TOKEN_PRIVILEGES,
 };
 use windows_sys::Win32::System::Registry::{
-    HKEY, HKEY_CURRENT_USER, HKEY_LOCAL_MACHINE, KEY_ALL_ACCESS, KEY_READ, REG_NOTIFY_CHANGE_LAST_SET,
-    REG_NOTIFY_CHANGE_NAME, REG_NOTIFY_THREAD_AGNOSTIC, REG_OPTION_NON_VOLATILE, REG_OPTION_VOLATILE, RegCloseKey,
-    RegCreateKeyExW, RegDeleteTreeW, RegDeleteValueW, RegEnumKeyExW, RegEnumValueW, RegNotifyChangeKeyValue,
-    RegOpenKeyExW, RegSaveKeyW, RegSetValueExW,
+    HKEY, HKEY_CURRENT_USER, HKEY_LOCAL_MACHINE, KEY_ALL_ACCESS, KEY_READ,
+    REG_NOTIFY_CHANGE_LAST_SET, REG_NOTIFY_CHANGE_NAME, REG_NOTIFY_THREAD_AGNOSTIC,
+    REG_OPTION_NON_VOLATILE, REG_OPTION_VOLATILE, RegCloseKey, RegCreateKeyExW, RegDeleteTreeW,
+    RegDeleteValueW, RegEnumKeyExW, RegEnumValueW, RegNotifyChangeKeyValue, RegOpenKeyExW,
+    RegSaveKeyW, RegSetValueExW,
 };
 use windows_sys::Win32::System::Threading::{
     CreateEventW, GetCurrentProcess, INFINITE, OpenProcessToken, WaitForSingleObject,
@@ -73,14 +77,22 @@ impl Root {
 
 /// If this fails, RegSaveKey reports the missing privilege.
 fn enable_backup_privilege() {
-    let (mut token, mut privileges) = (ptr::null_mut(), TOKEN_PRIVILEGES { PrivilegeCount: 1, ..Default::default() });
+    let (mut token, mut privileges) =
+        (ptr::null_mut(), TOKEN_PRIVILEGES { PrivilegeCount: 1, ..Default::default() });
     privileges.Privileges[0].Attributes = SE_PRIVILEGE_ENABLED;
     // SAFETY: all pointers are to locals; the token is owned only if it was opened.
     unsafe {
         if OpenProcessToken(GetCurrentProcess(), TOKEN_ADJUST_PRIVILEGES, &mut token) != 0 {
             let token = OwnedHandle::from_raw_handle(token);
             LookupPrivilegeValueW(ptr::null(), SE_BACKUP_NAME, &mut privileges.Privileges[0].Luid);
-            AdjustTokenPrivileges(token.as_raw_handle(), 0, &privileges, 0, ptr::null_mut(), ptr::null_mut());
+            AdjustTokenPrivileges(
+                token.as_raw_handle(),
+                0,
+                &privileges,
+                0,
+                ptr::null_mut(),
+                ptr::null_mut(),
+            );
         }
     }
 }
@@ -103,9 +115,11 @@ impl Key {
         // SAFETY: a predefined key, a NUL-terminated path, and a local for the result.
         match unsafe { RegOpenKeyExW(root.handle(), units.as_ptr(), 0, KEY_READ, &mut handle) } {
             ERROR_FILE_NOT_FOUND => Ok(None),
-            // `Perflib\009` holds nothing itself: it opens as a predefined key, all of which have the top bit set.
+            // `Perflib\009` holds nothing itself: it opens as a predefined key, all of which have
+            // the top bit set.
             ERROR_SUCCESS if (handle as usize) & 0x8000_0000 != 0 => Ok(None),
-            code => check(path, code).map(|()| Some(Key { handle: handle as usize, path: path.to_owned() })),
+            code => check(path, code)
+                .map(|()| Some(Key { handle: handle as usize, path: path.to_owned() })),
         }
     }
 
@@ -121,10 +135,21 @@ impl Key {
 
     fn create_with(path: &str, options: u32) -> Result<Key, RegistryError> {
         let (units, mut handle) = (wide::to_units(path), ptr::null_mut());
-        let (root, class, security, disposition) = (HKEY_LOCAL_MACHINE, ptr::null(), ptr::null(), ptr::null_mut());
+        let (root, class, security, disposition) =
+            (HKEY_LOCAL_MACHINE, ptr::null(), ptr::null(), ptr::null_mut());
         // SAFETY: as in `open_below`; the other pointers are optional.
         let code = unsafe {
-            RegCreateKeyExW(root, units.as_ptr(), 0, class, options, KEY_ALL_ACCESS, security, &mut handle, disposition)
+            RegCreateKeyExW(
+                root,
+                units.as_ptr(),
+                0,
+                class,
+                options,
+                KEY_ALL_ACCESS,
+                security,
+                &mut handle,
+                disposition,
+            )
         };
         check(path, code).map(|()| Key { handle: handle as usize, path: path.to_owned() })
     }
@@ -144,7 +169,9 @@ impl Key {
         // Behind a text that has no NUL, RegSetValueEx looks for one and adds it to the value.
         let data = [value.data.as_slice(), &[0xFF; 2]].concat();
         // SAFETY: a live key, a NUL-terminated name, and more bytes than are stated.
-        check(&self.path, unsafe { RegSetValueExW(self.raw(), name.as_ptr(), 0, value.kind.0, data.as_ptr(), size) })
+        check(&self.path, unsafe {
+            RegSetValueExW(self.raw(), name.as_ptr(), 0, value.kind.0, data.as_ptr(), size)
+        })
     }
 
     pub(crate) fn delete_value(&self, name: &str) -> Result<(), RegistryError> {
@@ -155,9 +182,11 @@ impl Key {
 
     /// All values. If the key is deleted meanwhile, those read so far.
     pub(crate) fn values(&self) -> Result<Vec<(String, Value)>, RegistryError> {
-        let (mut values, mut name, mut data) = (Vec::new(), vec![0; VALUE_NAME_UNITS], vec![0; FIRST_DATA_BYTES]);
+        let (mut values, mut name, mut data) =
+            (Vec::new(), vec![0; VALUE_NAME_UNITS], vec![0; FIRST_DATA_BYTES]);
         loop {
-            let (index, mut units, mut size, mut kind) = (values.len() as u32, name.len() as u32, data.len() as u32, 0);
+            let (index, mut units, mut size, mut kind) =
+                (values.len() as u32, name.len() as u32, data.len() as u32, 0);
             let (name_buffer, data_buffer) = (name.as_mut_ptr(), data.as_mut_ptr());
             // SAFETY: a live key; both buffers have the lengths that are stated.
             let code = unsafe {
@@ -177,7 +206,8 @@ impl Key {
                 ERROR_MORE_DATA if size as usize > data.len() => data.resize(size as usize, 0),
                 code => {
                     check(&self.path, code)?;
-                    let value = Value { kind: ValueType(kind), data: data[..size as usize].to_vec() };
+                    let value =
+                        Value { kind: ValueType(kind), data: data[..size as usize].to_vec() };
                     values.push((String::from_utf16_lossy(&name[..units as usize]), value));
                 }
             }
@@ -188,11 +218,23 @@ impl Key {
     pub(crate) fn subkeys(&self) -> Result<Vec<String>, RegistryError> {
         let (mut names, mut name) = (Vec::new(), [0; KEY_NAME_UNITS]);
         loop {
-            let (index, mut units, buffer) = (names.len() as u32, name.len() as u32, name.as_mut_ptr());
-            let (class, class_units, last_write) = (ptr::null_mut(), ptr::null_mut(), ptr::null_mut());
-            // SAFETY: a live key; the buffer has the length that is stated; the other pointers are optional.
+            let (index, mut units, buffer) =
+                (names.len() as u32, name.len() as u32, name.as_mut_ptr());
+            let (class, class_units, last_write) =
+                (ptr::null_mut(), ptr::null_mut(), ptr::null_mut());
+            // SAFETY: a live key; the buffer has the length that is stated; the other pointers are
+            // optional.
             match unsafe {
-                RegEnumKeyExW(self.raw(), index, buffer, &mut units, ptr::null(), class, class_units, last_write)
+                RegEnumKeyExW(
+                    self.raw(),
+                    index,
+                    buffer,
+                    &mut units,
+                    ptr::null(),
+                    class,
+                    class_units,
+                    last_write,
+                )
             } {
                 ERROR_NO_MORE_ITEMS | ERROR_KEY_DELETED => return Ok(names),
                 code => check(&self.path, code)?,
@@ -227,10 +269,14 @@ impl Watch {
         // SAFETY: no security, manual reset, not signalled, no name.
         let event = unsafe { CreateEventW(ptr::null(), 1, 0, ptr::null()) };
         if event.is_null() {
-            return Err(RegistryError { path: paths.join(", "), code: super::windows::last_error() });
+            return Err(RegistryError {
+                path: paths.join(", "),
+                code: super::windows::last_error(),
+            });
         }
         // SAFETY: a new handle that nobody else owns.
-        let mut watch = Watch { keys: Vec::new(), event: unsafe { OwnedHandle::from_raw_handle(event) } };
+        let mut watch =
+            Watch { keys: Vec::new(), event: unsafe { OwnedHandle::from_raw_handle(event) } };
         for path in paths {
             if let Some(key) = Key::open_below(root, path)? {
                 watch.add(key, true, REG_NOTIFY_CHANGE_NAME | REG_NOTIFY_CHANGE_LAST_SET)?;
@@ -254,7 +300,9 @@ impl Watch {
     fn add(&mut self, key: Key, has_subtree: bool, filter: u32) -> Result<(), RegistryError> {
         let (filter, event) = (filter | REG_NOTIFY_THREAD_AGNOSTIC, self.event.as_raw_handle());
         // SAFETY: a live key and a live event; the call returns at once.
-        check(&key.path, unsafe { RegNotifyChangeKeyValue(key.raw(), has_subtree.into(), filter, event, 1) })?;
+        check(&key.path, unsafe {
+            RegNotifyChangeKeyValue(key.raw(), has_subtree.into(), filter, event, 1)
+        })?;
         self.keys.push(key);
         Ok(())
     }

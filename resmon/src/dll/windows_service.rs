@@ -1,5 +1,6 @@
-//! Windows support for the built-in Generic Service type: stable process handles, a service's command line, and the
-//! program that runs a service under a network name. Also the service ClusSvc.
+//! Windows support for the built-in Generic Service type: stable process handles, a service's
+//! command line, and the program that runs a service under a network name. Also the service
+//! ClusSvc.
 
 use std::ptr;
 
@@ -7,16 +8,19 @@ use windows_sys::Win32::Foundation::{CloseHandle, HANDLE, WAIT_TIMEOUT};
 use windows_sys::Win32::System::Environment::{GetCommandLineW, SetEnvironmentVariableW};
 use windows_sys::Win32::System::JobObjects::{
     AssignProcessToJobObject, CreateJobObjectW, JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE,
-    JOBOBJECT_EXTENDED_LIMIT_INFORMATION, JobObjectExtendedLimitInformation, SetInformationJobObject,
+    JOBOBJECT_EXTENDED_LIMIT_INFORMATION, JobObjectExtendedLimitInformation,
+    SetInformationJobObject,
 };
 use windows_sys::Win32::System::Services::{
-    ChangeServiceConfigW, CloseServiceHandle, CreateServiceW, OpenSCManagerW, OpenServiceW, SC_MANAGER_CONNECT,
-    SC_MANAGER_CREATE_SERVICE, SERVICE_CHANGE_CONFIG, SERVICE_DEMAND_START, SERVICE_ERROR_NORMAL, SERVICE_NO_CHANGE,
-    SERVICE_START, SERVICE_WIN32_OWN_PROCESS, StartServiceW,
+    ChangeServiceConfigW, CloseServiceHandle, CreateServiceW, OpenSCManagerW, OpenServiceW,
+    SC_MANAGER_CONNECT, SC_MANAGER_CREATE_SERVICE, SERVICE_CHANGE_CONFIG, SERVICE_DEMAND_START,
+    SERVICE_ERROR_NORMAL, SERVICE_NO_CHANGE, SERVICE_START, SERVICE_WIN32_OWN_PROCESS,
+    StartServiceW,
 };
 use windows_sys::Win32::System::Threading::{
-    CreateProcessW, GetCurrentProcess, GetExitCodeProcess, INFINITE, OpenProcess, PROCESS_INFORMATION,
-    PROCESS_SYNCHRONIZE, PROCESS_TERMINATE, STARTUPINFOW, TerminateProcess, WaitForSingleObject,
+    CreateProcessW, GetCurrentProcess, GetExitCodeProcess, INFINITE, OpenProcess,
+    PROCESS_INFORMATION, PROCESS_SYNCHRONIZE, PROCESS_TERMINATE, STARTUPINFOW, TerminateProcess,
+    WaitForSingleObject,
 };
 use wolfden_api::names::NETWORK_NAME_VARIABLES;
 use wolfden_generic_service::{Process, System};
@@ -26,31 +30,41 @@ use resapi_sys_mock::wide;
 /// The exit code given to a process that is terminated through [`Process`].
 const TERMINATED_EXIT_CODE: u32 = 1;
 
-/// Opens the service control manager and keeps it open for the lifetime of this process. Must be called while no other
-/// thread uses it.
+/// Opens the service control manager and keeps it open for the lifetime of this process. Must be
+/// called while no other thread uses it.
 ///
-/// In Wine a service handle is valid only within one RPC *association* with the service control manager. Connections
-/// made after the first call has completed share one; those made earlier get one each, and a handle opened through one
-/// is invalid (error 6) in another. An association ends with its last handle, so two threads that connect at the same
-/// moment can hit this at any time unless one handle stays open.
+/// In Wine a service handle is valid only within one RPC *association* with the service control
+/// manager. Connections made after the first call has completed share one; those made earlier get
+/// one each, and a handle opened through one is invalid (error 6) in another. An association ends
+/// with its last handle, so two threads that connect at the same moment can hit this at any time
+/// unless one handle stays open.
 pub(crate) fn keep_service_manager_open() {
     // SAFETY: NULL means this computer and its services. The handle is never closed.
     let manager = unsafe { OpenSCManagerW(ptr::null(), ptr::null(), SC_MANAGER_CONNECT) };
     if manager.is_null() {
-        eprintln!("resmon: the service control manager cannot be opened: error {}", super::windows::last_error());
+        eprintln!(
+            "resmon: the service control manager cannot be opened: error {}",
+            super::windows::last_error()
+        );
     }
 }
 
-/// Installs the service ClusSvc if needed, and starts it. It runs as long as this process (resmon/windows/clussvc.c).
+/// Installs the service ClusSvc if needed, and starts it. It runs as long as this process
+/// (resmon/windows/clussvc.c).
 ///
 /// # Errors
 /// The Win32 code of the service control manager.
 pub(crate) fn start_cluster_service() -> Result<(), u32> {
-    let [name, display_name, command, process_id] =
-        ["ClusSvc", "Cluster Service", r"C:\windows\Cluster\clussvc.exe -s", &std::process::id().to_string()]
-            .map(wide::to_units);
+    let [name, display_name, command, process_id] = [
+        "ClusSvc",
+        "Cluster Service",
+        r"C:\windows\Cluster\clussvc.exe -s",
+        &std::process::id().to_string(),
+    ]
+    .map(wide::to_units);
     let none = ptr::null();
-    // SAFETY: the texts are NUL-terminated; NULL is the default of a setting. The functions refuse a NULL handle.
+    // SAFETY: the texts are NUL-terminated; NULL is the default of a setting. The functions refuse
+    // a NULL handle.
     unsafe {
         let manager = OpenSCManagerW(none, none, SC_MANAGER_CONNECT | SC_MANAGER_CREATE_SERVICE);
         let mut service = OpenServiceW(manager, name.as_ptr(), SERVICE_START);
@@ -88,12 +102,14 @@ impl System for Windows {
     fn open_process(&self, pid: u32) -> Option<Box<dyn Process>> {
         // SAFETY: any process id is allowed; the handle is closed by `ProcessHandle`.
         let handle = unsafe { OpenProcess(PROCESS_SYNCHRONIZE | PROCESS_TERMINATE, 0, pid) };
-        (pid != 0 && !handle.is_null()).then(|| Box::new(ProcessHandle(handle as usize)) as Box<dyn Process>)
+        (pid != 0 && !handle.is_null())
+            .then(|| Box::new(ProcessHandle(handle as usize)) as Box<dyn Process>)
     }
 
     fn set_service_command(&self, service: &str, command: &str) -> Result<(), u32> {
         let (service, command) = (wide::to_units(service), wide::to_units(command));
-        // SAFETY: the texts are NUL-terminated; NULL leaves a setting as it is; each handle is closed once, NULL never.
+        // SAFETY: the texts are NUL-terminated; NULL leaves a setting as it is; each handle is
+        // closed once, NULL never.
         unsafe {
             let manager = OpenSCManagerW(ptr::null(), ptr::null(), SC_MANAGER_CONNECT);
             if manager.is_null() {
@@ -158,13 +174,14 @@ pub(crate) enum WrapperError {
     Start { command: String, code: u32 },
 }
 
-/// Runs a service under a network name. Both the name and the command come from this process's command line
-/// (`wolfden_generic_service::wrapper_command`). Waits for the service, which is killed if this process ends.
+/// Runs a service under a network name. Both the name and the command come from this process's
+/// command line (`wolfden_generic_service::wrapper_command`). Waits for the service, which is
+/// killed if this process ends.
 pub(crate) fn run_under_network_name() -> Result<u32, WrapperError> {
     // SAFETY: the system's own text, for the life of the process.
     let line = unsafe { wide::read(GetCommandLineW()) }.unwrap_or_default();
-    let (name, command) =
-        wolfden_generic_service::wrapper_command::parse_wrapped(&line).ok_or(WrapperError::MissingArguments)?;
+    let (name, command) = wolfden_generic_service::wrapper_command::parse_wrapped(&line)
+        .ok_or(WrapperError::MissingArguments)?;
     let name = wide::to_units(name);
     for variable in NETWORK_NAME_VARIABLES {
         let variable = wide::to_units(variable);
@@ -174,10 +191,12 @@ pub(crate) fn run_under_network_name() -> Result<u32, WrapperError> {
     kill_children_on_exit();
     let mut units = wide::to_units(command);
     // SAFETY: plain numbers and NULL pointers, for which zero is a value.
-    let (mut startup_info, mut process_info): (STARTUPINFOW, PROCESS_INFORMATION) = unsafe { std::mem::zeroed() };
+    let (mut startup_info, mut process_info): (STARTUPINFOW, PROCESS_INFORMATION) =
+        unsafe { std::mem::zeroed() };
     startup_info.cb = u32::try_from(size_of::<STARTUPINFOW>()).unwrap_or(0);
     let none = ptr::null();
-    // SAFETY: the command is NUL-terminated and may be changed by the call; both structures are ours; the rest is absent.
+    // SAFETY: the command is NUL-terminated and may be changed by the call; both structures are
+    // ours; the rest is absent.
     let is_started = unsafe {
         CreateProcessW(
             none,
@@ -193,7 +212,10 @@ pub(crate) fn run_under_network_name() -> Result<u32, WrapperError> {
         )
     };
     if is_started == 0 {
-        return Err(WrapperError::Start { code: super::windows::last_error(), command: command.to_owned() });
+        return Err(WrapperError::Start {
+            code: super::windows::last_error(),
+            command: command.to_owned(),
+        });
     }
     let mut code = 0;
     // SAFETY: the handle was made above and lives as long as this process.
@@ -204,18 +226,24 @@ pub(crate) fn run_under_network_name() -> Result<u32, WrapperError> {
     Ok(code)
 }
 
-/// Makes every child process die with this one, through a job object whose only handle is held here. If that fails, a
-/// service that does not stop outlives this process.
+/// Makes every child process die with this one, through a job object whose only handle is held
+/// here. If that fails, a service that does not stop outlives this process.
 fn kill_children_on_exit() {
     // SAFETY: plain numbers, for which zero is a value.
     let mut limits: JOBOBJECT_EXTENDED_LIMIT_INFORMATION = unsafe { std::mem::zeroed() };
     limits.BasicLimitInformation.LimitFlags = JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE;
-    // SAFETY: a job without a name, whose handle is never closed; the structure has the size that is stated.
+    // SAFETY: a job without a name, whose handle is never closed; the structure has the size that
+    // is stated.
     let is_assigned = unsafe {
         let job = CreateJobObjectW(ptr::null(), ptr::null());
         let size = u32::try_from(size_of_val(&limits)).unwrap_or(0);
         !job.is_null()
-            && SetInformationJobObject(job, JobObjectExtendedLimitInformation, (&raw const limits).cast(), size) != 0
+            && SetInformationJobObject(
+                job,
+                JobObjectExtendedLimitInformation,
+                (&raw const limits).cast(),
+                size,
+            ) != 0
             && AssignProcessToJobObject(job, GetCurrentProcess()) != 0
     };
     if !is_assigned {

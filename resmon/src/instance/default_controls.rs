@@ -1,9 +1,10 @@
-//! Default processing: the monitor's response to a control code that the library declines (reference 01.8).
+//! Default processing: the monitor's response to a control code that the library declines
+//! (reference 01.8).
 //!
-//! Result 1 (ERROR_INVALID_FUNCTION) of ResourceControl or ResourceTypeControl leaves the code to the monitor. Private
-//! properties are then the values of the `Parameters` key, without a property table: read by registry type, written
-//! unchecked. Codes not handled here (all `*_COMMON_*`, names, checkpoints) keep result 1: the Cluster service
-//! processes them itself.
+//! Result 1 (ERROR_INVALID_FUNCTION) of ResourceControl or ResourceTypeControl leaves the code to
+//! the monitor. Private properties are then the values of the `Parameters` key, without a property
+//! table: read by registry type, written unchecked. Codes not handled here (all `*_COMMON_*`,
+//! names, checkpoints) keep result 1: the Cluster service processes them itself.
 #![forbid(unsafe_code)]
 
 use resapi_sys_mock::abi::{CLUS_CHAR_QUORUM, CLUS_CHAR_UNKNOWN, CLUS_RESCLASS_UNKNOWN};
@@ -11,7 +12,9 @@ use resapi_sys_mock::property_list::{self, Value};
 use resapi_sys_mock::wide;
 use wolfden_api::Refusal;
 use wolfden_api::codes::control::*;
-use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{
+    ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_FUNCTION, ERROR_SUCCESS,
+};
 
 use crate::protocol::{RegistryCall, RegistryResponse};
 
@@ -27,7 +30,8 @@ pub(crate) struct Target {
 /// A function that performs a call on the cluster registry.
 pub(crate) type RegistryFn<'a> = &'a dyn Fn(RegistryCall) -> Result<RegistryResponse, Refusal>;
 
-/// Processes `code` and returns the Win32 result and the output. The result is 1 for a code without default processing.
+/// Processes `code` and returns the Win32 result and the output. The result is 1 for a code without
+/// default processing.
 pub(crate) fn default_processing(
     target: &Target,
     code: u32,
@@ -40,16 +44,19 @@ pub(crate) fn default_processing(
             get_private_properties(target, call_registry)
         }
         // Without a property table no property is known to be read-only.
-        CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES | CLUSCTL_RESOURCE_TYPE_GET_RO_PRIVATE_PROPERTIES => {
+        CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES
+        | CLUSCTL_RESOURCE_TYPE_GET_RO_PRIVATE_PROPERTIES => {
             Ok(property_list::build(Vec::<(String, Value)>::new()))
         }
-        CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES | CLUSCTL_RESOURCE_TYPE_ENUM_PRIVATE_PROPERTIES => {
+        CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES
+        | CLUSCTL_RESOURCE_TYPE_ENUM_PRIVATE_PROPERTIES => {
             enum_private_properties(target, call_registry)
         }
         CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES | CLUSCTL_RESOURCE_TYPE_SET_PRIVATE_PROPERTIES => {
             set_private_properties(target, input, call_registry)
         }
-        CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES | CLUSCTL_RESOURCE_TYPE_VALIDATE_PRIVATE_PROPERTIES => {
+        CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES
+        | CLUSCTL_RESOURCE_TYPE_VALIDATE_PRIVATE_PROPERTIES => {
             property_list::parse(input).map(|_| Vec::new()).map_err(|error| error.win32())
         }
         CLUSCTL_RESOURCE_GET_CHARACTERISTICS => Ok(characteristics(target).to_le_bytes().to_vec()),
@@ -81,21 +88,27 @@ fn parameters_path(target: &Target) -> String {
 }
 
 /// Name, registry type and bytes of each value of the `Parameters` key. A missing key has none.
-fn list_parameters(target: &Target, call_registry: RegistryFn<'_>) -> Result<Vec<(String, u32, Vec<u8>)>, u32> {
+fn list_parameters(
+    target: &Target,
+    call_registry: RegistryFn<'_>,
+) -> Result<Vec<(String, u32, Vec<u8>)>, u32> {
     match call_registry(RegistryCall::List { path: parameters_path(target) }) {
         Ok(RegistryResponse::Listing { values, .. }) => Ok(values),
-        Ok(RegistryResponse::Done { .. } | RegistryResponse::Value { .. }) => Err(ERROR_INTERNAL_ERROR),
+        Ok(RegistryResponse::Done { .. } | RegistryResponse::Value { .. }) => {
+            Err(ERROR_INTERNAL_ERROR)
+        }
         Err(refusal) if refusal.code == ERROR_FILE_NOT_FOUND => Ok(Vec::new()),
         Err(refusal) => Err(refusal.code),
     }
 }
 
 fn get_private_properties(target: &Target, call_registry: RegistryFn<'_>) -> Result<Vec<u8>, u32> {
-    let properties = list_parameters(target, call_registry)?.into_iter().map(|(name, kind, bytes)| {
-        // Data that is invalid for its registry type is returned as binary.
-        let value = Value::from_registry(kind, &bytes).unwrap_or(Value::Binary(bytes));
-        (name, value)
-    });
+    let properties =
+        list_parameters(target, call_registry)?.into_iter().map(|(name, kind, bytes)| {
+            // Data that is invalid for its registry type is returned as binary.
+            let value = Value::from_registry(kind, &bytes).unwrap_or(Value::Binary(bytes));
+            (name, value)
+        });
     Ok(property_list::build(properties))
 }
 
@@ -104,8 +117,13 @@ fn enum_private_properties(target: &Target, call_registry: RegistryFn<'_>) -> Re
     Ok(wide::encode_multi_sz(values.iter().map(|(name, _, _)| name.as_str())))
 }
 
-/// Writes the property list without validation; a zero-length value deletes the property (reference 04.1).
-fn set_private_properties(target: &Target, input: &[u8], call_registry: RegistryFn<'_>) -> Result<Vec<u8>, u32> {
+/// Writes the property list without validation; a zero-length value deletes the property (reference
+/// 04.1).
+fn set_private_properties(
+    target: &Target,
+    input: &[u8],
+    call_registry: RegistryFn<'_>,
+) -> Result<Vec<u8>, u32> {
     let properties = property_list::parse(input).map_err(|error| error.win32())?;
     let mut writes = Vec::new();
     for property in &properties {
@@ -136,12 +154,19 @@ fn to_win32_result(result: Result<RegistryResponse, Refusal>) -> Result<(), u32>
 }
 
 /// Reads a DWORD value of the object's own key; `default` if it is missing.
-fn query_dword(target: &Target, name: &str, default: u32, call_registry: RegistryFn<'_>) -> Result<u32, u32> {
+fn query_dword(
+    target: &Target,
+    name: &str,
+    default: u32,
+    call_registry: RegistryFn<'_>,
+) -> Result<u32, u32> {
     match call_registry(RegistryCall::Query { path: target.key.clone(), name: name.into() }) {
         Ok(RegistryResponse::Value { bytes, .. }) => {
             Ok(bytes.first_chunk().map_or(default, |bytes| u32::from_le_bytes(*bytes)))
         }
-        Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) => Err(ERROR_INTERNAL_ERROR),
+        Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) => {
+            Err(ERROR_INTERNAL_ERROR)
+        }
         Err(refusal) if refusal.code == ERROR_FILE_NOT_FOUND => Ok(default),
         Err(refusal) => Err(refusal.code),
     }
@@ -200,22 +225,29 @@ mod tests {
                     .ok_or_else(|| refusal(ERROR_FILE_NOT_FOUND)),
                 RegistryCall::List { path } => {
                     let matching = values.iter().filter(|((key, _), _)| *key == path);
-                    let values: Vec<_> =
-                        matching.map(|((_, name), (kind, bytes))| (name.clone(), *kind, bytes.clone())).collect();
+                    let values: Vec<_> = matching
+                        .map(|((_, name), (kind, bytes))| (name.clone(), *kind, bytes.clone()))
+                        .collect();
                     if values.is_empty() {
                         Err(refusal(ERROR_FILE_NOT_FOUND))
                     } else {
                         Ok(RegistryResponse::Listing { values, subkeys: Vec::new() })
                     }
                 }
-                RegistryCall::Open { .. } | RegistryCall::DeleteKey { .. } | RegistryCall::QueryCluster { .. } => {
-                    Err(refusal(ERROR_FILE_NOT_FOUND))
-                }
+                RegistryCall::Open { .. }
+                | RegistryCall::DeleteKey { .. }
+                | RegistryCall::QueryCluster { .. } => Err(refusal(ERROR_FILE_NOT_FOUND)),
             }
         }
     }
 
-    fn check(registry: &FakeRegistry, is_quorum_capable: bool, code: u32, input: &[u8], expected: (u32, Vec<u8>)) {
+    fn check(
+        registry: &FakeRegistry,
+        is_quorum_capable: bool,
+        code: u32,
+        input: &[u8],
+        expected: (u32, Vec<u8>),
+    ) {
         let target = Target { key: "Resources\\r".into(), is_quorum_capable };
         let result = default_processing(&target, code, input, &|call| registry.call(call));
         assert_eq!(result, expected, "{}", name(code).unwrap_or("?"));
@@ -234,7 +266,13 @@ mod tests {
             ("Port", Value::Dword(7)),
             ("Torn", Value::Binary(vec![7])),
         ]);
-        check(&registry, false, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, &[], (ERROR_SUCCESS, list));
+        check(
+            &registry,
+            false,
+            CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
+            &[],
+            (ERROR_SUCCESS, list),
+        );
         check(
             &registry,
             false,
@@ -242,21 +280,65 @@ mod tests {
             &[],
             (ERROR_SUCCESS, wide::encode_multi_sz(["Path", "Port", "Torn"])),
         );
-        check(&registry, false, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, &[], (ERROR_SUCCESS, vec![0; 4]));
+        check(
+            &registry,
+            false,
+            CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES,
+            &[],
+            (ERROR_SUCCESS, vec![0; 4]),
+        );
         let empty = FakeRegistry::default();
-        check(&empty, false, CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_PROPERTIES, &[], (ERROR_SUCCESS, vec![0; 4]));
-        check(&empty, false, CLUSCTL_RESOURCE_TYPE_ENUM_PRIVATE_PROPERTIES, &[], (ERROR_SUCCESS, vec![0; 2]));
+        check(
+            &empty,
+            false,
+            CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_PROPERTIES,
+            &[],
+            (ERROR_SUCCESS, vec![0; 4]),
+        );
+        check(
+            &empty,
+            false,
+            CLUSCTL_RESOURCE_TYPE_ENUM_PRIVATE_PROPERTIES,
+            &[],
+            (ERROR_SUCCESS, vec![0; 2]),
+        );
     }
 
     #[test]
     fn set_writes_unchecked_and_deletes_empty_values() {
-        let registry = FakeRegistry::with_values(&[("Resources\\r\\Parameters", "Old", REG_SZ, wide::to_bytes("x"))]);
-        let list = property_list::build([("New", Value::Dword(1)), ("Other", Value::Sz("é".into()))]);
-        check(&registry, false, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list, (ERROR_SUCCESS, Vec::new()));
-        check(&registry, false, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list, (ERROR_SUCCESS, Vec::new()));
-        let deletions =
-            property_list::build([("Old", Value::Binary(Vec::new())), ("Never", Value::Binary(Vec::new()))]);
-        check(&registry, false, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &deletions, (ERROR_SUCCESS, Vec::new()));
+        let registry = FakeRegistry::with_values(&[(
+            "Resources\\r\\Parameters",
+            "Old",
+            REG_SZ,
+            wide::to_bytes("x"),
+        )]);
+        let list =
+            property_list::build([("New", Value::Dword(1)), ("Other", Value::Sz("é".into()))]);
+        check(
+            &registry,
+            false,
+            CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
+            &list,
+            (ERROR_SUCCESS, Vec::new()),
+        );
+        check(
+            &registry,
+            false,
+            CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
+            &list,
+            (ERROR_SUCCESS, Vec::new()),
+        );
+        let deletions = property_list::build([
+            ("Old", Value::Binary(Vec::new())),
+            ("Never", Value::Binary(Vec::new())),
+        ]);
+        check(
+            &registry,
+            false,
+            CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
+            &deletions,
+            (ERROR_SUCCESS, Vec::new()),
+        );
         check(
             &registry,
             false,
@@ -271,7 +353,9 @@ mod tests {
         let registry = FakeRegistry::default();
         let mut list = property_list::build([("A", Value::Dword(1)), ("B", Value::Dword(2))]);
         list.truncate(list.len() - 6);
-        for code in [CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES] {
+        for code in
+            [CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES]
+        {
             check(&registry, false, code, &list, (ERROR_INVALID_DATA, Vec::new()));
         }
         assert!(registry.values.borrow().is_empty());
@@ -280,9 +364,27 @@ mod tests {
     #[test]
     fn characteristics_and_flags_come_from_function_table_and_registry() {
         let empty = FakeRegistry::default();
-        check(&empty, true, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[], (ERROR_SUCCESS, vec![1, 0, 0, 0]));
-        check(&empty, false, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[], (ERROR_SUCCESS, vec![0; 4]));
-        check(&empty, true, CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, &[], (ERROR_SUCCESS, vec![1, 0, 0, 0]));
+        check(
+            &empty,
+            true,
+            CLUSCTL_RESOURCE_GET_CHARACTERISTICS,
+            &[],
+            (ERROR_SUCCESS, vec![1, 0, 0, 0]),
+        );
+        check(
+            &empty,
+            false,
+            CLUSCTL_RESOURCE_GET_CHARACTERISTICS,
+            &[],
+            (ERROR_SUCCESS, vec![0; 4]),
+        );
+        check(
+            &empty,
+            true,
+            CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS,
+            &[],
+            (ERROR_SUCCESS, vec![1, 0, 0, 0]),
+        );
         check(&empty, true, CLUSCTL_RESOURCE_GET_CLASS_INFO, &[], (ERROR_SUCCESS, vec![0; 8]));
         check(&empty, true, CLUSCTL_RESOURCE_GET_FLAGS, &[], (ERROR_SUCCESS, vec![0; 4]));
         let populated = FakeRegistry::with_values(&[
@@ -290,7 +392,13 @@ mod tests {
             ("Resources\\r", "Characteristics", REG_DWORD, vec![0x40, 0, 0, 0]),
         ]);
         check(&populated, true, CLUSCTL_RESOURCE_GET_FLAGS, &[], (ERROR_SUCCESS, vec![1, 0, 0, 0]));
-        check(&populated, true, CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, &[], (ERROR_SUCCESS, vec![0x40, 0, 0, 0]));
+        check(
+            &populated,
+            true,
+            CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS,
+            &[],
+            (ERROR_SUCCESS, vec![0x40, 0, 0, 0]),
+        );
     }
 
     #[test]
@@ -311,6 +419,12 @@ mod tests {
             &[],
             (RPC_S_SERVER_UNAVAILABLE, Vec::new()),
         );
-        check(&unavailable, false, CLUSCTL_RESOURCE_GET_FLAGS, &[], (RPC_S_SERVER_UNAVAILABLE, Vec::new()));
+        check(
+            &unavailable,
+            false,
+            CLUSCTL_RESOURCE_GET_FLAGS,
+            &[],
+            (RPC_S_SERVER_UNAVAILABLE, Vec::new()),
+        );
     }
 }

@@ -6,7 +6,8 @@ use wolfden_api::failure_event::FailureEvent;
 
 /// Longer messages are truncated.
 const MAX_CHARS: usize = 500;
-/// What `resapi` puts before a message. It is left out, because the entry point is reported separately.
+/// What `resapi` puts before a message. It is left out, because the entry point is reported
+/// separately.
 const PREFIXES: [&str; 5] =
     ["failed: ", "Online failed: ", "Offline failed: ", "IsAlive failed: ", "Arbitrate failed: "];
 
@@ -39,7 +40,8 @@ impl LastError {
         self.event = event;
 
         let message = PREFIXES.iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text);
-        let message: String = message.trim().trim_end_matches('.').chars().take(MAX_CHARS).collect();
+        let message: String =
+            message.trim().trim_end_matches('.').chars().take(MAX_CHARS).collect();
         self.message = Some(message).filter(|message| !message.is_empty());
     }
 
@@ -50,7 +52,8 @@ impl LastError {
         }
     }
 
-    /// Attaches the recorded error to `cause`, if the library can be the source of that kind of failure.
+    /// Attaches the recorded error to `cause`, if the library can be the source of that kind of
+    /// failure.
     pub(crate) fn explain(&mut self, cause: Cause) -> Cause {
         match cause {
             Cause::CallFailed { .. }
@@ -60,7 +63,9 @@ impl LastError {
             | Cause::EventSignalled
             | Cause::NotOnThisNode { .. }
             | Cause::Reported { .. } => match self.message.take() {
-                Some(message) => Cause::Explained { message, event: self.event.take(), cause: Box::new(cause) },
+                Some(message) => {
+                    Cause::Explained { message, event: self.event.take(), cause: Box::new(cause) }
+                }
                 None => cause,
             },
             Cause::Exception { .. }
@@ -75,12 +80,13 @@ impl LastError {
     }
 }
 
-/// The reason for a refused control call in a line that the library logged, without the control code and the result,
-/// which the caller knows.
+/// The reason for a refused control call in a line that the library logged, without the control
+/// code and the result, which the caller knows.
 pub(crate) fn refusal_reason(line: &str, result: u32) -> Option<String> {
     let reason = line.strip_prefix("control code ").and_then(|rest| rest.split_once(" refused: "));
     let reason = reason.map_or(line, |(_, reason)| reason);
-    let reason = reason.rsplit_once(&format!(" (error {result}")).map_or(reason, |(reason, _)| reason);
+    let reason =
+        reason.rsplit_once(&format!(" (error {result}")).map_or(reason, |(reason, _)| reason);
     let reason: String = reason.trim().trim_end_matches('.').chars().take(MAX_CHARS).collect();
     Some(reason).filter(|reason| !reason.is_empty())
 }
@@ -100,13 +106,24 @@ mod tests {
         let mut last_error = LastError::default();
         last_error.record("an earlier error");
         last_error.reset();
-        assert_eq!(last_error.explain(Cause::IsAlive), Cause::IsAlive, "no error was logged in this call");
+        assert_eq!(
+            last_error.explain(Cause::IsAlive),
+            Cause::IsAlive,
+            "no error was logged in this call"
+        );
         last_error.record("Online failed: the port is taken (code 5).");
         last_error.freeze();
         last_error.record("Terminate failed: nothing runs");
-        assert_eq!(last_error.explain(Cause::LeaseLost), Cause::LeaseLost, "the library does not cause lease loss");
+        assert_eq!(
+            last_error.explain(Cause::LeaseLost),
+            Cause::LeaseLost,
+            "the library does not cause lease loss"
+        );
         let explained = last_error.explain(Cause::Reported { code: 5 });
-        assert_eq!((explained.to_string().as_str(), explained.code()), ("the port is taken (code 5)", Some(5)));
+        assert_eq!(
+            (explained.to_string().as_str(), explained.code()),
+            ("the port is taken (code 5)", Some(5))
+        );
     }
 
     #[test]

@@ -1,13 +1,16 @@
-//! The poll clock of one online resource: when LooksAlive and IsAlive are due (reference 01.3, "polling").
+//! The poll clock of one online resource: when LooksAlive and IsAlive are due (reference 01.3,
+//! "polling").
 //!
-//! The clock starts when the resource comes online and is dropped when it leaves that state. It counts from the *end*
-//! of the last poll, so that a slow resource is never polled twice at once. With an event handle LooksAlive is not
-//! polled at all. Times are milliseconds; this module reads no clock.
+//! The clock starts when the resource comes online and is dropped when it leaves that state. It
+//! counts from the *end* of the last poll, so that a slow resource is never polled twice at once.
+//! With an event handle LooksAlive is not polled at all. Times are milliseconds; this module reads
+//! no clock.
 #![forbid(unsafe_code)]
 
 use wolfden_api::call::Timing;
 
-/// The shortest interval that is honoured. Zero would poll without a pause and is invalid (reference 01.3).
+/// The shortest interval that is honoured. Zero would poll without a pause and is invalid
+/// (reference 01.3).
 pub(crate) const MIN_POLL_INTERVAL_MS: u32 = 10;
 
 /// Which poll is due.
@@ -97,7 +100,8 @@ impl PollClock {
     }
 
     fn looks_alive_due(&self) -> Option<u64> {
-        (!self.has_event).then(|| self.last_looks_alive.saturating_add(u64::from(self.looks_alive_ms)))
+        (!self.has_event)
+            .then(|| self.last_looks_alive.saturating_add(u64::from(self.looks_alive_ms)))
     }
 }
 

@@ -1,12 +1,13 @@
 //! The quorum device of an instance: Arbitrate, Release, and automatic release.
 //!
-//! After winning arbitration, the library defends the device until Release is called. A node whose Cluster service is
-//! frozen or gone must stop defending, or no other node could win. So the monitor releases the device itself when the
-//! service has been silent for a lease period (see [`Lease`](crate::monitor::lease::Lease)), and whenever it terminates the
-//! resource on its own initiative. It reports the lost ownership to the service.
+//! After winning arbitration, the library defends the device until Release is called. A node whose
+//! Cluster service is frozen or gone must stop defending, or no other node could win. So the
+//! monitor releases the device itself when the service has been silent for a lease period (see
+//! [`Lease`](crate::monitor::lease::Lease)), and whenever it terminates the resource on its own
+//! initiative. It reports the lost ownership to the service.
 //!
-//! Arbitrate may block the worker for a long time. Release and Terminate do not queue behind it but run at once on a
-//! separate thread; if Arbitrate still wins, the device is released again.
+//! Arbitrate may block the worker for a long time. Release and Terminate do not queue behind it but
+//! run at once on a separate thread; if Arbitrate still wins, the device is released again.
 #![forbid(unsafe_code)]
 
 use wolfden_api::Level;
@@ -30,14 +31,17 @@ pub(super) enum DeviceState {
 }
 
 impl Instance {
-    /// Arbitrate returned `code`. Returns true if it has won although it was aborted: Release must be called, and the
-    /// outcome to report is ERROR_OPERATION_ABORTED.
+    /// Arbitrate returned `code`. Returns true if it has won although it was aborted: Release must
+    /// be called, and the outcome to report is ERROR_OPERATION_ABORTED.
     pub(crate) fn on_arbitrate_returned(&mut self, code: u32) -> bool {
         let is_aborted = self.device == DeviceState::Arbitrating { is_aborted: true };
         let has_won = code == ERROR_SUCCESS;
         self.device = if has_won && !is_aborted { DeviceState::Held } else { DeviceState::Free };
         if has_won && is_aborted {
-            self.log(Level::Warning, "won the quorum device although it was told to stop; it is released again");
+            self.log(
+                Level::Warning,
+                "won the quorum device although it was told to stop; it is released again",
+            );
         }
         has_won && is_aborted
     }
@@ -70,8 +74,8 @@ impl Instance {
         self.concurrent_calls -= 1;
     }
 
-    /// Drops queued Arbitrate jobs and marks a running one as aborted. Returns true if one is running; that call still
-    /// has to return.
+    /// Drops queued Arbitrate jobs and marks a running one as aborted. Returns true if one is
+    /// running; that call still has to return.
     pub(super) fn abort_arbitration(&mut self) -> bool {
         for job in std::mem::take(&mut self.queue) {
             if let Job::Arbitrate(generation) = job {
@@ -96,19 +100,21 @@ impl Instance {
         }
     }
 
-    /// The Release of [`Instance::abandon_device`] returned. Terminate follows, unless the lease's expiry will see to it.
+    /// The Release of [`Instance::abandon_device`] returned. Terminate follows, unless the lease's
+    /// expiry will see to it.
     pub(crate) fn on_device_abandoned(&mut self) {
         self.step(InstanceState::terminate_if_stopped);
         self.concurrent_calls -= 1;
     }
 
-    /// If the resource is being terminated because it failed, gives up its device. Returns true if Release must be
-    /// called before Terminate.
+    /// If the resource is being terminated because it failed, gives up its device. Returns true if
+    /// Release must be called before Terminate.
     pub(super) fn forfeit_device_if_failing(&mut self) -> bool {
         self.state.is_failing() && self.forfeit_device("the resource is terminated")
     }
 
-    /// Gives up the device or the arbitration for it, and reports the loss. Returns false if there was neither.
+    /// Gives up the device or the arbitration for it, and reports the loss. Returns false if there
+    /// was neither.
     fn forfeit_device(&mut self, reason: &str) -> bool {
         let has_device = self.abort_arbitration() || self.give_up_device();
         if has_device {

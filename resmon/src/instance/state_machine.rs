@@ -1,31 +1,41 @@
 //! The state of a resource in its monitor: a pure state machine that takes the time as an argument.
 //!
-//! It receives the results of entry points and the status reports of the library, in any order, and decides: online,
-//! pending, failed, or invalid (dropped and logged) (reference 2.2 and 1.4). It calls nothing itself; the [`Step`]s it
-//! returns say what the [`instance`](crate::instance) has to do. Deliberately absent: polling intervals (the poller),
-//! per-call timeouts (the watchdog), and all policy, which belongs to the Cluster service.
+//! It receives the results of entry points and the status reports of the library, in any order, and
+//! decides: online, pending, failed, or invalid (dropped and logged) (reference 2.2 and 1.4). It
+//! calls nothing itself; the [`Step`]s it returns say what the [`instance`](crate::instance) has to
+//! do. Deliberately absent: polling intervals (the poller), per-call timeouts (the watchdog), and
+//! all policy, which belongs to the Cluster service.
 //!
-//! A race it must handle: (1) Online is called and starts a worker thread in the library; (2) the worker reports Online
-//! before the call has returned; (3) the call returns 997. The report of step 2 is kept and applied after step 3.
+//! A race it must handle: (1) Online is called and starts a worker thread in the library; (2) the
+//! worker reports Online before the call has returned; (3) the call returns 997. The report of step
+//! 2 is kept and applied after step 3.
 #![forbid(unsafe_code)]
 
 mod step_builders;
 
 use wolfden_api::Level;
 use wolfden_api::call::{Cause, Status};
-use wolfden_api::codes::win32::{ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_IO_PENDING, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{
+    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_IO_PENDING, ERROR_SUCCESS,
+};
 
 use crate::instance::status_report::{ExitState, ReportedState, StatusReport};
 pub(crate) use step_builders::format_win32_code;
-use step_builders::{failure_code, invalid_state_cause, log_late_result, log_step, not_open_step, reported_cause};
+use step_builders::{
+    failure_code, invalid_state_cause, log_late_result, log_step, not_open_step, reported_cause,
+};
 
-/// What a signalled event handle leads to. Two pages of the reference disagree (reference README, disagreement 1).
+/// What a signalled event handle leads to. Two pages of the reference disagree (reference README,
+/// disagreement 1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EventPolicy {
     /// IsAlive is called at once, and FALSE means failed.
     CallIsAlive,
     /// The resource fails immediately, without a call of IsAlive.
-    #[cfg_attr(not(test), expect(dead_code, reason = "the other reading of the reference, chosen by EVENT_POLICY"))]
+    #[cfg_attr(
+        not(test),
+        expect(dead_code, reason = "the other reading of the reference, chosen by EVENT_POLICY")
+    )]
     Fail,
 }
 
@@ -143,8 +153,8 @@ impl InstanceState {
         vec![self.status_step(Status::Opened)]
     }
 
-    /// Handles an Online request. `Ok`: call the entry point now. `Err`: it need not or cannot be called; execute these
-    /// steps instead.
+    /// Handles an Online request. `Ok`: call the entry point now. `Err`: it need not or cannot be
+    /// called; execute these steps instead.
     pub(crate) fn begin_online(&mut self, now: u64, generation: u64) -> Result<Attempt, Vec<Step>> {
         match self.phase {
             Phase::Offline | Phase::Failed => {
@@ -160,14 +170,21 @@ impl InstanceState {
                 Err(vec![self.status_step(Status::OnlinePending { checkpoint: self.checkpoint })])
             }
             Phase::NotOpen | Phase::Closed => Err(vec![not_open_step(generation)]),
-            Phase::OnlineCalled | Phase::OfflineCalled | Phase::OfflinePending | Phase::Terminating => {
+            Phase::OnlineCalled
+            | Phase::OfflineCalled
+            | Phase::OfflinePending
+            | Phase::Terminating => {
                 unreachable!("Online waits while another call is under way, see can_begin_online")
             }
         }
     }
 
     /// Handles an Offline request, like [`InstanceState::begin_online`].
-    pub(crate) fn begin_offline(&mut self, now: u64, generation: u64) -> Result<Attempt, Vec<Step>> {
+    pub(crate) fn begin_offline(
+        &mut self,
+        now: u64,
+        generation: u64,
+    ) -> Result<Attempt, Vec<Step>> {
         match self.phase {
             Phase::Online | Phase::OnlinePending => {
                 self.generation = generation;
@@ -227,7 +244,9 @@ impl InstanceState {
                 steps.push(self.pending_status_step());
             }
             ERROR_EXCEPTION_IN_RESOURCE_CALL => {
-                let text = format!("{call} raised an exception; see the library's messages in the cluster log");
+                let text = format!(
+                    "{call} raised an exception; see the library's messages in the cluster log"
+                );
                 return self.fail(Cause::Exception { call: call.into(), text });
             }
             code => {
@@ -248,9 +267,11 @@ impl InstanceState {
             Phase::OnlinePending => self.on_status_while_pending(now, report, "Online"),
             Phase::OfflinePending => self.on_status_while_pending(now, report, "Offline"),
             Phase::Online => self.on_status_while_online(report),
-            Phase::NotOpen | Phase::Offline | Phase::Terminating | Phase::Failed | Phase::Closed => {
-                (ExitState::Terminate, vec![self.log_late_report(report)])
-            }
+            Phase::NotOpen
+            | Phase::Offline
+            | Phase::Terminating
+            | Phase::Failed
+            | Phase::Closed => (ExitState::Terminate, vec![self.log_late_report(report)]),
         }
     }
 
@@ -262,8 +283,15 @@ impl InstanceState {
             | Phase::Online
             | Phase::OfflineCalled
             | Phase::OfflinePending => self.fail(Cause::Reported { code: failure_code(code) }),
-            Phase::NotOpen | Phase::Offline | Phase::Terminating | Phase::Failed | Phase::Closed => {
-                vec![log_step(Level::Warning, "SignalFailure came for a resource that is not running; dropped".into())]
+            Phase::NotOpen
+            | Phase::Offline
+            | Phase::Terminating
+            | Phase::Failed
+            | Phase::Closed => {
+                vec![log_step(
+                    Level::Warning,
+                    "SignalFailure came for a resource that is not running; dropped".into(),
+                )]
             }
         }
     }
@@ -316,7 +344,8 @@ impl InstanceState {
         match (alive, was_signalled) {
             (true, false) => Vec::new(),
             (true, true) => {
-                let text = "the event handle was signalled, but IsAlive says that the resource works; it stays online";
+                let text = "the event handle was signalled, but IsAlive says that the resource \
+                    works; it stays online";
                 vec![log_step(Level::Warning, text.into())]
             }
             (false, true) => self.fail(Cause::EventSignalled),
@@ -327,7 +356,9 @@ impl InstanceState {
     /// The service asked for Terminate.
     pub(crate) fn request_terminate(&mut self, generation: u64) -> Vec<Step> {
         match self.phase {
-            Phase::NotOpen | Phase::Closed => vec![Step::SendStatus { generation, status: Status::Terminated }],
+            Phase::NotOpen | Phase::Closed => {
+                vec![Step::SendStatus { generation, status: Status::Terminated }]
+            }
             Phase::Terminating => {
                 self.deferred_statuses.push((generation, Status::Terminated));
                 Vec::new()
@@ -345,8 +376,8 @@ impl InstanceState {
         }
     }
 
-    /// Handles the late result of a call that Terminate preempted. If it succeeded, it may have started something after
-    /// Terminate finished, so Terminate is called again.
+    /// Handles the late result of a call that Terminate preempted. If it succeeded, it may have
+    /// started something after Terminate finished, so Terminate is called again.
     fn on_preempted_call_returned(&mut self, code: u32) -> Vec<Step> {
         let mut steps = vec![log_late_result(code)];
         if matches!(code, ERROR_SUCCESS | ERROR_IO_PENDING) {
@@ -356,11 +387,13 @@ impl InstanceState {
         steps
     }
 
-    /// Calls Terminate on a stopped resource to free what it may still hold, without sending a status afterwards.
+    /// Calls Terminate on a stopped resource to free what it may still hold, without sending a
+    /// status afterwards.
     pub(crate) fn terminate_if_stopped(&mut self) -> Vec<Step> {
         match self.phase {
             Phase::Offline | Phase::Failed => self.terminate_silently(),
-            // An active resource is stopped by its lease; in the other phases there is nothing to stop.
+            // An active resource is stopped by its lease; in the other phases there is nothing to
+            // stop.
             Phase::NotOpen
             | Phase::OnlineCalled
             | Phase::OnlinePending
@@ -372,21 +405,30 @@ impl InstanceState {
         }
     }
 
-    /// Whether the resource is being terminated because it failed, and not at the service's request.
+    /// Whether the resource is being terminated because it failed, and not at the service's
+    /// request.
     pub(crate) fn is_failing(&self) -> bool {
-        self.phase == Phase::Terminating && matches!(self.deferred_statuses.last(), Some((_, Status::Failed(_))))
+        self.phase == Phase::Terminating
+            && matches!(self.deferred_statuses.last(), Some((_, Status::Failed(_))))
     }
 
     /// Terminate returned.
     pub(crate) fn on_terminate_returned(&mut self) -> Vec<Step> {
-        assert_eq!(self.phase, Phase::Terminating, "only the return of Terminate ends the Terminating phase");
+        assert_eq!(
+            self.phase,
+            Phase::Terminating,
+            "only the return of Terminate ends the Terminating phase"
+        );
         if std::mem::take(&mut self.must_terminate_again) {
             return vec![Step::Terminate];
         }
         let statuses = std::mem::take(&mut self.deferred_statuses);
         let is_failed = matches!(statuses.last(), Some((_, Status::Failed(_))));
         self.phase = if is_failed { Phase::Failed } else { Phase::Offline };
-        statuses.into_iter().map(|(generation, status)| Step::SendStatus { generation, status }).collect()
+        statuses
+            .into_iter()
+            .map(|(generation, status)| Step::SendStatus { generation, status })
+            .collect()
     }
 
     /// Fails an active resource because the monitor's lease has expired.
@@ -418,16 +460,21 @@ impl InstanceState {
             | Phase::Online
             | Phase::OfflineCalled
             | Phase::OfflinePending => true,
-            Phase::NotOpen | Phase::Offline | Phase::Terminating | Phase::Failed | Phase::Closed => false,
+            Phase::NotOpen
+            | Phase::Offline
+            | Phase::Terminating
+            | Phase::Failed
+            | Phase::Closed => false,
         }
     }
 
     /// Enforces PendingTimeout.
     pub(crate) fn tick(&mut self, now: u64) -> Vec<Step> {
         match self.pending_call() {
-            Some((call, deadline)) if now >= deadline => {
-                self.fail(Cause::PendingTimeout { call: call.into(), limit_ms: self.pending_timeout_ms })
-            }
+            Some((call, deadline)) if now >= deadline => self.fail(Cause::PendingTimeout {
+                call: call.into(),
+                limit_ms: self.pending_timeout_ms,
+            }),
             _ => Vec::new(),
         }
     }
@@ -437,12 +484,18 @@ impl InstanceState {
         self.pending_call().map(|(_, deadline)| deadline)
     }
 
-    /// The pending call and its deadline. A call that has not returned counts as pending from its start.
+    /// The pending call and its deadline. A call that has not returned counts as pending from its
+    /// start.
     fn pending_call(&self) -> Option<(&'static str, u64)> {
         let call = match self.phase {
             Phase::OnlineCalled | Phase::OnlinePending => "Online",
             Phase::OfflineCalled | Phase::OfflinePending => "Offline",
-            Phase::NotOpen | Phase::Offline | Phase::Online | Phase::Terminating | Phase::Failed | Phase::Closed => {
+            Phase::NotOpen
+            | Phase::Offline
+            | Phase::Online
+            | Phase::Terminating
+            | Phase::Failed
+            | Phase::Closed => {
                 return None;
             }
         };
@@ -461,12 +514,13 @@ impl InstanceState {
         self.attempt
     }
 
-    /// Handles a report that arrives before Online or Offline has returned: progress counts, a final state waits for
-    /// the result.
+    /// Handles a report that arrives before Online or Offline has returned: progress counts, a
+    /// final state waits for the result.
     fn on_status_during_call(&mut self, now: u64, report: StatusReport) -> (ExitState, Vec<Step>) {
         let is_own_progress = matches!(
             (self.phase, report.state),
-            (Phase::OnlineCalled, ReportedState::OnlinePending) | (Phase::OfflineCalled, ReportedState::OfflinePending)
+            (Phase::OnlineCalled, ReportedState::OnlinePending)
+                | (Phase::OfflineCalled, ReportedState::OfflinePending)
         );
         if is_own_progress {
             return (ExitState::Continue, self.record_progress(now, report.checkpoint));
@@ -482,27 +536,37 @@ impl InstanceState {
         (ExitState::Continue, Vec::new())
     }
 
-    fn on_status_while_pending(&mut self, now: u64, report: StatusReport, call: &str) -> (ExitState, Vec<Step>) {
+    fn on_status_while_pending(
+        &mut self,
+        now: u64,
+        report: StatusReport,
+        call: &str,
+    ) -> (ExitState, Vec<Step>) {
         let is_online_pending = self.phase == Phase::OnlinePending;
         if let Some(reason) = report.decline().filter(|_| !is_online_pending) {
             self.phase = Phase::Online;
-            // The failure event is ignored while Offline is pending, so a failure may have been missed.
-            let declined = self.status_step(Status::OfflineDeclined { reason, message: String::new() });
+            // The failure event is ignored while Offline is pending, so a failure may have been
+            // missed.
+            let declined =
+                self.status_step(Status::OfflineDeclined { reason, message: String::new() });
             return (ExitState::Continue, vec![declined, Step::CallIsAlive]);
         }
         let cause = match (report.state, is_online_pending) {
             (ReportedState::OnlinePending, true) | (ReportedState::OfflinePending, false) => {
                 return (ExitState::Continue, self.record_progress(now, report.checkpoint));
             }
-            (ReportedState::Online, true) => return (ExitState::Continue, self.complete(Phase::Online)),
-            (ReportedState::Offline, false) => return (ExitState::Continue, self.complete(Phase::Offline)),
+            (ReportedState::Online, true) => {
+                return (ExitState::Continue, self.complete(Phase::Online));
+            }
+            (ReportedState::Offline, false) => {
+                return (ExitState::Continue, self.complete(Phase::Offline));
+            }
             (ReportedState::Online | ReportedState::OnlinePending, false) => {
                 return (ExitState::Terminate, vec![self.log_late_report(report)]);
             }
             // Some libraries report Offline in response to Online when a property is missing.
-            (ReportedState::Failed | ReportedState::Unknown, _) | (ReportedState::Offline, true) => {
-                reported_cause(report)
-            }
+            (ReportedState::Failed | ReportedState::Unknown, _)
+            | (ReportedState::Offline, true) => reported_cause(report),
             (ReportedState::OfflinePending, true) => {
                 let text = "reported OfflinePending while Online is pending".into();
                 Cause::Misbehaved { call: call.into(), text }
@@ -520,7 +584,9 @@ impl InstanceState {
             ReportedState::Failed | ReportedState::Offline | ReportedState::Unknown => {
                 (ExitState::Terminate, self.fail(reported_cause(report)))
             }
-            ReportedState::Online | ReportedState::OnlinePending | ReportedState::OfflinePending => {
+            ReportedState::Online
+            | ReportedState::OnlinePending
+            | ReportedState::OfflinePending => {
                 (ExitState::Continue, vec![self.log_late_report(report)])
             }
             ReportedState::CannotComeOnline { on_any_node } => (
@@ -544,7 +610,8 @@ impl InstanceState {
             return Vec::new();
         }
         let text = format!(
-            "reported CheckPoint {checkpoint} after {}: a pending report counts as progress only when CheckPoint grows; increase it with each report",
+            "reported CheckPoint {checkpoint} after {}: a pending report counts as progress only \
+             when CheckPoint grows; increase it with each report",
             self.checkpoint
         );
         vec![log_step(Level::Warning, text)]
@@ -587,8 +654,8 @@ impl InstanceState {
             "the status report {:?} (CheckPoint {}) does not fit the phase {:?} and is dropped",
             report.state, report.checkpoint, self.phase
         );
-        // A library's worker may not know of Terminate until it has returned, nor may a preempted call, so their
-        // reports are expected.
+        // A library's worker may not know of Terminate until it has returned, nor may a preempted
+        // call, so their reports are expected.
         let is_expected = self.phase == Phase::Terminating || self.is_preempted;
         let level = if is_expected { Level::Information } else { Level::Warning };
         log_step(level, text)
@@ -597,9 +664,18 @@ impl InstanceState {
     fn pending_status_step(&self) -> Step {
         let checkpoint = self.checkpoint;
         match self.phase {
-            Phase::OfflineCalled | Phase::OfflinePending => self.status_step(Status::OfflinePending { checkpoint }),
-            Phase::OnlineCalled | Phase::OnlinePending => self.status_step(Status::OnlinePending { checkpoint }),
-            Phase::NotOpen | Phase::Offline | Phase::Online | Phase::Terminating | Phase::Failed | Phase::Closed => {
+            Phase::OfflineCalled | Phase::OfflinePending => {
+                self.status_step(Status::OfflinePending { checkpoint })
+            }
+            Phase::OnlineCalled | Phase::OnlinePending => {
+                self.status_step(Status::OnlinePending { checkpoint })
+            }
+            Phase::NotOpen
+            | Phase::Offline
+            | Phase::Online
+            | Phase::Terminating
+            | Phase::Failed
+            | Phase::Closed => {
                 unreachable!("only a pending phase makes progress")
             }
         }

@@ -1,6 +1,8 @@
-//! What a library tells about its resource beside the state (reference 01.6), on its way to the Cluster service.
+//! What a library tells about its resource beside the state (reference 01.6), on its way to the
+//! Cluster service.
 //!
-//! Each report is an entry of the replicated log, so changes that follow each other closely are reported together.
+//! Each report is an entry of the replicated log, so changes that follow each other closely are
+//! reported together.
 #![forbid(unsafe_code)]
 
 use resapi_sys_mock::property_list::{self, ListError, Value};
@@ -36,7 +38,8 @@ pub(crate) enum DetailsError {
     #[error("{0}")]
     Malformed(#[from] ListError),
     #[error(
-        "{0} cannot be set like this; use ResourceSpecificStatus with a text, ResourceSpecificData1 and ResourceSpecificData2 with a ULARGE_INTEGER"
+        "{0} cannot be set like this; use ResourceSpecificStatus with a text, \
+         ResourceSpecificData1 and ResourceSpecificData2 with a ULARGE_INTEGER"
     )]
     Unknown(String),
 }
@@ -51,8 +54,12 @@ impl Instance {
                 Value::Sz(text) if is("ResourceSpecificStatus") => {
                     changed.text = Some(text.chars().take(MAX_TEXT_CHARS).collect());
                 }
-                Value::ULargeInteger(number) if is("ResourceSpecificData1") => changed.data1 = number,
-                Value::ULargeInteger(number) if is("ResourceSpecificData2") => changed.data2 = number,
+                Value::ULargeInteger(number) if is("ResourceSpecificData1") => {
+                    changed.data1 = number
+                }
+                Value::ULargeInteger(number) if is("ResourceSpecificData2") => {
+                    changed.data2 = number
+                }
                 _ => return Err(DetailsError::Unknown(property.name)),
             }
         }
@@ -60,7 +67,8 @@ impl Instance {
         Ok(())
     }
 
-    /// SetInternalState: sets or clears these bits of StatusInformation. They last until the resource stops.
+    /// SetInternalState: sets or clears these bits of StatusInformation. They last until the
+    /// resource stops.
     pub(crate) fn on_internal_state(&mut self, bits: u32, is_set: bool) {
         self.change_details(|details| {
             details.information = details.information & !bits | if is_set { bits } else { 0 }
@@ -72,7 +80,8 @@ impl Instance {
         self.report_details();
     }
 
-    /// Reports the details anew: the cluster has kept none from the time when another node was the owner.
+    /// Reports the details anew: the cluster has kept none from the time when another node was the
+    /// owner.
     pub(super) fn repeat_details(&mut self) {
         if self.details.current != StatusDetails::default() {
             self.send_details();
@@ -94,6 +103,9 @@ impl Instance {
     fn send_details(&mut self) {
         self.details.reported = self.details.current.clone();
         self.details.next_report_at = self.now + REPORT_INTERVAL_MS;
-        self.send(FromMonitor::StatusDetails { resource: self.id, details: self.details.current.clone() });
+        self.send(FromMonitor::StatusDetails {
+            resource: self.id,
+            details: self.details.current.clone(),
+        });
     }
 }

@@ -1,7 +1,7 @@
 //! Status reports: the arguments and results of SetResourceStatus (reference 1.4, 2.1).
 //!
-//! The numbers of the C interface become these types at the boundary; an invalid resource state is preserved as
-//! [`ReportedState::Invalid`], so that the library can be blamed for it.
+//! The numbers of the C interface become these types at the boundary; an invalid resource state is
+//! preserved as [`ReportedState::Invalid`], so that the library can be blamed for it.
 #![forbid(unsafe_code)]
 
 use resapi_sys_mock::abi;
@@ -21,7 +21,8 @@ pub(crate) enum ReportedState {
     OfflinePending,
     /// ClusterResourceStateUnknown, -1: the library does not know, which counts as a failure.
     Unknown,
-    /// ClusterResourceCannotComeOnlineOnThisNode, 127, or ClusterResourceCannotComeOnlineOnAnyNode, 126.
+    /// ClusterResourceCannotComeOnlineOnThisNode, 127, or
+    /// ClusterResourceCannotComeOnlineOnAnyNode, 126.
     CannotComeOnline {
         on_any_node: bool,
     },
@@ -58,8 +59,8 @@ pub(crate) struct StatusReport {
 }
 
 impl StatusReport {
-    /// Why this report declines a pending Offline, if it does. The resource is then taken to be online, also if the
-    /// library calls its Offline failed; the next poll tells whether it is.
+    /// Why this report declines a pending Offline, if it does. The resource is then taken to be
+    /// online, also if the library calls its Offline failed; the next poll tells whether it is.
     pub(crate) fn decline(&self) -> Option<Decline> {
         const BUSY: u32 = abi::CLUSRESDLL_STATUS_OFFLINE_BUSY
             | abi::CLUSRESDLL_STATUS_OFFLINE_SOURCE_THROTTLED

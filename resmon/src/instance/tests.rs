@@ -9,9 +9,15 @@ const DEADLOCK_TIMEOUT_MS: u64 = 500;
 
 fn opened() -> Instance {
     let (interval, deadlock_timeout) = (Millis(60_000), Millis(DEADLOCK_TIMEOUT_MS));
-    let timing = Timing { looks_alive: interval, is_alive: interval, pending_timeout: interval, deadlock_timeout };
+    let timing = Timing {
+        looks_alive: interval,
+        is_alive: interval,
+        pending_timeout: interval,
+        deadlock_timeout,
+    };
     let resource_type = TypeSpec { name: "T".into(), dll_name: "t.so".into() };
-    let mut instance = Instance::new(ID, 1, &OpenSpec { name: "r".into(), resource_type, timing, flags: 0 });
+    let mut instance =
+        Instance::new(ID, 1, &OpenSpec { name: "r".into(), resource_type, timing, flags: 0 });
     assert_eq!(instance.take_job(false), Some(Job::Open(1)));
     instance.on_opened();
     instance.on_job_finished();
@@ -20,7 +26,12 @@ fn opened() -> Instance {
 }
 
 fn request(instance: &mut Instance, generation: u64, entry: EntryPoint) {
-    instance.receive(ToMonitor::Call { resource: ID, generation, entry, arguments: Default::default() });
+    instance.receive(ToMonitor::Call {
+        resource: ID,
+        generation,
+        entry,
+        arguments: Default::default(),
+    });
 }
 
 fn status(generation: u64, status: Status) -> Output {
@@ -58,7 +69,10 @@ fn close_waits_for_cancel_and_nothing_overtakes_it() {
     assert_eq!(instance.take_job(true), Some(Job::Close(3)));
     assert!(!instance.begin_close(3), "it is online");
     instance.on_job_finished();
-    assert_eq!(instance.take_outputs(), [Output::Start(ConcurrentCall::Terminate { must_release_first: false })]);
+    assert_eq!(
+        instance.take_outputs(),
+        [Output::Start(ConcurrentCall::Terminate { must_release_first: false })]
+    );
     assert_eq!(instance.take_job(true), None);
     instance.on_terminate_returned();
 
@@ -67,7 +81,10 @@ fn close_waits_for_cancel_and_nothing_overtakes_it() {
     instance.on_closed(3);
     let unlocked = Output::Send(FromMonitor::Locked { resource: ID, reason: None });
     let rejected = status(4, Status::DrainAnswered { code: ERROR_INVALID_FUNCTION });
-    assert_eq!(instance.take_outputs(), [unlocked, Output::Closed, status(3, Status::Closed), rejected]);
+    assert_eq!(
+        instance.take_outputs(),
+        [unlocked, Output::Closed, status(3, Status::Closed), rejected]
+    );
 }
 
 #[test]
@@ -76,25 +93,39 @@ fn overdue_call_is_reported_once_at_its_deadline() {
     instance.set_time(100);
     instance.on_library_entered("IsAlive");
     assert_eq!(instance.next_deadline(), Some(100 + DEADLOCK_TIMEOUT_MS));
-    for (elapsed_ms, reports) in [(DEADLOCK_TIMEOUT_MS - 1, 0), (DEADLOCK_TIMEOUT_MS, 1), (DEADLOCK_TIMEOUT_MS + 1, 0)]
+    for (elapsed_ms, reports) in
+        [(DEADLOCK_TIMEOUT_MS - 1, 0), (DEADLOCK_TIMEOUT_MS, 1), (DEADLOCK_TIMEOUT_MS + 1, 0)]
     {
         instance.set_time(100 + elapsed_ms);
         instance.tick();
         let outputs = instance.take_outputs();
         assert_eq!(outputs.len(), reports, "after {elapsed_ms} ms");
-        assert!(outputs.iter().all(|output| matches!(output, Output::Send(FromMonitor::Deadlocked { .. }))));
+        assert!(
+            outputs
+                .iter()
+                .all(|output| matches!(output, Output::Send(FromMonitor::Deadlocked { .. })))
+        );
     }
 }
 
 #[test]
 fn only_terminate_and_arbitrate_may_be_slow() {
-    let cases = [("Online", 300, false), ("Online", 301, true), ("Terminate", 301, false), ("Arbitrate", 301, false)];
+    let cases = [
+        ("Online", 300, false),
+        ("Online", 301, true),
+        ("Terminate", 301, false),
+        ("Arbitrate", 301, false),
+    ];
     for (call, took_ms, is_reported) in cases {
         let mut instance = opened();
         let (id, _) = instance.on_library_entered(call);
         instance.on_library_left(id, Some(took_ms));
         let report = Output::Send(FromMonitor::Slow { resource: ID, call: call.into(), took_ms });
-        assert_eq!(instance.take_outputs(), Vec::from_iter(is_reported.then_some(report)), "{call}");
+        assert_eq!(
+            instance.take_outputs(),
+            Vec::from_iter(is_reported.then_some(report)),
+            "{call}"
+        );
     }
 }
 
@@ -112,9 +143,18 @@ fn warning_during_a_refused_control_call_is_its_reason() {
         let response = FromMonitor::ControlResponse { request, code, output: Vec::new(), reason };
         assert_eq!(instance.take_outputs().last(), Some(&Output::Send(response)), "{logged:?}");
     };
-    let from_resapi = "control code SET refused: property Port is 0: choose 1 to 9 (error 87, ERROR_INVALID_PARAMETER)";
-    check(&[(Level::Warning, from_resapi)], ERROR_INVALID_PARAMETER, Some("property Port is 0: choose 1 to 9"));
-    check(&[(Level::Error, "No slots.\n"), (Level::Information, "done")], ERROR_INVALID_PARAMETER, Some("No slots"));
+    let from_resapi = "control code SET refused: property Port is 0: choose 1 to 9 (error 87, \
+        ERROR_INVALID_PARAMETER)";
+    check(
+        &[(Level::Warning, from_resapi)],
+        ERROR_INVALID_PARAMETER,
+        Some("property Port is 0: choose 1 to 9"),
+    );
+    check(
+        &[(Level::Error, "No slots.\n"), (Level::Information, "done")],
+        ERROR_INVALID_PARAMETER,
+        Some("No slots"),
+    );
     check(&[], ERROR_INVALID_PARAMETER, None);
     check(&[(Level::Warning, "unusual")], ERROR_RESOURCE_PROPERTIES_STORED, None);
 }

@@ -1,8 +1,9 @@
 //! The monitor's run, from connecting to the Cluster service to exit.
 //!
-//! The handshake happens on the main thread before any other exists. A monitor that loses its service does not linger:
-//! it takes its resources offline for at most [`SERVICE_LOST_GRACE`], terminates the rest and ends (reference 01.1). The exception is
-//! the monitor of a group with a ResiliencyPeriod, which goes on until its lease ends.
+//! The handshake happens on the main thread before any other exists. A monitor that loses its
+//! service does not linger: it takes its resources offline for at most [`SERVICE_LOST_GRACE`],
+//! terminates the rest and ends (reference 01.1). The exception is the monitor of a group with a
+//! ResiliencyPeriod, which goes on until its lease ends.
 #![forbid(unsafe_code)]
 
 use std::io::BufReader;
@@ -37,17 +38,22 @@ const SERVICE_LOST_GRACE: Duration = Duration::from_secs(1);
 /// Why the monitor could not establish its session with the service.
 #[derive(Debug, thiserror::Error)]
 enum HandshakeError {
-    #[error("cannot connect to the Cluster service at {0}: {1}. A monitor is started by the service itself")]
+    #[error(
+        "cannot connect to the Cluster service at {0}: {1}. A monitor is started by the service \
+         itself"
+    )]
     Connect(SocketAddr, std::io::Error),
     #[error("the handshake failed: {0}")]
     Frame(#[from] FrameError),
     #[error(
-        "the service closed the connection during the handshake: the token in {} is wrong, or was used before",
+        "the service closed the connection during the handshake: the token in {} is wrong, or was \
+         used before",
         crate::protocol::TOKEN_VARIABLE
     )]
     Rejected,
     #[error(
-        "the first message of the service was not a welcome; its version differs from that of this monitor ({VERSION})"
+        "the first message of the service was not a welcome; its version differs from that of this \
+         monitor ({VERSION})"
     )]
     UnexpectedMessage,
     #[error(transparent)]
@@ -83,7 +89,10 @@ fn connect(
         .map_err(|error| HandshakeError::Connect(address, error))?;
     socket.set_nodelay(true).map_err(io_error)?;
     socket.set_read_timeout(Some(HANDSHAKE_TIMEOUT)).map_err(io_error)?;
-    FRAMES.write(&socket, &FromMonitor::Hello { version: VERSION, token, process_id: platform::host_process_id() })?;
+    FRAMES.write(
+        &socket,
+        &FromMonitor::Hello { version: VERSION, token, process_id: platform::host_process_id() },
+    )?;
     let native_run_dir = match FRAMES.read(&socket)? {
         Some(ToMonitor::Welcome { node, node_id: _, shared_dir, run_dir }) => {
             let native_run_dir = platform::native_path(&run_dir);
@@ -105,7 +114,9 @@ fn connect(
     #[cfg(windows)]
     dll::windows::init();
     // Cannot be set already: a process runs at most one monitor.
-    let _ = monitor.local_registry.set(LocalRegistry::for_node(native_run_dir.parent().unwrap_or(&native_run_dir)));
+    let _ = monitor
+        .local_registry
+        .set(LocalRegistry::for_node(native_run_dir.parent().unwrap_or(&native_run_dir)));
     if let Err(error) = monitor.call_record.open(&native_run_dir) {
         let text = format!(
             "cannot write to {} ({error}); should a library crash, it will not be named",

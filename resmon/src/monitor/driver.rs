@@ -1,4 +1,5 @@
-//! The driver of a resource in a monitor process: real time, real threads, and the connection to the service.
+//! The driver of a resource in a monitor process: real time, real threads, and the connection to
+//! the service.
 
 use std::sync::Arc;
 
@@ -38,7 +39,8 @@ impl Driver for RealTimeDriver {
     }
 
     fn on_closed(&self) {
-        // Cancel the timer first; otherwise the timer of the next instance with this id could be cancelled.
+        // Cancel the timer first; otherwise the timer of the next instance with this id could be
+        // cancelled.
         self.monitor.scheduler.set(Timer::Resource(self.id), None);
         lock(&self.monitor.resources).remove(&self.id);
     }

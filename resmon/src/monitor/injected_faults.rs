@@ -23,7 +23,8 @@ pub(super) struct InjectedFaults {
 #[derive(Default)]
 struct FaultState {
     faults: Vec<InjectedFault>,
-    /// The calls that a fault has affected and that have not returned; clearing the faults takes them out.
+    /// The calls that a fault has affected and that have not returned; clearing the faults takes
+    /// them out.
     affected_calls: BTreeSet<(Guid, &'static str)>,
 }
 
@@ -40,9 +41,16 @@ impl InjectedFaults {
     /// The fault of a call that begins.
     fn take(&self, resource: Guid, call: &'static str) -> Option<InjectedFault> {
         let mut state = lock(&self.state);
-        let index = state.faults.iter().position(|fault| fault.resource == resource && fault.entry_point == call)?;
+        let index = state
+            .faults
+            .iter()
+            .position(|fault| fault.resource == resource && fault.entry_point == call)?;
         state.affected_calls.insert((resource, call));
-        Some(if state.faults[index].is_once { state.faults.remove(index) } else { state.faults[index].clone() })
+        Some(if state.faults[index].is_once {
+            state.faults.remove(index)
+        } else {
+            state.faults[index].clone()
+        })
     }
 
     /// Blocks for this long, or until the resource's faults are cleared.
@@ -55,10 +63,17 @@ impl InjectedFaults {
 
 impl Monitor {
     /// See [`Driver::intercept`](crate::resource::Driver::intercept).
-    pub(super) fn intercept(&self, resource: Guid, call: &'static str, enter: &mut dyn FnMut()) -> Result<(), u32> {
+    pub(super) fn intercept(
+        &self,
+        resource: Guid,
+        call: &'static str,
+        enter: &mut dyn FnMut(),
+    ) -> Result<(), u32> {
         /// Longer than any DeadlockTimeout.
         const FOREVER: Duration = Duration::from_millis(2 * u32::MAX as u64);
-        let Some(InjectedFault { fault, is_once, entry_point, .. }) = self.faults.take(resource, call) else {
+        let Some(InjectedFault { fault, is_once, entry_point, .. }) =
+            self.faults.take(resource, call)
+        else {
             enter();
             return Ok(());
         };
@@ -67,12 +82,25 @@ impl Monitor {
         }
         let began = Instant::now();
         let (effect, is_called, duration, result) = match fault {
-            Fault::Fail(code) => (format!("fails with {}", format_win32_code(code)), false, Duration::ZERO, Err(code)),
+            Fault::Fail(code) => (
+                format!("fails with {}", format_win32_code(code)),
+                false,
+                Duration::ZERO,
+                Err(code),
+            ),
             Fault::Lie => ("reports success".to_owned(), call == "Open", Duration::ZERO, Ok(())),
             Fault::Hang => ("hangs".to_owned(), false, FOREVER, Err(ERROR_OPERATION_ABORTED)),
-            Fault::Delay(delay) => (format!("returns after {} ms", delay.as_millis()), true, delay, Ok(())),
+            Fault::Delay(delay) => {
+                (format!("returns after {} ms", delay.as_millis()), true, delay, Ok(()))
+            }
         };
-        trace::remark(Some(resource), TraceKind::Fault, Level::Warning, "", &format!("{call} {effect}"));
+        trace::remark(
+            Some(resource),
+            TraceKind::Fault,
+            Level::Warning,
+            "",
+            &format!("{call} {effect}"),
+        );
         if is_called {
             enter();
         }

@@ -1,24 +1,27 @@
 //! The lease: how long this monitor's resources may run without contact with the Cluster service.
 //!
-//! A node that has lost quorum, or whose Cluster service hangs, must not keep running resources that another node is
-//! about to start. So the monitor requests a renewal every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS) and the
-//! service responds with a duration. The lease runs from the time of the *request*, so a delayed response cannot extend
-//! it. A monitor with nothing to do gives its lease up and asks for none. Times are milliseconds on the monitor's clock, which this module never reads.
+//! A node that has lost quorum, or whose Cluster service hangs, must not keep running resources
+//! that another node is about to start. So the monitor requests a renewal every
+//! [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS) and the service responds with a duration. The
+//! lease runs from the time of the *request*, so a delayed response cannot extend it. A monitor
+//! with nothing to do gives its lease up and asks for none. Times are milliseconds on the monitor's
+//! clock, which this module never reads.
 //!
-//! This gives resources the chance to terminate in an orderly way. Safety does not depend on it: the node's watchdog kills
-//! the monitor shortly after the lease has ended.
+//! This gives resources the chance to terminate in an orderly way. Safety does not depend on it:
+//! the node's watchdog kills the monitor shortly after the lease has ended.
 #![forbid(unsafe_code)]
 
-/// A service that has never granted a lease counts as frozen or gone after this long without a response, in
-/// milliseconds.
+/// A service that has never granted a lease counts as frozen or gone after this long without a
+/// response, in milliseconds.
 pub(crate) const DEFAULT_SILENCE_TIMEOUT_MS: u64 = 2_000;
 
-/// Lower bound of the silence timeout, in milliseconds: about ten unanswered pings. A lease first granted shortly
-/// before its end does not show how long leases are.
+/// Lower bound of the silence timeout, in milliseconds: about ten unanswered pings. A lease first
+/// granted shortly before its end does not show how long leases are.
 pub(crate) const MIN_SILENCE_TIMEOUT_MS: u64 = 1_000;
 
-/// The service counts as unresponsive only after this many requests in a row without a response. A monitor that was stopped,
-/// for example at a breakpoint, has made no requests, so it asks before it gives anything up.
+/// The service counts as unresponsive only after this many requests in a row without a response. A
+/// monitor that was stopped, for example at a breakpoint, has made no requests, so it asks before
+/// it gives anything up.
 const MIN_UNANSWERED_REQUESTS: u32 = 3;
 
 /// The state of the lease at a given time.
@@ -70,17 +73,22 @@ impl Lease {
         is_first
     }
 
-    /// Stops requesting the lease when nothing runs. Nothing may start until a new request has been granted.
+    /// Stops requesting the lease when nothing runs. Nothing may start until a new request has been
+    /// granted.
     pub(crate) fn give_up(&mut self) {
         *self = Lease { length_ms: self.length_ms, ..Lease::default() };
     }
 
-    /// Handles a response of the service. `now` is the time of its arrival, `stamp` the time of the request.
+    /// Handles a response of the service. `now` is the time of its arrival, `stamp` the time of the
+    /// request.
     ///
-    /// Returns false and ignores the response if a newer request has been answered (a revocation may overtake a grant),
-    /// if the stamp is in the future, or if it belongs to a lease that was given up.
+    /// Returns false and ignores the response if a newer request has been answered (a revocation
+    /// may overtake a grant), if the stamp is in the future, or if it belongs to a lease that was
+    /// given up.
     pub(crate) fn on_grant(&mut self, now: u64, stamp: u64, remaining_ms: u64) -> bool {
-        if stamp > now || self.newest_stamp.or(self.requested_since).is_none_or(|newest| stamp < newest) {
+        if stamp > now
+            || self.newest_stamp.or(self.requested_since).is_none_or(|newest| stamp < newest)
+        {
             return false;
         }
         self.newest_stamp = Some(stamp);
@@ -92,7 +100,8 @@ impl Lease {
             }
         } else {
             let is_new = !self.is_valid(now);
-            self.length_ms = Some(self.length_ms.filter(|_| !is_new).unwrap_or(0).max(remaining_ms));
+            self.length_ms =
+                Some(self.length_ms.filter(|_| !is_new).unwrap_or(0).max(remaining_ms));
             self.expires_at = Some(stamp.saturating_add(remaining_ms));
             if self.state(now) != LeaseState::Expired {
                 self.is_expiry_reported = false;
@@ -122,10 +131,13 @@ impl Lease {
         is_first
     }
 
-    /// The time from which the Cluster service counts as frozen or gone unless it responds: the longest grant of the
-    /// last lease, counted from the newest answered request. `None` while no lease is requested.
+    /// The time from which the Cluster service counts as frozen or gone unless it responds: the
+    /// longest grant of the last lease, counted from the newest answered request. `None` while no
+    /// lease is requested.
     pub(crate) fn silence_deadline(&self) -> Option<u64> {
-        let timeout_ms = self.length_ms.map_or(DEFAULT_SILENCE_TIMEOUT_MS, |length| length.max(MIN_SILENCE_TIMEOUT_MS));
+        let timeout_ms = self
+            .length_ms
+            .map_or(DEFAULT_SILENCE_TIMEOUT_MS, |length| length.max(MIN_SILENCE_TIMEOUT_MS));
         Some(self.newest_stamp.or(self.requested_since)?.saturating_add(timeout_ms))
     }
 

@@ -1,7 +1,8 @@
 //! Renewing the lease, and acting on its end or on a silent service.
 //!
-//! A monitor requests the lease while it has work: a busy resource, a call into a library, or a recent message from the
-//! service. Otherwise it gives the lease up and sleeps. Most monitors of a cluster only keep resources open.
+//! A monitor requests the lease while it has work: a busy resource, a call into a library, or a
+//! recent message from the service. Otherwise it gives the lease up and sleeps. Most monitors of a
+//! cluster only keep resources open.
 
 use std::sync::{Arc, MutexGuard, Weak};
 
@@ -16,8 +17,8 @@ use crate::mutex::lock;
 use crate::protocol::{FromMonitor, LEASE_PING_MS};
 use crate::resource::Resource;
 
-/// Why the lease is being renewed. Locked while a message is handled and while the lease is given up, so that no Online
-/// begins under a lease whose expiry is not watched.
+/// Why the lease is being renewed. Locked while a message is handled and while the lease is given
+/// up, so that no Online begins under a lease whose expiry is not watched.
 #[derive(Default)]
 pub(super) struct LeaseDemand {
     /// A message came since the last renewal.
@@ -27,11 +28,13 @@ pub(super) struct LeaseDemand {
 }
 
 impl Monitor {
-    /// Starts requesting the lease, if necessary, before a message is handled. The caller holds the guard while it
-    /// handles the message.
+    /// Starts requesting the lease, if necessary, before a message is handled. The caller holds the
+    /// guard while it handles the message.
     pub(super) fn demand_lease(&self) -> MutexGuard<'_, LeaseDemand> {
         let mut demand = lock(&self.demand);
-        if !std::mem::replace(&mut demand.has_new_message, true) && lock(&self.lease).start_requesting(now_ms()) {
+        if !std::mem::replace(&mut demand.has_new_message, true)
+            && lock(&self.lease).start_requesting(now_ms())
+        {
             self.send_lease_ping();
             self.arm_silence_timer();
         }
@@ -93,28 +96,35 @@ impl Monitor {
         let is_expired = {
             let mut lease = lock(&self.lease);
             let now = now_ms();
-            // A debugger can run the thread that sends requests without the thread that reads the responses.
-            let is_confirmed = lease.is_revoked() || lease.is_service_unresponsive() && !dll::has_debugger();
+            // A debugger can run the thread that sends requests without the thread that reads the
+            // responses.
+            let is_confirmed =
+                lease.is_revoked() || lease.is_service_unresponsive() && !dll::has_debugger();
             let is_expired = is_confirmed && lease.take_expiry(now);
-            // Under the lock: of two threads, the one with the older deadline must not be the last to set it.
-            self.scheduler.set(Timer::LeaseExpiry, lease.next_deadline().filter(|deadline| *deadline > now));
+            // Under the lock: of two threads, the one with the older deadline must not be the last
+            // to set it.
+            self.scheduler
+                .set(Timer::LeaseExpiry, lease.next_deadline().filter(|deadline| *deadline > now));
             is_expired
         };
         if is_expired {
             self.outbox.log(
                 Level::Error,
                 None,
-                "the lease of the Cluster service ran out; all resources of this monitor are terminated",
+                "the lease of the Cluster service ran out; all resources of this monitor are \
+                 terminated",
             );
             self.update_all(Instance::on_lease_lost);
         }
     }
 
-    /// Whether the service has been silent so long that it counts as frozen or gone, and so cannot request the release
-    /// of a quorum device. Lease expiry alone does not show this: a device is defended without a lease.
+    /// Whether the service has been silent so long that it counts as frozen or gone, and so cannot
+    /// request the release of a quorum device. Lease expiry alone does not show this: a device is
+    /// defended without a lease.
     pub(crate) fn is_service_silent(&self) -> bool {
         let lease = lock(&self.lease);
-        lease.is_service_unresponsive() && lease.silence_deadline().is_some_and(|deadline| now_ms() >= deadline)
+        lease.is_service_unresponsive()
+            && lease.silence_deadline().is_some_and(|deadline| now_ms() >= deadline)
     }
 
     fn arm_silence_timer(&self) {

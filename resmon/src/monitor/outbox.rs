@@ -1,9 +1,10 @@
 //! The outbox: the monitor's outgoing messages, in order.
 //!
-//! Any thread may post a message, and a slow service never blocks it. If the socket is ready, the thread sends directly
-//! to avoid a hand-off; otherwise a single writer thread sends the rest in order. Statuses and responses are never
-//! dropped. Cluster log lines are, once [`MAX_QUEUED_LOG_LINES`] are queued, so that a library logging in a tight loop
-//! cannot exhaust memory. The number dropped is logged afterwards.
+//! Any thread may post a message, and a slow service never blocks it. If the socket is ready, the
+//! thread sends directly to avoid a hand-off; otherwise a single writer thread sends the rest in
+//! order. Statuses and responses are never dropped. Cluster log lines are, once
+//! [`MAX_QUEUED_LOG_LINES`] are queued, so that a library logging in a tight loop cannot exhaust
+//! memory. The number dropped is logged afterwards.
 #![forbid(unsafe_code)]
 
 use std::collections::VecDeque;
@@ -29,8 +30,8 @@ pub(crate) const MAX_QUEUED_LOG_LINES: usize = 1_000;
 /// Trace records are dropped while this many messages of any kind are queued.
 const MAX_QUEUE_FOR_TRACE: usize = 4_096;
 
-/// Maximum bytes in flight on systems without a non-blocking send. Twice as many fit into any system's socket buffers
-/// even if the service reads nothing, so sending them does not block.
+/// Maximum bytes in flight on systems without a non-blocking send. Twice as many fit into any
+/// system's socket buffers even if the service reads nothing, so sending them does not block.
 const MAX_UNCONFIRMED_BYTES: usize = 64 * 1024;
 
 /// Messages on their way to the service.
@@ -63,7 +64,9 @@ impl Outbox {
     pub(crate) fn push(&self, message: FromMonitor) {
         trace::on_message(&message);
         let mut queue = lock(&self.queue);
-        if queue.is_closed || (matches!(message, FromMonitor::Trace(_)) && queue.messages.len() >= MAX_QUEUE_FOR_TRACE)
+        if queue.is_closed
+            || (matches!(message, FromMonitor::Trace(_))
+                && queue.messages.len() >= MAX_QUEUE_FOR_TRACE)
         {
             return;
         }
@@ -93,14 +96,18 @@ impl Outbox {
         lock(&self.queue).unconfirmed_bytes = 0;
     }
 
-    /// Sends the only queued message from this thread, as far as the socket accepts it without blocking; the writer
-    /// thread sends the rest. A library's thread is delayed by at most one system call.
+    /// Sends the only queued message from this thread, as far as the socket accepts it without
+    /// blocking; the writer thread sends the rest. A library's thread is delayed by at most one
+    /// system call.
     fn try_send_direct(&self, socket: &TcpStream, mut queue: MutexGuard<'_, OutboxQueue>) {
         let is_idle = !queue.is_writing && queue.unsent.is_empty() && queue.messages.len() == 1;
-        let frame = is_idle.then(|| queue.messages.front().and_then(|message| FRAMES.encode(message).ok())).flatten();
+        let frame = is_idle
+            .then(|| queue.messages.front().and_then(|message| FRAMES.encode(message).ok()))
+            .flatten();
         // Only Linux can send without blocking on a blocking socket.
         let fits = |bytes: usize| {
-            cfg!(target_os = "linux") || queue.unconfirmed_bytes.saturating_add(bytes) <= MAX_UNCONFIRMED_BYTES
+            cfg!(target_os = "linux")
+                || queue.unconfirmed_bytes.saturating_add(bytes) <= MAX_UNCONFIRMED_BYTES
         };
         let Some(mut frame) = frame.filter(|frame| fits(frame.len())) else {
             self.changed.notify_all();
@@ -142,11 +149,14 @@ impl Outbox {
             let mut sent = 0;
             match written {
                 Ok(bytes) => sent = bytes,
-                Err(FrameError::TooLong { bytes, .. }) => {
-                    message.into_iter().for_each(|message| self.on_oversized_message(message, bytes))
-                }
-                Err(FrameError::Truncated { .. } | FrameError::Malformed { .. } | FrameError::Io(_)) => {
-                    // The reader of the same socket notices too, and ends the monitor in an orderly way.
+                Err(FrameError::TooLong { bytes, .. }) => message
+                    .into_iter()
+                    .for_each(|message| self.on_oversized_message(message, bytes)),
+                Err(
+                    FrameError::Truncated { .. } | FrameError::Malformed { .. } | FrameError::Io(_),
+                ) => {
+                    // The reader of the same socket notices too, and ends the monitor in an orderly
+                    // way.
                     return self.close();
                 }
             }
@@ -165,11 +175,18 @@ impl Outbox {
         let mut queue = lock(&self.queue);
         queue.has_drain_waiter = true;
         let has_more = |queue: &OutboxQueue| {
-            !queue.messages.is_empty() || !queue.unsent.is_empty() || queue.is_writing || queue.dropped > 0
+            !queue.messages.is_empty()
+                || !queue.unsent.is_empty()
+                || queue.is_writing
+                || queue.dropped > 0
         };
         while !queue.is_closed && has_more(&queue) {
             let Some(remaining) = deadline.checked_duration_since(Instant::now()) else { return };
-            queue = self.changed.wait_timeout(queue, remaining).unwrap_or_else(PoisonError::into_inner).0;
+            queue = self
+                .changed
+                .wait_timeout(queue, remaining)
+                .unwrap_or_else(PoisonError::into_inner)
+                .0;
         }
     }
 
@@ -205,8 +222,10 @@ impl Outbox {
                 return Some(PendingWrite::Message(message));
             }
             if queue.dropped > 0 {
-                let text =
-                    format!("{} lines were dropped here: they came faster than they could be sent", queue.dropped);
+                let text = format!(
+                    "{} lines were dropped here: they came faster than they could be sent",
+                    queue.dropped
+                );
                 queue.dropped = 0;
                 queue.is_writing = true;
                 return Some(PendingWrite::Message(FromMonitor::Log {
@@ -220,8 +239,8 @@ impl Outbox {
         }
     }
 
-    /// Logs an oversized message. An oversized control response is replaced by an error, so that the caller does not
-    /// wait forever.
+    /// Logs an oversized message. An oversized control response is replaced by an error, so that
+    /// the caller does not wait forever.
     fn on_oversized_message(&self, message: FromMonitor, bytes: u64) {
         if let FromMonitor::ControlResponse { request, .. } = message {
             self.push(FromMonitor::ControlResponse {
@@ -261,7 +280,12 @@ mod tests {
 
     fn log_line(number: usize) -> FromMonitor {
         let text = number.to_string();
-        FromMonitor::Log { level: Level::Information, component: LogComponent::Res, resource: None, text }
+        FromMonitor::Log {
+            level: Level::Information,
+            component: LogComponent::Res,
+            resource: None,
+            text,
+        }
     }
 
     /// Everything that the writer writes before the outbox is closed.
@@ -269,7 +293,8 @@ mod tests {
         let mut bytes = Vec::new();
         std::thread::scope(|scope| {
             scope.spawn(|| outbox.write_to(&mut bytes));
-            // Closing discards what is not written yet, so only the test runner's limit may end this wait.
+            // Closing discards what is not written yet, so only the test runner's limit may end
+            // this wait.
             outbox.drain(Duration::from_secs(3_600));
             outbox.close();
         });
@@ -281,7 +306,8 @@ mod tests {
     fn log_lines_over_the_limit_are_counted_and_statuses_are_kept() {
         let outbox = Outbox::default();
         (0..MAX_QUEUED_LOG_LINES + 5).for_each(|number| outbox.push(log_line(number)));
-        let status = FromMonitor::Status { resource: Guid(1), generation: 1, status: Status::Online };
+        let status =
+            FromMonitor::Status { resource: Guid(1), generation: 1, status: Status::Online };
         outbox.push(status.clone());
         let messages = written_messages(&outbox);
         assert_eq!(
@@ -302,7 +328,12 @@ mod tests {
     fn oversized_control_response_is_replaced_by_an_error() {
         let outbox = Outbox::default();
         let output = vec![0; FRAMES.limit as usize];
-        outbox.push(FromMonitor::ControlResponse { request: RequestId(3), code: 0, output, reason: None });
+        outbox.push(FromMonitor::ControlResponse {
+            request: RequestId(3),
+            code: 0,
+            output,
+            reason: None,
+        });
         let messages = written_messages(&outbox);
         assert_eq!(
             messages[0],

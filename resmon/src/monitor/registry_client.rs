@@ -1,8 +1,8 @@
 //! Cluster registry access: requests from this process to the Cluster service.
 //!
-//! A library calling ClusterReg*, or the monitor's default control code processing, blocks its own thread here until
-//! the response arrives. After [`RESPONSE_TIMEOUT`] the call fails with ERROR_TIMEOUT, and if the connection closes all
-//! waiting calls fail at once.
+//! A library calling ClusterReg*, or the monitor's default control code processing, blocks its own
+//! thread here until the response arrives. After [`RESPONSE_TIMEOUT`] the call fails with
+//! ERROR_TIMEOUT, and if the connection closes all waiting calls fail at once.
 #![forbid(unsafe_code)]
 
 use std::collections::HashMap;
@@ -20,8 +20,8 @@ use crate::protocol::{FromMonitor, RegistryCall, RegistryResponse, RequestId};
 
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Maximum number of pending requests; each blocks a thread of a library. In a full monitor every resource may have one
-/// in an entry point and one in a worker.
+/// Maximum number of pending requests; each blocks a thread of a library. In a full monitor every
+/// resource may have one in an entry point and one in a worker.
 pub(crate) const MAX_PENDING_REQUESTS: usize = 2 * crate::MAX_RESOURCES;
 
 /// Sends registry calls to the service and matches the responses to them.
@@ -34,7 +34,8 @@ pub(crate) struct RegistryClient {
 #[derive(Debug, Default)]
 struct PendingRequests {
     last_id: u64,
-    /// The waiting thread, so that a response wakes only that one; and the response, once it has arrived.
+    /// The waiting thread, so that a response wakes only that one; and the response, once it has
+    /// arrived.
     waiting: HashMap<RequestId, (Thread, Option<Result<RegistryResponse, Refusal>>)>,
     is_closed: bool,
 }
@@ -47,7 +48,8 @@ impl RegistryClient {
     /// Sends a registry call and waits for the response.
     ///
     /// # Errors
-    /// The service's refusal; 1460 on timeout, 1722 if the connection has closed, 170 if too many requests are pending.
+    /// The service's refusal; 1460 on timeout, 1722 if the connection has closed, 170 if too many
+    /// requests are pending.
     pub(crate) fn call(&self, call: RegistryCall) -> Result<RegistryResponse, Refusal> {
         wait_for_service(|| self.wait_for_response(self.send_request(call)?))
     }
@@ -56,14 +58,20 @@ impl RegistryClient {
         let sent_at = now_ms();
         loop {
             let mut requests = lock(&self.requests);
-            if let Some(response) = requests.waiting.get_mut(&request).and_then(|(_, response)| response.take()) {
+            if let Some(response) =
+                requests.waiting.get_mut(&request).and_then(|(_, response)| response.take())
+            {
                 requests.waiting.remove(&request);
                 return response;
             }
             let remaining = RESPONSE_TIMEOUT.checked_sub(Duration::from_millis(now_ms() - sent_at));
             let (Some(remaining), false) = (remaining, requests.is_closed) else {
                 requests.waiting.remove(&request);
-                return Err(if requests.is_closed { disconnected_error() } else { timeout_error() });
+                return Err(if requests.is_closed {
+                    disconnected_error()
+                } else {
+                    timeout_error()
+                });
             };
             drop(requests);
             thread::park_timeout(remaining);
@@ -76,7 +84,11 @@ impl RegistryClient {
     }
 
     /// Delivers a response of the service. Returns false if no thread is waiting for it.
-    pub(crate) fn on_response(&self, request: RequestId, response: Result<RegistryResponse, Refusal>) -> bool {
+    pub(crate) fn on_response(
+        &self,
+        request: RequestId,
+        response: Result<RegistryResponse, Refusal>,
+    ) -> bool {
         let mut requests = lock(&self.requests);
         let Some((waiter, slot)) = requests.waiting.get_mut(&request) else { return false };
         *slot = Some(response);
@@ -99,8 +111,10 @@ impl RegistryClient {
             return Err(disconnected_error());
         }
         if requests.waiting.len() >= MAX_PENDING_REQUESTS {
-            let message =
-                format!("{MAX_PENDING_REQUESTS} registry calls from this monitor are already waiting; try again later");
+            let message = format!(
+                "{MAX_PENDING_REQUESTS} registry calls from this monitor are already waiting; try \
+                 again later"
+            );
             return Err(Refusal::new(ERROR_BUSY, message));
         }
         requests.last_id += 1;
@@ -113,7 +127,8 @@ impl RegistryClient {
 }
 
 fn disconnected_error() -> Refusal {
-    let message = "the Cluster service has gone away; its registry cannot be reached from this monitor any more";
+    let message = "the Cluster service has gone away; its registry cannot be reached from this \
+        monitor any more";
     Refusal::new(RPC_S_SERVER_UNAVAILABLE, message)
 }
 
@@ -140,7 +155,10 @@ mod tests {
         let second = client.send_request(open_call()).expect("open");
         assert!(client.on_response(second, Ok(RegistryResponse::Done { created: false })));
         assert!(client.on_response(first, Err(timeout_error())));
-        assert!(!client.on_response(RequestId(99), Ok(RegistryResponse::Done { created: true })), "no such request");
+        assert!(
+            !client.on_response(RequestId(99), Ok(RegistryResponse::Done { created: true })),
+            "no such request"
+        );
     }
 
     #[test]
@@ -151,7 +169,10 @@ mod tests {
             while !client.on_response(RequestId(1), Ok(RegistryResponse::Done { created: false })) {
                 std::thread::yield_now();
             }
-            assert_eq!(caller.join().expect("no panic"), Ok(RegistryResponse::Done { created: false }));
+            assert_eq!(
+                caller.join().expect("no panic"),
+                Ok(RegistryResponse::Done { created: false })
+            );
             let caller = scope.spawn(|| client.call(open_call()).map_err(|refusal| refusal.code));
             while lock(&client.requests).waiting.is_empty() {
                 std::thread::yield_now();
@@ -159,7 +180,10 @@ mod tests {
             client.close();
             assert_eq!(caller.join().expect("no panic"), Err(RPC_S_SERVER_UNAVAILABLE));
         });
-        assert_eq!(client.call(open_call()).map_err(|refusal| refusal.code), Err(RPC_S_SERVER_UNAVAILABLE));
+        assert_eq!(
+            client.call(open_call()).map_err(|refusal| refusal.code),
+            Err(RPC_S_SERVER_UNAVAILABLE)
+        );
     }
 
     #[test]
@@ -168,6 +192,9 @@ mod tests {
         (0..MAX_PENDING_REQUESTS).for_each(|_| {
             client.send_request(open_call()).expect("within the limit");
         });
-        assert_eq!(client.send_request(open_call()).map_err(|refusal| refusal.code), Err(ERROR_BUSY));
+        assert_eq!(
+            client.send_request(open_call()).map_err(|refusal| refusal.code),
+            Err(ERROR_BUSY)
+        );
     }
 }

@@ -1,7 +1,8 @@
-//! The scheduler: one thread that sleeps until the next thing is due, for all resources and for the monitor itself.
+//! The scheduler: one thread that sleeps until the next thing is due, for all resources and for the
+//! monitor itself.
 //!
-//! It only sends wake-ups; each recipient works out what to do from its own state. So an early or duplicate entry is
-//! harmless, and foreign code never runs on this thread.
+//! It only sends wake-ups; each recipient works out what to do from its own state. So an early or
+//! duplicate entry is harmless, and foreign code never runs on this thread.
 #![forbid(unsafe_code)]
 
 use std::sync::{Condvar, Mutex, PoisonError};
@@ -60,7 +61,10 @@ impl Scheduler {
                 None => self.changed.wait(timers).unwrap_or_else(PoisonError::into_inner),
                 Some(next) => {
                     let pause = Duration::from_millis(next.saturating_sub(now));
-                    self.changed.wait_timeout(timers, pause).unwrap_or_else(PoisonError::into_inner).0
+                    self.changed
+                        .wait_timeout(timers, pause)
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .0
                 }
             };
         }

@@ -19,8 +19,8 @@ impl<K> Default for TimerQueue<K> {
 }
 
 impl<K: Ord + Copy> TimerQueue<K> {
-    /// Sets the deadline of `key`, replacing its previous one; `None` cancels it. Returns true if the earliest deadline
-    /// has moved earlier.
+    /// Sets the deadline of `key`, replacing its previous one; `None` cancels it. Returns true if
+    /// the earliest deadline has moved earlier.
     pub(crate) fn set(&mut self, key: K, time: Option<u64>) -> bool {
         let before = self.next_deadline();
         if let Some(old) = self.by_key.remove(&key) {

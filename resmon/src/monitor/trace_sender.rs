@@ -1,7 +1,8 @@
 //! Sends trace records to the Cluster service, which keeps them.
 //!
-//! A record leaves at once, so that the trace has what a library did just before it crashed. Only a monitor that makes
-//! more than [`MAX_SINGLE_RECORDS`] in a second collects the rest into batches, which cost the service far less.
+//! A record leaves at once, so that the trace has what a library did just before it crashed. Only a
+//! monitor that makes more than [`MAX_SINGLE_RECORDS`] in a second collects the rest into batches,
+//! which cost the service far less.
 #![forbid(unsafe_code)]
 
 use std::sync::Arc;
@@ -21,7 +22,8 @@ const BATCH_DELAY_MS: u64 = 100;
 
 const MAX_BATCH_RECORDS: usize = 256;
 
-/// How many of the latest records of a batch are searched for the beginning of a call that has ended.
+/// How many of the latest records of a batch are searched for the beginning of a call that has
+/// ended.
 const MERGE_DISTANCE: usize = 16;
 
 #[derive(Default)]
@@ -43,7 +45,13 @@ impl Monitor {
         let count = if batch.rate.0 == now / 1_000 { batch.rate.1.saturating_add(1) } else { 1 };
         batch.rate = (now / 1_000, count);
         let is_first = batch.records.is_empty();
-        match batch.records.iter_mut().rev().take(MERGE_DISTANCE).find(|begun| begun.number == record.number) {
+        match batch
+            .records
+            .iter_mut()
+            .rev()
+            .take(MERGE_DISTANCE)
+            .find(|begun| begun.number == record.number)
+        {
             Some(begun) => *begun = record,
             None => batch.records.push(record),
         }

@@ -1,9 +1,10 @@
 //! The threads that run the jobs of all resources. An open resource has none of its own.
 //!
-//! A few threads serve any number of quick calls. A call that blocks must not delay other resources, so while jobs wait,
-//! the pool is checked every [`STALL_MS`] and grows by two threads for each call that has lasted that long, unless it only
-//! waits for a processor: more threads would make that worse. A thread ends when it finds nothing to do. Terminate, Cancel and
-//! Release do not wait here; each gets a thread at once.
+//! A few threads serve any number of quick calls. A call that blocks must not delay other
+//! resources, so while jobs wait, the pool is checked every [`STALL_MS`] and grows by two threads
+//! for each call that has lasted that long, unless it only waits for a processor: more threads
+//! would make that worse. A thread ends when it finds nothing to do. Terminate, Cancel and Release
+//! do not wait here; each gets a thread at once.
 #![forbid(unsafe_code)]
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -53,15 +54,23 @@ impl PoolState {
         self.threads - self.running.len()
     }
 
-    /// Counts and returns the threads to start, so that each queued job has one, but there are at most `limit`.
+    /// Counts and returns the threads to start, so that each queued job has one, but there are at
+    /// most `limit`.
     fn grow_to(&mut self, limit: usize) -> usize {
-        let count = self.queue.len().saturating_sub(self.free_threads()).min(limit.saturating_sub(self.threads));
+        let count = self
+            .queue
+            .len()
+            .saturating_sub(self.free_threads())
+            .min(limit.saturating_sub(self.threads));
         self.threads += count;
         count
     }
 
     fn threads_busy_for(&self, now: u64, age_ms: u64) -> impl Iterator<Item = u32> {
-        self.running.iter().filter(move |(_, began)| now.saturating_sub(**began) >= age_ms).map(|(thread, _)| *thread)
+        self.running
+            .iter()
+            .filter(move |(_, began)| now.saturating_sub(**began) >= age_ms)
+            .map(|(thread, _)| *thread)
     }
 }
 
@@ -80,17 +89,21 @@ impl Monitor {
     pub(super) fn check_worker_pool(self: &Arc<Self>) {
         let (now, waiting_for_registry) = (now_ms(), self.registry.pending_count());
         let stalled: Vec<u32> = lock(&self.pool.state).threads_busy_for(now, STALL_MS).collect();
-        let asleep = stalled.into_iter().filter(|thread| !platform::is_thread_runnable(*thread)).count();
+        let asleep =
+            stalled.into_iter().filter(|thread| !platform::is_thread_runnable(*thread)).count();
         let mut state = lock(&self.pool.state);
         state.is_check_scheduled = false;
-        let blocked =
-            asleep.saturating_sub(waiting_for_registry).max(state.threads_busy_for(now, BUSY_STALL_MS).count());
+        let blocked = asleep
+            .saturating_sub(waiting_for_registry)
+            .max(state.threads_busy_for(now, BUSY_STALL_MS).count());
         self.grow_pool(state, CORE_THREADS + 2 * blocked);
     }
 
     fn grow_pool(self: &Arc<Self>, mut state: MutexGuard<'_, PoolState>, limit: usize) {
         let count = state.grow_to(limit);
-        if state.queue.len() > state.free_threads() && !std::mem::replace(&mut state.is_check_scheduled, true) {
+        if state.queue.len() > state.free_threads()
+            && !std::mem::replace(&mut state.is_check_scheduled, true)
+        {
             self.scheduler.set(Timer::WorkerPool, Some(now_ms() + STALL_MS));
         }
         drop(state);
@@ -119,7 +132,9 @@ impl WorkerPool {
         let mut state = lock(&self.state);
         state.running.remove(&thread);
         if state.free_threads() <= CORE_THREADS {
-            let waited = self.has_work.wait_timeout_while(state, IDLE_TIMEOUT, |state| state.queue.is_empty());
+            let waited = self
+                .has_work
+                .wait_timeout_while(state, IDLE_TIMEOUT, |state| state.queue.is_empty());
             state = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
         let Some(resource) = state.queue.pop_front() else {

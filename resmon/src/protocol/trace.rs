@@ -129,11 +129,15 @@ impl FaultChange {
     pub fn apply_to(&self, faults: &mut Vec<InjectedFault>) {
         match self {
             FaultChange::Inject(new) => {
-                faults.retain(|old| (old.resource, &old.entry_point) != (new.resource, &new.entry_point));
+                faults.retain(|old| {
+                    (old.resource, &old.entry_point) != (new.resource, &new.entry_point)
+                });
                 faults.push(new.clone());
             }
             FaultChange::Used { resource, entry_point } => {
-                faults.retain(|old| !old.is_once || (old.resource, &old.entry_point) != (*resource, entry_point));
+                faults.retain(|old| {
+                    !old.is_once || (old.resource, &old.entry_point) != (*resource, entry_point)
+                });
             }
             FaultChange::Clear { resource } => faults.retain(|old| old.resource != *resource),
         }

@@ -34,7 +34,9 @@ impl ResourceCallbacks for Resource {
     }
 
     fn on_embedded_failure(&self, code: u32) {
-        trace::callback(self.id, "SignalFailure", || format!("embedded, {}", format_win32_code(code)));
+        trace::callback(self.id, "SignalFailure", || {
+            format!("embedded, {}", format_win32_code(code))
+        });
         self.update(|instance| instance.on_embedded_failure(code));
     }
 
@@ -44,13 +46,16 @@ impl ResourceCallbacks for Resource {
     }
 
     fn on_locked_mode(&self, reason: Option<u32>) {
-        let mode = || reason.map_or("unlocked".to_owned(), |reason| format!("locked, reason {reason}"));
+        let mode =
+            || reason.map_or("unlocked".to_owned(), |reason| format!("locked, reason {reason}"));
         trace::callback(self.id, "SetResourceLockedMode", mode);
         self.update(|instance| instance.on_locked_mode(reason));
     }
 
     fn on_in_memory_properties(&self, list: &[u8]) -> Result<(), DetailsError> {
-        trace::callback(self.id, "SetResourceInMemoryNodeLocalProperties", || format!("{} bytes", list.len()));
+        trace::callback(self.id, "SetResourceInMemoryNodeLocalProperties", || {
+            format!("{} bytes", list.len())
+        });
         self.update(|instance| instance.on_in_memory_properties(list))
     }
 

@@ -1,7 +1,7 @@
 //! The jobs and concurrent calls of a resource.
 //!
-//! Each has three steps: ask the instance whether the call may begin, call the library without holding the lock, then
-//! pass the result to the instance.
+//! Each has three steps: ask the instance whether the call may begin, call the library without
+//! holding the lock, then pass the result to the instance.
 
 use std::sync::{Arc, Weak};
 
@@ -10,10 +10,10 @@ use resapi_sys_mock::property_list::{DESCRIBE_PROPERTY_TABLE, Description};
 use wolfden_api::Level;
 use wolfden_api::call::{Arguments, Status};
 use wolfden_api::codes::control::{
-    CLUSCTL_RESOURCE_CHECK_DRAIN_VETO, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
-    CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS, CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES,
-    CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STATE_CHANGE_REASON,
-    CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES,
+    CLUSCTL_RESOURCE_CHECK_DRAIN_VETO, CLUSCTL_RESOURCE_GET_CHARACTERISTICS,
+    CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS,
+    CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES,
+    CLUSCTL_RESOURCE_STATE_CHANGE_REASON, CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES,
 };
 use wolfden_api::codes::win32::{
     ERROR_DEPENDENCY_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY,
@@ -34,8 +34,8 @@ use crate::local_registry::LocalRegistry;
 use crate::mutex::lock;
 use crate::platform;
 use crate::protocol::{
-    CALL_IS_ALIVE, CALL_LOOKS_ALIVE, DESCRIBE_PRIVATE_PROPERTIES, FromMonitor, RegistryCall, RegistryResponse,
-    RequestId, SAVE_CHECKPOINTS,
+    CALL_IS_ALIVE, CALL_LOOKS_ALIVE, DESCRIBE_PRIVATE_PROPERTIES, FromMonitor, RegistryCall,
+    RegistryResponse, RequestId, SAVE_CHECKPOINTS,
 };
 use crate::trace::{self, EntryPointResult};
 
@@ -45,11 +45,13 @@ enum OpenError {
     #[error(transparent)]
     Load(#[from] LoadError),
     #[error(
-        "this monitor has too many resources already; give some resources a monitor of their own (SeparateMonitor)"
+        "this monitor has too many resources already; give some resources a monitor of their own \
+         (SeparateMonitor)"
     )]
     TooManyResources,
     #[error(
-        "this monitor has too many open registry keys already; give some resources a monitor of their own (SeparateMonitor)"
+        "this monitor has too many open registry keys already; give some resources a monitor of \
+         their own (SeparateMonitor)"
     )]
     TooManyKeys,
     /// Open returned NULL, with this last error.
@@ -90,7 +92,9 @@ impl Resource {
             }
             Job::Control { request, code, input } => {
                 let (code, output) = match code {
-                    DESCRIBE_PRIVATE_PROPERTIES => (ERROR_SUCCESS, self.describe_private_properties()),
+                    DESCRIBE_PRIVATE_PROPERTIES => {
+                        (ERROR_SUCCESS, self.describe_private_properties())
+                    }
                     CALL_LOOKS_ALIVE => self.poll_on_request(Poll::LooksAlive),
                     CALL_IS_ALIVE => self.poll_on_request(Poll::IsAlive),
                     SAVE_CHECKPOINTS => {
@@ -101,7 +105,9 @@ impl Resource {
                 };
                 self.update(|instance| instance.on_control_returned(request, code, output));
             }
-            Job::Probe { request, code, input, output_bytes } => self.probe(request, code, &input, output_bytes),
+            Job::Probe { request, code, input, output_bytes } => {
+                self.probe(request, code, &input, output_bytes)
+            }
             Job::Reload => {
                 self.reload_if_changed();
                 self.report_version(&self.opened());
@@ -119,13 +125,18 @@ impl Resource {
                 if must_release_first {
                     self.call_release(opened);
                 }
-                self.call_entry_point("Terminate", || opened.loaded_type.terminate(&opened.resid), |_| ());
+                self.call_entry_point(
+                    "Terminate",
+                    || opened.loaded_type.terminate(&opened.resid),
+                    |_| (),
+                );
                 self.report_last_error("Terminate");
                 self.update(Instance::on_terminate_returned);
             }
             ConcurrentCall::Cancel => {
                 let cancel = || opened.loaded_type.cancel(&opened.resid);
-                let code = self.call_entry_point("Cancel", cancel, |result| Some(win32_code(result)));
+                let code =
+                    self.call_entry_point("Cancel", cancel, |result| Some(win32_code(result)));
                 self.update(|instance| instance.on_cancel_returned(code));
             }
             ConcurrentCall::Release(generation) => {
@@ -153,7 +164,9 @@ impl Resource {
                 });
             }
             Err(error) => {
-                self.update(|instance| instance.on_open_failed(generation, error.code(), error.to_string()));
+                self.update(|instance| {
+                    instance.on_open_failed(generation, error.code(), error.to_string())
+                });
             }
         }
     }
@@ -162,7 +175,9 @@ impl Resource {
         let loaded_type = load_type(self.driver.type_loader(), &self.spec.resource_type, self)?;
         let weak: Weak<dyn ResourceCallbacks> = self.weak_self.clone();
         let handle = handles::register_resource(weak).ok_or(OpenError::TooManyResources)?;
-        let Some(key) = host_table::open_root(handle, self.driver.attach(handle, resource_key_path(self.id))) else {
+        let Some(key) =
+            host_table::open_root(handle, self.driver.attach(handle, resource_key_path(self.id)))
+        else {
             self.close_handles(handle);
             return Err(OpenError::TooManyKeys);
         };
@@ -187,18 +202,22 @@ impl Resource {
         }
     }
 
-    /// Reopens the resource in the library's current file if that has changed since it was loaded. Runs before Online,
-    /// and on the service's request. The resource stays in the old version if the new one fails to load or to open it,
-    /// or if it holds a quorum device. Returns false if Terminate was requested meanwhile.
+    /// Reopens the resource in the library's current file if that has changed since it was loaded.
+    /// Runs before Online, and on the service's request. The resource stays in the old version if
+    /// the new one fails to load or to open it, or if it holds a quorum device. Returns false if
+    /// Terminate was requested meanwhile.
     fn reload_if_changed(&self) -> bool {
-        let Some(attempt) = self.query(|instance| instance.can_reload().then(|| instance.attempt())) else {
+        let Some(attempt) =
+            self.query(|instance| instance.can_reload().then(|| instance.attempt()))
+        else {
             return true;
         };
         let (old, type_loader) = (self.opened(), self.driver.type_loader());
         type_loader.evict_if_replaced(&self.spec.resource_type.dll_name);
         type_loader.evict_if_verifier_switched(&self.spec.resource_type);
         let loaded_type = load_type(type_loader, &self.spec.resource_type, self);
-        if !loaded_type.as_ref().is_ok_and(|loaded_type| Arc::ptr_eq(loaded_type, &old.loaded_type)) {
+        if !loaded_type.as_ref().is_ok_and(|loaded_type| Arc::ptr_eq(loaded_type, &old.loaded_type))
+        {
             match loaded_type.map_err(OpenError::Load).and_then(|_| self.call_open()) {
                 Ok(new) => self.switch_to(Arc::new(new)),
                 Err(error) => {
@@ -210,8 +229,8 @@ impl Resource {
         self.query(Instance::attempt) == attempt
     }
 
-    /// Switches to the newly opened instance and closes the old one. If Terminate has meanwhile started on the old one,
-    /// closes the new one instead.
+    /// Switches to the newly opened instance and closes the old one. If Terminate has meanwhile
+    /// started on the old one, closes the new one instead.
     fn switch_to(&self, new: Arc<OpenResource>) {
         let mut unused = new;
         let is_switched = {
@@ -236,16 +255,25 @@ impl Resource {
         if !self.reload_if_changed() {
             return;
         }
-        let Some(attempt) = self.update(|instance| instance.begin_online(generation)) else { return };
+        let Some(attempt) = self.update(|instance| instance.begin_online(generation)) else {
+            return;
+        };
         let opened = self.opened();
         if let Some(message) = self.find_missing_dependencies(&opened) {
-            return self.update(|instance| instance.refuse_online(attempt, ERROR_DEPENDENCY_NOT_FOUND, &message));
+            return self.update(|instance| {
+                instance.refuse_online(attempt, ERROR_DEPENDENCY_NOT_FOUND, &message)
+            });
         }
         self.sync_local_registry();
         self.restore_checkpoints();
-        // These may have waited for the service or for Wine. What was terminated meanwhile must not start.
-        if self.query(|instance| instance.attempt() != attempt || instance.phase() != Phase::OnlineCalled) {
-            return self.update(|instance| instance.on_attempt_returned(attempt, ERROR_OPERATION_ABORTED, None));
+        // These may have waited for the service or for Wine. What was terminated meanwhile must not
+        // start.
+        if self.query(|instance| {
+            instance.attempt() != attempt || instance.phase() != Phase::OnlineCalled
+        }) {
+            return self.update(|instance| {
+                instance.on_attempt_returned(attempt, ERROR_OPERATION_ABORTED, None)
+            });
         }
         let online = || opened.loaded_type.online(&opened.resid, arguments);
         let (code, event) = self.call_traced(
@@ -254,22 +282,31 @@ impl Resource {
             online,
             |result| (win32_code(result), 0),
         );
-        // Watch the event before handling the result, so that LooksAlive is never polled and an earlier signal counts.
+        // Watch the event before handling the result, so that LooksAlive is never polled and an
+        // earlier signal counts.
         let is_accepted = code == ERROR_SUCCESS || code == ERROR_IO_PENDING;
         let receiver: Option<Arc<dyn ResourceCallbacks>> =
             self.weak_self.upgrade().map(|this| this as Arc<dyn ResourceCallbacks>);
         let is_watched = event != 0
             && is_accepted
-            && receiver.is_some_and(|receiver| callbacks::watch_failure_event(&receiver, opened.handle, event));
+            && receiver.is_some_and(|receiver| {
+                callbacks::watch_failure_event(&receiver, opened.handle, event)
+            });
         self.save_checkpoints_if_running(false);
-        self.update(|instance| instance.on_attempt_returned(attempt, code, is_watched.then_some(event)));
+        self.update(|instance| {
+            instance.on_attempt_returned(attempt, code, is_watched.then_some(event))
+        });
     }
 
     /// Asks the resource what it requires, and its type if the resource does not know the code.
     fn find_missing_dependencies(&self, opened: &OpenResource) -> Option<String> {
         let query = |resource: &str, code: u32| {
             let (path, resource) = (resource_key_path(self.id), resource.to_owned());
-            match self.driver.registry(RegistryCall::QueryCluster { path, resource, code, input: Vec::new() }).ok()? {
+            match self
+                .driver
+                .registry(RegistryCall::QueryCluster { path, resource, code, input: Vec::new() })
+                .ok()?
+            {
                 RegistryResponse::Value { bytes, .. } => Some(bytes),
                 RegistryResponse::Done { .. } | RegistryResponse::Listing { .. } => None,
             }
@@ -291,10 +328,17 @@ impl Resource {
     }
 
     fn offline(&self, generation: u64, arguments: &Arguments) {
-        let Some(attempt) = self.update(|instance| instance.begin_offline(generation)) else { return };
+        let Some(attempt) = self.update(|instance| instance.begin_offline(generation)) else {
+            return;
+        };
         let opened = self.opened();
         let offline = || opened.loaded_type.offline(&opened.resid, arguments);
-        let code = self.call_traced("Offline", || trace::describe_arguments(arguments), offline, win32_code);
+        let code = self.call_traced(
+            "Offline",
+            || trace::describe_arguments(arguments),
+            offline,
+            win32_code,
+        );
         self.save_checkpoints(true);
         self.update(|instance| instance.on_attempt_returned(attempt, code, None));
     }
@@ -312,7 +356,8 @@ impl Resource {
         let left_open = host_table::take_session_keys(self.id);
         if left_open > 0 {
             let text = format!(
-                "still has {left_open} registry keys from GetClusterKey or the like at Close; close each with ClusterRegCloseKey"
+                "still has {left_open} registry keys from GetClusterKey or the like at Close; \
+                 close each with ClusterRegCloseKey"
             );
             self.log_diagnostic(Level::Warning, &text);
         }
@@ -324,12 +369,14 @@ impl Resource {
         self.report_last_error("Close");
         let left_open = self.close_handles(opened.handle);
         if left_open > 0 {
-            let text = format!("left {left_open} registry keys open at Close; the monitor closed them");
+            let text =
+                format!("left {left_open} registry keys open at Close; the monitor closed them");
             self.log_diagnostic(Level::Warning, &text);
         }
     }
 
-    /// Closes a resource handle and its registry keys. Returns how many keys the library had left open.
+    /// Closes a resource handle and its registry keys. Returns how many keys the library had left
+    /// open.
     fn close_handles(&self, handle: isize) -> usize {
         let left_open = host_table::close_resource_keys(handle);
         handles::close_resource(handle, &self.query(Instance::display_name));
@@ -339,14 +386,20 @@ impl Resource {
 
     fn arbitrate(&self, generation: u64) {
         let opened = self.opened();
-        let mut code = self.call_entry_point("Arbitrate", || opened.loaded_type.arbitrate(&opened.resid), win32_code);
+        let mut code = self.call_entry_point(
+            "Arbitrate",
+            || opened.loaded_type.arbitrate(&opened.resid),
+            win32_code,
+        );
         if self.update(|instance| instance.on_arbitrate_returned(code)) {
             self.call_release(&opened);
             code = ERROR_OPERATION_ABORTED;
         }
         self.send_status(generation, Status::Arbitrated { code });
         if self.driver.is_service_silent() {
-            self.update(|instance| instance.abandon_device("the Cluster service stopped responding during Arbitrate"));
+            self.update(|instance| {
+                instance.abandon_device("the Cluster service stopped responding during Arbitrate")
+            });
         }
     }
 
@@ -357,16 +410,21 @@ impl Resource {
 
     fn control(&self, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         let opened = self.opened();
-        if code == CLUSCTL_RESOURCE_STATE_CHANGE_REASON && !self.wants_state_change_reason(&opened) {
+        if code == CLUSCTL_RESOURCE_STATE_CHANGE_REASON && !self.wants_state_change_reason(&opened)
+        {
             return (ERROR_INVALID_FUNCTION, Vec::new());
         }
         let (result, output) = self.call_control(&opened, code, input);
         if result != ERROR_INVALID_FUNCTION {
             return (result, output);
         }
-        let target =
-            Target { key: resource_key_path(self.id), is_quorum_capable: opened.loaded_type.is_quorum_capable() };
-        default_controls::default_processing(&target, code, input, &|call| self.driver.registry(call))
+        let target = Target {
+            key: resource_key_path(self.id),
+            is_quorum_capable: opened.loaded_type.is_quorum_capable(),
+        };
+        default_controls::default_processing(&target, code, input, &|call| {
+            self.driver.registry(call)
+        })
     }
 
     fn describe_private_properties(&self) -> Vec<u8> {
@@ -379,8 +437,12 @@ impl Resource {
             (ERROR_SUCCESS, output) => output,
             _ => Vec::new(),
         };
-        let (answers, mut declared) = host_table::collect_declared_properties(|| codes.map(output_of));
-        declared.splice(..0, Description::decode(&self.ask_type(&self.opened(), DESCRIBE_PROPERTY_TABLE)));
+        let (answers, mut declared) =
+            host_table::collect_declared_properties(|| codes.map(output_of));
+        declared.splice(
+            ..0,
+            Description::decode(&self.ask_type(&self.opened(), DESCRIBE_PROPERTY_TABLE)),
+        );
         Description::encode(Description::combine(declared, &answers))
     }
 
@@ -395,7 +457,8 @@ impl Resource {
     }
 
     /// Whether to deliver the state change reason: only to a library that asks for it
-    /// (CLUS_CHAR_REQUIRES_STATE_CHANGE_REASON, reference 01.8), and only before the resource has stopped.
+    /// (CLUS_CHAR_REQUIRES_STATE_CHANGE_REASON, reference 01.8), and only before the resource has
+    /// stopped.
     fn wants_state_change_reason(&self, opened: &OpenResource) -> bool {
         if self.query(Instance::is_stopped) {
             return false;
@@ -408,8 +471,15 @@ impl Resource {
     fn probe(&self, request: RequestId, code: u32, input: &[u8], output_bytes: u32) {
         let opened = self.opened();
         let probe = || opened.loaded_type.probe(&opened.resid, code, input, output_bytes as usize);
-        let ProbeResult { code, bytes_returned: returned, has_overrun, output } = self.call("ResourceControl", probe);
-        self.driver.send(FromMonitor::ProbeResponse { request, code, returned, has_overrun, output });
+        let ProbeResult { code, bytes_returned: returned, has_overrun, output } =
+            self.call("ResourceControl", probe);
+        self.driver.send(FromMonitor::ProbeResponse {
+            request,
+            code,
+            returned,
+            has_overrun,
+            output,
+        });
     }
 
     /// The answer to [`CALL_LOOKS_ALIVE`] and [`CALL_IS_ALIVE`].
@@ -428,8 +498,12 @@ impl Resource {
         let OpenResource { loaded_type, resid, .. } = &*self.opened();
         let substitute = |result: Result<(), u32>| result.is_ok();
         let is_alive = match poll {
-            Poll::LooksAlive => self.call_entry_point("LooksAlive", || loaded_type.looks_alive(resid), substitute),
-            Poll::IsAlive => self.call_entry_point("IsAlive", || loaded_type.is_alive(resid), substitute),
+            Poll::LooksAlive => {
+                self.call_entry_point("LooksAlive", || loaded_type.looks_alive(resid), substitute)
+            }
+            Poll::IsAlive => {
+                self.call_entry_point("IsAlive", || loaded_type.is_alive(resid), substitute)
+            }
         };
         if !is_alive {
             self.report_last_error(if poll == Poll::IsAlive { "IsAlive" } else { "LooksAlive" });
@@ -444,24 +518,33 @@ impl Resource {
     /// Lets a Windows DLL find in `HKLM\Cluster` everything that led to the call.
     fn sync_local_registry(&self) {
         if let Some(Err(error)) = self.driver.local_registry().map(LocalRegistry::sync) {
-            self.log_diagnostic(Level::Warning, &format!("HKLM\\Cluster may be out of date: {error}"));
+            self.log_diagnostic(
+                Level::Warning,
+                &format!("HKLM\\Cluster may be out of date: {error}"),
+            );
         }
     }
 
-    /// Restores the previous owner's registry checkpoints into this node's registry. Runs before Online.
+    /// Restores the previous owner's registry checkpoints into this node's registry. Runs before
+    /// Online.
     fn restore_checkpoints(&self) {
         let Some(local) = self.driver.local_registry() else { return };
-        let stored = match checkpoints::list(&self.id.to_string(), &|call| self.driver.registry(call)) {
-            Ok(stored) => stored,
-            Err(error) => return self.log_diagnostic(Level::Warning, &format!("registry checkpoints: {error}")),
-        };
+        let stored =
+            match checkpoints::list(&self.id.to_string(), &|call| self.driver.registry(call)) {
+                Ok(stored) => stored,
+                Err(error) => {
+                    return self
+                        .log_diagnostic(Level::Warning, &format!("registry checkpoints: {error}"));
+                }
+            };
         for error in checkpoints::restore(&stored, local) {
             self.log_diagnostic(Level::Error, &error.to_string());
         }
         *lock(&self.checkpoints) = stored;
     }
 
-    /// Changes to the keys of a resource that does not run are not saved: the next Online overwrites them.
+    /// Changes to the keys of a resource that does not run are not saved: the next Online
+    /// overwrites them.
     pub(super) fn save_checkpoints_if_running(&self, refresh_list: bool) {
         match self.query(Instance::phase) {
             Phase::OnlineCalled
@@ -471,16 +554,22 @@ impl Resource {
             | Phase::OfflinePending => {
                 self.save_checkpoints(refresh_list);
             }
-            Phase::NotOpen | Phase::Offline | Phase::Terminating | Phase::Failed | Phase::Closed => {}
+            Phase::NotOpen
+            | Phase::Offline
+            | Phase::Terminating
+            | Phase::Failed
+            | Phase::Closed => {}
         }
     }
 
-    /// Saves the checkpoints that have changed. With `refresh_list`, includes those added since Online.
+    /// Saves the checkpoints that have changed. With `refresh_list`, includes those added since
+    /// Online.
     fn save_checkpoints(&self, refresh_list: bool) {
         let Some(local) = self.driver.local_registry() else { return };
         let call_registry = |call| self.driver.registry(call);
         let mut stored = lock(&self.checkpoints);
-        if refresh_list && let Ok(listed) = checkpoints::list(&self.id.to_string(), &call_registry) {
+        if refresh_list && let Ok(listed) = checkpoints::list(&self.id.to_string(), &call_registry)
+        {
             *stored = listed;
         }
         for error in checkpoints::save(&mut stored, local, &call_registry) {
@@ -488,9 +577,13 @@ impl Resource {
         }
     }
 
-    /// The open resource, for jobs other than Open. Only jobs replace it, and they run one at a time.
+    /// The open resource, for jobs other than Open. Only jobs replace it, and they run one at a
+    /// time.
     fn opened(&self) -> Arc<OpenResource> {
-        lock(&self.inner).opened.clone().expect("nothing overtakes Open, and a closed instance runs no jobs")
+        lock(&self.inner)
+            .opened
+            .clone()
+            .expect("nothing overtakes Open, and a closed instance runs no jobs")
     }
 
     /// Passes on the last error that an entry point has just left on this thread, if any.
@@ -505,8 +598,8 @@ impl Resource {
         self.update(|instance| instance.send_status(generation, status));
     }
 
-    /// Calls an entry point of the resource. If the driver skips the call, `substitute` makes the driver's result into
-    /// that of the entry point.
+    /// Calls an entry point of the resource. If the driver skips the call, `substitute` makes the
+    /// driver's result into that of the entry point.
     fn call_entry_point<R: EntryPointResult>(
         &self,
         call: &'static str,
@@ -530,7 +623,8 @@ impl Resource {
         // The thread may have served another resource, and the driver may skip this call.
         last_error::take();
         trace::begin_entry_point(self.id, call, arguments);
-        let intercepted = self.driver.intercept(call, &mut || returned = enter.take().map(|enter| enter()));
+        let intercepted =
+            self.driver.intercept(call, &mut || returned = enter.take().map(|enter| enter()));
         let (result, took_ms) = returned.unwrap_or_else(|| (substitute(intercepted), 0));
         trace::end_entry_point(&result);
         self.update(|instance| instance.on_library_left(id, Some(took_ms)));

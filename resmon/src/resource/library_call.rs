@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use wolfden_api::call::TypeSpec;
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2,
+};
 
 use crate::call_record::CallRecord;
 use crate::clock::Stopwatch;
@@ -24,9 +26,13 @@ pub(crate) trait Caller {
     }
 }
 
-/// Runs foreign code under the call guard, recorded in case it crashes. Also returns how many milliseconds a
-/// [`Stopwatch`] has counted, without the heap check that follows.
-pub(crate) fn enter_library<R>(record: &CallRecord, info: CallInfo, enter: impl FnOnce() -> R) -> (R, u64) {
+/// Runs foreign code under the call guard, recorded in case it crashes. Also returns how many
+/// milliseconds a [`Stopwatch`] has counted, without the heap check that follows.
+pub(crate) fn enter_library<R>(
+    record: &CallRecord,
+    info: CallInfo,
+    enter: impl FnOnce() -> R,
+) -> (R, u64) {
     let info = Arc::new(info);
     let slot = record.begin(&info);
     let stopwatch = Stopwatch::start();
@@ -37,15 +43,16 @@ pub(crate) fn enter_library<R>(record: &CallRecord, info: CallInfo, enter: impl 
     (result, took_ms)
 }
 
-/// Returns the loaded type. A newly started type is notified of both startup phases (reference 01.1, 01.8), one right
-/// after the other, because here the cluster has already formed when a library is loaded.
+/// Returns the loaded type. A newly started type is notified of both startup phases (reference
+/// 01.1, 01.8), one right after the other, because here the cluster has already formed when a
+/// library is loaded.
 pub(crate) fn load_type(
     type_loader: &TypeLoader,
     spec: &TypeSpec,
     caller: &impl Caller,
 ) -> Result<Arc<LoadedType>, LoadError> {
-    // Copying and mapping the file can hang or crash like an entry point, but does not count towards an entry point's
-    // limit of 300 ms.
+    // Copying and mapping the file can hang or crash like an entry point, but does not count
+    // towards an entry point's limit of 300 ms.
     caller.call_untimed("Startup", || type_loader.load_library(&spec.dll_name))?;
     let loaded_type = caller.call("Startup", || type_loader.load_type(spec))?;
     loaded_type.notify_startup_once(|| {

@@ -1,4 +1,5 @@
-//! What a library says that its resources must depend on (GET_REQUIRED_DEPENDENCIES, reference 03.5), checked before Online.
+//! What a library says that its resources must depend on (GET_REQUIRED_DEPENDENCIES, reference
+//! 03.5), checked before Online.
 //!
 //! A provider counts whether it is direct or not, and also as one of an `or`.
 #![forbid(unsafe_code)]
@@ -22,12 +23,16 @@ const SUBSTITUTES: [(&str, &str); 3] = [
 /// Ends the name of a type that stands for another in an imported cluster. It has no class.
 const SIMULATED_SUFFIX: &str = " (simulated)";
 
-/// Sends a code to the resource with an id, `""` for the one that is checked. `None` if it is refused.
+/// Sends a code to the resource with an id, `""` for the one that is checked. `None` if it is
+/// refused.
 pub(super) type Query<'a> = &'a dyn Fn(&str, u32) -> Option<Vec<u8>>;
 
-/// Why the resource must not come online; `None` if nothing is missing, or the cluster cannot tell. `ask_library` returns
-/// the value list of what is required.
-pub(super) fn find_missing(query: Query<'_>, ask_library: impl FnOnce() -> Vec<u8>) -> Option<String> {
+/// Why the resource must not come online; `None` if nothing is missing, or the cluster cannot tell.
+/// `ask_library` returns the value list of what is required.
+pub(super) fn find_missing(
+    query: Query<'_>,
+    ask_library: impl FnOnce() -> Vec<u8>,
+) -> Option<String> {
     let describe = |id: &str| ResourceSummary::decode(&query(id, DESCRIBE_RESOURCE)?);
     let own = describe("")?;
     let list = ask_library();
@@ -43,29 +48,37 @@ pub(super) fn find_missing(query: Query<'_>, ask_library: impl FnOnce() -> Vec<u
     // A provider that does not answer may be the one, and so may a simulated one.
     let has_class = |class: u32| {
         types.values().any(|provider| provider.ends_with(SIMULATED_SUFFIX))
-            || types
-                .keys()
-                .any(|id| query(id, CLUSCTL_RESOURCE_GET_CLASS_INFO).is_none_or(|info| number(&info) == Some(class)))
+            || types.keys().any(|id| {
+                query(id, CLUSCTL_RESOURCE_GET_CLASS_INFO)
+                    .is_none_or(|info| number(&info) == Some(class))
+            })
     };
     let has_type = |name: &str| types.values().any(|provider| is_type(provider, name));
     let missing = required.iter().filter_map(|entry| match entry.syntax {
-        syntax::RESCLASS => number(entry.data).filter(|class| !has_class(*class)).map(describe_class),
-        syntax::NAME => {
-            wide::decode(entry.data).filter(|name| !has_type(name)).map(|name| format!("a resource of type '{name}'"))
+        syntax::RESCLASS => {
+            number(entry.data).filter(|class| !has_class(*class)).map(describe_class)
         }
+        syntax::NAME => wide::decode(entry.data)
+            .filter(|name| !has_type(name))
+            .map(|name| format!("a resource of type '{name}'")),
         _ => None,
     });
     let missing = missing.collect::<Vec<_>>().join(" and ");
     let ResourceSummary { type_name, group, .. } = own;
     (!missing.is_empty()).then(|| {
-        format!("its type '{type_name}' requires a dependency on {missing}: put that into the group '{group}' and add the dependency")
+        format!(
+            "its type '{type_name}' requires a dependency on {missing}: put that into the group \
+             '{group}' and add the dependency"
+        )
     })
 }
 
 fn is_type(provider: &str, required: &str) -> bool {
     let provider = provider.strip_suffix(SIMULATED_SUFFIX).unwrap_or(provider);
     same(provider, required)
-        || SUBSTITUTES.iter().any(|(name, substitute)| same(name, required) && same(substitute, provider))
+        || SUBSTITUTES
+            .iter()
+            .any(|(name, substitute)| same(name, required) && same(substitute, provider))
 }
 
 fn describe_class(class: u32) -> String {

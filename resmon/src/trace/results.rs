@@ -3,8 +3,8 @@
 use wolfden_api::call::Arguments;
 use wolfden_api::codes::control;
 use wolfden_api::codes::win32::{
-    ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_RESOURCE_PROPERTIES_STORED,
-    ERROR_SUCCESS,
+    ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS,
+    ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
 };
 
 use crate::instance::state_machine::format_win32_code;
@@ -13,8 +13,13 @@ use crate::log_line::sanitize;
 use crate::protocol::CONTROL_AS_USER;
 
 /// Codes that are a regular answer.
-const REGULAR_CODES: [u32; 5] =
-    [ERROR_SUCCESS, ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_RESOURCE_PROPERTIES_STORED];
+const REGULAR_CODES: [u32; 5] = [
+    ERROR_SUCCESS,
+    ERROR_IO_PENDING,
+    ERROR_MORE_DATA,
+    ERROR_NO_MORE_ITEMS,
+    ERROR_RESOURCE_PROPERTIES_STORED,
+];
 
 pub(crate) struct CallResult {
     pub(super) code: Option<u32>,
@@ -49,14 +54,19 @@ impl EntryPointResult for () {
 /// LooksAlive and IsAlive.
 impl EntryPointResult for bool {
     fn to_call_result(&self) -> CallResult {
-        CallResult { code: None, text: if *self { "TRUE" } else { "FALSE" }.to_owned(), is_failure: !*self }
+        CallResult {
+            code: None,
+            text: if *self { "TRUE" } else { "FALSE" }.to_owned(),
+            is_failure: !*self,
+        }
     }
 }
 
 /// A Win32 code.
 impl EntryPointResult for u32 {
     fn to_call_result(&self) -> CallResult {
-        let text = if *self == ERROR_SUCCESS { "success".to_owned() } else { format_win32_code(*self) };
+        let text =
+            if *self == ERROR_SUCCESS { "success".to_owned() } else { format_win32_code(*self) };
         CallResult { code: Some(*self), text, is_failure: !REGULAR_CODES.contains(self) }
     }
 }
@@ -64,7 +74,8 @@ impl EntryPointResult for u32 {
 /// Cancel, which a type may lack.
 impl EntryPointResult for Option<u32> {
     fn to_call_result(&self) -> CallResult {
-        let missing = || CallResult { code: None, text: "the type has none".to_owned(), is_failure: false };
+        let missing =
+            || CallResult { code: None, text: "the type has none".to_owned(), is_failure: false };
         self.map_or_else(missing, |code| code.to_call_result())
     }
 }

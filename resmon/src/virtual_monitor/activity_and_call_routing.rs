@@ -1,7 +1,9 @@
-//! What the virtual monitors of a cluster share, and how library calls, which carry no context, find their monitor.
+//! What the virtual monitors of a cluster share, and how library calls, which carry no context,
+//! find their monitor.
 //!
-//! A library sees its resource's key as `@7\Resources\...`: the number identifies the driver that must respond. Other
-//! calls belong to the driver that started the calling thread, or else to the one that owns all threads.
+//! A library sees its resource's key as `@7\Resources\...`: the number identifies the driver that
+//! must respond. Other calls belong to the driver that started the calling thread, or else to the
+//! one that owns all threads.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, Once, PoisonError, Weak};
@@ -38,7 +40,11 @@ impl ActivitySignal {
     pub fn wait(&self, timeout: Duration) {
         let mut has_activity = lock(&self.has_activity);
         if !*has_activity {
-            has_activity = self.changed.wait_timeout(has_activity, timeout).unwrap_or_else(PoisonError::into_inner).0;
+            has_activity = self
+                .changed
+                .wait_timeout(has_activity, timeout)
+                .unwrap_or_else(PoisonError::into_inner)
+                .0;
         }
         *has_activity = false;
     }
@@ -79,8 +85,13 @@ struct CallbackRouter;
 impl MonitorCallbacks for CallbackRouter {
     fn registry(&self, mut call: RegistryCall) -> Result<RegistryResponse, Refusal> {
         let path = path_mut(&mut call);
-        let driver = if let Some((number, rest)) = path.strip_prefix('@').and_then(|rest| rest.split_once('\\')) {
-            let driver = number.parse().ok().and_then(|number| lock(&DRIVERS).get(&number).and_then(Weak::upgrade));
+        let driver = if let Some((number, rest)) =
+            path.strip_prefix('@').and_then(|rest| rest.split_once('\\'))
+        {
+            let driver = number
+                .parse()
+                .ok()
+                .and_then(|number| lock(&DRIVERS).get(&number).and_then(Weak::upgrade));
             *path = rest.to_owned();
             driver.ok_or_else(service_gone)?
         } else {

@@ -1,7 +1,8 @@
 //! The driver of a resource in virtual time.
 //!
-//! Library code needs real threads and real time. So the driver keeps track of which threads are running, because
-//! virtual time must stand still for them, and of which are waiting for it. It also injects the test's faults.
+//! Library code needs real threads and real time. So the driver keeps track of which threads are
+//! running, because virtual time must stand still for them, and of which are waiting for it. It
+//! also injects the test's faults.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -63,14 +64,16 @@ struct State {
     faults: BTreeMap<&'static str, (Fault, bool)>,
     unstarted: Vec<(&'static str, Task)>,
     threads: Vec<DriverThread>,
-    /// The clocks of `Worker::sleep`, by resource handle. There are two while the library is reloaded.
+    /// The clocks of `Worker::sleep`, by resource handle. There are two while the library is
+    /// reloaded.
     clocks: BTreeMap<isize, Arc<Clock>>,
     last_request: u64,
     /// The threads that wait for the registry.
     registry_calls: BTreeMap<RequestId, Sender<Result<RegistryResponse, Refusal>>>,
     /// Online or Offline is pending, so a thread of the library is working on it.
     is_pending: bool,
-    /// Since when, in real time, that thread has run without sleeping; `None` once virtual time no longer waits for it.
+    /// Since when, in real time, that thread has run without sleeping; `None` once virtual time no
+    /// longer waits for it.
     working_since: Option<Instant>,
     /// The instance has changed since [`VirtualDriver::mark_seen`], so another job may be ready.
     has_unseen_change: bool,
@@ -119,13 +122,17 @@ impl VirtualDriver {
         driver
     }
 
-    /// The driver that started this thread; on a thread that a library created, the one that owns them all, if any.
+    /// The driver that started this thread; on a thread that a library created, the one that owns
+    /// them all, if any.
     pub(super) fn current() -> Option<Arc<Self>> {
         CURRENT.with_borrow(Clone::clone).or_else(|| SOLE.get()?.upgrade())
     }
 
     pub(super) fn own_all_threads(&self) {
-        assert!(SOLE.set(self.weak_self.clone()).is_ok(), "only one monitor can own the threads of a process");
+        assert!(
+            SOLE.set(self.weak_self.clone()).is_ok(),
+            "only one monitor can own the threads of a process"
+        );
     }
 
     pub(super) fn has_work(&self) -> bool {
@@ -177,14 +184,19 @@ impl VirtualDriver {
             };
             let started = thread::Builder::new().name(name.into()).spawn(body);
             let id = started.expect("a test cannot go on without threads").thread().id();
-            state.threads.push(DriverThread { id, call: "Startup", activity: Activity::Running(Instant::now()) });
+            state.threads.push(DriverThread {
+                id,
+                call: "Startup",
+                activity: Activity::Running(Instant::now()),
+            });
         }
     }
 
     /// How much longer virtual time waits for the type's code; `None` if it does not.
     pub(super) fn remaining_real_time(&self) -> Option<Duration> {
         let limit = self.options.real_time_limit;
-        let left = |since: Instant| limit.checked_sub(since.elapsed()).filter(|left| !left.is_zero());
+        let left =
+            |since: Instant| limit.checked_sub(since.elapsed()).filter(|left| !left.is_zero());
         let is_sleeping = self.next_sleep_end().is_some();
         let mut state = lock(&self.state);
         if state.has_unseen_change || !state.unstarted.is_empty() {
@@ -215,8 +227,10 @@ impl VirtualDriver {
             }
         }
         for name in abandoned {
-            let text =
-                format!("{name} has taken {} ms of real time: virtual time continues without it", limit.as_millis());
+            let text = format!(
+                "{name} has taken {} ms of real time: virtual time continues without it",
+                limit.as_millis()
+            );
             state.events.push(self.log_event(Level::Warning, &text));
         }
         remaining
@@ -234,7 +248,11 @@ impl VirtualDriver {
         };
     }
 
-    pub(super) fn on_registry_response(&self, request: RequestId, response: Result<RegistryResponse, Refusal>) {
+    pub(super) fn on_registry_response(
+        &self,
+        request: RequestId,
+        response: Result<RegistryResponse, Refusal>,
+    ) {
         if let Some(waiter) = lock(&self.state).registry_calls.remove(&request) {
             // Cannot fail: the thread waits until it gets this.
             let _ = waiter.send(response);
@@ -251,7 +269,8 @@ impl VirtualDriver {
         self.release_threads(&mut state, NEVER);
     }
 
-    /// Records a call by this thread, and returns the fault that applies to it with the current virtual time.
+    /// Records a call by this thread, and returns the fault that applies to it with the current
+    /// virtual time.
     fn begin_call(&self, call: &'static str) -> (Option<Fault>, u64) {
         let mut state = lock(&self.state);
         if let Some(thread) = state.this_thread() {
@@ -297,8 +316,8 @@ impl VirtualDriver {
         self.clocks().iter().filter_map(|clock| clock.wakes_at()).min()
     }
 
-    /// A copy of the list of clocks: a clock takes the locks of the library's workers, and must not be used under the
-    /// driver's lock.
+    /// A copy of the list of clocks: a clock takes the locks of the library's workers, and must not
+    /// be used under the driver's lock.
     fn clocks(&self) -> Vec<Arc<Clock>> {
         lock(&self.state).clocks.values().cloned().collect()
     }
@@ -404,7 +423,9 @@ impl Driver for VirtualDriver {
             }
             Some(Fault::Delay(delay)) => {
                 enter();
-                self.hold_until(now.saturating_add(u64::try_from(delay.as_millis()).unwrap_or(NEVER)));
+                self.hold_until(
+                    now.saturating_add(u64::try_from(delay.as_millis()).unwrap_or(NEVER)),
+                );
             }
         }
         Ok(())

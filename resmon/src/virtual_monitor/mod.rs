@@ -1,11 +1,13 @@
 //! The virtual monitor: a Resource Monitor without a process, a connection or a clock of its own.
 //!
-//! Resource type tests host the type's real code and advance time themselves. Everything that is decided and called is
-//! the code of the monitor process; only the driver differs. `wolfden-testing` gives each virtual monitor a process.
+//! Resource type tests host the type's real code and advance time themselves. Everything that is
+//! decided and called is the code of the monitor process; only the driver differs.
+//! `wolfden-testing` gives each virtual monitor a process.
 //!
 //! - [`Library`] is where a type comes from: this program, or a file.
 //! - [`VirtualMonitor`] hosts one resource on one node.
-//! - [`ActivitySignal`] belongs to one cluster, and signals whenever one of its monitors has something to do.
+//! - [`ActivitySignal`] belongs to one cluster, and signals whenever one of its monitors has
+//!   something to do.
 #![forbid(unsafe_code)]
 
 mod activity_and_call_routing;
@@ -58,7 +60,8 @@ pub struct Options {
 pub enum MonitorEvent {
     /// It called this entry point of the resource, or would have without an injected fault.
     Called(&'static str),
-    /// It sent what a monitor process sends to the Cluster service. A [`FromMonitor::Registry`] must be answered.
+    /// It sent what a monitor process sends to the Cluster service. A [`FromMonitor::Registry`]
+    /// must be answered.
     Sent(FromMonitor),
 }
 
@@ -74,11 +77,15 @@ impl VirtualMonitor {
         spec: &Arc<OpenSpec>,
     ) -> VirtualMonitor {
         let driver = VirtualDriver::new(signal, library.type_loader(), options, resource);
-        VirtualMonitor { resource: Resource::new(resource, generation, spec, driver.clone()), driver }
+        VirtualMonitor {
+            resource: Resource::new(resource, generation, spec, driver.clone()),
+            driver,
+        }
     }
 
-    /// Handles a message of the Cluster service: `Call`, `Control`, `TypeControl`, `Probe`, `Reload` or `RegistryResponse`. The others
-    /// concern a process and are ignored; for the lease see [`VirtualMonitor::lose_lease`].
+    /// Handles a message of the Cluster service: `Call`, `Control`, `TypeControl`, `Probe`,
+    /// `Reload` or `RegistryResponse`. The others concern a process and are ignored; for the lease
+    /// see [`VirtualMonitor::lose_lease`].
     pub fn receive(&self, message: ToMonitor) {
         if let ToMonitor::RegistryResponse { request, response } = message {
             self.driver.on_registry_response(request, response);
@@ -94,12 +101,14 @@ impl VirtualMonitor {
         }
     }
 
-    /// Declares this the only monitor of the process, so that what a library does on a thread of its own concerns it.
+    /// Declares this the only monitor of the process, so that what a library does on a thread of
+    /// its own concerns it.
     pub fn own_all_threads(&self) {
         self.driver.own_all_threads();
     }
 
-    /// Whether a thread has done something since [`VirtualMonitor::advance_to`] that calls for another one.
+    /// Whether a thread has done something since [`VirtualMonitor::advance_to`] that calls for
+    /// another one.
     #[must_use]
     pub fn has_work(&self) -> bool {
         self.driver.has_work()
@@ -107,8 +116,9 @@ impl VirtualMonitor {
 
     /// Advances to this virtual time, in milliseconds, and starts whatever can run.
     ///
-    /// `None`: the type's code is idle, or waits for virtual time or for the registry. Otherwise it is running: wait
-    /// for the [`ActivitySignal`] at most this long, in real time, and call again with the same `now`.
+    /// `None`: the type's code is idle, or waits for virtual time or for the registry. Otherwise it
+    /// is running: wait for the [`ActivitySignal`] at most this long, in real time, and call again
+    /// with the same `now`.
     #[must_use]
     pub fn advance_to(&self, now: u64) -> Option<Duration> {
         self.driver.set_time(now);
@@ -125,7 +135,10 @@ impl VirtualMonitor {
     /// The virtual time at which [`VirtualMonitor::advance_to`] is due.
     #[must_use]
     pub fn next_deadline(&self) -> Option<u64> {
-        [self.resource.query(Instance::next_deadline), self.driver.next_wake_time()].into_iter().flatten().min()
+        [self.resource.query(Instance::next_deadline), self.driver.next_wake_time()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Takes the events since the last call, in order.
@@ -134,18 +147,20 @@ impl VirtualMonitor {
         self.driver.take_events()
     }
 
-    /// Injects a fault into an entry point, given by its name; with `true`, for the next call only. `None` clears it.
+    /// Injects a fault into an entry point, given by its name; with `true`, for the next call only.
+    /// `None` clears it.
     pub fn set_fault(&self, entry: &'static str, fault: Option<(Fault, bool)>) {
         self.driver.set_fault(entry, fault);
     }
 
-    /// Fails the resource, if it is active, because the lease has expired. The next Online finds a new lease.
+    /// Fails the resource, if it is active, because the lease has expired. The next Online finds a
+    /// new lease.
     pub fn lose_lease(&self) {
         self.resource.update(Instance::on_lease_lost);
     }
 
-    /// Terminates and closes the resource, as a monitor does whose service has ended. Injected faults end, and registry
-    /// calls fail from now on.
+    /// Terminates and closes the resource, as a monitor does whose service has ended. Injected
+    /// faults end, and registry calls fail from now on.
     pub fn shut_down(&self) {
         self.driver.disconnect();
         self.resource.update(Instance::close);
@@ -176,7 +191,8 @@ fn type_control(
         Ok(loaded_type) => loaded_type,
         Err(error) => return (error.code(), Vec::new()),
     };
-    let (result, output) = resource.call("ResourceTypeControl", || loaded_type.type_control(code, input));
+    let (result, output) =
+        resource.call("ResourceTypeControl", || loaded_type.type_control(code, input));
     if result != ERROR_INVALID_FUNCTION {
         return (result, output);
     }
@@ -197,7 +213,10 @@ impl Library {
     /// A type of this program.
     #[must_use]
     pub fn from_type<T: ResourceType>() -> Library {
-        let spec = TypeSpec { name: T::NAME.to_owned(), dll_name: format!("{} (in this program)", T::NAME) };
+        let spec = TypeSpec {
+            name: T::NAME.to_owned(),
+            dll_name: format!("{} (in this program)", T::NAME),
+        };
         Library { spec, startup: Some(resapi::ffi::startup_ex_for::<T>) }
     }
 
@@ -230,7 +249,8 @@ impl Library {
         &self.spec.dll_name
     }
 
-    /// Files are loaded once per process. A linked type is started anew for each resource, on the thread that opens it.
+    /// Files are loaded once per process. A linked type is started anew for each resource, on the
+    /// thread that opens it.
     fn type_loader(&self) -> Arc<TypeLoader> {
         static FILES: OnceLock<Arc<TypeLoader>> = OnceLock::new();
         activity_and_call_routing::bind_callbacks();

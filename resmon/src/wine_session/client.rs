@@ -5,12 +5,15 @@ use std::net::{Ipv4Addr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{FRAMES, KeyValues, PREFIX_DIR, REGISTRY_FILE, Request, Response, TOKEN_FRAMES, ready_file};
+use super::{
+    FRAMES, KeyValues, PREFIX_DIR, REGISTRY_FILE, Request, Response, TOKEN_FRAMES, ready_file,
+};
 
 /// How long the keeper may take to answer.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The Wine session of one node, which may not be running. Each call is a connection of its own, and blocks.
+/// The Wine session of one node, which may not be running. Each call is a connection of its own,
+/// and blocks.
 #[derive(Clone, Debug)]
 pub struct SessionClient {
     run_dir: PathBuf,
@@ -28,8 +31,8 @@ impl SessionClient {
         self.run_dir.with_file_name(PREFIX_DIR).join(REGISTRY_FILE).is_file()
     }
 
-    /// Has the Cluster service start the session if it does not run, and waits until it is ready and current. Returns
-    /// false if the Cluster service does not run.
+    /// Has the Cluster service start the session if it does not run, and waits until it is ready
+    /// and current. Returns false if the Cluster service does not run.
     ///
     /// # Errors
     /// Why the session did not get ready.
@@ -48,17 +51,22 @@ impl SessionClient {
                 return Ok(true);
             }
             if let Ok(reason) = std::fs::read_to_string(&failure) {
-                return Err(io::Error::other(format!("the Wine session of this node cannot be started: {reason}")));
+                return Err(io::Error::other(format!(
+                    "the Wine session of this node cannot be started: {reason}"
+                )));
             }
             if started_at.elapsed() > SESSION_START_TIMEOUT {
                 let seconds = SESSION_START_TIMEOUT.as_secs();
-                let text =
-                    format!("the Wine session of this node was not ready within {seconds} s; see its cluster log");
+                let text = format!(
+                    "the Wine session of this node was not ready within {seconds} s; see its \
+                     cluster log"
+                );
                 return Err(io::Error::new(ErrorKind::TimedOut, text));
             }
             // Repeated, because a service that is just starting does not listen yet.
             let holder = std::fs::read_to_string(&lock)?;
-            let service = holder.split(' ').next().and_then(|id| id.parse().ok()).filter(|id| *id > 1);
+            let service =
+                holder.split(' ').next().and_then(|id| id.parse().ok()).filter(|id| *id > 1);
             if let Some(service) = service.and_then(rustix::process::Pid::from_raw) {
                 // It may have ended meanwhile.
                 let _ = rustix::process::kill_process(service, START_SIGNAL);
@@ -68,7 +76,8 @@ impl SessionClient {
         Ok(false)
     }
 
-    /// A program under Wine is in the session already. Returns false if no Cluster service keeps it.
+    /// A program under Wine is in the session already. Returns false if no Cluster service keeps
+    /// it.
     ///
     /// # Errors
     /// When the keeper does not answer.
@@ -77,20 +86,25 @@ impl SessionClient {
         self.sync()
     }
 
-    /// Waits until `HKLM\Cluster` and the names that resolve are as the Cluster service knows them now. Returns false if
-    /// the session does not run.
+    /// Waits until `HKLM\Cluster` and the names that resolve are as the Cluster service knows them
+    /// now. Returns false if the session does not run.
     pub(crate) fn sync(&self) -> io::Result<bool> {
         Ok(self.request(&Request::Sync)?.is_some())
     }
 
     /// See [`Request::Read`]. `None` if the session does not run.
-    pub(crate) fn read(&self, key: &str, must_be_known: bool) -> io::Result<Option<Vec<KeyValues>>> {
+    pub(crate) fn read(
+        &self,
+        key: &str,
+        must_be_known: bool,
+    ) -> io::Result<Option<Vec<KeyValues>>> {
         self.request(&Request::Read { key: key.to_owned(), must_be_known })
     }
 
     /// See [`Request::Restore`]. Starts the session if it does not run.
     pub(crate) fn restore(&self, key: &str, tree: Vec<KeyValues>) -> io::Result<()> {
-        if self.start()? && self.request(&Request::Restore { key: key.to_owned(), tree })?.is_some() {
+        if self.start()? && self.request(&Request::Restore { key: key.to_owned(), tree })?.is_some()
+        {
             return Ok(());
         }
         Err(io::Error::other("the Wine session of this node is not running"))
@@ -101,8 +115,11 @@ impl SessionClient {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         stream.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
-        let sent = TOKEN_FRAMES.write(&stream, &token).and_then(|()| FRAMES.write(&stream, request));
-        let no_answer = |why: String| io::Error::other(format!("the Wine session of this node does not answer: {why}"));
+        let sent =
+            TOKEN_FRAMES.write(&stream, &token).and_then(|()| FRAMES.write(&stream, request));
+        let no_answer = |why: String| {
+            io::Error::other(format!("the Wine session of this node does not answer: {why}"))
+        };
         match sent.and_then(|()| FRAMES.read::<Response>(&stream)) {
             Ok(Some(response)) => response.map(Some).map_err(io::Error::other),
             Ok(None) => Err(no_answer("it closed the connection".into())),
@@ -113,7 +130,9 @@ impl SessionClient {
     /// The connection and the token; `None` if the session does not run.
     fn connect(&self) -> io::Result<Option<(TcpStream, String)>> {
         let Ok(text) = std::fs::read_to_string(ready_file(&self.run_dir)) else { return Ok(None) };
-        let Some((Ok(port), token)) = text.split_once(' ').map(|(port, token)| (port.parse::<u16>(), token)) else {
+        let Some((Ok(port), token)) =
+            text.split_once(' ').map(|(port, token)| (port.parse::<u16>(), token))
+        else {
             return Ok(None);
         };
         match TcpStream::connect((Ipv4Addr::LOCALHOST, port)) {
@@ -137,12 +156,17 @@ mod tests {
         let folder = tempfile::tempdir().expect("temp dir");
         let client = SessionClient::new(folder.path());
         assert!(!client.start().expect("no service is no error"));
-        let _service = LockedFile::try_lock(&folder.path().join(SERVICE_LOCK)).expect("writable").expect("free");
+        let _service = LockedFile::try_lock(&folder.path().join(SERVICE_LOCK))
+            .expect("writable")
+            .expect("free");
         std::thread::scope(|scope| {
             let starting = scope.spawn(|| client.start());
             while !starting.is_finished() {
-                wolfden_os::atomic_files::replace_without_sync(&failure_file(folder.path()), b"no Wine")
-                    .expect("written");
+                wolfden_os::atomic_files::replace_without_sync(
+                    &failure_file(folder.path()),
+                    b"no Wine",
+                )
+                .expect("written");
                 std::thread::sleep(Duration::from_millis(5));
             }
             let error = starting.join().expect("no panic").expect_err("the session failed");

@@ -1,5 +1,6 @@
-//! The keeper: the program that keeps a node's Wine session (its registry, its service control manager) running until
-//! standard input ends, and serves the Cluster service and the clients of the session.
+//! The keeper: the program that keeps a node's Wine session (its registry, its service control
+//! manager) running until standard input ends, and serves the Cluster service and the clients of
+//! the session.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -23,7 +24,8 @@ use crate::mutex::lock;
 /// Where Windows loads the cluster registry, below HKEY_LOCAL_MACHINE (reference 06.1).
 const CLUSTER_KEY: &str = "Cluster";
 
-/// How often the keys of checkpoints are checked for changes; a key that changes all the time is saved this often.
+/// How often the keys of checkpoints are checked for changes; a key that changes all the time is
+/// saved this often.
 const TICK: Duration = Duration::from_millis(100);
 
 /// The wineserver is checked once in this many ticks.
@@ -38,7 +40,8 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The clients that have sent the token. A thread of a monitor has one connection at a time.
 const CLIENTS: Pool = Pool { clients: "clients of the session", connections: 4096 };
 
-/// A connection becomes a client with its first few bytes. All resources of a node may call at the same moment.
+/// A connection becomes a client with its first few bytes. All resources of a node may call at the
+/// same moment.
 const UNAUTHENTICATED: Limits = Limits { connections: 256, ..Limits::DEFAULT };
 
 /// How many keys of checkpoints a session knows.
@@ -47,7 +50,8 @@ const MAX_KNOWN_KEYS: usize = 16_384;
 /// Exit code: the registry of the Wine prefix could not be written.
 const EXIT_NOT_READY: u8 = 5;
 
-/// The keys that were read or restored, by folded name. Each has its spelling, and a watch until that has fired.
+/// The keys that were read or restored, by folded name. Each has its spelling, and a watch until
+/// that has fired.
 static KNOWN_KEYS: Mutex<BTreeMap<String, (String, Option<Watch>)>> = Mutex::new(BTreeMap::new());
 
 /// The numbers of the last [`KeeperLine::Sync`] and of the last [`ToKeeper::Synced`].
@@ -61,16 +65,20 @@ pub(crate) fn run() -> ExitCode {
         return ExitCode::from(EXIT_NOT_READY);
     }
     if let Err(code) = start_cluster_service() {
-        log(format!("the service ClusSvc cannot be started: error {code}; run `cargo xtask windows`"));
+        log(format!(
+            "the service ClusSvc cannot be started: error {code}; run `cargo xtask windows`"
+        ));
     }
     print(&KeeperLine::Ready);
     std::thread::spawn(|| {
         serve_cluster_service();
-        // As on Windows, it is loaded only while the Cluster service runs. The session may be ending too.
+        // As on Windows, it is loaded only while the Cluster service runs. The session may be
+        // ending too.
         let _ = Key::delete_tree(CLUSTER_KEY);
         std::process::exit(0);
     });
-    // Wine ends a thread that calls a dead wineserver, but not the process: the service notices the missing output.
+    // Wine ends a thread that calls a dead wineserver, but not the process: the service notices the
+    // missing output.
     loop {
         for _ in 0..TICKS_PER_HEARTBEAT {
             std::thread::sleep(TICK);
@@ -93,8 +101,12 @@ fn serve_cluster_service() {
     let mut input = io::stdin().lock();
     loop {
         match FRAMES.read(&mut input) {
-            Ok(Some(ToKeeper::Version(version))) => log_error(node_identity::write_version(version)),
-            Ok(Some(ToKeeper::Registry { removed, changed })) => update_cluster_key(&removed, &changed),
+            Ok(Some(ToKeeper::Version(version))) => {
+                log_error(node_identity::write_version(version))
+            }
+            Ok(Some(ToKeeper::Registry { removed, changed })) => {
+                update_cluster_key(&removed, &changed)
+            }
             Ok(Some(ToKeeper::Synced(number))) => {
                 lock(&SYNCS).1 = number;
                 SYNCED.notify_all();
@@ -107,7 +119,9 @@ fn serve_cluster_service() {
                 Err(error) => return log(format!("no port can be opened on 127.0.0.1: {error}")),
             },
             Ok(None) => return,
-            Err(error) => return log(format!("{error}; build resmon.exe again with `cargo xtask windows`")),
+            Err(error) => {
+                return log(format!("{error}; build resmon.exe again with `cargo xtask windows`"));
+            }
         }
     }
 }
@@ -119,7 +133,10 @@ fn update_cluster_key(removed: &[String], changed: &[KeyValues]) {
         log_error(Key::delete_tree(&full_path(path)));
     }
     for KeyValues { path, values } in changed {
-        log_error(Key::create_volatile(&full_path(path)).and_then(|key| key_trees::replace_values(&key, values)));
+        log_error(
+            Key::create_volatile(&full_path(path))
+                .and_then(|key| key_trees::replace_values(&key, values)),
+        );
     }
 }
 
@@ -148,7 +165,9 @@ fn serve_client(connection: &Connection, token: &str) -> Result<(), Box<dyn std:
             Ok(Vec::new())
         }
         Some(Request::Read { key, must_be_known }) => read_checkpoint(&key, must_be_known),
-        Some(Request::Restore { key, tree }) => restore_checkpoint(&key, &tree).map(|()| Vec::new()),
+        Some(Request::Restore { key, tree }) => {
+            restore_checkpoint(&key, &tree).map(|()| Vec::new())
+        }
         None => return Ok(()),
     };
     Ok(FRAMES.write(stream, &response)?)
@@ -161,14 +180,20 @@ fn sync() {
     print(&KeeperLine::Sync(number));
     let waited = SYNCED.wait_timeout_while(syncs, SYNC_TIMEOUT, |(_, answered)| *answered < number);
     if waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() {
-        log(format!("HKLM\\Cluster may be out of date: no update came within {} s", SYNC_TIMEOUT.as_secs()));
+        log(format!(
+            "HKLM\\Cluster may be out of date: no update came within {} s",
+            SYNC_TIMEOUT.as_secs()
+        ));
     }
 }
 
 fn read_checkpoint(key: &str, must_be_known: bool) -> Response {
     check_key(key)?;
     if must_be_known && !lock(&KNOWN_KEYS).contains_key(&names::fold(key)) {
-        return Err("it has not been restored since Wine started; take the resource offline and online".into());
+        return Err(
+            "it has not been restored since Wine started; take the resource offline and online"
+                .into(),
+        );
     }
     // First, so that no change is missed between the two.
     watch(key)?;
@@ -199,7 +224,9 @@ fn watch(key: &str) -> Result<(), String> {
         Some((_, fired)) => *fired = Some(watch),
         None => {
             if known.len() >= MAX_KNOWN_KEYS {
-                return Err(format!("this node watches {MAX_KNOWN_KEYS} keys already; restart its Cluster service"));
+                return Err(format!(
+                    "this node watches {MAX_KNOWN_KEYS} keys already; restart its Cluster service"
+                ));
             }
             known.insert(name, (key.to_owned(), Some(watch)));
         }
@@ -207,7 +234,8 @@ fn watch(key: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// A key is reported once, and again only after it has been read. So nothing is reported for a resource that is offline.
+/// A key is reported once, and again only after it has been read. So nothing is reported for a
+/// resource that is offline.
 fn report_changed_keys() {
     for (key, watch) in lock(&KNOWN_KEYS).values_mut() {
         if watch.take_if(|watch| watch.wait(Some(Duration::ZERO))).is_some() {

@@ -14,7 +14,9 @@ use crate::dll::windows_registry::{Key, RegistryError};
 pub(super) enum ReadError {
     #[error(transparent)]
     Registry(#[from] RegistryError),
-    #[error("it holds more than the {MAX_VALUE_BYTES} bytes of a checkpoint; choose keys further down")]
+    #[error(
+        "it holds more than the {MAX_VALUE_BYTES} bytes of a checkpoint; choose keys further down"
+    )]
     TooLarge,
 }
 
@@ -24,7 +26,8 @@ pub(super) fn read(path: &str) -> Result<Vec<KeyValues>, ReadError> {
     while let Some(path) = unread.pop() {
         let Some(key) = Key::open(&path)? else { continue };
         let values = key.values()?;
-        bytes += KEY_COST + values.iter().map(|(name, value)| name.len() + value.data.len()).sum::<usize>();
+        bytes += KEY_COST
+            + values.iter().map(|(name, value)| name.len() + value.data.len()).sum::<usize>();
         if bytes > MAX_VALUE_BYTES {
             return Err(ReadError::TooLarge);
         }
@@ -34,7 +37,8 @@ pub(super) fn read(path: &str) -> Result<Vec<KeyValues>, ReadError> {
     Ok(tree)
 }
 
-/// Makes a subtree equal to `tree`. The keys that stay are changed in place, because a library may have them open.
+/// Makes a subtree equal to `tree`. The keys that stay are changed in place, because a library may
+/// have them open.
 pub(super) fn replace(tree: &[KeyValues]) -> Result<(), RegistryError> {
     let wanted: BTreeSet<_> = tree.iter().map(|key| names::fold(&key.path)).collect();
     for KeyValues { path, values } in tree {
@@ -49,10 +53,14 @@ pub(super) fn replace(tree: &[KeyValues]) -> Result<(), RegistryError> {
     Ok(())
 }
 
-/// Makes the values of a key equal to `values`. Writes only what differs, so that watchers of the key are not woken.
+/// Makes the values of a key equal to `values`. Writes only what differs, so that watchers of the
+/// key are not woken.
 pub(super) fn replace_values(key: &Key, values: &[(String, Value)]) -> Result<(), RegistryError> {
-    let mut old: BTreeMap<_, _> =
-        key.values()?.into_iter().map(|(name, value)| (names::fold(&name), (name, value))).collect();
+    let mut old: BTreeMap<_, _> = key
+        .values()?
+        .into_iter()
+        .map(|(name, value)| (names::fold(&name), (name, value)))
+        .collect();
     for (name, value) in values {
         if old.remove(&names::fold(name)).is_none_or(|(_, old)| old != *value) {
             key.set(name, value)?;

@@ -1,12 +1,14 @@
-//! A node's Wine session, and its *keeper* (`resmon.exe --hold`): the Windows program that keeps the session running and
-//! makes it a cluster node.
+//! A node's Wine session, and its *keeper* (`resmon.exe --hold`): the Windows program that keeps
+//! the session running and makes it a cluster node.
 //!
 //! The keeper has two kinds of peers:
 //!
-//! - The Cluster service starts it, sends [`ToKeeper`] frames to its standard input and reads [`KeeperLine`]s from its
-//!   standard output. That keeps the version of Windows and `HKLM\Cluster` current.
-//! - The node's other processes use a [`SessionClient`]: to have the session started, to wait until it is current, and to
-//!   save and restore the keys of registry checkpoints. They find the keeper's port and token in [`ready_file`].
+//! - The Cluster service starts it, sends [`ToKeeper`] frames to its standard input and reads
+//!   [`KeeperLine`]s from its standard output. That keeps the version of Windows and `HKLM\Cluster`
+//!   current.
+//! - The node's other processes use a [`SessionClient`]: to have the session started, to wait until
+//!   it is current, and to save and restore the keys of registry checkpoints. They find the
+//!   keeper's port and token in [`ready_file`].
 #![forbid(unsafe_code)]
 
 mod client;
@@ -39,20 +41,24 @@ pub const PREFIX_DIR: &str = "wine";
 /// The file of HKEY_LOCAL_MACHINE in a prefix. A prefix counts as existing when it has one.
 pub const REGISTRY_FILE: &str = "system.reg";
 
-/// The file in the run directory that a running Cluster service has locked. It begins with its process id.
+/// The file in the run directory that a running Cluster service has locked. It begins with its
+/// process id.
 pub const SERVICE_LOCK: &str = "service.lock";
 
 /// How long a session may take to start: making a prefix on a busy computer takes half a minute.
 pub const SESSION_START_TIMEOUT: Duration = Duration::from_secs(240);
 
-/// The signal that asks a Cluster service to start its session. A process that does not listen for it ignores it.
+/// The signal that asks a Cluster service to start its session. A process that does not listen for
+/// it ignores it.
 #[cfg(unix)]
 pub const START_SIGNAL: rustix::process::Signal = rustix::process::Signal::URG;
 
-/// The framing of all messages to and from the keeper. The first update holds the whole cluster registry.
+/// The framing of all messages to and from the keeper. The first update holds the whole cluster
+/// registry.
 pub const FRAMES: FrameCodec = FrameCodec::with_limit(128 << 20);
 
-/// The file that exists while the session is ready. It holds the keeper's port, a space, and its token.
+/// The file that exists while the session is ready. It holds the keeper's port, a space, and its
+/// token.
 #[must_use]
 pub fn ready_file(run_dir: &Path) -> PathBuf {
     run_dir.join("wine.ready")
@@ -83,7 +89,8 @@ impl From<&clusreg::Key<'_>> for KeyValues {
 pub enum ToKeeper {
     /// The version of Windows that the cluster emulates.
     Version(WindowsVersion),
-    /// Changes of the cluster registry. Paths are relative to its root; parents come before their subkeys.
+    /// Changes of the cluster registry. Paths are relative to its root; parents come before their
+    /// subkeys.
     Registry { removed: Vec<String>, changed: Vec<KeyValues> },
     /// The response to [`KeeperLine::Sync`] with this number, and to all earlier ones.
     Synced(u64),
@@ -146,14 +153,15 @@ const TOKEN_FRAMES: FrameCodec = FrameCodec::with_limit(256);
 enum Request {
     /// Waits until the session has everything that the Cluster service knows now.
     Sync,
-    /// Reads a key with its subtree, and watches it. With `must_be_known` it is refused unless this session has read or
-    /// restored the key before: its copy may be older than the checkpoint.
+    /// Reads a key with its subtree, and watches it. With `must_be_known` it is refused unless this
+    /// session has read or restored the key before: its copy may be older than the checkpoint.
     Read { key: String, must_be_known: bool },
     /// Makes a key with its subtree equal to `tree`, and watches it.
     Restore { key: String, tree: Vec<KeyValues> },
 }
 
-/// The keys that were read, parents first and none if the key does not exist; or why the request failed.
+/// The keys that were read, parents first and none if the key does not exist; or why the request
+/// failed.
 type Response = Result<Vec<KeyValues>, String>;
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Writes Wine's registry to its files soon after a change, as the lazy flush of Windows does.
 //!
-//! Wine itself saves every 30 seconds and ignores RegFlushKey, so a killed node would forget what was just installed on it.
-//! RegSaveKey writes the format of those files.
+//! Wine itself saves every 30 seconds and ignores RegFlushKey, so a killed node would forget what
+//! was just installed on it. RegSaveKey writes the format of those files.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -11,11 +11,13 @@ use super::{PREFIX_VARIABLE, REGISTRY_FILE};
 use crate::dll::windows_registry::{Root, Watch};
 use crate::platform::native_path;
 
-/// Each root with its file and the keys that are watched. `HKLM\Cluster` changes often and is never saved.
+/// Each root with its file and the keys that are watched. `HKLM\Cluster` changes often and is never
+/// saved.
 const FILES: [(Root, &str, &[&str]); 2] =
     [(Root::Machine, REGISTRY_FILE, &["SOFTWARE", "SYSTEM"]), (Root::User, "user.reg", &[""])];
 
-/// The wineserver serves nobody while it saves, so a save is followed by a pause this many times as long.
+/// The wineserver serves nobody while it saves, so a save is followed by a pause this many times as
+/// long.
 const PAUSE_FACTOR: u32 = 20;
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// The interval of the lazy flush of Windows.
@@ -30,7 +32,9 @@ pub(super) fn start() {
     for (root, name, keys) in FILES {
         let (file, first_watch) = (native_path(&prefix.join(name)), Watch::subtrees(root, keys));
         std::thread::spawn(move || {
-            let Err(error) = first_watch.map_err(Into::into).and_then(|watch| save_on_change(watch, root, keys, &file));
+            let Err(error) = first_watch
+                .map_err(Into::into)
+                .and_then(|watch| save_on_change(watch, root, keys, &file));
             log(format!("{} is saved only every 30 s from now on: {error}", file.display()));
         });
     }

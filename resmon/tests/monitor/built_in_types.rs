@@ -7,8 +7,9 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use wolfden_api::call::{Cause, EntryPoint, Status};
 use wolfden_api::codes::control::*;
 use wolfden_api::codes::win32::{
-    ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER, ERROR_NOT_QUORUM_CAPABLE,
-    ERROR_RESMON_INVALID_STATE, ERROR_RESOURCE_NOT_AVAILABLE, ERROR_SUCCESS,
+    ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER,
+    ERROR_NOT_QUORUM_CAPABLE, ERROR_RESMON_INVALID_STATE, ERROR_RESOURCE_NOT_AVAILABLE,
+    ERROR_SUCCESS,
 };
 use wolfden_test_wait::holds_within;
 
@@ -71,8 +72,15 @@ fn killed_application_fails_and_can_be_restarted() {
     kill(pid);
     // The type signals its event handle and is also polled: either may detect the failure first.
     let outcome = service.wait_for_outcome(1, generation);
-    assert!(matches!(outcome, Status::Failed(Cause::EventSignalled | Cause::IsAlive)), "{outcome:?}");
-    assert!(service.last_failure_message.contains("was ended by signal 9"), "{}", service.last_failure_message);
+    assert!(
+        matches!(outcome, Status::Failed(Cause::EventSignalled | Cause::IsAlive)),
+        "{outcome:?}"
+    );
+    assert!(
+        service.last_failure_message.contains("was ended by signal 9"),
+        "{}",
+        service.last_failure_message
+    );
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     assert!(application_pgid(&service).is_some_and(|second| second != pid));
     assert_eq!(service.call_and_wait(1, EntryPoint::Terminate), Status::Terminated);
@@ -102,20 +110,41 @@ fn properties_are_validated_by_the_type_and_kept_in_the_registry() {
     let address = property_list::find(&list, "Address").expect("it was set").value();
     assert_eq!(address, Ok(Value::Sz("127.9.8.7".into())));
     let bad = property_list::build([("NoSuchProperty", Value::Dword(1))]);
-    assert_eq!(service.control(1, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &bad).0, ERROR_INVALID_PARAMETER);
-    // Codes that the type declines get the monitor's default processing, or are left to the service.
-    assert_eq!(service.control(1, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[]), (ERROR_SUCCESS, vec![0; 4]));
-    assert_eq!(service.control(1, CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, &[]), (ERROR_INVALID_FUNCTION, Vec::new()));
     assert_eq!(
-        service.type_control(built_in_type("IP Address"), CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, &[]),
+        service.control(1, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &bad).0,
+        ERROR_INVALID_PARAMETER
+    );
+    // Codes that the type declines get the monitor's default processing, or are left to the
+    // service.
+    assert_eq!(
+        service.control(1, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[]),
         (ERROR_SUCCESS, vec![0; 4])
     );
     assert_eq!(
-        service.type_control(built_in_type("Physical Disk"), CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, &[]),
+        service.control(1, CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, &[]),
+        (ERROR_INVALID_FUNCTION, Vec::new())
+    );
+    assert_eq!(
+        service.type_control(
+            built_in_type("IP Address"),
+            CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS,
+            &[]
+        ),
+        (ERROR_SUCCESS, vec![0; 4])
+    );
+    assert_eq!(
+        service.type_control(
+            built_in_type("Physical Disk"),
+            CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS,
+            &[]
+        ),
         (ERROR_SUCCESS, vec![1, 0, 0, 0])
     );
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_NOT_QUORUM_CAPABLE });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_NOT_QUORUM_CAPABLE }
+    );
     service.shut_down();
 }
 
@@ -126,8 +155,14 @@ fn disk_arbitration_works_without_a_lease() {
     service.set_text(1, "DiskPath", "quorum");
     service.set_number(1, "ArbitrationIntervalMs", 50);
     assert_eq!(service.open(1, "disk", built_in_type("Physical Disk"), timing()), Status::Opened);
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
-    assert_eq!(service.call_and_wait(1, EntryPoint::Release), Status::Released { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Release),
+        Status::Released { code: ERROR_SUCCESS }
+    );
     service.shut_down();
 }
 
@@ -136,12 +171,16 @@ fn unknown_type_error_includes_the_remedy() {
     let mut service = FakeService::start(&[]);
     let mut unknown = built_in_type("IP Address");
     unknown.name = "IP Adress".into();
-    let Status::OpenFailed { code, message } = service.open(1, "ip", unknown.clone(), timing()) else {
+    let Status::OpenFailed { code, message } = service.open(1, "ip", unknown.clone(), timing())
+    else {
         panic!("opened")
     };
     assert_eq!(code, ERROR_CLUSTER_RESNAME_NOT_FOUND);
     assert!(message.contains("IP Adress") && message.contains("compare the name"), "{message}");
-    assert_eq!(service.type_control(unknown, CLUSCTL_RESOURCE_TYPE_UNKNOWN, &[]).0, ERROR_CLUSTER_RESNAME_NOT_FOUND);
+    assert_eq!(
+        service.type_control(unknown, CLUSCTL_RESOURCE_TYPE_UNKNOWN, &[]).0,
+        ERROR_CLUSTER_RESNAME_NOT_FOUND
+    );
     // The id is free again.
     assert_eq!(service.open(1, "ip", built_in_type("IP Address"), timing()), Status::Opened);
     service.shut_down();
@@ -158,13 +197,16 @@ fn calls_on_an_unopened_resource_report_not_open() {
         service.call_and_wait(9, EntryPoint::Arbitrate),
         Status::Arbitrated { code: ERROR_RESOURCE_NOT_AVAILABLE }
     );
-    assert_eq!(service.call_and_wait(9, EntryPoint::Release), Status::Released { code: ERROR_RESOURCE_NOT_AVAILABLE });
+    assert_eq!(
+        service.call_and_wait(9, EntryPoint::Release),
+        Status::Released { code: ERROR_RESOURCE_NOT_AVAILABLE }
+    );
     assert_eq!(service.control(9, CLUSCTL_RESOURCE_UNKNOWN, &[]).0, ERROR_RESMON_INVALID_STATE);
     service.shut_down();
 }
 
-/// Memory limit of a monitor with a hundred open resources, in KiB, excluding the program's pages, which all monitors
-/// share.
+/// Memory limit of a monitor with a hundred open resources, in KiB, excluding the program's pages,
+/// which all monitors share.
 #[cfg(target_os = "linux")]
 const MEMORY_LIMIT_KIB: u64 = 8 * 1024;
 
@@ -175,14 +217,22 @@ fn hundred_resources_stay_within_the_memory_limit() {
     for id in 1..=100 {
         service.set_text(id, "Address", &format!("127.77.0.{id}"));
         service.set_text(id, "SubnetMask", "255.0.0.0");
-        assert_eq!(service.open(id, &format!("ip {id}"), built_in_type("IP Address"), timing()), Status::Opened);
+        assert_eq!(
+            service.open(id, &format!("ip {id}"), built_in_type("IP Address"), timing()),
+            Status::Opened
+        );
     }
-    let requests: Vec<(u128, u64)> = (1..=100).map(|id| (id, service.send_call(id, EntryPoint::Online))).collect();
+    let requests: Vec<(u128, u64)> =
+        (1..=100).map(|id| (id, service.send_call(id, EntryPoint::Online))).collect();
     for (id, generation) in requests {
         assert_eq!(service.wait_for_outcome(id, generation), Status::Online);
     }
-    let status = std::fs::read_to_string(format!("/proc/{}/status", service.process_id())).expect("procfs is mounted");
-    let rss_anon = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).expect("the status has RssAnon");
+    let status = std::fs::read_to_string(format!("/proc/{}/status", service.process_id()))
+        .expect("procfs is mounted");
+    let rss_anon = status
+        .lines()
+        .find_map(|line| line.strip_prefix("RssAnon:"))
+        .expect("the status has RssAnon");
     let kib: u64 = rss_anon.trim().trim_end_matches(" kB").parse().expect("a number");
     println!("a monitor with a hundred resources online uses {kib} KiB");
     assert!(kib < MEMORY_LIMIT_KIB, "{kib} KiB");

@@ -10,14 +10,18 @@ use wolfden_api::{Guid, Millis};
 use crate::fake_service::{EXIT_SERVICE_LOST, FakeService, timing, type_spec};
 use crate::fixture_libraries::misbehave_example;
 
-/// Opens a resource with this misbehaviour, with the type's `CallGuard` set to `mode` (`None`: not set).
+/// Opens a resource with this misbehaviour, with the type's `CallGuard` set to `mode` (`None`: not
+/// set).
 fn open(misbehaviour: &str, mode: Option<&str>, timing: Timing) -> FakeService {
     let mut service = FakeService::start(&[]);
     if let Some(mode) = mode {
         service.set_call_guard("Misbehave", mode);
     }
     service.set_text(1, "Misbehaviour", misbehaviour);
-    assert_eq!(service.open(1, "bad", type_spec("Misbehave", misbehave_example()), timing), Status::Opened);
+    assert_eq!(
+        service.open(1, "bad", type_spec("Misbehave", misbehave_example()), timing),
+        Status::Opened
+    );
     service
 }
 
@@ -35,7 +39,14 @@ fn has_finding(service: &mut FakeService) -> bool {
 #[test]
 fn forbidden_call_is_reported_with_entry_point_thread_and_resource() {
     let cases = [
-        ("forbidden-call-in-online", "OnlineClusterResource", "do-not-use", Some("Online"), "entry point", true),
+        (
+            "forbidden-call-in-online",
+            "OnlineClusterResource",
+            "do-not-use",
+            Some("Online"),
+            "entry point",
+            true,
+        ),
         (
             "writes-registry-in-online",
             "ClusterRegSetValue",
@@ -46,7 +57,14 @@ fn forbidden_call_is_reported_with_entry_point_thread_and_resource() {
         ),
         ("forbidden-call-on-worker", "MoveClusterGroup", "do-not-use", None, "worker", true),
         // A thread that is not from ClusWorkerCreate is attributed to no resource.
-        ("forbidden-call-on-own-thread", "MoveClusterGroup", "do-not-use", None, "other thread", false),
+        (
+            "forbidden-call-on-own-thread",
+            "MoveClusterGroup",
+            "do-not-use",
+            None,
+            "other thread",
+            false,
+        ),
     ];
     for (misbehaviour, call, usage, entry_point, thread, has_resource) in cases {
         for mode in [None, Some("warn"), Some("nonsense")] {
@@ -58,17 +76,25 @@ fn forbidden_call_is_reported_with_entry_point_thread_and_resource() {
             );
             let finding = wait_for_finding(&mut service);
             assert_eq!((finding.call.as_str(), finding.usage.as_str()), (call, usage));
-            assert_eq!((finding.entry_point.as_deref(), finding.thread.as_str()), (entry_point, thread));
+            assert_eq!(
+                (finding.entry_point.as_deref(), finding.thread.as_str()),
+                (entry_point, thread)
+            );
             assert_eq!(finding.resource.is_some(), has_resource, "{misbehaviour}");
             assert_eq!(
                 (finding.mode, finding.count, finding.resource_type.as_str()),
                 (GuardMode::Warn, 1, "Misbehave")
             );
             let line = service.wait_for("a line of the call guard", |message| match message {
-                FromMonitor::Log { component: LogComponent::CallGuard, text, .. } => Some(text.clone()),
+                FromMonitor::Log { component: LogComponent::CallGuard, text, .. } => {
+                    Some(text.clone())
+                }
                 _ => None,
             });
-            assert!(line.contains(call) && line.contains(usage) && line.contains("CallGuard is warn"), "{line}");
+            assert!(
+                line.contains(call) && line.contains(usage) && line.contains("CallGuard is warn"),
+                "{line}"
+            );
             service.shut_down();
         }
     }
@@ -85,11 +111,15 @@ fn off_mode_reports_nothing() {
 
 #[test]
 fn only_forbidden_calls_are_reported() {
-    // GET_NAME of a group is for workers only, IsAlive is an entry point; LooksAlive makes no call at all.
+    // GET_NAME of a group is for workers only, IsAlive is an entry point; LooksAlive makes no call
+    // at all.
     let mut service = open("enumerates-groups-in-is-alive", None, timing());
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     let finding = wait_for_finding(&mut service);
-    assert_eq!((finding.call.as_str(), finding.entry_point.as_deref()), ("CLUSCTL_GROUP_GET_NAME", Some("IsAlive")));
+    assert_eq!(
+        (finding.call.as_str(), finding.entry_point.as_deref()),
+        ("CLUSCTL_GROUP_GET_NAME", Some("IsAlive"))
+    );
     service.shut_down();
     let mut service = open("nothing", None, timing());
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
@@ -104,7 +134,10 @@ fn fail_mode_refuses_the_call() {
         let mut service = open(misbehaviour, Some("fail"), timing());
         let status = service.call_and_wait(1, EntryPoint::Online);
         assert!(
-            matches!(status, Status::Failed(Cause::CallFailed { code: ERROR_POSSIBLE_DEADLOCK, .. })),
+            matches!(
+                status,
+                Status::Failed(Cause::CallFailed { code: ERROR_POSSIBLE_DEADLOCK, .. })
+            ),
             "{misbehaviour}: {status:?}"
         );
         assert_eq!(wait_for_finding(&mut service).mode, GuardMode::Fail);
@@ -120,7 +153,9 @@ fn deadlock_mode_blocks_until_the_deadlock_timeout() {
     service.send_call(1, EntryPoint::Online);
     assert_eq!(wait_for_finding(&mut service).mode, GuardMode::Deadlock);
     let (call, waited_ms) = service.wait_for("a deadlock", |message| match message {
-        FromMonitor::Deadlocked { resource: Some(Guid(1)), call, waited_ms, .. } => Some((call.clone(), *waited_ms)),
+        FromMonitor::Deadlocked { resource: Some(Guid(1)), call, waited_ms, .. } => {
+            Some((call.clone(), *waited_ms))
+        }
         _ => None,
     });
     assert_eq!(call, "Online");

@@ -1,9 +1,9 @@
-//! All 105 calls of the call guard's table, made by a real library through `libclusapi` and `libresutils`: in every
-//! entry point that the monitor calls, on a worker, and on a thread of the library's own. Exactly the calls that
-//! reference 01.9 forbids there are reported and refused.
+//! All 105 calls of the call guard's table, made by a real library through `libclusapi` and
+//! `libresutils`: in every entry point that the monitor calls, on a worker, and on a thread of the
+//! library's own. Exactly the calls that reference 01.9 forbids there are reported and refused.
 //!
-//! The library is generated from the tables of the reference. Its calls pass only NULL and zero, so an allowed call
-//! does nothing.
+//! The library is generated from the tables of the reference. Its calls pass only NULL and zero, so
+//! an allowed call does nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -23,8 +23,8 @@ const SIGNATURES: [&str; 2] = [
     include_str!("../../../docs/reference/data/resutil-functions.csv"),
 ];
 
-/// The call sites at which the library makes all calls, in the order in which it reaches them. The last two are
-/// threads.
+/// The call sites at which the library makes all calls, in the order in which it reaches them. The
+/// last two are threads.
 const CALL_SITES: [&str; 14] = [
     "Startup",
     "Open",
@@ -55,12 +55,15 @@ fn is_forbidden(usage: &str, site: &str) -> bool {
     match usage {
         "do-not-use" => true,
         "worker-thread-only" => !matches!(site, "worker" | "other thread"),
-        "some-entry-points-ok" => ["Close", "Offline", "Online", "Open", "Terminate"].contains(&site),
+        "some-entry-points-ok" => {
+            ["Close", "Offline", "Online", "Open", "Terminate"].contains(&site)
+        }
         other => panic!("the table has a usage {other}"),
     }
 }
 
-/// The C expression for a row: its function with all arguments zero, or the control function that carries its code.
+/// The C expression for a row: its function with all arguments zero, or the control function that
+/// carries its code.
 fn c_call_expression(row: &str) -> String {
     let function = match row {
         code if code.starts_with("CLUSCTL_GROUP_") => "ClusterGroupControl",
@@ -68,17 +71,22 @@ fn c_call_expression(row: &str) -> String {
         function => function,
     };
     let prefix = format!("{function},");
-    let line = SIGNATURES.iter().flat_map(|table| table.lines()).find(|line| line.starts_with(&prefix));
+    let line =
+        SIGNATURES.iter().flat_map(|table| table.lines()).find(|line| line.starts_with(&prefix));
     let line = line.unwrap_or_else(|| panic!("{function} has a signature in the reference"));
-    let parameters: Vec<&str> = line.splitn(3, ',').nth(2).expect("a list").trim_matches('"').split(", ").collect();
-    let argument = |parameter: &&str| if parameter.starts_with("dwcontrolcode") && function != row { row } else { "0" };
+    let parameters: Vec<&str> =
+        line.splitn(3, ',').nth(2).expect("a list").trim_matches('"').split(", ").collect();
+    let argument = |parameter: &&str| {
+        if parameter.starts_with("dwcontrolcode") && function != row { row } else { "0" }
+    };
     let arguments: Vec<&str> = parameters.iter().map(argument).collect();
     format!("{function}({})", arguments.join(", "))
 }
 
 /// The library's C source: the fixture with the generated calls inserted.
 pub(crate) fn forbidden_calls_source() -> String {
-    let mut calls = String::from("static unsigned make_all_calls(void) {\n    unsigned refused = 0;\n");
+    let mut calls =
+        String::from("static unsigned make_all_calls(void) {\n    unsigned refused = 0;\n");
     for (row, _) in rows() {
         let _ = writeln!(calls, "    CALL({});", c_call_expression(row));
     }
@@ -89,12 +97,11 @@ pub(crate) fn forbidden_calls_source() -> String {
 #[test]
 fn every_table_row_is_reported_exactly_where_it_is_forbidden() {
     assert_eq!(rows().len(), 105);
-    assert!(
-        rows().iter().all(|(row, _)| !row.starts_with("CLUSCTL")
-            || control::ALL.iter().any(|t| t.iter().any(|(name, _)| name == row)))
-    );
+    assert!(rows().iter().all(|(row, _)| !row.starts_with("CLUSCTL")
+        || control::ALL.iter().any(|t| t.iter().any(|(name, _)| name == row))));
     let dir = tempfile::tempdir().expect("a folder");
-    let library = fixture_libraries::compile_linked(&forbidden_calls_source(), dir.path(), cluster_api_dir());
+    let library =
+        fixture_libraries::compile_linked(&forbidden_calls_source(), dir.path(), cluster_api_dir());
     check(&library, GuardMode::Fail);
     check(&library, GuardMode::Warn);
 }
@@ -118,12 +125,19 @@ fn check(library: &Path, mode: GuardMode) {
     let mut reported = BTreeSet::new();
     for message in service.received_messages() {
         let FromMonitor::Finding(finding) = message else { continue };
-        assert_eq!((finding.mode, finding.count, finding.resource_type.as_str()), (mode, 1, "Forbidden"));
+        assert_eq!(
+            (finding.mode, finding.count, finding.resource_type.as_str()),
+            (mode, 1, "Forbidden")
+        );
         let site = finding.entry_point.clone().unwrap_or_else(|| finding.thread.clone());
-        // Startup is called for the resource that is opened first. A thread that the library created has no resource.
+        // Startup is called for the resource that is opened first. A thread that the library
+        // created has no resource.
         let has_resource = !matches!(site.as_str(), "ResourceTypeControl" | "other thread");
         assert_eq!(finding.resource.is_some(), has_resource, "{} at {site}", finding.call);
-        assert!(reported.insert((site, finding.call.clone(), finding.usage.clone())), "reported twice: {finding:?}");
+        assert!(
+            reported.insert((site, finding.call.clone(), finding.usage.clone())),
+            "reported twice: {finding:?}"
+        );
     }
     let missing: Vec<_> = expected.difference(&reported).collect();
     let unexpected: Vec<_> = reported.difference(&expected).collect();
@@ -143,9 +157,18 @@ fn run_lifecycle(library: &Path, mode: GuardMode) -> FakeService {
     let spec = type_spec("Forbidden", library);
     assert_eq!(service.open(1, "guarded", spec.clone(), timing()), Status::Opened);
     assert_eq!(service.control(1, control::CLUSCTL_RESOURCE_UNKNOWN, &[]).0, ERROR_SUCCESS);
-    assert_eq!(service.type_control(spec, control::CLUSCTL_RESOURCE_TYPE_UNKNOWN, &[]).0, ERROR_SUCCESS);
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
-    assert_eq!(service.call_and_wait(1, EntryPoint::Release), Status::Released { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.type_control(spec, control::CLUSCTL_RESOURCE_TYPE_UNKNOWN, &[]).0,
+        ERROR_SUCCESS
+    );
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Release),
+        Status::Released { code: ERROR_SUCCESS }
+    );
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     service.wait_for_log("polled both");
     assert_eq!(service.call_and_wait(1, EntryPoint::Offline), Status::Offline);

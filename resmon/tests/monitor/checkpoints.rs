@@ -16,8 +16,8 @@ fn reg_text(port: u32) -> String {
     format!("{HEADER}[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\"Port\"=dword:{port:08x}\r\n\r\n")
 }
 
-/// Starts a monitor whose resource 1 has one checkpoint with this content. Also returns the path of the node's registry
-/// file.
+/// Starts a monitor whose resource 1 has one checkpoint with this content. Also returns the path of
+/// the node's registry file.
 fn open(content: &str) -> (FakeService, PathBuf) {
     let mut service = FakeService::start(&[]);
     let path = resource_key_path(1).replace("Resources", "Checkpoints");
@@ -29,7 +29,10 @@ fn open(content: &str) -> (FakeService, PathBuf) {
         checkpoint.insert("Content".into(), (REG_SZ, wide::to_bytes(content)));
     }
     let file = service.dir.path().join("local-registry.reg");
-    assert_eq!(service.open(1, "keeper", type_spec("Misbehave", misbehave_example()), timing()), Status::Opened);
+    assert_eq!(
+        service.open(1, "keeper", type_spec("Misbehave", misbehave_example()), timing()),
+        Status::Opened
+    );
     (service, file)
 }
 
@@ -66,7 +69,12 @@ fn unparsable_local_registry_is_logged_and_does_not_block_online() {
     std::fs::write(&file, "nonsense").expect("writable");
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     let line = service.wait_for_log("cannot be restored");
-    assert!(line.contains("Software\\App") && line.contains("event 1024") && line.contains("fix the file"), "{line}");
+    assert!(
+        line.contains("Software\\App")
+            && line.contains("event 1024")
+            && line.contains("fix the file"),
+        "{line}"
+    );
     assert_eq!(std::fs::read_to_string(&file).expect("the file exists"), "nonsense");
     service.shut_down();
 }

@@ -1,5 +1,6 @@
-//! A Cluster service for tests: it starts a real monitor process, speaks the protocol with it, grants its lease,
-//! answers its registry calls from memory, and records its messages. Every wait has a timeout.
+//! A Cluster service for tests: it starts a real monitor process, speaks the protocol with it,
+//! grants its lease, answers its registry calls from memory, and records its messages. Every wait
+//! has a timeout.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -15,7 +16,8 @@ use resapi_sys_mock::abi::{REG_DWORD, REG_SZ};
 use resapi_sys_mock::wide;
 use resmon::harness::{LEASE_MS, MonitorConnection, Service};
 use resmon::protocol::{
-    FromMonitor, LEASE_PING_MS, RegistryCall, RegistryResponse, RequestId, TOKEN_VARIABLE, ToMonitor,
+    FromMonitor, LEASE_PING_MS, RegistryCall, RegistryResponse, RequestId, TOKEN_VARIABLE,
+    ToMonitor,
 };
 use wolfden_api::call::{Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
 use wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND;
@@ -60,7 +62,10 @@ pub(crate) fn timing() -> Timing {
 
 /// The type of a library.
 pub(crate) fn type_spec(name: &str, dll_name: &Path) -> TypeSpec {
-    TypeSpec { name: name.into(), dll_name: dll_name.to_str().expect("paths of tests are plain").into() }
+    TypeSpec {
+        name: name.into(),
+        dll_name: dll_name.to_str().expect("paths of tests are plain").into(),
+    }
 }
 
 /// The built-in type of this name.
@@ -87,8 +92,8 @@ impl FakeService {
             .stdin(Stdio::null())
             .spawn()
             .expect("the monitor of this package");
-        let connection =
-            MonitorConnection::accept(&listener, "the token of this test".into()).expect("the monitor connects");
+        let connection = MonitorConnection::accept(&listener, "the token of this test".into())
+            .expect("the monitor connects");
         assert_eq!(connection.process_id, monitor.id());
         let (shared_dir, run_dir) = (dir.path().join("shared"), dir.path().join("run"));
         for path in [&shared_dir, &run_dir] {
@@ -120,7 +125,8 @@ impl FakeService {
         }
     }
 
-    /// Sets the duration of future lease grants; 0 revokes the lease, `None` stops responding to pings.
+    /// Sets the duration of future lease grants; 0 revokes the lease, `None` stops responding to
+    /// pings.
     pub(crate) fn set_lease(&self, lease_ms: Option<u64>) {
         self.lease_ms.store(lease_ms.unwrap_or(u64::MAX), Ordering::SeqCst);
     }
@@ -165,7 +171,9 @@ impl FakeService {
 
     fn set_value(&self, id: u128, name: &str, kind: u32, bytes: Vec<u8>) {
         let mut hive = self.hive.lock().expect("no panic");
-        hive.entry(format!("{}\\Parameters", resource_key_path(id))).or_default().insert(name.into(), (kind, bytes));
+        hive.entry(format!("{}\\Parameters", resource_key_path(id)))
+            .or_default()
+            .insert(name.into(), (kind, bytes));
     }
 
     /// Requests an entry point call, and returns the generation of the request.
@@ -181,11 +189,22 @@ impl FakeService {
     }
 
     /// Opens a resource and waits for the outcome.
-    pub(crate) fn open(&mut self, id: u128, name: &str, resource_type: TypeSpec, timing: Timing) -> Status {
+    pub(crate) fn open(
+        &mut self,
+        id: u128,
+        name: &str,
+        resource_type: TypeSpec,
+        timing: Timing,
+    ) -> Status {
         let mut hive = self.hive.lock().expect("no panic");
         hive.entry(resource_key_path(id)).or_default();
         drop(hive);
-        self.call_and_wait(id, EntryPoint::Open(OpenSpec { name: name.into(), resource_type, timing, flags: 0 }.into()))
+        self.call_and_wait(
+            id,
+            EntryPoint::Open(
+                OpenSpec { name: name.into(), resource_type, timing, flags: 0 }.into(),
+            ),
+        )
     }
 
     /// Requests an entry point call and waits for its final status, skipping pending ones.
@@ -194,7 +213,8 @@ impl FakeService {
         self.wait_for_outcome(id, generation)
     }
 
-    /// Waits for the next status of a resource that is not pending, which has to be of this generation.
+    /// Waits for the next status of a resource that is not pending, which has to be of this
+    /// generation.
     pub(crate) fn wait_for_outcome(&mut self, id: u128, expected: u64) -> Status {
         let (generation, status) = self.next_final_status(id);
         assert_eq!(generation, expected, "{status:?}");
@@ -213,12 +233,15 @@ impl FakeService {
 
     /// Waits for the next status of a resource.
     pub(crate) fn next_status(&mut self, id: u128) -> (u64, Status) {
-        let (generation, status) = self.wait_for(&format!("a status of {id}"), |message| match message {
-            FromMonitor::Status { resource: Guid(number), generation, status } if *number == id => {
-                Some((*generation, status.clone()))
-            }
-            _ => None,
-        });
+        let (generation, status) =
+            self.wait_for(&format!("a status of {id}"), |message| match message {
+                FromMonitor::Status { resource: Guid(number), generation, status }
+                    if *number == id =>
+                {
+                    Some((*generation, status.clone()))
+                }
+                _ => None,
+            });
         match status {
             Status::Failed(Cause::Explained { message: words, cause, .. }) => {
                 self.last_failure_message = words;
@@ -237,7 +260,12 @@ impl FakeService {
     }
 
     /// Sends a control code to a type and waits for the response.
-    pub(crate) fn type_control(&mut self, resource_type: TypeSpec, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
+    pub(crate) fn type_control(
+        &mut self,
+        resource_type: TypeSpec,
+        code: u32,
+        input: &[u8],
+    ) -> (u32, Vec<u8>) {
         self.generation += 1;
         let request = RequestId(self.generation);
         self.send(&ToMonitor::TypeControl { request, resource_type, code, input: input.to_vec() });
@@ -261,8 +289,13 @@ impl FakeService {
         })
     }
 
-    /// Waits for a message for which `select` returns a value, and consumes it. Messages received earlier count too.
-    pub(crate) fn wait_for<T>(&mut self, description: &str, select: impl Fn(&FromMonitor) -> Option<T>) -> T {
+    /// Waits for a message for which `select` returns a value, and consumes it. Messages received
+    /// earlier count too.
+    pub(crate) fn wait_for<T>(
+        &mut self,
+        description: &str,
+        select: impl Fn(&FromMonitor) -> Option<T>,
+    ) -> T {
         if let Some(index) = self.received.iter().position(|message| select(message).is_some()) {
             return select(&self.received.remove(index)).expect("picked in the line above");
         }
@@ -309,7 +342,9 @@ impl FakeService {
     /// Waits until the monitor process has ended.
     pub(crate) fn wait_for_exit(&mut self) -> ExitStatus {
         let status = wait_for(TIMEOUT, || self.monitor.try_wait().expect("our own child"));
-        status.unwrap_or_else(|| panic!("the monitor did not exit. Received: {:#?}", self.received_messages()))
+        status.unwrap_or_else(|| {
+            panic!("the monitor did not exit. Received: {:#?}", self.received_messages())
+        })
     }
 
     /// Requests a shutdown and checks that the monitor exits with 0.
@@ -330,7 +365,14 @@ impl Drop for FakeService {
 /// The key of a resource, as the reference writes it (06.2).
 pub(crate) fn resource_key_path(id: u128) -> String {
     let text = format!("{id:032x}");
-    format!("Resources\\{}-{}-{}-{}-{}", &text[..8], &text[8..12], &text[12..16], &text[16..20], &text[20..])
+    format!(
+        "Resources\\{}-{}-{}-{}-{}",
+        &text[..8],
+        &text[8..12],
+        &text[12..16],
+        &text[16..20],
+        &text[20..]
+    )
 }
 
 /// Answers lease pings and registry calls as the test has said.
@@ -350,11 +392,18 @@ impl Service for Responder {
         self.pings.fetch_add(1, Ordering::SeqCst);
         let remaining_ms = self.lease_ms.load(Ordering::SeqCst);
         let outlives_service = self.outlives_service.load(Ordering::SeqCst);
-        (remaining_ms != u64::MAX).then_some(ToMonitor::Lease { stamp, remaining_ms, outlives_service })
+        (remaining_ms != u64::MAX).then_some(ToMonitor::Lease {
+            stamp,
+            remaining_ms,
+            outlives_service,
+        })
     }
 }
 
-pub(crate) fn handle_registry_call(hive: &mut Hive, call: RegistryCall) -> Result<RegistryResponse, Refusal> {
+pub(crate) fn handle_registry_call(
+    hive: &mut Hive,
+    call: RegistryCall,
+) -> Result<RegistryResponse, Refusal> {
     let missing = || Refusal::new(ERROR_FILE_NOT_FOUND, "there is nothing of this name");
     let done = Ok(RegistryResponse::Done { created: false });
     match call {
@@ -362,7 +411,8 @@ pub(crate) fn handle_registry_call(hive: &mut Hive, call: RegistryCall) -> Resul
             hive.get(&path).map(|_| RegistryResponse::Done { created: false }).ok_or_else(missing)
         }
         RegistryCall::Create { path } => {
-            let created = hive.insert(path.clone(), hive.get(&path).cloned().unwrap_or_default()).is_none();
+            let created =
+                hive.insert(path.clone(), hive.get(&path).cloned().unwrap_or_default()).is_none();
             Ok(RegistryResponse::Done { created })
         }
         RegistryCall::Query { path, name } => {
@@ -384,9 +434,15 @@ pub(crate) fn handle_registry_call(hive: &mut Hive, call: RegistryCall) -> Resul
         }
         RegistryCall::List { path } => {
             let key = hive.get(&path).ok_or_else(missing)?;
-            let values = key.iter().map(|(name, (kind, bytes))| (name.clone(), *kind, bytes.clone())).collect();
+            let values = key
+                .iter()
+                .map(|(name, (kind, bytes))| (name.clone(), *kind, bytes.clone()))
+                .collect();
             let prefix = format!("{path}\\");
-            let subkeys = hive.keys().filter_map(|key| key.strip_prefix(&prefix)).filter(|name| !name.contains('\\'));
+            let subkeys = hive
+                .keys()
+                .filter_map(|key| key.strip_prefix(&prefix))
+                .filter(|name| !name.contains('\\'));
             Ok(RegistryResponse::Listing { values, subkeys: subkeys.map(str::to_owned).collect() })
         }
     }

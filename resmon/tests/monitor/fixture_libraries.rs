@@ -52,8 +52,12 @@ pub(crate) fn panicking_library() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| {
         let examples = Path::new(env!("CARGO_BIN_EXE_resmon")).with_file_name("examples");
-        let library = examples.join(format!("libpanicking_resource{}", std::env::consts::DLL_SUFFIX));
-        assert!(library.exists(), "cargo has not built the examples; run `cargo test -p resmon` without `--test`");
+        let library =
+            examples.join(format!("libpanicking_resource{}", std::env::consts::DLL_SUFFIX));
+        assert!(
+            library.exists(),
+            "cargo has not built the examples; run `cargo test -p resmon` without `--test`"
+        );
         library
     })
 }
@@ -62,15 +66,21 @@ pub(crate) fn panicking_library() -> &'static Path {
 pub(crate) fn cluster_api_dir() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| {
-        wolfden_c_fixtures::dependency_library("clusapi").parent().expect("a file is in a folder").to_owned()
+        wolfden_c_fixtures::dependency_library("clusapi")
+            .parent()
+            .expect("a file is in a folder")
+            .to_owned()
     })
 }
 
-/// Compiles C source that calls the cluster API, found in `api_dir`, into a resource library in `dir`.
+/// Compiles C source that calls the cluster API, found in `api_dir`, into a resource library in
+/// `dir`.
 pub(crate) fn compile_linked(source: &str, dir: &Path, api_dir: &Path) -> PathBuf {
-    let (file, library) = (dir.join("linked.c"), dir.join(format!("liblinked{}", std::env::consts::DLL_SUFFIX)));
+    let (file, library) =
+        (dir.join("linked.c"), dir.join(format!("liblinked{}", std::env::consts::DLL_SUFFIX)));
     std::fs::write(&file, source).expect("the folder is writable");
-    let (search_path, run_path) = (format!("-L{}", api_dir.display()), format!("-Wl,-rpath,{}", api_dir.display()));
+    let (search_path, run_path) =
+        (format!("-L{}", api_dir.display()), format!("-Wl,-rpath,{}", api_dir.display()));
     wolfden_c_fixtures::compile_library(
         &file,
         &library,
@@ -79,7 +89,8 @@ pub(crate) fn compile_linked(source: &str, dir: &Path, api_dir: &Path) -> PathBu
     library
 }
 
-/// Builds `source` with `placeholder` replaced. Like a linker, writes a new file instead of overwriting the old one.
+/// Builds `source` with `placeholder` replaced. Like a linker, writes a new file instead of
+/// overwriting the old one.
 pub(crate) fn build_variant(library: &Path, source: &str, placeholder: &str, replacement: &str) {
     let text = std::fs::read_to_string(workspace_root().join(source)).expect("the source exists");
     let changed = library.with_extension("c");
@@ -91,7 +102,8 @@ pub(crate) fn build_variant(library: &Path, source: &str, placeholder: &str, rep
 /// Compiles one C file with the command that its authors use.
 pub(crate) fn compile(source: &str) -> PathBuf {
     let name = Path::new(source).file_stem().and_then(|stem| stem.to_str()).expect("a plain name");
-    let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lib{name}{}", std::env::consts::DLL_SUFFIX));
+    let library = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join(format!("lib{name}{}", std::env::consts::DLL_SUFFIX));
     wolfden_c_fixtures::compile_library(source, &library, &[]);
     library
 }

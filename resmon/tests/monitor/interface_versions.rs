@@ -19,7 +19,11 @@ const CLUS_OBJECT_RESOURCE: u32 = 1;
 
 fn decode_u32s(response: (u32, Vec<u8>)) -> Vec<u32> {
     assert_eq!(response.0, ERROR_SUCCESS);
-    response.1.chunks_exact(4).map(|bytes| u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]])).collect()
+    response
+        .1
+        .chunks_exact(4)
+        .map(|bytes| u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]))
+        .collect()
 }
 
 #[test]
@@ -38,29 +42,38 @@ fn every_interface_version_completes_a_lifecycle() {
         let expected = if version == 1 { [0, 1, 1, 0] } else { [100, 100, 100, 0] };
         assert_eq!(decode_u32s(service.control(1, GET_ARGUMENTS, &[])), expected, "V{version}");
         let async_response = service.control(1, ASYNC_CONTROL, &[]);
-        let expected =
-            if version < 3 { (ERROR_INVALID_FUNCTION, Vec::new()) } else { (ERROR_SUCCESS, b"late".to_vec()) };
+        let expected = if version < 3 {
+            (ERROR_INVALID_FUNCTION, Vec::new())
+        } else {
+            (ERROR_SUCCESS, b"late".to_vec())
+        };
         assert_eq!(async_response, expected, "V{version}: an asynchronous control");
         // Both startup phases arrive once and first, although there are two instances.
-        let received = decode_u32s(service.type_control(spec.clone(), GET_RECEIVED_TYPE_CODES, &[]));
+        let received =
+            decode_u32s(service.type_control(spec.clone(), GET_RECEIVED_TYPE_CODES, &[]));
         assert_eq!(
             received,
-            [control::CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, control::CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2]
+            [
+                control::CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1,
+                control::CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2
+            ]
         );
         assert_eq!(service.call_and_wait(1, EntryPoint::Close), Status::Closed);
         service.shut_down();
     }
 }
 
-/// Sends every resource and type control code that a library may receive. `name` selects whether the library handles
-/// the codes or leaves them to the monitor.
+/// Sends every resource and type control code that a library may receive. `name` selects whether
+/// the library handles the codes or leaves them to the monitor.
 fn send_all_control_codes(name: &str) -> Vec<(&'static str, u32, u32, Vec<u8>)> {
     let mut service = FakeService::start(&[]);
     let spec = type_spec("V4", versions_library());
     assert_eq!(service.open(1, name, spec.clone(), timing()), Status::Opened);
-    // The state change reason goes only to a library that asks for it, before it goes offline; this one does not.
+    // The state change reason goes only to a library that asks for it, before it goes offline; this
+    // one does not.
     let is_sent = |code: &u32| *code != control::CLUSCTL_RESOURCE_STATE_CHANGE_REASON;
-    let codes = control::RESOURCE.iter().chain(control::RESOURCE_TYPE).filter(|(_, code)| is_sent(code));
+    let codes =
+        control::RESOURCE.iter().chain(control::RESOURCE_TYPE).filter(|(_, code)| is_sent(code));
     let mut responses = Vec::new();
     for (name, code) in codes {
         // An empty property list: valid for codes that set, ignored by those that read.
@@ -77,7 +90,10 @@ fn send_all_control_codes(name: &str) -> Vec<(&'static str, u32, u32, Vec<u8>)> 
         .map(|(_, code)| *code)
         .filter(|code| control::object(*code) == CLUS_OBJECT_RESOURCE && is_sent(code))
         .collect();
-    assert_eq!(received, resource_codes, "the library receives every code that is sent, once and in order");
+    assert_eq!(
+        received, resource_codes,
+        "the library receives every code that is sent, once and in order"
+    );
     service.shut_down();
     responses
 }
@@ -97,7 +113,8 @@ fn declined_codes_are_routed_as_the_reference_specifies() {
         let expected = match route(code) {
             // The monitor has its own processing for these ...
             Route::Library(Fallback::Monitor) => ERROR_SUCCESS,
-            // ... and passes on the library's ERROR_INVALID_FUNCTION for all others, which the service handles, or nobody.
+            // ... and passes on the library's ERROR_INVALID_FUNCTION for all others, which the
+            // service handles, or nobody.
             Route::Library(Fallback::Service | Fallback::Success | Fallback::None)
             | Route::Service
             | Route::Notification

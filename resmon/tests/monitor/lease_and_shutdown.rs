@@ -15,7 +15,10 @@ const EXIT_REFUSED: i32 = 2;
 const EXIT_USAGE: i32 = 64;
 
 fn open_well_behaved(service: &mut FakeService, id: u128) {
-    assert_eq!(service.open(id, "good", type_spec("Misbehaving", misbehaving_library()), timing()), Status::Opened);
+    assert_eq!(
+        service.open(id, "good", type_spec("Misbehaving", misbehaving_library()), timing()),
+        Status::Opened
+    );
 }
 
 #[test]
@@ -28,7 +31,12 @@ fn nothing_comes_online_before_the_first_lease() {
         service.control(1, wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO, &[]),
         (ERROR_SUCCESS, vec![0; 8])
     );
-    assert!(!service.received_messages().iter().any(|message| matches!(message, FromMonitor::Status { .. })));
+    assert!(
+        !service
+            .received_messages()
+            .iter()
+            .any(|message| matches!(message, FromMonitor::Status { .. }))
+    );
     service.set_lease(Some(60_000));
     assert_eq!(service.wait_for_outcome(1, generation), Status::Online);
     service.shut_down();
@@ -39,11 +47,20 @@ fn idle_monitor_gives_up_its_lease_and_needs_a_new_one_for_online() {
     let mut service = FakeService::start(&[]);
     open_well_behaved(&mut service, 1);
     assert!((0..20).any(|_| service.sample_ping_count() == 0), "the idle monitor keeps pinging");
-    // Stop granting leases. Had the monitor kept its last lease, that lease would be valid for a minute.
+    // Stop granting leases. Had the monitor kept its last lease, that lease would be valid for a
+    // minute.
     service.set_lease(None);
     let online = service.send_call(1, EntryPoint::Online);
-    assert!((0..20).any(|_| service.sample_ping_count() > 0), "the monitor does not resume pinging");
-    assert!(!service.received_messages().iter().any(|message| matches!(message, FromMonitor::Status { .. })));
+    assert!(
+        (0..20).any(|_| service.sample_ping_count() > 0),
+        "the monitor does not resume pinging"
+    );
+    assert!(
+        !service
+            .received_messages()
+            .iter()
+            .any(|message| matches!(message, FromMonitor::Status { .. }))
+    );
     service.set_lease(Some(60_000));
     assert_eq!(service.wait_for_outcome(1, online), Status::Online);
     // A running resource keeps the pings going, even without messages from the service.
@@ -62,7 +79,12 @@ fn check_lease_loss(end_lease: impl Fn(&FakeService)) {
     let online = service.send_call(1, EntryPoint::Online);
     assert_eq!(service.wait_for_outcome(1, online), Status::Online);
     assert_eq!(
-        service.open(2, "pending-for-ever", type_spec("Misbehaving", misbehaving_library()), timing()),
+        service.open(
+            2,
+            "pending-for-ever",
+            type_spec("Misbehaving", misbehaving_library()),
+            timing()
+        ),
         Status::Opened
     );
     let pending = service.send_call(2, EntryPoint::Online);
@@ -91,7 +113,10 @@ fn revoked_lease_terminates_all_resources() {
 #[test]
 fn shutdown_takes_resources_offline_gracefully() {
     let mut service = FakeService::start(&[("COUNTER_STEPS", "1"), ("COUNTER_STEP_MS", "1")]);
-    assert_eq!(service.open(1, "c", type_spec("Counter", counter_library()), timing()), Status::Opened);
+    assert_eq!(
+        service.open(1, "c", type_spec("Counter", counter_library()), timing()),
+        Status::Opened
+    );
     let generation = service.send_call(1, EntryPoint::Online);
     assert_eq!(service.wait_for_outcome(1, generation), Status::Online);
     service.send(&ToMonitor::Shutdown { grace_ms: 20_000 });
@@ -104,7 +129,12 @@ fn shutdown_takes_resources_offline_gracefully() {
 fn shutdown_terminates_resources_after_the_grace_period() {
     let mut service = FakeService::start(&[]);
     assert_eq!(
-        service.open(1, "hangs-in-offline", type_spec("Misbehaving", misbehaving_library()), timing()),
+        service.open(
+            1,
+            "hangs-in-offline",
+            type_spec("Misbehaving", misbehaving_library()),
+            timing()
+        ),
         Status::Opened
     );
     let generation = service.send_call(1, EntryPoint::Online);
@@ -176,7 +206,8 @@ fn failed_handshake_prints_the_reason() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("it is bound").to_string();
     let (sender, hello_rx) = channel();
-    // The first connection is closed without a response; the second gets a message other than Welcome.
+    // The first connection is closed without a response; the second gets a message other than
+    // Welcome.
     let service = std::thread::spawn(move || {
         for response in [None, Some(ToMonitor::Shutdown { grace_ms: 0 })] {
             let Ok((socket, _)) = listener.accept() else { return };

@@ -1,4 +1,5 @@
-//! Libraries rebuilt while their resources exist: the next Online switches a resource to the new version.
+//! Libraries rebuilt while their resources exist: the next Online switches a resource to the new
+//! version.
 
 use resmon::protocol::{FromMonitor, LibraryVersion, ToMonitor};
 use wolfden_api::Guid;
@@ -12,7 +13,9 @@ use crate::fixture_libraries::build_variant;
 fn rebuilt_library_is_loaded_by_the_next_online() {
     let mut service = FakeService::start(&[]);
     let library = service.dir.path().join("young.so");
-    let build = |replacement: &str| build_variant(&library, "examples/c/counter.c", "opened %1", replacement);
+    let build = |replacement: &str| {
+        build_variant(&library, "examples/c/counter.c", "opened %1", replacement)
+    };
     build("first version");
     assert_eq!(service.open(1, "young", type_spec("Counter", &library), timing()), Status::Opened);
     service.wait_for_log("first version");
@@ -27,7 +30,8 @@ fn rebuilt_library_is_loaded_by_the_next_online() {
     assert_eq!(service.call_and_wait(1, EntryPoint::Offline), Status::Offline);
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     assert_eq!(service.count_lines("second version"), 0);
-    // The second ends inside what the loader maps; the third is being written into space that was allocated first.
+    // The second ends inside what the loader maps; the third is being written into space that was
+    // allocated first.
     let whole = std::fs::read(&library).expect("the library exists");
     let start = &whole[..4096];
     let preallocated = [start, &vec![0; whole.len() - start.len()]].concat();
@@ -53,10 +57,15 @@ fn wait_for_version(service: &mut FakeService, id: u128) -> LibraryVersion {
 fn reload_request_switches_only_stopped_resources() {
     let mut service = FakeService::start(&[]);
     let library = service.dir.path().join("renewed.so");
-    let build = |replacement: &str| build_variant(&library, "examples/c/counter.c", "opened %1", replacement);
+    let build = |replacement: &str| {
+        build_variant(&library, "examples/c/counter.c", "opened %1", replacement)
+    };
     build("first version");
     for id in [1, 2] {
-        assert_eq!(service.open(id, "young", type_spec("Counter", &library), timing()), Status::Opened);
+        assert_eq!(
+            service.open(id, "young", type_spec("Counter", &library), timing()),
+            Status::Opened
+        );
     }
     let first = wait_for_version(&mut service, 1);
     assert_eq!(wait_for_version(&mut service, 2), first);
@@ -73,12 +82,14 @@ fn reload_request_switches_only_stopped_resources() {
     service.shut_down();
 }
 
-/// Opens a resource of `tests/fixtures/reloadable.c` in version 1, then builds version 2. Each test uses its own library
-/// name, because they may build at the same time.
+/// Opens a resource of `tests/fixtures/reloadable.c` in version 1, then builds version 2. Each test
+/// uses its own library name, because they may build at the same time.
 fn open_outdated(name: &str) -> FakeService {
     let mut service = FakeService::start(&[]);
     let library = service.dir.path().join(name);
-    let build = |version: &str| build_variant(&library, "resmon/tests/fixtures/reloadable.c", "OWN_VERSION", version);
+    let build = |version: &str| {
+        build_variant(&library, "resmon/tests/fixtures/reloadable.c", "OWN_VERSION", version)
+    };
     build("1");
     let dir = service.dir.path().to_str().expect("a plain path").to_owned();
     unblock_entry_point(&service, "open");
@@ -92,7 +103,8 @@ fn unblock_entry_point(service: &FakeService, entry: &str) {
     std::fs::write(service.dir.path().join(entry), "").expect("writable");
 }
 
-/// Blocks Online in Open of the new version, and Terminate in the old one. Also returns Terminate's generation.
+/// Blocks Online in Open of the new version, and Terminate in the old one. Also returns Terminate's
+/// generation.
 fn terminate_during_reload(name: &str) -> (FakeService, u64) {
     let mut service = open_outdated(name);
     std::fs::remove_file(service.dir.path().join("open")).expect("the marker file exists");
@@ -103,7 +115,8 @@ fn terminate_during_reload(name: &str) -> (FakeService, u64) {
     (service, terminate)
 }
 
-/// Checks that the Online superseded by Terminate never runs, and that the next one runs in the new version.
+/// Checks that the Online superseded by Terminate never runs, and that the next one runs in the new
+/// version.
 fn check_next_online_uses_new_version(mut service: FakeService) {
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     assert_eq!((service.count_lines("online 1"), service.count_lines("online 2")), (0, 1));
@@ -133,11 +146,17 @@ fn terminate_while_a_new_version_is_opened_leaves_the_resource_offline() {
 #[test]
 fn held_quorum_device_prevents_reload() {
     let mut service = open_outdated("witness.so");
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     assert_eq!((service.count_lines("online 1"), service.count_lines("releasing 1")), (1, 0));
     assert_eq!(service.call_and_wait(1, EntryPoint::Offline), Status::Offline);
-    assert_eq!(service.call_and_wait(1, EntryPoint::Release), Status::Released { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Release),
+        Status::Released { code: ERROR_SUCCESS }
+    );
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     assert_eq!(service.count_lines("online 2"), 1);
     service.shut_down();

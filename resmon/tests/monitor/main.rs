@@ -1,7 +1,7 @@
 //! Tests of the Resource Monitor process, driven by a fake Cluster service over the real protocol.
 //!
-//! Waits are for messages, never for a time to pass, except where an interval itself is what is tested; those are
-//! short.
+//! Waits are for messages, never for a time to pass, except where an interval itself is what is
+//! tested; those are short.
 
 mod fake_service;
 mod fixture_libraries;

@@ -5,8 +5,8 @@ use std::path::Path;
 use resmon::protocol::FromMonitor;
 use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
 use wolfden_api::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_EXCEPTION_IN_RESOURCE_CALL,
-    ERROR_GEN_FAILURE,
+    ERROR_ACCESS_DENIED, ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND,
+    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_GEN_FAILURE,
 };
 use wolfden_api::{Guid, Millis};
 
@@ -75,7 +75,9 @@ fn status_after_close_is_refused_and_logged() {
     assert_eq!(service.call_and_wait(1, EntryPoint::Close), Status::Closed);
     let line = service.wait_for_log("SetResourceStatus with the resource handle");
     assert!(
-        line.contains("status-after-close of") && line.contains("misbehaving") && line.contains("closed"),
+        line.contains("status-after-close of")
+            && line.contains("misbehaving")
+            && line.contains("closed"),
         "{line}"
     );
     service.wait_for_log("LogEvent with the resource handle");
@@ -105,14 +107,25 @@ fn hung_call_is_reported_once_and_does_not_block_terminate() {
         }
         _ => None,
     });
-    assert_eq!((deadlock.0, deadlock.1.as_str(), deadlock.3.as_str()), (Some(Guid(1)), "Misbehaving", "Online"));
+    assert_eq!(
+        (deadlock.0, deadlock.1.as_str(), deadlock.3.as_str()),
+        (Some(Guid(1)), "Misbehaving", "Online")
+    );
     assert_eq!(Path::new(&deadlock.2), misbehaving_library());
     assert!(deadlock.4 >= 400, "{} ms", deadlock.4);
     // Other resources of the monitor are unaffected, and the deadlock is not reported again.
-    assert_eq!(service.open(2, "good", type_spec("Misbehaving", misbehaving_library()), limits), Status::Opened);
+    assert_eq!(
+        service.open(2, "good", type_spec("Misbehaving", misbehaving_library()), limits),
+        Status::Opened
+    );
     assert_eq!(service.call_and_wait(2, EntryPoint::Online), Status::Online);
     assert_eq!(service.call_and_wait(2, EntryPoint::Offline), Status::Offline);
-    assert!(!service.received_messages().iter().any(|message| matches!(message, FromMonitor::Deadlocked { .. })));
+    assert!(
+        !service
+            .received_messages()
+            .iter()
+            .any(|message| matches!(message, FromMonitor::Deadlocked { .. }))
+    );
     // Shutdown does not wait for the hung thread.
     service.disconnect();
     assert_eq!(service.wait_for_exit().code(), Some(EXIT_SERVICE_LOST));
@@ -125,7 +138,8 @@ fn result_of_a_call_preempted_by_terminate_is_ignored() {
     service.wait_for_log("Online waits");
     // Terminate overlaps Online, whose success is then ignored.
     assert_eq!(service.call_and_wait(1, EntryPoint::Terminate), Status::Terminated);
-    service.wait_for_log("the call returned 0 (ERROR_SUCCESS) after the resource had been terminated");
+    service
+        .wait_for_log("the call returned 0 (ERROR_SUCCESS) after the resource had been terminated");
     assert_eq!(service.call_and_wait(1, EntryPoint::Offline), Status::Offline);
     service.shut_down();
 }
@@ -173,7 +187,8 @@ fn failed_open_and_invalid_tables_are_reported() {
         ("Unknown", "x", ERROR_CLUSTER_RESNAME_NOT_FOUND, "does not know a type"),
     ];
     for (resource_type, name, expected, fragment) in cases {
-        let status = service.open(1, name, type_spec(resource_type, misbehaving_library()), timing());
+        let status =
+            service.open(1, name, type_spec(resource_type, misbehaving_library()), timing());
         let Status::OpenFailed { code, message } = status else { panic!("{status:?}") };
         assert_eq!(code, expected, "{message}");
         assert!(message.contains(fragment), "{message} should say {fragment}");
@@ -195,21 +210,28 @@ fn panic_in_a_rust_type_fails_only_its_resource() {
     for (id, entry_point) in (1..).zip(["open", "online", "is_alive", "offline", "terminate"]) {
         service.set_text(id, "Where", entry_point);
     }
-    let mut open = |id| service.open(id, "p", type_spec("Panicking", panicking_library()), timing());
+    let mut open =
+        |id| service.open(id, "p", type_spec("Panicking", panicking_library()), timing());
     let Status::OpenFailed { code, .. } = open(1) else { panic!("opened") };
     assert_eq!(code, ERROR_EXCEPTION_IN_RESOURCE_CALL);
     for id in 2..=5 {
         assert_eq!(open(id), Status::Opened);
     }
     let outcome = service.call_and_wait(2, EntryPoint::Online);
-    assert!(matches!(outcome, Status::Failed(Cause::Reported { .. } | Cause::Exception { .. })), "{outcome:?}");
+    assert!(
+        matches!(outcome, Status::Failed(Cause::Reported { .. } | Cause::Exception { .. })),
+        "{outcome:?}"
+    );
     service.wait_for_log("as asked for, in online");
     let generation = service.send_call(3, EntryPoint::Online);
     assert_eq!(service.wait_for_outcome(3, generation), Status::Online);
     assert_eq!(service.wait_for_outcome(3, generation), Status::Failed(Cause::IsAlive));
     assert_eq!(service.call_and_wait(4, EntryPoint::Online), Status::Online);
     let outcome = service.call_and_wait(4, EntryPoint::Offline);
-    assert!(matches!(outcome, Status::Failed(Cause::Reported { .. } | Cause::Exception { .. })), "{outcome:?}");
+    assert!(
+        matches!(outcome, Status::Failed(Cause::Reported { .. } | Cause::Exception { .. })),
+        "{outcome:?}"
+    );
     assert_eq!(service.call_and_wait(5, EntryPoint::Online), Status::Online);
     assert_eq!(service.call_and_wait(5, EntryPoint::Terminate), Status::Terminated);
     service.wait_for_log("as asked for, in terminate");

@@ -10,7 +10,10 @@ use crate::fixture_libraries::quorum_library;
 
 /// Opens resource 1 of the quorum-capable type; its name says what Arbitrate does.
 fn open(service: &mut FakeService, name: &str, timing: Timing) {
-    assert_eq!(service.open(1, name, type_spec("Quorum", quorum_library()), timing), Status::Opened);
+    assert_eq!(
+        service.open(1, name, type_spec("Quorum", quorum_library()), timing),
+        Status::Opened
+    );
 }
 
 fn is_device_lost(message: &FromMonitor) -> bool {
@@ -21,11 +24,15 @@ fn wait_for_loss(service: &mut FakeService) {
     service.wait_for("QuorumResourceLost", |message| is_device_lost(message).then_some(()));
 }
 
-/// Checks that a held device is released when the service stops responding. A `lease_ms` of 0 grants no lease.
+/// Checks that a held device is released when the service stops responding. A `lease_ms` of 0
+/// grants no lease.
 fn check_release_on_service_silence(lease_ms: u64) {
     let mut service = FakeService::start_with_lease(&[], lease_ms);
     open(&mut service, "good", timing());
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
     service.set_lease(None);
     wait_for_loss(&mut service);
     service.wait_for_log("no longer responds");
@@ -35,8 +42,14 @@ fn check_release_on_service_silence(lease_ms: u64) {
     service.set_lease(Some(60_000));
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     assert_eq!(service.call_and_wait(1, EntryPoint::Offline), Status::Offline);
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
-    assert_eq!(service.call_and_wait(1, EntryPoint::Release), Status::Released { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Release),
+        Status::Released { code: ERROR_SUCCESS }
+    );
     assert!(!service.received_messages().iter().any(is_device_lost), "the loss is reported once");
     service.shut_down();
 }
@@ -52,14 +65,20 @@ fn device_is_released_when_the_service_stops_responding() {
 fn device_is_kept_without_a_lease_while_the_service_responds() {
     let mut service = FakeService::start_with_lease(&[], 700);
     open(&mut service, "good", timing());
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
     service.set_lease(Some(0));
     service.wait_for_log("the lease of the Cluster service ran out");
     // Wait longer than the lease lasted.
     std::thread::sleep(std::time::Duration::from_millis(1000));
     assert!(!service.received_messages().iter().any(is_device_lost), "{:#?}", service.received);
     assert_eq!(service.count_lines("release 1"), 0);
-    assert_eq!(service.call_and_wait(1, EntryPoint::Release), Status::Released { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Release),
+        Status::Released { code: ERROR_SUCCESS }
+    );
     service.shut_down();
 }
 
@@ -74,9 +93,16 @@ fn check_arbitration_aborted(name: &str, entry: EntryPoint, expected: Status, li
     let mut statuses = [0; 3].map(|_| service.next_status(1));
     statuses.sort_by_key(|(generation, _)| *generation);
     let aborted = || Status::Arbitrated { code: ERROR_OPERATION_ABORTED };
-    assert_eq!(statuses, [(first, aborted()), (second, aborted()), (aborting_call, expected)], "{name}");
+    assert_eq!(
+        statuses,
+        [(first, aborted()), (second, aborted()), (aborting_call, expected)],
+        "{name}"
+    );
     lines.iter().for_each(|line| drop(service.wait_for_log(line)));
-    assert!(!service.received_messages().iter().any(is_device_lost), "a requested abort is not reported as a loss");
+    assert!(
+        !service.received_messages().iter().any(is_device_lost),
+        "a requested abort is not reported as a loss"
+    );
     service.shut_down();
 }
 
@@ -84,7 +110,12 @@ fn check_arbitration_aborted(name: &str, entry: EntryPoint, expected: Status, li
 fn release_and_terminate_abort_a_blocked_arbitration() {
     let released = || Status::Released { code: ERROR_SUCCESS };
     check_arbitration_aborted("obedient", EntryPoint::Release, released(), &["release 1"]);
-    check_arbitration_aborted("obedient", EntryPoint::Terminate, Status::Terminated, &["terminate 1, released 0"]);
+    check_arbitration_aborted(
+        "obedient",
+        EntryPoint::Terminate,
+        Status::Terminated,
+        &["terminate 1, released 0"],
+    );
     // A library that wins despite the abort does not keep the device.
     check_arbitration_aborted(
         "stubborn",
@@ -109,7 +140,10 @@ fn blocked_arbitration_is_aborted_when_the_service_stops_responding() {
         service.wait_for_log("arbitrate waits");
         service.set_lease(None);
         wait_for_loss(&mut service);
-        assert_eq!(service.wait_for_outcome(1, generation), Status::Arbitrated { code: ERROR_OPERATION_ABORTED });
+        assert_eq!(
+            service.wait_for_outcome(1, generation),
+            Status::Arbitrated { code: ERROR_OPERATION_ABORTED }
+        );
         service.wait_for_log("release 1");
         service.set_lease(Some(60_000));
         service.shut_down();
@@ -136,7 +170,12 @@ fn release_aborts_the_arbitration_of_a_physical_disk() {
     ];
     assert_eq!(statuses, expected);
     // Arbitrate may block, so it is not reported as slow.
-    assert!(!service.received_messages().iter().any(|message| matches!(message, FromMonitor::Slow { .. })));
+    assert!(
+        !service
+            .received_messages()
+            .iter()
+            .any(|message| matches!(message, FromMonitor::Slow { .. }))
+    );
     service.shut_down();
 }
 
@@ -146,7 +185,9 @@ fn hung_arbitration_is_subject_to_deadlock_timeout() {
     open(&mut service, "hangs", Timing { deadlock_timeout: Millis(100), ..timing() });
     service.send_call(1, EntryPoint::Arbitrate);
     service.wait_for("Deadlocked", |message| match message {
-        FromMonitor::Deadlocked { resource: Some(Guid(1)), call, .. } => (call == "Arbitrate").then_some(()),
+        FromMonitor::Deadlocked { resource: Some(Guid(1)), call, .. } => {
+            (call == "Arbitrate").then_some(())
+        }
         _ => None,
     });
 }
@@ -155,7 +196,10 @@ fn hung_arbitration_is_subject_to_deadlock_timeout() {
 fn failed_resource_releases_its_device_before_terminate() {
     let mut service = FakeService::start(&[]);
     open(&mut service, "dies", timing());
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
     let generation = service.send_call(1, EntryPoint::Online);
     assert_eq!(service.wait_for_outcome(1, generation), Status::Online);
     assert_eq!(service.wait_for_outcome(1, generation), Status::Failed(Cause::IsAlive));
@@ -168,7 +212,10 @@ fn failed_resource_releases_its_device_before_terminate() {
 fn shutdown_releases_a_held_device() {
     let mut service = FakeService::start(&[]);
     open(&mut service, "good", timing());
-    assert_eq!(service.call_and_wait(1, EntryPoint::Arbitrate), Status::Arbitrated { code: ERROR_SUCCESS });
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Arbitrate),
+        Status::Arbitrated { code: ERROR_SUCCESS }
+    );
     service.send(&ToMonitor::Shutdown { grace_ms: 5_000 });
     service.wait_for_log("release 1");
     assert_eq!(service.wait_for_exit().code(), Some(0));

@@ -1,4 +1,5 @@
-//! The C fixtures, taken through the same script in a monitor process and in virtual time: both must report the same.
+//! The C fixtures, taken through the same script in a monitor process and in virtual time: both
+//! must report the same.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -9,24 +10,30 @@ use resapi_sys_mock::abi::{REG_DWORD, REG_SZ};
 use resapi_sys_mock::wide;
 use resmon::protocol::{Finding, FromMonitor, GuardMode, RequestId, ToMonitor};
 use resmon::virtual_monitor::{ActivitySignal, Library, MonitorEvent, Options, VirtualMonitor};
-use wolfden_api::call::EntryPoint::{Arbitrate, CheckDrain, Close, Offline, Online, Release, Terminate};
+use wolfden_api::call::EntryPoint::{
+    Arbitrate, CheckDrain, Close, Offline, Online, Release, Terminate,
+};
 use wolfden_api::call::{Arguments, EntryPoint, OpenSpec, Status, Timing};
 use wolfden_api::codes::control::{
-    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_UNKNOWN,
+    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
+    CLUSCTL_RESOURCE_UNKNOWN,
 };
 use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_SUCCESS};
 use wolfden_api::{Guid, Millis};
 
 use super::call_guard_table::forbidden_calls_source;
-use crate::fake_service::{FakeService, Hive, TIMEOUT, handle_registry_call, resource_key_path, timing, type_spec};
+use crate::fake_service::{
+    FakeService, Hive, TIMEOUT, handle_registry_call, resource_key_path, timing, type_spec,
+};
 use crate::fixture_libraries::{
-    build_variant, cluster_api_dir, compile_linked, misbehaving_library, quorum_library, v2_library, versions_library,
+    build_variant, cluster_api_dir, compile_linked, misbehaving_library, quorum_library,
+    v2_library, versions_library,
 };
 
 const ID: Guid = Guid(1);
 
-/// Virtual time stops here, short of every interval and timeout that a script has not shortened, so that the threads of
-/// a library have all the real time they need.
+/// Virtual time stops here, short of every interval and timeout that a script has not shortened, so
+/// that the threads of a library have all the real time they need.
 const HORIZON_MS: u64 = 10_000;
 
 fn slow_timing() -> Timing {
@@ -35,7 +42,9 @@ fn slow_timing() -> Timing {
 
 #[test]
 fn misbehaving_library_behaves_alike() {
-    let compare = |name, script: fn(&mut Session)| compare(misbehaving_library(), "Misbehaving", name, script);
+    let compare = |name, script: fn(&mut Session)| {
+        compare(misbehaving_library(), "Misbehaving", name, script)
+    };
     compare("fails-open", |session| session.expect(&["OpenFailed"]));
     for name in ["good", "slow", "bad-event", "scribble", "status-after-close"] {
         compare(name, lifecycle);
@@ -53,7 +62,11 @@ fn misbehaving_library_behaves_alike() {
     });
     compare("hang", |session| {
         session.expect(&["Opened"]);
-        session.configure(Timing { pending_timeout: Millis(100), deadlock_timeout: Millis(1_000), ..slow_timing() });
+        session.configure(Timing {
+            pending_timeout: Millis(100),
+            deadlock_timeout: Millis(1_000),
+            ..slow_timing()
+        });
         session.call(Online, &["Failed", "Deadlocked"]);
     });
     compare("waits-for-terminate", |session| {
@@ -106,7 +119,8 @@ fn version_2_library_behaves_alike() {
 
 #[test]
 fn quorum_library_behaves_alike() {
-    let compare = |name, script: fn(&mut Session)| compare(quorum_library(), "Quorum", name, script);
+    let compare =
+        |name, script: fn(&mut Session)| compare(quorum_library(), "Quorum", name, script);
     compare("good", |session| {
         session.expect(&["Opened"]);
         session.call(Arbitrate, &["Arbitrated"]);
@@ -139,15 +153,27 @@ fn every_interface_version_behaves_alike() {
 
 #[test]
 fn arguments_reach_later_versions_alike() {
-    /// The fixture's code for what Open, Online and Offline were given, each as one sum, and the count of Cancel.
+    /// The fixture's code for what Open, Online and Offline were given, each as one sum, and the
+    /// count of Cancel.
     const GET_ARGUMENTS: u32 = 0x0180_000C;
     for version in 2..=4 {
         compare(versions_library(), &format!("V{version}"), "d", |session| {
             session.expect(&["Opened"]);
-            for (entry, flags, destination, end) in [(Online, 2, None, "Online"), (Offline, 4, Some("n2"), "Offline")] {
+            for (entry, flags, destination, end) in
+                [(Online, 2, None, "Online"), (Offline, 4, Some("n2"), "Offline")]
+            {
                 session.generation += 1;
-                let arguments = Arguments { flags, destination: destination.map(Into::into), input: vec![0; 30] };
-                session.send(ToMonitor::Call { resource: ID, generation: session.generation, entry, arguments });
+                let arguments = Arguments {
+                    flags,
+                    destination: destination.map(Into::into),
+                    input: vec![0; 30],
+                };
+                session.send(ToMonitor::Call {
+                    resource: ID,
+                    generation: session.generation,
+                    entry,
+                    arguments,
+                });
                 session.expect(&[end]);
             }
             session.control(GET_ARGUMENTS);
@@ -164,7 +190,9 @@ fn rebuilt_library_is_reloaded_alike() {
     let reports = [Session::in_process, Session::in_virtual_time].map(|open| {
         let dir = tempfile::tempdir().expect("a folder");
         let library = dir.path().join("both-drivers.so");
-        let build = |version| build_variant(&library, "resmon/tests/fixtures/reloadable.c", "OWN_VERSION", version);
+        let build = |version| {
+            build_variant(&library, "resmon/tests/fixtures/reloadable.c", "OWN_VERSION", version)
+        };
         for entry in ["open", "terminate"] {
             std::fs::write(dir.path().join(entry), "").expect("writable");
         }
@@ -184,8 +212,11 @@ fn rebuilt_library_is_reloaded_alike() {
 #[test]
 fn library_linked_with_clusapi_reads_its_registry_key_alike() {
     let dir = tempfile::tempdir().expect("a folder");
-    let library =
-        compile_linked(include_str!("../fixtures/reads_registry_with_clusapi.c"), dir.path(), cluster_api_dir());
+    let library = compile_linked(
+        include_str!("../fixtures/reads_registry_with_clusapi.c"),
+        dir.path(),
+        cluster_api_dir(),
+    );
     compare(&library, "Linked", "linked", |session| {
         lifecycle(session);
         session.wait_for_log(&format!("Number: {ERROR_SUCCESS} {REG_DWORD} 7"));
@@ -193,13 +224,15 @@ fn library_linked_with_clusapi_reads_its_registry_key_alike() {
     });
 }
 
-/// Covers the entry points of a resource. Startup, ResourceTypeControl and the threads of a library need a virtual
-/// monitor that has its process to itself: the tests of `wolfden-testing` cover them.
+/// Covers the entry points of a resource. Startup, ResourceTypeControl and the threads of a library
+/// need a virtual monitor that has its process to itself: the tests of `wolfden-testing` cover
+/// them.
 #[test]
 fn forbidden_calls_in_entry_points_are_refused_and_reported_alike() {
     const TRANSITIONS: [&str; 5] = ["Open", "Online", "Offline", "Terminate", "Close"];
     const OTHERS: [&str; 5] = ["ResourceControl", "Arbitrate", "Release", "LooksAlive", "IsAlive"];
-    // Reference 01.9: 22 calls are forbidden everywhere, 67 in every entry point, and 16 in the transitions only.
+    // Reference 01.9: 22 calls are forbidden everywhere, 67 in every entry point, and 16 in the
+    // transitions only.
     let forbidden = [(TRANSITIONS, 22 + 67 + 16), (OTHERS, 22 + 67)];
 
     let dir = tempfile::tempdir().expect("a folder");
@@ -221,8 +254,10 @@ fn forbidden_calls_in_entry_points_are_refused_and_reported_alike() {
         for (entry_points, count) in forbidden {
             for entry_point in entry_points {
                 session.wait_for_log(&format!("{entry_point} refused {count} of 105"));
-                let is_here = |finding: &&Finding| finding.entry_point.as_deref() == Some(entry_point);
-                let reported: Vec<Finding> = session.findings.iter().filter(is_here).cloned().collect();
+                let is_here =
+                    |finding: &&Finding| finding.entry_point.as_deref() == Some(entry_point);
+                let reported: Vec<Finding> =
+                    session.findings.iter().filter(is_here).cloned().collect();
                 assert_eq!(reported.len(), count, "findings in {entry_point}");
                 findings.extend(reported);
             }
@@ -255,7 +290,8 @@ fn fails_while_online(session: &mut Session) {
     session.call(Close, &["Closed"]);
 }
 
-/// Opens a resource of this name under each driver, runs the script, and compares the reports in full.
+/// Opens a resource of this name under each driver, runs the script, and compares the reports in
+/// full.
 fn compare(library: &Path, type_name: &str, name: &str, script: fn(&mut Session)) {
     let [real, simulated] = [Session::in_process, Session::in_virtual_time].map(|open| {
         let mut session = open(library, type_name, name);
@@ -275,7 +311,8 @@ struct Session {
     /// Reports that have arrived early.
     unread: VecDeque<String>,
     log: Vec<String>,
-    /// Kept apart from the reports: the call guard counts per process, and the virtual monitors of all tests share one.
+    /// Kept apart from the reports: the call guard counts per process, and the virtual monitors of
+    /// all tests share one.
     findings: Vec<Finding>,
 }
 
@@ -294,10 +331,18 @@ impl Session {
     }
 
     fn in_virtual_time(library: &Path, type_name: &str, name: &str) -> Session {
-        let (signal, loaded) = (ActivitySignal::new(), Library::load(type_name, library).expect("a valid library"));
+        let (signal, loaded) =
+            (ActivitySignal::new(), Library::load(type_name, library).expect("a valid library"));
         let real_time_limit = Duration::from_millis(500);
         let options = Options { real_time_limit, uses_virtual_clock: true, local_registry: None };
-        let monitor = VirtualMonitor::open(&signal, &loaded, options, ID, 1, &open_spec(library, type_name, name));
+        let monitor = VirtualMonitor::open(
+            &signal,
+            &loaded,
+            options,
+            ID,
+            1,
+            &open_spec(library, type_name, name),
+        );
         Session::new(Driver::Virtual { monitor, signal, hive: initial_hive(), now: 0 }, name)
     }
 
@@ -317,18 +362,25 @@ impl Session {
     }
 
     fn control(&mut self, code: u32) {
-        self.send(ToMonitor::Control { request: RequestId(code.into()), resource: ID, code, input: Vec::new() });
+        self.send(ToMonitor::Control {
+            request: RequestId(code.into()),
+            resource: ID,
+            code,
+            input: Vec::new(),
+        });
         self.expect(&["ControlResponse"]);
     }
 
-    /// Waits for reports of these kinds. Their order is not compared, because threads race for some.
+    /// Waits for reports of these kinds. Their order is not compared, because threads race for
+    /// some.
     fn expect(&mut self, kinds: &[&str]) {
         self.receive_until(|session| session.unread.len() >= kinds.len());
         let mut reports: Vec<String> = self.unread.drain(..kinds.len()).collect();
         reports.sort();
         let mut kinds = kinds.to_vec();
         kinds.sort_unstable();
-        let actual: Vec<&str> = reports.iter().filter_map(|report| report.split([' ', '(']).next()).collect();
+        let actual: Vec<&str> =
+            reports.iter().filter_map(|report| report.split([' ', '(']).next()).collect();
         assert_eq!(actual, kinds, "{}: {reports:?}", self.name);
         self.reports.append(&mut reports);
     }
@@ -339,7 +391,12 @@ impl Session {
 
     /// With the generation of the latest call.
     fn send_call(&self, entry: EntryPoint) {
-        self.send(ToMonitor::Call { resource: ID, generation: self.generation, entry, arguments: Default::default() });
+        self.send(ToMonitor::Call {
+            resource: ID,
+            generation: self.generation,
+            entry,
+            arguments: Default::default(),
+        });
     }
 
     fn send(&self, message: ToMonitor) {
@@ -352,7 +409,13 @@ impl Session {
     fn receive_until(&mut self, is_done: impl Fn(&Session) -> bool) {
         let deadline = Instant::now() + TIMEOUT;
         while !is_done(self) {
-            assert!(Instant::now() < deadline, "{}: only {:?} and {:#?}", self.name, self.unread, self.log);
+            assert!(
+                Instant::now() < deadline,
+                "{}: only {:?} and {:#?}",
+                self.name,
+                self.unread,
+                self.log
+            );
             for message in self.driver.receive() {
                 match message {
                     FromMonitor::Log { text, .. } => self.log.push(text),
@@ -364,7 +427,9 @@ impl Session {
                     | FromMonitor::Slow { .. }
                     | FromMonitor::Library { .. } => {}
                     FromMonitor::Finding(finding) => self.findings.push(finding),
-                    FromMonitor::Deadlocked { call, .. } => self.unread.push_back(format!("Deadlocked in {call}")),
+                    FromMonitor::Deadlocked { call, .. } => {
+                        self.unread.push_back(format!("Deadlocked in {call}"))
+                    }
                     FromMonitor::Status { generation, status, .. } => {
                         self.unread.push_back(format!("{status:?} in generation {generation}"));
                     }
@@ -379,7 +444,9 @@ impl Driver {
     /// The next messages, without registry calls, which are answered. May be empty.
     fn receive(&mut self) -> Vec<FromMonitor> {
         let (monitor, signal, hive, now) = match self {
-            Driver::Process(service) => return vec![service.wait_for("a message", |message| Some(message.clone()))],
+            Driver::Process(service) => {
+                return vec![service.wait_for("a message", |message| Some(message.clone()))];
+            }
             Driver::Virtual { monitor, signal, hive, now } => (monitor, signal, hive, now),
         };
         let remaining = monitor.advance_to(*now);
@@ -396,8 +463,10 @@ impl Driver {
             match event {
                 MonitorEvent::Called(_) => {}
                 MonitorEvent::Sent(FromMonitor::Registry { request, call }) => {
-                    monitor
-                        .receive(ToMonitor::RegistryResponse { request, response: handle_registry_call(hive, call) });
+                    monitor.receive(ToMonitor::RegistryResponse {
+                        request,
+                        response: handle_registry_call(hive, call),
+                    });
                 }
                 MonitorEvent::Sent(message) => messages.push(message),
             }
@@ -415,11 +484,17 @@ fn open_spec(library: &Path, type_name: &str, name: &str) -> Arc<OpenSpec> {
     })
 }
 
-/// The resource's key with one private property, and `CallGuard` of the type that makes forbidden calls.
+/// The resource's key with one private property, and `CallGuard` of the type that makes forbidden
+/// calls.
 fn initial_hive() -> Hive {
     let key = resource_key_path(ID.0);
     let parameters = [("Number".to_owned(), (REG_DWORD, vec![7, 0, 0, 0]))].into();
-    let call_guard = [("CallGuard".to_owned(), (REG_SZ, wide::to_bytes(GuardMode::Fail.as_str())))].into();
-    [(format!("{key}\\Parameters"), parameters), (key, [].into()), ("ResourceTypes\\Forbidden".to_owned(), call_guard)]
-        .into()
+    let call_guard =
+        [("CallGuard".to_owned(), (REG_SZ, wide::to_bytes(GuardMode::Fail.as_str())))].into();
+    [
+        (format!("{key}\\Parameters"), parameters),
+        (key, [].into()),
+        ("ResourceTypes\\Forbidden".to_owned(), call_guard),
+    ]
+    .into()
 }

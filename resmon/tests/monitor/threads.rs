@@ -1,4 +1,5 @@
-//! The threads of a monitor: none for a resource that is not being called, and enough when calls block.
+//! The threads of a monitor: none for a resource that is not being called, and enough when calls
+//! block.
 
 use resmon::protocol::{Fault, FaultChange, FromMonitor, InjectedFault, ToMonitor};
 use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
@@ -20,7 +21,9 @@ fn quiet_timing() -> Timing {
 
 /// Waits until the monitor has only its permanent threads. Without `/proc` they cannot be counted.
 fn wait_until_idle(service: &FakeService) {
-    let count = || std::fs::read_dir(format!("/proc/{}/task", service.process_id())).expect("it runs").count();
+    let count = || {
+        std::fs::read_dir(format!("/proc/{}/task", service.process_id())).expect("it runs").count()
+    };
     if cfg!(target_os = "linux") {
         let is_idle = holds_within(TIMEOUT, || count() <= PERMANENT_THREADS);
         assert!(is_idle, "the monitor still has {} threads", count());
@@ -33,15 +36,22 @@ fn resources_that_are_not_called_have_no_thread() {
     for id in 1..=200 {
         let path = service.dir.path().join(id.to_string());
         service.set_text(id, "Path", path.to_str().expect("a plain path"));
-        let spec =
-            if id % 2 == 0 { type_spec("Hello", hello_library()) } else { type_spec("Counter", counter_library()) };
+        let spec = if id % 2 == 0 {
+            type_spec("Hello", hello_library())
+        } else {
+            type_spec("Counter", counter_library())
+        };
         assert_eq!(service.open(id, &id.to_string(), spec, quiet_timing()), Status::Opened);
     }
     for id in 1..=100 {
         assert_eq!(service.call_and_wait(id, EntryPoint::Online), Status::Online);
     }
     wait_until_idle(&service);
-    assert_eq!(service.call_and_wait(1, EntryPoint::Offline), Status::Offline, "the next call finds a thread");
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Offline),
+        Status::Offline,
+        "the next call finds a thread"
+    );
     service.shut_down();
 }
 
@@ -56,22 +66,30 @@ fn calls_that_hang_do_not_hold_up_other_resources() {
         );
     }
     for id in 1..=HANGING {
-        let fault =
-            InjectedFault { resource: Guid(id), entry_point: "Online".into(), fault: Fault::Hang, is_once: true };
+        let fault = InjectedFault {
+            resource: Guid(id),
+            entry_point: "Online".into(),
+            fault: Fault::Hang,
+            is_once: true,
+        };
         service.send(&ToMonitor::Faults(FaultChange::Inject(fault)));
         service.send_call(id, EntryPoint::Online);
     }
     assert_eq!(service.call_and_wait(0, EntryPoint::Online), Status::Online);
     for id in 1..=HANGING {
         service.wait_for("a call that hangs", |message| {
-            matches!(message, FromMonitor::FaultUsed { resource, .. } if *resource == Guid(id)).then_some(())
+            matches!(message, FromMonitor::FaultUsed { resource, .. } if *resource == Guid(id))
+                .then_some(())
         });
     }
     for id in 1..=HANGING {
         service.send(&ToMonitor::Faults(FaultChange::Clear { resource: Guid(id) }));
         let (_, status) = service.next_final_status(id);
         assert!(
-            matches!(status, Status::Failed(Cause::CallFailed { code: ERROR_OPERATION_ABORTED, .. })),
+            matches!(
+                status,
+                Status::Failed(Cause::CallFailed { code: ERROR_OPERATION_ABORTED, .. })
+            ),
             "{status:?}"
         );
     }

@@ -8,7 +8,8 @@ use wolfden_api::{Guid, Millis};
 use crate::fake_service::{FakeService, resource_key_path, timing, type_spec};
 use crate::fixture_libraries::v2_library;
 
-/// Opens resource 1; its name says what it does. Its polls come after a minute, so that only what is tested happens.
+/// Opens resource 1; its name says what it does. Its polls come after a minute, so that only what
+/// is tested happens.
 fn open(name: &str) -> FakeService {
     let mut service = FakeService::start(&[]);
     let timing = Timing { looks_alive: Millis(60_000), is_alive: Millis(60_000), ..timing() };
@@ -19,7 +20,10 @@ fn open(name: &str) -> FakeService {
 #[test]
 fn a_failure_report_carries_the_code_of_the_application() {
     let mut service = open("reports-code");
-    assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Failed(Cause::Reported { code: 42 }));
+    assert_eq!(
+        service.call_and_wait(1, EntryPoint::Online),
+        Status::Failed(Cause::Reported { code: 42 })
+    );
     service.shut_down();
 }
 
@@ -40,7 +44,10 @@ fn signal_failure_fails_an_online_resource() {
     let mut service = open("signals");
     let generation = service.send_call(1, EntryPoint::Online);
     assert_eq!(service.wait_for_outcome(1, generation), Status::Online);
-    assert_eq!(service.wait_for_outcome(1, generation), Status::Failed(Cause::Reported { code: 7 }));
+    assert_eq!(
+        service.wait_for_outcome(1, generation),
+        Status::Failed(Cause::Reported { code: 7 })
+    );
     service.shut_down();
 }
 
@@ -50,7 +57,11 @@ fn signalled_event_triggers_is_alive_immediately() {
         let mut service = open(name);
         let generation = service.send_call(1, EntryPoint::Online);
         assert_eq!(service.wait_for_outcome(1, generation), Status::Online, "{name}");
-        assert_eq!(service.wait_for_outcome(1, generation), Status::Failed(Cause::EventSignalled), "{name}");
+        assert_eq!(
+            service.wait_for_outcome(1, generation),
+            Status::Failed(Cause::EventSignalled),
+            "{name}"
+        );
         assert_eq!(service.count_lines("IsAlive"), 1);
         service.shut_down();
     }
@@ -62,7 +73,11 @@ fn event_handle_disables_looks_alive_polling() {
     service.send(&ToMonitor::Call {
         resource: Guid(1),
         generation: 0,
-        entry: EntryPoint::Configure(Timing { looks_alive: Millis(10), is_alive: Millis(60_000), ..timing() }),
+        entry: EntryPoint::Configure(Timing {
+            looks_alive: Millis(10),
+            is_alive: Millis(60_000),
+            ..timing()
+        }),
         arguments: Default::default(),
     });
     let generation = service.send_call(1, EntryPoint::Online);
@@ -76,11 +91,18 @@ fn event_handle_disables_looks_alive_polling() {
 #[test]
 fn registry_calls_follow_the_win32_buffer_rules() {
     let mut service = open("registry");
-    service.hive.lock().expect("no panic").entry(format!("{}\\Parameters", resource_key_path(1))).or_default();
+    service
+        .hive
+        .lock()
+        .expect("no panic")
+        .entry(format!("{}\\Parameters", resource_key_path(1)))
+        .or_default();
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
-    // Created; size returned, buffer too small (234), read; one value, then 259; deleted, then missing; closed, then 6
-    // twice.
-    for line in ["create 0 1", "query 0 234 4 0 4 5", "enum 0 Number 259", "delete 0 2", "close 0 6 6"] {
+    // Created; size returned, buffer too small (234), read; one value, then 259; deleted, then
+    // missing; closed, then 6 twice.
+    for line in
+        ["create 0 1", "query 0 234 4 0 4 5", "enum 0 Number 259", "delete 0 2", "close 0 6 6"]
+    {
         let prefix = &line[..line.find(' ').expect("several words") + 2];
         assert_eq!(service.wait_for_log(prefix), line);
     }
@@ -136,7 +158,10 @@ fn cancel_aborts_only_the_pending_call_of_its_generation() {
         entry: EntryPoint::Cancel,
         arguments: Default::default(),
     });
-    assert_eq!(service.wait_for_outcome(1, online), Status::Failed(Cause::Reported { code: ERROR_CANCELLED }));
+    assert_eq!(
+        service.wait_for_outcome(1, online),
+        Status::Failed(Cause::Reported { code: ERROR_CANCELLED })
+    );
     service.wait_for_log("Cancel was called");
     assert_eq!(service.count_lines("Cancel was called"), 0, "Cancel is called only once");
     service.shut_down();
@@ -145,9 +170,16 @@ fn cancel_aborts_only_the_pending_call_of_its_generation() {
 #[test]
 fn hung_cancel_is_reported_after_deadlock_timeout() {
     let mut service = FakeService::start(&[]);
-    let timing =
-        Timing { deadlock_timeout: Millis(300), looks_alive: Millis(60_000), is_alive: Millis(60_000), ..timing() };
-    assert_eq!(service.open(1, "hangs-in-cancel", type_spec("Modern", v2_library()), timing), Status::Opened);
+    let timing = Timing {
+        deadlock_timeout: Millis(300),
+        looks_alive: Millis(60_000),
+        is_alive: Millis(60_000),
+        ..timing()
+    };
+    assert_eq!(
+        service.open(1, "hangs-in-cancel", type_spec("Modern", v2_library()), timing),
+        Status::Opened
+    );
     let online = service.send_call(1, EntryPoint::Online);
     service.wait_for_log("waits to be cancelled");
     service.send(&ToMonitor::Call {

@@ -1,5 +1,5 @@
-//! What counts as a leak: a site whose holdings grow in every round of the same work. What is made once and kept, or
-//! kept until it is replaced, does not grow.
+//! What counts as a leak: a site whose holdings grow in every round of the same work. What is made
+//! once and kept, or kept until it is replaced, does not grow.
 
 use crate::protocol::{Finding, Holding, Kind};
 use crate::rules::Rule;
@@ -25,10 +25,14 @@ impl Growth {
         let has_grown = |holding: &&Holding| {
             let before = self.previous.iter().find(|before| is_same(before, holding));
             // A text that gets one character longer is no leak; a vector that doubles is.
-            before.is_none_or(|before| holding.count > before.count || holding.bytes * 2 >= (before.bytes * 3).max(1))
+            before.is_none_or(|before| {
+                holding.count > before.count || holding.bytes * 2 >= (before.bytes * 3).max(1)
+            })
         };
         let is_suspect = |holding: &&Holding| {
-            self.suspects.as_ref().is_none_or(|suspects| suspects.iter().any(|suspect| is_same(suspect, holding)))
+            self.suspects
+                .as_ref()
+                .is_none_or(|suspects| suspects.iter().any(|suspect| is_same(suspect, holding)))
         };
         now.iter().filter(has_grown).filter(is_suspect).cloned().collect()
     }
@@ -45,23 +49,36 @@ impl Growth {
         self.rounds
     }
 
-    /// A finding for each site that has grown in every round. `work` completes "with every ...". A leaked thread,
-    /// process or handle comes first, since it often brings memory with it.
+    /// A finding for each site that has grown in every round. `work` completes "with every ...". A
+    /// leaked thread, process or handle comes first, since it often brings memory with it.
     pub fn findings(&self, work: &str) -> Vec<Finding> {
         let mut suspects = self.suspects.clone().unwrap_or_default();
         suspects.sort_by_key(|holding| holding.kind == Kind::Memory);
         let finding = |holding: Holding| {
             let Holding { kind, function, count, bytes, stack, .. } = holding;
             let fate = match kind {
-                Kind::Memory if count == 1 => format!("is not freed (one block has grown to {bytes} bytes)"),
+                Kind::Memory if count == 1 => {
+                    format!("is not freed (one block has grown to {bytes} bytes)")
+                }
                 Kind::Memory => format!("is not freed ({bytes} bytes in {count} blocks so far)"),
-                Kind::Thread => format!("does not exit, or is neither joined nor detached ({count} so far)"),
+                Kind::Thread => {
+                    format!("does not exit, or is neither joined nor detached ({count} so far)")
+                }
                 Kind::Process => format!("does not exit, or is not waited for ({count} so far)"),
-                Kind::Descriptor | Kind::Stream | Kind::Handle | Kind::ClusterHandle | Kind::Key | Kind::Listener => {
+                Kind::Descriptor
+                | Kind::Stream
+                | Kind::Handle
+                | Kind::ClusterHandle
+                | Kind::Key
+                | Kind::Listener => {
                     format!("is not closed ({count} so far)")
                 }
             };
-            Finding::error(Rule::Leak, format!("with every {work}, {} from {function} here {fate}", kind.noun()), stack)
+            Finding::error(
+                Rule::Leak,
+                format!("with every {work}, {} from {function} here {fate}", kind.noun()),
+                stack,
+            )
         };
         suspects.into_iter().map(finding).collect()
     }
@@ -95,7 +112,10 @@ mod tests {
     #[test]
     fn only_what_grows_in_every_round_is_a_leak() {
         assert!(leaks(&[(0, 0), (1, 8), (2, 16), (3, 24)]));
-        assert!(leaks(&[(1, 64), (1, 128), (1, 256), (1, 512)]), "a vector that is only appended to");
+        assert!(
+            leaks(&[(1, 64), (1, 128), (1, 256), (1, 512)]),
+            "a vector that is only appended to"
+        );
         assert!(!leaks(&[(0, 0), (1, 8), (1, 8), (1, 8)]), "made once");
         assert!(!leaks(&[(1, 8), (2, 16), (2, 16), (3, 24)]), "a pool");
         assert!(!leaks(&[(1, 20), (1, 21), (1, 22), (1, 23)]), "a counter in a text");

@@ -1,7 +1,8 @@
 //! The part of the verifier that runs in a Resource Monitor.
 //!
-//! [`start_type`] redirects the imports of a loaded library, and puts the verifier between the monitor and one of its
-//! resource types. From then on every call in either direction passes through here.
+//! [`start_type`] redirects the imports of a loaded library, and puts the verifier between the
+//! monitor and one of its resource types. From then on every call in either direction passes
+//! through here.
 //!
 //! | file | subject |
 //! |---|---|
@@ -13,7 +14,8 @@
 //! | `connection`, `lab` | the commands of a test; what is checked without one |
 //! | `linux`, `windows` | the system: import tables, its functions, stacks, crashes, processes |
 //!
-//! Absent on purpose: a library's own helper libraries are not redirected, nor are raw system calls.
+//! Absent on purpose: a library's own helper libraries are not redirected, nor are raw system
+//! calls.
 #![allow(unsafe_code)]
 
 mod callbacks;
@@ -55,8 +57,8 @@ use crate::rules::Rule;
 /// Whether libraries can be instrumented on this system.
 pub const IS_SUPPORTED: bool = true;
 
-/// Reports a call that the monitor's call guard has found on this thread, with its place. Only under test: in a lab the
-/// guard's own report is enough.
+/// Reports a call that the monitor's call guard has found on this thread, with its place. Only
+/// under test: in a lab the guard's own report is enough.
 pub fn on_forbidden_call(function: &str, entry_point: Option<&str>, text: &str) {
     if !is_connected() {
         return;

@@ -1,9 +1,10 @@
-//! The verifier: watches what an unchanged resource library does inside a Resource Monitor, and makes things go wrong
-//! for it. `docs/guides/resource-types/verifier.md` describes it for its users.
+//! The verifier: watches what an unchanged resource library does inside a Resource Monitor, and
+//! makes things go wrong for it. `docs/guides/resource-types/verifier.md` describes it for its
+//! users.
 //!
-//! [`instrumentation`] runs in the monitor. It stands between the monitor and the library's entry points and callbacks,
-//! and redirects the library's imports. `cluster dll test` controls it through [`protocol`]; in a lab it only watches,
-//! and its findings go to the resource's log.
+//! [`instrumentation`] runs in the monitor. It stands between the monitor and the library's entry
+//! points and callbacks, and redirects the library's imports. `cluster dll test` controls it
+//! through [`protocol`]; in a lab it only watches, and its findings go to the resource's log.
 //!
 //! | module | subject |
 //! |---|---|
@@ -15,12 +16,20 @@
 
 pub mod growth;
 #[cfg(any(
-    all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")),
+    all(
+        target_os = "linux",
+        target_env = "gnu",
+        any(target_arch = "x86_64", target_arch = "aarch64")
+    ),
     all(windows, target_arch = "x86_64")
 ))]
 pub mod instrumentation;
 #[cfg(not(any(
-    all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")),
+    all(
+        target_os = "linux",
+        target_env = "gnu",
+        any(target_arch = "x86_64", target_arch = "aarch64")
+    ),
     all(windows, target_arch = "x86_64")
 )))]
 #[path = "instrumentation/unsupported.rs"]

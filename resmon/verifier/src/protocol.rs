@@ -1,8 +1,9 @@
 //! What `cluster dll test` and the instrumentation in one monitor say to each other.
 //!
-//! The test names a loopback address and a token in [`CONNECTION_VARIABLE`]. The monitor connects there before it
-//! connects to its service, and sends [`Message::Hello`]. Each [`Command`] gets one reply; findings come at any time,
-//! and always before the reply to a later command. Entry points are called through the monitor's own protocol.
+//! The test names a loopback address and a token in [`CONNECTION_VARIABLE`]. The monitor connects
+//! there before it connects to its service, and sends [`Message::Hello`]. Each [`Command`] gets one
+//! reply; findings come at any time, and always before the reply to a later command. Entry points
+//! are called through the monitor's own protocol.
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::frame::FrameCodec;
@@ -11,11 +12,12 @@ use crate::rules::{Rule, Severity};
 
 /// The environment variable with `ADDRESS TOKEN`.
 pub const CONNECTION_VARIABLE: &str = "WOLFDEN_VERIFIER";
-/// The environment variable with what `LD_PRELOAD` is to be for the programs that a library starts. It is set when the
-/// monitor has been given the runtime of a sanitizer.
+/// The environment variable with what `LD_PRELOAD` is to be for the programs that a library starts.
+/// It is set when the monitor has been given the runtime of a sanitizer.
 pub const OUTER_PRELOAD_VARIABLE: &str = "WOLFDEN_VERIFIER_OUTER_PRELOAD";
 
-/// The environment variable with the folder of the case. The processes that have it belong to that case.
+/// The environment variable with the folder of the case. The processes that have it belong to that
+/// case.
 pub const TEST_DIR_VARIABLE: &str = "WOLFDEN_TEST_DIR";
 
 pub const FRAMES: FrameCodec = FrameCodec::with_limit(64 << 20);
@@ -25,7 +27,8 @@ pub const FRAMES: FrameCodec = FrameCodec::with_limit(64 << 20);
 pub struct Stack {
     /// The file of the library.
     pub module: String,
-    /// Addresses relative to where it is loaded, innermost first. Frames of other modules are left out.
+    /// Addresses relative to where it is loaded, innermost first. Frames of other modules are left
+    /// out.
     pub offsets: Vec<u64>,
     /// The entry point that was running, or that started the thread; empty if that is not known.
     pub entry_point: String,
@@ -96,7 +99,8 @@ impl Kind {
     }
 }
 
-/// Identifies a call by its function and its stack. It is the same in every run of one build of a library.
+/// Identifies a call by its function and its stack. It is the same in every run of one build of a
+/// library.
 pub type SiteId = u64;
 
 /// All that was acquired at one site and is not released.
@@ -140,7 +144,8 @@ pub struct ThreadState {
     pub stack: Stack,
     /// Identifies it within the monitor.
     pub id: u64,
-    /// How often it has slept, if it wants a processor now. `None` if it sleeps, or that is not known.
+    /// How often it has slept, if it wants a processor now. `None` if it sleeps, or that is not
+    /// known.
     pub sleeps_if_runnable: Option<u64>,
 }
 
@@ -151,15 +156,16 @@ pub struct Activity {
     /// The files that it has created and that exist.
     pub files: Vec<(String, Stack)>,
     pub threads: Vec<ThreadState>,
-    /// For each entry point that was called, where its result came from: its final status report, its last call, or its
-    /// beginning.
+    /// For each entry point that was called, where its result came from: its final status report,
+    /// its last call, or its beginning.
     pub results: Vec<Stack>,
     /// The beginning of each entry point that was called.
     pub entry_points: Vec<Stack>,
     /// The last Online has supplied an event handle.
     pub has_event: bool,
-    /// No thread of the monitor, but one that is held, and no process of the library waits for a processor, a disk or the
-    /// Cluster service. On Windows only the last is known, and whether each thread of the library has begun.
+    /// No thread of the monitor, but one that is held, and no process of the library waits for a
+    /// processor, a disk or the Cluster service. On Windows only the last is known, and whether
+    /// each thread of the library has begun.
     pub is_idle: bool,
 }
 
@@ -182,8 +188,8 @@ pub struct Point {
 pub struct Recording {
     /// Each once, in the order of their first calls.
     pub points: Vec<Point>,
-    /// The paths and ports that were used, the command lines and environments of the library's processes, and the
-    /// beginnings of its files.
+    /// The paths and ports that were used, the command lines and environments of the library's
+    /// processes, and the beginnings of its files.
     pub texts: Vec<String>,
 }
 
@@ -192,7 +198,8 @@ pub struct Recording {
 pub enum Fault {
     /// The call is not made, and returns an error.
     Fail(SiteId),
-    /// The thread is held before or after the call, until [`Command::Disarm`] or until a later call waits for a thread.
+    /// The thread is held before or after the call, until [`Command::Disarm`] or until a later call
+    /// waits for a thread.
     Hold { site: SiteId, is_after: bool },
     /// The same at one of the library's next calls on files and sockets; 1 is the next.
     HoldAtIo { call: u32, is_after: bool },
@@ -200,7 +207,8 @@ pub enum Fault {
     NewProcess(Signal),
     /// The next Terminate does not reach the library.
     SkipTerminate,
-    /// Nothing is injected, but only LooksAlive has a time limit: the test has broken something outside.
+    /// Nothing is injected, but only LooksAlive has a time limit: the test has broken something
+    /// outside.
     Outside,
 }
 
@@ -228,9 +236,11 @@ pub enum Command {
     Disarm,
     /// Answered by [`Reply::Progress`].
     Progress,
-    /// Applies to all processes of the library but Wolfden's guards. On Linux it has taken effect when the reply comes.
+    /// Applies to all processes of the library but Wolfden's guards. On Linux it has taken effect
+    /// when the reply comes.
     Signal(Signal),
-    /// Like [`Command::Signal`], for one process. Does nothing unless that process belongs to the library.
+    /// Like [`Command::Signal`], for one process. Does nothing unless that process belongs to the
+    /// library.
     SignalProcess(u32, Signal),
     /// Answered by [`Reply::Processes`].
     Processes,

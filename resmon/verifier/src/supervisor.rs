@@ -1,6 +1,7 @@
-//! The parent of a monitor under test. On Linux it adopts the orphans among the monitor's descendants, so everything
-//! that a library starts stays below it, daemons too, also after the monitor has died. When its standard input ends,
-//! as it does however the test ends, it kills them all.
+//! The parent of a monitor under test. On Linux it adopts the orphans among the monitor's
+//! descendants, so everything that a library starts stays below it, daemons too, also after the
+//! monitor has died. When its standard input ends, as it does however the test ends, it kills them
+//! all.
 //!
 //! It prints one line when the monitor has ended: the raw wait status.
 
@@ -14,7 +15,8 @@ use rustix::io::Errno;
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, kill_process_group, wait};
 use wolfden_os::{extras, process_info};
 
-/// The argument of a monitor's executable that makes it a supervisor; the monitor's command line follows.
+/// The argument of a monitor's executable that makes it a supervisor; the monitor's command line
+/// follows.
 pub const ARGUMENT: &str = "--supervise";
 /// The environment variable with `LD_PRELOAD` for the monitor.
 pub const PRELOAD_VARIABLE: &str = "WOLFDEN_VERIFIER_PRELOAD";
@@ -25,7 +27,9 @@ const KILL_INTERVAL: Duration = Duration::from_millis(5);
 pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let adopts_orphans = extras::adopt_orphans();
     if !adopts_orphans && extras::are_enabled() {
-        eprintln!("daemons of the library cannot be followed, because this system has no subreapers");
+        eprintln!(
+            "daemons of the library cannot be followed, because this system has no subreapers"
+        );
     }
     let mut command = Command::new(arguments.next().unwrap_or_default());
     command.args(arguments).process_group(0).stdin(Stdio::null()).stdout(std::io::stderr());
@@ -42,10 +46,14 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     };
     std::thread::spawn(move || {
         while let Ok(1..) = std::io::stdin().read(&mut [0]) {}
-        // Errors mean that they have ended. Orphans that were not adopted can only be found by their group.
+        // Errors mean that they have ended. Orphans that were not adopted can only be found by
+        // their group.
         let _ = kill_process_group(monitor, Signal::KILL);
         loop {
-            for pid in descendants(std::process::id()).into_iter().filter_map(|pid| Pid::from_raw(pid.cast_signed())) {
+            for pid in descendants(std::process::id())
+                .into_iter()
+                .filter_map(|pid| Pid::from_raw(pid.cast_signed()))
+            {
                 let _ = kill_process(pid, Signal::KILL);
             }
             std::thread::sleep(KILL_INTERVAL);
@@ -60,7 +68,8 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
             Ok(_) | Err(Errno::INTR) => {}
             Err(_) => {
                 if !adopts_orphans {
-                    // The library's processes may outlive the monitor without being children of this one.
+                    // The library's processes may outlive the monitor without being children of
+                    // this one.
                     let _ = kill_process_group(monitor, Signal::KILL);
                 }
                 return ExitCode::SUCCESS;

@@ -1,4 +1,5 @@
-//! From an address in a library to a function, a file and a line: by DWARF in the file, or by a PDB beside it.
+//! From an address in a library to a function, a file and a line: by DWARF in the file, or by a PDB
+//! beside it.
 
 mod program_database;
 
@@ -11,7 +12,8 @@ use object::{Object, ObjectSection, ObjectSymbol};
 use self::program_database::ProgramDatabase;
 use crate::protocol::Stack;
 
-/// Parts of the paths of code that a library's author has not written: of languages, then of Wolfden.
+/// Parts of the paths of code that a library's author has not written: of languages, then of
+/// Wolfden.
 const LANGUAGE_PATHS: [&str; 8] = [
     "/rustc/",
     "/rust/deps/",
@@ -22,8 +24,13 @@ const LANGUAGE_PATHS: [&str; 8] = [
     "/mingw-w64",
     "/Microsoft Visual Studio/",
 ];
-const WOLFDEN_PATHS: [&str; 5] =
-    ["crates/resapi/src/", "resapi-sys-mock/", "crates/wolfden-api/", "resmon/src/", "resmon/verifier/"];
+const WOLFDEN_PATHS: [&str; 5] = [
+    "crates/resapi/src/",
+    "resapi-sys-mock/",
+    "crates/wolfden-api/",
+    "resmon/src/",
+    "resmon/verifier/",
+];
 
 /// A place in a library.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +47,11 @@ impl std::fmt::Display for Location {
         match &self.source {
             Some((file, line)) => {
                 let here = std::env::current_dir().unwrap_or_default();
-                write!(formatter, "{}:{line}", Path::new(file).strip_prefix(here).unwrap_or(Path::new(file)).display())
+                write!(
+                    formatter,
+                    "{}:{line}",
+                    Path::new(file).strip_prefix(here).unwrap_or(Path::new(file)).display()
+                )
             }
             None => formatter.write_str(&self.address),
         }
@@ -75,19 +86,29 @@ impl Symbols {
 
     /// The frames of a stack that the library's author has written, innermost first.
     ///
-    /// A stack that lies within Wolfden's Rust layer stands for the author's method behind its entry point.
+    /// A stack that lies within Wolfden's Rust layer stands for the author's method behind its
+    /// entry point.
     pub fn resolve(&mut self, stack: &Stack) -> Vec<Location> {
         let name = stack.module.rsplit(['/', '\\']).next().unwrap_or_default();
-        let module = self.modules.entry(stack.module.clone()).or_insert_with(|| Module::read(&stack.module));
+        let module =
+            self.modules.entry(stack.module.clone()).or_insert_with(|| Module::read(&stack.module));
         let locate = |offset: u64| {
             let address = format!("{name}+{offset:#x}");
-            let frames = module.as_ref().map_or_else(|| vec![(None, None)], |module| module.frames(offset));
-            frames.into_iter().map(move |(source, function)| Location { source, function, address: address.clone() })
+            let frames =
+                module.as_ref().map_or_else(|| vec![(None, None)], |module| module.frames(offset));
+            frames.into_iter().map(move |(source, function)| Location {
+                source,
+                function,
+                address: address.clone(),
+            })
         };
         let all: Vec<Location> = stack.offsets.iter().copied().flat_map(locate).collect();
         let without = |locations: &[Location], paths: &[&str]| -> Vec<Location> {
             let is_kept = |location: &&Location| {
-                location.source.as_ref().is_some_and(|(file, _)| !paths.iter().any(|path| file.contains(path)))
+                location
+                    .source
+                    .as_ref()
+                    .is_some_and(|(file, _)| !paths.iter().any(|path| file.contains(path)))
             };
             locations.iter().filter(is_kept).cloned().collect()
         };
@@ -96,7 +117,9 @@ impl Symbols {
         // The exports of a Rust library are expanded from a macro.
         own.dedup_by(|a, b| a.source == b.source);
         if own.is_empty() {
-            let method = module.as_ref().and_then(|module| module.trait_method(&stack.entry_point, &self.type_name));
+            let method = module
+                .as_ref()
+                .and_then(|module| module.trait_method(&stack.entry_point, &self.type_name));
             own.extend(method.and_then(|offset| locate(offset).next_back()));
         }
         [own, written, all].into_iter().find(|locations| !locations.is_empty()).unwrap_or_default()
@@ -113,7 +136,8 @@ impl Module {
             let data = file.section_by_name(id.name()).and_then(|section| section.data().ok());
             Ok::<_, ()>(EndianSlice::new(data.unwrap_or_default(), LittleEndian))
         };
-        let dwarf = Dwarf::load(section).ok().and_then(|dwarf| addr2line::Context::from_dwarf(dwarf).ok());
+        let dwarf =
+            Dwarf::load(section).ok().and_then(|dwarf| addr2line::Context::from_dwarf(dwarf).ok());
         let database = file.pdb_info().ok().flatten().and_then(|info| {
             let recorded = String::from_utf8_lossy(info.path()).into_owned();
             let beside = Path::new(&path).with_file_name(recorded.rsplit(['/', '\\']).next()?);
@@ -121,7 +145,8 @@ impl Module {
         });
         let base = file.relative_address_base();
         let functions = file.symbols().filter(|symbol| symbol.kind() == object::SymbolKind::Text);
-        let functions = functions.filter_map(|symbol| Some((symbol.address().checked_sub(base)?, symbol.name().ok()?)));
+        let functions = functions
+            .filter_map(|symbol| Some((symbol.address().checked_sub(base)?, symbol.name().ok()?)));
         Some(Module { base, dwarf, database, functions: functions.collect() })
     }
 
@@ -132,8 +157,12 @@ impl Module {
             self.dwarf.as_ref().map(|dwarf| dwarf.find_frames(self.base + offset).skip_all_loads())
         {
             while let Ok(Some(frame)) = frames.next() {
-                let source = frame.location.and_then(|at| Some((at.file?.replace('\\', "/"), at.line?)));
-                found.push((source, frame.function.and_then(|name| Some(name.demangle().ok()?.into_owned()))));
+                let source =
+                    frame.location.and_then(|at| Some((at.file?.replace('\\', "/"), at.line?)));
+                found.push((
+                    source,
+                    frame.function.and_then(|name| Some(name.demangle().ok()?.into_owned())),
+                ));
             }
         }
         if found.is_empty() {
@@ -145,13 +174,14 @@ impl Module {
         // Line tables alone name no function.
         if let Some((_, function @ None)) = found.last_mut() {
             let symbol = self.functions.range(..=offset).next_back();
-            *function = symbol.map(|(_, name)| addr2line::demangle_auto((*name).into(), None).into_owned());
+            *function =
+                symbol.map(|(_, name)| addr2line::demangle_auto((*name).into(), None).into_owned());
         }
         found
     }
 
-    /// The offset of the method of `resapi::ResourceType` that stands behind an entry point: the only one, or that of
-    /// the struct that is named like the resource type.
+    /// The offset of the method of `resapi::ResourceType` that stands behind an entry point: the
+    /// only one, or that of the struct that is named like the resource type.
     fn trait_method(&self, entry_point: &str, type_name: &str) -> Option<u64> {
         let method = match entry_point {
             "IsAlive" => "is_alive".to_owned(),
@@ -162,9 +192,12 @@ impl Module {
         };
         let suffix = format!("::ResourceType>::{method}");
         let candidates = self.functions.iter().filter(|(_, name)| name.contains("ResourceType"));
-        let demangled = candidates.map(|(offset, name)| (*offset, addr2line::demangle_auto((*name).into(), None)));
+        let demangled = candidates
+            .map(|(offset, name)| (*offset, addr2line::demangle_auto((*name).into(), None)));
         let matches: Vec<_> = demangled.filter(|(_, name)| name.ends_with(&suffix)).collect();
-        let own = matches.iter().find(|(_, name)| name.to_lowercase().contains(&format!("::{type_name} as ")));
+        let own = matches
+            .iter()
+            .find(|(_, name)| name.to_lowercase().contains(&format!("::{type_name} as ")));
         own.or(matches.first().filter(|_| matches.len() == 1)).map(|(offset, _)| *offset)
     }
 }

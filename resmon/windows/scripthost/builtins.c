@@ -1,5 +1,5 @@
-/* Stands in for built-in functions of the languages: those that make objects, and those of VBScript that Wine 8 lacks or gets
- * wrong. rewrite.c directs a VBScript here, and engine.c a JScript. */
+/* Stands in for built-in functions of the languages: those that make objects, and those of VBScript
+ * that Wine 8 lacks or gets wrong. rewrite.c directs a VBScript here, and engine.c a JScript. */
 #include "scripthost.h"
 
 /* ---- objects ---- */
@@ -9,27 +9,47 @@ static HRESULT create_object(Call *call) {
     IDispatch *inner;
     CLSID id;
     TRY(text_argument(call, 0, &name));
-    if (has_argument(call, 1)) TRY(text_argument(call, 1, &computer));
+    if (has_argument(call, 1)) {
+        TRY(text_argument(call, 1, &computer));
+    }
     if (*computer != 0) {
-        return raise_missing(call, CANNOT_CREATE_OBJECT, format_text(L"objects on another computer (%ls) are not available", computer));
+        return raise_missing(
+            call, CANNOT_CREATE_OBJECT,
+            format_text(L"objects on another computer (%ls) are not available", computer));
     }
-    if (FAILED(CLSIDFromProgID(name, &id)) || FAILED(CoCreateInstance(&id, NULL, CLSCTX_SERVER, &IID_IDispatch, (void **)&inner))) {
-        return raise_missing(call, CANNOT_CREATE_OBJECT, format_text(L"the object %ls is not registered on this node", name));
+    if (FAILED(CLSIDFromProgID(name, &id)) ||
+        FAILED(CoCreateInstance(&id, NULL, CLSCTX_SERVER, &IID_IDispatch, (void **)&inner))) {
+        return raise_missing(call, CANNOT_CREATE_OBJECT,
+                             format_text(L"the object %ls is not registered on this node", name));
     }
-    if (starts_with(name, L"WScript.Shell")) return return_object(call, new_object(&shell_class, name, inner, NULL));
-    if (starts_with(name, L"WScript.Network")) return return_object(call, new_object(&network_class, name, inner, NULL));
-    if (starts_with(name, L"WbemScripting.SWbemLocator")) return return_object(call, new_object(&wmi_locator_class, name, inner, NULL));
+    if (starts_with(name, L"WScript.Shell")) {
+        return return_object(call, new_object(&shell_class, name, inner, NULL));
+    }
+    if (starts_with(name, L"WScript.Network")) {
+        return return_object(call, new_object(&network_class, name, inner, NULL));
+    }
+    if (starts_with(name, L"WbemScripting.SWbemLocator")) {
+        return return_object(call, new_object(&wmi_locator_class, name, inner, NULL));
+    }
     /* A dictionary has to give back the very objects that it was given. */
-    return return_object(call, starts_with(name, L"Scripting.Dictionary") ? inner : wrap_object(inner, name));
+    return return_object(
+        call, starts_with(name, L"Scripting.Dictionary") ? inner : wrap_object(inner, name));
 }
 
 static HRESULT get_object(Call *call) {
     const WCHAR *moniker = L"";
     IDispatch *inner;
-    if (has_argument(call, 0)) TRY(text_argument(call, 0, &moniker));
-    if (starts_with(moniker, L"winmgmts:")) return get_wmi_object(call, moniker);
+    if (has_argument(call, 0)) {
+        TRY(text_argument(call, 0, &moniker));
+    }
+    if (starts_with(moniker, L"winmgmts:")) {
+        return get_wmi_object(call, moniker);
+    }
     HRESULT done = *moniker != 0 ? bind_moniker(moniker, &inner) : CANNOT_CREATE_OBJECT;
-    if (FAILED(done)) return raise_missing(call, done, format_text(L"the object \"%ls\" of GetObject is not available", moniker));
+    if (FAILED(done)) {
+        return raise_missing(
+            call, done, format_text(L"the object \"%ls\" of GetObject is not available", moniker));
+    }
     return return_object(call, wrap_object(inner, moniker));
 }
 
@@ -37,7 +57,9 @@ static HRESULT get_object(Call *call) {
 
 static HRESULT array_argument(Call *call, UINT at, SAFEARRAY **array) {
     VARIANT *value = call->arguments[at];
-    if ((V_VT(value) & ~VT_BYREF) != (VT_ARRAY | VT_VARIANT)) return DISP_E_TYPEMISMATCH;
+    if ((V_VT(value) & ~VT_BYREF) != (VT_ARRAY | VT_VARIANT)) {
+        return DISP_E_TYPEMISMATCH;
+    }
     *array = V_ISBYREF(value) ? *V_ARRAYREF(value) : V_ARRAY(value);
     return *array != NULL ? S_OK : DISP_E_BADINDEX;
 }
@@ -49,11 +71,16 @@ static HRESULT element_of(Call *call) {
     if (V_VT(call->arguments[0]) == VT_DISPATCH && V_DISPATCH(call->arguments[0]) != NULL) {
         DISPPARAMS rest = {call->raw->rgvarg, NULL, call->count - 1, 0};
         return IDispatch_Invoke(V_DISPATCH(call->arguments[0]), DISPID_VALUE, &IID_NULL, 0,
-            DISPATCH_METHOD | DISPATCH_PROPERTYGET, &rest, call->result, call->error, NULL);
+                                DISPATCH_METHOD | DISPATCH_PROPERTYGET, &rest, call->result,
+                                call->error, NULL);
     }
     TRY(array_argument(call, 0, &array));
-    if (SafeArrayGetDim(array) != call->count - 1) return DISP_E_BADINDEX;
-    for (UINT at = 1; at < call->count; at++) TRY(number_argument(call, at, &indices[at - 1]));
+    if (SafeArrayGetDim(array) != call->count - 1) {
+        return DISP_E_BADINDEX;
+    }
+    for (UINT at = 1; at < call->count; at++) {
+        TRY(number_argument(call, at, &indices[at - 1]));
+    }
     return SafeArrayGetElement(array, indices, call->result);
 }
 
@@ -72,12 +99,15 @@ static HRESULT join(Call *call) {
     VARIANT *items;
     ULONG count;
     TRY(list_argument(call, &items, &count));
-    if (has_argument(call, 1)) TRY(text_argument(call, 1, &delimiter));
+    if (has_argument(call, 1)) {
+        TRY(text_argument(call, 1, &delimiter));
+    }
     return_text(call, L"");
     for (ULONG at = 0; at < count; at++) {
         VARIANT text = {0};
         TRY(VariantChangeType(&text, &items[at], VARIANT_ALPHABOOL, VT_BSTR));
-        WCHAR *longer = format_text(L"%ls%ls%ls", V_BSTR(call->result), at > 0 ? delimiter : L"", V_BSTR(&text) != NULL ? V_BSTR(&text) : L"");
+        WCHAR *longer = format_text(L"%ls%ls%ls", V_BSTR(call->result), at > 0 ? delimiter : L"",
+                                    V_BSTR(&text) != NULL ? V_BSTR(&text) : L"");
         VariantClear(&text);
         VariantClear(call->result);
         return_owned_text(call, longer);
@@ -96,14 +126,17 @@ static HRESULT filter(Call *call) {
     TRY(number_argument(call, 2, &includes));
     TRY(number_argument(call, 3, &ignores_case));
     SAFEARRAY *array = SafeArrayCreate(VT_VARIANT, 1, &(SAFEARRAYBOUND){count, 0});
-    if (array == NULL) return E_OUTOFMEMORY;
+    if (array == NULL) {
+        return E_OUTOFMEMORY;
+    }
     V_VT(call->result) = VT_ARRAY | VT_VARIANT;
     V_ARRAY(call->result) = array;
     for (ULONG at = 0; at < count; at++) {
         VARIANT *text = (VARIANT *)array->pvData + kept;
         TRY(VariantChangeType(text, &items[at], VARIANT_ALPHABOOL, VT_BSTR));
         const WCHAR *item = V_BSTR(text) != NULL ? V_BSTR(text) : L"";
-        kept += ((ignores_case ? find_text(item, part) : wcsstr(item, part)) != NULL) == (includes != 0);
+        kept += ((ignores_case ? find_text(item, part) : wcsstr(item, part)) != NULL) ==
+                (includes != 0);
     }
     return SafeArrayRedim(array, &(SAFEARRAYBOUND){kept, 0});
 }
@@ -119,7 +152,9 @@ static HRESULT asc_w(Call *call) {
 static HRESULT chr_w(Call *call) {
     LONG code = 0;
     TRY(number_argument(call, 0, &code));
-    if (code < SHRT_MIN || code > USHRT_MAX) return INVALID_ARGUMENT;
+    if (code < SHRT_MIN || code > USHRT_MAX) {
+        return INVALID_ARGUMENT;
+    }
     V_VT(call->result) = VT_BSTR;
     V_BSTR(call->result) = SysAllocStringLen(&(WCHAR){(WCHAR)code}, 1);
     return S_OK;
@@ -154,9 +189,22 @@ static const Member builtin_members[] = {
     {L"DateValue", date_or_time_value, 1, 0},
     {L"TimeValue", date_or_time_value, 1, 1},
     {L"IsDate", is_date, 1, 0},
-    {.name = L"Eval"}, {.name = L"Execute"}, {.name = L"GetRef"}, {.name = L"Escape"}, {.name = L"Unescape"},
-    {.name = L"AscB"}, {.name = L"ChrB"}, {.name = L"LenB"}, {.name = L"LeftB"}, {.name = L"MidB"}, {.name = L"RightB"},
-    {.name = L"InStrB"}, {.name = L"Erase"}, {.name = L"MsgBox"}, {.name = L"InputBox"}, {.name = L"LoadPicture"},
+    {.name = L"Eval"},
+    {.name = L"Execute"},
+    {.name = L"GetRef"},
+    {.name = L"Escape"},
+    {.name = L"Unescape"},
+    {.name = L"AscB"},
+    {.name = L"ChrB"},
+    {.name = L"LenB"},
+    {.name = L"LeftB"},
+    {.name = L"MidB"},
+    {.name = L"RightB"},
+    {.name = L"InStrB"},
+    {.name = L"Erase"},
+    {.name = L"MsgBox"},
+    {.name = L"InputBox"},
+    {.name = L"LoadPicture"},
     {0},
 };
 

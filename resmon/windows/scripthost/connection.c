@@ -1,4 +1,5 @@
-/* The lines between the host and the monitor, as scripthost.c describes them. The end of the connection ends the host. */
+/* The lines between the host and the monitor, as scripthost.c describes them. The end of the
+ * connection ends the host. */
 #include "scripthost.h"
 
 /* The longest line of the monitor, in bytes. */
@@ -11,7 +12,9 @@ BOOL connect_to_monitor(u_short port) {
     WSADATA sockets;
     BOOL yes = TRUE;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    if (WSAStartup(MAKEWORD(2, 2), &sockets) != 0) return FALSE;
+    if (WSAStartup(MAKEWORD(2, 2), &sockets) != 0) {
+        return FALSE;
+    }
     monitor = socket(AF_INET, SOCK_STREAM, 0);
     /* A program of the script must not keep the connection open when the host has ended. */
     SetHandleInformation((HANDLE)monitor, HANDLE_FLAG_INHERIT, 0);
@@ -27,24 +30,31 @@ static void send_all(const char *bytes, int count) {
     }
     for (int sent; count > 0; bytes += sent, count -= sent) {
         sent = send(monitor, bytes, count, 0);
-        if (sent <= 0) ExitProcess(0);
+        if (sent <= 0) {
+            ExitProcess(0);
+        }
     }
 }
 
-/* A line is sent in one piece: each further piece would wait for the delayed acknowledgement of the first. */
+/* A line is sent in one piece: each further piece would wait for the delayed acknowledgement of the
+ * first. */
 void send_line(const WCHAR *verb, ...) {
     static const WCHAR special[] = L"\t\n\r\\", escapes[] = L"tnr\\";
     va_list fields;
     size_t room = 1;
     va_start(fields, verb);
-    for (const WCHAR *field = verb; field != NULL; field = va_arg(fields, const WCHAR *)) room += 2 * wcslen(field) + 1;
+    for (const WCHAR *field = verb; field != NULL; field = va_arg(fields, const WCHAR *)) {
+        room += 2 * wcslen(field) + 1;
+    }
     va_end(fields);
     WCHAR *line = allocate(room * sizeof *line), *to = line;
     va_start(fields, verb);
     for (const WCHAR *field = verb; field != NULL; field = va_arg(fields, const WCHAR *)) {
         for (; *field != 0; field++) {
             const WCHAR *found = wcschr(special, *field);
-            if (found != NULL) *to++ = '\\';
+            if (found != NULL) {
+                *to++ = '\\';
+            }
             *to++ = found != NULL ? escapes[found - special] : *field;
         }
         *to++ = '\t';
@@ -64,20 +74,28 @@ const WCHAR *receive_line(const WCHAR **field) {
     int length = 0;
     while (length == 0 || bytes[length - 1] != '\n') {
         int count = recv(monitor, bytes + length, min(LINE_LIMIT - length, 4096), 0);
-        if (count <= 0) ExitProcess(0);
+        if (count <= 0) {
+            ExitProcess(0);
+        }
         length += count;
     }
     free(line);
     line = decode_text(CP_UTF8, bytes, length - 1);
     WCHAR *tab = wcschr(line, '\t');
     *field = tab != NULL ? tab + 1 : L"";
-    if (tab == NULL) return line;
+    if (tab == NULL) {
+        return line;
+    }
     *tab = 0;
     WCHAR *to = tab + 1;
     for (const WCHAR *from = to; *from != 0; from++) {
         BOOL is_escape = *from == '\\' && from[1] != 0;
         from += is_escape;
-        *to++ = !is_escape ? *from : *from == 't' ? '\t' : *from == 'n' ? '\n' : *from == 'r' ? '\r' : *from;
+        *to++ = !is_escape     ? *from
+                : *from == 't' ? '\t'
+                : *from == 'n' ? '\n'
+                : *from == 'r' ? '\r'
+                               : *from;
     }
     *to = 0;
     return line;

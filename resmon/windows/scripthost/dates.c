@@ -26,25 +26,38 @@ static HRESULT moment_argument(Call *call, UINT at, Moment *moment) {
 static HRESULT day_in_week(Call *call, UINT at, LONGLONG day, LONG *place) {
     LONG first = 1;
     TRY(number_argument(call, at, &first));
-    if (first < 0 || first > 7) return INVALID_ARGUMENT;
+    if (first < 0 || first > 7) {
+        return INVALID_ARGUMENT;
+    }
     *place = (LONG)(((day + WEEKDAY_OF_DAY_ZERO - max(first, 1)) % 7 + 7) % 7);
     return S_OK;
 }
 
 /* The number of the interval in which a moment lies. */
-static HRESULT count_intervals(Call *call, const WCHAR *interval, const Moment *moment, LONGLONG *count) {
+static HRESULT count_intervals(Call *call, const WCHAR *interval, const Moment *moment,
+                               LONGLONG *count) {
     LONGLONG months = moment->parts.st.wYear * 12 + moment->parts.st.wMonth - 1;
     LONG place;
     TRY(day_in_week(call, 3, moment->day, &place));
-    if (is_same(interval, L"yyyy")) *count = months / 12;
-    else if (is_same(interval, L"q")) *count = months / 3;
-    else if (is_same(interval, L"m")) *count = months;
-    else if (is_listed(L" d y w ", interval)) *count = moment->day;
-    else if (is_same(interval, L"ww")) *count = moment->day - place;
-    else if (is_same(interval, L"h")) *count = moment->day * 24 + moment->second / 3600;
-    else if (is_same(interval, L"n")) *count = moment->day * 24 * 60 + moment->second / 60;
-    else if (is_same(interval, L"s")) *count = moment->day * SECONDS_PER_DAY + moment->second;
-    else return INVALID_ARGUMENT;
+    if (is_same(interval, L"yyyy")) {
+        *count = months / 12;
+    } else if (is_same(interval, L"q")) {
+        *count = months / 3;
+    } else if (is_same(interval, L"m")) {
+        *count = months;
+    } else if (is_listed(L" d y w ", interval)) {
+        *count = moment->day;
+    } else if (is_same(interval, L"ww")) {
+        *count = moment->day - place;
+    } else if (is_same(interval, L"h")) {
+        *count = moment->day * 24 + moment->second / 3600;
+    } else if (is_same(interval, L"n")) {
+        *count = moment->day * 24 * 60 + moment->second / 60;
+    } else if (is_same(interval, L"s")) {
+        *count = moment->day * SECONDS_PER_DAY + moment->second;
+    } else {
+        return INVALID_ARGUMENT;
+    }
     return S_OK;
 }
 
@@ -55,7 +68,9 @@ HRESULT date_diff(Call *call) {
     TRY(text_argument(call, 0, &interval));
     for (UINT at = 0; at < 2; at++) {
         Moment moment;
-        if (V_VT(call->arguments[1 + at]) == VT_NULL) return VariantCopy(call->result, call->arguments[1 + at]);
+        if (V_VT(call->arguments[1 + at]) == VT_NULL) {
+            return VariantCopy(call->result, call->arguments[1 + at]);
+        }
         TRY(moment_argument(call, 1 + at, &moment));
         TRY(count_intervals(call, interval, &moment, &counts[at]));
     }
@@ -73,15 +88,27 @@ HRESULT date_part(Call *call) {
     TRY(day_in_week(call, 2, moment.day, &place));
     TRY(number_argument(call, 3, &first_week));
     if (first_week > 1 && is_same(interval, L"ww")) {
-        return raise_missing(call, ACTION_NOT_SUPPORTED, format_text(L"DatePart counts weeks from 1 January only"));
+        return raise_missing(call, ACTION_NOT_SUPPORTED,
+                             format_text(L"DatePart counts weeks from 1 January only"));
     }
     const SYSTEMTIME *time = &moment.parts.st;
-    const struct { const WCHAR *interval; LONG value; } parts[] = {
-        {L"yyyy", time->wYear}, {L"q", (time->wMonth + 2) / 3}, {L"m", time->wMonth}, {L"y", moment.parts.wDayOfYear},
-        {L"d", time->wDay}, {L"w", place + 1}, {L"ww", (moment.parts.wDayOfYear - place + 5) / 7 + 1},
-        {L"h", time->wHour}, {L"n", time->wMinute}, {L"s", time->wSecond}};
+    const struct {
+        const WCHAR *interval;
+        LONG value;
+    } parts[] = {{L"yyyy", time->wYear},
+                 {L"q", (time->wMonth + 2) / 3},
+                 {L"m", time->wMonth},
+                 {L"y", moment.parts.wDayOfYear},
+                 {L"d", time->wDay},
+                 {L"w", place + 1},
+                 {L"ww", (moment.parts.wDayOfYear - place + 5) / 7 + 1},
+                 {L"h", time->wHour},
+                 {L"n", time->wMinute},
+                 {L"s", time->wSecond}};
     for (size_t at = 0; at < ARRAYSIZE(parts); at++) {
-        if (is_same(interval, parts[at].interval)) return return_number(call, parts[at].value);
+        if (is_same(interval, parts[at].interval)) {
+            return return_number(call, parts[at].value);
+        }
     }
     return INVALID_ARGUMENT;
 }
@@ -91,12 +118,14 @@ HRESULT date_or_time_value(Call *call) {
     Moment moment;
     TRY(moment_argument(call, 0, &moment));
     V_VT(call->result) = VT_DATE;
-    V_DATE(call->result) = call->tag == 0 ? (double)moment.day : (double)moment.second / SECONDS_PER_DAY;
+    V_DATE(call->result) =
+        call->tag == 0 ? (double)moment.day : (double)moment.second / SECONDS_PER_DAY;
     return S_OK;
 }
 
 HRESULT is_date(Call *call) {
     Moment moment;
     VARTYPE type = V_VT(call->arguments[0]);
-    return return_boolean(call, (type == VT_DATE || type == VT_BSTR) && SUCCEEDED(moment_argument(call, 0, &moment)));
+    return return_boolean(call, (type == VT_DATE || type == VT_BSTR) &&
+                                    SUCCEEDED(moment_argument(call, 0, &moment)));
 }

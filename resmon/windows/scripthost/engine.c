@@ -3,16 +3,20 @@
 
 #include <activscp.h>
 
-static const GUID active_script_id = {0xbb1a2ae1, 0xa4f9, 0x11cf, {0x8f, 0x20, 0x00, 0x80, 0x5f, 0x2c, 0xd0, 0x64}};
-static const GUID parser_id = {0xc7ef7658, 0xe1ee, 0x480e, {0x97, 0xea, 0xd5, 0x2c, 0xb4, 0xd7, 0x6d, 0x17}};
-static const GUID site_id = {0xdb01a1e3, 0xa42b, 0x11cf, {0x8f, 0x20, 0x00, 0x80, 0x5f, 0x2c, 0xd0, 0x64}};
+static const GUID active_script_id = {
+    0xbb1a2ae1, 0xa4f9, 0x11cf, {0x8f, 0x20, 0x00, 0x80, 0x5f, 0x2c, 0xd0, 0x64}};
+static const GUID parser_id = {
+    0xc7ef7658, 0xe1ee, 0x480e, {0x97, 0xea, 0xd5, 0x2c, 0xb4, 0xd7, 0x6d, 0x17}};
+static const GUID site_id = {
+    0xdb01a1e3, 0xa42b, 0x11cf, {0x8f, 0x20, 0x00, 0x80, 0x5f, 0x2c, 0xd0, 0x64}};
 
 /* What the engine says of an error, to tell in which text it is. */
 enum { IN_SCRIPT, IN_PRELUDE };
 
 /* Runs before a JScript. */
 static const WCHAR jscript_prelude[] =
-    L"ActiveXObject = function (name, computer) { return " BUILTINS_NAME L".CreateObject(name, computer || ''); };"
+    L"ActiveXObject = function (name, computer) { "
+    L"return " BUILTINS_NAME L".CreateObject(name, computer || ''); };"
     L"GetObject = function (name) { return " BUILTINS_NAME L".GetObject(name); };";
 
 static IActiveScript *engine;
@@ -28,8 +32,11 @@ void set_script_error(WCHAR *text, HRESULT code) {
 WCHAR *describe_code(HRESULT code) {
     WCHAR text[512];
     DWORD id = HRESULT_FACILITY(code) == FACILITY_WIN32 ? (DWORD)HRESULT_CODE(code) : (DWORD)code;
-    DWORD length = FormatMessageW(FORMAT_MESSAGE_FROM_SYSTEM | FORMAT_MESSAGE_IGNORE_INSERTS, NULL, id, 0, text, ARRAYSIZE(text), NULL);
-    while (length > 0 && wcschr(L".\r\n", text[length - 1]) != NULL) length--;
+    DWORD length = FormatMessageW(FORMAT_MESSAGE_FROM_SYSTEM | FORMAT_MESSAGE_IGNORE_INSERTS, NULL,
+                                  id, 0, text, ARRAYSIZE(text), NULL);
+    while (length > 0 && wcschr(L".\r\n", text[length - 1]) != NULL) {
+        length--;
+    }
     return length > 0 ? copy_text(text, length) : format_text(L"an error");
 }
 
@@ -50,13 +57,22 @@ static HRESULT STDMETHODCALLTYPE site_locale(IActiveScriptSite *self, LCID *loca
     return E_NOTIMPL;
 }
 
-static HRESULT STDMETHODCALLTYPE site_item(IActiveScriptSite *self, LPCOLESTR name, DWORD wanted, IUnknown **item, ITypeInfo **info) {
+static HRESULT STDMETHODCALLTYPE site_item(IActiveScriptSite *self, LPCOLESTR name, DWORD wanted,
+                                           IUnknown **item, ITypeInfo **info) {
     (void)self;
-    if (info != NULL) *info = NULL;
-    if (!(wanted & SCRIPTINFO_IUNKNOWN)) return S_OK;
-    if (is_same(name, L"Resource")) *item = (IUnknown *)new_object(&resource_class, name, NULL, NULL);
-    else if (is_same(name, BUILTINS_NAME)) *item = (IUnknown *)new_object(&builtins_class, L"VBScript", NULL, NULL);
-    else return TYPE_E_ELEMENTNOTFOUND;
+    if (info != NULL) {
+        *info = NULL;
+    }
+    if (!(wanted & SCRIPTINFO_IUNKNOWN)) {
+        return S_OK;
+    }
+    if (is_same(name, L"Resource")) {
+        *item = (IUnknown *)new_object(&resource_class, name, NULL, NULL);
+    } else if (is_same(name, BUILTINS_NAME)) {
+        *item = (IUnknown *)new_object(&builtins_class, L"VBScript", NULL, NULL);
+    } else {
+        return TYPE_E_ELEMENTNOTFOUND;
+    }
     return S_OK;
 }
 
@@ -65,7 +81,8 @@ static HRESULT STDMETHODCALLTYPE site_version(IActiveScriptSite *self, BSTR *ver
     return E_NOTIMPL;
 }
 
-static HRESULT STDMETHODCALLTYPE site_ends(IActiveScriptSite *self, const VARIANT *result, const EXCEPINFO *info) {
+static HRESULT STDMETHODCALLTYPE site_ends(IActiveScriptSite *self, const VARIANT *result,
+                                           const EXCEPINFO *info) {
     (void)self, (void)result, (void)info;
     return S_OK;
 }
@@ -83,9 +100,14 @@ static HRESULT STDMETHODCALLTYPE site_error(IActiveScriptSite *self, IActiveScri
     (void)self;
     IActiveScriptError_GetExceptionInfo(error, &info);
     IActiveScriptError_GetSourcePosition(error, &context, &line, &column);
-    WCHAR *fallback = is_compiling ? format_text(L"a syntax error, or syntax that Wine's engine does not know") : describe_code(info.scode);
-    const WCHAR *description = SysStringLen(info.bstrDescription) > 0 ? info.bstrDescription : fallback;
-    set_script_error(context == IN_PRELUDE ? format_text(L"%ls", description) : format_text(L"line %lu: %ls", line + 1, description), info.scode);
+    WCHAR *fallback =
+        is_compiling ? format_text(L"a syntax error, or syntax that Wine's engine does not know")
+                     : describe_code(info.scode);
+    const WCHAR *description =
+        SysStringLen(info.bstrDescription) > 0 ? info.bstrDescription : fallback;
+    set_script_error(context == IN_PRELUDE ? format_text(L"%ls", description)
+                                           : format_text(L"line %lu: %ls", line + 1, description),
+                     info.scode);
     free(fallback);
     SysFreeString(info.bstrSource);
     SysFreeString(info.bstrDescription);
@@ -99,7 +121,8 @@ static HRESULT STDMETHODCALLTYPE site_enters(IActiveScriptSite *self) {
 }
 
 static HRESULT parse(const WCHAR *source, DWORD context) {
-    return parser->lpVtbl->ParseScriptText(parser, source, NULL, NULL, NULL, context, 0, SCRIPTTEXT_ISVISIBLE, NULL, NULL);
+    return parser->lpVtbl->ParseScriptText(parser, source, NULL, NULL, NULL, context, 0,
+                                           SCRIPTTEXT_ISVISIBLE, NULL, NULL);
 }
 
 HRESULT execute_global(const WCHAR *source) {
@@ -110,8 +133,9 @@ HRESULT execute_global(const WCHAR *source) {
 }
 
 static HRESULT start_engine(Language language) {
-    static IActiveScriptSiteVtbl functions = {site_query, site_ref_count, site_ref_count, site_locale, site_item, site_version,
-        site_ends, site_state, site_error, site_enters, site_enters};
+    static IActiveScriptSiteVtbl functions = {
+        site_query, site_ref_count, site_ref_count, site_locale, site_item,  site_version,
+        site_ends,  site_state,     site_error,     site_enters, site_enters};
     static IActiveScriptSite site = {&functions};
     CLSID id;
     TRY(CLSIDFromProgID(language == JSCRIPT ? L"JScript" : L"VBScript", &id));
@@ -134,15 +158,23 @@ BOOL compile_script(const WCHAR *source, Language language) {
     is_compiling = TRUE;
     done = language == VBSCRIPT ? execute_global(source) : parse(source, IN_SCRIPT);
     is_compiling = FALSE;
-    if (FAILED(done) && script_error.text == NULL) set_script_error(format_text(L"it cannot be compiled"), done);
+    if (FAILED(done) && script_error.text == NULL) {
+        set_script_error(format_text(L"it cannot be compiled"), done);
+    }
     return script_error.text == NULL;
 }
 
 IDispatch *run_script(void) {
     IDispatch *functions = NULL;
     HRESULT done = IActiveScript_SetScriptState(engine, SCRIPTSTATE_CONNECTED);
-    if (script_error.text != NULL) return NULL;
-    if (SUCCEEDED(done)) done = IActiveScript_GetScriptDispatch(engine, NULL, &functions);
-    if (FAILED(done)) set_script_error(format_text(L"it cannot be started"), done);
+    if (script_error.text != NULL) {
+        return NULL;
+    }
+    if (SUCCEEDED(done)) {
+        done = IActiveScript_GetScriptDispatch(engine, NULL, &functions);
+    }
+    if (FAILED(done)) {
+        set_script_error(format_text(L"it cannot be started"), done);
+    }
     return functions;
 }

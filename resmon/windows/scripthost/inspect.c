@@ -1,5 +1,6 @@
-/* Lists what a script uses, without running it, and looks for each thing in this prefix. It goes by the script's words and
- * strings, so it does not see a name that the script puts together. scripthost.c describes the output. */
+/* Lists what a script uses, without running it, and looks for each thing in this prefix. It goes by
+ * the script's words and strings, so it does not see a name that the script puts together.
+ * scripthost.c describes the output. */
 #include "scripthost.h"
 
 /* The token that is being looked at. */
@@ -24,20 +25,35 @@ static BOOL is_argument_of(const WCHAR *functions) {
 static void inspect_program(const WCHAR *program, const WCHAR *arguments, ProgramState state) {
     const WCHAR *extension = wcsrchr(program, '.');
     BOOL is_run = is_argument_of(L" Run Exec ");
-    /* Elsewhere a string is taken for a command only if it looks like one: messages begin with "Shutdown" too. */
-    if (!is_run && state == PROGRAM_ABSENT && (extension == NULL || extension == program || !is_listed(L" .exe .bat .cmd ", extension))) return;
-    BOOL is_plain_word = state == PROGRAM_PRESENT || is_listed(L" where.exe shutdown.exe ping.exe ", program);
-    if (!is_run && is_plain_word && wcspbrk(arguments, L"/-") == NULL && find_text(current->text, program) == NULL) return;
-    BOOL is_own = wcschr(program, '\\') != NULL && find_text(program, L"\\windows\\") == NULL && find_text(program, L"\\system32\\") == NULL;
-    report(L"program", program, state == PROGRAM_STUB ? L"stub" : state == PROGRAM_ABSENT && is_own ? L"own" : state_of(state == PROGRAM_PRESENT));
+    /* Elsewhere a string is taken for a command only if it looks like one: messages begin with
+     * "Shutdown" too. */
+    if (!is_run && state == PROGRAM_ABSENT &&
+        (extension == NULL || extension == program || !is_listed(L" .exe .bat .cmd ", extension))) {
+        return;
+    }
+    BOOL is_plain_word =
+        state == PROGRAM_PRESENT || is_listed(L" where.exe shutdown.exe ping.exe ", program);
+    if (!is_run && is_plain_word && wcspbrk(arguments, L"/-") == NULL &&
+        find_text(current->text, program) == NULL) {
+        return;
+    }
+    BOOL is_own = wcschr(program, '\\') != NULL && find_text(program, L"\\windows\\") == NULL &&
+                  find_text(program, L"\\system32\\") == NULL;
+    report(L"program", program,
+           state == PROGRAM_STUB               ? L"stub"
+           : state == PROGRAM_ABSENT && is_own ? L"own"
+                                               : state_of(state == PROGRAM_PRESENT));
 }
 
 static void inspect_command(void) {
     WCHAR *command = expand_variables(current->text);
     const WCHAR *extension = find_text(command, L".exe");
-    /* A path alone may have spaces without quotes; one that begins with a backslash lacks its beginning. */
-    if (extension != NULL && extension[4] == 0 && command[0] != '"' && wcschr(command, '\\') != NULL && wcschr(command, '/') == NULL) {
-        WCHAR *path = format_text(L"\"%ls\"", command[0] == '\\' ? wcsrchr(command, '\\') + 1 : command);
+    /* A path alone may have spaces without quotes; one that begins with a backslash lacks its
+     * beginning. */
+    if (extension != NULL && extension[4] == 0 && command[0] != '"' &&
+        wcschr(command, '\\') != NULL && wcschr(command, '/') == NULL) {
+        WCHAR *path =
+            format_text(L"\"%ls\"", command[0] == '\\' ? wcsrchr(command, '\\') + 1 : command);
         visit_programs(path, inspect_program);
         free(path);
     } else {
@@ -50,17 +66,25 @@ static void inspect_wmi(IDispatch *services) {
     for (const WCHAR *at = current->text; *at != 0;) {
         size_t length = 0;
         BOOL is_namespace = starts_with(at, L"root\\") || starts_with(at, L"root/");
-        while (iswalnum(at[length]) || at[length] == '_' || (is_namespace && (at[length] == '\\' || at[length] == '/'))) length++;
+        while (iswalnum(at[length]) || at[length] == '_' ||
+               (is_namespace && (at[length] == '\\' || at[length] == '/'))) {
+            length++;
+        }
         WCHAR *name = copy_text(at, length);
         if (is_namespace) {
             IDispatch *other;
-            for (WCHAR *slash; (slash = wcschr(name, '/')) != NULL;) *slash = '\\';
+            for (WCHAR *slash; (slash = wcschr(name, '/')) != NULL;) {
+                *slash = '\\';
+            }
             WCHAR *moniker = format_text(L"winmgmts:\\\\.\\%ls", name);
             BOOL is_present = SUCCEEDED(bind_moniker(moniker, &other));
-            if (is_present) IDispatch_Release(other);
+            if (is_present) {
+                IDispatch_Release(other);
+            }
             report(L"WMI namespace", name, state_of(is_present));
             free(moniker);
-        } else if (starts_with(name, L"Win32_") || starts_with(name, L"CIM_") || starts_with(name, L"MSCluster_") || starts_with(name, L"MSFT_")) {
+        } else if (starts_with(name, L"Win32_") || starts_with(name, L"CIM_") ||
+                   starts_with(name, L"MSCluster_") || starts_with(name, L"MSFT_")) {
             report(L"WMI class", name, state_of(has_wmi_class(services, name)));
         }
         free(name);
@@ -70,29 +94,41 @@ static void inspect_wmi(IDispatch *services) {
 
 static void inspect_object(void) {
     CLSID id;
-    if (is_argument_of(L" CreateObject ActiveXObject ")) report(L"object", current->text, state_of(SUCCEEDED(CLSIDFromProgID(current->text, &id))));
+    if (is_argument_of(L" CreateObject ActiveXObject ")) {
+        report(L"object", current->text, state_of(SUCCEEDED(CLSIDFromProgID(current->text, &id))));
+    }
     if (is_argument_of(L" GetObject ") && !starts_with(current->text, L"winmgmts:")) {
-        /* Binding it could run code. Of the providers of directory services Wine has none that answers. */
+        /* Binding it could run code. Of the providers of directory services Wine has none that
+         * answers. */
         WCHAR *provider = copy_text(current->text, wcscspn(current->text, L":"));
-        report(L"object", current->text, is_listed(L" WinNT LDAP IIS GC ", provider) ? L"missing" : L"unknown");
+        report(L"object", current->text,
+               is_listed(L" WinNT LDAP IIS GC ", provider) ? L"missing" : L"unknown");
         free(provider);
     }
 }
 
 static void inspect_word(const Token *tokens, Language language) {
     const Member *member = language == VBSCRIPT ? builtin_of(tokens, current) : NULL;
-    if (member != NULL && member->run == NULL) report(L"function", member->name, L"missing");
+    if (member != NULL && member->run == NULL) {
+        report(L"function", member->name, L"missing");
+    }
     if (is_token(current - 1, L".")) {
         member = find_member(shell_class.members, current->text);
-        if (member == NULL) member = find_member(network_class.members, current->text);
-        if (member != NULL && member->run == NULL) report(L"method", member->name, L"missing");
+        if (member == NULL) {
+            member = find_member(network_class.members, current->text);
+        }
+        if (member != NULL && member->run == NULL) {
+            report(L"method", member->name, L"missing");
+        }
     } else if (is_token(current, L"WScript") && is_token(current + 1, L".")) {
         report(L"object", L"WScript", L"not in clusters");
     }
-    if (is_listed(L" CreateObject ActiveXObject GetObject ", current->text) && is_token(current + 1, L"(") && current[2].kind == TOKEN_WORD) {
+    if (is_listed(L" CreateObject ActiveXObject GetObject ", current->text) &&
+        is_token(current + 1, L"(") && current[2].kind == TOKEN_WORD) {
         report(L"object", current[2].text, L"unknown");
     }
-    if (is_token(current - 1, L"function") || is_token(current - 1, L"sub") || (language == JSCRIPT && is_token(current + 1, L"="))) {
+    if (is_token(current - 1, L"function") || is_token(current - 1, L"sub") ||
+        (language == JSCRIPT && is_token(current + 1, L"="))) {
         send_line(L"defines", current->text, NULL);
     }
 }
@@ -105,14 +141,23 @@ void inspect_script(const WCHAR *source, Language language) {
         bind_moniker(L"winmgmts:\\\\.\\root\\cimv2", &services);
     }
     for (current = tokens; current->kind != TOKEN_END; current++) {
-        runs_programs |= is_token(current - 1, L".") && current->kind == TOKEN_WORD && is_listed(L" Run Exec Create ", current->text);
+        runs_programs |= is_token(current - 1, L".") && current->kind == TOKEN_WORD &&
+                         is_listed(L" Run Exec Create ", current->text);
     }
     for (current = tokens; current->kind != TOKEN_END; current++) {
-        if (current->kind == TOKEN_WORD) inspect_word(tokens, language);
-        if (current->kind != TOKEN_STRING) continue;
+        if (current->kind == TOKEN_WORD) {
+            inspect_word(tokens, language);
+        }
+        if (current->kind != TOKEN_STRING) {
+            continue;
+        }
         inspect_object();
-        if (services != NULL) inspect_wmi(services);
-        if (runs_programs && !is_argument_of(L" LogInformation ")) inspect_command();
+        if (services != NULL) {
+            inspect_wmi(services);
+        }
+        if (runs_programs && !is_argument_of(L" LogInformation ")) {
+            inspect_command();
+        }
     }
     free_tokens(tokens);
 }

@@ -1,7 +1,8 @@
 /* IDispatch for objects that are described by a table of members.
  *
- * An object may stand in front of one of Wine's. Then its table has what Wine lacks or gets wrong, and the rest is passed on.
- * Where Wine answers E_NOTIMPL the monitor is told, so that a script cannot hide it. */
+ * An object may stand in front of one of Wine's. Then its table has what Wine lacks or gets wrong,
+ * and the rest is passed on. Where Wine answers E_NOTIMPL the monitor is told, so that a script
+ * cannot hide it. */
 #include "scripthost.h"
 
 /* The DISPID of a name is FIRST_ID plus its place in `names`, for all objects alike. */
@@ -24,7 +25,9 @@ IDispatch *wrap_object(IDispatch *inner, const WCHAR *name) {
 
 const Member *find_member(const Member *members, const WCHAR *name) {
     for (; members != NULL && members->name != NULL; members++) {
-        if (is_same(members->name, name)) return members;
+        if (is_same(members->name, name)) {
+            return members;
+        }
     }
     return NULL;
 }
@@ -36,7 +39,9 @@ BOOL has_argument(const Call *call, UINT at) {
 }
 
 HRESULT text_argument(Call *call, UINT at, const WCHAR **text) {
-    if (!has_argument(call, at)) return DISP_E_PARAMNOTOPTIONAL;
+    if (!has_argument(call, at)) {
+        return DISP_E_PARAMNOTOPTIONAL;
+    }
     TRY(VariantChangeType(&call->texts[at], call->arguments[at], VARIANT_ALPHABOOL, VT_BSTR));
     *text = V_BSTR(&call->texts[at]) != NULL ? V_BSTR(&call->texts[at]) : L"";
     return S_OK;
@@ -44,7 +49,9 @@ HRESULT text_argument(Call *call, UINT at, const WCHAR **text) {
 
 HRESULT number_argument(Call *call, UINT at, LONG *number) {
     VARIANT converted = {0};
-    if (!has_argument(call, at)) return S_OK;
+    if (!has_argument(call, at)) {
+        return S_OK;
+    }
     /* As a text, "True" is no number. */
     if (FAILED(VariantChangeType(&converted, call->arguments[at], 0, VT_I4))) {
         TRY(VariantChangeType(&converted, call->arguments[at], 0, VT_BOOL));
@@ -55,9 +62,12 @@ HRESULT number_argument(Call *call, UINT at, LONG *number) {
 }
 
 void set_out_argument(Call *call, UINT at, VARIANT *value) {
-    BOOL is_variable = at < call->count && V_VT(&call->raw->rgvarg[call->count - 1 - at]) == (VT_BYREF | VT_VARIANT);
+    BOOL is_variable = at < call->count &&
+                       V_VT(&call->raw->rgvarg[call->count - 1 - at]) == (VT_BYREF | VT_VARIANT);
     VariantClear(is_variable ? call->arguments[at] : value);
-    if (is_variable) *call->arguments[at] = *value;
+    if (is_variable) {
+        *call->arguments[at] = *value;
+    }
 }
 
 HRESULT return_text(Call *call, const WCHAR *text) {
@@ -105,15 +115,19 @@ HRESULT raise_missing(Call *call, HRESULT code, WCHAR *text) {
 }
 
 static WCHAR *describe_gap(const Object *self, const WCHAR *member) {
-    return format_text(L"%ls of %ls is not implemented", *member != 0 ? member : L"the default member", self->name);
+    return format_text(L"%ls of %ls is not implemented",
+                       *member != 0 ? member : L"the default member", self->name);
 }
 
 /* ---- the inner object ---- */
 
 static void wrap_result(const Object *parent, VARIANT *value) {
-    if (V_VT(value) != VT_DISPATCH || V_DISPATCH(value) == NULL) return;
-    V_DISPATCH(value) = (parent->class->wrap_result != NULL ? parent->class->wrap_result : wrap_object)(
-        V_DISPATCH(value), parent->name);
+    if (V_VT(value) != VT_DISPATCH || V_DISPATCH(value) == NULL) {
+        return;
+    }
+    V_DISPATCH(value) =
+        (parent->class->wrap_result != NULL ? parent->class->wrap_result
+                                            : wrap_object)(V_DISPATCH(value), parent->name);
 }
 
 /* An enumerator that wraps the items of a collection. */
@@ -126,7 +140,9 @@ typedef struct {
 
 static HRESULT STDMETHODCALLTYPE items_query(IEnumVARIANT *self, REFIID id, void **object) {
     *object = IsEqualGUID(id, &IID_IUnknown) || IsEqualGUID(id, &IID_IEnumVARIANT) ? self : NULL;
-    if (*object == NULL) return E_NOINTERFACE;
+    if (*object == NULL) {
+        return E_NOINTERFACE;
+    }
     IEnumVARIANT_AddRef(self);
     return S_OK;
 }
@@ -137,19 +153,26 @@ static ULONG STDMETHODCALLTYPE items_add_ref(IEnumVARIANT *self) {
 
 static ULONG STDMETHODCALLTYPE items_release(IEnumVARIANT *enumerator) {
     Items *self = (Items *)enumerator;
-    if (--self->references > 0) return (ULONG)self->references;
+    if (--self->references > 0) {
+        return (ULONG)self->references;
+    }
     IEnumVARIANT_Release(self->inner);
     IDispatch_Release(&self->collection->dispatch);
     free(self);
     return 0;
 }
 
-static HRESULT STDMETHODCALLTYPE items_next(IEnumVARIANT *enumerator, ULONG wanted, VARIANT *items, ULONG *count) {
+static HRESULT STDMETHODCALLTYPE items_next(IEnumVARIANT *enumerator, ULONG wanted, VARIANT *items,
+                                            ULONG *count) {
     Items *self = (Items *)enumerator;
     ULONG fetched = 0;
     HRESULT done = IEnumVARIANT_Next(self->inner, wanted, items, &fetched);
-    for (ULONG at = 0; SUCCEEDED(done) && at < fetched; at++) wrap_result(self->collection, &items[at]);
-    if (count != NULL) *count = fetched;
+    for (ULONG at = 0; SUCCEEDED(done) && at < fetched; at++) {
+        wrap_result(self->collection, &items[at]);
+    }
+    if (count != NULL) {
+        *count = fetched;
+    }
     return done;
 }
 
@@ -168,10 +191,12 @@ static HRESULT STDMETHODCALLTYPE items_clone(IEnumVARIANT *self, IEnumVARIANT **
 }
 
 static HRESULT wrap_enumerator(Object *collection, VARIANT *value) {
-    static IEnumVARIANTVtbl functions = {
-        items_query, items_add_ref, items_release, items_next, items_skip, items_reset, items_clone};
+    static IEnumVARIANTVtbl functions = {items_query, items_add_ref, items_release, items_next,
+                                         items_skip,  items_reset,   items_clone};
     IEnumVARIANT *inner;
-    if (V_VT(value) != VT_UNKNOWN && V_VT(value) != VT_DISPATCH) return DISP_E_TYPEMISMATCH;
+    if (V_VT(value) != VT_UNKNOWN && V_VT(value) != VT_DISPATCH) {
+        return DISP_E_TYPEMISMATCH;
+    }
     TRY(IUnknown_QueryInterface(V_UNKNOWN(value), &IID_IEnumVARIANT, (void **)&inner));
     Items *items = allocate(sizeof *items);
     *items = (Items){{&functions}, 1, inner, collection};
@@ -187,35 +212,49 @@ HRESULT call_inner(Call *call) {
     VARIANT arguments[ARGUMENTS_LIMIT];
     DISPPARAMS given = *call->raw;
     DISPID id = call->id;
-    if (inner == NULL) return DISP_E_MEMBERNOTFOUND;
-    if (id >= FIRST_ID) TRY(IDispatch_GetIDsOfNames(inner, &IID_NULL, (WCHAR **)&call->name, 1, 0, &id));
+    if (inner == NULL) {
+        return DISP_E_MEMBERNOTFOUND;
+    }
+    if (id >= FIRST_ID) {
+        TRY(IDispatch_GetIDsOfNames(inner, &IID_NULL, (WCHAR **)&call->name, 1, 0, &id));
+    }
     /* JScript asks for an enumerator as for a method. */
-    if (id == DISPID_NEWENUM) call->flags |= DISPATCH_PROPERTYGET;
+    if (id == DISPID_NEWENUM) {
+        call->flags |= DISPATCH_PROPERTYGET;
+    }
     /* Wine's objects expect each other as arguments, not what stands in front of them. */
     for (UINT at = 0; at < call->count; at++) {
         const VARIANT *value = call->arguments[call->count - 1 - at];
         const Object *object = V_VT(value) == VT_DISPATCH ? (Object *)V_DISPATCH(value) : NULL;
         arguments[at] = given.rgvarg[at];
-        if (object != NULL && object->dispatch.lpVtbl == &object_functions && object->inner != NULL) {
+        if (object != NULL && object->dispatch.lpVtbl == &object_functions &&
+            object->inner != NULL) {
             V_VT(&arguments[at]) = VT_DISPATCH;
             V_DISPATCH(&arguments[at]) = object->inner;
         }
     }
     given.rgvarg = arguments;
     EXCEPINFO error = {0};
-    HRESULT done = IDispatch_Invoke(
-        inner, id, &IID_NULL, LOCALE_USER_DEFAULT, call->flags, &given, call->is_assignment ? NULL : call->result, &error, NULL);
+    HRESULT done = IDispatch_Invoke(inner, id, &IID_NULL, LOCALE_USER_DEFAULT, call->flags, &given,
+                                    call->is_assignment ? NULL : call->result, &error, NULL);
     if (SUCCEEDED(done)) {
-        if (id == DISPID_NEWENUM) return wrap_enumerator(call->self, call->result);
+        if (id == DISPID_NEWENUM) {
+            return wrap_enumerator(call->self, call->result);
+        }
         wrap_result(call->self, call->result);
         return done;
     }
-    if (done == DISP_E_EXCEPTION && error.scode != 0) done = error.scode;
-    WCHAR *description = error.bstrDescription != NULL ? format_text(L"%ls", error.bstrDescription) : NULL;
+    if (done == DISP_E_EXCEPTION && error.scode != 0) {
+        done = error.scode;
+    }
+    WCHAR *description =
+        error.bstrDescription != NULL ? format_text(L"%ls", error.bstrDescription) : NULL;
     SysFreeString(error.bstrSource);
     SysFreeString(error.bstrDescription);
     SysFreeString(error.bstrHelpFile);
-    if (done != E_NOTIMPL) return description != NULL ? raise_error(call, done, description) : done;
+    if (done != E_NOTIMPL) {
+        return description != NULL ? raise_error(call, done, description) : done;
+    }
     free(description);
     return raise_missing(call, ACTION_NOT_SUPPORTED, describe_gap(call->self, call->name));
 }
@@ -229,7 +268,9 @@ HRESULT call_by_name(IDispatch *object, const WCHAR *name, const WCHAR *argument
     TRY(IDispatch_GetIDsOfNames(object, &IID_NULL, (WCHAR **)&name, 1, 0, &id));
     V_VT(&text) = VT_BSTR;
     V_BSTR(&text) = SysAllocString(argument);
-    HRESULT done = IDispatch_Invoke(object, id, &IID_NULL, 0, DISPATCH_METHOD | DISPATCH_PROPERTYGET, &given, result, &error, NULL);
+    HRESULT done =
+        IDispatch_Invoke(object, id, &IID_NULL, 0, DISPATCH_METHOD | DISPATCH_PROPERTYGET, &given,
+                         result, &error, NULL);
     VariantClear(&text);
     return done == DISP_E_EXCEPTION ? error.scode : done;
 }
@@ -238,7 +279,9 @@ HRESULT call_by_name(IDispatch *object, const WCHAR *name, const WCHAR *argument
 
 static HRESULT STDMETHODCALLTYPE object_query(IDispatch *self, REFIID id, void **object) {
     *object = IsEqualGUID(id, &IID_IUnknown) || IsEqualGUID(id, &IID_IDispatch) ? self : NULL;
-    if (*object == NULL) return E_NOINTERFACE;
+    if (*object == NULL) {
+        return E_NOINTERFACE;
+    }
     IDispatch_AddRef(self);
     return S_OK;
 }
@@ -249,9 +292,15 @@ static ULONG STDMETHODCALLTYPE object_add_ref(IDispatch *self) {
 
 static ULONG STDMETHODCALLTYPE object_release(IDispatch *dispatch) {
     Object *self = (Object *)dispatch;
-    if (--self->references > 0) return (ULONG)self->references;
-    if (self->class->destroy != NULL) self->class->destroy(self);
-    if (self->inner != NULL) IDispatch_Release(self->inner);
+    if (--self->references > 0) {
+        return (ULONG)self->references;
+    }
+    if (self->class->destroy != NULL) {
+        self->class->destroy(self);
+    }
+    if (self->inner != NULL) {
+        IDispatch_Release(self->inner);
+    }
     free(self->state);
     free(self->name);
     free(self);
@@ -264,17 +313,25 @@ static HRESULT STDMETHODCALLTYPE object_type_count(IDispatch *self, UINT *count)
     return inner != NULL ? IDispatch_GetTypeInfoCount(inner, count) : S_OK;
 }
 
-static HRESULT STDMETHODCALLTYPE object_type(IDispatch *self, UINT at, LCID locale, ITypeInfo **info) {
+static HRESULT STDMETHODCALLTYPE object_type(IDispatch *self, UINT at, LCID locale,
+                                             ITypeInfo **info) {
     IDispatch *inner = ((Object *)self)->inner;
     return inner != NULL ? IDispatch_GetTypeInfo(inner, at, locale, info) : E_NOTIMPL;
 }
 
-static HRESULT STDMETHODCALLTYPE object_ids(IDispatch *dispatch, REFIID id, LPOLESTR *wanted, UINT count, LCID locale, DISPID *ids) {
+static HRESULT STDMETHODCALLTYPE object_ids(IDispatch *dispatch, REFIID id, LPOLESTR *wanted,
+                                            UINT count, LCID locale, DISPID *ids) {
     Object *self = (Object *)dispatch;
-    if (count != 1) return DISP_E_UNKNOWNNAME;
-    BOOL is_known = find_member(self->class->members, wanted[0]) != NULL || self->class->other_member != NULL ||
-                    (self->inner != NULL && SUCCEEDED(IDispatch_GetIDsOfNames(self->inner, id, wanted, 1, locale, ids)));
-    if (!is_known && !self->class->is_incomplete) return DISP_E_UNKNOWNNAME;
+    if (count != 1) {
+        return DISP_E_UNKNOWNNAME;
+    }
+    BOOL is_known = find_member(self->class->members, wanted[0]) != NULL ||
+                    self->class->other_member != NULL ||
+                    (self->inner != NULL &&
+                     SUCCEEDED(IDispatch_GetIDsOfNames(self->inner, id, wanted, 1, locale, ids)));
+    if (!is_known && !self->class->is_incomplete) {
+        return DISP_E_UNKNOWNNAME;
+    }
     if (!is_known) {
         WCHAR *text = describe_gap(self, wanted[0]);
         report_missing(text);
@@ -282,7 +339,9 @@ static HRESULT STDMETHODCALLTYPE object_ids(IDispatch *dispatch, REFIID id, LPOL
         return DISP_E_UNKNOWNNAME;
     }
     for (int at = 0; at < NAMES_LIMIT; at++) {
-        if (names[at] == NULL) names[at] = copy_text(wanted[0], wcslen(wanted[0]));
+        if (names[at] == NULL) {
+            names[at] = copy_text(wanted[0], wcslen(wanted[0]));
+        }
         if (is_same(names[at], wanted[0])) {
             ids[0] = FIRST_ID + at;
             return S_OK;
@@ -294,35 +353,67 @@ static HRESULT STDMETHODCALLTYPE object_ids(IDispatch *dispatch, REFIID id, LPOL
 static HRESULT run_member(Call *call) {
     const Class *class = call->self->class;
     const Member *member = find_member(class->members, call->name);
-    if (member == NULL) return class->other_member != NULL && call->id >= FIRST_ID ? class->other_member(call) : call_inner(call);
-    if (member->run == NULL) return raise_missing(call, ACTION_NOT_SUPPORTED, describe_gap(call->self, member->name));
-    if (call->count < member->required_arguments) return DISP_E_BADPARAMCOUNT;
+    if (member == NULL) {
+        return class->other_member != NULL && call->id >= FIRST_ID ? class->other_member(call)
+                                                                   : call_inner(call);
+    }
+    if (member->run == NULL) {
+        return raise_missing(call, ACTION_NOT_SUPPORTED, describe_gap(call->self, member->name));
+    }
+    if (call->count < member->required_arguments) {
+        return DISP_E_BADPARAMCOUNT;
+    }
     call->tag = member->tag;
     return member->run(call);
 }
 
-static HRESULT STDMETHODCALLTYPE object_invoke(IDispatch *self, DISPID id, REFIID reserved, LCID locale, WORD flags,
-    DISPPARAMS *given, VARIANT *result, EXCEPINFO *error, UINT *wrong) {
+static HRESULT STDMETHODCALLTYPE object_invoke(IDispatch *self, DISPID id, REFIID reserved,
+                                               LCID locale, WORD flags, DISPPARAMS *given,
+                                               VARIANT *result, EXCEPINFO *error, UINT *wrong) {
     VARIANT value = {0};
-    Call call = {.self = (Object *)self, .count = given->cArgs, .result = &value, .id = id, .flags = flags, .raw = given, .error = error};
+    Call call = {.self = (Object *)self,
+                 .count = given->cArgs,
+                 .result = &value,
+                 .id = id,
+                 .flags = flags,
+                 .raw = given,
+                 .error = error};
     (void)reserved, (void)locale, (void)wrong;
     call.is_assignment = (flags & (DISPATCH_PROPERTYPUT | DISPATCH_PROPERTYPUTREF)) != 0;
-    if (id == DISPID_VALUE) call.name = L"";
-    if (id == DISPID_NEWENUM) call.name = L"_NewEnum";
-    if (id >= FIRST_ID && id < FIRST_ID + NAMES_LIMIT) call.name = names[id - FIRST_ID];
-    if (call.name == NULL) return DISP_E_MEMBERNOTFOUND;
-    if (call.count > ARGUMENTS_LIMIT) return DISP_E_BADPARAMCOUNT;
+    if (id == DISPID_VALUE) {
+        call.name = L"";
+    }
+    if (id == DISPID_NEWENUM) {
+        call.name = L"_NewEnum";
+    }
+    if (id >= FIRST_ID && id < FIRST_ID + NAMES_LIMIT) {
+        call.name = names[id - FIRST_ID];
+    }
+    if (call.name == NULL) {
+        return DISP_E_MEMBERNOTFOUND;
+    }
+    if (call.count > ARGUMENTS_LIMIT) {
+        return DISP_E_BADPARAMCOUNT;
+    }
     for (UINT at = 0; at < call.count; at++) {
         VARIANT *argument = &given->rgvarg[call.count - 1 - at];
-        while (V_VT(argument) == (VT_BYREF | VT_VARIANT)) argument = V_VARIANTREF(argument);
+        while (V_VT(argument) == (VT_BYREF | VT_VARIANT)) {
+            argument = V_VARIANTREF(argument);
+        }
         call.arguments[at] = argument;
     }
     HRESULT done = run_member(&call);
-    for (UINT at = 0; at < call.count; at++) VariantClear(&call.texts[at]);
-    if (result != NULL && SUCCEEDED(done)) *result = value;
-    else VariantClear(&value);
+    for (UINT at = 0; at < call.count; at++) {
+        VariantClear(&call.texts[at]);
+    }
+    if (result != NULL && SUCCEEDED(done)) {
+        *result = value;
+    } else {
+        VariantClear(&value);
+    }
     return done;
 }
 
-static IDispatchVtbl object_functions = {
-    object_query, object_add_ref, object_release, object_type_count, object_type, object_ids, object_invoke};
+static IDispatchVtbl object_functions = {object_query,      object_add_ref, object_release,
+                                         object_type_count, object_type,    object_ids,
+                                         object_invoke};

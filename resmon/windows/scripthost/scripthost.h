@@ -14,7 +14,12 @@
 #define ARGUMENTS_LIMIT 16
 
 /* Returns from the function if `expression`, an HRESULT, is a failure. */
-#define TRY(expression) do { HRESULT tried = (expression); if (FAILED(tried)) return tried; } while (0)
+#define TRY(expression)               \
+    do {                              \
+        HRESULT tried = (expression); \
+        if (FAILED(tried))            \
+            return tried;             \
+    } while (0)
 
 /* ---- text.c. A text that is returned as WCHAR * is the caller's to free. ---- */
 
@@ -36,7 +41,8 @@ BOOL is_listed(const WCHAR *list, const WCHAR *word);
 /* ---- connection.c ---- */
 
 BOOL connect_to_monitor(u_short port);
-/* Sends a line of fields, the last of which is followed by NULL. Without a connection it goes to the standard output. */
+/* Sends a line of fields, the last of which is followed by NULL. Without a connection it goes to
+ * the standard output. */
 void send_line(const WCHAR *verb, ...);
 /* The verb of the next line, and in `field` what follows it. Both are valid until the next call. */
 const WCHAR *receive_line(const WCHAR **field);
@@ -79,9 +85,11 @@ typedef struct {
 
 typedef struct {
     const Member *members;
-    /* Serves every name that is not in the table. Without it such a name goes to the inner object. */
+    /* Serves every name that is not in the table. Without it such a name goes to the inner object.
+     */
     HRESULT (*other_member)(Call *call);
-    /* Wraps an object that the inner object returns, and takes its reference. Without it: `wrap_object`. */
+    /* Wraps an object that the inner object returns, and takes its reference. Without it:
+     * `wrap_object`. */
     IDispatch *(*wrap_result)(IDispatch *inner, const WCHAR *name);
     void (*destroy)(Object *self);
     /* Whether an unknown name is taken for a gap of Wine's, and not for the script's mistake. */
@@ -106,7 +114,8 @@ IDispatch *new_object(const Class *class, const WCHAR *name, IDispatch *inner, v
 IDispatch *wrap_object(IDispatch *inner, const WCHAR *name);
 /* Passes the call on to the inner object. */
 HRESULT call_inner(Call *call);
-/* Reads a property of a foreign object, or calls a method with one text or, for NULL, with nothing. */
+/* Reads a property of a foreign object, or calls a method with one text or, for NULL, with nothing.
+ */
 HRESULT call_by_name(IDispatch *object, const WCHAR *name, const WCHAR *argument, VARIANT *result);
 const Member *find_member(const Member *members, const WCHAR *name);
 
@@ -125,7 +134,8 @@ HRESULT return_boolean(Call *call, BOOL value);
 HRESULT return_object(Call *call, IDispatch *object);
 /* Raises an error in the script, and frees the text. */
 HRESULT raise_error(Call *call, HRESULT code, WCHAR *text);
-/* The same for something that this node lacks: the monitor hears of it even if the script ignores the error. */
+/* The same for something that this node lacks: the monitor hears of it even if the script ignores
+ * the error. */
 HRESULT raise_missing(Call *call, HRESULT code, WCHAR *text);
 
 /* Run-time errors of the script engines, by their numbers in Microsoft's list. */
@@ -137,9 +147,11 @@ HRESULT raise_missing(Call *call, HRESULT code, WCHAR *text);
 
 /* ---- the objects ---- */
 
-extern const Class resource_class, builtins_class, shell_class, network_class, wmi_locator_class, wmi_registry_class;
+extern const Class resource_class, builtins_class, shell_class, network_class, wmi_locator_class,
+    wmi_registry_class;
 /* WshScriptExec for a process that was started with these ends of its pipes. Takes the handles. */
-IDispatch *new_exec(const PROCESS_INFORMATION *process, const WCHAR *command, HANDLE input, HANDLE output, HANDLE errors);
+IDispatch *new_exec(const PROCESS_INFORMATION *process, const WCHAR *command, HANDLE input,
+                    HANDLE output, HANDLE errors);
 /* Wraps whatever a moniker of WMI has given. */
 IDispatch *wrap_wmi(IDispatch *inner, const WCHAR *name);
 /* GetObject for a moniker that begins with "winmgmts:". */
@@ -153,7 +165,8 @@ BOOL is_service_installed(const WCHAR *name);
 IDispatch *new_service(const WCHAR *name);
 
 /* dates.c */
-HRESULT date_diff(Call *call), date_part(Call *call), date_or_time_value(Call *call), is_date(Call *call);
+HRESULT date_diff(Call *call), date_part(Call *call), date_or_time_value(Call *call),
+    is_date(Call *call);
 
 /* ---- programs.c ---- */
 
@@ -163,13 +176,14 @@ typedef void ProgramVisitor(const WCHAR *program, const WCHAR *arguments, Progra
 WCHAR *expand_variables(const WCHAR *text);
 /* Visits the program of a command line and, if that is cmd, the programs that it is told to run. */
 void visit_programs(const WCHAR *command, ProgramVisitor *visit);
-/* Starts a command line with these standard handles (NULL: none), and reports the programs in it that are missing.
- * Returns a Win32 code. */
-DWORD start_program(const WCHAR *command, const WCHAR *directory, HANDLE input, HANDLE output, HANDLE errors,
-    PROCESS_INFORMATION *process);
+/* Starts a command line with these standard handles (NULL: none), and reports the programs in it
+ * that are missing. Returns a Win32 code. */
+DWORD start_program(const WCHAR *command, const WCHAR *directory, HANDLE input, HANDLE output,
+                    HANDLE errors, PROCESS_INFORMATION *process);
 /* The exit code, or STILL_ACTIVE. Reports the one by which cmd says that it found no program. */
 DWORD exit_code_of(HANDLE process, const WCHAR *command);
-/* Tells stubs where to note that they were run, and reports what they have noted since the last time. */
+/* Tells stubs where to note that they were run, and reports what they have noted since the last
+ * time. */
 void watch_stubs(void);
 void report_stubs(void);
 

@@ -18,17 +18,27 @@ static HRESULT run(Call *call) {
     WCHAR *command = expand_variables(given);
     DWORD error = start_program(command, NULL, NULL, NULL, NULL, &process);
     if (error == 0) {
-        if (waits) WaitForSingleObject(process.hProcess, INFINITE);
+        if (waits) {
+            WaitForSingleObject(process.hProcess, INFINITE);
+        }
         return_number(call, waits ? (LONG)exit_code_of(process.hProcess, command) : 0);
         CloseHandle(process.hProcess);
     }
     free(command);
-    if (error == 0) return S_OK;
-    if (error == ERROR_FILE_NOT_FOUND) return raise_start_error(call, error);
-    /* It is no program. Wine opens a document, such as another script, with the program for its kind. */
+    if (error == 0) {
+        return S_OK;
+    }
+    if (error == ERROR_FILE_NOT_FOUND) {
+        return raise_start_error(call, error);
+    }
+    /* It is no program. Wine opens a document, such as another script, with the program for its
+     * kind. */
     HRESULT done = call_inner(call);
-    if (SUCCEEDED(done) || done == DISP_E_EXCEPTION) return done;
-    return raise_missing(call, HRESULT_FROM_WIN32(error), format_text(L"Wine cannot run or open the file that Run was given"));
+    if (SUCCEEDED(done) || done == DISP_E_EXCEPTION) {
+        return done;
+    }
+    return raise_missing(call, HRESULT_FROM_WIN32(error),
+                         format_text(L"Wine cannot run or open the file that Run was given"));
 }
 
 static HRESULT exec(Call *call) {
@@ -37,19 +47,29 @@ static HRESULT exec(Call *call) {
     PROCESS_INFORMATION process;
     TRY(text_argument(call, 0, &given));
     for (int at = 0; at < 3; at++) {
-        if (!CreatePipe(&reading[at], &writing[at], NULL, PIPE_BYTES)) return raise_start_error(call, GetLastError());
+        if (!CreatePipe(&reading[at], &writing[at], NULL, PIPE_BYTES)) {
+            return raise_start_error(call, GetLastError());
+        }
     }
     WCHAR *command = expand_variables(given);
     DWORD error = start_program(command, NULL, reading[0], writing[1], writing[2], &process);
-    HANDLE theirs[] = {reading[0], writing[1], writing[2]}, ours[] = {writing[0], reading[1], reading[2]};
+    HANDLE theirs[] = {reading[0], writing[1], writing[2]},
+           ours[] = {writing[0], reading[1], reading[2]};
     for (int at = 0; at < 3; at++) {
         CloseHandle(theirs[at]);
-        if (error != 0) CloseHandle(ours[at]);
+        if (error != 0) {
+            CloseHandle(ours[at]);
+        }
     }
-    if (error == 0) return_object(call, new_exec(&process, command, ours[0], ours[1], ours[2]));
+    if (error == 0) {
+        return_object(call, new_exec(&process, command, ours[0], ours[1], ours[2]));
+    }
     free(command);
-    if (error == 0 || error == ERROR_FILE_NOT_FOUND) return error == 0 ? S_OK : raise_start_error(call, error);
-    return raise_missing(call, HRESULT_FROM_WIN32(error), format_text(L"Wine cannot run the file that Exec was given"));
+    if (error == 0 || error == ERROR_FILE_NOT_FOUND) {
+        return error == 0 ? S_OK : raise_start_error(call, error);
+    }
+    return raise_missing(call, HRESULT_FROM_WIN32(error),
+                         format_text(L"Wine cannot run the file that Exec was given"));
 }
 
 /* LogEvent(type, message). The cluster log stands for the Application log. */
@@ -59,29 +79,42 @@ static HRESULT log_event(Call *call) {
     TRY(number_argument(call, 0, &type));
     TRY(text_argument(call, 1, &message));
     BOOL is_error = type == EVENTLOG_ERROR_TYPE || type == EVENTLOG_AUDIT_FAILURE;
-    send_line(L"event", is_error ? L"error" : type == EVENTLOG_WARNING_TYPE ? L"warning" : L"info", message, NULL);
+    send_line(L"event",
+              is_error                        ? L"error"
+              : type == EVENTLOG_WARNING_TYPE ? L"warning"
+                                              : L"info",
+              message, NULL);
     receive_line(&message);
     return return_boolean(call, TRUE);
 }
 
 /* RegDelete(name): a key if the name ends in a backslash, otherwise a value. */
 static HRESULT reg_delete(Call *call) {
-    const struct { const WCHAR *name; HKEY key; } roots[] = {
-        {L"HKLM\\", HKEY_LOCAL_MACHINE}, {L"HKEY_LOCAL_MACHINE\\", HKEY_LOCAL_MACHINE},
-        {L"HKCU\\", HKEY_CURRENT_USER}, {L"HKEY_CURRENT_USER\\", HKEY_CURRENT_USER},
-        {L"HKCR\\", HKEY_CLASSES_ROOT}, {L"HKEY_CLASSES_ROOT\\", HKEY_CLASSES_ROOT}, {L"HKEY_USERS\\", HKEY_USERS}};
+    const struct {
+        const WCHAR *name;
+        HKEY key;
+    } roots[] = {{L"HKLM\\", HKEY_LOCAL_MACHINE}, {L"HKEY_LOCAL_MACHINE\\", HKEY_LOCAL_MACHINE},
+                 {L"HKCU\\", HKEY_CURRENT_USER},  {L"HKEY_CURRENT_USER\\", HKEY_CURRENT_USER},
+                 {L"HKCR\\", HKEY_CLASSES_ROOT},  {L"HKEY_CLASSES_ROOT\\", HKEY_CLASSES_ROOT},
+                 {L"HKEY_USERS\\", HKEY_USERS}};
     const WCHAR *name;
     LONG error = ERROR_PATH_NOT_FOUND;
     TRY(text_argument(call, 0, &name));
     for (size_t at = 0; at < ARRAYSIZE(roots); at++) {
-        if (!starts_with(name, roots[at].name)) continue;
+        if (!starts_with(name, roots[at].name)) {
+            continue;
+        }
         const WCHAR *path = name + wcslen(roots[at].name), *last = wcsrchr(name, '\\');
         WCHAR *key = copy_text(path, last > path ? (size_t)(last - path) : 0);
-        error = last[1] == 0 ? RegDeleteKeyW(roots[at].key, key) : RegDeleteKeyValueW(roots[at].key, key, last + 1);
+        error = last[1] == 0 ? RegDeleteKeyW(roots[at].key, key)
+                             : RegDeleteKeyValueW(roots[at].key, key, last + 1);
         free(key);
     }
-    if (error == 0) return S_OK;
-    return raise_error(call, HRESULT_FROM_WIN32(error), format_text(L"%ls cannot be removed from the registry", name));
+    if (error == 0) {
+        return S_OK;
+    }
+    return raise_error(call, HRESULT_FROM_WIN32(error),
+                       format_text(L"%ls cannot be removed from the registry", name));
 }
 
 static WCHAR *read_variable(const WCHAR *name) {
@@ -96,20 +129,32 @@ enum { ITEM, REMOVE_ITEM };
 static HRESULT variable(Call *call) {
     const WCHAR *name, *value = NULL;
     TRY(text_argument(call, 0, &name));
-    if (call->tag == ITEM && !call->is_assignment) return return_owned_text(call, read_variable(name));
-    if (call->tag == ITEM) TRY(text_argument(call, 1, &value));
+    if (call->tag == ITEM && !call->is_assignment) {
+        return return_owned_text(call, read_variable(name));
+    }
+    if (call->tag == ITEM) {
+        TRY(text_argument(call, 1, &value));
+    }
     SetEnvironmentVariableW(name, value);
     return S_OK;
 }
 
-/* Environment([type]). Wine's reads the variables of the process whatever the type, and cannot write. */
+/* Environment([type]). Wine's reads the variables of the process whatever the type, and cannot
+ * write. */
 static HRESULT environment(Call *call) {
-    static const Member members[] = {{L"", variable, 1, ITEM}, {L"Item", variable, 1, ITEM}, {L"Remove", variable, 1, REMOVE_ITEM}, {0}};
+    static const Member members[] = {{L"", variable, 1, ITEM},
+                                     {L"Item", variable, 1, ITEM},
+                                     {L"Remove", variable, 1, REMOVE_ITEM},
+                                     {0}};
     static const Class of_process = {.members = members};
     const WCHAR *type = L"System";
-    if (has_argument(call, 0)) TRY(text_argument(call, 0, &type));
+    if (has_argument(call, 0)) {
+        TRY(text_argument(call, 0, &type));
+    }
     TRY(call_inner(call));
-    if (is_same(type, L"Process") && V_VT(call->result) == VT_DISPATCH) ((Object *)V_DISPATCH(call->result))->class = &of_process;
+    if (is_same(type, L"Process") && V_VT(call->result) == VT_DISPATCH) {
+        ((Object *)V_DISPATCH(call->result))->class = &of_process;
+    }
     return S_OK;
 }
 
@@ -120,7 +165,9 @@ static const Member shell_members[] = {
     {L"LogEvent", log_event, 2, 0},
     {L"RegDelete", reg_delete, 1, 0},
     {L"Environment", environment, 0, 0},
-    {.name = L"Popup"}, {.name = L"AppActivate"}, {.name = L"SendKeys"},
+    {.name = L"Popup"},
+    {.name = L"AppActivate"},
+    {.name = L"SendKeys"},
     {0},
 };
 
@@ -131,8 +178,11 @@ enum { COMPUTER_NAME, USER_NAME, USER_DOMAIN };
 static HRESULT identity(Call *call) {
     WCHAR name[MAX_PATH];
     DWORD room = MAX_PATH;
-    if (call->tag == USER_DOMAIN) return return_owned_text(call, read_variable(L"USERDOMAIN"));
-    BOOL is_known = call->tag == COMPUTER_NAME ? GetComputerNameW(name, &room) : GetUserNameW(name, &room);
+    if (call->tag == USER_DOMAIN) {
+        return return_owned_text(call, read_variable(L"USERDOMAIN"));
+    }
+    BOOL is_known =
+        call->tag == COMPUTER_NAME ? GetComputerNameW(name, &room) : GetUserNameW(name, &room);
     return is_known ? return_text(call, name) : HRESULT_FROM_WIN32(GetLastError());
 }
 
@@ -140,9 +190,14 @@ static const Member network_members[] = {
     {L"ComputerName", identity, 0, COMPUTER_NAME},
     {L"UserName", identity, 0, USER_NAME},
     {L"UserDomain", identity, 0, USER_DOMAIN},
-    {.name = L"MapNetworkDrive"}, {.name = L"RemoveNetworkDrive"}, {.name = L"EnumNetworkDrives"},
-    {.name = L"AddPrinterConnection"}, {.name = L"AddWindowsPrinterConnection"}, {.name = L"RemovePrinterConnection"},
-    {.name = L"EnumPrinterConnections"}, {.name = L"SetDefaultPrinter"},
+    {.name = L"MapNetworkDrive"},
+    {.name = L"RemoveNetworkDrive"},
+    {.name = L"EnumNetworkDrives"},
+    {.name = L"AddPrinterConnection"},
+    {.name = L"AddWindowsPrinterConnection"},
+    {.name = L"RemovePrinterConnection"},
+    {.name = L"EnumPrinterConnections"},
+    {.name = L"SetDefaultPrinter"},
     {0},
 };
 

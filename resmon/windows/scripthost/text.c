@@ -42,15 +42,22 @@ char *encode_text(UINT code_page, const WCHAR *text) {
 
 /* UTF-16 or UTF-8 by its first bytes, or UTF-8 when it can be, or the code page of the system. */
 static WCHAR *decode_file(const char *bytes, int count) {
-    if (count >= 2 && memcmp(bytes, "\xFF\xFE", 2) == 0) return copy_text((const WCHAR *)bytes + 1, (size_t)count / 2 - 1);
-    if (count >= 3 && memcmp(bytes, "\xEF\xBB\xBF", 3) == 0) return decode_text(CP_UTF8, bytes + 3, count - 3);
+    if (count >= 2 && memcmp(bytes, "\xFF\xFE", 2) == 0) {
+        return copy_text((const WCHAR *)bytes + 1, (size_t)count / 2 - 1);
+    }
+    if (count >= 3 && memcmp(bytes, "\xEF\xBB\xBF", 3) == 0) {
+        return decode_text(CP_UTF8, bytes + 3, count - 3);
+    }
     BOOL is_utf8 = MultiByteToWideChar(CP_UTF8, MB_ERR_INVALID_CHARS, bytes, count, NULL, 0) != 0;
     return decode_text(is_utf8 ? CP_UTF8 : CP_ACP, bytes, count);
 }
 
 WCHAR *read_text_file(const WCHAR *path) {
-    HANDLE file = CreateFileW(path, GENERIC_READ, FILE_SHARE_READ | FILE_SHARE_WRITE, NULL, OPEN_EXISTING, 0, NULL);
-    if (file == INVALID_HANDLE_VALUE) return NULL;
+    HANDLE file = CreateFileW(path, GENERIC_READ, FILE_SHARE_READ | FILE_SHARE_WRITE, NULL,
+                              OPEN_EXISTING, 0, NULL);
+    if (file == INVALID_HANDLE_VALUE) {
+        return NULL;
+    }
     DWORD size = GetFileSize(file, NULL), count = 0;
     char *bytes = allocate(size);
     WCHAR *text = ReadFile(file, bytes, size, &count, NULL) ? decode_file(bytes, (int)count) : NULL;
@@ -71,7 +78,9 @@ BOOL starts_with(const WCHAR *text, const WCHAR *start) {
 
 const WCHAR *find_text(const WCHAR *text, const WCHAR *part) {
     for (; !starts_with(text, part); text++) {
-        if (*text == 0) return NULL;
+        if (*text == 0) {
+            return NULL;
+        }
     }
     return text;
 }

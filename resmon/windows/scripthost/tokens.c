@@ -1,4 +1,5 @@
-/* Splits a script into words, strings and signs. A number is a word; a regular expression of JScript is one sign. */
+/* Splits a script into words, strings and signs. A number is a word; a regular expression of
+ * JScript is one sign. */
 #include "scripthost.h"
 
 BOOL is_token(const Token *token, const WCHAR *text) {
@@ -32,8 +33,11 @@ static void read_quoted(Token *token, Language language) {
     const WCHAR quote = *token->start, *at = token->start + 1;
     WCHAR *to = token->text = allocate((wcscspn(at, L"\n") + 1) * sizeof *to);
     for (; *at != 0 && *at != '\n'; at++) {
-        BOOL is_escape = language == VBSCRIPT ? at[0] == quote && at[1] == quote : at[0] == '\\' && at[1] != 0 && at[1] != '\n';
-        if (!is_escape && *at == quote) break;
+        BOOL is_escape = language == VBSCRIPT ? at[0] == quote && at[1] == quote
+                                              : at[0] == '\\' && at[1] != 0 && at[1] != '\n';
+        if (!is_escape && *at == quote) {
+            break;
+        }
         at += is_escape;
         *to++ = *at;
     }
@@ -46,22 +50,31 @@ Token *tokenize(const WCHAR *source, Language language) {
     int line = 1;
     for (Token *token = tokens;; at = token++->end) {
         at = skip_blanks(at, language, is_token(token - 1, L"."));
-        for (; counted < at; counted++) line += *counted == '\n';
+        for (; counted < at; counted++) {
+            line += *counted == '\n';
+        }
         *token = (Token){.start = at, .end = at, .line = line};
-        if (*at == 0) return tokens;
-        BOOL is_expression = language == JSCRIPT && *at == '/' && token[-1].kind == TOKEN_SIGN && wcschr(L")]", *token[-1].start) == NULL;
+        if (*at == 0) {
+            return tokens;
+        }
+        BOOL is_expression = language == JSCRIPT && *at == '/' && token[-1].kind == TOKEN_SIGN &&
+                             wcschr(L")]", *token[-1].start) == NULL;
         if (*at == '"' || (language == JSCRIPT && *at == '\'') || is_expression) {
             token->kind = is_expression ? TOKEN_SIGN : TOKEN_STRING;
             read_quoted(token, language);
             continue;
         }
         token->kind = is_word_part(*at) ? TOKEN_WORD : *at == '\n' ? TOKEN_NEWLINE : TOKEN_SIGN;
-        do token->end++; while (token->kind == TOKEN_WORD && is_word_part(*token->end));
+        do {
+            token->end++;
+        } while (token->kind == TOKEN_WORD && is_word_part(*token->end));
         token->text = copy_text(at, (size_t)(token->end - at));
     }
 }
 
 void free_tokens(Token *tokens) {
-    for (Token *token = tokens; token->kind != TOKEN_END; token++) free(token->text);
+    for (Token *token = tokens; token->kind != TOKEN_END; token++) {
+        free(token->text);
+    }
     free(tokens - 1);
 }

@@ -1,8 +1,9 @@
 //! A comparison cluster: Pacemaker on Corosync, three nodes in separate namespaces.
 //!
-//! The setup favours Pacemaker. Its configuration is preloaded, and every resource has been probed on every node before
-//! the clock starts. Members of a group start in parallel, as Wolfden's do; there are no monitor operations, and load
-//! throttling is off. Its resources are small shell scripts, because its resource agents are written that way.
+//! The setup favours Pacemaker. Its configuration is preloaded, and every resource has been probed
+//! on every node before the clock starts. Members of a group start in parallel, as Wolfden's do;
+//! there are no monitor operations, and load throttling is off. Its resources are small shell
+//! scripts, because its resource agents are written that way.
 
 use std::time::{Duration, Instant};
 
@@ -73,7 +74,8 @@ pub(crate) fn measure_start(resources: u32) -> Measurement {
     Cluster::boot(resources)?.start_resources()
 }
 
-/// Seconds from the moment when the loss of a node is known until its resources are online elsewhere.
+/// Seconds from the moment when the loss of a node is known until its resources are online
+/// elsewhere.
 pub(crate) fn measure_failover(resources: u32) -> Measurement {
     let mut cluster = Cluster::boot(resources)?;
     cluster.start_resources()?;
@@ -82,7 +84,8 @@ pub(crate) fn measure_failover(resources: u32) -> Measurement {
     for part in ["token", "consensus"] {
         let output = cluster.run(&format!("corosync-cmapctl -g runtime.config.totem.{part}"))?;
         let value = output.rsplit(' ').next().and_then(|word| word.trim().parse().ok());
-        detection += Duration::from_millis(value.with_context(|| format!("corosync-cmapctl: {output}"))?);
+        detection +=
+            Duration::from_millis(value.with_context(|| format!("corosync-cmapctl: {output}"))?);
     }
     // Kill a non-leader, as in Wolfden's benchmark.
     let leader = cluster.run("crmadmin --dc_lookup --quiet")?;
@@ -105,13 +108,15 @@ pub(crate) fn measure_idle_cpu(scale: Scale) -> Measurement {
 }
 
 impl Cluster {
-    /// Boots the nodes and waits until all have joined. No resource runs yet. Dropping it kills all processes.
+    /// Boots the nodes and waits until all have joined. No resource runs yet. Dropping it kills all
+    /// processes.
     fn boot(resources: u32) -> Result<Cluster> {
         if let Some(reason) = wolfden_test_requirements::unmet!(namespaces, network_tools) {
             bail!(reason);
         }
         let test_dir = TestDir::new();
-        let cib = CIB.replace("GROUPS", &pacemaker_simulator::resources_xml(resources, RESOURCES_PER_GROUP));
+        let cib = CIB
+            .replace("GROUPS", &pacemaker_simulator::resources_xml(resources, RESOURCES_PER_GROUP));
         for (name, text) in [("cib.xml", cib), ("corosync.conf", corosync_config())] {
             std::fs::write(test_dir.path().join(name), text).context(name)?;
         }
@@ -122,7 +127,9 @@ impl Cluster {
         for node in &cluster.nodes {
             run_script(node, &script)?;
         }
-        cluster.wait_for_status("all nodes have joined", |output| output.contains("Online: [ n1 n2 n3 ]"))?;
+        cluster.wait_for_status("all nodes have joined", |output| {
+            output.contains("Online: [ n1 n2 n3 ]")
+        })?;
         cluster.run("crm_resource --wait")?;
         Ok(cluster)
     }
@@ -169,10 +176,15 @@ fn run_script(node: &Machine, script: &str) -> Result<String> {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
     let message = String::from_utf8_lossy(&output.stderr);
-    Err(anyhow!("{}: {}", script.lines().next().unwrap_or_default(), message.lines().last().unwrap_or("it failed")))
+    Err(anyhow!(
+        "{}: {}",
+        script.lines().next().unwrap_or_default(),
+        message.lines().last().unwrap_or("it failed")
+    ))
 }
 
 fn corosync_config() -> String {
-    let node = |id| format!("node {{\n  nodeid: {id}\n  name: n{id}\n  ring0_addr: 10.0.0.{id}\n}}\n");
+    let node =
+        |id| format!("node {{\n  nodeid: {id}\n  name: n{id}\n  ring0_addr: 10.0.0.{id}\n}}\n");
     COROSYNC.replace("NODES", &(1..=NODES).map(node).collect::<String>())
 }

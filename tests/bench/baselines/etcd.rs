@@ -35,32 +35,45 @@ pub(crate) fn with_leader(measure: impl FnOnce(&RestClient) -> Measurement) -> M
 }
 
 /// As `with_leader`, also passing the members' process ids.
-pub(crate) fn with_leader_and_pids(measure: impl FnOnce(&RestClient, &[u32]) -> Measurement) -> Measurement {
+pub(crate) fn with_leader_and_pids(
+    measure: impl FnOnce(&RestClient, &[u32]) -> Measurement,
+) -> Measurement {
     let test_dir = TestDir::new();
     // Bind all ports at once, so that none is handed out twice.
     let ports = (0..2 * MEMBERS)
         .map(|_| TcpListener::bind("127.0.0.1:0"))
         .collect::<Result<Vec<_>, _>>()
         .context("etcd cannot be started")?;
-    let urls: Vec<String> =
-        ports.iter().filter_map(|port| Some(format!("http://{}", port.local_addr().ok()?))).collect();
+    let urls: Vec<String> = ports
+        .iter()
+        .filter_map(|port| Some(format!("http://{}", port.local_addr().ok()?)))
+        .collect();
     drop(ports);
     let (peers, clients) = urls.split_at(MEMBERS);
-    let cluster: Vec<String> = peers.iter().enumerate().map(|(number, url)| format!("m{number}={url}")).collect();
+    let cluster: Vec<String> =
+        peers.iter().enumerate().map(|(number, url)| format!("m{number}={url}")).collect();
     let mut members = Vec::new();
     for (number, (peer, client)) in peers.iter().zip(clients).enumerate() {
         let mut command = Command::new("etcd");
-        command.args(["--name", &format!("m{number}"), "--data-dir"]).arg(test_dir.path().join(format!("m{number}")));
+        command
+            .args(["--name", &format!("m{number}"), "--data-dir"])
+            .arg(test_dir.path().join(format!("m{number}")));
         command.args(["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]);
         command.args(["--listen-client-urls", client, "--advertise-client-urls", client]);
         command.args(["--initial-cluster", &cluster.join(",")]);
         members.push(Member(
-            command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().context("etcd cannot be started")?,
+            command
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .spawn()
+                .context("etcd cannot be started")?,
         ));
     }
     let started_at = Instant::now();
     let leader = loop {
-        if let Some(leader) = clients.iter().map(|url| RestClient::with_token(url, "")).find(is_leader) {
+        if let Some(leader) =
+            clients.iter().map(|url| RestClient::with_token(url, "")).find(is_leader)
+        {
             break leader;
         }
         if started_at.elapsed() > ELECTION_TIMEOUT {
@@ -74,7 +87,9 @@ pub(crate) fn with_leader_and_pids(measure: impl FnOnce(&RestClient, &[u32]) -> 
 
 fn is_leader(member: &RestClient) -> bool {
     // A cookie header suppresses the bearer token, which etcd would reject.
-    let status = member.send("POST", "/v3/maintenance/status", Some("{}".to_owned()), &[("cookie", "none")]).body;
+    let status = member
+        .send("POST", "/v3/maintenance/status", Some("{}".to_owned()), &[("cookie", "none")])
+        .body;
     status["leader"].is_string() && status["leader"] == status["header"]["member_id"]
 }
 

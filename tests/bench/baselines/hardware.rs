@@ -8,8 +8,11 @@ use crate::benchmark::{Baseline, Scale};
 
 pub(crate) const FDATASYNC: Baseline =
     Baseline { name: "fdatasync alone", required_tools: &[], measure: |_| Ok(fdatasync_ms()?) };
-pub(crate) const ROUND_TRIP: Baseline =
-    Baseline { name: "TCP round trip alone", required_tools: &[], measure: |_: Scale| Ok(round_trip_ms()?) };
+pub(crate) const ROUND_TRIP: Baseline = Baseline {
+    name: "TCP round trip alone",
+    required_tools: &[],
+    measure: |_: Scale| Ok(round_trip_ms()?),
+};
 
 /// Samples per measurement; the median is reported.
 const SAMPLES: usize = 1_000;

@@ -11,14 +11,16 @@ use crate::cpu_time::cpu_ms;
 /// Resources of a group, as in the cluster of `crates/wolfden-sim/examples/large_cluster.rs`.
 const RESOURCES_PER_GROUP: u32 = 5;
 
-/// crm_simulate rereads and rewrites its whole configuration at each step, so a large cluster takes hours.
+/// crm_simulate rereads and rewrites its whole configuration at each step, so a large cluster takes
+/// hours.
 const TIMEOUT_SECS: &str = "600";
 
-/// CPU ms to start all resources and then fail one node: two runs of crm_simulate, the second on the output of the
-/// first.
+/// CPU ms to start all resources and then fail one node: two runs of crm_simulate, the second on
+/// the output of the first.
 pub(crate) fn simulate_failover(nodes: u32, resources: u32) -> Measurement {
     let folder = tempfile::tempdir()?;
-    let [first, running, last] = ["first.xml", "running.xml", "last.xml"].map(|name| folder.path().join(name));
+    let [first, running, last] =
+        ["first.xml", "running.xml", "last.xml"].map(|name| folder.path().join(name));
     std::fs::write(&first, cib(nodes, resources))?;
     let run = |from, to, fault: &[&str]| {
         let mut command = Command::new("timeout");
@@ -31,7 +33,8 @@ pub(crate) fn simulate_failover(nodes: u32, resources: u32) -> Measurement {
         cpu_ms(&mut command).map(|(cpu, _)| cpu)
     };
     let start_cpu_ms = run(&first, &running, &[])?;
-    let count = |text: &str| std::fs::read_to_string(&running).unwrap_or_default().matches(text).count();
+    let count =
+        |text: &str| std::fs::read_to_string(&running).unwrap_or_default().matches(text).count();
     if count("operation=\"start\"") < resources as usize {
         bail!("crm_simulate has not started everything");
     }
@@ -49,8 +52,11 @@ fn cib(nodes: u32, resources: u32) -> String {
     for id in 1..=nodes {
         let _ = write!(text, r#"<node id="{id}" uname="n{id}"/>"#);
     }
-    let _ =
-        write!(text, "</nodes>{}<constraints/></configuration><status>", resources_xml(resources, RESOURCES_PER_GROUP));
+    let _ = write!(
+        text,
+        "</nodes>{}<constraints/></configuration><status>",
+        resources_xml(resources, RESOURCES_PER_GROUP)
+    );
     for id in 1..=nodes {
         let _ = write!(
             text,
@@ -68,7 +74,10 @@ pub(crate) fn resources_xml(resources: u32, group_size: u32) -> String {
         if id % group_size == 0 {
             let _ = write!(text, r#"<group id="g{}">"#, id / group_size);
         }
-        let _ = write!(text, r#"<primitive id="r{id}" class="ocf" provider="pacemaker" type="Dummy"/>"#);
+        let _ = write!(
+            text,
+            r#"<primitive id="r{id}" class="ocf" provider="pacemaker" type="Dummy"/>"#
+        );
         if id % group_size == group_size - 1 || id + 1 == resources {
             text.push_str("</group>");
         }

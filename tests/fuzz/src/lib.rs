@@ -1,7 +1,8 @@
 //! Fuzz targets for the parsers of untrusted input.
 //!
-//! Each function takes any bytes, panics if the parser breaks the property stated on it, and returns whether the input
-//! was accepted. `cargo xtask fuzz` runs them under libFuzzer; `cargo test` replays the corpus.
+//! Each function takes any bytes, panics if the parser breaks the property stated on it, and
+//! returns whether the input was accepted. `cargo xtask fuzz` runs them under libFuzzer;
+//! `cargo test` replays the corpus.
 
 use clusreg::{FileTime, Hive, reg_text};
 use msrpc::ndr::{Bytes, Decode, Encode, Handle, Reader, Writer};
@@ -31,9 +32,14 @@ pub fn property_list(bytes: &[u8]) -> bool {
     };
     let before = raw(&parsed);
     let values = |entries: &[(u32, Vec<u8>)]| -> Vec<Value> {
-        entries.iter().map(|(syntax, data)| Value::Other { syntax: *syntax, data: data.clone() }).collect()
+        entries
+            .iter()
+            .map(|(syntax, data)| Value::Other { syntax: *syntax, data: data.clone() })
+            .collect()
     };
-    let encoded = property_list::build_lists(before.iter().map(|(name, entries)| (name.clone(), values(entries))));
+    let encoded = property_list::build_lists(
+        before.iter().map(|(name, entries)| (name.clone(), values(entries))),
+    );
     let parsed = property_list::parse(&encoded).expect("what is written can be read");
     assert_eq!(raw(&parsed), before);
     true
@@ -43,12 +49,14 @@ pub fn property_list(bytes: &[u8]) -> bool {
 pub fn real_clusters(bytes: &[u8]) -> bool {
     let Ok(imported) = import::read(&[Source { name: "input", bytes }], true) else { return false };
     assert_eq!(imported.document.problems(), []);
-    let state = build_cluster(&imported.document).expect("a configuration without a problem becomes a cluster");
+    let state = build_cluster(&imported.document)
+        .expect("a configuration without a problem becomes a cluster");
     assert_eq!(state.check(), Ok(()));
     true
 }
 
-/// Accepted text is applied or refused; an applied hive survives a round trip through export and import.
+/// Accepted text is applied or refused; an applied hive survives a round trip through export and
+/// import.
 pub fn reg_text(bytes: &[u8]) -> bool {
     let Ok(text) = reg_text::decode(bytes) else { return false };
     let Ok(batch) = reg_text::import(&text) else { return false };
@@ -64,7 +72,8 @@ pub fn reg_text(bytes: &[u8]) -> bool {
     true
 }
 
-/// Bytes become messages or errors, never a panic; a message that was read can be sent and read again.
+/// Bytes become messages or errors, never a panic; a message that was read can be sent and read
+/// again.
 pub fn frames(bytes: &[u8]) -> bool {
     let mut is_accepted = false;
     if let Ok(Some(message)) = FRAMES.read::<ToMonitor>(bytes) {
@@ -81,8 +90,8 @@ pub fn frames(bytes: &[u8]) -> bool {
 }
 
 const INTERFACE: Syntax = ([7; 16], 3);
-/// A connection accepts any bytes or closes, and sends only complete PDUs. No request gets through without the
-/// password.
+/// A connection accepts any bytes or closes, and sends only complete PDUs. No request gets through
+/// without the password.
 pub fn pdu(bytes: &[u8]) -> bool {
     let account = Account { name: "admin".into(), password: "never said".into() };
     let mut is_accepted = false;
@@ -120,11 +129,13 @@ pub fn encode_ndr(value: &impl Encode) -> Vec<u8> {
 pub fn ndr(bytes: &[u8]) -> bool {
     fn round_trips<T: Decode + Encode + PartialEq + std::fmt::Debug>(bytes: &[u8]) -> bool {
         let Ok(value) = T::decode(&mut Reader::new(bytes)) else { return false };
-        let decoded = T::decode(&mut Reader::new(&encode_ndr(&value))).expect("what is written can be read");
+        let decoded =
+            T::decode(&mut Reader::new(&encode_ndr(&value))).expect("what is written can be read");
         assert_eq!(decoded, value);
         true
     }
-    let texts = round_trips::<(Handle, Option<String>)>(bytes) | round_trips::<(u16, u64, Option<String>)>(bytes);
+    let texts = round_trips::<(Handle, Option<String>)>(bytes)
+        | round_trips::<(u16, u64, Option<String>)>(bytes);
     texts | round_trips::<(Handle, u32, Bytes)>(bytes)
 }
 

@@ -1,5 +1,6 @@
-//! `fast-recovery-lab DIR NODES RECOVER_MS SERVICE...`: like `cluster up`, but restarts a crashed node after
-//! `RECOVER_MS`. `SERVICE...` is the command that runs a node's service; the node's options are appended.
+//! `fast-recovery-lab DIR NODES RECOVER_MS SERVICE...`: like `cluster up`, but restarts a crashed
+//! node after `RECOVER_MS`. `SERVICE...` is the command that runs a node's service; the node's
+//! options are appended.
 #![forbid(unsafe_code)]
 
 use std::ffi::OsString;

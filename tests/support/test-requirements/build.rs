@@ -1,13 +1,18 @@
-//! Finds out which of the tests' requirements this machine meets, and writes the result as a table for the macro.
+//! Finds out which of the tests' requirements this machine meets, and writes the result as a table
+//! for the macro.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Each requirement's name, its description, and a shell command that succeeds if it is met. The command runs in the
-/// workspace root, and `has` tests whether programs are on the `PATH`.
+/// Each requirement's name, its description, and a shell command that succeeds if it is met. The
+/// command runs in the workspace root, and `has` tests whether programs are on the `PATH`.
 const REQUIREMENTS: &[(&str, &str, &str)] = &[
-    ("azurite", "Azurite (run `npm ci` in tests/azurite)", "test -d tests/azurite/node_modules/azurite"),
+    (
+        "azurite",
+        "Azurite (run `npm ci` in tests/azurite)",
+        "test -d tests/azurite/node_modules/azurite",
+    ),
     (
         "chromium",
         "Chromium (Debian: chromium-headless-shell)",
@@ -25,11 +30,20 @@ const REQUIREMENTS: &[(&str, &str, &str)] = &[
     ("linux", "Linux", r#"test "$(uname)" = Linux"#),
     ("lld", "LLVM's linker (Debian: lld)", "has lld-link"),
     ("make", "make", "has make"),
-    ("mingw", "mingw-w64 (Debian: g++-mingw-w64-x86-64)", "has x86_64-w64-mingw32-gcc x86_64-w64-mingw32-g++"),
-    ("namespaces", "root with permission to create namespaces", "unshare --net --mount --pid --fork --mount-proc true"),
+    (
+        "mingw",
+        "mingw-w64 (Debian: g++-mingw-w64-x86-64)",
+        "has x86_64-w64-mingw32-gcc x86_64-w64-mingw32-g++",
+    ),
+    (
+        "namespaces",
+        "root with permission to create namespaces",
+        "unshare --net --mount --pid --fork --mount-proc true",
+    ),
     (
         "network_tools",
-        "network tools (Debian: iproute2 nftables tcpdump iputils-arping curl openssl procps python3)",
+        "network tools (Debian: iproute2 nftables tcpdump iputils-arping curl openssl procps \
+         python3)",
         "has ip nsenter nft tcpdump arping curl openssl pgrep python3",
     ),
     ("openssl", "openssl", "has openssl"),
@@ -40,15 +54,23 @@ const REQUIREMENTS: &[(&str, &str, &str)] = &[
     ("pwsh", "PowerShell 7.6 (https://aka.ms/install-powershell)", "has pwsh"),
     ("python", "Python 3", "has python3"),
     ("root", "root", r#"test "$(id -u)" = 0"#),
-    ("samba", "Samba (Debian: samba smbclient)", "test -x /usr/sbin/smbd && has smbclient rpcclient"),
+    (
+        "samba",
+        "Samba (Debian: samba smbclient)",
+        "test -x /usr/sbin/smbd && has smbclient rpcclient",
+    ),
     ("smbtorture", "smbtorture (Debian: samba-testsuite)", "has smbtorture"),
-    ("user_namespaces", "user namespaces", "unshare --map-root-user --net --mount --pid --fork --mount-proc true"),
+    (
+        "user_namespaces",
+        "user namespaces",
+        "unshare --map-root-user --net --mount --pid --fork --mount-proc true",
+    ),
     ("wine", "Wine (Debian: wine wine64)", "has wine || has wine64"),
 ];
 const HAS: &str = r#"has() { for program; do command -v "$program" || return; done; }"#;
 
-/// Where a missing tool usually appears when it is installed. Cargo scans these folders recursively, so watching the
-/// whole `PATH` could be very slow.
+/// Where a missing tool usually appears when it is installed. Cargo scans these folders
+/// recursively, so watching the whole `PATH` could be very slow.
 const PROGRAM_DIRS: [&str; 3] = ["/usr/bin", "/usr/sbin", "/usr/local/bin"];
 
 fn main() {
@@ -69,15 +91,19 @@ fn main() {
         if !is_met {
             watch_for(name, root);
         }
-        writeln!(rows, "Requirement {{ name: {name:?}, description: {description:?}, is_met: {is_met} }},")
-            .expect("writing to a String");
+        writeln!(
+            rows,
+            "Requirement {{ name: {name:?}, description: {description:?}, is_met: {is_met} }},"
+        )
+        .expect("writing to a String");
     }
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
     std::fs::write(out.join("requirements.rs"), format!("&[{rows}]")).expect("OUT_DIR is writable");
 }
 
 fn succeeds(probe: &str, root: &Path) -> bool {
-    let output = Command::new("sh").args(["-c", &format!("{HAS}\n{probe}")]).current_dir(root).output();
+    let output =
+        Command::new("sh").args(["-c", &format!("{HAS}\n{probe}")]).current_dir(root).output();
     output.is_ok_and(|output| output.status.success())
 }
 

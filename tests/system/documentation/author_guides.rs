@@ -1,5 +1,5 @@
-//! The workflow of resource type authors: generated projects test themselves in any folder, the installed tree suffices
-//! for C, the crates can be published, and the guides' commands work.
+//! The workflow of resource type authors: generated projects test themselves in any folder, the
+//! installed tree suffices for C, the crates can be published, and the guides' commands work.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -19,8 +19,8 @@ const PACKAGES: [&str; 4] = ["wolfden-api", "resapi-derive", "resapi-sys-mock", 
 const CARGO_ENV_PREFIXES: [&str; 5] =
     ["CARGO_PKG", "CARGO_MANIFEST", "CARGO_TARGET", "CARGO_RESOLVER", "CARGO_UNSTABLE"];
 
-/// The C template as a DLL, linked with the import library of Windows: it exports nothing but Startup, and reads its
-/// property all the same.
+/// The C template as a DLL, linked with the import library of Windows: it exports nothing but
+/// Startup, and reads its property all the same.
 const C_TEMPLATE_AS_DLL: &str = r#"cluster restype new Lamp --lang c
 cd lamp
 x86_64-w64-mingw32-gcc -shared -static -pthread -I wolfden/resapi-sys-mock/include lamp.c -lclusapi -o lamp.dll
@@ -31,7 +31,8 @@ cluster resource create Lamp --group Lights --type Lamp --param "Path=Z:$PWD/lit
 cluster group online Lights --wait
 test -s lit"#;
 
-/// One Rust type as a DLL and as a native library: its version resource, required dependency, providers, help and child.
+/// One Rust type as a DLL and as a native library: its version resource, required dependency,
+/// providers, help and child.
 const RUST_TYPE_ON_BOTH_SYSTEMS: &str = r#"cluster restype new Portable
 cd portable
 cp "$FIXTURE" src/lib.rs
@@ -66,7 +67,8 @@ check() {
 check Native "$PWD/target/debug/libportable.so" 41
 check Windows "$dll" 42"#;
 
-/// The three templates pass the verifier. With a leak and a panic put in, the Rust and C++ ones get their lines named.
+/// The three templates pass the verifier. With a leak and a panic put in, the Rust and C++ ones get
+/// their lines named.
 const TEMPLATES_UNDER_THE_VERIFIER: &str = r#"verify() { cluster dll test "$1" --type Verified "${properties[@]}" "${@:2}"; }
 use_file() { properties=(--property 'Path={dir}/file-{}'); }
 use_server() { properties=(--property "Program=$PWD/target/debug/sample-server" --property 'Port:DWORD={port}'); }
@@ -103,7 +105,8 @@ sed -i 's/probe(running.address)/Err(Error::new(ERROR_INVALID_DATA, running.addr
 cargo test >report && exit 1
 grep 'FAILED.*no event 1069' report"#;
 
-/// As a DLL, the Rust template gets a disk and an address from the verifier, and stops its server with Ctrl+Break.
+/// As a DLL, the Rust template gets a disk and an address from the verifier, and stops its server
+/// with Ctrl+Break.
 const RUST_TEMPLATE_AS_DLL: &str = r#"cluster restype new Graceful
 cd graceful
 x86_64-w64-mingw32-gcc "$SERVER" -o server.exe -lws2_32
@@ -116,7 +119,11 @@ pub(super) fn build_package(test_dir: &TestDir, format: &str) -> PathBuf {
     let _ = windows::build_dir();
     let mut command = artifacts::xtask();
     command.args(["dist", "--uncompressed", "--only", format, "--out"]).arg(test_dir.path());
-    let output = command.arg("--built").arg(artifacts::build_dir()).output().expect("the command can be started");
+    let output = command
+        .arg("--built")
+        .arg(artifacts::build_dir())
+        .output()
+        .expect("the command can be started");
     assert!(output.status.success(), "{}", combined_output(&output));
     String::from_utf8_lossy(&output.stdout).lines().next().expect("the files are printed").into()
 }
@@ -131,23 +138,30 @@ impl Installation {
         let test_dir = TestDir::new();
         let mut command = artifacts::xtask();
         command.args(["install", "--root"]).arg(test_dir.path().join("usr"));
-        let output = command.arg("--built").arg(artifacts::build_dir()).output().expect("the command can be started");
+        let output = command
+            .arg("--built")
+            .arg(artifacts::build_dir())
+            .output()
+            .expect("the command can be started");
         assert!(output.status.success(), "{}", combined_output(&output));
         Installation { test_dir }
     }
 
-    /// Runs lines of a shell in an empty folder, with the installed programs and nothing of the source tree.
+    /// Runs lines of a shell in an empty folder, with the installed programs and nothing of the
+    /// source tree.
     fn run(&self, folder: &str, script: &str) -> Output {
         let usr = self.test_dir.path().join("usr");
         let folder = self.test_dir.path().join(folder);
         std::fs::create_dir_all(&folder).expect("the folder can be created");
-        let path = format!("{}:{}", usr.join("bin").display(), std::env::var("PATH").expect("a PATH"));
+        let path =
+            format!("{}:{}", usr.join("bin").display(), std::env::var("PATH").expect("a PATH"));
         let mut bash = Command::new("bash");
         bash.args(["-c", &format!("set -eu\n{script}")]).current_dir(&folder).env("PATH", path);
-        bash.env("PKG_CONFIG_PATH", usr.join("lib/pkgconfig")).env("XDG_STATE_HOME", self.test_dir.state_dir());
+        bash.env("PKG_CONFIG_PATH", usr.join("lib/pkgconfig"))
+            .env("XDG_STATE_HOME", self.test_dir.state_dir());
         bash.env("WOLFDEN_SDK_DIR", self.test_dir.path().join("sdk"));
-        // The lab is discovered through the state directory. Cargo's variables for this test must not leak into the
-        // generated projects, which share one build directory.
+        // The lab is discovered through the state directory. Cargo's variables for this test must
+        // not leak into the generated projects, which share one build directory.
         bash.env_remove("CLUSTER_ENDPOINT").env_remove("LD_LIBRARY_PATH");
         for (name, _) in std::env::vars_os() {
             if CARGO_ENV_PREFIXES.iter().any(|start| name.to_string_lossy().starts_with(start)) {
@@ -160,11 +174,18 @@ impl Installation {
 
     /// Runs all shell blocks of a guide in one folder. There must be at least `min_blocks`.
     fn run_guide(&self, guide: &str, min_blocks: usize) {
-        let blocks = code_blocks(&read_repo_file(&format!("docs/guides/resource-types/{guide}.md")), "sh");
+        let blocks =
+            code_blocks(&read_repo_file(&format!("docs/guides/resource-types/{guide}.md")), "sh");
         assert!(blocks.len() >= min_blocks, "only {} blocks were found in {guide}", blocks.len());
-        let script = blocks.concat().replace("/tmp/", &format!("{}/", self.test_dir.path().display()));
+        let script =
+            blocks.concat().replace("/tmp/", &format!("{}/", self.test_dir.path().display()));
         let output = self.run(guide, &script);
-        assert!(output.status.success(), "{guide}: {}\n{script}\n{}", output.status, combined_output(&output));
+        assert!(
+            output.status.success(),
+            "{guide}: {}\n{script}\n{}",
+            output.status,
+            combined_output(&output)
+        );
     }
 }
 
@@ -207,8 +228,10 @@ fn rust_type_runs_its_program_on_its_disk_as_a_library_and_as_a_dll() {
     let lab = Lab::up(&installation.test_dir, 2);
     lab.wait_for_nodes(&["n1", "n2"], "Up");
     let fixture = artifacts::root().join("tests/fixtures/portable_server.rs");
-    let output =
-        installation.run("rust-dll", &format!("set -x\nFIXTURE='{}'\n{RUST_TYPE_ON_BOTH_SYSTEMS}", fixture.display()));
+    let output = installation.run(
+        "rust-dll",
+        &format!("set -x\nFIXTURE='{}'\n{RUST_TYPE_ON_BOTH_SYSTEMS}", fixture.display()),
+    );
     assert!(output.status.success(), "{}\n{}", combined_output(&output), lab.logs(&["n1", "n2"]));
     lab.shutdown();
 }
@@ -233,7 +256,8 @@ fn generated_tests_run_the_real_health_check() {
 fn rust_template_as_a_dll_gets_providers_and_stops_gracefully() {
     let _ = windows::build_dir();
     let server = artifacts::root().join("tests/fixtures/windows/graceful_server.c");
-    let output = Installation::new().run("graceful", &format!("SERVER={server:?}\n{RUST_TEMPLATE_AS_DLL}"));
+    let output =
+        Installation::new().run("graceful", &format!("SERVER={server:?}\n{RUST_TEMPLATE_AS_DLL}"));
     assert!(output.status.success(), "{}", combined_output(&output));
 }
 
@@ -243,10 +267,12 @@ fn generated_cpp_project_passes_its_tests() {
     let installation = Installation::new();
     let output = installation.run(
         "cpp",
-        "cluster restype new Lamp --lang cpp\ncd lamp\nmake test\ntest -z \"$(nm -D liblamp.so | grep Wolfden)\"",
+        "cluster restype new Lamp --lang cpp\ncd lamp\nmake test\n\
+         test -z \"$(nm -D liblamp.so | grep Wolfden)\"",
     );
     assert!(
-        output.status.success() && combined_output(&output).contains("ok      tests/failover.scenario"),
+        output.status.success()
+            && combined_output(&output).contains("ok      tests/failover.scenario"),
         "{}",
         combined_output(&output)
     );
@@ -256,8 +282,8 @@ fn generated_cpp_project_passes_its_tests() {
 #[test]
 fn project_builds_without_its_link_and_sdk_as_after_a_clone() {
     let installation = Installation::new();
-    let script =
-        "cluster restype new Lamp --lang c\ncd lamp\nrm wolfden\nrm -r \"$WOLFDEN_SDK_DIR\"\nmake\ntest -L wolfden";
+    let script = "cluster restype new Lamp --lang c\ncd lamp\nrm wolfden\n\
+        rm -r \"$WOLFDEN_SDK_DIR\"\nmake\ntest -L wolfden";
     let output = installation.run("clone", script);
     assert!(output.status.success(), "{}", combined_output(&output));
 }
@@ -267,7 +293,8 @@ fn project_builds_without_its_link_and_sdk_as_after_a_clone() {
 fn tarball_is_complete_and_works_wherever_it_is_unpacked() {
     let installation = Installation { test_dir: TestDir::new() };
     let _ = build_package(&installation.test_dir, "tar");
-    let output = installation.run(".", "sha256sum --check SHA256SUMS\ntar -xf wolfden-*.tar\nmv wolfden-*-linux usr");
+    let output = installation
+        .run(".", "sha256sum --check SHA256SUMS\ntar -xf wolfden-*.tar\nmv wolfden-*-linux usr");
     assert!(output.status.success(), "{}", combined_output(&output));
     let usr = installation.test_dir.path().join("usr");
     for file in [
@@ -303,15 +330,29 @@ fn tarball_is_complete_and_works_wherever_it_is_unpacked() {
         let text = std::fs::read_to_string(&page).expect("the guides are installed");
         let links = text.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
         for link in links.filter(|link| !link.is_empty() && !link.contains("://")) {
-            assert!(page.with_file_name(link).exists(), "{} links to {link}, which is not installed", page.display());
+            assert!(
+                page.with_file_name(link).exists(),
+                "{} links to {link}, which is not installed",
+                page.display()
+            );
         }
     }
-    let licenses = std::fs::read_to_string(documents.join("THIRD-PARTY-LICENSES.md")).expect("it is installed");
-    for part in ["| raft-0.7.0 | Apache-2.0 |", "| windows-service-", "Copyright (c) Tokio Contributors", "## svelte"] {
+    let licenses = std::fs::read_to_string(documents.join("THIRD-PARTY-LICENSES.md"))
+        .expect("it is installed");
+    for part in [
+        "| raft-0.7.0 | Apache-2.0 |",
+        "| windows-service-",
+        "Copyright (c) Tokio Contributors",
+        "## svelte",
+    ] {
         assert!(licenses.contains(part), "{part}");
     }
     let output = installation.run("c", "pkg-config --cflags --libs wolfden\ncluster --version");
-    assert!(output.status.success() && combined_output(&output).contains("-lclusapi"), "{}", combined_output(&output));
+    assert!(
+        output.status.success() && combined_output(&output).contains("-lclusapi"),
+        "{}",
+        combined_output(&output)
+    );
 }
 
 #[test]
@@ -319,7 +360,11 @@ fn build_without_windows_parts_or_dashboard_is_not_packaged() {
     let built = tempfile::tempdir().expect("a temporary folder can be created");
     let refusal = || {
         let mut command = artifacts::xtask();
-        command.args(["dist", "--only", "tar", "--built"]).arg(built.path()).arg("--out").arg(built.path());
+        command
+            .args(["dist", "--only", "tar", "--built"])
+            .arg(built.path())
+            .arg("--out")
+            .arg(built.path());
         let output = command.output().expect("the command can be started");
         assert!(!output.status.success());
         combined_output(&output)
@@ -331,14 +376,22 @@ fn build_without_windows_parts_or_dashboard_is_not_packaged() {
     assert!(refusal().contains("`cargo xtask web`"));
 }
 
-/// Compiling the simulator from its packages as well takes minutes; `cargo xtask ci publish` does that.
+/// Compiling the simulator from its packages as well takes minutes; `cargo xtask ci publish` does
+/// that.
 #[test]
 fn author_crates_can_be_published() {
-    // Cargo caches unpacked packages by target directory and version, so reusing the directory would test old sources.
-    let target_dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a temporary folder can be created");
+    // Cargo caches unpacked packages by target directory and version, so reusing the directory
+    // would test old sources.
+    let target_dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))
+        .expect("a temporary folder can be created");
     let dry_run = |arguments: &[&str]| {
         let mut command = artifacts::cargo();
-        command.current_dir(artifacts::root()).args(["publish", "--dry-run", "--locked", "--allow-dirty"]);
+        command.current_dir(artifacts::root()).args([
+            "publish",
+            "--dry-run",
+            "--locked",
+            "--allow-dirty",
+        ]);
         command.arg("--target-dir").arg(target_dir.path());
         let output = command.args(arguments).output().expect("cargo can be started");
         assert!(output.status.success(), "{}", combined_output(&output));

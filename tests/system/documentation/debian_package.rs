@@ -1,10 +1,11 @@
-//! The Debian package of the build under test: what it says that it needs, and an author's guides and a user's first
-//! session on a system that has nothing else of Wolfden.
+//! The Debian package of the build under test: what it says that it needs, and an author's guides
+//! and a user's first session on a system that has nothing else of Wolfden.
 //!
-//! The system is this one, seen from a root folder of its own (`tests/release/enter-root.sh`): what it writes is thrown away, the source
-//! tree and all that was built from it cannot be seen, nor anything in a home folder but the Rust toolchain where the guide asks for one,
-//! and the crates that cargo has downloaded before. That takes root on Debian. `cargo xtask ci dist` does the same with the
-//! release build on a new Debian, which has to be downloaded.
+//! The system is this one, seen from a root folder of its own (`tests/release/enter-root.sh`): what
+//! it writes is thrown away, the source tree and all that was built from it cannot be seen, nor
+//! anything in a home folder but the Rust toolchain where the guide asks for one, and the crates
+//! that cargo has downloaded before. That takes root on Debian. `cargo xtask ci dist` does the same
+//! with the release build on a new Debian, which has to be downloaded.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -23,7 +24,8 @@ for _ in $(seq 600); do if grep -q Ctrl-C /tmp/demo.log; then break; fi; sleep 0
 grep -q Ctrl-C /tmp/demo.log || { cat /tmp/demo.log; exit 1; }
 ";
 
-/// The package is installed beside another that has a program `cluster`, as Graphviz has, then used, and removed.
+/// The package is installed beside another that has a program `cluster`, as Graphviz has, then
+/// used, and removed.
 const LIFE_CYCLE: &str = r#"mkdir -p /tmp/other/DEBIAN /tmp/other/usr/bin
 printf 'Package: other\nVersion: 1\nArchitecture: all\nMaintainer: nobody\nDescription: other\n' >/tmp/other/DEBIAN/control
 echo other >/tmp/other/usr/bin/cluster
@@ -57,8 +59,8 @@ fn scripts_dir() -> PathBuf {
     artifacts::root().join("tests/release")
 }
 
-/// Runs a script as root of a system that has nothing of Wolfden but `/tmp/wolfden.deb`. It also has the folders of
-/// `mounts`, each at the path beside it.
+/// Runs a script as root of a system that has nothing of Wolfden but `/tmp/wolfden.deb`. It also
+/// has the folders of `mounts`, each at the path beside it.
 fn run_in_clean_root(mounts: &[(&Path, &str)], script: &str) {
     let test_dir = TestDir::new();
     let package = build_package(&test_dir, "deb");
@@ -67,15 +69,20 @@ fn run_in_clean_root(mounts: &[(&Path, &str)], script: &str) {
     let uninstall = "dpkg --purge wolfden\nrm -rf /usr/lib/wolfden /usr/local/lib/wolfden";
     let script = format!("set -eux\ntest ! -e {}\n{uninstall}\n{script}", source.display());
     let mut command = Command::new(scripts_dir().join("enter-root.sh"));
-    command.arg("/").arg(test_dir.path().join("root")).arg(format!("{}:/tmp/wolfden.deb", package.display()));
+    command
+        .arg("/")
+        .arg(test_dir.path().join("root"))
+        .arg(format!("{}:/tmp/wolfden.deb", package.display()));
     command.args(mounts.iter().map(|(from, to)| format!("{}:{to}", from.display())));
-    let output = command.args(["--", "bash", "-c", &script]).output().expect("the script can be started");
+    let output =
+        command.args(["--", "bash", "-c", &script]).output().expect("the script can be started");
     assert!(output.status.success(), "{}\n{}", output.status, combined_output(&output));
 }
 
 /// Follows all commands of a guide.
 fn run_guide(guide: &str, mounts: &[(&Path, &str)]) {
-    let shell_blocks = code_blocks(&read_repo_file(&format!("docs/guides/resource-types/{guide}.md")), "sh");
+    let shell_blocks =
+        code_blocks(&read_repo_file(&format!("docs/guides/resource-types/{guide}.md")), "sh");
     let (first, rest) = shell_blocks.split_first().expect("the guide has commands");
     let install = "dpkg --install /tmp/wolfden.deb\nmkdir /root/empty\ncd /root/empty\n";
     run_in_clean_root(mounts, &format!("{install}{first}{DEMO}{}", rest.concat()));
@@ -96,15 +103,24 @@ fn c_guide_works_with_only_the_package_installed() {
 #[requires(namespaces, dpkg, dashboard, mingw)]
 #[test]
 fn rust_guide_works_with_only_the_package_installed() {
-    let toolchain = output_of(Command::new("rustc").args(["--print", "sysroot"])).expect("Rust is installed");
+    let toolchain =
+        output_of(Command::new("rustc").args(["--print", "sysroot"])).expect("Rust is installed");
     let home = PathBuf::from(std::env::var_os("HOME").unwrap_or_default());
-    let registry = std::env::var_os("CARGO_HOME").map_or(home.join(".cargo"), PathBuf::from).join("registry");
-    run_guide("rust", &[(Path::new(&toolchain), "/opt/rust"), (&registry, "/root/.cargo/registry")]);
+    let registry =
+        std::env::var_os("CARGO_HOME").map_or(home.join(".cargo"), PathBuf::from).join("registry");
+    run_guide(
+        "rust",
+        &[(Path::new(&toolchain), "/opt/rust"), (&registry, "/root/.cargo/registry")],
+    );
 }
 
 #[requires(namespaces, dpkg, dashboard, mingw, pwsh)]
 #[test]
 fn package_has_true_dependencies_gives_a_first_session_and_can_be_removed() {
-    let pwsh = output_of(&mut Command::new(scripts_dir().join("pwsh-folder.sh"))).expect("pwsh is installed");
-    run_in_clean_root(&[(&scripts_dir(), "/opt/release"), (Path::new(&pwsh), "/opt/pwsh")], LIFE_CYCLE);
+    let pwsh = output_of(&mut Command::new(scripts_dir().join("pwsh-folder.sh")))
+        .expect("pwsh is installed");
+    run_in_clean_root(
+        &[(&scripts_dir(), "/opt/release"), (Path::new(&pwsh), "/opt/pwsh")],
+        LIFE_CYCLE,
+    );
 }

@@ -1,4 +1,5 @@
-//! Checks docs/guides/lessons.md: each lesson has its own scenario, and the command shown for it passes.
+//! Checks docs/guides/lessons.md: each lesson has its own scenario, and the command shown for it
+//! passes.
 //!
 //! `real_process_scenarios.rs` runs the quorum scenarios with `--real`.
 
@@ -20,14 +21,23 @@ fn lesson_commands_pass() {
         let block = lesson.split("```").nth(1).and_then(|block| block.strip_prefix("sh\n"));
         let command = block.expect("each lesson has a command");
         let args: Vec<&str> = command.split_ascii_whitespace().collect();
-        let ["cluster", "scenario", "run", file, "--log"] = args[..] else { panic!("unexpected command: {command}") };
+        let ["cluster", "scenario", "run", file, "--log"] = args[..] else {
+            panic!("unexpected command: {command}")
+        };
         let mut run = Command::new(artifacts::cluster());
-        let run = run.args(&args[1..]).current_dir(artifacts::root()).output().expect("the command can be started");
+        let run = run
+            .args(&args[1..])
+            .current_dir(artifacts::root())
+            .output()
+            .expect("the command can be started");
         assert!(run.status.success(), "{command}{}", String::from_utf8_lossy(&run.stdout));
         assert!(covered.insert(file.to_owned()), "two lessons use {file}");
     }
     assert_eq!(covered.len(), 10, "{covered:?}");
-    for entry in fs::read_dir(artifacts::root().join(SCENARIO_DIR)).expect("the folder is readable").flatten() {
+    for entry in fs::read_dir(artifacts::root().join(SCENARIO_DIR))
+        .expect("the folder is readable")
+        .flatten()
+    {
         let file = format!("{SCENARIO_DIR}/{}", entry.file_name().to_string_lossy());
         assert!(covered.contains(&file), "{file} has no lesson");
     }

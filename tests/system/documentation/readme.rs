@@ -1,8 +1,9 @@
-//! Checks the README and the guides: their examples match the source files, and their commands succeed.
+//! Checks the README and the guides: their examples match the source files, and their commands
+//! succeed.
 //!
-//! Every block of shell commands is run against a lab, in the order of the text, and every command must succeed. A command
-//! that ends in `# refused: CODE` must be refused with that code. Left out are lines for another terminal, and blocks that
-//! build or test Wolfden itself.
+//! Every block of shell commands is run against a lab, in the order of the text, and every command
+//! must succeed. A command that ends in `# refused: CODE` must be refused with that code. Left out
+//! are lines for another terminal, and blocks that build or test Wolfden itself.
 
 use std::fs;
 use std::process::Command;
@@ -26,7 +27,8 @@ const LAB_THRESHOLD: u32 = 4;
 const TOLERANT_THRESHOLD: u32 = 20;
 
 pub(super) fn read_repo_file(path: &str) -> String {
-    fs::read_to_string(artifacts::root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
+    fs::read_to_string(artifacts::root().join(path))
+        .unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
 /// The blocks of one language, in the order of the text.
@@ -35,7 +37,13 @@ pub(super) fn code_blocks(text: &str, language: &str) -> Vec<String> {
     let mut lines = text.lines();
     while let Some(line) = lines.next() {
         if line == start {
-            blocks.push(lines.by_ref().take_while(|line| *line != "```").map(|line| format!("{line}\n")).collect());
+            blocks.push(
+                lines
+                    .by_ref()
+                    .take_while(|line| *line != "```")
+                    .map(|line| format!("{line}\n"))
+                    .collect(),
+            );
         } else if line.starts_with("```") {
             lines.by_ref().find(|line| *line == "```");
         }
@@ -48,7 +56,11 @@ pub(super) fn code_blocks(text: &str, language: &str) -> Vec<String> {
 fn examples_are_excerpts_of_tested_sources() {
     for (page, language, path) in [
         ("README.md", "rust", "crates/resapi/README.md"),
-        ("docs/guides/resource-types/rust.md", "rust", "crates/wolfden-scaffold/templates/rust/src/lib.rs.in"),
+        (
+            "docs/guides/resource-types/rust.md",
+            "rust",
+            "crates/wolfden-scaffold/templates/rust/src/lib.rs.in",
+        ),
         ("docs/concepts/resource-types.md", "rust", "examples/hello-resource/src/tests.rs"),
         ("docs/concepts/resource-types.md", "c", "examples/c/counter.c"),
     ] {
@@ -58,7 +70,10 @@ fn examples_are_excerpts_of_tested_sources() {
         };
         let mut source_lines = source.lines().map(str::trim);
         for line in block.lines().map(str::trim).filter(|line| !line.starts_with("// ...")) {
-            assert!(source_lines.any(|source_line| source_line == line), "not in {path}, or not in this order: {line}");
+            assert!(
+                source_lines.any(|source_line| source_line == line),
+                "not in {path}, or not in this order: {line}"
+            );
         }
     }
 }
@@ -67,10 +82,16 @@ fn examples_are_excerpts_of_tested_sources() {
 fn readme_figures_are_those_of_the_generated_pages() {
     let numbers = |file: &str, marker: &str| -> Vec<u32> {
         let text = read_repo_file(file);
-        let line = text.lines().find(|line| line.contains(marker)).unwrap_or_else(|| panic!("{file}: {marker}"));
+        let line = text
+            .lines()
+            .find(|line| line.contains(marker))
+            .unwrap_or_else(|| panic!("{file}: {marker}"));
         line.split([' ', '[']).filter_map(|word| word.parse().ok()).collect()
     };
-    assert_eq!(numbers("README.md", " cases agree"), numbers("docs/reference/conformance.md", " cases [agree]"));
+    assert_eq!(
+        numbers("README.md", " cases agree"),
+        numbers("docs/reference/conformance.md", " cases [agree]")
+    );
     assert_eq!(numbers("README.md", " work]"), numbers("docs/reference/parity.md", " work: "));
 }
 
@@ -95,31 +116,48 @@ fn wait_until_settled(lab: &Lab) {
 
 /// Only a block that sleeps through a failover needs the lab's short detection time.
 fn set_detection_time(lab: &Lab, block: &str) {
-    let threshold =
-        if block.lines().any(|line| line.starts_with("sleep ")) { LAB_THRESHOLD } else { TOLERANT_THRESHOLD };
+    let threshold = if block.lines().any(|line| line.starts_with("sleep ")) {
+        LAB_THRESHOLD
+    } else {
+        TOLERANT_THRESHOLD
+    };
     let change = json!({ "Properties": { "SameSubnetThreshold": threshold, "CrossSubnetThreshold": threshold } });
     // Until then a busy machine may be without quorum.
-    eventually(|| lab.diagnostics(), || lab.request("PATCH", "/cluster", change.clone()).is_accepted());
+    eventually(
+        || lab.diagnostics(),
+        || lab.request("PATCH", "/cluster", change.clone()).is_accepted(),
+    );
     // Leases that were granted for a longer time have to run out.
     lab.wait_until_timeout(SETTLE_TIMEOUT, "/cluster", |cluster| {
-        cluster["FenceMs"].as_u64() < cluster["DetectionMs"].as_u64().map(|detection_ms| 2 * detection_ms)
+        cluster["FenceMs"].as_u64()
+            < cluster["DetectionMs"].as_u64().map(|detection_ms| 2 * detection_ms)
     });
 }
 
-/// Runs a block in the lab. What it writes below /tmp goes into the test's folder, and port 7820 is the lab's.
+/// Runs a block in the lab. What it writes below /tmp goes into the test's folder, and port 7820 is
+/// the lab's.
 fn run_block(test_dir: &TestDir, lab: &Lab, file: &str, block: &str) {
     set_detection_time(lab, block);
     wait_until_settled(lab);
     let path = std::env::var("PATH").expect("a PATH");
-    let path = format!("{}:{path}", artifacts::cluster().parent().expect("the path has a parent").display());
-    let (_, port) = lab.url().trim_end_matches('/').rsplit_once(':').expect("the address has a port");
+    let path = format!(
+        "{}:{path}",
+        artifacts::cluster().parent().expect("the path has a parent").display()
+    );
+    let (_, port) =
+        lab.url().trim_end_matches('/').rsplit_once(':').expect("the address has a port");
     let script = to_script(block).replace(":7820/", &format!(":{port}/"));
     let script = script.replace("/tmp/", &format!("{}/", test_dir.path().display()));
     let mut bash = Command::new("bash");
     bash.args(["-c", &script]).current_dir(artifacts::root()).env("PATH", &path);
     bash.env("XDG_STATE_HOME", test_dir.state_dir()).env_remove("CLUSTER_ENDPOINT");
     let output = bash.output().expect("the command can be started");
-    assert!(output.status.success(), "{file}: {}\n{script}\n{}", output.status, combined_output(&output));
+    assert!(
+        output.status.success(),
+        "{file}: {}\n{script}\n{}",
+        output.status,
+        combined_output(&output)
+    );
     lab.request_ok("POST", "/lab/heal", json!({}));
     wait_until_settled(lab);
 }
@@ -178,7 +216,9 @@ fn commands_of_the_guides_to_api_trace_and_built_in_types_succeed() {
 #[test]
 fn commands_of_the_postgresql_example_succeed() {
     const PAGE: &str = "examples/postgresql-resource/README.md";
-    let [block] = &code_blocks(&read_repo_file(PAGE), "sh")[..] else { panic!("one block is expected") };
+    let [block] = &code_blocks(&read_repo_file(PAGE), "sh")[..] else {
+        panic!("one block is expected")
+    };
     let test_dir = TestDir::new();
     make_world_readable(test_dir.path());
     let lab = Lab::up(&test_dir, 3);

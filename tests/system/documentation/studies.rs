@@ -1,4 +1,5 @@
-//! Runs the commands of docs/guides/studies.md, and checks what it says of threads, shards, replays, refusals and signals.
+//! Runs the commands of docs/guides/studies.md, and checks what it says of threads, shards,
+//! replays, refusals and signals.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -17,7 +18,10 @@ const QUICK: (&str, &str) = (
 const QUICK_STUDY: &str = "cluster study \"it's quick.scenario\"";
 
 fn blocks(kind: &str) -> impl Iterator<Item = &str> {
-    PAGE.split("```").skip(1).step_by(2).filter_map(move |block| block.strip_prefix(kind)?.strip_prefix('\n'))
+    PAGE.split("```")
+        .skip(1)
+        .step_by(2)
+        .filter_map(move |block| block.strip_prefix(kind)?.strip_prefix('\n'))
 }
 
 /// A folder with the scenarios, in which command lines are run.
@@ -26,7 +30,8 @@ struct Folder(TempDir);
 impl Folder {
     fn new() -> Folder {
         let folder = Folder(tempfile::tempdir().expect("a folder"));
-        folder.write("stretch.scenario", blocks("scenario").next().expect("the page has a scenario"));
+        folder
+            .write("stretch.scenario", blocks("scenario").next().expect("the page has a scenario"));
         folder.write(QUICK.0, QUICK.1);
         folder
     }
@@ -36,12 +41,17 @@ impl Folder {
     }
 
     fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.0.path().join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
+        fs::read_to_string(self.0.path().join(name))
+            .unwrap_or_else(|error| panic!("{name}: {error}"))
     }
 
     fn command(&self, line: &str) -> Command {
         let program = artifacts::cluster();
-        let path = format!("{}:{}", program.parent().expect("a folder").display(), std::env::var("PATH").expect("set"));
+        let path = format!(
+            "{}:{}",
+            program.parent().expect("a folder").display(),
+            std::env::var("PATH").expect("set")
+        );
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec {line}")]).env("PATH", path).current_dir(self.0.path());
         command
@@ -61,7 +71,12 @@ impl Folder {
     /// What a command prints that must exit with code 1.
     fn run_failing(&self, line: &str) -> String {
         let output = self.output(line);
-        assert_eq!(output.status.code(), Some(1), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        assert_eq!(
+            output.status.code(),
+            Some(1),
+            "{line}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         String::from_utf8(output.stdout).expect("text")
     }
 
@@ -96,12 +111,16 @@ fn commands_of_the_page_work() {
 #[test]
 fn results_depend_on_neither_threads_nor_shards() {
     let folder = Folder::new();
-    let scenario = format!("{QUICK_STUDY} --vary SameSubnetThreshold=4,8 --vary 'Priority of Web=1000' --runs 5");
-    for study in
-        [scenario.as_str(), "cluster study availability --nodes 2 --duration 10min --node-failures 300s/30s --runs 2"]
-    {
+    let scenario = format!(
+        "{QUICK_STUDY} --vary SameSubnetThreshold=4,8 --vary 'Priority of Web=1000' --runs 5"
+    );
+    for study in [
+        scenario.as_str(),
+        "cluster study availability --nodes 2 --duration 10min --node-failures 300s/30s --runs 2",
+    ] {
         let results = |command: &str| {
-            let table = folder.run(&format!("{command} --csv all.csv --jsonl all.jsonl --html all.html"));
+            let table =
+                folder.run(&format!("{command} --csv all.csv --jsonl all.jsonl --html all.html"));
             [table, folder.read("all.csv"), folder.read("all.jsonl"), folder.read("all.html")]
         };
         let expected = results(&format!("{study} --threads 1"));
@@ -118,14 +137,18 @@ fn results_depend_on_neither_threads_nor_shards() {
 fn failed_run_fails_the_study_and_its_merge() {
     let folder = Folder::new();
     folder.write(QUICK.0, &format!("{}expect Web Online on n1\n", QUICK.1));
-    assert!(folder.run_failing(&format!("{QUICK_STUDY} --runs 1 --csv rows")).contains("Failed run"));
+    assert!(
+        folder.run_failing(&format!("{QUICK_STUDY} --runs 1 --csv rows")).contains("Failed run")
+    );
     folder.run_failing("cluster study merge rows");
 }
 
 #[test]
 fn shard_has_runs_of_every_value() {
     let folder = Folder::new();
-    folder.run(&format!("{QUICK_STUDY} --vary SameSubnetThreshold=4,5,6 --runs 3 --shard 2/3 --jsonl rows"));
+    folder.run(&format!(
+        "{QUICK_STUDY} --vary SameSubnetThreshold=4,5,6 --runs 3 --shard 2/3 --jsonl rows"
+    ));
     let points: Vec<_> = folder.rows("rows").iter().map(|row| row["Point"].clone()).collect();
     assert_eq!(points, [0, 1, 2]);
 }
@@ -133,23 +156,35 @@ fn shard_has_runs_of_every_value() {
 #[test]
 fn each_row_has_the_command_that_replays_it() {
     let folder = Folder::new();
-    let scenario = format!("{QUICK_STUDY} --vary 'RestartDelay of App=100' --vary SameSubnetThreshold=4,8");
-    let availability = "cluster study availability --nodes 3 --model DiskOnly,NodeMajority --no-dynamic --timing lab --node-failures 10min/1min \
-                        --duration 20min";
+    let scenario =
+        format!("{QUICK_STUDY} --vary 'RestartDelay of App=100' --vary SameSubnetThreshold=4,8");
+    let availability = "cluster study availability --nodes 3 --model DiskOnly,NodeMajority \
+        --no-dynamic --timing lab --node-failures 10min/1min --duration 20min";
     for (study, logged) in [
         (scenario.as_str(), "> kill n1"),
-        ("cluster study 'unplug n1' --nodes 2,3 --model node-share --windows 2012R2", "> unplug n1"),
+        (
+            "cluster study 'unplug n1' --nodes 2,3 --model node-share --windows 2012R2",
+            "> unplug n1",
+        ),
         (availability, "; outage so far"),
     ] {
         folder.run(&format!("{study} --runs 2 --seed 40 --jsonl rows"));
         let rows = folder.rows("rows");
         assert_eq!(rows.len(), 4);
         for row in rows {
-            let log = folder.run(&format!("{} --jsonl replayed", row["Replay"].as_str().expect("a command")));
+            let log = folder
+                .run(&format!("{} --jsonl replayed", row["Replay"].as_str().expect("a command")));
             assert!(log.contains(logged), "{log}");
             let replayed = &folder.rows("replayed")[0];
-            for field in ["parameters", "seed", "duration_ms", "groups", "transitions", "exact_availability", "replay"]
-            {
+            for field in [
+                "parameters",
+                "seed",
+                "duration_ms",
+                "groups",
+                "transitions",
+                "exact_availability",
+                "replay",
+            ] {
                 assert_eq!(replayed[field], row[field], "{field}");
             }
         }
@@ -169,7 +204,8 @@ fn bad_studies_are_refused_before_a_file_is_touched() {
         (format!("{QUICK_STUDY} --shard 4/3"), "K from 1 to N"),
         (format!("{QUICK_STUDY} --runs 2 --shard 3/3"), "this shard has none"),
         (
-            "cluster study availability --nodes 2 --model NodeMajority --duration 35000d --runs 400 --no-skip"
+            "cluster study availability --nodes 2 --model NodeMajority --duration 35000d --runs \
+             400 --no-skip"
                 .to_owned(),
             " days on ",
         ),
@@ -185,23 +221,31 @@ fn bad_studies_are_refused_before_a_file_is_touched() {
 #[test]
 fn interrupted_study_keeps_its_finished_rows() {
     let folder = Folder::new();
-    let line = format!("{QUICK_STUDY} --runs 1000000 --max-hours 100000 --threads 2 --log --csv rows --html page");
+    let line = format!(
+        "{QUICK_STUDY} --runs 1000000 --max-hours 100000 --threads 2 --log --csv rows --html page"
+    );
     for signal in [Signal::INT, Signal::TERM, Signal::KILL] {
-        let mut study = Running(folder.command(&line).stdout(Stdio::piped()).spawn().expect("a shell"));
-        let mut lines = BufReader::new(study.0.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
+        let mut study =
+            Running(folder.command(&line).stdout(Stdio::piped()).spawn().expect("a shell"));
+        let mut lines =
+            BufReader::new(study.0.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
         // A run's log is printed after its row is written.
         assert!(lines.any(|line| line.contains("--seed 3 ")));
         lab::signal(i32::try_from(study.0.id()).expect("a process id"), signal);
         let rest: Vec<String> = lines.collect();
         let status = study.0.wait().expect("a child");
         let merged: serde_json::Value =
-            serde_json::from_str(&folder.run_failing("cluster study merge rows --json")).expect("JSON");
+            serde_json::from_str(&folder.run_failing("cluster study merge rows --json"))
+                .expect("JSON");
         let runs = merged["Runs"].as_u64().expect("a number");
         assert!(runs >= 3, "{runs}");
         if signal != Signal::KILL {
             let extent = format!("Incomplete: {runs} of 1000000 runs");
             assert_eq!(status.code(), Some(130));
-            assert!(rest.iter().any(|line| line.starts_with(&extent)) && folder.read("page").contains(&extent));
+            assert!(
+                rest.iter().any(|line| line.starts_with(&extent))
+                    && folder.read("page").contains(&extent)
+            );
         }
     }
 }
@@ -209,9 +253,16 @@ fn interrupted_study_keeps_its_finished_rows() {
 #[test]
 fn terminal_shows_a_progress_bar() {
     let folder = Folder::new();
-    folder.write("study", &format!("exec {QUICK_STUDY} --runs 1000000 --max-hours 100000 --threads 1\n"));
+    folder.write(
+        "study",
+        &format!("exec {QUICK_STUDY} --runs 1000000 --max-hours 100000 --threads 1\n"),
+    );
     let mut command = folder.command("script --quiet --return --command 'exec sh study' /dev/null");
-    command.env("TERM", "xterm").env("SHELL", "/bin/sh").stdin(Stdio::piped()).stdout(Stdio::piped());
+    command
+        .env("TERM", "xterm")
+        .env("SHELL", "/bin/sh")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped());
     let mut terminal = Running(command.spawn().expect("a shell"));
     let (mut screen, mut shown) = (terminal.0.stdout.take().expect("a pipe"), Vec::new());
     while !String::from_utf8_lossy(&shown).contains("/1000000 runs, ") {

@@ -26,7 +26,8 @@ const CLUS_OBJECT_RESOURCE_TYPE: u32 = 2;
 const CLUS_OBJECT_CLUSTER: u32 = 7;
 const OUTPUT_BYTES: u32 = 65_536;
 
-/// A kind of object: its `CLUSTER_ENUM` bit, its `CLUS_OBJECT` number and the opnums of its methods.
+/// A kind of object: its `CLUSTER_ENUM` bit, its `CLUS_OBJECT` number and the opnums of its
+/// methods.
 struct Kind {
     name: &'static str,
     mask: u32,
@@ -41,8 +42,24 @@ const KINDS: [Kind; 5] = [
     Kind { name: "node", mask: 1, number: 4, open: 66, get_id: 48, get_state: 68, control: 79 },
     Kind { name: "resource", mask: 4, number: 1, open: 8, get_id: 14, get_state: 12, control: 73 },
     Kind { name: "group", mask: 8, number: 3, open: 41, get_id: 47, get_state: 45, control: 77 },
-    Kind { name: "network", mask: 0x10, number: 5, open: 81, get_id: 86, get_state: 83, control: 89 },
-    Kind { name: "interface", mask: 0x20, number: 6, open: 92, get_id: 96, get_state: 94, control: 98 },
+    Kind {
+        name: "network",
+        mask: 0x10,
+        number: 5,
+        open: 81,
+        get_id: 86,
+        get_state: 83,
+        control: 89,
+    },
+    Kind {
+        name: "interface",
+        mask: 0x20,
+        number: 6,
+        open: 92,
+        get_id: 96,
+        get_state: 94,
+        control: 98,
+    },
 ];
 
 pub(super) fn read(address: SocketAddr, facts: &mut Facts) {
@@ -50,7 +67,8 @@ pub(super) fn read(address: SocketAddr, facts: &mut Facts) {
     let mut root = facts.about("CMRP", "cluster", "");
     let (_, cluster): (u32, Handle) = client.call(OPEN_CLUSTER, &());
     root.add("Name", client.call::<Option<String>>(GET_CLUSTER_NAME, &()));
-    let (resource, path, size): (Option<String>, Option<String>, u32) = client.call(GET_QUORUM_RESOURCE, &());
+    let (resource, path, size): (Option<String>, Option<String>, u32) =
+        client.call(GET_QUORUM_RESOURCE, &());
     root.add("QuorumResource", resource);
     root.add("QuorumPath", path);
     root.add("MaxQuorumLogSize", size);
@@ -62,7 +80,13 @@ pub(super) fn read(address: SocketAddr, facts: &mut Facts) {
         }
     }
     let mut object = root.other("restype", TYPE);
-    send_controls(client, &mut object, RESOURCE_TYPE_CONTROL, CLUS_OBJECT_RESOURCE_TYPE, (cluster, Text(TYPE)));
+    send_controls(
+        client,
+        &mut object,
+        RESOURCE_TYPE_CONTROL,
+        CLUS_OBJECT_RESOURCE_TYPE,
+        (cluster, Text(TYPE)),
+    );
 }
 
 fn read_object(client: &mut Client, object: &mut Object<'_>, kind: &Kind) {
@@ -78,18 +102,28 @@ fn read_object(client: &mut Client, object: &mut Object<'_>, kind: &Kind) {
             object.add(fact, enumerate(client, CREATE_GROUP_RESOURCE_ENUM, &(handle, mask)));
         }
     } else if kind.name == "resource" {
-        let (_, node, group): (u32, Option<String>, Option<String>) = client.call(kind.get_state, &handle);
+        let (_, node, group): (u32, Option<String>, Option<String>) =
+            client.call(kind.get_state, &handle);
         object.add("OwnerNode", node);
         object.add("OwnerGroup", group);
         object.add("ResourceType", client.call::<Option<String>>(GET_RESOURCE_TYPE, &handle));
-        object.add("DependencyExpression", client.call::<Option<String>>(GET_RESOURCE_DEPENDENCY_EXPRESSION, &handle));
+        object.add(
+            "DependencyExpression",
+            client.call::<Option<String>>(GET_RESOURCE_DEPENDENCY_EXPRESSION, &handle),
+        );
         for (fact, mask) in [("DependsOn", 1u32), ("PossibleOwners", 4)] {
             object.add(fact, enumerate(client, CREATE_RES_ENUM, &(handle, mask)));
         }
     }
 }
 
-fn send_controls(client: &mut Client, object: &mut Object<'_>, method: u16, kind: u32, target: impl Encode + Copy) {
+fn send_controls(
+    client: &mut Client,
+    object: &mut Object<'_>,
+    method: u16,
+    kind: u32,
+    target: impl Encode + Copy,
+) {
     for operation in OPERATIONS {
         let parameters = (target, (kind << 24) | operation, None::<Bytes>, 0u32, OUTPUT_BYTES);
         let (_capacity, _offset, output, _returned, _required, _rpc_status, code) =

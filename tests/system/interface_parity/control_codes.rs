@@ -21,7 +21,8 @@ const DISK_INFO_EX: u32 = 497;
 const AVAILABLE_DISKS_EX: u32 = 501;
 const SHARED_VOLUME_INFO: u32 = 549;
 
-/// These are sent to every object, which refuses those that do not apply. `read.c` has the same list.
+/// These are sent to every object, which refuses those that do not apply. `read.c` has the same
+/// list.
 pub(super) const OPERATIONS: [u32; 13] = [
     CHARACTERISTICS,
     FLAGS,
@@ -66,7 +67,9 @@ fn add_properties(object: &mut Object<'_>, prefix: &str, list: &[u8]) {
     for property in property_list::parse(list).expect("a property list") {
         let fact = format!("{prefix}.{}", property.name);
         match property.value().expect("a well-formed value") {
-            Value::Sz(text) | Value::ExpandSz(text) | Value::ExpandedSz(text) => object.add(&fact, text),
+            Value::Sz(text) | Value::ExpandSz(text) | Value::ExpandedSz(text) => {
+                object.add(&fact, text)
+            }
             Value::MultiSz(texts) => object.add(&fact, texts),
             Value::Word(value) => object.add(&fact, value),
             Value::Dword(value) => object.add(&fact, value),
@@ -84,7 +87,9 @@ fn add_disks(object: &mut Object<'_>, resource: &str, list: &[u8]) {
     let entries = property_list::parse_values(list).expect("a value list");
     // Each disk's entries start with its signature.
     for entries in entries.chunk_by(|_, next| next.syntax != syntax::DISK_SIGNATURE) {
-        let find = |wanted| entries.iter().find(|entry| entry.syntax == wanted).expect("a complete disk").data;
+        let find = |wanted| {
+            entries.iter().find(|entry| entry.syntax == wanted).expect("a complete disk").data
+        };
         let disk_number = number(find(syntax::DISK_NUMBER)).to_string();
         let mut disk = object.other("disk", &disk_number);
         disk.add("Resource", resource);

@@ -28,7 +28,12 @@ pub(super) struct Object<'a> {
 }
 
 impl Facts {
-    pub(super) fn about<'a>(&'a mut self, reader: &'a str, kind: &'a str, name: &'a str) -> Object<'a> {
+    pub(super) fn about<'a>(
+        &'a mut self,
+        reader: &'a str,
+        kind: &'a str,
+        name: &'a str,
+    ) -> Object<'a> {
         Object { facts: self, reader, kind, name }
     }
 
@@ -39,7 +44,8 @@ impl Facts {
     /// A dependency expression may refer to a resource by its name or by its id.
     fn with_resource_names(&self, reader: &str, mut expression: String) -> String {
         for answer in self.0.iter().filter(|answer| answer.reader == reader) {
-            let name = answer.key.strip_prefix("resource/").and_then(|rest| rest.strip_suffix("/Id"));
+            let name =
+                answer.key.strip_prefix("resource/").and_then(|rest| rest.strip_suffix("/Id"));
             if let (Some(name), Some(id)) = (name, answer.value.as_str()) {
                 expression = expression.replace(id, name);
             }
@@ -89,11 +95,12 @@ impl Rules {
     }
 
     pub(super) fn expected(&self, phase: &str) -> Facts {
-        let answers = self.sections["always"].iter().chain(&self.sections[phase]).map(|rule| Answer {
-            reader: EXPECTED.to_owned(),
-            key: rule.pattern.clone(),
-            value: rule.argument.as_str().into(),
-        });
+        let answers =
+            self.sections["always"].iter().chain(&self.sections[phase]).map(|rule| Answer {
+                reader: EXPECTED.to_owned(),
+                key: rule.pattern.clone(),
+                value: rule.argument.as_str().into(),
+            });
         Facts(answers.collect())
     }
 
@@ -120,7 +127,8 @@ impl Rules {
         for key in keys {
             let Some(values) = table.get(&self.canonical_key(key)) else { continue };
             let required = self.find("required", key).unwrap_or_default().split_whitespace();
-            let missing: Vec<&str> = required.filter(|reader| !has_answered(reader, values)).collect();
+            let missing: Vec<&str> =
+                required.filter(|reader| !has_answered(reader, values)).collect();
             if !missing.is_empty() {
                 problems.push(format!("{key}: missing from {}", missing.join(", ")));
             }
@@ -143,7 +151,9 @@ impl Rules {
 
     fn is_ignored(&self, answer: &Answer) -> bool {
         let readers = self.find("ignored", &answer.key);
-        readers.is_some_and(|readers| readers.is_empty() || readers.split(' ').any(|reader| reader == answer.reader))
+        readers.is_some_and(|readers| {
+            readers.is_empty() || readers.split(' ').any(|reader| reader == answer.reader)
+        })
     }
 
     /// A common property is the same fact as a field of that name.
@@ -160,7 +170,8 @@ impl Rules {
             Value::String(text) => text.clone(),
             Value::Number(_) | Value::Object(_) => value.to_string(),
             Value::Array(items) => {
-                let mut items: Vec<String> = items.iter().map(|item| self.canonical_value(key, item)).collect();
+                let mut items: Vec<String> =
+                    items.iter().map(|item| self.canonical_value(key, item)).collect();
                 if self.find("unordered", key).is_some() {
                     items.sort();
                 }
@@ -174,12 +185,19 @@ impl Rules {
 
     /// The argument of the section's first rule that matches the key.
     fn find(&self, section: &str, key: &str) -> Option<&str> {
-        self.sections[section].iter().find(|rule| is_match(&rule.pattern, key)).map(|rule| rule.argument.as_str())
+        self.sections[section]
+            .iter()
+            .find(|rule| is_match(&rule.pattern, key))
+            .map(|rule| rule.argument.as_str())
     }
 }
 
 fn disagreements(table: &BTreeMap<String, Values<'_>>) -> Vec<String> {
-    table.iter().filter(|(_, values)| values.len() > 1).map(|(key, values)| format!("{key}: {values:?}")).collect()
+    table
+        .iter()
+        .filter(|(_, values)| values.len() > 1)
+        .map(|(key, values)| format!("{key}: {values:?}"))
+        .collect()
 }
 
 fn has_answered(reader: &str, values: &Values<'_>) -> bool {

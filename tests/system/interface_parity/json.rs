@@ -21,14 +21,23 @@ const KINDS: [(&str, &str); 6] = [
 
 pub(super) fn read_rest(reader: &str, lab: &Lab, facts: &mut Facts) {
     let read_object = |object: &mut Object<'_>, path: &str, view: &Value| {
-        add_object(object, view, &lab.get(&format!("{path}/properties")), &lab.get(&format!("{path}/parameters")));
+        add_object(
+            object,
+            view,
+            &lab.get(&format!("{path}/properties")),
+            &lab.get(&format!("{path}/parameters")),
+        );
     };
     let mut root = facts.about(reader, "cluster", "");
     read_object(&mut root, "/cluster", &lab.get("/cluster"));
     for (kind, collection) in KINDS {
         for view in items(&lab.get(collection)) {
             let name = json_text(&view["Name"]);
-            read_object(&mut root.other(kind, &name), &format!("{collection}/{}", encode_segment(&name)), view);
+            read_object(
+                &mut root.other(kind, &name),
+                &format!("{collection}/{}", encode_segment(&name)),
+                view,
+            );
         }
     }
     let path = format!("/resource-types/{}", encode_segment(TYPE));
@@ -40,7 +49,8 @@ pub(super) fn read_rest(reader: &str, lab: &Lab, facts: &mut Facts) {
 
 pub(super) fn read_command_line(test_dir: &TestDir, facts: &mut Facts) {
     let ask = |arguments: &[&str]| -> Value {
-        serde_json::from_str(&run(cluster(test_dir).arg("--json").args(arguments))).expect("the command prints JSON")
+        serde_json::from_str(&run(cluster(test_dir).arg("--json").args(arguments)))
+            .expect("the command prints JSON")
     };
     let mut root = facts.about("CLI", "cluster", "");
     add_object(&mut root, &ask(&["status"])["Cluster"], &ask(&["properties"]), &ask(&["params"]));
@@ -52,7 +62,8 @@ pub(super) fn read_command_line(test_dir: &TestDir, facts: &mut Facts) {
             add_object(&mut root.other(kind, &name), view, &common[&name], &private[&name]);
         }
     }
-    let [view, common, private] = ["show", "properties", "params"].map(|verb| ask(&["restype", verb, TYPE]));
+    let [view, common, private] =
+        ["show", "properties", "params"].map(|verb| ask(&["restype", verb, TYPE]));
     add_object(&mut root.other("restype", TYPE), &view, &common, &private);
     add_quorum(&mut root, &ask(&["quorum", "show"]));
     add_disks(&mut root, &ask(&["disk", "list"]));
@@ -61,8 +72,10 @@ pub(super) fn read_command_line(test_dir: &TestDir, facts: &mut Facts) {
     for name in NAMES {
         let output = cluster(test_dir).args(["--json", "--cluster", name, "status"]).output();
         let status: Value =
-            serde_json::from_slice(&output.expect("the command can be started").stdout).unwrap_or_default();
-        root.other("name", name).add("Opens", status["Cluster"]["Name"].as_str().unwrap_or("nothing"));
+            serde_json::from_slice(&output.expect("the command can be started").stdout)
+                .unwrap_or_default();
+        root.other("name", name)
+            .add("Opens", status["Cluster"]["Name"].as_str().unwrap_or("nothing"));
     }
 }
 
@@ -74,7 +87,10 @@ fn add_object(object: &mut Object<'_>, view: &Value, common: &Value, private: &V
         }
     }
     for node in items(&view["SharedVolume"]["Nodes"]) {
-        object.add(&format!("SharedVolume.State on {}", json_text(&node["Node"])), node["State"].clone());
+        object.add(
+            &format!("SharedVolume.State on {}", json_text(&node["Node"])),
+            node["State"].clone(),
+        );
     }
 }
 

@@ -1,5 +1,5 @@
-//! A lab's folder is copied, moved, deleted and restored. The original is unaffected, and every suggested command works
-//! as printed.
+//! A lab's folder is copied, moved, deleted and restored. The original is unaffected, and every
+//! suggested command works as printed.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -40,8 +40,7 @@ fn copy_of_running_lab_becomes_a_separate_cluster() {
     let original = Lab::up(&test_dir, 3);
     write_value(&original, "before");
     original.post_and_wait("/groups", json!({ "Name": "Sleep" }));
-    let parameters =
-        json!({ "CommandLine": "sleep 600", "CurrentDirectory": test_dir.shared_dir().display().to_string() });
+    let parameters = json!({ "CommandLine": "sleep 600", "CurrentDirectory": test_dir.shared_dir().display().to_string() });
     let kind = "Generic Application";
     let sleeper = json!({ "Name": "Sleeper", "Group": "Sleep", "ResourceType": kind, "Parameters": parameters });
     original.request_ok("POST", "/resources", sleeper);
@@ -50,15 +49,20 @@ fn copy_of_running_lab_becomes_a_separate_cluster() {
     let copied = test_dir.path().join("a copy");
     copy(&test_dir.lab_dir(), &copied);
 
-    let Output { status, stderr, .. } =
-        up_command(&copied).env("XDG_STATE_HOME", test_dir.state_dir()).output().expect("the command can be started");
+    let Output { status, stderr, .. } = up_command(&copied)
+        .env("XDG_STATE_HOME", test_dir.state_dir())
+        .output()
+        .expect("the command can be started");
     let output = String::from_utf8_lossy(&stderr).into_owned();
     assert!(!status.success() && output.contains("is a copy of the lab in"), "{output}");
     assert!(before.iter().all(Process::is_alive), "a process of the original lab was killed");
 
     // Run the suggested command exactly as printed.
-    let suggested_command =
-        output.lines().map(str::trim).find(|line| line.starts_with("cluster up")).expect("a suggested command");
+    let suggested_command = output
+        .lines()
+        .map(str::trim)
+        .find(|line| line.starts_with("cluster up"))
+        .expect("a suggested command");
     let program = artifacts::cluster();
     let path = format!(
         "{}:{}",
@@ -76,7 +80,10 @@ fn copy_of_running_lab_becomes_a_separate_cluster() {
     );
     assert_ne!(lab_copy.get("/cluster")["Id"], original.get("/cluster")["Id"]);
     let folder = lab_copy.get("/resources/Sleeper/parameters")["CurrentDirectory"]["Value"].clone();
-    assert_eq!(folder, json!(copied.canonicalize().expect("the path exists").join("shared").display().to_string()));
+    assert_eq!(
+        folder,
+        json!(copied.canonicalize().expect("the path exists").join("shared").display().to_string())
+    );
 
     for number in 0..20 {
         write_value(&original, &format!("original {number}"));
@@ -100,7 +107,8 @@ fn copy_of_running_lab_becomes_a_separate_cluster() {
 #[test]
 fn moved_or_restored_lab_keeps_working() {
     let test_dir = TestDir::new();
-    let (home, moved, backup) = (test_dir.lab_dir(), test_dir.path().join("moved"), test_dir.path().join("backup"));
+    let (home, moved, backup) =
+        (test_dir.lab_dir(), test_dir.path().join("moved"), test_dir.path().join("backup"));
     let lab = Lab::up(&test_dir, 3);
     write_value(&lab, "1");
     let id = lab.get("/cluster")["Id"].clone();
@@ -135,7 +143,11 @@ fn moved_or_restored_lab_keeps_working() {
     let lab = Lab::start_in(&test_dir, &moved, up_command(&moved));
     lab.wait_for_nodes(&ALL_NODES, "Up");
     assert_eq!(value_names(&lab), ["1", "3"]);
-    assert!(!lab.startup_output().iter().any(|line| line.contains("copy")), "{:?}", lab.startup_output());
+    assert!(
+        !lab.startup_output().iter().any(|line| line.contains("copy")),
+        "{:?}",
+        lab.startup_output()
+    );
     lab.shutdown();
 }
 
@@ -155,10 +167,13 @@ fn node_restored_from_backup_catches_up_from_peers() {
 
     let lab = Lab::up(&test_dir, 3);
     lab.wait_for_nodes(&ALL_NODES, "Up");
-    lab.node("n2")
-        .wait_until("/registry?key=Kept", |key| key["Values"].as_array().is_some_and(|values| values.len() == 2));
+    lab.node("n2").wait_until("/registry?key=Kept", |key| {
+        key["Values"].as_array().is_some_and(|values| values.len() == 2)
+    });
     let backups = std::fs::read_dir(&node).expect("the folder is readable").flatten();
-    let backups = backups.filter(|entry| entry.file_name().to_string_lossy().starts_with("store.aside-")).count();
+    let backups = backups
+        .filter(|entry| entry.file_name().to_string_lossy().starts_with("store.aside-"))
+        .count();
     assert!(backups > 0, "the outdated store is kept");
     lab.shutdown();
 }

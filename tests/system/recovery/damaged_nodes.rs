@@ -1,5 +1,5 @@
-//! A node's files are corrupt, missing or another node's. The lab starts without it and suggests a command, which these
-//! tests run as printed.
+//! A node's files are corrupt, missing or another node's. The lab starts without it and suggests a
+//! command, which these tests run as printed.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -16,7 +16,10 @@ const EVENT_CLUSTER_FAILED_TO_FORM: u32 = 5398;
 const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).expect("the folder is readable").flatten().map(|entry| entry.path());
+    let entries = std::fs::read_dir(folder)
+        .expect("the folder is readable")
+        .flatten()
+        .map(|entry| entry.path());
     entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 
@@ -36,7 +39,12 @@ fn suggested_args(text: &str) -> Vec<String> {
 fn run_cli_ok(test_dir: &TestDir, args: &[String]) {
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let output = lab::run_cli(test_dir, &args);
-    assert!(output.status.success(), "cluster {}: {}", args.join(" "), String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "cluster {}: {}",
+        args.join(" "),
+        String::from_utf8_lossy(&output.stderr)
+    );
 }
 
 /// Runs `cluster up` with extra options.
@@ -56,7 +64,9 @@ fn lab_skips_damaged_node_and_suggested_command_rebuilds_it() {
     type Damage = fn(&Path);
     let damages: [(&str, Damage); 5] = [
         ("is damaged", corrupt_store),
-        ("is missing", |node| std::fs::remove_dir_all(node.join("store")).expect("the folder can be removed")),
+        ("is missing", |node| {
+            std::fs::remove_dir_all(node.join("store")).expect("the folder can be removed")
+        }),
         ("is empty", |node| {
             std::fs::remove_dir_all(node.join("store")).expect("the folder can be removed");
             std::fs::create_dir(node.join("store")).expect("the folder can be created");
@@ -82,8 +92,14 @@ fn lab_skips_damaged_node_and_suggested_command_rebuilds_it() {
             .unwrap_or_default();
         assert!(message.contains(part), "{part}: {:?}", lab.startup_output());
         let node = lab.lab_node_status("n2");
-        assert!(node["NeedsRebuild"] == true && node["Trouble"].as_str().is_some_and(|t| t.contains(part)), "{node}");
-        lab.wait_until("/events?limit=1000", |_| !lab.events_containing("n2 is not running").is_empty());
+        assert!(
+            node["NeedsRebuild"] == true
+                && node["Trouble"].as_str().is_some_and(|t| t.contains(part)),
+            "{node}"
+        );
+        lab.wait_until("/events?limit=1000", |_| {
+            !lab.events_containing("n2 is not running").is_empty()
+        });
         run_cli_ok(&test_dir, &suggested_args(&message));
         lab.wait_for_nodes(&ALL_NODES, "Up");
         lab.node("n2").wait_until("/groups/Kept", |group| group["Name"] == "Kept");
@@ -94,7 +110,9 @@ fn lab_skips_damaged_node_and_suggested_command_rebuilds_it() {
     lab.shutdown();
     std::fs::remove_dir_all(n2_dir.join("store")).expect("the folder can be removed");
     let other = n2_dir.with_file_name("n3").join("store");
-    assert!(Command::new("cp").arg("-r").arg(other).arg(&n2_dir).status().expect("cp exists").success());
+    assert!(
+        Command::new("cp").arg("-r").arg(other).arg(&n2_dir).status().expect("cp exists").success()
+    );
     lab = start_lab(&test_dir, &[]);
     lab.wait_for_nodes(&ALL_NODES, "Up");
     lab.node("n2").wait_until("/groups/Kept", |group| group["Name"] == "Kept");
@@ -125,18 +143,30 @@ fn last_intact_node_can_force_quorum() {
     let lab = start_lab(&test_dir, &[]);
     // Event 5398 says how to go on when the others are gone for good.
     let events = lab.wait_until("/events?limit=1000", |events| {
-        events.as_array().is_some_and(|all| all.iter().any(|event| event["EventId"] == EVENT_CLUSTER_FAILED_TO_FORM))
+        events.as_array().is_some_and(|all| {
+            all.iter().any(|event| event["EventId"] == EVENT_CLUSTER_FAILED_TO_FORM)
+        })
     });
-    let unformed =
-        events.as_array().into_iter().flatten().find(|event| event["EventId"] == EVENT_CLUSTER_FAILED_TO_FORM);
+    let unformed = events
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|event| event["EventId"] == EVENT_CLUSTER_FAILED_TO_FORM);
     let reason = unformed.expect("the event was found above")["Why"].to_string();
-    let suggested =
-        reason.split("cluster node start NAME").nth(1).map(|rest| rest.trim_matches(['"', ']', ' ']).to_owned());
+    let suggested = reason
+        .split("cluster node start NAME")
+        .nth(1)
+        .map(|rest| rest.trim_matches(['"', ']', ' ']).to_owned());
     let option = suggested.unwrap_or_else(|| panic!("no advice in {reason}"));
     run_cli_ok(&test_dir, &["node".into(), "start".into(), "n1".into(), option]);
     lab.wait_for_quorum();
     for name in ["n2", "n3"] {
-        let message = lab.startup_output().iter().find(|line| line.starts_with(name)).cloned().unwrap_or_default();
+        let message = lab
+            .startup_output()
+            .iter()
+            .find(|line| line.starts_with(name))
+            .cloned()
+            .unwrap_or_default();
         run_cli_ok(&test_dir, &suggested_args(&message));
     }
     lab.wait_for_nodes(&ALL_NODES, "Up");
@@ -148,11 +178,16 @@ fn last_intact_node_can_force_quorum() {
         corrupt_store(&test_dir.lab_dir().join(name));
     }
     let mut command = Command::new(artifacts::cluster());
-    command.args(["up", "--port", "0", "--dir"]).arg(test_dir.lab_dir()).env("XDG_STATE_HOME", test_dir.state_dir());
+    command
+        .args(["up", "--port", "0", "--dir"])
+        .arg(test_dir.lab_dir())
+        .env("XDG_STATE_HOME", test_dir.state_dir());
     let output = command.output().expect("the command can be started");
     let message = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(
-        !output.status.success() && message.contains("n1: ") && message.contains("restore a copy of the folder"),
+        !output.status.success()
+            && message.contains("n1: ")
+            && message.contains("restore a copy of the folder"),
         "{message}"
     );
     assert_eq!(wolfden_tests::processes::referencing(&test_dir.path().display().to_string()), []);
@@ -169,10 +204,14 @@ fn repair_recovers_lab_with_all_journals_corrupt() {
     for name in ALL_NODES {
         lab.node(name).wait_until("/groups/Lost", |group| group["Name"] == "Lost");
     }
-    let (id, folder) = (lab.get("/cluster")["Id"].clone(), test_dir.lab_dir().display().to_string());
+    let (id, folder) =
+        (lab.get("/cluster")["Id"].clone(), test_dir.lab_dir().display().to_string());
     let repair = |options: &[&str]| {
         let output = lab::run_cli(&test_dir, &[&["repair", folder.as_str()], options].concat());
-        (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+        (
+            output.status.success(),
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+        )
     };
     let (succeeded, text) = repair(&["--write"]);
     assert!(!succeeded && text.contains("a lab is running"), "{text}");
@@ -190,12 +229,16 @@ fn repair_recovers_lab_with_all_journals_corrupt() {
     }
     let output = lab::run_cli(&test_dir, &["up", "--port", "0", "--dir", &folder]);
     assert!(
-        !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("cluster repair"),
+        !output.status.success()
+            && String::from_utf8_lossy(&output.stderr).contains("cluster repair"),
         "{output:?}"
     );
 
     let (succeeded, text) = repair(&[]);
-    assert!(succeeded && text.contains("CreateGroup") && text.contains("rebuild the cluster from n2"), "{text}");
+    assert!(
+        succeeded && text.contains("CreateGroup") && text.contains("rebuild the cluster from n2"),
+        "{text}"
+    );
     assert_eq!(repair(&[]).1, text, "a dry run changes nothing");
     let (succeeded, text) = repair(&["--node", "n7"]);
     assert!(!succeeded && text.contains("n2 is usable"), "{text}");
@@ -206,7 +249,8 @@ fn repair_recovers_lab_with_all_journals_corrupt() {
     lab.wait_for_nodes(&ALL_NODES, "Up");
     lab.wait_until("/quorum", |quorum| quorum["Votes"] == 3);
     assert!(id.is_string() && lab.get("/cluster")["Id"] == id, "it is the same cluster");
-    let exists = |name: &str| lab.request("GET", &format!("/groups/{name}"), Value::Null).status == 200;
+    let exists =
+        |name: &str| lab.request("GET", &format!("/groups/{name}"), Value::Null).status == 200;
     assert_eq!(["Kept", "KeptByOne", "Lost"].map(exists), [true, true, false]);
     lab.shutdown();
 }
@@ -216,13 +260,21 @@ fn lab_reports_service_exit_reason() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[]);
     lab.wait_for_nodes(&ALL_NODES, "Up");
-    // With HangRecoveryAction, a service that was unresponsive for this many seconds exits with an error.
-    run_cli_ok(&test_dir, &["registry", "set", "", "ClusSvcHangTimeout", "6", "--type", "REG_DWORD"].map(String::from));
-    lab.node("n2").wait_until("/cluster", |cluster| cluster["Properties"]["ClusSvcHangTimeout"] == 6);
+    // With HangRecoveryAction, a service that was unresponsive for this many seconds exits with an
+    // error.
+    run_cli_ok(
+        &test_dir,
+        &["registry", "set", "", "ClusSvcHangTimeout", "6", "--type", "REG_DWORD"]
+            .map(String::from),
+    );
+    lab.node("n2")
+        .wait_until("/cluster", |cluster| cluster["Properties"]["ClusSvcHangTimeout"] == 6);
     lab.node_action("n2", "freeze");
     let_time_pass(std::time::Duration::from_secs(7));
     lab.node_action("n2", "thaw");
-    lab.wait_until("/events?limit=1000", |_| !lab.events_containing("the Cluster service on n2 exited").is_empty());
+    lab.wait_until("/events?limit=1000", |_| {
+        !lab.events_containing("the Cluster service on n2 exited").is_empty()
+    });
     let events = format!("{:?}", lab.events_containing("the Cluster service on n2 exited"));
     assert!(events.contains("unresponsive"), "{events}");
     lab.shutdown();

@@ -1,5 +1,6 @@
-//! Daemons that a script starts: they have left their group and their session, closed all files and lost their parents, and
-//! still belong to the resource. Whatever ends or freezes a node reaches them, so that none ever runs twice.
+//! Daemons that a script starts: they have left their group and their session, closed all files and
+//! lost their parents, and still belong to the resource. Whatever ends or freezes a node reaches
+//! them, so that none ever runs twice.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -45,10 +46,17 @@ impl DaemonFixture {
             pid_path.display()
         );
         fs::write(&script, text).expect("the file can be written");
-        fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).expect("the permissions can be set");
+        fs::set_permissions(&script, fs::Permissions::from_mode(0o755))
+            .expect("the permissions can be set");
         let lab = Lab::up(&test_dir, NODES.len() as u32);
         groups::create(&lab, "G");
-        groups::create_resource(&lab, "G", "Script", "Generic Script", json!({ "ScriptFilepath": script }));
+        groups::create_resource(
+            &lab,
+            "G",
+            "Script",
+            "Generic Script",
+            json!({ "ScriptFilepath": script }),
+        );
         groups::bring_online(&lab, "G");
         DaemonFixture { lab, test_dir }
     }
@@ -57,16 +65,25 @@ impl DaemonFixture {
     fn daemon(&self, node: &str) -> Process {
         let path = pid_file(&self.test_dir, node);
         wait_until("the daemon writes its pid file", || path.exists());
-        let pid = fs::read_to_string(&path).expect("the file is readable").trim().parse().expect("a number");
+        let pid = fs::read_to_string(&path)
+            .expect("the file is readable")
+            .trim()
+            .parse()
+            .expect("a number");
         fs::remove_file(&path).expect("the file can be removed");
         Process::find(pid).expect("the process is running")
     }
 
-    /// Waits for the group to fail over from `node`, checks that the old daemon cannot run, and returns the new owner.
+    /// Waits for the group to fail over from `node`, checks that the old daemon cannot run, and
+    /// returns the new owner.
     fn assert_failed_over(&self, old_daemon: &Process, node: &str) -> String {
-        let moved = |group: &serde_json::Value| group["State"] == "Online" && group["OwnerNode"] != node;
+        let moved =
+            |group: &serde_json::Value| group["State"] == "Online" && group["OwnerNode"] != node;
         self.lab.wait_until("/groups/G", moved);
-        assert!(!can_run(old_daemon), "the daemon of {node} runs, and the group is online elsewhere");
+        assert!(
+            !can_run(old_daemon),
+            "the daemon of {node} runs, and the group is online elsewhere"
+        );
         // Killing a frozen process is not instantaneous.
         wait_until("the former daemon ends", || !old_daemon.is_alive());
         groups::owner(&self.lab, "G")
@@ -115,14 +132,18 @@ fn orphaned_daemon_is_killed_before_service_restarts() {
     let owner = groups::owner(lab, "G");
     let daemon = fixture.daemon(&owner);
     let run_dir = lab::run_dir(&fixture.test_dir, &owner);
-    let others: Vec<i32> = process_files::live_processes(&run_dir).into_iter().map(|process| process.pid()).collect();
+    let others: Vec<i32> =
+        process_files::live_processes(&run_dir).into_iter().map(|process| process.pid()).collect();
     assert!(others.contains(&daemon.id), "{daemon:?} is none of {others:?}");
     for signal in [Signal::STOP, Signal::KILL] {
         others.iter().filter(|pid| **pid != daemon.id).for_each(|pid| lab::signal(*pid, signal));
     }
     assert!(daemon.is_alive());
     if !has_control_groups(&run_dir) {
-        eprintln!("this user cannot create cgroups, so a daemon with an empty environment cannot be tracked");
+        eprintln!(
+            "this user cannot create cgroups, so a daemon with an empty environment cannot be \
+             tracked"
+        );
         lab::signal(daemon.id, Signal::KILL);
     }
     lab.restart_node(&owner);

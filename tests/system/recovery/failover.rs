@@ -1,4 +1,5 @@
-//! When the owner of a group dies, its address answers from exactly one other node. `cargo xtask bench` says how soon.
+//! When the owner of a group dies, its address answers from exactly one other node.
+//! `cargo xtask bench` says how soon.
 
 use wolfden_tests::web_failover::{KillMethod, measure_outage};
 

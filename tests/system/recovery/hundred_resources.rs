@@ -1,4 +1,5 @@
-//! A lab with a hundred resources restarts. `cargo xtask bench` measures the time and memory of the same run.
+//! A lab with a hundred resources restarts. `cargo xtask bench` measures the time and memory of the
+//! same run.
 
 use wolfden_tests::hundred_resources;
 use wolfden_tests::test_dir::TestDir;

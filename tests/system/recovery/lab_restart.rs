@@ -1,5 +1,5 @@
-//! A lab restarts at once with its data after being killed, after SIGHUP, with a frozen service left behind, and when
-//! its ports have been taken. Only one lab runs in a folder.
+//! A lab restarts at once with its data after being killed, after SIGHUP, with a frozen service
+//! left behind, and when its ports have been taken. Only one lab runs in a folder.
 
 use std::net::TcpListener;
 use std::process::Command;
@@ -13,7 +13,8 @@ use wolfden_tests::test_dir::TestDir;
 const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
 /// How often the lab is killed and started again.
 const ROUNDS: u64 = 12;
-/// How long a lab may take to have quorum again. It takes a second or two when nothing else runs on the machine.
+/// How long a lab may take to have quorum again. It takes a second or two when nothing else runs on
+/// the machine.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn write_value(lab: &Lab, number: u64) {
@@ -27,8 +28,10 @@ fn start_and_verify(test_dir: &TestDir, expected_values: usize) -> Lab {
     lab.wait_until_timeout(QUORUM_TIMEOUT, "/cluster", |cluster| cluster["Quorate"] == true);
     lab.wait_for_nodes(&ALL_NODES, "Up");
     for name in ALL_NODES {
-        let has_all_values = |key: &Value| key["Values"].as_array().map_or(0, Vec::len) == expected_values;
-        lab.node(name).wait_until("/registry?key=Kept", |key| expected_values == 0 || has_all_values(key));
+        let has_all_values =
+            |key: &Value| key["Values"].as_array().map_or(0, Vec::len) == expected_values;
+        lab.node(name)
+            .wait_until("/registry?key=Kept", |key| expected_values == 0 || has_all_values(key));
     }
     lab
 }
@@ -53,11 +56,13 @@ fn killed_lab_regains_quorum_on_every_restart() {
 /// Where the services of the lab listened last, for nodes and for clients.
 fn addresses(test_dir: &TestDir) -> Vec<String> {
     let read = |name: &str| -> Value {
-        let text = std::fs::read(test_dir.lab_dir().join(name).join("identity.json")).expect("the file is readable");
+        let text = std::fs::read(test_dir.lab_dir().join(name).join("identity.json"))
+            .expect("the file is readable");
         serde_json::from_slice(&text).expect("JSON")
     };
-    let node_addresses =
-        |name: &str| ["address", "api_address"].map(|field| read(name)[field].as_str().expect("text").to_owned());
+    let node_addresses = |name: &str| {
+        ["address", "api_address"].map(|field| read(name)[field].as_str().expect("text").to_owned())
+    };
     ALL_NODES.iter().flat_map(|name| node_addresses(name)).collect()
 }
 
@@ -70,8 +75,10 @@ fn nodes_reconnect_when_their_ports_are_taken() {
 
     // These listeners hold the old ports and never respond.
     let before = addresses(&test_dir);
-    let blockers: Vec<TcpListener> =
-        before.iter().map(|address| TcpListener::bind(address).expect("the address is free")).collect();
+    let blockers: Vec<TcpListener> = before
+        .iter()
+        .map(|address| TcpListener::bind(address).expect("the address is free"))
+        .collect();
     let lab = start_and_verify(&test_dir, 1);
     let after = addresses(&test_dir);
     assert!(before.iter().all(|address| !after.contains(address)), "{before:?}, {after:?}");
@@ -98,18 +105,25 @@ fn nodes_reconnect_when_their_ports_are_taken() {
 
 #[test]
 fn lab_restarts_despite_leftover_frozen_service() {
-    // Adopt orphans, so that their process group is not orphaned and the kernel does not wake the frozen service.
+    // Adopt orphans, so that their process group is not orphaned and the kernel does not wake the
+    // frozen service.
     #[cfg(target_os = "linux")]
-    rustix::process::set_child_subreaper(Some(rustix::process::getpid())).expect("the kernel supports subreapers");
+    rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
+        .expect("the kernel supports subreapers");
     let test_dir = TestDir::new();
     let lab = start_and_verify(&test_dir, 0);
     write_value(&lab, 1);
     let frozen = lab.service_pid("n2");
-    // The lab's death wakes a frozen service, so freeze it afterwards. Until then, keep its input open, or it would exit.
-    let input = std::fs::File::options().write(true).open(format!("/proc/{frozen}/fd/0")).expect("it is a pipe");
+    // The lab's death wakes a frozen service, so freeze it afterwards. Until then, keep its input
+    // open, or it would exit.
+    let input = std::fs::File::options()
+        .write(true)
+        .open(format!("/proc/{frozen}/fd/0"))
+        .expect("it is a pipe");
     lab.kill_and_detach();
     let _ = wolfden_tests::lab::freeze_service_and_monitors(&test_dir, "n2");
-    let stat = || std::fs::read_to_string(format!("/proc/{frozen}/stat")).expect("the file is readable");
+    let stat =
+        || std::fs::read_to_string(format!("/proc/{frozen}/stat")).expect("the file is readable");
     wolfden_tests::eventually(stat, || stat().contains(") T "));
     drop(input);
     let lab = start_and_verify(&test_dir, 1);
@@ -129,10 +143,13 @@ fn second_lab_in_same_folder_is_refused() {
         .expect("the command can be started");
     let message = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success());
-    assert!(message.contains(&format!("process {}", lab.pid())) && message.contains(lab.url()), "{message}");
+    assert!(
+        message.contains(&format!("process {}", lab.pid())) && message.contains(lab.url()),
+        "{message}"
+    );
     assert_eq!(lab.processes(), before, "the first lab is undisturbed");
-    let lab_file =
-        std::fs::read_to_string(test_dir.state_dir().join("wolfden/lab.json")).expect("the command finds a lab");
+    let lab_file = std::fs::read_to_string(test_dir.state_dir().join("wolfden/lab.json"))
+        .expect("the command finds a lab");
     assert!(lab_file.contains(lab.url()), "{lab_file}");
     lab.shutdown();
 }

@@ -1,5 +1,5 @@
-//! Two of three nodes die. The third loses quorum: it stops its resources in time, logs an event, serves stale reads
-//! and refuses changes. When one node returns, everything recovers.
+//! Two of three nodes die. The third loses quorum: it stops its resources in time, logs an event,
+//! serves stale reads and refuses changes. When one node returns, everything recovers.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
@@ -28,14 +28,24 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
     let lab = Lab::up(&test_dir, 3);
     let address = web_poller::free_address(ADDRESS);
     groups::create_web(&lab, "Web", address);
-    lab.request_ok("PUT", "/registry?key=Kept", json!({ "Values": [{ "Name": "a", "Type": "REG_SZ", "Value": "b" }] }));
-    let detection = lab.get("/cluster")["DetectionMs"].as_u64().map(Duration::from_millis).expect("a detection time");
+    lab.request_ok(
+        "PUT",
+        "/registry?key=Kept",
+        json!({ "Values": [{ "Name": "a", "Type": "REG_SZ", "Value": "b" }] }),
+    );
+    let detection = lab.get("/cluster")["DetectionMs"]
+        .as_u64()
+        .map(Duration::from_millis)
+        .expect("a detection time");
 
     // The survivor is the leader in the first round and a follower in the second.
     for survivor_leads in [true, false] {
         let leader = lab.leader();
         let names = ["n1", "n2", "n3"];
-        let survivor = names.into_iter().find(|name| (**name == leader) == survivor_leads).expect("three nodes");
+        let survivor = names
+            .into_iter()
+            .find(|name| (**name == leader) == survivor_leads)
+            .expect("three nodes");
         let others: Vec<&str> = names.into_iter().filter(|name| *name != survivor).collect();
         if groups::owner(&lab, "Web") != survivor {
             groups::move_to(&lab, "Web", survivor);
@@ -46,13 +56,18 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
 
         let poller = WebPoller::start(address);
         let server_pid = web_poller::wait_for_response(address).pid;
-        let process = i32::try_from(server_pid).ok().and_then(processes::Process::find).expect("the web server");
-        // Signals silence both nodes at a known moment. A request to the lab takes an unknown time before it does.
+        let process = i32::try_from(server_pid)
+            .ok()
+            .and_then(processes::Process::find)
+            .expect("the web server");
+        // Signals silence both nodes at a known moment. A request to the lab takes an unknown time
+        // before it does.
         let services: Vec<i32> = others.iter().map(|name| lab.service_pid(name)).collect();
         services.iter().for_each(|pid| signal(*pid, Signal::STOP));
         let killed_at = Instant::now();
         let mut stopwatch = Stopwatch::start();
-        // The last time at which the process was seen alive, so that a delay of this test does not count.
+        // The last time at which the process was seen alive, so that a delay of this test does not
+        // count.
         let mut elapsed = Duration::ZERO;
         let has_exited = holds_within(Duration::from_secs(20), || {
             let checked_at = stopwatch.elapsed();
@@ -65,19 +80,30 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
         assert!(has_exited, "{survivor} still runs the application without quorum");
         lab.request_ok("POST", "/lab/kill", json!({ "Nodes": others }));
         let probes = poller.stop();
-        let last_response =
-            probes.last().map(|sample| sample.received_at.saturating_duration_since(killed_at)).unwrap_or_default();
+        let last_response = probes
+            .last()
+            .map(|sample| sample.received_at.saturating_duration_since(killed_at))
+            .unwrap_or_default();
         report_metric(&format!(
-            "quorum lost at the {}: application gone after {} ms, last answer after {} ms (detection {} ms)",
+            "quorum lost at the {}: application gone after {} ms, last answer after {} ms \
+             (detection {} ms)",
             if survivor_leads { "leader" } else { "follower" },
             elapsed.as_millis(),
             last_response.as_millis(),
             detection.as_millis()
         ));
-        assert!(elapsed < detection + KILL_MARGIN, "the application of {survivor} lived for {elapsed:?}");
-        assert!(probes.iter().all(|sample| sample.pid == server_pid), "a second web server was started without quorum");
+        assert!(
+            elapsed < detection + KILL_MARGIN,
+            "the application of {survivor} lived for {elapsed:?}"
+        );
+        assert!(
+            probes.iter().all(|sample| sample.pid == server_pid),
+            "a second web server was started without quorum"
+        );
 
-        survivor_client.wait_until("/cluster", |cluster| cluster["Stale"] == true && cluster["Quorate"] == false);
+        survivor_client.wait_until("/cluster", |cluster| {
+            cluster["Stale"] == true && cluster["Quorate"] == false
+        });
         survivor_client.wait_until("/events?limit=10000", |events| {
             let mut events = events.as_array().into_iter().flatten();
             events.any(|event| event["EventId"] == EVENT_QUORUM_LOST && event["Node"] == survivor)
@@ -120,7 +146,10 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
         ));
         assert_eq!(lab.get("/cluster")["Stale"], false);
         assert_eq!(lab.get("/registry?key=Kept"), before, "refused changes had no effect");
-        assert_eq!(lab.request("GET", "/groups/Never", Value::Null).code(), Some(ERROR_GROUP_NOT_FOUND));
+        assert_eq!(
+            lab.request("GET", "/groups/Never", Value::Null).code(),
+            Some(ERROR_GROUP_NOT_FOUND)
+        );
         lab.restart_node(others[1]);
         lab.wait_for_nodes(&names, "Up");
     }

@@ -1,4 +1,5 @@
-//! A stopped node is not restarted automatically, and a stopped cluster restarts with the same group placement.
+//! A stopped node is not restarted automatically, and a stopped cluster restarts with the same
+//! group placement.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -29,7 +30,10 @@ fn start_fast_recovery_lab(test_dir: &TestDir) -> Lab {
 
 /// Runs `cluster` with these space-separated arguments against the lab, and asserts success.
 fn run_cli(lab: &Lab, args: &str) {
-    let output = Command::new(artifacts::cluster()).args(["--cluster", lab.url()]).args(args.split(' ')).output();
+    let output = Command::new(artifacts::cluster())
+        .args(["--cluster", lab.url()])
+        .args(args.split(' '))
+        .output();
     let output = output.expect("the command can be started");
     assert!(output.status.success(), "cluster {args}: {}", String::from_utf8_lossy(&output.stderr));
 }
@@ -45,7 +49,11 @@ fn stopped_node_stays_down_and_crashed_node_restarts() {
     // Wait long enough for an automatic restart to show.
     let_time_pass(Duration::from_millis(4 * RECOVER_MS));
     let stopped = lab.lab_node_status("n3");
-    assert_eq!((&stopped["Process"], &stopped["Restarts"]), (&json!("stopped"), &json!(0)), "{stopped}");
+    assert_eq!(
+        (&stopped["Process"], &stopped["Restarts"]),
+        (&json!("stopped"), &json!(0)),
+        "{stopped}"
+    );
     lab.wait_for_nodes(&["n3"], "Down");
     assert_eq!(lab.events_containing("start it with `cluster node start n3`").len(), 1);
     run_cli(&lab, "node start n3");
@@ -68,7 +76,8 @@ case "$1" in
 esac
 "#;
     std::fs::write(&path, text).expect("the file can be written");
-    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).expect("the permissions can be set");
+    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755))
+        .expect("the permissions can be set");
     path
 }
 
@@ -84,7 +93,8 @@ fn sorted_lines(path: &Path) -> Vec<String> {
 fn group_placement(lab: &Lab) -> BTreeMap<String, (String, String)> {
     let groups = lab.get("/groups");
     let field = |group: &Value, name: &str| group[name].as_str().unwrap_or_default().to_owned();
-    let to_entry = |group: &Value| (field(group, "Name"), (field(group, "OwnerNode"), field(group, "State")));
+    let to_entry =
+        |group: &Value| (field(group, "Name"), (field(group, "OwnerNode"), field(group, "State")));
     groups.as_array().into_iter().flatten().map(to_entry).collect()
 }
 
@@ -98,7 +108,13 @@ fn cluster_restart_preserves_group_placement() {
     for number in 0..GROUPS {
         let name = format!("G{number:02}");
         groups::create(&lab, &name);
-        groups::create_resource(&lab, &name, &name, "Generic Script", json!({ "ScriptFilepath": path }));
+        groups::create_resource(
+            &lab,
+            &name,
+            &name,
+            "Generic Script",
+            json!({ "ScriptFilepath": path }),
+        );
         let body = json!({ "Node": ALL_NODES[number % ALL_NODES.len()] });
         lab.request_ok("POST", &format!("/groups/{name}/online"), body);
         names.push(name);
@@ -107,7 +123,12 @@ fn cluster_restart_preserves_group_placement() {
     groups::create(&lab, "Quiet");
     groups::move_empty(&lab, "Quiet", "n3");
     let is_online = |group_list: &Value| {
-        let online = group_list.as_array().into_iter().flatten().filter(|group| group["State"] == "Online").count();
+        let online = group_list
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|group| group["State"] == "Online")
+            .count();
         // The cluster's own group, too.
         online == GROUPS + 1
     };
@@ -117,7 +138,8 @@ fn cluster_restart_preserves_group_placement() {
 
     // Shut down as Ctrl-C does: every script gets Offline, and none gets Terminate.
     lab.shutdown();
-    let (offline, terminated) = (test_dir.shared_dir().join("offline"), test_dir.shared_dir().join("terminated"));
+    let (offline, terminated) =
+        (test_dir.shared_dir().join("offline"), test_dir.shared_dir().join("terminated"));
     assert_eq!((sorted_lines(&offline), sorted_lines(&terminated)), (names.clone(), Vec::new()));
 
     let lab = Lab::up(&test_dir, 3);
@@ -128,7 +150,9 @@ fn cluster_restart_preserves_group_placement() {
     // The same with `cluster stop` and `cluster start`, while the lab keeps running.
     std::fs::remove_file(&offline).expect("the file can be removed");
     assert!(lab::run_cli(&test_dir, &["stop", "--wait"]).status.success());
-    lab.wait_until("/lab", |_| ALL_NODES.iter().all(|name| lab.lab_node_status(name)["Process"] == "stopped"));
+    lab.wait_until("/lab", |_| {
+        ALL_NODES.iter().all(|name| lab.lab_node_status(name)["Process"] == "stopped")
+    });
     assert_eq!((sorted_lines(&offline), sorted_lines(&terminated)), (names, Vec::new()));
     assert!(lab::run_cli(&test_dir, &["start"]).status.success());
     lab.wait_until("/groups", is_online);

@@ -1,4 +1,5 @@
-//! A library's own Arbitrate as the witness of a lab: its device in real time, and the lab's observer.
+//! A library's own Arbitrate as the witness of a lab: its device in real time, and the lab's
+//! observer.
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +22,11 @@ fn lab_with_witness(test_dir: &TestDir, library: &Path, kind: &str, parameters: 
     groups::create_resource(&lab, "Witness", "Q", kind, parameters);
     for node in ["n1", "n2"] {
         // A DLL is open once Wine has started.
-        lab.node(node).wait_until_timeout(WINE_START_TIMEOUT, "/resources/Q/parameters", |answer| !answer.is_null());
+        lab.node(node).wait_until_timeout(
+            WINE_START_TIMEOUT,
+            "/resources/Q/parameters",
+            |answer| !answer.is_null(),
+        );
     }
     groups::bring_online(&lab, "Witness");
     lab.request_ok("PUT", "/quorum?wait=60", json!({ "QuorumResource": "Q" }));
@@ -34,7 +39,8 @@ fn lab_with_witness(test_dir: &TestDir, library: &Path, kind: &str, parameters: 
 }
 
 fn broken_invariants(events: &Value) -> Vec<&str> {
-    let about_witness = events.as_array().into_iter().flatten().filter(|event| event["Subject"]["Name"] == "Q");
+    let about_witness =
+        events.as_array().into_iter().flatten().filter(|event| event["Subject"]["Name"] == "Q");
     let broken = about_witness.filter(|event| event["Change"]["What"] == "Invariant");
     broken.filter_map(|event| event["Change"]["To"].as_str()).collect()
 }
@@ -42,10 +48,15 @@ fn broken_invariants(events: &Value) -> Vec<&str> {
 /// `compile` makes a library of a source in C, in a folder.
 fn check_library_that_always_wins(compile: fn(&Path, &Path) -> PathBuf) {
     let test_dir = TestDir::new();
-    let library = compile(&artifacts::root().join("resmon/tests/fixtures/quorum.c"), test_dir.path());
+    let library =
+        compile(&artifacts::root().join("resmon/tests/fixtures/quorum.c"), test_dir.path());
     let lab = lab_with_witness(&test_dir, &library, "Quorum", json!({}));
     assert!(broken_invariants(&lab.get(EVENTS)).is_empty());
-    lab.request_ok("PUT", "/lab/links", json!({ "From": "n1", "To": "n2", "Cut": true, "BothWays": true }));
+    lab.request_ok(
+        "PUT",
+        "/lab/links",
+        json!({ "From": "n1", "To": "n2", "Cut": true, "BothWays": true }),
+    );
     lab.wait_until(EVENTS, |events| {
         let broken = broken_invariants(events);
         broken.contains(&"one_owner") && broken.contains(&"owner_keeps")
@@ -71,9 +82,15 @@ fn windows_dll_that_always_wins_is_reported() {
 fn timed_lease_keeps_its_device_in_a_split_and_hands_it_over_when_its_owner_dies() {
     let test_dir = TestDir::new();
     let library = artifacts::built("libarbitration_algorithms.so");
-    let lab = lab_with_witness(&test_dir, &library, "Timed Lease", json!({ "LeaseMs": 1500, "WaitMs": 4000 }));
+    let lab = lab_with_witness(
+        &test_dir,
+        &library,
+        "Timed Lease",
+        json!({ "LeaseMs": 1500, "WaitMs": 4000 }),
+    );
     let survivor = lab.node("n2");
-    // A copy of the lab runs the type's own code with its properties: a built-in disk would be won after 7 s.
+    // A copy of the lab runs the type's own code with its properties: a built-in disk would be won
+    // after 7 s.
     let rows = test_dir.path().join("rows");
     let study = [
         "study",
@@ -86,10 +103,18 @@ fn timed_lease_keeps_its_device_in_a_split_and_hands_it_over_when_its_owner_dies
         rows.to_str().expect("a plain path"),
     ];
     let output = processes::combined_output(&lab::run_cli(&test_dir, &study));
-    let row: Value = serde_json::from_str(&std::fs::read_to_string(&rows).expect(&output)).expect("one row");
-    assert!((15_000..25_000).contains(&row["Groups"][0]["OutageMs"].as_u64().expect("a time")), "{row}");
+    let row: Value =
+        serde_json::from_str(&std::fs::read_to_string(&rows).expect(&output)).expect("one row");
+    assert!(
+        (15_000..25_000).contains(&row["Groups"][0]["OutageMs"].as_u64().expect("a time")),
+        "{row}"
+    );
 
-    lab.request_ok("PUT", "/lab/links", json!({ "From": "n1", "To": "n2", "Cut": true, "BothWays": true }));
+    lab.request_ok(
+        "PUT",
+        "/lab/links",
+        json!({ "From": "n1", "To": "n2", "Cut": true, "BothWays": true }),
+    );
     // 5034 is ERROR_QUORUM_OWNER_ALIVE, which n2 can only learn from the device that n1 writes to.
     survivor.wait_until(EVENTS, |events| events.to_string().contains("Arbitrate returned 5034"));
     lab.request_ok("POST", "/lab/heal", json!({}));
@@ -98,7 +123,9 @@ fn timed_lease_keeps_its_device_in_a_split_and_hands_it_over_when_its_owner_dies
     survivor.wait_for_nodes(&["n1", "n2"], "Up");
     lab.node_action("n1", "kill");
     survivor.wait_until("/quorum", |quorum| quorum["Witness"]["HostNode"] == "n2");
-    survivor.wait_until("/groups/Witness", |group| group["State"] == "Online" && group["OwnerNode"] == "n2");
+    survivor.wait_until("/groups/Witness", |group| {
+        group["State"] == "Online" && group["OwnerNode"] == "n2"
+    });
     let trace = processes::combined_output(&lab::run_cli(&test_dir, &["resource", "trace", "Q"]));
     let (_, since_win) = trace.split_at(trace.rfind("Arbitrate -> success").expect("n2 has won"));
     let gives_up = |word: &str| word == "Release" || word == "Close";

@@ -1,10 +1,13 @@
-//! Control codes end to end: a clusapi program, two services, their monitors and a library. Codes are routed as
-//! reference 05.3 says, internal ones are sent when 01.8 says, and registry checkpoints follow their resource.
+//! Control codes end to end: a clusapi program, two services, their monitors and a library. Codes
+//! are routed as reference 05.3 says, internal ones are sent when 01.8 says, and registry
+//! checkpoints follow their resource.
 
 use serde_json::json;
 use wolfden_api::codes::control::*;
 use wolfden_api::codes::routing::{Fallback, Route, route};
-use wolfden_api::codes::win32::{ERROR_ALREADY_EXISTS, ERROR_FILE_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{
+    ERROR_ALREADY_EXISTS, ERROR_FILE_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_SUCCESS,
+};
 use wolfden_test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::control_code_lab::{ControlCodeLab, TIMEOUT};
@@ -17,7 +20,8 @@ fn reference_control_codes() -> Vec<(String, String, u32)> {
     let rows = text.lines().skip(1).map(|line| {
         // The first columns: name, object, value.
         let fields: Vec<&str> = line.split(',').collect();
-        let value = u32::from_str_radix(fields[2].trim_start_matches("0x"), 16).expect("a hexadecimal code");
+        let value = u32::from_str_radix(fields[2].trim_start_matches("0x"), 16)
+            .expect("a hexadecimal code");
         (fields[0].to_owned(), fields[1].to_owned(), value)
     });
     rows.filter(|(_, object, _)| object != "groupset" && object != "affinityrule").collect()
@@ -47,45 +51,67 @@ fn control_codes_are_routed_with_default_handling() {
     let before = harness.received().len();
     let rows = reference_control_codes();
     assert_eq!(rows.len(), 310 - 14, "all codes but those of group sets and affinity rules");
-    let lines: Vec<String> = rows.iter().map(|(_, object, code)| format!("{object} {code:#x}")).collect();
+    let lines: Vec<String> =
+        rows.iter().map(|(_, object, code)| format!("{object} {code:#x}")).collect();
     let statuses = harness.send("R", &lines);
     let received = harness.received().split_off(before);
     let mut failures = Vec::new();
     for (name, object, code) in &rows {
         let status = statuses[&(object.clone(), *code)];
         let target = if object == "resource" { "R" } else { "Codes" };
-        let reached_library = received.iter().any(|(_, to, received_code, _)| to == target && received_code == code);
+        let reached_library =
+            received.iter().any(|(_, to, received_code, _)| to == target && received_code == code);
         let is_reading = !["SET_", "VALIDATE_"].iter().any(|verb| name.contains(verb));
-        // A missing property list has its own error code; an unhandled control code returns ERROR_INVALID_FUNCTION.
-        let is_processed = if is_reading { status == ERROR_SUCCESS } else { status != ERROR_INVALID_FUNCTION };
-        let expected_route =
-            if matches!(object.as_str(), "resource" | "resource_type") { Some(route(*code)) } else { None };
+        // A missing property list has its own error code; an unhandled control code returns
+        // ERROR_INVALID_FUNCTION.
+        let is_processed =
+            if is_reading { status == ERROR_SUCCESS } else { status != ERROR_INVALID_FUNCTION };
+        let expected_route = if matches!(object.as_str(), "resource" | "resource_type") {
+            Some(route(*code))
+        } else {
+            None
+        };
         let is_expected = match expected_route {
-            Some(Route::Library(Fallback::Monitor | Fallback::Service)) => reached_library && is_processed,
+            Some(Route::Library(Fallback::Monitor | Fallback::Service)) => {
+                reached_library && is_processed
+            }
             Some(Route::Library(Fallback::Success)) => reached_library && status == ERROR_SUCCESS,
             // The formats of what is stored are known without the library.
             Some(Route::Library(Fallback::None)) if name.ends_with("PRIVATE_PROPERTY_FMTS") => {
                 reached_library && status == ERROR_SUCCESS
             }
-            Some(Route::Library(Fallback::None)) => reached_library && status == ERROR_INVALID_FUNCTION,
-            Some(Route::Notification | Route::Unsupported) => !reached_library && status == ERROR_INVALID_FUNCTION,
+            Some(Route::Library(Fallback::None)) => {
+                reached_library && status == ERROR_INVALID_FUNCTION
+            }
+            Some(Route::Notification | Route::Unsupported) => {
+                !reached_library && status == ERROR_INVALID_FUNCTION
+            }
             // The service may refuse it for lack of input, but never as unhandled.
             Some(Route::Service) => !reached_library && status != ERROR_INVALID_FUNCTION,
             None => {
                 let operation = name.split_once('_').and_then(|(_, rest)| rest.split_once('_'));
-                let must_read = operation.is_some_and(|(_, operation)| READ_BY_THE_SERVICE.contains(&operation));
+                let must_read = operation
+                    .is_some_and(|(_, operation)| READ_BY_THE_SERVICE.contains(&operation));
                 !must_read || status == ERROR_SUCCESS
             }
         };
         if !is_expected {
-            failures
-                .push(format!("{name}: {expected_route:?}, reached the library: {reached_library}, status {status}"));
+            failures.push(format!(
+                "{name}: {expected_route:?}, reached the library: {reached_library}, status \
+                 {status}"
+            ));
         }
     }
     assert!(failures.is_empty(), "{} codes:\n{}", failures.len(), failures.join("\n"));
     // A code for another kind of object is unhandled, and never reaches the library.
-    assert_eq!(harness.send_one("R", "resource", CLUSCTL_GROUP_GET_NAME, ""), ERROR_INVALID_FUNCTION);
-    assert_eq!(harness.send_one("R", "group", CLUSCTL_RESOURCE_GET_NAME, ""), ERROR_INVALID_FUNCTION);
+    assert_eq!(
+        harness.send_one("R", "resource", CLUSCTL_GROUP_GET_NAME, ""),
+        ERROR_INVALID_FUNCTION
+    );
+    assert_eq!(
+        harness.send_one("R", "group", CLUSCTL_RESOURCE_GET_NAME, ""),
+        ERROR_INVALID_FUNCTION
+    );
     harness.lab.shutdown();
 }
 
@@ -125,7 +151,11 @@ fn libraries_are_notified_of_configuration_changes() {
     harness.wait_for_control(2, "Other", CLUSCTL_RESOURCE_JOINING_GROUP, "");
     lab.request_ok("DELETE", "/resources/Another", json!({}));
     harness.wait_for_control(1, "Other", CLUSCTL_RESOURCE_DELETE, "");
-    let deletions = harness.received().into_iter().filter(|(_, _, code, _)| *code == CLUSCTL_RESOURCE_DELETE).count();
+    let deletions = harness
+        .received()
+        .into_iter()
+        .filter(|(_, _, code, _)| *code == CLUSCTL_RESOURCE_DELETE)
+        .count();
     assert_eq!(deletions, 1, "only the owner is notified: {:#?}", harness.received());
 
     let rename = json!({ "Command": "SET_VALUE", "Name": "ClusterName", "Type": "REG_SZ", "Value": "RENAMED" });
@@ -160,14 +190,21 @@ fn state_change_reason_is_sent_only_when_requested() {
     groups::move_to(lab, "G", target);
     harness.wait_for_control(1, "Why", REASON, MOVE);
     // A resource that fails too often takes its group along.
-    groups::set_properties(lab, "/resources/R", json!({ "RestartAction": 2, "RestartThreshold": 0 }));
+    groups::set_properties(
+        lab,
+        "/resources/R",
+        json!({ "RestartAction": 2, "RestartThreshold": 0 }),
+    );
     lab.request_ok("POST", "/resources/R/fail", json!({}));
     harness.wait_for_control(1, "Why", REASON, FAILOVER);
     lab.wait_until("/groups/G", |group| group["OwnerNode"] != target && group["State"] == "Online");
     let owner = groups::owner(lab, "G");
     lab.request_ok("POST", &format!("/lab/nodes/{owner}/stop"), json!({}));
     harness.wait_for_control(1, "Why", REASON, SHUTDOWN);
-    let others = harness.received().into_iter().filter(|(_, target, code, _)| *code == REASON && target != "Why");
+    let others = harness
+        .received()
+        .into_iter()
+        .filter(|(_, target, code, _)| *code == REASON && target != "Why");
     assert_eq!(others.collect::<Vec<_>>(), [], "R did not ask for the reason");
     harness.lab.shutdown();
 }
@@ -183,7 +220,8 @@ fn registry_checkpoint_follows_its_resource() {
     };
     let wait_for_content = |node: &str, expected: &str| {
         let read = || std::fs::read_to_string(file(node));
-        let has_content = holds_within(TIMEOUT, || read().is_ok_and(|text| text.contains(expected)));
+        let has_content =
+            holds_within(TIMEOUT, || read().is_ok_and(|text| text.contains(expected)));
         assert!(has_content, "{node}: no {expected} in {:?}", read());
     };
     groups::bring_online(lab, "G");
@@ -203,7 +241,10 @@ fn registry_checkpoint_follows_its_resource() {
         ERROR_ALREADY_EXISTS,
         "the checkpoint exists already"
     );
-    assert_eq!(harness.send_one("R", "resource", CLUSCTL_RESOURCE_GET_REGISTRY_CHECKPOINTS, ""), ERROR_SUCCESS);
+    assert_eq!(
+        harness.send_one("R", "resource", CLUSCTL_RESOURCE_GET_REGISTRY_CHECKPOINTS, ""),
+        ERROR_SUCCESS
+    );
     // Settings that the application changes follow the group when it is moved.
     std::fs::write(file("n2"), content(8)).expect("the file can be written");
     groups::move_to(lab, "G", "n1");
@@ -212,8 +253,15 @@ fn registry_checkpoint_follows_its_resource() {
     std::fs::write(file("n1"), content(9)).expect("the file can be written");
     let is_checkpointed = |key: &serde_json::Value| key.to_string().contains("dword:00000009");
     let checkpoints = lab.get("/registry?key=Checkpoints");
-    let id = checkpoints["Keys"][0].as_str().unwrap_or_else(|| panic!("no checkpoint: {checkpoints}")).to_owned();
-    lab.wait_until_timeout(TIMEOUT, &format!("/registry?key=Checkpoints%5C{id}%5C00000001"), is_checkpointed);
+    let id = checkpoints["Keys"][0]
+        .as_str()
+        .unwrap_or_else(|| panic!("no checkpoint: {checkpoints}"))
+        .to_owned();
+    lab.wait_until_timeout(
+        TIMEOUT,
+        &format!("/registry?key=Checkpoints%5C{id}%5C00000001"),
+        is_checkpointed,
+    );
     lab.request_ok("POST", "/lab/nodes/n1/kill", json!({}));
     lab.wait_until("/groups/G", |group| group["OwnerNode"] == "n2" && group["State"] == "Online");
     wait_for_content("n2", "dword:00000009");
@@ -232,11 +280,19 @@ fn cli_and_clusapi_return_the_same_control_status() {
             &harness.test_dir,
             &["--json", "resource", "control", "R", &format!("{code:#010x}")],
         );
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{code:#x}: {error}: {output:?}"))
+        serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|error| panic!("{code:#x}: {error}: {output:?}"))
     };
-    for code in [CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_NAME, CLUSCTL_RESOURCE_GET_NETWORK_NAME] {
+    for code in [
+        CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES,
+        CLUSCTL_RESOURCE_GET_NAME,
+        CLUSCTL_RESOURCE_GET_NETWORK_NAME,
+    ] {
         assert_eq!(control(code)["Code"], harness.send_one("R", "resource", code, ""), "{code:#x}");
     }
     let list = control(CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES);
-    assert!(list["Code"] == 0 && list["Output"].as_str().is_some_and(|output| output.len() > 500), "{list}");
+    assert!(
+        list["Code"] == 0 && list["Output"].as_str().is_some_and(|output| output.len() > 500),
+        "{list}"
+    );
 }

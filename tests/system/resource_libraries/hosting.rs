@@ -1,4 +1,5 @@
-//! Resource libraries in a live cluster: one in Rust, one in C, invalid files, and one that crashes its process.
+//! Resource libraries in a live cluster: one in Rust, one in C, invalid files, and one that crashes
+//! its process.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -6,7 +7,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES;
-use wolfden_api::codes::win32::{ERROR_BUSY, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, ERROR_RESOURCE_NOT_FOUND};
+use wolfden_api::codes::win32::{
+    ERROR_BUSY, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, ERROR_RESOURCE_NOT_FOUND,
+};
 use wolfden_test_requirements::requires;
 use wolfden_test_wait::{holds_within, let_time_pass, wait_for};
 use wolfden_tests::artifacts;
@@ -48,13 +51,16 @@ fn create_bystander(test_dir: &TestDir, lab: &Lab) {
 }
 
 fn failure_count(lab: &Lab, resource: &str) -> u64 {
-    lab.get(&format!("/resources/{}", encode_segment(resource)))["Failures"].as_u64().expect("a count")
+    lab.get(&format!("/resources/{}", encode_segment(resource)))["Failures"]
+        .as_u64()
+        .expect("a count")
 }
 
 #[test]
 fn rust_and_c_libraries_complete_the_resource_lifecycle() {
     let test_dir = TestDir::new();
-    let counter = artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
+    let counter =
+        artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
     let lab = start_lab(&test_dir);
     let before = service_pids(&lab);
     groups::register_type(&lab, "Hello", &artifacts::hello_library());
@@ -76,7 +82,11 @@ fn rust_and_c_libraries_complete_the_resource_lifecycle() {
     // The C library reports OnlinePending for a while.
     lab.request_ok("POST", "/groups/Libraries/online", json!({}));
     lab.wait_until("/resources/Steps", |steps| steps["InternalState"] == "OnlinePending");
-    assert_eq!(std::fs::read_to_string(&greeting).ok().as_deref(), Some("from Rust"), "its provider is online already");
+    assert_eq!(
+        std::fs::read_to_string(&greeting).ok().as_deref(),
+        Some("from Rust"),
+        "its provider is online already"
+    );
     lab.wait_for_state("/groups/Libraries", "Online");
     let log = lab.logs(&[&groups::owner(&lab, "Libraries")]);
     assert!(log.contains("step 3 of 3"), "the library's messages are in the cluster log");
@@ -86,9 +96,15 @@ fn rust_and_c_libraries_complete_the_resource_lifecycle() {
     for resource in ["Steps", "Greeting"] {
         let count = failure_count(&lab, resource);
         lab.request_ok("POST", &format!("/resources/{resource}/fail"), json!({}));
-        lab.wait_until(&format!("/resources/{resource}"), |current| current["Failures"] == count + 1);
+        lab.wait_until(&format!("/resources/{resource}"), |current| {
+            current["Failures"] == count + 1
+        });
         lab.wait_for_state("/groups/Libraries", "Online");
-        assert_eq!(groups::owner(&lab, "Libraries"), owner, "the first failure of {resource} is no reason to move");
+        assert_eq!(
+            groups::owner(&lab, "Libraries"),
+            owner,
+            "the first failure of {resource} is no reason to move"
+        );
     }
     // A real failure: the file that it watches is deleted.
     std::fs::remove_file(&greeting).expect("the file can be removed");
@@ -111,8 +127,15 @@ fn rust_and_c_libraries_complete_the_resource_lifecycle() {
     let response = lab.post_and_wait("/resources/Steps/offline", json!({ "Force": true }));
     assert_eq!(response["Resource"]["State"], "Offline", "{response}");
     let_time_pass(Duration::from_millis(u64::from(4 * STEP_MS)));
-    assert_eq!(lab.get("/resources/Steps")["State"], "Offline", "late reports of the terminated Online are ignored");
-    assert_eq!(lab.post_and_wait("/resources/Steps/online", json!({}))["Resource"]["State"], "Online");
+    assert_eq!(
+        lab.get("/resources/Steps")["State"],
+        "Offline",
+        "late reports of the terminated Online are ignored"
+    );
+    assert_eq!(
+        lab.post_and_wait("/resources/Steps/online", json!({}))["Resource"]["State"],
+        "Online"
+    );
 
     // Deleted: first the resources, then the types.
     let in_use = lab.request("DELETE", "/resource-types/Counter", Value::Null);
@@ -126,7 +149,10 @@ fn rust_and_c_libraries_complete_the_resource_lifecycle() {
         lab.request_ok("DELETE", &format!("/resource-types/{name}"), Value::Null);
     }
     lab.request_ok("DELETE", "/groups/Libraries", Value::Null);
-    assert_eq!(lab.request("GET", "/resources/Steps", Value::Null).code(), Some(ERROR_RESOURCE_NOT_FOUND));
+    assert_eq!(
+        lab.request("GET", "/resources/Steps", Value::Null).code(),
+        Some(ERROR_RESOURCE_NOT_FOUND)
+    );
     assert_eq!(service_pids(&lab), before, "no service had to be started again");
     lab.shutdown();
 }
@@ -144,7 +170,8 @@ fn invalid_libraries_fail_with_a_clear_error() {
         &artifacts::root().join("tests/fixtures/libraries/without_startup_export.c"),
         test_dir.path(),
     );
-    let counter = artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
+    let counter =
+        artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
     let cases: [(&str, PathBuf, &str); 6] = [
         ("Text", text, "is no"),
         ("Empty", empty, "empty"),
@@ -164,8 +191,13 @@ fn invalid_libraries_fail_with_a_clear_error() {
         let body = json!({ "Name": name, "Group": "Wrong", "ResourceType": name });
         let created = lab.request("POST", "/resources", body);
         if created.is_accepted() {
-            groups::set_properties(&lab, &format!("/resources/{name}"), json!({ "RestartAction": 0 }));
-            let response: RestResponse = lab.request("POST", &format!("/resources/{name}/online?wait=60"), json!({}));
+            groups::set_properties(
+                &lab,
+                &format!("/resources/{name}"),
+                json!({ "RestartAction": 0 }),
+            );
+            let response: RestResponse =
+                lab.request("POST", &format!("/resources/{name}/online?wait=60"), json!({}));
             assert_ne!(response.body["Resource"]["State"], "Online", "{name}: {}", response.text);
         }
         // The response or a log names the file and the problem.
@@ -191,8 +223,10 @@ fn invalid_libraries_fail_with_a_clear_error() {
 #[test]
 fn library_crash_only_kills_its_monitor() {
     let test_dir = TestDir::new();
-    let library =
-        artifacts::c_library(&artifacts::root().join("tests/fixtures/libraries/crashing_library.c"), test_dir.path());
+    let library = artifacts::c_library(
+        &artifacts::root().join("tests/fixtures/libraries/crashing_library.c"),
+        test_dir.path(),
+    );
     let lab = start_lab(&test_dir);
     groups::register_type(&lab, "Hello", &artifacts::hello_library());
     groups::register_type(&lab, "Crasher", &library);
@@ -211,7 +245,8 @@ fn library_crash_only_kills_its_monitor() {
         // The bystander shares the monitor: it goes down with it, and comes back.
         lab.wait_for_state("/groups/Bystander", "Online");
         let monitor_pid =
-            lab.wait_until("/resources/Witness", |witness| witness["MonitorProcessId"].is_number())["MonitorProcessId"]
+            lab.wait_until("/resources/Witness", |witness| witness["MonitorProcessId"].is_number())
+                ["MonitorProcessId"]
                 .clone();
         let exits_before = monitor_exit_count(&lab, &owner, signal);
         lab.request_ok("POST", &format!("/groups/{name}/online"), json!({ "Node": owner }));
@@ -221,7 +256,11 @@ fn library_crash_only_kills_its_monitor() {
                 && witness["MonitorProcessId"].is_number()
                 && witness["MonitorProcessId"] != monitor_pid
         });
-        assert_eq!(lab.get("/resources/Witness")["OwnerNode"], owner.as_str(), "a restart is enough");
+        assert_eq!(
+            lab.get("/resources/Witness")["OwnerNode"],
+            owner.as_str(),
+            "a restart is enough"
+        );
         assert_eq!(
             monitor_exit_count(&lab, &owner, signal),
             exits_before + 1,
@@ -258,7 +297,8 @@ fn library_crash_only_kills_its_monitor() {
 fn monitor_exit_count(lab: &Lab, node: &str, signal: &str) -> usize {
     let events = lab.node(node).events_containing("A Resource Monitor ended");
     let is_match = |event: &&Value| {
-        event["EventId"] == EVENT_MONITOR_DIED && event["Text"].as_str().is_some_and(|text| text.contains(signal))
+        event["EventId"] == EVENT_MONITOR_DIED
+            && event["Text"].as_str().is_some_and(|text| text.contains(signal))
     };
     events.iter().filter(is_match).count()
 }
@@ -267,8 +307,10 @@ fn monitor_exit_count(lab: &Lab, node: &str, signal: &str) -> usize {
 #[test]
 fn attaching_a_debugger_does_not_fail_the_resource() {
     let test_dir = TestDir::new();
-    let counter = artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
-    // With a single node, only a bug can take the resource offline while the debugger holds the monitor.
+    let counter =
+        artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
+    // With a single node, only a bug can take the resource offline while the debugger holds the
+    // monitor.
     let lab = Lab::up(&test_dir, 1);
     lab.wait_for_nodes(&["n1"], "Up");
     groups::register_type(&lab, "Counter", &counter);
@@ -277,15 +319,24 @@ fn attaching_a_debugger_does_not_fail_the_resource() {
     groups::bring_online(&lab, "G");
     let output = wolfden_tests::lab::run_cli(&test_dir, &["resource", "debug", "Steps"]);
     let text = String::from_utf8(output.stdout).expect("text");
-    let line = text.lines().find_map(|line| line.strip_prefix("    ")).unwrap_or_else(|| panic!("no line in {text}"));
-    // The fourth health check runs into the breakpoint, and the process stands still for longer than its service waits for a lease.
-    let gdb_args = "-batch -ex 'break CounterIsAlive' -ex 'ignore 1 3' -ex continue -ex backtrace -ex 'shell sleep 3' -ex delete -ex detach";
+    let line = text
+        .lines()
+        .find_map(|line| line.strip_prefix("    "))
+        .unwrap_or_else(|| panic!("no line in {text}"));
+    // The fourth health check runs into the breakpoint, and the process stands still for longer
+    // than its service waits for a lease.
+    let gdb_args = "-batch -ex 'break CounterIsAlive' -ex 'ignore 1 3' -ex continue -ex backtrace \
+        -ex 'shell sleep 3' -ex delete -ex detach";
     let output = Command::new("timeout")
         .args(["300", "bash", "-c", &format!("{line} {gdb_args}")])
         .output()
         .expect("the command can be started");
     let output = combined_output(&output);
-    assert!(output.contains("#0") && output.contains("CounterIsAlive"), "{line}: {output}{}", lab.diagnostics());
+    assert!(
+        output.contains("#0") && output.contains("CounterIsAlive"),
+        "{line}: {output}{}",
+        lab.diagnostics()
+    );
     let_time_pass(Duration::from_secs(1));
     assert_eq!(
         (&lab.get("/resources/Steps")["State"], failure_count(&lab, "Steps")),
@@ -300,7 +351,8 @@ fn attaching_a_debugger_does_not_fail_the_resource() {
 #[test]
 fn library_check_is_cancelled_when_the_client_disconnects() {
     let test_dir = TestDir::new();
-    let counter = artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
+    let counter =
+        artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
     let lab = start_lab(&test_dir);
     lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
     groups::register_type(&lab, "Counter", &counter);
@@ -311,14 +363,19 @@ fn library_check_is_cancelled_when_the_client_disconnects() {
     let output = check(&lab, "counter", false).text;
     let report = output.split_once("event: report\ndata: ").unwrap_or_else(|| panic!("{output}")).1;
     let report: Value = serde_json::from_str(report.trim()).expect("JSON");
-    assert_eq!((&report["Types"][0]["Name"], &report["Problems"]), (&json!("Counter"), &json!([])), "{report}");
+    assert_eq!(
+        (&report["Types"][0]["Name"], &report["Problems"]),
+        (&json!("Counter"), &json!([])),
+        "{report}"
+    );
 
     // A client starts a test and disconnects before it ends.
     let url = lab.url().to_owned();
     let aborting_client = std::thread::spawn(move || {
         let client = RestClient::with_timeout(&url, Duration::from_secs(4));
         wait_for(WAIT_TIMEOUT, || {
-            Some(check(&client, "Counter", true)).filter(|response| response.code() != Some(ERROR_BUSY))
+            Some(check(&client, "Counter", true))
+                .filter(|response| response.code() != Some(ERROR_BUSY))
         })
     });
     let busy = wait_for(WAIT_TIMEOUT, || {
@@ -328,15 +385,19 @@ fn library_check_is_cancelled_when_the_client_disconnects() {
         busy.is_some_and(|response| response.text.contains("Counter is being checked")),
         "a second check is refused meanwhile"
     );
-    let aborted = aborting_client.join().expect("the thread did not panic").expect("the check was accepted");
+    let aborted =
+        aborting_client.join().expect("the thread did not panic").expect("the check was accepted");
     assert!(!aborted.text.contains("event: report"), "{}", aborted.text);
-    let is_free = holds_within(Duration::from_secs(10), || check(&lab, "Counter", false).is_accepted());
+    let is_free =
+        holds_within(Duration::from_secs(10), || check(&lab, "Counter", false).is_accepted());
     assert!(is_free, "the check still runs after the client disconnected");
 
     let builtin = check(&lab, "IP Address", false);
     assert!(builtin.text.contains("part of Wolfden"), "{}", builtin.text);
     // A node does not run checks; it suggests the command.
-    let node = RestClient::new(lab.get("/lab")["Nodes"][0]["ApiAddress"].as_str().expect("the process is running"));
+    let node = RestClient::new(
+        lab.get("/lab")["Nodes"][0]["ApiAddress"].as_str().expect("the process is running"),
+    );
     let refused = check(&node, "Counter", true);
     assert!(refused.text.contains("cluster dll test LIBRARY --type 'Counter'"), "{}", refused.text);
     lab.shutdown();
@@ -352,11 +413,15 @@ fn resource_waits_offline_until_its_library_is_installed() {
     groups::register_type(&lab, "Hello", &library);
     groups::create(&lab.node("n1"), "G");
     groups::create_resource(&lab, "G", "Late", "Hello", json!({}));
-    let lacks_library = |events: &Value| events.to_string().contains("Node 'n2' cannot host 'Late'");
+    let lacks_library =
+        |events: &Value| events.to_string().contains("Node 'n2' cannot host 'Late'");
     lab.wait_until("/events", lacks_library);
 
-    let properties =
-        lab.request("POST", "/resources/Late/control", json!({ "Code": CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES }));
+    let properties = lab.request(
+        "POST",
+        "/resources/Late/control",
+        json!({ "Code": CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES }),
+    );
     assert_eq!(properties.body["Code"], 0, "{}", properties.body);
     let refused = lab.request("POST", "/groups/G/move", json!({ "Node": "n2" }));
     assert_eq!(refused.code(), Some(ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED), "{}", refused.body);
@@ -368,7 +433,9 @@ fn resource_waits_offline_until_its_library_is_installed() {
     std::fs::copy(artifacts::hello_library(), &partial).expect("copied");
     std::fs::rename(partial, &library).expect("installed");
     for node in ["n1", "n2"] {
-        lab.wait_until("/events", |events| events.to_string().contains(&format!("Node '{node}' has the library")));
+        lab.wait_until("/events", |events| {
+            events.to_string().contains(&format!("Node '{node}' has the library"))
+        });
     }
     let greeting = json!({ "Path": test_dir.shared_dir().join("greeting.txt") });
     lab.request_ok("PATCH", "/resources/Late/parameters", greeting);

@@ -1,5 +1,5 @@
-//! `cluster restype reload`: a rebuilt resource library replaces the old one on three nodes while its resources are in
-//! use.
+//! `cluster restype reload`: a rebuilt resource library replaces the old one on three nodes while
+//! its resources are in use.
 
 use std::path::Path;
 
@@ -9,12 +9,16 @@ use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, groups};
 
-/// Builds the counter example with this log message, replacing `library` with a new file as a linker does.
+/// Builds the counter example with this log message, replacing `library` with a new file as a
+/// linker does.
 fn build_counter(folder: &Path, library: &Path, message: &str) {
-    let source = std::fs::read_to_string(artifacts::root().join("examples/c/counter.c")).expect("the file is readable");
+    let source = std::fs::read_to_string(artifacts::root().join("examples/c/counter.c"))
+        .expect("the file is readable");
     let changed = folder.join("changed.c");
-    std::fs::write(&changed, source.replace("opened %1", message)).expect("the file can be written");
-    std::fs::rename(artifacts::c_library(&changed, folder), library).expect("the path can be renamed");
+    std::fs::write(&changed, source.replace("opened %1", message))
+        .expect("the file can be written");
+    std::fs::rename(artifacts::c_library(&changed, folder), library)
+        .expect("the path can be renamed");
 }
 
 /// Runs the command, and returns its output and whether it succeeded.
@@ -26,7 +30,8 @@ fn run_and_capture(test_dir: &TestDir, args: &[&str]) -> (String, bool) {
 /// The distinct digests of the loaded libraries, and whether all match the file on disk.
 fn loaded_versions(lab: &Lab) -> (Vec<String>, bool) {
     let libraries = lab.get("/dll/versions")["Libraries"].as_array().expect("a list").clone();
-    let mut digests: Vec<String> = libraries.iter().map(|library_info| library_info["Digest"].to_string()).collect();
+    let mut digests: Vec<String> =
+        libraries.iter().map(|library_info| library_info["Digest"].to_string()).collect();
     digests.sort_unstable();
     digests.dedup();
     (digests, libraries.iter().all(|library_info| library_info["Newest"] == true))
@@ -38,7 +43,9 @@ fn reload_replaces_library_node_by_node() {
     let library = test_dir.path().join("counter.so");
     build_counter(test_dir.path(), &library, "first version");
     let mut up = std::process::Command::new(artifacts::cluster());
-    up.args(["up", "--port", "0", "--nodes", "3", "--dir"]).arg(test_dir.lab_dir()).env("COUNTER_STEP_MS", "10");
+    up.args(["up", "--port", "0", "--nodes", "3", "--dir"])
+        .arg(test_dir.lab_dir())
+        .env("COUNTER_STEP_MS", "10");
     let lab = Lab::start(&test_dir, up);
     lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
     lab.request_ok("POST", "/resource-types/Counter", json!({ "DllName": library }));
@@ -79,12 +86,19 @@ fn reload_replaces_library_node_by_node() {
     assert!(output.contains("'Tied' restarted in place"), "{output}");
     assert!(output.contains("n3: nothing was running an old version"), "{output}");
     let after = owners();
-    assert!(after[0] != "n1" && after[1] == "n3" && after[2] == "n1", "{after:?}: each is interrupted once at most");
+    assert!(
+        after[0] != "n1" && after[1] == "n3" && after[2] == "n1",
+        "{after:?}: each is interrupted once at most"
+    );
     let (digests, are_newest) = loaded_versions(&lab);
     assert!(are_newest && digests.len() == 1, "{digests:?}");
     for name in ["A", "B", "Tied"] {
         let resource = lab.get(&format!("/resources/{name}%20counts"));
-        assert_eq!((&resource["State"], &resource["Failures"]), (&json!("Online"), &json!(0)), "{resource}");
+        assert_eq!(
+            (&resource["State"], &resource["Failures"]),
+            (&json!("Online"), &json!(0)),
+            "{resource}"
+        );
     }
     let (output, succeeded) = run_and_capture(&test_dir, &["restype", "reload", "Counter"]);
     assert!(succeeded && !output.contains("moved") && !output.contains("restarted"), "{output}");

@@ -1,4 +1,5 @@
-//! The verifier of `cluster dll test`: it names the line of each mistake, and has nothing to say about correct types.
+//! The verifier of `cluster dll test`: it names the line of each mistake, and has nothing to say
+//! about correct types.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -14,7 +15,8 @@ use wolfden_tests::{artifacts, eventually, groups, windows};
 
 const PATH: &str = "Path={dir}/file-{}";
 
-/// A mistake of `spool.c`, the case that finds it, the rule, and whether the fixture marks a line for it.
+/// A mistake of `spool.c`, the case that finds it, the rule, and whether the fixture marks a line
+/// for it.
 const FAULTS: &[(&str, &str, &str, bool)] = &[
     ("any-version", "startup", "startup", true),
     ("short-input", "all control codes", "crash", true),
@@ -61,7 +63,8 @@ const FAULTS: &[(&str, &str, &str, bool)] = &[
     ("static-buffer", "schedules of two resources", "race", false),
 ];
 
-/// A switch of `tally.c`, the case that finds it, and the rule and part of the text of the report's first finding.
+/// A switch of `tally.c`, the case that finds it, and the rule and part of the text of the report's
+/// first finding.
 const REAL_BUGS: &[(&str, &str, &str, &str)] = &[
     ("F_NO_ESCALATION", "damage while stopping", "time-limit", "Offline still reports progress"),
     ("M_NO_START_LIMIT", "damage while starting", "time-limit", "although StartTimeout is 2s"),
@@ -78,7 +81,8 @@ const REAL_BUGS: &[(&str, &str, &str, &str)] = &[
     ("M_OPEN_NEEDS_DISK", "passive node", "lifecycle", "cannot reach the disk"),
 ];
 
-const TALLY_PROPERTIES: &[&str] = &["DataDir={disk}/data-{}", "RunDir={temp}/run-{}", "Port:DWORD={port}"];
+const TALLY_PROPERTIES: &[&str] =
+    &["DataDir={disk}/data-{}", "RunDir={temp}/run-{}", "Port:DWORD={port}"];
 
 /// A type that runs a daemon with a pid file and two processes, built with one switch.
 fn tally(test_dir: &TestDir, switch: &str) -> PathBuf {
@@ -92,8 +96,8 @@ fn tally(test_dir: &TestDir, switch: &str) -> PathBuf {
 }
 
 fn findings_of(output: &Output) -> Vec<Value> {
-    let report: Value =
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", combined_output(output)));
+    let report: Value = serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|_| panic!("{}", combined_output(output)));
     report["Findings"].as_array().cloned().unwrap_or_default()
 }
 
@@ -102,20 +106,39 @@ fn fixture(name: &str) -> PathBuf {
 }
 
 fn spool(test_dir: &TestDir, flags: &[&str]) -> PathBuf {
-    artifacts::c_library_with(&fixture("spool.c"), test_dir.path(), &[&["-g", "-O0"], flags].concat())
+    artifacts::c_library_with(
+        &fixture("spool.c"),
+        test_dir.path(),
+        &[&["-g", "-O0"], flags].concat(),
+    )
 }
 
 /// The line of a fixture that is marked for a mistake.
 fn marked_line(source: &str, fault: &str) -> u64 {
     let text = std::fs::read_to_string(fixture(source)).expect("the fixture is readable");
-    let is_marked =
-        |line: &str| line.split_once("/* finds:").is_some_and(|(_, names)| names.split(' ').any(|name| name == fault));
-    text.lines().position(is_marked).unwrap_or_else(|| panic!("no line is marked for {fault}")) as u64 + 1
+    let is_marked = |line: &str| {
+        line.split_once("/* finds:")
+            .is_some_and(|(_, names)| names.split(' ').any(|name| name == fault))
+    };
+    text.lines().position(is_marked).unwrap_or_else(|| panic!("no line is marked for {fault}"))
+        as u64
+        + 1
 }
 
-fn dll_test(library: &Path, type_name: &str, properties: &[&str], fault: &str, more: &[&str]) -> Output {
+fn dll_test(
+    library: &Path,
+    type_name: &str,
+    properties: &[&str],
+    fault: &str,
+    more: &[&str],
+) -> Output {
     let mut command = Command::new(artifacts::cluster());
-    command.args(["dll", "test"]).arg(library).args(["--type", type_name]).args(more).env("PLANTED_FAULT", fault);
+    command
+        .args(["dll", "test"])
+        .arg(library)
+        .args(["--type", type_name])
+        .args(more)
+        .env("PLANTED_FAULT", fault);
     command.args(properties.iter().flat_map(|property| ["--property", property]));
     command.output().expect("the command can be started")
 }
@@ -124,38 +147,60 @@ fn findings(library: &Path, fault: &str, case: &str) -> (Option<i32>, Vec<Value>
     findings_in_type(library, "Spool", fault, case)
 }
 
-fn findings_in_type(library: &Path, type_name: &str, fault: &str, case: &str) -> (Option<i32>, Vec<Value>) {
+fn findings_in_type(
+    library: &Path,
+    type_name: &str,
+    fault: &str,
+    case: &str,
+) -> (Option<i32>, Vec<Value>) {
     let output = dll_test(library, type_name, &[PATH], fault, &["--only", case, "--json"]);
     (output.status.code(), findings_of(&output))
 }
 
 /// Says what is wrong, unless the mistake fails the case with this rule at this line.
-fn check_fault(library: &Path, fault: &str, case: &str, rule: &str, line: Option<u64>) -> Option<String> {
+fn check_fault(
+    library: &Path,
+    fault: &str,
+    case: &str,
+    rule: &str,
+    line: Option<u64>,
+) -> Option<String> {
     let (code, found) = findings(library, fault, case);
     let is_expected = |finding: &Value| {
-        finding["Rule"] == rule && finding["Severity"] == "error" && line.is_none_or(|line| finding["Line"] == line)
+        finding["Rule"] == rule
+            && finding["Severity"] == "error"
+            && line.is_none_or(|line| finding["Line"] == line)
     };
-    let seen: Vec<String> =
-        found.iter().map(|finding| format!("{} {} {}", finding["Rule"], finding["Line"], finding["Text"])).collect();
+    let seen: Vec<String> = found
+        .iter()
+        .map(|finding| format!("{} {} {}", finding["Rule"], finding["Line"], finding["Text"]))
+        .collect();
     (code != Some(1) || !found.iter().any(is_expected))
         .then(|| format!("{fault}: not {rule} at {line:?} but {code:?} {seen:#?}"))
 }
 
-/// Runs `check` on a few threads, since the checks mostly wait, and fails with all their complaints.
+/// Runs `check` on a few threads, since the checks mostly wait, and fails with all their
+/// complaints.
 fn check_all<T: Sync>(items: &[T], check: impl Fn(&T) -> Option<String> + Sync) {
     const THREADS: usize = 3;
     let complaints: Vec<String> = std::thread::scope(|scope| {
         let check = &check;
         let spawn = |first| {
-            scope.spawn(move || items.iter().skip(first).step_by(THREADS).filter_map(check).collect::<Vec<_>>())
+            scope.spawn(move || {
+                items.iter().skip(first).step_by(THREADS).filter_map(check).collect::<Vec<_>>()
+            })
         };
         let threads: Vec<_> = (0..THREADS).map(spawn).collect();
-        threads.into_iter().flat_map(|thread| thread.join().expect("the thread did not panic")).collect()
+        threads
+            .into_iter()
+            .flat_map(|thread| thread.join().expect("the thread did not panic"))
+            .collect()
     });
     assert!(complaints.is_empty(), "{}", complaints.join("\n"));
 }
 
-/// Says what is wrong, unless every case passes, without a warning about damage, in each of `WOLFDEN_VERIFIER_RUNS` runs.
+/// Says what is wrong, unless every case passes, without a warning about damage, in each of
+/// `WOLFDEN_VERIFIER_RUNS` runs.
 fn check_correct(library: &Path, type_name: &str, properties: &[&str]) -> Option<String> {
     (1..=wolfden_tests::verifier_runs()).find_map(|seed| {
         let output = dll_test(library, type_name, properties, "", &["--seed", &seed.to_string()]);
@@ -196,7 +241,9 @@ fn bugs_of_real_agents_are_reported_first_and_with_a_line() {
             &["--only", case, "--json"],
         ));
         let is_expected = |finding: &Value| {
-            finding["Rule"] == *rule && finding["Text"].to_string().contains(text) && finding["Line"].is_u64()
+            finding["Rule"] == *rule
+                && finding["Text"].to_string().contains(text)
+                && finding["Line"].is_u64()
         };
         (!found.first().is_some_and(is_expected)).then(|| format!("{switch}: {found:#?}"))
     });
@@ -216,7 +263,13 @@ fn correct_daemon_survives_all_damage_and_a_passive_node_cannot_see_its_pid_file
             "damage before failover",
         ],
         |case| {
-            let text = combined_output(&dll_test(&library, "Tally", TALLY_PROPERTIES, "", &["--only", case]));
+            let text = combined_output(&dll_test(
+                &library,
+                "Tally",
+                TALLY_PROPERTIES,
+                "",
+                &["--only", case],
+            ));
             (!text.contains("no problems found")).then_some(text)
         },
     );
@@ -236,7 +289,13 @@ fn case_that_cannot_run_is_not_counted_as_passed() {
 #[test]
 fn early_online_is_the_only_finding_of_a_whole_run() {
     let test_dir = TestDir::new();
-    let found = findings_of(&dll_test(&spool(&test_dir, &[]), "Spool", &[PATH], "early-online", &["--json"]));
+    let found = findings_of(&dll_test(
+        &spool(&test_dir, &[]),
+        "Spool",
+        &[PATH],
+        "early-online",
+        &["--json"],
+    ));
     let [finding] = &found[..] else { panic!("{found:#?}") };
     assert!(finding["Text"].to_string().contains("before the application is ready"), "{finding}");
 }
@@ -245,7 +304,8 @@ fn early_online_is_the_only_finding_of_a_whole_run() {
 fn script_that_trusts_its_pid_file_kills_a_bystander() {
     let test_dir = TestDir::new();
     let script = test_dir.path().join("agent.sh");
-    let text = "#!/bin/sh\ntest $1 = Online || exit 0\nkill $(cat $RESOURCE_PIDFILE)\nsleep 600 & echo $! >$RESOURCE_PIDFILE\n";
+    let text = "#!/bin/sh\ntest $1 = Online || exit 0\nkill $(cat $RESOURCE_PIDFILE)\n\
+        sleep 600 & echo $! >$RESOURCE_PIDFILE\n";
     std::fs::write(&script, text).expect("the script can be written");
     std::fs::set_permissions(&script, Permissions::from_mode(0o755)).expect("the script is ours");
     let properties = [&format!("ScriptFilepath={}", script.display()), "PidFile={disk}/pid"];
@@ -256,20 +316,32 @@ fn script_that_trusts_its_pid_file_kills_a_bystander() {
         "",
         &["--only", "damage before failover", "--json"],
     );
-    assert!(findings_of(&output).iter().any(|finding| finding["Rule"] == "bystander"), "{}", combined_output(&output));
+    assert!(
+        findings_of(&output).iter().any(|finding| finding["Rule"] == "bystander"),
+        "{}",
+        combined_output(&output)
+    );
 }
 
 #[test]
 fn dll_main_can_refuse_the_load_and_a_null_control_function_is_a_warning() {
     let test_dir = TestDir::new();
     let library = spool(&test_dir, &[]);
-    let report =
-        |fault| combined_output(&dll_test(&library, "Spool", &[PATH], fault, &["--only", "online and offline"]));
+    let report = |fault| {
+        combined_output(&dll_test(
+            &library,
+            "Spool",
+            &[PATH],
+            fault,
+            &["--only", "online and offline"],
+        ))
+    };
     let text = report("attach-fails");
     assert!(text.contains("its DllMain returned FALSE"), "{text}");
     let text = report("no-controls");
     assert!(
-        text.contains("warning: the function table has NULL for ResourceControl,") && text.contains("0 failed"),
+        text.contains("warning: the function table has NULL for ResourceControl,")
+            && text.contains("0 failed"),
         "{text}"
     );
 }
@@ -278,51 +350,80 @@ fn dll_main_can_refuse_the_load_and_a_null_control_function_is_a_warning() {
 #[test]
 fn service_that_a_dll_drives_is_installed_and_damaged() {
     let test_dir = TestDir::new();
-    let dll = windows::c_dll_with(&fixture("windows/service_dll.c"), test_dir.path().join("driver.dll"), &["-g"]);
+    let dll = windows::c_dll_with(
+        &fixture("windows/service_dll.c"),
+        test_dir.path().join("driver.dll"),
+        &["-g"],
+    );
     let service = test_dir.path().join("service.exe");
-    let built =
-        Command::new("x86_64-w64-mingw32-gcc").arg(fixture("windows/test_service.c")).arg("-o").arg(&service).status();
+    let built = Command::new("x86_64-w64-mingw32-gcc")
+        .arg(fixture("windows/test_service.c"))
+        .arg("-o")
+        .arg(&service)
+        .status();
     assert!(built.expect("mingw can be started").success());
     // This installer fails if the service exists already.
     let install = format!(r#""$WINE" {service:?} install Driven 'C:\running'"#);
     let errors = |fault| {
         let more = ["--before", &install, "--only", "damage while online", "--json"];
-        let mut found = findings_of(&dll_test(&dll, "Service Driver", &["Service=Driven"], fault, &more));
+        let mut found =
+            findings_of(&dll_test(&dll, "Service Driver", &["Service=Driven"], fault, &more));
         // Its Offline waits for the process itself, which can take 300 ms on a busy machine.
         found.retain(|finding| finding["Severity"] == "error" && finding["Rule"] != "slow");
         found.iter().map(|finding| finding["Text"].clone()).collect::<Vec<_>>()
     };
     assert_eq!(errors(""), [""; 0]);
-    assert_eq!(errors("never-asks"), ["when the application is killed, IsAlive still succeeds after 5s"]);
+    assert_eq!(
+        errors("never-asks"),
+        ["when the application is killed, IsAlive still succeeds after 5s"]
+    );
 }
 
-/// The two types of `planted_faults`, by the name of their source. They were written without knowledge of the verifier.
+/// The two types of `planted_faults`, by the name of their source. They were written without
+/// knowledge of the verifier.
 fn planted_types(test_dir: &TestDir) -> [(&'static str, PathBuf, &'static str); 2] {
-    let job_queue = artifacts::c_library_with(&fixture("planted_faults/job_queue.c"), test_dir.path(), &["-g"]);
+    let job_queue =
+        artifacts::c_library_with(&fixture("planted_faults/job_queue.c"), test_dir.path(), &["-g"]);
     [
         ("job_queue.c", job_queue, "Job Queue"),
-        ("sequence_server.rs", artifacts::built("examples/libsequence_server.so"), "Sequence Server"),
+        (
+            "sequence_server.rs",
+            artifacts::built("examples/libsequence_server.so"),
+            "Sequence Server",
+        ),
     ]
 }
 
-/// A fault without a case in `faults.csv` is one that the verifier does not find; docs/guides/resource-types/verifier.md says why.
+/// A fault without a case in `faults.csv` is one that the verifier does not find;
+/// docs/guides/resource-types/verifier.md says why.
 #[test]
 fn nine_in_ten_independently_planted_faults_are_found_with_a_line() {
     let test_dir = TestDir::new();
     let types = planted_types(&test_dir);
-    let table = std::fs::read_to_string(fixture("planted_faults/faults.csv")).expect("the table is readable");
+    let table = std::fs::read_to_string(fixture("planted_faults/faults.csv"))
+        .expect("the table is readable");
     let rows: Vec<Vec<&str>> = table.lines().skip(1).map(|row| row.split(',').collect()).collect();
     let expected: Vec<_> = rows.iter().filter(|row| !row[2].is_empty()).collect();
-    assert!(expected.len() * 10 >= rows.len() * 9 && rows.len() >= 40, "{} of {}", expected.len(), rows.len());
+    assert!(
+        expected.len() * 10 >= rows.len() * 9 && rows.len() >= 40,
+        "{} of {}",
+        expected.len(),
+        rows.len()
+    );
     check_all(&expected, |row| {
         let (fault, source, case, rule) = (row[0], row[1], row[2], row[3]);
-        let (_, library, type_name) = types.iter().find(|(file, ..)| *file == source).expect("a known source");
+        let (_, library, type_name) =
+            types.iter().find(|(file, ..)| *file == source).expect("a known source");
         let (code, found) = findings_in_type(library, type_name, fault, case);
         let is_expected = |finding: &Value| {
             let is_in_source = finding["File"].as_str().is_some_and(|file| file.ends_with(source));
-            finding["Rule"] == rule && finding["Severity"] == "error" && is_in_source && finding["Line"].is_u64()
+            finding["Rule"] == rule
+                && finding["Severity"] == "error"
+                && is_in_source
+                && finding["Line"].is_u64()
         };
-        (code != Some(1) || !found.iter().any(is_expected)).then(|| format!("{fault}: not {rule} but {found:#?}"))
+        (code != Some(1) || !found.iter().any(is_expected))
+            .then(|| format!("{fault}: not {rule} but {found:#?}"))
     });
 }
 
@@ -330,32 +431,40 @@ fn nine_in_ten_independently_planted_faults_are_found_with_a_line() {
 #[test]
 fn worker_that_outlives_terminate_is_found_even_if_online_returns_late() {
     let test_dir = TestDir::new();
-    let original = std::fs::read_to_string(fixture("planted_faults/job_queue.c")).expect("the fixture is readable");
+    let original = std::fs::read_to_string(fixture("planted_faults/job_queue.c"))
+        .expect("the fixture is readable");
     let delayed = original.replace(
         "return start_worker(id, online_thread);",
-        "DWORD result = start_worker(id, online_thread); for (int64_t end = now_ms() + 30; now_ms() < end;) {} return result;",
+        "DWORD result = start_worker(id, online_thread); for (int64_t end = now_ms() + 30; \
+         now_ms() < end;) {} return result;",
     );
     assert_ne!(delayed, original);
     let source = test_dir.path().join("job_queue.c");
     std::fs::write(&source, delayed).expect("the file can be written");
 
     let library = artifacts::c_library_with(&source, test_dir.path(), &["-g"]);
-    let (_, found) = findings_in_type(&library, "Job Queue", "terminate_skips_worker", "schedules of Online");
+    let (_, found) =
+        findings_in_type(&library, "Job Queue", "terminate_skips_worker", "schedules of Online");
     assert!(found.iter().any(|finding| finding["Rule"] == "still-running"), "{found:#?}");
 }
 
 #[test]
 fn types_without_their_planted_faults_raise_no_false_alarm() {
     let test_dir = TestDir::new();
-    check_all(&planted_types(&test_dir), |(_, library, name)| check_correct(library, name, &[PATH]));
+    check_all(&planted_types(&test_dir), |(_, library, name)| {
+        check_correct(library, name, &[PATH])
+    });
 }
 
 #[requires(cpp)]
 #[test]
 fn examples_raise_no_false_alarm() {
     let test_dir = TestDir::new();
-    let c = |name: &str| artifacts::c_library(&artifacts::root().join("examples/c").join(name), test_dir.path());
-    let beacon = artifacts::cpp_library(&artifacts::root().join("examples/cpp/beacon.cpp"), test_dir.path());
+    let c = |name: &str| {
+        artifacts::c_library(&artifacts::root().join("examples/c").join(name), test_dir.path())
+    };
+    let beacon =
+        artifacts::cpp_library(&artifacts::root().join("examples/cpp/beacon.cpp"), test_dir.path());
     let arbitrate = artifacts::built("libarbitrate_resource.so");
     let types: [(PathBuf, &str, &[&str]); 7] = [
         (spool(&test_dir, &[]), "Spool", &[PATH]),
@@ -369,8 +478,8 @@ fn examples_raise_no_false_alarm() {
     check_all(&types, |(library, name, properties)| check_correct(library, name, properties));
 }
 
-/// Left out: Local Quorum cannot fail over, Network Name and File Server need real providers, and Generic Service and
-/// Generic Script start their programs as Generic Application does.
+/// Left out: Local Quorum cannot fail over, Network Name and File Server need real providers, and
+/// Generic Service and Generic Script start their programs as Generic Application does.
 #[test]
 fn built_in_types_raise_no_false_alarm() {
     const IN_EVERY_RUN: usize = 3;
@@ -383,11 +492,15 @@ fn built_in_types_raise_no_false_alarm() {
         ("Distributed Network Name", &["Name=NAME{}"]),
         ("File Share", &["Path={dir}", "ShareName=share{}"]),
     ];
-    let types = if wolfden_tests::verifier_runs() > 1 { &types[..] } else { &types[..IN_EVERY_RUN] };
-    check_all(types, |(name, properties)| check_correct(Path::new("clusres.dll"), name, properties));
+    let types =
+        if wolfden_tests::verifier_runs() > 1 { &types[..] } else { &types[..IN_EVERY_RUN] };
+    check_all(types, |(name, properties)| {
+        check_correct(Path::new("clusres.dll"), name, properties)
+    });
 }
 
-/// The C library loads a plug-in for each source in nsswitch.conf, after the verifier has redirected the others.
+/// The C library loads a plug-in for each source in nsswitch.conf, after the verifier has
+/// redirected the others.
 #[test]
 fn memory_of_a_name_service_plugin_is_no_leak() {
     let test_dir = TestDir::new();
@@ -397,8 +510,13 @@ fn memory_of_a_name_service_plugin_is_no_leak() {
 #[test]
 fn type_that_needs_real_providers_is_sent_to_a_lab() {
     let test_dir = TestDir::new();
-    let output =
-        dll_test(&spool(&test_dir, &[]), "Spool", &[PATH], "needs-provider", &["--only", "online and offline"]);
+    let output = dll_test(
+        &spool(&test_dir, &[]),
+        "Spool",
+        &[PATH],
+        "needs-provider",
+        &["--only", "online and offline"],
+    );
     let text = combined_output(&output);
     assert_eq!(output.status.code(), Some(2), "{text}");
     assert!(text.contains("cluster dll verifier 'Spool' on") && !text.contains("FAILED"), "{text}");
@@ -409,18 +527,33 @@ fn finding_has_rule_consequence_and_a_command_that_repeats_it() {
     let test_dir = TestDir::new();
     let (library, junit) = (spool(&test_dir, &[]), test_dir.path().join("report.xml"));
     let line = marked_line("spool.c", "unchecked-allocation");
-    let more = ["--only", "failing calls in Open", "--junit", junit.to_str().expect("it is valid UTF-8")];
-    let text = combined_output(&dll_test(&library, "Spool", &[PATH], "unchecked-allocation", &more));
+    let more =
+        ["--only", "failing calls in Open", "--junit", junit.to_str().expect("it is valid UTF-8")];
+    let text =
+        combined_output(&dll_test(&library, "Spool", &[PATH], "unchecked-allocation", &more));
     let headline = format!(
-        "spool.c:{line}: error: the library crashes here with a segmentation fault, through a NULL pointer [crash]"
+        "spool.c:{line}: error: the library crashes here with a segmentation fault, through a NULL \
+         pointer [crash]"
     );
-    for part in [headline.as_str(), "in SpoolOpen at ", "calloc was made to fail: ", "rule: ", "on a real cluster: "] {
+    for part in [
+        headline.as_str(),
+        "in SpoolOpen at ",
+        "calloc was made to fail: ",
+        "rule: ",
+        "on a real cluster: ",
+    ] {
         assert!(text.contains(part), "{part}: {text}");
     }
     let xml = std::fs::read_to_string(junit).expect("the report was written");
-    assert!(xml.contains(&format!("spool.c\" line=\"{line}\"")) && xml.contains(&headline), "{xml}");
+    assert!(
+        xml.contains(&format!("spool.c\" line=\"{line}\"")) && xml.contains(&headline),
+        "{xml}"
+    );
 
-    let repeat = text.lines().find_map(|line| line.trim().strip_prefix("repeat: cluster ")).expect("a command");
+    let repeat = text
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("repeat: cluster "))
+        .expect("a command");
     assert!(repeat.contains(" --site "), "{repeat}");
     let mut shell = Command::new("sh");
     shell
@@ -436,8 +569,10 @@ fn what_microsofts_wizard_does_is_a_warning_and_a_missing_property_a_question() 
     let test_dir = TestDir::new();
     let library = spool(&test_dir, &[]);
     let (code, found) = findings(&library, "customary", "open and close");
-    let summary: Vec<_> =
-        found.iter().map(|finding| json!([finding["Rule"], finding["Severity"], finding["Line"]])).collect();
+    let summary: Vec<_> = found
+        .iter()
+        .map(|finding| json!([finding["Rule"], finding["Severity"], finding["Line"]]))
+        .collect();
     assert_eq!(
         (code, summary),
         (Some(0), vec![json!(["forbidden-call", "warning", marked_line("spool.c", "customary")])])
@@ -456,9 +591,17 @@ fn library_that_crashes_or_floods_is_reported_and_leaves_no_process() {
     let library = spool(&test_dir, &[]);
     let faults = [("daemon-and-crash", "crash"), ("flood", "log"), ("flood", "hang")];
     check_all(&faults, |(fault, rule)| {
-        check_fault(&library, fault, "online and offline", rule, Some(marked_line("spool.c", fault)))
+        check_fault(
+            &library,
+            fault,
+            "online and offline",
+            rule,
+            Some(marked_line("spool.c", fault)),
+        )
     });
-    let processes = combined_output(&Command::new("ps").args(["-eo", "args"]).output().expect("ps can be started"));
+    let processes = combined_output(
+        &Command::new("ps").args(["-eo", "args"]).output().expect("ps can be started"),
+    );
     assert!(!processes.lines().any(|line| line == "sleep 86431"), "{processes}");
 }
 
@@ -473,12 +616,16 @@ fn sanitizers_report_with_lines() {
         let library = spool(&test_dir, &[flag]);
         let (code, found) = findings(&library, "", "idle");
         let is_of_sanitizer = |finding: &Value| {
-            finding["Rule"] == *rule && finding["Text"].as_str().is_some_and(|text| text.contains("Sanitizer"))
+            finding["Rule"] == *rule
+                && finding["Text"].as_str().is_some_and(|text| text.contains("Sanitizer"))
         };
         let line = json!(marked_line("spool.c", fault));
-        let has_line = |finding: &Value| finding["Line"] == line || finding["Related"][0]["Place"]["Line"] == line;
+        let has_line = |finding: &Value| {
+            finding["Line"] == line || finding["Related"][0]["Place"]["Line"] == line
+        };
         let (_, with_fault) = findings(&library, fault, case);
-        let is_found = with_fault.iter().any(|finding| is_of_sanitizer(finding) && has_line(finding));
+        let is_found =
+            with_fault.iter().any(|finding| is_of_sanitizer(finding) && has_line(finding));
         (code != Some(0) || !is_found)
             .then(|| format!("{flag}: correct: {code:?} {found:#?}, {fault}: {with_fault:#?}"))
     });
@@ -489,26 +636,36 @@ fn sanitizers_report_with_lines() {
 fn mistakes_of_a_dll_are_found_under_wine() {
     let _ = windows::build_dir();
     let test_dir = TestDir::new();
-    let dll = windows::c_dll_with(&fixture("careless_dll.c"), test_dir.path().join("careless.dll"), &["-g", "-O0"]);
+    let dll = windows::c_dll_with(
+        &fixture("careless_dll.c"),
+        test_dir.path().join("careless.dll"),
+        &["-g", "-O0"],
+    );
     let mut found = Vec::new();
     for case in ["leaks", "failing calls in Open"] {
         let output = dll_test(&dll, "Careless", &[], "", &["--only", case, "--json"]);
-        let report: Value =
-            serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", combined_output(&output)));
+        let report: Value = serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|_| panic!("{}", combined_output(&output)));
         // Its Online starts a process itself, which on a busy machine does take more than 300 ms.
         let findings = report["Findings"]
             .as_array()
             .into_iter()
             .flatten()
             .filter(|finding| finding["Rule"] != "slow" && finding["Severity"] == "error");
-        found.extend(
-            findings.map(|finding| (finding["Line"].as_u64(), finding["Rule"].as_str().unwrap_or_default().to_owned())),
-        );
+        found.extend(findings.map(|finding| {
+            (finding["Line"].as_u64(), finding["Rule"].as_str().unwrap_or_default().to_owned())
+        }));
     }
     found.sort();
     found.dedup();
-    let expected = [("unchecked", "crash"), ("process", "still-running"), ("handle", "leak"), ("memory", "leak")];
-    let mut expected = expected.map(|(fault, rule)| (Some(marked_line("careless_dll.c", fault)), rule.to_owned()));
+    let expected = [
+        ("unchecked", "crash"),
+        ("process", "still-running"),
+        ("handle", "leak"),
+        ("memory", "leak"),
+    ];
+    let mut expected =
+        expected.map(|(fault, rule)| (Some(marked_line("careless_dll.c", fault)), rule.to_owned()));
     expected.sort();
     assert_eq!(found, expected);
 }
@@ -525,7 +682,13 @@ fn in_a_lab_findings_go_into_the_trace() {
         json!({ "DllName": library, "LooksAlivePollInterval": 20, "IsAlivePollInterval": 20 }),
     );
     groups::create(&lab, "Print");
-    groups::create_resource(&lab, "Print", "Queue", "Spool", json!({ "Path": test_dir.path().join("ready") }));
+    groups::create_resource(
+        &lab,
+        "Print",
+        "Queue",
+        "Spool",
+        json!({ "Path": test_dir.path().join("ready") }),
+    );
     let cluster = |arguments: &[&str]| {
         let output = wolfden_tests::lab::run_cli(&test_dir, arguments);
         assert!(output.status.success(), "{arguments:?}: {}", combined_output(&output));
@@ -542,7 +705,8 @@ fn in_a_lab_findings_go_into_the_trace() {
     );
     eventually(trace, || {
         let trace = trace();
-        trace.contains(&place) && trace.contains("with every poll, a file descriptor from open here is not closed")
+        trace.contains(&place)
+            && trace.contains("with every poll, a file descriptor from open here is not closed")
     });
     lab.shutdown();
 }

@@ -1,4 +1,5 @@
-//! A node's Wine is a cluster node for the DLLs, programs and services in it, and its registry has checkpoints.
+//! A node's Wine is a cluster node for the DLLs, programs and services in it, and its registry has
+//! checkpoints.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -27,10 +28,13 @@ fn probe_source() -> PathBuf {
 }
 
 fn wait_for_log(lab: &Lab, node: &str, text: &str) {
-    wait_until(lab, &format!("the log of {node} has {text:?}"), || lab.logs(&[node]).contains(text));
+    wait_until(lab, &format!("the log of {node} has {text:?}"), || {
+        lab.logs(&[node]).contains(text)
+    });
 }
 
-/// Every node opens the resource, so all start Wine at once. On a busy computer that can cost the lab its leader for a moment.
+/// Every node opens the resource, so all start Wine at once. On a busy computer that can cost the
+/// lab its leader for a moment.
 fn create_first_probe(lab: &Lab, name: &str, nodes: &[&str]) {
     groups::create_resource(lab, "G", name, "Probe", json!({}));
     for node in nodes {
@@ -40,8 +44,11 @@ fn create_first_probe(lab: &Lab, name: &str, nodes: &[&str]) {
 }
 
 fn wait_for_owner(lab: &Lab, group: &str, is_wanted: impl Fn(&str) -> bool) -> String {
-    let is_there = |group: &Value| group["State"] == "Online" && is_wanted(&json_text(&group["OwnerNode"]));
-    json_text(&lab.wait_until_timeout(WINE_START_TIMEOUT, &format!("/groups/{group}"), is_there)["OwnerNode"])
+    let is_there =
+        |group: &Value| group["State"] == "Online" && is_wanted(&json_text(&group["OwnerNode"]));
+    json_text(
+        &lab.wait_until_timeout(WINE_START_TIMEOUT, &format!("/groups/{group}"), is_there)["OwnerNode"],
+    )
 }
 
 fn move_group(lab: &Lab, group: &str, node: &str) {
@@ -79,7 +86,9 @@ fn dll_program_and_service_find_a_cluster_node() {
     let dll = windows::c_dll(&probe_source(), test_dir.path());
     let program = windows::linked_program(&probe_source(), test_dir.path());
     let mut command = Command::new(artifacts::cluster());
-    command.args(["up", "--port", "0", "--nodes", "2", "--windows", "2016", "--dir"]).arg(test_dir.lab_dir());
+    command
+        .args(["up", "--port", "0", "--nodes", "2", "--windows", "2016", "--dir"])
+        .arg(test_dir.lab_dir());
     let lab = Lab::start(&test_dir, command);
     lab.wait_for_nodes(&["n1", "n2"], "Up");
     // The first program starts the session, although no resource needs one.
@@ -93,7 +102,13 @@ fn dll_program_and_service_find_a_cluster_node() {
     groups::create_resource(&lab, "G", "Address", "IP Address", address);
     groups::create_resource(&lab, "G", "Name", "Network Name", json!({ "Name": "OFFICE" }));
     create_first_probe(&lab, "Dll", &["n1", "n2"]);
-    groups::create_resource(&lab, "G", "Service", "Generic Service", json!({ "ServiceName": "Probe" }));
+    groups::create_resource(
+        &lab,
+        "G",
+        "Service",
+        "Generic Service",
+        json!({ "ServiceName": "Probe" }),
+    );
     for (resource, provider) in [("Name", "[Address]"), ("Dll", "[Name]"), ("Service", "[Name]")] {
         groups::set_dependencies(&lab, resource, provider);
     }
@@ -101,7 +116,8 @@ fn dll_program_and_service_find_a_cluster_node() {
     wait_for_owner(&lab, "G", |owner| owner == "n2");
 
     let has_line = |source: &str, text: &str| {
-        let is_logged = || lab.logs(&["n2"]).lines().any(|line| line.contains(source) && line.contains(text));
+        let is_logged =
+            || lab.logs(&["n2"]).lines().any(|line| line.contains(source) && line.contains(text));
         wait_until(&lab, &format!("the log has a line with {source:?} and {text:?}"), is_logged);
     };
     let printed = run_in_wine(&test_dir, "n2", &program, &[]);
@@ -121,11 +137,18 @@ fn dll_program_and_service_find_a_cluster_node() {
     lab.request_ok("DELETE", "/resources/Dll", Value::Null);
     groups::create_resource(&lab, "G", "Later", "Probe", json!({}));
     let printed = run_in_wine(&test_dir, "n2", &program, &[]);
-    assert!(printed.contains("resource Later of type Probe.") && !printed.contains("resource Dll"), "{printed}");
+    assert!(
+        printed.contains("resource Later of type Probe.") && !printed.contains("resource Dll"),
+        "{printed}"
+    );
     assert!(printed.contains("office resolves to none and none."), "{printed}");
     lab.shutdown();
-    let saved = std::fs::read_to_string(test_dir.lab_dir().join("n2/wine/system.reg")).expect("Wine's registry");
-    assert!(saved.contains(r"Services\\Probe]") && !saved.contains("[Cluster"), "the cluster registry is not saved");
+    let saved = std::fs::read_to_string(test_dir.lab_dir().join("n2/wine/system.reg"))
+        .expect("Wine's registry");
+    assert!(
+        saved.contains(r"Services\\Probe]") && !saved.contains("[Cluster"),
+        "the cluster registry is not saved"
+    );
 }
 
 #[requires(wine, mingw)]
@@ -145,9 +168,12 @@ fn checkpoint_carries_the_registry_of_wine_through_a_move_and_a_killed_node() {
     create_first_probe(&lab, "Counter", &["n1", "n2", "n3"]);
     lab.request_ok("POST", "/groups/G/online", json!({}));
     wait_for_owner(&lab, "G", |owner| owner == "n2");
-    let add = |key: &str| lab.request("POST", "/resources/Counter/checkpoints", json!({ "Key": key }));
+    let add =
+        |key: &str| lab.request("POST", "/resources/Counter/checkpoints", json!({ "Key": key }));
     assert_eq!(add(r"SOFTWARE\Absent").code(), Some(ERROR_FILE_NOT_FOUND));
-    for (key, reason) in [("SOFTWARE", "choose keys further down"), (r"Cluster\Nodes", "every node has already")] {
+    for (key, reason) in
+        [("SOFTWARE", "choose keys further down"), (r"Cluster\Nodes", "every node has already")]
+    {
         let refused = add(key);
         assert!(!refused.is_accepted() && refused.text.contains(reason), "{key}: {}", refused.text);
     }
@@ -156,18 +182,29 @@ fn checkpoint_carries_the_registry_of_wine_through_a_move_and_a_killed_node() {
 
     // What the new owner had in the key is replaced.
     reg(&test_dir, "n3", &["add", r"HKLM\SOFTWARE\Probe\Stale", "/f"]);
-    reg(&test_dir, "n2", &["add", SUBKEY, "/v", "List", "/t", "REG_MULTI_SZ", "/d", r"80\0443", "/f"]);
+    reg(
+        &test_dir,
+        "n2",
+        &["add", SUBKEY, "/v", "List", "/t", "REG_MULTI_SZ", "/d", r"80\0443", "/f"],
+    );
     move_group(&lab, "G", "n3");
     wait_for_log(&lab, "n3", "start number 2.");
     let query = |node: &str| reg(&test_dir, node, &["query", &format!(r"HKLM\{KEY}"), "/s"]);
     let restored = query("n3");
-    assert!(restored.contains(r"REG_MULTI_SZ    80\0443") && !restored.contains("Stale"), "{restored}");
+    assert!(
+        restored.contains(r"REG_MULTI_SZ    80\0443") && !restored.contains("Stale"),
+        "{restored}"
+    );
 
     // A change by any program is saved while the resource is online.
     reg(&test_dir, "n3", &["add", SUBKEY, "/v", "Note", "/d", "written on n3", "/f"]);
     let id = json_text(&lab.get("/registry?key=Checkpoints")["Keys"][0]);
     let is_saved = |key: &Value| key.to_string().contains("written on n3");
-    lab.wait_until_timeout(WINE_START_TIMEOUT, &format!("/registry?key=Checkpoints%5C{id}%5C00000001"), is_saved);
+    lab.wait_until_timeout(
+        WINE_START_TIMEOUT,
+        &format!("/registry?key=Checkpoints%5C{id}%5C00000001"),
+        is_saved,
+    );
     install_and_wait_until_saved(&lab, &test_dir, "n3");
     lab.node_action("n3", "kill");
     let owner = wait_for_owner(&lab, "G", |owner| owner != "n3");
@@ -183,11 +220,16 @@ fn checkpoint_carries_the_registry_of_wine_through_a_move_and_a_killed_node() {
     lab.shutdown();
 }
 
-/// Writes two values outside any checkpoint. Wine alone cannot save the second so soon after the first.
+/// Writes two values outside any checkpoint. Wine alone cannot save the second so soon after the
+/// first.
 fn install_and_wait_until_saved(lab: &Lab, test_dir: &TestDir, node: &str) {
     let file = test_dir.lab_dir().join(node).join("wine/system.reg");
     let [first, second] = ["First", "Second"].map(|name| {
-        reg(test_dir, node, &["add", r"HKLM\SOFTWARE\Installed", "/v", name, "/d", "installed", "/f"]);
+        reg(
+            test_dir,
+            node,
+            &["add", r"HKLM\SOFTWARE\Installed", "/v", name, "/d", "installed", "/f"],
+        );
         let line = format!("\"{name}\"=\"installed\"");
         wait_until(lab, &format!("{name} is saved"), || {
             std::fs::read_to_string(&file).is_ok_and(|text| text.contains(&line))
@@ -197,12 +239,14 @@ fn install_and_wait_until_saved(lab: &Lab, test_dir: &TestDir, node: &str) {
     assert!(second - first < LESS_THAN_WINE_SAVE_INTERVAL, "only Wine saves its registry");
 }
 
-/// A Generic Application or a script is hosted by the native monitor, while its program uses the registry of Wine.
+/// A Generic Application or a script is hosted by the native monitor, while its program uses the
+/// registry of Wine.
 fn carries_the_key_of_a_native_resource(lab: &Lab, test_dir: &TestDir, other: &str) {
     let address = json!({ "Address": "127.78.5.10", "SubnetMask": "255.0.0.0" });
     groups::create_resource(lab, "G", "Native", "IP Address", address);
     groups::bring_online(lab, "G");
-    let set = |text| reg(test_dir, "n3", &["add", r"HKLM\SOFTWARE\App", "/v", "Mode", "/d", text, "/f"]);
+    let set =
+        |text| reg(test_dir, "n3", &["add", r"HKLM\SOFTWARE\App", "/v", "Mode", "/d", text, "/f"]);
     set("early");
     lab.request_ok("POST", "/resources/Native/checkpoints", json!({ "Key": r"Software\App" }));
     set("late");

@@ -1,5 +1,5 @@
-//! The workflow of a Windows resource DLL's author: the documented quick start, `cluster dll inspect` and `test`, and
-//! one source for both platforms.
+//! The workflow of a Windows resource DLL's author: the documented quick start,
+//! `cluster dll inspect` and `test`, and one source for both platforms.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,8 +15,8 @@ use wolfden_tests::windows::{self, WINE_START_TIMEOUT};
 use wolfden_tests::{artifacts, groups};
 use wolfden_view::url::encode_segment;
 
-/// Runs the commands under "Run an existing DLL" in docs/guides/resource-types/windows-dlls.md. Each must succeed, and
-/// the group must end up online on another node.
+/// Runs the commands under "Run an existing DLL" in docs/guides/resource-types/windows-dlls.md.
+/// Each must succeed, and the group must end up online on another node.
 #[requires(wine, mingw)]
 #[test]
 fn documented_quick_start_ends_in_failover() {
@@ -24,10 +24,14 @@ fn documented_quick_start_ends_in_failover() {
     let test_dir = TestDir::new();
     let page = artifacts::root().join("docs/guides/resource-types/windows-dlls.md");
     let text = std::fs::read_to_string(page).expect("the file is readable");
-    let block = text.split("```").find_map(|block| block.strip_prefix("bash\n")).expect("a bash block");
+    let block =
+        text.split("```").find_map(|block| block.strip_prefix("bash\n")).expect("a bash block");
     assert_eq!(block.lines().count(), 7, "seven commands");
     let mut lines = block.lines();
-    assert!(lines.next().is_some_and(|line| line.starts_with("cluster up --nodes 3 --dir /tmp/lab &")), "three nodes");
+    assert!(
+        lines.next().is_some_and(|line| line.starts_with("cluster up --nodes 3 --dir /tmp/lab &")),
+        "three nodes"
+    );
     let lab = Lab::up(&test_dir, 3);
     let folder = windows_dir.parent().expect("the path has a parent").display().to_string();
     let path = format!("{folder}:{}", std::env::var("PATH").expect("a PATH"));
@@ -38,7 +42,12 @@ fn documented_quick_start_ends_in_failover() {
             .env("XDG_STATE_HOME", test_dir.state_dir())
             .env_remove("CLUSTER_ENDPOINT");
         let output = bash.output().expect("the command can be started");
-        assert!(output.status.success(), "{line}: {}{}", combined_output(&output), lab.diagnostics());
+        assert!(
+            output.status.success(),
+            "{line}: {}{}",
+            combined_output(&output),
+            lab.diagnostics()
+        );
         combined_output(&output)
     };
     let mut owner = String::new();
@@ -54,8 +63,12 @@ fn documented_quick_start_ends_in_failover() {
     }
     let has_moved = holds_within(WINE_START_TIMEOUT, || {
         let list = run(last);
-        let row: Vec<&str> =
-            list.lines().find(|row| row.starts_with("G ")).unwrap_or_default().split_whitespace().collect();
+        let row: Vec<&str> = list
+            .lines()
+            .find(|row| row.starts_with("G "))
+            .unwrap_or_default()
+            .split_whitespace()
+            .collect();
         matches!(row[..], ["G", current_owner, "Online"] if current_owner != owner)
     });
     assert!(has_moved, "{owner} was killed: {}{}", run(last), lab.diagnostics());
@@ -73,19 +86,31 @@ fn windows_build_names_missing_tools() {
     std::fs::create_dir(&tools).expect("the folder can be created");
     let build = || {
         let mut command = Command::new(&xtask);
-        command.arg("windows").env("PATH", &tools).env("CARGO", "/bin/false").env("RUSTC", "/bin/true");
+        command
+            .arg("windows")
+            .env("PATH", &tools)
+            .env("CARGO", "/bin/false")
+            .env("RUSTC", "/bin/true");
         let output = command.output().expect("xtask can be started");
         assert!(!output.status.success(), "{}", combined_output(&output));
         combined_output(&output)
     };
     let output = build();
-    assert!(output.contains("x86_64-w64-mingw32-gcc is missing") && output.contains("apt-get install"), "{output}");
-    std::os::unix::fs::symlink("/bin/true", tools.join("x86_64-w64-mingw32-gcc")).expect("the link can be created");
+    assert!(
+        output.contains("x86_64-w64-mingw32-gcc is missing") && output.contains("apt-get install"),
+        "{output}"
+    );
+    std::os::unix::fs::symlink("/bin/true", tools.join("x86_64-w64-mingw32-gcc"))
+        .expect("the link can be created");
     let output = build();
-    assert!(output.contains("standard library") && output.contains("rustup target add"), "{output}");
+    assert!(
+        output.contains("standard library") && output.contains("rustup target add"),
+        "{output}"
+    );
 }
 
-/// `cluster dll inspect` and `cluster dll test` of DLLs: one that can be used, one that breaks rules, some that cannot be hosted.
+/// `cluster dll inspect` and `cluster dll test` of DLLs: one that can be used, one that breaks
+/// rules, some that cannot be hosted.
 #[requires(wine, mingw)]
 #[test]
 fn dlls_are_inspected_and_tested_under_wine() {
@@ -96,8 +121,8 @@ fn dlls_are_inspected_and_tested_under_wine() {
     let hello = windows_dir.join("hello_resource.dll");
     let text = |path: &Path| path.display().to_string();
     let inspected = run_cli(&test_dir, &["dll", "inspect", &text(&hello), "--json"]);
-    let report: Value =
-        serde_json::from_slice(&inspected.stdout).unwrap_or_else(|_| panic!("{}", combined_output(&inspected)));
+    let report: Value = serde_json::from_slice(&inspected.stdout)
+        .unwrap_or_else(|_| panic!("{}", combined_output(&inspected)));
     assert!(inspected.status.success(), "{report}");
     let summary = (&report["Loaded"], &report["Types"][0]["Name"], &report["Problems"]);
     assert_eq!(summary, (&json!(true), &json!("Hello"), &json!([])), "{report}");
@@ -106,7 +131,11 @@ fn dlls_are_inspected_and_tested_under_wine() {
     let test_args = ["dll", "test", &text(&hello), "--type", "Hello", "--property", &property];
     let tested = run_cli(&test_dir, &test_args);
     assert_eq!(tested.status.code(), Some(0), "{}", combined_output(&tested));
-    assert!(combined_output(&tested).contains("failover after a crash"), "{}", combined_output(&tested));
+    assert!(
+        combined_output(&tested).contains("failover after a crash"),
+        "{}",
+        combined_output(&tested)
+    );
 
     // The fault, the test to run, and the expected message.
     let cases = [
@@ -116,10 +145,24 @@ fn dlls_are_inspected_and_tested_under_wine() {
     ];
     for (fault, only, expected) in cases {
         let property = format!("Misbehaviour={fault}");
-        let args = ["dll", "test", &text(&misbehave), "--type", "Misbehave", "--property", &property, "--only", only];
+        let args = [
+            "dll",
+            "test",
+            &text(&misbehave),
+            "--type",
+            "Misbehave",
+            "--property",
+            &property,
+            "--only",
+            only,
+        ];
         let tested = run_cli(&test_dir, &args);
         assert_eq!(tested.status.code(), Some(1), "{fault}: {}", combined_output(&tested));
-        assert!(combined_output(&tested).contains(expected), "{fault}: {}", combined_output(&tested));
+        assert!(
+            combined_output(&tested).contains(expected),
+            "{fault}: {}",
+            combined_output(&tested)
+        );
     }
 
     // Unloadable DLLs: another architecture, and an import that does not exist.
@@ -128,24 +171,37 @@ fn dlls_are_inspected_and_tested_under_wine() {
     let arm = test_dir.path().join("arm.dll");
     std::fs::write(&arm, windows::with_machine_type(&bytes, windows::IMAGE_FILE_MACHINE_ARM64))
         .expect("the file can be written");
-    let invented = ["clusapi", "kernel32"]
-        .map(|library| (windows::dll_with_missing_import(test_dir.path(), library), "NoSuchFunction"));
+    let invented = ["clusapi", "kernel32"].map(|library| {
+        (windows::dll_with_missing_import(test_dir.path(), library), "NoSuchFunction")
+    });
     for (dll, expected) in [(arm, "ARM64")].into_iter().chain(invented) {
         let inspected = run_cli(&test_dir, &["dll", "inspect", &text(&dll)]);
         assert_eq!(inspected.status.code(), Some(1), "{}", combined_output(&inspected));
-        assert!(combined_output(&inspected).contains(expected), "{expected}: {}", combined_output(&inspected));
+        assert!(
+            combined_output(&inspected).contains(expected),
+            "{expected}: {}",
+            combined_output(&inspected)
+        );
         let tested = run_cli(&test_dir, &["dll", "test", &text(&dll), "--type", "Misbehave"]);
         assert_eq!(tested.status.code(), Some(2), "{}", combined_output(&tested));
-        assert!(combined_output(&tested).contains(expected), "{expected}: {}", combined_output(&tested));
+        assert!(
+            combined_output(&tested).contains(expected),
+            "{expected}: {}",
+            combined_output(&tested)
+        );
     }
     // A missing delay-loaded import is only a warning.
-    for (library, expected) in [("kernel32", "does not export NoSuchFunction"), ("vendor", "nor part of Wine")] {
+    for (library, expected) in
+        [("kernel32", "does not export NoSuchFunction"), ("vendor", "nor part of Wine")]
+    {
         let delay_loading_dll = windows::c_dll(&root.join("examples/c/counter.c"), test_dir.path());
         windows::add_delayed_import(&delay_loading_dll, library);
-        let inspected = run_cli(&test_dir, &["dll", "inspect", &text(&delay_loading_dll), "--type", "Counter"]);
+        let inspected =
+            run_cli(&test_dir, &["dll", "inspect", &text(&delay_loading_dll), "--type", "Counter"]);
         assert!(inspected.status.success(), "{}", combined_output(&inspected));
         let warnings = combined_output(&inspected);
-        let warnings: Vec<&str> = warnings.lines().filter(|line| line.starts_with("Warning")).collect();
+        let warnings: Vec<&str> =
+            warnings.lines().filter(|line| line.starts_with("Warning")).collect();
         assert!(
             warnings.len() == 1 && warnings[0].contains(expected) && warnings[0].contains(library),
             "{}",
@@ -153,10 +209,13 @@ fn dlls_are_inspected_and_tested_under_wine() {
         );
     }
     let cache = std::env::var_os("XDG_CACHE_HOME").filter(|dir| !dir.is_empty()).map(PathBuf::from);
-    let cache = cache.or_else(|| std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache")));
+    let cache =
+        cache.or_else(|| std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache")));
     let folders = cache.expect("a cache").join("wolfden/wine/commands");
-    let leftovers =
-        std::fs::read_dir(&folders).expect("the folder is readable").flatten().filter(|entry| entry.path().is_dir());
+    let leftovers = std::fs::read_dir(&folders)
+        .expect("the folder is readable")
+        .flatten()
+        .filter(|entry| entry.path().is_dir());
     assert_eq!(
         leftovers.map(|entry| entry.path()).collect::<Vec<_>>(),
         Vec::<PathBuf>::new(),
@@ -182,7 +241,8 @@ fn examples_behave_the_same_natively_and_under_wine() {
     let windows_dir = windows::build_dir();
     let test_dir = TestDir::new();
     let root = artifacts::root();
-    let (counter, beacon) = (root.join("examples/c/counter.c"), root.join("examples/cpp/beacon.cpp"));
+    let (counter, beacon) =
+        (root.join("examples/c/counter.c"), root.join("examples/cpp/beacon.cpp"));
     let examples = [
         Example {
             resource_type: "Hello",
@@ -196,7 +256,13 @@ fn examples_behave_the_same_natively_and_under_wine() {
             native: artifacts::c_library(&counter, test_dir.path()),
             dll: windows::c_dll(&counter, test_dir.path()),
             properties: json!({}),
-            golden: &["opened R", "step 1 of 3", "step 2 of 3", "step 3 of 3", "R counted its checks"],
+            golden: &[
+                "opened R",
+                "step 1 of 3",
+                "step 2 of 3",
+                "step 3 of 3",
+                "R counted its checks",
+            ],
         },
         Example {
             resource_type: "Beacon",
@@ -210,8 +276,9 @@ fn examples_behave_the_same_natively_and_under_wine() {
     lab.wait_for_nodes(&["n1", "n2"], "Up");
     // Wait until each node knows the other's API address, so that it can forward requests.
     for node in ["n1", "n2"] {
-        let has_api_addresses =
-            |nodes: &Value| nodes.as_array().is_some_and(|all| all.iter().all(|n| n["ApiAddress"].is_string()));
+        let has_api_addresses = |nodes: &Value| {
+            nodes.as_array().is_some_and(|all| all.iter().all(|n| n["ApiAddress"].is_string()))
+        };
         lab.node(node).wait_until("/nodes", has_api_addresses);
     }
     groups::create(&lab, "G");
@@ -225,19 +292,21 @@ fn examples_behave_the_same_natively_and_under_wine() {
     lab.shutdown();
 }
 
-/// Registers the type, brings a resource online and offline on each node, and deletes both. Returns the library's log
-/// lines.
+/// Registers the type, brings a resource online and offline on each node, and deletes both. Returns
+/// the library's log lines.
 fn run_lifecycle(lab: &Lab, test_dir: &TestDir, example: &Example, library: &Path) -> Vec<String> {
     let is_windows = library.extension().is_some_and(|extension| extension == "dll");
     let folder = test_dir.path().display().to_string();
     let folder = if is_windows { format!("Z:{folder}") } else { folder };
-    let before: Vec<usize> = ["n1", "n2"].iter().map(|node| lab.logs(&[node]).lines().count()).collect();
+    let before: Vec<usize> =
+        ["n1", "n2"].iter().map(|node| lab.logs(&[node]).lines().count()).collect();
     groups::register_type(lab, example.resource_type, library);
     let body = json!({ "Name": "R", "Group": "G", "ResourceType": example.resource_type });
     lab.request_ok("POST", "/resources", body);
     // Wait until the resource is open; the first time, this includes creating the Wine prefixes.
-    let is_open =
-        holds_within(WINE_START_TIMEOUT, || lab.request("GET", "/resources/R/parameters", Value::Null).status == 200);
+    let is_open = holds_within(WINE_START_TIMEOUT, || {
+        lab.request("GET", "/resources/R/parameters", Value::Null).status == 200
+    });
     assert!(is_open, "{} is not open{}", example.resource_type, lab.diagnostics());
     let properties = example.properties.to_string().replace("FOLDER", &folder);
     let properties: Value = serde_json::from_str(&properties).expect("made from JSON");
@@ -250,13 +319,19 @@ fn run_lifecycle(lab: &Lab, test_dir: &TestDir, example: &Example, library: &Pat
             lab.wait_until("/groups/G", |group| group["OwnerNode"] == node);
         }
         lab.request_ok("POST", "/groups/G/online", json!({}));
-        lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/R", |resource| resource["State"] == "Online");
+        lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/R", |resource| {
+            resource["State"] == "Online"
+        });
         assert_eq!(groups::owner(lab, "G"), node);
         lab.request_ok("POST", "/groups/G/offline", json!({}));
         lab.wait_until("/resources/R", |resource| resource["State"] == "Offline");
     }
     lab.request_ok("DELETE", "/resources/R", Value::Null);
-    lab.request_ok("DELETE", &format!("/resource-types/{}", encode_segment(example.resource_type)), Value::Null);
+    lab.request_ok(
+        "DELETE",
+        &format!("/resource-types/{}", encode_segment(example.resource_type)),
+        Value::Null,
+    );
     let mut log_lines = Vec::new();
     for (node, before) in ["n1", "n2"].iter().zip(before) {
         let text = lab.logs(&[node]);
@@ -270,7 +345,8 @@ fn run_lifecycle(lab: &Lab, test_dir: &TestDir, example: &Example, library: &Pat
     log_lines
 }
 
-/// A DLL in C that is linked with clusapi.dll and resutils.dll: a property table, a worker, and the cluster that it opens.
+/// A DLL in C that is linked with clusapi.dll and resutils.dll: a property table, a worker, and the
+/// cluster that it opens.
 #[requires(wine, mingw)]
 #[test]
 fn dll_linked_with_clusapi_opens_its_cluster() {
@@ -286,7 +362,11 @@ fn dll_linked_with_clusapi_opens_its_cluster() {
     lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/G", |group| group["State"] == "Online");
     let refused = lab.request("PATCH", "/resources/R/parameters", json!({ "Count": 101 }));
     assert_eq!(refused.code(), Some(ERROR_INVALID_PARAMETER), "{}", refused.text);
-    assert!(refused.text.contains("Count is 101: choose"), "the range is that of its table: {}", refused.text);
+    assert!(
+        refused.text.contains("Count is 101: choose"),
+        "the range is that of its table: {}",
+        refused.text
+    );
     let parameters = lab.get("/resources/R/parameters");
     assert_eq!(parameters["SawCluster"]["Value"], lab.get("/cluster")["Name"], "{parameters}");
     assert_eq!(

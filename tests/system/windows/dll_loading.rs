@@ -32,7 +32,11 @@ fn exporting_dll(file: PathBuf, function: &str) -> String {
 
 fn create(lab: &Lab, name: &str, dll_name: &Path) {
     groups::register_type(lab, name, dll_name);
-    lab.request_ok("POST", "/resources", json!({ "Name": name, "Group": "G", "ResourceType": name }));
+    lab.request_ok(
+        "POST",
+        "/resources",
+        json!({ "Name": name, "Group": "G", "ResourceType": name }),
+    );
 }
 
 /// Brings a resource online, and waits until it is, or has an error.
@@ -41,7 +45,9 @@ fn start(lab: &Lab, name: &str) -> Value {
     groups::set_properties(lab, &path, json!({ "RestartAction": 0 }));
     // A node that knows that it cannot load the library refuses at once.
     let _ = lab.request("POST", &format!("{path}/online"), json!({}));
-    lab.wait_until_timeout(WINE_START_TIMEOUT, &path, |view| view["State"] == "Online" || view["LastError"].is_string())
+    lab.wait_until_timeout(WINE_START_TIMEOUT, &path, |view| {
+        view["State"] == "Online" || view["LastError"].is_string()
+    })
 }
 
 #[requires(wine, mingw, lld)]
@@ -62,7 +68,8 @@ fn every_dll_that_wine_loads_is_hosted() {
 
     let run_dir = lab::run_dir(&test_dir, "n1").display().to_string();
     let path = r"C:\windows\system32;C:\vendor";
-    let set_path = ["wine", "run", &run_dir, "reg", "add", ENVIRONMENT_KEY, "/v", "PATH", "/d", path, "/f"];
+    let set_path =
+        ["wine", "run", &run_dir, "reg", "add", ENVIRONMENT_KEY, "/v", "PATH", "/d", path, "/f"];
     let output = run_cli(&test_dir, &set_path);
     assert!(output.status.success(), "{}", combined_output(&output));
 
@@ -81,7 +88,11 @@ fn every_dll_that_wine_loads_is_hosted() {
     ];
     // lld-link 14 puts the table of exports right behind the data, at any address.
     let from_lld = |bytes| {
-        windows::lld_dll(&minimal_source(), file(&format!("lld{bytes}.dll")), &format!("-DPADDING=\"{bytes}\""))
+        windows::lld_dll(
+            &minimal_source(),
+            file(&format!("lld{bytes}.dll")),
+            &format!("-DPADDING=\"{bytes}\""),
+        )
     };
     cases.extend((1..=4).map(|bytes| (format!("Lld{bytes}"), from_lld(bytes))));
 
@@ -91,19 +102,34 @@ fn every_dll_that_wine_loads_is_hosted() {
         let view = start(&lab, name);
         assert_eq!(view["State"], "Online", "{view}{}", lab.diagnostics());
     }
-    assert!(lab.logs(&["n1"]).contains("too_new.dll imports NoSuchFunction from"), "{}", lab.diagnostics());
+    assert!(
+        lab.logs(&["n1"]).contains("too_new.dll imports NoSuchFunction from"),
+        "{}",
+        lab.diagnostics()
+    );
 
     create(&lab, "Refuses", &minimal_dll(file("refuses.dll"), &["-DFAILS_TO_INITIALISE"]));
     let view = start(&lab, "Refuses");
     assert!(view["LastError"].to_string().contains("1114"), "the error of DllMain arrives: {view}");
 
-    lab.request_ok("POST", "/resources", json!({ "Name": "!Calls", "Group": "G", "ResourceType": "ImportNotCalled" }));
+    lab.request_ok(
+        "POST",
+        "/resources",
+        json!({ "Name": "!Calls", "Group": "G", "ResourceType": "ImportNotCalled" }),
+    );
     start(&lab, "!Calls");
     let log = lab.logs(&["n1"]).to_lowercase();
-    assert!(log.contains("call of nosuchfunction of kernel32.dll, which wine does not have"), "{}", lab.diagnostics());
+    assert!(
+        log.contains("call of nosuchfunction of kernel32.dll, which wine does not have"),
+        "{}",
+        lab.diagnostics()
+    );
     lab.shutdown();
 
-    let inspected = run_cli(&test_dir, &["dll", "inspect", &file("lld1.dll").display().to_string(), "--type", "Any"]);
+    let inspected = run_cli(
+        &test_dir,
+        &["dll", "inspect", &file("lld1.dll").display().to_string(), "--type", "Any"],
+    );
     assert!(inspected.status.success(), "{}", combined_output(&inspected));
 }
 
@@ -135,7 +161,8 @@ fn what_is_no_library_is_not_registered() {
     }
     let output = run_cli(&test_dir, &["restype", "register", "Foo", "--dll", "/etc/passwd"]);
     assert!(
-        !output.status.success() && combined_output(&output).contains("/etc/passwd is not a library"),
+        !output.status.success()
+            && combined_output(&output).contains("/etc/passwd is not a library"),
         "{output:?}"
     );
     assert_eq!(lab.request("GET", "/resource-types/Foo", Value::Null).status, 404);

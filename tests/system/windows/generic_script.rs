@@ -34,7 +34,9 @@ fn vbscript_and_jscript_run_unmodified() {
     lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/G", |group| group["State"] == "Online");
     assert!(folder.is_dir(), "Online creates the folder");
     // Its variables live as long as the resource is online.
-    lab.wait_until("/resources/Keeper/parameters", |parameters| parameters["Rounds"]["Value"].as_u64() >= Some(3));
+    lab.wait_until("/resources/Keeper/parameters", |parameters| {
+        parameters["Rounds"]["Value"].as_u64() >= Some(3)
+    });
     let log = lab.logs(&["n1", "n2"]);
     for part in ["the script is loaded", "Keeper works in Z:\\", "since 2"] {
         assert!(log.contains(part), "{part}: {log}");
@@ -60,10 +62,15 @@ fn vbscript_and_jscript_run_unmodified() {
         "Generic Script",
         json!({ "ScriptFilepath": script_path("fails_on_purpose.js"), "Code": 5 }),
     );
-    groups::set_properties(&lab, "/resources/Failing", json!({ "LooksAlivePollInterval": 200, "RestartAction": 0 }));
+    groups::set_properties(
+        &lab,
+        "/resources/Failing",
+        json!({ "LooksAlivePollInterval": 200, "RestartAction": 0 }),
+    );
     lab.request_ok("POST", "/resources/Failing/online", json!({}));
-    let failing =
-        lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Failing", |failing| failing["State"] == "Failed");
+    let failing = lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Failing", |failing| {
+        failing["State"] == "Failed"
+    });
     assert!(failing["LastError"].to_string().contains("it returned 5"), "{failing}");
     lab.request_ok("PATCH", "/resources/Failing/parameters", json!({ "Code": 0 }));
     lab.request_ok("POST", "/resources/Failing/online", json!({}));
@@ -73,13 +80,18 @@ fn vbscript_and_jscript_run_unmodified() {
     lab.shutdown();
 }
 
-/// Starts a script as a resource that is not restarted, in a group of its own. Returns the resource once it is in `state`.
+/// Starts a script as a resource that is not restarted, in a group of its own. Returns the resource
+/// once it is in `state`.
 fn start_script(lab: &Lab, name: &str, mut parameters: Value, script: &Path, state: &str) -> Value {
     let (group, path) = (format!("{name}Group"), format!("/resources/{name}"));
     parameters["ScriptFilepath"] = json!(script);
     groups::create(lab, &group);
     groups::create_resource(lab, &group, name, "Generic Script", parameters);
-    groups::set_properties(lab, &path, json!({ "LooksAlivePollInterval": 200, "RestartAction": 0 }));
+    groups::set_properties(
+        lab,
+        &path,
+        json!({ "LooksAlivePollInterval": 200, "RestartAction": 0 }),
+    );
     lab.request_ok("POST", &format!("{path}/online"), json!({}));
     let resource = lab.wait_until_timeout(WINE_START_TIMEOUT, &path, |resource| {
         resource["State"] == state || resource["State"] == "Failed"
@@ -109,12 +121,27 @@ fn scripts_get_what_they_commonly_use_and_fail_for_what_is_missing() {
     start_script(&lab, "Supplied", json!({}), &script_path("supplied_members.vbs"), "Online");
     check_passed("CHECK ", 34);
     // It runs netsh and schtasks in order to see them fail.
-    start_script(&lab, "Common", json!({ "TolerateMissing": 1 }), &script_path("common_needs.vbs"), "Online");
+    start_script(
+        &lab,
+        "Common",
+        json!({ "TolerateMissing": 1 }),
+        &script_path("common_needs.vbs"),
+        "Online",
+    );
     check_passed("CASE ", 10);
-    assert!(lab.logs(&["n1"]).contains("schtasks.exe is not available"), "what is tolerated is still logged");
+    assert!(
+        lab.logs(&["n1"]).contains("schtasks.exe is not available"),
+        "what is tolerated is still logged"
+    );
 
-    check_failure("Shell", &script_path("runs_powershell.vbs"), &["powershell.exe is not available", "it returned 1"]);
-    lab.wait_until("/events?limit=10000", |events| events.to_string().contains("powershell.exe is not available"));
+    check_failure(
+        "Shell",
+        &script_path("runs_powershell.vbs"),
+        &["powershell.exe is not available", "it returned 1"],
+    );
+    lab.wait_until("/events?limit=10000", |events| {
+        events.to_string().contains("powershell.exe is not available")
+    });
     let hidden = [
         "object Microsoft.ApplicationHost.AdminManager is not registered",
         "WinNT://./Spooler",
@@ -131,15 +158,26 @@ fn scripts_get_what_they_commonly_use_and_fail_for_what_is_missing() {
         "Popup",
         "Eval",
     ];
-    check_failure("Hiding", &script_path("hides_errors.vbs"), &[hidden[0], "the cluster log has", "TolerateMissing"]);
+    check_failure(
+        "Hiding",
+        &script_path("hides_errors.vbs"),
+        &[hidden[0], "the cluster log has", "TolerateMissing"],
+    );
     for part in hidden {
         lab.wait_until("/nodes/n1", |_| lab.logs(&["n1"]).contains(part));
     }
-    check_failure("Catching", &script_path("hides_errors.js"), &["IsAlive", "object Vendor.Monitor is not registered"]);
+    check_failure(
+        "Catching",
+        &script_path("hides_errors.js"),
+        &["IsAlive", "object Vendor.Monitor is not registered"],
+    );
 
     let script = test_dir.path().join("reads.vbs");
-    std::fs::write(&script, "\nvalue = CreateObject(\"WScript.Shell\").RegRead(\"HKLM\\Software\\No\\Such\")\n")
-        .expect("written");
+    std::fs::write(
+        &script,
+        "\nvalue = CreateObject(\"WScript.Shell\").RegRead(\"HKLM\\Software\\No\\Such\")\n",
+    )
+    .expect("written");
     check_failure("Reading", &script, &["line 2", "0x80070002, ERROR_FILE_NOT_FOUND"]);
 
     // A stub fails whoever runs it.
@@ -153,8 +191,9 @@ fn scripts_get_what_they_commonly_use_and_fail_for_what_is_missing() {
     );
     groups::set_properties(&lab, "/resources/Program", json!({ "RestartAction": 0 }));
     lab.request_ok("POST", "/resources/Program/online", json!({}));
-    let program =
-        lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Program", |program| program["State"] == "Failed");
+    let program = lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Program", |program| {
+        program["State"] == "Failed"
+    });
     assert!(program["LastError"].to_string().contains("netsh.exe is not available"), "{program}");
     lab.shutdown();
 }
@@ -177,7 +216,8 @@ fn inspect_lists_what_a_script_uses_and_wolfden_lacks() {
         "problem: line 10: WMI class Win32_Share: not available",
         "  line 11: WMI class Win32_Service: available",
         "problem: line 13: program dnscmd: not available",
-        "problem: line 14: program wevtutil.exe: not available: Wine implements this feature only as a stub",
+        "problem: line 14: program wevtutil.exe: not available: Wine implements this feature only \
+         as a stub",
         "problem: line 18: function Eval: not available",
     ];
     expected.iter().for_each(|line| assert!(report.contains(line), "{line}: {report}"));
@@ -185,7 +225,10 @@ fn inspect_lists_what_a_script_uses_and_wolfden_lacks() {
     // Nothing of a script runs.
     let (script, trace) = (test_dir.path().join("sound.vbs"), test_dir.path().join("has run"));
     let sound = std::fs::read_to_string(script_path("supplied_members.vbs")).expect("read");
-    let creates = format!("CreateObject(\"Scripting.FileSystemObject\").CreateFolder \"{}\"\n", windows_path(&trace));
+    let creates = format!(
+        "CreateObject(\"Scripting.FileSystemObject\").CreateFolder \"{}\"\n",
+        windows_path(&trace)
+    );
     std::fs::write(&script, sound + &creates).expect("written");
     inspect(&script, 0);
     assert!(!trace.exists());

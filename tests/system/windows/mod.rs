@@ -23,7 +23,10 @@ use wolfden_tests::windows::WINE_START_TIMEOUT;
 fn run_in_wine(test_dir: &TestDir, node: &str, program: &Path, arguments: &[&str]) -> String {
     let mut command = Command::new(artifacts::cluster());
     command.args(["wine", "run"]).arg(lab::run_dir(test_dir, node)).arg(program).args(arguments);
-    let output = command.env("XDG_STATE_HOME", test_dir.state_dir()).output().expect("the command can be started");
+    let output = command
+        .env("XDG_STATE_HOME", test_dir.state_dir())
+        .output()
+        .expect("the command can be started");
     let output_text = String::from_utf8_lossy(&output.stdout).replace('\r', "");
     assert!(output.status.success(), "{arguments:?} on {node}: {output_text} {output:?}");
     output_text

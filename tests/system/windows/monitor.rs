@@ -1,5 +1,5 @@
-//! One Resource Monitor under Wine, with the test acting as the Cluster service: parity with the native monitor, kernel
-//! events, and leaks.
+//! One Resource Monitor under Wine, with the test acting as the Cluster service: parity with the
+//! native monitor, kernel events, and leaks.
 
 use std::path::Path;
 use std::time::Duration;
@@ -18,7 +18,8 @@ use wolfden_tests::{artifacts, report_metric, windows};
 fn lifecycle_is_the_same_natively_and_under_wine() {
     let test_dir = TestDir::new();
     let source = artifacts::root().join("examples/c/counter.c");
-    let (native, dll) = (artifacts::c_library(&source, test_dir.path()), windows::c_dll(&source, test_dir.path()));
+    let (native, dll) =
+        (artifacts::c_library(&source, test_dir.path()), windows::c_dll(&source, test_dir.path()));
     let wine = WineEnvironment::start(&test_dir);
     let wine_log = run_lifecycle(wine.start_monitor(), &dll);
     let native_log = run_lifecycle(Monitor::native(&wine.run_dir), &native);
@@ -26,7 +27,8 @@ fn lifecycle_is_the_same_natively_and_under_wine() {
     assert_eq!(wine_log, native_log);
 }
 
-/// Runs a resource through Open, Online, Offline, Terminate and Close. Returns its statuses and log lines in order.
+/// Runs a resource through Open, Online, Offline, Terminate and Close. Returns its statuses and log
+/// lines in order.
 fn run_lifecycle(mut monitor: Monitor, library: &Path) -> Vec<String> {
     let mut received = monitor.open(1, "Steps", "Counter", library);
     monitor.call(1, EntryPoint::Online);
@@ -48,8 +50,8 @@ fn run_lifecycle(mut monitor: Monitor, library: &Path) -> Vec<String> {
     received.into_iter().filter_map(line).collect()
 }
 
-/// Signalling a DLL's CreateEvent handle triggers one health check, so that a failure is noticed at once without
-/// polling.
+/// Signalling a DLL's CreateEvent handle triggers one health check, so that a failure is noticed at
+/// once without polling.
 #[requires(wine, mingw)]
 #[test]
 fn signalled_kernel_event_triggers_health_check() {
@@ -58,7 +60,10 @@ fn signalled_kernel_event_triggers_health_check() {
     const DIE: u32 = 0x0100_03F9;
     const CYCLES: usize = 50;
     let test_dir = TestDir::new();
-    let dll = windows::c_dll(&artifacts::root().join("tests/fixtures/windows/kernel_event_dll.c"), test_dir.path());
+    let dll = windows::c_dll(
+        &artifacts::root().join("tests/fixtures/windows/kernel_event_dll.c"),
+        test_dir.path(),
+    );
     let wine = WineEnvironment::start(&test_dir);
     let mut monitor = wine.start_monitor();
     let is_health_check = |alive: u32| {
@@ -73,14 +78,18 @@ fn signalled_kernel_event_triggers_health_check() {
             monitor.call(resource, EntryPoint::Online);
             monitor.wait_for_status(resource, &Status::Online);
             monitor.control(resource, SIGNAL);
-            let received = monitor.receive_until(&format!("{name}, round {round}: a health check"), is_health_check(1));
+            let received = monitor.receive_until(
+                &format!("{name}, round {round}: a health check"),
+                is_health_check(1),
+            );
             assert!(
                 !received.iter().any(|message| matches!(message, FromMonitor::Status { .. })),
                 "{name}: {received:?}"
             );
             monitor.control(resource, DIE);
             let failed = |message: &FromMonitor| matches!(message, FromMonitor::Status { resource: id, status: Status::Failed(_), .. } if id.0 == resource);
-            let received = monitor.receive_until(&format!("{name}, round {round}: a failure"), failed);
+            let received =
+                monitor.receive_until(&format!("{name}, round {round}: a failure"), failed);
             let has_event_cause = matches!(
                 received.last(),
                 Some(FromMonitor::Status { status: Status::Failed(Cause::EventSignalled), .. })
@@ -92,7 +101,9 @@ fn signalled_kernel_event_triggers_health_check() {
     let pid = monitor.process.id();
     let mut before = (0, 0);
     for cycle in 0..CYCLES {
-        for (entry, status) in [(EntryPoint::Online, Status::Online), (EntryPoint::Offline, Status::Offline)] {
+        for (entry, status) in
+            [(EntryPoint::Online, Status::Online), (EntryPoint::Offline, Status::Offline)]
+        {
             monitor.call(1, entry);
             monitor.wait_for_status(1, &status);
         }
@@ -100,7 +111,8 @@ fn signalled_kernel_event_triggers_health_check() {
             before = (resource_usage(pid).1, thread_count(pid));
         }
     }
-    let is_at_baseline = || resource_usage(pid).1 <= before.0 + 4 && thread_count(pid) <= before.1 + 2;
+    let is_at_baseline =
+        || resource_usage(pid).1 <= before.0 + 4 && thread_count(pid) <= before.1 + 2;
     // The last watcher may still be ending.
     let has_shrunk = holds_within(Duration::from_secs(20), is_at_baseline);
     assert!(has_shrunk, "{before:?} grew to {} and {}", resource_usage(pid).1, thread_count(pid));
@@ -119,7 +131,8 @@ fn online_offline_cycles_do_not_leak() {
     const CYCLES: usize = 1_000;
     const WARMUP_CYCLES: usize = 100;
     let test_dir = TestDir::new();
-    let dll = windows::c_dll(&artifacts::root().join("examples/misbehave/misbehave.c"), test_dir.path());
+    let dll =
+        windows::c_dll(&artifacts::root().join("examples/misbehave/misbehave.c"), test_dir.path());
     let wine = WineEnvironment::start(&test_dir);
     let mut monitor = wine.start_monitor();
     for number in 1..=DLLS {
@@ -131,7 +144,9 @@ fn online_offline_cycles_do_not_leak() {
     let pid = monitor.process.id();
     let mut before = (0, 0);
     for cycle in 0..CYCLES {
-        for (entry, status) in [(EntryPoint::Online, Status::Online), (EntryPoint::Offline, Status::Offline)] {
+        for (entry, status) in
+            [(EntryPoint::Online, Status::Online), (EntryPoint::Offline, Status::Offline)]
+        {
             (1..=DLLS).for_each(|number| monitor.call(number, entry.clone()));
             let mut waiting = DLLS;
             while waiting > 0 {
@@ -157,9 +172,16 @@ fn online_offline_cycles_do_not_leak() {
 
 /// Resident anonymous memory in KiB, and the number of open files.
 fn resource_usage(pid: u32) -> (u64, usize) {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("the file is readable");
-    let line = status.lines().find(|line| line.starts_with("RssAnon:")).expect("the status has RssAnon");
-    let memory = line.split_ascii_whitespace().nth(1).and_then(|number| number.parse().ok()).expect("a number");
-    let files = std::fs::read_dir(format!("/proc/{pid}/fd")).expect("the folder is readable").count();
+    let status =
+        std::fs::read_to_string(format!("/proc/{pid}/status")).expect("the file is readable");
+    let line =
+        status.lines().find(|line| line.starts_with("RssAnon:")).expect("the status has RssAnon");
+    let memory = line
+        .split_ascii_whitespace()
+        .nth(1)
+        .and_then(|number| number.parse().ok())
+        .expect("a number");
+    let files =
+        std::fs::read_dir(format!("/proc/{pid}/fd")).expect("the folder is readable").count();
     (memory, files)
 }

@@ -1,4 +1,5 @@
-//! The functions of resutils on resources of the built-in types, from one source natively and under Wine.
+//! The functions of resutils on resources of the built-in types, from one source natively and under
+//! Wine.
 
 use std::process::Command;
 
@@ -13,7 +14,8 @@ use wolfden_tests::{artifacts, groups, windows};
 #[test]
 fn resource_utilities_work_with_the_built_in_types() {
     let test_dir = TestDir::new();
-    let source = artifacts::root().join("tests/fixtures/cluster_api/resutils_with_built_in_types.c");
+    let source =
+        artifacts::root().join("tests/fixtures/cluster_api/resutils_with_built_in_types.c");
     let api_dir = artifacts::build_dir();
     let native = artifacts::c_program(
         &source,
@@ -49,7 +51,13 @@ fn resource_utilities_work_with_the_built_in_types() {
     lab.post_and_wait("/resources/Name/online", json!({}));
     let share = test_dir.path().join("witness");
     std::fs::create_dir(&share).expect("the folder can be created");
-    groups::create_resource(&lab, "Cluster Group", "Witness", "File Share Witness", json!({ "SharePath": share }));
+    groups::create_resource(
+        &lab,
+        "Cluster Group",
+        "Witness",
+        "File Share Witness",
+        json!({ "SharePath": share }),
+    );
     lab.post_and_wait("/resources/Witness/online", json!({}));
     let output = lab::run_cli(&test_dir, &["quorum", "set", "--file-share-witness", "Witness"]);
     assert!(output.status.success(), "{}", combined_output(&output));
@@ -59,8 +67,15 @@ fn resource_utilities_work_with_the_built_in_types() {
     let mut under_wine = Command::new(artifacts::cluster());
     under_wine.args(["wine", "run"]).arg(lab::run_dir(&test_dir, "n1")).arg(program);
     for mut command in [natively, under_wine] {
-        let output = command.env("CLUSTER_ENDPOINT", lab.url()).output().expect("the command can be started");
-        assert_eq!(String::from_utf8_lossy(&output.stdout).trim_end(), "done", "{command:?}: {output:?}");
+        let output = command
+            .env("CLUSTER_ENDPOINT", lab.url())
+            .output()
+            .expect("the command can be started");
+        assert_eq!(
+            String::from_utf8_lossy(&output.stdout).trim_end(),
+            "done",
+            "{command:?}: {output:?}"
+        );
     }
     lab.shutdown();
 }

@@ -1,4 +1,5 @@
-//! Windows services in a node's Wine prefix, under Generic Service and the functions of resutils.dll.
+//! Windows services in a node's Wine prefix, under Generic Service and the functions of
+//! resutils.dll.
 
 use std::path::Path;
 
@@ -31,28 +32,41 @@ fn find_service_process(file: &Path) -> Option<Process> {
     processes::all().into_iter().find(predicate)
 }
 
-/// Generic Service with Windows services: start with parameters, stop, detection of exits and kills, termination when
-/// it does not stop, and failover.
+/// Generic Service with Windows services: start with parameters, stop, detection of exits and
+/// kills, termination when it does not stop, and failover.
 #[requires(wine, mingw)]
 #[test]
 fn generic_service_manages_windows_service() {
     let _ = windows::build_dir();
     let test_dir = TestDir::new();
-    let program = windows::c_program(&artifacts::root().join("tests/fixtures/windows/test_service.c"), test_dir.path());
+    let program = windows::c_program(
+        &artifacts::root().join("tests/fixtures/windows/test_service.c"),
+        test_dir.path(),
+    );
     let lab = Lab::up(&test_dir, NODES.len() as u32);
     lab.wait_for_nodes(&NODES, "Up");
     let file = |node: &str| test_dir.path().join(format!("{node}.txt"));
     for node in NODES {
-        let output = run_in_wine(&test_dir, node, &program, &["install", "Clerk", &windows_path(&file(node))]);
+        let output = run_in_wine(
+            &test_dir,
+            node,
+            &program,
+            &["install", "Clerk", &windows_path(&file(node))],
+        );
         assert!(output.contains("installed 0"), "{node}: {output}");
     }
-    assert_eq!(lab.get("/resource-types/Generic%20Service")["DllName"], "clusres.dll", "the type is built in");
+    assert_eq!(
+        lab.get("/resource-types/Generic%20Service")["DllName"],
+        "clusres.dll",
+        "the type is built in"
+    );
     groups::create(&lab, "Office");
     let address_params = json!({ "Address": "127.78.5.6", "SubnetMask": "255.0.0.0" });
     groups::create_resource(&lab, "Office", "Address", "IP Address", address_params);
     groups::create_resource(&lab, "Office", "Name", "Network Name", json!({ "Name": "OFFICE" }));
     groups::set_dependencies(&lab, "Name", "[Address]");
-    let properties = json!({ "ServiceName": "Clerk", "StartupParameters": "first \"second word\"" });
+    let properties =
+        json!({ "ServiceName": "Clerk", "StartupParameters": "first \"second word\"" });
     groups::create_resource(&lab, "Office", "Clerk", "Generic Service", properties);
     groups::set_dependencies(&lab, "Clerk", "[Name]");
     groups::set_properties(
@@ -61,7 +75,9 @@ fn generic_service_manages_windows_service() {
         json!({ "LooksAlivePollInterval": 200, "IsAlivePollInterval": 500 }),
     );
     lab.request_ok("POST", "/groups/Office/online", json!({}));
-    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| group["State"] == "Online");
+    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| {
+        group["State"] == "Online"
+    });
     let owner = groups::owner(&lab, "Office");
     wait_until(&lab, "the service received its start parameters", || {
         read_text(&file(&owner)) == "first\nsecond word\n"
@@ -69,45 +85,61 @@ fn generic_service_manages_windows_service() {
     lab.post_and_wait("/groups/Office/offline", json!({}));
     wait_until(&lab, "the service is stopped", || !file(&owner).exists());
 
-    let out_of_range = lab.request("PATCH", "/resources/Clerk/parameters", json!({ "UseNetworkName": 2 }));
+    let out_of_range =
+        lab.request("PATCH", "/resources/Clerk/parameters", json!({ "UseNetworkName": 2 }));
     assert!(
         !out_of_range.is_accepted() && out_of_range.text.contains("UseNetworkName"),
         "0 or 1: {}",
         out_of_range.text
     );
 
-    // If its process is killed, the resource fails and restarts, whatever the service control manager reports.
+    // If its process is killed, the resource fails and restarts, whatever the service control
+    // manager reports.
     lab.request_ok("POST", "/groups/Office/online", json!({}));
-    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| group["State"] == "Online");
+    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| {
+        group["State"] == "Online"
+    });
     let owner = groups::owner(&lab, "Office");
     let victim = find_service_process(&file(&owner)).expect("the service runs");
     lab::signal(victim.id, Signal::KILL);
     wait_until(&lab, "the service's exit is logged", || {
         lab.logs(&NODES).contains("the process of the service Clerk exited unexpectedly")
     });
-    let is_restarted = || find_service_process(&file(&owner)).is_some_and(|current| current != victim);
+    let is_restarted =
+        || find_service_process(&file(&owner)).is_some_and(|current| current != victim);
     wait_until(&lab, "the service runs again", is_restarted);
-    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| group["State"] == "Online");
+    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| {
+        group["State"] == "Online"
+    });
 
-    // A service that exits by itself fails. One that ignores the stop request is killed, also with UseNetworkName.
+    // A service that exits by itself fails. One that ignores the stop request is killed, also with
+    // UseNetworkName.
     groups::set_properties(&lab, "/resources/Clerk", json!({ "RestartAction": 0 }));
     lab.post_and_wait("/groups/Office/offline", json!({}));
     set_startup_parameters(&lab, "brief");
     lab.request_ok("POST", "/groups/Office/online", json!({}));
-    lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Clerk", |resource| resource["State"] == "Failed");
+    lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Clerk", |resource| {
+        resource["State"] == "Failed"
+    });
     set_startup_parameters(&lab, "stubborn");
     lab.request_ok("PATCH", "/resources/Clerk/parameters", json!({ "UseNetworkName": 1 }));
     lab.request_ok("POST", "/resources/Clerk/online", json!({}));
-    lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Clerk", |resource| resource["State"] == "Online");
+    lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Clerk", |resource| {
+        resource["State"] == "Online"
+    });
     let owner = groups::owner(&lab, "Office");
-    wait_until(&lab, "the service sees the network name", || read_text(&file(&owner)) == "name OFFICE\nstubborn\n");
+    wait_until(&lab, "the service sees the network name", || {
+        read_text(&file(&owner)) == "name OFFICE\nstubborn\n"
+    });
     groups::set_properties(&lab, "/resources/Clerk", json!({ "PendingTimeout": 3000 }));
     let _ = lab.request("POST", "/resources/Clerk/offline?wait=60", json!({ "Force": true }));
     wait_until(&lab, "the forced termination is logged", || {
         lab.logs(&NODES).contains("did not stop; killing its process")
     });
     wait_until(&lab, "no process is left", || find_service_process(&file(&owner)).is_none());
-    lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Clerk", |resource| resource["State"] != "OfflinePending");
+    lab.wait_until_timeout(WINE_START_TIMEOUT, "/resources/Clerk", |resource| {
+        resource["State"] != "OfflinePending"
+    });
 
     // A service that does not exist is named in the log.
     let parameters = json!({ "ServiceName": "Nobody", "UseNetworkName": 0 });
@@ -119,9 +151,15 @@ fn generic_service_manages_windows_service() {
     lab.request_ok("PATCH", "/resources/Clerk/parameters", json!({ "ServiceName": "Clerk" }));
 
     set_startup_parameters(&lab, "steady");
-    groups::set_properties(&lab, "/resources/Clerk", json!({ "RestartAction": 2, "PendingTimeout": 180_000 }));
+    groups::set_properties(
+        &lab,
+        "/resources/Clerk",
+        json!({ "RestartAction": 2, "PendingTimeout": 180_000 }),
+    );
     lab.request_ok("POST", "/groups/Office/online", json!({}));
-    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| group["State"] == "Online");
+    lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Office", |group| {
+        group["State"] == "Online"
+    });
     let owner = groups::owner(&lab, "Office");
     lab.node_action(&owner, "kill");
     let moved = |group: &Value| group["State"] == "Online" && group["OwnerNode"] != owner.as_str();
@@ -131,14 +169,18 @@ fn generic_service_manages_windows_service() {
     lab.shutdown();
 }
 
-/// Two services of one group are started and stopped at the same moment, by two threads of one monitor.
+/// Two services of one group are started and stopped at the same moment, by two threads of one
+/// monitor.
 #[requires(wine, mingw)]
 #[test]
 fn group_of_two_services_survives_repeated_moves() {
     const MOVES: usize = 20;
     let _ = windows::build_dir();
     let test_dir = TestDir::new();
-    let program = windows::c_program(&artifacts::root().join("tests/fixtures/windows/test_service.c"), test_dir.path());
+    let program = windows::c_program(
+        &artifacts::root().join("tests/fixtures/windows/test_service.c"),
+        test_dir.path(),
+    );
     let lab = Lab::up(&test_dir, 2);
     let (nodes, services) = (["n1", "n2"], ["First", "Second"]);
     lab.wait_for_nodes(&nodes, "Up");
@@ -146,13 +188,27 @@ fn group_of_two_services_survives_repeated_moves() {
     groups::create(&lab, "Pair");
     for service in services {
         for node in nodes {
-            let output =
-                run_in_wine(&test_dir, node, &program, &["install", service, &windows_path(&file(node, service))]);
+            let output = run_in_wine(
+                &test_dir,
+                node,
+                &program,
+                &["install", service, &windows_path(&file(node, service))],
+            );
             assert!(output.contains("installed 0"), "{service} on {node}: {output}");
         }
-        groups::create_resource(&lab, "Pair", service, "Generic Service", json!({ "ServiceName": service }));
+        groups::create_resource(
+            &lab,
+            "Pair",
+            service,
+            "Generic Service",
+            json!({ "ServiceName": service }),
+        );
         // No restarts, which would hide a failure.
-        groups::set_properties(&lab, &format!("/resources/{service}"), json!({ "RestartAction": 0 }));
+        groups::set_properties(
+            &lab,
+            &format!("/resources/{service}"),
+            json!({ "RestartAction": 0 }),
+        );
     }
     lab.request_ok("POST", "/groups/Pair/online", json!({}));
     lab.wait_until_timeout(WINE_START_TIMEOUT, "/groups/Pair", |group| group["State"] == "Online");
@@ -162,7 +218,11 @@ fn group_of_two_services_survives_repeated_moves() {
         groups::move_to(&lab, "Pair", other);
         for service in services {
             let has_stopped = || find_service_process(&file(&owner, service)).is_none();
-            wait_until(&lab, &format!("move {round}: {service} still runs on {owner}"), has_stopped);
+            wait_until(
+                &lab,
+                &format!("move {round}: {service} still runs on {owner}"),
+                has_stopped,
+            );
             assert!(
                 find_service_process(&file(other, service)).is_some(),
                 "move {round}: {service} does not run on {other}"
@@ -170,12 +230,18 @@ fn group_of_two_services_survives_repeated_moves() {
         }
         other.clone_into(&mut owner);
     }
-    wolfden_tests::report_metric(&format!("{MOVES} moves of a group with two Windows services: none failed"));
+    wolfden_tests::report_metric(&format!(
+        "{MOVES} moves of a group with two Windows services: none failed"
+    ));
     lab.shutdown();
 }
 
 fn set_startup_parameters(lab: &Lab, parameters: &str) {
-    lab.request_ok("PATCH", "/resources/Clerk/parameters", json!({ "StartupParameters": parameters }));
+    lab.request_ok(
+        "PATCH",
+        "/resources/Clerk/parameters",
+        json!({ "StartupParameters": parameters }),
+    );
 }
 
 /// The output of `resutils_service_calls.c`: the result of each call.
@@ -210,12 +276,16 @@ remove again: 0
 environment: 2 0 
 ";
 
-/// The service functions of resutils.dll drive the service control manager of the node's Wine prefix.
+/// The service functions of resutils.dll drive the service control manager of the node's Wine
+/// prefix.
 #[requires(wine, mingw)]
 #[test]
 fn resutils_service_functions_control_services() {
     let test_dir = TestDir::new();
-    let program = windows::c_program(&artifacts::root().join("tests/fixtures/windows/test_service.c"), test_dir.path());
+    let program = windows::c_program(
+        &artifacts::root().join("tests/fixtures/windows/test_service.c"),
+        test_dir.path(),
+    );
     let caller = windows::linked_program(
         &artifacts::root().join("tests/fixtures/windows/resutils_service_calls.c"),
         test_dir.path(),
@@ -226,10 +296,19 @@ fn resutils_service_functions_control_services() {
     groups::create_resource(&lab, "G", "Address", "IP Address", address_params);
     groups::create_resource(&lab, "G", "Name", "Network Name", json!({ "Name": "OFFICE" }));
     groups::set_dependencies(&lab, "Name", "[Address]");
-    groups::create_resource(&lab, "G", "R", "Generic Script", json!({ "ScriptFilepath": "/bin/true" }));
+    groups::create_resource(
+        &lab,
+        "G",
+        "R",
+        "Generic Script",
+        json!({ "ScriptFilepath": "/bin/true" }),
+    );
     groups::set_dependencies(&lab, "R", "[Name]");
     let file = windows_path(&test_dir.path().join("n1.txt"));
-    assert!(run_in_wine(&test_dir, "n1", &program, &["install", "Clerk", &file]).contains("installed 0"));
+    assert!(
+        run_in_wine(&test_dir, "n1", &program, &["install", "Clerk", &file])
+            .contains("installed 0")
+    );
     assert_eq!(run_in_wine(&test_dir, "n1", &caller, &["Clerk", "R"]), EXPECTED_OUTPUT);
     lab.shutdown();
 }

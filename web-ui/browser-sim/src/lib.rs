@@ -1,7 +1,8 @@
 //! The engine and the simulator inside a web page.
 //!
-//! Three functions and JSON in the module's own memory: no glue code is generated, and the page can copy the memory as
-//! a whole, which is how it goes back in time. Everything behind these functions runs natively too.
+//! Three functions and JSON in the module's own memory: no glue code is generated, and the page can
+//! copy the memory as a whole, which is how it goes back in time. Everything behind these functions
+//! runs natively too.
 
 mod node_votes;
 mod quorum;

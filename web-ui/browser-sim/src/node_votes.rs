@@ -1,6 +1,8 @@
-//! Each simulated node's own situation: which votes it can reach, whether it has quorum, and what really runs on it.
+//! Each simulated node's own situation: which votes it can reach, whether it has quorum, and what
+//! really runs on it.
 //!
-//! A snapshot is one node's view. The picture of a lesson shows both sides of a cut, so it needs every node's.
+//! A snapshot is one node's view. The picture of a lesson shows both sides of a cut, so it needs
+//! every node's.
 
 use serde::Serialize;
 use wolfden_api::NodeId;
@@ -68,7 +70,8 @@ fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
         Some(engine) if engine.is_in_grace(machine.clock(world.now)) => Status::InGrace,
         Some(_) => Status::NoQuorum,
     };
-    let is_cut = |other: &&Machine| other.id != machine.id && !world.is_connected(machine.id, other.id);
+    let is_cut =
+        |other: &&Machine| other.id != machine.id && !world.is_connected(machine.id, other.id);
     NodeVotes {
         name: machine.name.clone(),
         status,
@@ -84,10 +87,13 @@ fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
 
 fn reachable_votes(world: &World, from: NodeId, state: &ClusterState) -> Vec<Vote> {
     let in_force = state.votes_in_force();
-    let reaches = |other: &Machine| other.is_responsive() && (other.id == from || world.is_connected(from, other.id));
+    let reaches = |other: &Machine| {
+        other.is_responsive() && (other.id == from || world.is_connected(from, other.id))
+    };
     let nodes = (world.machines.values().filter(|machine| in_force.has_vote(machine.id)))
         .map(|machine| Vote { node: Some(machine.name.clone()), is_reachable: reaches(machine) });
-    let is_reachable = world.machines.values().any(|machine| holds_witness(machine) && reaches(machine));
+    let is_reachable =
+        world.machines.values().any(|machine| holds_witness(machine) && reaches(machine));
     nodes.chain(in_force.witness_has_vote().then_some(Vote { node: None, is_reachable })).collect()
 }
 
@@ -97,7 +103,9 @@ fn holds_witness(machine: &Machine) -> bool {
 
 fn running_groups(machine: &Machine, state: &ClusterState) -> Vec<String> {
     let runs = |group| {
-        state.resources_of(group).any(|resource| machine.instances.get(&resource.id).is_some_and(|i| i.is_running))
+        state
+            .resources_of(group)
+            .any(|resource| machine.instances.get(&resource.id).is_some_and(|i| i.is_running))
     };
     let is_core = |name: &String| wolfden_sim::scenario::CORE_GROUPS.contains(&name.as_str());
     let running = state.groups.values().filter(|group| runs(group.id));

@@ -22,7 +22,8 @@ use crate::session::Session;
 enum SimulatorRequest {
     /// Runs a scenario up to its `begin`.
     Open { text: String },
-    /// Starts from a copy of a cluster, as `GET /simulations/state` returns it, with scenario lines to run on it.
+    /// Starts from a copy of a cluster, as `GET /simulations/state` returns it, with scenario lines
+    /// to run on it.
     OpenState {
         state: String,
         #[serde(default)]
@@ -30,7 +31,8 @@ enum SimulatorRequest {
         seed: u64,
         scenario: String,
     },
-    /// Returns the forecast of scenario `lines` on such a copy, after the lines of `setup`. Needs no session, like the next two.
+    /// Returns the forecast of scenario `lines` on such a copy, after the lines of `setup`. Needs
+    /// no session, like the next two.
     Forecast {
         state: String,
         #[serde(default)]
@@ -54,8 +56,9 @@ enum SimulatorRequest {
         #[serde(default)]
         conditions: Box<Conditions>,
     },
-    /// Imports files: exports of a real cluster, or a configuration (docs/guides/configuration.md). Returns the import's
-    /// findings, the cluster's history, and its state as `OpenState` takes it, or why it cannot be simulated.
+    /// Imports files: exports of a real cluster, or a configuration (docs/guides/configuration.md).
+    /// Returns the import's findings, the cluster's history, and its state as `OpenState` takes it,
+    /// or why it cannot be simulated.
     Import { files: Vec<UploadedFile>, rename: bool },
     /// Advances the time to `to` ms after `begin`.
     Run { to: u64 },
@@ -71,7 +74,8 @@ enum SimulatorRequest {
     Quorum(crate::quorum::QuorumRequest),
     /// Returns what `POST /roles?dry_run=true` would. `tables` stand in for the resource libraries.
     PlanRole { change: RoleChange, tables: PropertyTables },
-    /// Returns how a role starts on a copy; the arguments are those of [`forecast::try_role`]. Needs no session.
+    /// Returns how a role starts on a copy; the arguments are those of [`forecast::try_role`].
+    /// Needs no session.
     TryRole {
         state: String,
         #[serde(default)]
@@ -88,7 +92,8 @@ enum SimulatorRequest {
     Keywords,
     /// Returns the words that may follow the beginning of a script.
     Complete { text: String },
-    /// Returns why a scenario cannot be opened: `Line` and `Column` from 1, and `Text`, for each mistake.
+    /// Returns why a scenario cannot be opened: `Line` and `Column` from 1, and `Text`, for each
+    /// mistake.
     Check { text: String },
 }
 
@@ -102,7 +107,8 @@ struct UploadedFile {
 
 /// Handles a JSON request and returns the JSON response. A refusal is `{ "error": ... }`.
 pub fn handle_request(request: &[u8], session: &mut Option<Session>) -> Vec<u8> {
-    let parsed = serde_json::from_slice(request).map_err(|error| invalid_parameter(error.to_string()));
+    let parsed =
+        serde_json::from_slice(request).map_err(|error| invalid_parameter(error.to_string()));
     let response = parsed.and_then(|request| dispatch(request, session)).unwrap_or_else(|refusal| {
         json!({ "error": { "code": refusal.code, "name": win32::name(refusal.code), "message": refusal.message } })
     });
@@ -112,12 +118,15 @@ pub fn handle_request(request: &[u8], session: &mut Option<Session>) -> Vec<u8> 
 fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Json, Refusal> {
     match request {
         SimulatorRequest::Open { text } => {
-            let opened = Session::from_scenario(&text).map_err(|failures| invalid_parameter(join_lines(&failures)))?;
+            let opened = Session::from_scenario(&text)
+                .map_err(|failures| invalid_parameter(join_lines(&failures)))?;
             to_json(&slot.insert(opened).progress())
         }
         SimulatorRequest::Forecast { state, conditions, setup, lines, runs } => {
-            let answer =
-                forecast::forecast(&ClusterCopy::decode(&state, *conditions)?, &Question { setup, lines, runs });
+            let answer = forecast::forecast(
+                &ClusterCopy::decode(&state, *conditions)?,
+                &Question { setup, lines, runs },
+            );
             to_json(&answer.map_err(|error| invalid_parameter(error.to_string()))?)
         }
         SimulatorRequest::Tolerance { state, conditions } => {
@@ -127,8 +136,9 @@ fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Jso
             to_json(&forecast::verdict(&forecast, &history, changed_at, &conditions))
         }
         SimulatorRequest::OpenState { state, conditions, seed, scenario } => {
-            let opened = Session::from_copy(seed, &ClusterCopy::decode(&state, *conditions)?, &scenario)
-                .map_err(|failure| invalid_parameter(failure.to_string()))?;
+            let opened =
+                Session::from_copy(seed, &ClusterCopy::decode(&state, *conditions)?, &scenario)
+                    .map_err(|failure| invalid_parameter(failure.to_string()))?;
             to_json(&slot.insert(opened).progress())
         }
         SimulatorRequest::Import { files, rename } => {
@@ -161,14 +171,25 @@ fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Jso
         SimulatorRequest::Snapshot => Ok(require_session(slot)?.snapshot()),
         SimulatorRequest::History => to_json(&require_session(slot)?.runner.history()),
         SimulatorRequest::Get { path } => require_session(slot)?.get(&path),
-        SimulatorRequest::NodeVotes => to_json(&require_session(slot)?.runner.world_ref().map(node_votes::all_nodes)),
-        SimulatorRequest::Keywords => to_json(&wolfden_sim::scenario::keywords().collect::<Vec<_>>()),
+        SimulatorRequest::NodeVotes => {
+            to_json(&require_session(slot)?.runner.world_ref().map(node_votes::all_nodes))
+        }
+        SimulatorRequest::Keywords => {
+            to_json(&wolfden_sim::scenario::keywords().collect::<Vec<_>>())
+        }
         SimulatorRequest::Complete { text } => to_json(&wolfden_sim::scenario::complete(&text)),
         SimulatorRequest::Check { text } => Ok(scenario_errors(&text)),
         SimulatorRequest::Quorum(request) => crate::quorum::handle(request, slot.as_ref()),
-        SimulatorRequest::PlanRole { change, tables } => to_json(&require_session(slot)?.plan_role(&change, &tables)?),
+        SimulatorRequest::PlanRole { change, tables } => {
+            to_json(&require_session(slot)?.plan_role(&change, &tables)?)
+        }
         SimulatorRequest::TryRole { state, conditions, setup, role, guesses } => {
-            let trial = forecast::try_role(&ClusterCopy::decode(&state, *conditions)?, &setup, &role, &guesses);
+            let trial = forecast::try_role(
+                &ClusterCopy::decode(&state, *conditions)?,
+                &setup,
+                &role,
+                &guesses,
+            );
             to_json(&trial.map_err(|error| invalid_parameter(error.to_string()))?)
         }
         SimulatorRequest::Export => {
@@ -180,7 +201,10 @@ fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Jso
 
 fn scenario_errors(text: &str) -> Json {
     let failures = Session::from_scenario(text).err().unwrap_or_default();
-    failures.iter().map(|error| json!({ "Line": error.line, "Column": error.column, "Text": error.text })).collect()
+    failures
+        .iter()
+        .map(|error| json!({ "Line": error.line, "Column": error.column, "Text": error.text }))
+        .collect()
 }
 
 fn require_session(slot: &mut Option<Session>) -> Result<&mut Session, Refusal> {
@@ -190,8 +214,9 @@ fn require_session(slot: &mut Option<Session>) -> Result<&mut Session, Refusal> 
 fn import_files(files: &[UploadedFile], rename: bool) -> Result<Imported, Refusal> {
     let mut contents = Vec::new();
     for file in files {
-        let bytes =
-            BASE64.decode(&file.content).map_err(|error| invalid_parameter(format!("{}: {error}", file.name)))?;
+        let bytes = BASE64
+            .decode(&file.content)
+            .map_err(|error| invalid_parameter(format!("{}: {error}", file.name)))?;
         contents.push((file.name.as_str(), bytes));
     }
     if let [(_, bytes)] = contents.as_slice()
@@ -201,7 +226,8 @@ fn import_files(files: &[UploadedFile], rename: bool) -> Result<Imported, Refusa
     {
         return Ok(Imported { document, ..Imported::default() });
     }
-    let sources: Vec<Source<'_>> = contents.iter().map(|(name, bytes)| Source { name, bytes }).collect();
+    let sources: Vec<Source<'_>> =
+        contents.iter().map(|(name, bytes)| Source { name, bytes }).collect();
     import::read(&sources, rename).map_err(|error| invalid_parameter(error.to_string()))
 }
 

@@ -79,7 +79,11 @@ impl Session {
     /// The lines that cannot be parsed, or the setup steps that failed.
     pub fn from_scenario(text: &str) -> Result<Session, Vec<Failure>> {
         let script = scenario::parse_file(text)?;
-        let begin = script.steps.iter().position(|step| step.kind == StepKind::Begin).map_or(0, |index| index + 1);
+        let begin = script
+            .steps
+            .iter()
+            .position(|step| step.kind == StepKind::Begin)
+            .map_or(0, |index| index + 1);
         let mut runner = SimRunner::new(Replicas::Shared);
         runner.capture_notices();
         runner.record_history();
@@ -96,7 +100,11 @@ impl Session {
     ///
     /// # Errors
     /// A line cannot be parsed.
-    pub fn from_copy(seed: u64, copy: &ClusterCopy, scenario_text: &str) -> Result<Session, Failure> {
+    pub fn from_copy(
+        seed: u64,
+        copy: &ClusterCopy,
+        scenario_text: &str,
+    ) -> Result<Session, Failure> {
         let mut runner = SimRunner::from_copy(copy.world(seed));
         runner.capture_notices();
         runner.record_history();
@@ -104,14 +112,16 @@ impl Session {
         let script = Script { steps: vec![begin], ..Script::default() };
         let mut session = Session::new(runner, script, vec!["begin".to_owned()], 1);
         let mut names = session.runner.names();
-        for line in scenario_text.lines().map(str::trim).filter(|line| !line.is_empty() && *line != "begin") {
+        for line in
+            scenario_text.lines().map(str::trim).filter(|line| !line.is_empty() && *line != "begin")
+        {
             session.lines.push(line.to_owned());
             if line.starts_with('#') {
                 continue;
             }
             let number = session.lines.len();
-            let kind =
-                scenario::parse_line(line, names.clone()).map_err(|failure| Failure { line: number, ..failure })?;
+            let kind = scenario::parse_line(line, names.clone())
+                .map_err(|failure| Failure { line: number, ..failure })?;
             names.learn(&kind);
             session.script.steps.push(Step { line: number, text: line.to_owned(), kind });
         }
@@ -120,7 +130,11 @@ impl Session {
 
     fn new(mut runner: SimRunner, script: Script, lines: Vec<String>, next_step: usize) -> Session {
         // Notices from before `begin` are not part of the run.
-        let emitted_notices = runner.take_notices().into_iter().filter_map(|emitted| emitted.notice.position).collect();
+        let emitted_notices = runner
+            .take_notices()
+            .into_iter()
+            .filter_map(|emitted| emitted.notice.position)
+            .collect();
         if let Some(world) = runner.world_mut() {
             world.record_device_events();
         }
@@ -178,7 +192,8 @@ impl Session {
     /// Runs a step, but not beyond the time `to`. `None` if it has not completed yet.
     fn run_step(&mut self, step: &Step, to: u64) -> Option<Result<(), Failure>> {
         let remaining = Millis(to.saturating_sub(self.now()));
-        let to_failure = |error: SimError| Failure::at(step.line, format!("{}: {error}", step.text));
+        let to_failure =
+            |error: SimError| Failure::at(step.line, format!("{}: {error}", step.text));
         match &step.kind {
             StepKind::Advance(Moment::At(at)) if at.0 > to => {
                 self.advance_to(to);
@@ -213,7 +228,12 @@ impl Session {
             | StepKind::ExpectNot(_) => {
                 self.emit_action_notice(step);
                 let single_step = Script { steps: vec![step.clone()], ..Script::default() };
-                Some(scenario::run_script(&single_step, &mut self.runner).into_iter().next().map_or(Ok(()), Err))
+                Some(
+                    scenario::run_script(&single_step, &mut self.runner)
+                        .into_iter()
+                        .next()
+                        .map_or(Ok(()), Err),
+                )
             }
         }
     }
@@ -233,7 +253,8 @@ impl Session {
     pub fn execute_line(&mut self, line: &str) -> Result<(), RequestError> {
         let invalid = |text: String| RequestError::Refused(invalid_parameter(text));
         let failed = |error: SimError| invalid(error.to_string());
-        let kind = scenario::parse_line(line, self.runner.names()).map_err(|failure| invalid(failure.text))?;
+        let kind = scenario::parse_line(line, self.runner.names())
+            .map_err(|failure| invalid(failure.text))?;
         // Other events of this instant run first, as they do when the text is replayed.
         self.runner.advance(Moment::After(Millis(0))).map_err(failed)?;
         let last_line = self.script.steps[..self.next_step].last().map_or(0, |step| step.line);
@@ -241,9 +262,10 @@ impl Session {
         self.script.steps.truncate(self.next_step);
         self.step_deadline = None;
         let now = self.now();
-        for (text, kind) in
-            [(format!("at {now}ms"), StepKind::Advance(Moment::At(Millis(now)))), (line.to_owned(), kind)]
-        {
+        for (text, kind) in [
+            (format!("at {now}ms"), StepKind::Advance(Moment::At(Millis(now)))),
+            (line.to_owned(), kind),
+        ] {
             self.lines.push(text.clone());
             self.script.steps.push(Step { line: self.lines.len(), text, kind });
         }
@@ -251,18 +273,24 @@ impl Session {
         let step = self.script.steps[self.next_step - 1].clone();
         self.emit_action_notice(&step);
         let result = match &step.kind {
-            StepKind::Action(Action::Operation(operation)) => self.runner.execute(operation, line).map_err(failed)?,
-            StepKind::Action(Action::Fault(fault)) => self.runner.inject_fault(fault, line).map(Ok).map_err(failed)?,
-            StepKind::Action(Action::Write(node)) => self.runner.write(node, line).map(Ok).map_err(failed)?,
+            StepKind::Action(Action::Operation(operation)) => {
+                self.runner.execute(operation, line).map_err(failed)?
+            }
+            StepKind::Action(Action::Fault(fault)) => {
+                self.runner.inject_fault(fault, line).map(Ok).map_err(failed)?
+            }
+            StepKind::Action(Action::Write(node)) => {
+                self.runner.write(node, line).map(Ok).map_err(failed)?
+            }
             StepKind::Setup(_)
             | StepKind::Begin
             | StepKind::Advance(_)
             | StepKind::Refused { .. }
             | StepKind::Until { .. }
             | StepKind::Expect(_)
-            | StepKind::ExpectNot(_) => {
-                Err(invalid("Only faults and cluster commands can be run interactively.".to_owned()))
-            }
+            | StepKind::ExpectNot(_) => Err(invalid(
+                "Only faults and cluster commands can be run interactively.".to_owned(),
+            )),
         };
         self.record_step(step.line, None);
         self.collect_notices();
@@ -290,7 +318,9 @@ impl Session {
             Some((kind, nodes)) => {
                 let processes = match kind {
                     ServiceFault::Kill | ServiceFault::KillService => Some(ProcessState::Ended),
-                    ServiceFault::Freeze | ServiceFault::FreezeService => Some(ProcessState::Frozen),
+                    ServiceFault::Freeze | ServiceFault::FreezeService => {
+                        Some(ProcessState::Frozen)
+                    }
                     ServiceFault::Thaw
                     | ServiceFault::Start
                     | ServiceFault::ForceQuorum
@@ -307,7 +337,8 @@ impl Session {
     /// Collects the notices that the nodes have emitted.
     fn collect_notices(&mut self) {
         for emitted in self.runner.take_notices() {
-            if emitted.notice.position.is_none_or(|position| self.emitted_notices.insert(position)) {
+            if emitted.notice.position.is_none_or(|position| self.emitted_notices.insert(position))
+            {
                 let notice = Notice { at: emitted.at, ..Notice::clone(&emitted.notice) };
                 self.notices.push(NoticeView::new(&notice, &emitted.node));
             }

@@ -10,23 +10,30 @@ use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 use wolfden_sim::machine::Machine;
-use wolfden_view::role::{PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView};
+use wolfden_view::role::{
+    PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView,
+};
 use wolfden_view::{
-    InterfaceView, KeyView, LocalStatus, NetworkView, NodeInfo, PlacementView, RuleView, SetView, Snapshot, TypeView,
-    ViewContext, lookup, properties,
+    InterfaceView, KeyView, LocalStatus, NetworkView, NodeInfo, PlacementView, RuleView, SetView,
+    Snapshot, TypeView, ViewContext, lookup, properties,
 };
 
 use crate::session::Session;
 
-const NO_LIBRARY_NOTE: &str = "No library runs in a simulation, so nothing declares or checks these properties.";
+const NO_LIBRARY_NOTE: &str =
+    "No library runs in a simulation, so nothing declares or checks these properties.";
 
 impl Session {
-    /// Calls `f` with the view from the node that a client would connect to; `None` if no node runs.
+    /// Calls `f` with the view from the node that a client would connect to; `None` if no node
+    /// runs.
     fn with_view<T>(&self, f: impl FnOnce(ViewContext<'_>) -> T) -> Option<T> {
         let world = self.runner.world_ref()?;
         let machine = &world.machines[&world.responsive_node()?];
         let engine = machine.engine.as_ref()?;
-        let (state, status) = (engine.state(), LocalStatus::from_engine(engine, machine.clock(world.now), Vec::new()));
+        let (state, status) = (
+            engine.state(),
+            LocalStatus::from_engine(engine, machine.clock(world.now), Vec::new()),
+        );
         let node_info = NodeInfo {
             node: machine.id,
             name: machine.name.clone(),
@@ -34,13 +41,20 @@ impl Session {
             lab: true,
             expulsion: None,
         };
-        Some(f(ViewContext { state, local: &status, node_info: &node_info, peers: &BTreeMap::new() }))
+        Some(f(ViewContext {
+            state,
+            local: &status,
+            node_info: &node_info,
+            peers: &BTreeMap::new(),
+        }))
     }
 
-    /// The current snapshot, as a lab's event stream sends it. If no node runs, it has only the lab's part.
+    /// The current snapshot, as a lab's event stream sends it. If no node runs, it has only the
+    /// lab's part.
     #[must_use]
     pub fn snapshot(&self) -> Json {
-        let mut snapshot = self.with_view(|context| json!(Snapshot::new(context))).unwrap_or_else(|| json!({}));
+        let mut snapshot =
+            self.with_view(|context| json!(Snapshot::new(context))).unwrap_or_else(|| json!({}));
         snapshot["Lab"] = self.lab_view();
         snapshot
     }
@@ -54,12 +68,16 @@ impl Session {
         };
         let node = |machine: &Machine| json!({ "Name": machine.name, "Process": process(machine), "StorageCut": world.storage_cuts().contains(&machine.id) });
         let machines = || world.machines.values();
-        let pairs = machines().flat_map(|a| machines().filter(move |b| b.id != a.id).map(move |b| (a, b)));
+        let pairs =
+            machines().flat_map(|a| machines().filter(move |b| b.id != a.id).map(move |b| (a, b)));
         let links =
             pairs.map(|(a, b)| json!({ "From": a.name, "To": b.name, "Cut": world.cuts().contains(&(a.id, b.id)) }));
         let broken = world.devices().iter().filter(|(_, device)| device.is_broken);
-        let name =
-            |id| machines().find_map(|machine| Some(&world.state_of(machine.id)?.resources.get(id)?.config.name));
+        let name = |id| {
+            machines().find_map(|machine| {
+                Some(&world.state_of(machine.id)?.resources.get(id)?.config.name)
+            })
+        };
         json!({
             "Nodes": machines().map(node).collect::<Vec<_>>(),
             "Links": links.collect::<Vec<_>>(),
@@ -71,9 +89,16 @@ impl Session {
     ///
     /// # Errors
     /// No node runs, or the draft is malformed.
-    pub fn plan_role(&self, change: &RoleChange, tables: &PropertyTables) -> Result<RolePlanView, Refusal> {
-        let plan = self.with_view(|context| wolfden_config::role::plan_role(context.state, change, tables));
-        let no_node = || Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, "No node is running. Start a node first.");
+    pub fn plan_role(
+        &self,
+        change: &RoleChange,
+        tables: &PropertyTables,
+    ) -> Result<RolePlanView, Refusal> {
+        let plan = self
+            .with_view(|context| wolfden_config::role::plan_role(context.state, change, tables));
+        let no_node = || {
+            Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, "No node is running. Start a node first.")
+        };
         Ok(plan.ok_or_else(no_node)??.into_view(0))
     }
 
@@ -82,7 +107,12 @@ impl Session {
     /// # Errors
     /// The simulation does not serve the path, or there is no such object.
     pub fn get(&self, path: &str) -> Result<Json, Refusal> {
-        let unknown = || Refusal::new(win32::ERROR_FILE_NOT_FOUND, format!("The simulation does not support {path}."));
+        let unknown = || {
+            Refusal::new(
+                win32::ERROR_FILE_NOT_FOUND,
+                format!("The simulation does not support {path}."),
+            )
+        };
         let parts: Vec<String> = path
             .split('?')
             .next()
@@ -93,7 +123,8 @@ impl Session {
             .collect();
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
         if parts == ["quorum", "device-events"] {
-            let events = self.runner.world_ref().into_iter().flat_map(wolfden_sim::World::device_events);
+            let events =
+                self.runner.world_ref().into_iter().flat_map(wolfden_sim::World::device_events);
             return Ok(json!(events.collect::<Vec<_>>()));
         }
         // The history is known even if no node runs.
@@ -106,29 +137,50 @@ impl Session {
             let state = context.state;
             let properties_of = |object| json!(properties(context, &object));
             Ok(match parts[..] {
-                ["groups", name, "placement"] => json!(PlacementView::new(state, lookup::group(state, name)?)),
-                ["groups", name, "properties"] => properties_of(Object::Group(lookup::group(state, name)?.id)),
-                ["nodes", name, "properties"] => properties_of(Object::Node(lookup::node(state, name)?.id)),
-                ["resources", name, "properties"] => properties_of(Object::Resource(lookup::resource(state, name)?.id)),
+                ["groups", name, "placement"] => {
+                    json!(PlacementView::new(state, lookup::group(state, name)?))
+                }
+                ["groups", name, "properties"] => {
+                    properties_of(Object::Group(lookup::group(state, name)?.id))
+                }
+                ["nodes", name, "properties"] => {
+                    properties_of(Object::Node(lookup::node(state, name)?.id))
+                }
+                ["resources", name, "properties"] => {
+                    properties_of(Object::Resource(lookup::resource(state, name)?.id))
+                }
                 ["resources", _, "parameters"] => json!({}),
                 ["role-form"] => json!(RoleFormView::new(state)),
                 ["roles", name] => json!(RoleDraft::new(state, lookup::group(state, name)?)),
                 ["resource-types", name, "property-table"] => {
-                    let table = PropertyTableView::new(state, lookup::resource_type(state, name)?, Vec::new());
+                    let table = PropertyTableView::new(
+                        state,
+                        lookup::resource_type(state, name)?,
+                        Vec::new(),
+                    );
                     json!(PropertyTableView { note: Some(NO_LIBRARY_NOTE.to_owned()), ..table })
                 }
                 ["cluster", "properties"] => properties_of(Object::Cluster),
                 ["networks"] => json!(NetworkView::all(context)),
-                ["networks", name, "properties"] => properties_of(state.find_object(Kind::Network, name)?),
+                ["networks", name, "properties"] => {
+                    properties_of(state.find_object(Kind::Network, name)?)
+                }
                 ["network-interfaces"] => json!(InterfaceView::all(state)),
                 ["group-sets"] => json!(SetView::all(state)),
                 ["affinity-rules"] => json!(RuleView::all(state)),
                 ["resource-types"] => json!(TypeView::all(state)),
-                ["resource-types", name, "properties"] => properties_of(state.find_object(Kind::ResourceType, name)?),
+                ["resource-types", name, "properties"] => {
+                    properties_of(state.find_object(Kind::ResourceType, name)?)
+                }
                 ["registry"] => {
                     let key = path.split_once("?key=").map_or("", |(_, key)| key);
                     let key = percent_decode_str(key).decode_utf8_lossy();
-                    let missing = || Refusal::new(win32::ERROR_FILE_NOT_FOUND, format!("There is no key '{key}'."));
+                    let missing = || {
+                        Refusal::new(
+                            win32::ERROR_FILE_NOT_FOUND,
+                            format!("There is no key '{key}'."),
+                        )
+                    };
                     json!(KeyView::new(state.hive.key(&key).ok_or_else(missing)?))
                 }
                 _ => return Err(unknown()),

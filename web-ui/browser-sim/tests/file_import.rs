@@ -21,21 +21,36 @@ fn import_file(name: &str, bytes: &[u8]) -> Json {
 
 #[test]
 fn a_real_cluster_or_a_configuration_is_simulated() {
-    let response = import_file("retail.reg", include_bytes!("../../../examples/exports/retail.reg"));
-    assert!(response["Findings"].as_array().is_some_and(|findings| !findings.is_empty()), "{response}");
+    let response =
+        import_file("retail.reg", include_bytes!("../../../examples/exports/retail.reg"));
+    assert!(
+        response["Findings"].as_array().is_some_and(|findings| !findings.is_empty()),
+        "{response}"
+    );
     assert!(response["Log"].is_null(), "{response}");
     let mut session = None;
-    send_request(&mut session, &json!({ "OpenState": { "state": response["State"], "seed": 1, "scenario": "" } }));
+    send_request(
+        &mut session,
+        &json!({ "OpenState": { "state": response["State"], "seed": 1, "scenario": "" } }),
+    );
     send_request(&mut session, &json!({ "Run": { "to": 30_000 } }));
     let snapshot = send_request(&mut session, &json!("Snapshot"));
-    let group = snapshot["Groups"].as_array().into_iter().flatten().find(|group| group["Name"] == "RTLFS");
+    let group =
+        snapshot["Groups"].as_array().into_iter().flatten().find(|group| group["Name"] == "RTLFS");
     let group = group.unwrap_or_else(|| panic!("{snapshot}"));
-    assert_eq!((&group["State"], &group["OwnerNode"]), (&json!("Online"), &json!("RTL-SQL03")), "{group}");
+    assert_eq!(
+        (&group["State"], &group["OwnerNode"]),
+        (&json!("Online"), &json!("RTL-SQL03")),
+        "{group}"
+    );
 
     let response = import_file("small.toml", b"[[nodes]]\nname = 'n1'\n[[groups]]\nname = 'Web'");
     assert!(response["State"].is_string(), "{response}");
     let response = import_file("x", b"nothing of the kind");
-    assert!(response["error"]["message"].as_str().is_some_and(|text| text.contains("reg export")), "{response}");
+    assert!(
+        response["error"]["message"].as_str().is_some_and(|text| text.contains("reg export")),
+        "{response}"
+    );
 }
 
 #[test]
@@ -45,10 +60,19 @@ fn history_is_imported_from_a_cluster_log() {
         include_bytes!("../../../crates/wolfden-config/tests/exports/failover_cluster.log"),
     );
     assert!(response["State"].is_string(), "{}", response["Problem"]);
-    assert_eq!(response["Log"]["History"]["Roles"].as_array().map(Vec::len), Some(3), "{}", response["Log"]);
+    assert_eq!(
+        response["Log"]["History"]["Roles"].as_array().map(Vec::len),
+        Some(3),
+        "{}",
+        response["Log"]
+    );
     // Up to Windows Server 2012 R2 a log has no tables.
     let line = b"1.2::2021/03/04-10:00:05.000 INFO  [RCM] TransitionToState(App) Online-->Offline.";
     let response = import_file("old.log", line);
     assert_eq!(response["Log"]["History"]["Roles"][0]["Name"], "App", "{response}");
-    assert_eq!(response["Log"]["History"]["Nodes"], json!([]), "nodes that only the simulation has: {response}");
+    assert_eq!(
+        response["Log"]["History"]["Nodes"],
+        json!([]),
+        "nodes that only the simulation has: {response}"
+    );
 }

@@ -4,12 +4,19 @@ for (const [textContent, path] of [
     ['Home', '../'],
     ['Playground', '../play/#/learn'],
 ]) {
-    const link = Object.assign(document.createElement('a'), { textContent, href: path_to_root + path });
+    const link = Object.assign(document.createElement('a'), {
+        textContent,
+        href: path_to_root + path,
+    });
     document.querySelector('.right-buttons').append(link);
 }
 
-// mdBook opens its contents with a label, which neither a keyboard nor a screen reader takes for a button.
-const contentsToggle = Object.assign(document.getElementById('mdbook-sidebar-toggle'), { role: 'button', tabIndex: 0 });
+// mdBook opens its contents with a label, which neither a keyboard nor a screen reader takes for a
+// button.
+const contentsToggle = Object.assign(document.getElementById('mdbook-sidebar-toggle'), {
+    role: 'button',
+    tabIndex: 0,
+});
 contentsToggle.addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' && event.key !== ' ') return;
     event.preventDefault();

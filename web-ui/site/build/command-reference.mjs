@@ -1,4 +1,7 @@
-/** The reference of the command line, made from the help of the program; and a check of the commands that pages show. */
+/**
+ * The reference of the command line, made from the help of the program; and a check of the commands
+ * that pages show.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { inlineMarkdown, table } from './pages.mjs';
 
@@ -6,23 +9,36 @@ import { inlineMarkdown, table } from './pages.mjs';
 const LISTED_COMMAND = /^ {2}([a-z][a-z-]*) {2,}(.*(?:\n {4,}\S.*)*)/gm;
 /** The sections of a help page that list no commands. */
 const OTHER_SECTIONS = ['Arguments', 'Options', 'Terms', 'Examples'];
-/** Commands that the program handles before it reads its options, and which therefore have no help. */
+/**
+ * Commands that the program handles before it reads its options, and which therefore have no help.
+ */
 const WITHOUT_HELP = ['help', 'wine'];
 /** An option with its description. */
 const OPTION = /^(?: {2}-\w,| {5}) (--[a-z-]+).*\n(?:(?: {8}.*)?\n)*/gm;
 
-/** The help of `cluster` and of every command below it: `{ words, help, sections, subcommands }`. */
+/**
+ * The help of `cluster` and of every command below it: `{ words, help, sections, subcommands }`.
+ */
 export function readCommands(program, words = []) {
   // Help shows the values of variables, such as CLUSTER_ENDPOINT.
   const help = execFileSync(program, ['help', ...words], { encoding: 'utf8', env: {} });
   const sections = [...help.matchAll(/^(\S.*):\n((?: .*\n)+)/gm)]
-    .filter(([, heading]) => (words.length === 0 ? !OTHER_SECTIONS.includes(heading) : heading === 'Commands'))
+    .filter(([, heading]) =>
+      words.length === 0 ? !OTHER_SECTIONS.includes(heading) : heading === 'Commands',
+    )
     .map(([, heading, list]) => ({
       heading,
       entries: [...list.matchAll(LISTED_COMMAND)].map(([, name, about]) => ({ name, about })),
     }));
-  const names = sections.flatMap(({ entries }) => entries.map(({ name }) => name)).filter((name) => name !== 'help');
-  return { words, help, sections, subcommands: names.map((name) => readCommands(program, [...words, name])) };
+  const names = sections
+    .flatMap(({ entries }) => entries.map(({ name }) => name))
+    .filter((name) => name !== 'help');
+  return {
+    words,
+    help,
+    sections,
+    subcommands: names.map((name) => readCommands(program, [...words, name])),
+  };
 }
 
 const commandLine = ({ words }) => ['cluster', ...words].join(' ');
@@ -35,13 +51,18 @@ export function commandPages(root) {
   const common = optionNames(root.help);
   const withoutCommonOptions = (help) =>
     help
-      .replace(OPTION, (option, name) => (common.includes(name) ? (option.endsWith('\n\n') ? '\0' : '') : option))
+      .replace(OPTION, (option, name) =>
+        common.includes(name) ? (option.endsWith('\n\n') ? '\0' : '') : option,
+      )
       .replace(/\n*\0+/g, '\n\n')
       .replace(/^Options:\n(\n|(?![^]))/m, '');
   const section = (command) =>
     `${command.words.length === 1 ? '#' : '##'} ${commandLine(command)}\n\n${codeBlock(withoutCommonOptions(command.help))}`;
   const lists = root.sections.map(({ heading, entries }) => {
-    const rows = entries.map(({ name, about }) => [`[\`${name}\`](${name}.md)`, inlineMarkdown(about)]);
+    const rows = entries.map(({ name, about }) => [
+      `[\`${name}\`](${name}.md)`,
+      inlineMarkdown(about),
+    ]);
     return `## ${heading}\n\n${table(['command', 'what it does'], rows)}`;
   });
   const overview = [
@@ -64,19 +85,33 @@ export function commandPages(root) {
   ];
 }
 
-/** What is wrong with the `cluster` commands in the code of a page: commands and options that the program does not have. */
+/**
+ * What is wrong with the `cluster` commands in the code of a page: commands and options that the
+ * program does not have.
+ */
 export function unknownCommands(text, root, program) {
-  const code = [...text.replace(/ *\\\n */g, ' ').matchAll(/^ *```\w*.*\n([^]*?)^ *```|`([^`]*)`/gm)];
-  const lines = code.flatMap(([, block, span]) => block?.split('\n') ?? [span.replace(/\s+/g, ' ')]);
-  // The program also accepts what its help does not list: other names for a command, and hidden options.
+  const code = [
+    ...text.replace(/ *\\\n */g, ' ').matchAll(/^ *```\w*.*\n([^]*?)^ *```|`([^`]*)`/gm),
+  ];
+  const lines = code.flatMap(
+    ([, block, span]) => block?.split('\n') ?? [span.replace(/\s+/g, ' ')],
+  );
+  // The program also accepts what its help does not list: other names for a command, and hidden
+  // options.
   const isAccepted = (words) => spawnSync(program, [...words, '--help'], { env: {} }).status === 0;
   return lines.flatMap((line) => {
     const unquoted = line.replace(/"[^"]*"|'[^']*'/g, 'TEXT');
-    const words = /^\s*(?:\$ )?cluster ((?:(?! {2}| [#|>;&]|;).)*)/.exec(unquoted)?.[1].trim().split(' ');
+    const words = /^\s*(?:\$ )?cluster ((?:(?! {2}| [#|>;&]|;).)*)/
+      .exec(unquoted)?.[1]
+      .trim()
+      .split(' ');
     // The syntax of cluster.exe is not in the help.
     if (words === undefined || words.some((word) => /^\/[a-z?]+(:|$)/i.test(word))) return [];
     let command = root;
-    while (command.subcommands.length > 0 && /^[a-z][a-z-]*$/.test(words[command.words.length] ?? '')) {
+    while (
+      command.subcommands.length > 0 &&
+      /^[a-z][a-z-]*$/.test(words[command.words.length] ?? '')
+    ) {
       const named = words.slice(0, command.words.length + 1);
       command = command.subcommands.find((subcommand) => subcommand.words.at(-1) === named.at(-1));
       if (command === undefined)

@@ -1,11 +1,22 @@
 /**
- * Builds the site: the front page, the dashboard in `play`, the book in `book`, and the files that the book links to in
- * `source`. It fails on a broken link, and on a command in the book that the program does not have.
+ * Builds the site: the front page, the dashboard in `play`, the book in `book`, and the files that
+ * the book links to in `source`. It fails on a broken link, and on a command in the book that the
+ * program does not have.
  *
- * `cargo xtask book` runs this, after building what it needs. mdbook and lychee must be on the PATH.
+ * `cargo xtask book` runs this, after building what it needs. mdbook and lychee must be on the
+ * PATH.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -30,7 +41,8 @@ const { values: options } = parseArgs({
 });
 const out = resolve(options.out);
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
-const run = (program, args, settings) => execFileSync(program, args, { stdio: 'inherit', ...settings });
+const run = (program, args, settings) =>
+  execFileSync(program, args, { stdio: 'inherit', ...settings });
 
 function writePages(folder, pages) {
   for (const [path, text] of pages) {
@@ -43,11 +55,18 @@ function failOn(problems) {
   if (problems.length > 0) throw new Error(problems.join('\n'));
 }
 
-/** Writes the input of mdBook into `folder`. Returns the other files of the repository that its pages link to. */
+/**
+ * Writes the input of mdBook into `folder`. Returns the other files of the repository that its
+ * pages link to.
+ */
 function writeBookSource(folder) {
   const listed = linkTargets(read(SUMMARY), SUMMARY);
-  const present = readdirSync(join(ROOT, 'docs'), { recursive: true }).map((name) => `docs/${name}`);
-  const unlisted = present.filter((path) => path.endsWith('.md') && path !== SUMMARY && !listed.includes(path));
+  const present = readdirSync(join(ROOT, 'docs'), { recursive: true }).map(
+    (name) => `docs/${name}`,
+  );
+  const unlisted = present.filter(
+    (path) => path.endsWith('.md') && path !== SUMMARY && !listed.includes(path),
+  );
   failOn(unlisted.map((path) => `${path} is not listed in ${SUMMARY}`));
 
   const written = [SUMMARY, ...listed].map((path) => [path, read(path)]);
@@ -60,16 +79,24 @@ function writeBookSource(folder) {
     problems.push(...missing.map((target) => `${path} links to ${target}, which does not exist`));
     // A list of changes may name commands that are gone.
     if (path !== 'CHANGELOG.md')
-      problems.push(...unknownCommands(text, commands, options.program).map((problem) => `${path}: ${problem}`));
+      problems.push(
+        ...unknownCommands(text, commands, options.program).map((problem) => `${path}: ${problem}`),
+      );
     pages.set(bookPath(path), rewriteLinks(text, path, listed, linkedFiles));
   }
   failOn(problems);
 
-  const references = { commands: commandPages(commands), rest: restPages(JSON.parse(read('web-ui/openapi.json'))) };
+  const references = {
+    commands: commandPages(commands),
+    rest: restPages(JSON.parse(read('web-ui/openapi.json'))),
+  };
   for (const [name, [index, ...parts]] of Object.entries(references)) {
     const entry = ({ title, path }) => `- [${title}](${path})`;
     const entries = [entry(index), ...parts.map((part) => `  ${entry(part)}`)].join('\n');
-    pages.set('SUMMARY.md', pages.get('SUMMARY.md').replace(`<!-- generated: ${name} -->`, entries));
+    pages.set(
+      'SUMMARY.md',
+      pages.get('SUMMARY.md').replace(`<!-- generated: ${name} -->`, entries),
+    );
     for (const { path, text } of [index, ...parts]) pages.set(path, text);
   }
 
@@ -86,9 +113,12 @@ function buildBook() {
   const folder = mkdtempSync(join(tmpdir(), 'wolfden-book-'));
   try {
     const linkedFiles = writeBookSource(folder);
-    const mdbook = spawnSync('mdbook', ['build', folder, '--dest-dir', join(out, 'book')], { encoding: 'utf8' });
+    const mdbook = spawnSync('mdbook', ['build', folder, '--dest-dir', join(out, 'book')], {
+      encoding: 'utf8',
+    });
     // It only warns of a `<word>` outside of code, which no reader would see.
-    if (mdbook.status !== 0 || mdbook.stderr.includes('WARN')) throw mdbook.error ?? new Error(mdbook.stderr);
+    if (mdbook.status !== 0 || mdbook.stderr.includes('WARN'))
+      throw mdbook.error ?? new Error(mdbook.stderr);
     writePages(out, sourcePages(ROOT, linkedFiles));
   } finally {
     rmSync(folder, { recursive: true });
@@ -98,18 +128,38 @@ function buildBook() {
 function buildFrontPage() {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
   const sourceLink = repository ? `${server}/${repository}` : 'book/project/ARCHITECTURE.html';
-  const vite = [join(WEB, 'node_modules/vite/bin/vite.js'), 'build', '--mode', 'site', '--logLevel', 'warn'];
+  const vite = [
+    join(WEB, 'node_modules/vite/bin/vite.js'),
+    'build',
+    '--mode',
+    'site',
+    '--logLevel',
+    'warn',
+  ];
   run(process.execPath, [...vite, '--outDir', out], {
     cwd: WEB,
     env: { ...process.env, VITE_SOURCE_LINK: sourceLink },
   });
-  cpSync(join(WEB, 'node_modules/@fontsource-variable/inter/LICENSE'), join(out, 'inter-licence.txt'));
+  cpSync(
+    join(WEB, 'node_modules/@fontsource-variable/inter/LICENSE'),
+    join(out, 'inter-licence.txt'),
+  );
   cpSync(join(WEB, 'dist'), join(out, 'play'), { recursive: true });
 }
 
-/** Checks every link within the site, with its anchor. Addresses of the dashboard begin with `#/`, and are no anchors. */
+/**
+ * Checks every link within the site, with its anchor. Addresses of the dashboard begin with `#/`,
+ * and are no anchors.
+ */
 function checkLinks() {
-  const flags = ['--offline', '--include-fragments', '--no-progress', '--no-ignore', '--index-files', 'index.html'];
+  const flags = [
+    '--offline',
+    '--include-fragments',
+    '--no-progress',
+    '--no-ignore',
+    '--index-files',
+    'index.html',
+  ];
   run('lychee', [...flags, '--exclude', 'play/?#/', '--extensions', 'html', '.'], { cwd: out });
 }
 

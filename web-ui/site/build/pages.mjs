@@ -1,6 +1,7 @@
 /**
- * From Markdown files of the repository to pages of the book. Their links are written to work on GitHub and in an installed
- * copy; here they are made to work in the site. Paths are relative to the repository, unless they are said to be the book's.
+ * From Markdown files of the repository to pages of the book. Their links are written to work on
+ * GitHub and in an installed copy; here they are made to work in the site. Paths are relative to
+ * the repository, unless they are said to be the book's.
  */
 import { posix } from 'node:path';
 
@@ -23,7 +24,10 @@ export function linkTargets(text, path) {
   return targets;
 }
 
-/** The page at `path` for the book. What it links to, other than `pages` and pictures, is added to `linkedFiles`. */
+/**
+ * The page at `path` for the book. What it links to, other than `pages` and pictures, is added to
+ * `linkedFiles`.
+ */
 export function rewriteLinks(text, path, pages, linkedFiles) {
   const folder = posix.dirname(`/book/${bookPath(path)}`);
   return replaceTargets(text, path, (target) => {
@@ -60,5 +64,7 @@ export function inlineMarkdown(text) {
 /** A Markdown table; nothing if there are no rows. */
 export function table(heads, rows) {
   if (rows.length === 0) return '';
-  return [heads, heads.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
+  return [heads, heads.map(() => '---'), ...rows]
+    .map((cells) => `| ${cells.join(' | ')} |\n`)
+    .join('');
 }

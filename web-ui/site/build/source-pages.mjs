@@ -1,10 +1,14 @@
-/** Shows the files and folders that the book links to as plain pages, so that the site needs no code host. */
+/**
+ * Shows the files and folders that the book links to as plain pages, so that the site needs no code
+ * host.
+ */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { sourcePath } from './pages.mjs';
 
 const NOT_SOURCE = /^(\.|target$|node_modules$|dist$)/;
-const escapeHtml = (text) => text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
+const escapeHtml = (text) =>
+  text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
 
 /** The pages of `paths` and of everything below them, by their path in the site. */
 export function sourcePages(root, paths) {

@@ -1,7 +1,8 @@
 /**
  * Each button's action as data: the requests it sends and the equivalent command line.
  *
- * One function builds both, so the command shown always matches the click. Validation is left to the cluster.
+ * One function builds both, so the command shown always matches the click. Validation is left to
+ * the cluster.
  */
 import { quote as shellQuote } from 'shlex';
 import { quoteName } from '../sim/scenario-lines';
@@ -18,7 +19,10 @@ export interface Action {
   lines?: string[];
   /** Tooltip that says what will happen. */
   hint: string;
-  /** The consequences, for an action that asks for confirmation. The default says that it cannot be undone. */
+  /**
+   * The consequences, for an action that asks for confirmation. The default says that it cannot be
+   * undone.
+   */
   warning?: string;
   /** What puts the change into effect, if the cluster answers that it is only stored. */
   followUp?: FollowUp;
@@ -33,7 +37,12 @@ export interface FollowUp extends Action {
 export const RESTART_WAIT_S = 60;
 
 const post = (path: string, body?: unknown): ApiRequest => ({ method: 'POST', path, body });
-const createAction = (label: string, hint: string, args: string[], ...requests: ApiRequest[]): Action => ({
+const createAction = (
+  label: string,
+  hint: string,
+  args: string[],
+  ...requests: ApiRequest[]
+): Action => ({
   label,
   hint,
   command: ['cluster', ...args].join(' '),
@@ -41,7 +50,10 @@ const createAction = (label: string, hint: string, args: string[], ...requests: 
 });
 
 /** An action that can be simulated: by this line of a scenario, or else by its own command. */
-export const simulated = (action: Action, line = action.command): Action => ({ ...action, lines: [line] });
+export const simulated = (action: Action, line = action.command): Action => ({
+  ...action,
+  lines: [line],
+});
 
 /** Several actions in order, as one. It stops at the first that fails. */
 export const combine = (label: string, hint: string, parts: readonly Action[]): Action => ({
@@ -49,7 +61,9 @@ export const combine = (label: string, hint: string, parts: readonly Action[]): 
   hint,
   command: parts.map((part) => part.command).join(' && '),
   requests: parts.flatMap((part) => part.requests),
-  lines: parts.every((part) => part.lines !== undefined) ? parts.flatMap((part) => part.lines ?? []) : undefined,
+  lines: parts.every((part) => part.lines !== undefined)
+    ? parts.flatMap((part) => part.lines ?? [])
+    : undefined,
 });
 
 /** The default of `--wait`, in seconds. */
@@ -85,19 +99,30 @@ export const pauseNode = (node: string, drain: boolean): Action =>
   simulated(
     createAction(
       drain ? 'Pause: Drain Roles' : 'Pause: Do Not Drain Roles',
-      drain ? `Pause ${node} and move its roles to other nodes` : `Pause ${node} and leave its roles running`,
+      drain
+        ? `Pause ${node} and move its roles to other nodes`
+        : `Pause ${node} and leave its roles running`,
       ['node pause', shellQuote(node), ...(drain ? ['--drain'] : [])],
       post(`/nodes/${encodeSegment(node)}/pause`, { Drain: drain }),
     ),
     `pause ${quoteName(node)}${drain ? ' drain' : ''}`,
   );
 
-export const resumeNode = (node: string, failback: 'NoFailback' | 'Immediate' | 'Policy' = 'NoFailback'): Action =>
+export const resumeNode = (
+  node: string,
+  failback: 'NoFailback' | 'Immediate' | 'Policy' = 'NoFailback',
+): Action =>
   simulated(
     createAction(
       failback === 'Immediate' ? 'Resume: Fail Roles Back' : 'Resume: Do Not Fail Roles Back',
-      failback === 'Immediate' ? `Resume ${node} and move the drained roles back` : `Allow ${node} to host roles again`,
-      ['node resume', shellQuote(node), ...(failback === 'NoFailback' ? [] : ['--failback', failback])],
+      failback === 'Immediate'
+        ? `Resume ${node} and move the drained roles back`
+        : `Allow ${node} to host roles again`,
+      [
+        'node resume',
+        shellQuote(node),
+        ...(failback === 'NoFailback' ? [] : ['--failback', failback]),
+      ],
       post(`/nodes/${encodeSegment(node)}/resume`, { Failback: failback }),
     ),
     `resume ${quoteName(node)}${{ NoFailback: '', Immediate: ' failback', Policy: ' policy' }[failback]}`,
@@ -134,7 +159,11 @@ export const WITNESS_WAIT_S = 10;
 export const QUORUM_MODELS = {
   NodeMajority: ['Node Majority', '--node-majority', 'node majority'],
   NodeAndDiskMajority: ['Node and Disk Majority', '--node-and-disk-majority', 'node and disk'],
-  NodeAndFileShareMajority: ['Node and File Share Majority', '--node-and-file-share-majority', 'node and share'],
+  NodeAndFileShareMajority: [
+    'Node and File Share Majority',
+    '--node-and-file-share-majority',
+    'node and share',
+  ],
   DiskOnly: ['No Majority: Disk Only', '--disk-only', 'disk only'],
 } as const;
 export type QuorumModel = keyof typeof QUORUM_MODELS;
@@ -143,7 +172,8 @@ export type QuorumModel = keyof typeof QUORUM_MODELS;
 export const setQuorum = (model: QuorumModel, witness?: string): Action => {
   const [label, option, words] = QUORUM_MODELS[model];
   const args = ['quorum set', option, ...(witness === undefined ? [] : [shellQuote(witness)])];
-  const body = witness === undefined ? { QuorumType: model } : { QuorumType: model, QuorumResource: witness };
+  const body =
+    witness === undefined ? { QuorumType: model } : { QuorumType: model, QuorumResource: witness };
   const hint =
     witness === undefined
       ? 'Only the nodes vote'
@@ -165,11 +195,16 @@ export const setQuorum = (model: QuorumModel, witness?: string): Action => {
 
 export const setClusterProperty = (name: string, value: unknown): Action =>
   simulated(
-    createAction('Set', `Set ${name} of the cluster`, ['properties', formatAssignment(name, value)], {
-      method: 'PATCH',
-      path: '/cluster',
-      body: { Properties: { [name]: value } },
-    }),
+    createAction(
+      'Set',
+      `Set ${name} of the cluster`,
+      ['properties', formatAssignment(name, value)],
+      {
+        method: 'PATCH',
+        path: '/cluster',
+        body: { Properties: { [name]: value } },
+      },
+    ),
   );
 
 // ---- groups
@@ -202,7 +237,11 @@ export const moveGroup = (group: string, node?: string): Action =>
     createAction(
       node === undefined ? 'Best Possible Node' : node,
       node === undefined ? `Move ${group} to the best possible node` : `Move ${group} to ${node}`,
-      ['group move', shellQuote(group), ...(node === undefined ? [] : ['--node', shellQuote(node)])],
+      [
+        'group move',
+        shellQuote(group),
+        ...(node === undefined ? [] : ['--node', shellQuote(node)]),
+      ],
       post(`/groups/${encodeSegment(group)}/move`, node === undefined ? {} : { Node: node }),
     ),
     `move ${quoteName(group)}${node === undefined ? '' : ` to ${quoteName(node)}`}`,
@@ -210,11 +249,16 @@ export const moveGroup = (group: string, node?: string): Action =>
 
 export const setGroupProperty = (group: string, name: string, value: unknown): Action =>
   simulated(
-    createAction('Set', `Set ${name} of ${group}`, ['group set', shellQuote(group), formatAssignment(name, value)], {
-      method: 'PATCH',
-      path: `/groups/${encodeSegment(group)}`,
-      body: { Properties: { [name]: value } },
-    }),
+    createAction(
+      'Set',
+      `Set ${name} of ${group}`,
+      ['group set', shellQuote(group), formatAssignment(name, value)],
+      {
+        method: 'PATCH',
+        path: `/groups/${encodeSegment(group)}`,
+        body: { Properties: { [name]: value } },
+      },
+    ),
   );
 
 // ---- resources
@@ -259,7 +303,9 @@ export const restartResource = (resource: string): Action =>
       `Take ${resource} offline, then bring it online`,
       ['resource restart', shellQuote(resource)],
       {
-        ...post(`/resources/${encodeSegment(resource)}/offline?wait=${RESTART_WAIT_S}`, { Temporary: true }),
+        ...post(`/resources/${encodeSegment(resource)}/offline?wait=${RESTART_WAIT_S}`, {
+          Temporary: true,
+        }),
         timeoutMs: (RESTART_WAIT_S + 5) * 1000,
       },
       post(`/resources/${encodeSegment(resource)}/online`, {}),
@@ -394,7 +440,10 @@ export const forceQuorum = (node: string, isStopped: boolean): Action => ({
   lines: [...(isStopped ? [] : [`kill ${quoteName(node)}`]), `force ${quoteName(node)}`],
   requests: [
     ...(isStopped ? [] : [post(`/lab/nodes/${encodeSegment(node)}/kill`)]),
-    { ...post(`/lab/nodes/${encodeSegment(node)}/start`, { ForceQuorum: true }), timeoutMs: START_TIMEOUT_MS },
+    {
+      ...post(`/lab/nodes/${encodeSegment(node)}/start`, { ForceQuorum: true }),
+      timeoutMs: START_TIMEOUT_MS,
+    },
   ],
 });
 
@@ -402,7 +451,9 @@ export const setStorage = (node: string, cut: boolean): Action =>
   simulated(
     createAction(
       cut ? 'Cut storage' : 'Restore storage',
-      cut ? `Disconnect ${node} from the disks and the witness` : `Reconnect ${node} to the disks and the witness`,
+      cut
+        ? `Disconnect ${node} from the disks and the witness`
+        : `Reconnect ${node} to the disks and the witness`,
       [cut ? 'lab cut storage of' : 'lab restore storage of', shellQuote(node)],
       { method: 'PUT', path: '/lab/storage', body: { Node: node, Cut: cut } },
     ),
@@ -423,7 +474,9 @@ export const setLink = (from: string, to: string, cut: boolean): Action =>
   simulated(
     createAction(
       cut ? 'Cut' : 'Restore',
-      cut ? `Block all traffic between ${from} and ${to}` : `Restore the link between ${from} and ${to}`,
+      cut
+        ? `Block all traffic between ${from} and ${to}`
+        : `Restore the link between ${from} and ${to}`,
       [cut ? 'lab cut' : 'lab restore', shellQuote(from), shellQuote(to)],
       { method: 'PUT', path: '/lab/links', body: { From: from, To: to, Cut: cut, BothWays: true } },
     ),
@@ -432,10 +485,15 @@ export const setLink = (from: string, to: string, cut: boolean): Action =>
 
 export const healAll = (): Action =>
   simulated(
-    createAction('Reset', 'Restore all links and storage paths, and start all nodes', ['lab heal'], {
-      ...post('/lab/heal'),
-      timeoutMs: START_TIMEOUT_MS,
-    }),
+    createAction(
+      'Reset',
+      'Restore all links and storage paths, and start all nodes',
+      ['lab heal'],
+      {
+        ...post('/lab/heal'),
+        timeoutMs: START_TIMEOUT_MS,
+      },
+    ),
     `heal`,
   );
 

@@ -1,4 +1,7 @@
-/** More actions, as in `actions.ts`: those of the lists, the pages of types and networks, and a resource's trace. */
+/**
+ * More actions, as in `actions.ts`: those of the lists, the pages of types and networks, and a
+ * resource's trace.
+ */
 import { quote as shellQuote } from 'shlex';
 import { quoteName } from '../sim/scenario-lines';
 import { RESTART_WAIT_S, simulated, type Action } from './actions';
@@ -6,11 +9,21 @@ import { encodeSegment, type ApiRequest, type Method } from './client';
 import type { EntryPointFault } from './types';
 
 /** `words` is the command line after `cluster`; all but the first element are quoted. */
-export function action(label: string, hint: string, words: [string, ...string[]], ...requests: ApiRequest[]): Action {
+export function action(
+  label: string,
+  hint: string,
+  words: [string, ...string[]],
+  ...requests: ApiRequest[]
+): Action {
   const [verb, ...args] = words;
   return { label, hint, command: ['cluster', verb, ...args.map(shellQuote)].join(' '), requests };
 }
-export const request = (method: Method, segments: string[], body?: unknown, query = ''): ApiRequest => ({
+export const request = (
+  method: Method,
+  segments: string[],
+  body?: unknown,
+  query = '',
+): ApiRequest => ({
   method,
   path: `/${segments.map(encodeSegment).join('/')}${query}`,
   body,
@@ -42,7 +55,12 @@ export const deleteResource = (resource: string): Action =>
 
 export const evictNode = (node: string): Action =>
   simulated(
-    action('Evict', `Evict ${node} from the cluster`, ['node evict', node], request('DELETE', ['nodes', node])),
+    action(
+      'Evict',
+      `Evict ${node} from the cluster`,
+      ['node evict', node],
+      request('DELETE', ['nodes', node]),
+    ),
     `evict ${quoteName(node)}`,
   );
 
@@ -75,7 +93,12 @@ export const deleteCollection = (kind: CollectionKind, name: string): Action =>
     request('DELETE', [`${kind}s`, name]),
   );
 
-export const setMembership = (kind: CollectionKind, name: string, group: string, isMember: boolean): Action =>
+export const setMembership = (
+  kind: CollectionKind,
+  name: string,
+  group: string,
+  isMember: boolean,
+): Action =>
   action(
     `${isMember ? 'Add' : 'Remove'} ${group}`,
     isMember ? `Add ${group} to ${name}` : `Remove ${group} from ${name}`,
@@ -121,7 +144,10 @@ export const unregisterType = (type: string): Action =>
     request('DELETE', ['resource-types', type]),
   );
 
-/** Loads the library anew wherever it is idle. `groups` are moved first, so that it is idle where they ran. */
+/**
+ * Loads the library anew wherever it is idle. `groups` are moved first, so that it is idle where
+ * they ran.
+ */
 export const reloadType = (type: string, groups: readonly string[] = []): Action =>
   action(
     'Reload the library',
@@ -134,8 +160,12 @@ export const reloadType = (type: string, groups: readonly string[] = []): Action
     request('POST', ['resource-types', type, 'reload']),
   );
 
-export const typeKeyPath = (type: string): string => `/registry?key=${encodeURIComponent(`ResourceTypes\\${type}`)}`;
-const setTypeValue = (type: string, value: { Name: string; Type: string; Value: unknown }): ApiRequest => ({
+export const typeKeyPath = (type: string): string =>
+  `/registry?key=${encodeURIComponent(`ResourceTypes\\${type}`)}`;
+const setTypeValue = (
+  type: string,
+  value: { Name: string; Type: string; Value: unknown },
+): ApiRequest => ({
   method: 'PUT',
   path: typeKeyPath(type),
   body: { Values: [value] },
@@ -187,8 +217,16 @@ export const sendControlCode = (resource: string, code: number): Action =>
   );
 
 export function injectFault(resource: string, fault: EntryPointFault): Action {
-  const value = fault.Fault === 'Fail' ? [String(fault.Code)] : fault.Fault === 'Delay' ? [`${fault.DelayMs}ms`] : [];
-  const options = [...(fault.Once ? ['--once'] : []), ...(fault.Nodes ?? []).flatMap((node) => ['--node', node])];
+  const value =
+    fault.Fault === 'Fail'
+      ? [String(fault.Code)]
+      : fault.Fault === 'Delay'
+        ? [`${fault.DelayMs}ms`]
+        : [];
+  const options = [
+    ...(fault.Once ? ['--once'] : []),
+    ...(fault.Nodes ?? []).flatMap((node) => ['--node', node]),
+  ];
   return action(
     'Inject',
     `Inject a fault into the ${fault.EntryPoint} entry point of ${resource}`,

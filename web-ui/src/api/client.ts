@@ -1,7 +1,8 @@
 /**
  * The only module that calls the REST API.
  *
- * A refusal by the service and an unreachable service mean different things to the user, so they are separate errors.
+ * A refusal by the service and an unreachable service mean different things to the user, so they
+ * are separate errors.
  */
 
 /** Base path of the API on the page's origin. */
@@ -51,7 +52,9 @@ export interface Simulation {
 }
 export const interceptor: { handler: Simulation | null } = { handler: null };
 
-/** Returns the response's JSON (null if the body is empty). Throws `Refusal` or `UnreachableError`. */
+/**
+ * Returns the response's JSON (null if the body is empty). Throws `Refusal` or `UnreachableError`.
+ */
 export async function send(request: ApiRequest, fetcher: typeof fetch = fetch): Promise<unknown> {
   if (interceptor.handler !== null) return interceptor.handler.send(request);
   const timeoutMs = request.timeoutMs ?? REQUEST_TIMEOUT_MS;
@@ -79,7 +82,8 @@ export async function send(request: ApiRequest, fetcher: typeof fetch = fetch): 
 }
 
 /**
- * Sends a request and yields the server-sent events of its response. Aborting `signal` also cancels the server's work.
+ * Sends a request and yields the server-sent events of its response. Aborting `signal` also cancels
+ * the server's work.
  */
 export async function* streamEvents(
   request: ApiRequest,
@@ -123,11 +127,14 @@ function buildHeaders(request: ApiRequest): Record<string, string> {
   return headers;
 }
 
-export const get = (path: string, fetcher?: typeof fetch): Promise<unknown> => send({ method: 'GET', path }, fetcher);
+export const get = (path: string, fetcher?: typeof fetch): Promise<unknown> =>
+  send({ method: 'GET', path }, fetcher);
 
 /** Fetches plain text from the service. Throws like `send`. */
 export async function getText(path: string): Promise<string> {
-  const response = await fetch(API + path, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) }).catch(() => {
+  const response = await fetch(API + path, {
+    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+  }).catch(() => {
     throw new UnreachableError('The cluster service is not responding.');
   });
   const body = await response.text();
@@ -154,7 +161,9 @@ function toRefusal(status: number, json: unknown, body: string): Refusal {
     status,
     typeof error?.Code === 'number' ? error.Code : null,
     typeof error?.Name === 'string' ? error.Name : `HTTP ${status}`,
-    typeof error?.Message === 'string' ? error.Message : body.slice(0, 300) || 'The service gave no reason.',
+    typeof error?.Message === 'string'
+      ? error.Message
+      : body.slice(0, 300) || 'The service gave no reason.',
     typeof facts === 'object' && facts !== null ? (facts as Record<string, unknown>) : {},
   );
 }

@@ -1,4 +1,7 @@
-/** Translates the dashboard's `cluster` commands into FailoverClusters cmdlets, which also work on Windows. */
+/**
+ * Translates the dashboard's `cluster` commands into FailoverClusters cmdlets, which also work on
+ * Windows.
+ */
 import { splitArgs } from './command-parser';
 
 /** A command line and its cmdlet. Words in capitals are placeholders, as in `command-parser.ts`. */
@@ -18,7 +21,10 @@ export const CMDLETS: readonly (readonly [command: string, cmdlet: string])[] = 
   ['group delete GROUP', 'Remove-ClusterGroup -Name GROUP'],
   ['group delete GROUP --force', 'Remove-ClusterGroup -Name GROUP -RemoveResources'],
   ['group online GROUP', 'Start-ClusterGroup -Name GROUP'],
-  ['group online GROUP --node NODE', 'Move-ClusterGroup -Name GROUP -Node NODE | Start-ClusterGroup'],
+  [
+    'group online GROUP --node NODE',
+    'Move-ClusterGroup -Name GROUP -Node NODE | Start-ClusterGroup',
+  ],
   ['group offline GROUP', 'Stop-ClusterGroup -Name GROUP'],
   ['group move GROUP', 'Move-ClusterGroup -Name GROUP'],
   ['group move GROUP --ignore-locked', 'Move-ClusterGroup -Name GROUP -IgnoreLocked'],
@@ -35,8 +41,14 @@ export const CMDLETS: readonly (readonly [command: string, cmdlet: string])[] = 
   ['resource restart RESOURCE', 'Stop-ClusterResource -Name RESOURCE | Start-ClusterResource'],
   ['resource fail RESOURCE', 'Test-ClusterResourceFailure -Name RESOURCE'],
   ['resource move-group RESOURCE GROUP', 'Move-ClusterResource -Name RESOURCE -Group GROUP'],
-  ['resource depend RESOURCE EXPRESSION', 'Set-ClusterResourceDependency -Resource RESOURCE -Dependency EXPRESSION'],
-  ['resource add-dependency RESOURCE PROVIDER', 'Add-ClusterResourceDependency -Resource RESOURCE -Provider PROVIDER'],
+  [
+    'resource depend RESOURCE EXPRESSION',
+    'Set-ClusterResourceDependency -Resource RESOURCE -Dependency EXPRESSION',
+  ],
+  [
+    'resource add-dependency RESOURCE PROVIDER',
+    'Add-ClusterResourceDependency -Resource RESOURCE -Provider PROVIDER',
+  ],
   [
     'resource remove-dependency RESOURCE PROVIDER',
     'Remove-ClusterResourceDependency -Resource RESOURCE -Provider PROVIDER',
@@ -68,7 +80,10 @@ export const CMDLETS: readonly (readonly [command: string, cmdlet: string])[] = 
   ['affinity-rule create RULE --type TYPE', 'New-ClusterAffinityRule -Name RULE -RuleType TYPE'],
   ['affinity-rule delete RULE', 'Remove-ClusterAffinityRule -Name RULE'],
   ['affinity-rule add RULE GROUP', 'Add-ClusterGroupToAffinityRule -Name RULE -Groups GROUP'],
-  ['affinity-rule remove RULE GROUP', 'Remove-ClusterGroupFromAffinityRule -Name RULE -Groups GROUP'],
+  [
+    'affinity-rule remove RULE GROUP',
+    'Remove-ClusterGroupFromAffinityRule -Name RULE -Groups GROUP',
+  ],
   ['update-functional-level', 'Update-ClusterFunctionalLevel'],
 ];
 
@@ -87,8 +102,8 @@ const literal = (text: string) => (/^(0|[1-9]\d*)$/.test(text) ? text : quote(te
 const word = (text: string) => (/^[a-z-][\w-]*$/i.test(text) ? text : quote(text));
 
 /**
- * Translates commands that are joined by `&&`. A command without a cmdlet, such as a lab's fault, remains a call of
- * `cluster`.
+ * Translates commands that are joined by `&&`. A command without a cmdlet, such as a lab's fault,
+ * remains a call of `cluster`.
  */
 export function toPowerShell(line: string): string {
   const commands: string[][] = [[]];
@@ -146,7 +161,10 @@ const takeOption = (args: readonly string[], option: string) => ({
   rest: args.filter((argument, i) => argument !== option && args[i - 1] !== option),
 });
 
-/** Undefined if a value is empty: that restores the default, which an assignment in PowerShell cannot do. */
+/**
+ * Undefined if a value is empty: that restores the default, which an assignment in PowerShell
+ * cannot do.
+ */
 function formatAssignments(assignments: readonly string[]): string[] | undefined {
   const formatted = [];
   for (const assignment of assignments) {

@@ -1,6 +1,6 @@
 /**
- * Commands that are typed into the search field. The field recognises only a command's name, and the cluster parses the
- * rest. A test of the command line generates `commands.json`.
+ * Commands that are typed into the search field. The field recognises only a command's name, and
+ * the cluster parses the rest. A test of the command line generates `commands.json`.
  */
 import { quote as shellQuote, split } from 'shlex';
 import COMMANDS from '../../commands.json';
@@ -44,7 +44,10 @@ export interface TypedCommand {
   isCertain: boolean;
 }
 
-/** The action that sends a line to the cluster, or null if the line is not a command or is still incomplete. */
+/**
+ * The action that sends a line to the cluster, or null if the line is not a command or is still
+ * incomplete.
+ */
 export function parseCommand(line: string, isLab: boolean): TypedCommand | null {
   const typed = splitArgs(line);
   const hasProgram = typed[0] === 'cluster';
@@ -52,14 +55,17 @@ export function parseCommand(line: string, isLab: boolean): TypedCommand | null 
 
   // As in a scenario, faults and "drain" need no noun.
   const withNoun = [args[0] === 'drain' ? 'node' : 'lab', ...args];
-  const isShort = !hasProgram && args.length > 1 && args[0] !== 'add' && findCommand(withNoun) !== undefined;
+  const isShort =
+    !hasProgram && args.length > 1 && args[0] !== 'add' && findCommand(withNoun) !== undefined;
   const words = isShort ? withNoun : args;
   const known = findCommand(words);
 
   // Enter after a single word such as "stop" must not stop the cluster.
-  const isNamed = known !== undefined && (hasProgram || words.length > 1 || words[0]?.includes('-') === true);
+  const isNamed =
+    known !== undefined && (hasProgram || words.length > 1 || words[0]?.includes('-') === true);
   if (!isNamed && !(hasProgram && words.length > 0)) return null;
-  const needsArguments = known?.Forms.every((form) => form.split(' ').length > known.Words.length) ?? false;
+  const needsArguments =
+    known?.Forms.every((form) => form.split(' ').length > known.Words.length) ?? false;
   if (needsArguments && words.length === known?.Words.length) return null;
 
   const label = words.map(shellQuote).join(' ');
@@ -87,6 +93,7 @@ export function completeCommand(line: string): string[] {
   return typed.length < 3
     ? []
     : COMMAND_LINES.filter(
-        (template) => commandName(template).startsWith(typed) || typed.startsWith(`${commandName(template)} `),
+        (template) =>
+          commandName(template).startsWith(typed) || typed.startsWith(`${commandName(template)} `),
       );
 }

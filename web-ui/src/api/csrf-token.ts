@@ -1,8 +1,9 @@
 /**
  * The CSRF token, which the service requires for every change.
  *
- * A dashboard link sets a cookie, but browsers send cookies to every port of a host, including other users' servers.
- * The key arrives in the URL fragment and is kept in localStorage, which only pages from the same port can read.
+ * A dashboard link sets a cookie, but browsers send cookies to every port of a host, including
+ * other users' servers. The key arrives in the URL fragment and is kept in localStorage, which only
+ * pages from the same port can read.
  */
 
 const STORAGE_KEY = 'wolfden-key';
@@ -15,7 +16,9 @@ export interface KeyWindow {
   localStorage: Pick<Storage, 'getItem' | 'setItem'>;
 }
 
-/** Moves the key from the URL into storage, or returns the stored one. Empty for a read-only page. */
+/**
+ * Moves the key from the URL into storage, or returns the stored one. Empty for a read-only page.
+ */
 export function takeCsrfToken(browser: KeyWindow): string {
   const key = KEY_IN_HASH.exec(browser.location.hash)?.[1];
   if (key === undefined) return browser.localStorage.getItem(STORAGE_KEY) ?? '';

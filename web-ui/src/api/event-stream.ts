@@ -1,9 +1,10 @@
 /**
  * The live connection: server-sent events with automatic reconnection.
  *
- * The browser's own reconnection reports nothing and gives up on some responses, so this module reopens a broken
- * EventSource with backoff and reports each state. A stream to a frozen process stays open but silent, so after a
- * period of silence the cluster is probed; no response, or a changed state, reopens the stream.
+ * The browser's own reconnection reports nothing and gives up on some responses, so this module
+ * reopens a broken EventSource with backoff and reports each state. A stream to a frozen process
+ * stays open but silent, so after a period of silence the cluster is probed; no response, or a
+ * changed state, reopens the stream.
  */
 import { parseNotice, parseSnapshot } from './parse-responses';
 import { parseJson, API, send } from './client';
@@ -17,7 +18,9 @@ export const SILENCE_MS = 4000;
 export const PROBE_TIMEOUT_MS = 2500;
 
 export type ConnectionState =
-  { kind: 'connecting'; attempt: number } | { kind: 'live' } | { kind: 'waiting'; attempt: number; retryAt: number };
+  | { kind: 'connecting'; attempt: number }
+  | { kind: 'live' }
+  | { kind: 'waiting'; attempt: number; retryAt: number };
 
 /** The part of EventSource that is used. */
 export interface EventSourceLike {
@@ -126,7 +129,9 @@ export class EventStream {
     if (value !== null) this.listener.onNotice(value);
   }
 
-  /** A lab adds these events itself, so they do not show that the node behind the stream is alive. */
+  /**
+   * A lab adds these events itself, so they do not show that the node behind the stream is alive.
+   */
   #handleHistory(event: MessageEvent): void {
     const value = parseHistory(parseJson(event.data));
     if (value !== null) this.listener.onHistory(value);
@@ -137,7 +142,11 @@ export class EventStream {
     this.#closeSource();
     const delayMs = backoffMs(this.#attempt);
     this.#attempt += 1;
-    this.listener.onConnection({ kind: 'waiting', attempt: this.#attempt, retryAt: this.environment.now() + delayMs });
+    this.listener.onConnection({
+      kind: 'waiting',
+      attempt: this.#attempt,
+      retryAt: this.environment.now() + delayMs,
+    });
     this.#timer = this.environment.setTimer(() => this.open(), delayMs);
   }
 

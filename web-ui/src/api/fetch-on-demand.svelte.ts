@@ -11,7 +11,10 @@ export class Fetched<T> {
   #path = '';
   #latestRequest = 0;
 
-  /** Fetches `path`. The old value is cleared at once if the path changed, and otherwise kept until the response. */
+  /**
+   * Fetches `path`. The old value is cleared at once if the path changed, and otherwise kept until
+   * the response.
+   */
   async load(path: string): Promise<void> {
     const request = ++this.#latestRequest;
     if (path !== this.#path) {
@@ -28,7 +31,8 @@ export class Fetched<T> {
       this.problem = null;
     } catch (error) {
       if (request !== this.#latestRequest) return;
-      this.isUnsupported = error instanceof Refusal && (error.status === 404 || error.status === 405);
+      this.isUnsupported =
+        error instanceof Refusal && (error.status === 404 || error.status === 405);
       this.problem = errorText(error);
     }
   }

@@ -10,8 +10,15 @@ export const addNode = (name: string, subnets: readonly number[] = []): Action =
   action(
     'Add',
     `Start ${name || 'a new node'} and add it to the cluster`,
-    ['lab add', ...(name === '' ? [] : [name]), ...subnets.flatMap((subnet) => ['--subnet', String(subnet)])],
-    { ...request('POST', ['lab', 'nodes'], { Name: name || null, Subnets: subnets }), timeoutMs: JOIN_TIMEOUT_MS },
+    [
+      'lab add',
+      ...(name === '' ? [] : [name]),
+      ...subnets.flatMap((subnet) => ['--subnet', String(subnet)]),
+    ],
+    {
+      ...request('POST', ['lab', 'nodes'], { Name: name || null, Subnets: subnets }),
+      timeoutMs: JOIN_TIMEOUT_MS,
+    },
   );
 
 export const removeNode = (name: string): Action =>

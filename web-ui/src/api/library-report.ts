@@ -1,6 +1,6 @@
 /**
- * Reports of `cluster dll inspect` and `cluster dll test` on a resource library. A lab runs them on request; elsewhere
- * the user supplies their JSON.
+ * Reports of `cluster dll inspect` and `cluster dll test` on a resource library. A lab runs them on
+ * request; elsewhere the user supplies their JSON.
  */
 import { streamEvents, Refusal } from './client';
 
@@ -39,7 +39,10 @@ export async function checkLibrary(
   signal: AbortSignal,
   onProgress: (line: string) => void,
 ): Promise<Inspection | TestReport> {
-  for await (const { kind, data } of streamEvents({ method: 'POST', path: '/dll/check', body: request }, signal)) {
+  for await (const { kind, data } of streamEvents(
+    { method: 'POST', path: '/dll/check', body: request },
+    signal,
+  )) {
     if (kind === 'progress') onProgress(String(data));
     else if (kind === 'failed') throw new Refusal(200, null, 'Not finished', String(data), {});
     else {
@@ -70,7 +73,13 @@ function toReport(json: unknown): Inspection | TestReport | null {
       verdict: String(testCase.Verdict),
       text: String(testCase.Text ?? ''),
     }));
-    return { kind: 'test', file, type: String(fields.ResourceType ?? ''), isUntested: Boolean(fields.Question), cases };
+    return {
+      kind: 'test',
+      file,
+      type: String(fields.ResourceType ?? ''),
+      isUntested: Boolean(fields.Question),
+      cases,
+    };
   }
   if (!Array.isArray(fields.Problems)) return null;
   const joinList = (value: unknown) => stringList(value).join(', ');
@@ -80,7 +89,10 @@ function toReport(json: unknown): Inspection | TestReport | null {
     ['Needs', joinList(fields.Libraries)],
     ['When used', joinList(fields.Delayed)],
     ['Cluster functions', joinList(fields.ClusterFunctions)],
-    ['Missing', joinList([...stringList(fields.MissingLibraries), ...stringList(fields.MissingImports)])],
+    [
+      'Missing',
+      joinList([...stringList(fields.MissingLibraries), ...stringList(fields.MissingImports)]),
+    ],
   ];
   return {
     kind: 'inspect',
@@ -92,15 +104,21 @@ function toReport(json: unknown): Inspection | TestReport | null {
   };
 }
 
-export function summarizeReport(report: Inspection | TestReport): { text: string; isGood: boolean } {
+export function summarizeReport(report: Inspection | TestReport): {
+  text: string;
+  isGood: boolean;
+} {
   if (report.kind === 'inspect') {
     const isGood = report.problems.length === 0;
     return {
       isGood,
-      text: isGood ? `It can be used. Resource types: ${report.types.join(', ') || 'any name'}.` : 'It cannot be used.',
+      text: isGood
+        ? `It can be used. Resource types: ${report.types.join(', ') || 'any name'}.`
+        : 'It cannot be used.',
     };
   }
-  const count = (verdict: string) => report.cases.filter((testCase) => testCase.verdict === verdict).length;
+  const count = (verdict: string) =>
+    report.cases.filter((testCase) => testCase.verdict === verdict).length;
   const [passed, failed, notRun] = [count('passed'), count('failed'), count('not run')];
   const counts = `${passed} passed, ${failed} failed, ${notRun} not run`;
   return {

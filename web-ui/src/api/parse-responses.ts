@@ -1,7 +1,8 @@
 /**
  * Converts API responses into the types of `types.ts`.
  *
- * Missing lists become empty and objects without a name are dropped, so components need no further checks.
+ * Missing lists become empty and objects without a name are dropped, so components need no further
+ * checks.
  */
 import {
   LEVELS,
@@ -27,10 +28,13 @@ const hasName = (value: unknown): value is Json =>
   isObject(value) && typeof value.Name === 'string' && value.Name !== '';
 const stringList = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((v): v is string => typeof v === 'string') : [];
-const namedObjects = (value: unknown): Json[] => (Array.isArray(value) ? value.filter(hasName) : []);
-const stringOr = (value: unknown, fallback: string): string => (typeof value === 'string' ? value : fallback);
+const namedObjects = (value: unknown): Json[] =>
+  Array.isArray(value) ? value.filter(hasName) : [];
+const stringOr = (value: unknown, fallback: string): string =>
+  typeof value === 'string' ? value : fallback;
 
-const numberOr = (value: unknown, fallback: number): number => (typeof value === 'number' ? value : fallback);
+const numberOr = (value: unknown, fallback: number): number =>
+  typeof value === 'number' ? value : fallback;
 const stringOrNull = (value: unknown): string | null => (typeof value === 'string' ? value : null);
 
 const STEPS: readonly ArbitrationStep[] = [
@@ -71,7 +75,9 @@ export function parseLab(value: unknown): Lab | null {
         From: link.From as string,
         To: link.To as string,
         Cut: link.Cut === true,
-        ...(Array.isArray(link.CutOn) && { CutOn: link.CutOn.filter((network) => typeof network === 'number') }),
+        ...(Array.isArray(link.CutOn) && {
+          CutOn: link.CutOn.filter((network) => typeof network === 'number'),
+        }),
       })),
   };
 }
@@ -79,7 +85,8 @@ export function parseLab(value: unknown): Lab | null {
 /** Returns null if the notice has no text. */
 export function parseNotice(value: unknown): Notice | null {
   if (!isObject(value) || typeof value.Text !== 'string') return null;
-  const subject = hasName(value.Subject) && typeof value.Subject.Kind === 'string' ? value.Subject : null;
+  const subject =
+    hasName(value.Subject) && typeof value.Subject.Kind === 'string' ? value.Subject : null;
   return {
     Id: typeof value.Id === 'string' ? value.Id : null,
     Time: stringOr(value.Time, ''),
@@ -96,8 +103,13 @@ export function parseNotice(value: unknown): Notice | null {
 }
 
 function parseChange(value: unknown): Change | null {
-  if (!isObject(value) || typeof value.What !== 'string' || typeof value.To !== 'string') return null;
-  const change = { What: value.What as Change['What'], From: stringOrNull(value.From), To: value.To };
+  if (!isObject(value) || typeof value.What !== 'string' || typeof value.To !== 'string')
+    return null;
+  const change = {
+    What: value.What as Change['What'],
+    From: stringOrNull(value.From),
+    To: value.To,
+  };
   return typeof value.Node === 'string' ? { ...change, Node: value.Node } : change;
 }
 

@@ -1,8 +1,10 @@
 /**
- * The types of the REST API, with their JSON field names. They derive from `openapi.json` (`npm run types`); this file
- * adds which fields the page requires and narrows strings to their possible values.
+ * The types of the REST API, with their JSON field names. They derive from `openapi.json`
+ * (`npm run types`); this file adds which fields the page requires and narrows strings to their
+ * possible values.
  *
- * An older or newer service may omit fields, so the rest are optional, and `parse-responses.ts` fills in missing lists.
+ * An older or newer service may omit fields, so the rest are optional, and `parse-responses.ts`
+ * fills in missing lists.
  */
 import type { components } from '../../generated/openapi';
 import type { components as simulator } from '../../generated/simulator';
@@ -35,11 +37,21 @@ export type Group = WithRequired<
 >;
 export type Resource = WithRequired<
   Schemas['ResourceView'],
-  'Name' | 'OwnerGroup' | 'ResourceType' | 'DependsOn' | 'PossibleOwners' | 'Core' | 'Waiting' | 'State'
+  | 'Name'
+  | 'OwnerGroup'
+  | 'ResourceType'
+  | 'DependsOn'
+  | 'PossibleOwners'
+  | 'Core'
+  | 'Waiting'
+  | 'State'
 >;
 export type Placement = WithRequired<Schemas['PlacementView'], 'Chosen' | 'Candidates'>;
 export type Voter = WithRequired<Schemas['VoterView'], 'Node' | 'Vote' | 'Up' | 'Why'>;
-export type Witness = WithRequired<Schemas['WitnessView'], 'Resource' | 'DynamicWeight' | 'Healthy' | 'Why'>;
+export type Witness = WithRequired<
+  Schemas['WitnessView'],
+  'Resource' | 'DynamicWeight' | 'Healthy' | 'Why'
+>;
 export type Quorum = Omit<
   WithRequired<Schemas['QuorumView'], 'Votes' | 'Needed' | 'Present' | 'Explanation'>,
   'Voters' | 'Witness'
@@ -65,7 +77,10 @@ export type Properties = Record<string, Property>;
 
 /** One event of the cluster's history. */
 export type Notice = Omit<
-  WithRequired<Schemas['NoticeView'], 'Id' | 'Time' | 'Component' | 'EventId' | 'Text' | 'Why' | 'Node'>,
+  WithRequired<
+    Schemas['NoticeView'],
+    'Id' | 'Time' | 'Component' | 'EventId' | 'Text' | 'Why' | 'Node'
+  >,
   'Level' | 'Subject' | 'Step' | 'Change'
 > & {
   Level: Level;
@@ -77,7 +92,10 @@ export type Notice = Omit<
 /** The values of `EventId` that the page knows (docs/reference/data/events.csv). */
 export const EVENT_ID = { resourceFailed: 1069, quorumLost: 1177 } as const;
 
-/** A state change of a notice's subject or, if it has none, of the reporting node or the cluster (docs/reference/rest-api.md). */
+/**
+ * A state change of a notice's subject or, if it has none, of the reporting node or the cluster
+ * (docs/reference/rest-api.md).
+ */
 export interface Change {
   What:
     | 'State'

@@ -1,4 +1,7 @@
-<!-- The search field. While it is empty it offers what needs attention, common tasks, and the objects visited last. -->
+<!--
+  The search field. While it is empty it offers what needs attention, common tasks, and the objects
+  visited last.
+-->
 <script lang="ts">
   import { encodeSegment, get } from '../api/client';
   import { playground } from '../sim/playground.svelte';
@@ -29,14 +32,16 @@
   );
   const results = $derived(sections.flatMap(([, results]) => results));
   $effect(() => {
-    if (isOpen) document.getElementById(`${id}-${activeIndex}`)?.scrollIntoView({ block: 'nearest' });
+    if (isOpen)
+      document.getElementById(`${id}-${activeIndex}`)?.scrollIntoView({ block: 'nearest' });
   });
 
   /** What cannot be fetched is not found; the rest of the search works without it. */
   async function loadExtras(): Promise<void> {
     if (playground.isStandalone && cluster.simulated === null) return;
     const fetched = (path: string) => get(path).catch(() => null);
-    const names = async (path: string) => (((await fetched(path)) ?? []) as { Name: string }[]).map(({ Name }) => Name);
+    const names = async (path: string) =>
+      (((await fetched(path)) ?? []) as { Name: string }[]).map(({ Name }) => Name);
     const keys = async (path: string) => Object.keys((await fetched(`${path}/properties`)) ?? {});
     const keysOfFirst = (path: string, [first]: readonly { Name: string }[]) =>
       first === undefined ? [] : keys(`${path}/${encodeSegment(first.Name)}`);
@@ -59,12 +64,15 @@
     }
     text = '';
     field.blur();
-    if (result.action !== undefined && result.needsConfirmation === true) ui.unconfirmed = result.action;
+    if (result.action !== undefined && result.needsConfirmation === true)
+      ui.unconfirmed = result.action;
     else if (result.action !== undefined && !(await ui.perform(result.action))) return;
     if (result.href !== undefined) router.go(result.href);
   }
   const questionOf = (result: SearchResult | undefined) =>
-    result?.action === undefined || result.disabled !== undefined ? null : whatIfLines(result.action);
+    result?.action === undefined || result.disabled !== undefined
+      ? null
+      : whatIfLines(result.action);
   /** Forecasts the result's action, and never carries it out. */
   function askWhatIf(result: SearchResult | undefined): void {
     const lines = questionOf(result);
@@ -76,7 +84,8 @@
   function handleKeydown(event: KeyboardEvent): void {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step !== undefined && !isOpen) isOpen = true;
-    else if (step !== undefined) activeIndex = (activeIndex + step + results.length) % results.length;
+    else if (step !== undefined)
+      activeIndex = (activeIndex + step + results.length) % results.length;
     else if (event.key === 'Enter' && event.shiftKey) askWhatIf(results[activeIndex]);
     else if (event.key === 'Enter') void activate(results[activeIndex]);
     else if (event.key === 'Escape') [text, isOpen] = ['', false];
@@ -85,7 +94,8 @@
   }
   function handleShortcut(event: KeyboardEvent): void {
     const target = event.target as HTMLElement;
-    if (event.key !== '/' || target.isContentEditable || target.matches('input, textarea, select')) return;
+    if (event.key !== '/' || target.isContentEditable || target.matches('input, textarea, select'))
+      return;
     event.preventDefault();
     field.focus();
   }
@@ -134,14 +144,20 @@
               >
                 {#if result.icon}<Icon name={result.icon} size={13} />{/if}
                 <b>{result.text}</b><span>{result.disabled ?? result.note ?? ''}</span>
-                <code>{result.action === undefined ? '' : appearance.command(result.action.command)}</code>
+                <code>
+                  {result.action === undefined ? '' : appearance.command(result.action.command)}
+                </code>
                 {#if questionOf(result) !== null}
                   <!-- An option can hold no button; the keyboard has Shift+Enter. -->
                   <i
                     class="btn what-if compact"
                     aria-hidden="true"
                     data-testid="search-what-if"
-                    onpointerdown={(event) => (event.preventDefault(), event.stopPropagation(), askWhatIf(result))}
+                    onpointerdown={(event) => (
+                      event.preventDefault(),
+                      event.stopPropagation(),
+                      askWhatIf(result)
+                    )}
                   >
                     What if?
                   </i>

@@ -1,4 +1,7 @@
-<!-- The top bar: cluster name, connection, navigation and search. In a simulation it is violet, and leads back. -->
+<!--
+  The top bar: cluster name, connection, navigation and search. In a simulation it is violet, and
+  leads back.
+-->
 <script lang="ts">
   import ShareButton from '../learn/ShareButton.svelte';
   import { playground } from '../sim/playground.svelte';
@@ -16,7 +19,9 @@
   let { section, onSkip }: { section: Section | undefined; onSkip: () => void } = $props();
 
   const THEME_ICONS = { system: 'auto', light: 'sun', dark: 'moon' };
-  const isLive = $derived(cluster.connection.kind === 'live' && !cluster.isUnreachable && !cluster.quorumLost);
+  const isLive = $derived(
+    cluster.connection.kind === 'live' && !cluster.isUnreachable && !cluster.quorumLost,
+  );
   const problems = $derived<Partial<Record<Section, { count: number; text: string }>>>({
     Roles: { count: unhealthyRoles().length, text: 'unhealthy' },
     Nodes: { count: unhealthyNodes().length, text: 'unhealthy' },
@@ -33,7 +38,11 @@
   }
 </script>
 
-<header class="top" class:simulation={sim.isActive} data-testid={sim.isActive ? 'sim-bar' : undefined}>
+<header
+  class="top"
+  class:simulation={sim.isActive}
+  data-testid={sim.isActive ? 'sim-bar' : undefined}
+>
   <button type="button" class="btn skip" onclick={onSkip}>Skip to content</button>
   <span class="brand">
     <svg viewBox="0 0 32 32" aria-hidden="true">
@@ -118,7 +127,9 @@
       <Icon name="screen" />{appearance.isPresenting ? 'Exit presentation' : 'Present'}
     </button>
   {/if}
-  <a class="btn bare hide-on-small" href="#/help" title="Help" aria-label="Help"><Icon name="question" /></a>
+  <a class="btn bare hide-on-small" href="#/help" title="Help" aria-label="Help">
+    <Icon name="question" />
+  </a>
   <button
     type="button"
     class="btn bare"

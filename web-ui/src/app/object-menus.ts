@@ -1,7 +1,9 @@
 /**
- * What can be done to each kind of object. The lists, the objects' pages and the search field offer the same items.
+ * What can be done to each kind of object. The lists, the objects' pages and the search field offer
+ * the same items.
  *
- * An item is disabled only for a reason that the cluster has stated. Everything else is for the cluster to refuse.
+ * An item is disabled only for a reason that the cluster has stated. Everything else is for the
+ * cluster to refuse.
  */
 import * as actions from '../api/actions';
 import { deleteGroup, deleteResource, evictNode, unregisterType } from '../api/admin-actions';
@@ -20,18 +22,33 @@ const MAX_FAIL_ITEMS = 3;
 export function roleMenu(group: Group): MenuItem[] {
   const name = group.Name;
   const resources = cluster.resourcesOf(name);
-  const topLevel = resources.filter(({ Name }) => !resources.some((other) => other.DependsOn.includes(Name)));
+  const topLevel = resources.filter(
+    ({ Name }) => !resources.some((other) => other.DependsOn.includes(Name)),
+  );
   return [
-    { key: 'best', icon: 'arrow', label: 'Move to Best Possible Node', action: actions.moveGroup(name) },
+    {
+      key: 'best',
+      icon: 'arrow',
+      label: 'Move to Best Possible Node',
+      action: actions.moveGroup(name),
+    },
     ...moveTargets(group, cluster.nodes)
       .filter(({ key }) => key !== group.OwnerNode)
-      .map((item) => ({ ...item, key: `move-${item.key}`, icon: 'arrow', label: `Move to ${item.key}` })),
+      .map((item) => ({
+        ...item,
+        key: `move-${item.key}`,
+        icon: 'arrow',
+        label: `Move to ${item.key}`,
+      })),
     {
       key: 'online',
       icon: 'play',
 
       action: actions.onlineGroup(name),
-      disabled: when(group.State === 'Online' && roleStatus(group).state === 'Online', 'already online'),
+      disabled: when(
+        group.State === 'Online' && roleStatus(group).state === 'Online',
+        'already online',
+      ),
     },
     {
       key: 'offline',
@@ -40,7 +57,9 @@ export function roleMenu(group: Group): MenuItem[] {
       action: actions.offlineGroup(name),
       disabled: when(group.State === 'Offline' && !group.PersistentState, 'already offline'),
     },
-    ...topLevel.slice(0, MAX_FAIL_ITEMS).map((resource) => failItem(resource, `fail-${resource.Name}`)),
+    ...topLevel
+      .slice(0, MAX_FAIL_ITEMS)
+      .map((resource) => failItem(resource, `fail-${resource.Name}`)),
     {
       key: 'add',
       icon: 'plus',
@@ -124,7 +143,12 @@ export function nodeMenu(node: ClusterNode): MenuItem[] {
       disabled: down ?? when(node.State === 'Paused', 'already paused'),
     },
     { key: 'resume', icon: 'play', action: actions.resumeNode(name), disabled: notPaused },
-    { key: 'failback', icon: 'back', action: actions.resumeNode(name, 'Immediate'), disabled: notPaused },
+    {
+      key: 'failback',
+      icon: 'back',
+      action: actions.resumeNode(name, 'Immediate'),
+      disabled: notPaused,
+    },
     ...(node.StatusInformation === 'Quarantined'
       ? [{ key: 'release', icon: 'play', action: actions.clearQuarantine(name) }]
       : []),
@@ -144,7 +168,13 @@ export function nodeMenu(node: ClusterNode): MenuItem[] {
       href: href(['log', 'cluster'], { node: name }),
       startsSection: true,
     },
-    { key: 'evict', icon: 'cross', label: 'Evict…', action: evictNode(name), needsConfirmation: true },
+    {
+      key: 'evict',
+      icon: 'cross',
+      label: 'Evict…',
+      action: evictNode(name),
+      needsConfirmation: true,
+    },
   ];
 }
 
@@ -190,7 +220,14 @@ function labItems(name: string): MenuItem[] {
       disabled: when(cluster.nodes.length < 2, 'no other nodes'),
     },
     ...(labNode.NeedsRebuild
-      ? [{ key: 'rebuild', icon: 'retry', label: `Rebuild ${name}`, action: actions.rebuildNode(name) }]
+      ? [
+          {
+            key: 'rebuild',
+            icon: 'retry',
+            label: `Rebuild ${name}`,
+            action: actions.rebuildNode(name),
+          },
+        ]
       : []),
     { key: 'storage', icon: 'plug', action: actions.setStorage(name, !labNode.StorageCut) },
   ];
@@ -204,10 +241,15 @@ export function toggleConnection(node: string): actions.Action {
   const changes = others.map((other) => actions.setLink(node, other, isConnected));
   return isConnected
     ? actions.combine('Disconnect', `Cut the links between ${node} and the other nodes`, changes)
-    : actions.combine('Reconnect', `Restore the links between ${node} and the other nodes`, changes);
+    : actions.combine(
+        'Reconnect',
+        `Restore the links between ${node} and the other nodes`,
+        changes,
+      );
 }
 
-export const toggleLink = (link: Link): actions.Action => actions.setLink(link.from, link.to, link.cut === 'none');
+export const toggleLink = (link: Link): actions.Action =>
+  actions.setLink(link.from, link.to, link.cut === 'none');
 
 /** Cuts or repairs the lab's links among these nodes; with `end`, only those of that node. */
 export function linkMenu(nodes: readonly ClusterNode[], end?: string): MenuItem[] {
@@ -226,7 +268,12 @@ export function linkMenu(nodes: readonly ClusterNode[], end?: string): MenuItem[
 }
 
 export const typeMenu = (type: ResourceType): MenuItem[] => [
-  { key: 'role', icon: 'plus', label: 'Configure Role', href: href(['new', 'role'], { type: type.Name }) },
+  {
+    key: 'role',
+    icon: 'plus',
+    label: 'Configure Role',
+    href: href(['new', 'role'], { type: type.Name }),
+  },
   {
     key: 'registry',
     icon: 'lines',

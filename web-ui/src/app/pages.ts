@@ -26,14 +26,28 @@ export interface Page {
   isStandalone?: boolean;
 }
 
-const page = (pattern: RegExp, section: Section, load: Loader): Page => ({ pattern, section, content: { load } });
+const page = (pattern: RegExp, section: Section, load: Loader): Page => ({
+  pattern,
+  section,
+  content: { load },
+});
 
 export const PAGES: readonly Page[] = [
-  { pattern: /^(|incidents(\/[^/]+)?|client)$/, section: 'Board', content: { component: BoardPage } },
+  {
+    pattern: /^(|incidents(\/[^/]+)?|client)$/,
+    section: 'Board',
+    content: { component: BoardPage },
+  },
 
   page(/^(roles\/[^/]+|new\/role)$/, 'Roles', () => import('../roles/RolePage.svelte')),
-  { ...page(/^quorum(\/.*)?$/, 'Quorum', () => import('../quorum/QuorumPage.svelte')), isStandalone: true },
-  { ...page(/^learn(\/.*)?$/, 'Learn', () => import('../learn/LearnPage.svelte')), isStandalone: true },
+  {
+    ...page(/^quorum(\/.*)?$/, 'Quorum', () => import('../quorum/QuorumPage.svelte')),
+    isStandalone: true,
+  },
+  {
+    ...page(/^learn(\/.*)?$/, 'Learn', () => import('../learn/LearnPage.svelte')),
+    isStandalone: true,
+  },
   page(/^roles$/, 'Roles', () => import('../pages/RolesPage.svelte')),
   page(/^(sets|affinity-rules)$/, 'Roles', () => import('../pages/CollectionsPage.svelte')),
   page(

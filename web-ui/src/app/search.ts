@@ -71,18 +71,35 @@ const TASKS: SearchResult[] = [
   },
   { text: 'Add Node', icon: 'plus', href: '#/nodes', keywords: 'add-clusternode' },
   { text: 'Add Disk', icon: 'plus', href: '#/disks', keywords: 'lab add-disk add-clusterdisk' },
-  { text: 'Import or export', icon: 'import', href: '#/registry/files', keywords: 'backup restore file reg' },
+  {
+    text: 'Import or export',
+    icon: 'import',
+    href: '#/registry/files',
+    keywords: 'backup restore file reg',
+  },
 ];
 const PAGES: SearchResult[] = [
   { text: 'Board', href: '#/', keywords: 'home status timeline incidents outages' },
-  { text: 'Roles', href: '#/roles', keywords: 'group groups resources services get-clustergroup get-clusterresource' },
+  {
+    text: 'Roles',
+    href: '#/roles',
+    keywords: 'group groups resources services get-clustergroup get-clusterresource',
+  },
   { text: 'Group sets', href: '#/sets', keywords: 'roles dependency dependencies start order' },
   { text: 'Affinity rules', href: '#/affinity-rules', keywords: 'anti-affinity together apart' },
   { text: 'Nodes', href: '#/nodes', keywords: 'servers machines add join evicted get-clusternode' },
   { text: 'Networks', href: '#/networks', keywords: 'interfaces links get-clusternetwork' },
-  { text: 'Disks', href: '#/disks', keywords: 'storage available spare cluster shared volumes csv' },
+  {
+    text: 'Disks',
+    href: '#/disks',
+    keywords: 'storage available spare cluster shared volumes csv',
+  },
   { text: 'Cluster properties', href: '#/cluster', keywords: 'property settings heartbeat' },
-  { text: 'Quorum', href: '#/quorum', keywords: 'witness votes majority disk share arbitration get-clusterquorum' },
+  {
+    text: 'Quorum',
+    href: '#/quorum',
+    keywords: 'witness votes majority disk share arbitration get-clusterquorum',
+  },
   { text: 'Resource types', href: '#/types', keywords: 'libraries dll findings' },
   { text: 'Registry', href: '#/registry', keywords: 'hive keys values' },
   { text: 'Log', href: '#/log', keywords: 'cluster critical events history' },
@@ -102,15 +119,22 @@ const objectResult = (kind: LinkedKind, name: string): SearchResult => ({
   href: objectHref(kind, name),
 });
 
-/** What the empty field offers, under headings. `visited` has the addresses of pages, the latest first. */
-export function suggestions(visited: readonly string[]): [heading: string, results: SearchResult[]][] {
+/**
+ * What the empty field offers, under headings. `visited` has the addresses of pages, the latest
+ * first.
+ */
+export function suggestions(
+  visited: readonly string[],
+): [heading: string, results: SearchResult[]][] {
   const problemResult = (kind: LinkedKind, name: string, state: string) => ({
     ...objectResult(kind, name),
     icon: 'cross',
     note: `${KINDS[kind].noun}, ${state}`,
   });
   const problems = [
-    ...(cluster.quorumLost ? [{ text: 'Quorum', icon: 'cross', note: 'lost', href: '#/quorum' }] : []),
+    ...(cluster.quorumLost
+      ? [{ text: 'Quorum', icon: 'cross', note: 'lost', href: '#/quorum' }]
+      : []),
     ...unhealthyNodes().map(({ name, word }) => problemResult('Node', name, word)),
     ...unhealthyRoles().map(({ name, word }) => problemResult('Group', name, word)),
     ...cluster.resources
@@ -128,13 +152,18 @@ export function suggestions(visited: readonly string[]): [heading: string, resul
   ];
   const objects = visited.flatMap((address) => {
     const [segment, name] = parseAddress(address).path;
-    const kind = (Object.keys(KINDS) as LinkedKind[]).find((kind) => KINDS[kind].segment === segment);
+    const kind = (Object.keys(KINDS) as LinkedKind[]).find(
+      (kind) => KINDS[kind].segment === segment,
+    );
     return kind === undefined || name === undefined ? [] : [objectResult(kind, name)];
   });
   const sections: [string, SearchResult[]][] = [
     ['Needs attention', problems],
     ['Tasks', TASKS],
-    ['Recently visited', objects.filter((object, i) => objects.findIndex(({ href }) => href === object.href) === i)],
+    [
+      'Recently visited',
+      objects.filter((object, i) => objects.findIndex(({ href }) => href === object.href) === i),
+    ],
   ];
   return sections
     .filter(([, results]) => results.length > 0)
@@ -148,22 +177,28 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
   const rank = (result: SearchResult) => {
     const { text, keywords, disabled } = result;
     const lower = text.toLowerCase();
-    // An impossible action that was named exactly stays first, so that Enter does not choose a similar one.
+    // An impossible action that was named exactly stays first, so that Enter does not choose a
+    // similar one.
     if (lower === phrase) return 0;
     if (disabled !== undefined) return 4;
     // A page or task that is asked for by one of its words is not crowded out by the many objects.
     const isListed = PAGES.includes(result) || TASKS.includes(result);
-    if (isListed && words.every((word) => `${lower} ${keywords}`.split(' ').includes(word))) return 1;
+    if (isListed && words.every((word) => `${lower} ${keywords}`.split(' ').includes(word)))
+      return 1;
     return lower.startsWith(phrase) ? 1 : words.every((word) => lower.includes(word)) ? 2 : 3;
   };
-  // Places come before actions, so that Enter after a bare name changes nothing. But "drain n1" does not mean NodeDrainStatus.
+  // Places come before actions, so that Enter after a bare name changes nothing. But "drain n1"
+  // does not mean NodeDrainStatus.
   const tier = ({ text, note, action }: SearchResult) => {
-    const isSpeltOut = words.length > 1 && words.every((word) => text.toLowerCase().split(/:? /).includes(word));
+    const isSpeltOut =
+      words.length > 1 && words.every((word) => text.toLowerCase().split(/:? /).includes(word));
     if (action !== undefined) return isSpeltOut ? 1 : 3;
     return note === 'property' && words.length > 1 && !isSpeltOut ? 2 : 0;
   };
   const matches = candidates(words, extras)
-    .filter(({ text, keywords = '' }) => words.every((word) => `${text} ${keywords}`.toLowerCase().includes(word)))
+    .filter(({ text, keywords = '' }) =>
+      words.every((word) => `${text} ${keywords}`.toLowerCase().includes(word)),
+    )
     .sort((a, b) => tier(a) - tier(b) || rank(a) - rank(b));
   const command = parseCommand(query, cluster.lab !== null);
   const created = createdObject(query);
@@ -185,13 +220,18 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
   else if (!matches.some(({ action }) => action !== undefined)) results.push(typed);
   return [
     ...results.slice(0, MAX_RESULTS),
-    { text: `Search the log for “${query.trim()}”`, icon: 'search', href: href(['log'], { text: query.trim() }) },
+    {
+      text: `Search the log for “${query.trim()}”`,
+      icon: 'search',
+      href: href(['log'], { text: query.trim() }),
+    },
   ];
 }
 
 function candidates(words: readonly string[], extras: SearchExtras): SearchResult[] {
   const namedFirst = <T extends { Name: string }>(objects: readonly T[]) => {
-    const score = (object: T) => words.filter((word) => object.Name.toLowerCase().includes(word)).length;
+    const score = (object: T) =>
+      words.filter((word) => object.Name.toLowerCase().includes(word)).length;
     return objects.toSorted((a, b) => score(b) - score(a)).slice(0, MAX_ACTION_OBJECTS);
   };
   const [groups, nodes, resources] = [
@@ -199,11 +239,18 @@ function candidates(words: readonly string[], extras: SearchExtras): SearchResul
     namedFirst(cluster.nodes),
     namedFirst(cluster.resources),
   ];
-  const running = nodes.map((node) => node.Name).filter((name) => cluster.labNode(name)?.Process === 'running');
+  const running = nodes
+    .map((node) => node.Name)
+    .filter((name) => cluster.labNode(name)?.Process === 'running');
   /** A property leads to the objects that have it. */
-  const withProperty = (kind: keyof SearchExtras['properties'], owners: [name: string, href: string][]) =>
+  const withProperty = (
+    kind: keyof SearchExtras['properties'],
+    owners: [name: string, href: string][],
+  ) =>
     (extras.properties[kind] ?? [])
-      .filter((property) => words.some((word) => word.length > 2 && property.toLowerCase().includes(word)))
+      .filter((property) =>
+        words.some((word) => word.length > 2 && property.toLowerCase().includes(word)),
+      )
       .flatMap((property) =>
         owners.map(([name, href]) => ({ text: `${property} of ${name}`, note: 'property', href })),
       );
@@ -267,7 +314,9 @@ function candidates(words: readonly string[], extras: SearchExtras): SearchResul
     ),
     ...nodes.flatMap((node) => actionResults(node.Name, nodeMenu(node))),
     ...running.flatMap((a, i) =>
-      running.slice(i + 1).map((b) => ({ text: `Kill ${a} and ${b}`, icon: 'bolt', action: killNodes([a, b]) })),
+      running
+        .slice(i + 1)
+        .map((b) => ({ text: `Kill ${a} and ${b}`, icon: 'bolt', action: killNodes([a, b]) })),
     ),
     ...groups.flatMap((group) =>
       actionResults(

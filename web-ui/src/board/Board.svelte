@@ -1,4 +1,7 @@
-<!-- The board of the live or simulated cluster. Many roles are summarized, and many nodes become a map. -->
+<!--
+  The board of the live or simulated cluster. Many roles are summarized, and many nodes become a
+  map.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -44,13 +47,17 @@
       (lane) =>
         (onlyRole === undefined || lane.Name === onlyRole) &&
         !(compact && cluster.group(lane.Name)?.Core === true) &&
-        (!hasMap || filter === 'all' || classifyRole(lane, timeline.incident, timeline.at) === filter),
+        (!hasMap ||
+          filter === 'all' ||
+          classifyRole(lane, timeline.incident, timeline.at) === filter),
     ),
   );
   const empty = $derived(roles.filter(isEmpty));
   const nonEmpty = $derived(roles.filter((lane) => !isEmpty(lane)));
   const summaries = $derived(
-    hasManyRoles && filter === 'all' ? summarizeGroups(nonEmpty, timeline.incident, timeline.at) : null,
+    hasManyRoles && filter === 'all'
+      ? summarizeGroups(nonEmpty, timeline.incident, timeline.at)
+      : null,
   );
 
   const listed = $derived.by(() => {
@@ -73,7 +80,11 @@
   <HistoryBoard view={timeline} {compact}>
     {#snippet nodeRows()}
       {#each timeline.nodes.filter((lane) => !timeline.hasManyNodes || ui.isSelected('Node', lane.Name)) as lane (lane.Name)}
-        {#if compact}<NodeLaneRow view={timeline} {lane} data-testid="node-{lane.Name}" />{:else}<NodeRow {lane} />{/if}
+        {#if compact}<NodeLaneRow
+            view={timeline}
+            {lane}
+            data-testid="node-{lane.Name}"
+          />{:else}<NodeRow {lane} />{/if}
       {/each}
     {/snippet}
     {#snippet afterRolesTitle()}
@@ -88,21 +99,30 @@
     {/snippet}
     {#snippet roleRows()}
       {#each rows as lane (lane.Id)}
-        {#if compact}<RoleLaneRow view={timeline} {lane} data-testid="group-{lane.Name}" />{:else}<GroupRow
+        {#if compact}<RoleLaneRow
+            view={timeline}
             {lane}
-          />{/if}
+            data-testid="group-{lane.Name}"
+          />{:else}<GroupRow {lane} />{/if}
       {/each}
       {#each summaries ?? [] as summary (summary.key)}<GroupSummaryRow {summary} />{/each}
       {#if roles.length === 0}<p class="note">No roles.</p>{/if}
       {#if listed.length > limit}
         <p class="note">
-          <button type="button" class="link" onclick={() => (limit += 200)}>{listed.length - limit} more</button>
+          <button type="button" class="link" onclick={() => (limit += 200)}>
+            {listed.length - limit} more
+          </button>
         </p>
       {/if}
       {#if client !== null}<ClientRows {client} />{/if}
       {#if !compact && summaries === null && empty.length > 0}
         <p class="note">
-          <button type="button" class="link" data-testid="show-empty" onclick={() => (showEmpty = !showEmpty)}>
+          <button
+            type="button"
+            class="link"
+            data-testid="show-empty"
+            onclick={() => (showEmpty = !showEmpty)}
+          >
             {showEmpty ? 'Hide' : 'Show'}
             {empty.length === 1 ? empty[0]?.Name : `${empty.length} roles`} (no resources)
           </button>

@@ -1,4 +1,7 @@
-<!-- The first page: headline, board and what happened. The demo's client has a page of its own below this address. -->
+<!--
+  The first page: headline, board and what happened. The demo's client has a page of its own below
+  this address.
+-->
 <script lang="ts">
   import BranchBar from '../sim/components/BranchBar.svelte';
   import FaultComparison from '../sim/components/FaultComparison.svelte';
@@ -35,17 +38,27 @@
         <div class="explanation">
           <IncidentSteps
             view={timeline}
-            hint={cluster.lab === null ? '' : 'Click Kill next to a node to see a failover explained step by step.'}
+            hint={cluster.lab === null
+              ? ''
+              : 'Click Kill next to a node to see a failover explained step by step.'}
           >
             {#snippet link(incident)}
-              <a class="link" href={href(['log'], { incident: incident.Number })} data-testid="raw-log">Events</a>
+              <a
+                class="link"
+                href={href(['log'], { incident: incident.Number })}
+                data-testid="raw-log"
+              >
+                Events
+              </a>
             {/snippet}
           </IncidentSteps>
           <ForecastVerdict />
         </div>
       {/if}
     </div>
-    {#if cluster.history !== null}<div class="more-incidents"><IncidentList view={timeline} /></div>{/if}
+    {#if cluster.history !== null}<div class="more-incidents">
+        <IncidentList view={timeline} />
+      </div>{/if}
     {#if sim.isActive && sim.isClusterCopy}<FaultComparison />{/if}
   {/if}
 </div>
@@ -77,7 +90,8 @@
     .side-by-side :global(.board) {
       --place: calc(max(3, var(--columns) * 0.8) * var(--col));
     }
-    /* The height that the top bar, the header and the command bar leave. A longer explanation scrolls. */
+    /* The height that the top bar, the header and the command bar leave. A longer explanation
+     * scrolls. */
     .side-by-side .explanation {
       position: sticky;
       top: 0.5rem;

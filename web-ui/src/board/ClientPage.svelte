@@ -20,8 +20,9 @@
 <SubBar crumbs={[['Board', href([])], ['Client']]} />
 {#if client === null}
   <PageHeader tone="unknown" title="No demo client is running">
-    {#if sim.isActive}Simulations do not include a client. Return to the live cluster.{:else}<code>cluster demo</code> starts
-      a cluster with a small database and a client that writes to it continuously.{/if}
+    {#if sim.isActive}Simulations do not include a client. Return to the live cluster.{:else}<code>
+        cluster demo
+      </code> starts a cluster with a small database and a client that writes to it continuously.{/if}
   </PageHeader>
 {:else}
   {@const damage = describeDamage(client)}
@@ -35,10 +36,13 @@
           ? `${client.Group} is not responding to the client`
           : 'No lost or duplicated entries found')}
   >
-    The client appends numbered entries to <NameLink kind="Group" name={client.Group} /> at <code>{client.Url}</code>.
-    It retries each write until it is acknowledged, then reads the entries back. An entry is <b>lost</b> if it was
-    acknowledged but is now missing, and <b>duplicated</b> if it was stored more than once.
-    {#if isFailing && client.Unverified > 0}{formatCount(client.Unverified, 'entry', 'entries')} could not be read back yet.{/if}
+    The client appends numbered entries to <NameLink kind="Group" name={client.Group} /> at
+    <code>{client.Url}</code>. It retries each write until it is acknowledged, then reads the
+    entries back. An entry is <b>lost</b> if it was acknowledged but is now missing, and
+    <b>duplicated</b>
+    if it was stored more than once.
+    {#if isFailing && client.Unverified > 0}{formatCount(client.Unverified, 'entry', 'entries')} could
+      not be read back yet.{/if}
   </PageHeader>
   <Board onlyRole={client.Group} />
   <div class="columns" style:--split="minmax(0, 1fr)">
@@ -63,7 +67,11 @@
                   {formatDuration(outage.DurationMs)}{outage.To === null ? ' so far' : ''}
                 </td>
                 <td>{outage.Failed}</td>
-                <td><a class="link" href={href(['log'], { from, to: from + outage.DurationMs })}>View events</a></td>
+                <td>
+                  <a class="link" href={href(['log'], { from, to: from + outage.DurationMs })}>
+                    View events
+                  </a>
+                </td>
               </tr>
             {/each}
           </tbody>

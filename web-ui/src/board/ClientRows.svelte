@@ -1,4 +1,7 @@
-<!-- The demo's client: its counts, and its requests on the board's axis. Acknowledged above the line, failed below. -->
+<!--
+  The demo's client: its counts, and its requests on the board's axis. Acknowledged above the line,
+  failed below.
+-->
 <script lang="ts">
   import { timeline } from '../stores/timeline.svelte';
   import { href } from '../ui/routes';
@@ -11,23 +14,34 @@
   const width = $derived(timeline.width);
   const axis = $derived(timeline.axis);
   const positions = $derived(placeRequests(labClient.requests, axis, width));
-  const path = (xs: number[], shape: string) => xs.map((x) => `M${x.toFixed(1)} 0${shape}`).join('');
+  const path = (xs: number[], shape: string) =>
+    xs.map((x) => `M${x.toFixed(1)} 0${shape}`).join('');
   /** The outages that have room for their count. */
   const outageLabels = $derived(
     client.Outages.flatMap((outage) => {
-      const [left, right] = [axis.x(Date.parse(outage.From)), axis.x(outage.To ? Date.parse(outage.To) : timeline.end)];
-      const text = [`${formatCount(outage.Failed, 'request')} failed`, `${outage.Failed} failed`].find(
-        (text) => timeline.labelWidth(text) < (right - left) * width,
-      );
+      const [left, right] = [
+        axis.x(Date.parse(outage.From)),
+        axis.x(outage.To ? Date.parse(outage.To) : timeline.end),
+      ];
+      const text = [
+        `${formatCount(outage.Failed, 'request')} failed`,
+        `${outage.Failed} failed`,
+      ].find((text) => timeline.labelWidth(text) < (right - left) * width);
       return text === undefined ? [] : [{ key: outage.From, left, right, text }];
     }),
   );
   /** The lab keeps only the latest requests. */
   const keptFrom = $derived(
-    client.Acknowledged + client.Failed > labClient.requests.length ? axis.x(labClient.requests[0]?.at ?? 0) : 0,
+    client.Acknowledged + client.Failed > labClient.requests.length
+      ? axis.x(labClient.requests[0]?.at ?? 0)
+      : 0,
   );
   const note = $derived(
-    labClient.isStale ? 'not responding' : timeline.isPast ? 'current totals' : describeReadBack(client),
+    labClient.isStale
+      ? 'not responding'
+      : timeline.isPast
+        ? 'current totals'
+        : describeReadBack(client),
   );
   const counts = $derived([
     { label: 'acknowledged', count: client.Acknowledged, isBad: false },
@@ -49,7 +63,9 @@
   </div>
   <div class="counts">
     {#each counts as { label, count, isBad } (label)}
-      <span class:bad={isBad}><b data-testid="client-{label}">{count.toLocaleString('en')}</b>{label}</span>
+      <span class:bad={isBad}>
+        <b data-testid="client-{label}">{count.toLocaleString('en')}</b>{label}
+      </span>
     {/each}
   </div>
   <div class="lane">
@@ -61,16 +77,29 @@
       <svg y="58%">
         {#each positions as [node, xs] (node)}
           {#if node === null}
-            <path class="failed" d={path(xs, 'm-2.5 7l5 5m0-5l-5 5')} data-testid="client-failures" />
+            <path
+              class="failed"
+              d={path(xs, 'm-2.5 7l5 5m0-5l-5 5')}
+              data-testid="client-failures"
+            />
           {:else}
-            <path class="acknowledged" d={path(xs, 'v-26')} style={timeline.colour(node)} data-node={node} />
+            <path
+              class="acknowledged"
+              d={path(xs, 'v-26')}
+              style={timeline.colour(node)}
+              data-node={node}
+            />
           {/if}
         {/each}
       </svg>
     </svg>
-    {#if keptFrom * width > timeline.labelWidth('not retained')}<span class="lane-note faint"> not retained </span>{/if}
+    {#if keptFrom * width > timeline.labelWidth('not retained')}<span class="lane-note faint">
+        not retained
+      </span>{/if}
     {#each outageLabels as { key, left, right, text } (key)}
-      <span class="lane-note" style:left="{100 * left}%" style:width="{100 * (right - left)}%"><b>{text}</b></span>
+      <span class="lane-note" style:left="{100 * left}%" style:width="{100 * (right - left)}%">
+        <b>{text}</b>
+      </span>
     {/each}
   </div>
 </div>

@@ -74,6 +74,9 @@
 {#if isOpen && group !== undefined}
   <ResourceRows role={name} />
   <section class="detail of-role" aria-label="Details of {name}" data-testid="panel">
-    <GroupPanel {group} outageText={outage === undefined ? '' : formatDuration(timeline.shownAt - outage.From)} />
+    <GroupPanel
+      {group}
+      outageText={outage === undefined ? '' : formatDuration(timeline.shownAt - outage.From)}
+    />
   </section>
 {/if}

@@ -1,4 +1,6 @@
-<!-- One row for groups with the same outcome. Expands to a virtualized list with a thin row per group. -->
+<!--
+  One row for groups with the same outcome. Expands to a virtualized list with a thin row per group.
+-->
 <script lang="ts">
   import LaneTrack from '../timeline/LaneTrack.svelte';
   import { timeline } from '../stores/timeline.svelte';
@@ -19,7 +21,10 @@
   const isFew = $derived(summary.members.length <= MAX_AUTO_EXPANDED);
   const isOpen = $derived(expanded ?? (isFew && summary.key !== 'others'));
   const hasCurve = $derived(
-    !isOpen && !isFew && summary.key !== 'others' && summary.members.some((member) => member.downAt !== null),
+    !isOpen &&
+      !isFew &&
+      summary.key !== 'others' &&
+      summary.members.some((member) => member.downAt !== null),
   );
 
   let list = $state<HTMLElement | null>(null);
@@ -28,7 +33,8 @@
   const rowHeight = $derived(1.375 * timeline.remPx);
   const first = $derived.by(() => {
     void scrollY;
-    const above = list === null ? 0 : Math.floor(-list.getBoundingClientRect().top / rowHeight) - OVERSCAN_ROWS;
+    const above =
+      list === null ? 0 : Math.floor(-list.getBoundingClientRect().top / rowHeight) - OVERSCAN_ROWS;
     // Clamp to the list's length, or the padding would grow the page while scrolling.
     return Math.max(0, Math.min(summary.members.length, above));
   });
@@ -83,9 +89,13 @@
           </button>
         </div>
         <div class="facts two">
-          <span class="status-label" class:bad={style.isBad}><Icon name={style.icon} size={12} />{span?.Node}</span>
+          <span class="status-label" class:bad={style.isBad}>
+            <Icon name={style.icon} size={12} />{span?.Node}
+          </span>
           <span>
-            {member.downAt === null || member.isOpen ? style.label : formatDuration(member.upAt - member.downAt)}
+            {member.downAt === null || member.isOpen
+              ? style.label
+              : formatDuration(member.upAt - member.downAt)}
           </span>
         </div>
         <LaneTrack view={timeline} shapes={roleShapes(member.lane)} name={member.name} />

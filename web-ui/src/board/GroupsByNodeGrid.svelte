@@ -1,4 +1,7 @@
-<!-- The map of a large cluster: a column per node, a square per group. The filters double as the legend. -->
+<!--
+  The map of a large cluster: a column per node, a square per group. The filters double as the
+  legend.
+-->
 <script lang="ts">
   import { timeline } from '../stores/timeline.svelte';
   import { spanAt } from '../timeline/history';
@@ -11,14 +14,19 @@
   const cells = $derived(
     timeline.roles.map((lane) => {
       const span = spanAt(lane.Spans, timeline.at);
-      return { name: lane.Name, node: span?.Node ?? '', kind: classifyRole(lane, timeline.incident, timeline.at) };
+      return {
+        name: lane.Name,
+        node: span?.Node ?? '',
+        kind: classifyRole(lane, timeline.incident, timeline.at),
+      };
     }),
   );
   const columns = $derived.by(() => {
     const byNode = new Map(timeline.nodeNames.map((node) => [node, [] as typeof cells]));
     // What needs attention gathers at the end of its column.
     const rank = (cell: (typeof cells)[number]) => Number(cell.kind !== 'unaffected');
-    for (const cell of cells.toSorted((a, b) => rank(a) - rank(b))) byNode.get(cell.node)?.push(cell);
+    for (const cell of cells.toSorted((a, b) => rank(a) - rank(b)))
+      byNode.get(cell.node)?.push(cell);
     return [...byNode];
   });
   const CELL_CLASSES: Record<RoleKind, string> = {
@@ -37,12 +45,17 @@
     ['unknown', 'unknown', count('unknown'), CELL_CLASSES.unknown],
   ]);
   /** With many nodes, shortens `n1` to `1`. */
-  const shortName = (name: string) => (timeline.nodes.length > 20 ? name.replace(/^\D+(?=\d)/, '') : name);
+  const shortName = (name: string) =>
+    timeline.nodes.length > 20 ? name.replace(/^\D+(?=\d)/, '') : name;
 </script>
 
 <section class="map" class:dense={cells.length > 400} aria-label="Roles by node">
   {#each columns as [node, groups] (node)}
-    <div class:down={!['Up', 'Paused'].includes(spanAt(timeline.node(node)?.Spans, timeline.at)?.State ?? '')}>
+    <div
+      class:down={!['Up', 'Paused'].includes(
+        spanAt(timeline.node(node)?.Spans, timeline.at)?.State ?? '',
+      )}
+    >
       <b>
         <button
           type="button"

@@ -1,4 +1,7 @@
-<!-- A sign beside a role whose libraries have broken a rule of the Resource API. It leads to the findings. -->
+<!--
+  A sign beside a role whose libraries have broken a rule of the Resource API. It leads to the
+  findings.
+-->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { libraryFindings } from '../stores/library-findings.svelte';
@@ -11,7 +14,9 @@
   const findings = $derived(
     cluster.simulated !== null
       ? []
-      : libraryFindings.all.filter((finding) => cluster.resource(finding.Resource ?? '')?.OwnerGroup === role),
+      : libraryFindings.all.filter(
+          (finding) => cluster.resource(finding.Resource ?? '')?.OwnerGroup === role,
+        ),
   );
 </script>
 

@@ -1,6 +1,17 @@
-<!-- The buttons that break and restore a node, and its menu. Each button turns into the one that undoes it. -->
+<!--
+  The buttons that break and restore a node, and its menu. Each button turns into the one that
+  undoes it.
+-->
 <script lang="ts">
-  import { freezeNode, killNode, pauseNode, rebuildNode, resumeNode, startNode, thawNode } from '../api/actions';
+  import {
+    freezeNode,
+    killNode,
+    pauseNode,
+    rebuildNode,
+    resumeNode,
+    startNode,
+    thawNode,
+  } from '../api/actions';
   import type { ClusterNode } from '../api/types';
   import { nodeMenu, toggleConnection } from '../app/object-menus';
   import { cluster } from '../stores/cluster.svelte';

@@ -16,7 +16,13 @@
   const isOpen = $derived(ui.isSelected('Node', name));
   const isDraining = $derived(node?.DrainStatus === 'InProgress');
   const note = $derived(
-    labNode?.Trouble ? 'did not start' : labNode?.StorageCut ? 'storage cut' : isDraining ? 'draining' : undefined,
+    labNode?.Trouble
+      ? 'did not start'
+      : labNode?.StorageCut
+        ? 'storage cut'
+        : isDraining
+          ? 'draining'
+          : undefined,
   );
 </script>
 
@@ -31,10 +37,17 @@
   data-process={labNode?.Process}
 >
   {#snippet afterName()}
-    <RowToggle {name} {isOpen} testid="open-{name}" onclick={() => ui.toggle({ Kind: 'Node', Name: name })} />
+    <RowToggle
+      {name}
+      {isOpen}
+      testid="open-{name}"
+      onclick={() => ui.toggle({ Kind: 'Node', Name: name })}
+    />
   {/snippet}
   {#if node !== undefined}<NodeControls {node} />{/if}
 </NodeLaneRow>
 {#if isOpen && node !== undefined}
-  <section class="detail" aria-label="Node {name}" data-testid="panel"><NodePanel {node} /></section>
+  <section class="detail" aria-label="Node {name}" data-testid="panel">
+    <NodePanel {node} />
+  </section>
 {/if}

@@ -21,7 +21,9 @@
       )
       .join(' '),
   );
-  const afterPath = $derived(curvePath === '' ? '' : `${curvePath} H${x(timeline.end).toFixed(2)} V0 Z`);
+  const afterPath = $derived(
+    curvePath === '' ? '' : `${curvePath} H${x(timeline.end).toFixed(2)} V0 Z`,
+  );
   const labels = $derived(
     [
       { fraction: 0.5, text: 'half are back after' },

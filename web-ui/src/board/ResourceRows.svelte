@@ -1,4 +1,7 @@
-<!-- The resources of an opened role, each with a lane on the board's axis. They show the start order, and the slow one. -->
+<!--
+  The resources of an opened role, each with a lane on the board's axis. They show the start order,
+  and the slow one.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { failResource } from '../api/actions';
@@ -27,7 +30,10 @@
 
 {#each cluster.resourcesOf(role) as { Name: name, ResourceType: type, State, Failures } (name)}
   {@const lane = lanes.value?.find((lane) => lane.Name === name)}
-  {@const style = ROLE_STYLES[timeline.isUnknown ? 'Unknown' : (spanAt(lane?.Spans, timeline.at)?.State ?? 'Unknown')]}
+  {@const style =
+    ROLE_STYLES[
+      timeline.isUnknown ? 'Unknown' : (spanAt(lane?.Spans, timeline.at)?.State ?? 'Unknown')
+    ]}
   <div
     class="board-row slim selected resource-row"
     role="group"
@@ -39,12 +45,19 @@
     <div class="name" title={name}><ObjectName view={timeline} kind="Resource" {name} /></div>
     <div class="facts">
       <span class="status-label" class:bad={style.isBad}>
-        {#if lanes.value !== null || lanes.problem !== null}<Icon name={style.icon} size={12} />{style.label}{/if}
+        {#if lanes.value !== null || lanes.problem !== null}<Icon
+            name={style.icon}
+            size={12}
+          />{style.label}{/if}
       </span>
       <span class="type">{type}{Failures ? `, failed ${Failures}×` : ''}</span>
     </div>
     <div class="time">
-      {#if lane !== undefined}<LaneTrack view={timeline} shapes={resourceShapes(lane, runsOn)} {name} />{/if}
+      {#if lane !== undefined}<LaneTrack
+          view={timeline}
+          shapes={resourceShapes(lane, runsOn)}
+          {name}
+        />{/if}
     </div>
     <div class="row-actions">
       <ActionButton action={failResource(name)} object={name} testid="res-fail-{name}" danger />

@@ -2,8 +2,12 @@
 <script lang="ts">
   import Icon from '../ui/Icon.svelte';
 
-  let { name, isOpen, testid, onclick }: { name: string; isOpen: boolean; testid: string; onclick: () => void } =
-    $props();
+  let {
+    name,
+    isOpen,
+    testid,
+    onclick,
+  }: { name: string; isOpen: boolean; testid: string; onclick: () => void } = $props();
 </script>
 
 <button

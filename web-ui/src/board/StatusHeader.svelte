@@ -24,7 +24,9 @@
   /** How many roles of a forecast are told under its headline. */
   const MAX_FORECAST_ROLES = 2;
   /** The client's counts are of the present. */
-  const client = $derived(sim.isActive || timeline.isPast || labClient.isStale ? null : labClient.results);
+  const client = $derived(
+    sim.isActive || timeline.isPast || labClient.isStale ? null : labClient.results,
+  );
   const faulty = $derived(faultyResources());
   const unknown = (Title: string, Text: string): Headline => ({
     From: 0,
@@ -32,7 +34,10 @@
     Title,
     Text: [{ Text }],
   });
-  /** What only the page knows comes first: that it has no answer, what the client has found, and injected faults. */
+  /**
+   * What only the page knows comes first: that it has no answer, what the client has found, and
+   * injected faults.
+   */
   const headline = $derived.by((): Headline | undefined => {
     if (sim.headline !== null) return unknown(sim.headline.title, sim.headline.text);
     if (timeline.isUnknown)
@@ -41,7 +46,10 @@
         `${cluster.history === null ? '' : `The last update was at ${formatTime(cluster.history.To)}. `}Reconnecting automatically.`,
       );
     if (cluster.history === null) return unknown('Connecting to the cluster', '');
-    const [damage, fromHistory] = [client === null ? null : describeDamage(client), timeline.headline];
+    const [damage, fromHistory] = [
+      client === null ? null : describeDamage(client),
+      timeline.headline,
+    ];
     if (damage === null && fromHistory?.Severity === 'Well' && faulty.length > 0)
       return {
         ...fromHistory,
@@ -49,7 +57,8 @@
         Title: `A fault is injected into ${formatList(faulty, 'resources')}.`,
       };
     if (damage === null || fromHistory === undefined) return fromHistory;
-    const title = fromHistory.Severity === 'Well' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
+    const title =
+      fromHistory.Severity === 'Well' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
     return {
       ...fromHistory,
       Severity: 'Alarm',
@@ -63,7 +72,9 @@
       describeDamage(client) === null &&
       isVerifiedAfterOutage(client, labClient.requests),
   );
-  const lacksQuorum = $derived(timeline.isUnknown || ['Lost', 'Unknown'].includes(timeline.quorum?.State ?? ''));
+  const lacksQuorum = $derived(
+    timeline.isUnknown || ['Lost', 'Unknown'].includes(timeline.quorum?.State ?? ''),
+  );
   const incident = $derived(timeline.incident);
   /** Votes and links are drawn from snapshots, and the page has none from before it was opened. */
   const hasSnapshot = $derived(cluster.rewound === null || cluster.rewound.at <= cluster.shownAt);
@@ -74,7 +85,9 @@
     {#snippet more()}
       {#if sim.headline?.text === ''}
         {@const groups = sim.forecast?.Groups ?? []}
-        {#each groups.slice(0, MAX_FORECAST_ROLES) as group (group.Name)}<ForecastSentence {group} />{' '}{/each}
+        {#each groups.slice(0, MAX_FORECAST_ROLES) as group (group.Name)}<ForecastSentence
+            {group}
+          />{' '}{/each}
         {#if groups.length > MAX_FORECAST_ROLES}
           The forecast lists {formatCount(groups.length - MAX_FORECAST_ROLES, 'more role')}.
         {/if}
@@ -106,11 +119,18 @@
         onAccepted={() => forecasts.invalidate()}
       />{/if}
     {#if sim.isActive && !sim.isClusterCopy}
-      <b class="scenario-name" data-testid="scenario-name">This is the simulated cluster from “{sim.title}”.</b>
+      <b class="scenario-name" data-testid="scenario-name">
+        This is the simulated cluster from “{sim.title}”.
+      </b>
     {/if}
     {#if cluster.rewoundTo !== null && !sim.isActive}
       <span>Showing the cluster at {formatTime(cluster.rewoundTo)}.</span>
-      <button type="button" class="btn" data-testid="back-to-now" onclick={() => (cluster.rewoundTo = null)}>
+      <button
+        type="button"
+        class="btn"
+        data-testid="back-to-now"
+        onclick={() => (cluster.rewoundTo = null)}
+      >
         <Icon name="back" size={13} />Back to now
       </button>
     {:else if lacksQuorum && cluster.lab !== null && !timeline.isUnknown}
@@ -118,7 +138,12 @@
     {:else if !timeline.isUnknown}
       {#if !sim.isActive}
         {#each pausedNodes().slice(0, 3) as name (name)}
-          <ActionButton action={resumeNode(name)} text="Resume {name}" icon="play" testid="headline-resume-{name}" />
+          <ActionButton
+            action={resumeNode(name)}
+            text="Resume {name}"
+            icon="play"
+            testid="headline-resume-{name}"
+          />
         {/each}
         {#each faulty.slice(0, 3) as name (name)}
           <ActionButton
@@ -130,13 +155,20 @@
           />
         {/each}
         {#each failedRoles().slice(0, 3) as name (name)}
-          <ActionButton action={onlineGroup(name)} text="Start {name}" icon="play" testid="retry-{name}" />
+          <ActionButton
+            action={onlineGroup(name)}
+            text="Start {name}"
+            icon="play"
+            testid="retry-{name}"
+          />
         {/each}
       {/if}
       <WhatIfQuestions />
     {/if}
   </div>
-  {#if sim.problem !== null && !sim.isActive}<p class="error-text" role="alert">{sim.problem}</p>{/if}
+  {#if sim.problem !== null && !sim.isActive}<p class="error-text" role="alert">
+      {sim.problem}
+    </p>{/if}
 </section>
 
 <style>

@@ -14,15 +14,24 @@ export interface ClientRequest {
 /** A sentence on entries that were lost or stored twice; null if there are none. */
 export function describeDamage({ Group, Lost, Duplicated }: LabClient): string | null {
   const parts = [
-    ...(Lost > 0 ? [`lost ${formatCount(Lost, 'acknowledged entry', 'acknowledged entries')}`] : []),
+    ...(Lost > 0
+      ? [`lost ${formatCount(Lost, 'acknowledged entry', 'acknowledged entries')}`]
+      : []),
     ...(Duplicated > 0 ? [`stored ${formatCount(Duplicated, 'entry', 'entries')} twice`] : []),
   ];
   return parts.length === 0 ? null : `${Group} ${parts.join(' and ')}.`;
 }
 
-/** The client's last outage has ended, and every entry that was acknowledged before it has been read back. */
-export function isVerifiedAfterOutage(client: LabClient, requests: readonly ClientRequest[]): boolean {
-  const sinceOutage = requests.length - 1 - requests.findLastIndex((request) => request.node === null);
+/**
+ * The client's last outage has ended, and every entry that was acknowledged before it has been read
+ * back.
+ */
+export function isVerifiedAfterOutage(
+  client: LabClient,
+  requests: readonly ClientRequest[],
+): boolean {
+  const sinceOutage =
+    requests.length - 1 - requests.findLastIndex((request) => request.node === null);
   return client.Outages.at(-1)?.To != null && client.Unverified <= sinceOutage;
 }
 
@@ -33,13 +42,18 @@ const READ_BACK_LAG_MS = 2000;
 export function describeReadBack({ Outages, Unverified, IntervalMs }: LabClient): string {
   const isFailing = Outages.at(-1)?.To === null;
   if (!isFailing && Unverified * IntervalMs <= READ_BACK_LAG_MS) return 'verifying writes';
-  return Unverified === 0 ? 'all writes verified' : `${Unverified.toLocaleString('en')} not yet verified`;
+  return Unverified === 0
+    ? 'all writes verified'
+    : `${Unverified.toLocaleString('en')} not yet verified`;
 }
 
 /** The least distance between two strokes, and between two crosses, in pixels. */
 const [STROKE_DISTANCE_PX, CROSS_DISTANCE_PX] = [4, 9];
 
-/** The positions in pixels, by acknowledging node (null: failed). A request that would overprint the last is left out. */
+/**
+ * The positions in pixels, by acknowledging node (null: failed). A request that would overprint the
+ * last is left out.
+ */
 export function placeRequests(
   requests: readonly ClientRequest[],
   axis: TimeAxis,
@@ -52,7 +66,8 @@ export function placeRequests(
     const x = axis.x(at) * width;
     const row = positions.get(node);
     if (row === undefined) positions.set(node, [x]);
-    else if (x - (row.at(-1) ?? 0) >= (node === null ? CROSS_DISTANCE_PX : STROKE_DISTANCE_PX)) row.push(x);
+    else if (x - (row.at(-1) ?? 0) >= (node === null ? CROSS_DISTANCE_PX : STROKE_DISTANCE_PX))
+      row.push(x);
   }
   return positions;
 }

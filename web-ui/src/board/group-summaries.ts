@@ -6,7 +6,10 @@ import { compareNames, formatCount, formatDuration, formatList } from '../ui/for
 export interface SummaryMember {
   name: string;
   lane: RoleLane;
-  /** Start and end of its outages in the incident (`downAt` is null without one). `isOpen`: it is not back yet. */
+  /**
+   * Start and end of its outages in the incident (`downAt` is null without one). `isOpen`: it is
+   * not back yet.
+   */
   downAt: number | null;
   upAt: number;
   isOpen: boolean;
@@ -30,7 +33,11 @@ const stateAt = (lane: RoleLane, time: number) => spanAt(lane.Spans, time)?.Stat
 const outagesIn = (lane: RoleLane, incident: Incident | undefined, time: number): Outage[] =>
   lane.Outages.filter((outage) => outage.Incident === incident?.Number && outage.From <= time);
 
-export function classifyRole(lane: RoleLane, incident: Incident | undefined, time: number): RoleKind {
+export function classifyRole(
+  lane: RoleLane,
+  incident: Incident | undefined,
+  time: number,
+): RoleKind {
   const state = stateAt(lane, time);
   if (state === 'Unknown') return 'unknown';
   if (ROLE_STYLES[state].isBad || outageAt(lane, time) !== undefined) return 'away';
@@ -44,13 +51,24 @@ export function summarizeGroups(
   incident: Incident | undefined,
   time: number,
 ): GroupSummary[] {
-  const rows: Record<GroupSummary['key'], SummaryMember[]> = { failed: [], moved: [], restarted: [], others: [] };
+  const rows: Record<GroupSummary['key'], SummaryMember[]> = {
+    failed: [],
+    moved: [],
+    restarted: [],
+    others: [],
+  };
   const origins = new Set<string>();
   for (const lane of lanes) {
     const outages = outagesIn(lane, incident, time);
     const [first, last] = [outages[0], outages.at(-1)];
     const isOpen = last !== undefined && outageAt(lane, time) === last;
-    const member = { name: lane.Name, lane, downAt: first?.From ?? null, upAt: last?.To ?? 0, isOpen };
+    const member = {
+      name: lane.Name,
+      lane,
+      downAt: first?.From ?? null,
+      upAt: last?.To ?? 0,
+      isOpen,
+    };
     if (stateAt(lane, time) === 'Failed') rows.failed.push(member);
     else if (first === undefined) rows.others.push(member);
     else if (!isOpen && last?.ToNode === first.FromNode) rows.restarted.push(member);
@@ -72,15 +90,34 @@ export function summarizeGroups(
 }
 
 /** The row shows the state that most needs attention, and counts the states if they differ. */
-function summarize(key: GroupSummary['key'], title: string, members: SummaryMember[], time: number): GroupSummary {
+function summarize(
+  key: GroupSummary['key'],
+  title: string,
+  members: SummaryMember[],
+  time: number,
+): GroupSummary {
   const states = members.map((member) => stateAt(member.lane, time));
   const counts = (
-    ['Failed', 'Away', 'Unreachable', 'Unknown', 'Starting', 'Stopping', 'Partial', 'Online', 'Offline'] as const
+    [
+      'Failed',
+      'Away',
+      'Unreachable',
+      'Unknown',
+      'Starting',
+      'Stopping',
+      'Partial',
+      'Online',
+      'Offline',
+    ] as const
   )
-    .map((state) => ({ ...ROLE_STYLES[state], count: states.filter((other) => other === state).length }))
+    .map((state) => ({
+      ...ROLE_STYLES[state],
+      count: states.filter((other) => other === state).length,
+    }))
     .filter(({ count }) => count > 0);
   const [first = { ...ROLE_STYLES.Empty, count: 0 }, ...rest] = counts;
-  const describe = ({ count, label }: typeof first) => `${count.toLocaleString('en')} ${label.toLowerCase()}`;
+  const describe = ({ count, label }: typeof first) =>
+    `${count.toLocaleString('en')} ${label.toLowerCase()}`;
   return {
     key,
     title,
@@ -89,7 +126,8 @@ function summarize(key: GroupSummary['key'], title: string, members: SummaryMemb
     note: [...rest.map(describe), formatOutageRange(members)].filter(Boolean).join(', '),
     isBad: first.isBad === true,
     members: members.sort(
-      (a, b) => Number(a.isOpen) - Number(b.isOpen) || a.upAt - b.upAt || compareNames(a.name, b.name),
+      (a, b) =>
+        Number(a.isOpen) - Number(b.isOpen) || a.upAt - b.upAt || compareNames(a.name, b.name),
     ),
   };
 }
@@ -99,7 +137,8 @@ export function formatNodeRange(names: readonly string[]): string {
   const sorted = [...names].sort(compareNames);
   const numbers = sorted.map((name) => Number(/\d+$/.exec(name)?.[0] ?? NaN));
   const isConsecutive =
-    sorted.length > 2 && numbers.every((number, i) => i === 0 || number === (numbers[i - 1] ?? 0) + 1);
+    sorted.length > 2 &&
+    numbers.every((number, i) => i === 0 || number === (numbers[i - 1] ?? 0) + 1);
   return isConsecutive ? `${sorted[0]} to ${sorted.at(-1)}` : formatList(sorted, 'nodes');
 }
 
@@ -108,11 +147,16 @@ function formatOutageRange(members: readonly SummaryMember[]): string {
     .filter((member) => member.downAt !== null && !member.isOpen)
     .map((member) => member.upAt - (member.downAt ?? 0));
   if (durations.length === 0) return '';
-  const [shortest, longest] = [formatDuration(Math.min(...durations)), formatDuration(Math.max(...durations))];
+  const [shortest, longest] = [
+    formatDuration(Math.min(...durations)),
+    formatDuration(Math.max(...durations)),
+  ];
   return shortest === longest ? `down ${longest}` : `down ${shortest} to ${longest}`;
 }
 
-/** Time from the first outage until `fraction` of the groups had recovered; null if not reached yet. */
+/**
+ * Time from the first outage until `fraction` of the groups had recovered; null if not reached yet.
+ */
 export function recoveryTimeMs(members: readonly SummaryMember[], fraction: number): number | null {
   const affected = members.filter((member) => member.downAt !== null);
   const from = Math.min(...affected.map((member) => member.downAt ?? Infinity));

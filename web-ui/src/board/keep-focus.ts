@@ -1,4 +1,6 @@
-/** Keeps the keyboard's place when the focused button is removed, as "Kill n1" is once n1 is down. */
+/**
+ * Keeps the keyboard's place when the focused button is removed, as "Kill n1" is once n1 is down.
+ */
 import type { Attachment } from 'svelte/attachments';
 
 const FOCUSABLE = 'button:not(:disabled), a[href]';
@@ -15,7 +17,9 @@ export const keepFocus: Attachment<HTMLElement> = (root) => {
     if (path[0]?.isConnected !== false) return;
     const ancestors = path.filter((element) => root.contains(element));
     path = [];
-    for (const control of ancestors.flatMap((ancestor) => [...ancestor.querySelectorAll<HTMLElement>(FOCUSABLE)])) {
+    for (const control of ancestors.flatMap((ancestor) => [
+      ...ancestor.querySelectorAll<HTMLElement>(FOCUSABLE),
+    ])) {
       if (document.activeElement !== document.body) return;
       control.focus({ preventScroll: true });
     }

@@ -1,4 +1,7 @@
-/** The client that a demo runs against one of its roles (`GET /lab/client`), polled while a page shows it. */
+/**
+ * The client that a demo runs against one of its roles (`GET /lab/client`), polled while a page
+ * shows it.
+ */
 import { get } from '../api/client';
 import type { ClientRequest, LabClient } from './client-results';
 
@@ -36,7 +39,8 @@ class LabClientStore {
   }
 
   #accept(results: LabClient | null): void {
-    const total = (client: LabClient | null) => (client === null ? 0 : client.Acknowledged + client.Failed);
+    const total = (client: LabClient | null) =>
+      client === null ? 0 : client.Acknowledged + client.Failed;
     // A restarted lab counts from 1 again.
     const isRestarted = total(results) < total(this.results);
     this.results = results;
@@ -45,7 +49,10 @@ class LabClientStore {
       return;
     }
     this.#lastNumber = results.Requests.at(-1)?.Number ?? this.#lastNumber;
-    const added = results.Requests.map(({ Time, Node }) => ({ at: Date.parse(Time), node: Node ?? null }));
+    const added = results.Requests.map(({ Time, Node }) => ({
+      at: Date.parse(Time),
+      node: Node ?? null,
+    }));
     if (added.length > 0) this.requests = [...this.requests, ...added].slice(-MAX_REQUESTS);
   }
 }

@@ -5,14 +5,18 @@ import { timeline } from '../stores/timeline.svelte';
 import { spanAt } from '../timeline/history';
 import { NODE_STYLES } from '../timeline/lane-layout';
 
-/** Every node has an item, so that none vanishes under the focus. `disabled` says why a move there is impossible. */
+/**
+ * Every node has an item, so that none vanishes under the focus. `disabled` says why a move there
+ * is impossible.
+ */
 export function moveTargets(
   group: Group,
   nodes: readonly ClusterNode[],
 ): { key: string; action: Action; disabled?: string }[] {
   return nodes.map(({ Name: name }) => {
     const state = spanAt(timeline.node(name)?.Spans, timeline.at)?.State ?? 'Unknown';
-    const obstacle = state === 'Up' ? undefined : `${name}: ${NODE_STYLES[state].label.toLowerCase()}`;
+    const obstacle =
+      state === 'Up' ? undefined : `${name}: ${NODE_STYLES[state].label.toLowerCase()}`;
     return {
       key: name,
       action: moveGroup(group.Name, name),

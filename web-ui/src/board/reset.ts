@@ -28,5 +28,8 @@ export function resetLab(): Action {
   ];
   // The repairs need quorum, so the nodes must have rejoined first.
   const heal = repairs.length > 0 ? waiting(healAll()) : healAll();
-  return combine('Reset', 'Undo all faults, start and resume all nodes, and restart failed roles', [heal, ...repairs]);
+  return combine('Reset', 'Undo all faults, start and resume all nodes, and restart failed roles', [
+    heal,
+    ...repairs,
+  ]);
 }

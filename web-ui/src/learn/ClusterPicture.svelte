@@ -1,4 +1,7 @@
-<!-- A lesson's cluster at the time shown: nodes, witness, wires, roles, and the votes that each side reaches. -->
+<!--
+  A lesson's cluster at the time shown: nodes, witness, wires, roles, and the votes that each side
+  reaches.
+-->
 <script lang="ts">
   import { sim } from '../sim/sim.svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -31,7 +34,9 @@
   const [left = [], right = []] = $derived(lesson.sides);
   const isOneRow = $derived(lesson.witness === null && (right.length === 0 || names.length === 2));
   const linkEnds = $derived([left.at(-1) ?? '', right.at(-1) ?? ''] as const);
-  const isLinkCut = $derived(nodes.some((node) => node.Name === linkEnds[0] && node.CutFrom.includes(linkEnds[1])));
+  const isLinkCut = $derived(
+    nodes.some((node) => node.Name === linkEnds[0] && node.CutFrom.includes(linkEnds[1])),
+  );
   const holder = $derived(nodes.find((node) => node.HoldsWitness && node.Status !== 'Frozen'));
 
   $effect(() => {
@@ -43,9 +48,13 @@
   });
 
   function place(name: string): Point {
-    if (right.length === 0) return { x: (100 * (left.indexOf(name) + 0.5)) / left.length, y: MIDDLE + 10 };
+    if (right.length === 0)
+      return { x: (100 * (left.indexOf(name) + 0.5)) / left.length, y: MIDDLE + 10 };
     const side = left.includes(name) ? left : right;
-    return { x: side === left ? LEFT : RIGHT, y: isOneRow ? MIDDLE : name === side.at(-1) ? BOTTOM : TOP };
+    return {
+      x: side === left ? LEFT : RIGHT,
+      y: isOneRow ? MIDDLE : name === side.at(-1) ? BOTTOM : TOP,
+    };
   }
   const line = (from: Point, to: Point) => `M${from.x} ${from.y}L${to.x} ${to.y}`;
   const position = ({ x, y }: Point) => `left: ${x}%; top: ${y}%`;
@@ -93,18 +102,27 @@
   <span class="part-note" class:announced={target in announced}>{announced[target] ?? text}</span>
 {/snippet}
 
-<figure class="picture" class:one-row={isOneRow} aria-label="The cluster at this moment" data-testid="picture">
+<figure
+  class="picture"
+  class:one-row={isOneRow}
+  aria-label="The cluster at this moment"
+  data-testid="picture"
+>
   {#each lesson.sides as side, i (i)}
     {@const summary = summarizeSide(nodes.filter((node) => side.includes(node.Name)))}
     <div class="side" class:whole={right.length === 0} data-testid="side">
       {#if summary !== null}
         {@const { Status, Votes, Needed } = summary.node}
         {@const reachable = Votes.filter((vote) => vote.IsReachable)}
-        <b class:error-text={Status === 'NoQuorum'}>{summary.names.join(', ')}: {STATUS_TEXTS[Status]}</b>
+        <b class:error-text={Status === 'NoQuorum'}>
+          {summary.names.join(', ')}: {STATUS_TEXTS[Status]}
+        </b>
         {#if Votes.length > 0 && Status !== 'Frozen'}
           <span class="ballot" aria-hidden="true">
             {#each [...reachable, ...Votes.filter((vote) => !vote.IsReachable)] as vote, n (vote.Node)}
-              <i class:missing={!vote.IsReachable} class:majority={n + 1 === Needed}>{vote.Node ?? lesson.witness}</i>
+              <i class:missing={!vote.IsReachable} class:majority={n + 1 === Needed}>
+                {vote.Node ?? lesson.witness}
+              </i>
             {/each}
           </span>
           <span class="soft">
@@ -117,8 +135,13 @@
   {/each}
   <div class="drawing">
     <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
-      {#each lesson.sides as side, i (i)}<path d={line(place(side[0] ?? ''), place(side.at(-1) ?? ''))} />{/each}
-      {#if right.length > 0}<path class:broken={isLinkCut} d={line(place(linkEnds[0]), place(linkEnds[1]))} />{/if}
+      {#each lesson.sides as side, i (i)}<path
+          d={line(place(side[0] ?? ''), place(side.at(-1) ?? ''))}
+        />{/each}
+      {#if right.length > 0}<path
+          class:broken={isLinkCut}
+          d={line(place(linkEnds[0]), place(linkEnds[1]))}
+        />{/if}
       {#each lesson.witness === null ? [] : nodes as node (node.Name)}
         <path
           class={node.IsStorageCut
@@ -137,12 +160,23 @@
       <div class="spot" style="{position(place(node.Name))}; {nodeColour(names, node.Name)}">
         {@render part(node.Name, isOff ? 'node off' : 'node', node.Name)}
         {@render note(node.Name, nodeNote(node))}
-        <span class="roles {right.length === 0 ? 'above' : left.includes(node.Name) ? 'before' : 'after'}">
-          {#each node.Groups as group (group)}<span data-testid="picture-role-{group}" data-node={node.Name}>
+        <span
+          class="roles {right.length === 0
+            ? 'above'
+            : left.includes(node.Name)
+              ? 'before'
+              : 'after'}"
+        >
+          {#each node.Groups as group (group)}<span
+              data-testid="picture-role-{group}"
+              data-node={node.Name}
+            >
               <span class="sr-only">runs</span>
               {group}
             </span>{/each}
-          {#each formerRoles(node) as { Name } (Name)}<span class="former">{Name}<small>was here</small></span>{/each}
+          {#each formerRoles(node) as { Name } (Name)}<span class="former">
+              {Name}<small>was here</small>
+            </span>{/each}
         </span>
       </div>
     {/each}
@@ -154,14 +188,20 @@
     {/if}
     {#if right.length > 0}
       <div class="spot" style={position({ x: 50, y: place(linkEnds[0]).y })}>
-        {@render part('link', isLinkCut ? 'wire-label broken' : 'wire-label', isLinkCut ? 'link cut' : 'link')}
+        {@render part(
+          'link',
+          isLinkCut ? 'wire-label broken' : 'wire-label',
+          isLinkCut ? 'link cut' : 'link',
+        )}
         {@render note('link', '')}
       </div>
     {/if}
   </div>
   <div bind:this={menu} class="popup choices" popover="auto" data-testid="picture-menu">
     {#each menuTarget === null ? [] : actionsAt(menuTarget) as action (action)}
-      <button type="button" class="btn bare" onclick={() => (menu.hidePopover(), onact(action))}>{action.label}</button>
+      <button type="button" class="btn bare" onclick={() => (menu.hidePopover(), onact(action))}>
+        {action.label}
+      </button>
     {/each}
   </div>
 </figure>

@@ -1,4 +1,7 @@
-<!-- The first page of Learn: the lessons, ways to begin with something of one's own, and all scenarios by subject. -->
+<!--
+  The first page of Learn: the lessons, ways to begin with something of one's own, and all scenarios
+  by subject.
+-->
 <script lang="ts">
   import ClusterFilePicker from '../sim/components/ClusterFilePicker.svelte';
   import { playground } from '../sim/playground.svelte';
@@ -34,8 +37,8 @@
   <header>
     <h1>What happens to a failover cluster when…</h1>
     <p>
-      These simulations run in your browser, using the same engine as a live Wolfden node. The simulations upload no
-      data and do not affect any real cluster.
+      These simulations run in your browser, using the same engine as a live Wolfden node. The
+      simulations upload no data and do not affect any real cluster.
     </p>
     {#if playground.linkProblem !== null}
       <p class="error-text" role="alert" data-testid="link-problem">{playground.linkProblem}</p>
@@ -49,7 +52,9 @@
         <a class="panel card" href={href(['learn', i + 1])} data-testid="lesson-{i + 1}">
           <b>{i + 1}. {lesson.title}</b>
           <span>{lesson.summary}</span>
-          {#if progress.of(lesson).isSolved}<span class="solved"><Icon name="check" />Solved</span>{/if}
+          {#if progress.of(lesson).isSolved}<span class="solved">
+              <Icon name="check" />Solved
+            </span>{/if}
         </a>
       </li>
     {/each}
@@ -60,32 +65,40 @@
     <a class="panel card" href="#/learn/editor" data-testid="scenario-own">
       <b>Write a scenario</b>
       <span>
-        Write a short script that describes a cluster and the faults to simulate. The editor suggests keywords as you
-        type.
+        Write a short script that describes a cluster and the faults to simulate. The editor
+        suggests keywords as you type.
       </span>
     </a>
     <div class="panel card">
       <b>Import a real cluster</b>
       <span>
-        Drop the cluster's files on this page, or <ClusterFilePicker />. You can then view the cluster's history and
-        simulate faults.
+        Drop the cluster's files on this page, or <ClusterFilePicker />. You can then view the
+        cluster's history and simulate faults.
       </span>
     </div>
     <form class="panel card" onsubmit={openLink}>
       <label for="shared-link"><b>Open a shared link</b></label>
       <span>
-        If a shared link contains the address of the sender's computer, paste the link here to open it in this
-        dashboard.
+        If a shared link contains the address of the sender's computer, paste the link here to open
+        it in this dashboard.
       </span>
       <span class="paste">
-        <input id="shared-link" class="input" required bind:value={link} data-testid="shared-link" />
+        <input
+          id="shared-link"
+          class="input"
+          required
+          bind:value={link}
+          data-testid="shared-link"
+        />
         <button type="submit" class="btn">Open</button>
       </span>
     </form>
   </div>
 
   <h2>
-    Scenarios by subject <span>A scenario describes a cluster, what happens to it, and the expected outcome.</span>
+    Scenarios by subject <span>
+      A scenario describes a cluster, what happens to it, and the expected outcome.
+    </span>
   </h2>
   <input
     class="input"
@@ -101,7 +114,11 @@
         <h3>{subject.title}</h3>
         <ul>
           {#each subject.scenarios as { file, title, description } (file)}
-            <li><a href={href(['learn', 'scenarios', ...file.split('/')])} title={description}>{title}</a></li>
+            <li>
+              <a href={href(['learn', 'scenarios', ...file.split('/')])} title={description}>
+                {title}
+              </a>
+            </li>
           {/each}
         </ul>
       </section>

@@ -1,4 +1,6 @@
-<!-- The Learn section: the list of lessons and scenarios, a lesson, or a scenario with its editor. -->
+<!--
+  The Learn section: the list of lessons and scenarios, a lesson, or a scenario with its editor.
+-->
 <script lang="ts">
   import SimulatorUnavailable from '../sim/components/SimulatorUnavailable.svelte';
   import { simulator } from '../sim/simulator-availability.svelte';
@@ -12,7 +14,9 @@
 
   const part = $derived(router.path[1]);
   const lesson = $derived(router.path.length === 2 ? LESSONS[Number(part) - 1] : undefined);
-  const scenario = $derived(part === 'scenarios' ? findScenario(router.path.slice(2).join('/')) : undefined);
+  const scenario = $derived(
+    part === 'scenarios' ? findScenario(router.path.slice(2).join('/')) : undefined,
+  );
 </script>
 
 {#if !simulator.isAvailable}
@@ -25,6 +29,7 @@
   {#key scenario}<ScenarioPage {scenario} />{/key}
 {:else}
   <PageHeader tone="unknown" title="Lesson or scenario not found">
-    The lessons are numbered from 1 to {LESSONS.length}. <a href="#/learn">See all lessons and scenarios</a>.
+    The lessons are numbered from 1 to {LESSONS.length}.
+    <a href="#/learn">See all lessons and scenarios</a>.
   </PageHeader>
 {/if}

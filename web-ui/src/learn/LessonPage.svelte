@@ -1,4 +1,6 @@
-<!-- A lesson: predict, watch, understand, try. The text is on the left, the simulation on the right. -->
+<!--
+  A lesson: predict, watch, understand, try. The text is on the left, the simulation on the right.
+-->
 <script lang="ts">
   import { tick, untrack } from 'svelte';
   import { errorText } from '../api/error-text';
@@ -11,7 +13,14 @@
   import Icon from '../ui/Icon.svelte';
   import { scenarioText } from './bundled-scenarios';
   import ClusterPicture from './ClusterPicture.svelte';
-  import { answerScript, MAX_TASK_ACTIONS, questionScript, taskScript, type Lesson, type TaskAction } from './lesson';
+  import {
+    answerScript,
+    MAX_TASK_ACTIONS,
+    questionScript,
+    taskScript,
+    type Lesson,
+    type TaskAction,
+  } from './lesson';
   import LessonQuestion from './LessonQuestion.svelte';
   import { LESSONS } from './lessons';
   import LessonTask from './LessonTask.svelte';
@@ -27,7 +36,9 @@
   const [previous, next] = $derived([LESSONS[number - 2], LESSONS[number]]);
   const current = $derived(progress.of(lesson));
   const actions = $derived(
-    (current.attempt ?? []).flatMap((label) => lesson.task.actions.filter((action) => action.label === label)),
+    (current.attempt ?? []).flatMap((label) =>
+      lesson.task.actions.filter((action) => action.label === label),
+    ),
   );
   const script = $derived.by(() => {
     const source = scenarioText(lesson.scenario);
@@ -85,7 +96,10 @@
   function act(action: TaskAction): void {
     if (actions.length >= MAX_TASK_ACTIONS) return;
     playFromLine = () => script.actionLines.at(-1)?.[0];
-    progress.update(lesson, { attempt: [...actions, action].map(({ label }) => label), isFinished: false });
+    progress.update(lesson, {
+      attempt: [...actions, action].map(({ label }) => label),
+      isFinished: false,
+    });
   }
   function finish(): void {
     const line = lineAfterScript();
@@ -115,7 +129,9 @@
     </nav>
     <h1 bind:this={heading} tabindex="-1">{lesson.title}</h1>
     <div class="part">
-      {#each lesson.introduction as paragraph (paragraph)}<p><RichText text={paragraph} /></p>{/each}
+      {#each lesson.introduction as paragraph (paragraph)}<p>
+          <RichText text={paragraph} />
+        </p>{/each}
     </div>
     <LessonQuestion {lesson} given={current.answer} onanswer={answer} />
     {#if current.answer !== null}
@@ -126,18 +142,28 @@
       <LessonTask {lesson} {script} {actions} {isShown} onact={act} onfinish={finish} />
       <p class="faint restart">
         {#if current.attempt !== null}
-          <button type="button" class="link" onclick={() => progress.update(lesson, { attempt: null })}>
+          <button
+            type="button"
+            class="link"
+            onclick={() => progress.update(lesson, { attempt: null })}
+          >
             Replay the question
           </button>
         {/if}
-        <button type="button" class="link" data-testid="lesson-restart" onclick={restart}> Restart this lesson </button>
+        <button type="button" class="link" data-testid="lesson-restart" onclick={restart}>
+          Restart this lesson
+        </button>
       </p>
     {/if}
     <nav class="neighbours" aria-label="Previous and next lesson">
       <a class="btn bare" href={previous === undefined ? '#/learn' : href(['learn', number - 1])}>
         <Icon name="left" />{previous?.title ?? 'All lessons'}
       </a>
-      <a class="btn bare" data-testid="next-lesson" href={href(['learn', next === undefined ? 'editor' : number + 1])}>
+      <a
+        class="btn bare"
+        data-testid="next-lesson"
+        href={href(['learn', next === undefined ? 'editor' : number + 1])}
+      >
         {next?.title ?? 'Write a scenario'}<Icon name="right" />
       </a>
     </nav>
@@ -157,14 +183,16 @@
       <ClusterPicture
         {lesson}
         announced={current.answer === null ? lesson.announced : {}}
-        actions={current.attempt !== null && actions.length < MAX_TASK_ACTIONS ? lesson.task.actions : []}
+        actions={current.attempt !== null && actions.length < MAX_TASK_ACTIONS
+          ? lesson.task.actions
+          : []}
         onact={act}
       />
       <Board compact />
       {#if current.answer === null}
         <p class="message answer-first">
-          <b>Choose an answer to run the simulation.</b> The bars in the timeline show how the state of the cluster changes
-          over time. So far, the cluster is healthy.
+          <b>Choose an answer to run the simulation.</b> The bars in the timeline show how the state of
+          the cluster changes over time. So far, the cluster is healthy.
         </p>
       {:else}
         <Player />

@@ -41,13 +41,21 @@
     <div class="answers" role="radiogroup" aria-labelledby="lesson-question">
       {#each lesson.answers as answer, i (answer)}
         <label class="answer">
-          <input type="radio" name="answer" value={i} bind:group={selected} data-testid="answer-{i}" />
+          <input
+            type="radio"
+            name="answer"
+            value={i}
+            bind:group={selected}
+            data-testid="answer-{i}"
+          />
           <span>{answer.text}</span>
         </label>
       {/each}
     </div>
     <p class="submit">
-      <button type="submit" class="btn main" data-testid="answer-submit"><Icon name="play" />See what happens</button>
+      <button type="submit" class="btn main" data-testid="answer-submit">
+        <Icon name="play" />See what happens
+      </button>
       <span class="soft" role="status">
         {isAnswerMissing && selected === null ? 'Choose an answer first. It is fine to guess.' : ''}
       </span>
@@ -70,7 +78,9 @@
             {#if answer.isCorrect}{i === given ? 'your answer: correct' : 'correct answer'}
             {:else if i === given}your answer
             {:else if !hasReply}
-              <button type="button" class="link" onclick={() => (opened.add(i), focusResult(i))}>why not?</button>
+              <button type="button" class="link" onclick={() => (opened.add(i), focusResult(i))}>
+                why not?
+              </button>
             {/if}
           </small>
           {#if hasReply}<p><RichText text={answer.reply} /></p>{/if}

@@ -35,12 +35,18 @@
   const task = $derived(lesson.task);
   const current = $derived(progress.of(lesson));
   /** The steps that playback has reached. */
-  const steps = $derived(isShown ? (sim.timeline?.steps ?? []).filter((step) => step.To <= sim.now) : []);
+  const steps = $derived(
+    isShown ? (sim.timeline?.steps ?? []).filter((step) => step.To <= sim.now) : [],
+  );
   const goals = $derived(
     goalsOf(task).map(({ text }, i) => {
       const lines = script.claims[i]?.lines;
       const isMissed = lines !== undefined && firstFailure(lines, steps) !== null;
-      const state = isMissed ? 'missed' : lines !== undefined && allPassed(lines, steps) ? 'met' : 'open';
+      const state = isMissed
+        ? 'missed'
+        : lines !== undefined && allPassed(lines, steps)
+          ? 'met'
+          : 'open';
       return { text, state } as const;
     }),
   );
@@ -68,7 +74,9 @@
     <li class="faint">Solved when</li>
     {#each goals as { text, state } (text)}
       <li class={state} data-testid="goal" data-state={state}>
-        <Icon name={GOAL_STATES[state].icon} />{text}<span class="sr-only">: {GOAL_STATES[state].text}</span>
+        <Icon name={GOAL_STATES[state].icon} />{text}<span class="sr-only">
+          : {GOAL_STATES[state].text}
+        </span>
       </li>
     {/each}
   </ul>
@@ -93,7 +101,9 @@
           {@const failure = firstFailure(script.actionLines[i] ?? [], steps)}
           <li>
             <span class="faint">{i + 1}.</span>
-            {action.label}{#if failure !== null}<span class="soft">. This step failed: {failure}</span>{/if}
+            {action.label}{#if failure !== null}<span class="soft">
+                . This step failed: {failure}
+              </span>{/if}
           </li>
         {/each}
       </ol>
@@ -103,7 +113,10 @@
     {#if isSolved}
       <p class="lead"><b class="met">Solved.</b> <RichText text={task.explanation} /></p>
     {:else if actions.length >= MAX_TASK_ACTIONS}
-      <p><b>You have reached the step limit.</b> Undo a step or start again. You need only {task.solution.length}.</p>
+      <p>
+        <b>You have reached the step limit.</b> Undo a step or start again. You need only {task
+          .solution.length}.
+      </p>
     {:else if isJudged}
       <p><b>Not yet.</b> Add another step, or undo the last one.</p>
     {/if}
@@ -116,7 +129,12 @@
   {/if}
   <div class="buttons">
     {#if current.attempt === null}
-      <button type="button" class="btn main" data-testid="task-begin" onclick={() => setAttempt([])}>
+      <button
+        type="button"
+        class="btn main"
+        data-testid="task-begin"
+        onclick={() => setAttempt([])}
+      >
         Start the task
       </button>
     {:else}
@@ -133,16 +151,31 @@
         </button>
       {/if}
       {#if actions.length > 0}
-        <button type="button" class="btn bare" data-testid="task-undo" onclick={() => setAttempt(actions.slice(0, -1))}>
+        <button
+          type="button"
+          class="btn bare"
+          data-testid="task-undo"
+          onclick={() => setAttempt(actions.slice(0, -1))}
+        >
           Undo
         </button>
-        <button type="button" class="btn bare" data-testid="task-reset" onclick={() => setAttempt([])}>
+        <button
+          type="button"
+          class="btn bare"
+          data-testid="task-reset"
+          onclick={() => setAttempt([])}
+        >
           Start again
         </button>
       {/if}
     {/if}
     {#if !isSolved}
-      <button type="button" class="btn bare" data-testid="task-help" onclick={() => (helpLevel = (helpLevel + 1) % 3)}>
+      <button
+        type="button"
+        class="btn bare"
+        data-testid="task-help"
+        onclick={() => (helpLevel = (helpLevel + 1) % 3)}
+      >
         {['Give me a hint', 'Show a solution', 'Hide the help'][helpLevel]}
       </button>
     {/if}

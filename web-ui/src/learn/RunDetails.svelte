@@ -15,7 +15,9 @@
   /** A line of the log begins with its time in seconds; its reasons follow, indented. */
   const log = $derived.by(() => {
     const lines = sim.timeline?.log ?? [];
-    const end = lines.findIndex((line) => line.startsWith('+') && parseFloat(line) * 1000 > sim.now + 0.5);
+    const end = lines.findIndex(
+      (line) => line.startsWith('+') && parseFloat(line) * 1000 > sim.now + 0.5,
+    );
     return end < 0 ? lines : lines.slice(0, end);
   });
 </script>
@@ -24,14 +26,21 @@
   <header>
     <span class="segmented">
       {#each tabs as name (name)}
-        <button type="button" aria-pressed={tab === name} data-testid="details-{name}" onclick={() => (tab = name)}>
+        <button
+          type="button"
+          aria-pressed={tab === name}
+          data-testid="details-{name}"
+          onclick={() => (tab = name)}
+        >
           {name}
         </button>
       {/each}
     </span>
     {#if tab === 'Script'}
       {#await encodeLink(sim.text) then script}
-        <a class="btn bare push-right" href={href(['learn', 'editor'], { script })}>Open in the editor</a>
+        <a class="btn bare push-right" href={href(['learn', 'editor'], { script })}>
+          Open in the editor
+        </a>
       {/await}
     {:else if timeline.source.incidentNumber !== null}
       <button

@@ -1,6 +1,6 @@
 <!--
-  A scenario beside its simulation. The address holds the script once it differs from the bundled one, so that a reload
-  loses nothing and the address can be shared.
+  A scenario beside its simulation. The address holds the script once it differs from the bundled
+  one, so that a reload loses nothing and the address can be shared.
 -->
 <script lang="ts">
   import { untrack } from 'svelte';
@@ -49,7 +49,13 @@
   });
   // A click on the board has added a line.
   $effect(() => {
-    if (!sim.isActive || simulated === null || runsInProgress > 0 || sim.text === simulated.normalized) return;
+    if (
+      !sim.isActive ||
+      simulated === null ||
+      runsInProgress > 0 ||
+      sim.text === simulated.normalized
+    )
+      return;
     [text, errors] = [sim.text, []];
     simulated = { text, normalized: text };
     untrack(() => void storeInAddress(sim.text));
@@ -126,30 +132,42 @@
       <h1>{title}</h1>
       {#if scenario !== undefined}<p class="soft">{scenario.description}</p>{/if}
       {#if text !== null && text !== original}
-        <button type="button" class="link" data-testid="script-reset" onclick={() => edit(original)}>
+        <button
+          type="button"
+          class="link"
+          data-testid="script-reset"
+          onclick={() => edit(original)}
+        >
           Go back to the {scenario === undefined ? 'example' : 'original script'}
         </button>
       {/if}
     </header>
-    {#if isLinkBroken}<p class="error-text" role="alert" data-testid="link-problem">{BROKEN_LINK}</p>{/if}
+    {#if isLinkBroken}<p class="error-text" role="alert" data-testid="link-problem">
+        {BROKEN_LINK}
+      </p>{/if}
     {#if problem !== null}<p class="error-text" role="alert">{problem}</p>{/if}
     {#if text !== null}
       {#await import('./ScriptEditor.svelte') then { default: ScriptEditor }}
         <ScriptEditor {text} {errors} isShown={simulated?.text === text} onedit={edit} />
       {:catch}
-        <p class="error-text" role="alert">The editor could not be loaded. Reload the page to try again.</p>
+        <p class="error-text" role="alert">
+          The editor could not be loaded. Reload the page to try again.
+        </p>
       {/await}
     {/if}
   </section>
   <section class="simulation" aria-label="The simulated cluster" {@attach keepFocus}>
     {#if isSlow}
       <p class="soft" role="status" data-testid="slow-run">
-        Still simulating. Long scenarios and large clusters take a while. Editing the script cancels this run.
+        Still simulating. Long scenarios and large clusters take a while. Editing the script cancels
+        this run.
       </p>
     {/if}
     {#if simulated === null || !sim.isActive}
       <p class="soft" role="status">
-        {errors.length > 0 ? 'Fix the errors to run the script.' : 'Starting the simulated cluster…'}
+        {errors.length > 0
+          ? 'Fix the errors to run the script.'
+          : 'Starting the simulated cluster…'}
       </p>
     {:else}
       {#if errors.length > 0}<p class="soft">Showing the last version that had no errors.</p>{/if}

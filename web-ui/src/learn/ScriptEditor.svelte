@@ -1,8 +1,16 @@
-<!-- A scenario's script with its problems, help for the line under the cursor, and a reference of the language. -->
+<!--
+  A scenario's script with its problems, help for the line under the cursor, and a reference of the
+  language.
+-->
 <script lang="ts">
   import { onMount } from 'svelte';
   import { sim } from '../sim/sim.svelte';
-  import { buildReference, entryForLine, type Keyword, type ReferenceEntry } from './language-reference';
+  import {
+    buildReference,
+    entryForLine,
+    type Keyword,
+    type ReferenceEntry,
+  } from './language-reference';
   import RichText from './RichText.svelte';
   import { ScriptView, type LineMark, type ScriptProblem } from './script-view';
 
@@ -26,15 +34,24 @@
   const problems = $derived<readonly ScriptProblem[]>(
     errors.length > 0
       ? errors
-      : steps.flatMap(({ Line, Failure }) => (Failure === null ? [] : [{ Line, Column: null, Text: Failure }])),
+      : steps.flatMap(({ Line, Failure }) =>
+          Failure === null ? [] : [{ Line, Column: null, Text: Failure }],
+        ),
   );
   const reachedCount = $derived(steps.filter((step) => step.To <= sim.now).length);
   const help = $derived(entryForLine(reference, cursorLine));
   const sections = $derived([...new Set(reference.map((entry) => entry.section))]);
 
   onMount(() => {
-    const complete = (before: string) => sim.call<string[]>({ Complete: { text: before } }).catch(() => []);
-    view = new ScriptView({ parent, text, complete, onEdit: onedit, onLine: (line) => (cursorLine = line) });
+    const complete = (before: string) =>
+      sim.call<string[]>({ Complete: { text: before } }).catch(() => []);
+    view = new ScriptView({
+      parent,
+      text,
+      complete,
+      onEdit: onedit,
+      onLine: (line) => (cursorLine = line),
+    });
     return () => view?.destroy();
   });
   // Asked again after each run, since the end of a slow one takes the open requests with it.
@@ -52,8 +69,17 @@
     const lines = text.split('\n');
     const marks = steps.slice(0, reachedCount).map(({ Line, From, To, Failure }, i): LineMark => {
       const verb = entryForLine(reference, lines[Line - 1] ?? '')?.word;
-      const passed = verb === 'until' ? `after ${((To - From) / 1000).toFixed(1)} s` : verb === 'expect' ? 'true' : '';
-      return { line: Line, result: Failure === null ? passed : 'failed', isCurrent: i === reachedCount - 1 };
+      const passed =
+        verb === 'until'
+          ? `after ${((To - From) / 1000).toFixed(1)} s`
+          : verb === 'expect'
+            ? 'true'
+            : '';
+      return {
+        line: Line,
+        result: Failure === null ? passed : 'failed',
+        isCurrent: i === reachedCount - 1,
+      };
     });
     view?.setMarks(marks);
   });
@@ -71,16 +97,20 @@
   <ul class="problems" aria-live="polite" aria-label="Problems">
     {#each problems.slice(0, MAX_LISTED_PROBLEMS) as problem, i (i)}
       <li data-testid="sim-problem">
-        <button type="button" class="link" onclick={() => view?.goTo(problem)}>Line {problem.Line}</button>: {problem.Text}
+        <button type="button" class="link" onclick={() => view?.goTo(problem)}>
+          Line {problem.Line}
+        </button>: {problem.Text}
       </li>
     {/each}
-    {#if problems.length > MAX_LISTED_PROBLEMS}<li>And {problems.length - MAX_LISTED_PROBLEMS} more.</li>{/if}
+    {#if problems.length > MAX_LISTED_PROBLEMS}<li>
+        And {problems.length - MAX_LISTED_PROBLEMS} more.
+      </li>{/if}
   </ul>
   <div class="help" data-testid="line-help">
     {#if help === undefined}
       <p>
-        The script runs as you type. If you perform an action on the simulated cluster, that action replaces all later
-        steps in the script. <kbd>Ctrl</kbd>
+        The script runs as you type. If you perform an action on the simulated cluster, that action
+        replaces all later steps in the script. <kbd>Ctrl</kbd>
         <kbd>Space</kbd> shows suggestions. In scenarios, a role is called a “group”.
       </p>
     {:else}{@render entry(help)}{/if}
@@ -88,7 +118,10 @@
 </div>
 <section class="reference" data-testid="language-reference">
   <h2>Scenario language</h2>
-  <p>Words in capitals are placeholders, and brackets mark optional parts. Write durations as 500ms, 2s or 3min.</p>
+  <p>
+    Words in capitals are placeholders, and brackets mark optional parts. Write durations as 500ms,
+    2s or 3min.
+  </p>
   {#each sections as section (section)}
     {@const entries = reference.filter((other) => other.section === section)}
     <details>

@@ -1,4 +1,7 @@
-<!-- Offers links to the simulation, and says for whom each works. Nothing is uploaded: a link holds all that it needs. -->
+<!--
+  Offers links to the simulation, and says for whom each works. Nothing is uploaded: a link holds
+  all that it needs.
+-->
 <script lang="ts">
   import { playground, type ShareLink } from '../sim/playground.svelte';
   import { sim } from '../sim/sim.svelte';
@@ -18,7 +21,9 @@
   const fullUrl = (link: ShareLink) => `${location.origin}${location.pathname}${link.fragment}`;
 </script>
 
-<button type="button" class="btn" data-testid="sim-share" onclick={open}><Icon name="share" />Share…</button>
+<button type="button" class="btn" data-testid="sim-share" onclick={open}>
+  <Icon name="share" />Share…
+</button>
 <dialog bind:this={dialog} class="popup" aria-labelledby="share-title" data-testid="share-dialog">
   <h2 id="share-title">Share this simulation</h2>
   {#each links as link (link.fragment)}
@@ -38,7 +43,8 @@
       </div>
       <p>
         {link.note}
-        {#if url.length > LONG_LINK}The link has {url.length.toLocaleString('en')} characters, so send it in a file.{/if}
+        {#if url.length > LONG_LINK}The link has {url.length.toLocaleString('en')} characters, so send
+          it in a file.{/if}
       </p>
     </section>
   {/each}

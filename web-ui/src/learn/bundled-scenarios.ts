@@ -1,4 +1,6 @@
-/** The scenarios of `examples/scenarios`, with the subjects and titles that its README gives them. */
+/**
+ * The scenarios of `examples/scenarios`, with the subjects and titles that its README gives them.
+ */
 import index from '../../../examples/scenarios/README.md?raw';
 
 /** `?script` leaves the expected logs out (vite.config.ts). */
@@ -23,9 +25,13 @@ export interface Subject {
 }
 
 /** The script of a bundled file; empty if there is no such file. */
-export const scenarioText = (file: string): string => FILES[`../../../examples/scenarios/${file}.scenario`] ?? '';
+export const scenarioText = (file: string): string =>
+  FILES[`../../../examples/scenarios/${file}.scenario`] ?? '';
 
-/** The comment at the top of a script, as one paragraph, without its references to the documentation. */
+/**
+ * The comment at the top of a script, as one paragraph, without its references to the
+ * documentation.
+ */
 export function descriptionOf(text: string): string {
   const comment = /^(?:#.*\n)*/.exec(text)?.[0] ?? '';
   return comment
@@ -40,10 +46,12 @@ export const SUBJECTS: readonly Subject[] = index
   .slice(1)
   .map((section) => ({
     title: section.slice(0, section.indexOf('\n')),
-    scenarios: [...section.matchAll(/^- \[(.+)\]\((.+)\.scenario\)$/gm)].map(([, title = '', file = '']) => {
-      const text = scenarioText(file);
-      return { file, title, description: descriptionOf(text), text };
-    }),
+    scenarios: [...section.matchAll(/^- \[(.+)\]\((.+)\.scenario\)$/gm)].map(
+      ([, title = '', file = '']) => {
+        const text = scenarioText(file);
+        return { file, title, description: descriptionOf(text), text };
+      },
+    ),
   }));
 
 export const findScenario = (file: string): Scenario | undefined =>

@@ -1,4 +1,7 @@
-/** What the words of the scenario language mean. The words and their forms come from the parser, the prose from the guide. */
+/**
+ * What the words of the scenario language mean. The words and their forms come from the parser, the
+ * prose from the guide.
+ */
 import type { SimulatorSchemas } from '../api/types';
 import guide from '../../../docs/reference/scenario-language.md?raw';
 
@@ -37,7 +40,10 @@ export function buildReference(keywords: readonly Keyword[]): ReferenceEntry[] {
 }
 
 /** The entry that explains a line: its first word, or the second if it begins with a resource. */
-export function entryForLine(reference: readonly ReferenceEntry[], line: string): ReferenceEntry | undefined {
+export function entryForLine(
+  reference: readonly ReferenceEntry[],
+  line: string,
+): ReferenceEntry | undefined {
   const words = line.trim().startsWith('#') ? [] : (line.toLowerCase().match(/"[^"]*"|\S+/g) ?? []);
   const find = (word: string | undefined) => reference.find((entry) => entry.word === word);
   return find(words[0]) ?? find(words[1]);

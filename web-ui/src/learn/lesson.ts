@@ -1,8 +1,8 @@
 /**
  * What a lesson consists of, and the scenarios that are made of it.
  *
- * Nothing here knows how a cluster behaves. Answers and goals are `expect` lines of the scenario language, and the
- * simulator says whether they hold. Texts may use `**bold**` and `` `code` ``.
+ * Nothing here knows how a cluster behaves. Answers and goals are `expect` lines of the scenario
+ * language, and the simulator says whether they hold. Texts may use `**bold**` and `` `code` ``.
  */
 import type { StepResult } from '../sim/wasm-run';
 
@@ -78,22 +78,34 @@ const LEAD_IN = 'after 1s';
 /** The time that the cluster gets after each of the student's actions. */
 const AFTER_ACTION = 'after 3s';
 
-/** Before the answer only the healthy cluster is simulated, so that no page can show what follows. */
+/**
+ * Before the answer only the healthy cluster is simulated, so that no page can show what follows.
+ */
 export function questionScript(source: string): LessonScript {
   return buildScript(source, [], [], []);
 }
 
 /** What the question asks about; `claims` are checked at its end. */
-export function answerScript(lesson: Lesson, source: string, claims: readonly Claim[] = []): LessonScript {
+export function answerScript(
+  lesson: Lesson,
+  source: string,
+  claims: readonly Claim[] = [],
+): LessonScript {
   return buildScript(source, lesson.steps, [], claims);
 }
 
 /** An attempt at the task. Until it is `finished`, it ends after the student's last action. */
-export function taskScript(task: Task, source: string, actions: readonly TaskAction[], finished = true): LessonScript {
+export function taskScript(
+  task: Task,
+  source: string,
+  actions: readonly TaskAction[],
+  finished = true,
+): LessonScript {
   return buildScript(source, task.before, actions, finished ? task.after : []);
 }
 
-export const goalsOf = (task: Task): Claim[] => task.after.filter((part) => typeof part !== 'string');
+export const goalsOf = (task: Task): Claim[] =>
+  task.after.filter((part) => typeof part !== 'string');
 
 /** `source` is the scenario file; only its preparations are used. */
 function buildScript(
@@ -109,7 +121,11 @@ function buildScript(
   const claims: LessonScript['claims'] = [];
   for (const part of after) {
     if (typeof part === 'string') lines.push(part);
-    else claims.push({ text: part.text, lines: append(part.conditions.map((condition) => `expect ${condition}`)) });
+    else
+      claims.push({
+        text: part.text,
+        lines: append(part.conditions.map((condition) => `expect ${condition}`)),
+      });
   }
   return { text: `${lines.join('\n')}\n`, claims, actionLines };
 }
@@ -120,6 +136,9 @@ export function allPassed(lines: readonly number[], steps: readonly StepResult[]
 }
 
 /** The simulator's message about the first of these lines that failed; null if none did. */
-export function firstFailure(lines: readonly number[], steps: readonly StepResult[]): string | null {
+export function firstFailure(
+  lines: readonly number[],
+  steps: readonly StepResult[],
+): string | null {
   return steps.find((step) => lines.includes(step.Line) && step.Failure !== null)?.Failure ?? null;
 }

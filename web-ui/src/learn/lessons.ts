@@ -1,23 +1,34 @@
 /**
- * The lessons, in order. The dashboard shows them, and `docs/guides/lessons.md` is generated from them.
- * After a change, run `npx vitest run -u tests/lessons.test.ts`, which also tries every answer and task in the simulator.
+ * The lessons, in order. The dashboard shows them, and `docs/guides/lessons.md` is generated from
+ * them. After a change, run `npx vitest run -u tests/lessons.test.ts`, which also tries every
+ * answer and task in the simulator.
  */
 import type { Lesson, TaskAction } from './lesson';
 
-const action = (target: string | null, label: string, ...lines: string[]): TaskAction => ({ target, label, lines });
+const action = (target: string | null, label: string, ...lines: string[]): TaskAction => ({
+  target,
+  label,
+  lines,
+});
 const crash = (node: string) => action(node, `Crash ${node}`, `kill ${node}`);
 const shutDown = (node: string) => action(node, `Shut ${node} down cleanly`, `stop ${node}`);
 const start = (node: string) => action(node, `Start ${node}`, `start ${node}`);
 const moveWeb = (node: string) => action(node, `Move Web to ${node}`, `move Web to ${node}`);
-const handDiskTo = (node: string) => action('witness', `Move the disk to ${node}`, `move "Cluster Group" to ${node}`);
+const handDiskTo = (node: string) =>
+  action('witness', `Move the disk to ${node}`, `move "Cluster Group" to ${node}`);
 const cutPath = (node: string, device: string) =>
   action(node, `Cut ${node} off from the ${device}`, `cut storage of ${node}`);
 const setThreshold = (count: number) =>
-  action('link', `Set the threshold to ${count} missed heartbeats`, `set SameSubnetThreshold ${count}`);
+  action(
+    'link',
+    `Set the threshold to ${count} missed heartbeats`,
+    `set SameSubnetThreshold ${count}`,
+  );
 
 const withoutWitness: Lesson = {
   title: 'Two nodes without a witness',
-  summary: 'Learn what a cluster is, why its nodes vote, and what happens when one of two nodes crashes.',
+  summary:
+    'Learn what a cluster is, why its nodes vote, and what happens when one of two nodes crashes.',
   scenario: 'quorum/two-nodes-without-witness',
   sides: [['n1'], ['n2']],
   witness: null,
@@ -34,7 +45,8 @@ const withoutWitness: Lesson = {
       text: 'Nothing. Web runs on n1, and n1 is healthy.',
       conditions: ['outage of Web 0ms'],
       isCorrect: false,
-      reply: 'n1 is healthy, but that is not enough. It needs quorum, and the only vote went down with n2.',
+      reply:
+        'n1 is healthy, but that is not enough. It needs quorum, and the only vote went down with n2.',
     },
     {
       text: 'n1 stops Web, and it stays stopped.',
@@ -101,7 +113,8 @@ const withDisk: Lesson = {
       text: 'n2 loses quorum, because n1 held two of the three votes.',
       conditions: ['quorum lost at n2'],
       isCorrect: false,
-      reply: 'The disk is still working. Another node can take over the disk and gain the witness vote.',
+      reply:
+        'The disk is still working. Another node can take over the disk and gain the witness vote.',
     },
     {
       text: 'n2 starts Web without taking over the disk.',
@@ -224,7 +237,8 @@ const splitInHalf: Lesson = {
       text: 'Web stays on n3, because n3 is healthy and can reach n4.',
       conditions: ['n3 runs App'],
       isCorrect: false,
-      reply: 'n3 and n4 have only two of the five votes. They challenge for the disk, but n1 defends it.',
+      reply:
+        'n3 and n4 have only two of the five votes. They challenge for the disk, but n1 defends it.',
     },
     {
       text: 'Web moves to the half of the cluster that contains n1 and n2.',
@@ -322,7 +336,10 @@ const oneAfterAnother: Lesson = {
       shutDown('n2'),
     ],
     after: [
-      { text: 'the cluster is running without n2, n3 and n4', conditions: ['n4 Down', 'n3 Down', 'n2 Down'] },
+      {
+        text: 'the cluster is running without n2, n3 and n4',
+        conditions: ['n4 Down', 'n3 Down', 'n2 Down'],
+      },
       { text: 'Web runs on n1', conditions: ['n1 runs App'] },
     ],
     finish: null,
@@ -363,7 +380,8 @@ const witnessLost: Lesson = {
       text: 'Web stops when n1 crashes, and no node restarts the role.',
       conditions: ['outage of Web below 3s', 'n2 runs nothing', 'quorum lost at n2'],
       isCorrect: true,
-      reply: 'n2 is left with one of the three votes, and cannot reach the disk to win a second vote.',
+      reply:
+        'n2 is left with one of the three votes, and cannot reach the disk to win a second vote.',
     },
   ],
   reason: [
@@ -382,7 +400,11 @@ const witnessLost: Lesson = {
       action(null, 'Turn dynamic quorum off', 'dynamic quorum off'),
       action('witness', 'Stop using a witness', 'quorum node majority'),
     ],
-    after: ['kill n1', 'after 3s', { text: 'Web runs on n2 after the crash', conditions: ['n2 runs App'] }],
+    after: [
+      'kill n1',
+      'after 3s',
+      { text: 'Web runs on n2 after the crash', conditions: ['n2 runs App'] },
+    ],
     finish: 'Now let n1 crash',
     solution: ['Stop using a witness'],
     explanation:
@@ -424,7 +446,8 @@ const shortAndLongCuts: Lesson = {
       text: 'On another node. Web failed over once and did not move back.',
       conditions: ['n2 runs App', 'event 1177 1 times', 'n3 Up'],
       isCorrect: true,
-      reply: 'Only the long interruption caused a failover. Web did not move back when the link was restored.',
+      reply:
+        'Only the long interruption caused a failover. Web did not move back when the link was restored.',
     },
     {
       text: 'On n3 again. Web failed over and then moved back when the link was restored.',
@@ -452,7 +475,10 @@ const shortAndLongCuts: Lesson = {
       { text: 'the dropout does not interrupt Web', conditions: ['outage of Web 0ms'] },
       'kill n3',
       'after 5s',
-      { text: 'Web is online again within 5 s of the crash', conditions: ['n3 Down', 'Web Online'] },
+      {
+        text: 'Web is online again within 5 s of the crash',
+        conditions: ['n3 Down', 'Web Online'],
+      },
     ],
     finish: 'Run the dropout and the crash',
     solution: ['Set the threshold to 12 missed heartbeats'],
@@ -581,7 +607,10 @@ const patching: Lesson = {
     ],
     after: [
       { text: 'Web is back on n1', conditions: ['n1 Up', 'n1 runs App'] },
-      { text: 'Mail moves off n3 before the node restarts', conditions: ['n3 runs nothing', 'Mail Online'] },
+      {
+        text: 'Mail moves off n3 before the node restarts',
+        conditions: ['n3 runs nothing', 'Mail Online'],
+      },
       ...restart('n3'),
       { text: 'n3 rejoins as a paused node', conditions: ['n3 Paused'] },
     ],
@@ -641,14 +670,21 @@ const staysFailed: Lesson = {
       action(null, 'Set RestartThreshold to 2', 'set RestartThreshold 2 of App'),
       action(null, 'Set FailoverThreshold to 3', 'set FailoverThreshold 3 of Web'),
       action(null, 'Set FailoverPeriod to 1 hour', 'set FailoverPeriod 1 of Web'),
-      action(null, 'Set RetryPeriodOnFailure to 10 seconds', 'set RetryPeriodOnFailure 10000 of App'),
+      action(
+        null,
+        'Set RetryPeriodOnFailure to 10 seconds',
+        'set RetryPeriodOnFailure 10000 of App',
+      ),
     ],
     after: [
       'fail App permanently',
       'after 8s',
       'App works',
       'after 8s',
-      { text: 'Web comes online no more than 8 s after the database recovers', conditions: ['Web Online'] },
+      {
+        text: 'Web comes online no more than 8 s after the database recovers',
+        conditions: ['Web Online'],
+      },
     ],
     finish: 'Now start the outage',
     solution: ['Set RetryPeriodOnFailure to 10 seconds'],

@@ -23,7 +23,9 @@ export const STATUS_TEXTS = {
 };
 
 /** The node that stands for a side, and the names of those in the same situation. */
-export function summarizeSide(nodes: readonly NodeVotes[]): { node: NodeVotes; names: string[] } | null {
+export function summarizeSide(
+  nodes: readonly NodeVotes[],
+): { node: NodeVotes; names: string[] } | null {
   for (const status of Object.keys(STATUS_TEXTS)) {
     const alike = nodes.filter((node) => node.Status === status);
     if (alike[0] !== undefined) return { node: alike[0], names: alike.map((node) => node.Name) };

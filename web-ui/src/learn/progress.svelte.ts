@@ -1,4 +1,6 @@
-/** How far the student has come in each lesson. It is kept in the browser, where that is allowed. */
+/**
+ * How far the student has come in each lesson. It is kept in the browser, where that is allowed.
+ */
 import type { Lesson } from './lesson';
 
 const STORAGE_KEY = 'wolfden.lessons';
@@ -6,14 +8,21 @@ const STORAGE_KEY = 'wolfden.lessons';
 export interface LessonProgress {
   /** The index of the answer that was given; null while the question is open. */
   answer: number | null;
-  /** The labels of the actions of the current attempt at the task; null before the task is begun. */
+  /**
+   * The labels of the actions of the current attempt at the task; null before the task is begun.
+   */
   attempt: string[] | null;
   /** The student has let the rest of the task run. */
   isFinished: boolean;
   /** Some attempt has met all goals. */
   isSolved: boolean;
 }
-export const NOT_BEGUN: LessonProgress = { answer: null, attempt: null, isFinished: false, isSolved: false };
+export const NOT_BEGUN: LessonProgress = {
+  answer: null,
+  attempt: null,
+  isFinished: false,
+  isSolved: false,
+};
 
 class ProgressStore {
   #byScenario = $state.raw(load());
@@ -23,7 +32,10 @@ class ProgressStore {
   }
 
   update(lesson: Lesson, changes: Partial<LessonProgress>): void {
-    this.#byScenario = { ...this.#byScenario, [lesson.scenario]: { ...this.of(lesson), ...changes } };
+    this.#byScenario = {
+      ...this.#byScenario,
+      [lesson.scenario]: { ...this.of(lesson), ...changes },
+    };
     try {
       localStorage.setItem(STORAGE_KEY, JSON.stringify(this.#byScenario));
     } catch {

@@ -1,5 +1,12 @@
-/** The text field of the scenario editor: CodeMirror, with completion and with results beside the lines. */
-import { autocompletion, type CompletionContext, type CompletionResult } from '@codemirror/autocomplete';
+/**
+ * The text field of the scenario editor: CodeMirror, with completion and with results beside the
+ * lines.
+ */
+import {
+  autocompletion,
+  type CompletionContext,
+  type CompletionResult,
+} from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { lintGutter, setDiagnostics, type Diagnostic } from '@codemirror/lint';
 import { Annotation, StateEffect, StateField } from '@codemirror/state';
@@ -34,7 +41,8 @@ const setMarks = StateEffect.define<DecorationSet>();
 const marks = StateField.define<DecorationSet>({
   create: () => Decoration.none,
   update: (old, change) =>
-    change.effects.find((effect) => effect.is(setMarks))?.value ?? (change.docChanged ? Decoration.none : old),
+    change.effects.find((effect) => effect.is(setMarks))?.value ??
+    (change.docChanged ? Decoration.none : old),
   provide: (field) => EditorView.decorations.from(field),
 });
 
@@ -50,7 +58,10 @@ const theme = EditorView.theme({
     background: 'var(--surface)',
     color: 'var(--ink)',
   },
-  '.cm-tooltip-autocomplete ul li[aria-selected]': { background: 'var(--ink)', color: 'var(--surface)' },
+  '.cm-tooltip-autocomplete ul li[aria-selected]': {
+    background: 'var(--ink)',
+    color: 'var(--surface)',
+  },
   '.current-line': { background: 'var(--sim-wash)', boxShadow: 'inset 3px 0 0 var(--sim)' },
   '[data-result]::after': {
     content: 'attr(data-result)',
@@ -66,16 +77,20 @@ export class ScriptView {
   constructor({ parent, text, complete, onEdit, onLine }: Options) {
     const completions = async (context: CompletionContext): Promise<CompletionResult | null> => {
       const from = context.matchBefore(/"[^"]*|[^\s"]+/)?.from ?? context.pos;
-      // Enter must start a new line after a finished word, so nothing is offered unasked on an empty line.
+      // Enter must start a new line after a finished word, so nothing is offered unasked on an
+      // empty line.
       if (!context.explicit && context.state.doc.lineAt(from).text.trim() === '') return null;
       const words = await complete(context.state.sliceDoc(0, from));
       const typed = context.state.sliceDoc(from, context.pos);
       return words.includes(typed) ? null : { from, options: words.map((label) => ({ label })) };
     };
-    const listener = EditorView.updateListener.of(({ state, docChanged, selectionSet, transactions }) => {
-      if (docChanged && !transactions.some((change) => change.annotation(external))) onEdit(state.doc.toString());
-      if (docChanged || selectionSet) onLine(state.doc.lineAt(state.selection.main.head).text);
-    });
+    const listener = EditorView.updateListener.of(
+      ({ state, docChanged, selectionSet, transactions }) => {
+        if (docChanged && !transactions.some((change) => change.annotation(external)))
+          onEdit(state.doc.toString());
+        if (docChanged || selectionSet) onLine(state.doc.lineAt(state.selection.main.head).text);
+      },
+    );
     this.#view = new EditorView({
       parent,
       doc: text,
@@ -98,7 +113,10 @@ export class ScriptView {
   setText(text: string): void {
     const { doc } = this.#view.state;
     if (doc.toString() === text) return;
-    this.#view.dispatch({ changes: { from: 0, to: doc.length, insert: text }, annotations: external.of(true) });
+    this.#view.dispatch({
+      changes: { from: 0, to: doc.length, insert: text },
+      annotations: external.of(true),
+    });
   }
 
   /** Underlines each problem from its column on, or its whole line. */
@@ -106,23 +124,32 @@ export class ScriptView {
     const { state } = this.#view;
     const diagnostics = problems.map(({ Line, Column, Text }): Diagnostic => {
       const { from, to } = this.#line(Line);
-      return { from: Math.max(from, Math.min(from + (Column ?? 1) - 1, to - 1)), to, severity: 'error', message: Text };
+      return {
+        from: Math.max(from, Math.min(from + (Column ?? 1) - 1, to - 1)),
+        to,
+        severity: 'error',
+        message: Text,
+      };
     });
     this.#view.dispatch(setDiagnostics(state, diagnostics));
   }
 
   setMarks(lines: readonly LineMark[]): void {
     const ranges = lines.map(({ line, result, isCurrent }) =>
-      Decoration.line({ class: isCurrent ? 'current-line' : '', attributes: { 'data-result': result } }).range(
-        this.#line(line).from,
-      ),
+      Decoration.line({
+        class: isCurrent ? 'current-line' : '',
+        attributes: { 'data-result': result },
+      }).range(this.#line(line).from),
     );
     this.#view.dispatch({ effects: setMarks.of(Decoration.set(ranges, true)) });
   }
 
   goTo({ Line, Column }: ScriptProblem): void {
     const { from, to } = this.#line(Line);
-    this.#view.dispatch({ selection: { anchor: Math.min(from + (Column ?? 1) - 1, to) }, scrollIntoView: true });
+    this.#view.dispatch({
+      selection: { anchor: Math.min(from + (Column ?? 1) - 1, to) },
+      scrollIntoView: true,
+    });
     this.#view.focus();
   }
 

@@ -33,12 +33,24 @@
           <tr data-testid="evicted-{node}">
             <th scope="row">{node}</th>
             <td class="right">
-              <ActionButton action={addNode(node)} icon="plus" text="Rejoin" object={node} testid="add-again-{node}" />
+              <ActionButton
+                action={addNode(node)}
+                icon="plus"
+                text="Rejoin"
+                object={node}
+                testid="add-again-{node}"
+              />
               <ActionMenu
                 object="evicted {node}"
                 testid="evicted-menu-{node}"
                 items={[
-                  { key: 'remove', icon: 'cross', label: 'Remove…', action: removeNode(node), needsConfirmation: true },
+                  {
+                    key: 'remove',
+                    icon: 'cross',
+                    label: 'Remove…',
+                    action: removeNode(node),
+                    needsConfirmation: true,
+                  },
                 ]}
               />
             </td>
@@ -61,7 +73,9 @@
     />
   </label>
   {#each lab.Subnets ?? [] as subnet (subnet)}
-    <label><input type="checkbox" value={subnet} bind:group={subnets} /> in subnet 127.{subnet}.0.0</label>
+    <label>
+      <input type="checkbox" value={subnet} bind:group={subnets} /> in subnet 127.{subnet}.0.0
+    </label>
   {/each}
   <button class="btn" disabled={!cluster.canAct} aria-busy={isJoining} data-testid="add-node">
     {isJoining ? 'Joining…' : 'Add Node'}

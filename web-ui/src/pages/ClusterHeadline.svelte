@@ -10,7 +10,9 @@
 </script>
 
 {#if timeline.headline === undefined || timeline.isUnknown}
-  <PageHeader tone="unknown" title={fallback} actions={children}>The current cluster state is unknown.</PageHeader>
+  <PageHeader tone="unknown" title={fallback} actions={children}>
+    The current cluster state is unknown.
+  </PageHeader>
 {:else}
   <div class="head short">
     <HeadlineText view={timeline} heading="h1" />

@@ -1,4 +1,7 @@
-<!-- The cluster log that each node writes to its disk: of one node, or of all merged by time. Newest first. -->
+<!--
+  The cluster log that each node writes to its disk: of one node, or of all merged by time. Newest
+  first.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { API, getText } from '../api/client';
@@ -27,7 +30,9 @@
     return names
       .flatMap((name) => (Array.isArray(logs[name]) ? logs[name] : []))
       .filter((line) => span === null || (line.at >= span.from && line.at <= span.to))
-      .filter((line) => words.every((word) => `${line.level} ${line.text}`.toLowerCase().includes(word)))
+      .filter((line) =>
+        words.every((word) => `${line.level} ${line.text}`.toLowerCase().includes(word)),
+      )
       .sort((a, b) => a.at - b.at)
       .reverse();
   });
@@ -68,16 +73,24 @@
       value={text}
       oninput={(event) => router.setQuery({ text: event.currentTarget.value || null })}
     />
-    <button type="button" class="btn push-right" onclick={load}><Icon name="retry" size={12} />Refresh</button>
-    {#if node !== ''}<a class="btn" href={API + logPath(node)} download="{node}_cluster.log">Save</a>{/if}
+    <button type="button" class="btn push-right" onclick={load}>
+      <Icon name="retry" size={12} />Refresh
+    </button>
+    {#if node !== ''}<a class="btn" href={API + logPath(node)} download="{node}_cluster.log">
+        Save
+      </a>{/if}
   </header>
   {#each names as name (name)}
-    {#if typeof logs[name] === 'string'}<p class="error-text">Could not load the log from {name}: {logs[name]}</p>{/if}
+    {#if typeof logs[name] === 'string'}<p class="error-text">
+        Could not load the log from {name}: {logs[name]}
+      </p>{/if}
   {/each}
   <ol data-testid="log-lines">
     {#each lines.slice(0, limit) as line, i (i)}
       <li class:error-text={line.level === 'ERR'} data-node={line.node}>
-        <time>{formatTime(line.at, 3)}</time><NodeName name={line.node} /><b>{line.level}</b><span>{line.text}</span>
+        <time>{formatTime(line.at, 3)}</time><NodeName name={line.node} /><b>{line.level}</b><span>
+          {line.text}
+        </span>
       </li>
     {/each}
   </ol>
@@ -85,10 +98,15 @@
       {names.some((name) => logs[name] === undefined) ? 'Loading…' : 'No lines match the filter.'}
     </p>{/if}
   <p class="panel-note">
-    {#if lines.length > limit}<button type="button" class="btn" onclick={() => (limit += PAGE_SIZE)}>
+    {#if lines.length > limit}<button
+        type="button"
+        class="btn"
+        onclick={() => (limit += PAGE_SIZE)}
+      >
         Show older lines
       </button>{/if}
-    The search covers the last {tail} lines from each node. Run <code>cluster log</code> for the full log.
+    The search covers the last {tail} lines from each node. Run <code>cluster log</code> for the full
+    log.
   </p>
 </section>
 

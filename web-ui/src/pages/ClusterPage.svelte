@@ -12,5 +12,7 @@
   Select a value to edit it. Properties in bold differ from their defaults.
 </PageHeader>
 <div class="page-body">
-  <section class="panel padded"><ObjectProperties path="/cluster" setAction={setClusterProperty} /></section>
+  <section class="panel padded">
+    <ObjectProperties path="/cluster" setAction={setClusterProperty} />
+  </section>
 </div>

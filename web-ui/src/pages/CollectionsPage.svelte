@@ -52,12 +52,21 @@
     const action = deleteCollection(kind, Name);
     return [
       ...membership,
-      { key: 'delete', icon: 'cross', label: 'Delete…', action, needsConfirmation: true, startsSection: true },
+      {
+        key: 'delete',
+        icon: 'cross',
+        label: 'Delete…',
+        action,
+        needsConfirmation: true,
+        startsSection: true,
+      },
     ];
   }
   async function create(event: SubmitEvent): Promise<void> {
     event.preventDefault();
-    ({ problem } = await ui.attempt(isSets ? createGroupSet(name) : createAffinityRule(name, ruleType)));
+    ({ problem } = await ui.attempt(
+      isSets ? createGroupSet(name) : createAffinityRule(name, ruleType),
+    ));
     if (problem === null) name = '';
   }
 </script>
@@ -83,15 +92,23 @@
         {#each collections.value ?? [] as collection (collection.Name)}
           <tr data-testid="collection-{collection.Name}">
             <th scope="row">{collection.Name}</th>
-            <td class="wrap"><NameList kind="Group" names={collection.Groups} none="none yet" max={30} /></td>
+            <td class="wrap">
+              <NameList kind="Group" names={collection.Groups} none="none yet" max={30} />
+            </td>
             <td>{RULE_TYPES[collection.RuleType ?? ''] ?? collection.DependsOn?.join(' and ')}</td>
             <td class="right">
-              <ActionMenu object={collection.Name} testid="menu-{collection.Name}" items={menu(collection)} />
+              <ActionMenu
+                object={collection.Name}
+                testid="menu-{collection.Name}"
+                items={menu(collection)}
+              />
             </td>
           </tr>
         {:else}
           <tr>
-            <td colspan="4" class="faint">{collections.placeholder(`No ${title.toLowerCase()} are defined.`)}</td>
+            <td colspan="4" class="faint">
+              {collections.placeholder(`No ${title.toLowerCase()} are defined.`)}
+            </td>
           </tr>
         {/each}
       </tbody>
@@ -113,7 +130,9 @@
       <label>
         Keep roles
         <select class="input" bind:value={ruleType}>
-          {#each Object.entries(RULE_TYPES) as [type, text] (type)}<option value={type}>{text}</option>{/each}
+          {#each Object.entries(RULE_TYPES) as [type, text] (type)}<option value={type}>
+              {text}
+            </option>{/each}
         </select>
       </label>
     {/if}

@@ -19,8 +19,8 @@
 
 <SubBar crumbs={[['Nodes']]} tabs={NODE_TABS} />
 <PageHeader title="Disks" icon="disk">
-  Each disk is a folder that all nodes can access. A cluster disk is mounted on its owner node, and a Cluster Shared
-  Volume is mounted on every node.
+  Each disk is a folder that all nodes can access. A cluster disk is mounted on its owner node, and
+  a Cluster Shared Volume is mounted on every node.
 </PageHeader>
 <div class="page-body">
   <SharedVolumes />
@@ -47,7 +47,11 @@
                   />
                 {/if}
               {:else}
-                <ActionButton action={addDisk(disk.Name)} object={disk.Name} testid="add-disk-{disk.Name}" />
+                <ActionButton
+                  action={addDisk(disk.Name)}
+                  object={disk.Name}
+                  testid="add-disk-{disk.Name}"
+                />
               {/if}
             </td>
           </tr>
@@ -65,7 +69,12 @@
   </section>
   {#if isLive && cluster.lab !== null}
     <p>
-      <ActionButton action={attachDisk()} icon="plus" testid="attach-disk" onAccepted={() => void disks.refresh()} />
+      <ActionButton
+        action={attachDisk()}
+        icon="plus"
+        testid="attach-disk"
+        onAccepted={() => void disks.refresh()}
+      />
     </p>
   {/if}
 </div>

@@ -1,4 +1,6 @@
-<!-- What the nodes have seen a library do wrong: forbidden calls, slow calls, deadlocks and crashes. -->
+<!--
+  What the nodes have seen a library do wrong: forbidden calls, slow calls, deadlocks and crashes.
+-->
 <script lang="ts">
   import type { LibraryFinding } from '../stores/library-findings.svelte';
   import { href } from '../ui/routes';

@@ -33,7 +33,9 @@
     } catch (error) {
       [report, problem] = [
         null,
-        error instanceof Refusal ? `${error.message} (${error.code ?? error.symbol})` : String(error),
+        error instanceof Refusal
+          ? `${error.message} (${error.code ?? error.symbol})`
+          : String(error),
       ];
     }
   }
@@ -43,8 +45,8 @@
   <section>
     <h2>Export</h2>
     <p>
-      Export the configuration as a <code class="mono">.reg</code> file. Use the file as a backup or as the starting point
-      for another cluster.
+      Export the configuration as a <code class="mono">.reg</code> file. Use the file as a backup or as
+      the starting point for another cluster.
     </p>
     <p>
       <a
@@ -59,8 +61,8 @@
     {#if simulator.isAvailable}
       <h2>Analyse a Windows cluster</h2>
       <p>
-        To review a Windows cluster's history and simulate failures, <ClusterFilePicker />. The running cluster is not
-        affected.
+        To review a Windows cluster's history and simulate failures, <ClusterFilePicker />. The
+        running cluster is not affected.
       </p>
     {/if}
   </section>
@@ -78,21 +80,31 @@
           accept=".reg,.txt"
           class="sr-only"
           data-testid="import"
-          onchange={(event) => (void loadFile(event.currentTarget.files), (event.currentTarget.value = ''))}
+          onchange={(event) => (
+            void loadFile(event.currentTarget.files),
+            (event.currentTarget.value = '')
+          )}
         />
       </label>. You can review the changes before they are applied.
     </p>
     <label>
-      <input type="checkbox" bind:checked={isExact} onchange={() => runImport(true)} /> Restore exactly: under each imported
-      key, delete the values and subkeys that are not in the file. Roles and other cluster objects are kept.
+      <input type="checkbox" bind:checked={isExact} onchange={() => runImport(true)} /> Restore exactly:
+      under each imported key, delete the values and subkeys that are not in the file. Roles and other
+      cluster objects are kept.
     </label>
     {#if problem !== null}<p class="problem" role="alert">{problem}</p>{/if}
     {#if report !== null}
       <p data-testid="import-report">
-        {isDone ? 'Imported' : 'Preview of'} <b>{file}</b>: {report.Created} created, {report.Changed} changed, {report.LeftOut}
+        {isDone ? 'Imported' : 'Preview of'} <b>{file}</b>: {report.Created} created, {report.Changed}
+        changed, {report.LeftOut}
         skipped.
       </p>
-      {#if !isDone}<button type="button" class="btn main" data-testid="import-now" onclick={() => runImport(false)}>
+      {#if !isDone}<button
+          type="button"
+          class="btn main"
+          data-testid="import-now"
+          onclick={() => runImport(false)}
+        >
           Import
         </button>{/if}
       <ul>

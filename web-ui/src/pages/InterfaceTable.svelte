@@ -8,16 +8,23 @@
   import { NETWORK_POLL_MS } from './networks';
 
   let { node, network }: { node?: string; network?: string } = $props();
-  const interfaces = new Refreshed<NetworkInterface[]>(() => '/network-interfaces', NETWORK_POLL_MS);
+  const interfaces = new Refreshed<NetworkInterface[]>(
+    () => '/network-interfaces',
+    NETWORK_POLL_MS,
+  );
   const shown = $derived(
-    (interfaces.value ?? []).filter(({ Node, Network }) => Node === (node ?? Node) && Network === (network ?? Network)),
+    (interfaces.value ?? []).filter(
+      ({ Node, Network }) => Node === (node ?? Node) && Network === (network ?? Network),
+    ),
   );
 </script>
 
 <section class="panel">
   <header><h2>Network interfaces</h2></header>
   <table class="table" aria-label="Network interfaces">
-    <thead><tr><th>Node</th><th>Network</th><th>State</th><th class="optional">Address</th></tr></thead>
+    <thead>
+      <tr><th>Node</th><th>Network</th><th>State</th><th class="optional">Address</th></tr>
+    </thead>
     <tbody>
       {#each shown as { Id, Node, Network, State, Address } (Id)}
         <tr>
@@ -27,7 +34,11 @@
           <td class="optional"><code>{Address}</code></td>
         </tr>
       {:else}
-        <tr><td colspan="4" class="faint">{interfaces.placeholder('No network interfaces found.')}</td></tr>
+        <tr>
+          <td colspan="4" class="faint">
+            {interfaces.placeholder('No network interfaces found.')}
+          </td>
+        </tr>
       {/each}
     </tbody>
   </table>

@@ -9,14 +9,17 @@
   /** Failed cases first. */
   const cases = $derived(
     report.kind === 'test'
-      ? [...report.cases].sort((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed'))
+      ? [...report.cases].sort(
+          (a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed'),
+        )
       : [],
   );
 </script>
 
 <section data-testid="library-report" data-good={summary.isGood}>
   <p class="verdict" class:bad={!summary.isGood}>
-    <Icon name={summary.isGood ? 'check' : 'cross'} /><b>{summary.text}</b> <span class="mono">{report.file}</span>
+    <Icon name={summary.isGood ? 'check' : 'cross'} /><b>{summary.text}</b>
+    <span class="mono">{report.file}</span>
   </p>
   {#if report.kind === 'inspect'}
     <ul>
@@ -30,7 +33,9 @@
         {#each cases as testCase, i (i)}
           <tr class:bad={testCase.verdict === 'failed'}>
             <td>{testCase.verdict}</td><th scope="row">{testCase.name}</th><td>
-              {testCase.text}{#if testCase.verdict === 'failed'}<small>Rule: {testCase.rule}</small>{/if}
+              {testCase.text}{#if testCase.verdict === 'failed'}<small>
+                  Rule: {testCase.rule}
+                </small>{/if}
             </td>
           </tr>
         {/each}

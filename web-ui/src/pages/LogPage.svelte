@@ -1,4 +1,6 @@
-<!-- The events, or the nodes' cluster logs. `?incident=N` or `?from=MS&to=MS` limits both to a time. -->
+<!--
+  The events, or the nodes' cluster logs. `?incident=N` or `?from=MS&to=MS` limits both to a time.
+-->
 <script lang="ts">
   import { sim } from '../sim/sim.svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -18,10 +20,15 @@
     from: router.query.get('from'),
     to: router.query.get('to'),
   });
-  const incident = $derived(cluster.history?.Incidents.find(({ Number }) => String(Number) === range.incident));
+  const incident = $derived(
+    cluster.history?.Incidents.find(({ Number }) => String(Number) === range.incident),
+  );
   const span = $derived.by(() => {
     if (incident !== undefined)
-      return { from: incident.From - INCIDENT_MARGIN_MS, to: (incident.To ?? Infinity) + INCIDENT_MARGIN_MS };
+      return {
+        from: incident.From - INCIDENT_MARGIN_MS,
+        to: (incident.To ?? Infinity) + INCIDENT_MARGIN_MS,
+      };
     const [from, to] = [Number(range.from) || 0, Number(range.to) || Infinity];
     return from === 0 && to === Infinity ? null : { from, to };
   });
@@ -34,7 +41,11 @@
 <SubBar crumbs={[['Log']]} {tabs} />
 <PageHeader
   icon="lines"
-  title={incident ? `Incident ${incident.Number}: ${incident.Title}` : isClusterLog ? 'Cluster log' : 'Events'}
+  title={incident
+    ? `Incident ${incident.Number}: ${incident.Title}`
+    : isClusterLog
+      ? 'Cluster log'
+      : 'Events'}
 >
   {isClusterLog
     ? 'This page shows the cluster.log entries written by the nodes and their resources.'
@@ -47,7 +58,9 @@
     <b>Incident {range.incident} does not exist or has expired, so the whole log is shown.</b>
   {/if}
   {#snippet actions()}
-    {#if incident}<a class="btn large" href={href(['incidents', incident.Number])}>Show on the board</a>{/if}
+    {#if incident}<a class="btn large" href={href(['incidents', incident.Number])}>
+        Show on the board
+      </a>{/if}
     {#if span !== null}
       <button
         type="button"
@@ -63,9 +76,9 @@
   {#if !isClusterLog}
     <EventLog {span} />
     <p class="faint">
-      A role is also called a <b>group</b>. A node is considered <b>fenced</b> when the cluster can be sure that the
-      node's resources have stopped. The <b>leader</b> is the node that decides the order of all changes. Each leader
-      election begins a new
+      A role is also called a <b>group</b>. A node is considered <b>fenced</b> when the cluster can
+      be sure that the node's resources have stopped. The <b>leader</b> is the node that decides the
+      order of all changes. Each leader election begins a new
       <b>term</b>. <a href="#/help">More definitions</a>
     </p>
   {:else if sim.isActive}

@@ -24,9 +24,16 @@
 {#if networks.value === null}
   <PageHeader tone="unknown" title={name}>{networks.placeholder('')}</PageHeader>
 {:else if network === undefined}
-  <NotFound kind="network" {name} objectKind="Network" known={networks.value.map(({ Name }) => Name)} />
+  <NotFound
+    kind="network"
+    {name}
+    objectKind="Network"
+    known={networks.value.map(({ Name }) => Name)}
+  />
 {:else}
-  <PageHeader {...describeStatus(name, { state: network.State, isLastKnown: networks.problem !== null })}>
+  <PageHeader
+    {...describeStatus(name, { state: network.State, isLastKnown: networks.problem !== null })}
+  >
     Cluster Use: {networkUse(network)}
   </PageHeader>
   <div class="page-body">

@@ -15,7 +15,9 @@
 </script>
 
 <SubBar crumbs={[['Nodes']]} tabs={NODE_TABS} />
-<PageHeader title="Networks" icon="plug">Networks are listed in order of priority for cluster traffic.</PageHeader>
+<PageHeader title="Networks" icon="plug">
+  Networks are listed in order of priority for cluster traffic.
+</PageHeader>
 <div class="page-body">
   <section class="panel">
     <table class="table" aria-label="Networks">

@@ -50,13 +50,16 @@
         data-testid="type-library"
       />
       <p id="{id}-library-help">
-        Enter the full path to a shared library or Windows DLL. The path must be the same on every node.
+        Enter the full path to a shared library or Windows DLL. The path must be the same on every
+        node.
       </p>
     </div>
     <p class="error-text" role="alert" data-testid="type-problem">{problem}</p>
     <div class="page-actions">
       <button class="btn main" data-testid="type-register">Register</button>
-      <code class="soft">{appearance.command(registerType(name || 'NAME', library || 'FILE').command)}</code>
+      <code class="soft">
+        {appearance.command(registerType(name || 'NAME', library || 'FILE').command)}
+      </code>
     </div>
   </form>
 </div>

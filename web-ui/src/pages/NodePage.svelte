@@ -35,9 +35,21 @@
     {#snippet actions()}
       <a class="btn large" href={href(['log', 'cluster'], { node: name })}>View cluster log</a>
       {#if labNode !== undefined && cluster.nodes.length > 1}
-        <ActionMenu label="Links" large object="for {name}" testid="link-menu" items={linkMenu(cluster.nodes, name)} />
+        <ActionMenu
+          label="Links"
+          large
+          object="for {name}"
+          testid="link-menu"
+          items={linkMenu(cluster.nodes, name)}
+        />
       {/if}
-      <ActionMenu label="Actions" large object="for {name}" testid="node-menu-{name}" items={nodeMenu(node)} />
+      <ActionMenu
+        label="Actions"
+        large
+        object="for {name}"
+        testid="node-menu-{name}"
+        items={nodeMenu(node)}
+      />
     {/snippet}
   </PageHeader>
   <div class="page-body">
@@ -52,7 +64,11 @@
                   <th scope="row"><NameLink kind="Group" name={group.Name} /></th>
                   <td><StateLabel {...roleStatus(group)} /></td>
                   <td class="right">
-                    <ActionMenu object={group.Name} testid="role-menu-{group.Name}" items={roleMenu(group)} />
+                    <ActionMenu
+                      object={group.Name}
+                      testid="role-menu-{group.Name}"
+                      items={roleMenu(group)}
+                    />
                   </td>
                 </tr>
               {:else}
@@ -61,7 +77,9 @@
             </tbody>
           </table>
           {#if groups.length > MAX_ROLES}
-            <p class="panel-note"><a href={href(['roles'], { filter: name })}>All {groups.length} roles</a></p>
+            <p class="panel-note">
+              <a href={href(['roles'], { filter: name })}>All {groups.length} roles</a>
+            </p>
           {/if}
         </section>
         <InterfaceTable node={name} />

@@ -48,12 +48,20 @@
               {#if cluster.labNode(node.Name)?.StorageCut}<small>storage cut</small>{/if}
             </td>
             <td class="optional wrap">
-              <NameList kind="Group" names={rolesOn(node.Name).map(({ Name }) => Name)} none="None" />
+              <NameList
+                kind="Group"
+                names={rolesOn(node.Name).map(({ Name }) => Name)}
+                none="None"
+              />
             </td>
             <td class="optional">{node.NodeWeight}</td>
             <td class="optional" title={voter?.Why}>{voter?.Vote ?? 'Unknown'}</td>
             <td class="optional wrap">
-              {#if incident !== undefined}<IncidentLink view={timeline} number={incident.Number} class="link">
+              {#if incident !== undefined}<IncidentLink
+                  view={timeline}
+                  number={incident.Number}
+                  class="link"
+                >
                   {incident.Title}
                 </IncidentLink>{:else}<span class="faint">None</span>{/if}
             </td>
@@ -68,8 +76,8 @@
     </table>
     {#if cluster.lab !== null && cluster.simulated === null}
       <p class="panel-note">
-        Kill, Freeze and Disconnect simulate hardware failures. To pause, drain, stop or evict a node as you would on
-        Windows, right-click its row.
+        Kill, Freeze and Disconnect simulate hardware failures. To pause, drain, stop or evict a
+        node as you would on Windows, right-click its row.
       </p>
     {/if}
   </section>

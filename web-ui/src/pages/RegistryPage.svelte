@@ -1,4 +1,7 @@
-<!-- A key of the cluster registry: the key tree on the left, the values on the right. A click edits a value. -->
+<!--
+  A key of the cluster registry: the key tree on the left, the values on the right. A click edits a
+  value.
+-->
 <script lang="ts">
   import { quote as shellQuote } from 'shlex';
   import { tick } from 'svelte';
@@ -25,7 +28,13 @@
   const key = new Refreshed<RegistryKey>(() => apiPath);
 
   /** The value being edited; a change of key drops it. */
-  let draft = $state<{ isNew: boolean; name: string; type: string; text: string; old: unknown } | null>(null);
+  let draft = $state<{
+    isNew: boolean;
+    name: string;
+    type: string;
+    text: string;
+    old: unknown;
+  } | null>(null);
   let problem = $state<string | null>(null);
   let values = $state<HTMLElement>();
   $effect(() => {
@@ -39,7 +48,13 @@
     label: 'Set',
     hint: `Set ${name} of ${keyPath}`,
     command: `cluster registry set ${shellQuote(keyPath)} ${shellQuote(name)} ${shellQuote(formatValue(value))} --type ${type}`,
-    requests: [{ method: 'PUT', path: apiPath, body: { Values: [{ Name: name, Type: type, Value: value }] } }],
+    requests: [
+      {
+        method: 'PUT',
+        path: apiPath,
+        body: { Values: [{ Name: name, Type: type, Value: value }] },
+      },
+    ],
   });
   const deleteValue = (name: string): Action => ({
     label: 'Delete',
@@ -67,13 +82,19 @@
   async function save(event: SubmitEvent): Promise<void> {
     event.preventDefault();
     if (draft === null) return;
-    ({ problem } = await ui.attempt(setValue(draft.name, draft.type, parseValue(draft.text, draft.type, draft.old))));
+    ({ problem } = await ui.attempt(
+      setValue(draft.name, draft.type, parseValue(draft.text, draft.type, draft.old)),
+    ));
     if (problem === null) await stopEditing();
   }
 </script>
 
 {#snippet editor(value: NonNullable<typeof draft>)}
-  <form class="page-actions" onsubmit={save} {@attach (form) => form.querySelector<HTMLElement>('.input')?.focus()}>
+  <form
+    class="page-actions"
+    onsubmit={save}
+    {@attach (form) => form.querySelector<HTMLElement>('.input')?.focus()}
+  >
     {#if value.isNew}
       <input class="input" aria-label="Name" placeholder="Name" required bind:value={value.name} />
       <select class="input" aria-label="Type" bind:value={value.type}>
@@ -81,7 +102,8 @@
       </select>
     {/if}
     {#if value.type === 'REG_MULTI_SZ'}
-      <textarea class="input" aria-label="Value, one item per line" rows="3" bind:value={value.text}></textarea>
+      <textarea class="input" aria-label="Value, one item per line" rows="3" bind:value={value.text}
+      ></textarea>
     {:else}
       <input class="input" aria-label="Value" data-testid="value-edit" bind:value={value.text} />
     {/if}
@@ -126,7 +148,12 @@
         <header>
           <h2>Values</h2>
           {#if !sim.isActive}
-            <button type="button" class="btn push-right" data-testid="new-value" onclick={() => edit(null)}>
+            <button
+              type="button"
+              class="btn push-right"
+              data-testid="new-value"
+              onclick={() => edit(null)}
+            >
               <Icon name="plus" size={12} />New value
             </button>
           {/if}

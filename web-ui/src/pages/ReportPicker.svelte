@@ -8,7 +8,8 @@
   ondragover={(event) => event.preventDefault()}
   ondrop={(event) => (event.preventDefault(), void libraryReports.read(event.dataTransfer?.files))}
 >
-  Drop a report from <code>cluster dll inspect --json</code> or <code>cluster dll test --json</code> here, or
+  Drop a report from <code>cluster dll inspect --json</code> or <code>cluster dll test --json</code>
+  here, or
   <label class="link">
     choose one<input
       type="file"
@@ -16,8 +17,13 @@
       multiple
       class="sr-only"
       data-testid="library-file"
-      onchange={(event) => (void libraryReports.read(event.currentTarget.files), (event.currentTarget.value = ''))}
+      onchange={(event) => (
+        void libraryReports.read(event.currentTarget.files),
+        (event.currentTarget.value = '')
+      )}
     />
   </label>.
 </p>
-{#if libraryReports.problem !== null}<p class="error-text" role="alert">{libraryReports.problem}</p>{/if}
+{#if libraryReports.problem !== null}<p class="error-text" role="alert">
+    {libraryReports.problem}
+  </p>{/if}

@@ -1,4 +1,7 @@
-<!-- One resource. The head says how it last failed; the tabs have its trace, its properties and the findings in its code. -->
+<!--
+  One resource. The head says how it last failed; the tabs have its trace, its properties and the
+  findings in its code.
+-->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
@@ -13,7 +16,12 @@
 
 {#if resource === undefined}
   <SubBar crumbs={[['Roles', '#/roles'], [name]]} />
-  <NotFound kind="resource" {name} objectKind="Resource" known={cluster.resources.map(({ Name }) => Name)} />
+  <NotFound
+    kind="resource"
+    {name}
+    objectKind="Resource"
+    known={cluster.resources.map(({ Name }) => Name)}
+  />
 {:else}
   {#key `${resource.Id} ${cluster.simulated === null}`}<ResourceDetails {resource} />{/key}
 {/if}

@@ -1,10 +1,18 @@
-<!-- All roles, each with its resources. The filter and the opened roles are part of the address. -->
+<!--
+  All roles, each with its resources. The filter and the opened roles are part of the address.
+-->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
   import ActionMenu from '../ui/ActionMenu.svelte';
   import { href } from '../ui/routes';
-  import { compareNames, formatCount, formatDependencies, formatDuration, formatTime } from '../ui/format';
+  import {
+    compareNames,
+    formatCount,
+    formatDependencies,
+    formatDuration,
+    formatTime,
+  } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import NameLink from '../ui/NameLink.svelte';
   import NodeName from '../ui/NodeName.svelte';
@@ -26,14 +34,18 @@
     return cluster.groups
       .filter((group) => {
         const status = roleStatus(group);
-        const text = [group.Name, statusWord(status), status.node, ...group.Resources].join(' ').toLowerCase();
+        const text = [group.Name, statusWord(status), status.node, ...group.Resources]
+          .join(' ')
+          .toLowerCase();
         return words.every((word) => text.includes(word));
       })
       .sort((a, b) => compareNames(a.Name, b.Name));
   });
 
   function toggle(name: string): void {
-    const names = opened.includes(name) ? opened.filter((other) => other !== name) : [...opened, name];
+    const names = opened.includes(name)
+      ? opened.filter((other) => other !== name)
+      : [...opened, name];
     router.setQuery({ open: names.join('\n') || null });
   }
 </script>
@@ -49,16 +61,18 @@
     oninput={(event) => router.setQuery({ filter: event.currentTarget.value || null })}
   />
   <a class="btn large" href="#/registry/files">Import</a>
-  <a class="btn main" href="#/new/role" data-testid="new-role"><Icon name="plus" />Configure Role</a>
+  <a class="btn main" href="#/new/role" data-testid="new-role">
+    <Icon name="plus" />Configure Role
+  </a>
 </ClusterHeadline>
 <div class="page-body">
   <section class="panel">
     <table class="table" aria-label="Roles">
       <thead>
         <tr>
-          <th>Role or resource</th><th>State</th><th>Owner Node</th><th class="optional">Type</th><th class="optional">
-            Dependencies
-          </th>
+          <th>Role or resource</th><th>State</th><th>Owner Node</th><th class="optional">
+            Type
+          </th><th class="optional"> Dependencies </th>
           <th class="optional">Preferred Owners</th><th class="optional right">Startup time</th><th
             class="optional right"
           >
@@ -89,13 +103,15 @@
             </th>
             <td><StateLabel {...status} /></td>
             <td>
-              <NodeName name={status.node} />{#each status.alsoOn ?? [] as node (node)}{' and '}<NodeName
-                  name={node}
-                />{/each}
+              <NodeName
+                name={status.node}
+              />{#each status.alsoOn ?? [] as node (node)}{' and '}<NodeName name={node} />{/each}
             </td>
             <td class="optional faint">{formatCount(group.Resources.length, 'resource')}</td>
             <td class="optional">{(group.DependsOn ?? []).join(' and ')}</td>
-            <td class="optional"><NameList kind="Node" names={group.PreferredOwners} none="no preference" /></td>
+            <td class="optional">
+              <NameList kind="Node" names={group.PreferredOwners} none="no preference" />
+            </td>
             <td class="optional right">
               {#if startMs !== undefined && group.Resources[0] !== undefined}
                 <a class="name-link" href={href(['resources', group.Resources[0], 'start'])}>
@@ -107,7 +123,10 @@
               {#if outage === undefined}
                 <span class="faint">none recorded</span>
               {:else}
-                <a class="name-link" href={outage.Incident == null ? '#/' : href(['incidents', outage.Incident])}>
+                <a
+                  class="name-link"
+                  href={outage.Incident == null ? '#/' : href(['incidents', outage.Incident])}
+                >
                   {outage.To == null
                     ? 'since'
                     : `${outage.IsExact ? '' : 'at most '}${formatDuration(outage.To - outage.From)}, at`}
@@ -115,15 +134,21 @@
                 </a>
               {/if}
             </td>
-            <td class="right"><ActionMenu object={name} testid="role-menu-{name}" items={roleMenu(group)} /></td>
+            <td class="right">
+              <ActionMenu object={name} testid="role-menu-{name}" items={roleMenu(group)} />
+            </td>
           </tr>
           {#each isOpen ? cluster.resourcesOf(name) : [] as resource (resource.Name)}
             <tr class="child">
               <th scope="row"><NameLink kind="Resource" name={resource.Name} /></th>
               <td><StateLabel {...resourceStatus(resource)} /></td>
               <td></td>
-              <td class="optional"><NameLink kind="ResourceType" name={resource.ResourceType} /></td>
-              <td class="optional wrap" colspan="4">{formatDependencies(resource.DependencyExpression)}</td>
+              <td class="optional">
+                <NameLink kind="ResourceType" name={resource.ResourceType} />
+              </td>
+              <td class="optional wrap" colspan="4">
+                {formatDependencies(resource.DependencyExpression)}
+              </td>
               <td class="right">
                 <ActionMenu
                   object={resource.Name}
@@ -154,8 +179,8 @@
       </p>
     {/if}
     <p class="panel-note">
-      A role is a set of resources that run on one node and fail over together. On the command line, a role is called a
-      group.
+      A role is a set of resources that run on one node and fail over together. On the command line,
+      a role is called a group.
     </p>
   </section>
 </div>

@@ -7,7 +7,9 @@
   import NameLink from '../ui/NameLink.svelte';
 
   const volumes = $derived(
-    cluster.resources.flatMap(({ Name, SharedVolume }) => (SharedVolume ? [{ disk: Name, volume: SharedVolume }] : [])),
+    cluster.resources.flatMap(({ Name, SharedVolume }) =>
+      SharedVolume ? [{ disk: Name, volume: SharedVolume }] : [],
+    ),
   );
 </script>
 
@@ -15,14 +17,18 @@
   <section class="panel">
     <table class="table" aria-label="Cluster Shared Volumes">
       <thead>
-        <tr><th>Shared volume</th><th>Disk</th><th>Coordinator</th><th>Access</th><th>Actions</th></tr>
+        <tr>
+          <th>Shared volume</th><th>Disk</th><th>Coordinator</th><th>Access</th><th>Actions</th>
+        </tr>
       </thead>
       <tbody>
         {#each volumes as { disk, volume } (disk)}
           <tr data-testid="volume-{volume.Name}">
             <th scope="row" class="wrap"><NameLink kind="Group" name={volume.Name} /></th>
             <td class="wrap">
-              <NameLink kind="Resource" name={disk} />{volume.MaintenanceMode ? ' (maintenance mode)' : ''}
+              <NameLink kind="Resource" name={disk} />{volume.MaintenanceMode
+                ? ' (maintenance mode)'
+                : ''}
             </td>
             <td><NameLink kind="Node" name={volume.Coordinator} /></td>
             <td>
@@ -36,7 +42,11 @@
                 object={volume.Name}
                 testid="redirect-{volume.Name}"
               />
-              <ActionButton action={unshareDisk(disk)} object={volume.Name} testid="unshare-{volume.Name}" />
+              <ActionButton
+                action={unshareDisk(disk)}
+                object={volume.Name}
+                testid="unshare-{volume.Name}"
+              />
             </td>
           </tr>
         {/each}

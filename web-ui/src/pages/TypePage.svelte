@@ -1,4 +1,7 @@
-<!-- One resource type: its resources, its library's builds, findings and test reports, and its properties. -->
+<!--
+  One resource type: its resources, its library's builds, findings and test reports, and its
+  properties.
+-->
 <script lang="ts">
   import { setTypeProperty } from '../api/actions';
   import { encodeSegment } from '../api/client';
@@ -33,7 +36,12 @@
 {#if types.value === null}
   <PageHeader tone="unknown" title={name}>{types.placeholder('')}</PageHeader>
 {:else if type === undefined}
-  <NotFound kind="resource type" {name} objectKind="ResourceType" known={types.value.map(({ Name }) => Name)} />
+  <NotFound
+    kind="resource type"
+    {name}
+    objectKind="ResourceType"
+    known={types.value.map(({ Name }) => Name)}
+  />
 {:else}
   {@const kind = type.Implementation}
   {@const findings = sim.isActive ? [] : libraryFindings.ofType(type)}
@@ -49,7 +57,13 @@
     {type.Description}
     {#snippet actions()}
       {#if hasLibrary}{#key name}<LibraryBuild type={name} />{/key}{/if}
-      <ActionMenu label="Actions" large object="for {name}" testid="type-menu-{name}" items={typeMenu(type)} />
+      <ActionMenu
+        label="Actions"
+        large
+        object="for {name}"
+        testid="type-menu-{name}"
+        items={typeMenu(type)}
+      />
     {/snippet}
   </PageHeader>
   <div class="page-body">
@@ -57,7 +71,14 @@
       <div class="stack">
         <section class="panel">
           <header><h2>Resources of this type</h2></header>
-          <p><NameList kind="Resource" names={type.Resources} none="No resources use this type." max={100} /></p>
+          <p>
+            <NameList
+              kind="Resource"
+              names={type.Resources}
+              none="No resources use this type."
+              max={100}
+            />
+          </p>
         </section>
         {#if hasLibrary || findings.length > 0}
           <section class="panel">
@@ -80,11 +101,15 @@
                     {type}
                     onReport={(report) => libraryReports.add(report)}
                   />{/key}{/if}
-              {#each libraryReports.ofType(type) as report (report.kind + report.file)}<LibraryReport {report} />{/each}
+              {#each libraryReports.ofType(type) as report (report.kind + report.file)}<LibraryReport
+                  {report}
+                />{/each}
               <ReportPicker />
               {#if cluster.lab !== null}
                 <p>
-                  If this type can act as a witness, <a href="#/quorum/arbitration/{encodeSegment(name)}">
+                  If this type can act as a witness, <a
+                    href="#/quorum/arbitration/{encodeSegment(name)}"
+                  >
                     test its arbitration
                   </a>.
                 </p>

@@ -52,12 +52,18 @@
                 {#if kind === 'StandIn'}<small>stand-in</small>{/if}
                 {#if findings > 0}<span class="badge">{formatCount(findings, 'finding')}</span>{/if}
               </th>
-              <td class="wrap optional"><NameList kind="Resource" names={type.Resources} none="not used" /></td>
+              <td class="wrap optional">
+                <NameList kind="Resource" names={type.Resources} none="not used" />
+              </td>
               <td class="wrap optional faint">
                 {#if kind === 'Library'}<code>{type.DllName}</code>{:else}{type.Description}{/if}
               </td>
               <td class="right">
-                <ActionMenu object={type.Name} testid="type-menu-{type.Name}" items={typeMenu(type)} />
+                <ActionMenu
+                  object={type.Name}
+                  testid="type-menu-{type.Name}"
+                  items={typeMenu(type)}
+                />
               </td>
             </tr>
           {:else}

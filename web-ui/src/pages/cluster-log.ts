@@ -1,4 +1,7 @@
-/** Reads the lines of cluster logs: `00000e4c.00001f50::2021/03/04-10:00:00.000 INFO  [RCM] text`, in UTC. */
+/**
+ * Reads the lines of cluster logs: `00000e4c.00001f50::2021/03/04-10:00:00.000 INFO  [RCM] text`,
+ * in UTC.
+ */
 
 export interface LogLine {
   node: string;

@@ -1,4 +1,7 @@
-/** The reports of `cluster dll inspect` and `cluster dll test` that a lab has made or the user has supplied, until a reload. */
+/**
+ * The reports of `cluster dll inspect` and `cluster dll test` that a lab has made or the user has
+ * supplied, until a reload.
+ */
 import { parseLibraryReport, type Inspection, type TestReport } from '../api/library-report';
 import type { ResourceType } from '../api/types';
 
@@ -10,7 +13,10 @@ class LibraryReports {
   problem = $state<string | null>(null);
 
   add(report: Report): void {
-    this.all = [report, ...this.all.filter((other) => other.kind !== report.kind || other.file !== report.file)];
+    this.all = [
+      report,
+      ...this.all.filter((other) => other.kind !== report.kind || other.file !== report.file),
+    ];
   }
 
   ofType(type: ResourceType): Report[] {

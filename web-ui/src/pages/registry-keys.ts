@@ -3,7 +3,8 @@ import { cluster } from '../stores/cluster.svelte';
 import { href, objectHref } from '../ui/routes';
 
 export const keyHref = (path: readonly string[]): string => href(['registry', 'keys', ...path]);
-export const keyApiPath = (path: readonly string[]): string => `/registry?key=${encodeURIComponent(path.join('\\'))}`;
+export const keyApiPath = (path: readonly string[]): string =>
+  `/registry?key=${encodeURIComponent(path.join('\\'))}`;
 
 /** The keys of objects are named by id, below a key for their kind. */
 export function objectAt(path: readonly string[]): { name: string; href: string } | undefined {

@@ -12,7 +12,11 @@
     Cases: number;
   }
   interface Candidate {
-    Layout: { Model: string; WitnessSite: string | null; Nodes: { Name: string; HasWeight: boolean }[] };
+    Layout: {
+      Model: string;
+      WitnessSite: string | null;
+      Nodes: { Name: string; HasWeight: boolean }[];
+    };
     IsCurrent: boolean;
     Single: Score;
     Sites: Score;
@@ -40,7 +44,9 @@
   let problem = $state<string | null>(null);
   let showsAll = $state(false);
   const candidates = $derived(advice?.Candidates ?? []);
-  const columns = $derived(COLUMNS.filter(([key]) => candidates.some((candidate) => candidate[key].Cases > 0)));
+  const columns = $derived(
+    COLUMNS.filter(([key]) => candidates.some((candidate) => candidate[key].Cases > 0)),
+  );
   const hasSites = $derived(columns.some(([key]) => key === 'Sites'));
 
   onMount(() => {
@@ -93,7 +99,8 @@
       <li data-testid="recommendation">
         <Icon name="arrow" size={14} />
         <span>
-          <a href="#/quorum/validate">Validate Cluster</a> simulates the top-ranked configuration before recommending a change.
+          <a href="#/quorum/validate">Validate Cluster</a> simulates the top-ranked configuration before
+          recommending a change.
         </span>
       </li>
     </ul>
@@ -109,7 +116,11 @@
         <tbody>
           {#each candidates as candidate, index (index)}
             {#if showsAll || index < SHOWN_CANDIDATES || candidate.IsCurrent}
-              <tr class:selected={index === 0} data-testid="candidate" data-current={candidate.IsCurrent}>
+              <tr
+                class:selected={index === 0}
+                data-testid="candidate"
+                data-current={candidate.IsCurrent}
+              >
                 <td>{index + 1}</td>
                 <td>
                   {describe(candidate)}

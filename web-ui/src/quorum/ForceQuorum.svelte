@@ -11,7 +11,9 @@
 
   /** Nodes without quorum: all of them if it is lost, otherwise those that are down. */
   const candidates = $derived(
-    cluster.nodes.filter((node) => cluster.quorumLost || node.State === 'Down').map((node) => node.Name),
+    cluster.nodes
+      .filter((node) => cluster.quorumLost || node.State === 'Down')
+      .map((node) => node.Name),
   );
   /** Prefer a running node: its state is more recent. */
   const defaultNode = $derived(
@@ -23,7 +25,8 @@
   const node = $derived(candidates.includes(selected) ? selected : defaultNode);
   const isStopped = $derived(cluster.labNode(node)?.Process === 'stopped');
   const id = $props.id();
-  // The search links to this dialog, which also lets you force a minority while the majority has quorum.
+  // The search links to this dialog, which also lets you force a minority while the majority has
+  // quorum.
   $effect(() => {
     if (router.query.has('force')) dialog.showModal();
   });
@@ -50,7 +53,8 @@
   <h2 id="{id}-title">Force Quorum</h2>
   {#if candidates.length === 0}
     <p>
-      The cluster has quorum and all nodes are up. Force quorum only to recover after losing a majority of the votes.
+      The cluster has quorum and all nodes are up. Force quorum only to recover after losing a
+      majority of the votes.
     </p>
   {:else if cluster.lab === null}
     <p>On a surviving machine, run <code>cluster node start {node} --force-quorum</code>.</p>
@@ -68,19 +72,23 @@
     </label>
     <ul>
       {#if !isStopped}<li>
-          {node} is <strong>killed and restarted</strong>, because quorum can be forced only at startup.
+          {node} is <strong>killed and restarted</strong>, because quorum can be forced only at
+          startup.
         </li>{/if}
-      <li><strong>{node}</strong> forms a cluster on its own, and its configuration becomes authoritative.</li>
+      <li>
+        <strong>{node}</strong> forms a cluster on its own, and its configuration becomes authoritative.
+      </li>
       <li>Any configuration change that {node} missed <strong>is lost</strong>.</li>
       {#if cluster.quorumLost}
         <li>
-          Do this only if the other nodes cannot be recovered. If the nodes can be recovered, start them or restore
-          their network links instead.
+          Do this only if the other nodes cannot be recovered. If the nodes can be recovered, start
+          them or restore their network links instead.
         </li>
       {:else}
         <li>
-          The other nodes <strong>still have quorum</strong>. If you force quorum, two separate clusters will run until
-          the nodes reconnect. The cluster with forced quorum then takes precedence (event 5396).
+          The other nodes <strong>still have quorum</strong>. If you force quorum, two separate
+          clusters will run until the nodes reconnect. The cluster with forced quorum then takes
+          precedence (event 5396).
         </li>
       {/if}
     </ul>

@@ -1,6 +1,6 @@
 <!--
-  The lab's network: nodes on a ring and the witness beside them, or a matrix for many nodes. A click cuts or repairs
-  a link or storage path.
+  The lab's network: nodes on a ring and the witness beside them, or a matrix for many nodes. A
+  click cuts or repairs a link or storage path.
 -->
 <script lang="ts">
   import { restoreWitness, setStorage, type Action } from '../api/actions';
@@ -20,23 +20,39 @@
   const MAX_MENU_NODES = 16;
   const names = $derived(cluster.nodes.map((node) => node.Name));
   const witness = $derived(cluster.quorum?.Witness ?? null);
-  const positions = $derived(ringPositions(names, 62, names.length === 3 ? 64 : 56, names.length === 1 ? 0 : 42));
+  const positions = $derived(
+    ringPositions(names, 62, names.length === 3 ? 64 : 56, names.length === 1 ? 0 : 42),
+  );
   const links = $derived(linkPairs(names, cluster.lab?.Links ?? []));
-  const positionOf = (name: string) => positions.find((position) => position.name === name) ?? { name, x: 0, y: 0 };
+  const positionOf = (name: string) =>
+    positions.find((position) => position.name === name) ?? { name, x: 0, y: 0 };
   const WITNESS_POSITION = { x: 166, y: 44 };
-  const partitions = $derived(cluster.lab === null ? [] : findPartitions(cluster.lab, cluster.quorum));
+  const partitions = $derived(
+    cluster.lab === null ? [] : findPartitions(cluster.lab, cluster.quorum),
+  );
   const running = $derived(
-    new Set((cluster.lab?.Nodes ?? []).filter((node) => node.Process === 'running').map((node) => node.Name)),
+    new Set(
+      (cluster.lab?.Nodes ?? [])
+        .filter((node) => node.Process === 'running')
+        .map((node) => node.Name),
+    ),
   );
   const isRunning = (name: string) => running.has(name);
-  const cutWitness = $derived(cluster.lab?.CutDevices?.find((device) => device === cluster.quorum?.QuorumResource));
-  const isStorageCut = (name: string) => cutWitness !== undefined || cluster.labNode(name)?.StorageCut === true;
+  const cutWitness = $derived(
+    cluster.lab?.CutDevices?.find((device) => device === cluster.quorum?.QuorumResource),
+  );
+  const isStorageCut = (name: string) =>
+    cutWitness !== undefined || cluster.labNode(name)?.StorageCut === true;
   const toggleStorage = (name: string) =>
     cutWitness === undefined ? setStorage(name, !isStorageCut(name)) : restoreWitness(cutWitness);
 
-  const linkLabel = (link: Link) => (link.cut === 'none' ? 'intact' : link.cut === 'both' ? 'cut' : 'cut one way');
+  const linkLabel = (link: Link) =>
+    link.cut === 'none' ? 'intact' : link.cut === 'both' ? 'cut' : 'cut one way';
   const preview = (action: Action | null) =>
-    (ui.commandPreview = action === null ? null : ((sim.isActive ? action.lines?.join('; ') : null) ?? action.command));
+    (ui.commandPreview =
+      action === null
+        ? null
+        : ((sim.isActive ? action.lines?.join('; ') : null) ?? action.command));
   const perform = (action: Action) => void (cluster.canAct && ui.perform(action));
   function handleKeydown(event: KeyboardEvent, action: Action): void {
     if (event.key !== 'Enter' && event.key !== ' ') return;
@@ -63,7 +79,9 @@
           onblur={() => preview(null)}
         >
           <title>
-            Link {link.from} to {link.to}: {linkLabel(link)}. Click to {link.cut === 'none' ? 'cut' : 'restore'}.
+            Link {link.from} to {link.to}: {linkLabel(link)}. Click to {link.cut === 'none'
+              ? 'cut'
+              : 'restore'}.
           </title>
           <line class="reach" x1={a.x} y1={a.y} x2={b.x} y2={b.y} />
           <line
@@ -94,8 +112,11 @@
             onblur={() => preview(null)}
           >
             <title>
-              Storage path of {name}: {isStorageCut(name) ? 'cut' : isHost ? 'the witness votes there' : 'intact'}.
-              Click to {isStorageCut(name) ? 'restore' : 'cut'}.
+              Storage path of {name}: {isStorageCut(name)
+                ? 'cut'
+                : isHost
+                  ? 'the witness votes there'
+                  : 'intact'}. Click to {isStorageCut(name) ? 'restore' : 'cut'}.
             </title>
             <line
               class="reach"
@@ -138,7 +159,8 @@
           aria-label={position.name}
           style={timeline.colour(position.name)}
           onclick={() => ui.select({ Kind: 'Node', Name: position.name })}
-          onkeydown={(event) => event.key === 'Enter' && ui.select({ Kind: 'Node', Name: position.name })}
+          onkeydown={(event) =>
+            event.key === 'Enter' && ui.select({ Kind: 'Node', Name: position.name })}
         >
           <circle class="node-circle" cx={position.x} cy={position.y} r="17" />
           <text x={position.x} y={position.y}>
@@ -158,7 +180,12 @@
   {/if}
   {#if links.length > 0 && names.length <= MAX_MENU_NODES}
     <span class="menu">
-      <ActionMenu label="Links" object="to cut or restore" testid="link-menu" items={linkMenu(cluster.nodes)} />
+      <ActionMenu
+        label="Links"
+        object="to cut or restore"
+        testid="link-menu"
+        items={linkMenu(cluster.nodes)}
+      />
     </span>
   {/if}
   {#if partitions.length > 1}

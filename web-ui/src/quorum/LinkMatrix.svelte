@@ -1,4 +1,7 @@
-<!-- The links of many nodes as a matrix; an isolated node shows as a light stripe. A click cuts or repairs a link. -->
+<!--
+  The links of many nodes as a matrix; an isolated node shows as a light stripe. A click cuts or
+  repairs a link.
+-->
 <script lang="ts">
   import type { Link } from './ring-layout';
 
@@ -19,7 +22,10 @@
     const rows = names.map(() => new Uint8Array(names.length));
     for (const link of links) {
       const [a, b] = [indexByName.get(link.from) ?? 0, indexByName.get(link.to) ?? 0];
-      const value = link.cut === 'none' && isRunning(link.from) && isRunning(link.to) ? CONNECTED : DISCONNECTED;
+      const value =
+        link.cut === 'none' && isRunning(link.from) && isRunning(link.to)
+          ? CONNECTED
+          : DISCONNECTED;
       [(rows[a] ?? [])[b], (rows[b] ?? [])[a]] = [value, value];
     }
     return rows;
@@ -41,8 +47,15 @@
   function linkAt(event: MouseEvent & { currentTarget: SVGElement }): Link | null {
     const box = event.currentTarget.getBoundingClientRect();
     const nameAt = (fraction: number) => names[Math.floor(fraction * names.length)];
-    const [a, b] = [nameAt((event.clientX - box.left) / box.width), nameAt((event.clientY - box.top) / box.height)];
-    return links.find((link) => (link.from === a && link.to === b) || (link.from === b && link.to === a)) ?? null;
+    const [a, b] = [
+      nameAt((event.clientX - box.left) / box.width),
+      nameAt((event.clientY - box.top) / box.height),
+    ];
+    return (
+      links.find(
+        (link) => (link.from === a && link.to === b) || (link.from === b && link.to === a),
+      ) ?? null
+    );
   }
   function handleClick(event: MouseEvent & { currentTarget: SVGElement }): void {
     const link = linkAt(event);

@@ -37,7 +37,9 @@
   {:else if tab === 'arbitration' && name !== undefined}
     <TypeTestPage type={name} />
   {:else if tab !== undefined && !['arbitration', 'studies', 'validate'].includes(tab)}
-    <PageHeader tone="unknown" title="There is no page at this address">Choose one of the tabs above.</PageHeader>
+    <PageHeader tone="unknown" title="There is no page at this address">
+      Choose one of the tabs above.
+    </PageHeader>
   {:else if tab !== undefined && !simulator.isAvailable}
     <SimulatorUnavailable />
   {:else if tab === 'studies' && name === 'scenario'}

@@ -1,4 +1,7 @@
-<!-- The dialog that selects a disk, file share or cloud witness, or none. A failed change is rolled back. -->
+<!--
+  The dialog that selects a disk, file share or cloud witness, or none. A failed change is rolled
+  back.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { components } from '../../generated/openapi';
@@ -24,13 +27,22 @@
 
   let { quorum, onclose }: { quorum: Quorum; onclose: () => void } = $props();
 
-  const KINDS = { disk: 'Disk witness', share: 'File share witness', cloud: 'Cloud witness', none: 'No witness' };
+  const KINDS = {
+    disk: 'Disk witness',
+    share: 'File share witness',
+    cloud: 'Cloud witness',
+    none: 'No witness',
+  };
   /** ClusGroupTypeCoreCluster. */
   const CORE_GROUP_TYPE = 1;
   const id = $props.id();
   const initial = untrack(() => quorum);
   let kind = $state<keyof typeof KINDS>(
-    initial.Witness?.Kind === 'Cloud' ? 'cloud' : initial.Witness?.Kind === 'FileShare' ? 'share' : 'disk',
+    initial.Witness?.Kind === 'Cloud'
+      ? 'cloud'
+      : initial.Witness?.Kind === 'FileShare'
+        ? 'share'
+        : 'disk',
   );
   let diskName = $state(initial.QuorumResource);
   let isDiskOnly = $state(initial.QuorumType === 'DiskOnly');
@@ -44,7 +56,9 @@
   const coreGroup = $derived(
     cluster.groups.find(({ GroupType }) => GroupType === CORE_GROUP_TYPE)?.Name ?? 'Cluster Group',
   );
-  const allDisks = new Refreshed<components['schemas']['DiskView'][]>(() => (sim.isActive ? null : '/disks'));
+  const allDisks = new Refreshed<components['schemas']['DiskView'][]>(() =>
+    sim.isActive ? null : '/disks',
+  );
   /** A disk that belongs to a role cannot be the witness. */
   const disks = $derived([
     ...cluster.resources
@@ -59,26 +73,37 @@
       .map(({ Name }) => ({ name: Name, isSpare: true })),
   ]);
   const disk = $derived(disks.find(({ name }) => name === diskName) ?? disks[0]);
-  const share = $derived(cluster.resources.find(({ ResourceType }) => ResourceType === SHARE_TYPE)?.Name);
+  const share = $derived(
+    cluster.resources.find(({ ResourceType }) => ResourceType === SHARE_TYPE)?.Name,
+  );
   const shareParameters = new Refreshed<{ SharePath?: { Value: string } }>(() =>
     share === undefined ? null : `/resources/${encodeSegment(share)}/parameters`,
   );
   const currentPath = $derived(shareParameters.value?.SharePath?.Value);
-  const path = $derived(typedPath ?? currentPath ?? (cluster.lab?.Directory ? `${cluster.lab.Directory}/shared` : ''));
+  const path = $derived(
+    typedPath ?? currentPath ?? (cluster.lab?.Directory ? `${cluster.lab.Directory}/shared` : ''),
+  );
 
   const change = $derived.by((): WitnessChange | undefined => {
     if (kind === 'none') return { action: setQuorum('NodeMajority') };
-    if (kind === 'cloud') return createCloudWitness(unusedName(CLOUD_TYPE, names), usesLabServer ? undefined : account);
+    if (kind === 'cloud')
+      return createCloudWitness(unusedName(CLOUD_TYPE, names), usesLabServer ? undefined : account);
     if (kind === 'share') {
       if (share === undefined) return createShare(path, coreGroup);
       if (currentPath === undefined) return undefined;
-      return moveShare(path, { name: share, path: currentPath, isWitness: share === quorum.QuorumResource });
+      return moveShare(path, {
+        name: share,
+        path: currentPath,
+        isWitness: share === quorum.QuorumResource,
+      });
     }
     const model = isDiskOnly ? 'DiskOnly' : 'NodeAndDiskMajority';
     if (disk?.isSpare) return useDisk(model, unusedName('Witness Disk', names), disk.name);
     return disk && useDisk(model, disk.name);
   });
-  const isUnsupported = $derived(sim.isActive && change !== undefined && change.action.lines === undefined);
+  const isUnsupported = $derived(
+    sim.isActive && change !== undefined && change.action.lines === undefined,
+  );
 
   async function apply(event: SubmitEvent): Promise<void> {
     event.preventDefault();
@@ -105,7 +130,9 @@
       return null;
     }
     if (resource === undefined) return problem;
-    const failed = (await get(`/resources/${encodeSegment(resource)}`).catch(() => null)) as Resource | null;
+    const failed = (await get(`/resources/${encodeSegment(resource)}`).catch(
+      () => null,
+    )) as Resource | null;
     if (failed !== null && undo !== undefined) await ui.perform(undo);
     return failed?.State !== 'Online' && failed?.LastError
       ? `The witness could not be brought online: ${failed.LastError}`
@@ -158,7 +185,11 @@
         </label>{/if}
       {#if !usesLabServer}
         <label class="form-row">
-          <span>Storage account name</span><input class="input" required bind:value={account.AccountName} />
+          <span>Storage account name</span><input
+            class="input"
+            required
+            bind:value={account.AccountName}
+          />
         </label>
         <label class="form-row">
           <span>Storage account key</span><input
@@ -170,18 +201,35 @@
           />
         </label>
         <label class="form-row">
-          <span>Service endpoint</span><input class="input" required bind:value={account.Endpoint} />
+          <span>Service endpoint</span><input
+            class="input"
+            required
+            bind:value={account.Endpoint}
+          />
         </label>
       {/if}
     {:else}
       <p class="soft">Only the nodes vote (Node Majority).</p>
     {/if}
     <code class="soft">{appearance.command((running ?? change)?.action.command ?? '')}</code>
-    {#if isUnsupported}<p>To simulate this kind of witness, add a <code>witness</code> line to a scenario.</p>{/if}
+    {#if isUnsupported}<p>
+        To simulate this kind of witness, add a <code>witness</code> line to a scenario.
+      </p>{/if}
     {#if problem !== null}<p class="error-text" role="alert">{problem}</p>{/if}
     <div class="page-actions">
-      <button type="button" class="btn large push-right" disabled={running !== null} onclick={onclose}>Cancel</button>
-      <button class="btn main" disabled={change === undefined || isUnsupported} aria-busy={running !== null}>
+      <button
+        type="button"
+        class="btn large push-right"
+        disabled={running !== null}
+        onclick={onclose}
+      >
+        Cancel
+      </button>
+      <button
+        class="btn main"
+        disabled={change === undefined || isUnsupported}
+        aria-busy={running !== null}
+      >
         {running === null ? 'Apply' : 'Applying…'}
       </button>
     </div>

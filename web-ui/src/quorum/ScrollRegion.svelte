@@ -1,4 +1,6 @@
-<!-- Content that may be wider than its panel. It is a tab stop, so that the arrow keys can scroll it. -->
+<!--
+  Content that may be wider than its panel. It is a tab stop, so that the arrow keys can scroll it.
+-->
 <script lang="ts">
   import type { Snippet } from 'svelte';
 

@@ -1,4 +1,7 @@
-<!-- A block per vote, present ones on the left, with a line at the number needed. It leads to the quorum's page. -->
+<!--
+  A block per vote, present ones on the left, with a line at the number needed. It leads to the
+  quorum's page.
+-->
 <script lang="ts">
   import type { Quorum } from '../api/types';
   import { cluster } from '../stores/cluster.svelte';
@@ -68,9 +71,16 @@
       ></li>
     </ul>
   {:else}
-    <div class="bar" role="img" aria-label="{present} of {quorum.Votes} votes, {quorum.Needed} needed">
+    <div
+      class="bar"
+      role="img"
+      aria-label="{present} of {quorum.Votes} votes, {quorum.Needed} needed"
+    >
       <i class:full={present >= quorum.Votes} style:width="{(100 * present) / quorum.Votes}%"></i>
-      <span class="majority-mark" data-t="{quorum.Needed} needed" style:left="{(100 * quorum.Needed) / quorum.Votes}%"
+      <span
+        class="majority-mark"
+        data-t="{quorum.Needed} needed"
+        style:left="{(100 * quorum.Needed) / quorum.Votes}%"
       ></span>
     </div>
   {/if}

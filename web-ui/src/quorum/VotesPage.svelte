@@ -42,7 +42,11 @@
   <PageHeader tone="unknown" title="Waiting for the cluster">No node has responded yet.</PageHeader>
 {:else}
   {@const { Present, Votes, Needed, Witness: witness } = quorum}
-  <div data-testid="quorum-board" data-model={quorum.QuorumType} data-host={witness?.HostNode ?? ''}>
+  <div
+    data-testid="quorum-board"
+    data-model={quorum.QuorumType}
+    data-host={witness?.HostNode ?? ''}
+  >
     <PageHeader
       tone={!isKnown
         ? 'unknown'
@@ -60,10 +64,16 @@
         : QUORUM_MODELS[quorum.QuorumType as QuorumModel]?.[0]}{#if quorum.FixQuorum === 1}, <b>
           forced on {quorum.ForcedBy}
         </b>{/if}.
-      {#if isKnown && cluster.quorumLost}<b>No node has quorum.</b>{:else if isKnown && quorum.FixQuorum === 1}{timeline
-          .headline?.Title}{/if}
+      {#if isKnown && cluster.quorumLost}<b>
+          No node has quorum.
+        </b>{:else if isKnown && quorum.FixQuorum === 1}{timeline.headline?.Title}{/if}
       {#snippet below()}
-        <button type="button" class="btn" data-testid="quorum-set" onclick={() => router.setQuery({ configure: '' })}>
+        <button
+          type="button"
+          class="btn"
+          data-testid="quorum-set"
+          onclick={() => router.setQuery({ configure: '' })}
+        >
           Configure Cluster Quorum Settings…
         </button>
         <ForceQuorum />
@@ -91,13 +101,17 @@
                   </td>
                   <td class="wrap">
                     {voter.Why ??
-                      (isKnown && (!voter.Up || voter.Vote === 0) ? describeAbsence(voter.Node, voter.Vote > 0) : '')}
+                      (isKnown && (!voter.Up || voter.Vote === 0)
+                        ? describeAbsence(voter.Node, voter.Vote > 0)
+                        : '')}
                   </td>
                 </tr>
               {/each}
               {#if witness !== null}
                 <tr data-testid="voter-witness">
-                  <th scope="row"><NameLink kind="Resource" name={witness.Resource} /> <small>witness</small></th>
+                  <th scope="row">
+                    <NameLink kind="Resource" name={witness.Resource} /> <small>witness</small>
+                  </th>
                   <td class:error-text={isKnown && witness.DynamicWeight > 0 && !witness.Healthy}>
                     {voteText(witness.DynamicWeight > 0, witness.Healthy)}
                   </td>
@@ -128,12 +142,14 @@
               <li>{sentence}</li>
             {:else}
               <li>
-                No explanation is available, because the dashboard received outdated cluster information from a node.
+                No explanation is available, because the dashboard received outdated cluster
+                information from a node.
               </li>
             {/each}
           </ul>
           <p class="panel-note">
-            This summary only counts votes. <a href="#/quorum/validate">Validate Cluster</a> simulates each failure.
+            This summary only counts votes. <a href="#/quorum/validate">Validate Cluster</a> simulates
+            each failure.
           </p>
         </section>
       </div>
@@ -150,7 +166,11 @@
           All cluster properties
         </button>
         {#if showsProperties}
-          <ObjectProperties path="/cluster" title="Cluster properties" setAction={setClusterProperty} />
+          <ObjectProperties
+            path="/cluster"
+            title="Cluster properties"
+            setAction={setClusterProperty}
+          />
         {/if}
       </div>
     </div>

@@ -11,18 +11,25 @@ export interface Partition {
   hasWitness: boolean;
 }
 
-/** The partitions of a lab's running nodes, largest first. A link counts only if it works in both directions. */
+/**
+ * The partitions of a lab's running nodes, largest first. A link counts only if it works in both
+ * directions.
+ */
 export function findPartitions(lab: Lab, quorum: Quorum | null): Partition[] {
   const running = lab.Nodes.filter((node) => node.Process === 'running').map((node) => node.Name);
   const cut = new Set(
-    lab.Links.filter((link) => link.Cut).flatMap((link) => [`${link.From}>${link.To}`, `${link.To}>${link.From}`]),
+    lab.Links.filter((link) => link.Cut).flatMap((link) => [
+      `${link.From}>${link.To}`,
+      `${link.To}>${link.From}`,
+    ]),
   );
   const visited = new Set<string>();
   const partitions: Partition[] = [];
   for (const start of running) {
     if (visited.has(start)) continue;
     const nodes = new Set([start]);
-    for (const node of nodes) for (const other of running) if (!cut.has(`${node}>${other}`)) nodes.add(other);
+    for (const node of nodes)
+      for (const other of running) if (!cut.has(`${node}>${other}`)) nodes.add(other);
     nodes.forEach((name) => visited.add(name));
     const host = quorum?.Witness?.HostNode ?? null;
     const hasWitness = host !== null && nodes.has(host) && quorum?.Witness?.Healthy === true;
@@ -35,5 +42,7 @@ export function findPartitions(lab: Lab, quorum: Quorum | null): Partition[] {
       hasWitness,
     });
   }
-  return partitions.sort((a, b) => b.nodes.length - a.nodes.length || compareNames(a.nodes[0] ?? '', b.nodes[0] ?? ''));
+  return partitions.sort(
+    (a, b) => b.nodes.length - a.nodes.length || compareNames(a.nodes[0] ?? '', b.nodes[0] ?? ''),
+  );
 }

@@ -1,4 +1,7 @@
-/** The simulator as the quorum pages use it: a worker of their own, which holds a copy of the cluster that they examine. */
+/**
+ * The simulator as the quorum pages use it: a worker of their own, which holds a copy of the
+ * cluster that they examine.
+ */
 import { copyFields, fetchCopy } from '../sim/cluster-copy';
 import { EngineWorker } from '../sim/engine-worker';
 import { sim } from '../sim/sim.svelte';

@@ -15,7 +15,12 @@ export interface Link {
 }
 
 /** Positions on a ring centred on (x, y). */
-export function ringPositions(names: readonly string[], x: number, y: number, radius: number): NodePosition[] {
+export function ringPositions(
+  names: readonly string[],
+  x: number,
+  y: number,
+  radius: number,
+): NodePosition[] {
   return names.map((name, i) => {
     const angle = -Math.PI / 2 + (2 * Math.PI * i) / names.length;
     return { name, x: x + radius * Math.cos(angle), y: y + radius * Math.sin(angle) };
@@ -36,7 +41,11 @@ export function linkPairs(
     for (const to of names.slice(i + 1)) {
       const directions = [isCut(from, to), isCut(to, from)].filter((cut) => cut !== undefined);
       const cuts = directions.filter(Boolean).length;
-      result.push({ from, to, cut: cuts === 0 ? 'none' : cuts === directions.length ? 'both' : 'one' });
+      result.push({
+        from,
+        to,
+        cut: cuts === 0 ? 'none' : cuts === directions.length ? 'both' : 'one',
+      });
     }
   });
   return result;

@@ -1,4 +1,7 @@
-/** The votes that the vote meter shows. The service decides who has quorum; this only arranges what it reports. */
+/**
+ * The votes that the vote meter shows. The service decides who has quorum; this only arranges what
+ * it reports.
+ */
 
 import type { Quorum } from '../api/types';
 import { spanAt, type History } from '../timeline/history';
@@ -48,20 +51,24 @@ export function voteTokens(quorum: Quorum): VoteToken[] {
 const WITNESS = 'witness';
 
 /**
- * The answering node's report, with the votes taken from the history, which has the view of all nodes. The node's reasons
- * and explanation stay only as far as they are about those votes.
+ * The answering node's report, with the votes taken from the history, which has the view of all
+ * nodes. The node's reasons and explanation stay only as far as they are about those votes.
  */
 export function votesAt(reported: Quorum, history: History, time: number): Quorum {
   const span = spanAt(history.Quorum, time);
   if (span === undefined || span.Votes === 0) return reported;
   const isUp = (name: string) =>
-    ['Up', 'Paused'].includes(spanAt(history.Nodes.find((lane) => lane.Name === name)?.Spans, time)?.State ?? '');
+    ['Up', 'Paused'].includes(
+      spanAt(history.Nodes.find((lane) => lane.Name === name)?.Spans, time)?.State ?? '',
+    );
   const weightOf = (name: string) => Number(span.Voters.includes(name));
   const witness = spanAt(history.Witness, time);
-  // A node that has quorum learns of a loss a moment late, and a frozen one never. A forced one knows of no other side.
+  // A node that has quorum learns of a loss a moment late, and a frozen one never. A forced one
+  // knows of no other side.
   const isMistaken = ({ Node, Vote, Up }: Quorum['Voters'][number]) =>
     Up ? Vote > 0 && !span.Present.includes(Node) : span.State === 'Forced' && isUp(Node);
-  const isOutdated = reported.Quorate && (span.State === 'Lost' || reported.Voters.some(isMistaken));
+  const isOutdated =
+    reported.Quorate && (span.State === 'Lost' || reported.Voters.some(isMistaken));
   return {
     ...reported,
     Votes: span.Votes,
@@ -78,7 +85,10 @@ export function votesAt(reported: Quorum, history: History, time: number): Quoru
       DynamicWeight: weightOf(WITNESS),
       Healthy: witness?.State === 'Held',
       HostNode: witness?.Node ?? (reported.Quorate ? reported.Witness.HostNode : null),
-      Why: reported.Quorate && weightOf(WITNESS) === reported.Witness.DynamicWeight ? reported.Witness.Why : null,
+      Why:
+        reported.Quorate && weightOf(WITNESS) === reported.Witness.DynamicWeight
+          ? reported.Witness.Why
+          : null,
     },
   };
 }

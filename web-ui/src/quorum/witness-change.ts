@@ -1,4 +1,7 @@
-/** The steps that configure each kind of witness, including creating its resource, as Set-ClusterQuorum does. */
+/**
+ * The steps that configure each kind of witness, including creating its resource, as
+ * Set-ClusterQuorum does.
+ */
 import {
   combine,
   offlineResource,
@@ -52,7 +55,16 @@ export function createShare(path: string, group: string): WitnessChange {
   const create = action(
     '',
     '',
-    ['resource create', resource, '--group', group, '--type', SHARE_TYPE, '--param', `SharePath=${path}`],
+    [
+      'resource create',
+      resource,
+      '--group',
+      group,
+      '--type',
+      SHARE_TYPE,
+      '--param',
+      `SharePath=${path}`,
+    ],
     request('POST', ['resources'], {
       Name: resource,
       Group: group,
@@ -60,11 +72,20 @@ export function createShare(path: string, group: string): WitnessChange {
       Parameters: { SharePath: path },
     }),
   );
-  return { resource, action: steps(create, activateShare(resource)), undo: removeWitnessResource(resource) };
+  return {
+    resource,
+    action: steps(create, activateShare(resource)),
+    undo: removeWitnessResource(resource),
+  };
 }
 
-/** A cluster has at most one File Share Witness resource, so an existing one is given the new path. */
-export function moveShare(path: string, current: { name: string; path: string; isWitness: boolean }): WitnessChange {
+/**
+ * A cluster has at most one File Share Witness resource, so an existing one is given the new path.
+ */
+export function moveShare(
+  path: string,
+  current: { name: string; path: string; isWitness: boolean },
+): WitnessChange {
   const resource = current.name;
   const setPath = (value: string) =>
     steps(waiting(offlineResource(resource)), setResourceParameter(resource, 'SharePath', value));
@@ -84,13 +105,23 @@ export interface StorageAccount {
   Endpoint: string;
 }
 
-/** Creates a Cloud Witness resource and uses it. Without an account, a lab uses its own witness server. */
+/**
+ * Creates a Cloud Witness resource and uses it. Without an account, a lab uses its own witness
+ * server.
+ */
 export function createCloudWitness(resource: string, account?: StorageAccount): WitnessChange {
   // Commands are shown on screen, so the key is not part of the command.
   const options =
     account === undefined
       ? []
-      : ['--account-name', account.AccountName, '--access-key-file', 'KEY_FILE', '--endpoint', account.Endpoint];
+      : [
+          '--account-name',
+          account.AccountName,
+          '--access-key-file',
+          'KEY_FILE',
+          '--endpoint',
+          account.Endpoint,
+        ];
   const requests = [
     request('PUT', ['quorum', 'cloud-witness'], { Name: resource, ...account }, '?wait=60'),
     request('PUT', ['quorum'], { QuorumResource: resource }, `?wait=${WITNESS_WAIT_S}`),

@@ -16,17 +16,26 @@
   const CONTEXT_MS = 2000;
   const MAX_LINES = 500;
   const view = $derived(new HistoryView(new ReportSource(data)));
-  const roles = $derived(data.History.Roles.filter((lane) => lane.Spans.some((span) => span.State !== 'Empty')));
+  const roles = $derived(
+    data.History.Roles.filter((lane) => lane.Spans.some((span) => span.State !== 'Empty')),
+  );
   const longest = $derived(
     roles
       .flatMap(({ Name, Outages }) =>
-        Outages.map(({ From, To, IsExact }) => ({ Name, IsExact, ms: (To ?? data.History.To) - From })),
+        Outages.map(({ From, To, IsExact }) => ({
+          Name,
+          IsExact,
+          ms: (To ?? data.History.To) - From,
+        })),
       )
       .sort((a, b) => b.ms - a.ms)[0],
   );
   const lines = $derived.by(() => {
     if (view.incident === undefined) return [];
-    const [from, to] = [view.incident.From - CONTEXT_MS, (view.incident.To ?? Infinity) + CONTEXT_MS];
+    const [from, to] = [
+      view.incident.From - CONTEXT_MS,
+      (view.incident.To ?? Infinity) + CONTEXT_MS,
+    ];
     return (data.Lines ?? []).filter((line) => line.At >= from && line.At <= to);
   });
 </script>
@@ -45,7 +54,11 @@
 <div class="report-headline"><HeadlineText {view} /></div>
 <HistoryBoard {view}>
   {#snippet nodeRows()}
-    {#each data.History.Nodes as lane (lane.Name)}<NodeLaneRow {view} {lane} data-testid="node-{lane.Name}" />{/each}
+    {#each data.History.Nodes as lane (lane.Name)}<NodeLaneRow
+        {view}
+        {lane}
+        data-testid="node-{lane.Name}"
+      />{/each}
   {/snippet}
   {#snippet roleRows()}
     {#each roles as lane, i (i)}<RoleLaneRow {view} {lane} data-testid="group-{lane.Name}" />{/each}
@@ -58,7 +71,10 @@
       <summary>{formatCount(lines.length, 'log line')} for this incident</summary>
       <ol data-testid="log-lines">
         {#each lines.slice(0, MAX_LINES) as line, i (i)}
-          <li>{formatUtc(line.At).slice(11, 21)} {line.Node ?? ''} [{line.Component}] {line.Text}</li>
+          <li>
+            {formatUtc(line.At).slice(11, 21)}
+            {line.Node ?? ''} [{line.Component}] {line.Text}
+          </li>
         {/each}
         {#if lines.length > MAX_LINES}<li>and {lines.length - MAX_LINES} more</li>{/if}
       </ol>

@@ -1,6 +1,6 @@
 /**
- * Entry point of the standalone reports (`cluster scenario run --html`, `cluster import --html`). Each board's data is
- * embedded as JSON; nothing is fetched.
+ * Entry point of the standalone reports (`cluster scenario run --html`, `cluster import --html`).
+ * Each board's data is embedded as JSON; nothing is fetched.
  */
 import { mount } from 'svelte';
 import '../app.css';
@@ -15,6 +15,7 @@ for (const container of document.querySelectorAll<HTMLElement>('[data-history]')
   if (json == null) continue;
   container.replaceChildren();
   const data = JSON.parse(json) as ReportData | { Sequence: Sequence };
-  if ('Sequence' in data) mount(SequenceReport, { target: container, props: { sequence: data.Sequence } });
+  if ('Sequence' in data)
+    mount(SequenceReport, { target: container, props: { sequence: data.Sequence } });
   else mount(HistoryReport, { target: container, props: { data } });
 }

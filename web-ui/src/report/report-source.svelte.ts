@@ -1,9 +1,15 @@
-/** A complete history, from a scenario or from a real cluster's logs. The reader's choices are kept in memory. */
+/**
+ * A complete history, from a scenario or from a real cluster's logs. The reader's choices are kept
+ * in memory.
+ */
 import type { History } from '../timeline/history';
 import type { HistorySource, Range } from '../timeline/history-view.svelte';
 import { formatOffset, formatUtc } from '../ui/format';
 
-/** What `cluster scenario run --html` and `cluster import --html` embed, and the simulator returns for dropped logs. */
+/**
+ * What `cluster scenario run --html` and `cluster import --html` embed, and the simulator returns
+ * for dropped logs.
+ */
 export interface ReportData {
   History: History;
   /** When the scenario began. Logs have none; their times are UTC. */

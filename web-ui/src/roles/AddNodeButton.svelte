@@ -1,4 +1,6 @@
-<!-- In a simulation: adds a node. A live cluster needs a machine for that, so there it draws nothing. -->
+<!--
+  In a simulation: adds a node. A live cluster needs a machine for that, so there it draws nothing.
+-->
 <script lang="ts">
   import { sim } from '../sim/sim.svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -7,7 +9,9 @@
   let problem = $state('');
   let isBusy = $state(false);
   const name = $derived.by(() => {
-    const used = [...cluster.nodes, ...cluster.groups, ...cluster.resources].map((each) => each.Name.toLowerCase());
+    const used = [...cluster.nodes, ...cluster.groups, ...cluster.resources].map((each) =>
+      each.Name.toLowerCase(),
+    );
     let number = cluster.nodes.length + 1;
     while (used.includes(`n${number}`)) number++;
     return `n${number}`;
@@ -22,7 +26,14 @@
 </script>
 
 {#if sim.isActive}
-  <button type="button" class="btn" data-testid="add-node" title="join {name}" aria-busy={isBusy} onclick={add}>
+  <button
+    type="button"
+    class="btn"
+    data-testid="add-node"
+    title="join {name}"
+    aria-busy={isBusy}
+    onclick={add}
+  >
     <Icon name="plus" size={12} />Add node {name}
   </button>
   {#if problem !== ''}<span class="error-text" role="alert">{problem}</span>{/if}

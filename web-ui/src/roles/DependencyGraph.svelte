@@ -1,4 +1,7 @@
-<!-- The dependencies, in start order. With `onchange`, a line is dragged from a provider's dot to the resource that needs it. -->
+<!--
+  The dependencies, in start order. With `onchange`, a line is dragged from a provider's dot to the
+  resource that needs it.
+-->
 <script lang="ts">
   import { humanize, stateTone, TONE_ICONS } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
@@ -19,33 +22,46 @@
   let { resources, selected, onselect, stateOf, problemCount, onchange }: Props = $props();
 
   /** Only ids and dependencies affect the layout, so typing a name does not recompute it. */
-  const structure = $derived(JSON.stringify(resources.map(({ Id, DependsOn }) => ({ Id, DependsOn }))));
+  const structure = $derived(
+    JSON.stringify(resources.map(({ Id, DependsOn }) => ({ Id, DependsOn }))),
+  );
   const graph = $derived(layoutGraph(JSON.parse(structure) as Resource[]));
   const rem = (size: number) => `${size / 16}rem`;
   const find = (id: string) => resources.find((resource) => resource.Id === id);
 
   let canvas: HTMLElement;
-  let drag = $state<{ provider: string; to: Point; over: { dependent: string; set?: number } | null } | null>(null);
+  let drag = $state<{
+    provider: string;
+    to: Point;
+    over: { dependent: string; set?: number } | null;
+  } | null>(null);
   /** Why the last line was not drawn, and in which structure. */
   let refusal = $state<{ text: string; structure: string } | null>(null);
-  const obstacleOf = (id: string) => (drag === null ? null : connectionObstacle(resources, drag.provider, id));
+  const obstacleOf = (id: string) =>
+    drag === null ? null : connectionObstacle(resources, drag.provider, id);
   const dragText = $derived.by(() => {
     if (drag?.over == null) return '';
     const [provider, dependent] = [find(drag.provider)?.Name, find(drag.over.dependent)?.Name];
     const obstacle = obstacleOf(drag.over.dependent);
-    if (obstacle === 'cycle') return `This would create a cycle: ${provider} already depends on ${dependent}.`;
+    if (obstacle === 'cycle')
+      return `This would create a cycle: ${provider} already depends on ${dependent}.`;
     return obstacle === 'exists' ? `${dependent} already depends on ${provider}.` : '';
   });
 
   function dragTo(event: PointerEvent, provider: string): void {
     const frame = canvas.getBoundingClientRect();
     const scale = graph.width / frame.width;
-    const target = document.elementFromPoint(event.clientX, event.clientY)?.closest<HTMLElement>('[data-dependent]');
+    const target = document
+      .elementFromPoint(event.clientX, event.clientY)
+      ?.closest<HTMLElement>('[data-dependent]');
     const { dependent, set } = target?.dataset ?? {};
     drag = {
       provider,
       to: { x: (event.clientX - frame.left) * scale, y: (event.clientY - frame.top) * scale },
-      over: dependent === undefined ? null : { dependent, set: set === undefined ? undefined : Number(set) },
+      over:
+        dependent === undefined
+          ? null
+          : { dependent, set: set === undefined ? undefined : Number(set) },
     };
   }
   function beginDrag(event: PointerEvent & { currentTarget: HTMLElement }, provider: string): void {
@@ -64,7 +80,9 @@
   }
   function switchGate({ word, dependent, set }: Gate): void {
     const sets = find(dependent)?.DependsOn ?? [];
-    const split = sets.flatMap((providers, i) => (i === set ? providers.map((id) => [id]) : [providers]));
+    const split = sets.flatMap((providers, i) =>
+      i === set ? providers.map((id) => [id]) : [providers],
+    );
     onchange?.(dependent, word === 'and' ? [sets.flat()] : split);
   }
   function select(id: string): void {
@@ -76,7 +94,12 @@
 <svelte:window onkeydown={(event) => event.key === 'Escape' && (drag = null)} />
 
 <div class="frame" data-testid="dependency-graph">
-  <div class="canvas" bind:this={canvas} style:width={rem(graph.width)} style:height={rem(graph.height)}>
+  <div
+    class="canvas"
+    bind:this={canvas}
+    style:width={rem(graph.width)}
+    style:height={rem(graph.height)}
+  >
     <svg viewBox="0 0 {graph.width} {graph.height}" aria-hidden="true">
       {#each graph.lines as { path, tip, isAlternative, provider, dependent }, i (i)}
         <g class:selected={selected !== null && (provider === selected || dependent === selected)}>
@@ -113,7 +136,9 @@
         onclick={() => select(id)}
       >
         <b>
-          <span>{name || 'Unnamed'}</span>{#if problems > 0}<span class="badge">{problems}</span>{/if}
+          <span>{name || 'Unnamed'}</span>{#if problems > 0}<span class="badge">
+              {problems}
+            </span>{/if}
         </b>
         <small class:error-text={state === 'Failed'}>
           {#if state !== undefined}<Icon name={TONE_ICONS[stateTone(state)]} size={12} />{/if}

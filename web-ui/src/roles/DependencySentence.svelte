@@ -26,7 +26,11 @@
   );
   const candidates = $derived(
     resources
-      .map(({ Id: id, Name: name }) => ({ id, name, obstacle: connectionObstacle(resources, id, resource.Id) }))
+      .map(({ Id: id, Name: name }) => ({
+        id,
+        name,
+        obstacle: connectionObstacle(resources, id, resource.Id),
+      }))
       .filter(({ obstacle }) => obstacle === null || obstacle === 'cycle'),
   );
   const nameOf = (id: string) => resources.find((other) => other.Id === id)?.Name ?? id;
@@ -43,7 +47,9 @@
 
 {#snippet options()}
   {#each candidates as { id, name, obstacle } (id)}
-    <option value={id} disabled={obstacle !== null}>{name}{obstacle === null ? '' : ' (would create a cycle)'}</option>
+    <option value={id} disabled={obstacle !== null}>
+      {name}{obstacle === null ? '' : ' (would create a cycle)'}
+    </option>
   {/each}
 {/snippet}
 
@@ -82,7 +88,11 @@
     </span>{closes ? ') ' : ' '}
   {/each}
   <span class="input default">
-    <select bind:this={adder} aria-label="Add a dependency" onchange={(event) => add(event.currentTarget)}>
+    <select
+      bind:this={adder}
+      aria-label="Add a dependency"
+      onchange={(event) => add(event.currentTarget)}
+    >
       <option value="">Add…</option>{@render options()}
     </select>
   </span>

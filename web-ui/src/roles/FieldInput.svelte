@@ -1,4 +1,7 @@
-<!-- The control for one property: a choice, a duration with its unit, or text. An empty value is the default, in grey. -->
+<!--
+  The control for one property: a choice, a duration with its unit, or text. An empty value is the
+  default, in grey.
+-->
 <script lang="ts">
   import { DURATION_UNITS, fromMs, naturalUnit, toMs, type DurationUnit } from './durations';
   import type { Field } from './types';
@@ -16,22 +19,39 @@
     isInline?: boolean;
     onfocus?: () => void;
   }
-  let { field, value, onchange, id, describedBy, isInvalid = false, isInline = false, onfocus }: Props = $props();
+  let {
+    field,
+    value,
+    onchange,
+    id,
+    describedBy,
+    isInvalid = false,
+    isInline = false,
+    onfocus,
+  }: Props = $props();
 
   /** The text as it was typed, for as long as the value is the one that it gave. */
   let typed = $state<{ text: string; value: string; unit: DurationUnit } | null>(null);
   const current = $derived(typed?.value === value ? typed : null);
   const isDuration = $derived(field.Unit === 'ms');
   const isLargest = $derived(field.MaximumName != null && value === String(field.Maximum));
-  const unit = $derived(current?.unit ?? (isDuration ? naturalUnit(value || (field.Default ?? '')) : 'ms'));
-  const text = $derived(
-    current?.text ?? (isLargest ? field.MaximumName : isDuration ? fromMs(value ?? '', unit) : value) ?? '',
+  const unit = $derived(
+    current?.unit ?? (isDuration ? naturalUnit(value || (field.Default ?? '')) : 'ms'),
   );
-  const choices = $derived(field.Choices.map((choice) => ({ name: choice.Name, value: String(choice.Value) })));
+  const text = $derived(
+    current?.text ??
+      (isLargest ? field.MaximumName : isDuration ? fromMs(value ?? '', unit) : value) ??
+      '',
+  );
+  const choices = $derived(
+    field.Choices.map((choice) => ({ name: choice.Name, value: String(choice.Value) })),
+  );
   const placeholder = $derived.by(() => {
     if (value === null) return 'mixed';
-    if (field.Default == null) return field.DefaultNote ?? (field.Type === 'REG_MULTI_SZ' ? 'value1; value2' : '');
-    const shown = choices.find((choice) => choice.value === field.Default)?.name ?? fromMs(field.Default, unit);
+    if (field.Default == null)
+      return field.DefaultNote ?? (field.Type === 'REG_MULTI_SZ' ? 'value1; value2' : '');
+    const shown =
+      choices.find((choice) => choice.value === field.Default)?.name ?? fromMs(field.Default, unit);
     return isInline
       ? shown
       : `${isDuration || choices.length > 0 ? shown : field.Default} (${field.DefaultNote ?? 'default'})`;
@@ -42,13 +62,19 @@
   const hasRange = $derived(field.Maximum != null && field.Maximum < 2 ** 32 - 1);
 
   function change(newText: string, newUnit: DurationUnit): void {
-    const converted = newText.trim() === field.MaximumName ? String(field.Maximum) : toMs(newText, newUnit);
+    const converted =
+      newText.trim() === field.MaximumName ? String(field.Maximum) : toMs(newText, newUnit);
     typed = { text: newText, value: converted, unit: newUnit };
     if (converted !== value) onchange(converted);
   }
 </script>
 
-<span class="input" class:invalid={isInvalid} class:default={choices.length > 0 && !value} data-property={field.Name}>
+<span
+  class="input"
+  class:invalid={isInvalid}
+  class:default={choices.length > 0 && !value}
+  data-property={field.Name}
+>
   {#if choices.length > 0}
     <select
       {id}
@@ -60,8 +86,12 @@
       onchange={(event) => onchange(event.currentTarget.value)}
     >
       <option value="">{placeholder || 'not set'}{isInline && value ? ' (default)' : ''}</option>
-      {#each otherChoices as choice (choice.value)}<option value={choice.value}>{choice.name}</option>{/each}
-      {#if value && !choices.some((choice) => choice.value === value)}<option {value}>{value}</option>{/if}
+      {#each otherChoices as choice (choice.value)}<option value={choice.value}>
+          {choice.name}
+        </option>{/each}
+      {#if value && !choices.some((choice) => choice.value === value)}<option {value}>
+          {value}
+        </option>{/if}
     </select>
   {:else}
     <input

@@ -1,4 +1,7 @@
-<!-- The fields of one kind of property. The first few are shown, and those that are required, set or wrong. -->
+<!--
+  The fields of one kind of property. The first few are shown, and those that are required, set or
+  wrong.
+-->
 <script lang="ts">
   import { SvelteSet } from 'svelte/reactivity';
   import FieldRow from './FieldRow.svelte';
@@ -14,7 +17,15 @@
     /** Properties that the table lacks can be added by name. */
     isOpenEnded?: boolean;
   }
-  let { title, fields, values, onchange, problemsOf, shownAtFirst, isOpenEnded = false }: Props = $props();
+  let {
+    title,
+    fields,
+    values,
+    onchange,
+    problemsOf,
+    shownAtFirst,
+    isOpenEnded = false,
+  }: Props = $props();
 
   let isExpanded = $state(false);
   let otherName = $state('');
@@ -34,7 +45,8 @@
     field.Required ||
     touched.has(field.Name) ||
     problemsOf(keyOf(field.Name)).length > 0 ||
-    (field.Type !== 'REG_BINARY' && ![undefined, '', field.Default].includes(values[keyOf(field.Name)]));
+    (field.Type !== 'REG_BINARY' &&
+      ![undefined, '', field.Default].includes(values[keyOf(field.Name)]));
   const hiddenCount = $derived(all.length - all.filter(isShown).length);
 
   function change(name: string, value: string): void {
@@ -52,7 +64,12 @@
 <div class="heading">
   <h3>{title}</h3>
   {#if hiddenCount > 0 || isOpenEnded}
-    <button type="button" class="link" aria-expanded={isExpanded} onclick={() => (isExpanded = !isExpanded)}>
+    <button
+      type="button"
+      class="link"
+      aria-expanded={isExpanded}
+      onclick={() => (isExpanded = !isExpanded)}
+    >
       {isExpanded ? 'Show fewer' : hiddenCount > 0 ? `Show ${hiddenCount} more` : 'Add property'}
     </button>
   {/if}
@@ -67,7 +84,12 @@
 {/each}
 {#if isExpanded && isOpenEnded}
   <form class="other" onsubmit={addOther}>
-    <input class="input" aria-label="New property name" placeholder="New property name" bind:value={otherName} />
+    <input
+      class="input"
+      aria-label="New property name"
+      placeholder="New property name"
+      bind:value={otherName}
+    />
     <button class="btn">Add</button>
   </form>
 {/if}

@@ -1,4 +1,7 @@
-<!-- A property in a form: its name, its control, what is wrong with it, and its help while it has the focus. -->
+<!--
+  A property in a form: its name, its control, what is wrong with it, and its help while it has the
+  focus.
+-->
 <script lang="ts">
   import FieldInput from './FieldInput.svelte';
   import type { Field, Finding } from './types';
@@ -25,13 +28,26 @@
     {field.Name}
     {#if field.Required}<small>required</small>{/if}
   </label>
-  <FieldInput {id} {field} {value} {onchange} describedBy="{id}-notes" isInvalid={problems.length > 0} />
-  <div class="notes" class:long={problems.some((problem) => problem.Message.length > LONG_MESSAGE)} id="{id}-notes">
+  <FieldInput
+    {id}
+    {field}
+    {value}
+    {onchange}
+    describedBy="{id}-notes"
+    isInvalid={problems.length > 0}
+  />
+  <div
+    class="notes"
+    class:long={problems.some((problem) => problem.Message.length > LONG_MESSAGE)}
+    id="{id}-notes"
+  >
     {#each problems as { Message: message, Suggestion: suggestion }, i (i)}
       <p class="error-text" role="alert">
         {message}
         {#if suggestion != null}
-          <button type="button" class="link" onclick={() => accept(suggestion)}>Use {suggestion}</button>
+          <button type="button" class="link" onclick={() => accept(suggestion)}>
+            Use {suggestion}
+          </button>
         {/if}
       </p>
     {/each}

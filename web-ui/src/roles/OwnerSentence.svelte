@@ -16,9 +16,13 @@
   let sentence: HTMLElement;
   let dragged = $state<string | null>(null);
   const nodes = $derived(cluster.nodes.map((node) => node.Name));
-  const excluded = $derived(nodes.filter((node) => role.Resources.some((each) => each.ExcludedOwners.includes(node))));
+  const excluded = $derived(
+    nodes.filter((node) => role.Resources.some((each) => each.ExcludedOwners.includes(node))),
+  );
   const preferred = $derived(role.PreferredOwners.filter((node) => !excluded.includes(node)));
-  const allowed = $derived(nodes.filter((node) => !preferred.includes(node) && !excluded.includes(node)));
+  const allowed = $derived(
+    nodes.filter((node) => !preferred.includes(node) && !excluded.includes(node)),
+  );
 
   async function choose(node: string, select: HTMLSelectElement): Promise<void> {
     onplace(node, select.value as OwnerChoice);
@@ -59,16 +63,24 @@
       >
         {node}<span class="menu">
           <Icon name="down" size={12} />
-          <select aria-label="Owner setting for {node}" onchange={(event) => choose(node, event.currentTarget)}>
+          <select
+            aria-label="Owner setting for {node}"
+            onchange={(event) => choose(node, event.currentTarget)}
+          >
             <option value="">
-              {node} is {{ first: '', prefer: 'a preferred owner', allow: 'a possible owner', never: 'excluded' }[
-                choice
-              ]}
+              {node} is {{
+                first: '',
+                prefer: 'a preferred owner',
+                allow: 'a possible owner',
+                never: 'excluded',
+              }[choice]}
             </option>
             <option value="first">Make first preferred owner</option>
             <option value="prefer">Make last preferred owner</option>
             <option value="allow">Make possible owner only</option>
-            <option value="never" disabled={role.Resources.length === 0}>Exclude from possible owners</option>
+            <option value="never" disabled={role.Resources.length === 0}>
+              Exclude from possible owners
+            </option>
           </select>
         </span>
       </span>
@@ -80,7 +92,12 @@
   Preferred Owners: {@render place(preferred, 'prefer', ' then ', 'drag a node here')}<br />
   {preferred.length > 0 ? 'Other Possible Owners:' : 'Possible Owners:'}
   {@render place(allowed, 'allow', ' ', 'none')}
-  {#if role.Resources.length > 0}<br />Excluded: {@render place(excluded, 'never', ' ', 'drag a node here')}{/if}
+  {#if role.Resources.length > 0}<br />Excluded: {@render place(
+      excluded,
+      'never',
+      ' ',
+      'drag a node here',
+    )}{/if}
 </p>
 
 <style>

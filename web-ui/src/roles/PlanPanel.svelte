@@ -31,11 +31,19 @@
   <header>
     <h2>Preview</h2>
     <span class="segmented">
-      <button type="button" aria-pressed={!showsDocument} onclick={() => (showsDocument = false)}>Commands</button>
-      <button type="button" aria-pressed={showsDocument} onclick={() => (showsDocument = true)}>cluster.toml</button>
+      <button type="button" aria-pressed={!showsDocument} onclick={() => (showsDocument = false)}>
+        Commands
+      </button>
+      <button type="button" aria-pressed={showsDocument} onclick={() => (showsDocument = true)}>
+        cluster.toml
+      </button>
     </span>
     <span class="push-right">
-      <CopyButton text={() => lines.map((line) => `${line.text}\n`).join('')} label="Copy the text" caption="Copy" />
+      <CopyButton
+        text={() => lines.map((line) => `${line.text}\n`).join('')}
+        label="Copy the text"
+        caption="Copy"
+      />
     </span>
   </header>
   <div class="text">
@@ -51,18 +59,24 @@
         <p>Fix the problems in the draft to see the complete preview.</p>
       {:else if showsDocument}
         <p>
-          This file contains the role's configuration, including your changes. Running <code>cluster apply</code> updates
-          the cluster from the file but never removes anything.
+          This file contains the role's configuration, including your changes. Running <code>
+            cluster apply
+          </code> updates the cluster from the file but never removes anything.
         </p>
       {:else if lines.length === 0}
         <p>
-          There are no pending changes. As you edit the role, the commands that would apply your changes appear here.
+          There are no pending changes. As you edit the role, the commands that would apply your
+          changes appear here.
         </p>
       {/if}
     {/if}
   </div>
   <label class="panel-note">
-    <input type="checkbox" checked={editor.start} onchange={(event) => onstart(event.currentTarget.checked)} />
+    <input
+      type="checkbox"
+      checked={editor.start}
+      onchange={(event) => onstart(event.currentTarget.checked)}
+    />
     Bring all resources online after applying the changes
   </label>
 </section>

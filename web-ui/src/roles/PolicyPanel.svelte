@@ -1,4 +1,7 @@
-<!-- Owners, restart, failover and failback as labelled fields. The field that has the focus is explained below. -->
+<!--
+  Owners, restart, failover and failback as labelled fields. The field that has the focus is
+  explained below.
+-->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import AddNodeButton from './AddNodeButton.svelte';
@@ -29,18 +32,31 @@
   const isOfResources = (name: string) => (RESTART_PROPERTIES as readonly string[]).includes(name);
   const fieldOf = (name: string) =>
     (isOfResources(name) ? resourceFields : groupFields).find((field) => field.Name === name);
-  const valueOf = (name: string) => (isOfResources(name) ? sharedProperty(role, name) : (role.Properties[name] ?? ''));
-  const effective = (name: string) => (valueOf(name) === '' ? fieldOf(name)?.Default : valueOf(name));
+  const valueOf = (name: string) =>
+    isOfResources(name) ? sharedProperty(role, name) : (role.Properties[name] ?? '');
+  const effective = (name: string) =>
+    valueOf(name) === '' ? fieldOf(name)?.Default : valueOf(name);
   const problemsOf = (names: readonly string[]) =>
-    editor.problems.filter((problem) => problem.Part === 'Properties' && names.includes(problem.Property ?? ''));
-  const ownerWarnings = $derived(editor.plan?.Warnings.filter((warning) => warning.Part === 'Owners'));
+    editor.problems.filter(
+      (problem) => problem.Part === 'Properties' && names.includes(problem.Property ?? ''),
+    );
+  const ownerWarnings = $derived(
+    editor.plan?.Warnings.filter((warning) => warning.Part === 'Owners'),
+  );
 
   function change(name: string, value: string): void {
     edit((draft) =>
-      (isOfResources(name) ? draft.Resources : [draft]).forEach((each) => (each.Properties[name] = value)),
+      (isOfResources(name) ? draft.Resources : [draft]).forEach(
+        (each) => (each.Properties[name] = value),
+      ),
     );
   }
-  function describeDefault({ Default: value, DefaultNote: note, Unit: unit, Choices: choices }: Field): string {
+  function describeDefault({
+    Default: value,
+    DefaultNote: note,
+    Unit: unit,
+    Choices: choices,
+  }: Field): string {
     const named = choices.find((choice) => String(choice.Value) === value)?.Name;
     const amount =
       unit === 'ms' && value
@@ -71,9 +87,13 @@
   <div class="part">
     <OwnerSentence
       {role}
-      onplace={(node, choice, before) => edit((draft) => placeOwner(draft, nodes, node, choice, before))}
+      onplace={(node, choice, before) =>
+        edit((draft) => placeOwner(draft, nodes, node, choice, before))}
     />
-    <Problems problems={editor.problems.filter((problem) => problem.Part === 'Owners')} warnings={ownerWarnings} />
+    <Problems
+      problems={editor.problems.filter((problem) => problem.Part === 'Owners')}
+      warnings={ownerWarnings}
+    />
   </div>
   <div class="part">
     {#if role.Resources.length > 0 && resourceFields.length > 0}

@@ -3,12 +3,18 @@
   import Icon from '../ui/Icon.svelte';
   import type { Finding } from './types';
 
-  let { problems, warnings = [] }: { problems: readonly Finding[]; warnings?: readonly Finding[] } = $props();
-  const messages = (findings: readonly Finding[]) => new Set(findings.map((finding) => finding.Message));
+  let { problems, warnings = [] }: { problems: readonly Finding[]; warnings?: readonly Finding[] } =
+    $props();
+  const messages = (findings: readonly Finding[]) =>
+    new Set(findings.map((finding) => finding.Message));
 </script>
 
-{#each messages(problems) as message (message)}<p class="error-text" role="alert">{message}</p>{/each}
-{#each messages(warnings) as message (message)}<p class="warning"><Icon name="warning" size={12} />{message}</p>{/each}
+{#each messages(problems) as message (message)}<p class="error-text" role="alert">
+    {message}
+  </p>{/each}
+{#each messages(warnings) as message (message)}<p class="warning">
+    <Icon name="warning" size={12} />{message}
+  </p>{/each}
 
 <style>
   p {

@@ -1,4 +1,7 @@
-<!-- The side pane of the role editor: the name, the properties and the possible owners of one resource. -->
+<!--
+  The side pane of the role editor: the name, the properties and the possible owners of one
+  resource.
+-->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { objectHref } from '../ui/routes';
@@ -21,10 +24,15 @@
   const table = $derived(editor.tables[resource.ResourceType]);
   const nodes = $derived(cluster.nodes.map((node) => node.Name));
   const running = $derived(cluster.resources.find((each) => each.Id === resource.Id));
-  const description = $derived(editor.form?.Types.find((type) => type.Name === resource.ResourceType)?.Description);
-  const problems = (part: Finding['Part'], property?: string) => editor.problemsAt(resource.Id, part, property);
+  const description = $derived(
+    editor.form?.Types.find((type) => type.Name === resource.ResourceType)?.Description,
+  );
+  const problems = (part: Finding['Part'], property?: string) =>
+    editor.problemsAt(resource.Id, part, property);
   const warnings = $derived(
-    editor.plan?.Warnings.filter((each) => each.Resource === resource.Id && each.Part === 'Parameters'),
+    editor.plan?.Warnings.filter(
+      (each) => each.Resource === resource.Id && each.Part === 'Parameters',
+    ),
   );
 </script>
 
@@ -32,8 +40,15 @@
   <h2>{resource.Name || 'Unnamed'}</h2>
   <span>{resource.ResourceType}</span>
   <span class="push-right">
-    {#if running !== undefined}<a class="btn bare compact" href={objectHref('Resource', running.Name)}>Open</a>{/if}
-    <button type="button" class="btn bare compact" data-testid="remove-resource" onclick={onremove}>Remove</button>
+    {#if running !== undefined}<a
+        class="btn bare compact"
+        href={objectHref('Resource', running.Name)}
+      >
+        Open
+      </a>{/if}
+    <button type="button" class="btn bare compact" data-testid="remove-resource" onclick={onremove}>
+      Remove
+    </button>
   </span>
 </header>
 <div class="form" data-testid="resource-form">
@@ -53,7 +68,9 @@
       value={resource.Name}
       oninput={({ currentTarget: { value } }) => edit((draft) => (draft.Name = value))}
     />
-    {#each problems('Name') as problem, i (i)}<p class="error-text" role="alert">{problem.Message}</p>{/each}
+    {#each problems('Name') as problem, i (i)}<p class="error-text" role="alert">
+        {problem.Message}
+      </p>{/each}
   </div>
   {#if table === undefined}
     <p class="note">Loading properties…</p>
@@ -93,7 +110,9 @@
         </label>
       {/each}
     </span>
-    {#each problems('Owners') as problem, i (i)}<p class="error-text" role="alert">{problem.Message}</p>{/each}
+    {#each problems('Owners') as problem, i (i)}<p class="error-text" role="alert">
+        {problem.Message}
+      </p>{/each}
   </div>
 </div>
 

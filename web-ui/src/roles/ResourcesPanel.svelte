@@ -1,4 +1,7 @@
-<!-- The upper half of the role editor: the types, the dependency graph, and the form of the selected resource. -->
+<!--
+  The upper half of the role editor: the types, the dependency graph, and the form of the selected
+  resource.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -34,12 +37,16 @@
   let graphPane: HTMLElement;
   const types = $derived(editor.form?.Types ?? []);
   const templates = $derived(
-    TEMPLATES.filter((each) => each.resources.every(({ type }) => types.some(({ Name }) => Name === type))),
+    TEMPLATES.filter((each) =>
+      each.resources.every(({ type }) => types.some(({ Name }) => Name === type)),
+    ),
   );
   const removed = $derived(
     editor.base?.Resources.filter(({ Id }) => !role.Resources.some((each) => each.Id === Id)) ?? [],
   );
-  const states = $derived(new Map(cluster.resources.map((resource) => [resource.Id, resource.State])));
+  const states = $derived(
+    new Map(cluster.resources.map((resource) => [resource.Id, resource.State])),
+  );
 
   // The page of a type links here with its name.
   $effect(() => {
@@ -56,7 +63,10 @@
   }
   function add(type: string): void {
     const used = [...role.Resources, ...cluster.resources].map((resource) => resource.Name);
-    const name = unusedName(`${role.Name.trim()} ${SUFFIXES[type] ?? type.replace(/^Generic /, '')}`.trim(), used);
+    const name = unusedName(
+      `${role.Name.trim()} ${SUFFIXES[type] ?? type.replace(/^Generic /, '')}`.trim(),
+      used,
+    );
     edit((draft) => onselect(addResource(draft, name, type, derivedParameters(type, draft.Name))));
   }
   function startFrom(template: Template): void {
@@ -78,10 +88,16 @@
       const isKept = (id: string) => draft.Resources.some((resource) => resource.Id === id);
       for (const before of editor.base?.Resources ?? []) {
         const resource = draft.Resources.find(({ Id }) => Id === before.Id);
-        if (resource !== undefined && (before === original || before.DependsOn.flat().includes(original.Id)))
-          resource.DependsOn = before.DependsOn.map((set) => set.filter(isKept)).filter((set) => set.length > 0);
+        if (
+          resource !== undefined &&
+          (before === original || before.DependsOn.flat().includes(original.Id))
+        )
+          resource.DependsOn = before.DependsOn.map((set) => set.filter(isKept)).filter(
+            (set) => set.length > 0,
+          );
       }
-      const position = ({ Id }: ResourceDraft) => editor.base?.Resources.findIndex((each) => each.Id === Id) ?? -1;
+      const position = ({ Id }: ResourceDraft) =>
+        editor.base?.Resources.findIndex((each) => each.Id === Id) ?? -1;
       draft.Resources.sort((a, b) => (position(a) >>> 0) - (position(b) >>> 0));
     });
     onselect(original.Id);
@@ -98,13 +114,15 @@
     <header>
       <h2>Dependencies</h2>
       <span>
-        To add a dependency, drag from the dot on a resource to the resource that depends on it. Click “and” or “or” to
-        change the operator.
+        To add a dependency, drag from the dot on a resource to the resource that depends on it.
+        Click “and” or “or” to change the operator.
       </span>
     </header>
     {#if role.Resources.length === 0}
       <div class="empty">
-        <p>Add a resource from the list{templates.length > 0 ? ', or start from a template.' : '.'}</p>
+        <p>
+          Add a resource from the list{templates.length > 0 ? ', or start from a template.' : '.'}
+        </p>
         <p>
           {#each templates as template (template.title)}
             <button
@@ -119,7 +137,9 @@
         </p>
       </div>
     {:else}
-      <p class="order faint" aria-hidden="true"><span>starts first</span><span>starts last</span></p>
+      <p class="order faint" aria-hidden="true">
+        <span>starts first</span><span>starts last</span>
+      </p>
       <DependencyGraph
         resources={role.Resources}
         selected={selected?.Id ?? null}
@@ -145,8 +165,12 @@
     {#each removed as resource (resource.Id)}
       <footer class="removed" data-testid="removed-resource">
         <b>{resource.Name}</b> will be deleted.
-        <button type="button" class="link" onclick={() => restore(resource)}>Keep {resource.Name}</button>
-        <Problems problems={editor.problems.filter((problem) => problem.Resource === resource.Id)} />
+        <button type="button" class="link" onclick={() => restore(resource)}>
+          Keep {resource.Name}
+        </button>
+        <Problems
+          problems={editor.problems.filter((problem) => problem.Resource === resource.Id)}
+        />
       </footer>
     {/each}
   </div>

@@ -34,7 +34,9 @@
 
   const role = $derived(editor.draft);
   const group = $derived(cluster.groups.find((each) => each.Id === role?.Id));
-  const failed = $derived(cluster.resources.find((each) => each.OwnerGroup === group?.Name && each.State === 'Failed'));
+  const failed = $derived(
+    cluster.resources.find((each) => each.OwnerGroup === group?.Name && each.State === 'Failed'),
+  );
   const shares = $derived(
     sim.isActive
       ? []
@@ -48,19 +50,33 @@
   );
   const isTrial = $derived(router.query.has('simulation') && !sim.isActive);
   const verb = $derived(
-    editor.base === null ? `Create ${role?.Name ?? ''}` : editor.interruption === null ? 'Apply' : 'Apply again',
+    editor.base === null
+      ? `Create ${role?.Name ?? ''}`
+      : editor.interruption === null
+        ? 'Apply'
+        : 'Apply again',
   );
   const canApply = $derived(editor.isEdited && cluster.canAct && !editor.isApplying);
   const title = $derived(name === null ? 'Configure Role' : (editor.base?.Name ?? name));
   /** What of the cluster shows in the form or bears on the plan. */
   const clusterText = $derived(
     JSON.stringify([
-      [cluster.groups.length, cluster.resources.length, cluster.info?.Quorate, cluster.connection.kind],
+      [
+        cluster.groups.length,
+        cluster.resources.length,
+        cluster.info?.Quorate,
+        cluster.connection.kind,
+      ],
       cluster.nodes.map((node) => [node.Name, node.State]),
       [group?.Name, group?.State, group?.OwnerNode, group?.PreferredOwners],
       cluster.resources
         .filter((resource) => resource.OwnerGroup === group?.Name)
-        .map((resource) => [resource.Name, resource.State, resource.DependencyExpression, resource.PossibleOwners]),
+        .map((resource) => [
+          resource.Name,
+          resource.State,
+          resource.DependencyExpression,
+          resource.PossibleOwners,
+        ]),
     ]),
   );
 
@@ -69,15 +85,23 @@
     return () => clearTimeout(timer);
   };
   $effect(() => editor.save());
-  $effect(() => (editor.isPlanCurrent || editor.changeText === '' ? undefined : later(() => editor.replan())));
+  $effect(() =>
+    editor.isPlanCurrent || editor.changeText === '' ? undefined : later(() => editor.replan()),
+  );
   $effect(() => (clusterText === '' ? undefined : later(() => editor.refresh())));
   // Menus elsewhere link to a part of the editor.
   void opened.then(tick).then(() => {
-    const part = router.query.has('add') ? 'type-palette' : router.query.has('policy') ? 'policy' : null;
-    if (part !== null) document.querySelector<HTMLElement>(`[data-testid="${part}"] :is(button, select)`)?.focus();
+    const part = router.query.has('add')
+      ? 'type-palette'
+      : router.query.has('policy')
+        ? 'policy'
+        : null;
+    if (part !== null)
+      document.querySelector<HTMLElement>(`[data-testid="${part}"] :is(button, select)`)?.focus();
   });
 
-  const edit = (change: (draft: RoleDraft) => void) => void (editor.draft !== null && change(editor.draft));
+  const edit = (change: (draft: RoleDraft) => void) =>
+    void (editor.draft !== null && change(editor.draft));
   const select = (id: string) => router.setQuery({ resource: id });
 
   async function showFirstProblem(): Promise<void> {
@@ -116,7 +140,12 @@
     : [['Roles', '#/roles'], [title]]}
 />
 {#if editor.isMissing && !editor.isEdited}
-  <NotFound kind="role" name={name ?? ''} known={cluster.groups.map((each) => each.Name)} objectKind="Group" />
+  <NotFound
+    kind="role"
+    name={name ?? ''}
+    known={cluster.groups.map((each) => each.Name)}
+    objectKind="Group"
+  />
 {:else if role === null}
   <PageHeader tone="unknown" {title}>{editor.error ?? 'Loading the role…'}</PageHeader>
 {:else if isTrial}
@@ -139,12 +168,17 @@
         />
       </h1>
       <div class="messages">
-        <Problems problems={[...editor.problemsAt(null, 'Name'), ...editor.problemsAt(null, 'Whole')]} />
+        <Problems
+          problems={[...editor.problemsAt(null, 'Name'), ...editor.problemsAt(null, 'Whole')]}
+        />
       </div>
       <p data-testid="page-summary">
         {#if group !== undefined}
           <span class="role-state" data-testid="role-state">
-            <StateLabel state={group.State} isLastKnown={cluster.quorumLost || cluster.isUnreachable} /> on
+            <StateLabel
+              state={group.State}
+              isLastKnown={cluster.quorumLost || cluster.isUnreachable}
+            /> on
             <NodeName name={group.OwnerNode} />.
           </span>
         {/if}
@@ -154,7 +188,12 @@
           </button>
         {/if}
         {#if count > 0}
-          <button type="button" class="link error-text" data-testid="problem-count" onclick={showFirstProblem}>
+          <button
+            type="button"
+            class="link error-text"
+            data-testid="problem-count"
+            onclick={showFirstProblem}
+          >
             {count === 1 ? '1 problem found.' : `${count} problems found.`}
           </button>
         {/if}
@@ -162,10 +201,11 @@
         {#if editor.interruption?.done === null}
           <b>Some changes may not have been applied.</b> Apply the draft again to make the remaining changes.
         {:else if editor.interruption !== null}
-          <b>{editor.interruption.done} of {editor.interruption.total} commands completed.</b> Apply the draft again to make
-          the remaining changes.
+          <b>{editor.interruption.done} of {editor.interruption.total} commands completed.</b> Apply the
+          draft again to make the remaining changes.
         {:else if editor.isEdited}
-          Nothing changes in the {sim.isActive ? 'simulation' : 'cluster'} until you {editor.base === null
+          Nothing changes in the {sim.isActive ? 'simulation' : 'cluster'} until you {editor.base ===
+          null
             ? 'create the role'
             : 'apply the draft'}.
         {:else}
@@ -184,7 +224,12 @@
         />
       {/if}
       {#if editor.isEdited}
-        <button type="button" class="btn bare large" data-testid="discard-draft" onclick={() => editor.discard()}>
+        <button
+          type="button"
+          class="btn bare large"
+          data-testid="discard-draft"
+          onclick={() => editor.discard()}
+        >
           Discard draft
         </button>
       {/if}
@@ -207,7 +252,9 @@
         aria-busy={editor.isApplying}
         onclick={apply}
       >
-        <span>{editor.isApplying ? 'Applying…' : verb}{sim.isActive ? ' in the simulation' : ''}</span>
+        <span>
+          {editor.isApplying ? 'Applying…' : verb}{sim.isActive ? ' in the simulation' : ''}
+        </span>
       </button>
     </div>
   </div>
@@ -216,7 +263,11 @@
     <ResourcesPanel {editor} {role} {edit} {selected} onselect={select} />
     <div class="columns">
       <PolicyPanel {editor} {role} {edit} />
-      <PlanPanel {editor} selected={selected?.Id ?? null} onstart={(start) => (editor.start = start)} />
+      <PlanPanel
+        {editor}
+        selected={selected?.Id ?? null}
+        onstart={(start) => (editor.start = start)}
+      />
     </div>
   </div>
 {/if}

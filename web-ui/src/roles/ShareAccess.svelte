@@ -1,4 +1,7 @@
-<!-- How to connect to a file share. Only the resource knows its port and login file, and it logs them when it comes online. -->
+<!--
+  How to connect to a file share. Only the resource knows its port and login file, and it logs them
+  when it comes online.
+-->
 <script lang="ts">
   import { encodeSegment } from '../api/client';
   import type { Trace } from '../api/types';

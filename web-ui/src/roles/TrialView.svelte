@@ -1,4 +1,7 @@
-<!-- A draft, tried on a copy of the cluster: how it starts, what faults do to it, and what that rests on. -->
+<!--
+  A draft, tried on a copy of the cluster: how it starts, what faults do to it, and what that rests
+  on.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { errorText } from '../api/error-text';
@@ -29,15 +32,24 @@
   let { editor, role, verb, onleave }: Props = $props();
 
   let guesses = $state.raw<Record<string, number>>({});
-  let result = $state.raw<{ copy: ClusterCopy; setup: string[]; trial: RoleTrial; warnings: Finding[] } | null>(null);
-  /** What applying the draft does by itself; then one for each of the trial's faults. A text is an error. */
+  let result = $state.raw<{
+    copy: ClusterCopy;
+    setup: string[];
+    trial: RoleTrial;
+    warnings: Finding[];
+  } | null>(null);
+  /**
+   * What applying the draft does by itself; then one for each of the trial's faults. A text is an
+   * error.
+   */
   let ofApplying = $state.raw<Forecast | string | null>(null);
   let ofFaults = $state.raw<(Forecast | string)[]>([]);
   let problem = $state<string | null>(null);
 
   const trial = $derived(result?.trial ?? null);
   const isDone = $derived(
-    problem !== null || (trial !== null && ofApplying !== null && ofFaults.length === trial.Faults.length),
+    problem !== null ||
+      (trial !== null && ofApplying !== null && ofFaults.length === trial.Faults.length),
   );
   const forecasts = $derived(ofFaults.filter((each) => typeof each !== 'string'));
   const ownPart = (forecast: Forecast) => forecast.Groups.find((group) => group.Name === role.Name);
@@ -55,11 +67,15 @@
       : `${start}${staysDown(death) ? ' but would not' : ' and'} survive the loss of its node`;
   });
   const startMaxMs = $derived(
-    1.25 * Math.max(1, ...(trial?.Resources.map((each) => each.OnlineMs ?? each.CalledMs ?? 0) ?? [])),
+    1.25 *
+      Math.max(1, ...(trial?.Resources.map((each) => each.OnlineMs ?? each.CalledMs ?? 0) ?? [])),
   );
-  const outageMaxMs = $derived(1.15 * Math.max(1000, ...forecasts.map((each) => ownPart(each)?.Outage?.MaxMs ?? 0)));
+  const outageMaxMs = $derived(
+    1.15 * Math.max(1000, ...forecasts.map((each) => ownPart(each)?.Outage?.MaxMs ?? 0)),
+  );
   const slowest = $derived(trial?.Resources.toSorted((a, b) => b.TakesMs - a.TakesMs));
-  const withSource = (source: string) => trial?.Resources.filter((each) => each.Source === source) ?? [];
+  const withSource = (source: string) =>
+    trial?.Resources.filter((each) => each.Source === source) ?? [];
   const percent = (ms: number, maxMs = startMaxMs) => `${(100 * ms) / maxMs}%`;
   /** Round times, at most six, that leave room for their labels. */
   function ticks(maxMs: number): number[] {
@@ -81,19 +97,31 @@
     return () => (abort.abort(), worker.terminate());
   });
 
-  async function run(worker: EngineWorker, guesses: Record<string, number>, signal: AbortSignal): Promise<void> {
+  async function run(
+    worker: EngineWorker,
+    guesses: Record<string, number>,
+    signal: AbortSignal,
+  ): Promise<void> {
     [problem, ofApplying, ofFaults] = [null, null, []];
     const change = { ...(JSON.parse(editor.changeText) as RoleChange), Start: true };
     const [plan, copy] = await Promise.all([planRole(change, editor.tables), fetchCopy()]);
     if (signal.aborted) return;
-    if (plan.Problems.length > 0) throw new Error(`The draft has a problem: ${plan.Problems[0]?.Message}`);
+    if (plan.Problems.length > 0)
+      throw new Error(`The draft has a problem: ${plan.Problems[0]?.Message}`);
     const setup = plan.Steps.map((step) => step.Command);
     const request = { ...copyFields(copy), setup, role: change.Draft.Name, guesses };
     const trial = await worker.call<RoleTrial>({ call: { TryRole: request } });
-    result = { copy: { ...copy, Conditions: trial.Conditions }, setup, trial, warnings: plan.Warnings };
+    result = {
+      copy: { ...copy, Conditions: trial.Conditions },
+      setup,
+      trial,
+      warnings: plan.Warnings,
+    };
     const forecast = (question: { setup?: string[]; lines: string[]; runs?: number }) =>
       worker
-        .call<Forecast>({ call: { Forecast: { state: copy.State, conditions: trial.Conditions, ...question } } })
+        .call<Forecast>({
+          call: { Forecast: { state: copy.State, conditions: trial.Conditions, ...question } },
+        })
         .catch(errorText);
     ofApplying = setup.length === 0 ? '' : await forecast({ lines: setup, runs: 3 });
     for (const { Lines: lines } of trial.Faults) {
@@ -132,7 +160,8 @@
 
 <PageHeader tone="simulated" icon="question" {title}>
   {#if problem !== null}{problem}
-  {:else if death !== null}If {trial?.Faults[0]?.Title}: {ownPart(death)?.Text ?? `${death.Summary}.`}
+  {:else if death !== null}If {trial?.Faults[0]?.Title}: {ownPart(death)?.Text ??
+      `${death.Summary}.`}
   {/if}
   {#if result !== null && result.warnings.length > 0}
     There {result.warnings.length === 1 ? 'is' : 'are'}
@@ -170,14 +199,19 @@
           <li>
             <span><b>{name}</b> <small>{type}</small></span>
             <span class="note" class:error-text={online === null}>
-              {text}{#if slowest?.[0]?.Name === name && slowest[0].TakesMs > (slowest[1]?.TakesMs ?? Infinity)}; <b>
-                  the slowest
-                </b>{/if}
+              {text}{#if slowest?.[0]?.Name === name && slowest[0].TakesMs > (slowest[1]?.TakesMs ?? Infinity)};
+                <b> the slowest </b>{/if}
             </span>
             <span class="track">
               {#if called !== null && online !== null}
-                <span class="starting" style:left={percent(called)} style:width={percent(online - called)}></span>
-                <span class="online" style:left={percent(online)}>online at {formatDuration(online)}</span>
+                <span
+                  class="starting"
+                  style:left={percent(called)}
+                  style:width={percent(online - called)}
+                ></span>
+                <span class="online" style:left={percent(online)}>
+                  online at {formatDuration(online)}
+                </span>
               {/if}
             </span>
           </li>
@@ -189,7 +223,8 @@
         <header class="with-axis">
           <h2>What if</h2>
           <span class="note">
-            {#if forecasts[0] !== undefined}{forecasts[0].Runs} runs per fault, with a mark for each run's downtime{/if}
+            {#if forecasts[0] !== undefined}{forecasts[0].Runs} runs per fault, with a mark for each run's
+              downtime{/if}
           </span>
           {@render axis(outageMaxMs)}
         </header>
@@ -201,17 +236,22 @@
               {#if typeof answer === 'object'}
                 {@const own = ownPart(answer)}
                 <span class="note verdict" class:error-text={staysDown(answer)}>
-                  <Icon name={staysDown(answer) ? 'cross' : 'check'} />{own?.Text ?? `${role.Name} stays online.`}
+                  <Icon name={staysDown(answer) ? 'cross' : 'check'} />{own?.Text ??
+                    `${role.Name} stays online.`}
                   {#if answer.Quorum === 'Lost'}Quorum is lost.{/if}
                 </span>
                 <span class="track">
                   {#if own === undefined}<small>no outage</small>
                   {:else}
                     {#if own.Outage !== null}
-                      <span class="span" style:width={percent(own.Outage.MinMs, outageMaxMs)}></span>
-                    {:else if staysDown(answer)}<span class="span endless"><b>until repaired</b></span>{/if}
+                      <span class="span" style:width={percent(own.Outage.MinMs, outageMaxMs)}
+                      ></span>
+                    {:else if staysDown(answer)}<span class="span endless">
+                        <b>until repaired</b>
+                      </span>{/if}
                     {#each own.Samples as { LengthMs: ms }, run (run)}
-                      {#if ms !== null}<i class="sample" style:left={percent(ms, outageMaxMs)}></i>{/if}
+                      {#if ms !== null}<i class="sample" style:left={percent(ms, outageMaxMs)}
+                        ></i>{/if}
                     {/each}
                   {/if}
                 </span>
@@ -223,12 +263,16 @@
     {/if}
     <div class="columns">
       <section class="panel" data-testid="trial-warnings">
-        <header><h2>Before you {editor.base === null ? 'create the role' : 'apply the draft'}</h2></header>
+        <header>
+          <h2>Before you {editor.base === null ? 'create the role' : 'apply the draft'}</h2>
+        </header>
         <ul class="findings">
           {#each result.warnings as warning, i (i)}
             <li>
               <Icon name="warning" /><span>{warning.Message}</span>
-              <button type="button" class="link" onclick={() => onleave(warning.Resource)}>Edit</button>
+              <button type="button" class="link" onclick={() => onleave(warning.Resource)}>
+                Edit
+              </button>
             </li>
           {:else}<li><Icon name="check" /><span>There are no warnings.</span></li>{/each}
           {#if typeof ofApplying === 'string' && ofApplying !== ''}<li>
@@ -237,7 +281,9 @@
           {#if typeof ofApplying === 'object' && ofApplying !== null}
             {#each ofApplying.Groups.filter((group) => group.From !== null) as group (group.Name)}
               <li><Icon name="warning" /><span>When you apply the draft: {group.Text}</span></li>
-            {:else}<li><Icon name="check" /><span>Applying the draft does not interrupt any role.</span></li>{/each}
+            {:else}<li>
+                <Icon name="check" /><span>Applying the draft does not interrupt any role.</span>
+              </li>{/each}
           {/if}
         </ul>
       </section>

@@ -1,4 +1,6 @@
-<!-- The resource types, to add a resource of: the usual ones, the cluster's own, and on request all. -->
+<!--
+  The resource types, to add a resource of: the usual ones, the cluster's own, and on request all.
+-->
 <script lang="ts">
   import Icon from '../ui/Icon.svelte';
   import type { RoleForm } from './types';
@@ -20,8 +22,14 @@
   const others = $derived(types.filter((type) => isBuiltIn(type) && !USUAL.includes(type.Name)));
   const sections = $derived(
     [
-      { title: 'Built in', types: USUAL.flatMap((name) => types.filter((type) => type.Name === name)) },
-      { title: 'Custom', types: types.filter((type) => !isBuiltIn(type) && !USUAL.includes(type.Name)) },
+      {
+        title: 'Built in',
+        types: USUAL.flatMap((name) => types.filter((type) => type.Name === name)),
+      },
+      {
+        title: 'Custom',
+        types: types.filter((type) => !isBuiltIn(type) && !USUAL.includes(type.Name)),
+      },
     ].filter((section) => section.types.length > 0),
   );
 </script>
@@ -35,7 +43,9 @@
       onclick={() => onadd(type.Name)}
     >
       <span>
-        {type.Name}{#if type.Implementation === 'StandIn'}&nbsp;<small class="faint">stand-in</small>{/if}
+        {type.Name}{#if type.Implementation === 'StandIn'}&nbsp;<small class="faint">
+            stand-in
+          </small>{/if}
       </span><Icon name="plus" />
     </button>
   {/each}

@@ -2,13 +2,20 @@
 import type { ResourceDraft, RoleDraft } from './types';
 
 /** The common properties that the policy sentences set on all resources at once. */
-export const RESTART_PROPERTIES = ['RestartAction', 'RestartDelay', 'RestartThreshold', 'RestartPeriod'] as const;
+export const RESTART_PROPERTIES = [
+  'RestartAction',
+  'RestartDelay',
+  'RestartThreshold',
+  'RestartPeriod',
+] as const;
 
 type GraphNode = Pick<ResourceDraft, 'Id' | 'DependsOn'>;
 
 /** A random GUID. `crypto.randomUUID` is missing on pages that come over plain HTTP. */
 export function newId(): string {
-  const digits = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0'));
+  const digits = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) =>
+    byte.toString(16).padStart(2, '0'),
+  );
   return digits.join('').replace(/^(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-');
 }
 
@@ -16,7 +23,8 @@ export function newId(): string {
 export function unusedName(name: string, used: readonly string[]): string {
   const taken = new Set(used.map((each) => each.toLowerCase()));
   let candidate = name;
-  for (let number = 2; taken.has(candidate.toLowerCase()); number++) candidate = `${name} ${number}`;
+  for (let number = 2; taken.has(candidate.toLowerCase()); number++)
+    candidate = `${name} ${number}`;
   return candidate;
 }
 
@@ -28,13 +36,19 @@ export const emptyRole = (name: string): RoleDraft => ({
   Resources: [],
 });
 
-/** The value of a common property that all resources have; empty for the default, null if they differ. */
+/**
+ * The value of a common property that all resources have; empty for the default, null if they
+ * differ.
+ */
 export function sharedProperty(role: RoleDraft, name: string): string | null {
   const values = new Set(role.Resources.map((resource) => resource.Properties[name] ?? ''));
   return values.size > 1 ? null : ([...values][0] ?? '');
 }
 
-/** Adds a resource, with the restart policy and the possible owners that the others share. Returns its id. */
+/**
+ * Adds a resource, with the restart policy and the possible owners that the others share. Returns
+ * its id.
+ */
 export function addResource(
   role: RoleDraft,
   name: string,
@@ -42,7 +56,8 @@ export function addResource(
   parameters: Record<string, string> = {},
 ): string {
   const shared = RESTART_PROPERTIES.map((property) => [property, sharedProperty(role, property)]);
-  const isExcludedByAll = (node: string) => role.Resources.every((other) => other.ExcludedOwners.includes(node));
+  const isExcludedByAll = (node: string) =>
+    role.Resources.every((other) => other.ExcludedOwners.includes(node));
   const id = newId();
   role.Resources.push({
     Id: id,
@@ -58,7 +73,8 @@ export function addResource(
 
 export function removeResource(role: RoleDraft, id: string): void {
   role.Resources = role.Resources.filter((resource) => resource.Id !== id);
-  for (const resource of role.Resources) resource.DependsOn = withoutProvider(resource.DependsOn, id);
+  for (const resource of role.Resources)
+    resource.DependsOn = withoutProvider(resource.DependsOn, id);
 }
 
 export const withoutProvider = (sets: readonly string[][], id: string): string[][] =>
@@ -66,9 +82,14 @@ export const withoutProvider = (sets: readonly string[][], id: string): string[]
 
 /** Adds a provider as an alternative to those of one set, or else as a further need. */
 export const withProvider = (sets: readonly string[][], id: string, set?: number): string[][] =>
-  set === undefined ? [...sets, [id]] : sets.map((providers, i) => (i === set ? [...providers, id] : providers));
+  set === undefined
+    ? [...sets, [id]]
+    : sets.map((providers, i) => (i === set ? [...providers, id] : providers));
 
-/** Switches the word before provider number `position`, counted through all sets from 0, between "and" and "or". */
+/**
+ * Switches the word before provider number `position`, counted through all sets from 0, between
+ * "and" and "or".
+ */
 export function withOperatorSwitched(sets: readonly string[][], position: number): string[][] {
   const result: string[][] = [];
   sets
@@ -88,7 +109,8 @@ export function connectionObstacle(
   dependent: string,
 ): 'itself' | 'exists' | 'cycle' | null {
   if (provider === dependent) return 'itself';
-  const providersOf = (id: string) => resources.find((resource) => resource.Id === id)?.DependsOn.flat() ?? [];
+  const providersOf = (id: string) =>
+    resources.find((resource) => resource.Id === id)?.DependsOn.flat() ?? [];
   if (providersOf(dependent).includes(provider)) return 'exists';
   const reached = new Set([provider]);
   for (const id of reached) for (const next of providersOf(id)) reached.add(next);
@@ -98,7 +120,10 @@ export function connectionObstacle(
 /** What a role does with a node. */
 export type OwnerChoice = 'first' | 'prefer' | 'allow' | 'never';
 
-/** `before`: the preferred node in front of which this one goes. `nodes` are all nodes, in the cluster's order. */
+/**
+ * `before`: the preferred node in front of which this one goes. `nodes` are all nodes, in the
+ * cluster's order.
+ */
 export function placeOwner(
   role: RoleDraft,
   nodes: readonly string[],
@@ -108,10 +133,12 @@ export function placeOwner(
 ): void {
   if (before === node) return;
   const preferred = role.PreferredOwners.filter((other) => other !== node);
-  const position = choice === 'first' ? 0 : before === undefined ? preferred.length : preferred.indexOf(before);
+  const position =
+    choice === 'first' ? 0 : before === undefined ? preferred.length : preferred.indexOf(before);
   if (choice === 'first' || choice === 'prefer') preferred.splice(position, 0, node);
   role.PreferredOwners = preferred;
-  for (const resource of role.Resources) setPossibleOwner(resource, nodes, node, choice !== 'never');
+  for (const resource of role.Resources)
+    setPossibleOwner(resource, nodes, node, choice !== 'never');
 }
 
 export function setPossibleOwner(

@@ -15,4 +15,6 @@ export const fromMs = (ms: string, unit: DurationUnit): string =>
   /^\d+$/.test(ms) ? String(Number((Number(ms) / UNIT_MS[unit]).toFixed(7))) : ms;
 
 export const toMs = (text: string, unit: DurationUnit): string =>
-  unit !== 'ms' && /^\s*(\d+\.?\d*|\.\d+)\s*$/.test(text) ? String(Math.round(Number(text) * UNIT_MS[unit])) : text;
+  unit !== 'ms' && /^\s*(\d+\.?\d*|\.\d+)\s*$/.test(text)
+    ? String(Math.round(Number(text) * UNIT_MS[unit]))
+    : text;

@@ -1,4 +1,7 @@
-/** Lays out the resources of a role in start order, from left to right, with a gate for each "and" and "or". */
+/**
+ * Lays out the resources of a role in start order, from left to right, with a gate for each "and"
+ * and "or".
+ */
 import { graphlib, layout } from '@dagrejs/dagre';
 
 export interface Point {
@@ -34,7 +37,10 @@ export const BOX = { width: 136, height: 50 };
 const GATE = { width: 36, height: 22 };
 const SPACING = { nodesep: 30, ranksep: 26, marginx: 14, marginy: 12 };
 
-/** `DependsOn` is an "and" of "or"s of ids. Providers that are not among the resources are not drawn. */
+/**
+ * `DependsOn` is an "and" of "or"s of ids. Providers that are not among the resources are not
+ * drawn.
+ */
 export function layoutGraph(
   resources: readonly { Id: string; DependsOn: readonly (readonly string[])[] }[],
 ): GraphLayout {
@@ -86,7 +92,10 @@ export function layoutGraph(
   };
 }
 
-/** The bends lie in gaps and in columns by turns. A line stays level within a column, where it could meet a box. */
+/**
+ * The bends lie in gaps and in columns by turns. A line stays level within a column, where it could
+ * meet a box.
+ */
 function route(start: Point, bends: readonly Point[], end: Point): string {
   const half = SPACING.ranksep / 2;
   const levels = bends.flatMap((bend, i) => {

@@ -1,4 +1,7 @@
-/** The state of the role editor: the draft, what the cluster says of it, and its copy in the tab's session storage. */
+/**
+ * The state of the role editor: the draft, what the cluster says of it, and its copy in the tab's
+ * session storage.
+ */
 import { restartForNewProperties } from '../api/actions';
 import { errorText } from '../api/error-text';
 import { parseJson, Refusal } from '../api/client';
@@ -11,7 +14,10 @@ import type { Finding, PropertyTable, RoleChange, RoleDraft, RoleForm, RolePlan 
 
 export const DEFAULT_ROLE_NAME = 'New role';
 
-/** A refusal that only applying could find. It stands until the part that it is about has another `value`. */
+/**
+ * A refusal that only applying could find. It stands until the part that it is about has another
+ * `value`.
+ */
 interface LateRefusal {
   finding: Finding;
   value: string;
@@ -64,8 +70,12 @@ export class RoleEditor {
   problems = $derived.by<Finding[]>(() => {
     const planned = this.plan?.Problems ?? [];
     const late = this.#refusals.filter(({ finding, value }) => this.#valueAt(finding) === value);
-    const isPlanned = (finding: Finding) => planned.some((other) => other.Message === finding.Message);
-    return [...planned, ...late.map(({ finding }) => finding).filter((finding) => !isPlanned(finding))];
+    const isPlanned = (finding: Finding) =>
+      planned.some((other) => other.Message === finding.Message);
+    return [
+      ...planned,
+      ...late.map(({ finding }) => finding).filter((finding) => !isPlanned(finding)),
+    ];
   });
 
   /** `name` is that of an existing role, or null for a new one. */
@@ -108,17 +118,22 @@ export class RoleEditor {
     const [request, text] = [++this.#latestPlan, this.changeText];
     if (this.draft === null || this.isApplying) return;
     try {
-      await Promise.all(this.draft.Resources.map((resource) => this.#loadTable(resource.ResourceType)));
+      await Promise.all(
+        this.draft.Resources.map((resource) => this.#loadTable(resource.ResourceType)),
+      );
       const plan = await planRole(JSON.parse(text) as RoleChange, this.tables);
       if (request !== this.#latestPlan) return;
       if (this.#acceptSuggestions(plan)) return await this.replan();
       [this.plan, this.#plannedText, this.error] = [plan, text, null];
     } catch (error) {
-      if (request === this.#latestPlan) [this.plan, this.#plannedText, this.error] = [null, text, errorText(error)];
+      if (request === this.#latestPlan)
+        [this.plan, this.#plannedText, this.error] = [null, text, errorText(error)];
     }
   }
 
-  /** Fills empty properties with the values that the next plan suggests, such as a free IP address. */
+  /**
+   * Fills empty properties with the values that the next plan suggests, such as a free IP address.
+   */
   fillInSuggestions(): void {
     this.#wantsSuggestions = true;
     void this.replan();
@@ -149,7 +164,12 @@ export class RoleEditor {
       for (const { Command, Note, Resource } of plan.Steps.slice(0, plan.Done)) {
         ui.record(Command, 'accepted');
         const name = this.draft.Resources.find((resource) => resource.Id === Resource)?.Name;
-        if (Note != null) ui.showNote(Command, Note, name === undefined ? undefined : restartForNewProperties(name));
+        if (Note != null)
+          ui.showNote(
+            Command,
+            Note,
+            name === undefined ? undefined : restartForNewProperties(name),
+          );
       }
       isComplete = plan.Problems.length === 0;
       this.#refusals = plan.Problems.map((finding) => ({ finding, value: this.#valueAt(finding) }));
@@ -204,10 +224,20 @@ export class RoleEditor {
     return this.base?.Resources.some((resource) => resource.Id === id) ?? false;
   }
 
-  /** The problems of a part of a resource, or with null of the role; without `property`, those that name none. */
-  problemsAt(resource: string | null, part: Finding['Part'], property: string | null = null): Finding[] {
+  /**
+   * The problems of a part of a resource, or with null of the role; without `property`, those that
+   * name none.
+   */
+  problemsAt(
+    resource: string | null,
+    part: Finding['Part'],
+    property: string | null = null,
+  ): Finding[] {
     return this.problems.filter(
-      (each) => (each.Resource ?? null) === resource && each.Part === part && (each.Property ?? null) === property,
+      (each) =>
+        (each.Resource ?? null) === resource &&
+        each.Part === part &&
+        (each.Property ?? null) === property,
     );
   }
 

@@ -1,4 +1,7 @@
-/** The editor's requests. In a simulation the same planner runs in the page, and its commands become scenario lines. */
+/**
+ * The editor's requests. In a simulation the same planner runs in the page, and its commands become
+ * scenario lines.
+ */
 import { API, encodeSegment, get, send } from '../api/client';
 import { playground } from '../sim/playground.svelte';
 import { sim } from '../sim/sim.svelte';
@@ -10,19 +13,25 @@ const PLAN_TIMEOUT_MS = 60_000;
 const APPLY_TIMEOUT_MS = 300_000;
 
 export const readForm = () => get('/role-form') as Promise<RoleForm>;
-export const readRole = (nameOrId: string) => get(`/roles/${encodeSegment(nameOrId)}`) as Promise<RoleDraft>;
+export const readRole = (nameOrId: string) =>
+  get(`/roles/${encodeSegment(nameOrId)}`) as Promise<RoleDraft>;
 
 /** No library runs in a simulation, so a copy of the live cluster asks that cluster. */
 export async function readTable(type: string): Promise<PropertyTable> {
   const path = `/resource-types/${encodeSegment(type)}/property-table`;
   if (sim.isActive && sim.isClusterCopy && playground.isStandalone === false) {
-    const response = await fetch(API + path, { signal: AbortSignal.timeout(PLAN_TIMEOUT_MS) }).catch(() => null);
+    const response = await fetch(API + path, {
+      signal: AbortSignal.timeout(PLAN_TIMEOUT_MS),
+    }).catch(() => null);
     if (response?.ok) return (await response.json()) as PropertyTable;
   }
   return (await send({ method: 'GET', path, timeoutMs: PLAN_TIMEOUT_MS })) as PropertyTable;
 }
 
-export async function planRole(change: RoleChange, tables: Record<string, PropertyTable>): Promise<RolePlan> {
+export async function planRole(
+  change: RoleChange,
+  tables: Record<string, PropertyTable>,
+): Promise<RolePlan> {
   if (sim.isActive) return sim.call<RolePlan>({ PlanRole: { change, tables } });
   return (await send({
     method: 'POST',
@@ -32,9 +41,17 @@ export async function planRole(change: RoleChange, tables: Record<string, Proper
   })) as RolePlan;
 }
 
-export async function applyRole(change: RoleChange, tables: Record<string, PropertyTable>): Promise<RolePlan> {
+export async function applyRole(
+  change: RoleChange,
+  tables: Record<string, PropertyTable>,
+): Promise<RolePlan> {
   if (!sim.isActive)
-    return (await send({ method: 'POST', path: '/roles', body: change, timeoutMs: APPLY_TIMEOUT_MS })) as RolePlan;
+    return (await send({
+      method: 'POST',
+      path: '/roles',
+      body: change,
+      timeoutMs: APPLY_TIMEOUT_MS,
+    })) as RolePlan;
   sim.pause();
   const plan = await planRole(change, tables);
   if (plan.Problems.length > 0 || plan.Steps.length === 0) return plan;

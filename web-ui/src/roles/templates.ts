@@ -51,14 +51,25 @@ export function derivedParameters(type: string, role: string): Record<string, st
 export function applyTemplate(role: RoleDraft, template: Template): void {
   const ids: string[] = [];
   for (const { suffix, type, needs = [] } of template.resources) {
-    ids.push(addResource(role, `${role.Name} ${suffix}`.trim(), type, derivedParameters(type, role.Name)));
+    ids.push(
+      addResource(role, `${role.Name} ${suffix}`.trim(), type, derivedParameters(type, role.Name)),
+    );
     const added = role.Resources.at(-1);
-    if (added !== undefined) added.DependsOn = needs.map((position) => ids.slice(position, position + 1));
+    if (added !== undefined)
+      added.DependsOn = needs.map((position) => ids.slice(position, position + 1));
   }
 }
 
-/** Carries a new name of the role over to those resources that are not yet created and still have the old one. */
-export function followRename(role: RoleDraft, from: string, to: string, exists: (id: string) => boolean): void {
+/**
+ * Carries a new name of the role over to those resources that are not yet created and still have
+ * the old one.
+ */
+export function followRename(
+  role: RoleDraft,
+  from: string,
+  to: string,
+  exists: (id: string) => boolean,
+): void {
   for (const resource of role.Resources.filter(({ Id }) => !exists(Id))) {
     if (resource.Name.startsWith(`${from} `)) resource.Name = to + resource.Name.slice(from.length);
     const before = derivedParameters(resource.ResourceType, from);

@@ -14,12 +14,16 @@ export interface ClusterCopy {
 export type Conditions = Partial<SimulatorSchemas['Conditions']>;
 
 /** The fields with which the simulator's requests name a copy. */
-export const copyFields = (copy: ClusterCopy) => ({ state: copy.State, conditions: copy.Conditions });
+export const copyFields = (copy: ClusterCopy) => ({
+  state: copy.State,
+  conditions: copy.Conditions,
+});
 
 /** Copies the live cluster, also while a simulation is shown. */
 export async function fetchCopy(): Promise<ClusterCopy> {
   const response = await fetch(`${API}/simulations/state`).catch(() => null);
-  const body = parseJson((await response?.text()) ?? '') as (ClusterCopy & { Error?: { Message?: string } }) | null;
+  const body = parseJson((await response?.text()) ?? '') as
+    (ClusterCopy & { Error?: { Message?: string } }) | null;
   if (response?.ok === true && body !== null) return body;
   throw new Error(
     `The cluster could not be copied. ${body?.Error?.Message ?? 'The Cluster service is not responding.'}`,

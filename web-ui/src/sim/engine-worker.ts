@@ -15,12 +15,18 @@ export class EngineWorker {
       const call = this.#pending.get(response.id);
       this.#pending.delete(response.id);
       if ('error' in response)
-        call?.reject(new Refusal(409, response.error.code, response.error.symbol, response.error.message, {}));
+        call?.reject(
+          new Refusal(409, response.error.code, response.error.symbol, response.error.message, {}),
+        );
       else call?.resolve(response.value as never);
     });
     this.#worker.addEventListener('error', (event) => {
       for (const call of this.#pending.values())
-        call.reject(new Error(`The simulator could not be loaded${event.message ? `: ${event.message}` : ''}.`));
+        call.reject(
+          new Error(
+            `The simulator could not be loaded${event.message ? `: ${event.message}` : ''}.`,
+          ),
+        );
       this.#pending.clear();
     });
   }

@@ -1,11 +1,17 @@
-/** What the simulator answers to a question about a cluster (`wolfden_analysis::forecast`). The page only draws it. */
+/**
+ * What the simulator answers to a question about a cluster (`wolfden_analysis::forecast`). The page
+ * only draws it.
+ */
 import type { SimulatorSchemas } from '../api/types';
 
 export type Forecast = SimulatorSchemas['Forecast'];
 
 export type GroupForecast = SimulatorSchemas['GroupForecast'];
 
-/** The outage in one run. It starts `StartMs` after the question; `LengthMs` is null if it does not end. */
+/**
+ * The outage in one run. It starts `StartMs` after the question; `LengthMs` is null if it does not
+ * end.
+ */
 export type OutageSample = SimulatorSchemas['OutageSample'];
 
 /** A forecast against the incident that it was about. */

@@ -1,7 +1,9 @@
 /**
- * Forecasts for the live cluster: those that were asked for, whether they held, and whether any node may fail.
+ * Forecasts for the live cluster: those that were asked for, whether they held, and whether any
+ * node may fail.
  *
- * All of it is computed by the simulator, in a worker of its own. This store only notices when to ask again.
+ * All of it is computed by the simulator, in a worker of its own. This store only notices when to
+ * ask again.
  */
 import { untrack } from 'svelte';
 import { parseJson } from '../api/client';
@@ -38,13 +40,19 @@ export interface SavedForecast {
 class ForecastStore {
   /** Newest first. */
   kept = $state.raw<readonly SavedForecast[]>([]);
-  #tolerance = $state.raw<{ situation: string; fingerprint?: string; result: Tolerance | null } | null>(null);
+  #tolerance = $state.raw<{
+    situation: string;
+    fingerprint?: string;
+    result: Tolerance | null;
+  } | null>(null);
   #latestCopy = $state.raw<ClusterCopy | null>(null);
   #invalidations = $state(0);
   #worker: EngineWorker | null = null;
   #isJudging = false;
 
-  /** What the page sees of the live cluster's health. A result for another situation is not shown. */
+  /**
+   * What the page sees of the live cluster's health. A result for another situation is not shown.
+   */
   #situation = $derived.by(() => {
     const live = cluster.live;
     if (live === null || cluster.connection.kind !== 'live') return '';
@@ -62,7 +70,9 @@ class ForecastStore {
   #applied = $derived(cluster.live?.Cluster.Applied);
   #isSimulating = $derived(cluster.simulated !== null);
   /** Null while it is not known. */
-  tolerance = $derived(this.#tolerance?.situation === this.#situation ? this.#tolerance.result : null);
+  tolerance = $derived(
+    this.#tolerance?.situation === this.#situation ? this.#tolerance.result : null,
+  );
   /** The resources that had an injected fault when the cluster was last copied. */
   faultyResources = $derived(
     Object.entries(this.#latestCopy?.Conditions?.Resources ?? {}).flatMap(([name, { Faults }]) =>
@@ -76,7 +86,11 @@ class ForecastStore {
   }
 
   /** Plays scenario lines on a copy. `setup` changes the copy first. */
-  compute(copy: ClusterCopy, lines: string[], options: { setup?: string[]; runs?: number } = {}): Promise<Forecast> {
+  compute(
+    copy: ClusterCopy,
+    lines: string[],
+    options: { setup?: string[]; runs?: number } = {},
+  ): Promise<Forecast> {
     return this.#call<Forecast>({ Forecast: { ...copyFields(copy), lines, ...options } });
   }
 
@@ -84,15 +98,25 @@ class ForecastStore {
   keep(forecast: Forecast, copy: ClusterCopy): void {
     const isReplaced = (old: SavedForecast) =>
       old.verdict === null && old.forecast.Lines.join() === forecast.Lines.join();
-    const added = { forecast, fingerprint: copy.Fingerprint ?? '', changedAt: null, verdict: null, isFinal: false };
+    const added = {
+      forecast,
+      fingerprint: copy.Fingerprint ?? '',
+      changedAt: null,
+      verdict: null,
+      isFinal: false,
+    };
     this.#store([added, ...this.kept.filter((old) => !isReplaced(old))]);
   }
 
   /** The forecast that was made for an incident of the live cluster. */
   forIncident(number: number | undefined): { forecast: Forecast; verdict: Verdict } | null {
-    const steps = cluster.history?.Incidents.find((incident) => incident.Number === number)?.Steps ?? [];
+    const steps =
+      cluster.history?.Incidents.find((incident) => incident.Number === number)?.Steps ?? [];
     const found = this.kept.find(
-      ({ verdict }) => verdict !== null && verdict.Incident === number && steps.some(({ At }) => At === verdict.From),
+      ({ verdict }) =>
+        verdict !== null &&
+        verdict.Incident === number &&
+        steps.some(({ At }) => At === verdict.From),
     );
     return found?.verdict == null ? null : { forecast: found.forecast, verdict: found.verdict };
   }
@@ -104,7 +128,8 @@ class ForecastStore {
     $effect(() => {
       const [situation] = [this.#situation, this.#applied];
       if (situation === '' || this.#isSimulating || !simulator.isAvailable) return;
-      const refresh = () => void untrack(() => this.#refresh(situation).catch(() => (this.#tolerance = null)));
+      const refresh = () =>
+        void untrack(() => this.#refresh(situation).catch(() => (this.#tolerance = null)));
       const [first, later] = [setTimeout(refresh, QUIET_MS), setInterval(refresh, REFRESH_MS)];
       return () => (clearTimeout(first), clearInterval(later));
     });
@@ -133,29 +158,42 @@ class ForecastStore {
       this.#tolerance = null;
       result = await this.#call<Tolerance | null>({ Tolerance: copyFields(copy) });
     }
-    if (copy === this.#latestCopy) this.#tolerance = { situation, fingerprint: copy.Fingerprint, result };
+    if (copy === this.#latestCopy)
+      this.#tolerance = { situation, fingerprint: copy.Fingerprint, result };
   }
 
   /** Asks for the verdict on each forecast after which something has happened. */
   async #judge(): Promise<void> {
-    if (this.#isJudging || this.#isSimulating || cluster.history === null || this.kept.length === 0) return;
+    if (this.#isJudging || this.#isSimulating || cluster.history === null || this.kept.length === 0)
+      return;
     // Nothing has changed since the history's last record.
     const history = cluster.isHistoryOutdated
       ? cluster.history
       : { ...cluster.history, To: Math.max(cluster.history.To, Math.round(cluster.now)) };
     this.#isJudging = true;
     for (const { forecast, changedAt } of this.kept.filter((kept) => !kept.isFinal)) {
-      const incident = history.Incidents.find(({ Steps }) => Steps.some(({ At }) => At >= forecast.Time));
+      const incident = history.Incidents.find(({ Steps }) =>
+        Steps.some(({ At }) => At >= forecast.Time),
+      );
       if (incident === undefined) continue;
-      const request = { forecast, history, changed_at: changedAt, conditions: this.#latestCopy?.Conditions };
+      const request = {
+        forecast,
+        history,
+        changed_at: changedAt,
+        conditions: this.#latestCopy?.Conditions,
+      };
       const verdict = await this.#call<Verdict | null>({ Verdict: request }).catch(() => null);
-      const endedAt = verdict === null ? Math.max(incident.From, forecast.Time) : (incident.To ?? Infinity);
+      const endedAt =
+        verdict === null ? Math.max(incident.From, forecast.Time) : (incident.To ?? Infinity);
       // A forecast may still come true as part of an incident that began before it.
       const mayCome =
-        verdict === null ? incident.From < forecast.Time && changedAt === null : verdict.Kind === 'Pending';
+        verdict === null
+          ? incident.From < forecast.Time && changedAt === null
+          : verdict.Kind === 'Pending';
       const isFinal = !mayCome && history.To > endedAt + FINAL_AFTER_MS;
       const update = (kept: SavedForecast) =>
-        kept.forecast === forecast && (isFinal || JSON.stringify(kept.verdict) !== JSON.stringify(verdict));
+        kept.forecast === forecast &&
+        (isFinal || JSON.stringify(kept.verdict) !== JSON.stringify(verdict));
       if (this.kept.some(update))
         this.#store(this.kept.map((kept) => (update(kept) ? { ...kept, verdict, isFinal } : kept)));
     }
@@ -163,7 +201,9 @@ class ForecastStore {
   }
 
   #store(kept: readonly SavedForecast[]): void {
-    this.kept = kept.filter(({ verdict, isFinal }) => verdict !== null || !isFinal).slice(0, MAX_KEPT);
+    this.kept = kept
+      .filter(({ verdict, isFinal }) => verdict !== null || !isFinal)
+      .slice(0, MAX_KEPT);
     try {
       sessionStorage.setItem(STORAGE_KEY, JSON.stringify(this.kept));
     } catch {

@@ -1,6 +1,6 @@
 /**
- * Files of a real cluster that the user dropped on the page. Its log is drawn and a copy of it can be simulated, all
- * within the browser.
+ * Files of a real cluster that the user dropped on the page. Its log is drawn and a copy of it can
+ * be simulated, all within the browser.
  */
 import { errorText } from '../api/error-text';
 import { router } from '../stores/router.svelte';
@@ -19,7 +19,11 @@ class ImportedFilesStore {
     // Copy the list: it is emptied when the input is reset.
     const files = [...(list ?? [])];
     if (files.length === 0) return;
-    [this.names, this.result, this.problem] = [files.map((file) => file.name).join(' and '), null, null];
+    [this.names, this.result, this.problem] = [
+      files.map((file) => file.name).join(' and '),
+      null,
+      null,
+    ];
     if (files.reduce((sum, file) => sum + file.size, 0) > MAX_BYTES) {
       this.problem = `The files exceed the ${MAX_BYTES / 1e6} MB limit. To collect only the last hour of logs, run “Get-ClusterLog -TimeSpan 60”. To read larger logs, run “cluster import FILE --html report.html”.`;
       return;
@@ -35,7 +39,8 @@ class ImportedFilesStore {
   }
 
   async simulate(): Promise<void> {
-    if (this.result?.State == null) this.problem = this.result?.Problem ?? 'There is nothing to simulate.';
+    if (this.result?.State == null)
+      this.problem = this.result?.Problem ?? 'There is nothing to simulate.';
     else {
       await sim.load(this.result.State, this.title);
       this.close();

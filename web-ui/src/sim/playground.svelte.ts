@@ -1,4 +1,7 @@
-/** The playground: simulations that an address opens, and the addresses that share them. It needs no service. */
+/**
+ * The playground: simulations that an address opens, and the addresses that share them. It needs no
+ * service.
+ */
 import { untrack } from 'svelte';
 import { API } from '../api/client';
 import { router } from '../stores/router.svelte';
@@ -28,17 +31,22 @@ class PlaygroundStore {
   /** A short address that opens the simulation, as long as its text is this one. */
   #origin: { text: string; address: string } | null = null;
 
-  /** Opens what the address shares, now and whenever it changes. With nothing to show, the first page is Learn. */
+  /**
+   * Opens what the address shares, now and whenever it changes. With nothing to show, the first
+   * page is Learn.
+   */
   async start(): Promise<void> {
     this.isStandalone = await isServiceAbsent();
     addEventListener('hashchange', () => void this.#openShared(location.hash));
     const isShared = await this.#openShared(location.hash);
-    if (!isShared && this.isStandalone && !sim.isActive && router.path.length === 0) router.replace('#/learn');
+    if (!isShared && this.isStandalone && !sim.isActive && router.path.length === 0)
+      router.replace('#/learn');
   }
 
   /**
-   * Ends a lesson or a scenario when a bookmark, or Back, leads to an address of the live cluster. Its own address opens it
-   * again. The browser's history notes which of its entries showed a simulation. Lasts as long as the calling component.
+   * Ends a lesson or a scenario when a bookmark, or Back, leads to an address of the live cluster.
+   * Its own address opens it again. The browser's history notes which of its entries showed a
+   * simulation. Lasts as long as the calling component.
    */
   watchAddress(): void {
     const wasSimulated = () => history.state === SIMULATED_ENTRY;
@@ -51,12 +59,18 @@ class PlaygroundStore {
     });
     $effect(() => {
       void router.fragment;
-      if (wasSimulated() !== sim.isActive) history.replaceState(sim.isActive ? SIMULATED_ENTRY : null, '');
+      if (wasSimulated() !== sim.isActive)
+        history.replaceState(sim.isActive ? SIMULATED_ENTRY : null, '');
     });
   }
 
   /** Simulates a scenario. `address` opens the same one; null if only its text can. */
-  async open(text: string, title: string, address: string | null, endsWithScript = false): Promise<void> {
+  async open(
+    text: string,
+    title: string,
+    address: string | null,
+    endsWithScript = false,
+  ): Promise<void> {
     await sim.open(text, title, endsWithScript);
     this.#origin = address === null ? null : { text: sim.text, address };
   }
@@ -66,7 +80,9 @@ class PlaygroundStore {
     const fragment = /#.*/.exec(link.replace(/\s/g, ''))?.[0] ?? '';
     if (await this.#openShared(fragment)) return;
     if (fragment.startsWith('#/learn/')) router.go(fragment);
-    else this.linkProblem = 'This is not a simulation link. Paste the complete link from the Share dialog.';
+    else
+      this.linkProblem =
+        'This is not a simulation link. Paste the complete link from the Share dialog.';
   }
 
   /** The links to the current simulation, the shortest first. */
@@ -74,7 +90,11 @@ class PlaygroundStore {
     if (sim.copy === null) {
       if (this.#origin?.text === sim.text)
         return [
-          { title: sim.title, fragment: this.#origin.address, note: 'The link opens the scenario at the beginning.' },
+          {
+            title: sim.title,
+            fragment: this.#origin.address,
+            note: 'The link opens the scenario at the beginning.',
+          },
         ];
       const fragment = href(['learn', 'editor'], { script: await encodeLink(sim.text) });
       return [
@@ -91,7 +111,8 @@ class PlaygroundStore {
       note: 'The link contains the entire cluster configuration, including the registry.',
     };
     const [first] = sim.actions;
-    if (!sim.isLiveCopy || first === undefined || sim.actions.some(({ at }) => at !== first.at)) return [exact];
+    if (!sim.isLiveCopy || first === undefined || sim.actions.some(({ at }) => at !== first.at))
+      return [exact];
     const question = {
       title: 'The what-if question',
       fragment: `#what-if=${sim.actions.map(({ text }) => encodeURIComponent(text)).join(';')}`,
@@ -100,18 +121,24 @@ class PlaygroundStore {
     return [question, exact];
   }
 
-  /** `#copy=` is a copy of a cluster, `#what-if=` a question to the live one. Returns false for other fragments. */
+  /**
+   * `#copy=` is a copy of a cluster, `#what-if=` a question to the live one. Returns false for
+   * other fragments.
+   */
   async #openShared(fragment: string): Promise<boolean> {
     const [, kind, code = ''] = /^#(copy|what-if|play)(?:=(.*))?$/s.exec(fragment) ?? [];
     this.linkProblem = null;
     if (kind === undefined) return false;
-    if (kind === 'play') router.replace(code === '' ? '#/learn' : href(['learn', 'editor'], { script: code }));
+    if (kind === 'play')
+      router.replace(code === '' ? '#/learn' : href(['learn', 'editor'], { script: code }));
     else {
       const openedAt = location.hash;
       await simulator.probe();
       // The user may have gone elsewhere while the simulator was being compiled.
       if (location.hash !== openedAt) return true;
-      const problem = await (kind === 'copy' ? this.#openCopy(code) : this.#askAgain(code)).catch(() => BROKEN_LINK);
+      const problem = await (kind === 'copy' ? this.#openCopy(code) : this.#askAgain(code)).catch(
+        () => BROKEN_LINK,
+      );
       router.replace(problem === null ? (kind === 'copy' ? fragment : '#/') : '#/learn');
       this.linkProblem = problem;
     }
@@ -137,7 +164,9 @@ class PlaygroundStore {
 async function isServiceAbsent(): Promise<boolean> {
   try {
     const response = await fetch(`${API}/cluster`);
-    return !(response.headers.get('content-type') ?? '').includes('json') && response.status !== 401;
+    return (
+      !(response.headers.get('content-type') ?? '').includes('json') && response.status !== 401
+    );
   } catch {
     return false;
   }

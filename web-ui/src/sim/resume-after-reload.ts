@@ -1,6 +1,7 @@
 /**
- * Keeps a simulation over a reload of its tab. Without this the same address would show the live cluster, and the next
- * click would be real. Lessons and shared links need none of it: their addresses hold their simulations.
+ * Keeps a simulation over a reload of its tab. Without this the same address would show the live
+ * cluster, and the next click would be real. Lessons and shared links need none of it: their
+ * addresses hold their simulations.
  */
 import { parseJson } from '../api/client';
 import { router } from '../stores/router.svelte';
@@ -33,8 +34,12 @@ export function saveSimulation(): void {
 export async function resumeSimulation(): Promise<void> {
   const [navigation] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
   const saved =
-    navigation?.type === 'reload' ? (parseJson(sessionStorage.getItem(STORAGE_KEY) ?? '') as Saved | null) : null;
+    navigation?.type === 'reload'
+      ? (parseJson(sessionStorage.getItem(STORAGE_KEY) ?? '') as Saved | null)
+      : null;
   if (saved === null) return;
-  await (saved.copy === null ? sim.open(saved.text, saved.title) : sim.load(saved.copy, saved.title, saved.text));
+  await (saved.copy === null
+    ? sim.open(saved.text, saved.title)
+    : sim.load(saved.copy, saved.title, saved.text));
   await sim.seek(saved.now);
 }

@@ -1,6 +1,7 @@
 /** Classifies scenario lines, and translates them into plain English. */
 
-export const quoteName = (name: string): string => (/^[\w.=-]+$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`);
+export const quoteName = (name: string): string =>
+  /^[\w.=-]+$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
 
 const DANGEROUS =
   /^(cluster (node|group|role|resource|res|lab) )?(kill|freeze|unplug|partition|stop|pause|drain|evict|fail|offline|restart|move|delete|cut|quorum|force) /;

@@ -11,7 +11,10 @@ export async function decodeLink(code: string): Promise<string> {
   return new TextDecoder().decode(await decompress(code));
 }
 
-/** Encodes a cluster copy as: the scenario text, the conditions as JSON, and the state, with a zero byte after the first two. */
+/**
+ * Encodes a cluster copy as: the scenario text, the conditions as JSON, and the state, with a zero
+ * byte after the first two.
+ */
 export const encodeCopyLink = (copy: ClusterCopy, script: string): Promise<string> =>
   encodeLink(script, '\0', JSON.stringify(copy.Conditions ?? {}), '\0', fromBase64(copy.State));
 
@@ -20,14 +23,19 @@ export async function decodeCopyLink(code: string): Promise<{ copy: ClusterCopy;
   const first = bytes.indexOf(0);
   const second = bytes.indexOf(0, first + 1);
   const text = (from: number, to: number) => new TextDecoder().decode(bytes.subarray(from, to));
-  const copy = { State: toBase64(bytes.subarray(second + 1)), Conditions: JSON.parse(text(first + 1, second)) };
+  const copy = {
+    State: toBase64(bytes.subarray(second + 1)),
+    Conditions: JSON.parse(text(first + 1, second)),
+  };
   return { copy, script: text(0, first) };
 }
 
 async function decompress(code: string): Promise<Uint8Array> {
   const compressed = new Blob([fromBase64(code.replace(/-/g, '+').replace(/_/g, '/'))]);
   return new Uint8Array(
-    await new Response(compressed.stream().pipeThrough(new DecompressionStream('deflate-raw'))).arrayBuffer(),
+    await new Response(
+      compressed.stream().pipeThrough(new DecompressionStream('deflate-raw')),
+    ).arrayBuffer(),
   );
 }
 

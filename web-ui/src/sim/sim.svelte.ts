@@ -1,6 +1,6 @@
 /**
- * The simulation store: the current run, its time and playback. It feeds the cluster store like the live stream does
- * and handles the same requests, so every component works on both.
+ * The simulation store: the current run, its time and playback. It feeds the cluster store like the
+ * live stream does and handles the same requests, so every component works on both.
  */
 import { errorText } from '../api/error-text';
 import { interceptor, Refusal, type ApiRequest } from '../api/client';
@@ -58,10 +58,14 @@ class SimStore {
   isLiveCopy = $derived(this.isActive && this.copy?.Fingerprint !== undefined);
   /** The questions offered for the copy as it was at the start. */
   suggestedFaults = $state.raw<readonly string[][]>([]);
-  /** By `questionKey`: the forecasts on this copy, or why there is none; null while one is computed. */
+  /**
+   * By `questionKey`: the forecasts on this copy, or why there is none; null while one is computed.
+   */
   #answers = $state.raw<Readonly<Record<string, Forecast | string | null>>>({});
 
-  /** A question that the simulated cluster has refused, and which is therefore not in its timeline. */
+  /**
+   * A question that the simulated cluster has refused, and which is therefore not in its timeline.
+   */
   #refused = $state.raw<{ at: number; lines: string[] } | null>(null);
 
   end = $derived(this.timeline?.end ?? 0);
@@ -72,7 +76,8 @@ class SimStore {
     const actions = this.#history
       .filter((entry) => entry.Node === LAB_SOURCE)
       .map((entry) => ({ at: entry.at - startedAt, text: entry.Text }));
-    const refused = this.#refused?.lines.map((text) => ({ at: this.#refused?.at ?? 0, text })) ?? [];
+    const refused =
+      this.#refused?.lines.map((text) => ({ at: this.#refused?.at ?? 0, text })) ?? [];
     return (actions.length > 0 ? actions.reverse() : refused).filter(
       (action, i, list) => list[i - 1]?.text !== action.text || list[i - 1]?.at !== action.at,
     );
@@ -80,30 +85,41 @@ class SimStore {
   /** The lines that have changed the copy's configuration. Each new what-if starts from them. */
   #configuration = $derived(this.actions.filter((action) => isConfiguration(action.text)));
   /**
-   * The latest fault up to now (or else the first), with those just before it. The headline describes it. `setup` has the
-   * lines that lead there.
+   * The latest fault up to now (or else the first), with those just before it. The headline
+   * describes it. `setup` has the lines that lead there.
    */
   currentFault = $derived.by(() => {
     const faults = this.actions.filter((action) => !isConfiguration(action.text));
     const lastAt = faults.findLast((action) => action.at <= this.now)?.at ?? faults[0]?.at;
     if (lastAt === undefined) return null;
     const related = faults.filter((action) => action.at <= lastAt);
-    while (related.some((action, i) => action.at - (related[i - 1]?.at ?? action.at) > JOIN_MS)) related.shift();
+    while (related.some((action, i) => action.at - (related[i - 1]?.at ?? action.at) > JOIN_MS))
+      related.shift();
     const at = related[0]?.at ?? lastAt;
     const earlier = this.actions.filter((action) => action.at <= at && !related.includes(action));
-    const setup = earlier.every((action) => isConfiguration(action.text)) ? setupLines(earlier) : withWaits(earlier);
+    const setup = earlier.every((action) => isConfiguration(action.text))
+      ? setupLines(earlier)
+      : withWaits(earlier);
     return { at, texts: related.map((action) => action.text), lines: withWaits(related), setup };
   });
-  #answer = $derived(this.currentFault === null ? null : (this.#answers[questionKey(this.currentFault)] ?? null));
+  #answer = $derived(
+    this.currentFault === null ? null : (this.#answers[questionKey(this.currentFault)] ?? null),
+  );
   /** The forecast for the current fault, once it has been computed. */
   forecast = $derived(typeof this.#answer === 'string' ? null : this.#answer);
-  /** The question and its answer, for the top of the board. Null in a scenario, and before anything was asked. */
+  /**
+   * The question and its answer, for the top of the board. Null in a scenario, and before anything
+   * was asked.
+   */
   headline = $derived.by(() => {
     if (!this.isActive || !this.isClusterCopy || this.currentFault === null) return null;
     const { texts, setup } = this.currentFault;
     const question = `If ${describeFault(texts)}${setup.length > 0 ? ' after that' : ''}`;
     if (this.forecast !== null) return { title: `${question}, ${this.forecast.Summary}`, text: '' };
-    const text = typeof this.#answer === 'string' ? `No forecast is available: ${this.#answer}` : 'Simulating…';
+    const text =
+      typeof this.#answer === 'string'
+        ? `No forecast is available: ${this.#answer}`
+        : 'Simulating…';
     return { title: `${question}…`, text };
   });
 
@@ -123,7 +139,10 @@ class SimStore {
     await this.whatIf([]);
   }
 
-  /** Sends the simulator a request about the moment that is shown, which changes nothing (browser-sim/src/request.rs). */
+  /**
+   * Sends the simulator a request about the moment that is shown, which changes nothing
+   * (browser-sim/src/request.rs).
+   */
   call<T>(request: unknown): Promise<T> {
     return this.#engine(0).call<T>({ call: request });
   }
@@ -136,10 +155,17 @@ class SimStore {
   /** Starts a simulation from a copy of a cluster, or from its state alone (base64). */
   async load(source: ClusterCopy | string, title: string, script = ''): Promise<void> {
     const copy = typeof source === 'string' ? { State: source } : source;
-    await this.#start({ OpenState: { ...copyFields(copy), seed: 1, scenario: script } }, title, copy);
+    await this.#start(
+      { OpenState: { ...copyFields(copy), seed: 1, scenario: script } },
+      title,
+      copy,
+    );
   }
 
-  /** Shows a fault on a copy of the live cluster, or on the copy that is being simulated, and forecasts it. */
+  /**
+   * Shows a fault on a copy of the live cluster, or on the copy that is being simulated, and
+   * forecasts it.
+   */
   async whatIf(lines: string[]): Promise<void> {
     if (this.isBusy) return;
     this.isBusy = true;
@@ -150,7 +176,10 @@ class SimStore {
       const previous = shown !== null && this.actions.length > 0 ? this.#currentBranch() : null;
       const branches = this.branches;
       const configuration = shown === null ? [] : this.#configuration;
-      await this.load(copy, shown === null ? 'A copy of your cluster in its current state' : this.title);
+      await this.load(
+        copy,
+        shown === null ? 'A copy of your cluster in its current state' : this.title,
+      );
       await this.#repeat(configuration);
       if (lines.length === 0) return;
       if (router.path.length > 0) router.go('#/');
@@ -174,7 +203,8 @@ class SimStore {
 
   /** The forecast of these lines on the copy as it has been configured, if it has been computed. */
   forecastOf(lines: string[]): Forecast | null {
-    const answer = this.#answers[questionKey({ setup: setupLines(this.#configuration), lines })] ?? null;
+    const answer =
+      this.#answers[questionKey({ setup: setupLines(this.#configuration), lines })] ?? null;
     return typeof answer === 'string' ? null : answer;
   }
 
@@ -183,7 +213,9 @@ class SimStore {
     const [copy, key] = [this.copy, questionKey(question)];
     if (copy === null || key in this.#answers) return;
     this.#answers = { ...this.#answers, [key]: null };
-    const answer = await forecasts.compute(copy, question.lines, { setup: question.setup }).catch(errorText);
+    const answer = await forecasts
+      .compute(copy, question.lines, { setup: question.setup })
+      .catch(errorText);
     if (typeof answer !== 'string' && copy.Fingerprint !== undefined && question.setup.length === 0)
       forecasts.keep(answer, copy);
     if (copy === this.copy) this.#answers = { ...this.#answers, [key]: answer };
@@ -192,7 +224,8 @@ class SimStore {
   async #forecastSuggestions(copy: ClusterCopy): Promise<void> {
     if (cluster.groups.length > LARGE_CLUSTER_GROUPS) return;
     for (const lines of this.suggestedFaults)
-      if (this.isActive && copy === this.copy) await this.#forecast({ setup: setupLines(this.#configuration), lines });
+      if (this.isActive && copy === this.copy)
+        await this.#forecast({ setup: setupLines(this.#configuration), lines });
   }
 
   /** Adds a fault at a time; by default after the cluster has settled from the earlier ones. */
@@ -220,13 +253,17 @@ class SimStore {
   }
 
   async seek(to: number): Promise<void> {
-    const response = await this.#engine(0).call<unknown>({ seek: Math.max(0, Math.min(to, this.end)) });
+    const response = await this.#engine(0).call<unknown>({
+      seek: Math.max(0, Math.min(to, this.end)),
+    });
     this.now = Math.max(0, Math.min(to, this.end));
     // With no node running there is no snapshot: keep the last one and update only its lab part.
     const lab = parseLab((response as { Lab?: unknown }).Lab);
     const snapshot =
       parseSnapshot(response) ??
-      (this.#snapshot === null ? null : { ...this.#snapshot, Cluster: { ...this.#snapshot.Cluster, Quorate: false } });
+      (this.#snapshot === null
+        ? null
+        : { ...this.#snapshot, Cluster: { ...this.#snapshot.Cluster, Quorate: false } });
     this.#snapshot = snapshot === null ? null : { ...snapshot, Lab: lab };
     this.#publish();
     if (this.currentFault !== null) void this.#forecast(this.currentFault);
@@ -255,9 +292,14 @@ class SimStore {
   async step(direction: 1 | -1): Promise<void> {
     this.pause();
     const startedAt = this.timeline?.startedAt ?? 0;
-    const eventTimes = this.#history.filter((entry) => entry.Level !== 'Debug').map((entry) => entry.at - startedAt);
+    const eventTimes = this.#history
+      .filter((entry) => entry.Level !== 'Debug')
+      .map((entry) => entry.at - startedAt);
     const times = [...new Set([0, ...eventTimes, this.end])].sort((a, b) => a - b);
-    const to = direction === 1 ? times.find((time) => time > this.now) : times.findLast((time) => time < this.now);
+    const to =
+      direction === 1
+        ? times.find((time) => time > this.now)
+        : times.findLast((time) => time < this.now);
     if (to !== undefined) await this.seek(to);
   }
 
@@ -292,32 +334,48 @@ class SimStore {
   }
 
   #currentBranch(): Branch | null {
-    return this.timeline === null ? null : { id: this.#nextId++, timeline: this.timeline, actions: this.actions };
+    return this.timeline === null
+      ? null
+      : { id: this.#nextId++, timeline: this.timeline, actions: this.actions };
   }
-  /** Adds `previous` to the branches and compares with it. The current timeline is never listed as a branch. */
+  /**
+   * Adds `previous` to the branches and compares with it. The current timeline is never listed as a
+   * branch.
+   */
   #keepBranch(previous: Branch, others: readonly Branch[]): void {
     const isSame = (branch: Branch, text: string | undefined) => branch.timeline.text === text;
-    this.branches = [...others.filter((branch) => !isSame(branch, previous.timeline.text)), previous]
+    this.branches = [
+      ...others.filter((branch) => !isSame(branch, previous.timeline.text)),
+      previous,
+    ]
       .filter((branch) => !isSame(branch, this.timeline?.text))
       .slice(-MAX_BRANCHES);
     this.compare(this.branches.find((branch) => branch.id === previous.id) ?? null);
   }
 
-  async #start(request: OpenRequest, title: string, copy: ClusterCopy | null, endsWithScript = false): Promise<void> {
+  async #start(
+    request: OpenRequest,
+    title: string,
+    copy: ClusterCopy | null,
+    endsWithScript = false,
+  ): Promise<void> {
     this.pause();
     const timeline = await this.#engine(0).call<SimTimeline>({ open: request, endsWithScript });
-    [this.#openRequest, this.title, this.isClusterCopy, this.problem, this.branches, this.comparedBranch] = [
-      request,
-      title,
-      copy !== null,
-      null,
-      [],
-      null,
-    ];
+    [
+      this.#openRequest,
+      this.title,
+      this.isClusterCopy,
+      this.problem,
+      this.branches,
+      this.comparedBranch,
+    ] = [request, title, copy !== null, null, [], null];
     if (copy !== this.copy) this.#answers = {};
     [this.copy, this.#refused] = [copy, null];
     this.#setTimeline(timeline);
-    interceptor.handler = { send: (request) => this.#handleRequest(request), run: (lines) => this.#runAction(lines) };
+    interceptor.handler = {
+      send: (request) => this.#handleRequest(request),
+      run: (lines) => this.#runAction(lines),
+    };
     await this.seek(0);
     const nodes = (this.#snapshot?.Nodes ?? []).map((node) => node.Name);
     this.suggestedFaults = suggestFaults(runningNodes(this.#snapshot), nodes);

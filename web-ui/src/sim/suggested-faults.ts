@@ -29,6 +29,7 @@ export function describeFault(lines: readonly string[]): string {
   if (lines.length > 1 && ends.every((node) => node !== undefined && node === ends[0]))
     return `${ends[0]?.replaceAll('"', '')} is cut off`;
   // A running node is ended first, so that it can start with forced quorum.
-  if (lines.length === 2 && lines[0]?.replace(/^kill /, 'force ') === lines[1]) return describeAction(lines[1] ?? '');
+  if (lines.length === 2 && lines[0]?.replace(/^kill /, 'force ') === lines[1])
+    return describeAction(lines[1] ?? '');
   return lines.map(describeAction).join(' and ');
 }

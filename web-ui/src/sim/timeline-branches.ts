@@ -1,4 +1,7 @@
-/** Branches: alternative timelines of a simulation, created by acting differently at an earlier time. */
+/**
+ * Branches: alternative timelines of a simulation, created by acting differently at an earlier
+ * time.
+ */
 import { formatDuration } from '../ui/format';
 import type { SimTimeline } from './wasm-run';
 import { describeAction } from './scenario-lines';
@@ -52,12 +55,18 @@ export function describeActions({
       : descriptions.join(', then ');
 }
 
-/** The outages that the timeline's history has from `since` on (ms after its start), in a few words. */
+/**
+ * The outages that the timeline's history has from `since` on (ms after its start), in a few words.
+ */
 export function summarizeTimeline({ history, startedAt }: SimTimeline, since: number): string {
   if (history == null) return '';
   if (history.Quorum.at(-1)?.State === 'Lost') return 'quorum is lost';
   const outages = history.Roles.flatMap(({ Name, Outages }) =>
-    Outages.filter(({ From }) => From >= startedAt + since).map(({ From, To }) => ({ Name, From, To })),
+    Outages.filter(({ From }) => From >= startedAt + since).map(({ From, To }) => ({
+      Name,
+      From,
+      To,
+    })),
   );
   const lasting = outages.filter(({ To }) => To == null);
   const names = [...new Set((lasting.length > 0 ? lasting : outages).map(({ Name }) => Name))];

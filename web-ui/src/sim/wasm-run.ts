@@ -1,8 +1,9 @@
 /**
- * One run of a simulated cluster: the engine as a WebAssembly instance, plus snapshots of its memory.
+ * One run of a simulated cluster: the engine as a WebAssembly instance, plus snapshots of its
+ * memory.
  *
- * The engine's whole state is in that memory, so restoring a snapshot rewinds the simulation without the engine's
- * help. Unchanged pages are shared between snapshots.
+ * The engine's whole state is in that memory, so restoring a snapshot rewinds the simulation
+ * without the engine's help. Unchanged pages are shared between snapshots.
  */
 
 import type { History } from '../timeline/history';
@@ -37,7 +38,8 @@ export interface SimTimeline {
   failures: string[];
 }
 export type OpenRequest =
-  { Open: { text: string } } | { OpenState: { state: string; conditions?: unknown; seed: number; scenario: string } };
+  | { Open: { text: string } }
+  | { OpenState: { state: string; conditions?: unknown; seed: number; scenario: string } };
 
 interface EngineExports {
   memory: WebAssembly.Memory;
@@ -98,12 +100,18 @@ export class SimRun {
     const pointer = allocate_request(bytes.length);
     new Uint8Array(memory.buffer, pointer, bytes.length).set(bytes);
     const length = handle_request();
-    const reply = JSON.parse(new TextDecoder().decode(new Uint8Array(memory.buffer, response_address(), length)));
-    if (reply?.error !== undefined) throw new EngineError(reply.error.message, reply.error.code, reply.error.name);
+    const reply = JSON.parse(
+      new TextDecoder().decode(new Uint8Array(memory.buffer, response_address(), length)),
+    );
+    if (reply?.error !== undefined)
+      throw new EngineError(reply.error.message, reply.error.code, reply.error.name);
     return reply as T;
   }
 
-  /** `endsWithScript`: the timeline ends with the script's last line, not when the cluster has settled. */
+  /**
+   * `endsWithScript`: the timeline ends with the script's last line, not when the cluster has
+   * settled.
+   */
   open(request: OpenRequest, endsWithScript = false): SimTimeline {
     [this.#notices, this.#steps, this.#snapshots] = [[], [], []];
     this.now = this.call<Progress>(request).Now;
@@ -120,7 +128,8 @@ export class SimRun {
     };
     [this.#notices, this.#steps] = [[...before.notices], [...before.steps]];
     try {
-      for (const line of lines) this.#recordProgress(this.call<Progress>({ ExecuteLine: { line } }));
+      for (const line of lines)
+        this.#recordProgress(this.call<Progress>({ ExecuteLine: { line } }));
     } catch (error) {
       [this.#notices, this.#steps] = [before.notices, before.steps];
       this.#restore(this.#snapshots.at(-1));
@@ -132,12 +141,15 @@ export class SimRun {
   /** Moves to any time, earlier or later, and returns the cluster snapshot there. */
   seek(to: number): unknown {
     const snapshot = this.#snapshots.findLast((snapshot) => snapshot.at <= to);
-    if (to < this.now || (snapshot !== undefined && snapshot.at > this.now)) this.#restore(snapshot);
+    if (to < this.now || (snapshot !== undefined && snapshot.at > this.now))
+      this.#restore(snapshot);
     this.now = this.call<Progress>({ Run: { to: Math.round(to) } }).Now;
     return this.call('Snapshot');
   }
 
-  /** Runs until the cluster settles, saving snapshots on the way, then rewinds to the current time. */
+  /**
+   * Runs until the cluster settles, saving snapshots on the way, then rewinds to the current time.
+   */
   runAhead(endsWithScript = false): SimTimeline {
     const from = this.now;
     this.#saveSnapshot();
@@ -147,14 +159,19 @@ export class SimRun {
     let progress = this.#recordProgress(this.call<Progress>({ Run: { to: from } }));
     while (!(endsWithScript && progress.Ended)) {
       sliceMs =
-        progress.Notices.length > 0 || endsWithScript ? SLICE_MS : Math.min(LONG_SLICE_MS, Math.round(sliceMs * 1.5));
+        progress.Notices.length > 0 || endsWithScript
+          ? SLICE_MS
+          : Math.min(LONG_SLICE_MS, Math.round(sliceMs * 1.5));
       settledAt = progress.Ended && progress.IsSettled ? (settledAt ?? progress.Now) : null;
       if (settledAt !== null && progress.Now >= settledAt + TRAILING_MS) break;
       if (progress.Ended && progress.Now > from + MAX_LOOKAHEAD_MS) break;
       progress = this.#recordProgress(
-        this.call<Progress>({ Run: { to: progress.Now + (settledAt === null ? sliceMs : TRAILING_MS) } }),
+        this.call<Progress>({
+          Run: { to: progress.Now + (settledAt === null ? sliceMs : TRAILING_MS) },
+        }),
       );
-      if (this.now - (this.#snapshots.at(-1)?.at ?? 0) >= SNAPSHOT_INTERVAL_MS) this.#saveSnapshot();
+      if (this.now - (this.#snapshots.at(-1)?.at ?? 0) >= SNAPSHOT_INTERVAL_MS)
+        this.#saveSnapshot();
     }
     const { Text: text, Log: log } = this.call<{ Text: string; Log: string[] }>('Export');
     const history = this.call<History>('History');
@@ -200,10 +217,15 @@ export class SimRun {
     this.#snapshots.push({ at: this.now, pages });
     // Thin out the older half, keeping the first snapshot.
     if (this.#snapshots.length > MAX_SNAPSHOTS)
-      this.#snapshots = this.#snapshots.filter((_, i) => i === 0 || i > MAX_SNAPSHOTS / 2 || i % 2 === 0);
+      this.#snapshots = this.#snapshots.filter(
+        (_, i) => i === 0 || i > MAX_SNAPSHOTS / 2 || i % 2 === 0,
+      );
   }
 
-  /** Always restores into a new instance: memory cannot shrink, and an instance that trapped is unusable. */
+  /**
+   * Always restores into a new instance: memory cannot shrink, and an instance that trapped is
+   * unusable.
+   */
   #restore(snapshot: MemorySnapshot | undefined): void {
     if (snapshot === undefined) throw new Error('The simulation cannot go back any further.');
     this.#exports = this.#instantiate();

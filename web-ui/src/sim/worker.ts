@@ -12,7 +12,8 @@ export type Job =
   | { get: string }
   | { call: unknown };
 export type JobResult =
-  { id: number; value: unknown } | { id: number; error: { message: string; code: number | null; symbol: string } };
+  | { id: number; value: unknown }
+  | { id: number; error: { message: string; code: number | null; symbol: string } };
 
 let run: SimRun | null = null;
 let engine: WebAssembly.Module | null = null;
@@ -24,7 +25,8 @@ async function compileEngine(): Promise<WebAssembly.Module> {
   if (status !== 'ready') throw new Error(`${UNAVAILABLE_TITLES[status]}.`);
 
   // Only this type can be streamed, and not every file server knows it.
-  if (response.headers.get('content-type') === 'application/wasm') return WebAssembly.compileStreaming(response);
+  if (response.headers.get('content-type') === 'application/wasm')
+    return WebAssembly.compileStreaming(response);
   return WebAssembly.compile(await response.arrayBuffer());
 }
 

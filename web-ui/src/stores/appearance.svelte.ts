@@ -1,4 +1,7 @@
-/** The colour theme (the system's, unless the user stored a choice), presentation mode, and the syntax of commands. */
+/**
+ * The colour theme (the system's, unless the user stored a choice), presentation mode, and the
+ * syntax of commands.
+ */
 import { toPowerShell } from '../api/cmdlets';
 
 export type Theme = 'system' | 'light' | 'dark';

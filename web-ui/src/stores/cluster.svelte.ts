@@ -1,13 +1,23 @@
 /**
  * The cluster state known to the page, fed by the event stream.
  *
- * There are no optimistic updates: a click changes the state only once the cluster reports it. When the stream is lost
- * the last snapshot stays, marked stale, and the lab is polled directly, because its buttons bring the cluster back.
+ * There are no optimistic updates: a click changes the state only once the cluster reports it. When
+ * the stream is lost the last snapshot stays, marked stale, and the lab is polled directly, because
+ * its buttons bring the cluster back.
  */
 import { get, Refusal } from '../api/client';
 import { parseLab, parseNotices, parseSteps } from '../api/parse-responses';
 import { EventStream, type ConnectionState } from '../api/event-stream';
-import type { Cluster, ClusterNode, Group, Lab, Notice, Quorum, Resource, Snapshot } from '../api/types';
+import type {
+  Cluster,
+  ClusterNode,
+  Group,
+  Lab,
+  Notice,
+  Quorum,
+  Resource,
+  Snapshot,
+} from '../api/types';
 import { mergeNotices, type HistoryEntry } from '../timeline/event-history';
 import { snapshotAt, appendSnapshot, type TimedSnapshot } from './snapshot-history';
 import { parseHistory, spanAt, type History } from '../timeline/history';
@@ -17,13 +27,19 @@ import { compareNames, dueTime, parseServiceTime, sinceTime } from '../ui/format
 /** Number of events fetched after connecting. */
 export const NOTICES_FETCH_LIMIT = 1000;
 const STEPS_FETCH_LIMIT = 400;
-/** Updates within this period are rendered together; longer for large clusters, where rendering costs more. */
+/**
+ * Updates within this period are rendered together; longer for large clusters, where rendering
+ * costs more.
+ */
 const BATCH_MS = 60;
 const LARGE_CLUSTER_BATCH_MS = 500;
 const LARGE_CLUSTER_GROUPS = 150;
 /** How often the lab is polled when snapshots do not include it. */
 const LAB_POLL_MS = 1500;
-/** How often the history is polled while the stream does not bring it, and after how long a silence of the stream. */
+/**
+ * How often the history is polled while the stream does not bring it, and after how long a silence
+ * of the stream.
+ */
 const HISTORY_POLL_MS = 500;
 const HISTORY_SILENCE_MS = 5000;
 /** How often countdowns are updated. */
@@ -71,14 +87,19 @@ class ClusterStore {
   #snapshotsIncludeLab = false;
   #stream: EventStream | null = null;
 
-  rewound = $derived<TimedSnapshot | null>(this.rewoundTo === null ? null : snapshotAt(this.snapshots, this.rewoundTo));
+  rewound = $derived<TimedSnapshot | null>(
+    this.rewoundTo === null ? null : snapshotAt(this.snapshots, this.rewoundTo),
+  );
   /** The snapshot being shown: simulated, rewound or live. */
   snapshot = $derived<Snapshot | null>(
     this.simulated !== null ? this.simulated.snapshot : (this.rewound?.snapshot ?? this.live),
   );
   /** The time being shown. */
   shownAt = $derived(this.simulated?.at ?? this.rewoundTo ?? this.now);
-  /** What ran where and when, with outages, incidents and headlines. A simulation's includes its future. */
+  /**
+   * What ran where and when, with outages, incidents and headlines. A simulation's includes its
+   * future.
+   */
   history = $derived<History | null>(this.simulated?.history ?? this.#liveHistory);
   /** The time at which to look into `history`; Infinity for the present. */
   #historyAt = $derived(this.simulated?.at ?? this.rewoundTo ?? Infinity);
@@ -86,7 +107,9 @@ class ClusterStore {
   notices = $derived<readonly HistoryEntry[]>(this.simulated?.notices ?? this.#liveNotices);
   /** The events up to `shownAt`. */
   entries = $derived<readonly HistoryEntry[]>(
-    this.#historyAt === Infinity ? this.notices : this.notices.filter((entry) => entry.at <= this.#historyAt),
+    this.#historyAt === Infinity
+      ? this.notices
+      : this.notices.filter((entry) => entry.at <= this.#historyAt),
   );
   info = $derived<Cluster | null>(this.snapshot?.Cluster ?? null);
   groups = $derived<Group[]>(this.snapshot?.Groups ?? []);
@@ -94,7 +117,9 @@ class ClusterStore {
   /** Who votes, and where the witness is. */
   quorum = $derived.by<Quorum | null>(() => {
     const reported = this.snapshot?.Quorum ?? null;
-    return reported === null || this.history === null ? reported : votesAt(reported, this.history, this.#historyAt);
+    return reported === null || this.history === null
+      ? reported
+      : votesAt(reported, this.history, this.#historyAt);
   });
   lab = $derived<Lab | null>(
     this.simulated !== null
@@ -105,14 +130,20 @@ class ClusterStore {
   );
   /** The cluster's nodes, and those only the lab knows of. */
   nodes = $derived<ClusterNode[]>(withLabNodes(this.snapshot?.Nodes ?? [], this.lab));
-  /** The snapshot may be outdated: there is no connection, or it came from a node without quorum. */
+  /**
+   * The snapshot may be outdated: there is no connection, or it came from a node without quorum.
+   */
   stale = $derived(
-    this.simulated === null && this.rewound === null && (this.connection.kind !== 'live' || this.info?.Stale === true),
+    this.simulated === null &&
+      this.rewound === null &&
+      (this.connection.kind !== 'live' || this.info?.Stale === true),
   );
   /** Reconnecting has failed repeatedly, or the lab reports that no node runs. */
   isUnreachable = $derived(
     this.rewound === null &&
-      ((this.simulated === null && this.connection.kind !== 'live' && this.connection.attempt > 1) ||
+      ((this.simulated === null &&
+        this.connection.kind !== 'live' &&
+        this.connection.attempt > 1) ||
         noNodeRuns(this.lab)),
   );
   /** No node has quorum. That the answering node has none does not tell this. */
@@ -228,7 +259,8 @@ class ClusterStore {
   /** A lab tells the history even when no node runs, and so when there is no stream. */
   async #pollHistory(): Promise<void> {
     const streamedAt = this.#historyStreamedAt;
-    const isStreaming = this.connection.kind === 'live' && Date.now() - streamedAt < HISTORY_SILENCE_MS;
+    const isStreaming =
+      this.connection.kind === 'live' && Date.now() - streamedAt < HISTORY_SILENCE_MS;
     if (isStreaming || this.#isPollingHistory) return;
     this.#isPollingHistory = true;
     const history = parseHistory(await get('/history').catch(() => null));
@@ -240,7 +272,9 @@ class ClusterStore {
 
   async #fetchNotices(): Promise<void> {
     // Each node reports only its own arbitration steps; this endpoint queries all nodes.
-    void this.#mergeNotices(get(`/quorum/steps?limit=${STEPS_FETCH_LIMIT}`).then((body) => parseSteps(body).Steps));
+    void this.#mergeNotices(
+      get(`/quorum/steps?limit=${STEPS_FETCH_LIMIT}`).then((body) => parseSteps(body).Steps),
+    );
     await this.#mergeNotices(get(`/events?limit=${NOTICES_FETCH_LIMIT}`).then(parseNotices));
   }
 
@@ -268,16 +302,25 @@ class ClusterStore {
 }
 
 function noNodeRuns(lab: Lab | null): boolean {
-  return lab !== null && lab.Nodes.length > 0 && lab.Nodes.every((node) => node.Process !== 'running');
+  return (
+    lab !== null && lab.Nodes.length > 0 && lab.Nodes.every((node) => node.Process !== 'running')
+  );
 }
 
-/** All nodes sorted by name, including lab nodes that have not joined yet. An evicted one may still have a process. */
+/**
+ * All nodes sorted by name, including lab nodes that have not joined yet. An evicted one may still
+ * have a process.
+ */
 function withLabNodes(nodes: ClusterNode[], lab: Lab | null): ClusterNode[] {
   const known = new Set([...nodes.map((node) => node.Name), ...(lab?.EvictedNodes ?? [])]);
   const labOnly = (lab?.Nodes ?? []).filter((node) => !known.has(node.Name));
   const all = [
     ...nodes,
-    ...labOnly.map((node): ClusterNode => ({ Name: node.Name, State: 'Down', ProcessId: node.ProcessId ?? null })),
+    ...labOnly.map((node): ClusterNode => ({
+      Name: node.Name,
+      State: 'Down',
+      ProcessId: node.ProcessId ?? null,
+    })),
   ];
   return all.sort((a, b) => compareNames(a.Name, b.Name));
 }

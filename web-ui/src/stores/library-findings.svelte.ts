@@ -28,7 +28,8 @@ class LibraryFindings {
   /** A finding without a type applies to every type of its library. */
   ofType(type: { Name: string; DllName: string }): LibraryFinding[] {
     return this.all.filter(
-      ({ ResourceType, DllName }) => ResourceType === type.Name || (ResourceType === '' && DllName === type.DllName),
+      ({ ResourceType, DllName }) =>
+        ResourceType === type.Name || (ResourceType === '' && DllName === type.DllName),
     );
   }
 

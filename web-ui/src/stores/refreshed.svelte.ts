@@ -4,8 +4,9 @@ import { Fetched } from '../api/fetch-on-demand.svelte';
 import { cluster } from './cluster.svelte';
 
 /**
- * Fetches `path` (nothing while it is null), and again whenever the cluster's state changes. With `intervalMs` it also
- * polls, for what a node knows alone. To be created while a component is initialized.
+ * Fetches `path` (nothing while it is null), and again whenever the cluster's state changes. With
+ * `intervalMs` it also polls, for what a node knows alone. To be created while a component is
+ * initialized.
  */
 export class Refreshed<T> extends Fetched<T> {
   #path: () => string | null;
@@ -22,7 +23,8 @@ export class Refreshed<T> extends Fetched<T> {
       untrack(() => void this.refresh());
     });
     $effect(() => {
-      const timer = intervalMs === undefined ? undefined : setInterval(() => void this.refresh(), intervalMs);
+      const timer =
+        intervalMs === undefined ? undefined : setInterval(() => void this.refresh(), intervalMs);
       return () => {
         clearInterval(timer);
         this.#isOutdated = false;
@@ -30,7 +32,10 @@ export class Refreshed<T> extends Fetched<T> {
     });
   }
 
-  /** One request at a time: on a busy cluster each would otherwise supersede the one before, and none would be shown. */
+  /**
+   * One request at a time: on a busy cluster each would otherwise supersede the one before, and
+   * none would be shown.
+   */
   async refresh(): Promise<void> {
     const path = this.#path();
     if (path === null) return;
@@ -43,7 +48,9 @@ export class Refreshed<T> extends Fetched<T> {
     if (this.#isOutdated) await this.refresh();
   }
 
-  /** What to show in place of an empty list: the error, that the answer is awaited, or `whenEmpty`. */
+  /**
+   * What to show in place of an empty list: the error, that the answer is awaited, or `whenEmpty`.
+   */
   placeholder(whenEmpty: string): string {
     return this.problem ?? (this.value === null ? 'Loading…' : whenEmpty);
   }

@@ -1,10 +1,16 @@
-/** The current address. The URL fragment is its only copy, so Back, reload and bookmarks need no code of their own. */
+/**
+ * The current address. The URL fragment is its only copy, so Back, reload and bookmarks need no
+ * code of their own.
+ */
 import { href, parseAddress, type Query } from '../ui/routes';
 
 class Router {
   /** With its `#`; empty if there is none. */
   fragment = $state('');
-  /** The address without its query. Pages that read only the path are not disturbed by a change of the query. */
+  /**
+   * The address without its query. Pages that read only the path are not disturbed by a change of
+   * the query.
+   */
   pathHref = $derived(href(parseAddress(this.fragment).path));
   /** The decoded segments after `#/`. */
   path = $derived<readonly string[]>(parseAddress(this.pathHref).path);
@@ -39,7 +45,10 @@ class Router {
     [this.fragment, this.isFromPage] = [location.hash, true];
   }
 
-  /** Sets query parameters and keeps the others; null removes one. Only `push` leaves a step for Back. */
+  /**
+   * Sets query parameters and keeps the others; null removes one. Only `push` leaves a step for
+   * Back.
+   */
   setQuery(changes: Query, mode: 'replace' | 'push' = 'replace'): void {
     const { path, query } = parseAddress(location.hash);
     const address = href(path, { ...Object.fromEntries(query), ...changes });

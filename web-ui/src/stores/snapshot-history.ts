@@ -1,8 +1,8 @@
 /**
  * The snapshots received since the page was opened, for rewinding.
  *
- * When there are too many, every second one of the older half is dropped, so the history gets coarser with age but
- * still reaches back to the start.
+ * When there are too many, every second one of the older half is dropped, so the history gets
+ * coarser with age but still reaches back to the start.
  */
 import type { Snapshot } from '../api/types';
 
@@ -14,7 +14,10 @@ export interface TimedSnapshot {
   snapshot: Snapshot;
 }
 
-export function appendSnapshot(snapshots: readonly TimedSnapshot[], latest: TimedSnapshot): readonly TimedSnapshot[] {
+export function appendSnapshot(
+  snapshots: readonly TimedSnapshot[],
+  latest: TimedSnapshot,
+): readonly TimedSnapshot[] {
   const all = [...snapshots, latest];
   if (all.length <= MAX_SNAPSHOTS) return all;
   const half = Math.floor(all.length / 2);

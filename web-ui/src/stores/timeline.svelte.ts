@@ -1,6 +1,14 @@
-/** The view of the history that the board draws: the live cluster's or a simulation's. Its choices are in the address. */
+/**
+ * The view of the history that the board draws: the live cluster's or a simulation's. Its choices
+ * are in the address.
+ */
 import { sim } from '../sim/sim.svelte';
-import { HistoryView, RANGES, type HistorySource, type Range } from '../timeline/history-view.svelte';
+import {
+  HistoryView,
+  RANGES,
+  type HistorySource,
+  type Range,
+} from '../timeline/history-view.svelte';
 import { href, objectHref } from '../ui/routes';
 import { formatOffset, formatTime } from '../ui/format';
 import { cluster } from './cluster.svelte';
@@ -8,7 +16,8 @@ import { router } from './router.svelte';
 
 const isBoardPage = () => router.path.length === 0 || router.path[0] === 'incidents';
 /** A simulation is short, and is shown whole. */
-const defaultRange = (): Range => (cluster.simulated !== null && source.incidentNumber === null ? 'all' : 'incident');
+const defaultRange = (): Range =>
+  cluster.simulated !== null && source.incidentNumber === null ? 'all' : 'incident';
 /** Other pages that show the board keep the incident in their query. */
 const incidentHref = (number: number) =>
   isBoardPage()

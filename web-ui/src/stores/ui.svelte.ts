@@ -15,7 +15,8 @@ const SELECTION_WORDS = { Node: 'node', Group: 'role' } as const;
 
 function parseSelection(text: string | null): Selection | null {
   for (const [kind, word] of Object.entries(SELECTION_WORDS))
-    if (text?.startsWith(`${word}:`)) return { Kind: kind as Selection['Kind'], Name: text.slice(word.length + 1) };
+    if (text?.startsWith(`${word}:`))
+      return { Kind: kind as Selection['Kind'], Name: text.slice(word.length + 1) };
   return null;
 }
 
@@ -58,7 +59,9 @@ class UiStore {
   #nextId = 1;
 
   select(selection: Selection | null): void {
-    router.setQuery({ select: selection && `${SELECTION_WORDS[selection.Kind]}:${selection.Name}` });
+    router.setQuery({
+      select: selection && `${SELECTION_WORDS[selection.Kind]}:${selection.Name}`,
+    });
   }
 
   isSelected(kind: Selection['Kind'], name: string): boolean {
@@ -70,7 +73,10 @@ class UiStore {
     this.select(this.isSelected(selection.Kind, selection.Name) ? null : selection);
   }
 
-  /** Sends the action's requests and records the outcome. Returns true if it was accepted; otherwise a toast says why not. */
+  /**
+   * Sends the action's requests and records the outcome. Returns true if it was accepted; otherwise
+   * a toast says why not.
+   */
   async perform(action: Action): Promise<boolean> {
     try {
       await this.#send(action);
@@ -81,7 +87,10 @@ class UiStore {
     }
   }
 
-  /** Like `perform`, for a form that shows the problem at its field. `response` is that to the last request. */
+  /**
+   * Like `perform`, for a form that shows the problem at its field. `response` is that to the last
+   * request.
+   */
   async attempt(action: Action): Promise<{ response: unknown; problem: string | null }> {
     try {
       return { response: await this.#send(action), problem: null };
@@ -95,7 +104,8 @@ class UiStore {
     const id = this.record(action.command, 'sent');
     try {
       let response: unknown = null;
-      if (interceptor.handler !== null && action.lines !== undefined) await interceptor.handler.run(action.lines);
+      if (interceptor.handler !== null && action.lines !== undefined)
+        await interceptor.handler.run(action.lines);
       else for (const request of action.requests) response = await send(request);
       this.#setOutcome(id, 'accepted');
       const note = (response as { Note?: unknown } | null | undefined)?.Note;
@@ -119,7 +129,16 @@ class UiStore {
     const title = followUp === undefined ? 'Accepted' : 'Not in effect yet';
     if (followUp !== undefined)
       this.toasts = this.toasts.filter((toast) => toast.followUp?.command !== followUp.command);
-    this.#show({ id: this.#nextId++, isError: false, title, code: '', text, facts: [], command, followUp });
+    this.#show({
+      id: this.#nextId++,
+      isError: false,
+      title,
+      code: '',
+      text,
+      facts: [],
+      command,
+      followUp,
+    });
   }
 
   dismiss(id: number): void {
@@ -127,7 +146,9 @@ class UiStore {
   }
 
   #setOutcome(id: number, outcome: CommandRecord['outcome']): void {
-    this.commands = this.commands.map((record) => (record.id === id ? { ...record, outcome } : record));
+    this.commands = this.commands.map((record) =>
+      record.id === id ? { ...record, outcome } : record,
+    );
   }
 
   #showError(action: Action, error: unknown): void {

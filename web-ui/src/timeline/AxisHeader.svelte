@@ -1,4 +1,7 @@
-<!-- Above the lanes: a numbered mark for each step of the selected incident, a flag for each other, the lengths of folds. -->
+<!--
+  Above the lanes: a numbered mark for each step of the selected incident, a flag for each other,
+  the lengths of folds.
+-->
 <script lang="ts">
   import { formatDuration } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
@@ -14,7 +17,12 @@
   const marks = $derived(
     view.history.Incidents.flatMap((incident) =>
       incident === view.incident
-        ? incident.Steps.map((step, i) => ({ at: step.At, label: step.Label, step: i + 1, incident }))
+        ? incident.Steps.map((step, i) => ({
+            at: step.At,
+            label: step.Label,
+            step: i + 1,
+            incident,
+          }))
         : view.source.range === 'incident'
           ? []
           : [{ at: incident.From, label: incident.Title, step: 0, incident }],
@@ -25,7 +33,10 @@
   );
   const places = $derived(
     placeMarks(
-      marks.map((mark) => ({ x: view.axis.x(mark.at) * view.width, labelWidth: view.labelWidth(mark.label) })),
+      marks.map((mark) => ({
+        x: view.axis.x(mark.at) * view.width,
+        labelWidth: view.labelWidth(mark.label),
+      })),
       badgeWidth,
       view.width,
     ),
@@ -51,7 +62,9 @@
 </script>
 
 {#if view.history.Incidents.length === 0}
-  <span class="axis-label" data-testid="axis-label">the last {formatDuration(view.axis.to - view.axis.from)}</span>
+  <span class="axis-label" data-testid="axis-label">
+    the last {formatDuration(view.axis.to - view.axis.from)}
+  </span>
 {/if}
 {#each foldLabels as { text, centre }, i (i)}
   <span class="axis-label centred" style:left="{centre}px" data-testid="axis-label">{text}</span>
@@ -75,8 +88,16 @@
       {#if labelSide !== null}{mark.label}{/if}
     </button>
   {:else}
-    <IncidentLink {view} number={mark.incident.Number} {...attributes} title={mark.label} aria-label={mark.label}>
-      <span class="step-number other"><Icon name={INCIDENT_ICONS[mark.incident.Kind]} size={12} /></span>
+    <IncidentLink
+      {view}
+      number={mark.incident.Number}
+      {...attributes}
+      title={mark.label}
+      aria-label={mark.label}
+    >
+      <span class="step-number other">
+        <Icon name={INCIDENT_ICONS[mark.incident.Kind]} size={12} />
+      </span>
       {#if labelSide !== null}{mark.label}{/if}
     </IncidentLink>
   {/if}

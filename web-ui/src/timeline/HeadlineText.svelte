@@ -9,7 +9,12 @@
     QuorumLost: { class: 'grey', icon: 'pause' },
     Unknown: { class: 'grey', icon: 'question' },
   };
-  const NOT_KNOWN: Headline = { From: 0, Severity: 'Unknown', Title: 'No data for this time', Text: [] };
+  const NOT_KNOWN: Headline = {
+    From: 0,
+    Severity: 'Unknown',
+    Title: 'No data for this time',
+    Text: [],
+  };
 </script>
 
 <script lang="ts">
@@ -39,7 +44,13 @@
 
 <div class="state {sign.class}" data-testid="state" data-severity={shown.Severity}>
   <span class="sign"><Icon name={sign.icon} size={22} /></span>
-  <svelte:element this={heading} class="headline" title={shown.Title} aria-live="polite" data-testid="headline">
+  <svelte:element
+    this={heading}
+    class="headline"
+    title={shown.Title}
+    aria-live="polite"
+    data-testid="headline"
+  >
     {shown.Title}
   </svelte:element>
   <p data-testid="subline"><HistoryText {view} text={shown.Text} /> {@render more?.()}</p>

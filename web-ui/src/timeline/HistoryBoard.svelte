@@ -1,4 +1,7 @@
-<!-- The frame of a board: a row per object, a column per node, and time on the right. The caller gives the rows. -->
+<!--
+  The frame of a board: a row per object, a column per node, and time on the right. The caller gives
+  the rows.
+-->
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import AxisHeader from './AxisHeader.svelte';
@@ -19,7 +22,9 @@
   let { view, compact = false, nodeRows, roleRows, afterRolesTitle }: Props = $props();
 
   const hasColumns = $derived(!compact && !view.hasManyNodes);
-  const lines = $derived((view.incident?.Steps ?? []).filter(({ At }) => At >= view.axis.from && At <= view.axis.to));
+  const lines = $derived(
+    (view.incident?.Steps ?? []).filter(({ At }) => At >= view.axis.from && At <= view.axis.to),
+  );
   const x = (time: number) => 100 * view.axis.x(time);
 
   function measure(width: number): void {
@@ -41,7 +46,9 @@
   data-testid="board"
 >
   <div class="board-row head-row">
-    <div class="name"><span>{view.hasManyNodes ? `${view.nodes.length} nodes` : 'Nodes'}</span></div>
+    <div class="name">
+      <span>{view.hasManyNodes ? `${view.nodes.length} nodes` : 'Nodes'}</span>
+    </div>
     <div class="range-choice">
       {#if !compact}
         <span class="segmented" role="group" aria-label="Time range">
@@ -66,13 +73,20 @@
     <div class="name"><span>Roles</span>{@render afterRolesTitle?.()}</div>
     <div class="cols">
       {#each hasColumns ? view.nodes : [] as lane (lane.Name)}
-        <b class:down={spanAt(lane.Spans, view.at)?.State === 'Down'} style={view.colour(lane.Name)}>{lane.Name}</b>
+        <b
+          class:down={spanAt(lane.Spans, view.at)?.State === 'Down'}
+          style={view.colour(lane.Name)}
+        >
+          {lane.Name}
+        </b>
       {/each}
     </div>
     <TimeSlider {view} />
   </div>
   {@render roleRows()}
-  <!-- These rows come and go during an incident, so they are placed where they move nothing else. -->
+  <!--
+    These rows come and go during an incident, so they are placed where they move nothing else.
+  -->
   {#if !view.hasManyNodes}<QuorumRows {view} />{/if}
   <div class="marker-overlay" aria-hidden="true">
     {#each lines as step, i (i)}<i

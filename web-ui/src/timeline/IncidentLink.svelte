@@ -3,13 +3,19 @@
   import type { HTMLAttributes } from 'svelte/elements';
   import type { HistoryView } from './history-view.svelte';
 
-  let { view, number, children, ...rest }: { view: HistoryView; number: number } & HTMLAttributes<HTMLElement> =
-    $props();
+  let {
+    view,
+    number,
+    children,
+    ...rest
+  }: { view: HistoryView; number: number } & HTMLAttributes<HTMLElement> = $props();
   const href = $derived(view.source.incidentHref(number));
 </script>
 
 {#if href === null}
-  <button type="button" {...rest} onclick={() => view.source.showIncident(number)}>{@render children?.()}</button>
+  <button type="button" {...rest} onclick={() => view.source.showIncident(number)}>
+    {@render children?.()}
+  </button>
 {:else}
   <a {href} {...rest}>{@render children?.()}</a>
 {/if}

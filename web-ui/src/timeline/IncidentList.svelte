@@ -15,8 +15,14 @@
   function describeOutage({ Number: number, To, LongestOutageMs }: Incident): string {
     if (To == null) return 'ongoing';
     if (LongestOutageMs == null) return '';
-    const outages = view.history.Roles.flatMap((lane) => lane.Outages.filter((outage) => outage.Incident === number));
-    const bound = outages.some((outage) => !outage.IsExact) ? 'at most ' : outages.length > 1 ? 'up to ' : '';
+    const outages = view.history.Roles.flatMap((lane) =>
+      lane.Outages.filter((outage) => outage.Incident === number),
+    );
+    const bound = outages.some((outage) => !outage.IsExact)
+      ? 'at most '
+      : outages.length > 1
+        ? 'up to '
+        : '';
     return `downtime ${bound}${formatDuration(LongestOutageMs)}`;
   }
 </script>
@@ -36,7 +42,9 @@
             data-kind={incident.Kind}
           >
             <Icon name={INCIDENT_ICONS[incident.Kind]} />
-            <span><b>{incident.Title}</b>{incident.Summary === '' ? '' : `: ${incident.Summary}`}</span>
+            <span>
+              <b>{incident.Title}</b>{incident.Summary === '' ? '' : `: ${incident.Summary}`}
+            </span>
             <small>{describeOutage(incident)}</small>
             <small>{view.source.formatTime(incident.From)}</small>
           </IncidentLink>
@@ -45,7 +53,9 @@
     </ul>
     {#if incidents.length > limit}
       <p>
-        <button type="button" class="link" onclick={() => (limit += 50)}>{incidents.length - limit} earlier</button>
+        <button type="button" class="link" onclick={() => (limit += 50)}>
+          {incidents.length - limit} earlier
+        </button>
       </p>
     {/if}
   </section>

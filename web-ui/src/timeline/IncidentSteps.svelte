@@ -1,4 +1,7 @@
-<!-- "What happened": the numbered sentences of the selected incident. The same numbers stand on the axis. -->
+<!--
+  "What happened": the numbered sentences of the selected incident. The same numbers stand on the
+  axis.
+-->
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import { formatOffset } from '../ui/format';
@@ -17,7 +20,9 @@
   let { view, hint = '', link }: Props = $props();
 
   const incident = $derived(view.incident);
-  const concurrent = $derived(incident === undefined ? [] : concurrentSteps(view.history.Incidents, incident));
+  const concurrent = $derived(
+    incident === undefined ? [] : concurrentSteps(view.history.Incidents, incident),
+  );
   const [first, latest] = $derived([view.history.Incidents[0], view.history.Incidents.at(-1)]);
 
   /** Adds a full stop, and a capital letter unless the clause begins with a node's name. */
@@ -46,7 +51,9 @@
         <li class:future={step.At > view.at} data-testid="incident-step">
           <span class="step-number">{i + 1}</span>
           <div>
-            <time title={view.source.formatTime(step.At)}>{formatOffset(step.At - incident.From)}</time>
+            <time title={view.source.formatTime(step.At)}>
+              {formatOffset(step.At - incident.From)}
+            </time>
             <HistoryText {view} text={step.Text} />
             {#if step.Reasons.length > 0}<span data-testid="step-reasons">
                 {step.Reasons.map(asSentence).join(' ')}
@@ -70,9 +77,13 @@
           <li data-testid="concurrent-step">
             <span></span>
             <div>
-              <time title={view.source.formatTime(step.At)}>{formatOffset(step.At - incident.From)}</time>
+              <time title={view.source.formatTime(step.At)}>
+                {formatOffset(step.At - incident.From)}
+              </time>
               <HistoryText {view} text={step.Text} />
-              <IncidentLink {view} number={step.Incident} class="link">Incident {step.Incident}</IncidentLink>
+              <IncidentLink {view} number={step.Incident} class="link">
+                Incident {step.Incident}
+              </IncidentLink>
             </div>
           </li>
         {/each}

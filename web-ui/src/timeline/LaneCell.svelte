@@ -17,7 +17,9 @@
   }
   let { view, name, shapes, shapesIn, above }: Props = $props();
 
-  const compared = $derived(view.source.comparison === null ? undefined : shapesIn(view.source.comparison));
+  const compared = $derived(
+    view.source.comparison === null ? undefined : shapesIn(view.source.comparison),
+  );
 </script>
 
 <div class="time">

@@ -22,7 +22,8 @@
       .filter((shape) => (shape.to ?? Infinity) >= axis.from && shape.from <= axis.to)
       .map((shape) => {
         // A scenario begins with a cluster that has been running.
-        const isInitial = view.source.began !== null && shape.from <= view.history.From && shape === shapes.bars[0];
+        const isInitial =
+          view.source.began !== null && shape.from <= view.history.From && shape === shapes.bars[0];
         const left = isInitial ? 0 : x(shape.from);
         return { ...shape, left, width: x(shape.to ?? view.knownUntil) - left };
       });
@@ -66,7 +67,12 @@
   {/each}
   {#if view.knownUntil < view.end}
     {@const width = x(view.end) - x(view.knownUntil)}
-    <span class="lane-bar unknown" style:left="{x(view.knownUntil)}%" style:width="{width}%" title="unknown">
+    <span
+      class="lane-bar unknown"
+      style:left="{x(view.knownUntil)}%"
+      style:width="{width}%"
+      title="unknown"
+    >
       <b>{fitting(['unknown', '?'], width)}</b>
     </span>
   {/if}
@@ -89,6 +95,7 @@
     </span>
   {/each}
   {#each axis.segments as segment, i (i)}
-    {#if segment.isFold}<i class="fold-mark" style:left="{50 * (segment.left + segment.right)}%"></i>{/if}
+    {#if segment.isFold}<i class="fold-mark" style:left="{50 * (segment.left + segment.right)}%"
+      ></i>{/if}
   {/each}
 </div>

@@ -19,10 +19,14 @@
   }
   let { view, lane, note, afterName, children, ...rest }: Props = $props();
 
-  const state = $derived(view.isUnknown ? 'Unknown' : (spanAt(lane.Spans, view.at)?.State ?? 'Unknown'));
+  const state = $derived(
+    view.isUnknown ? 'Unknown' : (spanAt(lane.Spans, view.at)?.State ?? 'Unknown'),
+  );
   const style = $derived(NODE_STYLES[state]);
   const roleCount = $derived(view.roleCounts.get(lane.Name) ?? 0);
-  const holdsWitness = $derived(!view.isUnknown && view.witness?.State === 'Held' && view.witness.Node === lane.Name);
+  const holdsWitness = $derived(
+    !view.isUnknown && view.witness?.State === 'Held' && view.witness.Node === lane.Name,
+  );
   const remark = $derived.by(() => {
     if (note !== undefined) return note;
     if (view.isUnknown || (roleCount === 0 && style.shape !== 'solid')) return '';
@@ -41,7 +45,9 @@
   <div class="name"><ObjectName {view} kind="Node" name={lane.Name} />{@render afterName?.()}</div>
   <div class="node-status">
     <div class="facts">
-      <span class="status-label" class:bad={style.isBad}><Icon name={style.icon} size={13} />{style.label}</span>
+      <span class="status-label" class:bad={style.isBad}>
+        <Icon name={style.icon} size={13} />{style.label}
+      </span>
       <span class="note" title={remark}>{remark}</span>
     </div>
     {@render children?.()}
@@ -50,7 +56,8 @@
     {view}
     name={lane.Name}
     shapes={nodeShapes(lane)}
-    shapesIn={(history) => history.Nodes.filter((other) => other.Name === lane.Name).map(nodeShapes)[0]}
+    shapesIn={(history) =>
+      history.Nodes.filter((other) => other.Name === lane.Name).map(nodeShapes)[0]}
   />
 </div>
 

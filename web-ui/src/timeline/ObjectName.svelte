@@ -3,7 +3,11 @@
   import type { TextPart } from './history';
   import type { HistoryView } from './history-view.svelte';
 
-  let { view, kind, name }: { view: HistoryView; kind: NonNullable<TextPart['Names']>; name: string } = $props();
+  let {
+    view,
+    kind,
+    name,
+  }: { view: HistoryView; kind: NonNullable<TextPart['Names']>; name: string } = $props();
   const href = $derived(view.source.objectHref(kind, name));
 </script>
 

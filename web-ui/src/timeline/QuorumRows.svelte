@@ -4,12 +4,22 @@
   import Icon from '../ui/Icon.svelte';
   import { spanAt } from './history';
   import type { HistoryView } from './history-view.svelte';
-  import { cutShapes, QUORUM_STYLES, quorumShapes, WITNESS_STYLES, witnessShapes } from './lane-layout';
+  import {
+    cutShapes,
+    QUORUM_STYLES,
+    quorumShapes,
+    WITNESS_STYLES,
+    witnessShapes,
+  } from './lane-layout';
   import LaneCell from './LaneCell.svelte';
 
   let { view }: { view: HistoryView } = $props();
 
-  const { history, quorum, witness } = $derived({ history: view.history, quorum: view.quorum, witness: view.witness });
+  const { history, quorum, witness } = $derived({
+    history: view.history,
+    quorum: view.quorum,
+    witness: view.witness,
+  });
   /** An incident in which quorum was never in doubt is shown without these rows. */
   const hasVotes = $derived(
     view.source.range !== 'incident' ||
@@ -18,7 +28,9 @@
       ['Lost', 'Forced', 'Unknown'].includes(quorum?.State ?? ''),
   );
   const isCutAt = (to: number, time: number) => to > time || to >= history.To;
-  const hasCuts = $derived(history.Cuts.some((cut) => isCutAt(cut.To, view.axis.from) && cut.From < view.axis.to));
+  const hasCuts = $derived(
+    history.Cuts.some((cut) => isCutAt(cut.To, view.axis.from) && cut.From < view.axis.to),
+  );
 </script>
 
 {#if hasCuts}
@@ -37,12 +49,22 @@
 {#if hasVotes && history.Quorum.length > 0}
   {@const state = view.isUnknown ? 'Unknown' : (quorum?.State ?? 'Unknown')}
   {@const style = QUORUM_STYLES[state]}
-  <div class="board-row quorum-row" role="group" aria-label="Quorum" data-testid="votes-row" data-status={state}>
+  <div
+    class="board-row quorum-row"
+    role="group"
+    aria-label="Quorum"
+    data-testid="votes-row"
+    data-status={state}
+  >
     <div class="name"><span>Quorum</span></div>
     <div class="facts">
-      <span class="status-label" class:bad={style.isBad}><Icon name={style.icon} size={13} />{style.label}</span>
+      <span class="status-label" class:bad={style.isBad}>
+        <Icon name={style.icon} size={13} />{style.label}
+      </span>
       {#if state !== 'Unknown' && quorum !== undefined && quorum.Votes > 0}
-        <span>{quorum.Present.length} of {formatCount(quorum.Votes, 'vote')}</span><span>{quorum.Needed} needed</span>
+        <span>{quorum.Present.length} of {formatCount(quorum.Votes, 'vote')}</span><span>
+          {quorum.Needed} needed
+        </span>
       {/if}
     </div>
     <LaneCell {view} name="Quorum" shapes={quorumShapes(history)} shapesIn={quorumShapes} />
@@ -52,7 +74,13 @@
   {@const state = view.isUnknown ? 'Unknown' : (witness?.State ?? 'Absent')}
   {@const style = WITNESS_STYLES[state]}
   {@const host = state === 'Held' ? witness?.Node : null}
-  <div class="board-row quorum-row" role="group" aria-label="Witness" data-testid="witness-row" data-host={host}>
+  <div
+    class="board-row quorum-row"
+    role="group"
+    aria-label="Witness"
+    data-testid="witness-row"
+    data-host={host}
+  >
     <div class="name"><span>Witness</span></div>
     <div class="facts">
       <span class="status-label"><Icon name={style.icon} size={13} />{style.label}</span>

@@ -1,4 +1,7 @@
-<!-- A role's row: a token in the column of its node, and its lane. When the node changes, the token leaves a trail. -->
+<!--
+  A role's row: a token in the column of its node, and its lane. When the node changes, the token
+  leaves a trail.
+-->
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import type { HTMLAttributes } from 'svelte/elements';
@@ -33,9 +36,13 @@
   const column = $derived(view.nodeNames.indexOf(node));
   /** Where it served before the selected incident. */
   const previousColumn = $derived.by(() => {
-    const outage = lane.Outages.find((outage) => outage.Incident === view.incident?.Number && outage.From <= view.at);
+    const outage = lane.Outages.find(
+      (outage) => outage.Incident === view.incident?.Number && outage.From <= view.at,
+    );
     const isCurrent = outage !== undefined && (outage.ToNode ?? node) === node;
-    return isCurrent && outage.FromNode !== node && column >= 0 ? view.nodeNames.indexOf(outage.FromNode) : -1;
+    return isCurrent && outage.FromNode !== node && column >= 0
+      ? view.nodeNames.indexOf(outage.FromNode)
+      : -1;
   });
 
   /** Where the token may be dropped, while it is dragged. */
@@ -54,22 +61,32 @@
   {...rest}
   class={['board-row role-row', rest.class]}
 >
-  <div class="name" title={lane.Name}><ObjectName {view} kind="Role" name={lane.Name} />{@render afterName?.()}</div>
+  <div class="name" title={lane.Name}>
+    <ObjectName {view} kind="Role" name={lane.Name} />{@render afterName?.()}
+  </div>
   <div class="place" class:single={view.hasManyNodes || column < 0}>
     {#if previousColumn >= 0}
-      <span class="group-token ghost" style:--at={previousColumn} title="was on {view.nodeNames[previousColumn]}"
+      <span
+        class="group-token ghost"
+        style:--at={previousColumn}
+        title="was on {view.nodeNames[previousColumn]}"
       ></span>
       <span
         class="trail"
         class:leftward={previousColumn > column}
-        style="--a: {Math.min(previousColumn, column)}; --b: {Math.max(previousColumn, column)}; {view.colour(node)}"
+        style="--a: {Math.min(previousColumn, column)}; --b: {Math.max(
+          previousColumn,
+          column,
+        )}; {view.colour(node)}"
       ></span>
     {/if}
     {#each nodes as name, i (i)}
       <span
         class="group-token {style.token}"
         class:extra={i > 0}
-        style="--at: {view.nodeNames.indexOf(name)}; {style.token === 'away' ? '' : view.colour(name)}"
+        style="--at: {view.nodeNames.indexOf(name)}; {style.token === 'away'
+          ? ''
+          : view.colour(name)}"
         data-testid={i === 0 ? `token-${lane.Name}` : undefined}
         data-node={name}
         role="none"

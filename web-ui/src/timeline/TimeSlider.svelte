@@ -1,4 +1,7 @@
-<!-- The scale of the axis, and the handle that goes back in time. The arrow keys move it from step to step. -->
+<!--
+  The scale of the axis, and the handle that goes back in time. The arrow keys move it from step to
+  step.
+-->
 <script lang="ts">
   import { formatOffset } from '../ui/format';
   import type { HistoryView } from './history-view.svelte';
@@ -16,15 +19,24 @@
   const handleText = $derived(view.isPast ? timeText : 'drag to go back');
   /** In pixels. The handle's text stands on the side that has more room. */
   const handle = $derived.by(() => {
-    const [x, radius, width] = [position * view.width, 0.75 * view.remPx, view.labelWidth(handleText)];
+    const [x, radius, width] = [
+      position * view.width,
+      0.75 * view.remPx,
+      view.labelWidth(handleText),
+    ];
     return position > 0.5
       ? { left: x - radius - width, right: x + radius, textCentre: x - radius - width / 2 }
       : { left: x - radius, right: x + radius + width, textCentre: x + radius + width / 2 };
   });
   const ticks = $derived(
-    (view.incident === undefined ? [] : view.axis.ticks(view.incident.From, (6 * view.remPx) / view.width))
+    (view.incident === undefined
+      ? []
+      : view.axis.ticks(view.incident.From, (6 * view.remPx) / view.width)
+    )
       .map(({ x, ms }) => ({ left: x * view.width, text: ms === 0 ? '0' : formatOffset(ms) }))
-      .filter(({ left, text }) => left > handle.right || left + view.labelWidth(text) < handle.left),
+      .filter(
+        ({ left, text }) => left > handle.right || left + view.labelWidth(text) < handle.left,
+      ),
   );
 
   function handleInput({ currentTarget }: { currentTarget: HTMLInputElement }): void {
@@ -35,12 +47,18 @@
       incident.From - 1,
       ...incident.Steps.map((step) => step.At),
     ]);
-    const times = steps.filter((time) => time >= view.axis.from && time <= view.axis.to).sort((a, b) => a - b);
+    const times = steps
+      .filter((time) => time >= view.axis.from && time <= view.axis.to)
+      .sort((a, b) => a - b);
     const earlier = times.findLast((time) => time < view.shownAt) ?? view.axis.from;
     const later = times.find((time) => time > view.shownAt) ?? Infinity;
-    const target = { ArrowLeft: earlier, ArrowDown: earlier, ArrowRight: later, ArrowUp: later, End: Infinity }[
-      event.key
-    ];
+    const target = {
+      ArrowLeft: earlier,
+      ArrowDown: earlier,
+      ArrowRight: later,
+      ArrowUp: later,
+      End: Infinity,
+    }[event.key];
     if (target === undefined) return;
     event.preventDefault();
     view.showTime(target);
@@ -48,8 +66,14 @@
 </script>
 
 <div class="lane axis time-slider">
-  {#each ticks as { left, text } (text)}<span class="axis-label tick" style:left="{left}px">{text}</span>{/each}
-  <span class="axis-label centred handle-text" class:past={view.isPast} style:left="{handle.textCentre}px">
+  {#each ticks as { left, text } (text)}<span class="axis-label tick" style:left="{left}px">
+      {text}
+    </span>{/each}
+  <span
+    class="axis-label centred handle-text"
+    class:past={view.isPast}
+    style:left="{handle.textCentre}px"
+  >
     {handleText}
   </span>
   <input
@@ -64,12 +88,15 @@
     onkeydown={handleKeydown}
   />
   <span class="handle" style:left="{100 * position}%" aria-hidden="true" data-testid="time-handle">
-    <svg viewBox="0 0 20 12"><path d="M7.500 2.500L4 6l3.500 3.500M12.500 2.500L16 6l-3.500 3.500" /></svg>
+    <svg viewBox="0 0 20 12">
+      <path d="M7.500 2.500L4 6l3.500 3.500M12.500 2.500L16 6l-3.500 3.500" />
+    </svg>
   </span>
 </div>
 
 <style>
-  /* The input takes pointer and keys; the handle is drawn over it. Its margin gives the ends the room of a thumb. */
+  /* The input takes pointer and keys; the handle is drawn over it. Its margin gives the ends the
+   * room of a thumb. */
   input {
     position: absolute;
     inset: 0 -0.75rem;

@@ -23,7 +23,12 @@ export interface EventFilter {
   span: { from: number; to: number } | null;
 }
 
-export const DEFAULT_FILTER: EventFilter = { level: 'Information', subject: null, text: '', span: null };
+export const DEFAULT_FILTER: EventFilter = {
+  level: 'Information',
+  subject: null,
+  text: '',
+  span: null,
+};
 
 /** 0 (Debug) to 4 (Critical). */
 export const severity = (level: Level): number => LEVELS.indexOf(level);
@@ -32,7 +37,8 @@ export const severity = (level: Level): number => LEVELS.indexOf(level);
 export const LAB_SOURCE = 'lab';
 
 export function toEntry(notice: Notice): HistoryEntry {
-  const key = notice.Id ?? ['local', notice.Node, notice.Time, notice.Component, notice.Text].join('|');
+  const key =
+    notice.Id ?? ['local', notice.Node, notice.Time, notice.Component, notice.Text].join('|');
   return { ...notice, key, at: Date.parse(notice.Time) };
 }
 
@@ -54,7 +60,10 @@ export function mergeNotices(
   return [...added.reverse(), ...existing].sort(newestFirst).slice(0, limit);
 }
 
-export function filterEntries(entries: readonly HistoryEntry[], filter: EventFilter): HistoryEntry[] {
+export function filterEntries(
+  entries: readonly HistoryEntry[],
+  filter: EventFilter,
+): HistoryEntry[] {
   const words = filter.text.toLowerCase().split(/\s+/).filter(Boolean);
   return entries.filter(
     (entry) =>
@@ -74,11 +83,20 @@ export function isAbout(notice: Notice, subject: { Kind: ObjectKind; Name: strin
     equalsIgnoreCase(notice.Subject.Name, subject.Name)
   )
     return true;
-  return subject.Kind === 'Node' && notice.Node !== null && equalsIgnoreCase(notice.Node, subject.Name);
+  return (
+    subject.Kind === 'Node' && notice.Node !== null && equalsIgnoreCase(notice.Node, subject.Name)
+  );
 }
 
 function searchText(entry: HistoryEntry): string {
-  return [entry.Text, entry.Component, entry.EventId ?? '', entry.Subject?.Name ?? '', entry.Node ?? '', entry.Level]
+  return [
+    entry.Text,
+    entry.Component,
+    entry.EventId ?? '',
+    entry.Subject?.Name ?? '',
+    entry.Node ?? '',
+    entry.Level,
+  ]
     .join(' ')
     .toLowerCase();
 }

@@ -1,9 +1,17 @@
 /**
- * A history as it is being looked at: the time shown, the selected incident and the axis. The drawing components depend
- * on this and not on the stores, so the live board, simulations and reports share them.
+ * A history as it is being looked at: the time shown, the selected incident and the axis. The
+ * drawing components depend on this and not on the stores, so the live board, simulations and
+ * reports share them.
  */
 import { compareNames } from '../ui/format';
-import { spanAt, type History, type Incident, type NodeLane, type RoleLane, type TextPart } from './history';
+import {
+  spanAt,
+  type History,
+  type Incident,
+  type NodeLane,
+  type RoleLane,
+  type TextPart,
+} from './history';
 import { MAX_NODE_COLUMNS, nodeColour } from './lane-layout';
 import { buildAxis, busyPeriods, type Period, type TimeAxis } from './time-axis';
 
@@ -24,7 +32,10 @@ const EMPTY: History = {
   NotAnswering: [],
 };
 
-/** Where a view gets its history, and where it keeps the user's choices. The properties are reactive. */
+/**
+ * Where a view gets its history, and where it keeps the user's choices. The properties are
+ * reactive.
+ */
 export interface HistorySource {
   readonly history: History | null;
   /** Another branch of a simulation, drawn below this one. */
@@ -63,7 +74,10 @@ export class HistoryView {
   end = $derived(Math.max(this.history.To, this.source.clock ?? this.source.comparison?.To ?? 0));
   /** What still lasts is drawn up to here. */
   knownUntil = $derived(this.source.isOutdated ? this.history.To : this.end);
-  /** The time for looking up states. It is Infinity for the present, so that a tick of the clock recomputes nothing. */
+  /**
+   * The time for looking up states. It is Infinity for the present, so that a tick of the clock
+   * recomputes nothing.
+   */
   at = $derived(this.source.time ?? Infinity);
   shownAt = $derived(Math.min(this.at, this.end));
   isPast = $derived(this.at < this.end);
@@ -74,16 +88,21 @@ export class HistoryView {
   quorum = $derived(spanAt(this.history.Quorum, this.at));
   witness = $derived(spanAt(this.history.Witness, this.at));
   /** A live cluster without quorum has no colours. */
-  #isGrey = $derived(this.isUnknown || (this.source.clock !== null && this.quorum?.State === 'Lost'));
+  #isGrey = $derived(
+    this.isUnknown || (this.source.clock !== null && this.quorum?.State === 'Lost'),
+  );
 
   /** The nodes at the time shown, by name. */
   nodes = $derived(
-    this.history.Nodes.filter((lane) => (spanAt(lane.Spans, this.at)?.State ?? 'Evicted') !== 'Evicted').sort((a, b) =>
-      compareNames(a.Name, b.Name),
-    ),
+    this.history.Nodes.filter(
+      (lane) => (spanAt(lane.Spans, this.at)?.State ?? 'Evicted') !== 'Evicted',
+    ).sort((a, b) => compareNames(a.Name, b.Name)),
   );
   nodeNames = $derived(this.nodes.map((lane) => lane.Name));
-  /** Each node's name at the index of its ID minus one, so that a node keeps its colour when another is evicted. */
+  /**
+   * Each node's name at the index of its ID minus one, so that a node keeps its colour when another
+   * is evicted.
+   */
   readonly nodesById = $derived.by(() => {
     const names: string[] = [];
     this.nodes.forEach((lane, index) => (names[(lane.Id ?? index + 1) - 1] = lane.Name));
@@ -92,7 +111,9 @@ export class HistoryView {
   hasManyNodes = $derived(this.nodes.length > MAX_NODE_COLUMNS);
   /** The roles at the time shown. */
   roles = $derived(
-    this.history.Roles.filter((lane) => (spanAt(lane.Spans, this.at)?.State ?? 'Deleted') !== 'Deleted'),
+    this.history.Roles.filter(
+      (lane) => (spanAt(lane.Spans, this.at)?.State ?? 'Deleted') !== 'Deleted',
+    ),
   );
   #rolesByName = $derived(new Map(this.roles.map((lane) => [lane.Name, lane])));
   /** How many roles with resources each node runs. */
@@ -100,25 +121,43 @@ export class HistoryView {
     const counts = new Map<string, number>();
     for (const lane of this.roles) {
       const span = spanAt(lane.Spans, this.at);
-      if (span?.Node != null && ['Online', 'Partial', 'Stopping', 'Unreachable', 'Starting'].includes(span.State))
-        for (const node of [span.Node, ...span.AlsoOn]) counts.set(node, (counts.get(node) ?? 0) + 1);
+      if (
+        span?.Node != null &&
+        ['Online', 'Partial', 'Stopping', 'Unreachable', 'Starting'].includes(span.State)
+      )
+        for (const node of [span.Node, ...span.AlsoOn])
+          counts.set(node, (counts.get(node) ?? 0) + 1);
     }
     return counts;
   });
 
-  /** The incident whose steps are shown: the selected one, or else the latest. On a longer axis it follows the time. */
+  /**
+   * The incident whose steps are shown: the selected one, or else the latest. On a longer axis it
+   * follows the time.
+   */
   incident = $derived.by((): Incident | undefined => {
     const { incidentNumber, range } = this.source;
     const incidents = this.history.Incidents;
-    if (incidentNumber !== null) return incidents.find((incident) => incident.Number === incidentNumber);
+    if (incidentNumber !== null)
+      return incidents.find((incident) => incident.Number === incidentNumber);
     return range === 'incident' ? incidents.at(-1) : (spanAt(incidents, this.at) ?? incidents[0]);
   });
 
-  /** When the roles of a new cluster had come online. The axis of its first incident, or of none, begins there. */
+  /**
+   * When the roles of a new cluster had come online. The axis of its first incident, or of none,
+   * begins there.
+   */
   #startedAt = $derived(
-    this.history.Roles.map((lane) => lane.Spans.find((span) => span.State === 'Online')?.From ?? Infinity)
+    this.history.Roles.map(
+      (lane) => lane.Spans.find((span) => span.State === 'Online')?.From ?? Infinity,
+    )
       .filter(
-        (time) => time < Math.min(this.history.From + MAX_START_UP_MS, this.history.Incidents[0]?.From ?? Infinity),
+        (time) =>
+          time <
+          Math.min(
+            this.history.From + MAX_START_UP_MS,
+            this.history.Incidents[0]?.From ?? Infinity,
+          ),
       )
       .reduce((latest, time) => Math.max(latest, time), this.history.From),
   );
@@ -127,13 +166,23 @@ export class HistoryView {
     const range = this.#period();
     const isOnlyOne = this.source.range === 'incident';
     const incidents = [
-      ...(isOnlyOne ? (this.incident === undefined ? [] : [this.incident]) : this.history.Incidents),
+      ...(isOnlyOne
+        ? this.incident === undefined
+          ? []
+          : [this.incident]
+        : this.history.Incidents),
       ...(this.source.comparison?.Incidents ?? []),
     ];
     const busy = incidents.flatMap((incident) => {
-      const times = [incident.From, ...incident.Steps.map((step) => step.At), incident.To ?? incident.From];
+      const times = [
+        incident.From,
+        ...incident.Steps.map((step) => step.At),
+        incident.To ?? incident.From,
+      ];
       if (incident.To != null) return busyPeriods(times, null);
-      return this.source.clock === null ? busyPeriods([...times, this.end], null) : busyPeriods(times, this.end);
+      return this.source.clock === null
+        ? busyPeriods([...times, this.end], null)
+        : busyPeriods(times, this.end);
     });
     return buildAxis(
       range,

@@ -1,6 +1,7 @@
 /**
- * The cluster's history as the service or the simulator tells it (`wolfden_view::history`), and look-ups in it. The page
- * infers nothing: states, outages, incidents and headlines all come from there. Times are ms since 1970.
+ * The cluster's history as the service or the simulator tells it (`wolfden_view::history`), and
+ * look-ups in it. The page infers nothing: states, outages, incidents and headlines all come from
+ * there. Times are ms since 1970.
  */
 import type { components } from '../../generated/openapi';
 
@@ -23,7 +24,9 @@ export type TextPart = Schemas['TextPart'];
 /** Returns null if the value is not a history. */
 export function parseHistory(value: unknown): History | null {
   const history = value as Partial<History> | null | undefined;
-  return Array.isArray(history?.Roles) && Array.isArray(history.Headlines) ? (history as History) : null;
+  return Array.isArray(history?.Roles) && Array.isArray(history.Headlines)
+    ? (history as History)
+    : null;
 }
 
 /** The span or headline that holds at `time`; undefined before the first. The last one runs on. */
@@ -40,13 +43,19 @@ export function outageAt(lane: RoleLane, time: number): Outage | undefined {
   return outage !== undefined && (outage.To == null || outage.To > time) ? outage : undefined;
 }
 
-/** The steps that earlier incidents had from the beginning of `incident` to that of the next, oldest first. */
+/**
+ * The steps that earlier incidents had from the beginning of `incident` to that of the next, oldest
+ * first.
+ */
 export function concurrentSteps(incidents: readonly Incident[], incident: Incident) {
   const until = incidents.find((other) => other.Number > incident.Number)?.From ?? Infinity;
   return incidents
     .filter((other) => other.Number < incident.Number)
     .flatMap(({ Number, Steps }) =>
-      Steps.filter(({ At }) => At >= incident.From && At < until).map((step) => ({ ...step, Incident: Number })),
+      Steps.filter(({ At }) => At >= incident.From && At < until).map((step) => ({
+        ...step,
+        Incident: Number,
+      })),
     )
     .sort((a, b) => a.At - b.At);
 }

@@ -1,4 +1,6 @@
-/** Replays an incident of the live cluster at half speed, by rewinding the page and advancing time. */
+/**
+ * Replays an incident of the live cluster at half speed, by rewinding the page and advancing time.
+ */
 import { cluster } from '../stores/cluster.svelte';
 
 const SPEED = 0.5;

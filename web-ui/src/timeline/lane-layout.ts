@@ -60,7 +60,13 @@ export const ROLE_STYLES: Record<RoleStatus, StatusStyle & { token: string }> = 
   Online: { label: 'Online', icon: 'check', shape: 'solid', token: '' },
   Partial: { label: 'Partial', icon: 'warning', shape: 'solid', token: '' },
   Stopping: { label: 'Stopping', icon: 'dots', shape: 'starting', token: 'starting' },
-  Unreachable: { label: 'Unreachable', icon: 'cross', shape: 'outline', token: 'away', isBad: true },
+  Unreachable: {
+    label: 'Unreachable',
+    icon: 'cross',
+    shape: 'outline',
+    token: 'away',
+    isBad: true,
+  },
   Starting: { label: 'Starting', icon: 'dots', shape: 'starting', token: 'starting' },
   Away: { label: 'Unavailable', icon: 'cross', shape: 'outline', token: 'away', isBad: true },
   Failed: { label: 'Failed', icon: 'cross', shape: 'outline', token: 'away', isBad: true },
@@ -108,8 +114,12 @@ function toShapes<State extends string, Span extends { From: number; To: number;
   const shapes: LaneShapes = { bars: [], gaps: [] };
   for (const span of spans) {
     const { shape, label } = styles[span.State];
-    const [period, word] = [{ from: span.From, to: span === spans.at(-1) ? null : span.To }, label.toLowerCase()];
-    // Spans also change in what is not drawn, such as the votes while quorum is lost. Those are one shape.
+    const [period, word] = [
+      { from: span.From, to: span === spans.at(-1) ? null : span.To },
+      label.toLowerCase(),
+    ];
+    // Spans also change in what is not drawn, such as the votes while quorum is lost. Those are one
+    // shape.
     const [lastGap, lastBar] = [shapes.gaps.at(-1), shapes.bars.at(-1)];
     if (shape === 'gap') {
       if (lastGap?.to === period.from && lastGap.word === word) lastGap.to = period.to;
@@ -126,7 +136,10 @@ function toShapes<State extends string, Span extends { From: number; To: number;
 export const nodeShapes = (lane: NodeLane): LaneShapes =>
   toShapes(lane.Spans, NODE_STYLES, (_, word) => ({ node: lane.Name, labels: [word] }));
 
-/** An outage is one gap from its start to its end. Of the states within it only starting is drawn, under the gap. */
+/**
+ * An outage is one gap from its start to its end. Of the states within it only starting is drawn,
+ * under the gap.
+ */
 export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShapes {
   const gaps = lane.Outages.map(({ From, To, IsExact }) => ({
     from: From,
@@ -134,9 +147,13 @@ export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShape
     word: 'down',
     isExact: IsExact,
   }));
-  // A first span has no length if the fault comes in a scenario's first instant; it lies before that outage.
+  // A first span has no length if the fault comes in a scenario's first instant; it lies before
+  // that outage.
   const isInOutage = (bar: Bar) =>
-    gaps.some((gap) => gap.from < (bar.to ?? Infinity) && gap.from <= bar.from && bar.from < (gap.to ?? Infinity));
+    gaps.some(
+      (gap) =>
+        gap.from < (bar.to ?? Infinity) && gap.from <= bar.from && bar.from < (gap.to ?? Infinity),
+    );
   const { bars } = toShapes(lane.Spans, ROLE_STYLES, describeRoleBar);
   return { bars: bars.filter((bar) => bar.style === 'starting' || !isInOutage(bar)), gaps };
 }
@@ -144,13 +161,23 @@ export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShape
 /** Without `runsOn`, the lane ends with its last span. */
 export function resourceShapes({ Spans }: ResourceLane, runsOn: boolean): LaneShapes {
   const { bars } = toShapes(Spans, ROLE_STYLES, describeRoleBar);
-  return { bars: runsOn ? bars : bars.map((bar) => ({ ...bar, to: bar.to ?? Spans.at(-1)?.To ?? null })), gaps: [] };
+  return {
+    bars: runsOn ? bars : bars.map((bar) => ({ ...bar, to: bar.to ?? Spans.at(-1)?.To ?? null })),
+    gaps: [],
+  };
 }
 
-function describeRoleBar({ State, Node, AlsoOn }: RoleSpan, word: string): Pick<Bar, 'node' | 'labels'> & Partial<Bar> {
+function describeRoleBar(
+  { State, Node, AlsoOn }: RoleSpan,
+  word: string,
+): Pick<Bar, 'node' | 'labels'> & Partial<Bar> {
   const node = Node ?? null;
   if (AlsoOn.length > 0)
-    return { node, style: 'conflict', labels: [`on ${[node, ...AlsoOn].join(' and ')} at once`, 'twice'] };
+    return {
+      node,
+      style: 'conflict',
+      labels: [`on ${[node, ...AlsoOn].join(' and ')} at once`, 'twice'],
+    };
   if (node === null || ROLE_STYLES[State].shape === 'outline') return { node, labels: [word] };
   if (State === 'Unknown') return { node, labels: [`unknown, last on ${node}`, word, '?'] };
   return { node, labels: State === 'Online' ? [node] : [`${word} on ${node}`, node] };
@@ -161,7 +188,8 @@ export const quorumShapes = (history: History): LaneShapes =>
     if (Votes === 0 || State === 'Unknown') return { node: null, labels: [word] };
     const count = `${State === 'Kept' ? '' : `${word}: `}${Present.length} of ${Votes}`;
     const needed = `${count} ${Votes === 1 ? 'vote' : 'votes'}, ${Needed} needed`;
-    const longest = State === 'Kept' && Present.length === Needed ? [`${needed}, none to spare`] : [];
+    const longest =
+      State === 'Kept' && Present.length === Needed ? [`${needed}, none to spare`] : [];
     return { node: null, labels: [...longest, needed, count, word] };
   });
 
@@ -189,7 +217,10 @@ export const remPx = (): number => parseFloat(getComputedStyle(document.document
 export const MAX_NODE_COLUMNS = 8;
 const MAX_NODE_COLOURS = 6;
 
-/** A node's colour and fill, as CSS variable declarations. The position in `nodes` selects the colour. */
+/**
+ * A node's colour and fill, as CSS variable declarations. The position in `nodes` selects the
+ * colour.
+ */
 export function nodeColour(nodes: readonly string[], name: string | null): string {
   const index = name === null ? -1 : nodes.indexOf(name);
   return index >= 0 && index < MAX_NODE_COLOURS

@@ -15,11 +15,18 @@ export interface MarkPlacement {
   right: number;
 }
 
-/** `marks` are in the order of time. Badges are moved apart; a label that would collide is dropped. */
-export function placeMarks(marks: readonly MarkRequest[], badgeWidth: number, width: number): MarkPlacement[] {
+/**
+ * `marks` are in the order of time. Badges are moved apart; a label that would collide is dropped.
+ */
+export function placeMarks(
+  marks: readonly MarkRequest[],
+  badgeWidth: number,
+  width: number,
+): MarkPlacement[] {
   const radius = badgeWidth / 2;
   const centres: number[] = [];
-  for (const mark of marks) centres.push(Math.max(mark.x, (centres.at(-1) ?? -radius) + badgeWidth));
+  for (const mark of marks)
+    centres.push(Math.max(mark.x, (centres.at(-1) ?? -radius) + badgeWidth));
   for (let i = centres.length - 1; i >= 0; i--)
     centres[i] = Math.min(centres[i] ?? 0, (centres[i + 1] ?? width + radius) - badgeWidth);
 
@@ -28,7 +35,11 @@ export function placeMarks(marks: readonly MarkRequest[], badgeWidth: number, wi
     const centre = centres[i] ?? 0;
     const freeTo = (centres[i + 1] ?? width + radius) - radius;
     const labelSide =
-      centre + radius + labelWidth <= freeTo ? 'after' : centre - radius - labelWidth >= freeFrom ? 'before' : null;
+      centre + radius + labelWidth <= freeTo
+        ? 'after'
+        : centre - radius - labelWidth >= freeFrom
+          ? 'before'
+          : null;
     const left = centre - radius - (labelSide === 'before' ? labelWidth : 0);
     freeFrom = centre + radius + (labelSide === 'after' ? labelWidth : 0);
     return { centre, labelSide, left, right: freeFrom };

@@ -1,7 +1,12 @@
 <!-- Calls a resource's entry points by hand, and injects faults into them. -->
 <script lang="ts">
   import { offlineResource, onlineResource, type Action } from '../api/actions';
-  import { callHealthCheck, injectFault, sendControlCode, terminateResource } from '../api/admin-actions';
+  import {
+    callHealthCheck,
+    injectFault,
+    sendControlCode,
+    terminateResource,
+  } from '../api/admin-actions';
   import type { ControlResult, EntryPointFault, Resource } from '../api/types';
   import WhatIfButton from '../sim/components/WhatIfButton.svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -9,8 +14,11 @@
   import ActionButton from '../ui/ActionButton.svelte';
   import Icon from '../ui/Icon.svelte';
 
-  let { resource, canInject, onInjected }: { resource: Resource; canInject: boolean; onInjected: () => void } =
-    $props();
+  let {
+    resource,
+    canInject,
+    onInjected,
+  }: { resource: Resource; canInject: boolean; onInjected: () => void } = $props();
 
   const ENTRY_POINTS = [
     'Online',
@@ -25,7 +33,12 @@
     'Release',
     'Cancel',
   ];
-  const FAULTS = { Fail: 'fail', Hang: 'hang', Lie: 'falsely report success', Delay: 'return late' };
+  const FAULTS = {
+    Fail: 'fail',
+    Hang: 'hang',
+    Lie: 'falsely report success',
+    Delay: 'return late',
+  };
   /** Codes that need no input (docs/reference/data/control-codes.csv). */
   const CONTROL_CODES = {
     '0x01000005': 'GET_CHARACTERISTICS',
@@ -70,14 +83,19 @@
     }));
   function sendControl(event: SubmitEvent): void {
     event.preventDefault();
-    void call<ControlResult>(sendControlCode(name, Number(codeText)), ({ Code, Name, Output, Reason }) => {
-      const bytes = [...atob(Output)].map((byte) => byte.charCodeAt(0).toString(16).padStart(2, '0'));
-      const shown = `${bytes.slice(0, MAX_SHOWN_BYTES).join(' ')}${bytes.length > MAX_SHOWN_BYTES ? ' …' : ''}`;
-      return {
-        text: `ResourceControl returned ${Code} (${Name}) and ${bytes.length} bytes. ${Reason ?? shown}`,
-        isBad: Code !== 0,
-      };
-    });
+    void call<ControlResult>(
+      sendControlCode(name, Number(codeText)),
+      ({ Code, Name, Output, Reason }) => {
+        const bytes = [...atob(Output)].map((byte) =>
+          byte.charCodeAt(0).toString(16).padStart(2, '0'),
+        );
+        const shown = `${bytes.slice(0, MAX_SHOWN_BYTES).join(' ')}${bytes.length > MAX_SHOWN_BYTES ? ' …' : ''}`;
+        return {
+          text: `ResourceControl returned ${Code} (${Name}) and ${bytes.length} bytes. ${Reason ?? shown}`,
+          isBad: Code !== 0,
+        };
+      },
+    );
   }
   function inject(event: SubmitEvent): void {
     event.preventDefault();
@@ -88,8 +106,10 @@
       return null;
     });
   }
-  const toggle = (wanted: NonNullable<typeof form>) => ([form, result] = [form === wanted ? null : wanted, null]);
-  const focusFirst = (element: HTMLElement) => element.querySelector<HTMLElement>('.input')?.focus();
+  const toggle = (wanted: NonNullable<typeof form>) =>
+    ([form, result] = [form === wanted ? null : wanted, null]);
+  const focusFirst = (element: HTMLElement) =>
+    element.querySelector<HTMLElement>('.input')?.focus();
 </script>
 
 <span>Call on {resource.OwnerNode}</span>
@@ -152,7 +172,9 @@
       />
     </label>
     <datalist id="{id}-codes">
-      {#each Object.entries(CONTROL_CODES) as [value, label] (value)}<option {value}>{label}</option>{/each}
+      {#each Object.entries(CONTROL_CODES) as [value, label] (value)}<option {value}>
+          {label}
+        </option>{/each}
     </datalist>
     with no input data. <button class="btn" data-testid="control-send">Send</button>
   </form>
@@ -171,9 +193,19 @@
       {#each Object.entries(FAULTS) as [value, text] (value)}<option {value}>{text}</option>{/each}
     </select>
     {#if draft.kind === 'Fail'}
-      <label>with the Win32 code <input class="input" type="number" min="1" required bind:value={draft.code} /></label>,
+      <label>
+        with the Win32 code <input
+          class="input"
+          type="number"
+          min="1"
+          required
+          bind:value={draft.code}
+        />
+      </label>,
     {:else if draft.kind === 'Delay'}
-      <label>by <input class="input" type="number" min="0" required bind:value={draft.delayMs} /> ms</label>,
+      <label>
+        by <input class="input" type="number" min="0" required bind:value={draft.delayMs} /> ms
+      </label>,
     {/if}
     <select class="input" aria-label="How often" bind:value={draft.isOnce}>
       <option value={true}>once</option><option value={false}>until the fault is removed</option>

@@ -1,4 +1,6 @@
-<!-- Which build of a type's library the nodes have loaded, and the button that loads the one on disk. -->
+<!--
+  Which build of a type's library the nodes have loaded, and the button that loads the one on disk.
+-->
 <script lang="ts">
   import { reloadType } from '../api/admin-actions';
   import type { Library, Versions } from '../api/types';
@@ -14,11 +16,15 @@
 
   const POLL_MS = 3000;
   const versions = new Refreshed<Versions>(() => '/dll/versions', POLL_MS);
-  const ofType = (all: Versions | null) => (all?.Libraries ?? []).filter(({ ResourceType }) => ResourceType === type);
+  const ofType = (all: Versions | null) =>
+    (all?.Libraries ?? []).filter(({ ResourceType }) => ResourceType === type);
   const libraries = $derived(ofType(versions.value));
-  const builds = $derived([...new Map(libraries.map((library) => [library.Digest, library])).values()]);
+  const builds = $derived([
+    ...new Map(libraries.map((library) => [library.Digest, library])).values(),
+  ]);
   const isOutdated = $derived(libraries.some(({ Newest }) => Newest === false));
-  const nodesOf = (some: readonly Library[]) => formatList([...new Set(some.map(({ Node }) => Node))], 'nodes');
+  const nodesOf = (some: readonly Library[]) =>
+    formatList([...new Set(some.map(({ Node }) => Node))], 'nodes');
   let isBusy = $state(false);
   let outcome = $state<{ text: string; isBad: boolean } | null>(null);
 
@@ -30,23 +36,37 @@
     isBusy = false;
   }
 
-  /** As `cluster restype reload` does it: nothing is interrupted unless the new build loads where the library is idle. */
+  /**
+   * As `cluster restype reload` does it: nothing is interrupted unless the new build loads where
+   * the library is idle.
+   */
   async function loadNewBuild(): Promise<NonNullable<typeof outcome>> {
     const first = await ui.attempt(reloadType(type));
     if (first.problem !== null) return { text: first.problem, isBad: true };
     const loaded = ofType(first.response as Versions);
     if (loaded.length === 0)
-      return { text: 'Nothing was reloaded, because no resource of this type is using the library.', isBad: true };
+      return {
+        text: 'Nothing was reloaded, because no resource of this type is using the library.',
+        isBad: true,
+      };
     const outdated = loaded.filter(({ Newest }) => Newest === false);
     const idle = outdated.filter(({ InUse }) => !InUse);
     if (idle.length > 0)
-      return { text: `The new build failed to load on ${nodesOf(idle)}. Nothing was interrupted.`, isBad: true };
-    const groups = [...new Set(outdated.flatMap(({ Resource }) => cluster.resource(Resource)?.OwnerGroup ?? []))];
+      return {
+        text: `The new build failed to load on ${nodesOf(idle)}. Nothing was interrupted.`,
+        isBad: true,
+      };
+    const groups = [
+      ...new Set(outdated.flatMap(({ Resource }) => cluster.resource(Resource)?.OwnerGroup ?? [])),
+    ];
     if (groups.length === 0) return { text: 'Reloaded. Nothing was interrupted.', isBad: false };
     const { problem } = await ui.attempt(reloadType(type, groups));
     return problem === null
       ? { text: `Reloaded after moving ${formatList(groups)}.`, isBad: false }
-      : { text: `${problem} Restart any resources that still use the old build to load the new one.`, isBad: true };
+      : {
+          text: `${problem} Restart any resources that still use the old build to load the new one.`,
+          isBad: true,
+        };
   }
 </script>
 
@@ -54,9 +74,8 @@
   <p><b><NameLink kind="ResourceType" name={type} /></b></p>
   {#each builds as { Digest, Written } (Digest)}
     <p>
-      Build <code>{Digest.slice(0, 6)}</code> ({formatTime(Date.parse(Written)).slice(0, 8)}) is loaded on {nodesOf(
-        libraries.filter((library) => library.Digest === Digest),
-      )}.
+      Build <code>{Digest.slice(0, 6)}</code> ({formatTime(Date.parse(Written)).slice(0, 8)}) is
+      loaded on {nodesOf(libraries.filter((library) => library.Digest === Digest))}.
     </p>
   {:else}
     <p>{versions.placeholder('No node has loaded the library.')}</p>

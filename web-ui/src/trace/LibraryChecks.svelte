@@ -1,4 +1,6 @@
-<!-- The switches of the call guard and the verifier. Both are values in the type's registry key. -->
+<!--
+  The switches of the call guard and the verifier. Both are values in the type's registry key.
+-->
 <script lang="ts">
   import { setCallGuard, setVerifier, typeKeyPath } from '../api/admin-actions';
   import type { RegistryKey } from '../api/types';
@@ -15,7 +17,8 @@
     off: 'allow the call silently',
   };
   const key = new Refreshed<RegistryKey>(() => typeKeyPath(type));
-  const valueOf = (name: string) => key.value?.Values.find(({ Name }) => Name.toLowerCase() === name)?.Value;
+  const valueOf = (name: string) =>
+    key.value?.Values.find(({ Name }) => Name.toLowerCase() === name)?.Value;
   const mode = $derived(String(valueOf('callguard') ?? 'warn').toLowerCase());
   const isVerified = $derived(Boolean(valueOf('verifier')));
 
@@ -35,16 +38,18 @@
         <label>
           When an entry point makes a forbidden Cluster API call:
           <select class="input" value={mode} onchange={(event) => changeMode(event.currentTarget)}>
-            {#each Object.entries(GUARD_MODES) as [value, text] (value)}<option {value}>{text}</option>{/each}
+            {#each Object.entries(GUARD_MODES) as [value, text] (value)}<option {value}>
+                {text}
+              </option>{/each}
           </select>
         </label>
       </dd>
       <dt>Verifier</dt>
       <dd>
         <b data-testid="verifier-state">The verifier is {isVerified ? 'on' : 'off'}.</b>
-        When enabled, the verifier detects leaks, buffer overruns and incorrect status reports. It shows the source line that
-        caused each problem. The verifier also slows the library down. A change to this setting takes effect the next time
-        a resource comes online.
+        When enabled, the verifier detects leaks, buffer overruns and incorrect status reports. It shows
+        the source line that caused each problem. The verifier also slows the library down. A change to
+        this setting takes effect the next time a resource comes online.
         <ActionButton action={setVerifier(type, !isVerified)} testid="verifier-toggle" />
       </dd>
     </dl>

@@ -54,7 +54,9 @@
   ]);
 
   const failure = $derived(trace.failure);
-  /** A fault of the cluster, during which the resource may have failed through no fault of its own. */
+  /**
+   * A fault of the cluster, during which the resource may have failed through no fault of its own.
+   */
   const incident = $derived.by(() => {
     const at = (failure?.at ?? 0) / 1000;
     return cluster.history?.Incidents.findLast(
@@ -63,13 +65,18 @@
   });
   const status = $derived(resourceStatus(resource));
   const present = $derived(describeStatus(name, status));
-  const presentText = $derived(`${present.title}${status.state === 'Offline' ? '' : ` on ${resource.OwnerNode}`}`);
+  const presentText = $derived(
+    `${present.title}${status.state === 'Offline' ? '' : ` on ${resource.OwnerNode}`}`,
+  );
   const head = $derived.by(() => {
     if (failure === null) return { ...present, title: presentText };
     const { cause, event } = failure;
     const where = cause?.Node ? ` on ${cause.Node}` : '';
     const what = event === undefined ? `${name}${where}` : `${name} failed${where}`;
-    return { tone: 'bad', title: cause === undefined ? what : `${what}: ${describeCause(cause)}` } as const;
+    return {
+      tone: 'bad',
+      title: cause === undefined ? what : `${what}: ${describeCause(cause)}`,
+    } as const;
   });
 
   function refreshFaults(): void {
@@ -77,7 +84,14 @@
     forecasts.invalidate();
   }
 
-  function describeFault({ EntryPoint, Fault, Code, DelayMs, Once, Nodes }: EntryPointFault): string {
+  function describeFault({
+    EntryPoint,
+    Fault,
+    Code,
+    DelayMs,
+    Once,
+    Nodes,
+  }: EntryPointFault): string {
     const effect = {
       Fail: `fails with ${Code}`,
       Hang: 'hangs',
@@ -89,7 +103,11 @@
 </script>
 
 <SubBar
-  crumbs={[['Roles', '#/roles'], [resource.OwnerGroup, objectHref('Group', resource.OwnerGroup)], [name]]}
+  crumbs={[
+    ['Roles', '#/roles'],
+    [resource.OwnerGroup, objectHref('Group', resource.OwnerGroup)],
+    [name],
+  ]}
   {tabs}
   current={tabHref(tab)}
 />
@@ -116,11 +134,22 @@
       reason.replace(/\.$/, ''),
     ).join('; ')}.{/if}
   {#if trace.findings.length > 0}
-    The trace contains <a href={tabHref('findings')}><b>{formatCount(trace.findings.length, 'finding')}</b></a>.
+    The trace contains <a href={tabHref('findings')}>
+      <b>{formatCount(trace.findings.length, 'finding')}</b>
+    </a>.
   {/if}
   {#snippet below()}
-    {#if !sim.isActive}<EntryPointCalls {resource} canInject={cluster.lab !== null} onInjected={refreshFaults} />{/if}
-    <ActionMenu label="Actions" object="for {name}" testid="resource-menu-{name}" items={resourceMenu(resource)} />
+    {#if !sim.isActive}<EntryPointCalls
+        {resource}
+        canInject={cluster.lab !== null}
+        onInjected={refreshFaults}
+      />{/if}
+    <ActionMenu
+      label="Actions"
+      object="for {name}"
+      testid="resource-menu-{name}"
+      items={resourceMenu(resource)}
+    />
   {/snippet}
   {#snippet actions()}
     {#if hasLibrary}<LibraryBuild type={resource.ResourceType} />{/if}
@@ -129,7 +158,10 @@
 <div class="page-body">
   {#if faults.value?.Faults.length}
     <div class="faults" role="status" data-testid="active-faults">
-      <Icon name="bolt" /><span><b>Injected faults:</b> {faults.value.Faults.map(describeFault).join('; ')}.</span>
+      <Icon name="bolt" /><span>
+        <b>Injected faults:</b>
+        {faults.value.Faults.map(describeFault).join('; ')}.
+      </span>
       <ActionButton
         action={clearFaults(name)}
         object="the injected faults"
@@ -143,7 +175,9 @@
   {:else if tab === 'start'}
     <StartOrder {resource} />
   {:else if sim.isActive}
-    <p class="soft">Traces and findings are not available because simulations do not run resource code.</p>
+    <p class="soft">
+      Traces and findings are not available because simulations do not run resource code.
+    </p>
   {:else if tab === 'findings'}
     <ResourceFindings {resource} {trace} {hasLibrary} />
   {:else}

@@ -8,7 +8,11 @@
   import LibraryChecks from './LibraryChecks.svelte';
   import { isError, SOURCES } from './trace-model';
 
-  let { resource, trace, hasLibrary }: { resource: Resource; trace: FollowedTrace; hasLibrary: boolean } = $props();
+  let {
+    resource,
+    trace,
+    hasLibrary,
+  }: { resource: Resource; trace: FollowedTrace; hasLibrary: boolean } = $props();
 </script>
 
 <section class="panel">
@@ -25,8 +29,12 @@
           {record.Detail}
           <p class="faint">
             {#if record.Location}<code>{record.Location}</code> ·{/if}
-            {formatCount(count, 'time')}, most recently on {record.Node} at {formatTime(record.StartUs / 1000)} ·
-            <a href={href(['resources', resource.Name, 'trace'], { range: 'all', call: record.Id })}>
+            {formatCount(count, 'time')}, most recently on {record.Node} at {formatTime(
+              record.StartUs / 1000,
+            )} ·
+            <a
+              href={href(['resources', resource.Name, 'trace'], { range: 'all', call: record.Id })}
+            >
               Show in the trace
             </a>
           </p>
@@ -34,13 +42,16 @@
       </li>
     {/each}
   </ul>
-  {#if trace.findings.length === 0}<p>{trace.problem ?? (trace.isLoaded ? 'No findings.' : 'Loading…')}</p>{/if}
+  {#if trace.findings.length === 0}<p>
+      {trace.problem ?? (trace.isLoaded ? 'No findings.' : 'Loading…')}
+    </p>{/if}
   <p class="panel-note">
-    The call guard reports calls that an entry point must not make. The verifier detects leaks and incorrect status
-    reports. The Resource Monitor, which hosts the resource code, reports slow calls and crashes.
+    The call guard reports calls that an entry point must not make. The verifier detects leaks and
+    incorrect status reports. The Resource Monitor, which hosts the resource code, reports slow
+    calls and crashes.
     {#if hasLibrary}
-      <a href={objectHref('ResourceType', resource.ResourceType)}>Open the resource type</a> to test the library or see all
-      findings since the nodes started.
+      <a href={objectHref('ResourceType', resource.ResourceType)}>Open the resource type</a> to test the
+      library or see all findings since the nodes started.
     {/if}
   </p>
 </section>

@@ -23,7 +23,9 @@
     <section class="panel">
       <header>
         <h2>General</h2>
-        <a class="btn push-right" href={href(['roles', resource.OwnerGroup], { resource: name })}>Edit</a>
+        <a class="btn push-right" href={href(['roles', resource.OwnerGroup], { resource: name })}>
+          Edit
+        </a>
       </header>
       <dl class="definitions">
         <dt>Type</dt>
@@ -48,6 +50,9 @@
     <div class="panel padded"><ObjectEvents kind="Resource" {name} /></div>
   </div>
   <div class="panel padded">
-    <ObjectProperties {path} setAction={(property, value) => setResourceProperty(name, property, value)} />
+    <ObjectProperties
+      {path}
+      setAction={(property, value) => setResourceProperty(name, property, value)}
+    />
   </div>
 </div>

@@ -9,11 +9,16 @@
   /** As a text, so that a trace that grows does not ask again. */
   const place = $derived(JSON.stringify({ Node: node, Location: location }));
   const path = $derived(`/resources/${encodeSegment(resource)}/trace/source`);
-  const source = $derived(send({ method: 'POST', path, body: JSON.parse(place) }) as Promise<Source>);
+  const source = $derived(
+    send({ method: 'POST', path, body: JSON.parse(place) }) as Promise<Source>,
+  );
 </script>
 
 {#await source then { Line, FirstLine, Lines }}
-  <figure data-testid="source-listing" {@attach (figure) => figure.scrollIntoView({ block: 'nearest' })}>
+  <figure
+    data-testid="source-listing"
+    {@attach (figure) => figure.scrollIntoView({ block: 'nearest' })}
+  >
     <ol class="listing">
       {#each Lines as text, i (i)}
         {@const isMeant = FirstLine + i === Line}
@@ -21,8 +26,8 @@
       {/each}
     </ol>
     <figcaption>
-      This listing shows the current version of the file on {node}. If you have edited the file since the library was
-      built, the line numbers may not match.
+      This listing shows the current version of the file on {node}. If you have edited the file
+      since the library was built, the line numbers may not match.
     </figcaption>
   </figure>
 {:catch error}

@@ -31,7 +31,9 @@
       .sort((a, b) => (a.start?.from ?? Number.MAX_VALUE) - (b.start?.from ?? Number.MAX_VALUE)),
   );
   const starts = $derived(rows.flatMap(({ start }) => start ?? []));
-  const slowest = $derived(starts.length < 2 ? undefined : starts.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0]);
+  const slowest = $derived(
+    starts.length < 2 ? undefined : starts.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0],
+  );
   const axis = $derived(
     buildAxis(
       { from: starts[0]?.from ?? 0, to: 0 },
@@ -48,7 +50,9 @@
   <table class="table" aria-label="Start order of {resource.OwnerGroup}" data-testid="start-order">
     <thead>
       <tr>
-        <th>Resource</th><th class="optional">Dependencies</th><th>Node</th><th class="optional right">
+        <th>Resource</th><th class="optional">Dependencies</th><th>Node</th><th
+          class="optional right"
+        >
           Started after
         </th>
         <th class="right">Duration</th><th class="optional"><span class="sr-only">Time</span></th>
@@ -66,7 +70,9 @@
               {#if start.node !== null}<NodeName name={start.node} />{/if}
             </td>
             <td class="optional right">{formatDuration(start.from - axis.from)}</td>
-            <td class="right">{formatDuration(lengthOf(start))}{start.to === null ? ' so far' : ''}</td>
+            <td class="right">
+              {formatDuration(lengthOf(start))}{start.to === null ? ' so far' : ''}
+            </td>
             <td class="optional drawing" aria-hidden="true">
               <i
                 style={timeline.colour(start.node)}

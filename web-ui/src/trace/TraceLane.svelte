@@ -1,4 +1,7 @@
-<!-- Records on the trace's time axis: a call is a bar, a status report a stroke, anything else a diamond. -->
+<!--
+  Records on the trace's time axis: a call is a bar, a status report a stroke, anything else a
+  diamond.
+-->
 <script lang="ts">
   import type { TraceRecord } from '../api/types';
   import type { TimeAxis } from '../timeline/time-axis';
@@ -15,7 +18,9 @@
   }
   let { records, axis, failedAt, hasNames }: Props = $props();
 
-  /** Of successful calls closer to each other than this fraction of the width, only one is drawn. */
+  /**
+   * Of successful calls closer to each other than this fraction of the width, only one is drawn.
+   */
   const MIN_DISTANCE = 0.008;
   /** The fraction of the width that a letter of a name needs. */
   const LETTER_WIDTH = 0.012;
@@ -36,7 +41,9 @@
   {#each axis.segments.filter(({ isFold }) => isFold) as { left, right }, i (i)}
     <i class="fold" style:left={percent(left)} style:width={percent(right - left)}></i>
   {/each}
-  {#if failedAt !== undefined && failedAt >= axis.from}<i class="failure" style:left={percent(axis.x(failedAt))}
+  {#if failedAt !== undefined && failedAt >= axis.from}<i
+      class="failure"
+      style:left={percent(axis.x(failedAt))}
     ></i>{/if}
   {#each shapes as { record, left, width }, i (record.Id)}
     <i

@@ -53,23 +53,33 @@
     if (range !== 'failure' || failure === null) return 0;
     // From the start that ended in the failure.
     const start = trace.records.findLast(
-      ({ Kind, Name, StartUs }) => Kind === 'EntryPoint' && Name === 'Online' && StartUs <= failure.at,
+      ({ Kind, Name, StartUs }) =>
+        Kind === 'EntryPoint' && Name === 'Online' && StartUs <= failure.at,
     );
     return start?.StartUs ?? 0;
   });
   const roots = $derived(
     trace.roots.filter(
-      (root) => root.record.StartUs >= from || descendants(root).some(({ StartUs }) => StartUs >= from),
+      (root) =>
+        root.record.StartUs >= from || descendants(root).some(({ StartUs }) => StartUs >= from),
     ),
   );
   const records = $derived(roots.flatMap((root) => [root.record, ...descendants(root)]));
-  const axis = $derived(buildAxis({ from: roots[0]?.record.StartUs ?? now, to: now }, activePeriods(roots, now)));
+  const axis = $derived(
+    buildAxis({ from: roots[0]?.record.StartUs ?? now, to: now }, activePeriods(roots, now)),
+  );
   const threads = $derived(
     [...new Set(records.flatMap(({ Node }) => Node ?? []))].sort(compareNames).flatMap((node) => {
-      const of = (...kinds: string[]) => records.filter(({ Node, Kind }) => Node === node && kinds.includes(Kind));
+      const of = (...kinds: string[]) =>
+        records.filter(({ Node, Kind }) => Node === node && kinds.includes(Kind));
       const [entryPoints, workers] = [of('EntryPoint'), of('Worker')];
       return [
-        { node, label: 'Entry points', note: `monitor ${entryPoints.at(-1)?.ProcessId}`, records: entryPoints },
+        {
+          node,
+          label: 'Entry points',
+          note: `monitor ${entryPoints.at(-1)?.ProcessId}`,
+          records: entryPoints,
+        },
         {
           node,
           label: 'Workers',
@@ -79,18 +89,33 @@
       ].filter((thread) => thread.records.length > 0);
     }),
   );
-  /** A node keeps its trace in memory. These were down in the time range, and the page has no call of theirs from before. */
+  /**
+   * A node keeps its trace in memory. These were down in the time range, and the page has no call
+   * of theirs from before.
+   */
   const restarted = $derived(
     (cluster.history?.Nodes ?? []).flatMap(({ Name, Spans }) => {
-      const downAt = 1000 * (Spans.slice(0, -1).findLast(({ State }) => State === 'Down')?.From ?? 0);
-      return downAt > from && !trace.records.some(({ Node, StartUs }) => Node === Name && StartUs < downAt) ? Name : [];
+      const downAt =
+        1000 * (Spans.slice(0, -1).findLast(({ State }) => State === 'Down')?.From ?? 0);
+      return downAt > from &&
+        !trace.records.some(({ Node, StartUs }) => Node === Name && StartUs < downAt)
+        ? Name
+        : [];
     }),
   );
-  const toRow = (node: TraceNode): TraceRow => ({ ...node, key: node.record.Id, calls: [node.record] });
+  const toRow = (node: TraceNode): TraceRow => ({
+    ...node,
+    key: node.record.Id,
+    calls: [node.record],
+  });
   const rows = $derived.by(() => {
     if (filter !== 'log' && filter !== 'findings') return groupRepeats(roots);
-    const matching = records.filter((record) => (filter === 'log' ? record.Kind === 'Log' : isFinding(record)));
-    return matching.sort((a, b) => a.StartUs - b.StartUs).map((record) => toRow({ record, children: [] }));
+    const matching = records.filter((record) =>
+      filter === 'log' ? record.Kind === 'Log' : isFinding(record),
+    );
+    return matching
+      .sort((a, b) => a.StartUs - b.StartUs)
+      .map((record) => toRow({ record, children: [] }));
   });
 
   /** A call starts out open if it has something to tell, and with it all calls around it. */
@@ -99,12 +124,20 @@
     (isError(row.record) ||
       descendants(row).some(
         (inner) =>
-          inner.Id === selected || isFinding(inner) || inner.Kind === 'Fault' || (!isCall(inner) && isError(inner)),
+          inner.Id === selected ||
+          isFinding(inner) ||
+          inner.Kind === 'Fault' ||
+          (!isCall(inner) && isError(inner)),
       ));
   const scrollIntoView = (element: HTMLElement) => element.scrollIntoView({ block: 'nearest' });
 </script>
 
-{#snippet choices(label: string, parameter: string, options: Record<string, string>, current: string)}
+{#snippet choices(
+  label: string,
+  parameter: string,
+  options: Record<string, string>,
+  current: string,
+)}
   <span class="segmented" role="group" aria-label={label}>
     {#each Object.entries(options).filter(([value]) => value !== 'failure' || failure !== null) as [value, text] (value)}
       <button
@@ -165,10 +198,16 @@
         >
           {#if isCall(record)}
             <span class:entry-point={record.Kind === 'EntryPoint'}>{record.Name}</span>
-            <small>{record.Detail}{calls.length > 1 ? `${record.Detail && ', '}${calls.length} times` : ''}</small>
+            <small>
+              {record.Detail}{calls.length > 1
+                ? `${record.Detail && ', '}${calls.length} times`
+                : ''}
+            </small>
           {:else if record.Kind === 'Status'}
             SetResourceStatus <small class:error-text={record.Name === 'Failed'}>
-              {record.Name}{record.Name.endsWith('Pending') ? `, checkpoint ${record.Checkpoint}` : ''}
+              {record.Name}{record.Name.endsWith('Pending')
+                ? `, checkpoint ${record.Checkpoint}`
+                : ''}
               {record.Detail}
             </small>
           {:else if record.Kind === 'Log'}
@@ -187,7 +226,9 @@
       <td class="result" title={record.Result} class:error-text={isError(record)}>
         {isInProgress(record) ? 'in progress' : record.Result}
       </td>
-      <td class="right soft optional">{record.DurationUs == null ? '' : formatMicroseconds(record.DurationUs)}</td>
+      <td class="right soft optional">
+        {record.DurationUs == null ? '' : formatMicroseconds(record.DurationUs)}
+      </td>
     {/if}
     {@render lane(calls)}
   </tr>
@@ -200,17 +241,22 @@
             endOf(record) / 1000,
             3,
           )}{/if}{#if record.Node}, on {record.Node}, in process {record.ProcessId}, thread {record.ThreadId}{/if}.
-        {#if record.Kind === 'Event' && record.Name}Event {record.Name}.{:else if isFinding(record) && record.Name}Rule: <b>
+        {#if record.Kind === 'Event' && record.Name}Event {record.Name}.{:else if isFinding(record) && record.Name}Rule:
+          <b>
             {record.Name}
           </b>.{/if}
         {#if record.Result}Result: <b>{record.Result}</b>.{/if}
         {#if record.Location}Location: <code>{record.Location}</code>.{/if}
         {#if SOURCE_LINE.test(record.Location ?? '')}
-          <a href="vscode://file{encodeURI(record.Location?.match(SOURCE_LINE)?.[0] ?? '')}">Open in VS Code</a>.
+          <a href="vscode://file{encodeURI(record.Location?.match(SOURCE_LINE)?.[0] ?? '')}">
+            Open in VS Code
+          </a>.
         {/if}
         {#if record.Kind === 'Guard'}
           The call guard detects calls that an entry point must not make.
-          <a href={href(['resources', name, 'findings'])}>You can configure it to fail these calls</a>.
+          <a href={href(['resources', name, 'findings'])}>
+            You can configure it to fail these calls
+          </a>.
         {/if}
         {#if record.Node && record.Location && /:\d+$/.test(record.Location)}
           <SourceListing resource={name} node={record.Node} location={record.Location} />
@@ -218,7 +264,10 @@
       </td>
     </tr>
   {/if}
-  {#each isExpanded ? children : [] as child (child.record.Id)}{@render line(toRow(child), depth + 1)}{/each}
+  {#each isExpanded ? children : [] as child (child.record.Id)}{@render line(
+      toRow(child),
+      depth + 1,
+    )}{/each}
 {/snippet}
 
 {#if trace.problem !== null}<p class="error-text" role="status">
@@ -227,7 +276,9 @@
 <section class="panel">
   <table class="table" aria-label="Trace of {name}" data-testid="trace">
     <colgroup>
-      <col class="node" /><col class="call" /><col class="outcome" /><col class="took" /><col class="drawing" />
+      <col class="node" /><col class="call" /><col class="outcome" /><col class="took" /><col
+        class="drawing"
+      />
     </colgroup>
     <tbody>
       <tr class="heading">
@@ -302,9 +353,12 @@
     {#if restarted.length > 0}<b data-testid="trace-gaps">
         Calls from before the last restart of {formatList(restarted, 'nodes')} are lost.
       </b>{/if}
-    The monitor is the process that calls the resource's code. Shaded periods contain only routine polling and are not drawn
-    to scale. Repeated successful calls are grouped in one row.
-    <a href="{API}/resources/{encodeSegment(name)}/trace?format=perfetto" download="{name}-trace.json">
+    The monitor is the process that calls the resource's code. Shaded periods contain only routine polling
+    and are not drawn to scale. Repeated successful calls are grouped in one row.
+    <a
+      href="{API}/resources/{encodeSegment(name)}/trace?format=perfetto"
+      download="{name}-trace.json"
+    >
       Save for Perfetto
     </a>
   </p>

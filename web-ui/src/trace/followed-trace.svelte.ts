@@ -28,7 +28,8 @@ export class FollowedTrace {
           `/resources/${encodeSegment(resource)}/trace?after=${encodeURIComponent(cursor)}`,
         )) as Trace;
         cursor = trace.Cursor;
-        if (trace.Records.length > 0) this.records = mergeRecords(this.records, trace.Records, MAX_RECORDS);
+        if (trace.Records.length > 0)
+          this.records = mergeRecords(this.records, trace.Records, MAX_RECORDS);
         [this.silent, this.isLoaded, this.problem] = [trace.Silent, true, null];
       } catch (error) {
         this.problem = errorText(error);

@@ -1,4 +1,7 @@
-/** Arranges the records of a resource's trace (docs/guides/resource-types/tracing.md) for drawing. Times are microseconds since 1970. */
+/**
+ * Arranges the records of a resource's trace (docs/guides/resource-types/tracing.md) for drawing.
+ * Times are microseconds since 1970.
+ */
 import { EVENT_ID, type TraceRecord } from '../api/types';
 
 /** A record with what happened inside of it. */
@@ -16,9 +19,14 @@ export interface TraceRow extends TraceNode {
 /** The latest thing that went wrong. */
 export interface Failure {
   at: number;
-  /** The call or status report that failed; undefined if the cluster learnt of the failure in another way. */
+  /**
+   * The call or status report that failed; undefined if the cluster learnt of the failure in
+   * another way.
+   */
   cause: TraceRecord | undefined;
-  /** The cluster's event that the resource failed; undefined if it has not counted it as a failure. */
+  /**
+   * The cluster's event that the resource failed; undefined if it has not counted it as a failure.
+   */
   event: TraceRecord | undefined;
   /** The line that the library logged during the failed call. */
   logLine: TraceRecord | undefined;
@@ -26,7 +34,10 @@ export interface Failure {
 }
 
 const POLLS = ['LooksAlive', 'IsAlive', 'ResourceControl'];
-/** A failed call is taken for the cause of a failure event only if it ended at most this long before it. */
+/**
+ * A failed call is taken for the cause of a failure event only if it ended at most this long before
+ * it.
+ */
 const MAX_CAUSE_AGE_US = 10_000_000;
 /** Calls closer to each other than this are drawn without a fold between them. */
 const MAX_UNFOLDED_PAUSE_US = 100_000;
@@ -36,32 +47,45 @@ export const isCall = ({ Kind }: TraceRecord): boolean =>
   Kind === 'EntryPoint' || Kind === 'Worker' || Kind === 'ApiCall';
 export const isFinding = ({ Kind }: TraceRecord): boolean =>
   Kind === 'Guard' || Kind === 'Finding' || Kind === 'Monitor';
-export const isError = ({ Level }: TraceRecord): boolean => Level === 'Error' || Level === 'Critical';
-export const isInProgress = (record: TraceRecord): boolean => isCall(record) && record.DurationUs == null;
+export const isError = ({ Level }: TraceRecord): boolean =>
+  Level === 'Error' || Level === 'Critical';
+export const isInProgress = (record: TraceRecord): boolean =>
+  isCall(record) && record.DurationUs == null;
 export const endOf = (record: TraceRecord): number => record.StartUs + (record.DurationUs ?? 0);
 
-/** A record that comes again replaces its earlier version. The oldest beyond `limit` are dropped. */
+/**
+ * A record that comes again replaces its earlier version. The oldest beyond `limit` are dropped.
+ */
 export function mergeRecords(
   known: readonly TraceRecord[],
   added: readonly TraceRecord[],
   limit: number,
 ): TraceRecord[] {
   const byId = new Map(
-    [...known, ...added.filter((record) => !isRedundant(record))].map((record) => [record.Id, record]),
+    [...known, ...added.filter((record) => !isRedundant(record))].map((record) => [
+      record.Id,
+      record,
+    ]),
   );
   return [...byId.values()].sort((a, b) => a.StartUs - b.StartUs).slice(-limit);
 }
 
-/** The monitor's log line about a finding, and the steps of the cluster's state machine. The log has both. */
+/**
+ * The monitor's log line about a finding, and the steps of the cluster's state machine. The log has
+ * both.
+ */
 const isRedundant = ({ Kind, Detail }: TraceRecord) =>
   (Kind === 'Monitor' && Detail.startsWith('verifier: ')) ||
   (Kind === 'Event' && Detail.startsWith('TransitionToState('));
 
 /** The records that are inside no other, in order. One whose parent was dropped is among them. */
 export function buildTree(records: readonly TraceRecord[]): TraceNode[] {
-  const nodes = new Map(records.map((record): [string, TraceNode] => [record.Id, { record, children: [] }]));
+  const nodes = new Map(
+    records.map((record): [string, TraceNode] => [record.Id, { record, children: [] }]),
+  );
   const roots: TraceNode[] = [];
-  for (const node of nodes.values()) (nodes.get(node.record.Parent ?? '')?.children ?? roots).push(node);
+  for (const node of nodes.values())
+    (nodes.get(node.record.Parent ?? '')?.children ?? roots).push(node);
   return roots;
 }
 
@@ -69,9 +93,15 @@ export const descendants = (node: TraceNode): TraceRecord[] =>
   node.children.flatMap((child) => [child.record, ...descendants(child)]);
 
 const isSuccessfulPoll = (record: TraceRecord) =>
-  record.Kind === 'EntryPoint' && POLLS.includes(record.Name) && !isError(record) && !isInProgress(record);
+  record.Kind === 'EntryPoint' &&
+  POLLS.includes(record.Name) &&
+  !isError(record) &&
+  !isInProgress(record);
 
-/** One row for each root, but successful polls with the same messages share one, until something else happens. */
+/**
+ * One row for each root, but successful polls with the same messages share one, until something
+ * else happens.
+ */
 export function groupRepeats(roots: readonly TraceNode[]): TraceRow[] {
   const rows: TraceRow[] = [];
   const openRows = new Map<string, TraceRow>();
@@ -105,8 +135,12 @@ export function groupRepeats(roots: readonly TraceNode[]): TraceRow[] {
 }
 
 export function latestFailure(roots: readonly TraceNode[]): Failure | null {
-  const all = roots.flatMap((root) => [root.record, ...descendants(root)].map((record) => ({ record, root })));
-  const failed = all.filter(({ record }) => hasFailed(record)).sort((a, b) => endOf(a.record) - endOf(b.record));
+  const all = roots.flatMap((root) =>
+    [root.record, ...descendants(root)].map((record) => ({ record, root })),
+  );
+  const failed = all
+    .filter(({ record }) => hasFailed(record))
+    .sort((a, b) => endOf(a.record) - endOf(b.record));
   const events = all
     .map(({ record }) => record)
     .filter(({ Kind, Name }) => Kind === 'Event' && Name === String(EVENT_ID.resourceFailed));
@@ -120,13 +154,23 @@ export function latestFailure(roots: readonly TraceNode[]): Failure | null {
   const inside = found === undefined ? [] : descendants(found.root);
   const logLines = inside.filter(({ Kind }) => Kind === 'Log');
   const logLine = logLines.findLast(isError) ?? logLines.at(-1);
-  return { at, cause: found?.record, event, logLine, isInjected: inside.some(({ Kind }) => Kind === 'Fault') };
+  return {
+    at,
+    cause: found?.record,
+    event,
+    logLine,
+    isInjected: inside.some(({ Kind }) => Kind === 'Fault'),
+  };
 }
 
 /** A refused control code is an answer, not a failure; one that never returned is. */
 function hasFailed(record: TraceRecord): boolean {
   if (record.Kind === 'Status') return record.Name === 'Failed';
-  return record.Kind === 'EntryPoint' && isError(record) && (record.Name !== 'ResourceControl' || record.Code == null);
+  return (
+    record.Kind === 'EntryPoint' &&
+    isError(record) &&
+    (record.Name !== 'ResourceControl' || record.Code == null)
+  );
 }
 
 /** `IsAlive returned FALSE`. */
@@ -135,16 +179,25 @@ export function describeCause({ Kind, Name, Result }: TraceRecord): string {
   return Result?.startsWith('never') ? `${Name} ${Result}` : `${Name} returned ${Result}`;
 }
 
-/** The padded periods in which more than polling happened. A call in progress counts up to `now`. */
-export function activePeriods(roots: readonly TraceNode[], now: number): { from: number; to: number }[] {
+/**
+ * The padded periods in which more than polling happened. A call in progress counts up to `now`.
+ */
+export function activePeriods(
+  roots: readonly TraceNode[],
+  now: number,
+): { from: number; to: number }[] {
   const periods: { from: number; to: number }[] = [];
   for (const root of roots.filter(({ record }) => !isSuccessfulPoll(record))) {
     const from = root.record.StartUs;
     // A worker may run for as long as the resource is online, so only what it does counts.
     const timed = [root.record, ...descendants(root)].filter((record) => record.Kind !== 'Worker');
-    const to = timed.reduce((latest, record) => Math.max(latest, isInProgress(record) ? now : endOf(record)), from);
+    const to = timed.reduce(
+      (latest, record) => Math.max(latest, isInProgress(record) ? now : endOf(record)),
+      from,
+    );
     const last = periods.at(-1);
-    if (last !== undefined && from - last.to <= MAX_UNFOLDED_PAUSE_US) last.to = Math.max(last.to, to);
+    if (last !== undefined && from - last.to <= MAX_UNFOLDED_PAUSE_US)
+      last.to = Math.max(last.to, to);
     else periods.push({ from, to });
   }
   return periods.map(({ from, to }) => {
@@ -154,12 +207,19 @@ export function activePeriods(roots: readonly TraceNode[], now: number): { from:
 }
 
 /** The findings, those that repeat counted as one, the latest first. */
-export function groupFindings(records: readonly TraceRecord[]): { record: TraceRecord; count: number }[] {
+export function groupFindings(
+  records: readonly TraceRecord[],
+): { record: TraceRecord; count: number }[] {
   const groups = new Map<string, { record: TraceRecord; count: number }>();
   for (const record of records.filter(
     (record) => isFinding(record) && (record.Kind !== 'Monitor' || record.Level !== 'Information'),
   )) {
-    const key = JSON.stringify([record.Kind, record.Name, record.Location, record.Detail.replace(/\d+/g, '')]);
+    const key = JSON.stringify([
+      record.Kind,
+      record.Name,
+      record.Location,
+      record.Detail.replace(/\d+/g, ''),
+    ]);
     groups.set(key, { record, count: (groups.get(key)?.count ?? 0) + 1 });
   }
   return [...groups.values()].sort((a, b) => b.record.StartUs - a.record.StartUs);

@@ -20,7 +20,16 @@
     disabled?: string;
     onAccepted?: () => void;
   }
-  let { action, icon, text, object, testid, danger = false, disabled, onAccepted }: Props = $props();
+  let {
+    action,
+    icon,
+    text,
+    object,
+    testid,
+    danger = false,
+    disabled,
+    onAccepted,
+  }: Props = $props();
   let busy = $state(false);
 
   async function handleClick(): Promise<void> {
@@ -32,7 +41,8 @@
   }
   let preview: string | null = null;
   const showPreview = () =>
-    (ui.commandPreview = preview = (sim.isActive ? action.lines?.join('; ') : null) ?? action.command);
+    (ui.commandPreview = preview =
+      (sim.isActive ? action.lines?.join('; ') : null) ?? action.command);
   const hidePreview = () => (ui.commandPreview = preview = null);
   // A button that goes away under the pointer is never left by it.
   onDestroy(() => {

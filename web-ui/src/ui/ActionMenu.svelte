@@ -1,4 +1,7 @@
-<!-- A button that opens a list of actions and links. The list lies in the top layer, so that nothing cuts it off. -->
+<!--
+  A button that opens a list of actions and links. The list lies in the top layer, so that nothing
+  cuts it off.
+-->
 <script lang="ts">
   import { tick } from 'svelte';
   import WhatIfButton from '../sim/components/WhatIfButton.svelte';
@@ -8,7 +11,10 @@
   import { itemLabel, whyDisabled, type MenuItem } from './menu-items';
 
   interface Props {
-    /** Without it, the button shows three dots, and a right click on its table row opens the menu too. */
+    /**
+     * Without it, the button shows three dots, and a right click on its table row opens the menu
+     * too.
+     */
     label?: string;
     icon?: string;
     /** The actions' target, appended to the label for screen readers. */
@@ -61,7 +67,8 @@
     list.style.left = `${Math.max(MARGIN, Math.min(anchor.left, document.documentElement.clientWidth - size.width - MARGIN))}px`;
     list.style.top = `${fitsBelow ? anchor.bottom + 4 : Math.max(MARGIN, anchor.top - size.height - 4)}px`;
     (
-      list.querySelector<HTMLElement>('.item[aria-disabled=false]') ?? list.querySelector<HTMLElement>('.item')
+      list.querySelector<HTMLElement>('.item[aria-disabled=false]') ??
+      list.querySelector<HTMLElement>('.item')
     )?.focus();
   }
 
@@ -137,10 +144,16 @@
           onpointerenter={preview}
           onfocus={preview}
         >
-          {#if item.icon !== undefined}<Icon name={item.icon} size={13} />{/if}<span>{itemLabel(item)}</span>
+          {#if item.icon !== undefined}<Icon name={item.icon} size={13} />{/if}<span>
+            {itemLabel(item)}
+          </span>
           {#if reason ?? item.note}<small>{reason ?? item.note}</small>{/if}
         </button>
-        {#if action !== null && reason === undefined}<WhatIfButton {action} role="menuitem" onpick={close} />{/if}
+        {#if action !== null && reason === undefined}<WhatIfButton
+            {action}
+            role="menuitem"
+            onpick={close}
+          />{/if}
       </div>
     {/each}
   {/if}

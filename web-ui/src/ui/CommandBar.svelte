@@ -17,7 +17,9 @@
     unreachable: { icon: 'alert', tone: 'bad', text: 'no response' },
   };
   const last = $derived(ui.commands[0]);
-  const line = $derived(ui.commandPreview ?? (sim.isActive ? sim.actions.at(-1)?.text : last?.command) ?? null);
+  const line = $derived(
+    ui.commandPreview ?? (sim.isActive ? sim.actions.at(-1)?.text : last?.command) ?? null,
+  );
 
   async function copy(command: string): Promise<void> {
     try {
@@ -47,7 +49,9 @@
     </ol>
   {/if}
   <div class="line">
-    <span class="prompt mono" aria-hidden="true">{sim.isActive ? '>' : appearance.usesPowerShell ? 'PS>' : '$'}</span>
+    <span class="prompt mono" aria-hidden="true">
+      {sim.isActive ? '>' : appearance.usesPowerShell ? 'PS>' : '$'}
+    </span>
     {#if line === null}
       <span class="hint">Hover over a button to see the equivalent command.</span>
     {:else}
@@ -89,7 +93,11 @@
           >
             CLI
           </button>
-          <button type="button" aria-pressed={appearance.usesPowerShell} onclick={() => appearance.setPowerShell(true)}>
+          <button
+            type="button"
+            aria-pressed={appearance.usesPowerShell}
+            onclick={() => appearance.setPowerShell(true)}
+          >
             PowerShell
           </button>
         </span>{/if}

@@ -7,7 +7,15 @@
 
   let {
     actions,
-  }: { actions: { action: Action; icon?: string; text?: string; danger?: boolean; disabled?: string }[] } = $props();
+  }: {
+    actions: {
+      action: Action;
+      icon?: string;
+      text?: string;
+      danger?: boolean;
+      disabled?: string;
+    }[];
+  } = $props();
 </script>
 
 <ul class="command-list">

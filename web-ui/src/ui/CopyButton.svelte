@@ -27,6 +27,13 @@
   }
 </script>
 
-<button type="button" class="btn bare" aria-label={feedback ?? label} title={label} data-testid={testid} onclick={copy}>
+<button
+  type="button"
+  class="btn bare"
+  aria-label={feedback ?? label}
+  title={label}
+  data-testid={testid}
+  onclick={copy}
+>
   <Icon name={icon} size={12} />{feedback ?? caption}
 </button>

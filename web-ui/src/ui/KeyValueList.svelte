@@ -1,7 +1,9 @@
 <!-- Names and values in two columns; empty values are omitted. -->
 <script lang="ts">
   let { facts }: { facts: [string, unknown][] } = $props();
-  const present = $derived(facts.filter(([, value]) => value !== undefined && value !== null && value !== ''));
+  const present = $derived(
+    facts.filter(([, value]) => value !== undefined && value !== null && value !== ''),
+  );
 </script>
 
 <dl>

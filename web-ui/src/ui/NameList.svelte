@@ -13,6 +13,9 @@
   let { kind, names, none = '', max = 6 }: Props = $props();
 </script>
 
-{#each names.slice(0, max) as name, i (name)}{i > 0 ? ', ' : ''}<NameLink {kind} {name} />{:else}<span class="faint">
+{#each names.slice(0, max) as name, i (name)}{i > 0 ? ', ' : ''}<NameLink
+    {kind}
+    {name}
+  />{:else}<span class="faint">
     {none}
   </span>{/each}{names.length > max ? ` and ${names.length - max} more` : ''}

@@ -6,4 +6,6 @@
   let { name }: { name: string } = $props();
 </script>
 
-<a class="name-link node-name" href={objectHref('Node', name)} style={timeline.colour(name)}>{name}</a>
+<a class="name-link node-name" href={objectHref('Node', name)} style={timeline.colour(name)}>
+  {name}
+</a>

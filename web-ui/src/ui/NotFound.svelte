@@ -1,4 +1,7 @@
-<!-- The page for a name that the cluster does not have: the names that it does have, the most similar first. -->
+<!--
+  The page for a name that the cluster does not have: the names that it does have, the most similar
+  first.
+-->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { href, type LinkedKind } from './routes';
@@ -25,14 +28,18 @@
   </PageHeader>
 {:else}
   <PageHeader tone="unknown" title="There is no {kind} “{name}”">
-    It may have been deleted or renamed. <a href={href(['log'], { text: name })}>Search the log for it</a>.
+    It may have been deleted or renamed. <a href={href(['log'], { text: name })}>
+      Search the log for it
+    </a>.
   </PageHeader>
   {#if similar.length > 0}
     <div class="page-body">
       <section class="panel" data-testid="similar-names">
         <header><h2>Did you mean one of these?</h2></header>
         <ul class="findings">
-          {#each similar as other (other)}<li><NameLink kind={objectKind} name={other} /></li>{/each}
+          {#each similar as other (other)}<li>
+              <NameLink kind={objectKind} name={other} />
+            </li>{/each}
         </ul>
       </section>
     </div>

@@ -1,4 +1,6 @@
-<!-- The common properties of a node, a group, a resource or the cluster, fetched when they are shown. -->
+<!--
+  The common properties of a node, a group, a resource or the cluster, fetched when they are shown.
+-->
 <script lang="ts">
   import type { Action } from '../api/actions';
   import type { Properties } from '../api/types';

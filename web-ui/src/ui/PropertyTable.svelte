@@ -25,7 +25,9 @@
   /** Read-only properties are listed last. */
   const isReadOnly = (name: string) => properties?.[name]?.ReadOnly === true;
   const names = $derived(
-    Object.keys(properties ?? {}).sort((a, b) => Number(isReadOnly(a)) - Number(isReadOnly(b)) || a.localeCompare(b)),
+    Object.keys(properties ?? {}).sort(
+      (a, b) => Number(isReadOnly(a)) - Number(isReadOnly(b)) || a.localeCompare(b),
+    ),
   );
   const isDefault = (name: string) => {
     const property = properties?.[name];
@@ -39,7 +41,8 @@
   /** Type, default, bounds and unit in one line. */
   function describeProperty(property: Property | undefined): string {
     const parts = [property?.Type ?? ''];
-    if (property?.Default != null) parts.push(`default ${formatValue(property.Default) || 'empty'}`);
+    if (property?.Default != null)
+      parts.push(`default ${formatValue(property.Default) || 'empty'}`);
     if (property?.Minimum != null || property?.Maximum != null)
       parts.push(`${property.Minimum ?? ''} to ${property.Maximum ?? ''}`);
     if (property?.Unit) parts.push(`in ${property.Unit}`);
@@ -123,7 +126,9 @@
                   use:focus
                 />
               {/if}
-              {#if property?.Help || property?.Unit}<p class="hint" data-testid="help-{name}">{hint}</p>{/if}
+              {#if property?.Help || property?.Unit}<p class="hint" data-testid="help-{name}">
+                  {hint}
+                </p>{/if}
               <div class="buttons">
                 <button class="btn" data-testid="save-{name}">Set</button>
                 {#if property !== undefined && 'Default' in property}<button

@@ -4,7 +4,11 @@
   import Icon from './Icon.svelte';
   import { isBad, type Status } from './status';
 
-  let { state, style, isLastKnown = false }: Omit<Status, 'isLastKnown'> & { isLastKnown?: boolean } = $props();
+  let {
+    state,
+    style,
+    isLastKnown = false,
+  }: Omit<Status, 'isLastKnown'> & { isLastKnown?: boolean } = $props();
   const word = $derived(style?.label ?? humanize(state));
 </script>
 

@@ -14,7 +14,8 @@
   const CLOCK_MARGIN_MS = 2000;
   /** When each toast was first shown, by the service's clock. */
   const shownAt = new WeakMap<Toast, number>();
-  // A resource that has changed its state since has stopped or started, and needs no restart for its new properties.
+  // A resource that has changed its state since has stopped or started, and needs no restart for
+  // its new properties.
   $effect(() => {
     for (const toast of ui.toasts) {
       if (toast.followUp === undefined || sim.isActive) continue;
@@ -35,15 +36,22 @@
       data-testid="toast"
       transition:fly={{ x: 30, duration: animationMs(180) }}
     >
-      <Icon name={toast.isError ? 'cross' : toast.followUp === undefined ? 'check' : 'warning'} size={16} />
+      <Icon
+        name={toast.isError ? 'cross' : toast.followUp === undefined ? 'check' : 'warning'}
+        size={16}
+      />
       <div>
         <p>
-          <strong>{toast.title}</strong>{#if toast.code}<span class="mono code">{toast.code}</span>{/if}
+          <strong>{toast.title}</strong>{#if toast.code}<span class="mono code">
+              {toast.code}
+            </span>{/if}
         </p>
         <p class="text">{toast.text}</p>
         {#if toast.facts.length > 0}
           <p class="details">
-            {#each firstFacts(toast.facts) as [name, value] (name)}<span>{name}: {value}</span>{/each}
+            {#each firstFacts(toast.facts) as [name, value] (name)}<span>
+                {name}: {value}
+              </span>{/each}
           </p>
         {/if}
         <p class="mono command">{appearance.command(toast.command)}</p>
@@ -59,7 +67,12 @@
           </p>
         {/if}
       </div>
-      <button type="button" class="plain close" aria-label="Close" onclick={() => ui.dismiss(toast.id)}>
+      <button
+        type="button"
+        class="plain close"
+        aria-label="Close"
+        onclick={() => ui.dismiss(toast.id)}
+      >
         <Icon name="cross" size={14} />
       </button>
     </article>

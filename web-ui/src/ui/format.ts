@@ -15,25 +15,27 @@ import type {
 
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'idle';
 
-const STATE_TONES: Record<NodeState | GroupState | ResourceState | ProcessState | 'Partitioned' | 'Unreachable', Tone> =
-  {
-    Partitioned: 'bad',
-    Unreachable: 'bad',
-    Up: 'good',
-    Paused: 'warn',
-    Joining: 'busy',
-    Down: 'bad',
-    Online: 'good',
-    Offline: 'idle',
-    Failed: 'bad',
-    PartialOnline: 'warn',
-    Pending: 'busy',
-    OnlinePending: 'busy',
-    OfflinePending: 'busy',
-    running: 'good',
-    frozen: 'warn',
-    stopped: 'bad',
-  };
+const STATE_TONES: Record<
+  NodeState | GroupState | ResourceState | ProcessState | 'Partitioned' | 'Unreachable',
+  Tone
+> = {
+  Partitioned: 'bad',
+  Unreachable: 'bad',
+  Up: 'good',
+  Paused: 'warn',
+  Joining: 'busy',
+  Down: 'bad',
+  Online: 'good',
+  Offline: 'idle',
+  Failed: 'bad',
+  PartialOnline: 'warn',
+  Pending: 'busy',
+  OnlinePending: 'busy',
+  OfflinePending: 'busy',
+  running: 'good',
+  frozen: 'warn',
+  stopped: 'bad',
+};
 
 const LEVEL_TONES: Record<Level, Tone> = {
   Debug: 'idle',
@@ -62,7 +64,8 @@ export const STEP_DESCRIPTIONS: Record<ArbitrationStep, string> = {
   Said: 'A message that the resource logged during arbitration',
   Won: 'This node owns the device',
   Lost: 'This node lost the arbitration',
-  TakenOver: 'This node takes over the witness store so that the previous owner can no longer use it',
+  TakenOver:
+    'This node takes over the witness store so that the previous owner can no longer use it',
   Refused: 'The witness store is unavailable or has been replaced',
   Hosted: 'This node now hosts the witness',
   Ended: 'This node no longer hosts the witness',
@@ -90,7 +93,9 @@ export function humanize(word: string): string {
 }
 
 /** Orders names with their numbers by value: `n2` before `n10`. */
-export const compareNames: (a: string, b: string) => number = new Intl.Collator(undefined, { numeric: true }).compare;
+export const compareNames: (a: string, b: string) => number = new Intl.Collator(undefined, {
+  numeric: true,
+}).compare;
 
 /** The time of day of a notice, with 1 to 3 digits of the second's fraction. */
 export function formatTime(at: number, digits = 1): string {
@@ -101,7 +106,8 @@ export function formatTime(at: number, digits = 1): string {
 }
 
 /** A time in UTC, as a real cluster's log has it. */
-export const formatUtc = (at: number): string => `${new Date(at).toISOString().replace('T', ' ').slice(0, 21)} UTC`;
+export const formatUtc = (at: number): string =>
+  `${new Date(at).toISOString().replace('T', ' ').slice(0, 21)} UTC`;
 
 /** The time since a start: `+1.6 s`. */
 export const formatOffset = (ms: number): string =>
@@ -114,10 +120,15 @@ export const formatCount = (count: number, singular: string, plural = `${singula
 /** `Web and Files`; more than three are counted. */
 export function formatList(names: readonly string[], noun = 'roles'): string {
   if (names.length > 3) return `${names.length} ${noun}`;
-  return names.length < 2 ? (names[0] ?? '') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+  return names.length < 2
+    ? (names[0] ?? '')
+    : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-/** Rounds as `Millis::to_text` does, so that an outage has the same length in its lane and in its sentence. */
+/**
+ * Rounds as `Millis::to_text` does, so that an outage has the same length in its lane and in its
+ * sentence.
+ */
 export function formatDuration(ms: number): string {
   const tenths = (unit: number) => (Math.round((10 * ms) / unit) / 10).toFixed(1);
   if (ms < 999.5) return `${Math.max(0, Math.round(ms))} ms`;
@@ -126,7 +137,10 @@ export function formatDuration(ms: number): string {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${tenths(3_600_000)} h`;
 }
 
-/** A time of the service's clock (ISO text or milliseconds) in milliseconds; null when there is none. */
+/**
+ * A time of the service's clock (ISO text or milliseconds) in milliseconds; null when there is
+ * none.
+ */
 export function parseServiceTime(value: string | number | null | undefined): number | null {
   if (value === null || value === undefined) return null;
   const at = typeof value === 'number' ? value : Date.parse(value);
@@ -156,7 +170,9 @@ export function formatValue(value: unknown): string {
 export const formatDependencies = (expression: string | undefined): string =>
   (expression ?? '').replace(/\(\[([^\]]*)\]\)|\[([^\]]*)\]/g, '$1$2');
 
-/** As a default it stands for a rule, such as "the type's value", which the property's help tells. */
+/**
+ * As a default it stands for a rule, such as "the type's value", which the property's help tells.
+ */
 const UNSET_DWORD = 0xffff_ffff;
 
 /** The value of a property, with its name or its unit. */
@@ -171,7 +187,8 @@ export function formatProperty(property: Property | undefined): string {
 /** Converts user input to the JSON value that the property's type requires. */
 export function parseValue(text: string, type: string | undefined, currentValue: unknown): unknown {
   const kind = (type ?? '').replace(/^REG_/, '');
-  if (kind === 'MULTI_SZ' || Array.isArray(currentValue)) return text.split('\n').filter((line) => line !== '');
+  if (kind === 'MULTI_SZ' || Array.isArray(currentValue))
+    return text.split('\n').filter((line) => line !== '');
   const numeric =
     ['DWORD', 'QWORD', 'LONG', 'WORD', 'ULARGE_INTEGER', 'LARGE_INTEGER'].includes(kind) ||
     typeof currentValue === 'number';

@@ -23,7 +23,8 @@ export type MenuItem = {
   | { href: string; label: string }
 );
 
-export const itemLabel = (item: MenuItem): string => ('href' in item ? item.label : (item.label ?? item.action.label));
+export const itemLabel = (item: MenuItem): string =>
+  'href' in item ? item.label : (item.label ?? item.action.label);
 
 /** Why an item cannot be chosen now, if that is so. */
 export function whyDisabled(item: MenuItem): string | undefined {

@@ -1,4 +1,7 @@
-/** The addresses of pages and objects. They are URL fragments, so they also work from a plain file server. */
+/**
+ * The addresses of pages and objects. They are URL fragments, so they also work from a plain file
+ * server.
+ */
 import type { ObjectKind } from '../api/types';
 
 /** What has a page of its own. */
@@ -17,25 +20,38 @@ export const KINDS: Record<LinkedKind, { segment: string; noun: string }> = {
 
 /** `href(['incidents', 1], { seed: 2 })` is `#/incidents/1?seed=2`. */
 export function href(path: readonly (string | number)[], query: Query = {}): string {
-  const pairs = Object.entries(query).flatMap(([name, value]) => (value == null ? [] : [[name, String(value)]]));
+  const pairs = Object.entries(query).flatMap(([name, value]) =>
+    value == null ? [] : [[name, String(value)]],
+  );
   const search = new URLSearchParams(pairs).toString();
   return `#/${path.map((segment) => encodeURIComponent(segment)).join('/')}${search === '' ? '' : `?${search}`}`;
 }
 
-export const objectHref = (kind: LinkedKind, name: string): string => href([KINDS[kind].segment, name]);
+export const objectHref = (kind: LinkedKind, name: string): string =>
+  href([KINDS[kind].segment, name]);
 
 /** The object that an address names. As in the API, case does not matter and an id will do. */
-export function findNamed<T extends { Name: string; Id?: string }>(objects: readonly T[], name: string): T | undefined {
+export function findNamed<T extends { Name: string; Id?: string }>(
+  objects: readonly T[],
+  name: string,
+): T | undefined {
   const wanted = name.toLowerCase();
   return (
-    objects.find(({ Name }) => Name.toLowerCase() === wanted) ?? objects.find(({ Id }) => Id?.toLowerCase() === wanted)
+    objects.find(({ Name }) => Name.toLowerCase() === wanted) ??
+    objects.find(({ Id }) => Id?.toLowerCase() === wanted)
   );
 }
 
-/** The inverse of `href`. A fragment that is no address, such as a shared simulation, has an empty path. */
+/**
+ * The inverse of `href`. A fragment that is no address, such as a shared simulation, has an empty
+ * path.
+ */
 export function parseAddress(fragment: string): { path: string[]; query: URLSearchParams } {
   const [, path = '', search = ''] = /^#\/([^?]*)(?:\?(.*))?$/s.exec(fragment) ?? [];
-  return { path: path.split('/').filter(Boolean).map(decodeSegment), query: new URLSearchParams(search) };
+  return {
+    path: path.split('/').filter(Boolean).map(decodeSegment),
+    query: new URLSearchParams(search),
+  };
 }
 
 /** A typed address may contain a bare percent sign. */

@@ -1,9 +1,14 @@
-/** Orders `names` by how many pairs of neighbouring letters they share with `wanted` (the Sørensen–Dice coefficient). */
+/**
+ * Orders `names` by how many pairs of neighbouring letters they share with `wanted` (the
+ * Sørensen–Dice coefficient).
+ */
 export function bySimilarity(wanted: string, names: readonly string[]): string[] {
   const wantedPairs = letterPairs(wanted);
   const similarity = (name: string) => {
     const pairs = letterPairs(name);
-    return [...pairs].filter((pair) => wantedPairs.has(pair)).length / (pairs.size + wantedPairs.size);
+    return (
+      [...pairs].filter((pair) => wantedPairs.has(pair)).length / (pairs.size + wantedPairs.size)
+    );
   };
   return names
     .map((name) => ({ name, score: similarity(name) }))

@@ -8,15 +8,20 @@ export interface Start {
   node: string | null;
 }
 
-/** The latest start by the time `at` that has succeeded or goes on. One too short for a span of its own has no length. */
+/**
+ * The latest start by the time `at` that has succeeded or goes on. One too short for a span of its
+ * own has no length.
+ */
 export function latestStart(spans: readonly RoleSpan[], at: number): Start | undefined {
   const past = spans.filter(({ From }) => From <= at);
   for (const [i, span] of [...past.entries()].reverse()) {
     const [node, before] = [span.Node ?? null, past[i - 1]];
-    if (span.State === 'Starting' && i === past.length - 1) return { from: span.From, to: null, node };
+    if (span.State === 'Starting' && i === past.length - 1)
+      return { from: span.From, to: null, node };
     if ((span.State !== 'Online' && span.State !== 'Partial') || before === undefined) continue;
     if (before.State === 'Starting') return { from: before.From, to: span.From, node };
-    if (['Away', 'Failed', 'Offline'].includes(before.State)) return { from: span.From, to: span.From, node };
+    if (['Away', 'Failed', 'Offline'].includes(before.State))
+      return { from: span.From, to: span.From, node };
   }
   return undefined;
 }

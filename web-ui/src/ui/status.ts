@@ -1,6 +1,6 @@
 /**
- * The state to show for an object in a list or on its page. It comes from the history: a snapshot tells what one node
- * believes, and that may be "Online" of a role whose node has just died.
+ * The state to show for an object in a list or on its page. It comes from the history: a snapshot
+ * tells what one node believes, and that may be "Online" of a role whose node has just died.
  */
 import type { ClusterNode, Group, Resource } from '../api/types';
 import { cluster } from '../stores/cluster.svelte';
@@ -30,9 +30,12 @@ export function roleStatus(group: Group): Status & { node: string; alsoOn?: stri
     return { state: group.State, node: group.OwnerNode, isLastKnown: cluster.stale };
   const node = span.Node ?? group.OwnerNode;
   const style =
-    span.State === 'Partial' ? { ...ROLE_STYLES.Partial, label: 'Partially online' } : ROLE_STYLES[span.State];
+    span.State === 'Partial'
+      ? { ...ROLE_STYLES.Partial, label: 'Partially online' }
+      : ROLE_STYLES[span.State];
   // A role that starts after a failure is still away, as the headline counts it.
-  const isUnhealthy = span.State === 'Starting' ? outageAt(lane, timeline.at) !== undefined : style.isBad;
+  const isUnhealthy =
+    span.State === 'Starting' ? outageAt(lane, timeline.at) !== undefined : style.isBad;
   return {
     state: span.State,
     style: { ...style, isBad: isUnhealthy },
@@ -43,13 +46,20 @@ export function roleStatus(group: Group): Status & { node: string; alsoOn?: stri
 }
 
 /** The roles that run on a node, or last ran there. */
-export const rolesOn = (node: string): Group[] => cluster.groups.filter((group) => roleStatus(group).node === node);
+export const rolesOn = (node: string): Group[] =>
+  cluster.groups.filter((group) => roleStatus(group).node === node);
 
-/** Resources' lanes are not part of the streamed history, so the snapshot's state counts only while the owner is in contact. */
+/**
+ * Resources' lanes are not part of the streamed history, so the snapshot's state counts only while
+ * the owner is in contact.
+ */
 export function resourceStatus(resource: Resource): Status {
   const owner = cluster.node(resource.OwnerNode ?? '');
   const isOwnerLost = owner !== undefined && !['Up', 'Paused'].includes(nodeStatus(owner).state);
-  return { state: resource.State, isLastKnown: cluster.stale || (isOwnerLost && resource.State !== 'Offline') };
+  return {
+    state: resource.State,
+    isLastKnown: cluster.stale || (isOwnerLost && resource.State !== 'Offline'),
+  };
 }
 
 /** The latest outage that has begun by the time shown, without an end that lies after it. */
@@ -68,7 +78,10 @@ export function lastStartMs(group: Group): number | undefined {
 export const unhealthyNodes = () => filterUnhealthy(cluster.nodes, nodeStatus);
 export const unhealthyRoles = () => filterUnhealthy(cluster.groups, roleStatus);
 
-function filterUnhealthy<T extends { Name: string }>(objects: readonly T[], statusOf: (object: T) => Status) {
+function filterUnhealthy<T extends { Name: string }>(
+  objects: readonly T[],
+  statusOf: (object: T) => Status,
+) {
   return objects.flatMap((object) => {
     const status = statusOf(object);
     return isBad(status) ? [{ name: object.Name, word: statusWord(status) }] : [];
@@ -77,15 +90,21 @@ function filterUnhealthy<T extends { Name: string }>(objects: readonly T[], stat
 
 export const isBad = ({ state, style }: Pick<Status, 'state' | 'style'>): boolean =>
   style === undefined ? stateTone(state) === 'bad' : style.isBad === true;
-export const statusWord = ({ state, style }: Status): string => (style?.label ?? humanize(state)).toLowerCase();
+export const statusWord = ({ state, style }: Status): string =>
+  (style?.label ?? humanize(state)).toLowerCase();
 
 /** The title and tone of a page's head. */
 export function describeStatus(name: string, status: Status) {
   const word = statusWord(status);
-  if (status.isLastKnown) return { title: `${name}, last known: ${word}`, tone: 'unknown' } as const;
-  if (status.state === 'Unknown') return { title: `The state of ${name} is unknown`, tone: 'unknown' } as const;
+  if (status.isLastKnown)
+    return { title: `${name}, last known: ${word}`, tone: 'unknown' } as const;
+  if (status.state === 'Unknown')
+    return { title: `The state of ${name} is unknown`, tone: 'unknown' } as const;
   const title = `${name} ${word.startsWith('no ') || word === 'failed' ? 'has' : 'is'} ${word}`;
-  return { title, tone: isBad(status) ? 'bad' : stateTone(status.state) === 'good' ? 'good' : 'warn' } as const;
+  return {
+    title,
+    tone: isBad(status) ? 'bad' : stateTone(status.state) === 'good' ? 'good' : 'warn',
+  } as const;
 }
 
 export function voteText(node: ClusterNode): string {

@@ -1,4 +1,5 @@
-//! What `cargo demo` and `cargo xtask` share: checking the tools that a build needs, and building the dashboard.
+//! What `cargo demo` and `cargo xtask` share: checking the tools that a build needs, and building
+//! the dashboard.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -7,14 +8,15 @@ use std::process::Command;
 pub mod commands;
 pub mod web;
 
-/// Cargo's arguments for the build of `cargo demo`. Selecting the workspace and one tiny test makes cargo choose the
-/// same features as for all tests. Otherwise the tests would compile almost every crate a second time.
-pub const BUILD_DEMO: &str =
-    "build --locked --workspace --test demo --bin cluster --features cluster-svc/external-dashboard";
+/// Cargo's arguments for the build of `cargo demo`. Selecting the workspace and one tiny test makes
+/// cargo choose the same features as for all tests. Otherwise the tests would compile almost every
+/// crate a second time.
+pub const BUILD_DEMO: &str = "build --locked --workspace --test demo --bin cluster --features \
+    cluster-svc/external-dashboard";
 /// The target of the dashboard's simulator.
 pub const WASM_TARGET: &str = "wasm32-unknown-unknown";
-const INSTALL_NODE: &str =
-    "Install a current one from nodejs.org, or with nvm: `nvm install --lts` (macOS: `brew install node`).";
+const INSTALL_NODE: &str = "Install a current one from nodejs.org, or with nvm: `nvm install \
+    --lts` (macOS: `brew install node`).";
 
 /// A prerequisite that is not met. Its text ends with the command that meets it.
 #[derive(Debug, PartialEq, Eq)]
@@ -35,7 +37,9 @@ impl fmt::Display for MissingToolError {
             MissingToolError::NewerNode(version) => {
                 write!(f, "Node.js {version} is too old. {needed}.\n{INSTALL_NODE}")
             }
-            MissingToolError::Npm => write!(f, "npm is missing. Debian, Ubuntu: `sudo apt-get install npm`."),
+            MissingToolError::Npm => {
+                write!(f, "npm is missing. Debian, Ubuntu: `sudo apt-get install npm`.")
+            }
             MissingToolError::Target(target) => write!(
                 f,
                 "Rust's standard library for {target} is missing, and rustup could not add it.\n\
@@ -57,7 +61,9 @@ pub fn target_dir(root: &Path) -> PathBuf {
 /// # Errors
 /// The first prerequisite that is not met.
 pub fn ensure_web_tools() -> Result<(), MissingToolError> {
-    check_node_version(&stdout(Command::new("node").arg("--version")).ok_or(MissingToolError::Node)?)?;
+    check_node_version(
+        &stdout(Command::new("node").arg("--version")).ok_or(MissingToolError::Node)?,
+    )?;
     stdout(Command::new("npm").arg("--version")).ok_or(MissingToolError::Npm)?;
     ensure_target(WASM_TARGET)
 }
@@ -77,12 +83,15 @@ pub fn ensure_target(target: &str) -> Result<(), MissingToolError> {
 fn has_target(target: &str) -> bool {
     let rustc = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
     let folder = stdout(Command::new(rustc).args(["--print", "target-libdir", "--target", target]));
-    folder.is_some_and(|folder| std::fs::read_dir(folder).is_ok_and(|mut files| files.next().is_some()))
+    folder.is_some_and(|folder| {
+        std::fs::read_dir(folder).is_ok_and(|mut files| files.next().is_some())
+    })
 }
 
 /// `version` is as in `v20.19.0`.
 fn check_node_version(version: &str) -> Result<(), MissingToolError> {
-    let mut numbers = version.trim_start_matches('v').split('.').map(|number| number.parse().unwrap_or(0));
+    let mut numbers =
+        version.trim_start_matches('v').split('.').map(|number| number.parse().unwrap_or(0));
     let actual = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
     // These are the versions that vite supports.
     let is_supported = matches!(actual, (20, 19..) | (22, 12..) | (23.., _));
@@ -105,7 +114,10 @@ mod tests {
             assert_eq!(check_node_version(version), Ok(()), "{version}");
         }
         for version in ["v20.9.0", "v21.7.3", "v22.11.0", "v18.20.4", "v8.17.0", ""] {
-            assert_eq!(check_node_version(version), Err(MissingToolError::NewerNode(version.to_owned())));
+            assert_eq!(
+                check_node_version(version),
+                Err(MissingToolError::NewerNode(version.to_owned()))
+            );
         }
     }
 }

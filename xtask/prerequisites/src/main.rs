@@ -1,6 +1,8 @@
-//! `cargo demo`: checks the prerequisites, builds what a failover needs, and becomes `cluster demo`.
+//! `cargo demo`: checks the prerequisites, builds what a failover needs, and becomes
+//! `cluster demo`.
 //!
-//! A second process of this program compiles the dashboard's simulator at low priority. The demo does not wait for it.
+//! A second process of this program compiles the dashboard's simulator at low priority. The demo
+//! does not wait for it.
 
 use std::fs::{self, File};
 use std::os::fd::AsFd;
@@ -13,7 +15,8 @@ use std::{env, io, thread};
 use wolfden_prerequisites::commands::{cargo, run};
 use wolfden_prerequisites::{BUILD_DEMO, target_dir, web};
 
-/// The first argument of the second process. The process id of the demo follows, unless the demo is detached.
+/// The first argument of the second process. The process id of the demo follows, unless the demo is
+/// detached.
 const BUILD_SIMULATOR: &str = "--build-simulator";
 const PARENT_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -34,7 +37,8 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Replaces this process, so that signals reach the demo. Relative paths in the arguments keep their meaning.
+/// Replaces this process, so that signals reach the demo. Relative paths in the arguments keep
+/// their meaning.
 fn demo(root: &Path) -> io::Result<()> {
     if let Err(missing) = wolfden_prerequisites::ensure_web_tools() {
         return Err(io::Error::other(format!("{missing}\nThen run `cargo demo` again.")));
@@ -58,7 +62,8 @@ fn demo(root: &Path) -> io::Result<()> {
     Err(io::Error::other(format!("cannot start {}: {error}", program.display())))
 }
 
-/// Starts the second process, with [`web::SIMULATOR_LOG`] as its standard error. It inherits the lock on that file.
+/// Starts the second process, with [`web::SIMULATOR_LOG`] as its standard error. It inherits the
+/// lock on that file.
 fn spawn_simulator_build(root: &Path) -> io::Result<()> {
     let path = root.join(web::SIMULATOR_LOG);
     fs::create_dir_all(path.parent().expect("the log is in a folder"))?;
@@ -95,6 +100,9 @@ fn build_simulator(root: &Path, demo_pid: Option<u32>) -> io::Result<()> {
 
     web::build_simulator(root).inspect_err(|_| {
         let log = root.join(web::SIMULATOR_LOG);
-        println!("warning: the simulator for lessons and forecasts could not be compiled; see {}", log.display());
+        println!(
+            "warning: the simulator for lessons and forecasts could not be compiled; see {}",
+            log.display()
+        );
     })
 }

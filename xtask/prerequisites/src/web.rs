@@ -1,6 +1,8 @@
-//! Builds the dashboard and its simulator into `web-ui/dist`. `root` is always the folder of the workspace.
+//! Builds the dashboard and its simulator into `web-ui/dist`. `root` is always the folder of the
+//! workspace.
 //!
-//! Rewriting a file in `dist` makes cargo link `cluster` again, so nothing is written while it is up to date.
+//! Rewriting a file in `dist` makes cargo link `cluster` again, so nothing is written while it is
+//! up to date.
 
 use std::path::Path;
 use std::process::Command;
@@ -10,8 +12,9 @@ use std::{fs, io};
 use crate::commands::{cargo, run};
 use crate::{WASM_TARGET, target_dir};
 
-/// The output of the simulator's background build. The file is locked while that build runs, and removed when any build
-/// of the simulator succeeds. The dashboard's server derives the state of the build from it.
+/// The output of the simulator's background build. The file is locked while that build runs, and
+/// removed when any build of the simulator succeeds. The dashboard's server derives the state of
+/// the build from it.
 pub const SIMULATOR_LOG: &str = "web-ui/generated/simulator.log";
 const SIMULATOR: &str = "engine.wasm";
 
@@ -58,17 +61,20 @@ pub fn build_simulator(root: &Path) -> io::Result<()> {
     let mut build = cargo();
     build.current_dir(root).args(["rustc", "--locked", "--package", "wolfden-browser-sim"]);
     build.args(["--profile", "wasm", "--target", WASM_TARGET]);
-    // Cargo skips link-time optimization for a library that is also built as an rlib, so ask for the cdylib alone.
+    // Cargo skips link-time optimization for a library that is also built as an rlib, so ask for
+    // the cdylib alone.
     build.args(["--lib", "--crate-type", "cdylib"]);
     // Without this, the linker pads the target of every call to five bytes.
     build.args(["--", "-Clink-arg=--compress-relocations"]);
     run(&mut build)?;
 
     let built = target_dir(root).join(WASM_TARGET).join("wasm/wolfden_browser_sim.wasm");
-    // Vite's development server, the unit tests and later builds of the page take the module from `public`.
+    // Vite's development server, the unit tests and later builds of the page take the module from
+    // `public`.
     for folder in ["web-ui/public", "web-ui/dist"] {
-        copy_if_changed(&built, &root.join(folder).join(SIMULATOR))
-            .map_err(|error| io::Error::other(format!("cannot copy {} to {folder}: {error}", built.display())))?;
+        copy_if_changed(&built, &root.join(folder).join(SIMULATOR)).map_err(|error| {
+            io::Error::other(format!("cannot copy {} to {folder}: {error}", built.display()))
+        })?;
     }
 
     match fs::remove_file(root.join(SIMULATOR_LOG)) {
@@ -85,7 +91,10 @@ pub fn install_packages(package: &Path) -> io::Result<()> {
     let installed_at = latest_mtime(&package.join("node_modules/.package-lock.json"));
     if installed_at < latest_mtime(&package.join("package-lock.json")) {
         // With NODE_ENV=production, npm would otherwise leave out the build tools.
-        run(&mut npm(package, "ci --include=dev --no-audit --no-fund --no-progress --loglevel=error"))?;
+        run(&mut npm(
+            package,
+            "ci --include=dev --no-audit --no-fund --no-progress --loglevel=error",
+        ))?;
     }
     Ok(())
 }

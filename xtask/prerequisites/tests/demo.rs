@@ -1,4 +1,5 @@
-//! `cargo demo` in an empty checkout. Shell scripts on an otherwise empty `PATH` stand in for the tools.
+//! `cargo demo` in an empty checkout. Shell scripts on an otherwise empty `PATH` stand in for the
+//! tools.
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
@@ -75,7 +76,11 @@ impl Checkout {
     /// Whether the program succeeded, and what it printed.
     fn run(&self, program: &Path, arguments: &[&str]) -> (bool, String) {
         let mut command = Command::new(program);
-        command.args(arguments).current_dir(&self.folder).env_clear().env("PATH", self.folder.path());
+        command
+            .args(arguments)
+            .current_dir(&self.folder)
+            .env_clear()
+            .env("PATH", self.folder.path());
         command.env("CARGO_MANIFEST_DIR", self.path("xtask/prerequisites"));
         let output = File::create(self.path("output")).unwrap();
         let status = command.stdout(output.try_clone().unwrap()).stderr(output).status().unwrap();
@@ -98,10 +103,20 @@ fn a_missing_tool_is_named_with_its_install_command_before_anything_is_built() {
         (&[CARGO][..], "Node.js is missing", "nvm install"),
         (&[CARGO, ("node", "echo v18.19.0"), NPM], "Node.js v18.19.0 is too old", "nvm install"),
         (&[CARGO, NODE], "npm is missing", "apt-get install npm"),
-        (&[CARGO, NODE, NPM, RUSTC], "wasm32-unknown-unknown is missing", "rustup target add wasm32-unknown-unknown"),
+        (
+            &[CARGO, NODE, NPM, RUSTC],
+            "wasm32-unknown-unknown is missing",
+            "rustup target add wasm32-unknown-unknown",
+        ),
     ] {
         let (succeeded, text) = Checkout::with(tools).demo(&[]);
-        assert!(!succeeded && text.contains(problem) && text.contains(remedy) && !text.contains("Building"), "{text}");
+        assert!(
+            !succeeded
+                && text.contains(problem)
+                && text.contains(remedy)
+                && !text.contains("Building"),
+            "{text}"
+        );
     }
 }
 
@@ -121,7 +136,10 @@ fn simulator_arrives_after_a_detached_demo_has_returned() {
     let checkout = Checkout::with(&ALL_TOOLS);
     let (succeeded, text) = checkout.demo(&["--detach"]);
     assert!(succeeded, "{text}");
-    assert!(!holds_within(Duration::from_millis(500), || !checkout.is_compiling()), "the build has stopped");
+    assert!(
+        !holds_within(Duration::from_millis(500), || !checkout.is_compiling()),
+        "the build has stopped"
+    );
 
     fs::write(checkout.path("exit-code"), "0\n").unwrap();
     assert!(holds_within(TIMEOUT, || !checkout.path(SIMULATOR_LOG).exists()));
@@ -136,7 +154,8 @@ fn failed_simulator_build_is_reported_and_leaves_its_log() {
 
     std::thread::scope(|scope| {
         let demo = scope.spawn(|| checkout.demo(&[]));
-        let has_failed = holds_within(TIMEOUT, || checkout.path("started").exists() && !checkout.is_compiling());
+        let has_failed =
+            holds_within(TIMEOUT, || checkout.path("started").exists() && !checkout.is_compiling());
         fs::write(checkout.path("stop"), "now").unwrap();
         let (succeeded, text) = demo.join().unwrap();
         assert!(has_failed && succeeded && text.contains("could not be compiled"), "{text}");

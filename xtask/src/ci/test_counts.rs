@@ -20,7 +20,8 @@ impl Tally {
     pub(super) const FAILED: Tally = Tally { passed: 0, failed: 1, skipped: 0 };
     pub(super) const SKIPPED: Tally = Tally { passed: 0, failed: 0, skipped: 1 };
 
-    /// A runner can fail although no test has, and can succeed without running any. Both are failures.
+    /// A runner can fail although no test has, and can succeed without running any. Both are
+    /// failures.
     fn confirm(self, runner_succeeded: bool) -> Result<Tally> {
         ensure!(runner_succeeded || self.failed > 0, "the test runner has failed; see above");
         ensure!(self.passed + self.failed > 0, "no test was run");
@@ -45,10 +46,12 @@ impl fmt::Display for Tally {
 /// Runs a test runner that writes a JUnit file.
 pub(super) fn run_junit(runner: &mut Command, report: &Path) -> Result<Tally> {
     if report.exists() {
-        std::fs::remove_file(report).with_context(|| format!("cannot remove {}", report.display()))?;
+        std::fs::remove_file(report)
+            .with_context(|| format!("cannot remove {}", report.display()))?;
     }
     let status = runner.status().context("cannot start the test runner")?;
-    let xml = std::fs::read_to_string(report).with_context(|| format!("the runner left no {}", report.display()))?;
+    let xml = std::fs::read_to_string(report)
+        .with_context(|| format!("the runner left no {}", report.display()))?;
     parse_junit(&xml)?.confirm(status.success())
 }
 
@@ -70,7 +73,9 @@ fn parse_junit(xml: &str) -> Result<Tally> {
     let (mut total, mut case) = (Tally::default(), Tally::PASSED);
     loop {
         match reader.read_event()? {
-            Event::Start(tag) if matches!(tag.name().as_ref(), "failure" | "error") => case = Tally::FAILED,
+            Event::Start(tag) if matches!(tag.name().as_ref(), "failure" | "error") => {
+                case = Tally::FAILED
+            }
             Event::Start(tag) if tag.name().as_ref() == "skipped" => case = Tally::SKIPPED,
             Event::End(tag) if tag.name().as_ref() == "testcase" => {
                 total += std::mem::replace(&mut case, Tally::PASSED)
@@ -83,7 +88,9 @@ fn parse_junit(xml: &str) -> Result<Tally> {
 
 fn parse_libtest(line: &str) -> Option<Tally> {
     let (_, counts) = line.strip_prefix("test result: ")?.split_once(". ")?;
-    let count = |label: &str| counts.split("; ").find_map(|part| part.strip_suffix(label)?.trim().parse().ok());
+    let count = |label: &str| {
+        counts.split("; ").find_map(|part| part.strip_suffix(label)?.trim().parse().ok())
+    };
     Some(Tally { passed: count("passed")?, failed: count("failed")?, skipped: count("ignored")? })
 }
 
@@ -101,7 +108,8 @@ mod tests {
 
     #[test]
     fn libtest_summaries_are_counted_and_other_lines_are_not() {
-        let line = "test result: FAILED. 12 passed; 1 failed; 3 ignored; 0 measured; 7 filtered out; finished in 0.01s";
+        let line = "test result: FAILED. 12 passed; 1 failed; 3 ignored; 0 measured; 7 filtered \
+            out; finished in 0.01s";
         assert_eq!(parse_libtest(line), Some(Tally { passed: 12, failed: 1, skipped: 3 }));
         assert_eq!(parse_libtest("test 12 passed ... ok"), None);
     }

@@ -22,9 +22,11 @@ group with two resources, one of which depends on the other.
 ";
 
 pub(super) fn render_page(rows: &Rows) -> Result<String> {
-    let (mut agreeing, mut differing, mut impossible) = (String::new(), String::new(), String::new());
+    let (mut agreeing, mut differing, mut impossible) =
+        (String::new(), String::new(), String::new());
     for row in rows {
-        let [method, section, condition, outcome, verdict, wolfden, reason, _check] = &row[..] else {
+        let [method, section, condition, outcome, verdict, wolfden, reason, _check] = &row[..]
+        else {
             bail!("a row of cmrp-rules.csv does not have eight cells: {row:?}");
         };
         let rule = format!("| {section} | {method} | {condition} | `{outcome}` |");
@@ -42,8 +44,14 @@ pub(super) fn render_page(rows: &Rows) -> Result<String> {
         ("Where Wolfden agrees", &[], agreeing),
     ] {
         let columns = [&["Section", "Method", "Condition", "MS-CMRP"], more_columns].concat();
-        push_line(&mut text, format_args!("\n## {heading}\n\nThis section lists {} rules.\n", table.lines().count()));
-        push_line(&mut text, format_args!("| {} |\n|{}", columns.join(" | "), "---|".repeat(columns.len())));
+        push_line(
+            &mut text,
+            format_args!("\n## {heading}\n\nThis section lists {} rules.\n", table.lines().count()),
+        );
+        push_line(
+            &mut text,
+            format_args!("| {} |\n|{}", columns.join(" | "), "---|".repeat(columns.len())),
+        );
         text.push_str(&table);
     }
     Ok(text)

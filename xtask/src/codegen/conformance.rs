@@ -1,7 +1,8 @@
 //! `docs/reference/conformance.md`: what agrees with Windows, what differs, and what is not known.
 //!
-//! It is made from the cases in `tests/conformance`, from `other-cases.csv` for what no scenario can express, from
-//! `differences.csv`, `trials.csv` and `open-questions.csv`, which has to account for every statement that the reference marks as unverified.
+//! It is made from the cases in `tests/conformance`, from `other-cases.csv` for what no scenario
+//! can express, from `differences.csv`, `trials.csv` and `open-questions.csv`, which has to account
+//! for every statement that the reference marks as unverified.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,7 +16,8 @@ use super::{Rows, push_line, read_csv};
 const REFERENCE: &str = "docs/reference/windows";
 /// Marks a statement of the reference that no source confirms.
 const MARK: &str = "unverified";
-/// The file and title of each table whose cells may be marked, and how many of their first columns name a row.
+/// The file and title of each table whose cells may be marked, and how many of their first columns
+/// name a row.
 const MARKED_TABLES: [(&str, &str, usize); 3] = [
     ("common-properties.csv", "Common properties", 2),
     ("private-properties.csv", "Private properties", 2),
@@ -55,11 +57,16 @@ struct Entry {
 }
 
 pub(super) fn render_page(root: &Path) -> Result<String> {
-    let mut entries: Vec<Entry> = wolfden_conformance_cases::load_all(root)?.into_iter().map(scenario_entry).collect();
+    let mut entries: Vec<Entry> =
+        wolfden_conformance_cases::load_all(root)?.into_iter().map(scenario_entry).collect();
     for row in read_csv(root, "other-cases.csv")? {
-        entries.push(table_entry(root, &row).with_context(|| format!("other-cases.csv: {}", row.join(",")))?);
+        entries.push(
+            table_entry(root, &row)
+                .with_context(|| format!("other-cases.csv: {}", row.join(",")))?,
+        );
     }
-    let (agreeing, differing): (Vec<Entry>, Vec<Entry>) = entries.into_iter().partition(|entry| entry.reason.is_none());
+    let (agreeing, differing): (Vec<Entry>, Vec<Entry>) =
+        entries.into_iter().partition(|entry| entry.reason.is_none());
     let questions = read_csv(root, "open-questions.csv")?;
     let chapters = read_chapters(root)?;
     check_questions(&chapters, &questions)?;
@@ -94,9 +101,14 @@ fn scenario_entry(case: Case) -> Entry {
 }
 
 fn table_entry(root: &Path, row: &[String]) -> Result<Entry> {
-    let [kind, description, sources, confidence, file, test, reason] = row else { bail!("a row has seven cells") };
+    let [kind, description, sources, confidence, file, test, reason] = row else {
+        bail!("a row has seven cells")
+    };
     ensure!(!sources.is_empty(), "name the source");
-    ensure!(!file.is_empty() || !reason.is_empty(), "name the test that shows it, or say why Wolfden differs");
+    ensure!(
+        !file.is_empty() || !reason.is_empty(),
+        "name the test that shows it, or say why Wolfden differs"
+    );
     ensure!(file.is_empty() || root.join(file).is_file(), "there is no file {file}");
     Ok(Entry {
         kind: kind.clone(),
@@ -116,7 +128,12 @@ fn push_agreeing(text: &mut String, entries: &[Entry]) {
         for entry in entries.iter().filter(|entry| entry.kind == *kind) {
             push_row(
                 text,
-                &[&entry.description, &format!("{:?}", entry.confidence), &source_links(entry), &entry.test],
+                &[
+                    &entry.description,
+                    &format!("{:?}", entry.confidence),
+                    &source_links(entry),
+                    &entry.test,
+                ],
             );
         }
     }
@@ -124,22 +141,38 @@ fn push_agreeing(text: &mut String, entries: &[Entry]) {
 
 fn push_differing(text: &mut String, entries: &[Entry]) {
     text.push_str(
-        "\n## Known differences\n\n### Failover behaviour\n\nEach scenario below describes what Windows does. The test \
-         suite checks that each listed difference still exists.\n\n",
+        "\n## Known differences\n\n### Failover behaviour\n\n\
+         Each scenario below describes what Windows does. The test suite checks that each listed \
+         difference still exists.\n\n",
     );
-    push_heading(text, &["What the real cluster does", "What Wolfden does, and why", "Confidence", "Source", "Test"]);
+    push_heading(
+        text,
+        &[
+            "What the real cluster does",
+            "What Wolfden does, and why",
+            "Confidence",
+            "Source",
+            "Test",
+        ],
+    );
     for entry in entries {
-        let (reason, confidence) = (entry.reason.as_deref().unwrap_or_default(), format!("{:?}", entry.confidence));
-        push_row(text, &[&entry.description, reason, &confidence, &source_links(entry), &entry.test]);
+        let (reason, confidence) =
+            (entry.reason.as_deref().unwrap_or_default(), format!("{:?}", entry.confidence));
+        push_row(
+            text,
+            &[&entry.description, reason, &confidence, &source_links(entry), &entry.test],
+        );
     }
 }
 
 fn push_trials(text: &mut String, trials: &Rows) {
     text.push_str(
-        "\n## First-try rate\n\nWe used the conformance cases to develop Wolfden, so they are not an independent \
-         test. To estimate whether your scripts and procedures will work, we also tried published material that had \
-         not been used in development. The expected outcomes were recorded before the first run. Material that needs \
-         Hyper-V, Storage Spaces, shared volumes, Active Directory or another product was excluded.\n\n",
+        "\n## First-try rate\n\n\
+         We used the conformance cases to develop Wolfden, so they are not an independent test. To \
+         estimate whether your scripts and procedures will work, we also tried published material \
+         that had not been used in development. The expected outcomes were recorded before the \
+         first run. Material that needs Hyper-V, Storage Spaces, shared volumes, Active Directory \
+         or another product was excluded.\n\n",
     );
     push_heading(text, &["Sample", "Passed first time", "Excluded", "Problem areas"]);
     for row in trials {
@@ -163,27 +196,33 @@ fn check_differences(differences: &Rows, rules: &Rows) -> Result<()> {
     const VERDICT: usize = 4;
     for method in rules.iter().filter(|rule| rule[VERDICT] == "differs").map(|rule| &rule[METHOD]) {
         let is_listed = differences.iter().any(|row| row[1].contains(&format!("`{method}`")));
-        ensure!(is_listed, "a rule of {method} differs in cmrp-rules.csv; add it to differences.csv");
+        ensure!(
+            is_listed,
+            "a rule of {method} differs in cmrp-rules.csv; add it to differences.csv"
+        );
     }
     Ok(())
 }
 
 /// The columns of `open-questions.csv`.
 const CHAPTER: usize = 0;
-/// Words of the marked line of that chapter. Both are empty for a question that the reference does not raise.
+/// Words of the marked line of that chapter. Both are empty for a question that the reference does
+/// not raise.
 const QUOTE: usize = 1;
 const QUESTION: usize = 2;
 
 fn push_questions(text: &mut String, chapters: &[(String, String)], questions: &Rows) {
     text.push_str(
-        "\n## Open questions\n\nWe found no public source that answers these questions. If you have a log or an \
-         export from a real cluster that provides an answer, please share it.\n\n",
+        "\n## Open questions\n\n\
+         We found no public source that answers these questions. If you have a log or an export \
+         from a real cluster that provides an answer, please share it.\n\n",
     );
     push_heading(text, &["Question", "Reference"]);
     for row in questions {
         let chapter = &row[CHAPTER];
         let page = chapters.iter().find(|(name, _)| name == chapter);
-        let title = page.and_then(|(_, content)| content.lines().find_map(|line| line.strip_prefix("# ")));
+        let title =
+            page.and_then(|(_, content)| content.lines().find_map(|line| line.strip_prefix("# ")));
         let link = title.map(|title| format!("[{title}](windows/{chapter})"));
         push_row(text, &[&row[QUESTION], &link.unwrap_or_default()]);
     }
@@ -194,7 +233,8 @@ fn push_marked_cells(text: &mut String, root: &Path) -> Result<()> {
     push_heading(text, &["Table", "Row", "Cells"]);
     for (table, title, key_columns) in MARKED_TABLES {
         for row in read_csv(root, table)? {
-            let marked: Vec<&str> = row.iter().map(String::as_str).filter(|cell| cell.contains(MARK)).collect();
+            let marked: Vec<&str> =
+                row.iter().map(String::as_str).filter(|cell| cell.contains(MARK)).collect();
             if !marked.is_empty() {
                 let link = format!("[{title}](data/{table})");
                 push_row(text, &[&link, &row[..key_columns].join(" "), &marked.join("<br>")]);
@@ -207,11 +247,14 @@ fn push_marked_cells(text: &mut String, root: &Path) -> Result<()> {
 /// The file name and the text of each numbered chapter of the reference.
 fn read_chapters(root: &Path) -> Result<Vec<(String, String)>> {
     let mut chapters = Vec::new();
-    for entry in fs::read_dir(root.join(REFERENCE)).with_context(|| format!("cannot read {REFERENCE}"))? {
+    for entry in
+        fs::read_dir(root.join(REFERENCE)).with_context(|| format!("cannot read {REFERENCE}"))?
+    {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         if name.starts_with(|first: char| first.is_ascii_digit()) {
-            let text = fs::read_to_string(entry.path()).with_context(|| format!("cannot read {REFERENCE}/{name}"))?;
+            let text = fs::read_to_string(entry.path())
+                .with_context(|| format!("cannot read {REFERENCE}/{name}"))?;
             chapters.push((name, text));
         }
     }
@@ -221,24 +264,39 @@ fn read_chapters(root: &Path) -> Result<Vec<(String, String)>> {
 
 /// Checks that each marked line has a question, and that no question outlives its mark.
 fn check_questions(chapters: &[(String, String)], questions: &Rows) -> Result<()> {
-    let lines = chapters.iter().flat_map(|(name, text)| (1..).zip(text.lines()).map(move |line| (name, line)));
-    let marked: Vec<(&String, (usize, &str))> = lines.filter(|(_, (_, line))| line.contains(MARK)).collect();
+    let lines = chapters
+        .iter()
+        .flat_map(|(name, text)| (1..).zip(text.lines()).map(move |line| (name, line)));
+    let marked: Vec<(&String, (usize, &str))> =
+        lines.filter(|(_, (_, line))| line.contains(MARK)).collect();
     let is_about = |row: &[String], chapter: &str, line: &str| {
         row[CHAPTER] == chapter && !row[QUOTE].is_empty() && line.contains(&row[QUOTE])
     };
-    let unlisted =
-        marked.iter().filter(|(chapter, (_, line))| !questions.iter().any(|row| is_about(row, chapter, line)));
+    let unlisted = marked
+        .iter()
+        .filter(|(chapter, (_, line))| !questions.iter().any(|row| is_about(row, chapter, line)));
     let unlisted = unlisted.map(|(chapter, (number, _))| {
-        format!("{REFERENCE}/{chapter}:{number} is marked as {MARK}: cite a source, or add a row that quotes it")
+        format!(
+            "{REFERENCE}/{chapter}:{number} is marked as {MARK}: cite a source, or add a row that \
+             quotes it"
+        )
     });
     let outdated = questions.iter().filter(|row| {
-        !row[CHAPTER].is_empty() && !marked.iter().any(|(chapter, (_, line))| is_about(row, chapter, line))
+        !row[CHAPTER].is_empty()
+            && !marked.iter().any(|(chapter, (_, line))| is_about(row, chapter, line))
     });
     let outdated = outdated.map(|row| {
-        format!("no marked line of {} has the words '{}': if that is settled, delete the row", row[CHAPTER], row[QUOTE])
+        format!(
+            "no marked line of {} has the words '{}': if that is settled, delete the row",
+            row[CHAPTER], row[QUOTE]
+        )
     });
     let problems: Vec<String> = unlisted.chain(outdated).collect();
-    ensure!(problems.is_empty(), "open-questions.csv does not match the reference:\n{}", problems.join("\n"));
+    ensure!(
+        problems.is_empty(),
+        "open-questions.csv does not match the reference:\n{}",
+        problems.join("\n")
+    );
     Ok(())
 }
 
@@ -277,11 +335,24 @@ mod tests {
     fn marks_and_questions_must_match() {
         let check = |chapter: &str, quotes: &[&str]| {
             let row = |quote: &&str| ["01-a.md", *quote, "Is it so?"].map(str::to_owned).to_vec();
-            check_questions(&[("01-a.md".to_owned(), chapter.to_owned())], &quotes.iter().map(row).collect()).is_ok()
+            check_questions(
+                &[("01-a.md".to_owned(), chapter.to_owned())],
+                &quotes.iter().map(row).collect(),
+            )
+            .is_ok()
         };
         assert!(check("This is sure.\nThat is so (unverified).", &["That is so"]));
-        assert!(!check("This is sure.\nThat is so (unverified).", &[]), "a mark without a question");
-        assert!(!check("This is sure.\nThat is so (unverified).", &[""]), "a question that quotes nothing");
-        assert!(!check("This is sure.\nThat is so (KB 1).", &["That is so"]), "a question that is settled");
+        assert!(
+            !check("This is sure.\nThat is so (unverified).", &[]),
+            "a mark without a question"
+        );
+        assert!(
+            !check("This is sure.\nThat is so (unverified).", &[""]),
+            "a question that quotes nothing"
+        );
+        assert!(
+            !check("This is sure.\nThat is so (KB 1).", &["That is so"]),
+            "a question that is settled"
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Common properties: the engine's table, a constant for each name, and the page that says what each one does.
+//! Common properties: the engine's table, a constant for each name, and the page that says what
+//! each one does.
 
 use anyhow::{Context, Result, bail, ensure};
 
@@ -32,22 +33,33 @@ const SUPPORT: [(&str, &str); 4] = [
     ("stored", "The value is validated, stored and returned, but has no effect."),
 ];
 
-/// The versions of Windows Server as the CSV names them, oldest first. The engine's variants are `Server` and the name.
+/// The versions of Windows Server as the CSV names them, oldest first. The engine's variants are
+/// `Server` and the name.
 const VERSIONS: [&str; 4] = ["2012R2", "2016", "2019", "2022"];
 
 /// The values of the column `source`, and what they stand for.
 const SOURCES: [(&str, &str); 9] = [
     (
         "reference",
-        "The property's page under learn.microsoft.com/previous-versions/windows/desktop/mscs, or the SDK's header.",
+        "The property's page under learn.microsoft.com/previous-versions/windows/desktop/mscs, or \
+         the SDK's header.",
     ),
     (
         "capture",
-        "Property lists captured from Windows Server 2022. They are in the internal/headers/clusapi/testdata folder \
-         of github.com/prometheus-community/windows_exporter.",
+        "Property lists captured from Windows Server 2022. They are in the \
+         internal/headers/clusapi/testdata folder of \
+         github.com/prometheus-community/windows_exporter.",
     ),
-    ("wmi", "The MSCluster_Cluster WMI documentation. It shows which version (2016 or earlier) added each property."),
-    ("wmi-2020", "The MSCluster_Cluster bindings in the 2020 version of the github.com/microsoft/wmi library."),
+    (
+        "wmi",
+        "The MSCluster_Cluster WMI documentation. It shows which version (2016 or earlier) added \
+         each property.",
+    ),
+    (
+        "wmi-2020",
+        "The MSCluster_Cluster bindings in the 2020 version of the github.com/microsoft/wmi \
+         library.",
+    ),
     ("cmdlets", "The Windows Server 2012 sample output in the Get-Cluster documentation."),
     (
         "thresholds",
@@ -84,16 +96,33 @@ pub(super) struct Property<'a> {
     reason: &'a str,
 }
 
-/// Parses the rows of `common-properties.csv`, skipping private properties. Fails if a row's object, type, version,
-/// source or support has an unknown value, or if its reason column (why it has that support level) is empty.
+/// Parses the rows of `common-properties.csv`, skipping private properties. Fails if a row's
+/// object, type, version, source or support has an unknown value, or if its reason column (why it
+/// has that support level) is empty.
 pub(super) fn parse(rows: &Rows) -> Result<Vec<Property<'_>>> {
     const OBJECT: usize = 0;
-    rows.iter().filter(|row| !row[OBJECT].ends_with("(private)")).map(|row| parse_row(row)).collect()
+    rows.iter()
+        .filter(|row| !row[OBJECT].ends_with("(private)"))
+        .map(|row| parse_row(row))
+        .collect()
 }
 
 fn parse_row(row: &[String]) -> Result<Property<'_>> {
-    let [object, name, value_type, default, min, max, read_only, versions, earlier, source, note, support, reason] =
-        row
+    let [
+        object,
+        name,
+        value_type,
+        default,
+        min,
+        max,
+        read_only,
+        versions,
+        earlier,
+        source,
+        note,
+        support,
+        reason,
+    ] = row
     else {
         bail!("the row {row:?} does not have the columns of the table")
     };
@@ -106,7 +135,10 @@ fn parse_row(row: &[String]) -> Result<Property<'_>> {
         known @ ("DWORD" | "SZ" | "MULTI_SZ" | "BINARY") => known,
         other => bail!("{name} has the unknown type {other}"),
     };
-    ensure!(SUPPORT.iter().any(|(known, _)| known == support), "{name} has the unknown support '{support}'");
+    ensure!(
+        SUPPORT.iter().any(|(known, _)| known == support),
+        "{name} has the unknown support '{support}'"
+    );
     ensure!(!reason.is_empty(), "{name} has no reason for its support");
     let is_source = |word: &str| SOURCES.iter().any(|(known, _)| *known == word);
     ensure!(source.split(' ').all(is_source), "{name} has an unknown source among '{source}'");
@@ -115,8 +147,10 @@ fn parse_row(row: &[String]) -> Result<Property<'_>> {
         "none" => Vec::new(),
         listed => listed.split(' ').collect(),
     };
-    let earlier_defaults = earlier.split_whitespace().map(parse_earlier_default).collect::<Option<Vec<_>>>();
-    let earlier_defaults = earlier_defaults.with_context(|| format!("{name}: '{earlier}' is not like 2016=10"))?;
+    let earlier_defaults =
+        earlier.split_whitespace().map(parse_earlier_default).collect::<Option<Vec<_>>>();
+    let earlier_defaults =
+        earlier_defaults.with_context(|| format!("{name}: '{earlier}' is not like 2016=10"))?;
     for version in versions.iter().chain(earlier_defaults.iter().map(|(version, _)| version)) {
         ensure!(VERSIONS.contains(version), "{name} names the unknown version {version}");
     }
@@ -143,10 +177,13 @@ fn parse_earlier_default(text: &str) -> Option<(&str, u64)> {
 
 pub(super) fn render_table(properties: &[Property<'_>]) -> String {
     let mut text = String::from(
-        "//! Every common property. Made from docs/reference/data/common-properties.csv by `cargo xtask codegen`.\n\n\
-         use wolfden_api::WindowsVersion;\nuse wolfden_api::registry::ValueType;\nuse wolfden_api::rpc::Kind;\n\n\
+        "//! Every common property. Made from docs/reference/data/common-properties.csv by `cargo \
+         xtask codegen`.\n\n\
+         use wolfden_api::WindowsVersion;\nuse wolfden_api::registry::ValueType;\n\
+         use wolfden_api::rpc::Kind;\n\n\
          use super::{Property, row};\n\n\
-         /// Name, type, default, least and greatest value, and whether the service alone sets it; in the order of the lists.\n\
+         /// Name, type, default, least and greatest value, and whether the service alone sets it; \
+         in the order of the lists.\n\
          #[rustfmt::skip]\npub const TABLE: &[Property] = &[\n",
     );
     for property in properties {
@@ -156,7 +193,8 @@ pub(super) fn render_table(properties: &[Property<'_>]) -> String {
         push_line(
             &mut text,
             format_args!(
-                "    row(Kind::{kind}, \"{name}\", ValueType::{value_type}, {numbers}, {is_read_only}){calls},"
+                "    row(Kind::{kind}, \"{name}\", ValueType::{value_type}, {numbers}, \
+                 {is_read_only}){calls},"
             ),
         );
     }
@@ -173,7 +211,8 @@ fn render_builder_calls(property: &Property<'_>) -> String {
         calls.push(format!(".listed_in(&[{}])", versions.join(", ")));
     }
     if !property.earlier_defaults.is_empty() {
-        let pair = |(name, number): &(&str, u64)| format!("(WindowsVersion::Server{name}, {number})");
+        let pair =
+            |(name, number): &(&str, u64)| format!("(WindowsVersion::Server{name}, {number})");
         let pairs: Vec<String> = property.earlier_defaults.iter().map(pair).collect();
         calls.push(format!(".earlier_defaults(&[{}])", pairs.join(", ")));
     }
@@ -196,7 +235,10 @@ pub(super) fn render_names(properties: &[Property<'_>]) -> String {
         push_line(&mut text, format_args!("\n/// {}.\npub mod {} {{", object.heading, object.key));
         for Property { name, support, reason, .. } in of_object(properties, object) {
             push_line(&mut text, format_args!("    /// *{support}*: {reason}."));
-            push_line(&mut text, format_args!("    pub const {}: &str = \"{name}\";", constant_name(name)));
+            push_line(
+                &mut text,
+                format_args!("    pub const {}: &str = \"{name}\";", constant_name(name)),
+            );
         }
         text.push_str("}\n");
     }
@@ -207,7 +249,8 @@ pub(super) fn render_page(properties: &[Property<'_>]) -> String {
     let mut text = String::from(
         "# Common properties\n\n\
          <!-- Generated by `cargo xtask codegen`. -->\n\n\
-         This page describes the effect of each common property in Wolfden. For types, defaults and ranges, see the\n\
+         This page describes the effect of each common property in Wolfden. For types, defaults \
+         and ranges, see the\n\
          [source table](data/common-properties.csv).\n\n\
          | Support | Meaning |\n|---|---|\n",
     );
@@ -215,7 +258,13 @@ pub(super) fn render_page(properties: &[Property<'_>]) -> String {
         push_line(&mut text, format_args!("| {support} | {meaning} |"));
     }
     for object in &OBJECTS {
-        push_line(&mut text, format_args!("\n## {}\n\n| Property | Support | Notes |\n|---|---|---|", object.heading));
+        push_line(
+            &mut text,
+            format_args!(
+                "\n## {}\n\n| Property | Support | Notes |\n|---|---|---|",
+                object.heading
+            ),
+        );
         for Property { name, support, reason, .. } in of_object(properties, object) {
             push_line(&mut text, format_args!("| {name} | {support} | {reason} |"));
         }
@@ -224,29 +273,49 @@ pub(super) fn render_page(properties: &[Property<'_>]) -> String {
     text
 }
 
-/// Appends the table of the properties that some version lacks or gives another default, and the sources.
+/// Appends the table of the properties that some version lacks or gives another default, and the
+/// sources.
 fn push_version_differences(text: &mut String, properties: &[Property<'_>]) {
     push_line(
         text,
         format_args!(
             "\n## Differences between Windows versions\n\n\
-             The table shows the default in each [Windows version](windows-versions.md). `yes` means that the \
-             property has no default, and `-` means that the property does not exist.\n\n\
+             The table shows the default in each [Windows version](windows-versions.md). `yes` \
+             means that the property has no default, and `-` means that the property does not \
+             exist.\n\n\
              | Object | Property | {} | Source | Note |\n|---|---|{}---|---|",
             VERSIONS.join(" | "),
             "---|".repeat(VERSIONS.len())
         ),
     );
     for property in properties {
-        let Property { object, name, versions, earlier_defaults, source, note, numbers: [default, ..], .. } = property;
-        let cells = VERSIONS.map(|version| match earlier_defaults.iter().find(|(earlier, _)| *earlier == version) {
-            _ if !versions.contains(&version) => "-".to_owned(),
-            Some((_, number)) => number.to_string(),
-            None if default.is_empty() => "yes".to_owned(),
-            None => (*default).to_owned(),
+        let Property {
+            object,
+            name,
+            versions,
+            earlier_defaults,
+            source,
+            note,
+            numbers: [default, ..],
+            ..
+        } = property;
+        let cells = VERSIONS.map(|version| {
+            match earlier_defaults.iter().find(|(earlier, _)| *earlier == version) {
+                _ if !versions.contains(&version) => "-".to_owned(),
+                Some((_, number)) => number.to_string(),
+                None if default.is_empty() => "yes".to_owned(),
+                None => (*default).to_owned(),
+            }
         });
         if cells.iter().any(|cell| *cell != cells[0]) {
-            push_line(text, format_args!("| {} | {name} | {} | {source} | {note} |", object.key, cells.join(" | ")));
+            push_line(
+                text,
+                format_args!(
+                    "| {} | {name} | {} | {source} | {note} |",
+                    object.key,
+                    cells.join(" | ")
+                ),
+            );
         }
     }
     text.push_str("\n| Source | Description |\n|---|---|\n");
@@ -255,7 +324,10 @@ fn push_version_differences(text: &mut String, properties: &[Property<'_>]) {
     }
 }
 
-fn of_object<'a>(properties: &'a [Property<'a>], object: &Object) -> impl Iterator<Item = &'a Property<'a>> {
+fn of_object<'a>(
+    properties: &'a [Property<'a>],
+    object: &Object,
+) -> impl Iterator<Item = &'a Property<'a>> {
     properties.iter().filter(|property| property.object.key == object.key)
 }
 
@@ -265,7 +337,10 @@ fn constant_name(name: &str) -> String {
     let is_lowercase = |index: usize| letters.get(index).is_some_and(char::is_ascii_lowercase);
     let mut constant = String::new();
     for (index, letter) in letters.iter().enumerate() {
-        if index > 0 && letter.is_ascii_uppercase() && (is_lowercase(index - 1) || is_lowercase(index + 1)) {
+        if index > 0
+            && letter.is_ascii_uppercase()
+            && (is_lowercase(index - 1) || is_lowercase(index + 1))
+        {
             constant.push('_');
         }
         constant.push(letter.to_ascii_uppercase());
@@ -273,7 +348,8 @@ fn constant_name(name: &str) -> String {
     constant
 }
 
-/// Renders a cell such as `2000`, `0xFFFFFFFF` or `1 (Signing)` as `Some(...)`, and text such as `Varies` as `None`.
+/// Renders a cell such as `2000`, `0xFFFFFFFF` or `1 (Signing)` as `Some(...)`, and text such as
+/// `Varies` as `None`.
 fn render_optional_number(text: &str) -> String {
     let first = text.split(' ').next().unwrap_or_default();
     let is_number = match first.strip_prefix("0x") {
@@ -289,9 +365,13 @@ mod tests {
 
     #[test]
     fn only_numeric_cells_render_as_some() {
-        for (cell, expected) in
-            [("5", "Some(5)"), ("0xFF", "Some(0xFF)"), ("1 (Signing)", "Some(1)"), ("Varies", "None"), ("", "None")]
-        {
+        for (cell, expected) in [
+            ("5", "Some(5)"),
+            ("0xFF", "Some(0xFF)"),
+            ("1 (Signing)", "Some(1)"),
+            ("Varies", "None"),
+            ("", "None"),
+        ] {
             assert_eq!(render_optional_number(cell), expected);
         }
     }
@@ -313,8 +393,22 @@ mod tests {
     #[test]
     fn a_property_needs_a_known_support_and_a_reason() {
         let is_accepted = |support: &str, reason: &str| {
-            let row = ["group", "Priority", "DWORD", "2000", "", "", "no", "", "", "reference", "", support, reason]
-                .map(str::to_owned);
+            let row = [
+                "group",
+                "Priority",
+                "DWORD",
+                "2000",
+                "",
+                "",
+                "no",
+                "",
+                "",
+                "reference",
+                "",
+                support,
+                reason,
+            ]
+            .map(str::to_owned);
             parse_row(&row).is_ok()
         };
         assert!(is_accepted("acts", "the order of start"));

@@ -1,4 +1,5 @@
-//! The resource types of the reference: the names of those that are implemented here, and the table of the simulated others.
+//! The resource types of the reference: the names of those that are implemented here, and the table
+//! of the simulated others.
 
 use super::{Rows, push_line};
 
@@ -9,12 +10,16 @@ const IS_IMPLEMENTED: usize = 11;
 /// The text of `crates/wolfden-view/src/implemented_types.rs`.
 pub(super) fn render_implemented(types: &Rows) -> String {
     let mut text = String::from(
-        "//! The built-in types. Made from docs/reference/data/resource-types.csv by `cargo xtask codegen`.\n\n\
+        "//! The built-in types. Made from docs/reference/data/resource-types.csv by `cargo xtask \
+         codegen`.\n\n\
          /// Each name, and whether the type does real work.\n\
          #[rustfmt::skip]\npub(crate) const TYPES: &[(&str, bool)] = &[\n",
     );
     for row in types {
-        push_line(&mut text, format_args!("    (\"{}\", {}),", row[NAME], row[IS_IMPLEMENTED] == "yes"));
+        push_line(
+            &mut text,
+            format_args!("    (\"{}\", {}),", row[NAME], row[IS_IMPLEMENTED] == "yes"),
+        );
     }
     text.push_str("];\n");
     text
@@ -28,10 +33,13 @@ pub(super) fn render_table(types: &Rows, properties: &Rows) -> String {
     // A column of `properties`; those above are of `types`.
     const PROPERTY_RESOURCE_TYPE: usize = 0;
     let mut text = String::from(
-        "//! Every simulated type. Made from docs/reference/data/resource-types.csv and private-properties.csv by `cargo xtask codegen`.\n\
+        "//! Every simulated type. Made from docs/reference/data/resource-types.csv and \
+         private-properties.csv by `cargo xtask codegen`.\n\
          //! What these tables mark as uncertain is left out.\n\n\
-         use resapi::properties::Property;\nuse resapi::{Required, ResourceClass};\n\nuse super::{SimulatedType, row};\n\n\
-         /// Name, why it is simulated, class, required dependencies, private properties.\n#[rustfmt::skip]\npub(super) const TABLE: &[SimulatedType] = &[\n",
+         use resapi::properties::Property;\nuse resapi::{Required, ResourceClass};\n\n\
+         use super::{SimulatedType, row};\n\n\
+         /// Name, why it is simulated, class, required dependencies, private properties.\n\
+         #[rustfmt::skip]\npub(super) const TABLE: &[SimulatedType] = &[\n",
     );
     for row in types.iter().filter(|row| row[IS_IMPLEMENTED] != "yes") {
         let class = match row[CLASS].as_str() {
@@ -39,17 +47,21 @@ pub(super) fn render_table(types: &Rows, properties: &Rows) -> String {
             "NETWORK" => "Network",
             _ => "Unknown",
         };
-        let required = row[REQUIRED_DEPENDENCIES].split(';').map(str::trim).filter_map(|dependency| match dependency {
-            "storage class" => Some("Required::Class(ResourceClass::Storage)".to_owned()),
-            // Anything other than the name of a type is a remark.
-            dependency => types
-                .iter()
-                .any(|other_type| other_type[NAME] == dependency)
-                .then(|| format!("Required::Type(\"{dependency}\")")),
-        });
+        let required =
+            row[REQUIRED_DEPENDENCIES].split(';').map(str::trim).filter_map(|dependency| {
+                match dependency {
+                    "storage class" => Some("Required::Class(ResourceClass::Storage)".to_owned()),
+                    // Anything other than the name of a type is a remark.
+                    dependency => types
+                        .iter()
+                        .any(|other_type| other_type[NAME] == dependency)
+                        .then(|| format!("Required::Type(\"{dependency}\")")),
+                }
+            });
         let required: Vec<String> = required.collect();
-        let belongs_to_type =
-            |property: &&Vec<String>| property[PROPERTY_RESOURCE_TYPE].split(" / ").any(|name| name == row[NAME]);
+        let belongs_to_type = |property: &&Vec<String>| {
+            property[PROPERTY_RESOURCE_TYPE].split(" / ").any(|name| name == row[NAME])
+        };
         let type_properties: Vec<String> =
             properties.iter().filter(belongs_to_type).map(|row| render_property(row)).collect();
         push_line(

@@ -14,11 +14,15 @@ use crate::{install, windows};
 /// What the names of a crate's licence files begin with.
 const FILE_PREFIXES: [&str; 4] = ["LICENSE", "LICENCE", "COPYRIGHT", "NOTICE"];
 
-/// A Markdown page: the crates in the programs, each licence text once, and the packages in the dashboard.
+/// A Markdown page: the crates in the programs, each licence text once, and the packages in the
+/// dashboard.
 pub(super) fn notices(target: &Target) -> Result<String> {
     let mut crates = third_party_crates(&target.triple, &install::PACKAGES)?;
     if target.has_wine() {
-        crates.extend(third_party_crates(windows::TARGET, &windows::ARTIFACTS.map(|(package, _)| package))?);
+        crates.extend(third_party_crates(
+            windows::TARGET,
+            &windows::ARTIFACTS.map(|(package, _)| package),
+        )?);
     }
 
     let mut page = String::from("# Third-party licences\n\n| crate | licence |\n|---|---|\n");
@@ -33,13 +37,16 @@ pub(super) fn notices(target: &Target) -> Result<String> {
         writeln!(page, "\n## {}\n\n````text\n{text}\n````", users.join(", "))?;
     }
     let dashboard = fs::read_to_string(root().join("web-ui/dist/.vite/license.md"));
-    let dashboard = dashboard.context("the dashboard's licences are missing; run `cargo xtask web`")?;
+    let dashboard =
+        dashboard.context("the dashboard's licences are missing; run `cargo xtask web`")?;
     Ok(format!("{page}\n{dashboard}"))
 }
 
 /// The licence of each crate from a registry that these packages link, by `NAME-VERSION`.
 fn third_party_crates(triple: &str, packages: &[&str]) -> Result<BTreeMap<String, String>> {
-    let mut tree = cargo(&format!("tree --frozen --edges normal,no-proc-macro --prefix none --target {triple}"));
+    let mut tree = cargo(&format!(
+        "tree --frozen --edges normal,no-proc-macro --prefix none --target {triple}"
+    ));
     tree.args(["--format", "{p}|{l}|"]).args(packages.iter().flat_map(|package| ["-p", package]));
     let parse = |line: &str| {
         let mut fields = line.split('|');
@@ -53,14 +60,19 @@ fn third_party_crates(triple: &str, packages: &[&str]) -> Result<BTreeMap<String
 /// The licence files of a crate that cargo has unpacked. Some crates ship none.
 fn license_texts(name: &str) -> Result<BTreeSet<String>> {
     let home = std::env::home_dir().unwrap_or_default();
-    let cargo_home = std::env::var_os("CARGO_HOME").map_or_else(|| home.join(".cargo"), PathBuf::from);
-    let folder = entries(&cargo_home.join("registry/src")).map(|registry| registry.join(name)).find(|dir| dir.is_dir());
-    let folder = folder.with_context(|| format!("{name} is not in {}; run `cargo fetch`", cargo_home.display()))?;
+    let cargo_home =
+        std::env::var_os("CARGO_HOME").map_or_else(|| home.join(".cargo"), PathBuf::from);
+    let folder = entries(&cargo_home.join("registry/src"))
+        .map(|registry| registry.join(name))
+        .find(|dir| dir.is_dir());
+    let folder = folder
+        .with_context(|| format!("{name} is not in {}; run `cargo fetch`", cargo_home.display()))?;
     let is_license = |path: &PathBuf| {
         let file_name = path.file_name().unwrap_or_default().to_string_lossy().to_uppercase();
         FILE_PREFIXES.iter().any(|prefix| file_name.starts_with(prefix))
     };
-    let texts = entries(&folder).filter(is_license).filter_map(|path| fs::read_to_string(path).ok());
+    let texts =
+        entries(&folder).filter(is_license).filter_map(|path| fs::read_to_string(path).ok());
     Ok(texts.map(|text| text.trim().replace('\r', "")).collect())
 }
 

@@ -13,7 +13,8 @@ use wolfden_view::values::to_json;
 /// [`load`] or [`load_real`].
 type Load = fn(&Path, &str, Option<&str>) -> Result<Algorithm, Error>;
 
-/// Loads the library that the `witness` line of a scenario file names, relative to the file's folder.
+/// Loads the library that the `witness` line of a scenario file names, relative to the file's
+/// folder.
 pub(crate) fn loader(scenario: &Path, load: Load) -> Loader {
     let folder = scenario.parent().unwrap_or(Path::new("")).to_owned();
     Arc::new(move |type_name: &str, library: Option<&str>| {
@@ -25,44 +26,70 @@ pub(crate) fn missing_library(type_name: &str) -> Error {
     Error::Library(format!("specify the type's library: type \"{type_name}\" library FILE"))
 }
 
-/// The absolute path of a library. A name that is not a file stays as it is, and is looked for where a monitor looks.
+/// The absolute path of a library. A name that is not a file stays as it is, and is looked for
+/// where a monitor looks.
 pub(crate) fn locate(folder: &Path, library: &str) -> String {
     let file = folder.join(library).canonicalize().ok().filter(|file| file.is_file());
     file.map_or_else(|| library.to_owned(), |file| file.display().to_string())
 }
 
 /// Loads a type into this process, to run it in virtual time.
-pub(crate) fn load(folder: &Path, library: &str, type_name: Option<&str>) -> Result<Algorithm, Error> {
+pub(crate) fn load(
+    folder: &Path,
+    library: &str,
+    type_name: Option<&str>,
+) -> Result<Algorithm, Error> {
     let file = locate(folder, library);
     if Path::new(&file).extension().is_some_and(|extension| extension.eq_ignore_ascii_case("dll")) {
         return Err(Error::NotSimulated);
     }
-    let export = SimulationExport::load(&file).map_err(|error| explain(error, &folder.join(library)))?;
+    let export =
+        SimulationExport::load(&file).map_err(|error| explain(error, &folder.join(library)))?;
     let export = export.ok_or(Error::NotSimulated)?;
     Algorithm::new(Arc::new(move |message: &str| export.exchange(message)), type_name, Some(file))
 }
 
 /// Prepares a type to run in real Resource Monitors.
-pub(crate) fn load_real(folder: &Path, library: &str, type_name: Option<&str>) -> Result<Algorithm, Error> {
+pub(crate) fn load_real(
+    folder: &Path,
+    library: &str,
+    type_name: Option<&str>,
+) -> Result<Algorithm, Error> {
     let file = wolfden_dll_test::resolve_library_path(Path::new(&locate(folder, library)));
-    let file = file.map_err(|error| Error::Library(format!("{}: {error}", folder.join(library).display())))?;
-    let unnamed =
-        || Error::Library(format!("specify the type with --type; `cluster dll inspect {library}` lists the types"));
+    let file = file
+        .map_err(|error| Error::Library(format!("{}: {error}", folder.join(library).display())))?;
+    let unnamed = || {
+        Error::Library(format!(
+            "specify the type with --type; `cluster dll inspect {library}` lists the types"
+        ))
+    };
     wolfden_dll_test::real_time_algorithm(&file.to_string_lossy(), type_name.ok_or_else(unnamed)?)
 }
 
-/// The code of a cluster's witness, with its private properties; `None` unless it is of a custom type.
-pub(crate) fn load_witness(folder: &Path, state: &ClusterState) -> Result<Option<Algorithm>, Error> {
-    let Some(resource) = wolfden_sim::world::live_copy::custom_witness(state) else { return Ok(None) };
+/// The code of a cluster's witness, with its private properties; `None` unless it is of a custom
+/// type.
+pub(crate) fn load_witness(
+    folder: &Path,
+    state: &ClusterState,
+) -> Result<Option<Algorithm>, Error> {
+    let Some(resource) = wolfden_sim::world::live_copy::custom_witness(state) else {
+        return Ok(None);
+    };
     let type_name = &resource.config.type_name;
-    let library = state.hive.sz(&format!("ResourceTypes\\{type_name}"), "DllName").unwrap_or_default();
+    let library =
+        state.hive.sz(&format!("ResourceTypes\\{type_name}"), "DllName").unwrap_or_default();
     let mut algorithm = load(folder, &library, Some(type_name))?;
-    for (name, value) in
-        state.hive.key(&Object::Resource(resource.id).parameters_key()).iter().flat_map(|key| key.values())
+    for (name, value) in state
+        .hive
+        .key(&Object::Resource(resource.id).parameters_key())
+        .iter()
+        .flat_map(|key| key.values())
     {
         let text = match to_json(value) {
             Value::String(text) => text,
-            Value::Array(items) => items.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(","),
+            Value::Array(items) => {
+                items.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(",")
+            }
             other => other.to_string(),
         };
         algorithm = algorithm.set(name, text);
@@ -73,14 +100,16 @@ pub(crate) fn load_witness(folder: &Path, state: &ClusterState) -> Result<Option
 
 /// A monitor's advice for a missing library is about nodes, and there are none here.
 fn explain(error: LoadError, file: &Path) -> Error {
-    let LoadError::NotFound { dll_name, searched } = error else { return Error::Library(error.to_string()) };
+    let LoadError::NotFound { dll_name, searched } = error else {
+        return Error::Library(error.to_string());
+    };
     let mut places = vec![std::path::absolute(file).unwrap_or_else(|_| file.to_owned())];
     places.extend(searched);
     places.dedup();
     let places: Vec<String> = places.iter().map(|place| place.display().to_string()).collect();
     Error::Library(format!(
-        "the library {dll_name:?} was not found (tried {}). Build it with `cargo build` and specify its path, which \
-         is usually in target/debug",
+        "the library {dll_name:?} was not found (tried {}). Build it with `cargo build` and \
+         specify its path, which is usually in target/debug",
         places.join(", ")
     ))
 }

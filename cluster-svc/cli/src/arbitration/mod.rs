@@ -13,7 +13,9 @@ use indicatif::ProgressBar;
 use serde::Serialize;
 use wolfden_analysis::report::html;
 use wolfden_sim::arbitration::sequence::Sequence;
-use wolfden_sim::arbitration::{Algorithm, Calibration, Consequence, Error, Limits, Options, TestReport};
+use wolfden_sim::arbitration::{
+    Algorithm, Calibration, Consequence, Error, Limits, Options, TestReport,
+};
 
 use crate::args::ArbitrationTest;
 use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, usage_error};
@@ -46,8 +48,12 @@ struct Summary {
 
 /// Runs the test and returns the exit code.
 pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Write) -> Result<u8> {
-    refuse_overwriting_input(Path::new(&arguments.library), &[&arguments.scenario, &arguments.html])?;
-    let runs = arguments.runs.unwrap_or(if arguments.real { DEFAULT_REAL_RUNS } else { DEFAULT_RUNS });
+    refuse_overwriting_input(
+        Path::new(&arguments.library),
+        &[&arguments.scenario, &arguments.html],
+    )?;
+    let runs =
+        arguments.runs.unwrap_or(if arguments.real { DEFAULT_REAL_RUNS } else { DEFAULT_RUNS });
     let options = Options {
         seeds: arguments.seed.map_or(arguments.shard.runs(runs), |seed| seed..seed + 1),
         nodes: arguments.nodes,
@@ -57,23 +63,36 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
         keeps_going: arguments.keep_going,
     };
     if options.seeds.is_empty() {
-        return Err(usage_error(format!("the test has only {runs} run(s), so this shard has none")));
+        return Err(usage_error(format!(
+            "the test has only {runs} run(s), so this shard has none"
+        )));
     }
     let load = if arguments.real { library::load_real } else { library::load };
-    let algorithm =
-        load(Path::new(""), &arguments.library, arguments.type_name.as_deref()).map_err(into_usage_error)?;
-    let algorithm = arguments.properties.iter().fold(algorithm, |algorithm, (name, value)| algorithm.set(name, value));
+    let algorithm = load(Path::new(""), &arguments.library, arguments.type_name.as_deref())
+        .map_err(into_usage_error)?;
+    let algorithm = arguments
+        .properties
+        .iter()
+        .fold(algorithm, |algorithm, (name, value)| algorithm.set(name, value));
     let mut summary = examine(&algorithm, &options, arguments).map_err(into_usage_error)?;
 
     // A finding is printed even if its files cannot be written.
     let written = summary.write_scenarios(&algorithm, arguments.scenario.as_deref());
-    let text = if is_json { serde_json::to_string(&summary)? } else { text::lines(&summary, arguments).join("\n") };
+    let text = if is_json {
+        serde_json::to_string(&summary)?
+    } else {
+        text::lines(&summary, arguments).join("\n")
+    };
     write_text(out, &(text + "\n"))?;
     if let Some(file) = &arguments.html {
         let title = format!("Arbitration test of {}", algorithm.type_name);
         let assets = crate::scenario::report_assets();
-        let page =
-            html::arbitration_page(&title, &text::lines(&summary, arguments), &summary.sequence, assets.as_ref());
+        let page = html::arbitration_page(
+            &title,
+            &text::lines(&summary, arguments),
+            &summary.sequence,
+            assets.as_ref(),
+        );
         fs::write(file, page).with_path(file)?;
     }
     written.context("cannot write the scenario; choose another file with --scenario")?;
@@ -84,18 +103,32 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
     })
 }
 
-fn examine(algorithm: &Algorithm, options: &Options, arguments: &ArbitrationTest) -> Result<Summary, Error> {
+fn examine(
+    algorithm: &Algorithm,
+    options: &Options,
+    arguments: &ArbitrationTest,
+) -> Result<Summary, Error> {
     let calibration = algorithm.calibrate()?;
     let report = test_in_parallel(algorithm, calibration, options, arguments)?;
     let sequence = match &report.finding {
         Some(finding) => finding.sequence.clone(),
         None => algorithm.seed_sequence(calibration, options, options.seeds.start)?,
     };
-    let mut summary =
-        Summary { report, limits: None, sequence, scenario_file: None, consequence: None, consequence_file: None };
+    let mut summary = Summary {
+        report,
+        limits: None,
+        sequence,
+        scenario_file: None,
+        consequence: None,
+        consequence_file: None,
+    };
     match &summary.report.finding {
-        Some(finding) if arguments.trust_arbitrate => summary.consequence = algorithm.consequence(finding)?,
-        None if !arguments.real && arguments.seed.is_none() => summary.limits = Some(algorithm.limits()?),
+        Some(finding) if arguments.trust_arbitrate => {
+            summary.consequence = algorithm.consequence(finding)?
+        }
+        None if !arguments.real && arguments.seed.is_none() => {
+            summary.limits = Some(algorithm.limits()?)
+        }
         Some(_) | None => {}
     }
     Ok(summary)
@@ -110,15 +143,16 @@ fn thread_count(arguments: &ArbitrationTest) -> usize {
         None if has_own_device => REAL_RUNS_PER_CORE * cores,
         None => {
             eprintln!(
-                "note: running sequentially because the runs may share a device. Put {{dir}} in the device's path, \
-                 or pass --threads."
+                "note: running sequentially because the runs may share a device. Put {{dir}} in \
+                 the device's path, or pass --threads."
             );
             1
         }
     }
 }
 
-/// The report is that of [`Algorithm::test`]: seeds are begun in order, so all before the first violation are run.
+/// The report is that of [`Algorithm::test`]: seeds are begun in order, so all before the first
+/// violation are run.
 fn test_in_parallel(
     algorithm: &Algorithm,
     calibration: Calibration,
@@ -132,7 +166,8 @@ fn test_in_parallel(
     let total = options.seeds.end - options.seeds.start;
     let progress = if arguments.progress { ProgressBar::hidden() } else { ProgressBar::new(total) };
     let work = &|index: usize| {
-        // The threads of a simulated run take turns, and a handover is much faster on one core than between two.
+        // The threads of a simulated run take turns, and a handover is much faster on one core than
+        // between two.
         if !arguments.real && arguments.threads.is_none() {
             wolfden_os::extras::pin_to_core(index);
         }
@@ -143,12 +178,16 @@ fn test_in_parallel(
                 break;
             }
             let result = algorithm.run_seed(calibration, options, seed);
-            let is_last = result.as_ref().map_or(true, |result| !options.keeps_going && result.broken.is_some());
+            let is_last = result
+                .as_ref()
+                .map_or(true, |result| !options.keeps_going && result.broken.is_some());
             is_over.fetch_or(is_last, Ordering::Relaxed);
             results.push(result);
             progress.inc(1);
             let count = finished.fetch_add(1, Ordering::Relaxed) + 1;
-            if arguments.progress && (count.is_multiple_of(RUNS_PER_PROGRESS_LINE) || count == total) {
+            if arguments.progress
+                && (count.is_multiple_of(RUNS_PER_PROGRESS_LINE) || count == total)
+            {
                 // Whoever reads them may have gone.
                 let _ = writeln!(std::io::stderr(), "{count} of {total} runs");
             }
@@ -157,8 +196,9 @@ fn test_in_parallel(
     };
     let results = std::thread::scope(|scope| {
         let workers: Vec<_> = (0..threads).map(|index| scope.spawn(move || work(index))).collect();
-        let joined =
-            workers.into_iter().map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+        let joined = workers
+            .into_iter()
+            .map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
         joined.flatten().collect::<Result<Vec<_>, Error>>()
     });
     progress.finish_and_clear();
@@ -173,17 +213,22 @@ impl Summary {
         let folder = Path::new(".").join(chosen.and_then(Path::parent).unwrap_or(Path::new("")));
         let absolute = algorithm.library.as_deref().unwrap_or_default();
         let relative = pathdiff::diff_paths(absolute, folder.canonicalize().with_path(&folder)?);
-        let relative = relative.map_or_else(|| absolute.to_owned(), |path| path.display().to_string());
-        let portable =
-            |text: &str| text.replace(&format!("library \"{absolute}\""), &format!("library \"{relative}\""));
+        let relative =
+            relative.map_or_else(|| absolute.to_owned(), |path| path.display().to_string());
+        let portable = |text: &str| {
+            text.replace(&format!("library \"{absolute}\""), &format!("library \"{relative}\""))
+        };
 
         let text = portable(&finding.scenario);
-        let file =
-            chosen.map_or_else(|| unused_file(finding.violation.invariant.name(), "scenario", &text), Path::to_owned);
+        let file = chosen.map_or_else(
+            || unused_file(finding.violation.invariant.name(), "scenario", &text),
+            Path::to_owned,
+        );
         fs::write(&file, text).with_path(&file)?;
         if let Some(consequence) = &self.consequence {
             let text = portable(&consequence.scenario);
-            let trusted = unused_file(&file.with_extension("").to_string_lossy(), "trusted.scenario", &text);
+            let trusted =
+                unused_file(&file.with_extension("").to_string_lossy(), "trusted.scenario", &text);
             fs::write(&trusted, text).with_path(&trusted)?;
             self.consequence_file = Some(trusted);
         }

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use wolfden_sim::arbitration::{CONSEQUENCE_RUNS, Consequence, Coverage, Finding, Limits, MAX_DRIFT_PPM};
+use wolfden_sim::arbitration::{
+    CONSEQUENCE_RUNS, Consequence, Coverage, Finding, Limits, MAX_DRIFT_PPM,
+};
 use wolfden_view::history::format_duration;
 
 use super::Summary;
@@ -27,17 +29,27 @@ pub(super) fn lines(summary: &Summary, arguments: &ArbitrationTest) -> Vec<Strin
                 report.unconfirmed.len(),
                 runs(report.runs)
             ),
-            format!("The cause is a rare race or a busy computer. Try --seed {seed}, or fewer --threads."),
+            format!(
+                "The cause is a rare race or a busy computer. Try --seed {seed}, or fewer \
+                 --threads."
+            ),
         ];
     }
     if let Some(seed) = arguments.seed {
-        let steps =
-            summary.sequence.steps.iter().map(|step| format!("{:>11}  {} {}", seconds(step.at), step.node, step.text));
-        return [format!("No violation found with seed {seed}.")].into_iter().chain(steps).collect();
+        let steps = summary
+            .sequence
+            .steps
+            .iter()
+            .map(|step| format!("{:>11}  {} {}", seconds(step.at), step.node, step.text));
+        return [format!("No violation found with seed {seed}.")]
+            .into_iter()
+            .chain(steps)
+            .collect();
     }
 
     let is_few = report.runs < if arguments.real { FEW_REAL_RUNS } else { FEW_RUNS };
-    let caveat = if is_few && arguments.shard.is_whole() { ", which is too few to rely on" } else { "" };
+    let caveat =
+        if is_few && arguments.shard.is_whole() { ", which is too few to rely on" } else { "" };
     let mut lines = vec![format!("No violation found in {}{caveat}.", runs(report.runs))];
     if let Some(takeover) = report.takeover {
         let [median, max] = [takeover.median_ms, takeover.max_ms].map(seconds);
@@ -57,7 +69,12 @@ fn finding_lines(summary: &Summary, finding: &Finding, arguments: &ArbitrationTe
     let report = &summary.report;
     let invariant = finding.violation.invariant;
     let mut lines = vec![
-        format!("Violation of {} found in {}: {}.", invariant.name(), runs(report.runs), invariant.symptom()),
+        format!(
+            "Violation of {} found in {}: {}.",
+            invariant.name(),
+            runs(report.runs),
+            invariant.symptom()
+        ),
         format!("The counterexample, shrunk from seed {}:", finding.seed),
     ];
     lines.extend(finding.log.iter().cloned());
@@ -68,14 +85,18 @@ fn finding_lines(summary: &Summary, finding: &Finding, arguments: &ArbitrationTe
     }
     if let Some(file) = &summary.scenario_file {
         let option = if arguments.real { "--real " } else { "" };
-        lines.push("It was saved as a regression test, which fails until the flaw is fixed:".to_owned());
+        lines.push(
+            "It was saved as a regression test, which fails until the flaw is fixed:".to_owned(),
+        );
         lines.push(format!("  cluster scenario run {option}{}", file.display()));
     }
     match &summary.consequence {
-        Some(consequence) => lines.extend(consequence_lines(consequence, summary.consequence_file.as_deref())),
+        Some(consequence) => {
+            lines.extend(consequence_lines(consequence, summary.consequence_file.as_deref()))
+        }
         None if arguments.trust_arbitrate => lines.push(format!(
-            "A cluster that trusts Arbitrate showed no problems in {CONSEQUENCE_RUNS} runs with a cut link. That \
-             does not make the type safe."
+            "A cluster that trusts Arbitrate showed no problems in {CONSEQUENCE_RUNS} runs with a \
+             cut link. That does not make the type safe."
         )),
         None => {}
     }
@@ -83,9 +104,15 @@ fn finding_lines(summary: &Summary, finding: &Finding, arguments: &ArbitrationTe
 }
 
 fn limit_lines(limits: &Limits) -> [String; 2] {
-    let pause = limits.longest_pause_ms.map_or_else(|| "every pause that was tried".to_owned(), seconds);
-    let drift = limits.greatest_drift_ppm.map_or_else(|| format!("at least {}", percent(MAX_DRIFT_PPM)), percent);
-    [format!("  longest pause survived:      {pause}"), format!("  greatest drift survived:     {drift}")]
+    let pause =
+        limits.longest_pause_ms.map_or_else(|| "every pause that was tried".to_owned(), seconds);
+    let drift = limits
+        .greatest_drift_ppm
+        .map_or_else(|| format!("at least {}", percent(MAX_DRIFT_PPM)), percent);
+    [
+        format!("  longest pause survived:      {pause}"),
+        format!("  greatest drift survived:     {drift}"),
+    ]
 }
 
 fn coverage_lines(coverage: &Coverage, arguments: &ArbitrationTest) -> Vec<String> {
@@ -145,7 +172,8 @@ fn consequence_lines(consequence: &Consequence, file: Option<&Path>) -> Vec<Stri
         0 => "the two nodes act as separate clusters".to_owned(),
         ms => format!("the group runs twice, for {}", seconds(ms)),
     };
-    let with_epochs = if consequence.is_safe_with_epochs { "stays safe" } else { "is NOT safe either" };
+    let with_epochs =
+        if consequence.is_safe_with_epochs { "stays safe" } else { "is NOT safe either" };
     vec![
         format!(
             "In a cluster that trusts Arbitrate, {damage} (violated: {}; {}).",

@@ -7,7 +7,8 @@ use clap::Subcommand;
 pub enum Exe {
     /// `/?`
     Help {
-        /// The type of object to show help for, such as `group` or `resource` [default: the cluster]
+        /// The type of object to show help for, such as `group` or `resource` [default: the
+        /// cluster]
         noun: Option<String>,
     },
     /// `/list`

@@ -11,19 +11,22 @@ pub use wolfden_dll_test::LibraryTest;
 pub enum Dll {
     /// Build a Rust project as a Windows DLL, with version information from Cargo.toml
     ///
-    /// Requires mingw-w64 and the Rust target for Windows (`rustup target add x86_64-pc-windows-gnu`).
+    /// Requires mingw-w64 and the Rust target for Windows
+    /// (`rustup target add x86_64-pc-windows-gnu`).
     Build(BuildDll),
     /// Show a library's exports, resource types, API versions and missing dependencies
     ///
-    /// The library is loaded in a temporary Resource Monitor. For a Generic Script (.vbs, .js), the command lists any
-    /// unsupported features without running the script. The exit code is 0 if the file is usable and 1 if it is not.
+    /// The library is loaded in a temporary Resource Monitor. For a Generic Script (.vbs, .js), the
+    /// command lists any unsupported features without running the script. The exit code is 0 if the
+    /// file is usable and 1 if it is not.
     Inspect(Inspect),
     /// Test whether a library follows the rules of the Resource API
     ///
-    /// The test starts its own Resource Monitors and exercises the complete life cycle of a resource. It tracks the
-    /// library's memory, handles, threads and processes. The test also injects failures and calls the library's entry
-    /// points concurrently. Build the library with -g to include source line numbers in the report. Running clusters
-    /// are not affected. The exit code is 0 if the library passes, 1 if it fails and 2 if it cannot be tested.
+    /// The test starts its own Resource Monitors and exercises the complete life cycle of a
+    /// resource. It tracks the library's memory, handles, threads and processes. The test also
+    /// injects failures and calls the library's entry points concurrently. Build the library with
+    /// -g to include source line numbers in the report. Running clusters are not affected. The exit
+    /// code is 0 if the library passes, 1 if it fails and 2 if it cannot be tested.
     Test(LibraryTest),
     /// List Resource API violations detected in the running cluster
     Findings,
@@ -31,8 +34,8 @@ pub enum Dll {
     Guard(GuardArgs),
     /// Show or change a resource type's verifier setting
     ///
-    /// The new setting takes effect the next time a resource of this type comes online. Any problems that the verifier
-    /// finds appear in the resource's trace and in the cluster log.
+    /// The new setting takes effect the next time a resource of this type comes online. Any
+    /// problems that the verifier finds appear in the resource's trace and in the cluster log.
     Verifier(VerifierArgs),
 }
 
@@ -52,8 +55,8 @@ pub struct BuildDll {
 pub struct Inspect {
     /// The library or Windows script
     pub file: PathBuf,
-    /// A resource type to look for in the library. You can repeat this option. By default, the command searches the
-    /// library for resource type names
+    /// A resource type to look for in the library. You can repeat this option. By default, the
+    /// command searches the library for resource type names
     #[arg(long = "type", value_name = "TYPE")]
     pub types: Vec<String>,
 }

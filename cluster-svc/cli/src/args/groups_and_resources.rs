@@ -47,19 +47,20 @@ pub enum Resource {
     },
     /// Show how to attach a debugger to a resource's host process
     Debug(Named),
-    /// Show a trace of the calls to a resource's entry points. The trace also includes the resource's status reports,
-    /// Cluster API calls, log lines and warnings
+    /// Show a trace of the calls to a resource's entry points. The trace also includes the
+    /// resource's status reports, Cluster API calls, log lines and warnings
     Trace(Trace),
     /// List a resource's possible owners
     Owners(Named),
-    /// List a resource's registry checkpoints, which are local registry keys that move with the resource from node to
-    /// node
+    /// List a resource's registry checkpoints, which are local registry keys that move with the
+    /// resource from node to node
     Checkpoints(Named),
     /// Add registry checkpoints
     AddCheckpoint {
         /// Name or ID
         name: String,
-        /// The registry keys to add, such as Software\App. Paths are relative to the root of the machine's registry
+        /// The registry keys to add, such as Software\App. Paths are relative to the root of the
+        /// machine's registry
         #[arg(value_name = "KEY", required = true)]
         keys: Vec<String>,
     },
@@ -90,7 +91,8 @@ pub enum Restype {
         /// The project folder
         #[arg(default_value = ".")]
         project: PathBuf,
-        /// Copy the SDK into the project so that you can commit it. Any existing copy is overwritten
+        /// Copy the SDK into the project so that you can commit it. Any existing copy is
+        /// overwritten
         #[arg(long)]
         copy: bool,
     },
@@ -98,8 +100,8 @@ pub enum Restype {
     Register {
         /// The exact name of the type
         name: String,
-        /// The resource library, which is either a .so file or a Windows DLL that runs under Wine. If you specify a
-        /// relative path to an existing file, the cluster stores the absolute path
+        /// The resource library, which is either a .so file or a Windows DLL that runs under Wine.
+        /// If you specify a relative path to an existing file, the cluster stores the absolute path
         #[arg(long, value_name = "FILE")]
         dll: String,
         /// The display name
@@ -112,8 +114,8 @@ pub enum Restype {
         #[arg(long, value_name = "MS")]
         is_alive: Option<u32>,
     },
-    /// Reload a library after you rebuild it. The nodes load the new version one at a time. Groups that use the library
-    /// are moved or restarted
+    /// Reload a library after you rebuild it. The nodes load the new version one at a time. Groups
+    /// that use the library are moved or restarted
     Reload(Named),
     #[command(flatten)]
     Change(TypeChange),

@@ -1,7 +1,8 @@
 //! The grammar of the `cluster` command: nouns, verbs and options, read by clap.
 //!
-//! `cluster <noun> <verb>`, with the objects and terms of the FailoverClusters cmdlets (reference 10.2). The commands
-//! are implemented in `commands`; `cluster_exe_syntax` translates the syntax of cluster.exe into this one.
+//! `cluster <noun> <verb>`, with the objects and terms of the FailoverClusters cmdlets (reference
+//! 10.2). The commands are implemented in `commands`; `cluster_exe_syntax` translates the syntax of
+//! cluster.exe into this one.
 
 use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
@@ -40,7 +41,9 @@ fn parse_listen_address(text: &str) -> Result<ListenAddress, &'static str> {
     if let Ok(address) = text.parse::<SocketAddr>() {
         return Ok(ListenAddress { ip: address.ip(), port: Some(address.port()) });
     }
-    let ip = text.parse().map_err(|_| "use an IP address and an optional port, as in 0.0.0.0 or 0.0.0.0:7820")?;
+    let ip = text
+        .parse()
+        .map_err(|_| "use an IP address and an optional port, as in 0.0.0.0 or 0.0.0.0:7820")?;
     Ok(ListenAddress { ip, port: None })
 }
 
@@ -56,17 +59,20 @@ pub use self::configuration::{Apply, Export, Import};
 pub use self::dll::{BuildDll, Dll, GuardArgs, GuardModeArg, Inspect, LibraryTest, VerifierArgs};
 pub use self::entry_points::Trace;
 pub use self::groups_and_resources::{Group, LanguageArg, NewType, Resource, Restype, SwitchArg};
-pub use self::node_run_and_join::{BackUpNode, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode};
+pub use self::node_run_and_join::{
+    BackUpNode, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode,
+};
 pub use self::objects::{AffinityRule, CommonVerb, GroupSet, Interface, Network};
 pub use self::quorum::{Examined, ModelArg, Quorum, Validate, Witness};
 pub use self::simulator::{
-    Availability, Heartbeats, MAX_STORMS, Merge, Run, Scenario, Shard, Sim, Study, StudyKind, StudyOutputs, StudyRuns,
-    WhatIf,
+    Availability, Heartbeats, MAX_STORMS, Merge, Run, Scenario, Shard, Sim, Study, StudyKind,
+    StudyOutputs, StudyRuns, WhatIf,
 };
 
 /// Run, manage and simulate failover clusters.
 ///
-/// You can also use cluster.exe syntax: `cluster group "SQL" /moveto:n2`, `cluster res "Disk" /prop`.
+/// You can also use cluster.exe syntax: `cluster group "SQL" /moveto:n2`,
+/// `cluster res "Disk" /prop`.
 #[derive(Parser, Debug, Clone, PartialEq)]
 #[command(name = "cluster", version, propagate_version = true, disable_help_subcommand = true)]
 pub struct Cluster {
@@ -79,15 +85,16 @@ pub struct Cluster {
 }
 
 /// Printed below the examples on the top-level help page.
-pub(super) const AFTER_HELP: &str = "Exit codes: 0 means success and 2 means invalid usage. 124 means that the \
-     outcome is unknown and the change may have taken effect. A rejected request changes nothing and exits with its \
-     Win32 error code, or with 1 if that code is above 255.";
+pub(super) const AFTER_HELP: &str = "Exit codes: 0 means success and 2 means invalid usage. 124 \
+    means that the outcome is unknown and the change may have taken effect. A rejected request \
+    changes nothing and exits with its Win32 error code, or with 1 if that code is above 255.";
 
 /// Options of every command.
 #[derive(Args, Debug, Clone, Default, PartialEq)]
 pub struct Common {
-    /// The cluster to connect to. Specify a URL such as http://127.0.0.1:7820 or https://10.0.0.1:7820. You can also
-    /// specify the name of a local cluster or node, or a role's network name [default: the newest local cluster]
+    /// The cluster to connect to. Specify a URL such as http://127.0.0.1:7820 or
+    /// https://10.0.0.1:7820. You can also specify the name of a local cluster or node, or a role's
+    /// network name [default: the newest local cluster]
     #[arg(long = "cluster", value_name = "URL", env = "CLUSTER_ENDPOINT", global = true)]
     pub endpoint: Option<String>,
     /// If the cluster has no quorum, fail instead of returning data that might be out of date
@@ -96,11 +103,12 @@ pub struct Common {
     /// Print JSON instead of tables
     #[arg(long, global = true)]
     pub json: bool,
-    /// Wait up to this many seconds for the operation to finish. Use `done` to wait indefinitely. If you omit the
-    /// value, the limit is 60 seconds
+    /// Wait up to this many seconds for the operation to finish. Use `done` to wait indefinitely.
+    /// If you omit the value, the limit is 60 seconds
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "60", global = true, value_parser = parse_wait_seconds)]
     pub wait: Option<u32>,
-    /// Print the same columns as cluster.exe. This option is enabled automatically when you use cluster.exe syntax
+    /// Print the same columns as cluster.exe. This option is enabled automatically when you use
+    /// cluster.exe syntax
     #[arg(long = "as-cluster-exe", global = true, hide = true)]
     pub is_legacy: bool,
 }
@@ -110,7 +118,8 @@ pub struct Common {
 pub struct Repair {
     /// The lab folder or node folder
     pub dir: PathBuf,
-    /// Use this node's journal to rebuild the cluster [default: the node with the most recent journal]
+    /// Use this node's journal to rebuild the cluster [default: the node with the most recent
+    /// journal]
     #[arg(long)]
     pub node: Option<String>,
     /// The number of the last journal entry to keep. Later entries are discarded
@@ -129,8 +138,8 @@ pub struct Repair {
 pub enum Command {
     /// Show the state of the cluster's nodes, groups and resources
     Status {
-        /// Refresh continuously and show the latest incident. Press q to quit, r to hide resources, and j or k to
-        /// scroll
+        /// Refresh continuously and show the latest incident. Press q to quit, r to hide resources,
+        /// and j or k to scroll
         #[arg(long, short)]
         watch: bool,
     },
@@ -172,15 +181,17 @@ pub enum Command {
     Witness(Witness),
     /// Check a cluster's configuration and fault tolerance
     ///
-    /// Like Test-Cluster, this command checks the configuration and quorum and recommends improvements. The command
-    /// also injects faults, one at a time, into a simulated copy of the cluster. The real cluster is not affected. The
-    /// exit code is 1 if a test fails. Warnings do not change the exit code.
+    /// Like Test-Cluster, this command checks the configuration and quorum and recommends
+    /// improvements. The command also injects faults, one at a time, into a simulated copy of the
+    /// cluster. The real cluster is not affected. The exit code is 1 if a test fails. Warnings do
+    /// not change the exit code.
     Validate(Validate),
     /// Predict the effect of a fault or an operation
     ///
-    /// The forecast shows whether the cluster would keep quorum, where each group would move and how long the downtime
-    /// would last. To produce the forecast, the command simulates the cluster. The simulation includes any active
-    /// faults and uses resource timings that were measured on the real cluster. The real cluster is not affected.
+    /// The forecast shows whether the cluster would keep quorum, where each group would move and
+    /// how long the downtime would last. To produce the forecast, the command simulates the
+    /// cluster. The simulation includes any active faults and uses resource timings that were
+    /// measured on the real cluster. The real cluster is not affected.
     WhatIf(WhatIf),
     /// Read and edit the cluster registry
     #[command(subcommand)]
@@ -202,8 +213,8 @@ pub enum Command {
     },
     /// Send a control code to the cluster
     Control {
-        /// The control code, as a number (decimal or 0x...) or a name such as GET_FLAGS. The name's prefix, such as
-        /// CLUSCTL_CLUSTER_ or CLUSCTL_RESOURCE_, is optional
+        /// The control code, as a number (decimal or 0x...) or a name such as GET_FLAGS. The name's
+        /// prefix, such as CLUSCTL_CLUSTER_ or CLUSCTL_RESOURCE_, is optional
         code: String,
         /// The input bytes in hexadecimal
         #[arg(long, value_name = "HEX")]
@@ -221,7 +232,8 @@ pub enum Command {
     Up(Up),
     /// Stop a lab and wait for its processes to exit
     Down {
-        /// Also delete the lab's files, including the node stores and the contents of the lab's disks
+        /// Also delete the lab's files, including the node stores and the contents of the lab's
+        /// disks
         #[arg(long)]
         delete: bool,
     },
@@ -231,8 +243,9 @@ pub enum Command {
     Dashboard,
     /// Show the cluster token or manage read-only tokens
     Token {
-        /// Print a curl configuration that contains the token. With this configuration, curl sends the token only to
-        /// this node. For example: cluster token --curl | curl -K - https://ADDRESS/api/v1/nodes
+        /// Print a curl configuration that contains the token. With this configuration, curl sends
+        /// the token only to this node. For example: cluster token --curl | curl -K -
+        /// https://ADDRESS/api/v1/nodes
         #[arg(long)]
         curl: bool,
         /// If you omit the subcommand, the cluster token is shown
@@ -245,10 +258,11 @@ pub enum Command {
     UpdateFunctionalLevel,
     /// Replace the secret of a multi-machine cluster
     ///
-    /// After the secret is replaced, evicted machines can no longer connect. The cluster also rejects tokens and
-    /// backups that were created before the change.
+    /// After the secret is replaced, evicted machines can no longer connect. The cluster also
+    /// rejects tokens and backups that were created before the change.
     RotateSecret {
-        /// Continue even if some nodes are down. Any node that is down will have to join the cluster again
+        /// Continue even if some nodes are down. Any node that is down will have to join the
+        /// cluster again
         #[arg(long)]
         leave_out: bool,
     },
@@ -265,8 +279,9 @@ pub enum Command {
     Arbitration(Arbitration),
     /// Measure downtime across many seeds and settings
     ///
-    /// A study repeats a simulation with different settings and reports the downtime with confidence intervals. The
-    /// exit code is 1 if a run fails and 130 if the study is interrupted. Results of completed runs are kept.
+    /// A study repeats a simulation with different settings and reports the downtime with
+    /// confidence intervals. The exit code is 1 if a run fails and 130 if the study is interrupted.
+    /// Results of completed runs are kept.
     Study(Box<Study>),
     /// Stress-test Wolfden itself with random faults (storms)
     Sim(Sim),
@@ -307,11 +322,15 @@ impl From<AdminCommand> for Command {
             AdminCommand::Resource(change) => Command::Resource(Resource::Change(change)),
             AdminCommand::Restype(change) => Command::Restype(Restype::Change(change)),
             AdminCommand::GroupSet(change) => Command::GroupSet(GroupSet::Change(change)),
-            AdminCommand::AffinityRule(change) => Command::AffinityRule(AffinityRule::Change(change)),
+            AdminCommand::AffinityRule(change) => {
+                Command::AffinityRule(AffinityRule::Change(change))
+            }
             AdminCommand::Network(change) => Command::Network(Network::Change(change)),
             AdminCommand::Disk(change) => Command::Disk(Disk::Change(change)),
             AdminCommand::Lab(change) => Command::Lab(Lab::Change(change)),
-            AdminCommand::Dependency(Kind::GroupSet, verb) => Command::GroupSet(GroupSet::Depend(verb)),
+            AdminCommand::Dependency(Kind::GroupSet, verb) => {
+                Command::GroupSet(GroupSet::Depend(verb))
+            }
             AdminCommand::Dependency(_, verb) => Command::Group(Group::Depend(verb)),
             AdminCommand::Object(kind, change) => Command::for_object(kind, change),
         }
@@ -324,8 +343,12 @@ impl Command {
         match kind {
             Kind::Cluster => match change {
                 ObjectChange::Rename { new_name, .. } => Command::Rename { new_name },
-                ObjectChange::Properties(Assign { values, .. }) => Command::Properties(Assignments { values }),
-                ObjectChange::Params(Assign { values, .. }) => Command::Params(Assignments { values }),
+                ObjectChange::Properties(Assign { values, .. }) => {
+                    Command::Properties(Assignments { values })
+                }
+                ObjectChange::Params(Assign { values, .. }) => {
+                    Command::Params(Assignments { values })
+                }
             },
             Kind::Node => Command::Node(Node::Each(verb)),
             Kind::Group => Command::Group(Group::Each(verb)),
@@ -345,8 +368,8 @@ pub struct Pwsh {
     /// The node that scripts see as the local computer
     #[arg(long)]
     pub node: Option<String>,
-    /// The arguments to pass to pwsh, such as the path of a script. If you pass no arguments, PowerShell starts an
-    /// interactive session
+    /// The arguments to pass to pwsh, such as the path of a script. If you pass no arguments,
+    /// PowerShell starts an interactive session
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     pub arguments: Vec<OsString>,
 }
@@ -356,15 +379,18 @@ pub struct Pwsh {
 pub enum Node {
     /// List nodes
     List,
-    /// Run a node of a multi-machine cluster. The cluster is created the first time you use this command
+    /// Run a node of a multi-machine cluster. The cluster is created the first time you use this
+    /// command
     Run(RunNode),
     /// Join this machine to an existing cluster and start the new node
     Join(JoinNode),
     /// Create a join token for another machine
     Token(NodeToken),
-    /// Back up the cluster configuration and secret from the local node. You do not need to stop the node
+    /// Back up the cluster configuration and secret from the local node. You do not need to stop
+    /// the node
     Backup(BackUpNode),
-    /// Restore a cluster from a backup and start a node on this machine. All previously issued tokens are revoked
+    /// Restore a cluster from a backup and start a node on this machine. All previously issued
+    /// tokens are revoked
     Restore(RestoreNode),
     #[command(flatten)]
     Change(NodeChange),
@@ -392,7 +418,8 @@ pub enum Registry {
         name: String,
         /// The value data. Separate list items with semicolons
         value: String,
-        /// The value type: REG_SZ, REG_DWORD, REG_QWORD, REG_MULTI_SZ, REG_EXPAND_SZ or REG_BINARY (hexadecimal)
+        /// The value type: REG_SZ, REG_DWORD, REG_QWORD, REG_MULTI_SZ, REG_EXPAND_SZ or REG_BINARY
+        /// (hexadecimal)
         #[arg(long = "type", default_value = "REG_SZ")]
         kind: String,
     },
@@ -418,19 +445,20 @@ pub enum Registry {
         #[arg(long, value_name = "DIR")]
         dir: Option<PathBuf>,
     },
-    /// Import registry keys from a .reg file, including the keys that define groups, resources, resource types and
-    /// networks
+    /// Import registry keys from a .reg file, including the keys that define groups, resources,
+    /// resource types and networks
     ///
-    /// Importing a backup of this cluster restores deleted objects. To copy objects from another cluster, import a file
-    /// that was exported from that cluster. An import does not change nodes, addresses, votes or the witness. Running
-    /// resources stay online.
+    /// Importing a backup of this cluster restores deleted objects. To copy objects from another
+    /// cluster, import a file that was exported from that cluster. An import does not change nodes,
+    /// addresses, votes or the witness. Running resources stay online.
     Import {
         /// The .reg file to import
         file: PathBuf,
         /// Show the changes without applying them
         #[arg(long)]
         dry_run: bool,
-        /// Under each imported key, also delete entries that are not in the file. Cluster objects are never deleted
+        /// Under each imported key, also delete entries that are not in the file. Cluster objects
+        /// are never deleted
         #[arg(long)]
         exact: bool,
     },
@@ -471,8 +499,8 @@ pub struct Events {
     /// Show only events about this object
     #[arg(long, value_name = "NAME")]
     pub subject: Option<String>,
-    /// Explain what caused each incident and how the cluster detected it. The explanation also includes the cluster's
-    /// decisions and the time of recovery
+    /// Explain what caused each incident and how the cluster detected it. The explanation also
+    /// includes the cluster's decisions and the time of recovery
     #[arg(long, conflicts_with = "level")]
     pub why: bool,
     /// Show why the cluster made each decision. You do not need this option if you use --why
@@ -486,12 +514,12 @@ pub struct LabSetup {
     /// The name of a new cluster: 1 to 15 letters, digits and hyphens [default: WOLFDEN]
     #[arg(long, value_parser = parse_cluster_name)]
     pub name: Option<String>,
-    /// The number of nodes. By default, an existing lab keeps its current nodes. A new lab has three nodes unless you
-    /// list the nodes with --node
+    /// The number of nodes. By default, an existing lab keeps its current nodes. A new lab has
+    /// three nodes unless you list the nodes with --node
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_NODES)))]
     pub nodes: Option<u32>,
-    /// The name of a node to include in the lab. The node is created if it does not exist. To name several nodes,
-    /// repeat this option
+    /// The name of a node to include in the lab. The node is created if it does not exist. To name
+    /// several nodes, repeat this option
     #[arg(long = "node", value_name = "NAME", value_delimiter = ',', conflicts_with = "nodes")]
     pub node_names: Vec<String>,
     /// The prefix for generated node names. For example, the prefix `n` produces n1, n2 and n3
@@ -500,8 +528,8 @@ pub struct LabSetup {
     /// Options that assign nodes to networks
     #[command(flatten)]
     pub networks: LabNetworks,
-    /// The number of spare disks available to `cluster disk add`. By default, a new lab has three spare disks and an
-    /// existing lab keeps its current disks
+    /// The number of spare disks available to `cluster disk add`. By default, a new lab has three
+    /// spare disks and an existing lab keeps its current disks
     #[arg(long, value_parser = clap::value_parser!(u32).range(0..=i64::from(MAX_DISKS)))]
     pub disks: Option<u32>,
     /// The dashboard port, or 0 for any free port
@@ -510,7 +538,8 @@ pub struct LabSetup {
     /// Also serve the dashboard at this address over plain HTTP. Use 0.0.0.0 in a container
     #[arg(long, value_name = "ADDRESS[:PORT]", value_parser = parse_listen_address)]
     pub listen: Option<ListenAddress>,
-    /// The dashboard's external URL. Use this option if you access the dashboard through a proxy or a forwarded port
+    /// The dashboard's external URL. Use this option if you access the dashboard through a proxy or
+    /// a forwarded port
     #[arg(long, value_name = "URL")]
     pub public_url: Option<PublicUrl>,
     /// Open the dashboard in your browser
@@ -544,26 +573,29 @@ pub struct Demo {
 /// `cluster up`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Up {
-    /// The lab's folder, which must be new or empty. If the folder already contains a lab, the command starts that lab
-    /// [default: ~/.local/state/wolfden/clusters/NAME]
+    /// The lab's folder, which must be new or empty. If the folder already contains a lab, the
+    /// command starts that lab [default: ~/.local/state/wolfden/clusters/NAME]
     #[arg(long)]
     pub dir: Option<PathBuf>,
     /// Options for the lab's nodes, networks and disks
     #[command(flatten)]
     pub setup: LabSetup,
-    /// Rebuild a node's store by copying data from the other nodes. If you omit the node name, every damaged store is
-    /// rebuilt. The command saves a copy of each store before rebuilding it
+    /// Rebuild a node's store by copying data from the other nodes. If you omit the node name,
+    /// every damaged store is rebuilt. The command saves a copy of each store before rebuilding it
     #[arg(long, value_name = "NODE", num_args = 0..=1)]
     pub rebuild: Option<Option<String>>,
-    /// Create a separate cluster from a copy of a lab folder. The new cluster takes its configuration from the node
-    /// that has the most recent data
+    /// Create a separate cluster from a copy of a lab folder. The new cluster takes its
+    /// configuration from the node that has the most recent data
     #[arg(long)]
     pub as_copy: bool,
 }
 
 /// A cluster's name is that of a computer, like a node's.
 fn parse_cluster_name(text: &str) -> anyhow::Result<String> {
-    ensure!(wolfden_node::net::join::check_node_name(text).is_ok(), "use 1 to 15 letters, digits and hyphens");
+    ensure!(
+        wolfden_node::net::join::check_node_name(text).is_ok(),
+        "use 1 to 15 letters, digits and hyphens"
+    );
     Ok(text.to_owned())
 }
 
@@ -591,11 +623,13 @@ pub enum Disk {
 /// What a new lab emulates.
 #[derive(Args, Debug, Clone, Copy, Default, PartialEq)]
 pub struct Emulation {
-    /// The Windows Server version that a new cluster emulates: 2012R2, 2016, 2019 or 2022 [default: 2022]
+    /// The Windows Server version that a new cluster emulates: 2012R2, 2016, 2019 or 2022 [default:
+    /// 2022]
     #[arg(long, value_name = "VERSION")]
     pub windows: Option<WindowsVersion>,
-    /// The heartbeat and arbitration timing for a new cluster. The `real` setting uses the same intervals as Windows.
-    /// The `lab` setting uses much shorter intervals [default: `real` if you use --windows, otherwise `lab`]
+    /// The heartbeat and arbitration timing for a new cluster. The `real` setting uses the same
+    /// intervals as Windows. The `lab` setting uses much shorter intervals [default: `real` if you
+    /// use --windows, otherwise `lab`]
     #[arg(long, value_name = "WORD")]
     pub timing: Option<Timing>,
 }
@@ -609,12 +643,13 @@ impl From<Emulation> for Profile {
 /// The networks of `cluster up` and `cluster demo`.
 #[derive(Args, Debug, Clone, Default, PartialEq)]
 pub struct LabNetworks {
-    /// The number of networks shared by all nodes. This option does not change the networks of an existing lab
-    /// [default: 0 if you use --subnet, otherwise 1]
+    /// The number of networks shared by all nodes. This option does not change the networks of an
+    /// existing lab [default: 0 if you use --subnet, otherwise 1]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=4))]
     pub networks: Option<u32>,
-    /// Add a network that connects only the specified nodes. For example, `--subnet n1,n2 --subnet n3` creates two
-    /// networks. This option does not change the networks of an existing lab
+    /// Add a network that connects only the specified nodes. For example,
+    /// `--subnet n1,n2 --subnet n3` creates two networks. This option does not change the networks
+    /// of an existing lab
     #[arg(long, value_name = "NODE,...", value_parser = parse_subnet)]
     pub subnet: Vec<SubnetNodes>,
 }
@@ -625,7 +660,10 @@ pub struct SubnetNodes(pub Vec<String>);
 
 fn parse_subnet(text: &str) -> anyhow::Result<SubnetNodes> {
     let names: Vec<String> = text.split(',').map(|name| name.trim().to_owned()).collect();
-    ensure!(names.iter().all(|name| !name.is_empty()), "expected comma-separated node names, such as n1,n2");
+    ensure!(
+        names.iter().all(|name| !name.is_empty()),
+        "expected comma-separated node names, such as n1,n2"
+    );
     Ok(SubnetNodes(names))
 }
 
@@ -673,8 +711,8 @@ pub enum Lab {
     Remove(Named),
     /// Attach another spare disk to all nodes
     AddDisk,
-    /// Show outages as measured by the client of the Ledger sample application. The report also shows how many ledger
-    /// entries were acknowledged, lost or duplicated
+    /// Show outages as measured by the client of the Ledger sample application. The report also
+    /// shows how many ledger entries were acknowledged, lost or duplicated
     Client,
     /// Assign nodes to a site and set their FaultDomainId
     Site {

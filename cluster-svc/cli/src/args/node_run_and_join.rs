@@ -17,19 +17,21 @@ const NODE_PORT: u16 = 3343;
 /// What a node is on this machine.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Machine {
-    /// The address that other nodes use to reach this machine (the default port is 3343). If the nodes share several
-    /// networks, specify one address for each network by repeating this option. The node saves these addresses. You
-    /// need to specify them again only if they change
+    /// The address that other nodes use to reach this machine (the default port is 3343). If the
+    /// nodes share several networks, specify one address for each network by repeating this option.
+    /// The node saves these addresses. You need to specify them again only if they change
     #[arg(long, value_name = "ADDRESS", value_parser = parse_listen_address)]
     pub listen: Vec<SocketAddr>,
     /// The node name [default: the host name]
     #[arg(long, value_name = "NAME")]
     pub name: Option<String>,
-    /// The port for the REST API and dashboard. Clients on this machine can connect to 127.0.0.1. Clients on other
-    /// machines must use TLS. The node saves this setting and uses it after a restart [default: 7820]
+    /// The port for the REST API and dashboard. Clients on this machine can connect to 127.0.0.1.
+    /// Clients on other machines must use TLS. The node saves this setting and uses it after a
+    /// restart [default: 7820]
     #[arg(long)]
     pub port: Option<u16>,
-    /// Options for serving MS-CMRP clients. The node saves these options and uses them after a restart
+    /// Options for serving MS-CMRP clients. The node saves these options and uses them after a
+    /// restart
     #[command(flatten)]
     pub foreign: ForeignClients,
     /// Stop serving MS-CMRP clients and clear the saved --cmrp options
@@ -52,15 +54,17 @@ pub struct RunNode {
     /// Name of the new cluster
     #[arg(long, value_name = "NAME", default_value = "CLUSTER")]
     pub cluster_name: String,
-    /// The Windows Server version that a new cluster emulates: 2012R2, 2016, 2019 or 2022 [default: 2022]
+    /// The Windows Server version that a new cluster emulates: 2012R2, 2016, 2019 or 2022 [default:
+    /// 2022]
     #[arg(long, value_name = "VERSION")]
     pub windows: Option<WindowsVersion>,
-    /// An unused IP address for the new cluster, such as 10.0.0.100/24. This address fails over between nodes
+    /// An unused IP address for the new cluster, such as 10.0.0.100/24. This address fails over
+    /// between nodes
     #[arg(long, value_name = "ADDRESS/LENGTH")]
     pub cluster_address: Option<ClusterAddress>,
-    /// The new address of another node (the default port is 3343). Use this option when the addresses of all nodes have
-    /// changed. You do not need to list every node. Instead, you can choose one node and pass its address to all the
-    /// other nodes
+    /// The new address of another node (the default port is 3343). Use this option when the
+    /// addresses of all nodes have changed. You do not need to list every node. Instead, you can
+    /// choose one node and pass its address to all the other nodes
     #[arg(long, value_name = "ADDRESS", value_parser = parse_listen_address)]
     pub peer: Vec<SocketAddr>,
     /// Disaster recovery options
@@ -75,15 +79,16 @@ pub struct Recovery {
     /// Start without quorum and make this node's configuration authoritative
     #[arg(long)]
     pub force_quorum: bool,
-    /// Allow the node to join a running cluster, but prevent it from forming a cluster. If you also use --setup, the
-    /// restriction applies the next time the node starts
+    /// Allow the node to join a running cluster, but prevent it from forming a cluster. If you also
+    /// use --setup, the restriction applies the next time the node starts
     #[arg(long)]
     pub prevent_quorum: bool,
-    /// Rebuild this node's damaged store by copying data from the other nodes. The command first saves a copy of the
-    /// node's existing store
+    /// Rebuild this node's damaged store by copying data from the other nodes. The command first
+    /// saves a copy of the node's existing store
     #[arg(long)]
     pub rebuild: bool,
-    /// Create a separate cluster from a copy of a node folder. A new secret is generated for that cluster
+    /// Create a separate cluster from a copy of a node folder. A new secret is generated for that
+    /// cluster
     #[arg(long)]
     pub as_copy: bool,
 }
@@ -91,7 +96,8 @@ pub struct Recovery {
 /// `cluster node backup`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct BackUpNode {
-    /// The backup folder to create. Store the backup securely, because it contains the cluster secret
+    /// The backup folder to create. Store the backup securely, because it contains the cluster
+    /// secret
     #[arg(value_name = "BACKUP")]
     pub backup: PathBuf,
     /// The node folder
@@ -105,8 +111,8 @@ pub struct RestoreNode {
     /// A folder created by `cluster node backup`
     #[arg(value_name = "BACKUP")]
     pub backup: PathBuf,
-    /// Restore the backup even if a node is already set up on this machine. The command keeps a copy of the existing
-    /// node's store
+    /// Restore the backup even if a node is already set up on this machine. The command keeps a
+    /// copy of the existing node's store
     #[arg(long)]
     pub overwrite: bool,
     /// The local node's settings
@@ -117,15 +123,15 @@ pub struct RestoreNode {
 /// `cluster node join`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct JoinNode {
-    /// The join token from `cluster node token`. To hide the token from other users, specify `-` and pass the token on
-    /// standard input
+    /// The join token from `cluster node token`. To hide the token from other users, specify `-`
+    /// and pass the token on standard input
     pub token: String,
-    /// Rejoin the cluster with an empty store. Use this option if the cluster no longer recognises this node. The
-    /// command first saves a copy of the node's existing store
+    /// Rejoin the cluster with an empty store. Use this option if the cluster no longer recognises
+    /// this node. The command first saves a copy of the node's existing store
     #[arg(long)]
     pub rebuild: bool,
-    /// Replace a permanently failed node with a new node of the same name. The new node joins only after the failed
-    /// node's resources have stopped
+    /// Replace a permanently failed node with a new node of the same name. The new node joins only
+    /// after the failed node's resources have stopped
     #[arg(long)]
     pub replace: bool,
     /// The local node's settings
@@ -146,10 +152,12 @@ pub struct NodeToken {
 
 fn parse_listen_address(text: &str) -> anyhow::Result<SocketAddr> {
     let with_port = text.parse::<SocketAddr>().ok();
-    let address = with_port.or_else(|| Some(SocketAddr::new(text.parse::<IpAddr>().ok()?, NODE_PORT)));
-    let is_routable = |address: &SocketAddr| !address.ip().is_loopback() && !address.ip().is_unspecified();
+    let address =
+        with_port.or_else(|| Some(SocketAddr::new(text.parse::<IpAddr>().ok()?, NODE_PORT)));
+    let is_routable =
+        |address: &SocketAddr| !address.ip().is_loopback() && !address.ip().is_unspecified();
     address.filter(is_routable).context(
-        "use this machine's network address, such as 10.0.0.1 (see `ip addr`). To run several nodes on one machine, \
-         use `cluster up`",
+        "use this machine's network address, such as 10.0.0.1 (see `ip addr`). To run several \
+         nodes on one machine, use `cluster up`",
     )
 }

@@ -1,9 +1,11 @@
-//! The verbs common to all objects, and the nouns with few verbs of their own: networks, interfaces, group sets,
-//! affinity rules.
+//! The verbs common to all objects, and the nouns with few verbs of their own: networks,
+//! interfaces, group sets, affinity rules.
 
 use clap::Subcommand;
 
-use super::{AffinityRuleChange, DependencyVerb, GroupSetChange, Named, NetworkChange, ObjectChange};
+use super::{
+    AffinityRuleChange, DependencyVerb, GroupSetChange, Named, NetworkChange, ObjectChange,
+};
 
 /// Subcommands shared by all object types.
 #[derive(Subcommand, Debug, Clone, PartialEq)]
@@ -16,8 +18,8 @@ pub enum CommonVerb {
     Control {
         /// Name or ID
         name: String,
-        /// The control code, as a number (decimal or 0x...) or a name such as GET_FLAGS. The name's prefix, such as
-        /// CLUSCTL_CLUSTER_ or CLUSCTL_RESOURCE_, is optional
+        /// The control code, as a number (decimal or 0x...) or a name such as GET_FLAGS. The name's
+        /// prefix, such as CLUSCTL_CLUSTER_ or CLUSCTL_RESOURCE_, is optional
         code: String,
         /// The input bytes in hexadecimal
         #[arg(long, value_name = "HEX")]

@@ -17,8 +17,9 @@ pub enum Quorum {
     Show,
     /// Set the quorum model and the witness
     ///
-    /// The witness must be an online resource: a Physical Disk, a File Share Witness, or any other type that implements
-    /// Arbitrate. The --cloud-witness option creates the witness resource for you.
+    /// The witness must be an online resource: a Physical Disk, a File Share Witness, or any other
+    /// type that implements Arbitrate. The --cloud-witness option creates the witness resource for
+    /// you.
     Set(SetQuorum),
     /// Explain how votes are currently assigned and how many votes are needed for quorum
     Explain,
@@ -29,10 +30,11 @@ pub enum Quorum {
 pub enum Witness {
     /// Run a cloud witness server, for example to give a two-node cluster a third vote
     ///
-    /// The server implements the Azure Blob operations that a cloud witness needs. Any number of clusters can share one
-    /// server. Press Ctrl-C to stop the server.
+    /// The server implements the Azure Blob operations that a cloud witness needs. Any number of
+    /// clusters can share one server. Press Ctrl-C to stop the server.
     Serve {
-        /// The folder in which the server stores its access key and blobs. The folder is created if it does not exist
+        /// The folder in which the server stores its access key and blobs. The folder is created if
+        /// it does not exist
         #[arg(long, value_name = "FOLDER")]
         dir: PathBuf,
         /// The address and port to listen on. Use port 0 for any free port
@@ -44,27 +46,28 @@ pub enum Witness {
 /// The options that describe the cluster of `what-if`, `validate` and `study`.
 #[derive(Args, Debug, Clone, Default, PartialEq)]
 pub struct Examined {
-    /// Simulate a new cluster with this many nodes. The cluster has one role and uses the same timing as Windows. For
-    /// `cluster study`, you can specify several node counts
+    /// Simulate a new cluster with this many nodes. The cluster has one role and uses the same
+    /// timing as Windows. For `cluster study`, you can specify several node counts
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_NODES)))]
     pub nodes: Vec<u32>,
-    /// The quorum model to use with --nodes. For `cluster study`, you can specify several models. By default, a study
-    /// compares all models
+    /// The quorum model to use with --nodes. For `cluster study`, you can specify several models.
+    /// By default, a study compares all models
     #[arg(long, value_delimiter = ',', value_enum, requires = "nodes")]
     pub model: Vec<ModelArg>,
     /// Disable dynamic quorum
     #[arg(long)]
     pub no_dynamic: bool,
-    /// The site that hosts the witness. If you omit this option, the scenario or lab determines the site. A witness
-    /// that has no assigned site is placed at a site that has no nodes
+    /// The site that hosts the witness. If you omit this option, the scenario or lab determines the
+    /// site. A witness that has no assigned site is placed at a site that has no nodes
     #[arg(long, value_name = "SITE")]
     pub witness_site: Option<String>,
-    /// The Windows Server version to emulate (2012R2, 2016, 2019 or 2022). This option applies only when you specify a
-    /// file or use --nodes
+    /// The Windows Server version to emulate (2012R2, 2016, 2019 or 2022). This option applies only
+    /// when you specify a file or use --nodes
     #[arg(long, value_name = "VERSION")]
     pub windows: Option<wolfden_api::WindowsVersion>,
-    /// The heartbeat and arbitration timing. The `real` setting uses the same intervals as Windows. The `lab` setting
-    /// uses much shorter intervals. This option applies when you specify a scenario or use --nodes
+    /// The heartbeat and arbitration timing. The `real` setting uses the same intervals as Windows.
+    /// The `lab` setting uses much shorter intervals. This option applies when you specify a
+    /// scenario or use --nodes
     #[arg(long, value_name = "real|lab")]
     pub timing: Option<Timing>,
 }
@@ -72,24 +75,24 @@ pub struct Examined {
 /// `cluster validate`
 #[derive(Args, Debug, Clone, Default, PartialEq)]
 pub struct Validate {
-    /// The scenario, configuration file (.toml, .json) or Windows cluster export to validate. If you specify a
-    /// scenario, the command validates the cluster that is defined above the scenario's 'begin' line. For the supported
-    /// export formats, see `cluster import`. If you omit the file, the command validates the running cluster and takes
-    /// any active faults into account
+    /// The scenario, configuration file (.toml, .json) or Windows cluster export to validate. If
+    /// you specify a scenario, the command validates the cluster that is defined above the
+    /// scenario's 'begin' line. For the supported export formats, see `cluster import`. If you omit
+    /// the file, the command validates the running cluster and takes any active faults into account
     #[arg(value_name = "FILE", conflicts_with = "nodes")]
     pub file: Option<PathBuf>,
     #[command(flatten)]
     pub examined: Examined,
-    /// Also simulate the failure of each resource. The report then shows the downtime of each role and ranks the quorum
-    /// configurations. The report also lists the network partitions and the combinations of failures that the cluster
-    /// can survive
+    /// Also simulate the failure of each resource. The report then shows the downtime of each role
+    /// and ranks the quorum configurations. The report also lists the network partitions and the
+    /// combinations of failures that the cluster can survive
     #[arg(long)]
     pub details: bool,
     /// Also test every pair of simultaneous faults. This option implies --details
     #[arg(long)]
     pub pairs: bool,
-    /// Also test every combination of two faults that occur one after the other. The cluster is allowed to stabilise
-    /// before the second fault. This option implies --details
+    /// Also test every combination of two faults that occur one after the other. The cluster is
+    /// allowed to stabilise before the second fault. This option implies --details
     #[arg(long)]
     pub sequences: bool,
     /// Also write the report as a self-contained HTML page
@@ -103,7 +106,8 @@ pub struct Validate {
     pub ignore: Vec<String>,
 }
 
-/// A quorum model in a word for the command line; the name that Get-ClusterQuorum shows is understood too.
+/// A quorum model in a word for the command line; the name that Get-ClusterQuorum shows is
+/// understood too.
 #[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ModelArg {
     /// Every node has a vote

@@ -1,4 +1,5 @@
-//! `cluster scenario`, `what-if`, `study` and `sim`: commands that use the simulator or start their own lab.
+//! `cluster scenario`, `what-if`, `study` and `sim`: commands that use the simulator or start their
+//! own lab.
 
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -19,11 +20,11 @@ const MAX_SPAN: Millis = Millis(100 * 365 * 86_400_000);
 /// `cluster scenario`
 #[derive(Subcommand, Debug, Clone, PartialEq)]
 pub enum Scenario {
-    /// Run scenarios in the simulator and compare the output with the log recorded in each scenario file. To use real
-    /// processes instead of the simulator, specify --real
+    /// Run scenarios in the simulator and compare the output with the log recorded in each scenario
+    /// file. To use real processes instead of the simulator, specify --real
     ///
-    /// The exit code is 0 if all scenarios pass, 1 if any scenario fails, and 2 if a scenario cannot be read, parsed or
-    /// run.
+    /// The exit code is 0 if all scenarios pass, 1 if any scenario fails, and 2 if a scenario
+    /// cannot be read, parsed or run.
     Run(Run),
     /// Check scenario files without running them
     Check {
@@ -47,8 +48,8 @@ pub struct Run {
     /// Write an HTML timeline of each scenario to this file
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
-    /// Update the log recorded in each scenario file. The log is updated only if all of the scenario's `expect`
-    /// statements pass
+    /// Update the log recorded in each scenario file. The log is updated only if all of the
+    /// scenario's `expect` statements pass
     #[arg(long, conflicts_with = "real")]
     pub update: bool,
     /// Print each scenario's log below its result
@@ -64,19 +65,21 @@ pub struct Run {
 
 /// `cluster sim`
 ///
-/// A storm is a randomised test that builds a cluster, injects faults and checks every invariant after each step. It
-/// then removes the faults and checks that the cluster recovers. The same seed always produces exactly the same storm.
+/// A storm is a randomised test that builds a cluster, injects faults and checks every invariant
+/// after each step. It then removes the faults and checks that the cluster recovers. The same seed
+/// always produces exactly the same storm.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Sim {
     /// The seed of the first storm. By default, the command chooses a random seed and prints it
     #[arg(long)]
     pub seed: Option<u64>,
-    /// The number of storms (random fault sequences) to run. The seed increases by one for each storm
+    /// The number of storms (random fault sequences) to run. The seed increases by one for each
+    /// storm
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=MAX_STORMS))]
     pub runs: u64,
-    /// The kind of storm: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing,
-    /// clocks, stopping, losing, backups, links, reconfiguring, surviving, splitting, administering, flushing or
-    /// volumes
+    /// The kind of storm: any, nodes, freezing, parting, dying, disk, takeover, failing, lying,
+    /// reading, forcing, clocks, stopping, losing, backups, links, reconfiguring, surviving,
+    /// splitting, administering, flushing or volumes
     #[arg(long, default_value_t = Kind::Any)]
     pub kind: Kind,
     /// Print a full trace
@@ -96,18 +99,19 @@ pub struct Sim {
 /// `cluster what-if`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct WhatIf {
-    /// The steps to simulate, written in scenario syntax. Examples include "kill n2", "freeze n1", "cut n1 n3", "cut
-    /// storage of n2", "pause n1 drain", "move Web to n3" and "fail Disk". Steps happen simultaneously unless you put
-    /// "wait 5s" or "until settled" between them
+    /// The steps to simulate, written in scenario syntax. Examples include "kill n2", "freeze n1",
+    /// "cut n1 n3", "cut storage of n2", "pause n1 drain", "move Web to n3" and "fail Disk". Steps
+    /// happen simultaneously unless you put "wait 5s" or "until settled" between them
     ///
-    /// To use a scenario or configuration file instead of the running cluster, pass the file as the first argument.
+    /// To use a scenario or configuration file instead of the running cluster, pass the file as the
+    /// first argument.
     #[arg(value_name = "LINE", required_unless_present = "check")]
     pub lines: Vec<String>,
     /// The number of runs, each with its own seed [default: 20, or fewer for a large cluster]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(wolfden_analysis::forecast::MAX_RUNS)))]
     pub runs: Option<u32>,
-    /// Compare a saved forecast with what actually happened. To save a forecast, use --json. The exit code is 1 if the
-    /// forecast was wrong
+    /// Compare a saved forecast with what actually happened. To save a forecast, use --json. The
+    /// exit code is 1 if the forecast was wrong
     #[arg(long, value_name = "FILE", conflicts_with_all = ["lines", "runs"])]
     pub check: Option<PathBuf>,
     #[command(flatten)]
@@ -118,8 +122,8 @@ pub struct WhatIf {
 #[derive(Args, Debug, Clone, PartialEq)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct Study {
-    /// A scenario file, or a list of steps such as "kill n1". The study simulates the scenario or steps repeatedly. To
-    /// use both a file and steps, specify the file first
+    /// A scenario file, or a list of steps such as "kill n1". The study simulates the scenario or
+    /// steps repeatedly. To use both a file and steps, specify the file first
     #[arg(value_name = "FILE|LINE")]
     pub arguments: Vec<String>,
     #[command(flatten)]
@@ -133,7 +137,8 @@ pub struct Study {
 pub enum StudyKind {
     /// Estimate annual downtime under random node, link, site and witness failures
     Availability(Box<Availability>),
-    /// Find heartbeat settings that balance downtime against false failovers on an unreliable network
+    /// Find heartbeat settings that balance downtime against false failovers on an unreliable
+    /// network
     Heartbeats(Box<Heartbeats>),
     /// Merge the results of a sharded study into one report
     ///
@@ -144,26 +149,31 @@ pub enum StudyKind {
 /// `cluster study availability`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Availability {
-    /// The scenario or configuration file to study. You can use any file that `cluster validate` accepts [default: the
-    /// running cluster]
+    /// The scenario or configuration file to study. You can use any file that `cluster validate`
+    /// accepts [default: the running cluster]
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
     /// The simulated duration of each run
     #[arg(long, value_name = "TIME", default_value = "365d", value_parser = parse_span)]
     pub duration: Millis,
-    /// The mean time to failure and mean time to repair for each node. Use `never` to disable these failures
+    /// The mean time to failure and mean time to repair for each node. Use `never` to disable these
+    /// failures
     #[arg(long, value_name = "MTBF/MTTR", default_value = "30d/1h", value_parser = parse_rate)]
     pub node_failures: Rate,
-    /// The mean time to failure and mean time to repair for each link. Use `never` to disable these failures
+    /// The mean time to failure and mean time to repair for each link. Use `never` to disable these
+    /// failures
     #[arg(long, value_name = "MTBF/MTTR", default_value = "never", value_parser = parse_rate)]
     pub link_failures: Rate,
-    /// The mean time to failure and mean time to repair for each site. Use `never` to disable these failures
+    /// The mean time to failure and mean time to repair for each site. Use `never` to disable these
+    /// failures
     #[arg(long, value_name = "MTBF/MTTR", default_value = "never", value_parser = parse_rate)]
     pub site_failures: Rate,
-    /// The mean time to failure and mean time to repair for the witness. Use `never` to disable these failures
+    /// The mean time to failure and mean time to repair for the witness. Use `never` to disable
+    /// these failures
     #[arg(long, value_name = "MTBF/MTTR", default_value = "never", value_parser = parse_rate)]
     pub witness_failures: Rate,
-    /// Simulate the idle time between failures instead of skipping it. This option makes the study much slower
+    /// Simulate the idle time between failures instead of skipping it. This option makes the study
+    /// much slower
     #[arg(long)]
     pub no_skip: bool,
     #[command(flatten)]
@@ -173,12 +183,12 @@ pub struct Availability {
 /// `cluster study heartbeats`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Heartbeats {
-    /// The scenario or configuration file to study. You can use any file that `cluster validate` accepts [default: the
-    /// running cluster]
+    /// The scenario or configuration file to study. You can use any file that `cluster validate`
+    /// accepts [default: the running cluster]
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// The site or node to test with simulated failures and network outages [default: the site or node that runs the
-    /// most resources]
+    /// The site or node to test with simulated failures and network outages [default: the site or
+    /// node that runs the most resources]
     #[arg(long, value_name = "NAME")]
     pub subject: Option<String>,
     /// The number of network drop-outs per day [default: 6]
@@ -187,8 +197,8 @@ pub struct Heartbeats {
     /// The mean duration of a network drop-out [default: one fifth of the failure detection time]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub dropout_length: Option<Millis>,
-    /// The longest acceptable outage. The default is twice the outage duration measured with the current heartbeat
-    /// settings
+    /// The longest acceptable outage. The default is twice the outage duration measured with the
+    /// current heartbeat settings
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     pub max_outage: Option<Millis>,
     /// The acceptable number of false failovers per year [default: 3]
@@ -207,8 +217,12 @@ fn parse_rate(text: &str) -> Result<Rate, &'static str> {
     if text == "never" {
         return Ok(Rate::default());
     }
-    let (mtbf, mttr) = text.split_once('/').ok_or("expected two durations, such as 30d/1h, or `never`")?;
-    Ok(Rate { mtbf_s: parse_span(mtbf)?.0.div_ceil(1_000), mttr_s: parse_span(mttr)?.0.div_ceil(1_000) })
+    let (mtbf, mttr) =
+        text.split_once('/').ok_or("expected two durations, such as 30d/1h, or `never`")?;
+    Ok(Rate {
+        mtbf_s: parse_span(mtbf)?.0.div_ceil(1_000),
+        mttr_s: parse_span(mttr)?.0.div_ceil(1_000),
+    })
 }
 
 /// `cluster study merge`
@@ -224,12 +238,12 @@ pub struct Merge {
 /// Which runs of a study are made, and how.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct StudyRuns {
-    /// A parameter to vary. Give its values as a list (10,20,40) or as a range with a step size (0..30%:5). The study
-    /// runs every combination of values
+    /// A parameter to vary. Give its values as a list (10,20,40) or as a range with a step size
+    /// (0..30%:5). The study runs every combination of values
     ///
-    /// NAME is a cluster property, 'PROPERTY of OBJECT', 'latency SITE SITE', 'jitter SITE SITE' or 'loss SITE SITE'.
-    /// If you use a scenario file, NAME can also be 'delay SHARE', 'interval DISK', or the name of a ${NAME}
-    /// placeholder in the file.
+    /// NAME is a cluster property, 'PROPERTY of OBJECT', 'latency SITE SITE', 'jitter SITE SITE' or
+    /// 'loss SITE SITE'. If you use a scenario file, NAME can also be 'delay SHARE', 'interval
+    /// DISK', or the name of a ${NAME} placeholder in the file.
     #[arg(long, value_name = "NAME=VALUES")]
     pub vary: Vec<Parameter>,
     #[command(flatten)]
@@ -240,10 +254,12 @@ pub struct StudyRuns {
     /// The first seed
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// The number of parallel runs. This setting does not affect the results [default: one per core]
+    /// The number of parallel runs. This setting does not affect the results [default: one per
+    /// core]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=1_024))]
     pub threads: Option<u64>,
-    /// Split the runs into N equal shards and run only shard K. Combine the results with `cluster study merge`
+    /// Split the runs into N equal shards and run only shard K. Combine the results with
+    /// `cluster study merge`
     #[arg(long, value_name = "K/N", default_value = "1/1")]
     pub shard: Shard,
     /// Do not start the study if it is expected to take longer than this number of hours
@@ -259,10 +275,12 @@ pub struct StudyRuns {
 /// The files that a study writes.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct StudyOutputs {
-    /// Write the results to this CSV file. The file includes the command needed to reproduce each run
+    /// Write the results to this CSV file. The file includes the command needed to reproduce each
+    /// run
     #[arg(long, value_name = "FILE")]
     pub csv: Option<PathBuf>,
-    /// Write the results to this JSON Lines file. The file includes the command needed to reproduce each run
+    /// Write the results to this JSON Lines file. The file includes the command needed to reproduce
+    /// each run
     #[arg(long, value_name = "FILE")]
     pub jsonl: Option<PathBuf>,
     /// Write an HTML report with plots to this file
@@ -273,7 +291,8 @@ pub struct StudyOutputs {
     pub svg: Option<PathBuf>,
 }
 
-/// One of `count` consecutive parts of a study. Each part runs every combination of values with a subset of the seeds.
+/// One of `count` consecutive parts of a study. Each part runs every combination of values with a
+/// subset of the seeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shard {
     /// Below `count`.
@@ -297,8 +316,12 @@ impl FromStr for Shard {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Shard, &'static str> {
-        let numbers = text.split_once('/').and_then(|(k, n)| Some((k.parse::<u64>().ok()?, n.parse::<u64>().ok()?)));
+        let numbers = text
+            .split_once('/')
+            .and_then(|(k, n)| Some((k.parse::<u64>().ok()?, n.parse::<u64>().ok()?)));
         let valid = numbers.filter(|(k, n)| (1..=*n).contains(k));
-        valid.map(|(k, count)| Shard { index: k - 1, count }).ok_or("expected K/N with K from 1 to N, such as 3/16")
+        valid
+            .map(|(k, count)| Shard { index: k - 1, count })
+            .ok_or("expected K/N with K from 1 to N, such as 3/16")
     }
 }

@@ -4,7 +4,9 @@ use clap::Parser;
 use clap::error::ErrorKind;
 use wolfden_server::cmrp::ForeignClients;
 
-use crate::args::{self, Cluster, Command, FaultTarget, Group, Lab, Node, Resource, SetQuorum, StartNode};
+use crate::args::{
+    self, Cluster, Command, FaultTarget, Group, Lab, Node, Resource, SetQuorum, StartNode,
+};
 use crate::error::{exit_code, state_not_reached, usage_error};
 
 fn parse(line: &[&str]) -> Result<Cluster, clap::Error> {
@@ -78,7 +80,12 @@ fn arguments_are_parsed() {
     );
     check(
         &["node", "pause", "n1", "--drain", "--force"],
-        Command::Node(Node::Change(args::NodeChange::Pause { name: s("n1"), drain: true, force: true, target: None })),
+        Command::Node(Node::Change(args::NodeChange::Pause {
+            name: s("n1"),
+            drain: true,
+            force: true,
+            target: None,
+        })),
     );
     check(
         &["node", "resume", "n1", "--failback", "immediate"],
@@ -175,7 +182,9 @@ fn cluster_wide_and_lab_commands_are_parsed() {
     );
     check(
         &["lab", "kill", "n2", "n3"],
-        Command::Lab(Lab::Change(args::LabChange::Kill(FaultTarget { words: vec![s("n2"), s("n3")] }))),
+        Command::Lab(Lab::Change(args::LabChange::Kill(FaultTarget {
+            words: vec![s("n2"), s("n3")],
+        }))),
     );
     check(&["lab", "heal"], Command::Lab(Lab::Change(args::LabChange::Heal)));
 }
@@ -190,7 +199,10 @@ fn arguments_of_pwsh_are_passed_on() {
     };
     check(&["pwsh"], pwsh(None, &[]));
     check(&["pwsh", "-Command", "Get-Cluster"], pwsh(None, &["-Command", "Get-Cluster"]));
-    check(&["pwsh", "--node", "n1", "a.ps1", "-Wait", "--node"], pwsh(Some("n1"), &["a.ps1", "-Wait", "--node"]));
+    check(
+        &["pwsh", "--node", "n1", "a.ps1", "-Wait", "--node"],
+        pwsh(Some("n1"), &["a.ps1", "-Wait", "--node"]),
+    );
 }
 
 #[test]
@@ -200,7 +212,10 @@ fn global_options_are_accepted_in_any_position() {
     assert_eq!(wait(&["group", "online", "SQL", "--wait"]), Some((Some(60), false)));
     assert_eq!(wait(&["group", "online", "SQL", "--wait", "5", "--json"]), Some((Some(5), true)));
     assert_eq!(wait(&["--json", "--wait=5", "status"]), Some((Some(5), true)));
-    assert_eq!(wait(&["group", "online", "SQL", "--wait", "done"]), Some((Some(args::WAIT_FOREVER), false)));
+    assert_eq!(
+        wait(&["group", "online", "SQL", "--wait", "done"]),
+        Some((Some(args::WAIT_FOREVER), false))
+    );
 }
 
 #[test]
@@ -208,26 +223,53 @@ fn invalid_arguments_are_rejected() {
     let kind = |line: &[&str]| parse(line).err().map(|e| e.kind());
     assert_eq!(kind(&["explode"]), Some(ErrorKind::InvalidSubcommand));
     assert_eq!(kind(&["node", "pause"]), Some(ErrorKind::MissingRequiredArgument));
-    assert_eq!(kind(&["node", "pause", "n1", "--target", "n2"]), Some(ErrorKind::MissingRequiredArgument));
-    assert_eq!(kind(&["resource", "create", "IP", "--group", "SQL"]), Some(ErrorKind::MissingRequiredArgument));
+    assert_eq!(
+        kind(&["node", "pause", "n1", "--target", "n2"]),
+        Some(ErrorKind::MissingRequiredArgument)
+    );
+    assert_eq!(
+        kind(&["resource", "create", "IP", "--group", "SQL"]),
+        Some(ErrorKind::MissingRequiredArgument)
+    );
     assert_eq!(kind(&["lab", "restore"]), Some(ErrorKind::MissingRequiredArgument));
-    assert_eq!(kind(&["quorum", "set", "--node-majority", "--disk-only", "D"]), Some(ErrorKind::ArgumentConflict));
-    assert_eq!(kind(&["quorum", "set", "--node-majority", "--path", "P"]), Some(ErrorKind::ArgumentConflict));
+    assert_eq!(
+        kind(&["quorum", "set", "--node-majority", "--disk-only", "D"]),
+        Some(ErrorKind::ArgumentConflict)
+    );
+    assert_eq!(
+        kind(&["quorum", "set", "--node-majority", "--path", "P"]),
+        Some(ErrorKind::ArgumentConflict)
+    );
     assert_eq!(kind(&["quorum", "set", "--max-log-size", "0"]), Some(ErrorKind::ValueValidation));
-    assert_eq!(kind(&["quorum", "set", "--max-log-size", "4194304"]), Some(ErrorKind::ValueValidation));
-    assert_eq!(kind(&["node", "start", "n1", "--force-quorum", "--prevent-quorum"]), Some(ErrorKind::ArgumentConflict));
+    assert_eq!(
+        kind(&["quorum", "set", "--max-log-size", "4194304"]),
+        Some(ErrorKind::ValueValidation)
+    );
+    assert_eq!(
+        kind(&["node", "start", "n1", "--force-quorum", "--prevent-quorum"]),
+        Some(ErrorKind::ArgumentConflict)
+    );
     assert_eq!(kind(&["demo", "--nodes", "0"]), Some(ErrorKind::ValueValidation));
-    assert_eq!(kind(&["demo", "--nodes", "2", "--node", "east"]), Some(ErrorKind::ArgumentConflict));
+    assert_eq!(
+        kind(&["demo", "--nodes", "2", "--node", "east"]),
+        Some(ErrorKind::ArgumentConflict)
+    );
     assert_eq!(kind(&["up", "--name", "../elsewhere"]), Some(ErrorKind::ValueValidation));
     assert_eq!(kind(&["up", "--detach"]), None);
-    assert_eq!(kind(&["group", "move", "SQL", "n2", "--node", "n3"]), Some(ErrorKind::ArgumentConflict));
+    assert_eq!(
+        kind(&["group", "move", "SQL", "n2", "--node", "n3"]),
+        Some(ErrorKind::ArgumentConflict)
+    );
     assert_eq!(kind(&["status", "--wait", "soon"]), Some(ErrorKind::ValueValidation));
 }
 
 #[test]
 fn exit_codes_are_the_win32_code_where_it_fits() {
     let code = |code| exit_code(&state_not_reached(code, String::new()));
-    assert_eq!((code(5), code(87), code(255), code(256), code(5071), code(0)), (5, 87, 255, 1, 1, 1));
+    assert_eq!(
+        (code(5), code(87), code(255), code(256), code(5071), code(0)),
+        (5, 87, 255, 1, 1, 1)
+    );
     assert_eq!(exit_code(&usage_error("")), 2);
 }
 
@@ -239,17 +281,24 @@ fn unknown_outcome_exits_with_124() {
         fake.drop_responses();
         let server = TestServer::start(&fake).await;
         let run_failing = async |args: &[&str]| {
-            let line = ["cluster", "--cluster", &server.url].into_iter().chain(args.iter().copied());
+            let line =
+                ["cluster", "--cluster", &server.url].into_iter().chain(args.iter().copied());
             let cluster = Cluster::try_parse_from(line).expect("a valid command line");
             let out = Box::new(std::io::sink());
             let session =
-                crate::Session::with_token(&server.url, TOKEN.into(), &cluster.common, out).expect("a valid address");
-            let error = crate::execute(&session, cluster.command).await.expect_err("the command fails");
+                crate::Session::with_token(&server.url, TOKEN.into(), &cluster.common, out)
+                    .expect("a valid address");
+            let error =
+                crate::execute(&session, cluster.command).await.expect_err("the command fails");
             (exit_code(&error), error.to_string())
         };
         let (code, text) = run_failing(&["group", "create", "New"]).await;
         assert_eq!(code, 124, "{text}");
-        assert!(text.contains("may have taken effect") && text.contains("Check with: cluster group list"), "{text}");
+        assert!(
+            text.contains("may have taken effect")
+                && text.contains("Check with: cluster group list"),
+            "{text}"
+        );
         let (code, text) = run_failing(&["group", "show", "Nobody"]).await;
         assert_eq!(code, 1, "a refusal: {text}");
     });

@@ -1,11 +1,11 @@
-//! Typical cluster.exe command lines, ordered as in a script that sets up, uses and deletes a group, each with its
-//! translation and how closely that matches the real tool.
+//! Typical cluster.exe command lines, ordered as in a script that sets up, uses and deletes a
+//! group, each with its translation and how closely that matches the real tool.
 
 /// How closely a command line behaves as it does with cluster.exe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compatibility {
-    /// It does the same, waits as long, and prints the columns of the real tool where it has any; it is also refused where the real
-    /// tool refuses it.
+    /// It does the same, waits as long, and prints the columns of the real tool where it has any;
+    /// it is also refused where the real tool refuses it.
     Same,
     /// It works, with the difference described.
     Differs(&'static str),
@@ -25,7 +25,11 @@ const fn same(line: &'static str, translation: &'static str) -> LegacyLine {
     LegacyLine { line, translation, compatibility: Compatibility::Same }
 }
 
-const fn differs(line: &'static str, translation: &'static str, difference: &'static str) -> LegacyLine {
+const fn differs(
+    line: &'static str,
+    translation: &'static str,
+    difference: &'static str,
+) -> LegacyLine {
     LegacyLine { line, translation, compatibility: Compatibility::Differs(difference) }
 }
 
@@ -62,7 +66,8 @@ pub const LINES: &[LegacyLine] = &[
     same("group \"SQL Group\" /prop", "group properties \"SQL Group\""),
     same("group \"SQL Group\" /prop:AutoFailbackType", "group properties \"SQL Group\" AutoFailbackType"),
     same("group \"SQL Group\" /prop AutoFailbackType=1", "group properties \"SQL Group\" AutoFailbackType=1"),
-    same("group \"SQL Group\" /prop AutoFailbackType=1 FailbackWindowStart=2 FailbackWindowEnd=4", "group properties \"SQL Group\" AutoFailbackType=1 FailbackWindowStart=2 FailbackWindowEnd=4"),
+    same("group \"SQL Group\" /prop AutoFailbackType=1 FailbackWindowStart=2 FailbackWindowEnd=4", "group \
+        properties \"SQL Group\" AutoFailbackType=1 FailbackWindowStart=2 FailbackWindowEnd=4"),
     same("group \"SQL Group\" /prop FailoverThreshold=5:DWORD", "group properties \"SQL Group\" FailoverThreshold:REG_DWORD=5"),
     same("group \"SQL Group\" /prop AntiAffinityClassNames=\"SQL;DB\"", "group properties \"SQL Group\" AntiAffinityClassNames=SQL;DB"),
     same("group \"SQL Group\" /prop AntiAffinityClassNames=SQL,DB:MULTISTR", "group properties \"SQL Group\" AntiAffinityClassNames:REG_MULTI_SZ=SQL,DB"),
@@ -71,7 +76,8 @@ pub const LINES: &[LegacyLine] = &[
     same("group \"SQL Group\" /setowners:n1,n2", "group owners \"SQL Group\" n1 n2"),
     same("group \"SQL Group\" /listowners", "group owners \"SQL Group\""),
     same("res \"SQL IP\" /create /group:\"SQL Group\" /type:\"IP Address\"", "resource create \"SQL IP\" --group \"SQL Group\" --type \"IP Address\""),
-    same("res \"SQL IP\" /priv Address=127.9.9.9:STR SubnetMask=255.0.0.0:STR Network=\"Cluster Network 1\":STR EnableNetBIOS=1:DWORD", "resource params \"SQL IP\" Address:REG_SZ=127.9.9.9 SubnetMask:REG_SZ=255.0.0.0 \"Network:REG_SZ=Cluster Network 1\" EnableNetBIOS:REG_DWORD=1"),
+    same("res \"SQL IP\" /priv Address=127.9.9.9:STR SubnetMask=255.0.0.0:STR Network=\"Cluster \
+        Network 1\":STR EnableNetBIOS=1:DWORD", "resource params \"SQL IP\" Address:REG_SZ=127.9.9.9 SubnetMask:REG_SZ=255.0.0.0 \"Network:REG_SZ=Cluster Network 1\" EnableNetBIOS:REG_DWORD=1"),
     same("res \"SQL IP\" /priv", "resource params \"SQL IP\""),
     same("res \"SQL IP\" /priv:Address", "resource params \"SQL IP\" Address"),
     same("res \"SQL Name\" /create /group:\"SQL Group\" /type:\"Network Name\"", "resource create \"SQL Name\" --group \"SQL Group\" --type \"Network Name\""),
@@ -79,12 +85,16 @@ pub const LINES: &[LegacyLine] = &[
     same("res \"SQL Name\" /adddep:\"SQL IP\"", "resource add-dependency \"SQL Name\" \"SQL IP\""),
     same("res \"SQL Name\" /listdep", "resource depend \"SQL Name\""),
     same("res \"SQL Name\" /setdep:\"([SQL IP])\"", "resource depend \"SQL Name\" \"([SQL IP])\""),
-    same("res \"SQL App\" /create /group:\"SQL Group\" /type:\"Generic Application\" /separate", "resource create \"SQL App\" --group \"SQL Group\" --type \"Generic Application\" --separate-monitor"),
+    same("res \"SQL App\" /create /group:\"SQL Group\" /type:\"Generic Application\" /separate", "resource \
+        create \"SQL App\" --group \"SQL Group\" --type \"Generic Application\" \
+        --separate-monitor"),
     same("res \"SQL App\" /priv CommandLine=\"/bin/sleep 1000\" CurrentDirectory=\"/tmp\"", "resource params \"SQL App\" \"CommandLine=/bin/sleep 1000\" CurrentDirectory=/tmp"),
-    same("res \"SQL App\" /privproperties CommandLine=\"/bin/sleep 1000\":STR InteractWithDesktop=0:DWORD", "resource params \"SQL App\" \"CommandLine:REG_SZ=/bin/sleep 1000\" InteractWithDesktop:REG_DWORD=0"),
+    same("res \"SQL App\" /privproperties CommandLine=\"/bin/sleep 1000\":STR \
+        InteractWithDesktop=0:DWORD", "resource params \"SQL App\" \"CommandLine:REG_SZ=/bin/sleep 1000\" InteractWithDesktop:REG_DWORD=0"),
     same("res \"SQL App\" /adddependency:\"SQL Name\"", "resource add-dependency \"SQL App\" \"SQL Name\""),
     same("res \"SQL App\" /prop RestartAction=1", "resource properties \"SQL App\" RestartAction=1"),
-    same("res \"SQL App\" /prop RestartThreshold=5:DWORD RestartPeriod=900000:DWORD", "resource properties \"SQL App\" RestartThreshold:REG_DWORD=5 RestartPeriod:REG_DWORD=900000"),
+    same("res \"SQL App\" /prop RestartThreshold=5:DWORD RestartPeriod=900000:DWORD", "resource \
+        properties \"SQL App\" RestartThreshold:REG_DWORD=5 RestartPeriod:REG_DWORD=900000"),
     same("res \"SQL App\" /prop Description=\"My application\"", "resource properties \"SQL App\" \"Description=My application\""),
     same("res \"SQL App\" /prop:RestartAction", "resource properties \"SQL App\" RestartAction"),
     same("group \"SQL Group\" /online /wait:30", "group online \"SQL Group\" --wait 30"),
@@ -112,7 +122,8 @@ pub const LINES: &[LegacyLine] = &[
     differs("restype", "restype list", "has the names in the order of Get-ClusterResourceType"),
     differs("resourcetype /list", "restype list", "has the names in the order of Get-ClusterResourceType"),
     same("restype \"Generic Application\" /prop", "restype properties \"Generic Application\""),
-    same("restype \"My Type\" /create /dll:mytype.dll /type:\"My Type\" /isalive:60000 /looksalive:5000", "restype register \"My Type\" --dll mytype.dll --display \"My Type\" --is-alive 60000 --looks-alive 5000"),
+    same("restype \"My Type\" /create /dll:mytype.dll /type:\"My Type\" /isalive:60000 \
+        /looksalive:5000", "restype register \"My Type\" --dll mytype.dll --display \"My Type\" --is-alive 60000 --looks-alive 5000"),
     same("restype \"My Type\" /delete /type", "restype unregister \"My Type\""),
     differs("restype \"Generic Application\" /listowners", "node list", "lists all nodes, because every node can host every type"),
     same("network", "network list"),

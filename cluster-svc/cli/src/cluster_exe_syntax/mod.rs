@@ -1,12 +1,12 @@
 //! Translates cluster.exe syntax (reference 10.1) into the current one.
 //!
-//! `cluster group "SQL" /moveto:n2` becomes `cluster group move SQL --node n2`. The translation is a table (`option_table`):
-//! one row per option, with its abbreviation in square brackets as the old help text wrote it. The result is an
-//! ordinary argument list that clap parses, so both syntaxes end in the same commands. `example_lines` lists typical lines
-//! of old scripts.
+//! `cluster group "SQL" /moveto:n2` becomes `cluster group move SQL --node n2`. The translation is
+//! a table (`option_table`): one row per option, with its abbreviation in square brackets as the
+//! old help text wrote it. The result is an ordinary argument list that clap parses, so both
+//! syntaxes end in the same commands. `example_lines` lists typical lines of old scripts.
 //!
-//! The word after the noun selects the syntax: a current verb means the current syntax, anything else the old one. An
-//! object named like a verb requires the current syntax.
+//! The word after the noun selects the syntax: a current verb means the current syntax, anything
+//! else the old one. An object named like a verb requires the current syntax.
 
 use std::ffi::OsString;
 
@@ -46,15 +46,19 @@ pub struct Translated {
     pub is_legacy: bool,
 }
 
-/// Translates an argument list (without the program name) from cluster.exe syntax into the current one. `None` if it is
-/// not in that syntax.
+/// Translates an argument list (without the program name) from cluster.exe syntax into the current
+/// one. `None` if it is not in that syntax.
 ///
 /// `verbs` returns the current verbs of a noun, and all nouns for "".
 ///
 /// # Errors
 /// An option is unknown, unsupported, or lacks its value.
-pub fn translate(arguments: &[String], verbs: impl Fn(&str) -> Vec<String>) -> Option<Result<Translated>> {
-    let cluster = arguments.first().and_then(|first| leading_cluster_name(first, &arguments[1..], &verbs));
+pub fn translate(
+    arguments: &[String],
+    verbs: impl Fn(&str) -> Vec<String>,
+) -> Option<Result<Translated>> {
+    let cluster =
+        arguments.first().and_then(|first| leading_cluster_name(first, &arguments[1..], &verbs));
     let rest = &arguments[usize::from(cluster.is_some())..];
     // "." is the local cluster, which is discovered without a name.
     let cluster_args: Vec<String> = cluster
@@ -63,10 +67,14 @@ pub fn translate(arguments: &[String], verbs: impl Fn(&str) -> Vec<String>) -> O
         .into_iter()
         .flatten()
         .collect();
-    let with_cluster =
-        |args: Vec<String>, is_legacy| Translated { args: [cluster_args.clone(), args].concat(), is_legacy };
+    let with_cluster = |args: Vec<String>, is_legacy| Translated {
+        args: [cluster_args.clone(), args].concat(),
+        is_legacy,
+    };
     let untranslated = || cluster.is_some().then(|| Ok(with_cluster(rest.to_vec(), false)));
-    let Some(first) = rest.first() else { return cluster.is_some().then(|| Err(anyhow!(NO_OBJECT))) };
+    let Some(first) = rest.first() else {
+        return cluster.is_some().then(|| Err(anyhow!(NO_OBJECT)));
+    };
     let Some(noun) = (if first.starts_with('/') { Some("") } else { current_noun(first) }) else {
         return untranslated();
     };
@@ -84,14 +92,19 @@ pub fn translate(arguments: &[String], verbs: impl Fn(&str) -> Vec<String>) -> O
     }
 }
 
-/// The cluster that a line begins with: `/cluster:NAME`, or a name before a noun. A cluster named like a noun needs the
-/// first form.
-fn leading_cluster_name<'a>(first: &'a str, after: &[String], verbs: impl Fn(&str) -> Vec<String>) -> Option<&'a str> {
+/// The cluster that a line begins with: `/cluster:NAME`, or a name before a noun. A cluster named
+/// like a noun needs the first form.
+fn leading_cluster_name<'a>(
+    first: &'a str,
+    after: &[String],
+    verbs: impl Fn(&str) -> Vec<String>,
+) -> Option<&'a str> {
     if let Some(name) = strip_option(first, "cluster") {
         return Some(name);
     }
-    let is_command =
-        |arg: &str| arg.starts_with('/') || current_noun(arg).is_some() || verbs("").iter().any(|v| v == arg);
+    let is_command = |arg: &str| {
+        arg.starts_with('/') || current_noun(arg).is_some() || verbs("").iter().any(|v| v == arg)
+    };
     let is_followed = after.first().is_some_and(|next| is_command(next));
     let is_name = first == "." || (!first.starts_with('-') && !is_command(first) && is_followed);
     is_name.then_some(first)
@@ -122,7 +135,8 @@ const SWITCHES: &[(&str, &str)] = &[
 /// Nouns whose verbs have such switches.
 const NOUNS_WITH_SWITCHES: &[&str] = &["node", "quorum"];
 
-/// Translates the switches of Start-ClusterNode and Set-ClusterQuorum into options, as in `cluster node start n1 -FQ`.
+/// Translates the switches of Start-ClusterNode and Set-ClusterQuorum into options, as in
+/// `cluster node start n1 -FQ`.
 #[must_use]
 pub fn translate_cmdlet_switches(arguments: Vec<OsString>) -> Vec<OsString> {
     let has_noun = arguments.iter().any(|a| NOUNS_WITH_SWITCHES.iter().any(|noun| a == noun));
@@ -130,7 +144,9 @@ pub fn translate_cmdlet_switches(arguments: Vec<OsString>) -> Vec<OsString> {
         return arguments;
     }
     let translate_switch = |arg: OsString| {
-        let found = arg.to_str().and_then(|w| SWITCHES.iter().find(|(switch, _)| wolfden_api::names::same(switch, w)));
+        let found = arg
+            .to_str()
+            .and_then(|w| SWITCHES.iter().find(|(switch, _)| wolfden_api::names::same(switch, w)));
         found.map_or(arg, |(_, option)| OsString::from(option))
     };
     arguments.into_iter().map(translate_switch).collect()
@@ -148,15 +164,24 @@ fn strip_option<'a>(arg: &'a str, name: &str) -> Option<&'a str> {
     wolfden_api::names::same(option, name).then_some(value)
 }
 
-/// The error message for a surplus argument: either an unknown verb or an unquoted name with spaces.
-fn unexpected_argument_message(noun: &str, name: Option<&str>, args: &[String], arg: &str) -> String {
+/// The error message for a surplus argument: either an unknown verb or an unquoted name with
+/// spaces.
+fn unexpected_argument_message(
+    noun: &str,
+    name: Option<&str>,
+    args: &[String],
+    arg: &str,
+) -> String {
     match name {
         Some(verb @ ("add" | "kill" | "freeze" | "thaw")) if noun == "node" => {
-            format!("`cluster node` has no subcommand '{verb}'. In a lab, use `cluster lab {verb} {arg}`.")
+            format!(
+                "`cluster node` has no subcommand '{verb}'. In a lab, use `cluster lab {verb} \
+                 {arg}`."
+            )
         }
         Some(verb) if !args.iter().any(|arg| arg.starts_with('/')) => format!(
-            "'{arg}' was not expected here: `cluster {noun}` has no subcommand '{verb}' (see `cluster {noun} \
-             --help`). Names with spaces need quotation marks."
+            "'{arg}' was not expected here: `cluster {noun}` has no subcommand '{verb}' (see \
+             `cluster {noun} --help`). Names with spaces need quotation marks."
         ),
         _ => format!("'{arg}' was not expected here. Names with spaces need quotation marks."),
     }
@@ -167,7 +192,8 @@ fn translate_after_noun(noun: &'static str, args: &[String]) -> Result<Vec<Strin
     let mut line = LegacyCommand { noun, ..LegacyCommand::default() };
     for arg in args {
         if let Some(option) = arg.strip_prefix('/') {
-            let (option, value) = option.split_once(':').map_or((option, None), |(o, v)| (o, Some(v)));
+            let (option, value) =
+                option.split_once(':').map_or((option, None), |(o, v)| (o, Some(v)));
             line.add_option(option, value)?;
         } else if line.verb.is_some() && arg.contains('=') {
             line.assignments.push(translate_assignment(arg)?);
@@ -213,7 +239,9 @@ impl<'a> LegacyCommand<'a> {
             return Ok(());
         }
         match find_option(self.noun, option)?.translation {
-            Translation::Append(args) => self.extra_options.extend(fill_template(args, None, value)),
+            Translation::Append(args) => {
+                self.extra_options.extend(fill_template(args, None, value))
+            }
             Translation::Unsupported(reason) => {
                 bail!("The cluster.exe option /{option} is not supported. {reason}");
             }
@@ -227,7 +255,9 @@ impl<'a> LegacyCommand<'a> {
                 if self.verb.is_some() {
                     bail!("/{option}: specify only one action at a time.");
                 }
-                if let (Translation::VerbWithValue(_, description), None | Some("")) = (translation, value) {
+                if let (Translation::VerbWithValue(_, description), None | Some("")) =
+                    (translation, value)
+                {
                     bail!("/{option} needs {description}: /{option}:VALUE.");
                 }
                 self.verb = Some((translation, value));
@@ -252,7 +282,9 @@ impl<'a> LegacyCommand<'a> {
         let (translation, value) = self.verb.unwrap_or((default, None));
         let mut wait = self.wait;
         let template = match translation {
-            Translation::Verb(args) | Translation::VerbWithValue(args, _) | Translation::FullCommand(args) => args,
+            Translation::Verb(args)
+            | Translation::VerbWithValue(args, _)
+            | Translation::FullCommand(args) => args,
             Translation::VerbWithWait(args, default) => {
                 wait = wait.or(Some(default));
                 args
@@ -283,13 +315,23 @@ impl<'a> LegacyCommand<'a> {
         let wait = wait.into_iter().flat_map(|seconds| ["--wait".to_owned(), seconds.to_owned()]);
         let noun_arg = noun_arg.filter(|_| !matches!(translation, Translation::FullCommand(_)));
         let args = fill_template(template, self.name.as_deref(), value);
-        Ok(noun_arg.into_iter().chain(args).chain(self.extra_options).chain(wait).chain(self.assignments).collect())
+        Ok(noun_arg
+            .into_iter()
+            .chain(args)
+            .chain(self.extra_options)
+            .chain(wait)
+            .chain(self.assignments)
+            .collect())
     }
 
     /// Adds the properties named in `/prop:Name,Name`, to be shown or reset.
     fn add_named_properties(&mut self, value: Option<&str>) -> Result<()> {
         let suffix = if self.use_default { "=" } else { "" };
-        let names = value.into_iter().flat_map(|names| names.split(',')).map(str::trim).filter(|name| !name.is_empty());
+        let names = value
+            .into_iter()
+            .flat_map(|names| names.split(','))
+            .map(str::trim)
+            .filter(|name| !name.is_empty());
         let before = self.assignments.len();
         self.assignments.extend(names.map(|name| format!("{name}{suffix}")));
         if self.use_default && self.assignments.len() == before {
@@ -298,7 +340,8 @@ impl<'a> LegacyCommand<'a> {
         Ok(())
     }
 
-    /// Supplies a missing object name: `NODE/NETWORK` for an interface, or all objects when properties are only shown.
+    /// Supplies a missing object name: `NODE/NETWORK` for an interface, or all objects when
+    /// properties are only shown.
     fn infer_name(&mut self) -> Result<()> {
         if self.name.is_some() || self.noun.is_empty() {
             return Ok(());
@@ -327,15 +370,21 @@ fn find_option(noun: &str, option: &str) -> Result<&'static OptionRow> {
     };
     let rows = || TABLE.iter().filter(|row| row.noun == noun);
     // An exact row first: /type is not an abbreviation of anything.
-    rows().find(|row| row.option == option_lower).or_else(|| rows().find(matches)).ok_or_else(|| {
-        let supported: Vec<&str> =
-            rows().filter(|r| !matches!(r.translation, Translation::Unsupported(_))).map(|r| r.option).collect();
-        let command = if noun.is_empty() { "cluster".to_owned() } else { format!("cluster {noun}") };
-        anyhow!("{command} has no option /{option}. Valid options: /{}.", supported.join(" /"))
-    })
+    rows().find(|row| row.option == option_lower).or_else(|| rows().find(matches)).ok_or_else(
+        || {
+            let supported: Vec<&str> = rows()
+                .filter(|r| !matches!(r.translation, Translation::Unsupported(_)))
+                .map(|r| r.option)
+                .collect();
+            let command =
+                if noun.is_empty() { "cluster".to_owned() } else { format!("cluster {noun}") };
+            anyhow!("{command} has no option /{option}. Valid options: /{}.", supported.join(" /"))
+        },
+    )
 }
 
-/// Substitutes name and value into an argument template. Without a value, `$` and the option before it are omitted.
+/// Substitutes name and value into an argument template. Without a value, `$` and the option before
+/// it are omitted.
 fn fill_template(template: &[&str], name: Option<&str>, value: Option<&str>) -> Vec<String> {
     let value = value.filter(|v| !v.is_empty());
     let mut filled: Vec<String> = Vec::new();
@@ -356,7 +405,8 @@ fn fill_template(template: &[&str], name: Option<&str>, value: Option<&str>) -> 
 /// The text of `/?`: the options of a noun, each with its equivalent in the current syntax.
 #[must_use]
 pub fn help(noun: &str) -> String {
-    let object = if noun.is_empty() { String::new() } else { format!(" {} [\"NAME\"]", legacy_noun(noun)) };
+    let object =
+        if noun.is_empty() { String::new() } else { format!(" {} [\"NAME\"]", legacy_noun(noun)) };
     let mut text = format!("cluster [[/cluster:]CLUSTER]{object} /OPTION [/wait[:SECONDS]]\n\n");
     if noun.is_empty() {
         let nouns: Vec<&str> = NOUNS.iter().map(|(old, _)| *old).collect();
@@ -394,7 +444,9 @@ fn translate_assignment(arg: &str) -> Result<String> {
         if wolfden_api::names::same(kind, "SECURITY") {
             bail!("Security descriptors cannot be given as text.");
         }
-        if let Some((_, current)) = TYPES.iter().find(|(old, _)| wolfden_api::names::same(old, kind)) {
+        if let Some((_, current)) =
+            TYPES.iter().find(|(old, _)| wolfden_api::names::same(old, kind))
+        {
             return Ok(format!("{name}:{current}={bare_value}"));
         }
     }

@@ -3,17 +3,22 @@
 /// How an option of cluster.exe is translated.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Translation {
-    /// A verb with its argument template. `$` stands for the option's value; without a value, arguments containing it
-    /// are omitted.
+    /// A verb with its argument template. `$` stands for the option's value; without a value,
+    /// arguments containing it are omitted.
     Verb(&'static [&'static str]),
-    /// Like `Verb`, but the value is required. The second field describes the value, for the error message.
+    /// Like `Verb`, but the value is required. The second field describes the value, for the error
+    /// message.
     VerbWithValue(&'static [&'static str], &'static str),
     /// Like `Verb`, with a default for `--wait`.
     VerbWithWait(&'static [&'static str], &'static str),
     /// Like `Verb`, with the template selected by a value of `on`, `off` or none.
-    Switch { on: &'static [&'static str], off: &'static [&'static str], show: &'static [&'static str] },
-    /// Like `Verb`, followed by the `Name=Value` arguments, or by the property names in the value, which are then
-    /// shown.
+    Switch {
+        on: &'static [&'static str],
+        off: &'static [&'static str],
+        show: &'static [&'static str],
+    },
+    /// Like `Verb`, followed by the `Name=Value` arguments, or by the property names in the value,
+    /// which are then shown.
     Assign(&'static [&'static str]),
     /// `set` if the option has a value or other options are added; `show` if it stands alone.
     SetOrShow { set: &'static [&'static str], show: &'static [&'static str] },
@@ -24,16 +29,24 @@ pub(super) enum Translation {
     /// Not supported; with the reason or an alternative.
     Unsupported(&'static str),
 }
-use Translation::{Append, Assign, FullCommand, SetOrShow, Switch, Unsupported, Verb, VerbWithValue, VerbWithWait};
+use Translation::{
+    Append, Assign, FullCommand, SetOrShow, Switch, Unsupported, Verb, VerbWithValue, VerbWithWait,
+};
 
 impl Translation {
     /// The help text: the equivalent command, or why there is none.
     pub(super) fn help_text(self, noun: &str) -> String {
         let format_command = |template: &[&str]| {
-            let template =
-                template.iter().map(|arg| arg.replace(NAME, "NAME").replace("$,", "VALUES").replace('$', "VALUE"));
+            let template = template
+                .iter()
+                .map(|arg| arg.replace(NAME, "NAME").replace("$,", "VALUES").replace('$', "VALUE"));
             let noun = Some(noun.to_owned()).filter(|noun| !noun.is_empty());
-            ["cluster".to_owned()].into_iter().chain(noun).chain(template).collect::<Vec<_>>().join(" ")
+            ["cluster".to_owned()]
+                .into_iter()
+                .chain(noun)
+                .chain(template)
+                .collect::<Vec<_>>()
+                .join(" ")
         };
         match self {
             Verb(["exe", ..]) => "only in this syntax".to_owned(),
@@ -45,7 +58,11 @@ impl Translation {
             Assign(template) => format_command(template) + " [NAME=VALUE ...]",
             FullCommand(template) => format!(
                 "cluster {}",
-                template.join(" ").replace(NAME, "NAME").replace("$,", "VALUES").replace('$', "VALUE")
+                template
+                    .join(" ")
+                    .replace(NAME, "NAME")
+                    .replace("$,", "VALUES")
+                    .replace('$', "VALUE")
             ),
             Append(template) => format!("adds {}", template.join(" ").replace('$', "VALUE")),
             Unsupported(reason) => format!("not supported: {reason}"),
@@ -69,9 +86,10 @@ const fn row(noun: &'static str, option: &'static str, translation: Translation)
 }
 
 const NO_ADMIN_EXTENSIONS: &str = "Wolfden has no administration extensions.";
-const NO_CRYPTO: &str =
-    "Crypto checkpoints require a cryptographic service that exists only on Windows. Use a registry checkpoint.";
-const NO_FORMING: &str = "Create a cluster with `cluster up --nodes N --dir DIR` or `cluster node run`.";
+const NO_CRYPTO: &str = "Crypto checkpoints require a cryptographic service that exists only on \
+    Windows. Use a registry checkpoint.";
+const NO_FORMING: &str =
+    "Create a cluster with `cluster up --nodes N --dir DIR` or `cluster node run`.";
 
 /// Default wait time of cluster.exe for a move, in seconds.
 const MOVE_SECONDS: &str = "20";
@@ -111,7 +129,11 @@ pub(super) const TABLE: &[OptionRow] = &[
     row("group", "prop[erties]", Assign(&["properties", NAME])),
     row("group", "priv[properties]", PRIVATE),
     row("group", "listowners", Verb(&["owners", NAME])),
-    row("group", "setowners", VerbWithValue(&["owners", NAME, "$,"], "the nodes, separated by commas")),
+    row(
+        "group",
+        "setowners",
+        VerbWithValue(&["owners", NAME, "$,"], "the nodes, separated by commas"),
+    ),
     row("resource", "stat[us]", Verb(&["show", NAME])),
     row("resource", "list", Verb(&["list"])),
     row("resource", "create", Verb(&["create", NAME])),
@@ -131,8 +153,16 @@ pub(super) const TABLE: &[OptionRow] = &[
     row("resource", "off[line]", VerbWithWait(&["offline", NAME], WAIT_UNTIL_DONE)),
     row("resource", "listdep[endencies]", Verb(&["depend", NAME])),
     row("resource", "adddep[endency]", VerbWithValue(&["add-dependency", NAME, "$"], "a resource")),
-    row("resource", "removedep[endency]", VerbWithValue(&["remove-dependency", NAME, "$"], "a resource")),
-    row("resource", "setdep[endency]", VerbWithValue(&["depend", NAME, "$"], "an expression such as \"[a] and [b]\"")),
+    row(
+        "resource",
+        "removedep[endency]",
+        VerbWithValue(&["remove-dependency", NAME, "$"], "a resource"),
+    ),
+    row(
+        "resource",
+        "setdep[endency]",
+        VerbWithValue(&["depend", NAME, "$"], "an expression such as \"[a] and [b]\""),
+    ),
     row(
         "resource",
         "maint[enancemode]",
@@ -147,7 +177,11 @@ pub(super) const TABLE: &[OptionRow] = &[
         "addcheck[points]",
         VerbWithValue(&["add-checkpoint", NAME, "$,"], "registry keys, separated by commas"),
     ),
-    row("resource", "removecheck[points]", VerbWithValue(&["remove-checkpoint", NAME, "$"], "a registry key")),
+    row(
+        "resource",
+        "removecheck[points]",
+        VerbWithValue(&["remove-checkpoint", NAME, "$"], "a registry key"),
+    ),
     row("resource", "check[points]", Verb(&["checkpoints", NAME])),
     row("resource", "addcryptocheck[points]", Unsupported(NO_CRYPTO)),
     row("resource", "removecryptocheck[points]", Unsupported(NO_CRYPTO)),
@@ -182,7 +216,11 @@ pub(super) const TABLE: &[OptionRow] = &[
     row("log", "span[minutes]", Append(&["--span", "$"])),
     row("log", "size", FullCommand(&["properties", "ClusterLogSize=$"])),
     row("log", "level", FullCommand(&["properties", "ClusterLogLevel=$"])),
-    row("", "quorum[resource]", SetOrShow { set: &["quorum", "set", "--resource", "$"], show: &["quorum", "show"] }),
+    row(
+        "",
+        "quorum[resource]",
+        SetOrShow { set: &["quorum", "set", "--resource", "$"], show: &["quorum", "show"] },
+    ),
     row("", "path", Append(&["--path", "$"])),
     row("", "maxlogsize", Append(&["--max-log-size", "$"])),
     row("", "stat[us]", Verb(&["status"])),
@@ -190,7 +228,13 @@ pub(super) const TABLE: &[OptionRow] = &[
     row("", "ver[sion]", Verb(&["exe", "version"])),
     row("", "list", Verb(&["exe", "list"])),
     row("", "create", Unsupported(NO_FORMING)),
-    row("", "add[nodes]", Unsupported("Run this command on the new node: `cluster node join TOKEN --listen ADDRESS`.")),
+    row(
+        "",
+        "add[nodes]",
+        Unsupported(
+            "Run this command on the new node: `cluster node join TOKEN --listen ADDRESS`.",
+        ),
+    ),
     row("", "ren[ame]", VerbWithValue(&["rename", "$"], "the new name")),
     row("", "listnetpri[ority]", FullCommand(&["network", "priority"])),
     row("", "setnetpri[ority]", FullCommand(&["network", "priority", "$,"])),
@@ -198,7 +242,11 @@ pub(super) const TABLE: &[OptionRow] = &[
     row("", "priv[properties]", Assign(&["params"])),
     row("", "regext", Unsupported(NO_ADMIN_EXTENSIONS)),
     row("", "unregext", Unsupported(NO_ADMIN_EXTENSIONS)),
-    row("", "setfail[ureactions]", Unsupported("The lab or your service manager restarts the service.")),
+    row(
+        "",
+        "setfail[ureactions]",
+        Unsupported("The lab or your service manager restarts the service."),
+    ),
     row("", "regadminext", Unsupported(NO_ADMIN_EXTENSIONS)),
     row("", "unregadminext", Unsupported(NO_ADMIN_EXTENSIONS)),
 ];

@@ -10,8 +10,9 @@ use crate::subcommand_names;
 /// Asserts that the legacy line translates to `current`, and that clap accepts that.
 #[track_caller]
 fn check(legacy: &str, current: &str) {
-    let translated =
-        translate(&split_args(legacy), subcommand_names).expect("cluster.exe syntax").expect("a supported option");
+    let translated = translate(&split_args(legacy), subcommand_names)
+        .expect("cluster.exe syntax")
+        .expect("a supported option");
     assert_eq!(translated.args, split_args(current), "cluster {legacy}");
     let line = std::iter::once("cluster".to_owned()).chain(translated.args);
     Cluster::try_parse_from(line).unwrap_or_else(|error| panic!("cluster {current}: {error}"));
@@ -58,7 +59,10 @@ fn legacy_lines_translate_to_current_syntax() {
         ("res Disk /prop", "resource properties Disk"),
         ("res Disk /priv", "resource params Disk"),
         ("res IP /priv Address=10.0.0.1:STR", "resource params IP Address:REG_SZ=10.0.0.1"),
-        ("res IP /priv Address=10.0.0.1 EnableDhcp=0", "resource params IP Address=10.0.0.1 EnableDhcp=0"),
+        (
+            "res IP /priv Address=10.0.0.1 EnableDhcp=0",
+            "resource params IP Address=10.0.0.1 EnableDhcp=0",
+        ),
         (
             "res Disk /create /group:SQL /type:\"Physical Disk\" /separate",
             "resource create Disk --group SQL --type \"Physical Disk\" --separate-monitor",
@@ -75,12 +79,17 @@ fn legacy_lines_translate_to_current_syntax() {
         ("res Name /adddep:IP", "resource add-dependency Name IP"),
         ("res Name /removedependency:IP", "resource remove-dependency Name IP"),
         ("res Name /listdep", "resource depend Name"),
-        ("res Name /setdep:\"([a] or [b]) and [c]\"", "resource depend Name \"([a] or [b]) and [c]\""),
+        (
+            "res Name /setdep:\"([a] or [b]) and [c]\"",
+            "resource depend Name \"([a] or [b]) and [c]\"",
+        ),
         ("restype /list", "restype list"),
         ("resourcetype \"Generic Script\"", "restype show \"Generic Script\""),
         (
-            "restype Hello /create /dll:hello.so /type:\"Hello type\" /isalive:1000 /looksalive:500",
-            "restype register Hello --dll hello.so --display \"Hello type\" --is-alive 1000 --looks-alive 500",
+            "restype Hello /create /dll:hello.so /type:\"Hello type\" /isalive:1000 \
+             /looksalive:500",
+            "restype register Hello --dll hello.so --display \"Hello type\" --is-alive 1000 \
+             --looks-alive 500",
         ),
         ("restype Hello /delete", "restype unregister Hello"),
         ("restype Hello /prop", "restype properties Hello"),
@@ -99,7 +108,10 @@ fn legacy_lines_translate_to_current_syntax() {
         ("/listnetpriority", "network priority"),
         ("/setnetpri:LAN,WAN", "network priority LAN WAN"),
         ("res Disk /addcheck:Software\\X", "resource add-checkpoint Disk Software\\X"),
-        ("res Disk /addcheckpoints:Software\\X,Software\\Y", "resource add-checkpoint Disk Software\\X Software\\Y"),
+        (
+            "res Disk /addcheckpoints:Software\\X,Software\\Y",
+            "resource add-checkpoint Disk Software\\X Software\\Y",
+        ),
         ("res Disk /removecheckpoints:Software\\X", "resource remove-checkpoint Disk Software\\X"),
         ("res Disk /check", "resource checkpoints Disk"),
         ("/quorum", "quorum show"),
@@ -125,7 +137,10 @@ fn legacy_lines_translate_to_current_syntax() {
             "--cluster http://127.0.0.1:9 group move SQL --node n2 --wait 20",
         ),
         ("/cluster:http://127.0.0.1:9 /quorum", "--cluster http://127.0.0.1:9 quorum show"),
-        ("/cluster:http://127.0.0.1:9 group move SQL", "--cluster http://127.0.0.1:9 group move SQL"),
+        (
+            "/cluster:http://127.0.0.1:9 group move SQL",
+            "--cluster http://127.0.0.1:9 group move SQL",
+        ),
         ("/cluster:http://127.0.0.1:9 status", "--cluster http://127.0.0.1:9 status"),
         ("http://127.0.0.1:9 node n1 /pause", "--cluster http://127.0.0.1:9 node pause n1"),
         (". group", "group list"),
@@ -136,7 +151,10 @@ fn legacy_lines_translate_to_current_syntax() {
         ("127.0.0.1:9 group list", "--cluster 127.0.0.1:9 group list"),
         ("/cluster:group group /status", "--cluster group group list"),
         ("log /g", "log --destination ."),
-        ("log /gen /copy:logs /span:15 /node:n1", "log --destination . --destination logs --span 15 --node n1"),
+        (
+            "log /gen /copy:logs /span:15 /node:n1",
+            "log --destination . --destination logs --span 15 --node n1",
+        ),
         ("log /size:400", "properties ClusterLogSize=400"),
         ("log /level", "properties ClusterLogLevel"),
         ("group SQL /prop:Priority,Name", "group properties SQL Priority Name"),
@@ -182,8 +200,9 @@ fn current_syntax_is_not_translated() {
 #[test]
 fn errors_name_the_offending_argument() {
     let check = |line: &str, expected: &str| {
-        let message =
-            translate(&split_args(line), subcommand_names).expect("cluster.exe syntax").expect_err("an invalid line");
+        let message = translate(&split_args(line), subcommand_names)
+            .expect("cluster.exe syntax")
+            .expect_err("an invalid line");
         assert!(message.to_string().contains(expected), "cluster {line}: {message}");
     };
     check("group SQL /moveto:n2 /online", "/online");
@@ -208,18 +227,26 @@ fn errors_name_the_offending_argument() {
 fn example_lines_translate_as_listed() {
     let mut mismatches = Vec::new();
     for legacy in example_lines::LINES {
-        let translated = translate(&split_args(legacy.line), subcommand_names).expect("cluster.exe syntax");
+        let translated =
+            translate(&split_args(legacy.line), subcommand_names).expect("cluster.exe syntax");
         let actual = match translated {
             Ok(translated) => {
                 let line = std::iter::once("cluster".to_owned()).chain(translated.args.clone());
                 let parsed = Cluster::try_parse_from(line);
-                assert!(parsed.is_ok(), "cluster {}: {:?}", legacy.line, parsed.err().map(|e| e.to_string()));
+                assert!(
+                    parsed.is_ok(),
+                    "cluster {}: {:?}",
+                    legacy.line,
+                    parsed.err().map(|e| e.to_string())
+                );
                 translated.args
             }
             Err(error) => vec![error.to_string()],
         };
         if actual != split_args(legacy.translation) && actual != [legacy.translation] {
-            let quoted = actual.iter().map(|arg| if arg.contains(' ') { format!("\"{arg}\"") } else { arg.clone() });
+            let quoted = actual
+                .iter()
+                .map(|arg| if arg.contains(' ') { format!("\"{arg}\"") } else { arg.clone() });
             mismatches.push(format!("{}\t{}", legacy.line, quoted.collect::<Vec<_>>().join(" ")));
         }
     }
@@ -229,9 +256,12 @@ fn example_lines_translate_as_listed() {
 #[test]
 fn legacy_help_lists_the_options() {
     let help = help("group");
-    for part in
-        ["cluster [[/cluster:]CLUSTER] group", "/move[to]", "cluster group move NAME --node VALUE", "/setowners"]
-    {
+    for part in [
+        "cluster [[/cluster:]CLUSTER] group",
+        "/move[to]",
+        "cluster group move NAME --node VALUE",
+        "/setowners",
+    ] {
         assert!(help.contains(part), "{part}: {help}");
     }
     assert!(super::help("").contains("netint"));
@@ -261,7 +291,10 @@ fn cmdlet_switches_are_translated_only_for_node_and_quorum() {
     check("node start n1 -fixquorum -cq", "node start n1 --force-quorum --clear-quarantine");
     check("node start n1 -PreventQuorum", "node start n1 --prevent-quorum");
     check("quorum set -NodeMajority", "quorum set --node-majority");
-    check("quorum set -NodeAndDiskMajority \"Disk 1\"", "quorum set --node-and-disk-majority \"Disk 1\"");
+    check(
+        "quorum set -NodeAndDiskMajority \"Disk 1\"",
+        "quorum set --node-and-disk-majority \"Disk 1\"",
+    );
     check("--json quorum set -DiskOnly Disk", "--json quorum set --disk-only Disk");
     check("events -f", "events -f");
     check("group set Web -FQ", "group set Web -FQ");

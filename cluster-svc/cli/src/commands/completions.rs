@@ -1,6 +1,7 @@
 //! Shell completion for the names of objects in the running cluster.
 //!
-//! The scripts that clap generates complete the grammar. A few lines added to each call `cluster complete`.
+//! The scripts that clap generates complete the grammar. A few lines added to each call
+//! `cluster complete`.
 
 use anyhow::Result;
 use clap_complete::Shell;
@@ -10,7 +11,8 @@ use crate::help_examples;
 use crate::output::escape;
 use crate::session::Session;
 
-/// Offers object names where there are any, otherwise clap's completions. A name is escaped unless it is quoted.
+/// Offers object names where there are any, otherwise clap's completions. A name is escaped unless
+/// it is quoted.
 const BASH: &str = r#"
 _cluster_names() {
     _cluster "$@"
@@ -58,12 +60,18 @@ pub(crate) fn script(shell: Shell) -> String {
 pub(crate) async fn run(session: &Session, args: &[String]) -> Result<()> {
     let Some(kind) = kind_after(args) else { return Ok(()) };
     let names = super::objects::object_names(session, kind).await?;
-    session.print_text(&names.iter().map(|name| format!("{}\n", escape::escape_line(name))).collect::<String>())
+    session.print_text(
+        &names.iter().map(|name| format!("{}\n", escape::escape_line(name))).collect::<String>(),
+    )
 }
 
 /// Options whose value is an object name, with the kind of those objects.
-const OPTIONS: &[(&str, Kind)] =
-    &[("--node", Kind::Node), ("--target", Kind::Node), ("--group", Kind::Group), ("--type", Kind::ResourceType)];
+const OPTIONS: &[(&str, Kind)] = &[
+    ("--node", Kind::Node),
+    ("--target", Kind::Node),
+    ("--group", Kind::Group),
+    ("--type", Kind::ResourceType),
+];
 
 /// For each noun, the kind of the first argument of its verbs.
 const NOUNS: &[(&str, Kind)] = &[
@@ -82,25 +90,31 @@ const NOUNS: &[(&str, Kind)] = &[
 
 /// The kind of the objects whose names can follow `args`.
 fn kind_after(args: &[String]) -> Option<Kind> {
-    let find = |table: &[(&str, Kind)], arg: &str| table.iter().find(|(w, _)| *w == arg).map(|(_, kind)| *kind);
+    let find = |table: &[(&str, Kind)], arg: &str| {
+        table.iter().find(|(w, _)| *w == arg).map(|(_, kind)| *kind)
+    };
     if let Some(kind) = args.last().and_then(|arg| find(OPTIONS, arg)) {
         return Some(kind);
     }
-    let is_value =
-        |index: usize| index > 0 && (find(OPTIONS, &args[index - 1]).is_some() || args[index - 1] == "--cluster");
-    let positionals = args.iter().enumerate().filter(|(index, arg)| !arg.starts_with('-') && !is_value(*index));
+    let is_value = |index: usize| {
+        index > 0 && (find(OPTIONS, &args[index - 1]).is_some() || args[index - 1] == "--cluster")
+    };
+    let positionals =
+        args.iter().enumerate().filter(|(index, arg)| !arg.starts_with('-') && !is_value(*index));
     let positionals: Vec<&str> = positionals.map(|(_, arg)| arg.as_str()).collect();
     match positionals[..] {
-        [_, "list" | "create" | "register" | "new"] | ["lab", "add" | "add-disk" | "remove"] => None,
-        [noun, _] => find(NOUNS, noun),
-        ["group", "move", _] | ["group", "owners", _, ..] | ["lab", "kill", ..] | ["lab", "cut" | "restore", ..] => {
-            Some(Kind::Node)
+        [_, "list" | "create" | "register" | "new"] | ["lab", "add" | "add-disk" | "remove"] => {
+            None
         }
+        [noun, _] => find(NOUNS, noun),
+        ["group", "move", _]
+        | ["group", "owners", _, ..]
+        | ["lab", "kill", ..]
+        | ["lab", "cut" | "restore", ..] => Some(Kind::Node),
         ["resource" | "res", "add-owner" | "remove-owner", _] => Some(Kind::Node),
         ["resource" | "res", "add-dependency" | "remove-dependency", _] => Some(Kind::Resource),
-        ["resource" | "res", "move-group", _] | ["group-set" | "affinity-rule", "add" | "remove", _] => {
-            Some(Kind::Group)
-        }
+        ["resource" | "res", "move-group", _]
+        | ["group-set" | "affinity-rule", "add" | "remove", _] => Some(Kind::Group),
         _ => None,
     }
 }
@@ -119,7 +133,11 @@ mod tests {
         let check = |line: &str, names: &str| {
             let args: Vec<&str> = ["complete", "--"].into_iter().chain(line.split(' ')).collect();
             let output = run_lines(&fake, &[&args]);
-            assert_eq!(output.split_once('\n').map(|(_, names)| names.trim_end()), Some(names), "cluster {line}");
+            assert_eq!(
+                output.split_once('\n').map(|(_, names)| names.trim_end()),
+                Some(names),
+                "cluster {line}"
+            );
         };
         check("resource show", "Web IP\nWeb Site");
         check("group move Web", "n1\nn2\nn3");
@@ -140,12 +158,14 @@ mod tests {
         std::fs::write(&file, script(Shell::Bash)).expect("written");
         let check = |typed: &str, expected: &str| {
             let test = format!(
-                "source '{}'\ncluster() {{ [[ \"$*\" == 'complete -- resource show' ]] && printf 'Web IP\\nWeb Site\\nDB\\n'; }}\n\
+                "source '{}'\ncluster() {{ [[ \"$*\" == 'complete -- resource show' ]] && printf \
+                 'Web IP\\nWeb Site\\nDB\\n'; }}\n\
                  COMP_WORDS=(cluster resource show '{typed}'); COMP_CWORD=3\n\
                  _cluster_names cluster '{typed}' show; printf '%s|' \"${{COMPREPLY[@]}}\"",
                 file.display()
             );
-            let output = Command::new("bash").args(["--norc", "-c", &test]).output().expect("bash is there");
+            let output =
+                Command::new("bash").args(["--norc", "-c", &test]).output().expect("bash is there");
             assert_eq!(
                 String::from_utf8_lossy(&output.stdout),
                 expected,

@@ -9,13 +9,14 @@ use crate::error::usage_error;
 /// How many similar names an error lists.
 const MAX_SUGGESTIONS: usize = 5;
 
-/// Parses a decimal or `0x` number, a name such as `CLUSCTL_RESOURCE_GET_NAME`, or the end of one such as `get-name`,
-/// which stands for the code of this kind of object.
+/// Parses a decimal or `0x` number, a name such as `CLUSCTL_RESOURCE_GET_NAME`, or the end of one
+/// such as `get-name`, which stands for the code of this kind of object.
 pub(super) fn parse(kind: Kind, text: &str) -> Result<u32> {
     if text.starts_with(|first: char| first.is_ascii_digit()) {
         let hex = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"));
         let number = hex.map_or_else(|| text.parse(), |hex| u32::from_str_radix(hex, 16));
-        return number.map_err(|error| usage_error(format!("'{text}' is not a control code: {error}.")));
+        return number
+            .map_err(|error| usage_error(format!("'{text}' is not a control code: {error}.")));
     }
     let (prefix, codes) = codes_of(kind);
     let name = text.to_ascii_uppercase().replace('-', "_");
@@ -24,8 +25,11 @@ pub(super) fn parse(kind: Kind, text: &str) -> Result<u32> {
     if let Some((_, code)) = known.clone().find(|(name, _)| *name == short) {
         return Ok(code);
     }
-    let similar: Vec<&str> =
-        known.map(|(name, _)| name).filter(|name| name.contains(short)).take(MAX_SUGGESTIONS).collect();
+    let similar: Vec<&str> = known
+        .map(|(name, _)| name)
+        .filter(|name| name.contains(short))
+        .take(MAX_SUGGESTIONS)
+        .collect();
     let advice = match similar.is_empty() {
         true => format!("Specify a number or a name such as {prefix}GET_FLAGS or GET_FLAGS"),
         false => format!("Similar names: {}", similar.join(", ")),
@@ -55,7 +59,12 @@ mod tests {
     #[test]
     fn control_code_is_a_number_or_a_name() {
         // Reference 05.1.
-        for text in ["0x01400086", "20971654", "CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES", "set-private-properties"] {
+        for text in [
+            "0x01400086",
+            "20971654",
+            "CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES",
+            "set-private-properties",
+        ] {
             assert_eq!(parse(Kind::Resource, text).ok(), Some(0x0140_0086), "{text}");
         }
         assert_eq!(parse(Kind::Group, "SET_PRIVATE_PROPERTIES").ok(), Some(0x0340_0086));

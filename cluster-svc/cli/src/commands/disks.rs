@@ -35,11 +35,17 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
             })
         }
         Disk::Change(DiskChange::Share { resource, volume }) => {
-            // Right after `disk add`, the disk is still coming online. If that takes too long, the cluster refuses the change.
-            let _ = tokio::time::timeout(ONLINE_TIMEOUT, wait_while_starting(session, &resource)).await;
-            session.change(session.client.share_disk(&resource, &NewSharedVolume { name: volume })).await
+            // Right after `disk add`, the disk is still coming online. If that takes too long, the
+            // cluster refuses the change.
+            let _ =
+                tokio::time::timeout(ONLINE_TIMEOUT, wait_while_starting(session, &resource)).await;
+            session
+                .change(session.client.share_disk(&resource, &NewSharedVolume { name: volume }))
+                .await
         }
-        Disk::Change(DiskChange::Unshare { resource }) => session.change(session.client.unshare_disk(&resource)).await,
+        Disk::Change(DiskChange::Unshare { resource }) => {
+            session.change(session.client.unshare_disk(&resource)).await
+        }
         Disk::Add { disk, name } => {
             session.bring_online(session.client.add_disk(&disk, &NewDiskResource { name })).await
         }
@@ -47,7 +53,12 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
 }
 
 async fn wait_while_starting(session: &Session, resource: &str) {
-    while session.client.resource(resource).await.is_ok_and(|disk| disk.state == ResourceState::OnlinePending) {
+    while session
+        .client
+        .resource(resource)
+        .await
+        .is_ok_and(|disk| disk.state == ResourceState::OnlinePending)
+    {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
@@ -58,7 +69,12 @@ fn volume_table(disks: &[DiskView]) -> String {
     for volume in disks.iter().filter_map(|disk| disk.shared_volume.as_ref()) {
         let suffix = if volume.maintenance_mode { " (maintenance mode)" } else { "" };
         rows.extend(volume.nodes.iter().map(|node| {
-            [volume.name.clone(), volume.coordinator.clone(), node.node.clone(), format!("{}{suffix}", node.state)]
+            [
+                volume.name.clone(),
+                volume.coordinator.clone(),
+                node.node.clone(),
+                format!("{}{suffix}", node.state),
+            ]
         }));
     }
     if rows.is_empty() {

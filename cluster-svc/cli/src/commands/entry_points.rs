@@ -10,20 +10,30 @@ use crate::error::usage_error;
 use crate::output;
 use crate::session::Session;
 
-/// Entry points that change the state are called through the cluster, which must know the state, and keeps the order of
-/// the dependencies.
-pub(super) async fn call(session: &Session, name: &str, entry_point: CallableEntryPoint) -> Result<()> {
+/// Entry points that change the state are called through the cluster, which must know the state,
+/// and keeps the order of the dependencies.
+pub(super) async fn call(
+    session: &Session,
+    name: &str,
+    entry_point: CallableEntryPoint,
+) -> Result<()> {
     let client = &session.client;
     // The dependents return with the next Online.
     let offline = Offline { temporary: true, ..Offline::default() };
     match entry_point {
         CallableEntryPoint::LooksAlive | CallableEntryPoint::IsAlive => {
-            let view = client.check_health(name, &HealthCheck { entry_point: format!("{entry_point:?}") }).await?;
+            let view = client
+                .check_health(name, &HealthCheck { entry_point: format!("{entry_point:?}") })
+                .await?;
             let result = if view.result { "TRUE" } else { "FALSE" };
             session.print(&view, || format!("{} returned {result}.", view.entry_point))
         }
-        CallableEntryPoint::Online => session.bring_online(client.online_resource(name, &Locks::default())).await,
-        CallableEntryPoint::Offline => session.change(client.offline_resource(name, &offline)).await,
+        CallableEntryPoint::Online => {
+            session.bring_online(client.online_resource(name, &Locks::default())).await
+        }
+        CallableEntryPoint::Offline => {
+            session.change(client.offline_resource(name, &offline)).await
+        }
         CallableEntryPoint::Terminate => {
             session.change(client.offline_resource(name, &Offline { force: true, ..offline })).await
         }
@@ -46,7 +56,9 @@ pub(super) async fn fault(session: &Session, options: InjectFault) -> Result<()>
     }
     session.print(&view, || match view.faults.as_slice() {
         [] => format!("'{name}' has no injected faults."),
-        faults => output::table(&["EntryPoint", "Fault", "Calls", "Nodes"], faults.iter().map(fault_row)),
+        faults => {
+            output::table(&["EntryPoint", "Fault", "Calls", "Nodes"], faults.iter().map(fault_row))
+        }
     })
 }
 
@@ -58,5 +70,10 @@ fn fault_row(fault: &EntryPointFault) -> [String; 4] {
         FaultKind::Lie => "lie".to_owned(),
         FaultKind::Delay => format!("delay {delay_ms}ms"),
     };
-    [fault.entry_point.clone(), effect, if fault.once { "next" } else { "all" }.to_owned(), fault.nodes.join(", ")]
+    [
+        fault.entry_point.clone(),
+        effect,
+        if fault.once { "next" } else { "all" }.to_owned(),
+        fault.nodes.join(", "),
+    ]
 }

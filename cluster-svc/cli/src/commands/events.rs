@@ -12,8 +12,13 @@ pub(crate) async fn run(session: &Session, options: &Events) -> Result<()> {
     if options.why {
         return super::incidents::run(session, options).await;
     }
-    let notices = session.client.events(options.limit, Some(&options.level), options.subject.as_deref()).await?;
-    if let Some(subject) = options.subject.as_deref().filter(|_| notices.is_empty() && options.limit > 0) {
+    let notices = session
+        .client
+        .events(options.limit, Some(&options.level), options.subject.as_deref())
+        .await?;
+    if let Some(subject) =
+        options.subject.as_deref().filter(|_| notices.is_empty() && options.limit > 0)
+    {
         explain_silence(session, options, subject).await?;
     }
     if session.json && !options.follow {
@@ -59,7 +64,11 @@ async fn follow(session: &Session, options: &Events, mut last_id: Option<String>
 }
 
 /// Prints the notices of one event stream connection until it ends, updating `last_id`.
-async fn follow_once(session: &Session, options: &Events, last_id: &mut Option<String>) -> Result<()> {
+async fn follow_once(
+    session: &Session,
+    options: &Events,
+    last_id: &mut Option<String>,
+) -> Result<()> {
     let mut stream = session.client.open_stream(last_id.as_deref()).await?;
     while let Some(event) = stream.next_event().await? {
         if event.kind != "notice" {
@@ -76,11 +85,14 @@ async fn follow_once(session: &Session, options: &Events, last_id: &mut Option<S
 
 fn matches_filter(options: &Events, notice: &NoticeView) -> bool {
     let min_level = parse_level(&options.level);
-    let is_severe_enough =
-        min_level.is_none_or(|min_level| parse_level(&notice.level).is_none_or(|level| level >= min_level));
+    let is_severe_enough = min_level
+        .is_none_or(|min_level| parse_level(&notice.level).is_none_or(|level| level >= min_level));
     let subject = notice.subject.as_ref().map(|s| s.name.as_str());
     is_severe_enough
-        && options.subject.as_deref().is_none_or(|wanted| subject.is_some_and(|s| wolfden_api::names::same(s, wanted)))
+        && options
+            .subject
+            .as_deref()
+            .is_none_or(|wanted| subject.is_some_and(|s| wolfden_api::names::same(s, wanted)))
 }
 
 fn print_notice(session: &Session, options: &Events, notice: &NoticeView) -> Result<()> {

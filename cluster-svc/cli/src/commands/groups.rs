@@ -29,7 +29,9 @@ async fn change(session: &Session, verb: GroupChange) -> Result<()> {
         GroupChange::Create { name, group_type } => {
             session.change(client.create_group(&NewGroup { name, group_type })).await
         }
-        GroupChange::Delete { name, force } => session.change(client.delete_group(&name, force)).await,
+        GroupChange::Delete { name, force } => {
+            session.change(client.delete_group(&name, force)).await
+        }
         GroupChange::Online { name, node, ignore_locked } => {
             online(session, &name, &Target { node, ignore_locked }).await
         }
@@ -51,7 +53,9 @@ async fn change(session: &Session, verb: GroupChange) -> Result<()> {
 
 /// With `--wait`, the group must end up online, and on the node if one is named.
 async fn online(session: &Session, name: &str, target: &Target) -> Result<()> {
-    let Some(settled) = session.change_and_settle(session.client.online_group(name, target)).await? else {
+    let Some(settled) =
+        session.change_and_settle(session.client.online_group(name, target)).await?
+    else {
         return Ok(());
     };
     if let Some(node) = target_name(session, target).await? {
@@ -60,12 +64,15 @@ async fn online(session: &Session, name: &str, target: &Target) -> Result<()> {
     check_online(&with_failures(session, settled).await)
 }
 
-/// Adds the errors of a failed group's resources to the reasons why it is not online, if they can be read.
+/// Adds the errors of a failed group's resources to the reasons why it is not online, if they can
+/// be read.
 async fn with_failures(session: &Session, mut settled: Accepted) -> Accepted {
     if let Some(group) = settled.group.as_mut().filter(|group| group.state == GroupState::Failed) {
         let resources = session.client.resources().await.unwrap_or_default();
         for resource in resources.iter().filter(|resource| resource.owner_group == group.name) {
-            if let Some(error) = resource.last_error.as_ref().filter(|_| resource.state == ResourceState::Failed) {
+            if let Some(error) =
+                resource.last_error.as_ref().filter(|_| resource.state == ResourceState::Failed)
+            {
                 group.waiting.push(format!("'{}' failed: {error}", resource.name));
             }
         }
@@ -76,7 +83,8 @@ async fn with_failures(session: &Session, mut settled: Accepted) -> Accepted {
 async fn move_group(session: &Session, name: &str, target: &Target) -> Result<()> {
     // What is wrong with the name or the connection is reported by the move itself.
     let before = if session.wait.is_some() { session.client.group(name).await.ok() } else { None };
-    let Some(settled) = session.change_and_settle(session.client.move_group(name, target)).await? else {
+    let Some(settled) = session.change_and_settle(session.client.move_group(name, target)).await?
+    else {
         return Ok(());
     };
     let settled = with_failures(session, settled).await;
@@ -93,7 +101,8 @@ async fn target_name(session: &Session, target: &Target) -> Result<Option<String
     }
 }
 
-/// Fails unless the group has settled on `node`, or without one on another node than before, and runs there if it ran.
+/// Fails unless the group has settled on `node`, or without one on another node than before, and
+/// runs there if it ran.
 fn check_move(before: Option<&GroupView>, settled: &Accepted, node: Option<&str>) -> Result<()> {
     let Some(after) = &settled.group else { return Ok(()) };
     match node {
@@ -112,14 +121,17 @@ fn check_move(before: Option<&GroupView>, settled: &Accepted, node: Option<&str>
 }
 
 fn check_owner(settled: &Accepted, node: &str) -> Result<()> {
-    let elsewhere = settled.group.as_ref().filter(|group| !wolfden_api::names::same(&group.owner_node, node));
+    let elsewhere =
+        settled.group.as_ref().filter(|group| !wolfden_api::names::same(&group.owner_node, node));
     elsewhere.map_or(Ok(()), |group| Err(not_arrived(group, &format!("'{node}'"))))
 }
 
 fn not_arrived(group: &GroupView, destination: &str) -> anyhow::Error {
     let GroupView { name, state, owner_node, .. } = group;
-    let message =
-        format!("'{name}' is {state} on '{owner_node}', not on {destination}; see `cluster events` for the cause");
+    let message = format!(
+        "'{name}' is {state} on '{owner_node}', not on {destination}; see `cluster events` for the \
+         cause"
+    );
     state_not_reached(ERROR_HOST_NODE_NOT_GROUP_OWNER, message)
 }
 
@@ -140,12 +152,16 @@ async fn show_placement(session: &Session, name: &str) -> Result<()> {
     let placement = session.client.placement(name).await?;
     session.print(&placement, || {
         let mut chosen = match &placement.chosen {
-            Some(node) => format!("A resource failure can move the group to {node}, subject to the restart policy and FailoverThreshold.\n"),
+            Some(node) => format!(
+                "A resource failure can move the group to {node}, subject to the restart policy \
+                 and FailoverThreshold.\n"
+            ),
             None => "No other node can host the group.\n".to_owned(),
         };
-        for (occasion, node) in
-            [("Losing the owner node", &placement.chosen_on_node_loss), ("A manual move", &placement.chosen_on_move)]
-        {
+        for (occasion, node) in [
+            ("Losing the owner node", &placement.chosen_on_node_loss),
+            ("A manual move", &placement.chosen_on_move),
+        ] {
             if let Some(node) = node.as_ref().filter(|_| *node != placement.chosen) {
                 chosen.push_str(&format!("{occasion} would put the group on {node}.\n"));
             }
@@ -157,7 +173,9 @@ async fn show_placement(session: &Session, name: &str) -> Result<()> {
 
 /// The columns of Get-ClusterGroup.
 pub(crate) fn table(groups: &[GroupView], state_prefix: &str) -> String {
-    let row = |g: &GroupView| [g.name.clone(), g.owner_node.clone(), format!("{state_prefix}{}", g.state)];
+    let row = |g: &GroupView| {
+        [g.name.clone(), g.owner_node.clone(), format!("{state_prefix}{}", g.state)]
+    };
     output::table(&["Name", "OwnerNode", "State"], groups.iter().map(row))
 }
 
@@ -179,7 +197,8 @@ mod tests {
 
     #[test]
     fn waiting_for_a_move_fails_unless_the_group_has_arrived_and_runs() {
-        let (elsewhere, not_online) = (Some(ERROR_HOST_NODE_NOT_GROUP_OWNER), Some(ERROR_RESMON_ONLINE_FAILED));
+        let (elsewhere, not_online) =
+            (Some(ERROR_HOST_NODE_NOT_GROUP_OWNER), Some(ERROR_RESMON_ONLINE_FAILED));
         // The state on n1, the named target, where and how the group has settled, and the error.
         for (before, node, after, expected) in [
             ("Online", Some("N2"), ("Online", "n2"), None),

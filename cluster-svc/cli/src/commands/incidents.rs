@@ -18,9 +18,15 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
         Some(name) => Some(resolve_subject(session, &history, name).await?),
         None => None,
     };
-    let mut printer = Printer { session, subject: subject.as_deref(), printed: BTreeSet::new(), last_incident: None };
+    let mut printer = Printer {
+        session,
+        subject: subject.as_deref(),
+        printed: BTreeSet::new(),
+        last_incident: None,
+    };
     let incidents = printer.matching(&history);
-    let (older, latest) = incidents.split_at(incidents.len().saturating_sub(options.limit as usize));
+    let (older, latest) =
+        incidents.split_at(incidents.len().saturating_sub(options.limit as usize));
     if session.json && !options.follow {
         return session.print(&latest, String::new);
     }
@@ -29,8 +35,11 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
     if !session.json {
         let since = rfc3339(Time(history.from));
         let about = subject.as_ref().map(|name| format!(" of '{name}'")).unwrap_or_default();
-        let before =
-            if incidents.is_empty() { format!("No incidents{about} since {since}.\n") } else { "\n".to_owned() };
+        let before = if incidents.is_empty() {
+            format!("No incidents{about} since {since}.\n")
+        } else {
+            "\n".to_owned()
+        };
         session.print_text(&format!("{before}Now: {}", format_headline(&history)))?;
         printer.last_incident = None;
     }
@@ -50,8 +59,11 @@ async fn resolve_subject(session: &Session, history: &History, name: &str) -> Re
     if history.node(name).is_some() || history.role(name).is_some() {
         return Ok(name.to_owned());
     }
-    let resource = session.client.resources().await?.into_iter().find(|resource| same(&resource.name, name));
-    resource.map(|resource| resource.owner_group).ok_or_else(|| super::events::unknown_subject(name))
+    let resource =
+        session.client.resources().await?.into_iter().find(|resource| same(&resource.name, name));
+    resource
+        .map(|resource| resource.owner_group)
+        .ok_or_else(|| super::events::unknown_subject(name))
 }
 
 /// Prints each step once.
@@ -66,8 +78,14 @@ struct Printer<'a> {
 
 impl Printer<'_> {
     fn matching<'h>(&self, history: &'h History) -> Vec<&'h Incident> {
-        let concerns = |incident: &Incident, name| incident.nodes.iter().chain(&incident.roles).any(|n| same(n, name));
-        history.incidents.iter().filter(|incident| self.subject.is_none_or(|name| concerns(incident, name))).collect()
+        let concerns = |incident: &Incident, name| {
+            incident.nodes.iter().chain(&incident.roles).any(|n| same(n, name))
+        };
+        history
+            .incidents
+            .iter()
+            .filter(|incident| self.subject.is_none_or(|name| concerns(incident, name)))
+            .collect()
     }
 
     /// With `--json`, the whole incident is printed again on one line whenever it has a new step.
@@ -75,7 +93,8 @@ impl Printer<'_> {
         let mut text = String::new();
         for incident in incidents {
             let keys = step_keys(incident).into_iter().enumerate();
-            let new: Vec<usize> = keys.filter_map(|(index, key)| self.printed.insert(key).then_some(index)).collect();
+            let new: Vec<usize> =
+                keys.filter_map(|(index, key)| self.printed.insert(key).then_some(index)).collect();
             if new.is_empty() {
                 continue;
             }
@@ -91,7 +110,12 @@ impl Printer<'_> {
             for index in new {
                 text += &format_step(incident, index);
                 let step = &incident.steps[index];
-                text.extend(step.reasons.iter().chain(&step.why).map(|reason| format!("{:17}- {reason}\n", "")));
+                text.extend(
+                    step.reasons
+                        .iter()
+                        .chain(&step.why)
+                        .map(|reason| format!("{:17}- {reason}\n", "")),
+                );
             }
         }
         self.session.print_text(&text)
@@ -129,7 +153,8 @@ pub(super) fn format_headline(history: &History) -> String {
 
 /// An incident with its steps, without the reasons of its decisions.
 pub(super) fn format_incident(incident: &Incident) -> String {
-    format_heading(incident) + &(0..incident.steps.len()).map(|index| format_step(incident, index)).collect::<String>()
+    format_heading(incident)
+        + &(0..incident.steps.len()).map(|index| format_step(incident, index)).collect::<String>()
 }
 
 fn format_heading(incident: &Incident) -> String {
@@ -141,5 +166,10 @@ fn format_heading(incident: &Incident) -> String {
 fn format_step(incident: &Incident, index: usize) -> String {
     let step = &incident.steps[index];
     let tenths = (step.at.saturating_sub(incident.from) + 50) / 100;
-    format!("{:>3}. {:>10}  {}\n", index + 1, format!("+{}.{} s", tenths / 10, tenths % 10), step.text)
+    format!(
+        "{:>3}. {:>10}  {}\n",
+        index + 1,
+        format!("+{}.{} s", tenths / 10, tenths % 10),
+        step.text
+    )
 }

@@ -8,7 +8,9 @@ use wolfden_client::rest::Call;
 use wolfden_lab::faults;
 use wolfden_sim::fault::{Fault, ServiceFault};
 use wolfden_view::admin_command::AdminCommand;
-use wolfden_view::lab::{LabNodeView, LabView, LinkView, NewNode, SiteAction, SiteView, StartSwitches};
+use wolfden_view::lab::{
+    LabNodeView, LabView, LinkView, NewNode, SiteAction, SiteView, StartSwitches,
+};
 use wolfden_view::lab_client::{ClientOutage, ClientView};
 
 use crate::args::{Lab, LabChange};
@@ -28,20 +30,26 @@ const MAX_WAIT_S: u32 = 600;
 pub(crate) async fn stop_cluster(session: &Session) -> Result<()> {
     let response = session.client.stop_cluster().await?;
     session.print(&response, || {
-        "The cluster is stopping. Each group goes offline and will return to the same node at the next start.\n".into()
+        "The cluster is stopping. Each group goes offline and will return to the same node at the \
+         next start.\n"
+            .into()
     })?;
     let Some(seconds) = session.wait else { return Ok(()) };
     // The cluster has stopped when no node responds; in a lab, when they can be started again.
-    let is_busy = |lab: LabView| lab.nodes.iter().any(|node| node.is_running() && !lab.is_evicted(&node.name));
+    let is_busy = |lab: LabView| {
+        lab.nodes.iter().any(|node| node.is_running() && !lab.is_evicted(&node.name))
+    };
     let stopped = tokio::time::timeout(Duration::from_secs(u64::from(seconds)), async {
-        while session.client.cluster().await.is_ok() || session.client.lab().await.is_ok_and(is_busy) {
+        while session.client.cluster().await.is_ok()
+            || session.client.lab().await.is_ok_and(is_busy)
+        {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     });
     stopped.await.map_err(|_| {
         let message = format!(
-            "the request was accepted, but the cluster has not stopped after {seconds} seconds; the operation \
-             continues"
+            "the request was accepted, but the cluster has not stopped after {seconds} seconds; \
+             the operation continues"
         );
         state_not_reached(win32::ERROR_TIMEOUT, message)
     })
@@ -62,7 +70,12 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         Lab::List => Ok(()),
         Lab::Change(verb) => change(session, verb).await,
         Lab::Remove(node) => {
-            send_action(session, session.client.lab_remove_node(&node.name), &format!("Removed {}.", node.name)).await
+            send_action(
+                session,
+                session.client.lab_remove_node(&node.name),
+                &format!("Removed {}.", node.name),
+            )
+            .await
         }
         Lab::AddDisk => {
             let message = "Attached a spare disk; see `cluster disk list --available`.";
@@ -80,14 +93,20 @@ async fn change(session: &Session, verb: LabChange) -> Result<()> {
     match verb {
         LabChange::Add { name, subnets } => {
             let call = session.client.lab_add_node(&NewNode { name, subnets });
-            let names = |lab: &LabView| lab.nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ");
-            send_and_print(session, call, |lab| format!("The node has joined. The lab's nodes are {}.", names(lab)))
-                .await
+            let names = |lab: &LabView| {
+                lab.nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ")
+            };
+            send_and_print(session, call, |lab| {
+                format!("The node has joined. The lab's nodes are {}.", names(lab))
+            })
+            .await
         }
         LabChange::Start { target, rebuild: true } => {
             for name in &target.words {
-                let call =
-                    session.client.lab_start_node(name, StartSwitches { rebuild: true, ..StartSwitches::default() });
+                let call = session.client.lab_start_node(
+                    name,
+                    StartSwitches { rebuild: true, ..StartSwitches::default() },
+                );
                 send_action(session, call, &format!("Rebuilt {name}.")).await?;
             }
             Ok(())
@@ -109,13 +128,17 @@ async fn heal(session: &Session) -> Result<()> {
     });
     let problems = match quorum.await {
         Ok(()) => faults::find_unhealed(client).await?.sentences(),
-        Err(_) => vec!["The cluster has not regained quorum yet. For details, run: cluster quorum explain".to_owned()],
+        Err(_) => vec![
+            "The cluster has not regained quorum yet. For details, run: cluster quorum explain"
+                .to_owned(),
+        ],
     };
 
     if problems.is_empty() {
         return print_response(session, &lab, "Healed.");
     }
-    let message = format!("All connections are restored and all nodes are running.\n{}", problems.join("\n"));
+    let message =
+        format!("All connections are restored and all nodes are running.\n{}", problems.join("\n"));
     if session.json {
         eprintln!("{}", output::escape::escape_text(&message));
     }
@@ -127,27 +150,37 @@ async fn inject(session: &Session, change: LabChange) -> Result<()> {
     let mut lab = session.client.lab().await?;
     let fault = faults::parse(&lab, AdminCommand::Lab(change)).map_err(invalid_usage)?;
     let known_limitations = lab.limitations.clone();
-    for response in faults::inject(&session.client, &lab, &fault, wait_seconds(session)).await.map_err(invalid_usage)? {
+    for response in faults::inject(&session.client, &lab, &fault, wait_seconds(session))
+        .await
+        .map_err(invalid_usage)?
+    {
         let response = response?;
         lab = LabView { timed_out: lab.timed_out || response.timed_out, ..response };
     }
     let mut message = match &fault {
-        Fault::Service { kind: ServiceFault::Start, nodes } => {
-            nodes.iter().map(|name| started_text(&lab, name, format!("Started {name}."))).collect::<Vec<_>>().join("\n")
+        Fault::Service { kind: ServiceFault::Start, nodes } => nodes
+            .iter()
+            .map(|name| started_text(&lab, name, format!("Started {name}.")))
+            .collect::<Vec<_>>()
+            .join("\n"),
+        Fault::Service { kind: ServiceFault::Stop, nodes } => {
+            format!("Stopping {}.", nodes.join(", "))
         }
-        Fault::Service { kind: ServiceFault::Stop, nodes } => format!("Stopping {}.", nodes.join(", ")),
         _ => match fault.repair() {
             Some(repair) => format!("Done: {fault}. To undo: cluster lab {repair}"),
             None => format!("Done: {fault}."),
         },
     };
-    for limitation in lab.limitations.iter().filter(|limitation| !known_limitations.contains(limitation)) {
+    for limitation in
+        lab.limitations.iter().filter(|limitation| !known_limitations.contains(limitation))
+    {
         message += &format!("\n{limitation}");
     }
     print_response(session, &lab, &message)
 }
 
-/// Nodes at several sites are missed by the CrossSite times, which are those of Windows also in a lab.
+/// Nodes at several sites are missed by the CrossSite times, which are those of Windows also in a
+/// lab.
 async fn place(session: &Session, site: &str, nodes: Vec<String>, witness: bool) -> Result<()> {
     let before = session.client.cluster().await.ok();
     let call = session.client.lab_change_site(site, &SiteAction::Place { nodes, witness });
@@ -157,8 +190,9 @@ async fn place(session: &Session, site: &str, nodes: Vec<String>, witness: bool)
         && !session.json
     {
         session.print_text(&format!(
-            "With several sites, an unresponsive node is declared down after {} ms instead of {}. For the shortest \
-             timeout that Windows allows, run: cluster properties CrossSiteDelay=250 CrossSiteThreshold=10",
+            "With several sites, an unresponsive node is declared down after {} ms instead of {}. \
+             For the shortest timeout that Windows allows, run: cluster properties \
+             CrossSiteDelay=250 CrossSiteThreshold=10",
             after.detection_ms, before.detection_ms
         ))?;
     }
@@ -166,17 +200,23 @@ async fn place(session: &Session, site: &str, nodes: Vec<String>, witness: bool)
 }
 
 fn format_client(client: Option<&ClientView>) -> String {
-    let Some(ClientView { group, url, acknowledged, lost, duplicated, unverified, outages, .. }) = client else {
-        return "This lab has no client. Run `cluster demo` to start a lab with the Ledger role and its client.\n"
+    let Some(ClientView {
+        group, url, acknowledged, lost, duplicated, unverified, outages, ..
+    }) = client
+    else {
+        return "This lab has no client. Run `cluster demo` to start a lab with the Ledger role and \
+            its client.\n"
             .to_owned();
     };
     let mut text = format!(
-        "Entries in {group} ({url}): {acknowledged} acknowledged, {lost} lost, {duplicated} duplicated, \
-         {unverified} not yet verified.\n"
+        "Entries in {group} ({url}): {acknowledged} acknowledged, {lost} lost, {duplicated} \
+         duplicated, {unverified} not yet verified.\n"
     );
     for ClientOutage { from, to, duration_ms, failed } in outages {
         let end = if to.is_some() { "" } else { " so far" };
-        text += &format!("No answer for {duration_ms} ms{end} from {from}: {failed} requests failed.\n");
+        text += &format!(
+            "No answer for {duration_ms} ms{end} from {from}: {failed} requests failed.\n"
+        );
     }
     text
 }
@@ -184,12 +224,19 @@ fn format_client(client: Option<&ClientView>) -> String {
 /// Formats the sites and the distances between them; empty if there are none.
 fn format_sites(lab: &LabView) -> String {
     let site = |site: &SiteView| {
-        let members: Vec<&str> =
-            site.nodes.iter().map(String::as_str).chain(site.witness.then_some("the witness")).collect();
+        let members: Vec<&str> = site
+            .nodes
+            .iter()
+            .map(String::as_str)
+            .chain(site.witness.then_some("the witness"))
+            .collect();
         let members = if members.is_empty() { "nothing".to_owned() } else { members.join(", ") };
         format!("Site {}{}: {members}.\n", site.name, if site.down { " (powered off)" } else { "" })
     };
-    let links = lab.site_links.iter().map(|link| format!("{} <-> {}: {}.\n", link.from, link.to, link.quality));
+    let links = lab
+        .site_links
+        .iter()
+        .map(|link| format!("{} <-> {}: {}.\n", link.from, link.to, link.quality));
     lab.sites.iter().map(site).chain(links).collect()
 }
 
@@ -217,8 +264,10 @@ fn wait_seconds(session: &Session) -> Option<u32> {
 fn print_response(session: &Session, response: &LabView, message: &str) -> Result<()> {
     session.print(response, || format!("{message}\n"))?;
     let Some(seconds) = wait_seconds(session).filter(|_| response.timed_out) else { return Ok(()) };
-    let message =
-        format!("the request was accepted, but is not complete after {seconds} seconds; the operation continues");
+    let message = format!(
+        "the request was accepted, but is not complete after {seconds} seconds; the operation \
+         continues"
+    );
     Err(state_not_reached(win32::ERROR_IO_PENDING, message))
 }
 
@@ -226,7 +275,10 @@ fn print_response(session: &Session, response: &LabView, message: &str) -> Resul
 pub(super) fn started_text(lab: &LabView, name: &str, text: String) -> String {
     match lab.is_evicted(name) {
         true => {
-            format!("{text} The node was evicted and is not a member. To add it again, run `cluster lab add {name}`.")
+            format!(
+                "{text} The node was evicted and is not a member. To add it again, run `cluster \
+                 lab add {name}`."
+            )
         }
         false => text,
     }
@@ -237,20 +289,35 @@ fn format_lab(lab: &LabView) -> String {
     let row = |node: &LabNodeView| {
         let process_id = node.process_id.map(|id| id.to_string()).unwrap_or_default();
         let api_address = node.api_address.clone().unwrap_or_default();
-        [node.name.clone(), node.process.clone(), process_id, api_address, node.restarts.to_string()]
+        [
+            node.name.clone(),
+            node.process.clone(),
+            process_id,
+            api_address,
+            node.restarts.to_string(),
+        ]
     };
-    let nodes = output::table(&["Name", "Process", "ProcessId", "ApiAddress", "Restarts"], lab.nodes.iter().map(row));
+    let nodes = output::table(
+        &["Name", "Process", "ProcessId", "ApiAddress", "Restarts"],
+        lab.nodes.iter().map(row),
+    );
     let describe_cuts = |link: &LinkView| {
         let direction = format!("{} -> {}", link.from, link.to);
-        let per_network = link.cut_on.iter().map(|number| format!("{direction} on network {number}")).collect();
+        let per_network =
+            link.cut_on.iter().map(|number| format!("{direction} on network {number}")).collect();
         if link.cut { vec![direction] } else { per_network }
     };
-    let cables = lab
-        .nodes
-        .iter()
-        .flat_map(|node| node.unplugged.iter().map(|number| format!("the cable of {} to network {number}", node.name)));
+    let cables = lab.nodes.iter().flat_map(|node| {
+        node.unplugged
+            .iter()
+            .map(|number| format!("the cable of {} to network {number}", node.name))
+    });
     let cut: Vec<String> = lab.links.iter().flat_map(describe_cuts).chain(cables).collect();
-    let links = if cut.is_empty() { "No links are cut.".to_owned() } else { format!("Cut: {}.", cut.join(", ")) };
+    let links = if cut.is_empty() {
+        "No links are cut.".to_owned()
+    } else {
+        format!("Cut: {}.", cut.join(", "))
+    };
     let storage_cut: Vec<&str> =
         lab.nodes.iter().filter(|node| node.storage_cut).map(|node| node.name.as_str()).collect();
     let mut storage = if storage_cut.is_empty() {
@@ -258,14 +325,26 @@ fn format_lab(lab: &LabView) -> String {
     } else {
         format!("Cut off from the storage: {}.\n", storage_cut.join(", "))
     };
-    storage.extend(lab.cut_devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")));
+    storage.extend(
+        lab.cut_devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")),
+    );
     let start_error = |LabNodeView { name, trouble, needs_rebuild, .. }: &LabNodeView| {
-        let advice =
-            needs_rebuild.then(|| format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild"));
+        let advice = needs_rebuild.then(|| {
+            format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild")
+        });
         Some(format!("{name}: {}.{}\n", trouble.as_ref()?, advice.unwrap_or_default()))
     };
-    let evicted = |name: &String| format!("{name} was evicted. To add it again: cluster lab add {name}\n");
-    let errors: String =
-        lab.nodes.iter().filter_map(start_error).chain(lab.evicted_nodes.iter().map(evicted)).collect();
-    format!("{nodes}\n{}{links}\n{storage}{errors}The lab's files are in {}\n", format_sites(lab), lab.directory)
+    let evicted =
+        |name: &String| format!("{name} was evicted. To add it again: cluster lab add {name}\n");
+    let errors: String = lab
+        .nodes
+        .iter()
+        .filter_map(start_error)
+        .chain(lab.evicted_nodes.iter().map(evicted))
+        .collect();
+    format!(
+        "{nodes}\n{}{links}\n{storage}{errors}The lab's files are in {}\n",
+        format_sites(lab),
+        lab.directory
+    )
 }

@@ -35,7 +35,10 @@ pub(crate) fn up(Up { dir, setup, rebuild, as_copy }: Up, is_json: bool) -> Resu
         Some(None) => Rebuild::Damaged,
         Some(Some(node)) => Rebuild::Node(node),
     };
-    let dir = dir.map_or_else(|| prepare_folder_for_name(setup.name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME)), Ok)?;
+    let dir = dir.map_or_else(
+        || prepare_folder_for_name(setup.name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME)),
+        Ok,
+    )?;
     run(setup, LabOptions { dir: Some(dir), rebuild, as_copy, ..LabOptions::default() }, is_json)
 }
 
@@ -46,7 +49,8 @@ fn folder_for_name(name: &str) -> Option<PathBuf> {
 
 /// The same, with its parent created.
 fn prepare_folder_for_name(name: &str) -> Result<PathBuf> {
-    let folder = folder_for_name(name).context("there is no home directory; specify a folder with --dir")?;
+    let folder =
+        folder_for_name(name).context("there is no home directory; specify a folder with --dir")?;
     if let Some(parent) = folder.parent() {
         private_files::create_dir(parent).with_path(parent)?;
     }
@@ -67,7 +71,10 @@ fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> 
         subnets: setup.networks.subnet.into_iter().map(|nodes| nodes.0).collect(),
         disks: setup.disks,
         port: setup.listen.and_then(|listen| listen.port).unwrap_or(setup.port),
-        exposure: Exposure { listen: setup.listen.map(|listen| listen.ip), public_url: setup.public_url },
+        exposure: Exposure {
+            listen: setup.listen.map(|listen| listen.ip),
+            public_url: setup.public_url,
+        },
         open_browser: setup.open,
         is_detached: setup.is_background_process,
         profile: setup.emulation.into(),
@@ -76,15 +83,23 @@ fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> 
     }))
 }
 
-/// Runs this command line again in the background. With `is_json`, what is meant for people goes to standard error.
+/// Runs this command line again in the background. With `is_json`, what is meant for people goes to
+/// standard error.
 fn detach(is_json: bool) -> Result<ExitCode> {
-    let mut command = Command::new(std::env::current_exe().context("cannot locate the current executable")?);
+    let mut command =
+        Command::new(std::env::current_exe().context("cannot locate the current executable")?);
     command.args(std::env::args_os().skip(1)).arg("--background-process");
     // A reader that has gone is no reason to end the lab.
     let print = |line: &str| {
-        let _ = if is_json { writeln!(std::io::stderr(), "{line}") } else { writeln!(std::io::stdout(), "{line}") };
+        let _ = if is_json {
+            writeln!(std::io::stderr(), "{line}")
+        } else {
+            writeln!(std::io::stdout(), "{line}")
+        };
     };
-    let Some(lab) = wolfden_lab::start_detached(command, print)? else { return Ok(ExitCode::FAILURE) };
+    let Some(lab) = wolfden_lab::start_detached(command, print)? else {
+        return Ok(ExitCode::FAILURE);
+    };
     if is_json {
         output::write_text(&mut std::io::stdout(), &format!("{:#}\n", serde_json::to_value(lab)?))?;
     }
@@ -95,11 +110,17 @@ fn detach(is_json: bool) -> Result<ExitCode> {
 pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
     let labs = wolfden_lab::running_labs();
     let to_json = |lab: &LabRecord| json!({ "Name": lab.name, "Nodes": lab.nodes, "Url": lab.url, "ProcessId": lab.pid, "Directory": lab.dir });
-    let row = |lab: &LabRecord| [lab.name.clone(), lab.nodes.join(", "), lab.url.clone(), lab.dir.clone()];
+    let row = |lab: &LabRecord| {
+        [lab.name.clone(), lab.nodes.join(", "), lab.url.clone(), lab.dir.clone()]
+    };
     let text = match (is_json, labs.is_empty()) {
         (true, _) => format!("{:#}\n", labs.iter().map(to_json).collect::<Value>()),
-        (false, true) => "No labs are running. Start one with `cluster demo` or `cluster up`.\n".to_owned(),
-        (false, false) => output::table(&["Name", "Nodes", "Url", "Directory"], labs.iter().map(row)),
+        (false, true) => {
+            "No labs are running. Start one with `cluster demo` or `cluster up`.\n".to_owned()
+        }
+        (false, false) => {
+            output::table(&["Name", "Nodes", "Url", "Directory"], labs.iter().map(row))
+        }
     };
     output::write_text(out, &text)
 }
@@ -114,15 +135,24 @@ pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
     if let Some(name) = name {
         labs.retain(|lab| lab.has_name(name));
     }
-    let choices: Vec<String> = labs.iter().map(|lab| format!("{} at {}", lab.name, lab.url)).collect();
+    let choices: Vec<String> =
+        labs.iter().map(|lab| format!("{} at {}", lab.name, lab.url)).collect();
     match (choices.len(), name) {
         (1, _) => Ok(()),
         (0, None) => Err(usage_error("no labs are running.")),
-        (0, Some(name)) => Err(usage_error(match folder_for_name(name).filter(|folder| folder.exists()) {
-            Some(folder) => format!("the lab '{name}' is not running; its files are in {}.", folder.display()),
-            None => format!("no lab named '{name}' is running; see `cluster lab list`."),
-        })),
-        _ => Err(usage_error(format!("several labs are running: {}. Choose one with --cluster.", choices.join(", ")))),
+        (0, Some(name)) => {
+            Err(usage_error(match folder_for_name(name).filter(|folder| folder.exists()) {
+                Some(folder) => format!(
+                    "the lab '{name}' is not running; its files are in {}.",
+                    folder.display()
+                ),
+                None => format!("no lab named '{name}' is running; see `cluster lab list`."),
+            }))
+        }
+        _ => Err(usage_error(format!(
+            "several labs are running: {}. Choose one with --cluster.",
+            choices.join(", ")
+        ))),
     }
 }
 
@@ -139,8 +169,8 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
     };
     if tokio::time::timeout(Duration::from_secs(seconds.into()), exited).await.is_err() {
         let message = format!(
-            "the request was accepted, but the lab has not stopped after {seconds} seconds; the operation \
-                 continues"
+            "the request was accepted, but the lab has not stopped after {seconds} seconds; the \
+             operation continues"
         );
         return Err(state_not_reached(win32::ERROR_TIMEOUT, message));
     }
@@ -150,8 +180,8 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
         (false, _) => "The lab has stopped and its files were deleted.\n".to_owned(),
         (true, true) => {
             format!(
-                "The lab has stopped. The remaining files in {directory} do not belong to the lab or could not be \
-                 deleted.\n"
+                "The lab has stopped. The remaining files in {directory} do not belong to the lab \
+                 or could not be deleted.\n"
             )
         }
         (true, false) => {

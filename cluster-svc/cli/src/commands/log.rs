@@ -21,7 +21,8 @@ const LOG_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Number of lines fetched in each poll.
 const LOG_POLL_LINES: u32 = 2_000;
 
-/// How long the log of one node may take. A node that is frozen must not hold up the others for long.
+/// How long the log of one node may take. A node that is frozen must not hold up the others for
+/// long.
 const NODE_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(crate) async fn run(session: &Session, options: &Log) -> Result<()> {
@@ -34,11 +35,19 @@ pub(crate) async fn run(session: &Session, options: &Log) -> Result<()> {
     };
     if let Some(wanted) = &options.node {
         nodes.extend(
-            lab.into_iter().flat_map(|lab| lab.nodes.into_iter().map(|node| node.name).chain(lab.evicted_nodes)),
+            lab.into_iter().flat_map(|lab| {
+                lab.nodes.into_iter().map(|node| node.name).chain(lab.evicted_nodes)
+            }),
         );
-        nodes = nodes.into_iter().find(|node| wolfden_api::names::same(node, wanted)).into_iter().collect();
+        nodes = nodes
+            .into_iter()
+            .find(|node| wolfden_api::names::same(node, wanted))
+            .into_iter()
+            .collect();
         if nodes.is_empty() {
-            return Err(usage_error(format!("There is no node '{wanted}'; see `cluster node list`.")));
+            return Err(usage_error(format!(
+                "There is no node '{wanted}'; see `cluster node list`."
+            )));
         }
     }
     // To follow, the last line of each log must be known even if none is to be printed.
@@ -70,7 +79,11 @@ async fn print_logs(
     mut logs: Vec<Result<String>>,
     since: &str,
 ) -> Result<()> {
-    let width = if options.node.is_some() { None } else { nodes.iter().map(|node| node.chars().count()).max() };
+    let width = if options.node.is_some() {
+        None
+    } else {
+        nodes.iter().map(|node| node.chars().count()).max()
+    };
     let mut last_lines = vec![String::new(); nodes.len()];
     let (mut tail, mut missing) = (options.tail, BTreeSet::new());
     loop {
@@ -82,13 +95,20 @@ async fn print_logs(
                     let prefix = width.map(|width| format!("{node:<width$} ")).unwrap_or_default();
                     let new = lines_after(lines_since(log, since), last);
                     let format = |line: &str| match session.json {
-                        true => format!("{}\n", json!({ "Node": node, "Time": time_of(line), "Line": line })),
+                        true => format!(
+                            "{}\n",
+                            json!({ "Node": node, "Time": time_of(line), "Line": line })
+                        ),
                         false => format!("{prefix}{line}\n"),
                     };
-                    lines.extend(new.iter().map(|line| (time_of(line).unwrap_or_default(), format(line))));
+                    lines.extend(
+                        new.iter().map(|line| (time_of(line).unwrap_or_default(), format(line))),
+                    );
                     *last = log.lines().last().unwrap_or_default().to_owned();
                 }
-                Err(error) if missing.insert(node) => eprintln!("cluster: {node}: {}", fetch_error(error)),
+                Err(error) if missing.insert(node) => {
+                    eprintln!("cluster: {node}: {}", fetch_error(error))
+                }
                 Err(_) => {}
             }
         }
@@ -97,7 +117,9 @@ async fn print_logs(
             lines.sort_by_key(|(time, _)| *time);
         }
         let skipped = tail.take().map_or(0, |count| lines.len().saturating_sub(count as usize));
-        session.print_text(&lines.into_iter().skip(skipped).map(|(_, line)| line).collect::<String>())?;
+        session.print_text(
+            &lines.into_iter().skip(skipped).map(|(_, line)| line).collect::<String>(),
+        )?;
         if !options.follow {
             return Ok(());
         }
@@ -106,7 +128,8 @@ async fn print_logs(
     }
 }
 
-/// The lines after `last`; all if it is not among them. Lines have timestamps in milliseconds, so it is found again.
+/// The lines after `last`; all if it is not among them. Lines have timestamps in milliseconds, so
+/// it is found again.
 fn lines_after<'a>(log: &'a str, last: &str) -> Vec<&'a str> {
     let mut lines: Vec<&str> = log.lines().collect();
     let first_new = lines.iter().rposition(|line| *line == last).map_or(0, |index| index + 1);
@@ -127,14 +150,17 @@ fn write_files(
         match log {
             Ok(text) => {
                 let path = folder.join(file_name(node));
-                wolfden_os::private_files::write(&path, lines_since(&text, since)).with_path(&path)?;
+                wolfden_os::private_files::write(&path, lines_since(&text, since))
+                    .with_path(&path)?;
                 files.push([node.clone(), path.display().to_string(), String::new()]);
             }
             Err(error) => files.push([node.clone(), String::new(), fetch_error(&error)]),
         }
     }
-    let rows: Vec<Value> =
-        files.iter().map(|[node, path, error]| json!({ "Node": node, "File": path, "Trouble": error })).collect();
+    let rows: Vec<Value> = files
+        .iter()
+        .map(|[node, path, error]| json!({ "Node": node, "File": path, "Trouble": error }))
+        .collect();
     session.print(&rows, || output::table(&["Node", "File", ""], files))
 }
 
@@ -154,7 +180,9 @@ fn time_of(line: &str) -> Option<&str> {
 
 /// The time `minutes` ago, in the log's timestamp format (reference 10.3).
 fn timestamp_minutes_ago(minutes: u32) -> String {
-    wolfden_node::log::format_timestamp(Clock::start().wall_time() - Millis::seconds(u64::from(minutes) * 60))
+    wolfden_node::log::format_timestamp(
+        Clock::start().wall_time() - Millis::seconds(u64::from(minutes) * 60),
+    )
 }
 
 /// The log from the first line whose timestamp is not before `since`.
@@ -184,15 +212,23 @@ mod tests {
     #[test]
     fn log_is_cut_at_the_first_line_within_the_span() {
         let line = |time: &str| format!("00000001.00000001::2026/01/31-{time} INFO  [RCM] x\n");
-        let log =
-            [line("12:00:00.000"), "a line without a time\n".to_owned(), line("12:05:00.000"), line("12:06:00.000")]
-                .concat();
-        assert_eq!(lines_since(&log, "2026/01/31-12:05:00.000"), [line("12:05:00.000"), line("12:06:00.000")].concat());
+        let log = [
+            line("12:00:00.000"),
+            "a line without a time\n".to_owned(),
+            line("12:05:00.000"),
+            line("12:06:00.000"),
+        ]
+        .concat();
+        assert_eq!(
+            lines_since(&log, "2026/01/31-12:05:00.000"),
+            [line("12:05:00.000"), line("12:06:00.000")].concat()
+        );
         assert_eq!(lines_since(&log, "2026/01/31-12:07:00.000"), "");
         assert_eq!(lines_since(&log, "2025/01/01-00:00:00.000"), log);
         let since = timestamp_minutes_ago(5);
         assert!(
-            since.as_str() > "2025/01/01-00:00:00.000" && since.len() == "2026/01/31-12:05:00.000".len(),
+            since.as_str() > "2025/01/01-00:00:00.000"
+                && since.len() == "2026/01/31-12:05:00.000".len(),
             "{since}"
         );
     }

@@ -1,4 +1,5 @@
-//! The commands that show, control and configure a cluster, grouped by noun. Their arguments are defined in `args`.
+//! The commands that show, control and configure a cluster, grouped by noun. Their arguments are
+//! defined in `args`.
 
 pub(crate) mod cluster_wide;
 pub(crate) mod completions;

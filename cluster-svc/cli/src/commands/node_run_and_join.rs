@@ -1,7 +1,8 @@
-//! `cluster node run`, `join`, `token`, `backup` and `restore`: the nodes of a cluster on several machines, each started on its own.
+//! `cluster node run`, `join`, `token`, `backup` and `restore`: the nodes of a cluster on several
+//! machines, each started on its own.
 //!
-//! The command determines the node's configuration, then becomes the Cluster service: the process started from a
-//! terminal or by systemd is the node.
+//! The command determines the node's configuration, then becomes the Cluster service: the process
+//! started from a terminal or by systemd is the node.
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -21,7 +22,9 @@ use wolfden_node::store::backup;
 use wolfden_node::store::identity::{Identity, IdentityError};
 use wolfden_server::startup::join_token;
 
-use crate::args::{BackUpNode, DEFAULT_PORT, Folder, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode};
+use crate::args::{
+    BackUpNode, DEFAULT_PORT, Folder, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode,
+};
 use crate::error::{output_closed, usage_error};
 
 /// Default folder of a node that runs as root.
@@ -39,16 +42,20 @@ pub(crate) fn run(options: &RunNode) -> Result<()> {
         (rebuild, "--rebuild"),
         (as_copy, "--as-copy"),
     ];
-    let mut recovery_args: Vec<OsString> =
-        switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, option)| option.into()).collect();
-    recovery_args.extend(peer.iter().flat_map(|address| ["--peer".into(), address.to_string().into()]));
+    let mut recovery_args: Vec<OsString> = switches
+        .into_iter()
+        .filter(|(is_set, _)| *is_set)
+        .map(|(_, option)| option.into())
+        .collect();
+    recovery_args
+        .extend(peer.iter().flat_map(|address| ["--peer".into(), address.to_string().into()]));
     let dir = node_dir(&machine.folder)?;
     let Some(identity) = load_identity(&dir)? else {
         if machine.listen.is_empty() || !recovery_args.is_empty() {
             return Err(usage_error(format!(
-                "{} contains no node yet. To form a cluster, specify only --listen with this machine's network \
-                 address. To join a cluster, run `cluster node token` on a member and use the command that it \
-                 prints.",
+                "{} contains no node yet. To form a cluster, specify only --listen with this \
+                 machine's network address. To join a cluster, run `cluster node token` on a \
+                 member and use the command that it prints.",
                 dir.display()
             )));
         }
@@ -72,26 +79,37 @@ pub(crate) fn join(options: &JoinNode) -> Result<()> {
     let JoinNode { token, rebuild, replace, machine } = options;
     let dir = node_dir(&machine.folder)?;
     // A rebuild is the remedy for a damaged identity file.
-    let identity = if *rebuild || *replace { load_identity(&dir).unwrap_or(None) } else { load_identity(&dir)? };
+    let identity = if *rebuild || *replace {
+        load_identity(&dir).unwrap_or(None)
+    } else {
+        load_identity(&dir)?
+    };
     if let Some(identity) = identity.as_ref().filter(|_| !rebuild && !replace) {
         return Err(usage_error(format!(
-            "{} already belongs to node '{}'. Start it with `cluster node run`. If the cluster rejects the node, \
-             add --rebuild to rejoin with an empty store.",
+            "{} already belongs to node '{}'. Start it with `cluster node run`. If the cluster \
+             rejects the node, add --rebuild to rejoin with an empty store.",
             dir.display(),
             identity.name
         )));
     }
     let token = JoinToken::parse(&join_token_text(token)?).ok_or_else(|| {
-        usage_error("the join token is invalid or incomplete; run `cluster node token` on a member to get a new token.")
+        usage_error(
+            "the join token is invalid or incomplete; run `cluster node token` on a member to get \
+             a new token.",
+        )
     })?;
-    let (stored_name, stored_address) = identity.map(|identity| (identity.name, identity.address)).unzip();
+    let (stored_name, stored_address) =
+        identity.map(|identity| (identity.name, identity.address)).unzip();
     if machine.listen.is_empty() && stored_address.is_none() {
-        let text = "add --listen with the address that other nodes use to reach this machine (see `ip addr`).";
+        let text = "add --listen with the address that other nodes use to reach this machine (see \
+            `ip addr`).";
         return Err(usage_error(text));
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| usage_error(format!("cannot create an event loop: {error}")))?;
-    let secret = runtime.block_on(token.redeem()).map_err(|reason| usage_error(format!("{reason}.")))?;
+    let runtime =
+        runtime.map_err(|error| usage_error(format!("cannot create an event loop: {error}")))?;
+    let secret =
+        runtime.block_on(token.redeem()).map_err(|reason| usage_error(format!("{reason}.")))?;
     let name = machine.name.clone().or(stored_name).unwrap_or_else(|| node_name(machine));
     let mut args = service_args(machine, dir, name, stored_address)?;
     args.extend(rebuild.then(|| "--rebuild".into()));
@@ -142,8 +160,8 @@ pub(crate) fn back_up(options: &BackUpNode, is_json: bool, out: &mut dyn Write) 
     let text = match is_json {
         true => json!({ "Backup": folder, "LastEntry": entry }).to_string(),
         false => format!(
-            "Backed up this node to {folder}, up to entry {entry}. The backup contains the cluster secret, so \
-             protect it like a password."
+            "Backed up this node to {folder}, up to entry {entry}. The backup contains the cluster \
+             secret, so protect it like a password."
         ),
     };
     writeln!(out, "{text}").map_err(output_closed)
@@ -162,18 +180,23 @@ pub(crate) fn restore(options: &RestoreNode) -> Result<()> {
     }
     if !overwrite && !matches!(Identity::load(&dir), Ok(None)) {
         return Err(usage_error(format!(
-            "{} already contains a node. If other nodes are running, use `cluster node run --rebuild` to recover \
-             without data loss. To revert to the backup, add --overwrite.",
+            "{} already contains a node. If other nodes are running, use `cluster node run \
+             --rebuild` to recover without data loss. To revert to the backup, add --overwrite.",
             dir.display()
         )));
     }
     let accepts = |address: &String| {
-        address.parse().is_ok_and(|address| TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok())
+        address
+            .parse()
+            .is_ok_and(|address| TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok())
     };
-    if let Some(address) = std::iter::once(source.address.clone()).chain(source.peer_addresses()).find(accepts) {
+    if let Some(address) =
+        std::iter::once(source.address.clone()).chain(source.peer_addresses()).find(accepts)
+    {
         return Err(usage_error(format!(
-            "a node is still listening at {address}, and a second cluster would run every group twice. Join the \
-             existing cluster, or first run `systemctl stop wolfden` on that machine."
+            "a node is still listening at {address}, and a second cluster would run every group \
+             twice. Join the existing cluster, or first run `systemctl stop wolfden` on that \
+             machine."
         )));
     }
     let mut args = service_args(machine, dir, source.name, Some(source.address))?;
@@ -181,17 +204,21 @@ pub(crate) fn restore(options: &RestoreNode) -> Result<()> {
     exec_service(&args, None)
 }
 
-/// The arguments of the Cluster service that every node needs. `stored_address` is where the node listened last.
+/// The arguments of the Cluster service that every node needs. `stored_address` is where the node
+/// listened last.
 fn service_args(
     machine: &Machine,
     dir: PathBuf,
     name: String,
     stored_address: Option<String>,
 ) -> Result<Vec<OsString>> {
-    let listen = machine.listen.first().map(ToString::to_string).or(stored_address).unwrap_or_default();
-    let stored_port = || Some(Identity::load(&dir).ok()??.api_address.parse::<SocketAddr>().ok()?.port());
+    let listen =
+        machine.listen.first().map(ToString::to_string).or(stored_address).unwrap_or_default();
+    let stored_port =
+        || Some(Identity::load(&dir).ok()??.api_address.parse::<SocketAddr>().ok()?.port());
     let api = format!("127.0.0.1:{}", machine.port.or_else(stored_port).unwrap_or(DEFAULT_PORT));
-    let mut args: Vec<OsString> = vec!["--in-words".into(), "--node".into(), name.into(), "--dir".into(), dir.into()];
+    let mut args: Vec<OsString> =
+        vec!["--in-words".into(), "--node".into(), name.into(), "--dir".into(), dir.into()];
     args.extend(["--listen".into(), listen.into(), "--api".into(), api.into()]);
     args.extend(machine.setup.then(|| "--setup".into()));
     args.extend(machine.no_cmrp.then(|| "--no-cmrp".into()));
@@ -209,7 +236,9 @@ fn interfaces(listen: &[SocketAddr]) -> Result<Vec<String>> {
     for address in listen {
         let host = address.ip();
         let invalid = |reason: &str| Err(usage_error(format!("--listen {host}: {reason}.")));
-        let IpAddr::V4(ipv4) = host else { return invalid("a node on several networks must use IPv4 addresses") };
+        let IpAddr::V4(ipv4) = host else {
+            return invalid("a node on several networks must use IPv4 addresses");
+        };
         if address.port() != first.port() {
             return invalid(&format!(
                 "a node must use the same port on all networks, but {first} was already specified"
@@ -219,14 +248,20 @@ fn interfaces(listen: &[SocketAddr]) -> Result<Vec<String>> {
             return invalid("this machine has no such address (see `ip addr`)");
         };
         let network = u32::from(ipv4).checked_shr(32 - prefix_length).unwrap_or(0);
-        if let Some((_, other, _)) =
-            subnets.iter().find(|(other_network, _, other)| (*other_network, *other) == (network, prefix_length))
+        if let Some((_, other, _)) = subnets
+            .iter()
+            .find(|(other_network, _, other)| (*other_network, *other) == (network, prefix_length))
         {
-            return invalid(&format!("{other} is in the same network; specify one address per network"));
+            return invalid(&format!(
+                "{other} is in the same network; specify one address per network"
+            ));
         }
         subnets.push((network, ipv4, prefix_length));
     }
-    Ok(subnets.into_iter().map(|(_, ipv4, prefix_length)| format!("{ipv4}/{prefix_length}")).collect())
+    Ok(subnets
+        .into_iter()
+        .map(|(_, ipv4, prefix_length)| format!("{ipv4}/{prefix_length}"))
+        .collect())
 }
 
 pub(super) fn node_dir(options: &Folder) -> Result<PathBuf> {
@@ -237,15 +272,19 @@ pub(super) fn node_dir(options: &Folder) -> Result<PathBuf> {
         return Ok(SYSTEM_FOLDER.into());
     }
     let state = wolfden_client::discovery::state_folder();
-    state.map(|state| state.join("node")).ok_or_else(|| usage_error("there is no home directory; add --dir FOLDER."))
+    state
+        .map(|state| state.join("node"))
+        .ok_or_else(|| usage_error("there is no home directory; add --dir FOLDER."))
 }
 
 pub(super) fn load_identity(dir: &std::path::Path) -> Result<Option<Identity>> {
     Identity::load(dir).map_err(|error| match error {
-        IdentityError::Io { .. } | IdentityError::OtherFormat { .. } => usage_error(format!("{error}.")),
+        IdentityError::Io { .. } | IdentityError::OtherFormat { .. } => {
+            usage_error(format!("{error}."))
+        }
         IdentityError::Damaged { .. } => usage_error(format!(
-            "{error}. To rejoin, run `cluster node token` on a member, then run `cluster node join TOKEN --rebuild \
-             --listen ADDRESS` here."
+            "{error}. To rejoin, run `cluster node token` on a member, then run `cluster node join \
+             TOKEN --rebuild --listen ADDRESS` here."
         )),
     })
 }
@@ -260,7 +299,9 @@ fn node_name(machine: &Machine) -> String {
 }
 
 fn exec_service(args: &[OsString], secret: Option<&str>) -> Result<()> {
-    let start_error = |error: std::io::Error| usage_error(format!("the Cluster service cannot be started: {error}."));
+    let start_error = |error: std::io::Error| {
+        usage_error(format!("the Cluster service cannot be started: {error}."))
+    };
     let mut command = Command::new(wolfden_os::current_exe().map_err(start_error)?);
     command.arg("service").args(args);
     if let Some(secret) = secret {

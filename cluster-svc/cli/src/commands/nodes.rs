@@ -3,7 +3,9 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use wolfden_api::codes::win32::{ERROR_CANT_EVICT_ACTIVE_NODE, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_IO_PENDING};
+use wolfden_api::codes::win32::{
+    ERROR_CANT_EVICT_ACTIVE_NODE, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_IO_PENDING,
+};
 use wolfden_api::rpc::Kind;
 use wolfden_client::{rest, tls};
 use wolfden_view::NodeView;
@@ -24,7 +26,9 @@ pub(crate) async fn run(session: &Session, verb: Node) -> Result<()> {
             session.print(&nodes, || table(&nodes, state_prefix))
         }
         // Handled before cluster discovery.
-        Node::Run(_) | Node::Join(_) | Node::Token(_) | Node::Backup(_) | Node::Restore(_) => Ok(()),
+        Node::Run(_) | Node::Join(_) | Node::Token(_) | Node::Backup(_) | Node::Restore(_) => {
+            Ok(())
+        }
         Node::Change(verb) => change(session, verb).await,
         Node::Each(verb) => objects::run_common_verb(session, Kind::Node, verb).await,
     }
@@ -54,15 +58,22 @@ async fn change(session: &Session, verb: NodeChange) -> Result<()> {
 /// With `--wait`, a drain that leaves groups on the node is an error.
 async fn pause(session: &Session, name: &str, request: &Pause) -> Result<()> {
     let settled = session.change_and_settle(session.client.pause_node(name, request)).await?;
-    let Some(node) = settled.and_then(|settled| settled.node).filter(|node| node.drain_status == "Failed") else {
+    let Some(node) =
+        settled.and_then(|settled| settled.node).filter(|node| node.drain_status == "Failed")
+    else {
         return Ok(());
     };
     let groups = session.client.groups().await.map_err(|error| result_unreadable(&error))?;
-    let remaining: Vec<&str> = groups.iter().filter(|g| g.owner_node == node.name).map(|g| g.name.as_str()).collect();
-    let remedy =
-        if request.force_drain { "Start or resume another node" } else { "Use --force to move the groups anyway" };
+    let remaining: Vec<&str> =
+        groups.iter().filter(|g| g.owner_node == node.name).map(|g| g.name.as_str()).collect();
+    let remedy = if request.force_drain {
+        "Start or resume another node"
+    } else {
+        "Use --force to move the groups anyway"
+    };
     let message = format!(
-        "'{}' is paused, but its drain failed. Remaining groups: {}. See `cluster events` for the cause. {remedy}",
+        "'{}' is paused, but its drain failed. Remaining groups: {}. See `cluster events` for the \
+         cause. {remedy}",
         node.name,
         remaining.join(", ")
     );
@@ -72,15 +83,22 @@ async fn pause(session: &Session, name: &str, request: &Pause) -> Result<()> {
 async fn evict(session: &Session, name: &str) -> Result<()> {
     // In a lab the node's folder stays with the lab's owner, so the secret is not exposed.
     let nodes = session.client.nodes().await?;
-    let is_on_network =
-        nodes.iter().filter_map(|node| node.api_address.as_ref()).any(|url| url.starts_with(tls::SCHEME));
-    let accepted = session.send_and_wait(session.client.delete(Kind::Node, name), session.wait).await?;
+    let is_on_network = nodes
+        .iter()
+        .filter_map(|node| node.api_address.as_ref())
+        .any(|url| url.starts_with(tls::SCHEME));
+    let accepted =
+        session.send_and_wait(session.client.delete(Kind::Node, name), session.wait).await?;
     if !accepted.pending && accepted.node.is_some() {
-        let message = format!("cannot evict '{name}' because it is the only node that is up. Start another node first");
+        let message = format!(
+            "cannot evict '{name}' because it is the only node that is up. Start another node first"
+        );
         return Err(state_not_reached(ERROR_CANT_EVICT_ACTIVE_NODE, message));
     }
     session.print(&accepted, || match accepted.pending {
-        true => format!("{name} is being evicted. Its groups will move and its service will stop first.\n"),
+        true => format!(
+            "{name} is being evicted. Its groups will move and its service will stop first.\n"
+        ),
         false => format!("{name} was evicted.\n"),
     })?;
     session.check_settled(&accepted)?;
@@ -88,8 +106,8 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
         return Ok(());
     }
     session.print_text(&format!(
-        "{name} still has the cluster secret, and anyone with access to its disk can use it. Run `cluster \
-         rotate-secret` to replace the secret.\n"
+        "{name} still has the cluster secret, and anyone with access to its disk can use it. Run \
+         `cluster rotate-secret` to replace the secret.\n"
     ))
 }
 
@@ -101,16 +119,21 @@ async fn start_node(session: &Session, start: StartNode) -> Result<()> {
         let response = session.client.clear_quarantine(&name).await?;
         messages.push(format!("{name} is not in quarantine."));
         // A service that is still running retries the join by itself.
-        if lab_node(session, &name).await.is_none_or(|node| !node.is_stopped()) && !force_quorum && !prevent_quorum {
+        if lab_node(session, &name).await.is_none_or(|node| !node.is_stopped())
+            && !force_quorum
+            && !prevent_quorum
+        {
             return session.print(&response, || format!("{}\n", messages.join("\n")));
         }
     }
-    let response =
-        session.client.lab_start_node(&name, StartSwitches { force_quorum, prevent_quorum, rebuild: false }).await?;
+    let response = session
+        .client
+        .lab_start_node(&name, StartSwitches { force_quorum, prevent_quorum, rebuild: false })
+        .await?;
     messages.push(if force_quorum {
         format!(
-            "{name} was started with force quorum. Its configuration is now authoritative, and the other nodes must \
-             join it."
+            "{name} was started with force quorum. Its configuration is now authoritative, and the \
+             other nodes must join it."
         )
     } else {
         super::lab::started_text(&response, &name, format!("{name} was started."))
@@ -127,8 +150,8 @@ async fn lab_node(session: &Session, name: &str) -> Option<LabNodeView> {
 const DOWN: &str = "Down";
 const UP: &str = "Up";
 
-/// With `--wait`, polls until the node is Up or Down. In a lab, Down also requires its processes to have exited,
-/// because only then can the node be started again.
+/// With `--wait`, polls until the node is Up or Down. In a lab, Down also requires its processes to
+/// have exited, because only then can the node be started again.
 async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<()> {
     let Some(seconds) = session.wait else { return Ok(()) };
     let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
@@ -144,13 +167,15 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
             Err(error) if outage.should_retry(&error, Instant::now()) => error.to_string(),
             Err(error) => return Err(result_unreadable(&error)),
         };
-        if state == wanted && (wanted == UP || lab_node(session, name).await.is_none_or(|node| node.is_stopped())) {
+        if state == wanted
+            && (wanted == UP || lab_node(session, name).await.is_none_or(|node| node.is_stopped()))
+        {
             return Ok(());
         }
         if Instant::now() >= deadline {
             let message = format!(
-                "the request was accepted, but '{name}' is not {wanted} after {seconds} seconds ({state}); the \
-                 operation continues"
+                "the request was accepted, but '{name}' is not {wanted} after {seconds} seconds \
+                 ({state}); the operation continues"
             );
             return Err(state_not_reached(ERROR_IO_PENDING, message));
         }
@@ -160,10 +185,12 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
 
 /// The columns of Get-ClusterNode.
 pub(crate) fn table(nodes: &[NodeView], state_prefix: &str) -> String {
-    let status =
-        |n: &NodeView| if n.status_information == "Normal" { String::new() } else { n.status_information.clone() };
+    let status = |n: &NodeView| {
+        if n.status_information == "Normal" { String::new() } else { n.status_information.clone() }
+    };
     let version = |n: &NodeView| n.version.clone().unwrap_or_default();
-    let row =
-        |n: &NodeView| [n.name.clone(), n.id.clone(), format!("{state_prefix}{}", n.state), version(n), status(n)];
+    let row = |n: &NodeView| {
+        [n.name.clone(), n.id.clone(), format!("{state_prefix}{}", n.state), version(n), status(n)]
+    };
     output::table(&["Name", "ID", "State", "Version", ""], nodes.iter().map(row))
 }

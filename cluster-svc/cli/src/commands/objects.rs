@@ -1,5 +1,5 @@
-//! Commands common to all objects: show, rename, properties, control codes. And the nouns that have little else:
-//! networks, network interfaces, group sets, affinity rules.
+//! Commands common to all objects: show, rename, properties, control codes. And the nouns that have
+//! little else: networks, network interfaces, group sets, affinity rules.
 
 use std::collections::BTreeMap;
 
@@ -17,8 +17,8 @@ use wolfden_view::{Accepted, InterfaceView, PropertyView};
 
 use super::control_code;
 use crate::args::{
-    AffinityRule, AffinityRuleChange, CommonVerb, DependencyVerb, GroupSet, GroupSetChange, Interface, Network,
-    NetworkChange, ObjectChange,
+    AffinityRule, AffinityRuleChange, CommonVerb, DependencyVerb, GroupSet, GroupSetChange,
+    Interface, Network, NetworkChange, ObjectChange,
 };
 use crate::error::invalid_usage;
 use crate::error::usage_error;
@@ -71,16 +71,25 @@ pub(crate) async fn run_common_verb(session: &Session, kind: Kind, verb: CommonV
         CommonVerb::Change(ObjectChange::Params(options)) => {
             parameters(session, kind, &options.name, &options.values).await
         }
-        CommonVerb::Control { name, code, input } => control(session, kind, &name, &code, input.as_deref()).await,
+        CommonVerb::Control { name, code, input } => {
+            control(session, kind, &name, &code, input.as_deref()).await
+        }
     }
 }
 
 /// The names of all objects of a kind.
 pub(super) async fn object_names(session: &Session, kind: Kind) -> Result<Vec<String>> {
-    Ok(session.client.list::<NamedObject>(kind).await?.into_iter().map(|object| object.name).collect())
+    Ok(session
+        .client
+        .list::<NamedObject>(kind)
+        .await?
+        .into_iter()
+        .map(|object| object.name)
+        .collect())
 }
 
-/// Fetches the properties of one object, or of all for `*`; only those in `wanted`, unless it is empty.
+/// Fetches the properties of one object, or of all for `*`; only those in `wanted`, unless it is
+/// empty.
 pub(crate) async fn fetch_properties(
     session: &Session,
     kind: Kind,
@@ -89,7 +98,8 @@ pub(crate) async fn fetch_properties(
     wanted: &[String],
 ) -> Result<PropertiesByObject> {
     let own_name = |name: &String| {
-        let property = wolfden_engine::state::properties::find(kind, name).filter(|_| scope == PropertyScope::Common);
+        let property = wolfden_engine::state::properties::find(kind, name)
+            .filter(|_| scope == PropertyScope::Common);
         property.map_or(name.as_str(), |property| property.name).to_owned()
     };
     let wanted: Vec<String> = wanted.iter().map(own_name).collect();
@@ -103,22 +113,34 @@ pub(crate) async fn fetch_properties(
     };
     for (_, members) in &mut results {
         let is_same_name = |member: &str, wanted: &String| wolfden_api::names::same(member, wanted);
-        if let Some(missing) =
-            wanted.iter().find(|w| name != ALL_OBJECTS && !members.keys().any(|member| is_same_name(member, w)))
+        if let Some(missing) = wanted
+            .iter()
+            .find(|w| name != ALL_OBJECTS && !members.keys().any(|member| is_same_name(member, w)))
         {
             let available: Vec<&str> = members.keys().map(String::as_str).collect();
-            let available = if available.is_empty() { "none".to_owned() } else { available.join(", ") };
-            return Err(usage_error(format!("'{missing}' is not one of the object's {noun}. Available: {available}.")));
+            let available =
+                if available.is_empty() { "none".to_owned() } else { available.join(", ") };
+            return Err(usage_error(format!(
+                "'{missing}' is not one of the object's {noun}. Available: {available}."
+            )));
         }
-        members.retain(|member, _| wanted.is_empty() || wanted.iter().any(|wanted| is_same_name(member, wanted)));
+        members.retain(|member, _| {
+            wanted.is_empty() || wanted.iter().any(|wanted| is_same_name(member, wanted))
+        });
     }
     Ok(results)
 }
 
 /// One request, for one resource or for all. Warns of each resource whose library did not answer.
-async fn fetch_of_resources(session: &Session, name: &str, scope: PropertyScope) -> Result<PropertiesByObject> {
-    let details =
-        ResourceDetails { properties: scope == PropertyScope::Common, parameters: scope == PropertyScope::Private };
+async fn fetch_of_resources(
+    session: &Session,
+    name: &str,
+    scope: PropertyScope,
+) -> Result<PropertiesByObject> {
+    let details = ResourceDetails {
+        properties: scope == PropertyScope::Common,
+        parameters: scope == PropertyScope::Private,
+    };
     let resources = match name {
         ALL_OBJECTS => session.client.resources_with(details).await?,
         name => vec![session.client.resource_with(name, details).await?],
@@ -126,9 +148,13 @@ async fn fetch_of_resources(session: &Session, name: &str, scope: PropertyScope)
     let mut results = Vec::new();
     for resource in resources {
         if let Some(note) = resource.parameters_note {
-            eprintln!("cluster: {}", output::format_value(&json!(format!("{}: {note}", resource.name))));
+            eprintln!(
+                "cluster: {}",
+                output::format_value(&json!(format!("{}: {note}", resource.name)))
+            );
         }
-        results.push((resource.name, resource.properties.or(resource.parameters).unwrap_or_default()));
+        results
+            .push((resource.name, resource.properties.or(resource.parameters).unwrap_or_default()));
     }
     Ok(results)
 }
@@ -164,7 +190,12 @@ fn values_as_json(name: &str, results: &[(String, BTreeMap<String, PropertyView>
 }
 
 /// Shows the common properties of an object, or sets those that are given.
-pub(crate) async fn properties(session: &Session, kind: Kind, name: &str, values: &[String]) -> Result<()> {
+pub(crate) async fn properties(
+    session: &Session,
+    kind: Kind,
+    name: &str,
+    values: &[String],
+) -> Result<()> {
     if !is_query(values) {
         let body = ObjectPatch {
             name: None,
@@ -188,7 +219,8 @@ fn format_properties(kind: Kind, name: &str, results: &PropertiesByObject) -> St
                 (false, false) => "",
             };
             let meaning = meaning_of_max(kind, property).filter(|_| p.value == u32::MAX);
-            let value = meaning.map_or_else(|| output::format_value(&p.value), |meaning| format!("({meaning})"));
+            let value = meaning
+                .map_or_else(|| output::format_value(&p.value), |meaning| format!("({meaning})"));
             rows.push([property.clone(), value, p.kind.clone(), note.to_owned()]);
         }
         if name == ALL_OBJECTS {
@@ -199,7 +231,8 @@ fn format_properties(kind: Kind, name: &str, results: &PropertiesByObject) -> St
     text
 }
 
-/// What 0xFFFFFFFF means for a common property, unless it is an ordinary number (docs/reference/data/common-properties.csv).
+/// What 0xFFFFFFFF means for a common property, unless it is an ordinary number
+/// (docs/reference/data/common-properties.csv).
 fn meaning_of_max(kind: Kind, property: &str) -> Option<&'static str> {
     Some(match (kind, property) {
         (Kind::Group, "FailoverThreshold") => "number of nodes - 1",
@@ -207,9 +240,10 @@ fn meaning_of_max(kind: Kind, property: &str) -> Option<&'static str> {
         (Kind::Group, "DefaultOwner" | "FailbackWindowStart" | "FailbackWindowEnd")
         | (Kind::Node, "NodeDrainTarget") => "none",
         (Kind::GroupSet, "ReadyCount" | "StartupCount") => "all groups",
-        (Kind::Resource, "DeadlockTimeout" | "IsAlivePollInterval" | "LooksAlivePollInterval" | "PendingTimeout") => {
-            "from the resource type"
-        }
+        (
+            Kind::Resource,
+            "DeadlockTimeout" | "IsAlivePollInterval" | "LooksAlivePollInterval" | "PendingTimeout",
+        ) => "from the resource type",
         (Kind::Resource, "PersistentState") => "from the group",
         (Kind::Resource, "RetryPeriodOnFailure") => "never",
         _ => return None,
@@ -230,8 +264,11 @@ async fn set_and_show(
     }
     let accepted = session.send_and_wait(call, session.wait).await?;
 
-    let names: Vec<String> =
-        assignments.iter().filter_map(|text| text.split(['=', ':']).next()).map(str::to_owned).collect();
+    let names: Vec<String> = assignments
+        .iter()
+        .filter_map(|text| text.split(['=', ':']).next())
+        .map(str::to_owned)
+        .collect();
     let mut text = match (fetch_properties(session, kind, name, scope, &names).await, scope) {
         (Ok(results), PropertyScope::Common) => format_properties(kind, name, &results),
         (Ok(results), PropertyScope::Private) => format_parameters(&results),
@@ -243,8 +280,14 @@ async fn set_and_show(
     session.check_settled(&accepted)
 }
 
-/// Shows private properties with the columns of Get-ClusterParameter and their defaults, or sets those that are given.
-pub(crate) async fn parameters(session: &Session, kind: Kind, name: &str, values: &[String]) -> Result<()> {
+/// Shows private properties with the columns of Get-ClusterParameter and their defaults, or sets
+/// those that are given.
+pub(crate) async fn parameters(
+    session: &Session,
+    kind: Kind,
+    name: &str,
+    values: &[String],
+) -> Result<()> {
     if !is_query(values) {
         return set_parameters(session, kind, name, values).await;
     }
@@ -263,22 +306,38 @@ fn format_parameters(results: &PropertiesByObject) -> String {
     output::table(&["Object", "Name", "Value", "Type", "Default", ""], rows)
 }
 
-/// Sets private properties, and names those that this has created: a type that declares none also accepts a misspelt one.
-async fn set_parameters(session: &Session, kind: Kind, name: &str, assignments: &[String]) -> Result<()> {
+/// Sets private properties, and names those that this has created: a type that declares none also
+/// accepts a misspelt one.
+async fn set_parameters(
+    session: &Session,
+    kind: Kind,
+    name: &str,
+    assignments: &[String],
+) -> Result<()> {
     let values = assignments::parse_private(assignments).map_err(invalid_usage)?;
-    // The note is optional, so a library that cannot list its properties does not hinder the change.
+    // The note is optional, so a library that cannot list its properties does not hinder the
+    // change.
     let before = session.client.parameters(kind, name).await;
     let call = session.client.set_parameters(kind, name, &values);
     set_and_show(session, call, kind, name, PropertyScope::Private, assignments).await?;
     let Ok(before) = before else { return Ok(()) };
     let after = session.client.parameters(kind, name).await.unwrap_or_default();
     for (created, view) in after.iter().filter(|(property, _)| !before.contains_key(*property)) {
-        eprintln!("cluster: the parameter {created:?} did not exist, and was created as {}", view.kind);
+        eprintln!(
+            "cluster: the parameter {created:?} did not exist, and was created as {}",
+            view.kind
+        );
     }
     Ok(())
 }
 
-pub(crate) async fn control(session: &Session, kind: Kind, name: &str, code: &str, input: Option<&str>) -> Result<()> {
+pub(crate) async fn control(
+    session: &Session,
+    kind: Kind,
+    name: &str,
+    code: &str,
+    input: Option<&str>,
+) -> Result<()> {
     let number = control_code::parse(kind, code)?;
     let input = clusreg::parse_value(ValueType::BINARY, input.unwrap_or_default())
         .map_err(|e| usage_error(format!("--input: {e}.")))?;
@@ -286,15 +345,27 @@ pub(crate) async fn control(session: &Session, kind: Kind, name: &str, code: &st
     let response = session.client.control(kind, name, &body).await?;
     session.print(&response, || {
         let output = BASE64.decode(&response.output).unwrap_or_default();
-        let reason = response.reason.as_ref().map(|reason| format!(": {}", output::format_value(&json!(reason))));
-        format!("{} {}{}\n{}", response.code, response.name, reason.unwrap_or_default(), hex_dump(&output))
+        let reason = response
+            .reason
+            .as_ref()
+            .map(|reason| format!(": {}", output::format_value(&json!(reason))));
+        format!(
+            "{} {}{}\n{}",
+            response.code,
+            response.name,
+            reason.unwrap_or_default(),
+            hex_dump(&output)
+        )
     })
 }
 
 /// Prints the owners of a group or resource with the columns of Get-ClusterOwnerNode.
 pub(super) fn print_owners(session: &Session, object: &str, owners: &[String]) -> Result<()> {
     session.print(&json!({ "ClusterObject": object, "OwnerNodes": owners }), || {
-        output::table(&["ClusterObject", "OwnerNodes"], [[object.to_owned(), format!("{{{}}}", owners.join(", "))]])
+        output::table(
+            &["ClusterObject", "OwnerNodes"],
+            [[object.to_owned(), format!("{{{}}}", owners.join(", "))]],
+        )
     })
 }
 
@@ -302,7 +373,8 @@ pub(super) fn print_owners(session: &Session, object: &str, owners: &[String]) -
 fn hex_dump(bytes: &[u8]) -> String {
     let line = |(index, chunk): (usize, &[u8])| {
         let hex: Vec<String> = chunk.iter().map(|b| format!("{b:02x}")).collect();
-        let text: String = chunk.iter().map(|b| if b.is_ascii_graphic() { char::from(*b) } else { '.' }).collect();
+        let text: String =
+            chunk.iter().map(|b| if b.is_ascii_graphic() { char::from(*b) } else { '.' }).collect();
         format!("{:04x}  {:<47}  {text}\n", index * 16, hex.join(" "))
     };
     bytes.chunks(16).enumerate().map(line).collect()
@@ -337,21 +409,25 @@ pub(crate) async fn interface(session: &Session, verb: Interface) -> Result<()> 
         }
     };
     let mut interfaces = session.client.interfaces().await?;
-    let matches_filter =
-        |wanted: &Option<String>, actual: &str| wanted.as_ref().is_none_or(|w| wolfden_api::names::same(w, actual));
-    interfaces
-        .retain(|interface| matches_filter(&node, &interface.node) && matches_filter(&network, &interface.network));
-    let rows = interfaces.iter().map(|i| [i.name.clone(), i.node.clone(), i.network.clone(), i.state.clone()]);
+    let matches_filter = |wanted: &Option<String>, actual: &str| {
+        wanted.as_ref().is_none_or(|w| wolfden_api::names::same(w, actual))
+    };
+    interfaces.retain(|interface| {
+        matches_filter(&node, &interface.node) && matches_filter(&network, &interface.network)
+    });
+    let rows = interfaces
+        .iter()
+        .map(|i| [i.name.clone(), i.node.clone(), i.network.clone(), i.state.clone()]);
     session.print(&interfaces, || output::table(&["Name", "Node", "Network", "State"], rows))
 }
 
 fn object_name_mut(verb: &mut CommonVerb) -> &mut String {
     match verb {
         CommonVerb::Show(named) => &mut named.name,
-        CommonVerb::Change(ObjectChange::Properties(options)) | CommonVerb::Change(ObjectChange::Params(options)) => {
-            &mut options.name
-        }
-        CommonVerb::Change(ObjectChange::Rename { name, .. }) | CommonVerb::Control { name, .. } => name,
+        CommonVerb::Change(ObjectChange::Properties(options))
+        | CommonVerb::Change(ObjectChange::Params(options)) => &mut options.name,
+        CommonVerb::Change(ObjectChange::Rename { name, .. })
+        | CommonVerb::Control { name, .. } => name,
     }
 }
 
@@ -361,7 +437,8 @@ pub(crate) async fn resolve_interface_name(session: &Session, verb: &mut CommonV
     let Some((node, network)) = name.split_once('/') else { return Ok(()) };
     let interfaces = session.client.interfaces().await?;
     let is_match = |interface: &&InterfaceView| {
-        wolfden_api::names::same(&interface.node, node) && wolfden_api::names::same(&interface.network, network)
+        wolfden_api::names::same(&interface.node, node)
+            && wolfden_api::names::same(&interface.network, network)
     };
     if let Some(interface) = interfaces.iter().find(is_match) {
         *name = interface.name.clone();
@@ -373,7 +450,8 @@ pub(crate) async fn group_set(session: &Session, verb: GroupSet) -> Result<()> {
     match verb {
         GroupSet::List => {
             let sets = session.client.group_sets().await?;
-            let rows = sets.iter().map(|s| [s.name.clone(), s.groups.join(", "), s.depends_on.join(", ")]);
+            let rows =
+                sets.iter().map(|s| [s.name.clone(), s.groups.join(", "), s.depends_on.join(", ")]);
             session.print(&sets, || output::table(&["Name", "Groups", "DependsOn"], rows))
         }
         GroupSet::Change(verb) => change_group_set(session, verb).await,
@@ -385,9 +463,15 @@ pub(crate) async fn group_set(session: &Session, verb: GroupSet) -> Result<()> {
 async fn change_group_set(session: &Session, verb: GroupSetChange) -> Result<()> {
     let client = &session.client;
     match verb {
-        GroupSetChange::Create { name } => session.change(client.create_group_set(&NewSet { name })).await,
-        GroupSetChange::Delete(named) => session.change(client.delete(Kind::GroupSet, &named.name)).await,
-        GroupSetChange::Add { name, group } => session.change(client.add_to_set(Kind::GroupSet, &name, &group)).await,
+        GroupSetChange::Create { name } => {
+            session.change(client.create_group_set(&NewSet { name })).await
+        }
+        GroupSetChange::Delete(named) => {
+            session.change(client.delete(Kind::GroupSet, &named.name)).await
+        }
+        GroupSetChange::Add { name, group } => {
+            session.change(client.add_to_set(Kind::GroupSet, &name, &group)).await
+        }
         GroupSetChange::Remove { name, group } => {
             session.change(client.remove_from_set(Kind::GroupSet, &name, &group)).await
         }
@@ -395,7 +479,11 @@ async fn change_group_set(session: &Session, verb: GroupSetChange) -> Result<()>
 }
 
 /// Shows or changes the dependencies of a group or group set.
-pub(super) async fn run_dependency_verb(session: &Session, kind: Kind, verb: DependencyVerb) -> Result<()> {
+pub(super) async fn run_dependency_verb(
+    session: &Session,
+    kind: Kind,
+    verb: DependencyVerb,
+) -> Result<()> {
     let client = &session.client;
     match verb {
         DependencyVerb::Depend { name, expression: Some(expression) } => {
@@ -420,7 +508,8 @@ pub(crate) async fn affinity_rule(session: &Session, verb: AffinityRule) -> Resu
     match verb {
         AffinityRule::List => {
             let rules = session.client.affinity_rules().await?;
-            let rows = rules.iter().map(|r| [r.name.clone(), r.rule_type.clone(), r.groups.join(", ")]);
+            let rows =
+                rules.iter().map(|r| [r.name.clone(), r.rule_type.clone(), r.groups.join(", ")]);
             session.print(&rules, || output::table(&["Name", "RuleType", "Groups"], rows))
         }
         AffinityRule::Change(verb) => change_affinity_rule(session, verb).await,
@@ -434,7 +523,9 @@ async fn change_affinity_rule(session: &Session, verb: AffinityRuleChange) -> Re
         AffinityRuleChange::Create { name, rule_type } => {
             session.change(client.create_affinity_rule(&NewRule { name, rule_type })).await
         }
-        AffinityRuleChange::Delete(named) => session.change(client.delete(Kind::AffinityRule, &named.name)).await,
+        AffinityRuleChange::Delete(named) => {
+            session.change(client.delete(Kind::AffinityRule, &named.name)).await
+        }
         AffinityRuleChange::Add { name, group } => {
             session.change(client.add_to_set(Kind::AffinityRule, &name, &group)).await
         }

@@ -1,4 +1,5 @@
-//! `--help` for the private properties of a resource or a type, from the property table of its library.
+//! `--help` for the private properties of a resource or a type, from the property table of its
+//! library.
 //!
 //! It follows the usual page of `resource params NAME` and of `resource create --type TYPE`.
 
@@ -24,7 +25,8 @@ use crate::session::Session;
 /// How long a page of help waits for the cluster.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The text that follows the page of help for this command line; `None` if it names no resource or type.
+/// The text that follows the page of help for this command line; `None` if it names no resource or
+/// type.
 pub(crate) fn for_command_line(line: &[OsString]) -> Option<String> {
     let line = line.iter().filter(|word| *word != "--help" && *word != "-h");
     let matches = Cluster::command().ignore_errors(true).try_get_matches_from(line).ok()?;
@@ -34,28 +36,49 @@ pub(crate) fn for_command_line(line: &[OsString]) -> Option<String> {
         _ => return None,
     };
     let name = options.get_one::<String>(argument)?;
-    let endpoint = [options, &matches].into_iter().find_map(|matches| matches.get_one::<String>("endpoint")).cloned();
+    let endpoint = [options, &matches]
+        .into_iter()
+        .find_map(|matches| matches.get_one::<String>("endpoint"))
+        .cloned();
     let common = Common { endpoint, consistent: false, json: false, wait: None, is_legacy: false };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    Some(match runtime.block_on(async { tokio::time::timeout(TIMEOUT, fetch(&common, kind, name)).await? }) {
-        Ok(table) if table.is_empty() => format!("\nThe library of '{name}' declares no private properties.\n"),
-        Ok(table) => {
-            format!("\nPrivate properties of '{name}':\n{}", table.iter().map(format_entry).collect::<String>())
-        }
-        Err(error) => format!("\nThe private properties of '{name}' cannot be shown: {}\n", error_text(&error)),
-    })
+    Some(
+        match runtime
+            .block_on(async { tokio::time::timeout(TIMEOUT, fetch(&common, kind, name)).await? })
+        {
+            Ok(table) if table.is_empty() => {
+                format!("\nThe library of '{name}' declares no private properties.\n")
+            }
+            Ok(table) => {
+                format!(
+                    "\nPrivate properties of '{name}':\n{}",
+                    table.iter().map(format_entry).collect::<String>()
+                )
+            }
+            Err(error) => format!(
+                "\nThe private properties of '{name}' cannot be shown: {}\n",
+                error_text(&error)
+            ),
+        },
+    )
 }
 
 async fn fetch(common: &Common, kind: Kind, name: &str) -> Result<Vec<Description>> {
     let session = Session::new(common, Box::new(std::io::sink()))?;
     let ask = async |code| session.client.control(kind, name, &Control { code, input: None }).await;
-    let reply = ask(if kind == Kind::Resource { DESCRIBE_PRIVATE_PROPERTIES } else { DESCRIBE_PROPERTY_TABLE }).await?;
+    let reply = ask(if kind == Kind::Resource {
+        DESCRIBE_PRIVATE_PROPERTIES
+    } else {
+        DESCRIBE_PROPERTY_TABLE
+    })
+    .await?;
     if reply.code == ERROR_SUCCESS {
         return Ok(Description::decode(&BASE64.decode(reply.output)?));
     }
     ensure!(kind == Kind::ResourceType, "the Resource Monitor returned {}", reply.name);
     // A library that was not made with `resapi` tells only names and formats.
-    let formats = BASE64.decode(ask(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS).await?.output)?;
+    let formats = BASE64
+        .decode(ask(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS).await?.output)?;
     Ok(Description::combine(Vec::new(), &[formats, Vec::new(), Vec::new()]))
 }
 
@@ -68,12 +91,16 @@ fn format_entry(property: &Description) -> String {
     });
     match &property.range {
         _ if !property.choices.is_empty() => rules.push(choices.collect::<Vec<_>>().join(" | ")),
-        Some(range) if *range != (0..=u32::MAX.into()) => rules.push(format!("{} to {}", range.start(), range.end())),
+        Some(range) if *range != (0..=u32::MAX.into()) => {
+            rules.push(format!("{} to {}", range.start(), range.end()))
+        }
         Some(_) | None => {}
     }
     rules.extend(property.unit.as_ref().map(|unit| format!("in {unit}")));
     rules.extend(match &property.default {
-        Some(Value::Sz(text) | Value::ExpandSz(text)) if !text.is_empty() => Some(format!("default: {text}")),
+        Some(Value::Sz(text) | Value::ExpandSz(text)) if !text.is_empty() => {
+            Some(format!("default: {text}"))
+        }
         Some(Value::Dword(number)) => Some(format!("default: {number}")),
         _ => None,
     });
@@ -81,7 +108,8 @@ fn format_entry(property: &Description) -> String {
     rules.extend(property.is_read_only.then(|| "read-only".to_owned()));
     let rules = if rules.is_empty() { String::new() } else { format!("  [{}]", rules.join("; ")) };
     // A library's texts must not control the terminal.
-    let line = |indent: &str, text: String| format!("{indent}{}\n", output::format_value(&text.into()));
+    let line =
+        |indent: &str, text: String| format!("{indent}{}\n", output::format_value(&text.into()));
     line("  ", format!("{}{rules}", property.name))
         + &property.help.clone().map(|help| line("      ", help)).unwrap_or_default()
 }

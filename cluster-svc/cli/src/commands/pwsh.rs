@@ -1,6 +1,8 @@
-//! `cluster pwsh`: PowerShell with the modules of `cluster-svc/powershell` loaded before its first command.
+//! `cluster pwsh`: PowerShell with the modules of `cluster-svc/powershell` loaded before its first
+//! command.
 //!
-//! Only the environment is prepared here. What the session loads stands in the module's `Session.pssc`.
+//! Only the environment is prepared here. What the session loads stands in the module's
+//! `Session.pssc`.
 
 use std::env;
 use std::ffi::OsString;
@@ -16,19 +18,21 @@ use crate::args::Pwsh;
 /// The session configuration, relative to the folder of the modules.
 const CONFIGURATION: &str = "FailoverClusters/Session.pssc";
 
-/// Replaces this process with pwsh, and so returns only an error. `endpoint` is the value of `--cluster`.
+/// Replaces this process with pwsh, and so returns only an error. `endpoint` is the value of
+/// `--cluster`.
 pub(crate) fn run(Pwsh { node, arguments }: &Pwsh, endpoint: Option<&str>) -> Result<()> {
     let program = wolfden_os::current_exe().context("cannot locate the current executable")?;
     let program_dir = program.parent().context("the current executable has no parent folder")?;
     let modules = find_modules(program_dir).context(
-        "the FailoverClusters PowerShell module is not installed with this program; set PSModulePath to \
-         cluster-svc/powershell in the source tree",
+        "the FailoverClusters PowerShell module is not installed with this program; set \
+         PSModulePath to cluster-svc/powershell in the source tree",
     )?;
     let error = Command::new("pwsh")
         .arg("-ConfigurationFile")
         .arg(modules.join(CONFIGURATION))
         .args(arguments)
-        // The first folder has the stand-ins for `shutdown` and `reboot`, which jobs and child processes inherit.
+        // The first folder has the stand-ins for `shutdown` and `reboot`, which jobs and child
+        // processes inherit.
         .env("PATH", prepended("PATH", &[&modules.join("FailoverClusters/bin"), program_dir])?)
         .env("PSModulePath", prepended("PSModulePath", &[&modules])?)
         .envs(node.iter().map(|name| ("COMPUTERNAME", name)))
@@ -36,17 +40,18 @@ pub(crate) fn run(Pwsh { node, arguments }: &Pwsh, endpoint: Option<&str>) -> Re
         .exec();
     if error.kind() == ErrorKind::NotFound {
         return Err(anyhow!(
-            "pwsh is not on the PATH. Install PowerShell 7.6 or later: see https://aka.ms/install-powershell, or \
-             install the powershell package from conda-forge"
+            "pwsh is not on the PATH. Install PowerShell 7.6 or later: see \
+             https://aka.ms/install-powershell, or install the powershell package from conda-forge"
         ));
     }
     Err(error).context("pwsh cannot be started")
 }
 
-/// The folder of the modules: that of an installation, one of `PSModulePath`, or that of the source tree in whose
-/// `target` this program is.
+/// The folder of the modules: that of an installation, one of `PSModulePath`, or that of the source
+/// tree in whose `target` this program is.
 fn find_modules(program_dir: &Path) -> Option<PathBuf> {
-    let source_tree = program_dir.parent().filter(|target| target.ends_with("target")).and_then(Path::parent);
+    let source_tree =
+        program_dir.parent().filter(|target| target.ends_with("target")).and_then(Path::parent);
     std::iter::once(program_dir.join("powershell"))
         .chain(folders_of("PSModulePath"))
         .chain(source_tree.map(|root| root.join("cluster-svc/powershell")))
@@ -62,5 +67,6 @@ fn folders_of(variable: &str) -> Vec<PathBuf> {
 /// The value of a variable that lists folders, with `first` before them.
 fn prepended(variable: &str, first: &[&Path]) -> Result<OsString> {
     let folders = first.iter().copied().map(Path::to_path_buf).chain(folders_of(variable));
-    env::join_paths(folders).with_context(|| format!("Wolfden's folder cannot be added to {variable}"))
+    env::join_paths(folders)
+        .with_context(|| format!("Wolfden's folder cannot be added to {variable}"))
 }

@@ -1,4 +1,5 @@
-//! `cluster repair`: shows the journals of stopped nodes, and rebuilds their cluster from one of them.
+//! `cluster repair`: shows the journals of stopped nodes, and rebuilds their cluster from one of
+//! them.
 
 use std::fmt::Write as _;
 use std::io::Write;
@@ -18,12 +19,16 @@ type NodeJournal = (PathBuf, Result<Salvage, RepairError>);
 
 pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     if wolfden_lab::is_running(&options.dir) {
-        bail!("{}: a lab is running in this folder; stop it first (Ctrl-C, or `cluster down`)", options.dir.display());
+        bail!(
+            "{}: a lab is running in this folder; stop it first (Ctrl-C, or `cluster down`)",
+            options.dir.display()
+        );
     }
     let folders = node_folders(&options.dir).with_path(&options.dir)?;
     let mut journals: Vec<NodeJournal> =
         folders.into_iter().map(|f| (f.clone(), Salvage::read(&f, options.until))).collect();
-    if let Some((_, Err(running))) = journals.iter().find(|(_, loaded)| matches!(loaded, Err(RepairError::Running(_))))
+    if let Some((_, Err(running))) =
+        journals.iter().find(|(_, loaded)| matches!(loaded, Err(RepairError::Running(_))))
     {
         return Err(usage_error(running.to_string()));
     }
@@ -42,17 +47,20 @@ pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Resul
     let advice = if options.write {
         source.rebuild_cluster(&others).with_path(&options.dir)?;
         let next_step = match options.dir.join(FILE_NAME).exists() {
-            true => "Start this node. The other nodes rejoin automatically. If a node fails to start, use --rebuild."
+            true => "Start this node. The other nodes rejoin automatically. If a node fails to \
+                start, use --rebuild."
                 .to_owned(),
             false => format!("Start the lab with: cluster up --dir {}", options.dir.display()),
         };
         format!(
-            "The cluster was rebuilt from {node}, up to entry {last}. The old stores are kept as store.aside-N. Read-only tokens are revoked.\n{next_step}"
+            "The cluster was rebuilt from {node}, up to entry {last}. The old stores are kept as \
+             store.aside-N. Read-only tokens are revoked.\n{next_step}"
         )
     } else {
         format!(
-            "Nothing was changed. If most nodes are intact, start them and rebuild the others from them \
-             (--rebuild).\nOtherwise, add --write to rebuild the cluster from {node}. This discards every change \
+            "Nothing was changed. If most nodes are intact, start them and rebuild the others from \
+             them (--rebuild).\n\
+             Otherwise, add --write to rebuild the cluster from {node}. This discards every change \
              after entry {last}."
         )
     };
@@ -80,9 +88,13 @@ fn node_folders(dir: &Path) -> Result<Vec<PathBuf>> {
 
 /// Removes the journal of the named node from the list, or else the most recent one.
 fn take_source(journals: &mut Vec<NodeJournal>, node: Option<&str>) -> Result<Salvage> {
-    let usable =
-        journals.iter().enumerate().filter_map(|(position, (_, loaded))| Some((position, loaded.as_ref().ok()?)));
-    let matching = usable.filter(|(_, salvage)| node.is_none_or(|name| wolfden_api::names::same(salvage.node(), name)));
+    let usable = journals
+        .iter()
+        .enumerate()
+        .filter_map(|(position, (_, loaded))| Some((position, loaded.as_ref().ok()?)));
+    let matching = usable.filter(|(_, salvage)| {
+        node.is_none_or(|name| wolfden_api::names::same(salvage.node(), name))
+    });
     if let Some((position, _)) = matching.max_by_key(|(_, salvage)| salvage.recency()) {
         return Ok(journals.remove(position).1?);
     }
@@ -112,10 +124,16 @@ fn journal_summary((folder, loaded): &NodeJournal) -> Value {
     }
 }
 
-fn format_report(nodes: &[Value], source: &str, entries: &[wolfden_node::store::repair::ReplayedEntry]) -> String {
+fn format_report(
+    nodes: &[Value],
+    source: &str,
+    entries: &[wolfden_node::store::repair::ReplayedEntry],
+) -> String {
     const COLUMNS: [&str; 4] = ["Node", "Snapshot", "LastUsable", "Damage"];
-    let nodes =
-        output::table(&COLUMNS, nodes.iter().map(|node| COLUMNS.map(|column| output::format_value(&node[column]))));
+    let nodes = output::table(
+        &COLUMNS,
+        nodes.iter().map(|node| COLUMNS.map(|column| output::format_value(&node[column]))),
+    );
     let rows = entries.iter().map(|entry| {
         let panics = entry.panics.iter().map(|message| format!("PANIC: {message}"));
         let commands: Vec<String> = entry.commands.iter().cloned().chain(panics).collect();

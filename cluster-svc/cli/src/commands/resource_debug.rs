@@ -1,4 +1,5 @@
-//! `cluster resource debug`: prints the gdb command that attaches to the monitor hosting a resource.
+//! `cluster resource debug`: prints the gdb command that attaches to the monitor hosting a
+//! resource.
 
 use std::fs;
 use std::path::Path;
@@ -14,22 +15,27 @@ use crate::session::Session;
 pub(super) async fn debug(session: &Session, name: &str) -> Result<()> {
     let resource = session.client.resource(name).await?;
     let Some(pid) = resource.monitor_process_id else {
-        let message = format!("'{}' is not loaded in any process. Bring it online first", resource.name);
+        let message =
+            format!("'{}' is not loaded in any process. Bring it online first", resource.name);
         return Err(state_not_reached(ERROR_RESOURCE_NOT_AVAILABLE, message));
     };
     let resource_type = session.client.resource_type(&resource.resource_type).await?;
     let maps = wolfden_os::extras::memory_maps(pid.cast_signed());
     let is_restricted = wolfden_os::extras::is_debugging_restricted();
     let is_root = rustix::process::geteuid().is_root();
-    let command =
-        gdb_command(pid, add_symbol_file_command(&maps, &resource_type.dll_name).as_deref(), is_restricted && !is_root);
+    let command = gdb_command(
+        pid,
+        add_symbol_file_command(&maps, &resource_type.dll_name).as_deref(),
+        is_restricted && !is_root,
+    );
     let json_output = json!({ "Name": resource.name, "OwnerNode": resource.owner_node, "MonitorProcessId": pid,
         "Command": command });
     session.print(&json_output, || {
         format!(
-            "{} is running in process {pid} on node {}:\n    \
-             {command}\nTimeouts are suspended while the process is stopped in the debugger, so its resources do not \
-             fail.\nContinue the process at least once before you detach, and detach before you quit.\n",
+            "{} is running in process {pid} on node {}:\n    {command}\n\
+             Timeouts are suspended while the process is stopped in the debugger, so its resources \
+             do not fail.\nContinue the process at least once before you detach, and detach before \
+             you quit.\n",
             resource.name, resource.owner_node,
         )
     })
@@ -41,11 +47,13 @@ fn gdb_command(pid: u32, symbols: Option<&str>, needs_root: bool) -> String {
     format!("{sudo}gdb -p {pid}{symbols}")
 }
 
-/// The gdb command that loads the symbols of a Windows DLL, offset by the distance between its load address and its
-/// image base. `None` for a native library, which gdb finds by itself.
+/// The gdb command that loads the symbols of a Windows DLL, offset by the distance between its load
+/// address and its image base. `None` for a native library, which gdb finds by itself.
 fn add_symbol_file_command(maps: &str, dll_name: &str) -> Option<String> {
-    let name =
-        dll_name.rsplit(['/', '\\']).next().filter(|_| wolfden_node::wine::host_selection::is_windows_dll(dll_name))?;
+    let name = dll_name
+        .rsplit(['/', '\\'])
+        .next()
+        .filter(|_| wolfden_node::wine::host_selection::is_windows_dll(dll_name))?;
     let (base, path) = maps.lines().find_map(|line| {
         let path = line.get(line.find('/')?..)?;
         let is_match = wolfden_api::names::same(Path::new(path).file_name()?.to_str()?, name);
@@ -67,7 +75,10 @@ mod tests {
         assert_eq!(gdb_command(7, None, false), "gdb -p 7");
         assert_eq!(gdb_command(7, Some("x"), true), "sudo gdb -p 7 -ex 'x'");
         assert_eq!(
-            add_symbol_file_command("7f0000000000-7f0000001000 r-xp 00000000 08:01 7 /opt/a.so\n", "/opt/a.so"),
+            add_symbol_file_command(
+                "7f0000000000-7f0000001000 r-xp 00000000 08:01 7 /opt/a.so\n",
+                "/opt/a.so"
+            ),
             None
         );
         assert_eq!(add_symbol_file_command("", "C:\\a.dll"), None);

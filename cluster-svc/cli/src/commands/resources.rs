@@ -5,12 +5,16 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::json;
 use wolfden_api::Refusal;
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
+};
 use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_SUCCESS};
 use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
 use wolfden_view::admin_command::assignments;
-use wolfden_view::request::{Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup};
+use wolfden_view::request::{
+    Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup,
+};
 use wolfden_view::{RefusalView, ResourceView};
 
 use super::{entry_points, objects, resource_debug, trace};
@@ -55,30 +59,62 @@ pub(crate) async fn run(session: &Session, verb: Resource) -> Result<()> {
 async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
     let client = &session.client;
     match verb {
-        ResourceChange::Create { name, group, resource_type, parameters, properties, separate_monitor } => {
+        ResourceChange::Create {
+            name,
+            group,
+            resource_type,
+            parameters,
+            properties,
+            separate_monitor,
+        } => {
             let parameters = (!parameters.is_empty())
                 .then(|| assignments::parse_private(&parameters).map_err(invalid_usage))
                 .transpose()?;
             let properties = (!properties.is_empty())
-                .then(|| assignments::parse_common(Kind::Resource, &properties).map_err(invalid_usage))
+                .then(|| {
+                    assignments::parse_common(Kind::Resource, &properties).map_err(invalid_usage)
+                })
                 .transpose()?;
-            let resource = NewResource { name, group, resource_type, separate_monitor, properties, parameters };
+            let resource = NewResource {
+                name,
+                group,
+                resource_type,
+                separate_monitor,
+                properties,
+                parameters,
+            };
             session.change(client.create_resource(&resource)).await
         }
-        ResourceChange::Delete(resource) => session.change(client.delete(Kind::Resource, &resource.name)).await,
+        ResourceChange::Delete(resource) => {
+            session.change(client.delete(Kind::Resource, &resource.name)).await
+        }
         ResourceChange::Online { name, ignore_locked } => {
             session.bring_online(client.online_resource(&name, &Locks { ignore_locked })).await
         }
         ResourceChange::Offline { name, force, temporary, ignore_locked } => {
-            session.change(client.offline_resource(&name, &Offline { force, temporary, ignore_locked })).await
+            session
+                .change(
+                    client.offline_resource(&name, &Offline { force, temporary, ignore_locked }),
+                )
+                .await
         }
         ResourceChange::Fail(resource) => fail(session, &resource.name).await,
         ResourceChange::Restart(resource) => restart(session, &resource.name).await,
-        ResourceChange::Call { name, entry_point } => entry_points::call(session, &name, entry_point).await,
+        ResourceChange::Call { name, entry_point } => {
+            entry_points::call(session, &name, entry_point).await
+        }
         ResourceChange::Fault(options) => entry_points::fault(session, options).await,
-        ResourceChange::Depend { name, expression: None } => show_dependencies(session, &name).await,
+        ResourceChange::Depend { name, expression: None } => {
+            show_dependencies(session, &name).await
+        }
         ResourceChange::Depend { name, expression: Some(expression) } => {
-            session.change(client.set_dependencies(Kind::Resource, &name, &Dependencies { expression })).await
+            session
+                .change(client.set_dependencies(
+                    Kind::Resource,
+                    &name,
+                    &Dependencies { expression },
+                ))
+                .await
         }
         ResourceChange::AddDependency { name, provider } => {
             session.change(client.add_dependency(Kind::Resource, &name, &provider)).await
@@ -86,8 +122,12 @@ async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
         ResourceChange::RemoveDependency { name, provider } => {
             session.change(client.remove_dependency(Kind::Resource, &name, &provider)).await
         }
-        ResourceChange::AddOwner { name, node } => session.change(client.add_possible_owner(&name, &node)).await,
-        ResourceChange::RemoveOwner { name, node } => session.change(client.remove_possible_owner(&name, &node)).await,
+        ResourceChange::AddOwner { name, node } => {
+            session.change(client.add_possible_owner(&name, &node)).await
+        }
+        ResourceChange::RemoveOwner { name, node } => {
+            session.change(client.remove_possible_owner(&name, &node)).await
+        }
         ResourceChange::MoveGroup { name, group } => {
             session.change(client.change_resource_group(&name, &Regroup { group })).await
         }
@@ -101,10 +141,14 @@ async fn list(session: &Session, group: Option<&str>) -> Result<()> {
     session.print(&resources, || table(&resources, state_prefix))
 }
 
-/// With `--wait` it also says where the resource has ended up, since its group may have failed over.
+/// With `--wait` it also says where the resource has ended up, since its group may have failed
+/// over.
 async fn fail(session: &Session, name: &str) -> Result<()> {
     let settled = session.change_and_settle(session.client.fail_resource(name)).await?;
-    match settled.and_then(|settled| settled.resource).filter(|_| !session.json && !session.is_legacy) {
+    match settled
+        .and_then(|settled| settled.resource)
+        .filter(|_| !session.json && !session.is_legacy)
+    {
         Some(ResourceView { owner_group, owner_node, .. }) => {
             session.print_text(&format!("Its group '{owner_group}' is on {owner_node}."))
         }
@@ -116,10 +160,12 @@ async fn fail(session: &Session, name: &str) -> Result<()> {
 async fn restart(session: &Session, name: &str) -> Result<()> {
     let wait = Some(session.wait.unwrap_or(RESTART_WAIT_S));
     let offline = Offline { temporary: true, ..Offline::default() };
-    let accepted = session.send_and_wait(session.client.offline_resource(name, &offline), wait).await?;
+    let accepted =
+        session.send_and_wait(session.client.offline_resource(name, &offline), wait).await?;
     if accepted.pending {
         let state = accepted.resource.map(|r| r.state.to_string()).unwrap_or_default();
-        let message = format!("'{name}' did not go offline in time (state {state}), so it was not restarted");
+        let message =
+            format!("'{name}' did not go offline in time (state {state}), so it was not restarted");
         return Err(state_not_reached(ERROR_IO_PENDING, message));
     }
     session.bring_online(session.client.online_resource(name, &Locks::default())).await
@@ -138,17 +184,33 @@ async fn maintenance(session: &Session, name: &str, switch: Option<SwitchArg>) -
     let result = session.client.control(Kind::Resource, name, &control).await?;
     if result.code != ERROR_SUCCESS {
         let text = match (result.code, result.reason) {
-            (ERROR_INVALID_FUNCTION, _) => format!("'{name}' does not support maintenance mode. Specify a disk."),
-            (_, Some(reason)) => format!("The library for '{name}' rejected the request: {reason}."),
-            (_, None) => format!("The library for '{name}' rejected the request without logging a reason."),
+            (ERROR_INVALID_FUNCTION, _) => {
+                format!("'{name}' does not support maintenance mode. Specify a disk.")
+            }
+            (_, Some(reason)) => {
+                format!("The library for '{name}' rejected the request: {reason}.")
+            }
+            (_, None) => {
+                format!("The library for '{name}' rejected the request without logging a reason.")
+            }
         };
-        return Err(rest::Error::Refused(RefusalView::from_refusal(&Refusal::new(result.code, text))).into());
+        return Err(rest::Error::Refused(RefusalView::from_refusal(&Refusal::new(
+            result.code,
+            text,
+        )))
+        .into());
     }
-    let reported =
-        || BASE64.decode(&result.output).is_ok_and(|info| info.iter().take(size_of::<u32>()).any(|byte| *byte != 0));
+    let reported = || {
+        BASE64
+            .decode(&result.output)
+            .is_ok_and(|info| info.iter().take(size_of::<u32>()).any(|byte| *byte != 0))
+    };
     let is_on = wanted.unwrap_or_else(reported);
     session.print(&json!({ "Name": name, "MaintenanceMode": is_on }), || {
-        output::table(&["Name", "MaintenanceMode"], [[name, if is_on { "on" } else { "off" }].map(str::to_owned)])
+        output::table(
+            &["Name", "MaintenanceMode"],
+            [[name, if is_on { "on" } else { "off" }].map(str::to_owned)],
+        )
     })
 }
 
@@ -170,7 +232,12 @@ async fn show_owners(session: &Session, name: &str) -> Result<()> {
 /// The columns of Get-ClusterResource.
 pub(crate) fn table(resources: &[ResourceView], state_prefix: &str) -> String {
     let row = |r: &ResourceView| {
-        [r.name.clone(), format!("{state_prefix}{}", r.state), r.owner_group.clone(), r.resource_type.clone()]
+        [
+            r.name.clone(),
+            format!("{state_prefix}{}", r.state),
+            r.owner_group.clone(),
+            r.resource_type.clone(),
+        ]
     };
     output::table(&["Name", "State", "OwnerGroup", "ResourceType"], resources.iter().map(row))
 }

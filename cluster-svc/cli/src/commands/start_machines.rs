@@ -1,7 +1,8 @@
-//! `cluster start` and `cluster node start` on a machine of a cluster. In a lab, the lab starts the services.
+//! `cluster start` and `cluster node start` on a machine of a cluster. In a lab, the lab starts the
+//! services.
 //!
-//! Each member is asked at its node port (`wolfden_node::net::start_request`). Where no process is left to answer, only
-//! systemd on that machine can start one.
+//! Each member is asked at its node port (`wolfden_node::net::start_request`). Where no process is
+//! left to answer, only systemd on that machine can start one.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,7 +24,8 @@ use crate::session::{RETRY_INTERVAL, Session};
 
 /// The systemd unit of the package.
 const UNIT: &str = "wolfden";
-/// How long a node that does not answer is tried: its port is closed for a moment while its service ends.
+/// How long a node that does not answer is tried: its port is closed for a moment while its service
+/// ends.
 const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node that is stopping is waited for.
 const STOPPING_TIMEOUT: Duration = Duration::from_secs(300);
@@ -43,15 +45,23 @@ struct Member {
 }
 
 impl LocalNode {
-    /// The node in the named folder; else that in the default one, unless the command is meant for another cluster or
-    /// a lab.
+    /// The node in the named folder; else that in the default one, unless the command is meant for
+    /// another cluster or a lab.
     pub(crate) fn find(common: &Common, folder: &Folder) -> Result<Option<LocalNode>> {
         if let Some(dir) = &folder.dir {
-            let missing = || usage_error(format!("{} contains no node; specify a node folder.", dir.display()));
-            return Ok(Some(LocalNode { dir: dir.clone(), identity: load_identity(dir)?.ok_or_else(missing)? }));
+            let missing = || {
+                usage_error(format!("{} contains no node; specify a node folder.", dir.display()))
+            };
+            return Ok(Some(LocalNode {
+                dir: dir.clone(),
+                identity: load_identity(dir)?.ok_or_else(missing)?,
+            }));
         }
-        let is_for_other_cluster = common.endpoint.is_some() || !wolfden_lab::running_labs().is_empty();
-        let Some(dir) = node_dir(folder).ok().filter(|_| !is_for_other_cluster) else { return Ok(None) };
+        let is_for_other_cluster =
+            common.endpoint.is_some() || !wolfden_lab::running_labs().is_empty();
+        let Some(dir) = node_dir(folder).ok().filter(|_| !is_for_other_cluster) else {
+            return Ok(None);
+        };
         Ok(load_identity(&dir)?.map(|identity| LocalNode { dir, identity }))
     }
 
@@ -59,8 +69,9 @@ impl LocalNode {
     pub(crate) fn not_running_text(&self) -> String {
         let name = &self.identity.name;
         format!(
-            "the Cluster service on {name} is not responding. Run `cluster start` to start all nodes, or `cluster \
-             node start {name}` to start this node. If it fails to start, see {}.",
+            "the Cluster service on {name} is not responding. Run `cluster start` to start all \
+             nodes, or `cluster node start {name}` to start this node. If it fails to start, see \
+             {}.",
             self.dir.join("log/cluster.log").display()
         )
     }
@@ -68,10 +79,17 @@ impl LocalNode {
     /// `cluster start`
     pub(crate) async fn start_cluster(&self, common: &Common) -> Result<()> {
         let members = self.ask_members(&StartRequest { node: None, mode: StartMode::Normal }).await;
-        let answers: Vec<_> = members.iter().filter_map(|member| member.answer.as_ref().ok()).collect();
-        let nodes: Vec<_> = answers.iter().map(|(name, outcome)| json!({ "Name": name, "Outcome": outcome })).collect();
+        let answers: Vec<_> =
+            members.iter().filter_map(|member| member.answer.as_ref().ok()).collect();
+        let nodes: Vec<_> = answers
+            .iter()
+            .map(|(name, outcome)| json!({ "Name": name, "Outcome": outcome }))
+            .collect();
         self.session(common)?.print(&json!({ "Nodes": nodes }), || {
-            answers.iter().map(|(name, outcome)| describe(name, *outcome, StartMode::Normal)).collect()
+            answers
+                .iter()
+                .map(|(name, outcome)| describe(name, *outcome, StartMode::Normal))
+                .collect()
         })?;
         // A node with a new address is also tried at its old one.
         if answers.len() <= self.identity.peers.len() {
@@ -81,7 +99,11 @@ impl LocalNode {
             );
             return Err(state_not_reached(ERROR_CLUSTER_NODE_DOWN, message));
         }
-        self.wait_until_up(common, &answers.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>()).await
+        self.wait_until_up(
+            common,
+            &answers.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(),
+        )
+        .await
     }
 
     /// `cluster node start`
@@ -97,28 +119,38 @@ impl LocalNode {
         }
         let members = self.ask_members(&StartRequest { node: Some(name.clone()), mode }).await;
         let mut answers = members.iter().filter_map(|member| member.answer.as_ref().ok());
-        let Some((name, outcome)) = answers.find(|(_, outcome)| *outcome != StartOutcome::OtherNode) else {
+        let Some((name, outcome)) =
+            answers.find(|(_, outcome)| *outcome != StartOutcome::OtherNode)
+        else {
             if members.iter().all(|member| member.answer.is_ok()) {
                 return Err(usage_error(format!("this cluster has no node '{name}'.")));
             }
             let switch = mode.option().map(|option| format!(" {option}")).unwrap_or_default();
             let message = format!(
-                "'{name}' was not started: {}. Run `cluster node start {name}{switch}` on its machine",
+                "'{name}' was not started: {}. Run `cluster node start {name}{switch}` on its \
+                 machine",
                 describe_unreachable(&members)
             );
             return Err(state_not_reached(ERROR_CLUSTER_NODE_DOWN, message));
         };
         if *outcome == StartOutcome::Running && mode != StartMode::Normal {
-            let message = format!("cannot force or prevent quorum: '{name}' is already running and has quorum");
+            let message = format!(
+                "cannot force or prevent quorum: '{name}' is already running and has quorum"
+            );
             return Err(state_not_reached(ERROR_CLUSTER_NODE_UP, message));
         }
-        let cleared = if *clear_quarantine { format!("{name} is not in quarantine.\n") } else { String::new() };
+        let cleared = if *clear_quarantine {
+            format!("{name} is not in quarantine.\n")
+        } else {
+            String::new()
+        };
         let response = json!({ "Name": name, "Outcome": outcome });
         self.session(common)?.print(&response, || cleared + &describe(name, *outcome, mode))?;
         self.wait_until_up(common, &[name.as_str()]).await
     }
 
-    /// Sends the request to all members at once; to this node alone, if it is the one that is named.
+    /// Sends the request to all members at once; to this node alone, if it is the one that is
+    /// named.
     async fn ask_members(&self, request: &StartRequest) -> Vec<Member> {
         let Identity { name, node, address, .. } = &self.identity;
         let is_meant = request.is_for(name, *node);
@@ -133,7 +165,11 @@ impl LocalNode {
             };
             Member { address: address.clone(), answer }
         };
-        let others = if is_meant && request.node.is_some() { Vec::new() } else { self.identity.peer_addresses() };
+        let others = if is_meant && request.node.is_some() {
+            Vec::new()
+        } else {
+            self.identity.peer_addresses()
+        };
         let others = others.into_iter().map(|address| async move {
             let answer = self.ask(&address, request).await;
             Member { address, answer }
@@ -143,7 +179,11 @@ impl LocalNode {
     }
 
     /// Asks one member, again and again while it stops.
-    async fn ask(&self, address: &str, request: &StartRequest) -> io::Result<(String, StartOutcome)> {
+    async fn ask(
+        &self,
+        address: &str,
+        request: &StartRequest,
+    ) -> io::Result<(String, StartOutcome)> {
         let began = Instant::now();
         let mut last_heard = began;
         loop {
@@ -159,17 +199,22 @@ impl LocalNode {
         }
     }
 
-    /// Has systemd start this node. The unit takes no options, so the mode is first recorded in the node's folder.
+    /// Has systemd start this node. The unit takes no options, so the mode is first recorded in the
+    /// node's folder.
     fn start_unit(&self, mode: StartMode) -> Result<()> {
         let switch = mode.option().map(|option| format!(" {option}")).unwrap_or_default();
-        let by_hand =
-            format!("use `cluster node run --dir {}{switch}` to run the node in this terminal", self.dir.display());
+        let by_hand = format!(
+            "use `cluster node run --dir {}{switch}` to run the node in this terminal",
+            self.dir.display()
+        );
         if self.dir != Path::new(SYSTEM_FOLDER) {
             bail!("its process has exited; {by_hand}");
         }
         let systemctl = |verb: &str| match run(Command::new("systemctl").args([verb, UNIT])) {
             Ok(()) => Ok(()),
-            Err(error) => Err(anyhow::anyhow!("`systemctl {verb} {UNIT}` failed ({error}); {by_hand}")),
+            Err(error) => {
+                Err(anyhow::anyhow!("`systemctl {verb} {UNIT}` failed ({error}); {by_hand}"))
+            }
         };
         if let Some(option) = mode.option() {
             // A service that waits to be admitted answers nothing, and holds the folder.
@@ -188,13 +233,15 @@ impl LocalNode {
             let session = self.session(&Common { consistent: true, ..common.clone() })?;
             let nodes = session.client.nodes().await?;
             let is_member = |state: &NodeState| matches!(state, NodeState::Up | NodeState::Paused);
-            Ok(names.iter().all(|name| nodes.iter().any(|node| node.name == *name && is_member(&node.state))))
+            Ok(names
+                .iter()
+                .all(|name| nodes.iter().any(|node| node.name == *name && is_member(&node.state))))
         };
         while !are_up().await.unwrap_or(false) {
             if Instant::now() >= deadline {
                 let message = format!(
-                    "the request was accepted, but startup is not complete after {seconds} seconds; check progress \
-                     with `cluster status`"
+                    "the request was accepted, but startup is not complete after {seconds} \
+                     seconds; check progress with `cluster status`"
                 );
                 return Err(state_not_reached(ERROR_IO_PENDING, message));
             }
@@ -223,12 +270,16 @@ fn describe(name: &str, outcome: StartOutcome, mode: StartMode) -> String {
     match (outcome, mode) {
         (StartOutcome::Started, StartMode::Normal) => format!("{name} was started.\n"),
         (StartOutcome::Started, StartMode::PreventQuorum) => {
-            format!("{name} was started with prevent quorum. It can join a running cluster but will not form one.\n")
+            format!(
+                "{name} was started with prevent quorum. It can join a running cluster but will \
+                 not form one.\n"
+            )
         }
         (StartOutcome::Started, StartMode::ForceQuorum) => format!(
-            "{name} was started with force quorum. Its configuration is now authoritative, and the other nodes must \
-             join it.\nChanges that this node missed are lost. If one of them revoked a token or rotated the secret, \
-             run `cluster rotate-secret`.\n"
+            "{name} was started with force quorum. Its configuration is now authoritative, and the \
+             other nodes must join it.\n\
+             Changes that this node missed are lost. If one of them revoked a token or rotated the \
+             secret, run `cluster rotate-secret`.\n"
         ),
         (StartOutcome::Running | StartOutcome::Stopping | StartOutcome::OtherNode, _) => {
             format!("{name} is already running.\n")
@@ -237,6 +288,7 @@ fn describe(name: &str, outcome: StartOutcome, mode: StartMode) -> String {
 }
 
 fn describe_unreachable(members: &[Member]) -> String {
-    let describe = |member: &Member| Some(format!("{}: {}", member.address, member.answer.as_ref().err()?));
+    let describe =
+        |member: &Member| Some(format!("{}: {}", member.address, member.answer.as_ref().err()?));
     members.iter().filter_map(describe).collect::<Vec<_>>().join("; ")
 }

@@ -16,15 +16,22 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
     let client = &session.client;
     let (cluster, nodes) = (client.cluster().await?, client.nodes().await?);
     let (groups, resources) = (client.groups().await?, client.resources().await?);
-    let status = json!({ "Cluster": cluster, "Nodes": nodes, "Groups": groups, "Resources": resources });
-    // The tables are out of date then. The history knows more, and the status is of use without it too.
-    let history = if is_current(&cluster) || session.json { None } else { client.history().await.ok() };
-    let headline = history.as_ref().map(super::incidents::format_headline).filter(|text| !text.is_empty());
+    let status =
+        json!({ "Cluster": cluster, "Nodes": nodes, "Groups": groups, "Resources": resources });
+    // The tables are out of date then. The history knows more, and the status is of use without it
+    // too.
+    let history =
+        if is_current(&cluster) || session.json { None } else { client.history().await.ok() };
+    let headline =
+        history.as_ref().map(super::incidents::format_headline).filter(|text| !text.is_empty());
     let headline = headline.map(|text| text + "\n").unwrap_or_default();
-    session.print(&status, || format!("{headline}{}", format_screen(&cluster, &nodes, &groups, &resources)))
+    session.print(&status, || {
+        format!("{headline}{}", format_screen(&cluster, &nodes, &groups, &resources))
+    })
 }
 
-/// Without quorum a node hears of no change, and has stopped its own resources without being able to say so.
+/// Without quorum a node hears of no change, and has stopped its own resources without being able
+/// to say so.
 pub(crate) fn is_current(cluster: &ClusterView) -> bool {
     cluster.quorate && cluster.expulsion.is_none()
 }
@@ -36,7 +43,8 @@ pub(super) fn format_screen(
     groups: &[GroupView],
     resources: &[ResourceView],
 ) -> String {
-    let state = |state: &str| if is_current(cluster) { state.to_owned() } else { format!("was {state}") };
+    let state =
+        |state: &str| if is_current(cluster) { state.to_owned() } else { format!("was {state}") };
     let header = format_header(cluster);
     [header, nodes_table(nodes, state), groups_table(groups, resources, state)].join("\n")
 }
@@ -47,7 +55,10 @@ fn format_header(cluster: &ClusterView) -> String {
     } else if cluster.quorate {
         format!("quorum ({})", cluster.quorum_type)
     } else if cluster.in_grace {
-        format!("NO QUORUM YET; {} keeps its groups running but starts no others", cluster.answered_by)
+        format!(
+            "NO QUORUM YET; {} keeps its groups running but starts no others",
+            cluster.answered_by
+        )
     } else {
         format!("NO QUORUM; showing the last state known to {}", cluster.answered_by)
     };
@@ -69,7 +80,8 @@ fn nodes_table(nodes: &[NodeView], state: impl Fn(&str) -> String) -> String {
         if n.drain_status != "NotInitiated" {
             notes.push(format!("drain {}", n.drain_status));
         }
-        let notes = if notes.is_empty() { String::new() } else { format!("({})", notes.join(", ")) };
+        let notes =
+            if notes.is_empty() { String::new() } else { format!("({})", notes.join(", ")) };
         [n.name.clone(), n.id.clone(), state(&n.state.to_string()), format_groups(&n.groups), notes]
     };
     output::table(&["Node", "ID", "State", "Groups", ""], nodes.iter().map(row))
@@ -97,23 +109,40 @@ fn sort_key(name: &str) -> (String, usize, String) {
     (wolfden_api::names::fold(stem), name.len() - stem.len(), name.to_owned())
 }
 
-fn groups_table(groups: &[GroupView], resources: &[ResourceView], state: impl Fn(&str) -> String) -> String {
+fn groups_table(
+    groups: &[GroupView],
+    resources: &[ResourceView],
+    state: impl Fn(&str) -> String,
+) -> String {
     let mut rows: Vec<[String; 5]> = Vec::new();
     let mut groups: Vec<&GroupView> = groups.iter().collect();
     groups.sort_by_cached_key(|group| sort_key(&group.name));
     for group in groups {
         let moving = group.moving.as_ref().map(|m| format!("moving to {} ({})", m.to, m.kind));
         let note = moving.or_else(|| group.waiting.first().cloned()).unwrap_or_default();
-        rows.push([group.name.clone(), state(&group.state.to_string()), group.owner_node.clone(), String::new(), note]);
+        rows.push([
+            group.name.clone(),
+            state(&group.state.to_string()),
+            group.owner_node.clone(),
+            String::new(),
+            note,
+        ]);
         for resource in resources.iter().filter(|r| r.owner_group == group.name) {
             let note = resource.waiting.first().cloned().unwrap_or_default();
             let name = format!("  {}", resource.name);
-            rows.push([name, state(&resource.state.to_string()), String::new(), resource.resource_type.clone(), note]);
+            rows.push([
+                name,
+                state(&resource.state.to_string()),
+                String::new(),
+                resource.resource_type.clone(),
+                note,
+            ]);
         }
     }
     let titles = ["Group, Resource", "State", "OwnerNode", "Type", ""];
-    let width =
-        |column: usize| rows.iter().map(|row| row[column].chars().count()).fold(titles[column].len(), usize::max);
+    let width = |column: usize| {
+        rows.iter().map(|row| row[column].chars().count()).fold(titles[column].len(), usize::max)
+    };
     let used: usize = (0..titles.len() - 1).map(|column| width(column) + 1).sum();
     let note_chars = MAX_LINE_CHARS.saturating_sub(used).max(MIN_LAST_COLUMN_CHARS);
     for [.., note] in rows.iter_mut().filter(|[.., note]| note.chars().count() > note_chars) {

@@ -1,6 +1,8 @@
-//! `cluster status --watch`: the status, kept up to date, with the history's headline and its latest incident.
+//! `cluster status --watch`: the status, kept up to date, with the history's headline and its
+//! latest incident.
 //!
-//! A terminal gets a clock and keys as well. Any other output gets a new frame whenever the text changes.
+//! A terminal gets a clock and keys as well. Any other output gets a new frame whenever the text
+//! changes.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -54,7 +56,9 @@ pub(crate) async fn watch(session: &Session) -> Result<()> {
 async fn follow(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
     loop {
         match follow_once(session, screen).await {
-            Err(error) if screen.borrow().snapshot.is_none() || !is_no_response(&error) => return Err(error),
+            Err(error) if screen.borrow().snapshot.is_none() || !is_no_response(&error) => {
+                return Err(error);
+            }
             Ok(()) | Err(_) => {}
         }
         screen.borrow_mut().is_offline = true;
@@ -68,12 +72,17 @@ async fn follow(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
 /// Shows what one connection sends. With `--json`, that is each snapshot that changes the status.
 async fn follow_once(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
     let client = &session.client;
-    let mut stream =
-        if session.json { client.open_stream(None).await? } else { client.open_stream_with_history().await? };
+    let mut stream = if session.json {
+        client.open_stream(None).await?
+    } else {
+        client.open_stream_with_history().await?
+    };
     while let Some(event) = stream.next_event().await? {
         let mut screen = screen.borrow_mut();
         match event.kind.as_str() {
-            "snapshot" => (screen.snapshot, screen.is_offline) = (Some(stream.decode(&event)?), false),
+            "snapshot" => {
+                (screen.snapshot, screen.is_offline) = (Some(stream.decode(&event)?), false)
+            }
             "history" => screen.history = stream.decode(&event)?,
             _ => continue,
         }
@@ -98,14 +107,19 @@ async fn tick(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
 }
 
 /// Returns when the user ends the command; never without a keyboard.
-async fn handle_keys(session: &Session, screen: &RefCell<Screen>, keyboard: Option<Keyboard>) -> Result<()> {
+async fn handle_keys(
+    session: &Session,
+    screen: &RefCell<Screen>,
+    keyboard: Option<Keyboard>,
+) -> Result<()> {
     let Some(mut keyboard) = keyboard else { return std::future::pending().await };
     while let Some(key) = keyboard.next_key().await.filter(|key| *key != b'q') {
         let mut screen = screen.borrow_mut();
         match key {
             b'r' => (screen.hides_resources, screen.scrolled) = (!screen.hides_resources, 0),
             b'j' => {
-                screen.scrolled = (screen.scrolled + SCROLL_LINES).min(screen.text().lines().count().saturating_sub(1))
+                screen.scrolled = (screen.scrolled + SCROLL_LINES)
+                    .min(screen.text().lines().count().saturating_sub(1))
             }
             b'k' => screen.scrolled = screen.scrolled.saturating_sub(SCROLL_LINES),
             _ => {}
@@ -116,9 +130,12 @@ async fn handle_keys(session: &Session, screen: &RefCell<Screen>, keyboard: Opti
 }
 
 impl Screen {
-    /// Empty before the first snapshot. The incident stands above the tables, which may be longer than the terminal.
+    /// Empty before the first snapshot. The incident stands above the tables, which may be longer
+    /// than the terminal.
     fn text(&self) -> String {
-        let Some(Snapshot { cluster, nodes, groups, resources, .. }) = &self.snapshot else { return String::new() };
+        let Some(Snapshot { cluster, nodes, groups, resources, .. }) = &self.snapshot else {
+            return String::new();
+        };
         let resources = if self.hides_resources { &[] } else { resources.as_slice() };
         let parts = [
             if self.is_offline { format!("{OFFLINE_BANNER}\n") } else { String::new() },
@@ -135,7 +152,10 @@ impl Screen {
             let now = rfc3339(Clock::start().wall_time());
             let time_of_day = now.split(['T', '.']).nth(1).unwrap_or_default();
             let visible: String = text.split_inclusive('\n').skip(self.scrolled).collect();
-            text = format!("{time_of_day} UTC   {}\n\n{visible}", if self.has_keys { KEYS } else { "" });
+            text = format!(
+                "{time_of_day} UTC   {}\n\n{visible}",
+                if self.has_keys { KEYS } else { "" }
+            );
         }
         if text != self.drawn {
             session.redraw(&text, self.drawn.is_empty())?;

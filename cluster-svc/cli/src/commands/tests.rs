@@ -39,19 +39,25 @@ pub(super) fn check_on(fake: &std::sync::Arc<FakeBackend>, lines: &[&[&str]], ex
     expected.assert_eq(&run_lines(fake, lines));
 }
 
-/// Runs the command lines and returns a transcript: each line with its output, or its exit code and error.
+/// Runs the command lines and returns a transcript: each line with its output, or its exit code and
+/// error.
 pub(crate) fn run_lines(fake: &std::sync::Arc<FakeBackend>, lines: &[&[&str]]) -> String {
     let mut transcript = String::new();
     run_async(async {
         let server = TestServer::start(fake).await;
         for line in lines {
-            let args = to_current_syntax(line.iter().map(Into::into).collect()).expect("a valid command line");
+            let args = to_current_syntax(line.iter().map(Into::into).collect())
+                .expect("a valid command line");
             let argv = std::iter::once("cluster".into()).chain(args);
             let cluster = Cluster::try_parse_from(argv).expect("a valid command line");
             let captured = CapturedOutput::default();
-            let session =
-                Session::with_token(&server.url, TOKEN.to_owned(), &cluster.common, Box::new(captured.clone()))
-                    .expect("a valid address");
+            let session = Session::with_token(
+                &server.url,
+                TOKEN.to_owned(),
+                &cluster.common,
+                Box::new(captured.clone()),
+            )
+            .expect("a valid address");
             let result = execute(&session, cluster.command).await;
             transcript.push_str(&format!("$ cluster {}\n", line.join(" ")));
             transcript.push_str(&String::from_utf8_lossy(&captured.0.borrow()));
@@ -189,8 +195,14 @@ fn waiting_for_a_drain_fails_if_a_group_stays_unless_it_is_forced() {
         ],
     );
     let drain = run_lines(&fake, &[&["node", "pause", "n1", "--drain", "--wait"]]);
-    assert!(drain.contains("[1] 'n1' is paused, but its drain failed. Remaining groups: Web."), "{drain}");
-    let forced = run_lines(&fake, &[&["node", "pause", "n1", "--drain", "--force", "--target", "n2", "--wait"]]);
+    assert!(
+        drain.contains("[1] 'n1' is paused, but its drain failed. Remaining groups: Web."),
+        "{drain}"
+    );
+    let forced = run_lines(
+        &fake,
+        &[&["node", "pause", "n1", "--drain", "--force", "--target", "n2", "--wait"]],
+    );
     assert!(!forced.contains("[1]"), "{forced}");
     let online = run_lines(&fake, &[&["group", "online", "Web", "--wait"]]);
     let reason = "[1] 'Web' ended in state Offline: 'n2' is not a possible owner of 'Web Site'";
@@ -199,14 +211,16 @@ fn waiting_for_a_drain_fails_if_a_group_stays_unless_it_is_forced() {
 
 #[test]
 fn group_without_resources_says_why_it_is_not_online() {
-    let lines: &[&[&str]] = &[&["group", "create", "Empty"], &["group", "online", "Empty", "--wait"]];
+    let lines: &[&[&str]] =
+        &[&["group", "create", "Empty"], &["group", "online", "Empty", "--wait"]];
     let text = run_lines(&FakeBackend::new(), lines);
     assert!(text.contains("[1] 'Empty' ended in state Offline: it has no resources"), "{text}");
 }
 
 #[test]
 fn folder_in_place_of_a_witness_is_told_how_to_become_one() {
-    let text = run_lines(&FakeBackend::new(), &[&["quorum", "set", "--file-share-witness", "/srv/share"]]);
+    let text =
+        run_lines(&FakeBackend::new(), &[&["quorum", "set", "--file-share-witness", "/srv/share"]]);
     assert!(text.contains("[2] ") && text.contains("--param 'SharePath=/srv/share'"), "{text}");
 }
 
@@ -471,12 +485,18 @@ fn refusals_include_a_hint_and_the_error_code() {
 
 #[test]
 fn status_of_many_groups_is_sorted_and_fits_the_line() {
-    let names: Vec<String> = (0..20).map(|number| format!("A group with a long name {number}")).collect();
+    let names: Vec<String> =
+        (0..20).map(|number| format!("A group with a long name {number}")).collect();
     let creations: Vec<[&str; 3]> = names.iter().map(|name| ["group", "create", name]).collect();
-    let lines: Vec<&[&str]> = creations.iter().map(|line| &line[..]).chain([&["status"][..]]).collect();
+    let lines: Vec<&[&str]> =
+        creations.iter().map(|line| &line[..]).chain([&["status"][..]]).collect();
     let transcript = run_lines(&FakeBackend::new(), &lines);
-    assert!(transcript.contains(" more") && transcript.lines().all(|line| line.chars().count() <= 120), "{transcript}");
-    let rows = names.iter().map(|name| transcript.rfind(&format!("\n{name} ")).expect("it has a row"));
+    assert!(
+        transcript.contains(" more") && transcript.lines().all(|line| line.chars().count() <= 120),
+        "{transcript}"
+    );
+    let rows =
+        names.iter().map(|name| transcript.rfind(&format!("\n{name} ")).expect("it has a row"));
     assert!(rows.is_sorted(), "{transcript}");
 }
 
@@ -488,7 +508,12 @@ fn wait_fails_if_the_group_does_not_come_online() {
         let server = TestServer::start(&fake).await;
         let line = ["cluster", "group", "online", "Web", "--wait", "0"];
         let cluster = Cluster::try_parse_from(line).expect("a valid command line");
-        let session = Session::with_token(&server.url, TOKEN.to_owned(), &cluster.common, Box::new(std::io::sink()));
+        let session = Session::with_token(
+            &server.url,
+            TOKEN.to_owned(),
+            &cluster.common,
+            Box::new(std::io::sink()),
+        );
         let session = session.expect("a valid address");
         let error = execute(&session, cluster.command).await.expect_err("it is not online");
         assert!(error.to_string().contains("997"), "{error}");
@@ -500,12 +525,14 @@ fn wait_fails_if_the_group_does_not_come_online() {
 fn wait_also_waits_until_a_pending_resource_accepts_the_change() {
     let fake = FakeBackend::new();
     fake.set_completes_calls(false);
-    let refused = run_lines(&fake, &[&["group", "online", "Web"], &["resource", "offline", "Web IP"]]);
+    let refused =
+        run_lines(&fake, &[&["group", "online", "Web"], &["resource", "offline", "Web IP"]]);
     assert!(refused.contains("ERROR_INVALID_STATE"), "{refused}");
 
     let submitted_before = fake.submitted().len();
     let transcript = std::thread::scope(|scope| {
-        let command = scope.spawn(|| run_lines(&fake, &[&["resource", "offline", "Web IP", "--wait"]]));
+        let command =
+            scope.spawn(|| run_lines(&fake, &[&["resource", "offline", "Web IP", "--wait"]]));
         // A second attempt shows that the first one was refused.
         let has_retried = holds_within(std::time::Duration::from_secs(60), || {
             fake.submitted().len() >= submitted_before + 2 || command.is_finished()
@@ -520,18 +547,23 @@ fn wait_also_waits_until_a_pending_resource_accepts_the_change() {
 #[test]
 fn unreachable_cluster_is_reported_with_a_hint() {
     run_async(async {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
+        let listener =
+            tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
         let address = listener.local_addr().expect("it is bound").to_string();
         drop(listener);
-        let cluster =
-            Cluster::try_parse_from(["cluster", "--cluster", &address, "status"]).expect("a valid command line");
-        let session = Session::new(&cluster.common, Box::new(std::io::sink())).expect("a valid address");
-        let error = execute(&session, cluster.command).await.expect_err("nothing listens on the port");
+        let cluster = Cluster::try_parse_from(["cluster", "--cluster", &address, "status"])
+            .expect("a valid command line");
+        let session =
+            Session::new(&cluster.common, Box::new(std::io::sink())).expect("a valid address");
+        let error =
+            execute(&session, cluster.command).await.expect_err("nothing listens on the port");
         assert!(error.to_string().contains("cluster demo"), "{error}");
         for bad in ["ftp://x", "http://", "::"] {
-            let cluster =
-                Cluster::try_parse_from(["cluster", "--cluster", bad, "status"]).expect("a valid command line");
-            let error = Session::new(&cluster.common, Box::new(std::io::sink())).err().map(|error| exit_code(&error));
+            let cluster = Cluster::try_parse_from(["cluster", "--cluster", bad, "status"])
+                .expect("a valid command line");
+            let error = Session::new(&cluster.common, Box::new(std::io::sink()))
+                .err()
+                .map(|error| exit_code(&error));
             assert_eq!(error, Some(2), "{bad}");
         }
     });
@@ -541,6 +573,7 @@ fn unreachable_cluster_is_reported_with_a_hint() {
 fn property_with_all_bits_set_is_shown_with_its_meaning() {
     let lines: &[&[&str]] = &[&["group", "create", "New"], &["group", "properties", "New"]];
     let output = run_lines(&FakeBackend::new(), lines);
-    let threshold = output.lines().find(|line| line.starts_with("FailoverThreshold")).expect("it is listed");
+    let threshold =
+        output.lines().find(|line| line.starts_with("FailoverThreshold")).expect("it is listed");
     assert!(threshold.contains("(number of nodes - 1)"), "{output}");
 }

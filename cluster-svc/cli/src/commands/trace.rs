@@ -16,10 +16,12 @@ use crate::args::Trace;
 use crate::error::PathContext;
 use crate::session::{RECONNECT_DELAY, Session};
 
-/// A stream that says nothing for this long comes from a node that is frozen. A live one sends every few seconds.
+/// A stream that says nothing for this long comes from a node that is frozen. A live one sends
+/// every few seconds.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How many calls are remembered to indent what happens inside of them; then the older half is forgotten.
+/// How many calls are remembered to indent what happens inside of them; then the older half is
+/// forgotten.
 const MAX_REMEMBERED_CALLS: usize = 8_192;
 
 const HEADER: &str = "Time (UTC)   Node   Thread       Took  Call";
@@ -33,7 +35,12 @@ pub(super) async fn run(session: &Session, options: &Trace) -> Result<()> {
     if let Some(path) = &options.save {
         wolfden_os::private_files::write(path, view.to_perfetto().to_string()).with_path(path)?;
         let count = view.records.len();
-        let text = || format!("Saved {count} records to {}. Open the file at https://ui.perfetto.dev.", path.display());
+        let text = || {
+            format!(
+                "Saved {count} records to {}. Open the file at https://ui.perfetto.dev.",
+                path.display()
+            )
+        };
         return session.print(&json!({ "File": path, "Records": count }), text);
     }
     session.print(&view, || format!("{HEADER}\n{}", Formatter::default().format(&view.records)))
@@ -43,14 +50,18 @@ pub(super) async fn run(session: &Session, options: &Trace) -> Result<()> {
 async fn follow(session: &Session, name: &str) -> Result<()> {
     // By id, so that the resource can be renamed meanwhile.
     let id = session.client.resource(name).await?.id;
-    let (mut formatter, mut cursor, mut silent) = (Formatter::default(), None::<String>, Vec::new());
+    let (mut formatter, mut cursor, mut silent) =
+        (Formatter::default(), None::<String>, Vec::new());
     if !session.json {
         session.print_text(HEADER)?;
     }
     loop {
-        match timeout(SILENCE_TIMEOUT, session.client.open_trace_stream(&id, cursor.as_deref())).await {
+        match timeout(SILENCE_TIMEOUT, session.client.open_trace_stream(&id, cursor.as_deref()))
+            .await
+        {
             Ok(Ok(mut stream)) => {
-                while let Ok(Ok(Some(event))) = timeout(SILENCE_TIMEOUT, stream.next_event()).await {
+                while let Ok(Ok(Some(event))) = timeout(SILENCE_TIMEOUT, stream.next_event()).await
+                {
                     let view: TraceView = stream.decode(&event)?;
                     if view.silent != silent {
                         warn_of_silent_nodes(&view.silent);
@@ -103,8 +114,12 @@ impl Formatter {
     }
 
     fn line(&mut self, record: &TraceRecordView, count: usize) -> String {
-        let depth = record.parent.as_ref().map_or(0, |parent| self.calls.get(parent).map_or(0, |call| call.0) + 1);
-        // A call that was printed while it was in progress is printed again, at the time of its end.
+        let depth = record
+            .parent
+            .as_ref()
+            .map_or(0, |parent| self.calls.get(parent).map_or(0, |call| call.0) + 1);
+        // A call that was printed while it was in progress is printed again, at the time of its
+        // end.
         let is_end = self.remember(record, depth);
         let at_us = record.start_us + record.duration_us.filter(|_| is_end).unwrap_or(0);
         let timestamp = rfc3339(Time(at_us / 1_000));
@@ -136,8 +151,10 @@ impl Formatter {
 
 /// Whether `other` is the same health check with the same result.
 fn is_repetition(first: &TraceRecordView, other: &TraceRecordView) -> bool {
-    let is_passed = first.kind == TraceRecordKind::EntryPoint && first.result.as_deref() == Some("TRUE");
-    is_passed && (&first.node, &first.name, &first.result) == (&other.node, &other.name, &other.result)
+    let is_passed =
+        first.kind == TraceRecordKind::EntryPoint && first.result.as_deref() == Some("TRUE");
+    is_passed
+        && (&first.node, &first.name, &first.result) == (&other.node, &other.name, &other.result)
 }
 
 fn format_duration(us: u64) -> String {

@@ -20,18 +20,25 @@ pub(crate) fn run(common: &Common, options: &WhatIf, out: &mut dyn Write) -> Res
     let source = loader::source(&loader::load(common, file, &options.examined)?, file)?;
     let question = Question { setup: Vec::new(), lines, runs: options.runs };
     let answer = forecast::forecast_source(&source, &question).map_err(into_usage_error)?;
-    let text = if common.json { format!("{:#}\n", serde_json::to_value(&answer)?) } else { forecast_text(&answer) };
+    let text = if common.json {
+        format!("{:#}\n", serde_json::to_value(&answer)?)
+    } else {
+        forecast_text(&answer)
+    };
     write_text(out, &text)
 }
 
 fn forecast_text(answer: &Forecast) -> String {
-    let describe = |line: &String| if line.starts_with("cluster ") { format!("run `{line}`") } else { line.clone() };
+    let describe = |line: &String| {
+        if line.starts_with("cluster ") { format!("run `{line}`") } else { line.clone() }
+    };
     let actions: Vec<String> = answer.lines.iter().map(describe).collect();
     let mut text = format!("If you {}: {}.\n", actions.join(", "), answer.summary);
     let groups = answer.groups.iter().map(|group| group.text.clone());
-    let unaffected =
-        (!answer.unaffected.is_empty()).then(|| format!("Not interrupted: {}.", answer.unaffected.join(", ")));
-    let outcome: Vec<String> = answer.refusal.iter().cloned().chain(groups).chain(unaffected).collect();
+    let unaffected = (!answer.unaffected.is_empty())
+        .then(|| format!("Not interrupted: {}.", answer.unaffected.join(", ")));
+    let outcome: Vec<String> =
+        answer.refusal.iter().cloned().chain(groups).chain(unaffected).collect();
     text += &section(&format!("In {} simulated runs", answer.runs), &outcome);
     text + &section("Assumptions", &answer.assumed) + &section("Not simulated", &answer.left_out)
 }
@@ -44,31 +51,47 @@ async fn check(session: &Session, path: &Path) -> Result<()> {
             path.display()
         ))
     })?;
-    let (history, now) = (session.client.history().await?, session.client.simulation_state().await?.conditions);
+    let (history, now) =
+        (session.client.history().await?, session.client.simulation_state().await?.conditions);
     let Some(verdict) = forecast::verdict(&answer, &history, None, &now) else {
         let question = answer.lines.join(", ");
         return Err(anyhow!(match answer.cause {
-            Some(_) => format!("'{question}' was not the first incident after the forecast was made"),
-            None => format!("'{question}' is not a single incident, so there is nothing to compare the forecast with"),
+            Some(_) =>
+                format!("'{question}' was not the first incident after the forecast was made"),
+            None => format!(
+                "'{question}' is not a single incident, so there is nothing to compare the \
+                 forecast with"
+            ),
         }));
     };
     session.print(&verdict, || {
         let said: Vec<String> = answer.groups.iter().map(|group| group.text.clone()).collect();
-        let sections = [("Forecast", &said), ("What happened", &verdict.happened), ("Why", &verdict.reasons)];
-        format!("{}.\n{}", verdict.title, sections.map(|(heading, lines)| section(heading, lines)).concat())
+        let sections =
+            [("Forecast", &said), ("What happened", &verdict.happened), ("Why", &verdict.reasons)];
+        format!(
+            "{}.\n{}",
+            verdict.title,
+            sections.map(|(heading, lines)| section(heading, lines)).concat()
+        )
     })?;
     match verdict.kind {
         VerdictKind::Held => Ok(()),
         VerdictKind::TimingDiffered => Err(anyhow!("the downtime was outside the forecast range")),
         VerdictKind::Wrong => Err(anyhow!("the forecast was wrong")),
-        VerdictKind::Pending => Err(anyhow!("the incident is not over, so there is no verdict yet; try again later")),
-        VerdictKind::Superseded => {
-            Err(anyhow!("there is no verdict: another fault or a repair occurred during the incident"))
+        VerdictKind::Pending => {
+            Err(anyhow!("the incident is not over, so there is no verdict yet; try again later"))
         }
+        VerdictKind::Superseded => Err(anyhow!(
+            "there is no verdict: another fault or a repair occurred during the incident"
+        )),
     }
 }
 
 /// A heading with indented sentences; nothing without sentences.
 fn section(heading: &str, sentences: &[String]) -> String {
-    if sentences.is_empty() { String::new() } else { format!("\n{heading}:\n  {}\n", sentences.join("\n  ")) }
+    if sentences.is_empty() {
+        String::new()
+    } else {
+        format!("\n{heading}:\n  {}\n", sentences.join("\n  "))
+    }
 }

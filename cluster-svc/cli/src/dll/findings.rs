@@ -1,4 +1,5 @@
-//! `cluster dll findings`, `guard` and `verifier`: rule violations by resource libraries, and how closely they are watched.
+//! `cluster dll findings`, `guard` and `verifier`: rule violations by resource libraries, and how
+//! closely they are watched.
 
 use anyhow::Result;
 use resmon::protocol::{GuardMode, VERIFIER_VALUE};
@@ -16,16 +17,30 @@ const CALL_GUARD_VALUE: &str = "CallGuard";
 
 pub(crate) async fn findings(session: &Session) -> Result<()> {
     let findings = session.client.library_findings().await?;
-    session.print(&findings, || if findings.is_empty() { "No findings.\n".into() } else { table(&findings) })
+    session.print(&findings, || {
+        if findings.is_empty() { "No findings.\n".into() } else { table(&findings) }
+    })
 }
 
 fn table(findings: &[FindingView]) -> String {
-    let columns = ["Count", "Kind", "Node", "Resource", "EntryPoint", "Call", "DllName", "What to do"];
+    let columns =
+        ["Count", "Kind", "Node", "Resource", "EntryPoint", "Call", "DllName", "What to do"];
     let rows = findings.iter().map(|finding| {
-        let location = finding.entry_point.clone().unwrap_or_else(|| format!("({})", finding.thread));
+        let location =
+            finding.entry_point.clone().unwrap_or_else(|| format!("({})", finding.thread));
         let resource = finding.resource.clone().unwrap_or_else(|| finding.resource_type.clone());
-        let (kind, node, dll) = (finding.kind.clone(), finding.node.clone(), finding.dll_name.clone());
-        [finding.count.to_string(), kind, node, resource, location, finding.call.clone(), dll, finding.text.clone()]
+        let (kind, node, dll) =
+            (finding.kind.clone(), finding.node.clone(), finding.dll_name.clone());
+        [
+            finding.count.to_string(),
+            kind,
+            node,
+            resource,
+            location,
+            finding.call.clone(),
+            dll,
+            finding.text.clone(),
+        ]
     });
     output::table(&columns, rows)
 }
@@ -35,13 +50,19 @@ pub(crate) async fn guard(session: &Session, options: &GuardArgs) -> Result<()> 
     let path = normalize_key_path(&format!("ResourceTypes\\{name}"));
     let Some(mode) = options.mode else {
         let key = session.client.registry_key(&path).await?;
-        let value = key.values.iter().find(|value| wolfden_api::names::same(&value.name, CALL_GUARD_VALUE));
-        let mode = value.and_then(|value| GuardMode::parse(value.value.as_str()?)).unwrap_or(GuardMode::Warn);
+        let value =
+            key.values.iter().find(|value| wolfden_api::names::same(&value.name, CALL_GUARD_VALUE));
+        let mode = value
+            .and_then(|value| GuardMode::parse(value.value.as_str()?))
+            .unwrap_or(GuardMode::Warn);
         return session.print(&json!({ "ResourceType": name, "CallGuard": mode.as_str() }), || {
             format!("CallGuard of '{name}' is {}.\n", mode.as_str())
         });
     };
-    let value = RegistryValue::new(CALL_GUARD_VALUE, &wolfden_api::registry::Value::sz(mode.to_mode().as_str()));
+    let value = RegistryValue::new(
+        CALL_GUARD_VALUE,
+        &wolfden_api::registry::Value::sz(mode.to_mode().as_str()),
+    );
     session.change(session.client.set_registry_values(&path, vec![value])).await
 }
 
@@ -56,13 +77,17 @@ pub(crate) async fn verifier(session: &Session, options: &VerifierArgs) -> Resul
     let path = normalize_key_path(&format!("ResourceTypes\\{name}"));
     let Some(state) = &options.state else {
         let key = session.client.registry_key(&path).await?;
-        let value = key.values.iter().find(|value| wolfden_api::names::same(&value.name, VERIFIER_VALUE));
+        let value =
+            key.values.iter().find(|value| wolfden_api::names::same(&value.name, VERIFIER_VALUE));
         let is_on = value.and_then(|value| value.value.as_u64()).is_some_and(|number| number != 0);
         return session.print(&json!({ "ResourceType": name, "Verifier": is_on }), || {
             format!("The verifier is {} for '{name}'.\n", if is_on { "on" } else { "off" })
         });
     };
-    let value = RegistryValue::new(VERIFIER_VALUE, &wolfden_api::registry::Value::dword((state == "on").into()));
+    let value = RegistryValue::new(
+        VERIFIER_VALUE,
+        &wolfden_api::registry::Value::dword((state == "on").into()),
+    );
     session.change(session.client.set_registry_values(&path, vec![value])).await
 }
 
@@ -90,7 +115,9 @@ mod tests {
         let text = table(&[finding(Some("Online")), finding(None)]);
         let lines: Vec<&str> = text.lines().skip(2).collect();
         assert!(
-            lines[0].contains("one") && lines[0].contains("Online") && lines[0].contains("MoveClusterGroup"),
+            lines[0].contains("one")
+                && lines[0].contains("Online")
+                && lines[0].contains("MoveClusterGroup"),
             "{text}"
         );
         assert!(lines[1].contains("(worker)") && lines[1].contains("a.so"), "{text}");

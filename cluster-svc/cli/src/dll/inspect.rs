@@ -1,8 +1,8 @@
 //! `cluster dll inspect`: describes a library before it is registered.
 //!
-//! The file is first read statically for its exports, required libraries and unresolved imports. Then, if it can be
-//! hosted here, a temporary monitor loads it and probes names and versions. A Windows DLL is loaded by a monitor under
-//! Wine.
+//! The file is first read statically for its exports, required libraries and unresolved imports.
+//! Then, if it can be hosted here, a temporary monitor loads it and probes names and versions. A
+//! Windows DLL is loaded by a monitor under Wine.
 
 use std::io::Write;
 use std::path::Path;
@@ -61,9 +61,17 @@ pub(crate) fn run(options: &Inspect, is_json: bool, out: &mut dyn Write) -> Resu
 }
 
 /// Loads the library in a temporary monitor and probes it for resource types.
-fn inspect_in_monitor(dll_name: &str, options: &Inspect, bytes: &[u8]) -> Result<LibraryInspection> {
+fn inspect_in_monitor(
+    dll_name: &str,
+    options: &Inspect,
+    bytes: &[u8],
+) -> Result<LibraryInspection> {
     let mut names = options.types.clone();
-    names.extend(super::library_info::find_strings(bytes).into_iter().filter(|text| !options.types.contains(text)));
+    names.extend(
+        super::library_info::find_strings(bytes)
+            .into_iter()
+            .filter(|text| !options.types.contains(text)),
+    );
     let dir = ScratchDir::for_programs("wolfden-dll-inspect-").context("cannot create a folder")?;
     let wine = is_windows_dll(dll_name).then(|| StandaloneSession::start(dll_name)).transpose()?;
     let preload = wolfden_dll_test::sanitizer_runtime(Path::new(dll_name))?;
@@ -85,7 +93,10 @@ fn warnings(inspection: Option<&Result<LibraryInspection>>) -> Vec<String> {
     let Some(Ok(inspected)) = inspection else { return Vec::new() };
     let format_warning = |import: &DelayedImport| {
         let warning = import.warning.as_ref()?;
-        Some(format!("{}, which is delay-loaded, {warning}: calling it will crash the Resource Monitor", import.dll))
+        Some(format!(
+            "{}, which is delay-loaded, {warning}: calling it will crash the Resource Monitor",
+            import.dll
+        ))
     };
     let delayed = inspected.delayed_imports.iter().filter_map(format_warning);
     inspected.unresolved_imports.iter().cloned().chain(delayed).collect()
@@ -96,9 +107,16 @@ fn problems(library: &LibraryInfo, inspection: Option<&Result<LibraryInspection>
     let mut problems = Vec::new();
     let has_export = |name: &str| library.exports.iter().any(|export| export == name);
     if !has_export("Startup") && !has_export("StartupEx") {
-        problems.push("it exports neither Startup nor StartupEx, so it is not a resource library".into());
+        problems.push(
+            "it exports neither Startup nor StartupEx, so it is not a resource library".into(),
+        );
     }
-    problems.extend(library.missing_libraries.iter().map(|name| format!("it needs {name}, which was not found")));
+    problems.extend(
+        library
+            .missing_libraries
+            .iter()
+            .map(|name| format!("it needs {name}, which was not found")),
+    );
     let missing = &library.missing_imports;
     if !missing.is_empty() {
         problems.push(format!("unresolved imports: {}", missing.join(", ")));
@@ -108,11 +126,18 @@ fn problems(library: &LibraryInfo, inspection: Option<&Result<LibraryInspection>
         Some(Err(error)) => problems.push(error_text(error)),
         Some(Ok(inspected)) => {
             if inspected.types.is_empty() {
-                problems.push("it accepts none of the resource type names found in it; specify one with --type".into());
+                problems.push(
+                    "it accepts none of the resource type names found in it; specify one with \
+                     --type"
+                        .into(),
+                );
             }
             for resource_type in &inspected.types {
                 problems.extend(
-                    resource_type.table_fault.iter().map(|fault| format!("type '{}': {fault}", resource_type.name)),
+                    resource_type
+                        .table_fault
+                        .iter()
+                        .map(|fault| format!("type '{}': {fault}", resource_type.name)),
                 );
             }
         }
@@ -157,7 +182,8 @@ fn to_text(
     inspection: Option<&Result<LibraryInspection>>,
     problems: &[String],
 ) -> String {
-    let list = |names: &[String]| if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+    let list =
+        |names: &[String]| if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     let mut text = format!("File      : {dll_name}\nFormat    : {}\n", library.format);
     text.push_str(&format!("Exports   : {}\n", list(&library.exports)));
     text.push_str(&format!("Needs     : {}\n", list(&library.libraries)));
@@ -173,19 +199,32 @@ fn to_text(
         Some(Ok(inspected)) => {
             text.push_str("Loaded    : yes\n");
             if inspected.accepts_any_name {
-                text.push_str("Types     : accepts any name, but should return 5080 for unknown types\n");
+                text.push_str(
+                    "Types     : accepts any name, but should return 5080 for unknown types\n",
+                );
             }
             for resource_type in &inspected.types {
                 text.push_str(&format!("Type      : {}\n", resource_type.name));
-                let quorum = if resource_type.is_quorum_capable { "yes, it has Arbitrate and Release" } else { "no" };
+                let quorum = if resource_type.is_quorum_capable {
+                    "yes, it has Arbitrate and Release"
+                } else {
+                    "no"
+                };
                 text.push_str(&format!("  quorum  : {quorum}\n"));
                 for n in &resource_type.negotiated {
-                    text.push_str(&format!("  service {:#x} to {:#x}: {}\n", n.min, n.max, describe_version(n)));
+                    text.push_str(&format!(
+                        "  service {:#x} to {:#x}: {}\n",
+                        n.min,
+                        n.max,
+                        describe_version(n)
+                    ));
                 }
             }
         }
     }
-    warnings(inspection).iter().for_each(|warning| text.push_str(&format!("Warning   : {warning}\n")));
+    warnings(inspection)
+        .iter()
+        .for_each(|warning| text.push_str(&format!("Warning   : {warning}\n")));
     match problems {
         [] => text.push_str("The library can be used.\n"),
         _ => {
@@ -198,7 +237,10 @@ fn to_text(
 
 fn describe_version(negotiated: &VersionNegotiation) -> String {
     match negotiated.code {
-        ERROR_SUCCESS => format!("version {:#x}, a table of {} bytes", negotiated.version, negotiated.table_bytes),
+        ERROR_SUCCESS => format!(
+            "version {:#x}, a table of {} bytes",
+            negotiated.version, negotiated.table_bytes
+        ),
         code => format!("refused with {}", code_name(code)),
     }
 }

@@ -64,7 +64,8 @@ fn is_native(format: Format, architecture: object::Architecture) -> bool {
     format == NATIVE_FORMAT && architecture == host_architecture
 }
 
-/// The system libraries of macOS are not files, so missing imports are found only when a monitor loads the library.
+/// The system libraries of macOS are not files, so missing imports are found only when a monitor
+/// loads the library.
 fn parse_mach_o(bytes: &[u8]) -> Result<LibraryInfo> {
     let file = object::File::parse(bytes).context("a damaged library")?;
     let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
@@ -111,12 +112,18 @@ fn parse_elf(path: &Path, bytes: &[u8]) -> Result<LibraryInfo> {
     let (mut queue, mut visited, mut available) = (libraries, BTreeSet::new(), exports);
     // A monitor loads the cluster API for every library, linked with it or not.
     let preloaded = ["libclusapi.so", "libresutils.so"].map(str::to_owned);
-    queue.extend(preloaded.into_iter().filter(|name| search_paths(folder, name).iter().any(|path| path.is_file())));
+    queue.extend(
+        preloaded
+            .into_iter()
+            .filter(|name| search_paths(folder, name).iter().any(|path| path.is_file())),
+    );
     while let Some(name) = queue.pop().filter(|_| visited.len() < MAX_LIBRARIES) {
         if !visited.insert(name.clone()) {
             continue;
         }
-        let Some(bytes) = search_paths(folder, &name).into_iter().find_map(|candidate| std::fs::read(candidate).ok())
+        let Some(bytes) = search_paths(folder, &name)
+            .into_iter()
+            .find_map(|candidate| std::fs::read(candidate).ok())
         else {
             library.missing_libraries.push(name);
             continue;
@@ -127,9 +134,13 @@ fn parse_elf(path: &Path, bytes: &[u8]) -> Result<LibraryInfo> {
         }
     }
     let imports = file.dynamic_symbols().filter(|s| s.is_undefined() && !s.is_weak());
-    let imports: BTreeSet<String> =
-        imports.filter_map(|s| s.name().ok()).filter(|n| !n.is_empty()).map(strip_version).collect();
-    library.cluster_functions = imports.iter().filter(|name| is_cluster_function(name)).cloned().collect();
+    let imports: BTreeSet<String> = imports
+        .filter_map(|s| s.name().ok())
+        .filter(|n| !n.is_empty())
+        .map(strip_version)
+        .collect();
+    library.cluster_functions =
+        imports.iter().filter(|name| is_cluster_function(name)).cloned().collect();
     // Unresolved imports cannot be determined while a dependency is missing.
     if library.missing_libraries.is_empty() && library.is_native {
         library.missing_imports = imports.difference(&available).cloned().collect();
@@ -164,11 +175,15 @@ fn needed_libraries(file: &ElfFile64<'_, Endianness>) -> Vec<String> {
     names
 }
 
-/// Candidate paths of a dependency: next to the library, next to this executable, in `LD_LIBRARY_PATH`, then the system
-/// folders.
+/// Candidate paths of a dependency: next to the library, next to this executable, in
+/// `LD_LIBRARY_PATH`, then the system folders.
 fn search_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
     let mut folders = vec![folder.to_owned()];
-    folders.extend(wolfden_os::current_exe().iter().flat_map(|exe| ["", "deps"].map(|dir| exe.with_file_name(dir))));
+    folders.extend(
+        wolfden_os::current_exe()
+            .iter()
+            .flat_map(|exe| ["", "deps"].map(|dir| exe.with_file_name(dir))),
+    );
     if let Some(paths) = std::env::var_os("LD_LIBRARY_PATH") {
         folders.extend(std::env::split_paths(&paths));
     }
@@ -184,14 +199,20 @@ fn parse_pe(bytes: &[u8]) -> Result<LibraryInfo> {
     let damaged = |error: object::Error| anyhow!("a damaged Windows DLL: {error}");
     let file = object::read::pe::PeFile64::parse(bytes).map_err(damaged)?;
     let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
-    let exports: Vec<String> = file.exports().map_err(damaged)?.iter().map(|export| text(export.name())).collect();
+    let exports: Vec<String> =
+        file.exports().map_err(damaged)?.iter().map(|export| text(export.name())).collect();
     let mut library = LibraryInfo {
         is_windows: true,
         format: format!("Windows DLL, 64 bits, {:?}", file.architecture()),
-        exports: REPORTED_EXPORTS.iter().filter(|t| exports.iter().any(|e| e == *t)).map(|t| (*t).to_owned()).collect(),
+        exports: REPORTED_EXPORTS
+            .iter()
+            .filter(|t| exports.iter().any(|e| e == *t))
+            .map(|t| (*t).to_owned())
+            .collect(),
         ..LibraryInfo::default()
     };
-    let (mut libraries, mut functions, mut missing) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut libraries, mut functions, mut missing) =
+        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for import in file.imports().map_err(damaged)? {
         let (dll, name) = (text(import.library()).to_lowercase(), text(import.name()));
         if matches!(dll.as_str(), "clusapi.dll" | "resutils.dll") {
@@ -214,13 +235,16 @@ fn is_cluster_function(name: &str) -> bool {
     rows.filter_map(|row| row.split(',').next()).any(|function| function == name)
 }
 
-/// The NUL-terminated ASCII strings in the file, UTF-16 first and then 8-bit: candidates for resource type names.
+/// The NUL-terminated ASCII strings in the file, UTF-16 first and then 8-bit: candidates for
+/// resource type names.
 pub(super) fn find_strings(bytes: &[u8]) -> Vec<String> {
     let mut found = find_wide_strings(bytes);
     let narrow = bytes.split(|byte| *byte == 0).filter(|text| NAME_CHARS.contains(&text.len()));
-    let narrow: BTreeSet<&[u8]> = narrow.filter(|text| text.iter().all(|byte| (0x20..0x7F).contains(byte))).collect();
+    let narrow: BTreeSet<&[u8]> =
+        narrow.filter(|text| text.iter().all(|byte| (0x20..0x7F).contains(byte))).collect();
     // Skip compiler symbols and section names.
-    let narrow = narrow.into_iter().filter(|text| !text.starts_with(b"_") && !text.starts_with(b"."));
+    let narrow =
+        narrow.into_iter().filter(|text| !text.starts_with(b"_") && !text.starts_with(b"."));
     found.extend(narrow.take(MAX_STRINGS).map(|text| String::from_utf8_lossy(text).into_owned()));
     found
 }
@@ -250,7 +274,9 @@ mod tests {
 
     #[test]
     fn strings_are_found_at_even_and_odd_offsets() {
-        let wide = |text: &str| text.encode_utf16().chain([0]).flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+        let wide = |text: &str| {
+            text.encode_utf16().chain([0]).flat_map(u16::to_le_bytes).collect::<Vec<u8>>()
+        };
         let mut bytes = vec![1, 2, 3];
         bytes.extend(wide("Counter"));
         bytes.push(9);
@@ -269,7 +295,8 @@ mod tests {
         }
         // A truncated file must not cause a panic.
         let executable =
-            std::fs::read(std::env::current_exe().expect("path of the test executable")).expect("readable");
+            std::fs::read(std::env::current_exe().expect("path of the test executable"))
+                .expect("readable");
         for length in [4, 16, 40, 63, 64, 100, 1000, 5000] {
             let _ = parse_library(Path::new("/x"), &executable[..length]);
         }

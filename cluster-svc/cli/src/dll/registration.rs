@@ -1,6 +1,7 @@
 //! What `cluster restype register` can tell about a library without loading it.
 //!
-//! The cluster itself refuses only a file that is no library: another may be installed later, and only on some nodes.
+//! The cluster itself refuses only a file that is no library: another may be installed later, and
+//! only on some nodes.
 
 use std::path::Path;
 
@@ -9,9 +10,12 @@ use anyhow::Result;
 use super::library_info::parse_library;
 use crate::error::usage_error;
 
-/// The name under which nodes find the library: they do not look in the current folder, so a file there gets its full path.
+/// The name under which nodes find the library: they do not look in the current folder, so a file
+/// there gets its full path.
 pub(crate) fn resolve(dll_name: String) -> String {
-    let file = std::path::absolute(&dll_name).ok().filter(|full| Path::new(&dll_name).is_relative() && full.is_file());
+    let file = std::path::absolute(&dll_name)
+        .ok()
+        .filter(|full| Path::new(&dll_name).is_relative() && full.is_file());
     file.and_then(|full| full.into_os_string().into_string().ok()).unwrap_or(dll_name)
 }
 
@@ -26,13 +30,16 @@ pub(crate) fn check(dll_name: &str) -> Result<Option<String>> {
     }
     if !path.exists() {
         return Ok(Some(format!(
-            "{dll_name} is not on this computer; resources of the type fail on every node that lacks it"
+            "{dll_name} is not on this computer; resources of the type fail on every node that \
+             lacks it"
         )));
     }
     // What cannot be read here is left to the cluster and to the loaders of its nodes.
     let bytes = path.is_file().then(|| std::fs::read(path).ok()).flatten();
     let library = bytes.and_then(|bytes| parse_library(path, &bytes).ok());
-    if library.is_some_and(|library| !library.exports.iter().any(|name| name.starts_with("Startup"))) {
+    if library
+        .is_some_and(|library| !library.exports.iter().any(|name| name.starts_with("Startup")))
+    {
         let problem = "it exports neither Startup nor StartupEx, so it has no resource type";
         return Err(usage_error(format!("{dll_name}: {problem}. Nothing was registered.")));
     }

@@ -1,7 +1,7 @@
 //! Colours for states: green for healthy, red for failed, yellow for pending.
 //!
-//! Colour is applied after layout, by table column, so commands are unaware of it and a name is never mistaken for a
-//! state.
+//! Colour is applied after layout, by table column, so commands are unaware of it and a name is
+//! never mistaken for a state.
 
 /// Columns that have states in them.
 const COLUMNS: &[&str] = &["State", "Status", "Process"];
@@ -11,7 +11,8 @@ const YELLOW: &str = "\u{1b}[33m";
 const RED: &str = "\u{1b}[31m";
 const RESET: &str = "\u{1b}[0m";
 
-/// Whether colours are enabled: `NO_COLOR` (<https://no-color.org>) is not set and `TERM` is not `dumb`.
+/// Whether colours are enabled: `NO_COLOR` (<https://no-color.org>) is not set and `TERM` is not
+/// `dumb`.
 pub(crate) fn is_enabled() -> bool {
     let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     !is_set("NO_COLOR") && std::env::var_os("TERM").is_none_or(|term| term != "dumb")
@@ -30,7 +31,11 @@ pub(crate) fn colour_states(text: &str) -> String {
         } else if line.trim().is_empty() {
             column = None;
         }
-        let start = if is_header || is_separator(line) { None } else { column.or_else(|| value_offset(line)) };
+        let start = if is_header || is_separator(line) {
+            None
+        } else {
+            column.or_else(|| value_offset(line))
+        };
         match start.and_then(|start| state_at(line, start)) {
             Some((before, state, colour)) => {
                 let after = &line[before.len() + state.len()..];
@@ -51,7 +56,8 @@ fn is_separator(line: &str) -> bool {
 fn column_offset(header: &str, title: &str) -> Option<usize> {
     let index = header.match_indices(title).map(|(index, _)| index).find(|index| {
         let is_boundary = |c: Option<char>| c.is_none_or(char::is_whitespace);
-        is_boundary(header[..*index].chars().next_back()) && is_boundary(header[index + title.len()..].chars().next())
+        is_boundary(header[..*index].chars().next_back())
+            && is_boundary(header[index + title.len()..].chars().next())
     })?;
     Some(header[..index].chars().count())
 }
@@ -70,8 +76,8 @@ fn state_at(line: &str, start: usize) -> Option<(&str, &str, &'static str)> {
     let colour = match state {
         "Online" | "Up" | "running" => GREEN,
         "Failed" | "Down" | "Unavailable" | "Unreachable" | "stopped" => RED,
-        "PartialOnline" | "Partially" | "Partitioned" | "Pending" | "OnlinePending" | "OfflinePending" | "Paused"
-        | "Joining" | "frozen" => YELLOW,
+        "PartialOnline" | "Partially" | "Partitioned" | "Pending" | "OnlinePending"
+        | "OfflinePending" | "Paused" | "Joining" | "frozen" => YELLOW,
         _ => return None,
     };
     (before.is_empty() || before.ends_with(' ')).then_some((before, state, colour))
@@ -84,17 +90,23 @@ mod tests {
     /// Compares the coloured text, with escape codes replaced by readable tags.
     fn check(text: &str, expected: &str) {
         let tags = [(GREEN, "<g>"), (YELLOW, "<y>"), (RED, "<r>"), (RESET, "</>")];
-        let actual = tags.iter().fold(colour_states(text), |actual, (code, tag)| actual.replace(code, tag));
+        let actual =
+            tags.iter().fold(colour_states(text), |actual, (code, tag)| actual.replace(code, tag));
         assert_eq!(actual, expected);
     }
 
     #[test]
     fn only_states_are_coloured() {
         check(
-            "Name   OwnerNode State\n----   --------- -----\nOnline n1        Online\nÄ Web  n1        Failed too\nDB     n2        Offline\n\nOnline again\n",
-            "Name   OwnerNode State\n----   --------- -----\nOnline n1        <g>Online</>\nÄ Web  n1        <r>Failed</> too\nDB     n2        Offline\n\nOnline again\n",
+            "Name   OwnerNode State\n----   --------- -----\nOnline n1        Online\n\
+             Ä Web  n1        Failed too\nDB     n2        Offline\n\nOnline again\n",
+            "Name   OwnerNode State\n----   --------- -----\nOnline n1        <g>Online</>\n\
+             Ä Web  n1        <r>Failed</> too\nDB     n2        Offline\n\nOnline again\n",
         );
-        check("Name  : Online\nState : PartialOnline\n", "Name  : Online\nState : <y>PartialOnline</>\n");
+        check(
+            "Name  : Online\nState : PartialOnline\n",
+            "Name  : Online\nState : <y>PartialOnline</>\n",
+        );
         check(
             "Statement State\n--------- -----\nUp        Down",
             "Statement State\n--------- -----\nUp        <r>Down</>",

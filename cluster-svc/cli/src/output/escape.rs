@@ -1,8 +1,9 @@
 //! Escapes characters that a terminal would interpret.
 //!
-//! Names, values, events and log lines from the cluster are untrusted. An escape sequence could clear the screen or
-//! rename the window, a carriage return could hide earlier text, and a bidirectional override could disguise a name. So
-//! all output escapes such characters, as in `\u001b`. In JSON this leaves the value unchanged.
+//! Names, values, events and log lines from the cluster are untrusted. An escape sequence could
+//! clear the screen or rename the window, a carriage return could hide earlier text, and a
+//! bidirectional override could disguise a name. So all output escapes such characters, as in
+//! `\u001b`. In JSON this leaves the value unchanged.
 
 use std::borrow::Cow;
 
@@ -47,14 +48,19 @@ mod tests {
         check("\u{1b}[2J\u{7}", "\\u001b[2J\\u0007", "\\u001b[2J\\u0007");
         check("\u{9b}2J\u{7f}", "\\u009b2J\\u007f", "\\u009b2J\\u007f");
         check("a\rb", "a\\u000db", "a\\u000db");
-        check("Web\u{202e}nipsa.exe\u{2066}", "Web\\u202enipsa.exe\\u2066", "Web\\u202enipsa.exe\\u2066");
+        check(
+            "Web\u{202e}nipsa.exe\u{2066}",
+            "Web\\u202enipsa.exe\\u2066",
+            "Web\\u202enipsa.exe\\u2066",
+        );
         check("a\n\tb", "a\n\tb", "a\\n\\tb");
     }
 
     #[test]
     fn escaped_json_parses_to_the_same_value() {
         let value = serde_json::json!({ "a\u{9b}": "\u{1b}[31m \u{202e}\n \\ \"" });
-        let escaped = escape_text(&serde_json::to_string_pretty(&value).expect("JSON")).into_owned();
+        let escaped =
+            escape_text(&serde_json::to_string_pretty(&value).expect("JSON")).into_owned();
         assert!(!escaped.contains(['\u{9b}', '\u{1b}', '\u{202e}']), "{escaped}");
         assert_eq!(serde_json::from_str::<serde_json::Value>(&escaped).expect("JSON still"), value);
     }

@@ -2,7 +2,9 @@
 
 use std::io::{Read, stdin};
 
-use rustix::termios::{LocalModes, OptionalActions, SpecialCodeIndex, Termios, tcgetattr, tcgetpgrp, tcsetattr};
+use rustix::termios::{
+    LocalModes, OptionalActions, SpecialCodeIndex, Termios, tcgetattr, tcgetpgrp, tcsetattr,
+};
 use tokio::sync::mpsc;
 
 /// How many keys may wait to be handled.
@@ -27,7 +29,11 @@ impl Keyboard {
         let (sender, keys) = mpsc::channel(MAX_PENDING_KEYS);
         // The read cannot be cancelled, so the thread ends with the process.
         std::thread::spawn(move || {
-            stdin().lock().bytes().map_while(Result::ok).try_for_each(|key| sender.blocking_send(key))
+            stdin()
+                .lock()
+                .bytes()
+                .map_while(Result::ok)
+                .try_for_each(|key| sender.blocking_send(key))
         });
         Some(Keyboard { saved, keys })
     }

@@ -13,9 +13,12 @@ use serde_json::Value;
 
 use crate::error::output_closed;
 
-/// Prints text with control characters escaped. A write error is taken to mean that the output was closed.
+/// Prints text with control characters escaped. A write error is taken to mean that the output was
+/// closed.
 pub(super) fn write_text(out: &mut dyn Write, text: &str) -> Result<()> {
-    out.write_all(escape::escape_text(text).as_bytes()).and_then(|()| out.flush()).map_err(output_closed)
+    out.write_all(escape::escape_text(text).as_bytes())
+        .and_then(|()| out.flush())
+        .map_err(output_closed)
 }
 
 /// Formats a table in the style of PowerShell: column names, dashes below them, no borders.
@@ -46,7 +49,10 @@ pub(super) fn format_list(object: &Value) -> String {
             format!("{name:<width$} : {}\n", lines.join(&format!("\n{:width$}   ", "")))
         }
         Value::Number(ms) if name == "RestartAt" || name == "RetryAt" => {
-            format!("{name:<width$} : in {}\n", wolfden_api::Millis(ms.as_u64().unwrap_or(0)).to_text())
+            format!(
+                "{name:<width$} : in {}\n",
+                wolfden_api::Millis(ms.as_u64().unwrap_or(0)).to_text()
+            )
         }
         value => format!("{name:<width$} : {}\n", format_value(value)).trim_end().to_owned() + "\n",
     };
@@ -59,9 +65,11 @@ pub(super) fn format_value(value: &Value) -> String {
         Value::Null => String::new(),
         Value::String(text) => escape::escape_line(text).into_owned(),
         Value::Array(items) => items.iter().map(format_value).collect::<Vec<_>>().join(", "),
-        Value::Object(members) => {
-            members.iter().map(|(k, v)| format!("{k}={}", format_value(v))).collect::<Vec<_>>().join(" ")
-        }
+        Value::Object(members) => members
+            .iter()
+            .map(|(k, v)| format!("{k}={}", format_value(v)))
+            .collect::<Vec<_>>()
+            .join(" "),
         Value::Bool(_) | Value::Number(_) => value.to_string(),
     }
 }

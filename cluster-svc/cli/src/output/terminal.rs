@@ -6,10 +6,12 @@ pub(super) type Size = (usize, usize);
 /// The terminal's size; `None` when standard output is not a terminal.
 pub(crate) fn size() -> Option<Size> {
     let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
-    (size.ws_row > 1 && size.ws_col > 1).then(|| (usize::from(size.ws_row), usize::from(size.ws_col)))
+    (size.ws_row > 1 && size.ws_col > 1)
+        .then(|| (usize::from(size.ws_row), usize::from(size.ws_col)))
 }
 
-/// Crops text to the terminal, leaving the last row for the cursor and noting how many lines are omitted.
+/// Crops text to the terminal, leaving the last row for the cursor and noting how many lines are
+/// omitted.
 pub(crate) fn crop(text: &str, (rows, columns): Size) -> String {
     let lines: Vec<&str> = text.lines().collect();
     let max_rows = rows.saturating_sub(1).max(1);

@@ -1,8 +1,8 @@
-//! `cluster scenario`: runs scenarios in the simulator, or with `--real` in a lab of real processes that is started for
-//! them. No cluster is needed.
+//! `cluster scenario`: runs scenarios in the simulator, or with `--real` in a lab of real processes
+//! that is started for them. No cluster is needed.
 //!
-//! Files are read and written here; the simulator interprets them and formats the results ([`wolfden_sim::scenario`],
-//! [`wolfden_analysis::report`]).
+//! Files are read and written here; the simulator interprets them and formats the results
+//! ([`wolfden_sim::scenario`], [`wolfden_analysis::report`]).
 
 mod real_processes;
 
@@ -63,9 +63,15 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
                 (result, kept_dir)
             }
         };
-        write_text(out, &if is_json { scenarios::json(&result) } else { scenarios::text(&result) })?;
+        write_text(
+            out,
+            &if is_json { scenarios::json(&result) } else { scenarios::text(&result) },
+        )?;
         if options.log && !is_json {
-            write_text(out, &result.report.log.iter().fold(String::new(), |text, line| text + line + "\n"))?;
+            write_text(
+                out,
+                &result.report.log.iter().fold(String::new(), |text, line| text + line + "\n"),
+            )?;
         }
         if let Some(kept_dir) = kept_dir {
             eprintln!("kept: {}", kept_dir.display());
@@ -91,8 +97,8 @@ pub(super) fn report_assets() -> Option<html::ChartAssets> {
     Some(html::ChartAssets { script: page_text("report.js")?, style: page_text("report.css")? })
 }
 
-/// Runs a file with real processes. Also returns the directory if it was kept, and whether a signal interrupted the
-/// run.
+/// Runs a file with real processes. Also returns the directory if it was kept, and whether a signal
+/// interrupted the run.
 fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf>, bool)> {
     let make_result = |text: String, report| ScenarioRun {
         file: file.display().to_string(),
@@ -103,12 +109,21 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
     };
     let text = match read_scenario(file) {
         Ok(text) => text,
-        Err(failure) => return Ok((make_result(String::new(), Report::unreadable(vec![failure])), None, false)),
+        Err(failure) => {
+            return Ok((
+                make_result(String::new(), Report::unreadable(vec![failure])),
+                None,
+                false,
+            ));
+        }
     };
     let parsed = scenario::parse_file(&text);
     if parsed.as_ref().is_ok_and(scenario::script::Script::is_by_hand) {
         // It needs monitors, but no lab.
-        let report = scenario::run_with_loader(golden::split(&text).0, library::loader(file, library::load_real));
+        let report = scenario::run_with_loader(
+            golden::split(&text).0,
+            library::loader(file, library::load_real),
+        );
         return Ok((make_result(text, report), None, false));
     }
     let script = parsed.and_then(|script| match unsupported_steps::find(&script) {
@@ -124,16 +139,20 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
     }
     let library = wolfden_lab::find_built_library(STAND_IN_LIBRARY).ok_or_else(|| {
         usage_error(format!(
-            "the library {STAND_IN_LIBRARY} was not found next to this executable; build it with `cargo build -p \
-             stand-in`"
+            "the library {STAND_IN_LIBRARY} was not found next to this executable; build it with \
+             `cargo build -p stand-in`"
         ))
     })?;
     let options = RealOptions { folder: std::env::temp_dir(), library, keep };
     match run_real(&script, &options) {
-        Ok(outcome) => Ok((make_result(text, outcome.report), outcome.kept_dir, outcome.is_interrupted)),
-        Err(error) => {
-            Ok((make_result(text, Report::unreadable(vec![Failure::at(1, error_text(&error))])), None, false))
+        Ok(outcome) => {
+            Ok((make_result(text, outcome.report), outcome.kept_dir, outcome.is_interrupted))
         }
+        Err(error) => Ok((
+            make_result(text, Report::unreadable(vec![Failure::at(1, error_text(&error))])),
+            None,
+            false,
+        )),
     }
 }
 
@@ -157,8 +176,8 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
         None => scenario::run_with_loader(text, library::loader(file, library::load)),
     };
     if options.update && !golden::names_a_source(&text) {
-        // Run without the expected log, so that only the script's expectations can fail; if they do, the old log is
-        // kept.
+        // Run without the expected log, so that only the script's expectations can fail; if they
+        // do, the old log is kept.
         let report = run(golden::split(&text).0);
         let rewritten = golden::with_log(&text, &report.log);
         if report.verdict == Verdict::Passed && rewritten.len() <= MAX_SCENARIO_BYTES {
@@ -166,7 +185,13 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
             if updated {
                 replace_file(file, &rewritten)?;
             }
-            return Ok(ScenarioRun { file: name, text: rewritten, report, updated, runner: RunnerKind::Simulated });
+            return Ok(ScenarioRun {
+                file: name,
+                text: rewritten,
+                report,
+                updated,
+                runner: RunnerKind::Simulated,
+            });
         }
     }
     let report = run(&text);
@@ -190,8 +215,7 @@ fn check(files: &[PathBuf], is_json: bool, out: &mut dyn Write) -> Result<u8> {
                 .map(|f| serde_json::json!({ "Line": f.line, "Column": f.column, "Text": f.text }))
                 .collect();
             let verdict = label.to_lowercase();
-            let object =
-                serde_json::json!({ "File": name, "Verdict": verdict, "Steps": step_count, "Failures": failures });
+            let object = serde_json::json!({ "File": name, "Verdict": verdict, "Steps": step_count, "Failures": failures });
             write_text(out, &format!("{object}\n"))?;
         } else {
             write_text(out, &format!("{label:<10} {name}\n{}", scenarios::failures(&failures)))?;
@@ -214,7 +238,10 @@ pub(crate) fn read_scenario(file: &Path) -> Result<String, Failure> {
     let failure = |text: String| Failure::at(1, text);
     if file.is_dir() {
         let example = file.join("*.scenario");
-        return Err(failure(format!("this is a folder; specify files, such as {}", example.display())));
+        return Err(failure(format!(
+            "this is a folder; specify files, such as {}",
+            example.display()
+        )));
     }
     let limit = u64::try_from(MAX_SCENARIO_BYTES).unwrap_or(u64::MAX).saturating_add(1);
     let mut bytes = Vec::new();
@@ -222,10 +249,17 @@ pub(crate) fn read_scenario(file: &Path) -> Result<String, Failure> {
         .and_then(|opened| opened.take(limit).read_to_end(&mut bytes))
         .map_err(|error| failure(format!("cannot be read: {error}")))?;
     if bytes.len() > MAX_SCENARIO_BYTES {
-        return Err(failure(format!("a scenario file can have at most {MAX_SCENARIO_BYTES} bytes; this one has more")));
+        return Err(failure(format!(
+            "a scenario file can have at most {MAX_SCENARIO_BYTES} bytes; this one has more"
+        )));
     }
     String::from_utf8(bytes).map_err(|error| {
-        let line = 1 + error.as_bytes().iter().take(error.utf8_error().valid_up_to()).filter(|b| **b == b'\n').count();
+        let line = 1 + error
+            .as_bytes()
+            .iter()
+            .take(error.utf8_error().valid_up_to())
+            .filter(|b| **b == b'\n')
+            .count();
         Failure::at(line, "this is not UTF-8 text; save the file as UTF-8".to_owned())
     })
 }

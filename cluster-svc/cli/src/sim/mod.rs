@@ -1,7 +1,7 @@
 //! `cluster sim`: storms in the simulator. No cluster is needed.
 //!
-//! Standard output is a function of the seed, byte for byte. What depends on this machine, the speed and the progress bar,
-//! goes to standard error.
+//! Standard output is a function of the seed, byte for byte. What depends on this machine, the
+//! speed and the progress bar, goes to standard error.
 
 mod progress_bar;
 mod shrink;
@@ -27,7 +27,12 @@ pub(crate) const EXIT_FAILED: u8 = 1;
 const RANDOM_SEED_LIMIT: u64 = 1_000_000_000;
 
 /// Runs the storms and returns the exit code. The speed is reported to `err`.
-pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, err: &mut dyn Write) -> Result<u8> {
+pub(super) fn run(
+    options: &Sim,
+    is_json: bool,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<u8> {
     if options.shrink {
         return shrink::run(options, is_json, out);
     }
@@ -37,7 +42,9 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, err: &mut d
     let first = options.seed.unwrap_or_else(random_seed);
     let Some(last) = first.checked_add(options.runs - 1) else {
         let available = u64::MAX - first + 1;
-        return Err(usage_error(format!("after seed {first} there are only {available} seeds; use a smaller --seed")));
+        return Err(usage_error(format!(
+            "after seed {first} there are only {available} seeds; use a smaller --seed"
+        )));
     };
     let mut bar = Progress::new(options.runs, "storms");
     let (mut failed, mut node_ms, mut cpu_spent) = (0_u64, 0_u64, Duration::ZERO);
@@ -62,7 +69,9 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, err: &mut d
         let output = match is_json {
             true => storms::json(&outcome, trace.as_deref()),
             false if options.runs > 1 && outcome.violation.is_some() => {
-                storms::settings_text(&outcome.settings) + &trace.unwrap_or_default() + &storms::outcome_text(&outcome)
+                storms::settings_text(&outcome.settings)
+                    + &trace.unwrap_or_default()
+                    + &storms::outcome_text(&outcome)
             }
             false => trace.unwrap_or_default() + &storms::outcome_text(&outcome),
         };
@@ -72,7 +81,10 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, err: &mut d
     bar.finish();
     if !is_json {
         let count = options.runs;
-        write_text(out, &format!("{} of {count} storms passed, seeds {first} to {last}\n", count - failed))?;
+        write_text(
+            out,
+            &format!("{} of {count} storms passed, seeds {first} to {last}\n", count - failed),
+        )?;
         // Errors on standard error are ignored.
         let _ = writeln!(err, "{}", format_speed(node_ms, cpu_spent));
     }
@@ -99,7 +111,7 @@ fn format_speed(node_ms: u64, cpu_spent: Duration) -> String {
     }
     let rate = node_seconds / cpu_seconds;
     format!(
-        "{rate:.0} virtual node-seconds per CPU second ({node_seconds:.0} in {cpu_seconds:.2} s, counting only \
-         storms that passed)"
+        "{rate:.0} virtual node-seconds per CPU second ({node_seconds:.0} in {cpu_seconds:.2} s, \
+         counting only storms that passed)"
     )
 }

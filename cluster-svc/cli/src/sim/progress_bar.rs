@@ -19,7 +19,9 @@ impl Progress {
     /// A bar for `count` items; `unit` is their name in the plural.
     pub(crate) fn new(count: u64, unit: &str) -> Progress {
         let bar = ProgressBar::with_draw_target(Some(count), ProgressDrawTarget::hidden());
-        let style = ProgressStyle::with_template(&format!("{{bar:40}} {{pos}}/{{len}} {unit}, {{eta}} left"));
+        let style = ProgressStyle::with_template(&format!(
+            "{{bar:40}} {{pos}}/{{len}} {unit}, {{eta}} left"
+        ));
         bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
         Progress { bar, started: Instant::now(), is_shown: false }
     }
@@ -41,7 +43,8 @@ impl Progress {
     }
 
     fn show_if_due(&mut self) {
-        if !self.is_shown && self.started.elapsed() > SHOW_DELAY && std::io::stderr().is_terminal() {
+        if !self.is_shown && self.started.elapsed() > SHOW_DELAY && std::io::stderr().is_terminal()
+        {
             self.bar.set_draw_target(ProgressDrawTarget::stderr());
             self.is_shown = true;
         }

@@ -19,13 +19,19 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write) -> Result<u
     };
     let settings = Settings::new(seed, options.kind);
     let mut bar = Progress::new(shrink::MAX_RUNS.into(), "storms at most");
-    let shrunk = shrink::shrink(settings, Sabotage::default(), shrink::MAX_RUNS, &mut |_, _| bar.increment());
+    let shrunk = shrink::shrink(settings, Sabotage::default(), shrink::MAX_RUNS, &mut |_, _| {
+        bar.increment()
+    });
     bar.finish();
     let Some(shrunk) = shrunk else {
         let text = format!("seed {seed} violates no invariant, so there is nothing to shrink");
         write_text(
             out,
-            &if is_json { format!("{}\n", serde_json::json!({ "Broken": null })) } else { format!("{text}\n") },
+            &if is_json {
+                format!("{}\n", serde_json::json!({ "Broken": null }))
+            } else {
+                format!("{text}\n")
+            },
         )?;
         return Ok(0);
     };

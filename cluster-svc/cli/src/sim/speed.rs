@@ -20,7 +20,8 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write) -> Result<u
     let before = cpu_time();
     let outcome = benchmark::run_benchmark(seed, BUSY_SECONDS);
     let cpu_seconds = cpu_time().saturating_sub(before).as_secs_f64().max(0.001);
-    let node_seconds = std::time::Duration::from_secs(benchmark::NODES * BUSY_SECONDS).as_secs_f64();
+    let node_seconds =
+        std::time::Duration::from_secs(benchmark::NODES * BUSY_SECONDS).as_secs_f64();
     let rate = node_seconds / cpu_seconds;
     let text = match is_json {
         true => format!(
@@ -37,9 +38,10 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write) -> Result<u
             })
         ),
         false => format!(
-            "{rate:.0} virtual node-seconds per CPU second (target: {TARGET_SPEED:.0}): {} nodes, a disk witness \
-             and {} writes per second for {BUSY_SECONDS} virtual s in {cpu_seconds:.2} s of CPU time; {} writes \
-             acknowledged, {} steps, every invariant checked after each\n",
+            "{rate:.0} virtual node-seconds per CPU second (target: {TARGET_SPEED:.0}): {} nodes, \
+             a disk witness and {} writes per second for {BUSY_SECONDS} virtual s in \
+             {cpu_seconds:.2} s of CPU time; {} writes acknowledged, {} steps, every invariant \
+             checked after each\n",
             benchmark::NODES,
             benchmark::WRITES_PER_S,
             outcome.acknowledged,

@@ -1,7 +1,7 @@
 //! `cluster study`: the threads and files of a study.
 //!
-//! Rows are written in the order of their runs as soon as they exist, so files and output do not depend on the threads, and
-//! a study that is ended keeps what it has finished.
+//! Rows are written in the order of their runs as soon as they exist, so files and output do not
+//! depend on the threads, and a study that is ended keeps what it has finished.
 
 mod row_files;
 mod workers;
@@ -15,7 +15,9 @@ use std::sync::Arc;
 use anyhow::{Result, bail};
 use wolfden_analysis::report;
 use wolfden_analysis::study::advice::Limits;
-use wolfden_analysis::study::{Row, Seeds, Setting, Study, StudyError, Summary, availability, heartbeats};
+use wolfden_analysis::study::{
+    Row, Seeds, Setting, Study, StudyError, Summary, availability, heartbeats,
+};
 use wolfden_api::Millis;
 use wolfden_engine::state::properties::Timing;
 
@@ -44,7 +46,8 @@ pub(crate) fn run(common: &Common, study: &args::Study, out: &mut dyn Write) -> 
             let (file, lines) = loader::split_file(&study.arguments);
             check_input(file, options)?;
             let clusters = loader::load_all(common, file, &options.examined)?;
-            let runs = Study::of_lines(&clusters, &lines, &options.vary, seeds(options)).map_err(into_usage_error)?;
+            let runs = Study::of_lines(&clusters, &lines, &options.vary, seeds(options))
+                .map_err(into_usage_error)?;
             run_shard(runs, &study.arguments, options, common.json, &summary_text, out)
         }
     }
@@ -62,13 +65,20 @@ fn availability(common: &Common, arguments: &Availability, out: &mut dyn Write) 
         skips_quiet_time: !arguments.no_skip,
     };
     let clusters = loader::load_all(common, file.as_deref(), &options.examined)?;
-    let study = Study::of_availability(&clusters, plan, &options.vary, seeds(options)).map_err(into_usage_error)?;
+    let study = Study::of_availability(&clusters, plan, &options.vary, seeds(options))
+        .map_err(into_usage_error)?;
 
     let mut command = vec!["availability".to_owned()];
     command.extend(file.iter().map(|file| file.display().to_string()));
     command.extend(["--duration".to_owned(), format!("{}ms", plan.duration.0)]);
-    for (noun, rate) in [("node", plan.node), ("link", plan.link), ("site", plan.site), ("witness", plan.witness)] {
-        let times = if rate.mtbf_s == 0 { "never".to_owned() } else { format!("{}s/{}s", rate.mtbf_s, rate.mttr_s) };
+    for (noun, rate) in
+        [("node", plan.node), ("link", plan.link), ("site", plan.site), ("witness", plan.witness)]
+    {
+        let times = if rate.mtbf_s == 0 {
+            "never".to_owned()
+        } else {
+            format!("{}s/{}s", rate.mtbf_s, rate.mttr_s)
+        };
         command.extend([format!("--{noun}-failures"), times]);
     }
     if arguments.no_skip {
@@ -81,9 +91,15 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
     let options = &arguments.options;
     let file = arguments.file.as_deref();
     check_input(file, options)?;
-    let values = options.vary.iter().flat_map(|parameter| &parameter.values).map(|value| value.parse::<u32>());
+    let values = options
+        .vary
+        .iter()
+        .flat_map(|parameter| &parameter.values)
+        .map(|value| value.parse::<u32>());
     let (Ok(values), 0 | 1) = (values.collect::<Result<Vec<_>, _>>(), options.vary.len()) else {
-        return Err(usage_error("vary either the threshold or the delay, as in --vary SameSubnetThreshold=10,20,40"));
+        return Err(usage_error(
+            "vary either the threshold or the delay, as in --vary SameSubnetThreshold=10,20,40",
+        ));
     };
     let seconds = |span: Millis| span.0 as f64 / 1_000.0;
     let plan = heartbeats::Plan {
@@ -98,15 +114,20 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
         first_seed: Some(options.seed),
     };
     let cluster = loader::load(common, file, &options.examined)?;
-    let (study, design) = Study::of_heartbeats(&plan, loader::source(&cluster, file)?).map_err(name_option)?;
-    let limits =
-        Limits { outage_s: arguments.max_outage.map(seconds), false_failovers_per_year: arguments.max_false_failovers };
+    let (study, design) =
+        Study::of_heartbeats(&plan, loader::source(&cluster, file)?).map_err(name_option)?;
+    let limits = Limits {
+        outage_s: arguments.max_outage.map(seconds),
+        false_failovers_per_year: arguments.max_false_failovers,
+    };
     // An invalid limit is refused before the runs.
     design.conclude(&Summary::new(&[]), limits).map_err(name_option)?;
 
     let mut command = vec!["heartbeats".to_owned()];
     command.extend(file.map(|file| file.display().to_string()));
-    command.extend(cluster.labels.iter().flat_map(|label| [format!("--{}", label.name), label.value.clone()]));
+    command.extend(
+        cluster.labels.iter().flat_map(|label| [format!("--{}", label.name), label.value.clone()]),
+    );
     command.extend(["--subject".to_owned(), design.subject.clone()]);
     command.extend(["--dropouts-per-day".to_owned(), design.dropouts_per_day.to_string()]);
     command.extend(["--dropout-length".to_owned(), format!("{:.3}s", design.mean_dropout_s)]);
@@ -117,14 +138,20 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
         let conclusion = design.conclude(summary, limits)?;
         let mut json = serde_json::to_value(summary)?;
         json["Conclusion"] = serde_json::to_value(&conclusion)?;
-        Ok(if is_json { format!("{json}\n") } else { report::study::advice_table(&design, &conclusion) })
+        Ok(if is_json {
+            format!("{json}\n")
+        } else {
+            report::study::advice_table(&design, &conclusion)
+        })
     };
     run_shard(study, &command, options, common.json, &describe, out)
 }
 
 /// Reports an invalid field of a study of heartbeats under the name of its option.
 fn name_option(error: StudyError) -> anyhow::Error {
-    let StudyError::InvalidField { field, message } = &error else { return into_usage_error(error) };
+    let StudyError::InvalidField { field, message } = &error else {
+        return into_usage_error(error);
+    };
     let option = match *field {
         "Subject" => "subject",
         "Runs" => "runs",
@@ -141,7 +168,8 @@ fn check_input(file: Option<&Path>, options: &StudyRuns) -> Result<()> {
     match file {
         Some(file) => check_outputs(file, &options.outputs),
         None if options.examined.nodes.is_empty() && !options.shard.is_whole() => Err(usage_error(
-            "a running cluster changes between shards; save it with `cluster export cluster.toml` and study that file",
+            "a running cluster changes between shards; save it with `cluster export cluster.toml` \
+             and study that file",
         )),
         None => Ok(()),
     }
@@ -155,8 +183,8 @@ fn merge(options: &Merge, is_json: bool, out: &mut dyn Write) -> Result<u8> {
         for row in row_files::read(file).with_path(file)? {
             if by_run.values().next().is_some_and(|first| first.study != row.study) {
                 return Err(usage_error(format!(
-                    "{} contains rows from another study; shards must have the same file, parameters, --runs and \
-                     --seed, and the same version of Wolfden",
+                    "{} contains rows from another study; shards must have the same file, \
+                     parameters, --runs and --seed, and the same version of Wolfden",
                     file.display()
                 )));
             }
@@ -165,7 +193,9 @@ fn merge(options: &Merge, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     }
     let rows: Vec<Row> = by_run.into_values().collect();
     if rows.is_empty() {
-        return Err(usage_error("these files have no rows; specify files written with --csv or --jsonl"));
+        return Err(usage_error(
+            "these files have no rows; specify files written with --csv or --jsonl",
+        ));
     }
     let groups = rows.iter().flat_map(|row| &row.groups).map(|group| group.name.clone()).collect();
     let mut files = ResultFiles::create(&options.outputs, groups)?;
@@ -185,7 +215,8 @@ fn seeds(options: &StudyRuns) -> Seeds {
     Seeds { first: options.seed, count: options.runs }
 }
 
-/// The command that repeats a run. `command` has the words after `cluster study` that are special to its kind of study.
+/// The command that repeats a run. `command` has the words after `cluster study` that are special
+/// to its kind of study.
 fn replay_command(command: &[String], examined: &Examined, row: &Row) -> Result<String> {
     let mut words = command.to_vec();
     let mut add = |option: &str, value: String| words.extend([format!("--{option}"), value]);
@@ -252,7 +283,9 @@ fn run_shard(
         return Ok(EXIT_INTERRUPTED);
     }
     if (rows.len() as u64) < count {
-        bail!("the simulator panicked in a run, which is a bug in Wolfden; completed rows were kept");
+        bail!(
+            "the simulator panicked in a run, which is a bug in Wolfden; completed rows were kept"
+        );
     }
     Ok(exit_code(&rows))
 }
@@ -264,22 +297,32 @@ fn exit_code(rows: &[Row]) -> u8 {
 /// Refuses a study that is too large.
 fn check_size(study: &Study, count: u64, threads: u64, max_hours: u64) -> Result<()> {
     if count == 0 {
-        return Err(usage_error(format!("the study has only {} run(s), so this shard has none", study.total())));
+        return Err(usage_error(format!(
+            "the study has only {} run(s), so this shard has none",
+            study.total()
+        )));
     }
     let before = cpu_time();
     let factor = study.trial();
     let run_s = cpu_time().saturating_sub(before).as_secs_f64() * factor;
     let hours = run_s * count as f64 / threads as f64 / 3_600.0;
     if hours > max_hours as f64 {
-        let time = if hours < 48.0 { format!("{hours:.1} hours") } else { format!("{:.0} days", hours / 24.0) };
+        let time = if hours < 48.0 {
+            format!("{hours:.1} hours")
+        } else {
+            format!("{:.0} days", hours / 24.0)
+        };
         return Err(usage_error(format!(
-            "{count} runs would take about {time} on {threads} thread(s). Use fewer --runs or values, spread them \
-             over machines with --shard, or raise the limit with --max-hours {:.0}",
+            "{count} runs would take about {time} on {threads} thread(s). Use fewer --runs or \
+             values, spread them over machines with --shard, or raise the limit with --max-hours \
+             {:.0}",
             (hours * 2.0).ceil()
         )));
     }
     if count > MAX_ROWS {
-        return Err(usage_error(format!("{count} runs exceed the limit of {MAX_ROWS} per process; use --shard")));
+        return Err(usage_error(format!(
+            "{count} runs exceed the limit of {MAX_ROWS} per process; use --shard"
+        )));
     }
     Ok(())
 }

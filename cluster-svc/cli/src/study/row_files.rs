@@ -1,7 +1,7 @@
 //! The files of a study: its rows as CSV and JSON lines, and its reports.
 //!
-//! A CSV file has the fields of a [`Row`] as columns. Those between `point` and `seed` are the parameters, and each group has
-//! the columns `outage_ms:NAME` and `down_at_end:NAME`.
+//! A CSV file has the fields of a [`Row`] as columns. Those between `point` and `seed` are the
+//! parameters, and each group has the columns `outage_ms:NAME` and `down_at_end:NAME`.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -35,7 +35,9 @@ impl ResultFiles {
     /// `groups`: those that any row will have.
     pub(super) fn create(outputs: &StudyOutputs, groups: VecSet<String>) -> Result<ResultFiles> {
         let create = |path: &Option<PathBuf>| {
-            path.as_ref().map(|path| File::create(path).with_path(path).map(|file| (path.clone(), file))).transpose()
+            path.as_ref()
+                .map(|path| File::create(path).with_path(path).map(|file| (path.clone(), file)))
+                .transpose()
         };
         Ok(ResultFiles {
             csv: create(&outputs.csv)?.map(|(path, file)| (path, csv::Writer::from_writer(file))),
@@ -68,23 +70,33 @@ impl ResultFiles {
             file.write_all(report::study::page(summary).as_bytes()).with_path(&path)?;
         }
         if let Some((path, mut file)) = self.svg {
-            let first = report::study::plots(summary, report::study::PLOT_WIDTH).into_iter().next().unwrap_or_default();
+            let first = report::study::plots(summary, report::study::PLOT_WIDTH)
+                .into_iter()
+                .next()
+                .unwrap_or_default();
             file.write_all(first.as_bytes()).with_path(&path)?;
         }
         Ok(())
     }
 }
 
-/// Reads rows of either format. A last line without its end, as a killed study may leave, is ignored.
+/// Reads rows of either format. A last line without its end, as a killed study may leave, is
+/// ignored.
 pub(super) fn read(path: &Path) -> Result<Vec<Row>> {
     let mut bytes = fs::read(path)?;
     bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |index| index + 1));
     let rows: Result<Vec<Row>> = if bytes.starts_with(b"{") {
-        serde_json::Deserializer::from_slice(&bytes).into_iter::<Row>().map(|row| Ok(row?)).collect()
+        serde_json::Deserializer::from_slice(&bytes)
+            .into_iter::<Row>()
+            .map(|row| Ok(row?))
+            .collect()
     } else {
         let mut reader = csv::Reader::from_reader(bytes.as_slice());
         let header = reader.headers()?.clone();
-        reader.records().map(|record| from_columns(&header.iter().zip(&record?).collect::<Vec<_>>())).collect()
+        reader
+            .records()
+            .map(|record| from_columns(&header.iter().zip(&record?).collect::<Vec<_>>()))
+            .collect()
     };
     rows.context("this is not a study result file written with --csv or --jsonl")
 }
@@ -100,7 +112,8 @@ fn to_columns(row: &Row, groups: &VecSet<String>) -> Vec<(String, String)> {
         column("total", Some(row.total)),
         column("point", Some(row.point)),
     ];
-    columns.extend(row.parameters.iter().map(|setting| column(&setting.name, Some(&setting.value))));
+    columns
+        .extend(row.parameters.iter().map(|setting| column(&setting.name, Some(&setting.value))));
     columns.extend([column("seed", Some(row.seed)), column("duration_ms", Some(row.duration_ms))]);
     for name in groups.iter() {
         let group = row.groups.iter().find(|group| group.name == *name);
@@ -122,7 +135,10 @@ fn to_columns(row: &Row, groups: &VecSet<String>) -> Vec<(String, String)> {
 
 fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
     // A parameter may have the name of another column.
-    let seed = columns.iter().rposition(|(name, _)| *name == "seed").filter(|index| *index >= LEADING_COLUMNS);
+    let seed = columns
+        .iter()
+        .rposition(|(name, _)| *name == "seed")
+        .filter(|index| *index >= LEADING_COLUMNS);
     let (front, results) = columns.split_at(seed.context("there is no column 'seed'")?);
     let (leading, parameters) = front.split_at(LEADING_COLUMNS);
     let mut groups = Vec::new();
@@ -132,7 +148,10 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
             groups.push(GroupResult { name: name.to_owned(), outage_ms, down_at_end });
         }
     }
-    let setting = |(name, value): &(&str, &str)| Setting { name: (*name).to_owned(), value: (*value).to_owned() };
+    let setting = |(name, value): &(&str, &str)| Setting {
+        name: (*name).to_owned(),
+        value: (*value).to_owned(),
+    };
     Ok(Row {
         study: required(leading, "study")?,
         run: required(leading, "run")?,
@@ -156,7 +175,12 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
 fn optional<T: FromStr>(columns: &[(&str, &str)], name: &str) -> Result<Option<T>> {
     let found = columns.iter().find(|(other, value)| *other == name && !value.is_empty());
     found
-        .map(|(_, value)| value.parse().ok().with_context(|| format!("'{value}' is not a valid value for '{name}'")))
+        .map(|(_, value)| {
+            value
+                .parse()
+                .ok()
+                .with_context(|| format!("'{value}' is not a valid value for '{name}'"))
+        })
         .transpose()
 }
 

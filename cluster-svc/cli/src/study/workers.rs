@@ -18,8 +18,8 @@ const QUEUE_LENGTH: usize = 256;
 /// A run's row and log.
 type RunResult = (Row, Vec<String>);
 
-/// Threads that work through a shard. They are not joined, so that a signal need not wait for a long run; each ends when it
-/// finds no more work or nobody to take its result.
+/// Threads that work through a shard. They are not joined, so that a signal need not wait for a
+/// long run; each ends when it finds no more work or nobody to take its result.
 pub(super) struct Workers {
     runtime: Runtime,
     signals: [Signal; 2],
@@ -48,18 +48,29 @@ impl Workers {
             let work = move || {
                 loop {
                     let position = next.fetch_add(1, Ordering::Relaxed);
-                    if position >= end - start || sender.blocking_send((position, study.run(start + position))).is_err()
+                    if position >= end - start
+                        || sender.blocking_send((position, study.run(start + position))).is_err()
                     {
                         return;
                     }
                 }
             };
-            std::thread::Builder::new().spawn(work).context("cannot start a thread; use fewer --threads")?;
+            std::thread::Builder::new()
+                .spawn(work)
+                .context("cannot start a thread; use fewer --threads")?;
         }
-        Ok(Workers { runtime, signals, results, waiting: BTreeMap::new(), next_position: 0, is_interrupted: false })
+        Ok(Workers {
+            runtime,
+            signals,
+            results,
+            waiting: BTreeMap::new(),
+            next_position: 0,
+            is_interrupted: false,
+        })
     }
 
-    /// Waits for the next result in the order of the runs. After SIGINT or SIGTERM, only those that are finished follow.
+    /// Waits for the next result in the order of the runs. After SIGINT or SIGTERM, only those that
+    /// are finished follow.
     pub(super) fn next_result(&mut self) -> Option<RunResult> {
         while !self.waiting.contains_key(&self.next_position) {
             let Some((position, result)) = self.receive() else { break };
@@ -75,7 +86,8 @@ impl Workers {
     }
 
     fn receive(&mut self) -> Option<(u64, RunResult)> {
-        let Workers { runtime, signals: [interrupt, terminate], results, is_interrupted, .. } = self;
+        let Workers { runtime, signals: [interrupt, terminate], results, is_interrupted, .. } =
+            self;
         if !*is_interrupted {
             let received = runtime.block_on(async {
                 tokio::select! {

@@ -1,7 +1,7 @@
 //! The rules by which every trial is judged.
 //!
-//! A finding is an error if the test has proof. It is a warning if that depends on something that only the author knows,
-//! such as whether a helper process is essential.
+//! A finding is an error if the test has proof. It is a warning if that depends on something that
+//! only the author knows, such as whether a helper process is essential.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,8 @@ use super::{Damage, Target, Trial};
 use crate::instrumentation::{NOTICE_TIMEOUT, POLL_PAUSE, in_service, stack_of};
 use crate::monitor_harness::Harness;
 
-/// How long IsAlive may wait for a hung application, and a worker without a new checkpoint. A slow start takes as long.
+/// How long IsAlive may wait for a hung application, and a worker without a new checkpoint. A slow
+/// start takes as long.
 pub(super) const PATIENCE: Duration = Duration::from_secs(6);
 /// The type's limits while its application hangs.
 pub(super) const SHORT_LIMIT: Duration = Duration::from_secs(2);
@@ -36,16 +37,27 @@ impl Bench<'_> {
         if trial.damage == Damage::Slow {
             return Ok(());
         }
-        // A server that was caught late may have been ready, and have lost its socket only through the kill.
+        // A server that was caught late may have been ready, and have lost its socket only through
+        // the kill.
         let is_conclusive = trial.damage == Damage::Frozen || trial.target == Target::Whole;
         let is_deaf = self.application.is_server && !listens(&self.harness.processes()?);
-        if (trial.damage, trial.target) == (Damage::Frozen, Target::Whole) && self.is_alive()? == Some(false) {
-            self.error(Rule::Status, "Online", &format!("{TOO_EARLY}: IsAlive fails right afterwards"))?;
+        if (trial.damage, trial.target) == (Damage::Frozen, Target::Whole)
+            && self.is_alive()? == Some(false)
+        {
+            self.error(
+                Rule::Status,
+                "Online",
+                &format!("{TOO_EARLY}: IsAlive fails right afterwards"),
+            )?;
         } else if is_conclusive && is_deaf {
             self.warning(Rule::Status, "Online", &format!("{TOO_EARLY}: it does not listen"))?;
         }
         if self.harness.processes()?.is_empty() {
-            self.expect_true_health(Trial { damage: Damage::Killed, target: Target::Whole, ..trial })?;
+            self.expect_true_health(Trial {
+                damage: Damage::Killed,
+                target: Target::Whole,
+                ..trial
+            })?;
         }
         Ok(())
     }
@@ -56,7 +68,9 @@ impl Bench<'_> {
             (Damage::Killed, Target::Process(_)) | (Damage::Stale, _) => Self::warning,
             (Damage::Frozen, Target::Whole) if self.application.is_server => Self::warning,
             (Damage::Killed, _) => Self::error,
-            (Damage::Missing, _) if self.application.is_files_only() && self.application.files.len() == 1 => {
+            (Damage::Missing, _)
+                if self.application.is_files_only() && self.application.files.len() == 1 =>
+            {
                 Self::error
             }
             (Damage::Missing, _) if self.application.is_files_only() => Self::warning,
@@ -94,7 +108,9 @@ impl Bench<'_> {
         Ok(match (trial.damage, trial.target) {
             (Damage::Frozen, _) => false,
             (Damage::Missing, Target::File(file)) => file.path.exists(),
-            (_, Target::Sockets) => in_service(&self.harness.activity()?).iter().any(|socket| !socket.is_broken),
+            (_, Target::Sockets) => {
+                in_service(&self.harness.activity()?).iter().any(|socket| !socket.is_broken)
+            }
             (_, Target::Process(_)) => {
                 let running = self.harness.processes()?;
                 self.application.processes.iter().all(|process| process.find(&running).is_some())
@@ -103,28 +119,39 @@ impl Bench<'_> {
         })
     }
 
-    /// With an event handle LooksAlive is not polled, so the library itself must report that its process has died.
+    /// With an event handle LooksAlive is not polled, so the library itself must report that its
+    /// process has died.
     fn expect_signalled_event(&mut self) -> Result<()> {
         let id = self.id;
-        let is_over = |harness: &mut Harness| Ok(harness.has_failed(id) || !harness.processes()?.is_empty());
+        let is_over =
+            |harness: &mut Harness| Ok(harness.has_failed(id) || !harness.processes()?.is_empty());
         if self.harness.activity()?.has_event
             && !self.harness.wait_until(NOTICE_TIMEOUT, is_over)?
             && !self.harness.is_alive(id)?
         {
-            self.error(Rule::Health, "Online", "the event handle returned by Online is not signalled")?;
+            self.error(
+                Rule::Health,
+                "Online",
+                "the event handle returned by Online is not signalled",
+            )?;
         }
         Ok(())
     }
 
     pub(super) fn expect_true_offline(&mut self, trial: Trial<'_>, request: u64) -> Result<()> {
         match self.outcome(request)? {
-            Some(Status::Offline) => return self.harness.expect_stopped("Offline is over").map(drop),
+            Some(Status::Offline) => {
+                return self.harness.expect_stopped("Offline is over").map(drop);
+            }
             Some(Status::Failed(_)) => {}
             Some(_) | None => return Ok(()),
         }
         match trial.damage {
-            Damage::Slow => self.warning(Rule::TimeLimit, "Offline", "Offline fails instead of waiting"),
-            // Offline may leave a hung application to Terminate, or count having to kill it as a failure.
+            Damage::Slow => {
+                self.warning(Rule::TimeLimit, "Offline", "Offline fails instead of waiting")
+            }
+            // Offline may leave a hung application to Terminate, or count having to kill it as a
+            // failure.
             Damage::Frozen => Ok(()),
             // With an event handle, the resource may have failed before Offline was called.
             _ if self.harness.activity()?.has_event => Ok(()),
@@ -142,38 +169,54 @@ impl Bench<'_> {
     /// `None` if IsAlive does not return, which is reported.
     fn is_alive(&mut self) -> Result<Option<bool>> {
         let request = self.harness.start_control(self.id, CALL_IS_ALIVE, &[]);
-        if !self.harness.wait_until(PATIENCE, |harness| Ok(harness.responses.contains_key(&request)))? {
-            self.harness.report_stuck(Rule::Hang, &format!("IsAlive does not return within {PATIENCE:?}"));
+        if !self
+            .harness
+            .wait_until(PATIENCE, |harness| Ok(harness.responses.contains_key(&request)))?
+        {
+            self.harness
+                .report_stuck(Rule::Hang, &format!("IsAlive does not return within {PATIENCE:?}"));
         }
-        Ok(self.harness.responses.remove(&request).map(|output| output.iter().any(|byte| *byte != 0)))
+        Ok(self
+            .harness
+            .responses
+            .remove(&request)
+            .map(|output| output.iter().any(|byte| *byte != 0)))
     }
 
-    /// Online must outlast a slow start, and report progress meanwhile. Lets the frozen application continue.
+    /// Online must outlast a slow start, and report progress meanwhile. Lets the frozen application
+    /// continue.
     pub(super) fn expect_patience(&mut self, request: u64) -> Result<()> {
         let began = Instant::now();
         self.wait_for_outcome(request, SHORT_DELAY)?;
         let place = self.waiting_place("Online")?;
         if self.stalls(request, PATIENCE)? {
-            self.harness
-                .report_stuck(Rule::Status, "Online waits without new checkpoints, and would run into PendingTimeout");
+            self.harness.report_stuck(
+                Rule::Status,
+                "Online waits without new checkpoints, and would run into PendingTimeout",
+            );
         }
         let is_configured = self.limits.iter().any(|limit| limit.duration <= began.elapsed());
         if self.harness.has_failed(self.id) && !is_configured {
-            let text = format!("Online gives up after {:.1?}, and no property extends that limit", began.elapsed());
+            let text = format!(
+                "Online gives up after {:.1?}, and no property extends that limit",
+                began.elapsed()
+            );
             self.harness.evidence.report(Finding::warning(Rule::TimeLimit, text, place));
         }
         self.thaw()?;
         self.wait_for_outcome(request, PATIENCE).map(drop)
     }
 
-    /// Each checkpoint restarts PendingTimeout, so a call that reports them needs a limit of its own.
+    /// Each checkpoint restarts PendingTimeout, so a call that reports them needs a limit of its
+    /// own.
     pub(super) fn expect_limit(&mut self, request: u64, call: &str) -> Result<()> {
         let configured: Duration = self.limits.iter().map(|limit| limit.duration).sum();
         // Properties that cannot be lowered would make the wait too long.
         if self.has_waited_long || configured > PATIENCE {
             return self.wait_for_outcome(request, SHORT_LIMIT).map(drop);
         }
-        let allowed = if self.limits.is_empty() { DEFAULT_LIMIT } else { configured + LIMIT_MARGIN };
+        let allowed =
+            if self.limits.is_empty() { DEFAULT_LIMIT } else { configured + LIMIT_MARGIN };
         let began = Instant::now();
         while began.elapsed() < allowed {
             let has_stalled = self.stalls(request, PATIENCE)?;
@@ -183,7 +226,8 @@ impl Bench<'_> {
             self.has_waited_long = true;
             if has_stalled {
                 let text = format!(
-                    "{call} waits here for {PATIENCE:?} without a checkpoint, although PendingTimeout is {SHORT_LIMIT:?}"
+                    "{call} waits here for {PATIENCE:?} without a checkpoint, although \
+                     PendingTimeout is {SHORT_LIMIT:?}"
                 );
                 let place = self.waiting_place(call)?;
                 self.harness.evidence.report(Finding::warning(Rule::TimeLimit, text, place));
@@ -206,9 +250,14 @@ impl Bench<'_> {
         if trial.target != Target::Whole {
             return self.wait_for_outcome(request, SHORT_LIMIT).map(drop);
         }
-        if !self.wait_for_outcome(request, NOTICE_TIMEOUT)? && self.harness.processes()?.is_empty() {
+        if !self.wait_for_outcome(request, NOTICE_TIMEOUT)? && self.harness.processes()?.is_empty()
+        {
             let place = self.waiting_place("Online")?;
-            self.harness.report(Rule::ErrorPath, format!("Online still waits here after {NOTICE_TIMEOUT:?}"), place);
+            self.harness.report(
+                Rule::ErrorPath,
+                format!("Online still waits here after {NOTICE_TIMEOUT:?}"),
+                place,
+            );
         }
         Ok(())
     }
@@ -217,7 +266,9 @@ impl Bench<'_> {
     pub(super) fn warn_of_blocking_offline(&mut self) -> Result<bool> {
         self.harness.wait_until_idle()?;
         let mut threads = self.harness.activity()?.threads.into_iter();
-        let Some(thread) = threads.find(|thread| !thread.is_worker && thread.stack.entry_point == "Offline") else {
+        let Some(thread) =
+            threads.find(|thread| !thread.is_worker && thread.stack.entry_point == "Offline")
+        else {
             return Ok(false);
         };
         let text = "Offline itself waits here; leave that to a worker and return ERROR_IO_PENDING";
@@ -228,7 +279,8 @@ impl Bench<'_> {
     /// Waits for the outcome of a request. Returns true if not even a checkpoint arrives.
     fn stalls(&mut self, request: u64, timeout: Duration) -> Result<bool> {
         let reports = self.harness.status_count(self.id, request);
-        Ok(!self.wait_for_outcome(request, timeout)? && self.harness.status_count(self.id, request) == reports)
+        Ok(!self.wait_for_outcome(request, timeout)?
+            && self.harness.status_count(self.id, request) == reports)
     }
 
     /// Where the worker of an entry point is now.
@@ -244,8 +296,14 @@ impl Bench<'_> {
     pub(super) fn expect_terminated(&mut self) -> Result<()> {
         let id = self.id;
         let request = self.harness.start_call(id, EntryPoint::Terminate);
-        if !self.harness.wait_until_or_idle(TERMINATE_LIMIT, |harness| Ok(harness.has_outcome(id, request)))? {
-            self.harness.report_stuck(Rule::Slow, &format!("Terminate waits for more than {TERMINATE_LIMIT:?}"));
+        if !self
+            .harness
+            .wait_until_or_idle(TERMINATE_LIMIT, |harness| Ok(harness.has_outcome(id, request)))?
+        {
+            self.harness.report_stuck(
+                Rule::Slow,
+                &format!("Terminate waits for more than {TERMINATE_LIMIT:?}"),
+            );
             self.thaw()?;
         }
         self.harness.wait_for_status(id, request)?;
@@ -255,7 +313,11 @@ impl Bench<'_> {
     pub(super) fn expect_working_start(&mut self) -> Result<()> {
         self.harness.online(self.id)?;
         if !self.application.processes.is_empty() && self.harness.processes()?.is_empty() {
-            return self.error(Rule::Status, "Online", "Online is reported although the application is not running");
+            return self.error(
+                Rule::Status,
+                "Online",
+                "Online is reported although the application is not running",
+            );
         }
         self.harness.expect_alive(self.id, "right after Online")
     }

@@ -1,6 +1,8 @@
-//! Finds the properties that limit how long Online or Offline waits, and changes them for one trial.
+//! Finds the properties that limit how long Online or Offline waits, and changes them for one
+//! trial.
 //!
-//! A correct type may wait minutes for a hung application, so the test shortens its limits. They are recognised by name.
+//! A correct type may wait minutes for a hung application, so the test shortens its limits. They
+//! are recognised by name.
 
 use std::time::Duration;
 
@@ -16,7 +18,8 @@ use crate::property_cases::{describe, is_accepted, send};
 const LIMIT_WORDS: [&str; 6] = ["timeout", "timelimit", "deadline", "grace", "wait", "seconds"];
 const START_WORDS: [&str; 4] = ["start", "online", "ready", "recover"];
 const STOP_WORDS: [&str; 6] = ["stop", "offline", "shutdown", "grace", "kill", "term"];
-const OTHER_WORDS: [&str; 8] = ["alive", "health", "check", "probe", "monitor", "connect", "idle", "lease"];
+const OTHER_WORDS: [&str; 8] =
+    ["alive", "health", "check", "probe", "monitor", "connect", "idle", "lease"];
 /// A value without a unit counts milliseconds from here on, and seconds below.
 const SMALLEST_IN_MILLISECONDS: u32 = 1000;
 /// The common property, which some types use as their own limit.
@@ -34,7 +37,9 @@ impl Bench<'_> {
     /// Sets each limit of a start or stop as close to `wanted` as the type allows.
     pub(super) fn set_limits(&mut self, moment: Moment, wanted: Duration) -> Result<()> {
         let milliseconds = registry::Value::dword(u32::try_from(wanted.as_millis())?);
-        self.fixture.registry.apply(self.common_properties().set_value(PENDING_TIMEOUT, milliseconds))?;
+        self.fixture
+            .registry
+            .apply(self.common_properties().set_value(PENDING_TIMEOUT, milliseconds))?;
         for property in describe(&mut self.harness, self.id)? {
             let Some(Value::Dword(original)) = property.value else { continue };
             if property.is_read_only || !is_limit(&property.name, moment) {
@@ -42,9 +47,16 @@ impl Bench<'_> {
             }
             let unit = unit_of(&property, original);
             let count = wanted.div_duration_f64(unit).ceil() as u64;
-            let count = property.range.map_or(count, |range| count.max(*range.start()).min(*range.end()));
+            let count =
+                property.range.map_or(count, |range| count.max(*range.start()).min(*range.end()));
             let count = u32::try_from(count)?;
-            let is_set = is_accepted(send(&mut self.harness, self.id, SET, &property.name, &Value::Dword(count))?);
+            let is_set = is_accepted(send(
+                &mut self.harness,
+                self.id,
+                SET,
+                &property.name,
+                &Value::Dword(count),
+            )?);
             self.limits.push(Limit {
                 name: property.name,
                 original,
@@ -85,7 +97,9 @@ fn unit_of(property: &Description, value: u32) -> Duration {
     let is_milliseconds = match property.unit.as_deref() {
         Some(unit) => unit == "ms",
         None => {
-            name.ends_with("ms") || name.contains("milli") || value >= SMALLEST_IN_MILLISECONDS && !name.contains("sec")
+            name.ends_with("ms")
+                || name.contains("milli")
+                || value >= SMALLEST_IN_MILLISECONDS && !name.contains("sec")
         }
     };
     if is_milliseconds { Duration::from_millis(1) } else { Duration::from_secs(1) }
@@ -106,7 +120,11 @@ mod tests {
             ("StartDelay", [false, false]),
             ("MemoryLimit", [false, false]),
         ] {
-            assert_eq!([Moment::Starting, Moment::Stopping].map(|moment| is_limit(name, moment)), expected, "{name}");
+            assert_eq!(
+                [Moment::Starting, Moment::Stopping].map(|moment| is_limit(name, moment)),
+                expected,
+                "{name}"
+            );
         }
     }
 }

@@ -1,8 +1,9 @@
-//! Damage to the application behind a resource: to each of its processes and files, at each moment of its life.
+//! Damage to the application behind a resource: to each of its processes and files, at each moment
+//! of its life.
 //!
-//! `survey` learns what the application consists of, [`TABLE`] says what to try, and `trial` does it. Every trial is judged
-//! by the rules in `judge`: reports are true, calls return in time, nothing is left running, nothing unrelated is harmed,
-//! and the next Online works.
+//! `survey` learns what the application consists of, [`TABLE`] says what to try, and `trial` does
+//! it. Every trial is judged by the rules in `judge`: reports are true, calls return in time,
+//! nothing is left running, nothing unrelated is harmed, and the next Online works.
 
 mod judge;
 mod limits;
@@ -155,8 +156,8 @@ fn run(fixture: &mut CaseFixture, moment: Moment) -> CaseResult {
     bench.fixture.close(bench.harness, id)?;
     match (trials.len(), moment) {
         (0, Moment::Online) => Err(Skipped(
-            "IsAlive was not tested: there is no process or socket, and no file in {dir}, {disk} or {temp} that \
-             Terminate removes",
+            "IsAlive was not tested: there is no process or socket, and no file in {dir}, {disk} \
+             or {temp} that Terminate removes",
         )
         .into()),
         (0, _) => Err(Skipped("the type has nothing to damage").into()),
@@ -172,16 +173,23 @@ fn trials(application: &Application, moment: Moment) -> Vec<Trial<'_>> {
             Targets::Whole if processes.len() > 0 => vec![Target::Whole],
             Targets::OneOfTwo if processes.len() > 0 => vec![Target::OneOfTwo],
             Targets::MainProcess => processes.clone().take(1).collect(),
-            // A single process is the whole application, except during a start, when helpers may run before it.
-            Targets::EachProcess if processes.len() > 1 || moment == Moment::Starting => processes.clone().collect(),
-            Targets::Sockets if application.library_listens && processes.len() == 0 => vec![Target::Sockets],
+            // A single process is the whole application, except during a start, when helpers may
+            // run before it.
+            Targets::EachProcess if processes.len() > 1 || moment == Moment::Starting => {
+                processes.clone().collect()
+            }
+            Targets::Sockets if application.library_listens && processes.len() == 0 => {
+                vec![Target::Sockets]
+            }
             Targets::Files(kind) => application
                 .files
                 .iter()
                 .filter(|file| file.kind == kind && (damage != Damage::Empty || file.has_content))
                 .map(Target::File)
                 .collect(),
-            Targets::Whole | Targets::OneOfTwo | Targets::EachProcess | Targets::Sockets => Vec::new(),
+            Targets::Whole | Targets::OneOfTwo | Targets::EachProcess | Targets::Sockets => {
+                Vec::new()
+            }
         };
         trials.extend(targets.into_iter().map(|target| Trial { moment, damage, target }));
     }
@@ -195,9 +203,13 @@ impl fmt::Display for Trial<'_> {
             Target::Whole => "the application".to_owned(),
             Target::OneOfTwo => "the application of one of two resources".to_owned(),
             Target::Process(AppProcess { name, position: 0 }) => format!("the process {name}"),
-            Target::Process(AppProcess { name, position }) => format!("{name} process number {}", position + 1),
+            Target::Process(AppProcess { name, position }) => {
+                format!("{name} process number {}", position + 1)
+            }
             Target::Sockets => "the listening socket".to_owned(),
-            Target::File(file) => format!("the file {}", file.path.file_name().unwrap_or_default().display()),
+            Target::File(file) => {
+                format!("the file {}", file.path.file_name().unwrap_or_default().display())
+            }
         };
         let damage = match self.damage {
             Damage::Killed if self.target == Target::Sockets => "fails",

@@ -15,11 +15,13 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
     let mut passive = fixture.start_monitor_on(2)?;
     passive.arm(Fault::Outside)?;
     for entry_point in ["Open", "Terminate", "Close"] {
-        // Both nodes use the same links, so the owner must not run while they show the passive node's view.
+        // Both nodes use the same links, so the owner must not run while they show the passive
+        // node's view.
         owner.wait_until_idle()?;
         owner.instruct(Command::Signal(Signal::Freeze))?;
         let lost_file = owner.while_stopped(|| {
-            let files: Vec<_> = application.files.iter().filter(|file| file.path.exists()).collect();
+            let files: Vec<_> =
+                application.files.iter().filter(|file| file.path.exists()).collect();
             fixture.folders.show_as_passive(2)?;
             match entry_point {
                 "Open" => fixture.open_with(&mut passive, id, quiet_timing()),
@@ -36,15 +38,28 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
         let running = owner.processes()?;
         let place = passive.result_of(entry_point)?;
         let call = format!("{entry_point} on a passive node");
-        let finding = if application.processes.first().is_some_and(|main| main.find(&running).is_none()) {
+        let finding = if application
+            .processes
+            .first()
+            .is_some_and(|main| main.find(&running).is_none())
+        {
             let text = format!(
-                "{call} stops the owner's application. That can happen only where nodes share a computer, as in a lab; keep pid files in {{temp}}"
+                "{call} stops the owner's application. That can happen only where nodes share a \
+                 computer, as in a lab; keep pid files in {{temp}}"
             );
             Finding::warning(Rule::PassiveNode, text, place)
         } else if let Some(file) = lost_file {
-            Finding::error(Rule::PassiveNode, format!("{call} removes the owner's file {}", file.path.display()), place)
+            Finding::error(
+                Rule::PassiveNode,
+                format!("{call} removes the owner's file {}", file.path.display()),
+                place,
+            )
         } else if !owner.is_alive(id)? {
-            Finding::error(Rule::PassiveNode, format!("{call} makes IsAlive fail on the owner"), place)
+            Finding::error(
+                Rule::PassiveNode,
+                format!("{call} makes IsAlive fail on the owner"),
+                place,
+            )
         } else {
             continue;
         };

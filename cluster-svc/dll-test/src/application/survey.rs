@@ -1,4 +1,5 @@
-//! Learns the processes and files of an application from two undisturbed runs. Only what both runs have counts.
+//! Learns the processes and files of an application from two undisturbed runs. Only what both runs
+//! have counts.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -67,7 +68,11 @@ struct Run {
 
 impl Application {
     /// Leaves the resource offline.
-    pub(super) fn survey(fixture: &CaseFixture, harness: &mut Harness, id: u128) -> Result<Application> {
+    pub(super) fn survey(
+        fixture: &CaseFixture,
+        harness: &mut Harness,
+        id: u128,
+    ) -> Result<Application> {
         let terminated = Run::observe(fixture, harness, id, Harness::terminate)?;
         let stopped = Run::observe(fixture, harness, id, Harness::offline)?;
 
@@ -87,7 +92,9 @@ impl Application {
             let Some(earlier) = terminated.files.get(&file.path) else { return false };
             match file.kind {
                 FileKind::Pid => earlier.kind == FileKind::Pid,
-                _ if processes.is_empty() => file.kind == FileKind::Runtime && earlier.kind == FileKind::Runtime,
+                _ if processes.is_empty() => {
+                    file.kind == FileKind::Runtime && earlier.kind == FileKind::Runtime
+                }
                 // Losing a journal may corrupt the data, which only a backup can repair.
                 FileKind::Runtime => backup.is_some() || !file.has_content,
                 FileKind::Data => backup.is_some() && file.original.is_some(),
@@ -108,8 +115,11 @@ impl Application {
 
     /// The names of its processes and files, for the report.
     pub(super) fn summary(&self) -> String {
-        let processes =
-            self.processes.iter().filter(|process| process.position == 0).map(|process| process.name.as_str());
+        let processes = self
+            .processes
+            .iter()
+            .filter(|process| process.position == 0)
+            .map(|process| process.name.as_str());
         let files = self.files.iter().filter_map(|file| file.path.file_name()?.to_str());
         let socket = self.library_listens.then_some("a socket");
         processes.chain(files).chain(socket).collect::<Vec<_>>().join(", ")
@@ -124,7 +134,11 @@ impl Application {
 impl AppProcess {
     /// Its id in this run.
     pub(super) fn find(&self, running: &[Process]) -> Option<u32> {
-        running.iter().filter(|process| process.name == self.name).nth(self.position).map(|process| process.id)
+        running
+            .iter()
+            .filter(|process| process.name == self.name)
+            .nth(self.position)
+            .map(|process| process.id)
     }
 }
 
@@ -150,10 +164,15 @@ impl Run {
             let pid = original.as_ref().and_then(|file| pid_in(&file.content));
             let is_pid_file = processes.iter().any(|process| Some(process.id) == pid);
             let kind = if is_pid_file { FileKind::Pid } else { FileKind::Data };
-            files.insert(path.clone(), AppFile { path, kind, has_content: metadata.len() > 0, original });
+            files.insert(
+                path.clone(),
+                AppFile { path, kind, has_content: metadata.len() > 0, original },
+            );
         }
         stop(harness, id)?;
-        for file in files.values_mut().filter(|file| file.kind == FileKind::Data && !file.path.exists()) {
+        for file in
+            files.values_mut().filter(|file| file.kind == FileKind::Data && !file.path.exists())
+        {
             file.kind = FileKind::Runtime;
         }
         Ok(Run { processes, files, is_server, library_listens })
@@ -167,5 +186,7 @@ pub(super) fn pid_in(content: &[u8]) -> Option<u32> {
 
 /// Whether one of these native processes listens on a socket.
 pub(super) fn listens(processes: &[Process]) -> bool {
-    wolfden_os::extras::sockets::has_listener(processes.iter().map(|process| process.id.cast_signed()))
+    wolfden_os::extras::sockets::has_listener(
+        processes.iter().map(|process| process.id.cast_signed()),
+    )
 }

@@ -1,4 +1,5 @@
-//! Runs one trial: it brings the resource to the moment, inflicts the damage, and lets the resource recover.
+//! Runs one trial: it brings the resource to the moment, inflicts the damage, and lets the resource
+//! recover.
 
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Stdio};
@@ -46,7 +47,11 @@ struct Bystander(Child);
 /// Opens the resource with a PendingTimeout that outlasts every trial.
 pub(super) fn open(fixture: &CaseFixture, node: u32, id: u128) -> Result<Harness> {
     let mut harness = fixture.start_monitor_on(node)?;
-    fixture.open_with(&mut harness, id, Timing { pending_timeout: Millis(60_000), ..quiet_timing() })?;
+    fixture.open_with(
+        &mut harness,
+        id,
+        Timing { pending_timeout: Millis(60_000), ..quiet_timing() },
+    )?;
     Ok(harness)
 }
 
@@ -68,7 +73,8 @@ impl<'a> Bench<'a> {
         })
     }
 
-    /// Returns false if the damage could not be inflicted, such as on a process that became ready too quickly.
+    /// Returns false if the damage could not be inflicted, such as on a process that became ready
+    /// too quickly.
     pub(super) fn run(&mut self, trial: Trial<'_>) -> Result<bool> {
         // The bystander has no Windows process id.
         if trial.damage == Damage::Stale && self.fixture.hosting.wine.is_some() {
@@ -78,7 +84,9 @@ impl<'a> Bench<'a> {
         self.harness.arm(Fault::Outside)?;
         let is_tried = match trial.moment {
             Moment::Starting => self.while_starting(trial)?,
-            Moment::Online if trial.target == Target::OneOfTwo => self.beside_second_resource(trial)?,
+            Moment::Online if trial.target == Target::OneOfTwo => {
+                self.beside_second_resource(trial)?
+            }
             Moment::Online => self.while_online(trial)?,
             Moment::Stopping => self.while_stopping(trial)?,
             Moment::PowerFailure => self.after_power_failure(trial, 1)?,
@@ -124,7 +132,8 @@ impl<'a> Bench<'a> {
         Ok(true)
     }
 
-    /// Returns whether the target was caught. The monitor freezes the first process; later ones have to be watched for.
+    /// Returns whether the target was caught. The monitor freezes the first process; later ones
+    /// have to be watched for.
     fn freeze_on_appearance(&mut self, target: Target<'_>, request: u64) -> Result<bool> {
         let id = self.id;
         let Target::Process(process) = target else {
@@ -158,16 +167,21 @@ impl<'a> Bench<'a> {
         if file.kind == FileKind::Pid || self.application.is_files_only() {
             return self.expect_working_start();
         }
-        self.set_limits(Moment::Starting, if file.kind == FileKind::Data { SHORT_LIMIT } else { LONG_LIMIT })?;
+        self.set_limits(
+            Moment::Starting,
+            if file.kind == FileKind::Data { SHORT_LIMIT } else { LONG_LIMIT },
+        )?;
         let request = self.harness.start_call(self.id, EntryPoint::Online);
         self.wait_for_outcome(request, PATIENCE)?;
         match self.outcome(request)? {
-            Some(Status::Online) if self.harness.processes()?.is_empty() => self.expect_true_online(Trial {
-                moment: Moment::Starting,
-                damage: Damage::Killed,
-                target: Target::Whole,
-            }),
-            // The application may have flushed this file, in which case a real power failure would spare it.
+            Some(Status::Online) if self.harness.processes()?.is_empty() => self
+                .expect_true_online(Trial {
+                    moment: Moment::Starting,
+                    damage: Damage::Killed,
+                    target: Target::Whole,
+                }),
+            // The application may have flushed this file, in which case a real power failure would
+            // spare it.
             Some(Status::Failed(_)) if file.kind == FileKind::Runtime => {
                 self.warning(Rule::Lifecycle, "Online", "Online fails")
             }
@@ -231,13 +245,20 @@ impl<'a> Bench<'a> {
     }
 
     fn while_stopping(&mut self, trial: Trial<'_>) -> Result<bool> {
-        self.set_limits(trial.moment, if trial.damage == Damage::Slow { LONG_LIMIT } else { SHORT_LIMIT })?;
+        self.set_limits(
+            trial.moment,
+            if trial.damage == Damage::Slow { LONG_LIMIT } else { SHORT_LIMIT },
+        )?;
         // A limit that also applies to the start may now be too short.
-        if self.harness.call_and_wait(self.id, EntryPoint::Online)? != Status::Online || !self.inflict(trial)? {
+        if self.harness.call_and_wait(self.id, EntryPoint::Online)? != Status::Online
+            || !self.inflict(trial)?
+        {
             return Ok(false);
         }
         let request = self.harness.start_call(self.id, EntryPoint::Offline);
-        if matches!(trial.damage, Damage::Slow | Damage::Frozen) && !self.wait_for_outcome(request, SHORT_DELAY)? {
+        if matches!(trial.damage, Damage::Slow | Damage::Frozen)
+            && !self.wait_for_outcome(request, SHORT_DELAY)?
+        {
             let is_blocking = self.warn_of_blocking_offline()?;
             if is_blocking || trial.damage == Damage::Slow {
                 self.thaw()?;
@@ -328,7 +349,10 @@ impl<'a> Bench<'a> {
         if let (Target::File(file), Some(backup)) = (trial.target, &self.application.backup)
             && file.kind != FileKind::Pid
         {
-            self.application.sandbox.restore(backup).context("the test cannot restore the application's files")?;
+            self.application
+                .sandbox
+                .restore(backup)
+                .context("the test cannot restore the application's files")?;
         }
         self.harness.stop_fault_injection()?;
         self.expect_working_start().context("at the next start")?;
@@ -356,8 +380,11 @@ impl<'a> Bench<'a> {
 impl Bystander {
     fn start() -> Result<Bystander> {
         // It leads a process group, so a signal to "its" group reaches nothing else.
-        let child =
-            std::process::Command::new("wc").stdin(Stdio::piped()).stdout(Stdio::null()).process_group(0).spawn();
+        let child = std::process::Command::new("wc")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .process_group(0)
+            .spawn();
         child.map(Bystander).context("the test cannot start wc")
     }
 }

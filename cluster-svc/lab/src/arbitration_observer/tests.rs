@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// Each step is `MILLISECONDS NODE EVENT`. `expected`: the broken invariants and the ends of overlaps, in order.
+/// Each step is `MILLISECONDS NODE EVENT`. `expected`: the broken invariants and the ends of
+/// overlaps, in order.
 #[track_caller]
 fn check(steps: &str, expected: &[&str]) {
     let mut observer = Observer::default();
@@ -21,10 +22,18 @@ fn check(steps: &str, expected: &[&str]) {
             word @ ("cut" | "restored") => ArbitrationEvent::StorageCut(word == "cut"),
             other => panic!("{other} is no event"),
         };
-        observer.observe(ArbitrationRecord { at_ms: words[0].parse().unwrap(), node: words[1].into(), event });
+        observer.observe(ArbitrationRecord {
+            at_ms: words[0].parse().unwrap(),
+            node: words[1].into(),
+            event,
+        });
     }
     observer.check_owners(1_000_000);
-    let said: Vec<&str> = observer.findings.iter().map(|finding| finding.invariant.unwrap_or(&finding.text)).collect();
+    let said: Vec<&str> = observer
+        .findings
+        .iter()
+        .map(|finding| finding.invariant.unwrap_or(&finding.text))
+        .collect();
     assert_eq!(said, expected);
 }
 
@@ -56,7 +65,10 @@ fn healthy_owner_that_is_robbed_is_reported_also_without_an_overlap() {
 #[test]
 fn dead_owners_device_must_be_won_within_the_limit() {
     check("10 n1 dies, 20 n2 calls, 30 n2 fails, 15000 n2 calls, 15010 n2 wins", &[]);
-    check("10 n1 dies, 20010 n2 calls, 20020 n2 fails, 30000 n2 calls, 30010 n2 fails", &["device_is_won"]);
+    check(
+        "10 n1 dies, 20010 n2 calls, 20020 n2 fails, 30000 n2 calls, 30010 n2 fails",
+        &["device_is_won"],
+    );
     check("10 n1 crashes, 1000 n2 calls, 20990 n2 releases", &["device_is_won"]);
     check("10 n1 dies, 30000 n2 calls, 30500 n2 releases", &[]);
     check("10 n1 dies, 20 n2 cut, 30000 n2 calls, 30010 n2 fails", &[]);

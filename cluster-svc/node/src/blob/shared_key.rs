@@ -1,5 +1,6 @@
-//! Shared Key authorization, for the client and for the server: a request carries an HMAC of its method, headers and path, so
-//! the key itself never travels. It covers neither the body nor the answer.
+//! Shared Key authorization, for the client and for the server: a request carries an HMAC of its
+//! method, headers and path, so the key itself never travels. It covers neither the body nor the
+//! answer.
 //!
 //! Source: learn.microsoft.com/rest/api/storageservices/authorize-with-shared-key.
 
@@ -63,22 +64,30 @@ impl AccountKey {
     /// The value of the header `Authorization`.
     #[must_use]
     pub fn authorization(&self, account: &str, head: &RequestHead<'_>) -> String {
-        format!("SharedKey {account}:{}", STANDARD.encode(self.mac(account, head).finalize().into_bytes()))
+        format!(
+            "SharedKey {account}:{}",
+            STANDARD.encode(self.mac(account, head).finalize().into_bytes())
+        )
     }
 
-    /// Whether a request was signed with this key for this account, and is recent. Compares in constant time.
+    /// Whether a request was signed with this key for this account, and is recent. Compares in
+    /// constant time.
     #[must_use]
     pub fn has_signed(&self, account: &str, head: &RequestHead<'_>) -> bool {
         let is_recent = httpdate::parse_http_date(head.header(DATE_HEADER)).is_ok_and(|date| {
-            now().duration_since(date).unwrap_or_else(|ahead| ahead.duration()) <= MAX_CLOCK_DIFFERENCE
+            now().duration_since(date).unwrap_or_else(|ahead| ahead.duration())
+                <= MAX_CLOCK_DIFFERENCE
         });
         let signature = head.header("authorization").strip_prefix(&format!("SharedKey {account}:"));
         let signature = signature.and_then(|text| STANDARD.decode(text).ok());
-        is_recent && signature.is_some_and(|signature| self.mac(account, head).verify_slice(&signature).is_ok())
+        is_recent
+            && signature
+                .is_some_and(|signature| self.mac(account, head).verify_slice(&signature).is_ok())
     }
 
     fn mac(&self, account: &str, head: &RequestHead<'_>) -> Hmac<Sha256> {
-        let mut mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&self.0).expect("HMAC takes keys of any length");
+        let mut mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&self.0)
+            .expect("HMAC takes keys of any length");
         mac.update(head.string_to_sign(account).as_bytes());
         mac
     }
@@ -102,7 +111,8 @@ impl RequestHead<'_> {
         names.sort_unstable();
         lines.extend(names.into_iter().map(|name| format!("{name}:{}", self.header(name))));
         lines.push(format!("/{account}{}", self.path));
-        let mut parameters: Vec<(&str, &str)> = self.query.split('&').filter_map(|pair| pair.split_once('=')).collect();
+        let mut parameters: Vec<(&str, &str)> =
+            self.query.split('&').filter_map(|pair| pair.split_once('=')).collect();
         parameters.sort_unstable();
         lines.extend(parameters.into_iter().map(|(name, value)| format!("{name}:{value}")));
         lines.join("\n")
@@ -124,14 +134,20 @@ mod tests {
             let mut headers = HeaderMap::new();
             let date = httpdate::fmt_http_date(now() - Duration::from_secs(age_s));
             headers.insert(DATE_HEADER, date.parse().expect("a header"));
-            let head = RequestHead { method: &Method::PUT, path: "/a", query: "comp=lease", headers: &headers };
+            let head = RequestHead {
+                method: &Method::PUT,
+                path: "/a",
+                query: "comp=lease",
+                headers: &headers,
+            };
             let authorization = key.authorization("shop", &head);
             headers.insert("authorization", authorization.parse().expect("a header"));
             headers
         };
         let (recent, old, mut changed) = (signed(0), signed(16 * 60), signed(0));
         changed.insert("x-ms-lease-action", "break".parse().expect("a header"));
-        let head = RequestHead { method: &Method::PUT, path: "/a", query: "comp=lease", headers: &recent };
+        let head =
+            RequestHead { method: &Method::PUT, path: "/a", query: "comp=lease", headers: &recent };
         assert!(key.has_signed("shop", &head));
         assert!(!key.has_signed("other", &head));
         assert!(!AccountKey::parse("a2V5").expect("Base64").has_signed("shop", &head));

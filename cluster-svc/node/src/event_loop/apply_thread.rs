@@ -1,4 +1,5 @@
-//! The thread that applies log entries while the store flushes them; see [`Engine::next_apply_job`].
+//! The thread that applies log entries while the store flushes them; see
+//! [`Engine::next_apply_job`].
 
 use std::io;
 use std::sync::mpsc::{Sender, channel};
@@ -23,16 +24,19 @@ impl ApplyThread {
     pub(crate) fn start() -> io::Result<ApplyThread> {
         let (jobs, queue) = channel::<ApplyJob>();
         let (sender, results) = unbounded_channel();
-        std::thread::Builder::new().name("apply".into()).stack_size(STACK_BYTES).spawn(move || {
-            for job in queue {
-                // The node's task may have ended.
-                let _ = sender.send(job.run());
-            }
-        })?;
+        std::thread::Builder::new().name("apply".into()).stack_size(STACK_BYTES).spawn(
+            move || {
+                for job in queue {
+                    // The node's task may have ended.
+                    let _ = sender.send(job.run());
+                }
+            },
+        )?;
         Ok(ApplyThread { jobs, results, submitted: 0, completed: 0 })
     }
 
-    /// Starts applying the entries of the write batches up to `last_batch`, unless a job is in progress.
+    /// Starts applying the entries of the write batches up to `last_batch`, unless a job is in
+    /// progress.
     pub(super) fn submit(&mut self, engine: &mut Engine, last_batch: u64) {
         if self.completed < self.submitted || self.submitted == last_batch {
             return;

@@ -66,12 +66,19 @@ impl Node {
         let ticket = self.clients.register_command(reply_to);
         match self.phase {
             _ if is_full => {
-                let text =
-                    format!("{MAX_PENDING_REQUESTS} requests are already waiting on this node; try again in a moment");
-                self.reply(ticket, Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
+                let text = format!(
+                    "{MAX_PENDING_REQUESTS} requests are already waiting on this node; try again \
+                     in a moment"
+                );
+                self.reply(
+                    ticket,
+                    Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()),
+                );
             }
             Phase::Running | Phase::Stopping => self.batch.push(Event::Client { ticket, command }),
-            Phase::MonitorsEnding | Phase::MonitorsKilled => self.reply(ticket, Err(NodeStoppedError.into())),
+            Phase::MonitorsEnding | Phase::MonitorsKilled => {
+                self.reply(ticket, Err(NodeStoppedError.into()))
+            }
         }
     }
 
@@ -96,12 +103,21 @@ impl Node {
                 let _ = response.send(result);
             }
             Some(ReplyTo::Discard) => {}
-            Some(ReplyTo::VolumeRename(rename)) => self.on_volume_rename_answered(&rename, result.err()),
+            Some(ReplyTo::VolumeRename(rename)) => {
+                self.on_volume_rename_answered(&rename, result.err())
+            }
             Some(ReplyTo::Registry { monitor, incarnation, request, created }) => {
                 let response = registry_calls::write_response(result, created);
-                self.parts.monitors.send(monitor, incarnation, ToMonitor::RegistryResponse { request, response });
+                self.parts.monitors.send(
+                    monitor,
+                    incarnation,
+                    ToMonitor::RegistryResponse { request, response },
+                );
             }
-            None => self.parts.log.error("API", format!("an answer to request {ticket}, which was answered before")),
+            None => self
+                .parts
+                .log
+                .error("API", format!("an answer to request {ticket}, which was answered before")),
         }
     }
 
@@ -124,8 +140,8 @@ impl Node {
     }
 }
 
-/// Closes the inbox after the node has stopped. Commands still queued are refused, since they changed nothing. Other
-/// waiters see their channel close, which means that the outcome is unknown.
+/// Closes the inbox after the node has stopped. Commands still queued are refused, since they
+/// changed nothing. Other waiters see their channel close, which means that the outcome is unknown.
 pub(super) fn drain_inbox(mut inbox: mpsc::Receiver<Input>) {
     inbox.close();
     while let Ok(input) = inbox.try_recv() {

@@ -1,4 +1,5 @@
-//! Notices when the service wakes up late or its disk is slow, so that the log and the history can name that as a cause.
+//! Notices when the service wakes up late or its disk is slow, so that the log and the history can
+//! name that as a cause.
 
 use wolfden_api::{Millis, Time};
 use wolfden_engine::Event;
@@ -8,7 +9,8 @@ use super::Node;
 
 /// Shorter delays are not reported. This is the election timeout of a lab.
 const MIN_REPORTED_DELAY: Millis = Millis(250);
-/// The engine is notified when the wall clock has moved against engine time by at least this much. Less is rounding.
+/// The engine is notified when the wall clock has moved against engine time by at least this much.
+/// Less is rounding.
 const CLOCK_JUMP_THRESHOLD: Millis = Millis(2);
 
 /// One moment on both clocks.
@@ -19,7 +21,8 @@ pub(super) struct ClockReadings {
 }
 
 impl Node {
-    /// Returns an event for the engine if the wall clock was set, or has advanced during a sleep or a stall of the computer.
+    /// Returns an event for the engine if the wall clock was set, or has advanced during a sleep or
+    /// a stall of the computer.
     pub(super) fn check_clock_jump(&mut self, now: Time) -> Option<Event> {
         let now = ClockReadings { engine: now, wall: self.parts.clock.wall_time() };
         let expected = self.clock_readings.wall + now.engine.since(self.clock_readings.engine);
@@ -28,7 +31,10 @@ impl Node {
         }
         let skipped = now.wall.since(expected);
         if skipped >= MIN_REPORTED_DELAY && self.parts.metadata.lab {
-            let text = format!("the lab was not scheduled for {} ms; its clock leaves that time out", skipped.0);
+            let text = format!(
+                "the lab was not scheduled for {} ms; its clock leaves that time out",
+                skipped.0
+            );
             self.parts.log.warning("CS", text);
         }
         self.clock_readings = now;
@@ -39,7 +45,10 @@ impl Node {
     pub(super) fn check_late_step(&mut self, now: Time) {
         let late = self.step_due_at.take().map_or(Millis(0), |due| now.since(due));
         if late >= MIN_REPORTED_DELAY {
-            let text = format!("the Cluster service woke up {} ms late; it was stopped, busy or not scheduled", late.0);
+            let text = format!(
+                "the Cluster service woke up {} ms late; it was stopped, busy or not scheduled",
+                late.0
+            );
             self.report_delay(Delay::LateWakeUp, late, text);
         }
     }

@@ -34,7 +34,8 @@ pub enum Input {
     Read(EngineQuery),
     /// A change that a client of this node wants.
     Submit { command: Command, reply: oneshot::Sender<Result<CommandOutput, RequestError>> },
-    /// A request for an up-to-date read: `true` when the state includes everything completed before the request.
+    /// A request for an up-to-date read: `true` when the state includes everything completed before
+    /// the request.
     CatchUp(oneshot::Sender<bool>),
     /// A snapshot of the state was encoded for the engine.
     SnapshotEncoded {
@@ -44,16 +45,25 @@ pub enum Input {
     },
     /// ResourceControl.
     Control { resource: Guid, code: u32, input: Vec<u8>, reply: oneshot::Sender<ControlResult> },
-    /// A resource has answered a control code that a monitor has asked for on behalf of a dependent.
+    /// A resource has answered a control code that a monitor has asked for on behalf of a
+    /// dependent.
     QueryAnswered { monitor: MonitorHost, incarnation: u64, message: resmon::protocol::ToMonitor },
     /// ResourceTypeControl.
-    TypeControl { resource_type: ResourceTypeRef, code: u32, input: Vec<u8>, reply: oneshot::Sender<ControlResult> },
+    TypeControl {
+        resource_type: ResourceTypeRef,
+        code: u32,
+        input: Vec<u8>,
+        reply: oneshot::Sender<ControlResult>,
+    },
     /// Queries the library version of each open resource.
     Libraries(oneshot::Sender<BTreeMap<Guid, LibraryVersion>>),
     /// Reload the library of this name for resources that do not run.
     ReloadLibrary(String),
     /// Queries the injected faults, after changing them.
-    Faults { change: Option<FaultChange>, reply: oneshot::Sender<Result<Vec<InjectedFault>, Refusal>> },
+    Faults {
+        change: Option<FaultChange>,
+        reply: oneshot::Sender<Result<Vec<InjectedFault>, Refusal>>,
+    },
     /// A member gives this node the next secret of the cluster.
     NextSecret {
         next: Secret,

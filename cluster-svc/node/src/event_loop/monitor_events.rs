@@ -5,11 +5,14 @@ use std::sync::Arc;
 use clusres::storage::cloud_reservation::ACCESS_RESERVATION;
 use resmon::call_record::InterruptedCall;
 use resmon::protocol::{
-    ControlReply, FaultChange, FromMonitor, GuardMode, LogComponent, RegistryCall, RequestId, ToMonitor,
+    ControlReply, FaultChange, FromMonitor, GuardMode, LogComponent, RegistryCall, RequestId,
+    ToMonitor,
 };
 use tokio::sync::oneshot;
 use wolfden_api::call::{Cause, Status, StatusDetails};
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON,
+};
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Level, Operation, Refusal};
 use wolfden_engine::Event;
@@ -23,31 +26,54 @@ use super::client_requests::ReplyTo;
 use super::input::Input;
 use super::{Node, Phase, ResourceTypeRef};
 use crate::log::LogLine;
-use crate::monitors::change_notifications::{self, Notification, Recipient, operation_context, state_change_reason};
+use crate::monitors::change_notifications::{
+    self, Notification, Recipient, operation_context, state_change_reason,
+};
 use crate::monitors::checkpoint_changes;
 use crate::monitors::library_findings::{FindingKind, Violation};
 use crate::wine::host_selection::MonitorHost;
 
 impl Node {
-    pub(super) fn on_monitor_message(&mut self, monitor: MonitorHost, incarnation: u64, mut message: FromMonitor) {
+    pub(super) fn on_monitor_message(
+        &mut self,
+        monitor: MonitorHost,
+        incarnation: u64,
+        mut message: FromMonitor,
+    ) {
         if !self.parts.monitors.is_current(monitor, incarnation) {
             return;
         }
-        // After the lease, a failure may be the result of fencing, as when a disk is taken from a program.
+        // After the lease, a failure may be the result of fencing, as when a disk is taken from a
+        // program.
         if let FromMonitor::Status { status: Status::Failed(cause), .. } = &mut message
-            && self.parts.engine.monitor_lease(monitor.key).is_some_and(|until| until <= self.parts.clock.now())
+            && self
+                .parts
+                .engine
+                .monitor_lease(monitor.key)
+                .is_some_and(|until| until <= self.parts.clock.now())
         {
             *cause = Cause::LeaseLost;
         }
         let process_id = self.parts.monitors.process_id(monitor).unwrap_or(0);
-        let line =
-            |level, component, text| LogLine { at: self.parts.clock.wall_time(), process_id, level, component, text };
+        let line = |level, component, text| LogLine {
+            at: self.parts.clock.wall_time(),
+            process_id,
+            level,
+            component,
+            text,
+        };
         let input = engine_input(monitor.key, &message);
         match message {
-            FromMonitor::Hello { .. } => self.parts.log.warning("RHS", "a monitor repeated its handshake".into()),
+            FromMonitor::Hello { .. } => {
+                self.parts.log.warning("RHS", "a monitor repeated its handshake".into())
+            }
             FromMonitor::LeasePing { stamp } => {
                 let now = self.parts.clock.now();
-                let remaining_ms = self.parts.engine.monitor_lease(monitor.key).map_or(0, |until| until.since(now).0);
+                let remaining_ms = self
+                    .parts
+                    .engine
+                    .monitor_lease(monitor.key)
+                    .map_or(0, |until| until.since(now).0);
                 let outlives_service = self.parts.engine.isolation_period(monitor.key).0 > 0;
                 self.parts.monitors.send(
                     monitor,
@@ -69,11 +95,15 @@ impl Node {
                     Status::OpenFailed { code, message } => {
                         // Logged even when no call waits for it and it does not change the state.
                         if !self.is_known_library_error(resource, message) {
-                            self.parts.log.info("RHS", log_text::open_failed(resource, *code, message));
+                            self.parts
+                                .log
+                                .info("RHS", log_text::open_failed(resource, *code, message));
                         }
                         self.parts.monitors.record_open_failure(resource, *code, message.clone());
                     }
-                    Status::Online | Status::Failed(_) | Status::Terminated => self.online_queue.on_ended(resource),
+                    Status::Online | Status::Failed(_) | Status::Terminated => {
+                        self.online_queue.on_ended(resource)
+                    }
                     Status::Opened
                     | Status::OnlinePending { .. }
                     | Status::OfflinePending { .. }
@@ -90,7 +120,9 @@ impl Node {
             }
             FromMonitor::ControlResponse { request, code, output, reason } => {
                 let reply = ControlReply { code, output, reason };
-                if let Some((resource, bits)) = self.parts.monitors.on_control_response(request, reply) {
+                if let Some((resource, bits)) =
+                    self.parts.monitors.on_control_response(request, reply)
+                {
                     self.store_characteristics(resource, bits);
                 }
             }
@@ -98,20 +130,29 @@ impl Node {
             | FromMonitor::Locked { .. }
             | FromMonitor::StatusDetails { .. }
             | FromMonitor::TypeNotification { .. } => self.feed_engine(input),
-            FromMonitor::Library { resource, version } => self.parts.monitors.set_library_version(resource, version),
+            FromMonitor::Library { resource, version } => {
+                self.parts.monitors.set_library_version(resource, version)
+            }
             FromMonitor::Deadlocked { resource, resource_type, dll_name, call, waited_ms } => {
-                let name = resource.map_or_else(|| resource_type.clone(), |id| self.resource_name(id));
+                let name =
+                    resource.map_or_else(|| resource_type.clone(), |id| self.resource_name(id));
                 let text = log_text::deadlock(&call, &name, &dll_name, waited_ms);
                 self.parts.log.error("RHS", text.clone());
-                let violation =
-                    self.new_violation(FindingKind::Deadlock, dll_name, resource_type, resource, Some(call));
+                let violation = self.new_violation(
+                    FindingKind::Deadlock,
+                    dll_name,
+                    resource_type,
+                    resource,
+                    Some(call),
+                );
                 self.record_finding(process_id, violation, text, None);
                 self.feed_engine(input);
             }
             FromMonitor::Log { level, component, resource, text } => {
                 let is_library = component == LogComponent::Res;
-                if let Some(notice) =
-                    resource.filter(|_| is_library).and_then(|id| self.arbitration_notice(id, level, &text))
+                if let Some(notice) = resource
+                    .filter(|_| is_library)
+                    .and_then(|id| self.arbitration_notice(id, level, &text))
                 {
                     self.parts.history.publish(notice);
                 }
@@ -125,22 +166,43 @@ impl Node {
                 let text = log_text::slow_call(&call, &self.resource_name(resource), took_ms);
                 self.parts.log.write(line(Level::Warning, "RHS", text.clone()));
                 let (resource_type, dll_name) = self.type_and_dll(resource);
-                let violation =
-                    self.new_violation(FindingKind::SlowCall, dll_name, resource_type, Some(resource), Some(call));
+                let violation = self.new_violation(
+                    FindingKind::SlowCall,
+                    dll_name,
+                    resource_type,
+                    Some(resource),
+                    Some(call),
+                );
                 self.record_finding(process_id, violation, text, None);
             }
             FromMonitor::Finding(finding) => {
                 let resource = finding.resource;
                 let (kind, entry) = (FindingKind::ForbiddenCall, finding.entry_point);
-                let mut violation = self.new_violation(kind, finding.dll_name, finding.resource_type, resource, entry);
+                let mut violation = self.new_violation(
+                    kind,
+                    finding.dll_name,
+                    finding.resource_type,
+                    resource,
+                    entry,
+                );
                 (violation.thread, violation.call) = (finding.thread, finding.call);
                 let text = format!("{}: {}", finding.usage, finding.remedy);
-                self.record_finding(process_id, violation, text, Some((finding.mode, finding.count)));
+                self.record_finding(
+                    process_id,
+                    violation,
+                    text,
+                    Some((finding.mode, finding.count)),
+                );
             }
-            FromMonitor::Registry { request, call } => self.on_registry_call(monitor, incarnation, request, call),
+            FromMonitor::Registry { request, call } => {
+                self.on_registry_call(monitor, incarnation, request, call)
+            }
             FromMonitor::FaultUsed { resource, entry_point } => {
                 // Only a new fault can be refused.
-                let _ = self.parts.monitors.change_faults(Some(FaultChange::Used { resource, entry_point }));
+                let _ = self
+                    .parts
+                    .monitors
+                    .change_faults(Some(FaultChange::Used { resource, entry_point }));
             }
             // The task of the connection has stored these.
             FromMonitor::Trace(_) => {}
@@ -154,7 +216,13 @@ impl Node {
         }
     }
 
-    fn on_registry_call(&mut self, monitor: MonitorHost, incarnation: u64, request: RequestId, call: RegistryCall) {
+    fn on_registry_call(
+        &mut self,
+        monitor: MonitorHost,
+        incarnation: u64,
+        request: RequestId,
+        call: RegistryCall,
+    ) {
         if let RegistryCall::QueryCluster { resource, code: ACCESS_RESERVATION, input, .. } = call {
             return self.access_cloud_reservation(monitor, incarnation, request, &resource, input);
         }
@@ -166,27 +234,38 @@ impl Node {
                 self.parts.monitors.control(resource, code, input, reply);
                 tokio::spawn(async move {
                     let response = match result.await {
-                        Ok(Ok(reply)) => cluster_queries::control_response(reply.code, reply.output),
+                        Ok(Ok(reply)) => {
+                            cluster_queries::control_response(reply.code, reply.output)
+                        }
                         Ok(Err(error)) => Err(Refusal::new(error.code(), error.to_string())),
                         Err(_node_has_stopped) => return,
                     };
                     let message = ToMonitor::RegistryResponse { request, response };
-                    let _ = inbox.send(Input::QueryAnswered { monitor, incarnation, message }).await;
+                    let _ =
+                        inbox.send(Input::QueryAnswered { monitor, incarnation, message }).await;
                 });
                 return;
             }
             None => match registry_calls::evaluate(&state.hive, call) {
                 RegistryAction::Respond(response) => response,
                 RegistryAction::Write { command, created } => {
-                    return self.submit(command, ReplyTo::Registry { monitor, incarnation, request, created });
+                    return self.submit(
+                        command,
+                        ReplyTo::Registry { monitor, incarnation, request, created },
+                    );
                 }
             },
         };
-        self.parts.monitors.send(monitor, incarnation, ToMonitor::RegistryResponse { request, response });
+        self.parts.monitors.send(
+            monitor,
+            incarnation,
+            ToMonitor::RegistryResponse { request, response },
+        );
     }
 
-    /// Passes on what a monitor's message means to the engine. The reports of resources are batched: a step
-    /// costs as much for one as for many, and without a lease it examines every resource.
+    /// Passes on what a monitor's message means to the engine. The reports of resources are
+    /// batched: a step costs as much for one as for many, and without a lease it examines every
+    /// resource.
     pub(super) fn feed_engine(&mut self, input: Option<EngineInput>) {
         match input {
             Some(EngineInput::Event(event @ Event::Resource { .. })) => self.batch.push(event),
@@ -206,26 +285,41 @@ impl Node {
         if self.parts.monitors.is_current(monitor, incarnation) {
             self.clear_arbitration_in(monitor);
         }
-        let Some(lost) = self.parts.monitors.on_monitor_exited(monitor, incarnation) else { return };
+        let Some(lost) = self.parts.monitors.on_monitor_exited(monitor, incarnation) else {
+            return;
+        };
         lost.resources.iter().for_each(|resource| drop(self.online_queue.remove(*resource)));
         self.clear_volatile_status(&lost.resources);
         if lost.is_fenced {
             let text = format!(
-                "this node's lease has expired, so the watchdog killed the Resource Monitor (process {}) and everything it started",
+                "this node's lease has expired, so the watchdog killed the Resource Monitor \
+                 (process {}) and everything it started",
                 lost.process_id
             );
             self.parts.log.warning("RHS", text);
-            return self.step(Event::MonitorFenced { monitor: monitor.key, resources: Some(lost.resources) });
+            return self.step(Event::MonitorFenced {
+                monitor: monitor.key,
+                resources: Some(lost.resources),
+            });
         }
         let mut text = format!("the Resource Monitor (process {}): {text}", lost.process_id);
         let mut culprit = lost.culprit;
         for call in &interrupted {
             let resource = call.resource;
-            let resource_label = resource.map_or_else(|| call.resource_type.clone(), |id| self.resource_name(id));
-            text.push_str(&format!("; it was in {} of '{resource_label}' ({})", call.call, call.dll_name));
+            let resource_label =
+                resource.map_or_else(|| call.resource_type.clone(), |id| self.resource_name(id));
+            text.push_str(&format!(
+                "; it was in {} of '{resource_label}' ({})",
+                call.call, call.dll_name
+            ));
             let (dll_name, type_name) = (call.dll_name.clone(), call.resource_type.clone());
-            let violation =
-                self.new_violation(FindingKind::Crash, dll_name, type_name, resource, Some(call.call.clone()));
+            let violation = self.new_violation(
+                FindingKind::Crash,
+                dll_name,
+                type_name,
+                resource,
+                Some(call.call.clone()),
+            );
             self.record_finding(lost.process_id, violation, text.clone(), None);
         }
         let has_crashed = culprit.is_none();
@@ -237,18 +331,25 @@ impl Node {
             Phase::Running | Phase::Stopping => {
                 self.parts.log.warning("RHS", text.clone());
                 let (monitor, resources) = (monitor.key, lost.resources);
-                self.step(Event::MonitorPartLost { monitor, resources, culprit, has_crashed, text });
+                self.step(Event::MonitorPartLost {
+                    monitor,
+                    resources,
+                    culprit,
+                    has_crashed,
+                    text,
+                });
             }
             Phase::MonitorsEnding | Phase::MonitorsKilled => self.parts.log.info("RHS", text),
         }
     }
 
-    /// Queries a resource's characteristics from its library, once per incarnation and only on the group's owner. The
-    /// answer is stored with the resource (reference 06.2). A library that hangs or crashes on the query is not asked
-    /// again.
+    /// Queries a resource's characteristics from its library, once per incarnation and only on the
+    /// group's owner. The answer is stored with the resource (reference 06.2). A library that hangs
+    /// or crashes on the query is not asked again.
     pub(super) fn request_characteristics(&mut self, resource: Guid) {
         let state = self.parts.engine.state();
-        let group = state.resources.get(&resource).and_then(|resource| state.groups.get(&resource.group));
+        let group =
+            state.resources.get(&resource).and_then(|resource| state.groups.get(&resource.group));
         let is_owned_here = group.is_some_and(|group| group.owner == self.parts.metadata.node);
         if is_owned_here
             && !self.characteristics_requested.contains(&resource)
@@ -271,14 +372,20 @@ impl Node {
     fn clear_volatile_status(&mut self, resources: &[Guid]) {
         for resource in resources.iter().copied() {
             let entry = self.parts.engine.state().resources.get(&resource);
-            let (is_locked, has_details) =
-                entry.map_or((false, false), |entry| (entry.locked.is_some(), entry.details.is_some()));
+            let (is_locked, has_details) = entry
+                .map_or((false, false), |entry| (entry.locked.is_some(), entry.details.is_some()));
             if has_details {
                 let details = StatusDetails::default();
-                self.submit(NodeCommand::SetStatusDetails { resource, details }.into(), ReplyTo::Discard);
+                self.submit(
+                    NodeCommand::SetStatusDetails { resource, details }.into(),
+                    ReplyTo::Discard,
+                );
             }
             if is_locked {
-                self.submit(NodeCommand::LockResource { resource, reason: None }.into(), ReplyTo::Discard);
+                self.submit(
+                    NodeCommand::LockResource { resource, reason: None }.into(),
+                    ReplyTo::Discard,
+                );
             }
         }
     }
@@ -288,21 +395,35 @@ impl Node {
         self.parts.history.publish_update(update);
         let state = &*update.after;
         if state.resources.len() < update.before.resources.len() {
-            self.characteristics_requested.retain(|resource| state.resources.contains_key(resource));
-            // Those that this update deletes are still to be closed; they are forgotten with the next deletion.
-            self.parts.monitors.forget_deleted(|resource| update.before.resources.contains_key(resource));
+            self.characteristics_requested
+                .retain(|resource| state.resources.contains_key(resource));
+            // Those that this update deletes are still to be closed; they are forgotten with the
+            // next deletion.
+            self.parts
+                .monitors
+                .forget_deleted(|resource| update.before.resources.contains_key(resource));
         }
         self.parts.monitors.save_checkpoints(checkpoint_changes::with_changed_list(update));
-        for Notification { to, code, input } in change_notifications::for_update(update, self.parts.metadata.node) {
+        for Notification { to, code, input } in
+            change_notifications::for_update(update, self.parts.metadata.node)
+        {
             match to {
                 Recipient::Resource(resource) => self.parts.monitors.notify(resource, code, input),
                 Recipient::Type(name) => {
-                    let mut resources = state.resources.iter().filter(|(_, r)| r.config.type_name == name);
+                    let mut resources =
+                        state.resources.iter().filter(|(_, r)| r.config.type_name == name);
                     let host = resources.find_map(|(id, _)| self.parts.monitors.host_of(*id));
-                    let dll_name =
-                        state.types.get(&wolfden_api::names::fold(&name)).map(|entry| entry.config.dll_name.clone());
+                    let dll_name = state
+                        .types
+                        .get(&wolfden_api::names::fold(&name))
+                        .map(|entry| entry.config.dll_name.clone());
                     if let (Some(host), Some(dll_name)) = (host, dll_name) {
-                        self.parts.monitors.notify_type(host, ResourceTypeRef { name, dll_name }, code, input);
+                        self.parts.monitors.notify_type(
+                            host,
+                            ResourceTypeRef { name, dll_name },
+                            code,
+                            input,
+                        );
                     }
                 }
             }
@@ -314,7 +435,8 @@ impl Node {
         if let Some(input) = operation_context(self.parts.engine.state(), resource) {
             self.parts.monitors.notify(resource, CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, input);
         }
-        let input = state_change_reason(self.parts.engine.state(), resource, self.parts.metadata.node);
+        let input =
+            state_change_reason(self.parts.engine.state(), resource, self.parts.metadata.node);
         self.parts.monitors.notify(resource, CLUSCTL_RESOURCE_STATE_CHANGE_REASON, input);
     }
 
@@ -329,7 +451,16 @@ impl Node {
     ) -> Violation {
         let resource_name = resource.map(|resource| self.resource_name(resource));
         let thread = "entry point".into();
-        Violation { kind, dll_name, resource_type, resource, resource_name, entry_point, thread, call: String::new() }
+        Violation {
+            kind,
+            dll_name,
+            resource_type,
+            resource,
+            resource_name,
+            entry_point,
+            thread,
+            call: String::new(),
+        }
     }
 
     fn record_finding(
@@ -339,25 +470,36 @@ impl Node {
         text: String,
         guard_report: Option<(GuardMode, u64)>,
     ) {
-        let (mode, total) =
-            guard_report.map_or((String::new(), None), |(mode, count)| (mode.as_str().into(), Some(count)));
-        self.parts.findings.record(self.parts.clock.wall_time(), process_id, violation, text, mode, total);
+        let (mode, total) = guard_report
+            .map_or((String::new(), None), |(mode, count)| (mode.as_str().into(), Some(count)));
+        self.parts.findings.record(
+            self.parts.clock.wall_time(),
+            process_id,
+            violation,
+            text,
+            mode,
+            total,
+        );
     }
 
     /// The type of a resource and its library.
     fn type_and_dll(&self, resource: Guid) -> (String, String) {
         let state = self.parts.engine.state();
-        let entry = state
-            .resources
-            .get(&resource)
-            .and_then(|resource| state.types.get(&wolfden_api::names::fold(&resource.config.type_name)));
-        entry.map_or_else(Default::default, |entry| (entry.config.name.clone(), entry.config.dll_name.clone()))
+        let entry = state.resources.get(&resource).and_then(|resource| {
+            state.types.get(&wolfden_api::names::fold(&resource.config.type_name))
+        });
+        entry.map_or_else(Default::default, |entry| {
+            (entry.config.name.clone(), entry.config.dll_name.clone())
+        })
     }
 
-    /// Whether the state has this error already. A missing library is looked for every few seconds, and logged once.
+    /// Whether the state has this error already. A missing library is looked for every few seconds,
+    /// and logged once.
     pub(super) fn is_known_library_error(&self, resource: Guid, message: &str) -> bool {
         let resource = self.parts.engine.state().resources.get(&resource);
-        resource.and_then(|r| r.library_errors.get(&self.parts.identity.node)).is_some_and(|known| known == message)
+        resource
+            .and_then(|r| r.library_errors.get(&self.parts.identity.node))
+            .is_some_and(|known| known == message)
     }
 
     pub(super) fn resource_name(&self, resource: Guid) -> String {

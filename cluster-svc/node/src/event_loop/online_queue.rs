@@ -1,8 +1,9 @@
 //! Limits how many Online calls begin at a time.
 //!
-//! When a node is lost, thousands of resources may be due at once. If all began together, their threads would leave the
-//! service no processor for its heartbeats, and the surviving nodes would lose each other too. So a call waits here while
-//! [`MAX_STARTING`] others have neither ended nor lasted [`STARTING_PERIOD`]; one that takes longer is waiting for something.
+//! When a node is lost, thousands of resources may be due at once. If all began together, their
+//! threads would leave the service no processor for its heartbeats, and the surviving nodes would
+//! lose each other too. So a call waits here while [`MAX_STARTING`] others have neither ended nor
+//! lasted [`STARTING_PERIOD`]; one that takes longer is waiting for something.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -69,7 +70,9 @@ mod tests {
     fn calls_begin_in_order_as_others_end_or_last() {
         const LIMIT: u128 = MAX_STARTING as u128;
         let mut queue = OnlineQueue::new();
-        let pop_all = |queue: &mut OnlineQueue<u128>, now| std::iter::from_fn(|| queue.pop(now)).collect::<Vec<_>>();
+        let pop_all = |queue: &mut OnlineQueue<u128>, now| {
+            std::iter::from_fn(|| queue.pop(now)).collect::<Vec<_>>()
+        };
         (0..LIMIT + 4).for_each(|id| queue.push(Guid(id), id));
         assert_eq!(pop_all(&mut queue, Time(0)), (0..LIMIT).collect::<Vec<_>>());
         assert_eq!(queue.remove(Guid(LIMIT)), Some(LIMIT));

@@ -1,4 +1,5 @@
-//! Quorum device events: output of the witness thread, and the resource library's reports during arbitration.
+//! Quorum device events: output of the witness thread, and the resource library's reports during
+//! arbitration.
 
 use resmon::protocol::{RegistryResponse, RequestId, ToMonitor};
 use wolfden_api::call::{EntryPoint, Status};
@@ -29,7 +30,8 @@ impl Node {
         }
     }
 
-    /// Reads or writes the reservation of a Cloud Witness for its monitor, which does not have the key.
+    /// Reads or writes the reservation of a Cloud Witness for its monitor, which does not have the
+    /// key.
     pub(super) fn access_cloud_reservation(
         &self,
         monitor: MonitorHost,
@@ -38,11 +40,15 @@ impl Node {
         resource: &str,
         input: Vec<u8>,
     ) {
-        let settings = resource.parse().ok().and_then(|id| CloudSettings::read(&self.parts.engine.state().hive, id));
+        let settings = resource
+            .parse()
+            .ok()
+            .and_then(|id| CloudSettings::read(&self.parts.engine.state().hive, id));
         let (config, inbox) = (self.parts.witness.config().clone(), self.parts.inbox.clone());
         tokio::task::spawn_blocking(move || {
-            let settings =
-                settings.ok_or_else(|| Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, "it is no Cloud Witness"));
+            let settings = settings.ok_or_else(|| {
+                Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, "it is no Cloud Witness")
+            });
             let output = settings.and_then(|settings| config.access_reservation(&settings, &input));
             let response = output.map(|bytes| RegistryResponse::Value { kind: 0, bytes });
             let message = ToMonitor::RegistryResponse { request, response };
@@ -51,16 +57,26 @@ impl Node {
         });
     }
 
-    /// Marks a resource as arbitrating on its Arbitrate call. From then on its library's log lines become notices.
+    /// Marks a resource as arbitrating on its Arbitrate call. From then on its library's log lines
+    /// become notices.
     pub(super) fn track_arbitration(&mut self, resource: Guid, entry: &EntryPoint) {
         match entry {
             EntryPoint::Arbitrate => {
                 self.arbitrating.insert(resource);
-                let (name, limit_ms) =
-                    (self.resource_name(resource), self.parts.engine.state().config.arbitration_max.0);
-                self.record_for_lab(resource, |resource| ArbitrationEvent::Called { resource, name, limit_ms });
+                let (name, limit_ms) = (
+                    self.resource_name(resource),
+                    self.parts.engine.state().config.arbitration_max.0,
+                );
+                self.record_for_lab(resource, |resource| ArbitrationEvent::Called {
+                    resource,
+                    name,
+                    limit_ms,
+                });
             }
-            EntryPoint::Release | EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Close => {
+            EntryPoint::Release
+            | EntryPoint::Offline
+            | EntryPoint::Terminate
+            | EntryPoint::Close => {
                 self.record_for_lab(resource, |resource| ArbitrationEvent::Released { resource });
             }
             EntryPoint::Open(_)
@@ -76,18 +92,27 @@ impl Node {
         let metadata = &self.parts.metadata;
         if metadata.lab
             && self.arbitrating.contains(&resource)
-            && let Err(error) =
-                arbitration_record::append(&metadata.shared_dir, &metadata.name, event(resource.to_string()))
+            && let Err(error) = arbitration_record::append(
+                &metadata.shared_dir,
+                &metadata.name,
+                event(resource.to_string()),
+            )
         {
-            self.parts.log.warning("QUORUM", format!("the lab's arbitration observer missed an event: {error}"));
+            self.parts.log.warning(
+                "QUORUM",
+                format!("the lab's arbitration observer missed an event: {error}"),
+            );
         }
     }
 
-    /// Clears the arbitrating mark when a status shows that the resource no longer defends its device.
+    /// Clears the arbitrating mark when a status shows that the resource no longer defends its
+    /// device.
     pub(super) fn on_arbitration_status(&mut self, resource: Guid, status: &Status) {
         let has_ended = match status {
             Status::Arbitrated { code } => *code != win32::ERROR_SUCCESS,
-            Status::Released { .. } | Status::Terminated | Status::Closed | Status::Failed(_) => true,
+            Status::Released { .. } | Status::Terminated | Status::Closed | Status::Failed(_) => {
+                true
+            }
             Status::Opened
             | Status::OpenFailed { .. }
             | Status::OnlinePending { .. }
@@ -111,19 +136,30 @@ impl Node {
     pub(super) fn clear_arbitration_in(&mut self, monitor: MonitorHost) {
         for resource in self.arbitrating.clone() {
             if self.parts.monitors.host_of(resource).is_none_or(|host| host == monitor) {
-                self.record_for_lab(resource, |resource| ArbitrationEvent::MonitorExited { resource });
+                self.record_for_lab(resource, |resource| ArbitrationEvent::MonitorExited {
+                    resource,
+                });
                 self.arbitrating.remove(&resource);
             }
         }
     }
 
-    /// Turns a library's log line into a notice, if the resource is arbitrating or defending its device. The quorum
-    /// resource may also win the device during its Online.
-    pub(super) fn arbitration_notice(&self, resource: Guid, level: Level, text: &str) -> Option<Notice> {
+    /// Turns a library's log line into a notice, if the resource is arbitrating or defending its
+    /// device. The quorum resource may also win the device during its Online.
+    pub(super) fn arbitration_notice(
+        &self,
+        resource: Guid,
+        level: Level,
+        text: &str,
+    ) -> Option<Notice> {
         let engine = &self.parts.engine;
-        let is_starting_witness =
-            engine.state().quorum.witness.as_ref().is_some_and(|witness| witness.resource == resource)
-                && engine.activities().any(|running| running == (resource, Activity::Starting));
+        let is_starting_witness = engine
+            .state()
+            .quorum
+            .witness
+            .as_ref()
+            .is_some_and(|witness| witness.resource == resource)
+            && engine.activities().any(|running| running == (resource, Activity::Starting));
         if !self.arbitrating.contains(&resource) && !is_starting_witness {
             return None;
         }
@@ -136,9 +172,13 @@ impl Node {
 
     pub(super) fn on_quorum_resource_lost(&mut self, resource: Guid, input: Option<EngineInput>) {
         let name = self.resource_name(resource);
-        self.parts.log.warning("QUORUM", format!("'{name}' lost the ownership of its quorum device"));
-        // Without a lease it is the monitor that gives the device up, whatever the library would do.
-        let has_lease = self.parts.engine.runs_until().is_some_and(|until| until > self.parts.clock.now());
+        self.parts
+            .log
+            .warning("QUORUM", format!("'{name}' lost the ownership of its quorum device"));
+        // Without a lease it is the monitor that gives the device up, whatever the library would
+        // do.
+        let has_lease =
+            self.parts.engine.runs_until().is_some_and(|until| until > self.parts.clock.now());
         self.record_for_lab(resource, |resource| match has_lease {
             true => ArbitrationEvent::Lost { resource },
             false => ArbitrationEvent::Released { resource },

@@ -1,4 +1,5 @@
-//! A node that is no longer a member: it was evicted, its lineage was superseded, or its store was rolled back.
+//! A node that is no longer a member: it was evicted, its lineage was superseded, or its store was
+//! rolled back.
 
 use std::sync::Arc;
 
@@ -14,33 +15,53 @@ use crate::log::notice_history::MAX_HISTORY_NOTICES;
 const NM_EVENT_NODE_NOT_MEMBER: u32 = 1093;
 
 impl Node {
-    /// Shuts down in order to rejoin with an empty store: this one belongs to a superseded lineage, or was rolled back.
-    /// The engine has already terminated everything that ran here.
+    /// Shuts down in order to rejoin with an empty store: this one belongs to a superseded lineage,
+    /// or was rolled back. The engine has already terminated everything that ran here.
     pub(super) fn begin_rejoin(&mut self, lineage: Lineage, via: NodeId) {
         let nodes = &self.parts.engine.state().nodes;
         let address_of = |node: &NodeId| {
-            let committed = nodes.get(node).map(|member| member.config.address.clone()).filter(|_| *node != via);
+            let committed = nodes
+                .get(node)
+                .map(|member| member.config.address.clone())
+                .filter(|_| *node != via);
             self.parts.peers.address(*node).or(committed).filter(|address| !address.is_empty())
         };
-        let is_up = |node: &NodeId| nodes.get(node).is_some_and(|member| member.state == NodeState::Up);
+        let is_up =
+            |node: &NodeId| nodes.get(node).is_some_and(|member| member.state == NodeState::Up);
         // Sponsors: the reporting node first, then those that were up, then the others.
-        let mut others: Vec<NodeId> =
-            nodes.keys().copied().filter(|node| *node != via && *node != self.parts.metadata.node).collect();
+        let mut others: Vec<NodeId> = nodes
+            .keys()
+            .copied()
+            .filter(|node| *node != via && *node != self.parts.metadata.node)
+            .collect();
         others.sort_by_key(|node| !is_up(node));
-        let sponsors: Vec<String> = std::iter::once(via).chain(others).filter_map(|node| address_of(&node)).collect();
+        let sponsors: Vec<String> =
+            std::iter::once(via).chain(others).filter_map(|node| address_of(&node)).collect();
         let reason = if lineage == self.parts.identity.lineage {
             // Persist this, so that a later start does not use the store either.
             self.parts.identity.is_rolled_back = true;
-            self.parts.store.save_identity(self.parts.identity.clone(), self.parts.directory.clone());
+            self.parts
+                .store
+                .save_identity(self.parts.identity.clone(), self.parts.directory.clone());
             "the store of this node was rolled back to an earlier state".to_owned()
         } else {
             format!("quorum was forced elsewhere (lineage {lineage})")
         };
-        let text = format!("{reason}; this node puts its store aside and joins again through {}", sponsors.join(", "));
+        let text = format!(
+            "{reason}; this node puts its store aside and joins again through {}",
+            sponsors.join(", ")
+        );
         self.parts.log.warning("CS", text);
         let links = self.parts.peer_table.cuts();
-        let mut history = self.parts.history.read(None, MAX_HISTORY_NOTICES).into_iter().map(|(_, notice)| notice);
-        let cause = history.rfind(|notice| notice.event == Some(TWO_PARTITIONS_HAVE_QUORUM)).map(Arc::unwrap_or_clone);
+        let mut history = self
+            .parts
+            .history
+            .read(None, MAX_HISTORY_NOTICES)
+            .into_iter()
+            .map(|(_, notice)| notice);
+        let cause = history
+            .rfind(|notice| notice.event == Some(TWO_PARTITIONS_HAVE_QUORUM))
+            .map(Arc::unwrap_or_clone);
         self.rejoin = Some(Rejoin { lineage, sponsors, links, cause });
         match self.phase {
             Phase::Running | Phase::Stopping => self.phase = Phase::MonitorsEnding,
@@ -62,7 +83,9 @@ impl Node {
             tracing::warn!("this node is no longer a member: {reason}");
         }
         let now = self.parts.clock.wall_time();
-        self.emit_notice(Notice::from_event::<NM_EVENT_NODE_NOT_MEMBER>(now, &[&name, &cluster, &reason]).into());
+        self.emit_notice(
+            Notice::from_event::<NM_EVENT_NODE_NOT_MEMBER>(now, &[&name, &cluster, &reason]).into(),
+        );
         self.notify_watchers();
     }
 }

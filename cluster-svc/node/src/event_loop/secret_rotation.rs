@@ -10,23 +10,33 @@ use crate::security::secret_rotation;
 
 impl Node {
     /// Takes the next secret, if it is the one that the nodes have agreed upon.
-    pub(super) fn accept_next_secret(&mut self, next: Secret, reply: oneshot::Sender<Result<(), Refusal>>) {
+    pub(super) fn accept_next_secret(
+        &mut self,
+        next: Secret,
+        reply: oneshot::Sender<Result<(), Refusal>>,
+    ) {
         let identity = &mut self.parts.identity;
         if identity.secret == next {
             let _ = reply.send(Ok(()));
             return;
         }
         if !secret_rotation::is_announced(&self.parts.engine.state().hive, &next) {
-            let text = "This node has not yet received the announcement of the new secret. Try again in a moment.";
+            let text = "This node has not yet received the announcement of the new secret. Try \
+                again in a moment.";
             let _ = reply.send(Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text)));
             return;
         }
         identity.next_secret = Some(next);
         let (saved_tx, saved_rx) = oneshot::channel();
-        self.parts.store.save_identity_with_ack(identity.clone(), self.parts.directory.clone(), Some(saved_tx));
+        self.parts.store.save_identity_with_ack(
+            identity.clone(),
+            self.parts.directory.clone(),
+            Some(saved_tx),
+        );
         self.publish_secrets();
         tokio::spawn(async move {
-            let text = "This node could not write its identity file. Check the free space on its disk, and try again.";
+            let text = "This node could not write its identity file. Check the free space on its \
+                disk, and try again.";
             let refusal = || Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text);
             let _ = reply.send(saved_rx.await.unwrap_or(false).then_some(()).ok_or_else(refusal));
         });
@@ -43,7 +53,10 @@ impl Node {
             (secrets.current, secrets.next, secrets.previous);
         self.parts.store.save_identity(identity.clone(), self.parts.directory.clone());
         self.publish_secrets();
-        self.parts.log.info("CS", "the cluster secret was rotated; the previous one is no longer accepted".into());
+        self.parts.log.info(
+            "CS",
+            "the cluster secret was rotated; the previous one is no longer accepted".into(),
+        );
     }
 
     fn publish_secrets(&self) {

@@ -1,9 +1,11 @@
-//! Keeps this node's mount points of shared volumes in line with the engine, and tells the engine of a cut storage path.
+//! Keeps this node's mount points of shared volumes in line with the engine, and tells the engine
+//! of a cut storage path.
 //!
-//! A node that is frozen or has crashed cannot unmount, so the leader does that for every node that it has fenced. The
-//! leader also maintains the paths that are common to all nodes.
+//! A node that is frozen or has crashed cannot unmount, so the leader does that for every node that
+//! it has fenced. The leader also maintains the paths that are common to all nodes.
 //!
-//! When a user renames a volume's folder, the node that maintains the folder asks the cluster to rename the volume.
+//! When a user renames a volume's folder, the node that maintains the folder asks the cluster to
+//! rename the volume.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -31,7 +33,8 @@ pub(super) struct VolumeMounter {
     /// The engine wants mount points that do not exist yet.
     is_behind: bool,
     last_error: Option<String>,
-    /// The renames that the cluster has not answered yet, oldest first. The folders keep their new names meanwhile.
+    /// The renames that the cluster has not answered yet, oldest first. The folders keep their new
+    /// names meanwhile.
     pending_renames: Vec<VolumeRename>,
 }
 
@@ -64,7 +67,8 @@ impl PlannedVolume {
 }
 
 impl VolumeMounter {
-    /// A role must find its volume when it starts. Storage that hangs does not hold up all roles, though.
+    /// A role must find its volume when it starts. Storage that hangs does not hold up all roles,
+    /// though.
     pub(super) fn delays_online_calls(&self) -> bool {
         self.is_behind && !self.worker.is_hung()
     }
@@ -75,12 +79,17 @@ impl MountPlan {
         let state = engine.state();
         let mut volumes = BTreeMap::new();
         for volume in state.shared_volumes() {
-            volumes.insert(volume.group.id, PlannedVolume { name: volume.group.config.name.clone(), disk: None });
+            volumes.insert(
+                volume.group.id,
+                PlannedVolume { name: volume.group.config.name.clone(), disk: None },
+            );
         }
         for volume in engine.accessible_volumes(now) {
             let values = state.hive.values(&Object::Resource(volume.disk.id).parameters_key());
-            let disk =
-                DiskSelector::read(|name| values.sz(name).unwrap_or_default(), |name| values.dword(name).unwrap_or(0));
+            let disk = DiskSelector::read(
+                |name| values.sz(name).unwrap_or_default(),
+                |name| values.dword(name).unwrap_or(0),
+            );
             volumes.entry(volume.group.id).and_modify(|planned| planned.disk = Some(disk));
         }
         let down = state.nodes.values().filter(|node| node.state == NodeState::Down);
@@ -89,7 +98,12 @@ impl MountPlan {
     }
 
     /// Finds the folders that were renamed after this plan was carried out.
-    fn find_renames(&self, shared_dir: &Path, own: &VolumeLinks, common: &VolumeLinks) -> Vec<VolumeRename> {
+    fn find_renames(
+        &self,
+        shared_dir: &Path,
+        own: &VolumeLinks,
+        common: &VolumeLinks,
+    ) -> Vec<VolumeRename> {
         let mut renames = Vec::new();
         for (group, volume) in &self.volumes {
             let Some(device) = volume.device(shared_dir) else { continue };
@@ -104,7 +118,8 @@ impl MountPlan {
         renames
     }
 
-    /// Uses the new names, except where two volumes would share a folder. The cluster refuses those.
+    /// Uses the new names, except where two volumes would share a folder. The cluster refuses
+    /// those.
     fn rename(&mut self, renames: &[VolumeRename]) {
         for VolumeRename { group, name } in renames {
             if !self.has_name(name)
@@ -119,11 +134,22 @@ impl MountPlan {
         self.volumes.values().any(|volume| volume.name == name)
     }
 
-    fn carry_out(self, shared_dir: &Path, node: &str, own: VolumeLinks, common: VolumeLinks) -> io::Result<()> {
-        let volumes: Volumes =
-            self.volumes.values().map(|volume| (volume.name.clone(), volume.device(shared_dir))).collect();
+    fn carry_out(
+        self,
+        shared_dir: &Path,
+        node: &str,
+        own: VolumeLinks,
+        common: VolumeLinks,
+    ) -> io::Result<()> {
+        let volumes: Volumes = self
+            .volumes
+            .values()
+            .map(|volume| (volume.name.clone(), volume.device(shared_dir)))
+            .collect();
         if let Some(fenced_nodes) = &self.fenced_nodes {
-            fenced_nodes.iter().try_for_each(|fenced| shared_volumes::fence(shared_dir, fenced, &volumes))?;
+            fenced_nodes
+                .iter()
+                .try_for_each(|fenced| shared_volumes::fence(shared_dir, fenced, &volumes))?;
             common.update(&volumes)?;
         }
         shared_volumes::mount(own, node, &volumes)
@@ -138,7 +164,8 @@ impl Node {
         if mounter.plan.volumes.is_empty() && state.shared_volumes().next().is_none() {
             return;
         }
-        let is_member = state.nodes.get(&engine.config().node).is_some_and(|node| node.state == NodeState::Up);
+        let is_member =
+            state.nodes.get(&engine.config().node).is_some_and(|node| node.state == NodeState::Up);
         let leads = engine.is_leader() && engine.is_quorate(now) && is_member;
         let inputs = Some((state.applied, engine.accessible_volumes(now).next().is_some(), leads));
         if mounter.inputs == inputs {
@@ -158,7 +185,8 @@ impl Node {
         self.volumes.inputs = inputs;
     }
 
-    /// Checks the storage path, looks for renamed folders, and repairs mount points that somebody has removed.
+    /// Checks the storage path, looks for renamed folders, and repairs mount points that somebody
+    /// has removed.
     pub(super) fn on_volume_tick(&mut self) {
         self.volumes.worker.tick();
         if !self.volumes.plan.volumes.is_empty() && !self.volumes.worker.is_pending() {
@@ -170,10 +198,13 @@ impl Node {
     }
 
     fn start_mounting(&mut self, mut plan: MountPlan) {
-        // A folder that a failed update has left under its old name must not pass for a rename. Neither must a change
-        // that the next leader has made to the common paths.
-        let mut previous =
-            if self.volumes.last_error.is_none() { self.volumes.plan.clone() } else { MountPlan::default() };
+        // A folder that a failed update has left under its old name must not pass for a rename.
+        // Neither must a change that the next leader has made to the common paths.
+        let mut previous = if self.volumes.last_error.is_none() {
+            self.volumes.plan.clone()
+        } else {
+            MountPlan::default()
+        };
         if plan.fenced_nodes.is_none() {
             previous.fenced_nodes = None;
         }
@@ -185,22 +216,36 @@ impl Node {
             let common = VolumeLinks::common(shared_dir);
             let renames = previous.find_renames(shared_dir, &own, &common);
             plan.rename(&renames);
-            let error = plan.carry_out(shared_dir, &metadata.name, own, common).err().map(|error| error.to_string());
+            let error = plan
+                .carry_out(shared_dir, &metadata.name, own, common)
+                .err()
+                .map(|error| error.to_string());
             StorageReport::Volumes { is_cut: path.is_broken(), error, renames }
         };
         self.volumes.worker.start(&self.parts.inbox, Box::new(work));
     }
 
-    pub(super) fn on_volumes_mounted(&mut self, is_cut: bool, error: Option<String>, renames: Vec<VolumeRename>) {
+    pub(super) fn on_volumes_mounted(
+        &mut self,
+        is_cut: bool,
+        error: Option<String>,
+        renames: Vec<VolumeRename>,
+    ) {
         self.volumes.worker.finish();
         self.volumes.is_behind = false;
         if let Some(text) = error.as_ref().filter(|_| error != self.volumes.last_error) {
-            self.parts.log.error("DCM", format!("the mount points of shared volumes cannot be updated: {text}"));
+            self.parts.log.error(
+                "DCM",
+                format!("the mount points of shared volumes cannot be updated: {text}"),
+            );
         }
         self.volumes.last_error = error;
         self.volumes.plan.rename(&renames);
         for rename in renames {
-            let operation = Operation::Rename { object: Object::Group(rename.group), name: rename.name.clone() };
+            let operation = Operation::Rename {
+                object: Object::Group(rename.group),
+                name: rename.name.clone(),
+            };
             self.volumes.pending_renames.push(rename.clone());
             self.submit(operation.into(), ReplyTo::VolumeRename(rename));
         }
@@ -208,15 +253,23 @@ impl Node {
     }
 
     /// From now on the folder follows the cluster's name for the volume again.
-    pub(super) fn on_volume_rename_answered(&mut self, rename: &VolumeRename, error: Option<RequestError>) {
+    pub(super) fn on_volume_rename_answered(
+        &mut self,
+        rename: &VolumeRename,
+        error: Option<RequestError>,
+    ) {
         self.volumes.pending_renames.retain(|pending| pending != rename);
         self.volumes.inputs = None;
         if let Some(error) = error {
             let text = format!(
-                "A shared volume could not be renamed to '{}', so its folder was renamed back. {error}",
+                "A shared volume could not be renamed to '{}', so its folder was renamed back. \
+                 {error}",
                 rename.name
             );
-            self.emit_notice(Notice::new(self.parts.clock.wall_time(), Level::Warning, Component::Rcm, text).into());
+            self.emit_notice(
+                Notice::new(self.parts.clock.wall_time(), Level::Warning, Component::Rcm, text)
+                    .into(),
+            );
         }
     }
 }

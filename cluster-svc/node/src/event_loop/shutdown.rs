@@ -1,4 +1,5 @@
-//! Service shutdown: the engine releases everything, then the monitors exit. Each phase has a timeout.
+//! Service shutdown: the engine releases everything, then the monitors exit. Each phase has a
+//! timeout.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,14 +29,18 @@ impl Node {
     pub(super) fn on_engine_stopped(&mut self) {
         let state = self.parts.engine.state();
         let awaited = &state.shutdown.awaited;
-        if self.phase == Phase::Running && (state.shutdown.stopping || awaited.contains(&self.parts.metadata.node)) {
-            let stopped = state.nodes.values().filter(|node| node.leaving && awaited.contains(&node.id));
+        if self.phase == Phase::Running
+            && (state.shutdown.stopping || awaited.contains(&self.parts.metadata.node))
+        {
+            let stopped =
+                state.nodes.values().filter(|node| node.leaving && awaited.contains(&node.id));
             self.exit = NodeExit::ClusterStopped(stopped.map(|node| node.incarnation).collect());
         }
         self.phase = Phase::MonitorsEnding;
     }
 
-    /// Ends a service that has missed the log entry in which its cluster stopped, once a member has told it.
+    /// Ends a service that has missed the log entry in which its cluster stopped, once a member has
+    /// told it.
     pub(super) fn stop_if_cluster_has_stopped(&mut self) {
         if self.phase == Phase::Running && self.parts.peer_table.has_cluster_stopped() {
             self.parts.log.info("CS", "another node reports that the cluster has stopped".into());
@@ -49,10 +54,11 @@ impl Node {
             Phase::Running => None,
             Phase::Stopping => Some(STOP_TIMEOUT),
             Phase::MonitorsEnding => {
-                // The lease is no longer renewed. If all resources have stopped before its end, Close and Wine's
-                // shutdown need not be cut short.
+                // The lease is no longer renewed. If all resources have stopped before its end,
+                // Close and Wine's shutdown need not be cut short.
                 let engine = &self.parts.engine;
-                if engine.is_quorate(self.parts.clock.now()) && engine.activities().next().is_none() {
+                if engine.is_quorate(self.parts.clock.now()) && engine.activities().next().is_none()
+                {
                     // Without a watchdog there is nothing to call off.
                     let _ = self.parts.monitors.watchdog.set_deadlines(BTreeMap::new());
                 }
@@ -70,8 +76,10 @@ impl Node {
         match self.phase {
             Phase::Running => {}
             Phase::Stopping => {
-                let text =
-                    format!("the orderly shutdown did not finish within {} s; stopping anyway", STOP_TIMEOUT.as_secs());
+                let text = format!(
+                    "the orderly shutdown did not finish within {} s; stopping anyway",
+                    STOP_TIMEOUT.as_secs()
+                );
                 self.parts.log.warning("CS", text);
                 self.phase = Phase::MonitorsEnding;
             }

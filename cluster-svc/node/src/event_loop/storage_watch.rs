@@ -1,7 +1,8 @@
-//! Watches shared storage from this node: whether it answers, and whether the witness here is the one that the others use
-//! (docs/internals/witness.md, "The same witness for all").
+//! Watches shared storage from this node: whether it answers, and whether the witness here is the
+//! one that the others use (docs/internals/witness.md, "The same witness for all").
 //!
-//! Time is counted in gossip ticks, not read from a clock, so that a service that was suspended does not blame its storage.
+//! Time is counted in gossip ticks, not read from a clock, so that a service that was suspended
+//! does not blame its storage.
 
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
@@ -19,15 +20,17 @@ use crate::witness::{Location, Observation};
 const HANG_TICKS: u32 = 5;
 /// Gossip ticks between probes of storage that works.
 const IDLE_TICKS: u32 = 3;
-/// Probes within one detection time of a witness that is hosted and not confirmed yet; twice as many as host heartbeats.
+/// Probes within one detection time of a witness that is hosted and not confirmed yet; twice as
+/// many as host heartbeats.
 const PROBES_PER_DETECTION: u64 = 16;
 /// After so many probes, three detection times, a host heartbeat that does not change is a problem.
 const MAX_QUICK_PROBES: u32 = 48;
 
-const OTHER_DEVICE: &str = "it finds no trace of the witness's host there, so the storage is not shared or was emptied; mount \
-                            the same file system on every node, or use `cluster quorum set --cloud-witness`";
-const NO_HEARTBEAT: &str =
-    "it cannot see writes from the node that hosts the witness; check that the storage is shared and not a copy";
+const OTHER_DEVICE: &str = "it finds no trace of the witness's host there, so the storage is not \
+    shared or was emptied; mount the same file system on every node, or use `cluster quorum set \
+    --cloud-witness`";
+const NO_HEARTBEAT: &str = "it cannot see writes from the node that hosts the witness; check that \
+    the storage is shared and not a copy";
 const HANGS: &str = "the storage does not answer; check the file server or the connection to it";
 
 /// The result of one probe.
@@ -86,8 +89,16 @@ impl Prober {
         if self.probes.is_none() {
             let ((probes, queue), inbox) = (channel::<Probe>(), inbox.clone());
             // The node's task may have ended.
-            let serve = move || queue.into_iter().for_each(|probe| drop(inbox.blocking_send(Input::Storage(probe()))));
-            self.probes = std::thread::Builder::new().name("storage-watch".into()).spawn(serve).ok().map(|_| probes);
+            let serve = move || {
+                queue
+                    .into_iter()
+                    .for_each(|probe| drop(inbox.blocking_send(Input::Storage(probe()))))
+            };
+            self.probes = std::thread::Builder::new()
+                .name("storage-watch".into())
+                .spawn(serve)
+                .ok()
+                .map(|_| probes);
         }
         self.is_pending = self.probes.as_ref().is_some_and(|probes| probes.send(probe).is_ok());
         self.ticks = 0;
@@ -113,16 +124,29 @@ impl Prober {
 impl WitnessWatch {
     fn new(voter: VoterId) -> WitnessWatch {
         let report = ReachReport { voter, host: None, reach: Reach::Unconfirmed, problem: None };
-        WitnessWatch { prober: Prober::default(), report, probed_host: None, heartbeat: None, unconfirmed_probes: 0 }
+        WitnessWatch {
+            prober: Prober::default(),
+            report,
+            probed_host: None,
+            heartbeat: None,
+            unconfirmed_probes: 0,
+        }
     }
 
     /// Without quorum, `host` may be long gone.
-    fn record(&mut self, host: Option<NodeId>, is_quorate: bool, observation: Result<Observation, String>) {
+    fn record(
+        &mut self,
+        host: Option<NodeId>,
+        is_quorate: bool,
+        observation: Result<Observation, String>,
+    ) {
         let (report, was_hosted) = (&mut self.report, host.is_some() && is_quorate);
         if report.host != host {
-            (report.host, report.reach, self.heartbeat, self.unconfirmed_probes) = (host, Reach::Unconfirmed, None, 0);
+            (report.host, report.reach, self.heartbeat, self.unconfirmed_probes) =
+                (host, Reach::Unconfirmed, None, 0);
         }
-        self.unconfirmed_probes = if was_hosted { self.unconfirmed_probes.saturating_add(1) } else { 0 };
+        self.unconfirmed_probes =
+            if was_hosted { self.unconfirmed_probes.saturating_add(1) } else { 0 };
         report.problem = match observation {
             Err(problem) => Some(problem),
             Ok(Observation::NoStore) if was_hosted => {
@@ -131,14 +155,19 @@ impl WitnessWatch {
                 }
                 Some(OTHER_DEVICE.to_owned())
             }
-            Ok(Observation::NoStore) => report.problem.take().filter(|_| report.reach == Reach::OtherDevice),
+            Ok(Observation::NoStore) => {
+                report.problem.take().filter(|_| report.reach == Reach::OtherDevice)
+            }
             Ok(Observation::Store { host_heartbeat }) => {
-                let host_heartbeat = host_heartbeat.filter(|heartbeat| Some(heartbeat.node) == host);
-                let has_changed = self.heartbeat.zip(host_heartbeat).is_some_and(|(before, now)| before != now);
+                let host_heartbeat =
+                    host_heartbeat.filter(|heartbeat| Some(heartbeat.node) == host);
+                let has_changed =
+                    self.heartbeat.zip(host_heartbeat).is_some_and(|(before, now)| before != now);
                 self.heartbeat = host_heartbeat.or(self.heartbeat);
                 let is_confirmed = has_changed || report.reach == Reach::Confirmed;
                 report.reach = if is_confirmed { Reach::Confirmed } else { Reach::Unconfirmed };
-                (!is_confirmed && self.unconfirmed_probes >= MAX_QUICK_PROBES).then(|| NO_HEARTBEAT.to_owned())
+                (!is_confirmed && self.unconfirmed_probes >= MAX_QUICK_PROBES)
+                    .then(|| NO_HEARTBEAT.to_owned())
             }
         };
     }
@@ -184,15 +213,21 @@ impl Node {
         };
         self.storage.witness.take_if(|watch| watch.report.voter != witness.voter);
         let watch = self.storage.witness.get_or_insert_with(|| WitnessWatch::new(witness.voter));
-        if witness.host.is_some_and(|host| watch.probed_host != Some(host.node)) && !watch.prober.is_pending {
+        if witness.host.is_some_and(|host| watch.probed_host != Some(host.node))
+            && !watch.prober.is_pending
+        {
             self.probe_witness(Duration::ZERO);
         }
     }
 
     fn probe_witness(&mut self, delay: Duration) {
         let state = self.parts.engine.state();
-        let (Some(witness), Some(watch)) = (&state.quorum.witness, &mut self.storage.witness) else { return };
-        let (config, location) = (self.parts.witness.config().clone(), Location::read(&state.hive, witness.resource));
+        let (Some(witness), Some(watch)) = (&state.quorum.witness, &mut self.storage.witness)
+        else {
+            return;
+        };
+        let (config, location) =
+            (self.parts.witness.config().clone(), Location::read(&state.hive, witness.resource));
         let (voter, host) = (witness.voter, witness.host.map(|host| host.node));
         watch.probed_host = host;
         let probe = move || {
@@ -213,12 +248,19 @@ impl Node {
             }
             return;
         };
-        let Some(watch) = self.storage.witness.as_mut().filter(|watch| watch.report.voter == voter) else { return };
+        let Some(watch) = self.storage.witness.as_mut().filter(|watch| watch.report.voter == voter)
+        else {
+            return;
+        };
         let is_quorate = self.parts.engine.is_quorate(self.parts.clock.now());
         watch.prober.finish();
         watch.record(host, is_quorate, observation);
-        if host.is_some() && watch.report.reach == Reach::Unconfirmed && watch.report.problem.is_none() {
-            let interval_ms = self.parts.engine.state().config.detection_time().0 / PROBES_PER_DETECTION;
+        if host.is_some()
+            && watch.report.reach == Reach::Unconfirmed
+            && watch.report.problem.is_none()
+        {
+            let interval_ms =
+                self.parts.engine.state().config.detection_time().0 / PROBES_PER_DETECTION;
             self.probe_witness(Duration::from_millis(interval_ms).min(super::GOSSIP_INTERVAL));
         }
         self.follow_witness();
@@ -233,9 +275,15 @@ impl Node {
         }
         match (before.is_some_and(|before| before.problem.is_some()), &report.problem) {
             (false, Some(problem)) => {
-                self.storage_notice(Level::Warning, format!("This node cannot count on the witness: {problem}."));
+                self.storage_notice(
+                    Level::Warning,
+                    format!("This node cannot count on the witness: {problem}."),
+                );
             }
-            (true, None) => self.storage_notice(Level::Information, "This node reaches the witness again.".to_owned()),
+            (true, None) => self.storage_notice(
+                Level::Information,
+                "This node reaches the witness again.".to_owned(),
+            ),
             (false, None) | (true, Some(_)) => {}
         }
         self.on_reach_report(me, Some(report));
@@ -256,7 +304,9 @@ impl Node {
     }
 
     fn storage_notice(&self, level: Level, text: String) {
-        self.emit_notice(Notice::new(self.parts.clock.wall_time(), level, Component::Quorum, text).into());
+        self.emit_notice(
+            Notice::new(self.parts.clock.wall_time(), level, Component::Quorum, text).into(),
+        );
     }
 }
 
@@ -267,7 +317,12 @@ mod tests {
     use super::*;
 
     fn heartbeat(stamp: u64) -> Result<Observation, String> {
-        let record = DeviceRecord { node: NodeId(1), incarnation: 1, stamp: Time(stamp), lacks_majority: false };
+        let record = DeviceRecord {
+            node: NodeId(1),
+            incarnation: 1,
+            stamp: Time(stamp),
+            lacks_majority: false,
+        };
         Ok(Observation::Store { host_heartbeat: Some(record) })
     }
 
@@ -275,14 +330,20 @@ mod tests {
         observations: impl IntoIterator<Item = (Option<u32>, Result<Observation, String>)>,
     ) -> (Reach, Option<String>) {
         let mut watch = WitnessWatch::new(VoterId(9));
-        observations.into_iter().for_each(|(host, observation)| watch.record(host.map(NodeId), true, observation));
+        observations
+            .into_iter()
+            .for_each(|(host, observation)| watch.record(host.map(NodeId), true, observation));
         (watch.report.reach, watch.report.problem)
     }
 
     #[test]
     fn only_a_heartbeat_that_changes_confirms_the_witness() {
         let nothing = |host| (host, Ok(Observation::NoStore));
-        assert_eq!(after([nothing(None)]), (Reach::Unconfirmed, None), "the store is not created yet");
+        assert_eq!(
+            after([nothing(None)]),
+            (Reach::Unconfirmed, None),
+            "the store is not created yet"
+        );
         assert_eq!(after([nothing(Some(1))]), (Reach::OtherDevice, Some(OTHER_DEVICE.to_owned())));
         let copy = (0..MAX_QUICK_PROBES).map(|_| (Some(1), heartbeat(5)));
         assert_eq!(after(copy), (Reach::Unconfirmed, Some(NO_HEARTBEAT.to_owned())));
@@ -290,10 +351,19 @@ mod tests {
             after([nothing(Some(1)), (Some(1), heartbeat(5)), (Some(1), heartbeat(6))]),
             (Reach::Confirmed, None)
         );
-        let cut = [(Some(1), heartbeat(5)), (Some(1), heartbeat(6)), (Some(1), Err("cut".to_owned()))];
+        let cut =
+            [(Some(1), heartbeat(5)), (Some(1), heartbeat(6)), (Some(1), Err("cut".to_owned()))];
         assert_eq!(after(cut), (Reach::Confirmed, Some("cut".to_owned())));
-        let moved =
-            [(Some(1), heartbeat(5)), (Some(1), heartbeat(6)), (Some(2), heartbeat(7)), (Some(2), heartbeat(8))];
-        assert_eq!(after(moved), (Reach::Unconfirmed, None), "node 2 hosts it, but writes elsewhere");
+        let moved = [
+            (Some(1), heartbeat(5)),
+            (Some(1), heartbeat(6)),
+            (Some(2), heartbeat(7)),
+            (Some(2), heartbeat(8)),
+        ];
+        assert_eq!(
+            after(moved),
+            (Reach::Unconfirmed, None),
+            "node 2 hosts it, but writes elsewhere"
+        );
     }
 }

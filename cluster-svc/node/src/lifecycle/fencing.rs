@@ -1,17 +1,22 @@
-//! Service incarnations: at most one at a time, and no process of an earlier one may overlap a new one.
+//! Service incarnations: at most one at a time, and no process of an earlier one may overlap a new
+//! one.
 //!
-//! At startup the engine tells the cluster that nothing from its previous incarnation is running, and the cluster moves
-//! groups on that basis. So it must be true, even after a `kill -9` at the worst moment:
+//! At startup the engine tells the cluster that nothing from its previous incarnation is running,
+//! and the cluster moves groups on that basis. So it must be true, even after a `kill -9` at the
+//! worst moment:
 //!
-//! 1. The service holds a lock on `run/service.lock`. A second service on the same directory is refused.
-//! 2. For each monitor it makes a file `run/monitor-<id>.lock`, locks it, and lets the monitor *inherit* the locked
-//!    file. The lock belongs to the open file, so it is held as long as the monitor, or anything that the monitor has
-//!    started (a guard, an application, a script), is alive, however the others ended.
-//! 3. A new incarnation waits until it can lock every `run/monitor-*.lock`, and until [`process_files`] finds no other
-//!    processes (a daemon closes the file). Anything left after a grace period is killed.
+//! 1. The service holds a lock on `run/service.lock`. A second service on the same directory is
+//!    refused.
+//! 2. For each monitor it makes a file `run/monitor-<id>.lock`, locks it, and lets the monitor
+//!    *inherit* the locked file. The lock belongs to the open file, so it is held as long as the
+//!    monitor, or anything that the monitor has started (a guard, an application, a script), is
+//!    alive, however the others ended.
+//! 3. A new incarnation waits until it can lock every `run/monitor-*.lock`, and until
+//!    [`process_files`] finds no other processes (a daemon closes the file). Anything left after a
+//!    grace period is killed.
 //!
-//! A lab's services take a moment to exit after the lab does. The next lab waits for them ([`terminate_orphan`]); a
-//! service not started by a lab is never touched.
+//! A lab's services take a moment to exit after the lab does. The next lab waits for them
+//! ([`terminate_orphan`]); a service not started by a lab is never touched.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -30,13 +35,15 @@ use super::process_files::{self, LOCK_VARIABLE};
 use crate::log::LogWriter;
 use crate::watchdog::ProcessTree;
 
-/// How long monitors that lost their service may take to end by themselves: they take their resources offline first.
+/// How long monitors that lost their service may take to end by themselves: they take their
+/// resources offline first.
 const MONITOR_GRACE: Duration = Duration::from_secs(3);
 /// How long killed processes may take to be gone.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a lock is tried.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Interval and number of polls for processes that have closed the lock but still run. Most are about to exit.
+/// Interval and number of polls for processes that have closed the lock but still run. Most are
+/// about to exit.
 const STRAY_INTERVAL: Duration = Duration::from_millis(50);
 const STRAY_POLLS: u32 = 3;
 /// How long a service that is just ending may take, before the new one is refused.
@@ -55,7 +62,8 @@ const MAX_LOCK_BYTES: u64 = 40;
 pub enum ServiceLockError {
     /// Another service runs on the same directory.
     #[error(
-        "a Cluster service (process {}) is already running in {directory}; stop it first, or use another directory",
+        "a Cluster service (process {}) is already running in {directory}; stop it first, or use \
+         another directory",
         .process_id.map_or("unknown".to_owned(), |id| id.to_string())
     )]
     AlreadyRunning {
@@ -66,7 +74,8 @@ pub enum ServiceLockError {
     },
     /// Processes of a previous run cannot be ended.
     #[error(
-        "processes {} from a previous run are still holding {lock}; stop them, then start the node again",
+        "processes {} from a previous run are still holding {lock}; stop them, then start the node \
+         again",
         format_pids(.holders)
     )]
     LeftOver {
@@ -94,23 +103,31 @@ pub(crate) struct MonitorLock {
 }
 
 impl ServiceLock {
-    /// Starts a new incarnation: refuses when another service runs, and kills what is left of a previous run.
-    /// `is_lab_node`: a lab started this service, and it exits with that lab.
+    /// Starts a new incarnation: refuses when another service runs, and kills what is left of a
+    /// previous run. `is_lab_node`: a lab started this service, and it exits with that lab.
     ///
     /// # Errors
     /// [`ServiceLockError`].
-    pub async fn acquire(run_dir: &Path, is_lab_node: bool, log: &LogWriter) -> Result<ServiceLock, ServiceLockError> {
+    pub async fn acquire(
+        run_dir: &Path,
+        is_lab_node: bool,
+        log: &LogWriter,
+    ) -> Result<ServiceLock, ServiceLockError> {
         let service = lock_service(run_dir, is_lab_node).await?;
         for path in monitor_locks(run_dir)? {
             let io_error = |error| ServiceLockError::Io { path: path.clone(), error };
             if !is_gone_within(&path, MONITOR_GRACE).await.map_err(io_error)? {
                 log.warning(
                     "RHS",
-                    format!("killing what is left of a previous run: processes {}", format_pids(&lock_holders(&path))),
+                    format!(
+                        "killing what is left of a previous run: processes {}",
+                        format_pids(&lock_holders(&path))
+                    ),
                 );
                 kill_lock_holders(run_dir, &path).await?;
             }
-            remove_lock(&path).map_err(|error| ServiceLockError::Io { path: path.clone(), error })?;
+            remove_lock(&path)
+                .map_err(|error| ServiceLockError::Io { path: path.clone(), error })?;
         }
         process_files::remove_stale(run_dir);
         let recorded = process_files::record(run_dir, "service", std::process::id());
@@ -118,8 +135,8 @@ impl ServiceLock {
         Ok(ServiceLock { run_dir: run_dir.to_owned(), file: service })
     }
 
-    /// Holds the lock until the process ends, even if this is dropped earlier, so that the next holder finds everything
-    /// released, ports included.
+    /// Holds the lock until the process ends, even if this is dropped earlier, so that the next
+    /// holder finds everything released, ports included.
     ///
     /// # Errors
     /// When the handle cannot be duplicated.
@@ -128,9 +145,10 @@ impl ServiceLock {
         Ok(())
     }
 
-    /// Creates the lock for a monitor that is about to be spawned. The second value is the locked file: every process
-    /// spawned while it is open inherits it, so drop it right after the spawn. Pass [`MonitorLock::env_marker`] to the
-    /// process, and call [`MonitorLock::add_to_cgroup`] right after spawning it.
+    /// Creates the lock for a monitor that is about to be spawned. The second value is the locked
+    /// file: every process spawned while it is open inherits it, so drop it right after the spawn.
+    /// Pass [`MonitorLock::env_marker`] to the process, and call [`MonitorLock::add_to_cgroup`]
+    /// right after spawning it.
     pub(crate) fn create_monitor_lock(&mut self) -> io::Result<(MonitorLock, File)> {
         // The name is never reused: the watchdog of an earlier incarnation may still be running.
         let path = self.run_dir.join(format!("monitor-{:016x}.lock", wolfden_os::random::u64()));
@@ -168,12 +186,17 @@ impl MonitorLock {
         let group = self.control_group.as_ref().filter(|_| process_id != 0);
         let result = group.map_or(Ok(()), |group| cgroup::add_process(group, process_id));
         if let Err(error) = result {
-            log.info("RHS", format!("process {process_id} was not moved into a control group of its own: {error}"));
+            log.info(
+                "RHS",
+                format!(
+                    "process {process_id} was not moved into a control group of its own: {error}"
+                ),
+            );
         }
     }
 
-    /// Waits until all descendants of the exited monitor are gone, killing those that outlive `grace`. Retries
-    /// indefinitely.
+    /// Waits until all descendants of the exited monitor are gone, killing those that outlive
+    /// `grace`. Retries indefinitely.
     pub(crate) async fn wait_until_gone(self, grace: Duration, log: &LogWriter) {
         loop {
             match is_gone_within(&self.path, grace).await {
@@ -182,7 +205,10 @@ impl MonitorLock {
                     let remaining = process_files::processes_of_locks([self.path.clone()]).kill();
                     log.warning(
                         "RHS",
-                        format!("killing processes left by a monitor that exited: {}", format_pids(&remaining)),
+                        format!(
+                            "killing processes left by a monitor that exited: {}",
+                            format_pids(&remaining)
+                        ),
                     );
                 }
                 Err(error) => {
@@ -225,15 +251,19 @@ fn read_holder(lock: &mut File) -> String {
     read.map_or_else(|_| String::new(), |_| text)
 }
 
-/// Waits for a service that outlived its lab to exit. It is thawed if frozen, and killed if too slow. The caller must
-/// hold the lab's folder, which proves that no running lab owns the service.
+/// Waits for a service that outlived its lab to exit. It is thawed if frozen, and killed if too
+/// slow. The caller must hold the lab's folder, which proves that no running lab owns the service.
 pub async fn terminate_orphan(run_dir: &Path) {
     let Ok(mut lock) = File::open(run_dir.join(SERVICE_LOCK)) else { return };
     let grace_polls = ORPHAN_GRACE.as_millis() / POLL_INTERVAL.as_millis();
     let max_polls = grace_polls + KILL_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis();
     for poll in 0..max_polls {
-        // The lock is free or cannot be probed; in the latter case the starting service reports the error.
-        if !matches!(flock(&lock, FlockOperation::NonBlockingLockExclusive), Err(Errno::WOULDBLOCK | Errno::INTR)) {
+        // The lock is free or cannot be probed; in the latter case the starting service reports the
+        // error.
+        if !matches!(
+            flock(&lock, FlockOperation::NonBlockingLockExclusive),
+            Err(Errno::WOULDBLOCK | Errno::INTR)
+        ) {
             return;
         }
         if !read_holder(&mut lock).ends_with(LAB_SUFFIX) {
@@ -349,7 +379,8 @@ mod tests {
     async fn service_lock_is_exclusive_until_dropped() {
         let folder = tempfile::tempdir().expect("temp dir");
         let log = LogWriter::silent();
-        let service_lock = ServiceLock::acquire(folder.path(), true, &log).await.expect("a free lock is acquired");
+        let service_lock =
+            ServiceLock::acquire(folder.path(), true, &log).await.expect("a free lock is acquired");
         let error = ServiceLock::acquire(folder.path(), false, &log)
             .await
             .map(|_| ())
@@ -357,15 +388,19 @@ mod tests {
             .to_string();
         assert!(error.contains(&format!("process {}", std::process::id())), "{error}");
         drop(service_lock);
-        ServiceLock::acquire(folder.path(), false, &log).await.expect("a released lock is acquired");
+        ServiceLock::acquire(folder.path(), false, &log)
+            .await
+            .expect("a released lock is acquired");
     }
 
-    // All cases that spawn processes share one test: a process spawned by a concurrent test would inherit the lock too.
+    // All cases that spawn processes share one test: a process spawned by a concurrent test would
+    // inherit the lock too.
     #[tokio::test]
     async fn monitor_lock_holders_are_awaited_then_killed() {
         let folder = tempfile::tempdir().expect("temp dir");
         let log = LogWriter::silent();
-        let mut service_lock = ServiceLock::acquire(folder.path(), false, &log).await.expect("lock acquired");
+        let mut service_lock =
+            ServiceLock::acquire(folder.path(), false, &log).await.expect("lock acquired");
 
         let (lock, mut child) = spawn_monitor(&mut service_lock, "exit 0");
         child.wait().expect("child process");
@@ -382,14 +417,19 @@ mod tests {
         let path = lock.path.clone();
         // Wait for both `sleep` processes; the shell may exec the second one.
         assert!(
-            wolfden_test_wait::holds_within_async(Duration::from_secs(60), async || lock_holders(&path).len() >= 2)
-                .await
+            wolfden_test_wait::holds_within_async(Duration::from_secs(60), async || lock_holders(
+                &path
+            )
+            .len()
+                >= 2)
+            .await
         );
         child.kill().expect("child process");
         child.wait().expect("child process");
         assert!(!is_free_within(&path, Duration::ZERO).await.expect("exists"));
-        let _service_lock =
-            ServiceLock::acquire(folder.path(), false, &log).await.expect("the leftover process was killed");
+        let _service_lock = ServiceLock::acquire(folder.path(), false, &log)
+            .await
+            .expect("the leftover process was killed");
         assert!(!path.exists());
         drop(_service_lock);
         check_daemons_are_found_by_environment_or_cgroup().await;
@@ -399,11 +439,17 @@ mod tests {
     async fn check_daemons_are_found_by_environment_or_cgroup() {
         let folder = tempfile::tempdir().expect("temp dir");
         let log = LogWriter::silent();
-        let mut service_lock = ServiceLock::acquire(folder.path(), false, &log).await.expect("lock acquired");
+        let mut service_lock =
+            ServiceLock::acquire(folder.path(), false, &log).await.expect("lock acquired");
         let (lock, file) = service_lock.create_monitor_lock().expect("a lock");
         drop(file);
-        let mut marked = Command::new("sleep").arg("600").envs([lock.env_marker()]).spawn().expect("sleep exists");
-        let mut cleared = Command::new("sleep").arg("600").env_clear().spawn().expect("sleep exists");
+        let mut marked = Command::new("sleep")
+            .arg("600")
+            .envs([lock.env_marker()])
+            .spawn()
+            .expect("sleep exists");
+        let mut cleared =
+            Command::new("sleep").arg("600").env_clear().spawn().expect("sleep exists");
         lock.add_to_cgroup(cleared.id(), &log);
         let path = lock.path.clone();
         let group = process_files::control_group_of(&path);
@@ -414,7 +460,8 @@ mod tests {
         assert_eq!(lock_holders(&path), expected.into_iter().collect());
 
         drop(service_lock);
-        let _service_lock = ServiceLock::acquire(folder.path(), false, &log).await.expect("both were killed");
+        let _service_lock =
+            ServiceLock::acquire(folder.path(), false, &log).await.expect("both were killed");
         assert!(!marked.wait().expect("child process").success());
         match group {
             Some(group) => assert!(!group.exists()),

@@ -1,7 +1,7 @@
 //! The last panic of a lab's Cluster service, as a file in the node's log folder.
 //!
-//! The exit code cannot tell: the service catches a panic in the engine and exits as after any other error, and it
-//! survives a panic in a request.
+//! The exit code cannot tell: the service catches a panic in the engine and exits as after any
+//! other error, and it survives a panic in a request.
 
 use std::fs;
 use std::io;
@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 
 use wolfden_os::private_files;
 
-/// From now on, every panic in this process replaces the record in this node's directory, and is printed as before.
+/// From now on, every panic in this process replaces the record in this node's directory, and is
+/// printed as before.
 pub fn install_hook(node_dir: &Path) {
     let (file, previous_hook) = (record_path(node_dir), panic::take_hook());
     panic::set_hook(Box::new(move |panic| {
@@ -20,7 +21,8 @@ pub fn install_hook(node_dir: &Path) {
     }));
 }
 
-/// The location and the first line of the message of the last panic, without a backtrace. `None` if there was none.
+/// The location and the first line of the message of the last panic, without a backtrace. `None` if
+/// there was none.
 #[must_use]
 pub fn read(node_dir: &Path) -> Option<String> {
     let record = fs::read_to_string(record_path(node_dir)).ok()?;
@@ -58,7 +60,11 @@ mod tests {
         // Back to the default hook.
         drop(panic::take_hook());
         let record = read(node_dir).expect("the panic is recorded");
-        assert!(record.starts_with(concat!("panicked at ", file!())) && record.ends_with(": first line"), "{record}");
+        assert!(
+            record.starts_with(concat!("panicked at ", file!()))
+                && record.ends_with(": first line"),
+            "{record}"
+        );
 
         clear(node_dir).expect("removed");
         assert_eq!(read(node_dir), None);

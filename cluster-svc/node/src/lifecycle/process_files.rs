@@ -1,11 +1,12 @@
-//! Which processes belong to a node: `run/<pid>.pid` names the service, its watchdog and its monitors,
-//! `run/*.pgid` the applications
-//! (written by the guards, see the built-in resource types). Whatever else a monitor has started belongs to the lock of that
-//! monitor, `run/monitor-*.lock`. There are four signs of that, and one is enough: it has the file open, which it
-//! inherited; its environment names the file; it is in the control group of that monitor; it descends from one of those.
+//! Which processes belong to a node: `run/<pid>.pid` names the service, its watchdog and its
+//! monitors, `run/*.pgid` the applications (written by the guards, see the built-in resource
+//! types). Whatever else a monitor has started belongs to the lock of that monitor,
+//! `run/monitor-*.lock`. There are four signs of that, and one is enough: it has the file open,
+//! which it inherited; its environment names the file; it is in the control group of that monitor;
+//! it descends from one of those.
 //!
-//! PIDs are reused, so each file also records the process start time reported by the OS. A process with a different
-//! start time is unrelated and is never signalled.
+//! PIDs are reused, so each file also records the process start time reported by the OS. A process
+//! with a different start time is unrelated and is never signalled.
 
 use std::fs;
 use std::io;
@@ -16,7 +17,8 @@ use wolfden_os::process_identity::start_time_path;
 use wolfden_os::process_info::start_time;
 use wolfden_os::process_set::ProcessSet;
 
-/// Environment variable: the lock of the monitor that a process was started by, for those that close the file.
+/// Environment variable: the lock of the monitor that a process was started by, for those that
+/// close the file.
 pub(super) const LOCK_VARIABLE: &str = "WOLFDEN_MONITOR_LOCK";
 
 /// A process of a node.
@@ -47,7 +49,8 @@ impl NodeProcess {
         }
     }
 
-    /// Sends a signal to the process, or to the whole group. A process that is gone meanwhile is fine.
+    /// Sends a signal to the process, or to the whole group. A process that is gone meanwhile is
+    /// fine.
     pub fn signal(self, signal: Signal) {
         let is_group = matches!(self, NodeProcess::Application(_));
         // 1 and below would mean every process of the user.
@@ -77,10 +80,12 @@ pub fn remove(run_dir: &Path, process_id: u32) {
     let _ = fs::remove_file(run_dir.join(format!("{process_id}.pid")));
 }
 
-/// A node's live processes: those whose start time matches the record, and all that its monitors have started.
+/// A node's live processes: those whose start time matches the record, and all that its monitors
+/// have started.
 #[must_use]
 pub fn live_processes(run_dir: &Path) -> Vec<NodeProcess> {
-    let mut processes: Vec<NodeProcess> = files_in(run_dir).filter_map(|path| read_live_process(&path)).collect();
+    let mut processes: Vec<NodeProcess> =
+        files_in(run_dir).filter_map(|path| read_live_process(&path)).collect();
     let mut others = resource_processes(run_dir).find();
     others.retain(|pid| processes.iter().all(|known| known.pid() != *pid));
     processes.extend(others.into_iter().map(NodeProcess::Other));
@@ -113,9 +118,12 @@ pub fn resource_processes(run_dir: &Path) -> ProcessSet {
 /// A node's live service and watchdog. Much cheaper than [`live_processes`].
 #[must_use]
 pub fn service_and_watchdog(run_dir: &Path) -> Vec<NodeProcess> {
-    let pid_files = files_in(run_dir).filter(|path| path.extension().is_some_and(|extension| extension == "pid"));
+    let pid_files = files_in(run_dir)
+        .filter(|path| path.extension().is_some_and(|extension| extension == "pid"));
     let processes = pid_files.filter_map(|path| read_live_process(&path));
-    processes.filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Watchdog(_))).collect()
+    processes
+        .filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Watchdog(_)))
+        .collect()
 }
 
 /// Is this the name of a monitor's lock?
@@ -127,7 +135,8 @@ pub fn is_monitor_lock(path: &Path) -> bool {
 
 /// The processes that belong to one of these locks.
 pub(crate) fn processes_of_locks(locks: impl IntoIterator<Item = PathBuf>) -> ProcessSet {
-    let locks: Vec<PathBuf> = locks.into_iter().filter_map(|path| path.canonicalize().ok()).collect();
+    let locks: Vec<PathBuf> =
+        locks.into_iter().filter_map(|path| path.canonicalize().ok()).collect();
     if locks.is_empty() {
         return ProcessSet::default();
     }
@@ -153,8 +162,8 @@ fn files_in(run_dir: &Path) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(run_dir).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
-/// Removes the files of all processes but this one, because they were copied from another folder and describe its
-/// processes.
+/// Removes the files of all processes but this one, because they were copied from another folder
+/// and describe its processes.
 pub fn remove_all_but_own(run_dir: &Path) {
     let own_file = format!("{}.pid", std::process::id());
     let Ok(entries) = fs::read_dir(run_dir) else { return };
@@ -173,7 +182,8 @@ pub fn remove_all_but_own(run_dir: &Path) {
 pub fn remove_stale(run_dir: &Path) {
     let Ok(entries) = fs::read_dir(run_dir) else { return };
     for path in entries.flatten().map(|entry| entry.path()) {
-        let is_ours = path.extension().is_some_and(|extension| extension == "pid" || extension == "pgid");
+        let is_ours =
+            path.extension().is_some_and(|extension| extension == "pid" || extension == "pgid");
         if is_ours && read_live_process(&path).is_none() {
             let _ = fs::remove_file(start_time_path(&path));
             let _ = fs::remove_file(&path);
@@ -184,7 +194,8 @@ pub fn remove_stale(run_dir: &Path) {
 fn read_live_process(path: &Path) -> Option<NodeProcess> {
     match path.extension()?.to_str()? {
         "pid" => {
-            let raw_pid: i32 = path.file_stem()?.to_str()?.parse().ok().filter(|raw_pid| *raw_pid > 1)?;
+            let raw_pid: i32 =
+                path.file_stem()?.to_str()?.parse().ok().filter(|raw_pid| *raw_pid > 1)?;
             let text = fs::read_to_string(path).ok()?;
             let (role, recorded) = text.trim_end().split_once(' ')?;
             if start_time(raw_pid)? != recorded {
@@ -198,9 +209,15 @@ fn read_live_process(path: &Path) -> Option<NodeProcess> {
             }
         }
         "pgid" => {
-            let raw_pid: i32 = fs::read_to_string(path).ok()?.trim().parse().ok().filter(|raw_pid| *raw_pid > 1)?;
+            let raw_pid: i32 = fs::read_to_string(path)
+                .ok()?
+                .trim()
+                .parse()
+                .ok()
+                .filter(|raw_pid| *raw_pid > 1)?;
             let recorded = fs::read_to_string(start_time_path(path)).ok()?;
-            (start_time(raw_pid)? == recorded.trim_end()).then_some(NodeProcess::Application(raw_pid))
+            (start_time(raw_pid)? == recorded.trim_end())
+                .then_some(NodeProcess::Application(raw_pid))
         }
         _ => None,
     }
@@ -216,7 +233,8 @@ mod tests {
     fn live_processes_excludes_dead_and_reused_pids() {
         let folder = tempfile::tempdir().expect("temp dir");
         let run = folder.path();
-        let mut child = Command::new("sleep").arg("600").process_group(0).spawn().expect("sleep exists");
+        let mut child =
+            Command::new("sleep").arg("600").process_group(0).spawn().expect("sleep exists");
         let id = child.id();
         let pid = i32::try_from(id).expect("a process id");
         record(run, "monitor", id).expect("written");

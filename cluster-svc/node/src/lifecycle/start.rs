@@ -20,7 +20,9 @@ use wolfden_os::{lab_clock, private_files};
 
 use super::fencing::ServiceLock;
 use crate::clock::Clock;
-use crate::event_loop::{ApplyThread, INBOX_CAPACITY, Node, NodeError, NodeExit, NodeParts, REPORT_INBOX_CAPACITY};
+use crate::event_loop::{
+    ApplyThread, INBOX_CAPACITY, Node, NodeError, NodeExit, NodeParts, REPORT_INBOX_CAPACITY,
+};
 use crate::log::LogWriter;
 use crate::log::history_records::HistoryRecords;
 use crate::log::load_stats::LoadStats;
@@ -45,7 +47,8 @@ use crate::witness::{Witness, WitnessConfig};
 
 /// The version that nodes tell each other.
 pub const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
-/// Types that come with a feature of Windows; a cluster has them when that is installed, or imported with its configuration.
+/// Types that come with a feature of Windows; a cluster has them when that is installed, or
+/// imported with its configuration.
 const OPTIONAL_TYPES: [&str; 2] = ["MSMQ", "MSMQTriggers"];
 /// A new cluster's own address, besides its nodes'.
 pub const CLUSTER_ADDRESS: &str = "127.77.0.1";
@@ -53,7 +56,8 @@ pub const CLUSTER_ADDRESS: &str = "127.77.0.1";
 /// The name of the store in a node's directory.
 pub(crate) const STORE_DIR: &str = "store";
 
-/// What a node creates, replaces or deletes in its folder, also with a further extension, as in `store.new`.
+/// What a node creates, replaces or deletes in its folder, also with a further extension, as in
+/// `store.new`.
 const OWN_ENTRIES: [&str; 9] = [
     STORE_DIR,
     identity::FILE_NAME,
@@ -66,18 +70,20 @@ const OWN_ENTRIES: [&str; 9] = [
     "wine",
 ];
 
-/// Whether a Cluster service has used this folder. Its identity and its store may be damaged or missing.
+/// Whether a Cluster service has used this folder. Its identity and its store may be damaged or
+/// missing.
 #[must_use]
 pub fn is_node_folder(directory: &Path) -> bool {
     directory.join("run").join(SERVICE_LOCK).exists()
         || matches!(Identity::load(directory), Ok(Some(_)) | Err(IdentityError::OtherFormat { .. }))
 }
 
-/// Makes `directory` a node's folder, unless it is one already. Unrelated files may be there, as in a home folder.
+/// Makes `directory` a node's folder, unless it is one already. Unrelated files may be there, as in
+/// a home folder.
 ///
 /// # Errors
-/// `AlreadyExists` if the node would replace or delete something that is in the folder; nothing was touched. Otherwise
-/// as [`NodeDirs::create`].
+/// `AlreadyExists` if the node would replace or delete something that is in the folder; nothing was
+/// touched. Otherwise as [`NodeDirs::create`].
 pub fn claim_node_folder(directory: &Path) -> io::Result<()> {
     if is_node_folder(directory) {
         return Ok(());
@@ -85,8 +91,10 @@ pub fn claim_node_folder(directory: &Path) -> io::Result<()> {
     for entry in fs::read_dir(directory).into_iter().flatten() {
         let name = entry?.file_name().to_string_lossy().into_owned();
         if OWN_ENTRIES.iter().any(|own| name == *own || name.starts_with(&format!("{own}."))) {
-            let text =
-                format!("a node would overwrite '{name}' in this folder; specify a new or empty folder with --dir");
+            let text = format!(
+                "a node would overwrite '{name}' in this folder; specify a new or empty folder \
+                 with --dir"
+            );
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, text));
         }
     }
@@ -147,7 +155,8 @@ impl NodeDirs {
         self.directory.join("store.new")
     }
 
-    /// Sets aside a store that must no longer be used, without deleting it. Does nothing if there is none.
+    /// Sets aside a store that must no longer be used, without deleting it. Does nothing if there
+    /// is none.
     ///
     /// # Errors
     /// On an I/O error.
@@ -181,7 +190,8 @@ pub enum StartError {
     Io(io::Error),
 }
 
-// Not `#[from]`: the message includes the cause, which a reader of the error chain would print twice.
+// Not `#[from]`: the message includes the cause, which a reader of the error chain would print
+// twice.
 impl From<io::Error> for StartError {
     fn from(error: io::Error) -> StartError {
         StartError::Io(error)
@@ -255,7 +265,12 @@ pub fn form_cluster_with_core(
         peers: [(NodeId(1), address.to_owned())].into(),
         former_secrets: Vec::new(),
     };
-    let identity = Identity::for_member(node_name.to_owned(), address.to_owned(), &membership, Secret::generate());
+    let identity = Identity::for_member(
+        node_name.to_owned(),
+        address.to_owned(),
+        &membership,
+        Secret::generate(),
+    );
     install_store(dirs, identity, &stored)
 }
 
@@ -265,11 +280,16 @@ pub fn core_spec(address: String, subnet_mask: String) -> CoreSpec {
     CoreSpec { ids: [new_guid(), new_guid()], address, subnet_mask }
 }
 
-/// Gives a node this identity, and with it a store. Durable when it returns. A former store is kept aside.
+/// Gives a node this identity, and with it a store. Durable when it returns. A former store is kept
+/// aside.
 ///
 /// # Errors
 /// [`StartError`].
-pub fn install_store(dirs: &NodeDirs, mut identity: Identity, stored: &StoredState) -> Result<Identity, StartError> {
+pub fn install_store(
+    dirs: &NodeDirs,
+    mut identity: Identity,
+    stored: &StoredState,
+) -> Result<Identity, StartError> {
     replace_store::prepare(dirs, identity.voter, stored)?;
     replace_store::commit(dirs, &mut identity)?;
     replace_store::finish(dirs, &mut identity)?;
@@ -302,7 +322,8 @@ pub struct NodeOptions {
     pub public_port: Option<u16>,
 }
 
-/// Starts a node. The future is its task: it works until the node has stopped, and must be polled all the time.
+/// Starts a node. The future is its task: it works until the node has stopped, and must be polled
+/// all the time.
 ///
 /// # Errors
 /// [`StartError`]; nothing was started.
@@ -324,9 +345,11 @@ pub fn start(
         public_port,
     } = options;
     if let Err(error) = lab_clock::inherited() {
-        return Err(
-            io::Error::other(format!("the clock that {} names cannot be read: {error}", lab_clock::VARIABLE)).into()
-        );
+        return Err(io::Error::other(format!(
+            "the clock that {} names cannot be read: {error}",
+            lab_clock::VARIABLE
+        ))
+        .into());
     }
     let (file, stored) = StoreFile::open(&dirs.store, identity.voter)?;
     let at = clock.now();
@@ -343,8 +366,8 @@ pub fn start(
         prevent_quorum,
         sabotage: wolfden_engine::EngineSabotage::default(),
     };
-    let engine =
-        Engine::new(config, stored, at).map_err(|error| StartError::Engine { folder: dirs.store.clone(), error })?;
+    let engine = Engine::new(config, stored, at)
+        .map_err(|error| StartError::Engine { folder: dirs.store.clone(), error })?;
     let host = identity.address.rsplit_once(':').map_or("", |(host, _)| host);
     let public_api = match public_port {
         Some(port) => format!("{SCHEME}{host}:{port}"),
@@ -394,10 +417,12 @@ pub fn start(
         table.set_link(node, None, link);
     }
     let history = Arc::new(History::new(MAX_HISTORY_NOTICES));
-    let records = Arc::new(HistoryRecords::new(&identity.name, identity.incarnation, force_quorum, clock));
+    let records =
+        Arc::new(HistoryRecords::new(&identity.name, identity.incarnation, force_quorum, clock));
     let load_stats: Arc<LoadStats> = Arc::default();
     let findings: Arc<Findings> = Arc::default();
-    let tls = Tls::for_node(&identity.secrets(), &identity.name, &identity.address, clock, VALIDITY);
+    let tls =
+        Tls::for_node(&identity.secrets(), &identity.name, &identity.address, clock, VALIDITY);
     tokio::spawn(tls.clone().renew_periodically());
     let peer_context = PeerContext {
         identity: Arc::new(identity.clone()),
@@ -422,7 +447,12 @@ pub fn start(
         }),
     };
     for listener in listeners {
-        tokio::spawn(listener::listen(listener, peer_context.clone(), inbox.clone(), handle.clone()));
+        tokio::spawn(listener::listen(
+            listener,
+            peer_context.clone(),
+            inbox.clone(),
+            handle.clone(),
+        ));
     }
     let text = format!(
         "Starting the Cluster service: node {} '{}', incarnation {}",
@@ -436,7 +466,13 @@ pub fn start(
         witness,
         peers: Peers::new(peer_context),
         peer_table: table,
-        monitors: Monitors::new(monitor_config, service_lock, inbox.clone(), report_inbox, changed.subscribe())?,
+        monitors: Monitors::new(
+            monitor_config,
+            service_lock,
+            inbox.clone(),
+            report_inbox,
+            changed.subscribe(),
+        )?,
         apply_thread: ApplyThread::start()?,
         inbox,
         load_stats,
@@ -470,7 +506,8 @@ mod tests {
         let dirs = NodeDirs::create(folder.path()).expect("created");
         let properties = vec![("SameSubnetDelay".to_owned(), 250)];
         let identity =
-            form_cluster(&dirs, "n1", "CL", "127.0.0.1:1", properties, Time(1_700_000_000_000)).expect("formed");
+            form_cluster(&dirs, "n1", "CL", "127.0.0.1:1", properties, Time(1_700_000_000_000))
+                .expect("formed");
         assert_eq!(Identity::load(&dirs.directory).expect("loaded"), Some(identity.clone()));
         let (_, stored) = StoreFile::open(&dirs.store, identity.voter).expect("opened");
         let state = ClusterState::from_bytes(&stored.snapshot.data).expect("state decodes");

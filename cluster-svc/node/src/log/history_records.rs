@@ -1,4 +1,5 @@
-//! This node's records for the cluster's history, shared between the task that owns the engine and its readers.
+//! This node's records for the cluster's history, shared between the task that owns the engine and
+//! its readers.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -15,7 +16,12 @@ pub(crate) struct HistoryRecords {
 }
 
 impl HistoryRecords {
-    pub(crate) fn new(node: &str, incarnation: u64, is_forced: bool, clock: Clock) -> HistoryRecords {
+    pub(crate) fn new(
+        node: &str,
+        incarnation: u64,
+        is_forced: bool,
+        clock: Clock,
+    ) -> HistoryRecords {
         HistoryRecords { recorder: Mutex::new(Recorder::new(node, incarnation, is_forced)), clock }
     }
 

@@ -1,8 +1,8 @@
-//! Status that clients read without calling the node's thread: its progress, and how long it ran without checking its
-//! inbox and timers.
+//! Status that clients read without calling the node's thread: its progress, and how long it ran
+//! without checking its inbox and timers.
 //!
-//! Heartbeats and leases depend on that thread: if it stays busy too long, peers consider the node lost. Thread CPU
-//! time is measured, so other load on the machine does not count.
+//! Heartbeats and leases depend on that thread: if it stays busy too long, peers consider the node
+//! lost. Thread CPU time is measured, so other load on the machine does not count.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -23,7 +23,8 @@ impl LoadStats {
         self.applied.store(index, Ordering::Release);
     }
 
-    /// The last entry of the log that was applied. It is set before the commands in that entry are answered.
+    /// The last entry of the log that was applied. It is set before the commands in that entry are
+    /// answered.
     #[must_use]
     pub fn applied(&self) -> u64 {
         self.applied.load(Ordering::Acquire)

@@ -1,7 +1,8 @@
 //! Recent notices: a ring buffer for queries and a channel for subscribers.
 //!
-//! Each notice gets a sequence number local to this node and incarnation. Replicated notices also carry their log
-//! position, which is the same on every node; local ones have only the number and are lost when the service exits.
+//! Each notice gets a sequence number local to this node and incarnation. Replicated notices also
+//! carry their log position, which is the same on every node; local ones have only the number and
+//! are lost when the service exits.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -36,7 +37,8 @@ impl History {
     /// An empty history that remembers `limit` notices ([`MAX_HISTORY_NOTICES`] outside tests).
     #[must_use]
     pub fn new(limit: usize) -> History {
-        let ring = Mutex::new(Ring { next_number: 1, last_position: None, notices: VecDeque::new() });
+        let ring =
+            Mutex::new(Ring { next_number: 1, last_position: None, notices: VecDeque::new() });
         History {
             ring,
             subscribers: broadcast::channel(MAX_NOTICE_LAG).0,
@@ -45,8 +47,8 @@ impl History {
         }
     }
 
-    /// Publishes the state's notices that this node has not yet published, after a start or a snapshot from another
-    /// node.
+    /// Publishes the state's notices that this node has not yet published, after a start or a
+    /// snapshot from another node.
     pub fn catch_up(&self, recent: &RecentNotices) {
         let last = self.ring.lock().unwrap_or_else(PoisonError::into_inner).last_position;
         if recent.last() > last {
@@ -54,7 +56,8 @@ impl History {
         }
     }
 
-    /// Publishes a notice, unless it is a duplicate. The oldest one is dropped when the ring is full.
+    /// Publishes a notice, unless it is a duplicate. The oldest one is dropped when the ring is
+    /// full.
     pub fn publish(&self, notice: impl Into<Arc<Notice>>) {
         let notice = notice.into();
         let mut ring = self.ring.lock().unwrap_or_else(PoisonError::into_inner);
@@ -71,8 +74,8 @@ impl History {
             ring.notices.pop_front();
         }
         ring.notices.push_back(numbered.clone());
-        // Sent under the lock, so that subscribers receive notices in order. It never blocks, and having no subscriber
-        // is not an error.
+        // Sent under the lock, so that subscribers receive notices in order. It never blocks, and
+        // having no subscriber is not an error.
         let _ = self.subscribers.send(numbered);
     }
 
@@ -121,9 +124,13 @@ mod tests {
             history.publish(notice(text));
         }
         let check = |after, limit, expected: &[(u64, &str)]| {
-            let actual: Vec<_> =
-                history.read(after, limit).iter().map(|(n, entry)| (*n, entry.message.clone())).collect();
-            let expected: Vec<_> = expected.iter().map(|(n, entry)| (*n, (*entry).to_owned())).collect();
+            let actual: Vec<_> = history
+                .read(after, limit)
+                .iter()
+                .map(|(n, entry)| (*n, entry.message.clone()))
+                .collect();
+            let expected: Vec<_> =
+                expected.iter().map(|(n, entry)| (*n, (*entry).to_owned())).collect();
             assert_eq!(actual, expected, "after {after:?}, limit {limit}");
         };
         check(None, 2, &[(4, "d"), (5, "e")]);
@@ -147,7 +154,8 @@ mod tests {
             remembered.iter().for_each(|notice| history.publish(notice.clone()));
         }
         history.publish(notice("of this node"));
-        let texts: Vec<String> = history.read(None, 9).iter().map(|(_, notice)| notice.text().into_owned()).collect();
+        let texts: Vec<String> =
+            history.read(None, 9).iter().map(|(_, notice)| notice.text().into_owned()).collect();
         assert_eq!(texts, [remembered[0].message.as_str(), "of this node"]);
     }
 }

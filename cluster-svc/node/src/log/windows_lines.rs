@@ -1,4 +1,5 @@
-//! The lines of cluster.log that troubleshooting guides tell people to search for (docs/reference/events.md).
+//! The lines of cluster.log that troubleshooting guides tell people to search for
+//! (docs/reference/events.md).
 //!
 //! Each follows the notice that reports the same thing, on the node where Windows writes it.
 
@@ -16,15 +17,23 @@ use super::{LogLine, LogWriter};
 type Write<'a> = &'a dyn Fn(Level, &'static str, String);
 
 impl LogWriter {
-    /// Writes the lines that go with a notice. `state` is that of the `local` node after the step that gave the notice.
+    /// Writes the lines that go with a notice. `state` is that of the `local` node after the step
+    /// that gave the notice.
     pub(crate) fn windows_lines(&self, notice: &Notice, state: &ClusterState, local: NodeId) {
         let write: Write<'_> = &|level, component, text| {
-            self.write(LogLine { at: notice.at, process_id: self.process_id, level, component, text })
+            self.write(LogLine {
+                at: notice.at,
+                process_id: self.process_id,
+                level,
+                component,
+                text,
+            })
         };
         match (&notice.subject, notice.event) {
             (Some(Subject::Resource(name)), _) => {
                 let Some(resource) = state.find_resource(name) else { return };
-                let is_local = state.groups.get(&resource.group).is_some_and(|group| group.owner == local);
+                let is_local =
+                    state.groups.get(&resource.group).is_some_and(|group| group.owner == local);
                 write_resource_lines(notice, resource, is_local, write);
             }
             (Some(Subject::Group(name)), _) => {
@@ -32,18 +41,29 @@ impl LogWriter {
                 write_group_lines(notice, group, state, local, write);
             }
             (Some(Subject::Node(name)), Some(events::EVENT_NODE_DOWN)) => {
-                let Some(peer) = state.find_node(name).filter(|peer| peer.id != local) else { return };
+                let Some(peer) = state.find_node(name).filter(|peer| peer.id != local) else {
+                    return;
+                };
                 let own_address = state.nodes.get(&local).map_or("", |node| &node.config.address);
                 write(
                     Information,
                     "IM",
-                    format!("got event: Remote endpoint {} unreachable from {own_address}", peer.config.address),
+                    format!(
+                        "got event: Remote endpoint {} unreachable from {own_address}",
+                        peer.config.address
+                    ),
                 );
-                write(Warning, "NODE", format!("Node {local}: Connection to Node {} is broken.", peer.id));
+                write(
+                    Warning,
+                    "NODE",
+                    format!("Node {local}: Connection to Node {} is broken.", peer.id),
+                );
             }
-            (_, Some(events::MM_EVENT_ARBITRATION_FAILED)) => {
-                write(Warning, "QUORUM", format!("Node {local}: Lost quorum (status = {ERROR_CLUSTER_NO_QUORUM})"))
-            }
+            (_, Some(events::MM_EVENT_ARBITRATION_FAILED)) => write(
+                Warning,
+                "QUORUM",
+                format!("Node {local}: Lost quorum (status = {ERROR_CLUSTER_NO_QUORUM})"),
+            ),
             _ => {}
         }
     }
@@ -58,7 +78,9 @@ fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, wr
         // The group may have failed over in this very step, so every node writes these.
         (Some(Change::Resource { from, to: ResourceState::Failed, .. }), _) => {
             match resource.last_cause.as_ref().map(Cause::detected) {
-                _ if from.is_online_pending() => write(Error, "RHS", format!("Online for resource {name} failed.")),
+                _ if from.is_online_pending() => {
+                    write(Error, "RHS", format!("Online for resource {name} failed."))
+                }
                 Some(Cause::IsAlive | Cause::EventSignalled) => {
                     write(Warning, "RHS", format!("Resource {name} IsAlive has indicated failure."))
                 }
@@ -70,36 +92,56 @@ fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, wr
             if let [.., call, failure] = &notice.parameters[..]
                 && failure == "timed out"
             {
-                let suffix = if call.ends_with("Alive") || call.ends_with("Control") { "" } else { "RESOURCE" };
+                let suffix = if call.ends_with("Alive") || call.ends_with("Control") {
+                    ""
+                } else {
+                    "RESOURCE"
+                };
                 let call = call.to_uppercase();
                 write(
                     Error,
                     "RHS",
-                    format!("RhsCall::DeadlockMonitor: Call {call}{suffix} timed out for resource '{name}'."),
+                    format!(
+                        "RhsCall::DeadlockMonitor: Call {call}{suffix} timed out for resource \
+                         '{name}'."
+                    ),
                 );
             }
             write(
                 Warning,
                 "RCM",
-                format!("Resource '{name}' has crashed or deadlocked; marking it to run in a separate monitor."),
+                format!(
+                    "Resource '{name}' has crashed or deadlocked; marking it to run in a separate \
+                     monitor."
+                ),
             );
         }
         _ => {}
     }
 }
 
-fn write_group_lines(notice: &Notice, group: &Group, state: &ClusterState, local: NodeId, write: Write<'_>) {
+fn write_group_lines(
+    notice: &Notice,
+    group: &Group,
+    state: &ClusterState,
+    local: NodeId,
+    write: Write<'_>,
+) {
     let name = &group.config.name;
     match (&notice.change, notice.event) {
         (Some(Change::Owner { to, .. }), _) if *to == state.node_name(local) => {
             write(Information, "RCM", format!("Group move for {name} has completed."))
         }
         (_, Some(events::RCM_GROUP_TERMINAL_FAILURE)) if group.owner == local => {
-            let (count, setting) = (group.failovers.len(), group.config.failover_threshold.unwrap_or(u32::MAX));
+            let (count, setting) =
+                (group.failovers.len(), group.config.failover_threshold.unwrap_or(u32::MAX));
             write(
                 Warning,
                 "RCM",
-                format!("Not failing over group {name}, failoverCount {count}, failoverThresholdSetting {setting}"),
+                format!(
+                    "Not failing over group {name}, failoverCount {count}, \
+                     failoverThresholdSetting {setting}"
+                ),
             );
         }
         _ => {}

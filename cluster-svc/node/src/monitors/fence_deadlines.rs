@@ -1,7 +1,8 @@
 //! Decides what the watchdog watches, and until when (docs/internals/membership.md).
 //!
-//! A monitor is watched from its first Online call until it exits, whatever Offline and Terminate have reported. A monitor
-//! that has only opened resources or arbitrated is not watched, so a node without quorum can still win it.
+//! A monitor is watched from its first Online call until it exits, whatever Offline and Terminate
+//! have reported. A monitor that has only opened resources or arbitrated is not watched, so a node
+//! without quorum can still win it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,13 +14,15 @@ use wolfden_engine::Engine;
 use super::Monitors;
 use crate::wine::host_selection::{MonitorHost, MonitorKind};
 
-/// A deadline that has grown by less than this is not published yet. It is a fraction of the time that Terminate has.
+/// A deadline that has grown by less than this is not published yet. It is a fraction of the time
+/// that Terminate has.
 const MIN_EXTENSION: Millis = Millis(20);
 
 impl Monitors {
     /// Brings the watchdog's deadlines up to date. Called after every step of the engine.
     ///
-    /// Calls are written to a monitor by a task on the same thread, so an Online call cannot overtake its deadline.
+    /// Calls are written to a monitor by a task on the same thread, so an Online call cannot
+    /// overtake its deadline.
     ///
     /// # Errors
     /// When there is no watchdog any more. The node must then stop.
@@ -28,15 +31,18 @@ impl Monitors {
         // The shared monitor never hosts an isolated group, so its deadline is that of the node.
         let node_deadline = engine.fence_deadline(MonitorKey::Shared);
         let has_right = now < node_deadline && engine.runs_until().is_some_and(|until| now < until);
-        let is_current = |published: Time| published <= node_deadline && node_deadline < published + MIN_EXTENSION;
+        let is_current = |published: Time| {
+            published <= node_deadline && node_deadline < published + MIN_EXTENSION
+        };
         if has_right && self.published_deadline.is_some_and(is_current) {
             return Ok(());
         }
         self.published_deadline = Some(node_deadline);
 
         let watched = self.running.iter().filter(|(_, monitor)| monitor.has_run_resources);
-        let mut deadlines: BTreeMap<_, Time> =
-            watched.map(|(host, monitor)| (monitor.process.tree.clone(), engine.fence_deadline(host.key))).collect();
+        let mut deadlines: BTreeMap<_, Time> = watched
+            .map(|(host, monitor)| (monitor.process.tree.clone(), engine.fence_deadline(host.key)))
+            .collect();
 
         let wine_monitors = self.running.iter().filter(|(host, _)| host.kind == MonitorKind::Wine);
         if let Some(session) = self.wine_session.as_ref().filter(|session| !session.has_exited())
@@ -46,21 +52,28 @@ impl Monitors {
             let session_deadline = if self.watchdog.is_fenced(&session.tree) {
                 Time(0)
             } else if latest > node_deadline {
-                // Windows services belong to the session, not to a monitor. So the session survives for an isolated group
-                // only if the other resources under Wine have stopped.
-                self.running_under_wine.values().map(|key| engine.fence_deadline(*key)).min().unwrap_or(latest)
+                // Windows services belong to the session, not to a monitor. So the session survives
+                // for an isolated group only if the other resources under Wine have stopped.
+                self.running_under_wine
+                    .values()
+                    .map(|key| engine.fence_deadline(*key))
+                    .min()
+                    .unwrap_or(latest)
             } else {
                 node_deadline
             };
             deadlines.insert(session.tree.clone(), session_deadline);
             // No monitor under Wine can outlive the session.
             for (_, monitor) in wine_monitors {
-                let deadline = deadlines.entry(monitor.process.tree.clone()).or_insert(session_deadline);
+                let deadline =
+                    deadlines.entry(monitor.process.tree.clone()).or_insert(session_deadline);
                 *deadline = session_deadline.min(*deadline);
             }
         } else {
             // A monitor that was fenced with its session stays so until its exit has been handled.
-            for (_, monitor) in wine_monitors.filter(|(_, monitor)| self.watchdog.is_fenced(&monitor.process.tree)) {
+            for (_, monitor) in
+                wine_monitors.filter(|(_, monitor)| self.watchdog.is_fenced(&monitor.process.tree))
+            {
                 deadlines.insert(monitor.process.tree.clone(), Time(0));
             }
         }

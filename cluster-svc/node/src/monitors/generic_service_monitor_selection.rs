@@ -1,7 +1,9 @@
-//! Generic Service: one type in two monitors, for native services and for Windows services under Wine.
+//! Generic Service: one type in two monitors, for native services and for Windows services under
+//! Wine.
 //!
-//! `ServiceName` decides which, but is set after the resource is opened. So it is rechecked before each Online, and a
-//! resource that is in the wrong monitor is closed there and opened in the other one.
+//! `ServiceName` decides which, but is set after the resource is opened. So it is rechecked before
+//! each Online, and a resource that is in the wrong monitor is closed there and opened in the other
+//! one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -14,8 +16,9 @@ use wolfden_api::call::OpenSpec;
 
 use crate::wine::host_selection::{MonitorHost, MonitorKind, WineHosting};
 
-/// How long the node's task waits for the shared directory to say whether a service has a unit file. Without an answer the
-/// native type is used, and the choice is made again before the next Online.
+/// How long the node's task waits for the shared directory to say whether a service has a unit
+/// file. Without an answer the native type is used, and the choice is made again before the next
+/// Online.
 const LOOKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// Tracks the Generic Service resources that are open on this node.
@@ -31,7 +34,8 @@ impl ServiceMonitorSelector {
         ServiceMonitorSelector { shared_dir, open: BTreeMap::new(), closing: BTreeSet::new() }
     }
 
-    /// Records an Open. Returns the kind of monitor that the resource needs, if it is a Generic Service.
+    /// Records an Open. Returns the kind of monitor that the resource needs, if it is a Generic
+    /// Service.
     pub(super) fn on_open(
         &mut self,
         resource: Guid,
@@ -47,7 +51,8 @@ impl ServiceMonitorSelector {
         Some(self.monitor_kind(resource, hive, wine))
     }
 
-    /// Before Online: the spec to reopen the resource with, if it is in a monitor of the wrong kind.
+    /// Before Online: the spec to reopen the resource with, if it is in a monitor of the wrong
+    /// kind.
     pub(super) fn reopen_spec(
         &self,
         resource: Guid,
@@ -61,9 +66,13 @@ impl ServiceMonitorSelector {
 
     /// Without Wine the native type is used, which reports what is missing.
     fn monitor_kind(&self, resource: Guid, hive: &Hive, wine: &WineHosting) -> MonitorKind {
-        let name = hive.sz(&format!("Resources\\{resource}\\Parameters"), "ServiceName").unwrap_or_default();
+        let name = hive
+            .sz(&format!("Resources\\{resource}\\Parameters"), "ServiceName")
+            .unwrap_or_default();
         let shared_dir = self.shared_dir.clone();
-        let is_windows = crate::shared_storage::call(LOOKUP_TIMEOUT, move || is_windows_service(&shared_dir, &name));
+        let is_windows = crate::shared_storage::call(LOOKUP_TIMEOUT, move || {
+            is_windows_service(&shared_dir, &name)
+        });
         let is_wine = is_windows == Some(true) && wine.installation().is_ok();
         if is_wine { MonitorKind::Wine } else { MonitorKind::Native }
     }
@@ -73,7 +82,8 @@ impl ServiceMonitorSelector {
         self.closing.insert((resource, previous_host));
     }
 
-    /// Handles a Closed status. Returns true if it came from the monitor that the resource has moved away from.
+    /// Handles a Closed status. Returns true if it came from the monitor that the resource has
+    /// moved away from.
     pub(super) fn finish_move(&mut self, resource: Guid, monitor: MonitorHost) -> bool {
         self.closing.remove(&(resource, monitor))
     }

@@ -1,14 +1,16 @@
 //! Rule violations by resource libraries on this node: forbidden calls, slow calls, deadlocks.
 //!
-//! Monitors report a violation each time its count doubles. Reports from all monitors are merged here into one entry
-//! per violation, with a count. Kept in memory, like the history; the cluster log has the first of each kind.
+//! Monitors report a violation each time its count doubles. Reports from all monitors are merged
+//! here into one entry per violation, with a count. Kept in memory, like the history; the cluster
+//! log has the first of each kind.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use wolfden_api::{Guid, Time};
 
-/// The most distinct findings kept. Later ones are dropped, but the first of each kind is still logged.
+/// The most distinct findings kept. Later ones are dropped, but the first of each kind is still
+/// logged.
 pub const MAX_FINDINGS: usize = 1_000;
 
 /// The kind of violation.
@@ -79,7 +81,8 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Records a monitor's report. `total` is that process's running count for this violation; `None` adds one.
+    /// Records a monitor's report. `total` is that process's running count for this violation;
+    /// `None` adds one.
     pub fn record(
         &self,
         at: Time,
@@ -147,7 +150,14 @@ mod tests {
     fn equal_violations_are_merged_and_counted_across_monitors() {
         let findings = Findings::default();
         let report = |at, process, call: &str, total| {
-            findings.record(Time(at), process, violation(call), "text".into(), "warn".into(), total);
+            findings.record(
+                Time(at),
+                process,
+                violation(call),
+                "text".into(),
+                "warn".into(),
+                total,
+            );
         };
         report(1, 10, "X", Some(1));
         report(2, 10, "X", Some(2));
@@ -155,8 +165,10 @@ mod tests {
         report(4, 11, "Y", None);
         report(5, 11, "Y", None);
         let all = findings.all();
-        let summary: Vec<_> =
-            all.iter().map(|f| (f.violation.call.as_str(), f.count, f.first_seen, f.last_seen)).collect();
+        let summary: Vec<_> = all
+            .iter()
+            .map(|f| (f.violation.call.as_str(), f.count, f.first_seen, f.last_seen))
+            .collect();
         assert_eq!(summary, [("X", 3, Time(1), Time(3)), ("Y", 2, Time(4), Time(5))]);
     }
 
@@ -164,7 +176,14 @@ mod tests {
     fn the_number_of_findings_is_bounded() {
         let findings = Findings::default();
         for number in 0..=MAX_FINDINGS {
-            findings.record(Time(0), 1, violation(&number.to_string()), String::new(), String::new(), None);
+            findings.record(
+                Time(0),
+                1,
+                violation(&number.to_string()),
+                String::new(),
+                String::new(),
+                None,
+            );
         }
         assert_eq!(findings.all().len(), MAX_FINDINGS);
         findings.record(Time(9), 1, violation("0"), String::new(), String::new(), None);

@@ -16,8 +16,8 @@ pub(super) struct MonitorIndex {
 }
 
 impl MonitorIndex {
-    /// Assigns a resource to the first process of its key and kind with fewer than `capacity` resources, unless it is
-    /// in one already.
+    /// Assigns a resource to the first process of its key and kind with fewer than `capacity`
+    /// resources, unless it is in one already.
     pub(super) fn assign(
         &mut self,
         resource: Guid,
@@ -25,14 +25,19 @@ impl MonitorIndex {
         kind: MonitorKind,
         capacity: usize,
     ) -> MonitorHost {
-        if let Some(host) = self.by_resource.get(&resource).filter(|host| host.key == key && host.kind == kind) {
+        if let Some(host) =
+            self.by_resource.get(&resource).filter(|host| host.key == key && host.kind == kind)
+        {
             return *host;
         }
         self.remove(&resource);
         let has_capacity = |shard: &u16| {
-            self.counts.get(&MonitorHost { key, kind, shard: *shard }).is_none_or(|count| *count < capacity)
+            self.counts
+                .get(&MonitorHost { key, kind, shard: *shard })
+                .is_none_or(|count| *count < capacity)
         };
-        let host = MonitorHost { key, kind, shard: (0..u16::MAX).find(has_capacity).unwrap_or(u16::MAX) };
+        let host =
+            MonitorHost { key, kind, shard: (0..u16::MAX).find(has_capacity).unwrap_or(u16::MAX) };
         *self.counts.entry(host).or_default() += 1;
         self.by_resource.insert(resource, host);
         host
@@ -62,13 +67,30 @@ mod tests {
     fn resources_overflow_into_additional_monitors() {
         let mut index = MonitorIndex::default();
         let mut open = |id: u128, key, kind| index.assign(Guid(id), key, kind, 2).shard;
-        let shared: Vec<u16> = (1..=5).map(|id| open(id, MonitorKey::Shared, MonitorKind::Native)).collect();
+        let shared: Vec<u16> =
+            (1..=5).map(|id| open(id, MonitorKey::Shared, MonitorKind::Native)).collect();
         assert_eq!(shared, [0, 0, 1, 1, 2]);
-        assert_eq!(open(6, MonitorKey::Core, MonitorKind::Native), 0, "keys are counted separately");
-        assert_eq!(open(7, MonitorKey::Shared, MonitorKind::Wine), 0, "kinds are counted separately");
-        assert_eq!(open(3, MonitorKey::Shared, MonitorKind::Native), 1, "an assigned resource keeps its shard");
+        assert_eq!(
+            open(6, MonitorKey::Core, MonitorKind::Native),
+            0,
+            "keys are counted separately"
+        );
+        assert_eq!(
+            open(7, MonitorKey::Shared, MonitorKind::Wine),
+            0,
+            "kinds are counted separately"
+        );
+        assert_eq!(
+            open(3, MonitorKey::Shared, MonitorKind::Native),
+            1,
+            "an assigned resource keeps its shard"
+        );
         assert_eq!(open(4, MonitorKey::Core, MonitorKind::Native), 0);
-        assert_eq!(open(8, MonitorKey::Shared, MonitorKind::Native), 1, "a moved resource frees its slot");
+        assert_eq!(
+            open(8, MonitorKey::Shared, MonitorKind::Native),
+            1,
+            "a moved resource frees its slot"
+        );
         index.remove(&Guid(2));
         assert_eq!(
             index.assign(Guid(9), MonitorKey::Shared, MonitorKind::Native, 2).shard,

@@ -1,7 +1,7 @@
 //! One Resource Monitor process: starting it, talking with it, and being certain that it is gone.
 //!
-//! Each process's task ends with exactly one [`MonitorEvent::Ended`], sent only once the process and all its
-//! descendants are gone. Its output goes to the cluster log line by line.
+//! Each process's task ends with exactly one [`MonitorEvent::Ended`], sent only once the process
+//! and all its descendants are gone. Its output goes to the cluster log line by line.
 
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
@@ -47,13 +47,15 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(4);
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long what a monitor has started may outlive it before it is killed.
 const DESCENDANT_GRACE: Duration = Duration::from_secs(2);
-/// The exit of a monitor that crashes sooner than this is reported with a delay, to limit the restart rate.
+/// The exit of a monitor that crashes sooner than this is reported with a delay, to limit the
+/// restart rate.
 const MIN_RESTART_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The node's settings that a monitor needs.
 #[derive(Clone)]
 pub(crate) struct MonitorConfig {
-    /// The executable that is a monitor when its first argument is `monitor`, and a guard when it is `guard`.
+    /// The executable that is a monitor when its first argument is `monitor`, and a guard when it
+    /// is `guard`.
     pub(crate) executable: PathBuf,
     pub(crate) node: String,
     pub(crate) node_id: u32,
@@ -106,7 +108,10 @@ impl EventSink {
     async fn send(&self, event: MonitorEvent) -> bool {
         let is_urgent = matches!(event, MonitorEvent::Message(FromMonitor::LeasePing { .. }));
         let inbox = if is_urgent { &self.inbox } else { &self.report_inbox };
-        inbox.send(Input::Monitor { monitor: self.host, incarnation: self.incarnation, event }).await.is_ok()
+        inbox
+            .send(Input::Monitor { monitor: self.host, incarnation: self.incarnation, event })
+            .await
+            .is_ok()
     }
 }
 
@@ -147,7 +152,10 @@ impl MonitorProcess {
             .args(["monitor", "--connect", &address.to_string()])
             .envs([lock.env_marker()])
             .envs(lab_clock_env())
-            .env(MOUNT_DIR_VARIABLE, NodeMounts::for_node(&config.shared_dir, &config.node).folder())
+            .env(
+                MOUNT_DIR_VARIABLE,
+                NodeMounts::for_node(&config.shared_dir, &config.node).folder(),
+            )
             .env(protocol::TOKEN_VARIABLE, &token)
             .env("WOLFDEN_NODE", &config.node)
             .env("WOLFDEN_SHARED_DIR", &config.shared_dir)
@@ -155,7 +163,8 @@ impl MonitorProcess {
             .env("WOLFDEN_GUARD", &config.executable)
             .env("CLUSTER_ENDPOINT", &config.api_address)
             .env_remove(SECRET_VARIABLE)
-            // The monitor's libraries find their own node's token; an inherited token may be read-only.
+            // The monitor's libraries find their own node's token; an inherited token may be
+            // read-only.
             .env_remove(token::TOKEN_VARIABLE)
             .envs(umask::user_umask_env())
             .stdin(Stdio::null())
@@ -169,7 +178,10 @@ impl MonitorProcess {
         // Must precede the Welcome message: until then the monitor runs no library code.
         lock.add_to_cgroup(process_id, &config.log);
         if let Err(error) = process_files::record(&config.run_dir, "monitor", process_id) {
-            config.log.warning("RHS", format!("the process file of monitor {process_id} was not written: {error}"));
+            config.log.warning(
+                "RHS",
+                format!("the process file of monitor {process_id} was not written: {error}"),
+            );
         }
         capture_output(config, process_id, child.stdout.take());
         capture_output(config, process_id, child.stderr.take());
@@ -177,7 +189,14 @@ impl MonitorProcess {
         let kill = Arc::new(Notify::new());
         let incarnation = sink.incarnation;
         let (config, session) = (config.clone(), program.wine_session());
-        let task = MonitorTask { config, sink, wine_session: session, lock, process_id, kill: Arc::clone(&kill) };
+        let task = MonitorTask {
+            config,
+            sink,
+            wine_session: session,
+            lock,
+            process_id,
+            kill: Arc::clone(&kill),
+        };
         tokio::spawn(task.run(child, listener, token, messages));
         Ok(MonitorProcess { incarnation, process_id, tree, queue, kill })
     }
@@ -214,7 +233,13 @@ struct MonitorTask {
 }
 
 impl MonitorTask {
-    async fn run(self, mut child: Child, listener: TcpListener, token: String, messages: mpsc::Receiver<ToMonitor>) {
+    async fn run(
+        self,
+        mut child: Child,
+        listener: TcpListener,
+        token: String,
+        messages: mpsc::Receiver<ToMonitor>,
+    ) {
         let started_at = self.config.clock.now();
         let exit = {
             let connection = self.run_connection(listener, &token, messages);
@@ -230,8 +255,13 @@ impl MonitorTask {
             }
         };
         let problem = self.wine_session.as_ref().and_then(WineSession::last_error);
-        let exit_text = problem.map_or(exit.text.clone(), |problem| format!("{}; Wine: {problem}", exit.text));
-        self.config.traces.on_monitor_exited(self.process_id, self.config.clock.wall_time_us(), &exit_text);
+        let exit_text =
+            problem.map_or(exit.text.clone(), |problem| format!("{}; Wine: {problem}", exit.text));
+        self.config.traces.on_monitor_exited(
+            self.process_id,
+            self.config.clock.wall_time_us(),
+            &exit_text,
+        );
         process_files::remove(&self.config.run_dir, self.process_id);
         self.lock.wait_until_gone(DESCENDANT_GRACE, &self.config.log).await;
         process_files::remove_stale(&self.config.run_dir);
@@ -255,8 +285,14 @@ impl MonitorTask {
     }
 
     /// Accepts the monitor's connection and exchanges messages until it ends. Returns the reason.
-    async fn run_connection(&self, listener: TcpListener, token: &str, messages: mpsc::Receiver<ToMonitor>) -> String {
-        let connected = self.config.clock.timeout(self.connect_timeout(), self.accept(&listener, token)).await;
+    async fn run_connection(
+        &self,
+        listener: TcpListener,
+        token: &str,
+        messages: mpsc::Receiver<ToMonitor>,
+    ) -> String {
+        let connected =
+            self.config.clock.timeout(self.connect_timeout(), self.accept(&listener, token)).await;
         drop(listener);
         let Some(stream) = connected else {
             self.kill.notify_one();
@@ -271,7 +307,9 @@ impl MonitorTask {
 
     /// Longer under Wine: the first monitor there waits for the Wine session to start.
     fn connect_timeout(&self) -> Duration {
-        self.wine_session.as_ref().map_or(CONNECT_TIMEOUT, |_| launch::SESSION_START_TIMEOUT + CONNECT_TIMEOUT)
+        self.wine_session
+            .as_ref()
+            .map_or(CONNECT_TIMEOUT, |_| launch::SESSION_START_TIMEOUT + CONNECT_TIMEOUT)
     }
 
     /// Waits for the one connection that knows the token.
@@ -291,7 +329,9 @@ impl MonitorTask {
                 }
             };
             match first {
-                Some(FromMonitor::Hello { version: protocol::VERSION, token: presented, .. }) if presented == token => {
+                Some(FromMonitor::Hello {
+                    version: protocol::VERSION, token: presented, ..
+                }) if presented == token => {
                     return stream;
                 }
                 _ if admission.count_rejection().is_none() => {}
@@ -300,11 +340,18 @@ impl MonitorTask {
                         "a monitor uses protocol version {version}, but this service uses {}",
                         protocol::VERSION
                     );
-                    self.config.log.error("RHS", format!("{text}; install the same version of both, and build resmon.exe again with `cargo xtask windows`"));
+                    self.config.log.error(
+                        "RHS",
+                        format!(
+                            "{text}; install the same version of both, and build resmon.exe again \
+                             with `cargo xtask windows`"
+                        ),
+                    );
                 }
-                _ => {
-                    self.config.log.warning("RHS", "an unknown process connected to the endpoint for a monitor".into())
-                }
+                _ => self.config.log.warning(
+                    "RHS",
+                    "an unknown process connected to the endpoint for a monitor".into(),
+                ),
             }
         }
     }
@@ -351,7 +398,8 @@ impl MonitorTask {
                     Err(error) => return error.to_string(),
                 }
             }
-            // There is no timeout, because the monitor may be at a breakpoint. `MAX_QUEUED_MESSAGES` bounds what piles up.
+            // There is no timeout, because the monitor may be at a breakpoint.
+            // `MAX_QUEUED_MESSAGES` bounds what piles up.
             if let Err(error) = writer.write_all(&frames).await {
                 return error.to_string();
             }
@@ -383,8 +431,12 @@ struct Exit {
 impl Exit {
     fn new(result: std::io::Result<ExitStatus>) -> Exit {
         use std::os::unix::process::ExitStatusExt;
-        let signal = result.as_ref().ok().and_then(ExitStatus::signal).and_then(Signal::from_named_raw);
-        Exit { is_deliberate: matches!(signal, Some(Signal::KILL | Signal::TERM)), text: describe_exit(result) }
+        let signal =
+            result.as_ref().ok().and_then(ExitStatus::signal).and_then(Signal::from_named_raw);
+        Exit {
+            is_deliberate: matches!(signal, Some(Signal::KILL | Signal::TERM)),
+            text: describe_exit(result),
+        }
     }
 }
 
@@ -394,7 +446,9 @@ fn describe_exit(result: std::io::Result<ExitStatus>) -> String {
     match result {
         Ok(status) => match (status.code(), status.signal()) {
             (Some(code), _) => format!("it ended with exit code {code}"),
-            (None, Some(signal)) => format!("it was ended by signal {signal}{}", signal_name(signal)),
+            (None, Some(signal)) => {
+                format!("it was ended by signal {signal}{}", signal_name(signal))
+            }
             (None, None) => "it ended".into(),
         },
         Err(error) => format!("it can no longer be watched: {error}"),
@@ -414,7 +468,11 @@ fn signal_name(signal: i32) -> &'static str {
 }
 
 /// Copies a process's output into the cluster log, line by line, until EOF.
-fn capture_output(config: &MonitorConfig, process_id: u32, output: Option<impl AsyncRead + Unpin + Send + 'static>) {
+fn capture_output(
+    config: &MonitorConfig,
+    process_id: u32,
+    output: Option<impl AsyncRead + Unpin + Send + 'static>,
+) {
     let Some(output) = output else { return };
     let (log, clock) = (config.log.clone(), config.clock);
     tokio::spawn(async move {
@@ -433,7 +491,10 @@ fn capture_output(config: &MonitorConfig, process_id: u32, output: Option<impl A
 }
 
 /// Calls `on_line` for each non-empty line; an overlong line is split.
-pub(crate) async fn for_each_line(mut output: impl AsyncRead + Unpin, mut on_line: impl FnMut(String)) {
+pub(crate) async fn for_each_line(
+    mut output: impl AsyncRead + Unpin,
+    mut on_line: impl FnMut(String),
+) {
     let mut buffer = [0; 1024];
     let mut line: Vec<u8> = Vec::new();
     let mut flush = |line: &mut Vec<u8>| {
@@ -480,6 +541,9 @@ mod tests {
         let signals = [Signal::KILL, Signal::TERM, Signal::SEGV, Signal::ABORT];
         assert_eq!(signals.map(signalled).map(is_deliberate), [true, true, false, false]);
         assert_eq!([3, 0].map(exited).map(is_deliberate), [false, false]);
-        assert_eq!(describe_exit(Ok(signalled(Signal::SEGV))), "it was ended by signal 11 (segmentation fault)");
+        assert_eq!(
+            describe_exit(Ok(signalled(Signal::SEGV))),
+            "it was ended by signal 11 (segmentation fault)"
+        );
     }
 }

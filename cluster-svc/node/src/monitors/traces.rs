@@ -1,9 +1,9 @@
 //! The traces of this node's resources, in a bounded buffer.
 //!
-//! Monitors send the records, so they outlive a monitor that crashes; they end with the service. Three limits apply.
-//! Health checks and control calls that succeed recur forever, so only the latest of each are kept and they do not
-//! displace the history. A resource has a limit of its own. And when the node's total is reached, the longest traces are
-//! shortened first.
+//! Monitors send the records, so they outlive a monitor that crashes; they end with the service.
+//! Three limits apply. Health checks and control calls that succeed recur forever, so only the
+//! latest of each are kept and they do not displace the history. A resource has a limit of its own.
+//! And when the node's total is reached, the longest traces are shortened first.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -28,7 +28,8 @@ pub struct StoredRecord {
     pub record: TraceRecord,
     /// The monitor.
     pub process_id: u32,
-    /// Grows with every record that this node adds or completes, also from one incarnation to the next.
+    /// Grows with every record that this node adds or completes, also from one incarnation to the
+    /// next.
     pub revision: u64,
 }
 
@@ -70,8 +71,14 @@ impl Traces {
     /// Ends the calls that were in progress in a monitor that has ended, for this reason.
     pub fn on_monitor_exited(&self, process_id: u32, now_us: u64, reason: &str) {
         let table = &mut *self.lock();
-        let of_monitor = table.by_resource.values_mut().flatten().filter(|stored| stored.process_id == process_id);
-        for stored in of_monitor.filter(|stored| stored.record.kind.is_span() && stored.record.outcome.is_none()) {
+        let of_monitor = table
+            .by_resource
+            .values_mut()
+            .flatten()
+            .filter(|stored| stored.process_id == process_id);
+        for stored in of_monitor
+            .filter(|stored| stored.record.kind.is_span() && stored.record.outcome.is_none())
+        {
             table.revision += 1;
             let duration_us = now_us.saturating_sub(stored.record.start_us);
             let result = format!("never returned; the monitor is gone: {reason}");
@@ -87,13 +94,19 @@ impl Traces {
         table.total = table.by_resource.values().map(VecDeque::len).sum();
     }
 
-    /// The records of a resource that were added or completed after a revision, and the current revision. A revision
-    /// from the future, as after the clock was set back, gives all.
+    /// The records of a resource that were added or completed after a revision, and the current
+    /// revision. A revision from the future, as after the clock was set back, gives all.
     #[must_use]
     pub fn read(&self, resource: Guid, after: u64) -> (Vec<StoredRecord>, u64) {
         let table = self.lock();
         let records = table.by_resource.get(&resource).into_iter().flatten();
-        (records.filter(|stored| stored.revision > after || after > table.revision).cloned().collect(), table.revision)
+        (
+            records
+                .filter(|stored| stored.revision > after || after > table.revision)
+                .cloned()
+                .collect(),
+            table.revision,
+        )
     }
 
     fn lock(&self) -> MutexGuard<'_, TraceTable> {
@@ -104,7 +117,9 @@ impl Traces {
 impl TraceTable {
     /// Frees a quarter of the buffer, so that this is seldom needed.
     fn shorten_longest(&mut self) {
-        let total_with = |limit: usize| self.by_resource.values().map(|trace| trace.len().min(limit)).sum::<usize>();
+        let total_with = |limit: usize| {
+            self.by_resource.values().map(|trace| trace.len().min(limit)).sum::<usize>()
+        };
         let limits: Vec<usize> = (1..=MAX_RESOURCE_RECORDS).collect();
         let limit = limits.partition_point(|limit| total_with(*limit) <= MAX_NODE_RECORDS / 4 * 3);
         self.total = total_with(limit);
@@ -117,8 +132,11 @@ impl TraceTable {
 
 fn insert(trace: &mut VecDeque<StoredRecord>, new: StoredRecord) {
     let recurring = recurring_call(&new.record);
-    let is_same = |old: &&mut StoredRecord| (old.process_id, old.record.number) == (new.process_id, new.record.number);
-    let beginning = if new.record.outcome.is_some() { trace.iter_mut().rev().find(is_same) } else { None };
+    let is_same = |old: &&mut StoredRecord| {
+        (old.process_id, old.record.number) == (new.process_id, new.record.number)
+    };
+    let beginning =
+        if new.record.outcome.is_some() { trace.iter_mut().rev().find(is_same) } else { None };
     match beginning {
         Some(beginning) => *beginning = new,
         None => {
@@ -140,17 +158,21 @@ fn insert(trace: &mut VecDeque<StoredRecord>, new: StoredRecord) {
 
 /// Which of the [`RECURRING_CALLS`] has succeeded, if that is what the record says.
 fn recurring_call(record: &TraceRecord) -> Option<usize> {
-    let has_succeeded = record.kind == TraceKind::EntryPoint && record.outcome.is_some() && record.level < Level::Error;
+    let has_succeeded = record.kind == TraceKind::EntryPoint
+        && record.outcome.is_some()
+        && record.level < Level::Error;
     has_succeeded.then(|| RECURRING_CALLS.iter().position(|name| *name == record.name)).flatten()
 }
 
-/// Removes a call with what happened inside of it, except for findings, workers and the library's complaints.
+/// Removes a call with what happened inside of it, except for findings, workers and the library's
+/// complaints.
 fn remove_call(trace: &mut VecDeque<StoredRecord>, (process_id, number): (u32, u64)) {
     let mut removed = vec![number];
     trace.retain(|StoredRecord { record, process_id: process, .. }| {
         let is_kept = matches!(record.kind, TraceKind::Finding | TraceKind::Worker)
             || (record.kind == TraceKind::Log && record.level >= Level::Warning);
-        let is_inside = record.number == number || record.parent.is_some_and(|parent| removed.contains(&parent));
+        let is_inside = record.number == number
+            || record.parent.is_some_and(|parent| removed.contains(&parent));
         let is_removed = *process == process_id && is_inside && !is_kept;
         if is_removed {
             removed.push(record.number);
@@ -205,9 +227,19 @@ mod tests {
     #[test]
     fn health_checks_do_not_displace_the_history() {
         let traces = Traces::new(0);
-        traces.add(7, vec![ended(1, 1, "Online"), TraceRecord { level: Level::Error, ..ended(1, 2, "IsAlive") }]);
+        traces.add(
+            7,
+            vec![
+                ended(1, 1, "Online"),
+                TraceRecord { level: Level::Error, ..ended(1, 2, "IsAlive") },
+            ],
+        );
         for number in (10..10_010).step_by(2) {
-            let inside = TraceRecord { kind: TraceKind::ApiCall, parent: Some(number), ..ended(1, number + 1, "Get") };
+            let inside = TraceRecord {
+                kind: TraceKind::ApiCall,
+                parent: Some(number),
+                ..ended(1, number + 1, "Get")
+            };
             traces.add(7, vec![begun(1, number, "IsAlive"), inside, ended(1, number, "IsAlive")]);
         }
         let latest = 10_010 - 2 * MAX_RECURRING_CALLS as u64..10_010;
@@ -224,6 +256,9 @@ mod tests {
         }
         let total: usize = (0..=60).map(|resource| numbers(&traces, resource, 0).len()).sum();
         assert!((MAX_NODE_RECORDS / 2..=MAX_NODE_RECORDS).contains(&total), "{total}");
-        assert_eq!((numbers(&traces, 0, 0), numbers(&traces, 1, 0).last()), (vec![1], Some(&3_000)));
+        assert_eq!(
+            (numbers(&traces, 0, 0), numbers(&traces, 1, 0).last()),
+            (vec![1], Some(&3_000))
+        );
     }
 }

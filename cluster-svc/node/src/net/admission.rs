@@ -27,7 +27,8 @@ impl Admitted {
         Admitted { permit: admission.admit(source, move || signal.notify_one()), evicted }
     }
 
-    /// Completes when the connection must be closed: it was evicted, or has not authenticated in time.
+    /// Completes when the connection must be closed: it was evicted, or has not authenticated in
+    /// time.
     pub async fn expired(&self) {
         let timed_out = async {
             tokio::time::sleep(self.permit.time_left().unwrap_or_default()).await;
@@ -56,8 +57,12 @@ impl Admitted {
 ///
 /// # Errors
 /// That of `accept`, after a pause; the caller may try again at once.
-pub(crate) async fn accept(listener: &TcpListener, admission: &Admission) -> io::Result<(TcpStream, Admitted)> {
-    // The connections accepted so far get to read what they were sent, before a new one can displace them.
+pub(crate) async fn accept(
+    listener: &TcpListener,
+    admission: &Admission,
+) -> io::Result<(TcpStream, Admitted)> {
+    // The connections accepted so far get to read what they were sent, before a new one can
+    // displace them.
     tokio::task::yield_now().await;
     match listener.accept().await {
         Ok((stream, peer)) => {

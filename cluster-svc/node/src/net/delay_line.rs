@@ -1,4 +1,5 @@
-//! The distance to another site, as a lab emulates it: what arrives on a connection is delayed, in order, or dropped.
+//! The distance to another site, as a lab emulates it: what arrives on a connection is delayed, in
+//! order, or dropped.
 
 use std::time::Duration;
 
@@ -6,10 +7,12 @@ use tokio::sync::mpsc;
 use tokio::time::Sleep;
 use wolfden_api::link::LinkQuality;
 
-/// How many messages may be on their way. Further ones are dropped, as by a router whose queue is full.
+/// How many messages may be on their way. Further ones are dropped, as by a router whose queue is
+/// full.
 const MAX_DELAYED: usize = 4096;
 
-/// Passes messages on to a receiver, each when its time has come. What is on its way still arrives after a drop.
+/// Passes messages on to a receiver, each when its time has come. What is on its way still arrives
+/// after a drop.
 pub(super) struct DelayLine<T> {
     queue: mpsc::Sender<(Sleep, T)>,
 }
@@ -31,8 +34,11 @@ impl<T: Send + 'static> DelayLine<T> {
     /// Sends a message over a link of this quality. Never waits.
     pub(super) fn send(&self, message: T, quality: LinkQuality) {
         if let Some(delay_ms) = quality.draw_delay_ms(&mut wolfden_os::random::u64) {
-            // A sleep counts from its creation, so the delays of consecutive messages do not add up.
-            drop(self.queue.try_send((tokio::time::sleep(Duration::from_millis(delay_ms)), message)));
+            // A sleep counts from its creation, so the delays of consecutive messages do not add
+            // up.
+            drop(
+                self.queue.try_send((tokio::time::sleep(Duration::from_millis(delay_ms)), message)),
+            );
         }
     }
 }
@@ -45,7 +51,9 @@ mod tests {
     async fn messages_arrive_in_order_after_one_latency() {
         let (sender, mut receiver) = mpsc::channel(8);
         let line = DelayLine::new(sender);
-        (0..3).for_each(|number| line.send(number, LinkQuality { latency_ms: 100, ..LinkQuality::default() }));
+        (0..3).for_each(|number| {
+            line.send(number, LinkQuality { latency_ms: 100, ..LinkQuality::default() })
+        });
         tokio::time::sleep(Duration::from_millis(90)).await;
         assert!(receiver.try_recv().is_err());
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -56,7 +64,9 @@ mod tests {
     async fn half_of_the_messages_are_lost() {
         let (sender, mut receiver) = mpsc::channel(8);
         let line = DelayLine::new(sender);
-        (0..4_000).for_each(|number| line.send(number, LinkQuality { loss_ppm: 500_000, ..LinkQuality::default() }));
+        (0..4_000).for_each(|number| {
+            line.send(number, LinkQuality { loss_ppm: 500_000, ..LinkQuality::default() })
+        });
         drop(line);
         let mut count = 0;
         while receiver.recv().await.is_some() {

@@ -1,5 +1,5 @@
-//! An outgoing connection to a peer: it tries the peer's candidate addresses, sends from a bounded queue, and
-//! reconnects with backoff.
+//! An outgoing connection to a peer: it tries the peer's candidate addresses, sends from a bounded
+//! queue, and reconnects with backoff.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,7 +21,8 @@ use crate::security::tls::{self, Connection};
 
 /// How long opening a connection may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// A peer that reads nothing for this long is disconnected: the queued frames are too old to be useful.
+/// A peer that reads nothing for this long is disconnected: the queued frames are too old to be
+/// useful.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The delay before the first retry; it doubles up to [`MAX_BACKOFF`].
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
@@ -29,9 +30,9 @@ const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Appended to the error when the peer does not share this node's secret.
-const REJOIN_HINT: &str = ". If one of the two was down when the cluster secret was rotated (`cluster rotate-secret`), or was evicted, \
-     stop it and rejoin it with `cluster node join TOKEN --rebuild`. Get the token from `cluster node token` on a \
-     member";
+const REJOIN_HINT: &str = ". If one of the two was down when the cluster secret was rotated \
+    (`cluster rotate-secret`), or was evicted, stop it and rejoin it with `cluster node join TOKEN \
+    --rebuild`. Get the token from `cluster node token` on a member";
 
 /// The task of one outgoing connection.
 pub(super) struct Dialer {
@@ -79,7 +80,9 @@ impl Dialer {
                     let result = self.send_frames(connection, &address).await;
                     self.set_connected(None);
                     let Err(error) = result else { return };
-                    self.context.log.info("NODE", format!("the connection to node {} ended: {error}", self.to));
+                    self.context
+                        .log
+                        .info("NODE", format!("the connection to node {} ended: {error}", self.to));
                 }
                 Err(error) => {
                     let mut text = error.to_string();
@@ -88,9 +91,10 @@ impl Dialer {
                     }
                     // Log each error once, not on every retry.
                     if logged_errors.get(&address) != Some(&text) {
-                        self.context
-                            .log
-                            .info("NODE", format!("node {} at {address} cannot be reached: {text}", self.to));
+                        self.context.log.info(
+                            "NODE",
+                            format!("node {} at {address} cannot be reached: {text}", self.to),
+                        );
                         logged_errors.insert(address, text);
                     }
                     attempt += 1;
@@ -114,7 +118,10 @@ impl Dialer {
 
     /// Writes queued frames until an error occurs. `Ok` means that the send queue was closed.
     async fn send_frames(&mut self, connection: Connection, address: &str) -> io::Result<()> {
-        let revoked = secret_rotation::wait_until_revoked(self.context.secrets.clone(), connection.secret.clone());
+        let revoked = secret_rotation::wait_until_revoked(
+            self.context.secrets.clone(),
+            connection.secret.clone(),
+        );
         tokio::pin!(revoked);
         let (mut reader, mut writer) = tokio::io::split(connection);
         let mut probe = [0; 1];
@@ -140,7 +147,8 @@ impl Dialer {
                     _ => return Err(io::Error::other("it sent unexpected data")),
                 },
                 () = &mut revoked => return Err(io::Error::other("the cluster secret was rotated; reconnecting")),
-                // A peer that is forgotten still gets what is queued: that is how it learns of its eviction.
+                // A peer that is forgotten still gets what is queued: that is how it learns of its
+                // eviction.
                 Ok(()) = self.addresses.changed() => {
                     if self.addresses.borrow_and_update().has_moved_from(address) {
                         return Err(io::Error::other("the node has moved"));
@@ -167,11 +175,13 @@ impl Dialer {
 
 /// Connects to a peer at this address and performs the handshake.
 async fn connect(context: &PeerContext, to: NodeId, address: &str) -> io::Result<Connection> {
-    // On loopback no packet is lost, so trying again gains nothing while the peer is busy with other handshakes.
+    // On loopback no packet is lost, so trying again gains nothing while the peer is busy with
+    // other handshakes.
     let is_loopback = address.parse().is_ok_and(|address: SocketAddr| address.ip().is_loopback());
     let timeout = if is_loopback { HANDSHAKE_TIMEOUT } else { CONNECT_TIMEOUT };
     let connecting = tokio::time::timeout(timeout, Connection::connect(address, &context.tls));
-    let mut connection = connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+    let mut connection =
+        connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     let identity = &context.identity;
     let hello = HandshakeRequest::Hello(Hello {
         cluster: identity.cluster_id(),
@@ -184,11 +194,17 @@ async fn connect(context: &PeerContext, to: NodeId, address: &str) -> io::Result
     });
     let secrets = context.secrets.borrow().clone();
     match cluster_secret::client_handshake(&mut connection, &secrets, &hello).await? {
-        HandshakeResponse::Welcome { incarnation } if context.table.accepts_incarnation(to, incarnation) => {
+        HandshakeResponse::Welcome { incarnation }
+            if context.table.accepts_incarnation(to, incarnation) =>
+        {
             Ok(connection)
         }
-        HandshakeResponse::Welcome { .. } => Err(io::Error::other("another incarnation of the node answers there")),
-        HandshakeResponse::Refused { reason, .. } => Err(io::Error::other(format!("it refused: {reason}"))),
+        HandshakeResponse::Welcome { .. } => {
+            Err(io::Error::other("another incarnation of the node answers there"))
+        }
+        HandshakeResponse::Refused { reason, .. } => {
+            Err(io::Error::other(format!("it refused: {reason}")))
+        }
         HandshakeResponse::Expelled(reason) => {
             context.table.set_expelled(reason.clone());
             Err(io::Error::other(format!("it refused: {reason}")))

@@ -1,8 +1,10 @@
-//! Joining: a new node contacts a member, its sponsor, and receives its ids and what it needs to reach the others.
+//! Joining: a new node contacts a member, its sponsor, and receives its ids and what it needs to
+//! reach the others.
 //!
-//! The sponsor proposes the newcomer to the cluster like any other change, so it takes a quorum. A member may ask
-//! again with an empty store (`--rebuild`), and another machine for its place (`--replace`; see [`JoinClaim`]). The node
-//! keeps its id and gets a new voter id, because its store has forgotten for whom it voted.
+//! The sponsor proposes the newcomer to the cluster like any other change, so it takes a quorum. A
+//! member may ask again with an empty store (`--rebuild`), and another machine for its place
+//! (`--replace`; see [`JoinClaim`]). The node keeps its id and gets a new voter id, because its
+//! store has forgotten for whom it voted.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -25,7 +27,8 @@ use crate::security::tls::{Connection, Tls};
 pub const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The delay between two rounds through all sponsors.
 const RETRY_DELAY: Duration = Duration::from_millis(300);
-/// How many rounds are made when all sponsors that respond have another secret and the rest are unreachable.
+/// How many rounds are made when all sponsors that respond have another secret and the rest are
+/// unreachable.
 const MAX_WRONG_SECRET_ROUNDS: u32 = 10;
 /// Timeout of a request to one sponsor.
 const SPONSOR_TIMEOUT: Duration = Duration::from_secs(5);
@@ -54,8 +57,9 @@ pub enum JoinError {
     Refused { sponsor: String, reason: String },
     /// Every address has a listener, but none knows the secret.
     #[error(
-        "no node at {} accepts this node's secret; use the addresses and the secret of the same cluster. If the \
-         secret has been rotated, run `cluster node token` on a member to get a new join token",
+        "no node at {} accepts this node's secret; use the addresses and the secret of the same \
+         cluster. If the secret has been rotated, run `cluster node token` on a member to get a \
+         new join token",
         .sponsors.join(", ")
     )]
     WrongSecret {
@@ -64,8 +68,8 @@ pub enum JoinError {
     },
     /// No sponsor admitted the node in time.
     #[error(
-        "no member admitted this node within {} s; last answers: {}. Start one of the named nodes, and check that its \
-         cluster has quorum",
+        "no member admitted this node within {} s; last answers: {}. Start one of the named nodes, \
+         and check that its cluster has quorum",
         JOIN_TIMEOUT.as_secs(),
         format_responses(.last_responses)
     )]
@@ -79,12 +83,19 @@ fn format_responses(responses: &[(String, String)]) -> String {
     if responses.is_empty() {
         return "none came".into();
     }
-    responses.iter().map(|(sponsor, response)| format!("{sponsor}: {response}")).collect::<Vec<_>>().join("; ")
+    responses
+        .iter()
+        .map(|(sponsor, response)| format!("{sponsor}: {response}"))
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 /// A name that no node may have.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{name:?} is not a valid node name; use 1 to {MAX_NAME_CHARS} letters, digits, hyphens and underscores")]
+#[error(
+    "{name:?} is not a valid node name; use 1 to {MAX_NAME_CHARS} letters, digits, hyphens and \
+     underscores"
+)]
 pub struct NodeNameError {
     pub name: String,
 }
@@ -94,7 +105,10 @@ pub struct NodeNameError {
 enum AddressError {
     #[error("{0:?} is not an address; write it as 127.0.0.1:PORT")]
     Malformed(String),
-    #[error("{0} is not an address that other nodes can connect to; specify one of this computer's addresses")]
+    #[error(
+        "{0} is not an address that other nodes can connect to; specify one of this computer's \
+         addresses"
+    )]
     Unspecified(SocketAddr),
     #[error("{0} is not on a loopback interface; this cluster's nodes listen only on loopback")]
     NotLoopback(SocketAddr),
@@ -122,7 +136,8 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
                         return Err(JoinError::Refused { sponsor: sponsor.clone(), reason });
                     }
                     Ok(
-                        HandshakeResponse::Refused { reason, is_temporary: true } | HandshakeResponse::Expelled(reason),
+                        HandshakeResponse::Refused { reason, is_temporary: true }
+                        | HandshakeResponse::Expelled(reason),
                     ) => reason,
                     Ok(
                         HandshakeResponse::Welcome { .. }
@@ -130,10 +145,17 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
                         | HandshakeResponse::ClusterStopped,
                     ) => "it sent an unexpected answer".to_owned(),
                     Err(error @ HandshakeError::OtherFormat(_)) => {
-                        return Err(JoinError::Refused { sponsor: sponsor.clone(), reason: error.to_string() });
+                        return Err(JoinError::Refused {
+                            sponsor: sponsor.clone(),
+                            reason: error.to_string(),
+                        });
                     }
                     Err(error) => {
-                        *(if error.is_wrong_secret() { &mut wrong_secret } else { &mut unreachable }) += 1;
+                        *(if error.is_wrong_secret() {
+                            &mut wrong_secret
+                        } else {
+                            &mut unreachable
+                        }) += 1;
                         error.to_string()
                     }
                 };
@@ -149,17 +171,28 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
     match tokio::time::timeout(JOIN_TIMEOUT, rounds).await {
         Ok(result) => result,
         Err(_) => {
-            let last_responses = last_responses.into_iter().map(|(sponsor, response)| (sponsor.to_owned(), response));
+            let last_responses = last_responses
+                .into_iter()
+                .map(|(sponsor, response)| (sponsor.to_owned(), response));
             Err(JoinError::TimedOut { last_responses: last_responses.collect() })
         }
     }
 }
 
-async fn request_join(sponsor: &str, request: JoinRequest<'_>, tls: &Tls) -> Result<HandshakeResponse, HandshakeError> {
+async fn request_join(
+    sponsor: &str,
+    request: JoinRequest<'_>,
+    tls: &Tls,
+) -> Result<HandshakeResponse, HandshakeError> {
     let exchange = async {
         let mut connection = Connection::connect(sponsor, tls).await?;
         let JoinRequest { name, address, secrets, claim, former_cluster } = request;
-        let join = HandshakeRequest::Join { name: name.to_owned(), address: address.to_owned(), claim, former_cluster };
+        let join = HandshakeRequest::Join {
+            name: name.to_owned(),
+            address: address.to_owned(),
+            claim,
+            former_cluster,
+        };
         cluster_secret::client_handshake(&mut connection, secrets, &join).await
     };
     let timed_out = || HandshakeError::Io(std::io::ErrorKind::TimedOut.into());
@@ -175,14 +208,18 @@ pub(super) async fn handle_join_request(
     claim: JoinClaim,
 ) -> HandshakeResponse {
     let identity = &context.identity;
-    let refused = |reason: String, is_temporary| HandshakeResponse::Refused { reason, is_temporary };
+    let refused =
+        |reason: String, is_temporary| HandshakeResponse::Refused { reason, is_temporary };
     if let Err(error) = check_node_name(&name) {
         return refused(error.to_string(), false);
     }
     if let Err(error) = check_address(&address, &identity.address) {
         return refused(error.to_string(), false);
     }
-    let (node, voter) = match handle.submit(NodeCommand::JoinNode { name, address, claim }.into()).await {
+    let (node, voter) = match handle
+        .submit(NodeCommand::JoinNode { name, address, claim }.into())
+        .await
+    {
         Ok(CommandOutput::Node { node, voter }) => (node, voter),
         Ok(CommandOutput::Done | CommandOutput::Pending | CommandOutput::Imported(_)) => {
             return refused("the sponsor did not understand its own cluster's answer".into(), true);
@@ -192,7 +229,9 @@ pub(super) async fn handle_join_request(
             let is_temporary = match &error {
                 RequestError::Unknown(_) => true,
                 // The previous incarnation of a rejoining node may still count as up for a moment.
-                RequestError::Refused(refusal) if refusal.code == win32::ERROR_CLUSTER_NODE_EXISTS => {
+                RequestError::Refused(refusal)
+                    if refusal.code == win32::ERROR_CLUSTER_NODE_EXISTS =>
+                {
                     claim != JoinClaim::New
                 }
                 RequestError::Refused(refusal) if is_long_wait(refusal) => false,
@@ -247,13 +286,16 @@ pub fn check_node_name(name: &str) -> Result<(), NodeNameError> {
     Ok(())
 }
 
-/// Validates a joining node's address. Either all nodes of a cluster use loopback addresses, or none does.
+/// Validates a joining node's address. Either all nodes of a cluster use loopback addresses, or
+/// none does.
 fn check_address(address: &str, own_address: &str) -> Result<(), AddressError> {
-    let address: SocketAddr = address.parse().map_err(|_| AddressError::Malformed(address.to_owned()))?;
+    let address: SocketAddr =
+        address.parse().map_err(|_| AddressError::Malformed(address.to_owned()))?;
     if address.port() == 0 || address.ip().is_unspecified() {
         return Err(AddressError::Unspecified(address));
     }
-    let is_loopback_cluster = own_address.parse::<SocketAddr>().is_ok_and(|own| own.ip().is_loopback());
+    let is_loopback_cluster =
+        own_address.parse::<SocketAddr>().is_ok_and(|own| own.ip().is_loopback());
     match (is_loopback_cluster, address.ip().is_loopback()) {
         (true, false) => Err(AddressError::NotLoopback(address)),
         (false, true) => Err(AddressError::Loopback(address)),
@@ -273,14 +315,21 @@ mod tests {
         }
         for bad in ["", "a\\b", "a234567890123456"] {
             assert!(
-                check_node_name(bad).is_err_and(|error| error.to_string().contains("not a valid node name")),
+                check_node_name(bad)
+                    .is_err_and(|error| error.to_string().contains("not a valid node name")),
                 "{bad}"
             );
         }
         let (lab, network) = ("127.0.0.1:1", "10.0.0.1:3343");
         let check = |address: &str, own_address: &str, expected: &str| {
-            let problem = check_address(address, own_address).err().map(|error| error.to_string()).unwrap_or_default();
-            assert!(problem.contains(expected) && problem.is_empty() == expected.is_empty(), "{address}: {problem}");
+            let problem = check_address(address, own_address)
+                .err()
+                .map(|error| error.to_string())
+                .unwrap_or_default();
+            assert!(
+                problem.contains(expected) && problem.is_empty() == expected.is_empty(),
+                "{address}: {problem}"
+            );
         };
         check("127.0.0.1:5", lab, "");
         check("[::1]:5", lab, "");

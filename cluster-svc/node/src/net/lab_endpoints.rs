@@ -1,5 +1,6 @@
-//! The lab's endpoints on a node, which cut and restore its links, cables and storage path, and report the configured sites.
-//! They are behind the REST API's guard and exist only on nodes in a lab.
+//! The lab's endpoints on a node, which cut and restore its links, cables and storage path, and
+//! report the configured sites. They are behind the REST API's guard and exist only on nodes in a
+//! lab.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -139,14 +140,23 @@ async fn cut_storage(State(state): State<LabEndpointState>, body: axum::body::By
     match state.storage.set_cut(request.cut).and_then(|()| mounts.set_cut(request.cut)) {
         Ok(()) => StatusCode::NO_CONTENT.into_response(),
         Err(error) => {
-            let text =
-                format!("the storage path was not changed: {error}; check the permissions of the node's directory");
-            error_response(StatusCode::INTERNAL_SERVER_ERROR, win32::ERROR_ACCESS_DENIED, "ERROR_ACCESS_DENIED", &text)
+            let text = format!(
+                "the storage path was not changed: {error}; check the permissions of the node's \
+                 directory"
+            );
+            error_response(
+                StatusCode::INTERNAL_SERVER_ERROR,
+                win32::ERROR_ACCESS_DENIED,
+                "ERROR_ACCESS_DENIED",
+                &text,
+            )
         }
     }
 }
 
-async fn configured_sites(State(state): State<LabEndpointState>) -> Result<Json<ConfiguredSites>, StatusCode> {
+async fn configured_sites(
+    State(state): State<LabEndpointState>,
+) -> Result<Json<ConfiguredSites>, StatusCode> {
     let cluster = state.handle.state().await.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?;
     let nodes = cluster
         .nodes
@@ -160,7 +170,12 @@ async fn configured_sites(State(state): State<LabEndpointState>) -> Result<Json<
 fn parse_body<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
     serde_json::from_slice(body).map_err(|error| {
         let text = format!("invalid request: {error}");
-        Box::new(error_response(StatusCode::BAD_REQUEST, win32::ERROR_INVALID_DATA, "ERROR_INVALID_DATA", &text))
+        Box::new(error_response(
+            StatusCode::BAD_REQUEST,
+            win32::ERROR_INVALID_DATA,
+            "ERROR_INVALID_DATA",
+            &text,
+        ))
     })
 }
 

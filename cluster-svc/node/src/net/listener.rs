@@ -1,9 +1,10 @@
 //! Incoming connections from members, joining nodes and unknown callers.
 //!
-//! A caller is untrusted until it proves that it knows the cluster secret ([`crate::security::cluster_secret`]). Untrusted callers get a
-//! few slots and a short timeout; when the slots are full the oldest is evicted, so idle connections cannot lock a
-//! member out. Members' messages go to the node's task through its bounded inbox: a slow node only puts backpressure on
-//! its peers' sockets.
+//! A caller is untrusted until it proves that it knows the cluster secret
+//! ([`crate::security::cluster_secret`]). Untrusted callers get a few slots and a short timeout;
+//! when the slots are full the oldest is evicted, so idle connections cannot lock a member out.
+//! Members' messages go to the node's task through its bounded inbox: a slow node only puts
+//! backpressure on its peers' sockets.
 
 use std::io;
 use std::sync::Arc;
@@ -46,12 +47,15 @@ pub(crate) async fn listen(
 ) {
     let serve_connection = {
         let context = context.clone();
-        move |stream, first, admitted| serve(stream, first, context.clone(), inbox.clone(), handle.clone(), admitted)
+        move |stream, first, admitted| {
+            serve(stream, first, context.clone(), inbox.clone(), handle.clone(), admitted)
+        }
     };
     accept_authenticated(listener, context, serve_connection).await;
 }
 
-/// Takes connections for ever, and runs `serve` in a task of its own for each caller that knows the cluster secret.
+/// Takes connections for ever, and runs `serve` in a task of its own for each caller that knows the
+/// cluster secret.
 pub(super) async fn accept_authenticated<F: Future<Output = ()> + Send + 'static>(
     listener: TcpListener,
     context: PeerContext,
@@ -72,12 +76,16 @@ pub(super) async fn accept_authenticated<F: Future<Output = ()> + Send + 'static
             let result = admitted.handshake(authenticate(stream, &context)).await;
             match result.unwrap_or_else(|| Err(io::Error::other("it did not identify itself"))) {
                 Ok(Some((stream, first))) => serve(stream, first, admitted).await,
-                Ok(None) => {
-                    context.log.info("NODE", "a node with a valid join token was sent the cluster secret".into())
-                }
+                Ok(None) => context.log.info(
+                    "NODE",
+                    "a node with a valid join token was sent the cluster secret".into(),
+                ),
                 Err(reason) => {
                     if let Some(count) = admission.count_rejection() {
-                        context.log.info("NODE", format!("a connection was rejected ({count} so far): {reason}"));
+                        context.log.info(
+                            "NODE",
+                            format!("a connection was rejected ({count} so far): {reason}"),
+                        );
                     }
                 }
             }
@@ -85,8 +93,12 @@ pub(super) async fn accept_authenticated<F: Future<Output = ()> + Send + 'static
     }
 }
 
-/// Authenticates an incoming connection. `None`: it presented a valid join token and has been sent the secret.
-async fn authenticate(stream: TcpStream, context: &PeerContext) -> io::Result<Option<(Connection, HandshakeRequest)>> {
+/// Authenticates an incoming connection. `None`: it presented a valid join token and has been sent
+/// the secret.
+async fn authenticate(
+    stream: TcpStream,
+    context: &PeerContext,
+) -> io::Result<Option<(Connection, HandshakeRequest)>> {
     let secrets = context.secrets.borrow().clone();
     let (mut connection, is_node) = Connection::accept(stream, &context.tls).await?;
     if !is_node {
@@ -94,7 +106,9 @@ async fn authenticate(stream: TcpStream, context: &PeerContext) -> io::Result<Op
         if context.table.expelled().is_some() {
             return Err(io::Error::other("it wants to join, and this node is no longer a member"));
         }
-        return join_token::admit(connection, &secrets.current, Clock::start().wall_time()).await.map(|()| None);
+        return join_token::admit(connection, &secrets.current, Clock::start().wall_time())
+            .await
+            .map(|()| None);
     }
     let first = cluster_secret::server_handshake(&mut connection, &secrets).await?;
     Ok(Some((connection, first)))
@@ -111,13 +125,16 @@ async fn serve(
 ) {
     let log = context.log.clone();
     if let Err(refused) = admitted.permit.assign(NODES) {
-        return log.warning("NODE", format!("a connection from another node was refused: {refused}"));
+        return log
+            .warning("NODE", format!("a connection from another node was refused: {refused}"));
     }
     let result = match first {
         HandshakeRequest::Hello(hello) => serve_member(stream, hello, context, inbox, handle).await,
         HandshakeRequest::Join { name, address, claim, former_cluster } => {
             let claim = match claim {
-                JoinClaim::Returning { .. } if former_cluster != Some(context.identity.cluster_id()) => {
+                JoinClaim::Returning { .. }
+                    if former_cluster != Some(context.identity.cluster_id()) =>
+                {
                     JoinClaim::Returning { voter: None }
                 }
                 JoinClaim::New | JoinClaim::Returning { .. } | JoinClaim::Replacing => claim,
@@ -126,9 +143,15 @@ async fn serve(
             send_response(stream, &response).await.map(drop)
         }
         HandshakeRequest::Start(request) => {
-            let response = start_request::answer_while_running(&request, &context.identity, &handle).await;
+            let response =
+                start_request::answer_while_running(&request, &context.identity, &handle).await;
             let sent = send_response(stream, &response).await.map(drop);
-            if sent.is_ok() && matches!(response, HandshakeResponse::Start { outcome: StartOutcome::Started, .. }) {
+            if sent.is_ok()
+                && matches!(
+                    response,
+                    HandshakeResponse::Start { outcome: StartOutcome::Started, .. }
+                )
+            {
                 // Ignored if the node has stopped.
                 let _ = inbox.send(Input::Restart(request.mode)).await;
             }
@@ -140,7 +163,10 @@ async fn serve(
     }
 }
 
-pub(super) async fn send_response(mut stream: Connection, response: &HandshakeResponse) -> io::Result<Connection> {
+pub(super) async fn send_response(
+    mut stream: Connection,
+    response: &HandshakeResponse,
+) -> io::Result<Connection> {
     stream.write_all(&wire::encode(response)?).await?;
     stream.flush().await?;
     Ok(stream)
@@ -156,8 +182,9 @@ async fn serve_member(
     let Hello { from, voter, lineage, .. } = hello;
     let local_ip = stream.local_addr.ip();
     let accepted = accept_hello(&hello, &context);
-    let expelled =
-        handle.read(move |engine, _| expulsion_reason(engine.state(), engine.config().lineage, from, voter, lineage));
+    let expelled = handle.read(move |engine, _| {
+        expulsion_reason(engine.state(), engine.config().lineage, from, voter, lineage)
+    });
     // A machine that was replaced is told so, although its successor is connected under its number.
     if matches!(accepted, Ok(_) | Err(HelloError::OtherIncarnationConnected(_)))
         && let Ok(Some(reason)) = expelled.await
@@ -168,17 +195,24 @@ async fn serve_member(
     let _guard = match accepted {
         Ok(guard) => guard,
         Err(reason) => {
-            send_response(stream, &HandshakeResponse::Refused { reason: reason.to_string(), is_temporary: false })
-                .await?;
+            send_response(
+                stream,
+                &HandshakeResponse::Refused { reason: reason.to_string(), is_temporary: false },
+            )
+            .await?;
             return Err(io::Error::other(format!("refused node {from}: {reason}")));
         }
     };
-    let stream =
-        send_response(stream, &HandshakeResponse::Welcome { incarnation: context.identity.incarnation }).await?;
+    let stream = send_response(
+        stream,
+        &HandshakeResponse::Welcome { incarnation: context.identity.incarnation },
+    )
+    .await?;
     if inbox.send(Input::PeerConnected { from, address: hello.address }).await.is_err() {
         return Ok(());
     }
-    let revoked = secret_rotation::wait_until_revoked(context.secrets.clone(), stream.secret.clone());
+    let revoked =
+        secret_rotation::wait_until_revoked(context.secrets.clone(), stream.secret.clone());
     tokio::pin!(revoked);
     let mut stream = tokio::io::BufReader::new(stream);
     let mut delay_line = None;
@@ -212,8 +246,8 @@ enum HelloError {
     #[error("it expects node {wanted}, but this is node {own}; its address book is out of date")]
     WrongRecipient { wanted: NodeId, own: NodeId },
     #[error(
-        "node {0} is already connected from another instance of its service; if this persists, one instance is \
-         running on a copy of the other's folder: stop it, and start it with --as-copy"
+        "node {0} is already connected from another instance of its service; if this persists, one \
+         instance is running on a copy of the other's folder: stop it, and start it with --as-copy"
     )]
     OtherIncarnationConnected(NodeId),
 }
@@ -233,9 +267,9 @@ fn accept_hello(hello: &Hello, context: &PeerContext) -> Result<ConnectionGuard,
 
 /// Why the connecting node is no longer a member, if that is certain.
 ///
-/// An unknown node may have joined a moment ago, in a log entry that this node has not seen. But voter ids only grow
-/// and are never reused: an id that was already assigned and belongs to no node is a former member's. A node of another
-/// lineage is left to the engines.
+/// An unknown node may have joined a moment ago, in a log entry that this node has not seen. But
+/// voter ids only grow and are never reused: an id that was already assigned and belongs to no node
+/// is a former member's. A node of another lineage is left to the engines.
 fn expulsion_reason(
     state: &ClusterState,
     own_lineage: Lineage,
@@ -247,16 +281,22 @@ fn expulsion_reason(
         return None;
     }
     let is_on_network = state.nodes.values().any(|node| {
-        node.config.address.parse::<std::net::SocketAddr>().is_ok_and(|address| !address.ip().is_loopback())
+        node.config
+            .address
+            .parse::<std::net::SocketAddr>()
+            .is_ok_and(|address| !address.ip().is_loopback())
     });
     let remedy = match is_on_network {
-        true => "to become a member again stop its service and run `cluster node join TOKEN --rebuild`",
+        true => {
+            "to become a member again stop its service and run `cluster node join TOKEN --rebuild`"
+        }
         false => "to become a member again start it with --rebuild --join ADDRESS of a member",
     };
     match state.nodes.get(&from) {
         None => Some(format!("node {from} was evicted from this cluster; {remedy}")),
         Some(node) if node.voter.0 > voter.0 => Some(format!(
-            "node {from} was replaced, or joined again with another store since; stop this one, or {remedy}"
+            "node {from} was replaced, or joined again with another store since; stop this one, or \
+             {remedy}"
         )),
         Some(_) => None,
     }

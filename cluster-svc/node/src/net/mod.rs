@@ -1,5 +1,5 @@
-//! Networking between nodes: the wire format, outgoing and incoming connections, joining, and the lab's fault
-//! endpoints.
+//! Networking between nodes: the wire format, outgoing and incoming connections, joining, and the
+//! lab's fault endpoints.
 
 pub mod admission;
 mod delay_line;

@@ -1,8 +1,9 @@
-//! Outgoing connections to the other nodes, and what is known about their services. Incoming ones are in `listener`.
+//! Outgoing connections to the other nodes, and what is known about their services. Incoming ones
+//! are in `listener`.
 //!
-//! The node's task hands a message to [`Peers::send_message`] and goes on; a frame that cannot be sent now is dropped, because
-//! the engines are designed for lost messages, not late ones. Each connection has a task and a bounded queue, and
-//! reconnects with backoff.
+//! The node's task hands a message to [`Peers::send_message`] and goes on; a frame that cannot be
+//! sent now is dropped, because the engines are designed for lost messages, not late ones. Each
+//! connection has a task and a bounded queue, and reconnects with backoff.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -73,7 +74,11 @@ impl PeerTable {
     /// The status of each known node, for clients.
     pub(crate) fn statuses(&self) -> BTreeMap<NodeId, PeerStatus> {
         let entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
-        entries.iter().filter(|(_, entry)| entry.is_known).map(|(node, entry)| (*node, entry.status.clone())).collect()
+        entries
+            .iter()
+            .filter(|(_, entry)| entry.is_known)
+            .map(|(node, entry)| (*node, entry.status.clone()))
+            .collect()
     }
 
     /// Sets the faults of the link to a node, or only of its traffic through one local address.
@@ -105,7 +110,8 @@ impl PeerTable {
     pub(crate) fn apply_gossip(&self, node: NodeId, gossip: Gossip) -> bool {
         self.with_entry(node, |entry| {
             let connected = entry.status.connected;
-            let Gossip { process_id, api_address, monitors, peer_addresses: _, witness: _ } = gossip;
+            let Gossip { process_id, api_address, monitors, peer_addresses: _, witness: _ } =
+                gossip;
             let monitors = Arc::new(monitors.into_iter().collect());
             let status = PeerStatus { process_id, api_address, monitors, connected };
             let has_changed = entry.status != status || !entry.is_known;
@@ -160,9 +166,14 @@ impl PeerTable {
         })
     }
 
-    /// Registers an incoming connection. `None` while another incarnation of that node is connected: a dead process has
-    /// no connections, so there must be two live ones, and the first wins.
-    pub(super) fn register_incoming(self: &Arc<Self>, node: NodeId, incarnation: u64) -> Option<ConnectionGuard> {
+    /// Registers an incoming connection. `None` while another incarnation of that node is
+    /// connected: a dead process has no connections, so there must be two live ones, and the first
+    /// wins.
+    pub(super) fn register_incoming(
+        self: &Arc<Self>,
+        node: NodeId,
+        incarnation: u64,
+    ) -> Option<ConnectionGuard> {
         self.with_entry(node, |entry| {
             if entry.incarnation != incarnation {
                 if entry.connection_count > 0 {
@@ -177,7 +188,9 @@ impl PeerTable {
 
     /// False while a different incarnation of the node is connected.
     pub(super) fn accepts_incarnation(&self, node: NodeId, incarnation: u64) -> bool {
-        self.with_entry(node, |entry| entry.connection_count == 0 || entry.incarnation == incarnation)
+        self.with_entry(node, |entry| {
+            entry.connection_count == 0 || entry.incarnation == incarnation
+        })
     }
 
     pub(super) fn set_connected_address(&self, node: NodeId, address: Option<&str>) {
@@ -190,7 +203,10 @@ impl PeerTable {
     /// The addresses at which peers are currently reached, for gossip.
     pub(crate) fn connected_addresses(&self) -> BTreeMap<NodeId, String> {
         let entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
-        entries.iter().filter_map(|(node, entry)| Some((*node, entry.connected_address.clone()?))).collect()
+        entries
+            .iter()
+            .filter_map(|(node, entry)| Some((*node, entry.connected_address.clone()?)))
+            .collect()
     }
 }
 
@@ -203,7 +219,9 @@ pub(super) struct ConnectionGuard {
 impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         // An evicted node is forgotten with its connections.
-        self.table.with_entry(self.node, |entry| entry.connection_count = entry.connection_count.saturating_sub(1));
+        self.table.with_entry(self.node, |entry| {
+            entry.connection_count = entry.connection_count.saturating_sub(1)
+        });
     }
 }
 
@@ -250,7 +268,8 @@ impl Peers {
     /// Creates the peer set without any connections; [`Peers::add_address`] opens them.
     #[must_use]
     pub fn new(context: PeerContext) -> Peers {
-        let (connections, secondary_connections, own_addresses) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let (connections, secondary_connections, own_addresses) =
+            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         Peers {
             context,
             connections,
@@ -261,7 +280,8 @@ impl Peers {
         }
     }
 
-    /// Adds a reported address for a node. The first starts its connection; later ones are alternatives to try.
+    /// Adds a reported address for a node. The first starts its connection; later ones are
+    /// alternatives to try.
     pub fn add_address(&mut self, node: NodeId, address: &str) {
         self.update(node, |addresses| addresses.add_candidate(address));
     }
@@ -286,18 +306,26 @@ impl Peers {
         }
     }
 
-    /// Tracks each node's addresses across multiple networks. All of a node's addresses use the same port.
+    /// Tracks each node's addresses across multiple networks. All of a node's addresses use the
+    /// same port.
     pub fn sync_networks(&mut self, state: &ClusterState) {
         if state.config.networks.len() < 2 {
             return;
         }
         let me = self.context.identity.node;
-        let address_of =
-            |network: &Network, node: NodeId| network.interfaces.get(&node)?.address.parse::<IpAddr>().ok();
+        let address_of = |network: &Network, node: NodeId| {
+            network.interfaces.get(&node)?.address.parse::<IpAddr>().ok()
+        };
         for node in state.nodes.values().filter(|node| node.id != me) {
             let Ok(primary) = node.config.address.parse::<SocketAddr>() else { continue };
-            if !state.config.networks.iter().any(|network| address_of(network, node.id) == Some(primary.ip())) {
-                // The node has new addresses, and can report its interfaces only over the primary one.
+            if !state
+                .config
+                .networks
+                .iter()
+                .any(|network| address_of(network, node.id) == Some(primary.ip()))
+            {
+                // The node has new addresses, and can report its interfaces only over the primary
+                // one.
                 self.secondary_connections.retain(|(other, _), _| *other != node.id);
                 continue;
             }
@@ -308,7 +336,11 @@ impl Peers {
                 if primary.ip() == host {
                     self.secondary_connections.remove(&(node.id, route.remote.id));
                 } else {
-                    self.add_secondary_address(node.id, route.remote.id, SocketAddr::new(host, primary.port()));
+                    self.add_secondary_address(
+                        node.id,
+                        route.remote.id,
+                        SocketAddr::new(host, primary.port()),
+                    );
                 }
             }
         }
@@ -350,8 +382,8 @@ impl Peers {
         outgoing
     }
 
-    /// Writes what is queued, and closes the connections. A leader's last frames tell the others that the cluster has
-    /// stopped.
+    /// Writes what is queued, and closes the connections. A leader's last frames tell the others
+    /// that the cluster has stopped.
     pub async fn close(self) {
         let all = self.connections.into_values().chain(self.secondary_connections.into_values());
         // A dialer ends at the end of its queue.
@@ -374,7 +406,9 @@ impl Peers {
     /// The first address to try.
     #[must_use]
     pub fn address(&self, node: NodeId) -> Option<String> {
-        self.connections.get(&node).map(|outgoing| outgoing.addresses.borrow().for_attempt(0).0.to_owned())
+        self.connections
+            .get(&node)
+            .map(|outgoing| outgoing.addresses.borrow().for_attempt(0).0.to_owned())
     }
 
     /// Forgets a former member.
@@ -390,42 +424,60 @@ impl Peers {
     pub fn send_message(&self, to: NodeId, message: PeerMessage) {
         let route = message.network;
         let local_ip = route.and_then(|route| self.own_addresses.get(&(to, route))).copied();
-        let route =
-            route.and_then(|route| self.secondary_connections.get(&(to, route))).or_else(|| self.connections.get(&to));
+        let route = route
+            .and_then(|route| self.secondary_connections.get(&(to, route)))
+            .or_else(|| self.connections.get(&to));
         self.send_via(to, route, local_ip, &Frame::Engine(message));
     }
 
     /// `local_ip`: the local address whose link faults apply; by default the primary one.
-    fn send_via(&self, to: NodeId, route: Option<&Outgoing>, local_ip: Option<IpAddr>, frame: &Frame) {
+    fn send_via(
+        &self,
+        to: NodeId,
+        route: Option<&Outgoing>,
+        local_ip: Option<IpAddr>,
+        frame: &Frame,
+    ) {
         let Some(outgoing) = route else { return };
         if !self.can_send(to, outgoing, local_ip) {
             return;
         }
         match wire::encode(frame) {
             Ok(bytes) => drop(outgoing.enqueue(bytes)),
-            Err(error) => self.context.log.warning("NODE", format!("a message to node {to} was not sent: {error}")),
+            Err(error) => self
+                .context
+                .log
+                .warning("NODE", format!("a message to node {to} was not sent: {error}")),
         }
     }
 
     fn can_send(&self, to: NodeId, outgoing: &Outgoing, local_ip: Option<IpAddr>) -> bool {
-        let primary_ip =
-            || self.context.identity.address.parse::<SocketAddr>().map_or(IpAddr::from([127, 0, 0, 1]), |a| a.ip());
+        let primary_ip = || {
+            self.context
+                .identity
+                .address
+                .parse::<SocketAddr>()
+                .map_or(IpAddr::from([127, 0, 0, 1]), |a| a.ip())
+        };
         outgoing.is_open.load(Ordering::Acquire)
             && !self.context.table.link(to, local_ip.unwrap_or_else(primary_ip)).outgoing_cut
             && outgoing.queued_bytes.load(Ordering::Acquire) < MAX_QUEUED_BYTES
     }
 
-    /// Sends this node's gossip to every node that does not have it yet, and again to one of the others. Sending it to
-    /// all each time would dominate the traffic of a large cluster.
+    /// Sends this node's gossip to every node that does not have it yet, and again to one of the
+    /// others. Sending it to all each time would dominate the traffic of a large cluster.
     pub fn broadcast_gossip(&mut self, gossip: Gossip) {
         if self.last_gossip != gossip {
-            self.connections.values().for_each(|outgoing| outgoing.has_sent_gossip.store(false, Ordering::Release));
+            self.connections
+                .values()
+                .for_each(|outgoing| outgoing.has_sent_gossip.store(false, Ordering::Release));
             self.last_gossip = gossip.clone();
         }
         self.gossip_cursor = (self.gossip_cursor + 1) % self.connections.len().max(1);
         let Ok(bytes) = wire::encode(&Frame::Gossip(gossip)) else { return };
         for (index, (to, outgoing)) in self.connections.iter().enumerate() {
-            let is_due = index == self.gossip_cursor || !outgoing.has_sent_gossip.load(Ordering::Acquire);
+            let is_due =
+                index == self.gossip_cursor || !outgoing.has_sent_gossip.load(Ordering::Acquire);
             if is_due && self.can_send(*to, outgoing, None) {
                 outgoing.has_sent_gossip.store(outgoing.enqueue(bytes.clone()), Ordering::Release);
             }
@@ -464,10 +516,17 @@ pub(super) mod tests {
             peers: BTreeMap::new(),
             former_secrets: Vec::new(),
         };
-        let identity = Identity::for_member("n1".into(), "127.0.0.1:1".into(), &membership, Secret::generate());
+        let identity = Identity::for_member(
+            "n1".into(),
+            "127.0.0.1:1".into(),
+            &membership,
+            Secret::generate(),
+        );
         let (_, secrets) = watch::channel(identity.secrets());
-        let (clock, validity) = (crate::clock::Clock::start(), crate::security::certificate_authority::VALIDITY);
-        let tls = Tls::for_node(&identity.secrets(), &identity.name, &identity.address, clock, validity);
+        let (clock, validity) =
+            (crate::clock::Clock::start(), crate::security::certificate_authority::VALIDITY);
+        let tls =
+            Tls::for_node(&identity.secrets(), &identity.name, &identity.address, clock, validity);
         let (identity, table) = (Arc::new(identity), Arc::default());
         PeerContext { identity, table, log: LogWriter::silent(), secrets, tls }
     }
@@ -476,13 +535,18 @@ pub(super) mod tests {
     fn second_incarnation_is_refused_while_the_first_is_connected() {
         let table: Arc<PeerTable> = Arc::default();
         let first = table.register_incoming(NodeId(2), 5).expect("first connection");
-        let second = table.register_incoming(NodeId(2), 5).expect("second connection of that incarnation");
-        assert!(table.register_incoming(NodeId(2), 9).is_none() && !table.accepts_incarnation(NodeId(2), 9));
+        let second =
+            table.register_incoming(NodeId(2), 5).expect("second connection of that incarnation");
+        assert!(
+            table.register_incoming(NodeId(2), 9).is_none()
+                && !table.accepts_incarnation(NodeId(2), 9)
+        );
         drop(first);
         assert!(table.register_incoming(NodeId(2), 9).is_none(), "one connection is still open");
         drop(second);
         assert!(table.accepts_incarnation(NodeId(2), 9));
-        let _next = table.register_incoming(NodeId(2), 9).expect("the previous incarnation is gone");
+        let _next =
+            table.register_incoming(NodeId(2), 9).expect("the previous incarnation is gone");
         assert!(!table.accepts_incarnation(NodeId(2), 5));
         assert!(table.register_incoming(NodeId(3), 5).is_some(), "another node");
     }
@@ -490,7 +554,8 @@ pub(super) mod tests {
     #[test]
     fn peer_table_tracks_gossip_changes_and_link_faults() {
         let table = PeerTable::default();
-        let gossip = Gossip { process_id: 3, api_address: "127.0.0.1:9".into(), ..Gossip::default() };
+        let gossip =
+            Gossip { process_id: 3, api_address: "127.0.0.1:9".into(), ..Gossip::default() };
         table.set_link(NodeId(2), None, LinkFaults { incoming_cut: true, outgoing_cut: false });
         assert_eq!(table.statuses(), BTreeMap::new(), "a link fault does not make a peer known");
         assert!(table.apply_gossip(NodeId(2), gossip.clone()));
@@ -501,8 +566,15 @@ pub(super) mod tests {
         assert!(statuses[&NodeId(2)].connected);
         let [first_ip, second_ip] = [[127, 1, 0, 1], [127, 2, 0, 1]].map(IpAddr::from);
         assert!(table.link(NodeId(2), first_ip).incoming_cut);
-        table.set_link(NodeId(3), Some(second_ip), LinkFaults { incoming_cut: false, outgoing_cut: true });
-        assert!(table.link(NodeId(3), second_ip).outgoing_cut && !table.link(NodeId(3), first_ip).outgoing_cut);
+        table.set_link(
+            NodeId(3),
+            Some(second_ip),
+            LinkFaults { incoming_cut: false, outgoing_cut: true },
+        );
+        assert!(
+            table.link(NodeId(3), second_ip).outgoing_cut
+                && !table.link(NodeId(3), first_ip).outgoing_cut
+        );
     }
 
     #[tokio::test]
@@ -513,12 +585,19 @@ pub(super) mod tests {
         }
         let recipients = |peers: &mut Peers, process_id| -> Vec<u32> {
             let queued_bytes = |peers: &Peers| -> Vec<usize> {
-                peers.connections.values().map(|link| link.queued_bytes.load(Ordering::Acquire)).collect()
+                peers
+                    .connections
+                    .values()
+                    .map(|link| link.queued_bytes.load(Ordering::Acquire))
+                    .collect()
             };
             let before = queued_bytes(peers);
             peers.broadcast_gossip(Gossip { process_id, ..Gossip::default() });
             let pairs = peers.connections.keys().zip(before).zip(queued_bytes(peers));
-            pairs.filter(|((_, before), after)| before < after).map(|((node, _), _)| node.0).collect()
+            pairs
+                .filter(|((_, before), after)| before < after)
+                .map(|((node, _), _)| node.0)
+                .collect()
         };
         assert!(recipients(&mut peers, 1).is_empty(), "no connection is open");
         peers.connections.values().for_each(|link| link.is_open.store(true, Ordering::Release));
@@ -527,7 +606,11 @@ pub(super) mod tests {
         assert_eq!(repeats, [5, 2, 3, 4], "round robin");
         assert_eq!(recipients(&mut peers, 2), [2, 3, 4, 5], "changed gossip");
         peers.connections[&NodeId(3)].has_sent_gossip.store(false, Ordering::Release);
-        assert_eq!(recipients(&mut peers, 2), [2, 3], "node 2 is next in turn, node 3 has reconnected");
+        assert_eq!(
+            recipients(&mut peers, 2),
+            [2, 3],
+            "node 2 is next in turn, node 3 has reconnected"
+        );
     }
 
     #[tokio::test]

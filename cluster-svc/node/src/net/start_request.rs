@@ -1,9 +1,10 @@
 //! Starting the service of a node on another machine, for `cluster start` and `cluster node start`.
 //!
-//! Windows asks the machine's service control manager. Here the process of a node whose cluster was stopped stays in
-//! *standby*: it has no store open, runs nothing and serves no client, but listens at the node's port. A caller proves
-//! there, like a member, that it has the cluster secret, and asks for a start. A service that runs takes the same
-//! request, and restarts if it has no quorum and is asked to force or prevent quorum.
+//! Windows asks the machine's service control manager. Here the process of a node whose cluster was
+//! stopped stays in *standby*: it has no store open, runs nothing and serves no client, but listens
+//! at the node's port. A caller proves there, like a member, that it has the cluster secret, and
+//! asks for a start. A service that runs takes the same request, and restarts if it has no quorum
+//! and is asked to force or prevent quorum.
 
 use std::io;
 use std::sync::Arc;
@@ -27,7 +28,8 @@ use crate::store::identity::Identity;
 
 /// How long a caller waits for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a running service tries to learn whether its cluster was told to stop, before it answers.
+/// How long a running service tries to learn whether its cluster was told to stop, before it
+/// answers.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The switches of Start-ClusterNode (reference 07.6).
@@ -62,7 +64,9 @@ impl StartRequest {
     /// Whether the node with this name and id is meant.
     #[must_use]
     pub fn is_for(&self, name: &str, id: NodeId) -> bool {
-        self.node.as_ref().is_none_or(|wanted| names::same(wanted, name) || *wanted == id.to_string())
+        self.node
+            .as_ref()
+            .is_none_or(|wanted| names::same(wanted, name) || *wanted == id.to_string())
     }
 }
 
@@ -79,16 +83,21 @@ pub enum StartOutcome {
     OtherNode,
 }
 
-/// Sends the request to the node that listens at `address`, with the credentials of `sender`. Returns that node's name
-/// and what it did.
+/// Sends the request to the node that listens at `address`, with the credentials of `sender`.
+/// Returns that node's name and what it did.
 ///
 /// # Errors
 /// It cannot be reached, or does not have the same secret.
-pub async fn send(sender: &Identity, address: &str, request: &StartRequest) -> io::Result<(String, StartOutcome)> {
+pub async fn send(
+    sender: &Identity,
+    address: &str,
+    request: &StartRequest,
+) -> io::Result<(String, StartOutcome)> {
     let secrets = sender.secrets();
     let tls = Tls::for_node(&secrets, &sender.name, &sender.address, Clock::start(), VALIDITY);
     let connecting = tokio::time::timeout(CONNECT_TIMEOUT, Connection::connect(address, &tls));
-    let mut connection = connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+    let mut connection =
+        connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     let request = HandshakeRequest::Start(request.clone());
     let response = cluster_secret::client_handshake(&mut connection, &secrets, &request).await?;
     let HandshakeResponse::Start { name, outcome } = response else {
@@ -111,31 +120,43 @@ pub(super) async fn answer_while_running(
     let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, handle.catch_up()).await;
     let status = handle.read(|engine, now| {
         let (config, nodes) = (engine.config(), &engine.state().nodes);
-        let is_leaving =
-            nodes.get(&config.node).is_some_and(|own| own.leaving && own.incarnation == config.incarnation);
-        // The cluster forgets that a node is leaving once it has left, which is before its process ends.
+        let is_leaving = nodes
+            .get(&config.node)
+            .is_some_and(|own| own.leaving && own.incarnation == config.incarnation);
+        // The cluster forgets that a node is leaving once it has left, which is before its process
+        // ends.
         (is_leaving || engine.is_leaving(), engine.is_quorate(now))
     });
     response(match status.await {
         Ok((true, _)) | Err(_) => StartOutcome::Stopping,
-        Ok((false, is_quorate)) if is_quorate || request.mode == StartMode::Normal => StartOutcome::Running,
+        Ok((false, is_quorate)) if is_quorate || request.mode == StartMode::Normal => {
+            StartOutcome::Running
+        }
         Ok((false, _)) => StartOutcome::Started,
     })
 }
 
-/// Stays in standby until a start of this node is requested, and returns its mode. `stopped` are the incarnations of
-/// all nodes that stopped with the cluster; one that still calls has missed that, and is told.
+/// Stays in standby until a start of this node is requested, and returns its mode. `stopped` are
+/// the incarnations of all nodes that stopped with the cluster; one that still calls has missed
+/// that, and is told.
 pub async fn wait_in_standby(
     listener: TcpListener,
     identity: Identity,
     stopped: Vec<u64>,
     log: LogWriter,
 ) -> StartMode {
-    let tls = Tls::for_node(&identity.secrets(), &identity.name, &identity.address, Clock::start(), VALIDITY);
+    let tls = Tls::for_node(
+        &identity.secrets(),
+        &identity.name,
+        &identity.address,
+        Clock::start(),
+        VALIDITY,
+    );
     tokio::spawn(tls.clone().renew_periodically());
     let (_secrets_tx, secrets) = watch::channel(identity.secrets());
     let identity = Arc::new(identity);
-    let context = PeerContext { identity: Arc::clone(&identity), table: Arc::default(), log, secrets, tls };
+    let context =
+        PeerContext { identity: Arc::clone(&identity), table: Arc::default(), log, secrets, tls };
     let (requested_tx, mut requested) = mpsc::channel(1);
     tokio::spawn(accept_authenticated(listener, context, move |connection, request, admitted| {
         let (response, mode) = answer_in_standby(&request, &identity, &stopped);
@@ -168,7 +189,9 @@ fn answer_in_standby(
             (HandshakeResponse::ClusterStopped, None)
         }
         HandshakeRequest::Hello(_) | HandshakeRequest::Join { .. } => {
-            let reason = "its service stopped with the cluster; `cluster start` on a member starts it".to_owned();
+            let reason =
+                "its service stopped with the cluster; `cluster start` on a member starts it"
+                    .to_owned();
             (HandshakeResponse::Refused { reason, is_temporary: true }, None)
         }
     }
@@ -188,17 +211,32 @@ mod tests {
         let address = listener.local_addr().expect("bound").to_string();
         let folder = tempfile::tempdir().expect("temp dir");
         let folders = NodeDirs::create(folder.path()).expect("created");
-        let member = start::form_cluster(&folders, "n1", "CL", &address, Vec::new(), Time(1)).expect("formed");
-        let standby = tokio::spawn(wait_in_standby(listener, member.clone(), Vec::new(), LogWriter::silent()));
+        let member = start::form_cluster(&folders, "n1", "CL", &address, Vec::new(), Time(1))
+            .expect("formed");
+        let standby = tokio::spawn(wait_in_standby(
+            listener,
+            member.clone(),
+            Vec::new(),
+            LogWriter::silent(),
+        ));
         let request = |node: &str, mode| StartRequest { node: Some(node.to_owned()), mode };
 
         let mut stranger = member.clone();
         stranger.secret = Secret::generate();
-        send(&stranger, &address, &request("n1", StartMode::ForceQuorum)).await.expect_err("it has another secret");
-        let answer = send(&member, &address, &request("n2", StartMode::Normal)).await.expect("answered");
+        send(&stranger, &address, &request("n1", StartMode::ForceQuorum))
+            .await
+            .expect_err("it has another secret");
+        let answer =
+            send(&member, &address, &request("n2", StartMode::Normal)).await.expect("answered");
         assert_eq!(answer, ("n1".to_owned(), StartOutcome::OtherNode));
-        let answer = send(&member, &address, &request("N1", StartMode::PreventQuorum)).await.expect("answered");
+        let answer = send(&member, &address, &request("N1", StartMode::PreventQuorum))
+            .await
+            .expect("answered");
         assert_eq!(answer, ("n1".to_owned(), StartOutcome::Started));
-        assert_eq!(standby.await.expect("no panic"), StartMode::PreventQuorum, "the first two requests had no effect");
+        assert_eq!(
+            standby.await.expect("no panic"),
+            StartMode::PreventQuorum,
+            "the first two requests had no effect"
+        );
     }
 }

@@ -1,10 +1,11 @@
 //! The messages between nodes and their encoding.
 //!
-//! Messages are frames (`wolfden_api::frame`). A connection begins with both sides proving that they know the secret of
-//! the cluster ([`crate::security::cluster_secret`]). With its proof the caller sends a [`HandshakeRequest`]: a
-//! member's hello, or a new node's request to join; the listener replies with one [`HandshakeResponse`]. After a hello
-//! the connection carries [`Frame`]s from the caller to the listener only; each node connects to the others, so two
-//! nodes that can reach each other have two connections.
+//! Messages are frames (`wolfden_api::frame`). A connection begins with both sides proving that
+//! they know the secret of the cluster ([`crate::security::cluster_secret`]). With its proof the
+//! caller sends a [`HandshakeRequest`]: a member's hello, or a new node's request to join; the
+//! listener replies with one [`HandshakeResponse`]. After a hello the connection carries [`Frame`]s
+//! from the caller to the listener only; each node connects to the others, so two nodes that can
+//! reach each other have two connections.
 //!
 //! All of it goes over TLS ([`crate::security::tls`]).
 
@@ -25,9 +26,11 @@ use wolfden_engine::state::JoinClaim;
 use super::start_request::{StartOutcome, StartRequest};
 use crate::security::cluster_secret::Secret;
 
-/// The largest frame between members, in bytes. It has to hold a snapshot of the whole cluster state.
+/// The largest frame between members, in bytes. It has to hold a snapshot of the whole cluster
+/// state.
 pub const MAX_FRAME_BYTES: u32 = 64 << 20;
-/// The largest frame before the first [`Frame`], in bytes. It limits what is read from an unauthenticated peer.
+/// The largest frame before the first [`Frame`], in bytes. It limits what is read from an
+/// unauthenticated peer.
 pub const MAX_HANDSHAKE_BYTES: u32 = 64 << 10;
 /// How long a caller waits until its first message is answered.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -150,11 +153,15 @@ pub fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
     Ok(FrameCodec::with_limit(MAX_FRAME_BYTES).encode(message)?)
 }
 
-/// Waits for one message of at most `limit` bytes. `None` = the other side ended the connection between two frames.
+/// Waits for one message of at most `limit` bytes. `None` = the other side ended the connection
+/// between two frames.
 ///
 /// # Errors
 /// `InvalidData` for a malformed message, `UnexpectedEof` inside a frame, or a socket error.
-pub async fn read<T: DeserializeOwned>(reader: &mut (impl AsyncRead + Unpin), limit: u32) -> io::Result<Option<T>> {
+pub async fn read<T: DeserializeOwned>(
+    reader: &mut (impl AsyncRead + Unpin),
+    limit: u32,
+) -> io::Result<Option<T>> {
     Ok(crate::net::frames::read(reader, FrameCodec::with_limit(limit)).await?)
 }
 

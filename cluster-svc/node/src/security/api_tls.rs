@@ -1,4 +1,5 @@
-//! The TLS side of a client endpoint: a certificate for its address, from the authority that the cluster token names.
+//! The TLS side of a client endpoint: a certificate for its address, from the authority that the
+//! cluster token names.
 
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,8 +15,8 @@ use super::cluster_secret::Secret;
 use super::tls::{self, RENEWALS_PER_VALIDITY};
 use crate::clock::Clock;
 
-/// The acceptor of an endpoint at `address`, whose clients present a token and no certificate. Its certificate follows
-/// rotations of the token, and is renewed long before it expires.
+/// The acceptor of an endpoint at `address`, whose clients present a token and no certificate. Its
+/// certificate follows rotations of the token, and is renewed long before it expires.
 #[must_use]
 pub fn acceptor(tokens: TokenWatch, address: IpAddr) -> TlsAcceptor {
     let resolver = EndpointCertificate { tokens, address, issued: Mutex::default() };
@@ -34,11 +35,17 @@ struct EndpointCertificate {
 impl ResolvesServerCert for EndpointCertificate {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let (secret, now) = (self.tokens.borrow().secret.clone(), Clock::start().wall_time());
-        let is_recent = |at: Time| u128::from(now.0.abs_diff(at.0)) < (VALIDITY / RENEWALS_PER_VALIDITY).as_millis();
+        let is_recent = |at: Time| {
+            u128::from(now.0.abs_diff(at.0)) < (VALIDITY / RENEWALS_PER_VALIDITY).as_millis()
+        };
         let mut issued = self.issued.lock().unwrap_or_else(PoisonError::into_inner);
         if !issued.as_ref().is_some_and(|(issuer, at, _)| *issuer == secret && is_recent(*at)) {
             let authority = CertificateAuthority::from_secret(&secret);
-            *issued = Some((secret, now, authority.issue_certificate("Wolfden", self.address, now, VALIDITY)));
+            *issued = Some((
+                secret,
+                now,
+                authority.issue_certificate("Wolfden", self.address, now, VALIDITY),
+            ));
         }
         issued.as_ref().map(|(_, _, certificate)| Arc::clone(certificate))
     }

@@ -1,9 +1,10 @@
-//! The cluster token grants full access, since a cluster runs any command with its owner's privileges. It names the
-//! authority that certifies the cluster's endpoints, and lies in an owner-only file outside the shared directory. Programs
-//! ask the cluster where to find it (`wolfden_client::token`).
+//! The cluster token grants full access, since a cluster runs any command with its owner's
+//! privileges. It names the authority that certifies the cluster's endpoints, and lies in an
+//! owner-only file outside the shared directory. Programs ask the cluster where to find it
+//! (`wolfden_client::token`).
 //!
-//! A lab has a random token in its folder; to get a new one, delete the file and restart the lab. Every other node derives
-//! it from the cluster secret, and keeps it in its own folder.
+//! A lab has a random token in its folder; to get a new one, delete the file and restart the lab.
+//! Every other node derives it from the cluster secret, and keeps it in its own folder.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -43,19 +44,26 @@ impl Token {
     /// creates it.
     ///
     /// # Errors
-    /// When the file cannot be read or made, belongs to another user, or holds something else; the text names it.
+    /// When the file cannot be read or made, belongs to another user, or holds something else; the
+    /// text names it.
     pub fn load_or_create(lab_dir: &Path) -> io::Result<Token> {
         let file = lab_dir.join(FILE_NAME);
-        let with_path = |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", file.display()));
+        let with_path =
+            |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", file.display()));
         if !file.exists() {
             let secret = Secret::generate();
-            let text = tls::format_token(CertificateAuthority::from_secret(&secret).fingerprint(), secret.as_str());
+            let text = tls::format_token(
+                CertificateAuthority::from_secret(&secret).fingerprint(),
+                secret.as_str(),
+            );
             publish_new(&file, format!("{text}\n").as_bytes()).map_err(with_path)?;
         }
         private_files::make_private(&file).map_err(with_path)?;
         let text = std::fs::read_to_string(&file).map_err(with_path)?.trim().to_owned();
         let secret = text.rsplit_once('-').and_then(|(_, random_part)| Secret::parse(random_part));
-        let Some(secret) = secret.filter(|_| is_token(&text) && tls::token_fingerprint(&text).is_some()) else {
+        let Some(secret) =
+            secret.filter(|_| is_token(&text) && tls::token_fingerprint(&text).is_some())
+        else {
             return Err(with_path(io::Error::other(
                 "there is no token in it; remove the file, and start the cluster again",
             )));
@@ -70,20 +78,29 @@ impl Token {
         tls::format_token(CertificateAuthority::from_secret(secret).fingerprint(), &random_part)
     }
 
-    /// The token of a node outside a lab, with its file in `node_dir`. All nodes derive the same from the secret.
+    /// The token of a node outside a lab, with its file in `node_dir`. All nodes derive the same
+    /// from the secret.
     #[must_use]
     pub fn derive(node_dir: &Path, secret: &Secret) -> Token {
-        Token { text: Token::derived_text(secret), file: node_dir.join(FILE_NAME), secret: secret.clone() }
+        Token {
+            text: Token::derived_text(secret),
+            file: node_dir.join(FILE_NAME),
+            secret: secret.clone(),
+        }
     }
 
-    /// Writes the token's file. `before_visible` runs just before programs can read it, so that a server can switch to
-    /// the token at the same moment.
+    /// Writes the token's file. `before_visible` runs just before programs can read it, so that a
+    /// server can switch to the token at the same moment.
     ///
     /// # Errors
     /// When the file cannot be written; the text names it.
     pub fn write(&self, before_visible: impl FnOnce()) -> io::Result<()> {
-        identity::replace_file_with_hook(&self.file, format!("{}\n", self.text).as_bytes(), before_visible)
-            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.file.display())))
+        identity::replace_file_with_hook(
+            &self.file,
+            format!("{}\n", self.text).as_bytes(),
+            before_visible,
+        )
+        .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.file.display())))
     }
 
     /// A token source that never changes.
@@ -104,15 +121,19 @@ impl Token {
         format!("{}{path}", tls::base_url(address, &self.text))
     }
 
-    /// An HTTP client that sends the token with each request, and only over TLS to an endpoint of this cluster.
+    /// An HTTP client that sends the token with each request, and only over TLS to an endpoint of
+    /// this cluster.
     pub fn client_builder(&self) -> reqwest::ClientBuilder {
-        let mut value =
-            HeaderValue::try_from(format!("Bearer {}", self.text)).expect("a token is letters, digits and hyphens");
+        let mut value = HeaderValue::try_from(format!("Bearer {}", self.text))
+            .expect("a token is letters, digits and hyphens");
         value.set_sensitive(true);
-        let builder =
-            reqwest::Client::builder().no_proxy().default_headers([(AUTHORIZATION, value)].into_iter().collect());
+        let builder = reqwest::Client::builder()
+            .no_proxy()
+            .default_headers([(AUTHORIZATION, value)].into_iter().collect());
         match tls::token_fingerprint(&self.text) {
-            Some(authority) => builder.use_preconfigured_tls(tls::client_config(authority)).https_only(true),
+            Some(authority) => {
+                builder.use_preconfigured_tls(tls::client_config(authority)).https_only(true)
+            }
             None => builder,
         }
     }
@@ -127,14 +148,19 @@ mod tests {
     fn racing_creators_share_one_owner_only_token() {
         let lab = tempfile::tempdir().expect("temp dir");
         let tokens: Vec<Token> = std::thread::scope(|scope| {
-            let threads: Vec<_> = (0..8).map(|_| scope.spawn(|| Token::load_or_create(lab.path()))).collect();
-            threads.into_iter().map(|thread| thread.join().expect("no panic").expect("a token")).collect()
+            let threads: Vec<_> =
+                (0..8).map(|_| scope.spawn(|| Token::load_or_create(lab.path()))).collect();
+            threads
+                .into_iter()
+                .map(|thread| thread.join().expect("no panic").expect("a token"))
+                .collect()
         });
         assert!(tokens.iter().all(|token| *token == tokens[0]), "{}", tokens.len());
         let file = &tokens[0].file;
         let mode = || std::fs::metadata(file).expect("exists").permissions().mode() & 0o777;
         assert_eq!(mode(), 0o600);
-        std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o644)).expect("the test owns it");
+        std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o644))
+            .expect("the test owns it");
         assert_eq!(Token::load_or_create(lab.path()).expect("the same"), tokens[0]);
         assert_eq!(mode(), 0o600);
         assert!(!format!("{:?}", tokens[0]).contains(&tokens[0].text));

@@ -1,11 +1,13 @@
 //! The certificate authority that signs the certificates of a cluster's nodes and client endpoints.
 //!
-//! Its key is derived from the cluster secret, which every member has. So each node signs its own certificate, any node
-//! can admit another, and losing the first node loses nothing. Anyone able to forge a certificate already has the
-//! secret, and thus full access. The CA certificate is regenerated on demand, always with the same key and name.
+//! Its key is derived from the cluster secret, which every member has. So each node signs its own
+//! certificate, any node can admit another, and losing the first node loses nothing. Anyone able to
+//! forge a certificate already has the secret, and thus full access. The CA certificate is
+//! regenerated on demand, always with the same key and name.
 //!
-//! Whoever has had the secret can sign for ever, so each CA certificate that leaves this process expires and has name
-//! constraints (RFC 5280, 4.2.1.10): a browser that imports it trusts it for the listed addresses, and for no host name.
+//! Whoever has had the secret can sign for ever, so each CA certificate that leaves this process
+//! expires and has name constraints (RFC 5280, 4.2.1.10): a browser that imports it trusts it for
+//! the listed addresses, and for no host name.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -13,8 +15,9 @@ use std::time::Duration;
 
 use p256::pkcs8::EncodePrivateKey;
 use rcgen::{
-    BasicConstraints, Certificate, CertificateParams, CidrSubnet, DnType, ExtendedKeyUsagePurpose, GeneralSubtree,
-    IsCa, Issuer, KeyPair, KeyUsagePurpose, NameConstraints, PKCS_ECDSA_P256_SHA256, SerialNumber, date_time_ymd,
+    BasicConstraints, Certificate, CertificateParams, CidrSubnet, DnType, ExtendedKeyUsagePurpose,
+    GeneralSubtree, IsCa, Issuer, KeyPair, KeyUsagePurpose, NameConstraints,
+    PKCS_ECDSA_P256_SHA256, SerialNumber, date_time_ymd,
 };
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
@@ -27,9 +30,11 @@ use super::cluster_secret::Secret;
 pub const VALIDITY: Duration = Duration::from_secs(90 * 24 * 3600);
 /// How long a copy of [`FILE_NAME`] is valid.
 pub const EXPORT_VALIDITY: Duration = Duration::from_secs(365 * 24 * 3600);
-/// The CA certificate for browsers and other programs, in the folder of a node on a network or of a lab.
+/// The CA certificate for browsers and other programs, in the folder of a node on a network or of a
+/// lab.
 pub const FILE_NAME: &str = "authority.pem";
-/// A domain that cannot exist (RFC 6761). Permitting only it forbids all real host names and mail addresses.
+/// A domain that cannot exist (RFC 6761). Permitting only it forbids all real host names and mail
+/// addresses.
 const NO_DOMAIN: &str = "invalid";
 /// Certificates are backdated by this much, because the clocks of machines differ.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(24 * 3600);
@@ -54,7 +59,9 @@ impl CertificateAuthority {
         // Browsers tell authorities apart by their names.
         let name_suffix = hex::encode(&secret.derive("name of the authority")[..4]);
         params.distinguished_name.remove(DnType::CommonName);
-        params.distinguished_name.push(DnType::CommonName, format!("Wolfden cluster authority {name_suffix}"));
+        params
+            .distinguished_name
+            .push(DnType::CommonName, format!("Wolfden cluster authority {name_suffix}"));
         let certificate = params.self_signed(&key).expect("these parameters make a certificate");
         let fingerprint = tls::fingerprint(certificate.der()).expect("it was just made");
         CertificateAuthority {
@@ -71,26 +78,38 @@ impl CertificateAuthority {
         &self.fingerprint
     }
 
-    /// The CA certificate as PEM, for browsers and other programs. It vouches for servers at `addresses` only, for
-    /// [`EXPORT_VALIDITY`] from `now`.
+    /// The CA certificate as PEM, for browsers and other programs. It vouches for servers at
+    /// `addresses` only, for [`EXPORT_VALIDITY`] from `now`.
     #[must_use]
     pub fn pem(&self, addresses: &[IpAddr], now: Time) -> String {
         self.constrained_certificate(addresses, now, EXPORT_VALIDITY).pem()
     }
 
-    /// The CA certificate without limits, against which a node verifies other nodes. It is never sent or stored.
+    /// The CA certificate without limits, against which a node verifies other nodes. It is never
+    /// sent or stored.
     pub(super) fn trust_anchor(&self) -> CertificateDer<'static> {
         self.trust_anchor.der().clone()
     }
 
-    fn constrained_certificate(&self, addresses: &[IpAddr], now: Time, validity: Duration) -> Certificate {
+    fn constrained_certificate(
+        &self,
+        addresses: &[IpAddr],
+        now: Time,
+        validity: Duration,
+    ) -> Certificate {
         let subtree = |address: &IpAddr| {
-            GeneralSubtree::IpAddress(CidrSubnet::from_addr_prefix(*address, if address.is_ipv4() { 32 } else { 128 }))
+            GeneralSubtree::IpAddress(CidrSubnet::from_addr_prefix(
+                *address,
+                if address.is_ipv4() { 32 } else { 128 },
+            ))
         };
         // A kind of name that is not listed is not constrained at all.
         let no_address = [IpAddr::from([0, 0, 0, 0])];
         let addresses = if addresses.is_empty() { &no_address[..] } else { addresses };
-        let domains = [GeneralSubtree::DnsName(NO_DOMAIN.into()), GeneralSubtree::Rfc822Name(NO_DOMAIN.into())];
+        let domains = [
+            GeneralSubtree::DnsName(NO_DOMAIN.into()),
+            GeneralSubtree::Rfc822Name(NO_DOMAIN.into()),
+        ];
         let mut params = self.params.clone();
         params.name_constraints = Some(NameConstraints {
             permitted_subtrees: addresses.iter().map(subtree).chain(domains).collect(),
@@ -111,17 +130,27 @@ impl CertificateAuthority {
         now: Time,
         validity: Duration,
     ) -> Arc<CertifiedKey> {
-        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).expect("the system gives random numbers");
-        let mut params = CertificateParams::new(vec![host.to_string()]).expect("an IP address is a valid subject name");
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
+            .expect("the system gives random numbers");
+        let mut params = CertificateParams::new(vec![host.to_string()])
+            .expect("an IP address is a valid subject name");
         params.distinguished_name.remove(DnType::CommonName);
         params.distinguished_name.push(DnType::CommonName, node);
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+        params.extended_key_usages =
+            vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.use_authority_key_identifier_extension = true;
         set_validity(&mut params, now, validity);
-        let certificate = params.signed_by(&key, &self.issuer).expect("these parameters make a certificate");
-        let chain = vec![certificate.der().clone(), self.constrained_certificate(&[host], now, validity).der().clone()];
+        let certificate =
+            params.signed_by(&key, &self.issuer).expect("these parameters make a certificate");
+        let chain = vec![
+            certificate.der().clone(),
+            self.constrained_certificate(&[host], now, validity).der().clone(),
+        ];
         let key = PrivateKeyDer::try_from(key.serialize_der()).expect("it was just written");
-        let key = tls::provider().key_provider.load_private_key(key).expect("the provider knows the kind of key");
+        let key = tls::provider()
+            .key_provider
+            .load_private_key(key)
+            .expect("the provider knows the kind of key");
         Arc::new(CertifiedKey::new(chain, key))
     }
 }
@@ -132,10 +161,16 @@ fn set_validity(params: &mut CertificateParams, now: Time, validity: Duration) {
 }
 
 fn derive_key(secret: &Secret) -> KeyPair {
-    // Nearly every 256-bit number is a valid P-256 key; further attempts are derived from the secret too.
-    let candidates = (0..=u8::MAX).map(|attempt| secret.derive(&format!("key of the authority {attempt}")));
-    let key = candidates.into_iter().find_map(|candidate| p256::SecretKey::from_slice(&candidate).ok());
-    let pkcs8 = key.expect("one of 256 candidates is a valid key").to_pkcs8_der().expect("a key can be written");
+    // Nearly every 256-bit number is a valid P-256 key; further attempts are derived from the
+    // secret too.
+    let candidates =
+        (0..=u8::MAX).map(|attempt| secret.derive(&format!("key of the authority {attempt}")));
+    let key =
+        candidates.into_iter().find_map(|candidate| p256::SecretKey::from_slice(&candidate).ok());
+    let pkcs8 = key
+        .expect("one of 256 candidates is a valid key")
+        .to_pkcs8_der()
+        .expect("a key can be written");
     KeyPair::try_from(pkcs8.as_bytes()).expect("it was just written")
 }
 
@@ -143,23 +178,32 @@ fn derive_key(secret: &Secret) -> KeyPair {
 mod tests {
     use super::*;
 
-    /// OpenSSL stands for the browser: it is given the exported file, and certificates signed with the authority's key.
+    /// OpenSSL stands for the browser: it is given the exported file, and certificates signed with
+    /// the authority's key.
     #[wolfden_test_requirements::requires(openssl)]
     #[test]
     fn exported_authority_vouches_only_for_its_addresses_and_for_a_year() {
         let authority = CertificateAuthority::from_secret(&Secret::generate());
         let folder = tempfile::tempdir().expect("a folder");
         let (now_s, day_s) = (1_800_000_000, 24 * 3600);
-        let exported = authority.pem(&["10.0.0.1".parse().expect("an address")], Time(now_s * 1000));
+        let exported =
+            authority.pem(&["10.0.0.1".parse().expect("an address")], Time(now_s * 1000));
         std::fs::write(folder.path().join("ca"), exported).expect("written");
-        std::fs::write(folder.path().join("unlimited"), authority.trust_anchor.pem()).expect("written");
+        std::fs::write(folder.path().join("unlimited"), authority.trust_anchor.pem())
+            .expect("written");
         let verify = |name: &str, after_days: u64| {
             let params = CertificateParams::new(vec![name.to_owned()]).expect("a name");
-            let forged = params.signed_by(&KeyPair::generate().expect("a key"), &authority.issuer).expect("signed");
+            let forged = params
+                .signed_by(&KeyPair::generate().expect("a key"), &authority.issuer)
+                .expect("signed");
             std::fs::write(folder.path().join("forged"), forged.pem()).expect("written");
             let at = (now_s + after_days * day_s).to_string();
-            let args = ["verify", "-CAfile", "ca", "-untrusted", "unlimited", "-attime", &at, "forged"];
-            let output = std::process::Command::new("openssl").args(args).current_dir(folder.path()).output();
+            let args =
+                ["verify", "-CAfile", "ca", "-untrusted", "unlimited", "-attime", &at, "forged"];
+            let output = std::process::Command::new("openssl")
+                .args(args)
+                .current_dir(folder.path())
+                .output();
             let output = output.expect("openssl is installed");
             String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
         };
@@ -174,9 +218,15 @@ mod tests {
     #[test]
     fn same_secret_derives_the_same_authority() {
         let secret = Secret::generate();
-        let (one, other) = (CertificateAuthority::from_secret(&secret), CertificateAuthority::from_secret(&secret));
+        let (one, other) = (
+            CertificateAuthority::from_secret(&secret),
+            CertificateAuthority::from_secret(&secret),
+        );
         assert_eq!(one.fingerprint(), other.fingerprint());
-        assert_ne!(one.fingerprint(), CertificateAuthority::from_secret(&Secret::generate()).fingerprint());
+        assert_ne!(
+            one.fingerprint(),
+            CertificateAuthority::from_secret(&Secret::generate()).fingerprint()
+        );
         assert!(one.pem(&[], Time(0)).starts_with("-----BEGIN CERTIFICATE-----"));
     }
 }

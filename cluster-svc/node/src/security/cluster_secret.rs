@@ -1,13 +1,17 @@
-//! The cluster secret, and how two services prove to each other that they know it without revealing it.
+//! The cluster secret, and how two services prove to each other that they know it without revealing
+//! it.
 //!
-//! Knowing the secret proves membership. Every connection between services is over TLS ([`crate::security::tls`]), which
-//! keeps strangers and eavesdroppers out. Inside it, the two agree on the version and on the secret that they use:
+//! Knowing the secret proves membership. Every connection between services is over TLS
+//! ([`crate::security::tls`]), which keeps strangers and eavesdroppers out. Inside it, the two
+//! agree on the version and on the secret that they use:
 //!
 //! 1. The caller sends its version and a nonce.
-//! 2. The listener responds with its own nonce and a proof. If the proof is wrong, the caller sends nothing more.
+//! 2. The listener responds with its own nonce and a proof. If the proof is wrong, the caller sends
+//!    nothing more.
 //! 3. The caller sends its first message with a proof.
 //!
-//! A proof is an HMAC-SHA-256, keyed with the secret, over the prover's role, both nonces and the message.
+//! A proof is an HMAC-SHA-256, keyed with the secret, over the prover's role, both nonces and the
+//! message.
 
 use std::fmt;
 use std::io;
@@ -78,7 +82,8 @@ impl Secret {
     }
 
     fn keyed_mac(&self, purpose: &str) -> Hmac<Sha256> {
-        let mut mac = Hmac::<Sha256>::new_from_slice(self.0.as_bytes()).expect("HMAC takes a key of any length");
+        let mut mac = Hmac::<Sha256>::new_from_slice(self.0.as_bytes())
+            .expect("HMAC takes a key of any length");
         mac.update(purpose.as_bytes());
         mac
     }
@@ -127,7 +132,8 @@ struct Transcript {
 
 impl Transcript {
     fn mac(&self, secret: &Secret, role: Role, message: &[u8]) -> Hmac<Sha256> {
-        let mut mac = Hmac::<Sha256>::new_from_slice(secret.0.as_bytes()).expect("HMAC takes a key of any length");
+        let mut mac = Hmac::<Sha256>::new_from_slice(secret.0.as_bytes())
+            .expect("HMAC takes a key of any length");
         mac.update(&postcard::to_stdvec(&(role, self, message)).expect("always serializable"));
         mac
     }
@@ -146,7 +152,10 @@ impl Transcript {
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
     /// The listener does not know the secret.
-    #[error("the remote endpoint does not know the secret of this cluster; check that the address belongs to a member")]
+    #[error(
+        "the remote endpoint does not know the secret of this cluster; check that the address \
+         belongs to a member"
+    )]
     WrongSecret,
     #[error("the other node {0}")]
     OtherFormat(OtherFormat),
@@ -169,14 +178,17 @@ impl HandshakeError {
 impl From<HandshakeError> for io::Error {
     fn from(error: HandshakeError) -> io::Error {
         match error {
-            HandshakeError::WrongSecret | HandshakeError::OtherFormat(_) => io::Error::other(error.to_string()),
+            HandshakeError::WrongSecret | HandshakeError::OtherFormat(_) => {
+                io::Error::other(error.to_string())
+            }
             HandshakeError::Io(error) => error,
         }
     }
 }
 
-/// Authenticates the listener, sends the first request and waits for the response, for [`wire::HANDSHAKE_TIMEOUT`] at
-/// most. During a rotation the listener chooses which of the two accepted secrets is used.
+/// Authenticates the listener, sends the first request and waits for the response, for
+/// [`wire::HANDSHAKE_TIMEOUT`] at most. During a rotation the listener chooses which of the two
+/// accepted secrets is used.
 ///
 /// # Errors
 /// [`HandshakeError`].
@@ -201,9 +213,14 @@ async fn run_client(
     send(stream, &ClientNonce { version: format::VERSION, nonce }).await?;
     let challenge: Challenge = receive(stream).await?;
     format::check(challenge.version).map_err(HandshakeError::OtherFormat)?;
-    let transcript = Transcript { version: format::VERSION, caller_nonce: nonce, listener_nonce: challenge.nonce };
+    let transcript = Transcript {
+        version: format::VERSION,
+        caller_nonce: nonce,
+        listener_nonce: challenge.nonce,
+    };
     let mut accepted = secrets.accepted();
-    let secret = accepted.find(|secret| transcript.verify(secret, Role::Listener, &[], &challenge.proof));
+    let secret =
+        accepted.find(|secret| transcript.verify(secret, Role::Listener, &[], &challenge.proof));
     let secret = secret.ok_or(HandshakeError::WrongSecret)?;
     let message = postcard::to_stdvec(request).map_err(io::Error::other)?;
     let proof = transcript.prove(secret, Role::Caller, &message);
@@ -213,12 +230,15 @@ async fn run_client(
 
 /// Authenticates a caller and returns its first request. An unauthenticated caller learns nothing.
 ///
-/// The caller's certificate selects the secret; without one the current secret is used. There is no timeout here: apply
-/// one outside.
+/// The caller's certificate selects the secret; without one the current secret is used. There is no
+/// timeout here: apply one outside.
 ///
 /// # Errors
 /// An I/O error, or why the caller was rejected.
-pub(crate) async fn server_handshake(connection: &mut Connection, secrets: &Secrets) -> io::Result<HandshakeRequest> {
+pub(crate) async fn server_handshake(
+    connection: &mut Connection,
+    secrets: &Secrets,
+) -> io::Result<HandshakeRequest> {
     let secret = connection.secret.get_or_insert_with(|| secrets.current.clone()).clone();
     run_server(connection, &secret).await
 }
@@ -229,7 +249,8 @@ async fn run_server(
 ) -> io::Result<HandshakeRequest> {
     let opening: ClientNonce = receive(stream).await?;
     let nonce = new_nonce();
-    let transcript = Transcript { version: opening.version, caller_nonce: opening.nonce, listener_nonce: nonce };
+    let transcript =
+        Transcript { version: opening.version, caller_nonce: opening.nonce, listener_nonce: nonce };
     let proof = transcript.prove(secret, Role::Listener, &[]);
     send(stream, &Challenge { version: format::VERSION, nonce, proof }).await?;
     format::check(opening.version).map_err(HandshakeError::OtherFormat)?;
@@ -245,8 +266,12 @@ async fn send<T: Serialize>(stream: &mut (impl AsyncWrite + Unpin), message: &T)
     stream.flush().await
 }
 
-async fn receive<T: serde::de::DeserializeOwned>(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<T> {
-    wire::read(stream, wire::MAX_HANDSHAKE_BYTES).await?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+async fn receive<T: serde::de::DeserializeOwned>(
+    stream: &mut (impl AsyncRead + Unpin),
+) -> io::Result<T> {
+    wire::read(stream, wire::MAX_HANDSHAKE_BYTES)
+        .await?
+        .ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
 }
 
 fn new_nonce() -> Nonce {
@@ -279,7 +304,8 @@ mod tests {
         let secret = |text: &str| Secret::parse(text).expect("a secret");
         let (mut client_stream, mut server_stream) = tokio::io::duplex(4096);
         let client = async {
-            let response = run_client(&mut client_stream, &secret(caller).into(), &join_request()).await;
+            let response =
+                run_client(&mut client_stream, &secret(caller).into(), &join_request()).await;
             drop(client_stream);
             response.map(|(response, _)| response)
         };
@@ -288,7 +314,8 @@ mod tests {
             if received.is_ok() {
                 server_stream
                     .write_all(
-                        &wire::encode(&HandshakeResponse::Welcome { incarnation: 7 }).expect("within the size limit"),
+                        &wire::encode(&HandshakeResponse::Welcome { incarnation: 7 })
+                            .expect("within the size limit"),
                     )
                     .await
                     .expect("open");
@@ -322,17 +349,21 @@ mod tests {
                 let nonce = new_nonce();
                 client_stream
                     .write_all(
-                        &wire::encode(&ClientNonce { version: format::VERSION, nonce }).expect("within the size limit"),
+                        &wire::encode(&ClientNonce { version: format::VERSION, nonce })
+                            .expect("within the size limit"),
                     )
                     .await?;
                 let challenge: Challenge = receive(&mut client_stream).await?;
                 let listener_nonce = challenge.nonce;
-                let transcript = Transcript { version: format::VERSION, caller_nonce: nonce, listener_nonce };
+                let transcript =
+                    Transcript { version: format::VERSION, caller_nonce: nonce, listener_nonce };
                 let message = postcard::to_stdvec(&join_request()).expect("within the size limit");
                 let proof = transcript.prove(&secret, role, &message);
                 let mut signed = SignedRequest { message, proof };
                 change(&mut signed);
-                client_stream.write_all(&wire::encode(&signed).expect("within the size limit")).await
+                client_stream
+                    .write_all(&wire::encode(&signed).expect("within the size limit"))
+                    .await
             };
             let (sent, received) = tokio::join!(client, run_server(&mut server_stream, &secret));
             sent.expect("request sent");
@@ -350,13 +381,24 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("free port");
         let address = listener.local_addr().expect("an address").to_string();
         let secrets: Secrets = Secret::generate().into();
-        let tls = tls::Tls::for_node(&secrets, "n1", "127.0.0.1:1", crate::clock::Clock::start(), VALIDITY);
+        let tls = tls::Tls::for_node(
+            &secrets,
+            "n1",
+            "127.0.0.1:1",
+            crate::clock::Clock::start(),
+            VALIDITY,
+        );
         let accept = async { Connection::accept(listener.accept().await?.0, &tls).await };
         let (stream, silent) = tokio::join!(Connection::connect(&address, &tls), accept);
         let (mut stream, _silent) = (stream.expect("connected"), silent.expect("accepted"));
         tokio::time::pause();
-        let error = client_handshake(&mut stream, &secrets, &join_request()).await.expect_err("nobody answers");
-        assert!(matches!(&error, HandshakeError::Io(error) if error.kind() == io::ErrorKind::TimedOut), "{error}");
+        let error = client_handshake(&mut stream, &secrets, &join_request())
+            .await
+            .expect_err("nobody answers");
+        assert!(
+            matches!(&error, HandshakeError::Io(error) if error.kind() == io::ErrorKind::TimedOut),
+            "{error}"
+        );
     }
 
     #[test]

@@ -1,9 +1,11 @@
-//! How a node on another machine gets the secret of the cluster: with a join token, which a member hands out.
+//! How a node on another machine gets the secret of the cluster: with a join token, which a member
+//! hands out.
 //!
-//! The token holds the members' addresses, identifies their certificate authority and has an expiry time; an HMAC
-//! proves that its issuer knows the secret. So any member can issue one and any other accepts it without coordination.
-//! The new node connects to a member over TLS and sends nothing until it has verified the certificate. It then presents
-//! the token, receives the secret and joins like any node ([`crate::net::join`]).
+//! The token holds the members' addresses, identifies their certificate authority and has an expiry
+//! time; an HMAC proves that its issuer knows the secret. So any member can issue one and any other
+//! accepts it without coordination. The new node connects to a member over TLS and sends nothing
+//! until it has verified the certificate. It then presents the token, receives the secret and joins
+//! like any node ([`crate::net::join`]).
 
 use std::io;
 use std::net::SocketAddr;
@@ -54,7 +56,8 @@ enum AdmissionResponse {
     Refused(String),
 }
 
-/// Why a join token did not yield the cluster secret. The message includes the causes and the remedy.
+/// Why a join token did not yield the cluster secret. The message includes the causes and the
+/// remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum RedeemError {
     /// `reason` is the text that the member sent.
@@ -62,14 +65,14 @@ pub enum RedeemError {
     Refused { member: SocketAddr, reason: String },
     /// At least one member presented a certificate of another authority.
     #[error(
-        "the token is no longer valid ({}). The cluster secret has been rotated, or a different cluster now uses \
-         those addresses. Run `cluster node token` on a member to get a new token",
+        "the token is no longer valid ({}). The cluster secret has been rotated, or a different \
+         cluster now uses those addresses. Run `cluster node token` on a member to get a new token",
         format_errors(.errors)
     )]
     OtherAuthority { errors: Vec<(SocketAddr, io::Error)> },
     #[error(
-        "no member of the cluster could be reached ({}). Check that a member is running and that its port is \
-         reachable",
+        "no member of the cluster could be reached ({}). Check that a member is running and that \
+         its port is reachable",
         format_errors(.errors)
     )]
     Unreachable { errors: Vec<(SocketAddr, io::Error)> },
@@ -91,7 +94,12 @@ enum CredentialError {
 impl JoinToken {
     /// A token valid from `now` for the given time.
     #[must_use]
-    pub fn new(secret: &Secret, mut members: Vec<SocketAddr>, now: Time, validity: Duration) -> JoinToken {
+    pub fn new(
+        secret: &Secret,
+        mut members: Vec<SocketAddr>,
+        now: Time,
+        validity: Duration,
+    ) -> JoinToken {
         members.truncate(MAX_MEMBERS);
         let expires_at_secs = now.0 / 1000 + validity.as_secs();
         let authority = CertificateAuthority::from_secret(secret).fingerprint().to_owned();
@@ -108,7 +116,10 @@ impl JoinToken {
     /// The token in shareable form.
     #[must_use]
     pub fn encode(&self) -> String {
-        format!("{TOKEN_PREFIX}{}", BASE64.encode(postcard::to_stdvec(self).expect("a token is always serializable")))
+        format!(
+            "{TOKEN_PREFIX}{}",
+            BASE64.encode(postcard::to_stdvec(self).expect("a token is always serializable"))
+        )
     }
 
     /// Parses a token; `None` when it is invalid or truncated.
@@ -129,7 +140,9 @@ impl JoinToken {
             let response = tokio::time::timeout(MEMBER_TIMEOUT, self.request_secret(member)).await;
             match response.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                 Ok(AdmissionResponse::Granted(secret)) => return Ok(secret),
-                Ok(AdmissionResponse::Refused(reason)) => return Err(RedeemError::Refused { member, reason }),
+                Ok(AdmissionResponse::Refused(reason)) => {
+                    return Err(RedeemError::Refused { member, reason });
+                }
                 Err(error) => errors.push((member, error)),
             }
         }
@@ -141,9 +154,12 @@ impl JoinToken {
 
     async fn request_secret(&self, member: SocketAddr) -> io::Result<AdmissionResponse> {
         let connector: TlsConnector = Arc::new(tls::client_config(&self.authority)).into();
-        let mut connection = Connection::connect_tls(&member.to_string(), &connector, &self.authority).await?;
+        let mut connection =
+            Connection::connect_tls(&member.to_string(), &connector, &self.authority).await?;
         connection.write_all(&wire::encode(&self.credential)?).await?;
-        wire::read(&mut connection, wire::MAX_HANDSHAKE_BYTES).await?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+        wire::read(&mut connection, wire::MAX_HANDSHAKE_BYTES)
+            .await?
+            .ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
     }
 }
 
@@ -160,12 +176,18 @@ impl JoinCredential {
     }
 }
 
-/// The member's side: checks the join credential of a client without a certificate, and sends it the cluster secret.
+/// The member's side: checks the join credential of a client without a certificate, and sends it
+/// the cluster secret.
 ///
 /// # Errors
 /// An I/O error, or the reason why the token was refused.
-pub(crate) async fn admit(mut connection: Connection, secret: &Secret, now: Time) -> io::Result<()> {
-    let credential: Option<JoinCredential> = wire::read(&mut connection, wire::MAX_HANDSHAKE_BYTES).await?;
+pub(crate) async fn admit(
+    mut connection: Connection,
+    secret: &Secret,
+    now: Time,
+) -> io::Result<()> {
+    let credential: Option<JoinCredential> =
+        wire::read(&mut connection, wire::MAX_HANDSHAKE_BYTES).await?;
     let verified = credential.ok_or(io::ErrorKind::UnexpectedEof)?.verify(secret, now);
     let response = match &verified {
         Ok(()) => AdmissionResponse::Granted(secret.clone()),
@@ -188,13 +210,21 @@ mod tests {
         let text = token.encode();
         assert_eq!(JoinToken::parse(&format!("{text}\n")), Some(token.clone()));
         assert_eq!(token.members.len(), MAX_MEMBERS);
-        for damaged in ["", "wolfden-join-", &text[1..], &text[..text.len() - 2], &format!("{text}AAAA")] {
+        for damaged in
+            ["", "wolfden-join-", &text[1..], &text[..text.len() - 2], &format!("{text}AAAA")]
+        {
             assert_eq!(JoinToken::parse(damaged), None, "{damaged}");
         }
         assert_eq!(token.credential.verify(&secret, Time(64_000)), Ok(()));
         assert_eq!(token.credential.verify(&secret, Time(65_000)), Err(CredentialError::Expired));
-        assert_eq!(token.credential.verify(&Secret::generate(), Time(6_000)), Err(CredentialError::BadMac));
-        let extended = JoinCredential { expires_at_secs: token.credential.expires_at_secs + 1, ..token.credential };
+        assert_eq!(
+            token.credential.verify(&Secret::generate(), Time(6_000)),
+            Err(CredentialError::BadMac)
+        );
+        let extended = JoinCredential {
+            expires_at_secs: token.credential.expires_at_secs + 1,
+            ..token.credential
+        };
         assert_eq!(
             extended.verify(&secret, Time(6_000)),
             Err(CredentialError::BadMac),

@@ -1,4 +1,5 @@
-//! Authentication and encryption: the cluster secret and its rotation, certificates, TLS, tokens and file permissions.
+//! Authentication and encryption: the cluster secret and its rotation, certificates, TLS, tokens
+//! and file permissions.
 
 pub mod api_tls;
 pub mod api_token;

@@ -1,20 +1,23 @@
 //! The secrets that a node holds during and after a rotation (`cluster rotate-secret`).
 //!
-//! Evicted nodes and old backups still have the cluster secret, so a multi-machine cluster can rotate it while running:
+//! Evicted nodes and old backups still have the cluster secret, so a multi-machine cluster can
+//! rotate it while running:
 //!
-//! 1. The node that gets the request generates the next secret. The cluster commits its fingerprint, which reveals
-//!    nothing about it ([`NEXT_VALUE`]).
-//! 2. The node sends the secret to every member that is up. A member takes only the committed one, acknowledges once it
-//!    is in its identity file, and then accepts both. It still presents the current one.
-//! 3. Once all have acknowledged, the cluster commits the switch ([`CURRENT_VALUE`]). A node that applies this entry
-//!    uses the new secret, refuses the old one and closes connections made with it.
+//! 1. The node that gets the request generates the next secret. The cluster commits its
+//!    fingerprint, which reveals nothing about it ([`NEXT_VALUE`]).
+//! 2. The node sends the secret to every member that is up. A member takes only the committed one,
+//!    acknowledges once it is in its identity file, and then accepts both. It still presents the
+//!    current one.
+//! 3. Once all have acknowledged, the cluster commits the switch ([`CURRENT_VALUE`]). A node that
+//!    applies this entry uses the new secret, refuses the old one and closes connections made with
+//!    it.
 //!
-//! The loss of any node may interrupt this at any point, and it can be restarted. Before the third step no node has
-//! dropped the current secret. After it, nodes that have not applied the entry accept both, and so receive it from the
-//! others.
+//! The loss of any node may interrupt this at any point, and it can be restarted. Before the third
+//! step no node has dropped the current secret. After it, nodes that have not applied the entry
+//! accept both, and so receive it from the others.
 //!
-//! A member that is down misses the rotation. It is indistinguishable from an evicted machine using its name, so it is
-//! refused and must rejoin with a new token.
+//! A member that is down misses the rotation. It is indistinguishable from an evicted machine using
+//! its name, so it is refused and must rejoin with a new token.
 //!
 //! Old secrets are kept only to decrypt data that resource libraries encrypted with them
 //! ([`crate::security::resource_encryption`]).
@@ -69,23 +72,29 @@ impl Secrets {
         resource_encryption::encrypt(&wrapping_key(&self.current), next.as_str().as_bytes())
     }
 
-    /// Decrypts what another member has sealed. `None`: it is not from a member, or was tampered with.
+    /// Decrypts what another member has sealed. `None`: it is not from a member, or was tampered
+    /// with.
     #[must_use]
     pub fn open(&self, sealed: &[u8]) -> Option<Secret> {
-        let text = self.all().find_map(|secret| resource_encryption::decrypt(&wrapping_key(secret), sealed))?;
+        let text = self
+            .all()
+            .find_map(|secret| resource_encryption::decrypt(&wrapping_key(secret), sealed))?;
         Secret::parse(std::str::from_utf8(&text).ok()?)
     }
 
     /// The secret that counts in the state `hive`, even if this node has yet to switch to it.
     #[must_use]
     pub fn current_in(&self, hive: &Hive) -> &Secret {
-        let is_committed = |next: &&Secret| hive.sz(REGISTRY_KEY, CURRENT_VALUE) == Some(next.fingerprint());
+        let is_committed =
+            |next: &&Secret| hive.sz(REGISTRY_KEY, CURRENT_VALUE) == Some(next.fingerprint());
         self.next.as_ref().filter(is_committed).unwrap_or(&self.current)
     }
 
     /// Switches to the next secret if the cluster has committed the switch. Returns true if it did.
     pub(crate) fn apply_committed(&mut self, hive: &Hive) -> bool {
-        let Some(next) = self.next.take_if(|next| hive.sz(REGISTRY_KEY, CURRENT_VALUE) == Some(next.fingerprint()))
+        let Some(next) = self
+            .next
+            .take_if(|next| hive.sz(REGISTRY_KEY, CURRENT_VALUE) == Some(next.fingerprint()))
         else {
             return false;
         };
@@ -111,8 +120,8 @@ pub fn announce(next: &Secret) -> Batch {
     Batch::at("").create_key(REGISTRY_KEY).set_value(NEXT_VALUE, Value::sz(&next.fingerprint()))
 }
 
-/// The registry change that completes a rotation: it makes the announced secret the current one. Refused when another
-/// one was announced meanwhile.
+/// The registry change that completes a rotation: it makes the announced secret the current one.
+/// Refused when another one was announced meanwhile.
 #[must_use]
 pub fn activate(next: &Secret) -> Batch {
     let fingerprint = Value::sz(&next.fingerprint());
@@ -120,7 +129,8 @@ pub fn activate(next: &Secret) -> Batch {
     batch.set_value(CURRENT_VALUE, fingerprint).delete_value(NEXT_VALUE)
 }
 
-/// A registry batch that changes nothing, and is refused once a rotation has completed after the state `hive`.
+/// A registry batch that changes nothing, and is refused once a rotation has completed after the
+/// state `hive`.
 #[must_use]
 pub fn unless_rotated(hive: &Hive) -> Batch {
     let batch = Batch::at("").create_key(REGISTRY_KEY);
@@ -131,9 +141,16 @@ pub fn unless_rotated(hive: &Hive) -> Batch {
 }
 
 /// Completes when the secret that authenticated a connection is no longer accepted.
-pub(crate) async fn wait_until_revoked(mut secrets: watch::Receiver<Secrets>, connection_secret: Option<Secret>) {
+pub(crate) async fn wait_until_revoked(
+    mut secrets: watch::Receiver<Secrets>,
+    connection_secret: Option<Secret>,
+) {
     let Some(secret) = connection_secret else { return std::future::pending().await };
-    if secrets.wait_for(|latest| !latest.accepted().any(|accepted| *accepted == secret)).await.is_err() {
+    if secrets
+        .wait_for(|latest| !latest.accepted().any(|accepted| *accepted == secret))
+        .await
+        .is_err()
+    {
         // The node has ended, and its connections with it.
         std::future::pending::<()>().await;
     }
@@ -166,7 +183,12 @@ mod tests {
         assert!(secrets.accepted().eq([&next]), "the retired secret is not accepted");
         assert!(secrets.all().eq([&next, &first]));
         assert!(!secrets.apply_committed(&hive), "the switch is reported once");
-        assert!(!hive.sz(REGISTRY_KEY, CURRENT_VALUE).expect("fingerprint is set").contains(next.as_str()));
+        assert!(
+            !hive
+                .sz(REGISTRY_KEY, CURRENT_VALUE)
+                .expect("fingerprint is set")
+                .contains(next.as_str())
+        );
     }
 
     #[test]

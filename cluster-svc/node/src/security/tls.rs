@@ -1,8 +1,9 @@
 //! Connections between nodes, which are over TLS in a lab as between machines.
 //!
-//! Both sides present a certificate from the cluster's CA ([`crate::security::certificate_authority`]).
-//! Certificates are issued at node startup and renewed well before expiry, without affecting open connections. A caller
-//! without one may only present a join token ([`crate::security::join_token`]).
+//! Both sides present a certificate from the cluster's CA
+//! ([`crate::security::certificate_authority`]). Certificates are issued at node startup and
+//! renewed well before expiry, without affecting open connections. A caller without one may only
+//! present a join token ([`crate::security::join_token`]).
 
 use std::fmt;
 use std::io;
@@ -71,11 +72,20 @@ struct NodeCertificate {
 }
 
 impl Tls {
-    /// The TLS setup for the node with this name and listening address. Each certificate is valid for the given duration.
+    /// The TLS setup for the node with this name and listening address. Each certificate is valid
+    /// for the given duration.
     #[must_use]
-    pub fn for_node(secrets: &Secrets, name: &str, address: &str, clock: Clock, validity: Duration) -> Tls {
+    pub fn for_node(
+        secrets: &Secrets,
+        name: &str,
+        address: &str,
+        clock: Clock,
+        validity: Duration,
+    ) -> Tls {
         // Nodes do not check the names in each other's certificates.
-        let host = address.parse::<SocketAddr>().map_or(IpAddr::from([0, 0, 0, 0]), |address| address.ip());
+        let host = address
+            .parse::<SocketAddr>()
+            .map_or(IpAddr::from([0, 0, 0, 0]), |address| address.ip());
         let subject = CertificateSubject { name: name.to_owned(), host, validity, clock };
         let state = Arc::new(SharedTlsState(RwLock::new(Arc::new(subject.build_state(secrets)))));
         Tls { subject: Arc::new(subject), state }
@@ -106,20 +116,28 @@ impl CertificateSubject {
                 let authority = CertificateAuthority::from_secret(secret);
                 roots.add(authority.trust_anchor()).expect("the authority has a certificate");
                 let issuer_name = roots.subjects().pop().expect("it was just added");
-                let certificate =
-                    authority.issue_certificate(&self.name, self.host, self.clock.wall_time(), self.validity);
+                let certificate = authority.issue_certificate(
+                    &self.name,
+                    self.host,
+                    self.clock.wall_time(),
+                    self.validity,
+                );
                 let fingerprint = authority.fingerprint().to_owned();
                 NodeCertificate { secret: secret.clone(), fingerprint, issuer_name, certificate }
             })
             .collect();
-        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), tls::provider());
+        let verifier =
+            WebPkiClientVerifier::builder_with_provider(Arc::new(roots), tls::provider());
         let verifier = verifier.allow_unauthenticated().build().expect("there is an authority");
-        let fingerprints: Vec<&str> = certificates.iter().map(|entry| entry.fingerprint.as_str()).collect();
+        let fingerprints: Vec<&str> =
+            certificates.iter().map(|entry| entry.fingerprint.as_str()).collect();
         let client = tls::client_config_builder(&fingerprints);
         let certificates = Arc::new(CertificateResolver(certificates));
-        let mut client: ClientConfig = client.with_client_cert_resolver(Arc::clone(&certificates) as _);
+        let mut client: ClientConfig =
+            client.with_client_cert_resolver(Arc::clone(&certificates) as _);
         client.resumption = rustls::client::Resumption::disabled();
-        let (peer_acceptor, connector) = (acceptor(verifier, Arc::clone(&certificates) as _), Arc::new(client).into());
+        let (peer_acceptor, connector) =
+            (acceptor(verifier, Arc::clone(&certificates) as _), Arc::new(client).into());
         TlsState { secrets: secrets.clone(), certificates, peer_acceptor, connector }
     }
 }
@@ -128,15 +146,25 @@ impl TlsState {
     /// The secret from which the authority of this peer certificate chain derives.
     fn secret_for_chain(&self, chain: &[CertificateDer<'_>]) -> Option<Secret> {
         let authority = tls::fingerprint(chain.last()?)?;
-        self.certificates.0.iter().find(|entry| entry.fingerprint == authority).map(|entry| entry.secret.clone())
+        self.certificates
+            .0
+            .iter()
+            .find(|entry| entry.fingerprint == authority)
+            .map(|entry| entry.secret.clone())
     }
 }
 
-pub(super) fn acceptor(verifier: Arc<dyn ClientCertVerifier>, resolver: Arc<dyn ResolvesServerCert>) -> TlsAcceptor {
+pub(super) fn acceptor(
+    verifier: Arc<dyn ClientCertVerifier>,
+    resolver: Arc<dyn ResolvesServerCert>,
+) -> TlsAcceptor {
     let builder = ServerConfig::builder_with_provider(tls::provider());
-    let builder = builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("the provider knows TLS 1.3");
+    let builder = builder
+        .with_protocol_versions(&[&rustls::version::TLS13])
+        .expect("the provider knows TLS 1.3");
     let mut config = builder.with_client_cert_verifier(verifier).with_cert_resolver(resolver);
-    // Sessions are never resumed, and a client that probes an idle connection must find no unread tickets in it.
+    // Sessions are never resumed, and a client that probes an idle connection must find no unread
+    // tickets in it.
     config.send_tls13_tickets = 0;
     Arc::new(config).into()
 }
@@ -147,7 +175,10 @@ struct CertificateResolver(Vec<NodeCertificate>);
 
 impl CertificateResolver {
     /// The first certificate that the peer would accept, or else that of the current secret.
-    fn choose(&self, is_acceptable: impl Fn(&NodeCertificate) -> bool) -> Option<Arc<CertifiedKey>> {
+    fn choose(
+        &self,
+        is_acceptable: impl Fn(&NodeCertificate) -> bool,
+    ) -> Option<Arc<CertifiedKey>> {
         let chosen = self.0.iter().find(|entry| is_acceptable(entry)).or(self.0.first());
         chosen.map(|entry| Arc::clone(&entry.certificate))
     }
@@ -172,7 +203,11 @@ impl ResolvesServerCert for CertificateResolver {
 
 impl ResolvesClientCert for CertificateResolver {
     /// Picks a client certificate by the authorities that the listener trusts.
-    fn resolve(&self, trusted: &[&[u8]], _schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+    fn resolve(
+        &self,
+        trusted: &[&[u8]],
+        _schemes: &[SignatureScheme],
+    ) -> Option<Arc<CertifiedKey>> {
         self.choose(|entry| trusted.contains(&entry.issuer_name.as_ref()))
     }
 
@@ -220,8 +255,8 @@ impl Connection {
         Connection::connect_tls(address, &state.connector, authority).await
     }
 
-    /// Connects to a node over TLS. A node with certificates from several authorities presents the one from
-    /// `authority`.
+    /// Connects to a node over TLS. A node with certificates from several authorities presents the
+    /// one from `authority`.
     pub(super) async fn connect_tls(
         address: &str,
         connector: &TlsConnector,
@@ -229,9 +264,11 @@ impl Connection {
     ) -> io::Result<Connection> {
         let mut name = server_name_for(authority);
         let stream = match address.parse::<SocketAddr>() {
-            // On a computer with one loopback address, a lab's networks share a listener. As with virtual hosts, the server
-            // name then says which address is meant.
-            Ok(SocketAddr::V4(wanted)) if loopback_fallback((*wanted.ip()).into()) != *wanted.ip() => {
+            // On a computer with one loopback address, a lab's networks share a listener. As with
+            // virtual hosts, the server name then says which address is meant.
+            Ok(SocketAddr::V4(wanted))
+                if loopback_fallback((*wanted.ip()).into()) != *wanted.ip() =>
+            {
                 name = format!("{name}.{}{ADDRESS_SUFFIX}", wanted.ip());
                 TcpStream::connect((std::net::Ipv4Addr::LOCALHOST, wanted.port())).await?
             }
@@ -245,24 +282,29 @@ impl Connection {
         Ok(Connection { stream: Box::new(stream), local_addr, secret: None })
     }
 
-    /// Accepts a connection. The flag is true when the caller counts as a node and may go on to the handshake.
+    /// Accepts a connection. The flag is true when the caller counts as a node and may go on to the
+    /// handshake.
     pub(crate) async fn accept(stream: TcpStream, tls: &Tls) -> io::Result<(Connection, bool)> {
         stream.set_nodelay(true)?;
         let (local_addr, peer_addr) = (stream.local_addr()?, stream.peer_addr()?);
         enable_keepalive(&stream)?;
         let state = tls.state.get();
         let stream = state.peer_acceptor.accept(stream).await;
-        let stream = stream.map_err(|error| io::Error::other(format!("{peer_addr}: {}", clarify_error(error))))?;
+        let stream = stream
+            .map_err(|error| io::Error::other(format!("{peer_addr}: {}", clarify_error(error))))?;
         let named_address = stream.get_ref().1.server_name().and_then(address_in_server_name);
-        let local_addr = SocketAddr::new(named_address.unwrap_or(local_addr.ip()), local_addr.port());
+        let local_addr =
+            SocketAddr::new(named_address.unwrap_or(local_addr.ip()), local_addr.port());
         let chain = stream.get_ref().1.peer_certificates();
-        let (is_node, secret) = (chain.is_some(), chain.and_then(|chain| state.secret_for_chain(chain)));
+        let (is_node, secret) =
+            (chain.is_some(), chain.and_then(|chain| state.secret_for_chain(chain)));
         Ok((Connection { stream: Box::new(stream), local_addr, secret }, is_node))
     }
 }
 
-/// Enables short TCP keepalives. A machine that loses power or its network closes no connection; giving up early lets a
-/// new connection work as soon as the network does, and lets the node's next incarnation in.
+/// Enables short TCP keepalives. A machine that loses power or its network closes no connection;
+/// giving up early lets a new connection work as soon as the network does, and lets the node's next
+/// incarnation in.
 fn enable_keepalive(stream: &TcpStream) -> io::Result<()> {
     // On one computer the system closes the connections of a process that ends.
     if stream.local_addr()?.ip().is_loopback() {
@@ -281,7 +323,8 @@ fn enable_keepalive(stream: &TcpStream) -> io::Result<()> {
 #[error("its certificate was not issued by this cluster, so nothing was sent to it")]
 struct ForeignCertificateError;
 
-/// Did the connection fail because the other side belongs to another cluster, or has another secret?
+/// Did the connection fail because the other side belongs to another cluster, or has another
+/// secret?
 pub(crate) fn is_foreign_certificate(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|inner| inner.is::<ForeignCertificateError>())
 }
@@ -291,11 +334,16 @@ fn clarify_error(error: io::Error) -> io::Error {
     use rustls::CertificateError::{ExpiredContext, NotValidYetContext};
     let tls_error = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match tls_error {
-        Some(rustls::Error::InvalidCertificate(ExpiredContext { .. } | NotValidYetContext { .. })) => io::Error::other(
-            "its certificate has expired or is not yet valid; check that the clocks of both machines are right",
+        Some(rustls::Error::InvalidCertificate(
+            ExpiredContext { .. } | NotValidYetContext { .. },
+        )) => io::Error::other(
+            "its certificate has expired or is not yet valid; check that the clocks of both \
+             machines are right",
         ),
         Some(rustls::Error::InvalidCertificate(_)) => io::Error::other(ForeignCertificateError),
-        _ if error.kind() == io::ErrorKind::UnexpectedEof => io::Error::new(error.kind(), "it hung up"),
+        _ if error.kind() == io::ErrorKind::UnexpectedEof => {
+            io::Error::new(error.kind(), "it hung up")
+        }
         _ => error,
     }
 }
@@ -311,7 +359,11 @@ impl AsyncRead for Connection {
 }
 
 impl AsyncWrite for Connection {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(context, bytes)
     }
 
@@ -369,8 +421,11 @@ mod tests {
             connect_pair(&tls_with_secret(&secret, "n1"), &tls_with_secret(&secret, "n2")).await;
         client_result.expect("the same authority");
         assert!(server_result.expect("the same authority"), "it has shown a certificate");
-        let (client_result, server_result) =
-            connect_pair(&tls_with_secret(&Secret::generate(), "n1"), &tls_with_secret(&secret, "n2")).await;
+        let (client_result, server_result) = connect_pair(
+            &tls_with_secret(&Secret::generate(), "n1"),
+            &tls_with_secret(&secret, "n2"),
+        )
+        .await;
         let error = client_result.expect_err("another authority").to_string();
         assert!(error.contains("not issued by this cluster"), "{error}");
         server_result.expect_err("the caller has hung up");
@@ -380,10 +435,13 @@ mod tests {
     async fn nodes_stay_connectable_during_a_secret_rotation() {
         let (first, next) = (Secret::generate(), Secret::generate());
         let before = tls_with_secret(&first, "n1");
-        let between = tls_with_secrets(&Secrets { next: Some(next.clone()), ..first.clone().into() }, "n2");
+        let between =
+            tls_with_secrets(&Secrets { next: Some(next.clone()), ..first.clone().into() }, "n2");
         let after = tls_with_secret(&first, "n3");
         after.update_secrets(&Secrets { previous: vec![first], ..next.into() });
-        for (caller, listener) in [(&before, &between), (&between, &before), (&between, &after), (&after, &between)] {
+        for (caller, listener) in
+            [(&before, &between), (&between, &before), (&between, &after), (&after, &between)]
+        {
             let (client_result, server_result) = connect_pair(caller, listener).await;
             client_result.expect("both know one of the secrets");
             assert!(server_result.expect("both know one of the secrets"));
@@ -413,7 +471,8 @@ mod tests {
         let member = socket.local_addr().expect("bound");
         let listener = tls_with_secret(&secret, "n1");
         let redeem = async |issuer_secret: &Secret, now_ms: u64| {
-            let token = JoinToken::new(issuer_secret, vec![member], Time(0), Duration::from_secs(60));
+            let token =
+                JoinToken::new(issuer_secret, vec![member], Time(0), Duration::from_secs(60));
             let server = async {
                 let (stream, _) = socket.accept().await?;
                 let (connection, is_node) = Connection::accept(stream, &listener).await?;
@@ -423,8 +482,17 @@ mod tests {
             tokio::join!(token.redeem(), server).0
         };
         assert_eq!(redeem(&secret, 59_000).await.expect("valid input"), secret);
-        assert!(redeem(&secret, 60_000).await.expect_err("expired").to_string().contains("it has expired"));
-        let error = redeem(&Secret::generate(), 0).await.expect_err("a token of another cluster").to_string();
+        assert!(
+            redeem(&secret, 60_000)
+                .await
+                .expect_err("expired")
+                .to_string()
+                .contains("it has expired")
+        );
+        let error = redeem(&Secret::generate(), 0)
+            .await
+            .expect_err("a token of another cluster")
+            .to_string();
         assert!(error.contains("not issued by this cluster"), "{error}");
     }
 }

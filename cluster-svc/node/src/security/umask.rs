@@ -1,8 +1,9 @@
-//! File permissions: the Cluster service's files are owner-only, whichever library writes them. Files written by
-//! resources should follow the user's settings, so monitors get the user's umask back.
+//! File permissions: the Cluster service's files are owner-only, whichever library writes them.
+//! Files written by resources should follow the user's settings, so monitors get the user's umask
+//! back.
 //!
-//! The umask is inherited and its original value is lost once changed, so the user's is passed in an environment
-//! variable.
+//! The umask is inherited and its original value is lost once changed, so the user's is passed in
+//! an environment variable.
 
 use std::sync::OnceLock;
 
@@ -24,7 +25,8 @@ pub fn restrict_to_owner() {
 
 /// Restores the user's umask if the parent process used another. Called first in `main`.
 pub fn restore_user_umask() {
-    let inherited = std::env::var(UMASK_VARIABLE).ok().and_then(|text| RawMode::from_str_radix(&text, 8).ok());
+    let inherited =
+        std::env::var(UMASK_VARIABLE).ok().and_then(|text| RawMode::from_str_radix(&text, 8).ok());
     if let Some(mode) = inherited {
         umask(Mode::from_raw_mode(mode));
     }

@@ -1,10 +1,12 @@
 //! Backs up a node, running or not, and makes a cluster of a backup when nothing else is left.
 //!
-//! A backup is a private folder with the node's identity file and journal: the whole cluster registry and state, and
-//! the cluster secret, without which nothing that resources have encrypted could be read.
+//! A backup is a private folder with the node's identity file and journal: the whole cluster
+//! registry and state, and the cluster secret, without which nothing that resources have encrypted
+//! could be read.
 //!
-//! A backup cannot know which credentials were revoked after it. So the restored cluster honours none: it has a new
-//! secret, and no read-only tokens. The restored node is the only voter of a new lineage, as after force quorum.
+//! A backup cannot know which credentials were revoked after it. So the restored cluster honours
+//! none: it has a new secret, and no read-only tokens. The restored node is the only voter of a new
+//! lineage, as after force quorum.
 
 use std::fs::{self, File};
 use std::io;
@@ -32,7 +34,10 @@ pub enum BackupError {
     NoBackup(PathBuf),
     #[error("{0} already exists; specify a new folder")]
     Exists(PathBuf),
-    #[error("this node has no current copy of the cluster's state yet; wait until it is up, or use another node")]
+    #[error(
+        "this node has no current copy of the cluster's state yet; wait until it is up, or use \
+         another node"
+    )]
     NotCurrent,
     #[error("{path}: {error}")]
     Io { path: PathBuf, error: io::Error },
@@ -48,18 +53,21 @@ pub enum BackupError {
     Install(#[from] StartError),
 }
 
-/// Copies the node in `directory` into the new folder `backup`, and reads the copy back. It has everything that the node
-/// had on its disk at the call. Returns the index of its last log entry. Durable on return.
+/// Copies the node in `directory` into the new folder `backup`, and reads the copy back. It has
+/// everything that the node had on its disk at the call. Returns the index of its last log entry.
+/// Durable on return.
 ///
 /// # Errors
 /// [`BackupError`]; no folder is left.
 pub fn create(directory: &Path, backup: &Path) -> Result<u64, BackupError> {
     let io_error = |error| BackupError::Io { path: backup.to_owned(), error };
-    let mut identity = Identity::load(directory)?.ok_or_else(|| BackupError::NoNode(directory.to_owned()))?;
+    let mut identity =
+        Identity::load(directory)?.ok_or_else(|| BackupError::NoNode(directory.to_owned()))?;
     if backup.exists() {
         return Err(BackupError::Exists(backup.to_owned()));
     }
-    let parent = backup.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let parent =
+        backup.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let staging = ScratchDir::new_in(parent, ".wolfden-backup-").map_err(io_error)?;
     let stored = copy_store(directory, staging.path(), &identity)?;
     identity.save(staging.path())?;
@@ -76,8 +84,8 @@ pub fn read_identity(backup: &Path) -> Result<Identity, BackupError> {
     Identity::load(backup)?.ok_or_else(|| BackupError::NoBackup(backup.to_owned()))
 }
 
-/// Makes the node in `folders`, whose service must not run, the only running member of the backup's cluster. A store
-/// that is there is set aside; the backup is only read. Durable on return.
+/// Makes the node in `folders`, whose service must not run, the only running member of the backup's
+/// cluster. A store that is there is set aside; the backup is only read. Durable on return.
 ///
 /// # Errors
 /// [`BackupError`]; it can be repeated.
@@ -87,16 +95,31 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
         .map_err(|error| BackupError::Io { path: folders.directory.clone(), error })?;
     let stored = copy_store(backup, staging.path(), &identity)?;
     // Quorum may have been forced since the backup, and a witness remembers that.
-    let replaced = Identity::load(&folders.directory).ok().flatten().map_or(0, |replaced| replaced.lineage.number);
+    let replaced = Identity::load(&folders.directory)
+        .ok()
+        .flatten()
+        .map_or(0, |replaced| replaced.lineage.number);
     let number = identity.lineage.number.max(replaced).saturating_add(1);
     let lineage = Lineage { number, tie_breaker: wolfden_os::random::u64() };
-    let cluster = ClusterCopy { id: None, lineage, node: identity.node, voter: identity.voter, relocation: None };
+    let cluster = ClusterCopy {
+        id: None,
+        lineage,
+        node: identity.node,
+        voter: identity.voter,
+        relocation: None,
+    };
     replace_store::prepare(folders, identity.voter, &cluster.to_stored_state(&stored)?)?;
 
     let retired = std::mem::replace(&mut identity.secret, Secret::generate());
     let older = std::mem::take(&mut identity.former_secrets);
-    identity.former_secrets =
-        identity.next_secret.take().into_iter().chain([retired]).chain(older).take(MAX_PREVIOUS_SECRETS).collect();
+    identity.former_secrets = identity
+        .next_secret
+        .take()
+        .into_iter()
+        .chain([retired])
+        .chain(older)
+        .take(MAX_PREVIOUS_SECRETS)
+        .collect();
     (identity.lineage, identity.forced, identity.origin) = (lineage, false, None);
     identity.prevents_quorum_at_next_start = false;
     replace_store::commit(folders, &mut identity)?;
@@ -104,7 +127,8 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
     Ok(identity)
 }
 
-/// Copies the store of the node in the folder `from` into the folder `to`, and returns what the copy holds.
+/// Copies the store of the node in the folder `from` into the folder `to`, and returns what the
+/// copy holds.
 fn copy_store(from: &Path, to: &Path, identity: &Identity) -> Result<StoredState, BackupError> {
     if identity.is_replacing_store || identity.is_rolled_back {
         return Err(BackupError::NotCurrent);
@@ -133,29 +157,45 @@ mod tests {
     fn restored_node_has_a_new_secret_and_reads_what_the_old_one_encrypted() {
         let root = tempfile::tempdir().expect("temp dir");
         let original = NodeDirs::create(&root.path().join("n1")).expect("created");
-        let before = start::form_cluster(&original, "n1", "CL", "10.0.0.1:3343", Vec::new(), Time(1)).expect("formed");
-        let ciphertext = ResourceCipher::new(before.secret.clone()).encrypt(Guid(1), "key", b"password");
+        let before =
+            start::form_cluster(&original, "n1", "CL", "10.0.0.1:3343", Vec::new(), Time(1))
+                .expect("formed");
+        let ciphertext =
+            ResourceCipher::new(before.secret.clone()).encrypt(Guid(1), "key", b"password");
         let backup = root.path().join("backup");
         // The store is open, as that of a running node is.
         let _open = StoreFile::open(&original.store, before.voter).expect("opened");
         create(&original.directory, &backup).expect("backed up");
-        assert_eq!(fs::metadata(&backup).expect("exists").permissions().mode() & 0o077, 0, "it holds the secret");
+        assert_eq!(
+            fs::metadata(&backup).expect("exists").permissions().mode() & 0o077,
+            0,
+            "it holds the secret"
+        );
         assert!(matches!(create(&original.directory, &backup), Err(BackupError::Exists(_))));
 
         let restored = NodeDirs::create(&root.path().join("new")).expect("created");
         let after = restore(&backup, &restored).expect("restored");
-        assert!(after.secret != before.secret && after.lineage > before.lineage && after.cluster == before.cluster);
+        assert!(
+            after.secret != before.secret
+                && after.lineage > before.lineage
+                && after.cluster == before.cluster
+        );
         let cipher = ResourceCipher::with_rotation(tokio::sync::watch::channel(after.secrets()).1);
         assert_eq!(cipher.decrypt(Guid(1), "key", &ciphertext), Some(b"password".to_vec()));
         let (_, stored) = StoreFile::open(&restored.store, after.voter).expect("opened");
-        assert_eq!(ClusterState::from_bytes(&stored.snapshot.data).expect("a state").config.name, "CL");
+        assert_eq!(
+            ClusterState::from_bytes(&stored.snapshot.data).expect("a state").config.name,
+            "CL"
+        );
     }
 
     #[test]
     fn damaged_backup_changes_nothing() {
         let root = tempfile::tempdir().expect("temp dir");
         let folders = NodeDirs::create(&root.path().join("n1")).expect("created");
-        let before = start::form_cluster(&folders, "n1", "CL", "10.0.0.1:3343", Vec::new(), Time(1)).expect("formed");
+        let before =
+            start::form_cluster(&folders, "n1", "CL", "10.0.0.1:3343", Vec::new(), Time(1))
+                .expect("formed");
         let backup = root.path().join("backup");
         assert!(matches!(restore(&backup, &folders), Err(BackupError::NoBackup(_))));
         create(&folders.directory, &backup).expect("backed up");

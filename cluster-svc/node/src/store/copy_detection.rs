@@ -1,15 +1,16 @@
 //! Detects whether a node's folder is the original, or was moved, copied or restored.
 //!
-//! A copied or restored folder lacks what the node has acknowledged since, and the original may still be running. So
-//! the identity file records the node's folder, and the inode number and creation time of itself and the store,
-//! which no copy shares with its original. The identity file is replaced at each start, so even a copy written over the
-//! existing files is detected, unless it was taken during the last incarnation.
+//! A copied or restored folder lacks what the node has acknowledged since, and the original may
+//! still be running. So the identity file records the node's folder, and the inode number and
+//! creation time of itself and the store, which no copy shares with its original. The identity file
+//! is replaced at each start, so even a copy written over the existing files is detected, unless it
+//! was taken during the last incarnation.
 //!
-//! A disk rolled back below the file system goes undetected here. The other nodes catch that: they remember how far
-//! each store had got (the engine's rollback detection).
+//! A disk rolled back below the file system goes undetected here. The other nodes catch that: they
+//! remember how far each store had got (the engine's rollback detection).
 //!
-//! The image of a whole disk keeps inodes and times too. So the identity file also records the machine, by the ids that
-//! hypervisors and the tools for preparing clones renew.
+//! The image of a whole disk keeps inodes and times too. So the identity file also records the
+//! machine, by the ids that hypervisors and the tools for preparing clones renew.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
@@ -73,7 +74,8 @@ impl FileFingerprint {
 
     fn matches_file(self, path: &Path) -> io::Result<bool> {
         let actual = FileFingerprint::from_metadata(&fs::metadata(path)?);
-        // Prefer the creation time: inode numbers are reused, and some file systems synthesize them.
+        // Prefer the creation time: inode numbers are reused, and some file systems synthesize
+        // them.
         Ok(match (self.born_ns, actual.born_ns) {
             (Some(recorded_ns), Some(actual_ns)) => recorded_ns == actual_ns,
             (Some(_), None) | (None, Some(_) | None) => self.inode == actual.inode,
@@ -82,8 +84,8 @@ impl FileFingerprint {
 }
 
 impl Origin {
-    /// The origin of a node in this folder, for the identity file about to be written. A store not yet created is
-    /// recorded later.
+    /// The origin of a node in this folder, for the identity file about to be written. A store not
+    /// yet created is recorded later.
     ///
     /// # Errors
     /// When the store exists but cannot be inspected.
@@ -119,7 +121,9 @@ impl Origin {
         // A store that is missing or being replaced is handled elsewhere.
         let store = journal::fingerprint_file(&folder.join(crate::lifecycle::start::STORE_DIR));
         match self.store {
-            Some(fingerprint) if !is_replacing_store && store.exists() => fingerprint.matches_file(&store),
+            Some(fingerprint) if !is_replacing_store && store.exists() => {
+                fingerprint.matches_file(&store)
+            }
             Some(_) | None => Ok(true),
         }
     }
@@ -137,11 +141,19 @@ pub fn detect(folder: &Path, identity: &Identity) -> io::Result<Provenance> {
         return Ok(if is_genuine { Provenance::Original } else { Provenance::Restored });
     }
     // The recorded folder may hold a different node by now.
-    let other = Identity::load(&origin.folder).ok().flatten().filter(|other| other.is_same_member(identity));
+    let other = Identity::load(&origin.folder)
+        .ok()
+        .flatten()
+        .filter(|other| other.is_same_member(identity));
     let Some(other) = other else {
-        return Ok(if is_genuine { Provenance::Moved(origin.folder.clone()) } else { Provenance::Restored });
+        return Ok(if is_genuine {
+            Provenance::Moved(origin.folder.clone())
+        } else {
+            Provenance::Restored
+        });
     };
-    // If the original was moved here and a copy put at the old path, this one is still the original.
+    // If the original was moved here and a copy put at the old path, this one is still the
+    // original.
     let is_other_genuine = other.origin.as_ref().is_none_or(|other_origin| {
         other_origin.matches_folder(&origin.folder, other.is_replacing_store).unwrap_or(true)
     });
@@ -151,11 +163,12 @@ pub fn detect(folder: &Path, identity: &Identity) -> io::Result<Provenance> {
     })
 }
 
-/// Whether a node on a network last ran on another machine than this one: the folder is a copy, or on a cloned or moved
-/// disk. The nodes of a lab are all on one machine, and move together.
+/// Whether a node on a network last ran on another machine than this one: the folder is a copy, or
+/// on a cloned or moved disk. The nodes of a lab are all on one machine, and move together.
 #[must_use]
 pub fn is_from_another_machine(identity: &Identity) -> bool {
-    let is_on_network = identity.address.parse::<std::net::SocketAddr>().is_ok_and(|own| !own.ip().is_loopback());
+    let is_on_network =
+        identity.address.parse::<std::net::SocketAddr>().is_ok_and(|own| !own.ip().is_loopback());
     let differs = |origin: &Origin| {
         wolfden_os::extras::machine_ids()
             .iter()
@@ -166,7 +179,8 @@ pub fn is_from_another_machine(identity: &Identity) -> bool {
 
 /// Whether two paths name the same folder, for example through a bind mount.
 fn is_same_folder(one: &Path, other: &Path) -> bool {
-    let file_id = |path: &Path| fs::metadata(path).ok().map(|metadata| (metadata.dev(), metadata.ino()));
+    let file_id =
+        |path: &Path| fs::metadata(path).ok().map(|metadata| (metadata.dev(), metadata.ino()));
     file_id(one).is_some_and(|found| Some(found) == file_id(other))
 }
 
@@ -184,14 +198,16 @@ mod tests {
 
     /// As `cp -a` does it: into a new folder, or over the files of one that is there.
     fn copy(from: &Path, to: &Path) {
-        let status = std::process::Command::new("cp").arg("-a").arg(from.join(".")).arg(to).status();
+        let status =
+            std::process::Command::new("cp").arg("-a").arg(from.join(".")).arg(to).status();
         assert!(status.expect("cp exists").success());
     }
 
     /// Updates the identity file as a starting service does.
     fn simulate_start(folder: &Path) {
         let folders = NodeDirs::create(folder).expect("created");
-        let mut identity = Identity::load(&folders.directory).expect("loaded").expect("identity exists");
+        let mut identity =
+            Identity::load(&folders.directory).expect("loaded").expect("identity exists");
         identity.origin = Some(Origin::from_folders(&folders).expect("provenance detected"));
         identity.save(&folders.directory).expect("saved");
     }
@@ -200,9 +216,11 @@ mod tests {
     fn moves_copies_and_restores_are_detected() {
         let root = tempfile::tempdir().expect("temp dir");
         let path = |name: &str| root.path().canonicalize().expect("exists").join(name);
-        let (first, moved, copied, backup) = (path("first"), path("moved"), path("copied"), path("backup"));
+        let (first, moved, copied, backup) =
+            (path("first"), path("moved"), path("copied"), path("backup"));
         let folders = NodeDirs::create(&first).expect("created");
-        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1)).expect("formed");
+        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1))
+            .expect("formed");
         assert_eq!(provenance_of(&first), Provenance::Original);
         simulate_start(&first);
         assert_eq!(provenance_of(&first), Provenance::Original);
@@ -219,7 +237,11 @@ mod tests {
 
         fs::rename(&first, &moved).expect("moved");
         assert_eq!(provenance_of(&moved), Provenance::Moved(first.clone()));
-        assert_eq!(provenance_of(&copied), Provenance::Restored, "the original is not where it was");
+        assert_eq!(
+            provenance_of(&copied),
+            Provenance::Restored,
+            "the original is not where it was"
+        );
         // A copy in the place of the original does not make the original a copy.
         copy(&moved, &first);
         assert_eq!(
@@ -230,7 +252,8 @@ mod tests {
         simulate_start(&moved);
         assert_eq!(provenance_of(&moved), Provenance::Original);
 
-        // A backup from an earlier incarnation: copied over the current files, then in place of the folder.
+        // A backup from an earlier incarnation: copied over the current files, then in place of the
+        // folder.
         copy(&moved, &backup);
         simulate_start(&moved);
         copy(&backup, &moved);
@@ -244,7 +267,8 @@ mod tests {
     fn replaced_store_file_counts_as_restored() {
         let root = tempfile::tempdir().expect("temp dir");
         let folders = NodeDirs::create(&root.path().join("n1")).expect("created");
-        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1)).expect("formed");
+        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1))
+            .expect("formed");
         let data = journal::fingerprint_file(&folders.store);
         let bytes = fs::read(&data).expect("read");
         fs::remove_file(&data).expect("removed");

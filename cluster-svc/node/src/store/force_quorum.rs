@@ -1,10 +1,11 @@
-//! Force quorum, the driver's part (reference 07.6, docs/internals/raft.md section 6): the store of one node becomes a separate
-//! cluster with a new lineage. What the engine does with it is in the `lineage` module of `wolfden-engine`.
+//! Force quorum, the driver's part (reference 07.6, docs/internals/raft.md section 6): the store of
+//! one node becomes a separate cluster with a new lineage. What the engine does with it is in the
+//! `lineage` module of `wolfden-engine`.
 //!
-//! The modified store is built next to the current one and swapped in atomically with the new lineage
-//! ([`replace_store`]):
-//! the old store under a new lineage would force all other nodes out yet lack quorum, and the modified store under the
-//! old lineage would be a second majority.
+//! The modified store is built next to the current one and swapped in atomically with the new
+//! lineage ([`replace_store`]):
+//! the old store under a new lineage would force all other nodes out yet lack quorum, and the
+//! modified store under the old lineage would be a second majority.
 
 use wolfden_engine::Lineage;
 
@@ -13,7 +14,8 @@ use super::identity::Identity;
 use super::replace_store;
 use crate::lifecycle::start::{NodeDirs, StartError};
 
-/// Turns this node's store into a separate cluster. Durable on return; `identity` is what was saved.
+/// Turns this node's store into a separate cluster. Durable on return; `identity` is what was
+/// saved.
 ///
 /// # Errors
 /// [`StartError`]: either nothing was forced or the next start resumes it; the text gives the remedy.
@@ -24,7 +26,8 @@ pub fn force_quorum(folders: &NodeDirs, identity: &mut Identity) -> Result<(), S
     replace_store::finish(folders, identity)
 }
 
-/// Builds the forced store beside the current one and updates `identity` in memory. Nothing is committed yet.
+/// Builds the forced store beside the current one and updates `identity` in memory. Nothing is
+/// committed yet.
 fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError> {
     // The files are closed again before they are exchanged.
     let (_, mut stored) = StoreFile::open(&folders.store, identity.voter)?;
@@ -32,7 +35,8 @@ fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError
     stored.force_sole_voter(identity.voter).map_err(|error| engine_error(error.into()))?;
     replace_store::prepare(folders, identity.voter, &stored)?;
     let nonce = wolfden_os::random::u64();
-    identity.lineage = Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };
+    identity.lineage =
+        Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };
     identity.forced = true;
     Ok(())
 }
@@ -49,11 +53,15 @@ mod tests {
     fn three_voter_node() -> (tempfile::TempDir, NodeDirs, Identity, StoredState) {
         let folder = tempfile::tempdir().expect("temp dir");
         let folders = NodeDirs::create(folder.path()).expect("created");
-        let identity = start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1)).expect("formed");
-        let (mut file, mut stored) = StoreFile::open(&folders.store, identity.voter).expect("opened");
+        let identity =
+            start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1))
+                .expect("formed");
+        let (mut file, mut stored) =
+            StoreFile::open(&folders.store, identity.voter).expect("opened");
         let mut snapshot = stored.snapshot.clone();
         snapshot.voters = Voters::new(&[1, 2, 3], &[]);
-        let entry = LogEntry { index: snapshot.index + 1, term: 1, body: EntryBody::Data(vec![7].into()) };
+        let entry =
+            LogEntry { index: snapshot.index + 1, term: 1, body: EntryBody::Data(vec![7].into()) };
         let writes = [Write::Snapshot(snapshot), Write::Entries(vec![entry])];
         stored.write(&writes);
         file.write(&writes).expect("written");
@@ -65,8 +73,9 @@ mod tests {
         StoreFile::open(&folders.store, voter).expect("opened").1
     }
 
-    /// Simulates a crash after the first `steps` of prepare, commit and setting the old store aside. Then restarts,
-    /// with or without forcing quorum again, and checks how many times it was forced.
+    /// Simulates a crash after the first `steps` of prepare, commit and setting the old store
+    /// aside. Then restarts, with or without forcing quorum again, and checks how many times it was
+    /// forced.
     fn check_crash_after(steps: u32, force_again: bool, expected_forces: Option<u64>) {
         let (_folder, folders, mut identity, before) = three_voter_node();
         if steps >= 1 {

@@ -1,13 +1,13 @@
 //! Turns a copied cluster into an independent one, or restores a lost original.
 //!
-//! Node folders copied one after another are inconsistent: one store may have committed an entry that the others never
-//! received. So the newest store is authoritative. It becomes a separate cluster with a new id, secret and lineage, so
-//! that copy and original can never communicate. The other nodes join it with empty stores; their old stores are set
-//! aside.
+//! Node folders copied one after another are inconsistent: one store may have committed an entry
+//! that the others never received. So the newest store is authoritative. It becomes a separate
+//! cluster with a new id, secret and lineage, so that copy and original can never communicate. The
+//! other nodes join it with empty stores; their old stores are set aside.
 //!
-//! As in [`replace_store`], there is one commit point: the new store is created next to the copied one, the other nodes
-//! drop their identities, then the new store takes effect. After a crash in between, the folders are still a copy and
-//! the steps are repeated.
+//! As in [`replace_store`], there is one commit point: the new store is created next to the copied
+//! one, the other nodes drop their identities, then the new store takes effect. After a crash in
+//! between, the folders are still a copy and the steps are repeated.
 
 use std::fs;
 use std::io;
@@ -46,7 +46,8 @@ pub struct ForkSource {
     pub index: u64,
 }
 
-/// Why a copy cannot be inspected, or turned into a separate cluster. The message includes the cause.
+/// Why a copy cannot be inspected, or turned into a separate cluster. The message includes the
+/// cause.
 #[derive(Debug, thiserror::Error)]
 pub enum ForkError {
     #[error("{folder}: {error}")]
@@ -80,7 +81,11 @@ pub enum CopiedNodeError {
 }
 
 fn format_errors(errors: &[(PathBuf, CopiedNodeError)]) -> String {
-    errors.iter().map(|(folder, error)| format!("{}: {error}", folder.display())).collect::<Vec<_>>().join("; ")
+    errors
+        .iter()
+        .map(|(folder, error)| format!("{}: {error}", folder.display()))
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 /// Inspects all node folders, ignoring those without a node.
@@ -94,8 +99,12 @@ pub fn summarize_provenance(folders: &[PathBuf]) -> Result<ProvenanceSummary, Fo
         // A damaged identity file is reported when its node starts.
         let Ok(Some(identity)) = Identity::load(folder) else { continue };
         match copy_detection::detect(folder, &identity).map_err(io_error)? {
-            Provenance::Original | Provenance::Moved(_) if !identity.is_rolled_back => summary.has_original = true,
-            Provenance::Original | Provenance::Moved(_) | Provenance::Restored => summary.has_restored = true,
+            Provenance::Original | Provenance::Moved(_) if !identity.is_rolled_back => {
+                summary.has_original = true
+            }
+            Provenance::Original | Provenance::Moved(_) | Provenance::Restored => {
+                summary.has_restored = true
+            }
             Provenance::Copy(original) => summary.copy_of = Some(original),
         }
     }
@@ -115,9 +124,14 @@ pub fn fork(folders: &[PathBuf]) -> Result<ForkSource, ForkError> {
             Err(error) => errors.push((folder.clone(), error)),
         }
     }
-    let newest = (0..copies.len()).max_by_key(|index| recency(&copies[*index].identity, &copies[*index].stored));
+    let newest = (0..copies.len())
+        .max_by_key(|index| recency(&copies[*index].identity, &copies[*index].stored));
     let Some(newest) = newest.map(|index| copies.swap_remove(index)) else {
-        return Err(if errors.is_empty() { ForkError::NoNodes } else { ForkError::NoUsableStore { errors } });
+        return Err(if errors.is_empty() {
+            ForkError::NoNodes
+        } else {
+            ForkError::NoUsableStore { errors }
+        });
     };
     let others: Vec<&PathBuf> = folders.iter().filter(|folder| **folder != newest.folder).collect();
     newest.form_cluster(&others).map_err(|error| ForkError::Form(Box::new(error)))
@@ -147,10 +161,16 @@ impl CopiedNode {
         let CopiedNode { folders, mut identity, stored, .. } = self;
         let cluster = new_guid();
         let nonce = wolfden_os::random::u64();
-        let lineage = Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };
+        let lineage =
+            Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };
         let (node, voter) = (identity.node, identity.voter);
-        let new_cluster =
-            ClusterCopy { id: Some(cluster), lineage, node, voter, relocation: relocation(&folders, &identity) };
+        let new_cluster = ClusterCopy {
+            id: Some(cluster),
+            lineage,
+            node,
+            voter,
+            relocation: relocation(&folders, &identity),
+        };
         replace_store::prepare(&folders, voter, &new_cluster.to_stored_state(&stored)?)?;
         for other in others {
             reset_node(other)?;
@@ -172,7 +192,8 @@ impl CopiedNode {
     }
 }
 
-/// A sort key for stores, newest last: lineage, then last term and last index as in a Raft election.
+/// A sort key for stores, newest last: lineage, then last term and last index as in a Raft
+/// election.
 pub(super) fn recency(identity: &Identity, stored: &StoredState) -> (Lineage, u64, u64) {
     let term = stored.entries.last().map_or(stored.snapshot.term, |entry| entry.term);
     (identity.lineage, term, stored.last_index())
@@ -181,11 +202,13 @@ pub(super) fn recency(identity: &Identity, stored: &StoredState) -> (Lineage, u6
 /// The parent folders of the original node and of the copy, if they differ.
 fn relocation(folders: &NodeDirs, identity: &Identity) -> Option<(String, String)> {
     let parent_path = |folder: &Path| folder.parent()?.to_str().map(str::to_owned);
-    let (from, to) = (parent_path(identity.origin.as_ref()?.folder())?, parent_path(&folders.directory)?);
+    let (from, to) =
+        (parent_path(identity.origin.as_ref()?.folder())?, parent_path(&folders.directory)?);
     (from != to && from != "/").then_some((from, to))
 }
 
-/// Removes the node's identity and sets its store aside, so that it joins the new cluster as a new member.
+/// Removes the node's identity and sets its store aside, so that it joins the new cluster as a new
+/// member.
 pub(super) fn reset_node(folder: &Path) -> io::Result<()> {
     match fs::remove_file(folder.join(FILE_NAME)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -214,13 +237,16 @@ mod tests {
     /// Creates two nodes of one cluster; the first has the longer log.
     fn two_node_cluster(root: &Path) -> Vec<PathBuf> {
         let first = NodeDirs::create(&root.join("n1")).expect("created");
-        let mut identity = start::form_cluster(&first, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1)).expect("formed");
+        let mut identity =
+            start::form_cluster(&first, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1))
+                .expect("formed");
         let (_, mut stored) = StoreFile::open(&first.store, identity.voter).expect("opened");
         let second = NodeDirs::create(&root.join("n2")).expect("created");
         let mut other = identity.clone();
         (other.name, other.node, other.voter) = ("n2".into(), NodeId(2), VoterId(2));
         start::install_store(&second, other, &stored).expect("store installed");
-        stored.entries = (2..5).map(|index| LogEntry { index, term: 1, body: EntryBody::Empty }).collect();
+        stored.entries =
+            (2..5).map(|index| LogEntry { index, term: 1, body: EntryBody::Empty }).collect();
         identity.incarnation = 7;
         start::install_store(&first, identity, &stored).expect("store installed");
         vec![first.directory, second.directory]
@@ -236,7 +262,11 @@ mod tests {
         );
         let before = Identity::load(&folders[0]).expect("loaded").expect("identity exists");
         let copied = root.path().join("copied");
-        let status = std::process::Command::new("cp").arg("-a").arg(root.path().join("lab")).arg(&copied).status();
+        let status = std::process::Command::new("cp")
+            .arg("-a")
+            .arg(root.path().join("lab"))
+            .arg(&copied)
+            .status();
         assert!(status.expect("cp exists").success());
         let copied = copied.canonicalize().expect("exists");
         let copies = vec![copied.join("n1"), copied.join("n2"), copied.join("n3")];
@@ -244,8 +274,15 @@ mod tests {
 
         assert_eq!(fork(&copies).expect("forked"), ForkSource { node: "n1".into(), index: 4 });
         let after = Identity::load(&copies[0]).expect("loaded").expect("identity exists");
-        assert!(after.cluster != before.cluster && after.secret != before.secret && after.lineage > before.lineage);
-        assert!(after.peers.is_empty() && after.address.is_empty(), "the original's addresses are dropped");
+        assert!(
+            after.cluster != before.cluster
+                && after.secret != before.secret
+                && after.lineage > before.lineage
+        );
+        assert!(
+            after.peers.is_empty() && after.address.is_empty(),
+            "the original's addresses are dropped"
+        );
         assert!(
             !copies[1].join(FILE_NAME).exists() && copies[1].join("store.aside-1").exists(),
             "the other node is reset and its store is kept aside"
@@ -258,7 +295,11 @@ mod tests {
         assert_eq!((stored.last_index(), &stored.snapshot.voters), (4, &Voters::new(&[1], &[])));
         let state = ClusterState::from_bytes(&stored.snapshot.data).expect("state decodes");
         assert_eq!((state.config.id, state.quorum.lineage), (after.cluster_id(), after.lineage));
-        assert_eq!(Identity::load(&folders[0]).expect("loaded"), Some(before), "the original is as it was");
+        assert_eq!(
+            Identity::load(&folders[0]).expect("loaded"),
+            Some(before),
+            "the original is as it was"
+        );
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The node's identity: a small file in its directory, replaced atomically.
 //!
-//! It holds what is needed before the store can be opened: the node id, the store's voter id, the incarnation, the
-//! membership credentials and every node's last known address.
+//! It holds what is needed before the store can be opened: the node id, the store's voter id, the
+//! incarnation, the membership credentials and every node's last known address.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Metadata};
@@ -24,8 +24,8 @@ use crate::security::secret_rotation::Secrets;
 pub const FILE_NAME: &str = "identity.json";
 /// No identity file is longer, in bytes.
 pub const MAX_BYTES: u64 = 64 << 10;
-/// The low bits of an incarnation number are random; the bits above count starts. The result stays below 2^53, so that
-/// every JSON parser reads it exactly.
+/// The low bits of an incarnation number are random; the bits above count starts. The result stays
+/// below 2^53, so that every JSON parser reads it exactly.
 const RANDOM_BITS: u32 = 33;
 
 /// The content of the identity file.
@@ -37,7 +37,8 @@ pub struct Identity {
     pub node: NodeId,
     /// Its store's voter id.
     pub voter: VoterId,
-    /// The incarnation that ran last ([`next_incarnation`]). Raised before anything else happens at a start.
+    /// The incarnation that ran last ([`next_incarnation`]). Raised before anything else happens at
+    /// a start.
     pub incarnation: u64,
     /// The id of the cluster, as text in its usual form.
     pub cluster: String,
@@ -55,22 +56,26 @@ pub struct Identity {
     pub lineage: Lineage,
     /// This node forced quorum and so began the lineage.
     pub forced: bool,
-    /// This identity's store has been created but not yet moved into place (see [`crate::store::replace_store`]).
+    /// This identity's store has been created but not yet moved into place (see
+    /// [`crate::store::replace_store`]).
     pub is_replacing_store: bool,
-    /// Other nodes found that the store was rolled back. It is no longer used, and the node rejoins.
+    /// Other nodes found that the store was rolled back. It is no longer used, and the node
+    /// rejoins.
     pub is_rolled_back: bool,
     /// This folder's location, used to detect copies.
     pub origin: Option<Origin>,
     /// Where this node listened last for other nodes.
     pub address: String,
-    /// Its addresses, one per network, as in `127.1.0.1/16`. If empty, it has only the address above.
+    /// Its addresses, one per network, as in `127.1.0.1/16`. If empty, it has only the address
+    /// above.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub interfaces: Vec<String>,
     /// Where its REST API listened last.
     pub api_address: String,
     /// Where the others were listening last.
     pub peers: BTreeMap<NodeId, String>,
-    /// Where an administrator has said that members listen now (`--peer`). Each is kept until the cluster has recorded it.
+    /// Where an administrator has said that members listen now (`--peer`). Each is kept until the
+    /// cluster has recorded it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub extra_peers: Vec<String>,
     /// The node was set up with `--prevent-quorum`, and has not run since.
@@ -115,9 +120,15 @@ pub enum IdentityDefect {
 }
 
 impl Identity {
-    /// The identity of the first node of a new cluster, or of a newcomer that has just become a member.
+    /// The identity of the first node of a new cluster, or of a newcomer that has just become a
+    /// member.
     #[must_use]
-    pub fn for_member(name: String, address: String, membership: &Membership, secrets: impl Into<Secrets>) -> Identity {
+    pub fn for_member(
+        name: String,
+        address: String,
+        membership: &Membership,
+        secrets: impl Into<Secrets>,
+    ) -> Identity {
         let secrets = secrets.into();
         let mut peers = membership.peers.clone();
         peers.remove(&membership.node);
@@ -167,10 +178,13 @@ impl Identity {
         // Another version may have other fields, so its file would look damaged.
         let version: FileVersion =
             serde_json::from_slice(&text).map_err(|error| damaged(IdentityDefect::Json(error)))?;
-        format::check(version.format)
-            .map_err(|format| IdentityError::OtherFormat { directory: directory.to_owned(), format })?;
+        format::check(version.format).map_err(|format| IdentityError::OtherFormat {
+            directory: directory.to_owned(),
+            format,
+        })?;
 
-        let identity: Identity = serde_json::from_slice(&text).map_err(|error| damaged(IdentityDefect::Json(error)))?;
+        let identity: Identity =
+            serde_json::from_slice(&text).map_err(|error| damaged(IdentityDefect::Json(error)))?;
         identity.validate().map_err(damaged)?;
         Ok(Some(identity))
     }
@@ -185,7 +199,8 @@ impl Identity {
             if let Some(origin) = &mut self.origin {
                 origin.set_identity_file(file);
             }
-            serde_json::to_vec_pretty(self).expect("strings, numbers and maps with number keys are JSON")
+            serde_json::to_vec_pretty(self)
+                .expect("strings, numbers and maps with number keys are JSON")
         };
         let result = replace_file_with(&path, content, || {});
         result.map_err(|error| IdentityError::Io { path, error })
@@ -194,13 +209,20 @@ impl Identity {
     /// The secrets of its cluster that it knows.
     #[must_use]
     pub fn secrets(&self) -> Secrets {
-        Secrets { current: self.secret.clone(), next: self.next_secret.clone(), previous: self.former_secrets.clone() }
+        Secrets {
+            current: self.secret.clone(),
+            next: self.next_secret.clone(),
+            previous: self.former_secrets.clone(),
+        }
     }
 
     /// Every address at which another member may listen, the most recently reported first.
     #[must_use]
     pub fn peer_addresses(&self) -> Vec<String> {
-        let recorded = self.peers.values().filter(|address| !address.is_empty() && !self.extra_peers.contains(address));
+        let recorded = self
+            .peers
+            .values()
+            .filter(|address| !address.is_empty() && !self.extra_peers.contains(address));
         self.extra_peers.iter().chain(recorded).cloned().collect()
     }
 
@@ -221,13 +243,17 @@ impl Identity {
             ((1..=64).contains(&self.node.0), IdentityDefect::NodeIdOutOfRange),
             (self.voter.0 != 0, IdentityDefect::ZeroVoterId),
             (self.cluster.parse::<Guid>().is_ok(), IdentityDefect::MalformedClusterId),
-            (!self.name.is_empty() && !self.secret.as_str().is_empty(), IdentityDefect::EmptyNameOrSecret),
+            (
+                !self.name.is_empty() && !self.secret.as_str().is_empty(),
+                IdentityDefect::EmptyNameOrSecret,
+            ),
         ];
         rules.into_iter().find(|(holds, _)| !holds).map_or(Ok(()), |(_, defect)| Err(defect))
     }
 }
 
-/// Refuses a node's folder that another version has written. Call it before changing anything there.
+/// Refuses a node's folder that another version has written. Call it before changing anything
+/// there.
 ///
 /// # Errors
 /// Only [`IdentityError::OtherFormat`].
@@ -238,14 +264,16 @@ pub fn check_format(directory: &Path) -> Result<(), IdentityError> {
     }
 }
 
-/// The next incarnation number. It is greater and partly random, so that an original and its copy get different ones.
+/// The next incarnation number. It is greater and partly random, so that an original and its copy
+/// get different ones.
 #[must_use]
 pub fn next_incarnation(last: u64) -> u64 {
     let random = wolfden_os::random::u64() & ((1 << RANDOM_BITS) - 1);
     ((last >> RANDOM_BITS) + 1) << RANDOM_BITS | random
 }
 
-/// Replaces an owner-only file: writes a temporary file, syncs it, renames it, and syncs the folder.
+/// Replaces an owner-only file: writes a temporary file, syncs it, renames it, and syncs the
+/// folder.
 ///
 /// # Errors
 /// The I/O error; the old content is intact.
@@ -253,11 +281,16 @@ pub fn replace_file(path: &Path, content: &[u8]) -> io::Result<()> {
     replace_file_with(path, |_| content.to_vec(), || {})
 }
 
-/// Like [`replace_file`], but runs `before_rename` once the new content is durable, just before it replaces the old.
+/// Like [`replace_file`], but runs `before_rename` once the new content is durable, just before it
+/// replaces the old.
 ///
 /// # Errors
 /// The I/O error; the old content is intact.
-pub fn replace_file_with_hook(path: &Path, content: &[u8], before_rename: impl FnOnce()) -> io::Result<()> {
+pub fn replace_file_with_hook(
+    path: &Path,
+    content: &[u8],
+    before_rename: impl FnOnce(),
+) -> io::Result<()> {
     replace_file_with(path, |_| content.to_vec(), before_rename)
 }
 
@@ -312,7 +345,10 @@ mod tests {
     fn incarnations_increase_and_differ_between_copies() {
         let (original, copy) = (next_incarnation(5), next_incarnation(5));
         assert_ne!(original, copy, "two successors of one incarnation differ");
-        assert!(next_incarnation(original) > copy && next_incarnation(copy) > original, "{original} {copy}");
+        assert!(
+            next_incarnation(original) > copy && next_incarnation(copy) > original,
+            "{original} {copy}"
+        );
         assert!(next_incarnation(next_incarnation(0)) < 1 << 53, "exact as a JSON number");
     }
 
@@ -328,7 +364,11 @@ mod tests {
         assert_eq!(Identity::load(folder.path()).expect("loaded"), Some(identity.clone()));
         assert_eq!(identity.cluster_id(), Guid(7));
         assert_eq!(identity.lineage, Lineage { number: 2, tie_breaker: u64::MAX });
-        assert_eq!(fs::read_dir(folder.path()).expect("folder exists").count(), 1, "no temporary file stays");
+        assert_eq!(
+            fs::read_dir(folder.path()).expect("folder exists").count(),
+            1,
+            "no temporary file stays"
+        );
     }
 
     #[test]

@@ -1,14 +1,17 @@
 //! A voter's journal: one append-only file with everything the replica has asked to persist.
 //!
-//! A header identifies the owner. One frame follows per batch of writes: length, checksum and the writes. A batch is
-//! durable once the file is synced. Checksums are chained, so leftovers from an earlier incarnation cannot pass for
-//! current frames. Space is preallocated with zeros, so a sync writes only data.
+//! A header identifies the owner. One frame follows per batch of writes: length, checksum and the
+//! writes. A batch is durable once the file is synced. Checksums are chained, so leftovers from an
+//! earlier incarnation cannot pass for current frames. Space is preallocated with zeros, so a sync
+//! writes only data.
 //!
-//! A snapshot starts a new file, which replaces the old one once it is durable: a crash leaves one or the other intact.
+//! A snapshot starts a new file, which replaces the old one once it is durable: a crash leaves one
+//! or the other intact.
 //!
-//! A power failure may tear the last frames; they were never reported durable and are truncated. To distinguish this
-//! from corruption, a side file (the sync marker) records the journal's length after each sync. That file is not
-//! synced: it may lag but is never ahead. Locking it locks the journal.
+//! A power failure may tear the last frames; they were never reported durable and are truncated. To
+//! distinguish this from corruption, a side file (the sync marker) records the journal's length
+//! after each sync. That file is not synced: it may lag but is never ahead. Locking it locks the
+//! journal.
 
 use std::fs::{File, TryLockError};
 use std::io;
@@ -76,7 +79,11 @@ struct Contents {
 
 impl Journal {
     /// Makes the journal of a voter in an existing folder. Durable when it returns.
-    pub(super) fn create(folder: &Path, voter: VoterId, initial: &StoredState) -> Result<Journal, StoreError> {
+    pub(super) fn create(
+        folder: &Path,
+        voter: VoterId,
+        initial: &StoredState,
+    ) -> Result<Journal, StoreError> {
         let marker_file = lock(folder)?;
         let header = Header { voter, generation: 1 };
         let (file, end, last_checksum) = rewrite(folder, header, initial)?;
@@ -92,20 +99,31 @@ impl Journal {
     }
 
     /// Opens a journal; `None` where there is none.
-    pub(super) fn open(folder: &Path) -> Result<Option<(Journal, VoterId, StoredState)>, StoreError> {
+    pub(super) fn open(
+        folder: &Path,
+    ) -> Result<Option<(Journal, VoterId, StoredState)>, StoreError> {
         let path = folder.join(JOURNAL_FILE);
         if !path.exists() {
             return Ok(None);
         }
         let marker_file = lock(folder)?;
-        let file = File::options().read(true).write(true).open(&path).map_err(io_error("opening", &path))?;
+        let file = File::options()
+            .read(true)
+            .write(true)
+            .open(&path)
+            .map_err(io_error("opening", &path))?;
         let contents = read_contents(folder, &file)?;
         check_complete(folder, &marker_file, &contents)?;
         let (voter, stored) = (contents.header.voter, contents.stored.clone());
         Ok(Some((Journal::from_contents(folder, file, marker_file, contents), voter, stored)))
     }
 
-    fn from_contents(folder: &Path, file: File, marker_file: UnlockOnDrop, contents: Contents) -> Journal {
+    fn from_contents(
+        folder: &Path,
+        file: File,
+        marker_file: UnlockOnDrop,
+        contents: Contents,
+    ) -> Journal {
         let Contents { header, end, last_checksum, .. } = contents;
         // Bytes after the end may be stale, so space is preallocated again.
         Journal {
@@ -121,20 +139,23 @@ impl Journal {
         }
     }
 
-    /// Appends a batch. It is durable after [`Journal::sync`]; a batch with a snapshot is durable at once, with all
-    /// before it.
+    /// Appends a batch. It is durable after [`Journal::sync`]; a batch with a snapshot is durable
+    /// at once, with all before it.
     pub(super) fn append(&mut self, writes: &[Write]) -> Result<(), StoreError> {
         self.poison_on_error(|journal| {
-            let has_snapshot = writes.iter().any(|write| matches!(write, Write::Snapshot(_) | Write::Compact(_)));
+            let has_snapshot =
+                writes.iter().any(|write| matches!(write, Write::Snapshot(_) | Write::Compact(_)));
             if !has_snapshot {
-                journal.last_checksum = encode_frame(journal.last_checksum, writes, &mut journal.buffer);
+                journal.last_checksum =
+                    encode_frame(journal.last_checksum, writes, &mut journal.buffer);
                 return Ok(());
             }
             journal.flush_buffer()?;
             let Contents { mut stored, .. } = read_contents(&journal.folder, &journal.file)?;
             stored.write(writes);
             journal.header.generation += 1;
-            (journal.file, journal.end, journal.last_checksum) = rewrite(&journal.folder, journal.header, &stored)?;
+            (journal.file, journal.end, journal.last_checksum) =
+                rewrite(&journal.folder, journal.header, &stored)?;
             journal.allocated = journal.end;
             journal.write_marker()
         })
@@ -144,19 +165,25 @@ impl Journal {
     pub(super) fn sync(&mut self) -> Result<(), StoreError> {
         self.poison_on_error(|journal| {
             journal.flush_buffer()?;
-            journal.file.sync_data().map_err(io_error("syncing", &journal.folder.join(JOURNAL_FILE)))?;
+            journal
+                .file
+                .sync_data()
+                .map_err(io_error("syncing", &journal.folder.join(JOURNAL_FILE)))?;
             journal.write_marker()
         })
     }
 
-    /// Runs an operation. After a failure the state on disk is unknown, so all further operations fail until the
-    /// journal is reopened.
+    /// Runs an operation. After a failure the state on disk is unknown, so all further operations
+    /// fail until the journal is reopened.
     fn poison_on_error(
         &mut self,
         operation: impl FnOnce(&mut Journal) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         if let Some(reason) = &self.failure {
-            return Err(StoreError::Stopped { folder: self.folder.clone(), reason: reason.clone() });
+            return Err(StoreError::Stopped {
+                folder: self.folder.clone(),
+                reason: reason.clone(),
+            });
         }
         let result = operation(self);
         self.failure = result.as_ref().err().map(ToString::to_string);
@@ -202,7 +229,8 @@ fn magic() -> Vec<u8> {
     format!("{MAGIC_PREFIX}{}\n", format::VERSION).into_bytes()
 }
 
-/// Refuses a journal of another version. One without a readable version is left for [`Journal::open`] to report.
+/// Refuses a journal of another version. One without a readable version is left for
+/// [`Journal::open`] to report.
 pub(super) fn check_format(folder: &Path) -> Result<(), OtherFormat> {
     read_format(folder).map_or(Ok(()), format::check)
 }
@@ -216,18 +244,26 @@ fn read_format(folder: &Path) -> Option<u32> {
 }
 
 /// Fails if the journal is shorter than the sync marker says was durable.
-fn check_complete(folder: &Path, marker_file: &File, contents: &Contents) -> Result<(), StoreError> {
+fn check_complete(
+    folder: &Path,
+    marker_file: &File,
+    contents: &Contents,
+) -> Result<(), StoreError> {
     let marker = read_marker(folder, marker_file)?;
     if marker.generation > contents.header.generation
         || (marker.generation == contents.header.generation && marker.end > contents.end)
     {
-        let reason = format!("{} bytes of its journal were durable, but only {} are intact", marker.end, contents.end);
+        let reason = format!(
+            "{} bytes of its journal were durable, but only {} are intact",
+            marker.end, contents.end
+        );
         return Err(StoreError::Damaged { folder: folder.to_owned(), reason });
     }
     Ok(())
 }
 
-/// The intact beginning of a closed journal and, if more was durable, what is wrong. `None` where there is no journal.
+/// The intact beginning of a closed journal and, if more was durable, what is wrong. `None` where
+/// there is no journal.
 pub(super) fn salvage(folder: &Path) -> Result<Option<(StoredState, Option<String>)>, StoreError> {
     let path = folder.join(JOURNAL_FILE);
     if !path.exists() {
@@ -242,32 +278,38 @@ pub(super) fn salvage(folder: &Path) -> Result<Option<(StoredState, Option<Strin
     }
 }
 
-/// The file whose inode and creation time distinguish a journal from its copies. It is never replaced.
+/// The file whose inode and creation time distinguish a journal from its copies. It is never
+/// replaced.
 pub(super) fn fingerprint_file(folder: &Path) -> PathBuf {
     folder.join(MARKER_FILE)
 }
 
-/// Resets the sync marker of a closed journal. For a copy taken while the original was being written, whose marker may
-/// be ahead of the journal.
+/// Resets the sync marker of a closed journal. For a copy taken while the original was being
+/// written, whose marker may be ahead of the journal.
 pub(super) fn reset_marker(folder: &Path) -> Result<(), StoreError> {
     let path = folder.join(MARKER_FILE);
     if !path.exists() {
         return Ok(());
     }
-    let marker_file = File::options().write(true).open(&path).map_err(io_error("opening", &path))?;
-    marker_file.write_all_at(&SyncMarker::default().to_bytes(), 0).map_err(io_error("writing", &path))
+    let marker_file =
+        File::options().write(true).open(&path).map_err(io_error("opening", &path))?;
+    marker_file
+        .write_all_at(&SyncMarker::default().to_bytes(), 0)
+        .map_err(io_error("writing", &path))
 }
 
-/// Copies the journal in the folder `from` into `to`, which must not exist yet, and syncs the copy. The original may be
-/// open, even written to by a process that does not know yet that it lost ownership: the copy has everything that was
-/// synced before the call.
+/// Copies the journal in the folder `from` into `to`, which must not exist yet, and syncs the copy.
+/// The original may be open, even written to by a process that does not know yet that it lost
+/// ownership: the copy has everything that was synced before the call.
 pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
     std::fs::create_dir(to).map_err(io_error("creating", to))?;
     // Copy the marker first, so that the copied journal is never shorter than its marker says.
     for name in [MARKER_FILE, JOURNAL_FILE] {
         let (source, target) = (from.join(name), to.join(name));
         std::fs::copy(&source, &target).map_err(io_error("copying", &source))?;
-        File::open(&target).and_then(|file| file.sync_all()).map_err(io_error("syncing", &target))?;
+        File::open(&target)
+            .and_then(|file| file.sync_all())
+            .map_err(io_error("syncing", &target))?;
     }
     sync_folder(to)?;
     sync_folder(to.parent().unwrap_or(Path::new(".")))
@@ -288,22 +330,32 @@ fn lock(folder: &Path) -> Result<UnlockOnDrop, StoreError> {
 fn read_marker(folder: &Path, marker: &File) -> Result<SyncMarker, StoreError> {
     let mut bytes = [0; 20];
     let result = marker.read_exact_at(&mut bytes, 0);
-    let [generation, end] = [0, 8]
-        .map(|offset| bytes[offset..offset + 8].iter().rev().fold(0, |value, byte| value << 8 | u64::from(*byte)));
+    let [generation, end] = [0, 8].map(|offset| {
+        bytes[offset..offset + 8].iter().rev().fold(0, |value, byte| value << 8 | u64::from(*byte))
+    });
     let marker = SyncMarker { generation, end };
     if result.is_ok() && marker.to_bytes() == bytes {
         return Ok(marker);
     }
-    Err(StoreError::Damaged { folder: folder.to_owned(), reason: format!("its file {MARKER_FILE} is unreadable") })
+    Err(StoreError::Damaged {
+        folder: folder.to_owned(),
+        reason: format!("its file {MARKER_FILE} is unreadable"),
+    })
 }
 
-/// Writes a complete journal and atomically replaces the current one with it. Returns the file, its end offset and its
-/// last checksum.
-fn rewrite(folder: &Path, header: Header, stored: &StoredState) -> Result<(File, u64, u32), StoreError> {
+/// Writes a complete journal and atomically replaces the current one with it. Returns the file, its
+/// end offset and its last checksum.
+fn rewrite(
+    folder: &Path,
+    header: Header,
+    stored: &StoredState,
+) -> Result<(File, u64, u32), StoreError> {
     let mut bytes = magic();
     let header = postcard::to_stdvec(&header).expect("the header is serializable");
     let checksum = crc32fast::hash(&header);
-    bytes.extend([&[u8::try_from(header.len()).unwrap_or(0)][..], &header, &checksum.to_le_bytes()].concat());
+    bytes.extend(
+        [&[u8::try_from(header.len()).unwrap_or(0)][..], &header, &checksum.to_le_bytes()].concat(),
+    );
     bytes.resize(HEADER_BYTES, 0);
     let StoredState { hard_state, snapshot, entries, peer_records } = stored.clone();
     let last_checksum = encode_frame(
@@ -319,7 +371,9 @@ fn rewrite(folder: &Path, header: Header, stored: &StoredState) -> Result<(File,
     let (temporary, path) = (folder.join(NEW_JOURNAL_FILE), folder.join(JOURNAL_FILE));
     let file = File::options().read(true).write(true).create(true).truncate(true).open(&temporary);
     let file = file.map_err(io_error("creating", &temporary))?;
-    file.write_all_at(&bytes, 0).and_then(|()| file.sync_all()).map_err(io_error("writing", &temporary))?;
+    file.write_all_at(&bytes, 0)
+        .and_then(|()| file.sync_all())
+        .map_err(io_error("writing", &temporary))?;
     std::fs::rename(&temporary, &path).map_err(io_error("replacing", &path))?;
     sync_folder(folder)?;
     Ok((file, bytes.len() as u64, last_checksum))
@@ -328,7 +382,8 @@ fn rewrite(folder: &Path, header: Header, stored: &StoredState) -> Result<(File,
 /// Appends a frame to `buffer` and returns its checksum.
 fn encode_frame(previous_checksum: u32, writes: &[Write], buffer: &mut Vec<u8>) -> u32 {
     let content = postcard::to_stdvec(writes).expect("writes are always serializable");
-    let length = u32::try_from(content.len()).expect("a batch is far smaller than 4 GiB").to_le_bytes();
+    let length =
+        u32::try_from(content.len()).expect("a batch is far smaller than 4 GiB").to_le_bytes();
     let checksum = frame_checksum(previous_checksum, length, &content);
     buffer.extend(length);
     buffer.extend(checksum.to_le_bytes());
@@ -345,25 +400,30 @@ fn frame_checksum(previous_checksum: u32, length: [u8; 4], content: &[u8]) -> u3
 
 /// Parses a journal file up to the first incomplete or corrupt frame.
 fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
-    let damaged = |reason: &str| StoreError::Damaged { folder: folder.to_owned(), reason: reason.to_owned() };
+    let damaged =
+        |reason: &str| StoreError::Damaged { folder: folder.to_owned(), reason: reason.to_owned() };
     let path = folder.join(JOURNAL_FILE);
     let length = file.metadata().map_err(io_error("reading", &path))?.len();
     let mut bytes = vec![0; usize::try_from(length).unwrap_or(usize::MAX)];
     file.read_exact_at(&mut bytes, 0).map_err(io_error("reading", &path))?;
-    let header = bytes.get(..HEADER_BYTES).and_then(|header| header.strip_prefix(magic().as_slice()));
-    let (size, rest) = header.and_then(<[u8]>::split_first).ok_or_else(|| damaged("its journal has no header"))?;
-    let (header, rest) = rest.split_at_checked(usize::from(*size)).ok_or_else(|| damaged("its header is cut off"))?;
+    let header =
+        bytes.get(..HEADER_BYTES).and_then(|header| header.strip_prefix(magic().as_slice()));
+    let (size, rest) =
+        header.and_then(<[u8]>::split_first).ok_or_else(|| damaged("its journal has no header"))?;
+    let (header, rest) = rest
+        .split_at_checked(usize::from(*size))
+        .ok_or_else(|| damaged("its header is cut off"))?;
     let checksum = crc32fast::hash(header);
     if rest.get(..4) != Some(&checksum.to_le_bytes()) {
         return Err(damaged("the header of its journal is unreadable"));
     }
-    let header: Header =
-        postcard::from_bytes(header).map_err(|_| damaged("the header of its journal is of another version"))?;
+    let header: Header = postcard::from_bytes(header)
+        .map_err(|_| damaged("the header of its journal is of another version"))?;
     let (mut stored, mut end, mut last_checksum) = (StoredState::empty(), HEADER_BYTES, checksum);
     while let Some((content, checksum)) = next_frame(&bytes[end..], last_checksum) {
         // The checksum matches, so a decoding error means another format.
-        let writes: Vec<Write> =
-            postcard::from_bytes(content).map_err(|_| damaged("its journal was written by another version"))?;
+        let writes: Vec<Write> = postcard::from_bytes(content)
+            .map_err(|_| damaged("its journal was written by another version"))?;
         stored.write(&writes);
         end += FRAME_HEADER_BYTES + content.len();
         last_checksum = checksum;
@@ -380,7 +440,8 @@ fn next_frame(bytes: &[u8], previous_checksum: u32) -> Option<(&[u8], u32)> {
     let (checksum, rest) = rest.split_first_chunk::<4>()?;
     let content = rest.get(..usize::try_from(u32::from_le_bytes(*length)).ok()?)?;
     let expected = frame_checksum(previous_checksum, *length, content);
-    (!content.is_empty() && u32::from_le_bytes(*checksum) == expected).then_some((content, expected))
+    (!content.is_empty() && u32::from_le_bytes(*checksum) == expected)
+        .then_some((content, expected))
 }
 
 fn sync_folder(folder: &Path) -> Result<(), StoreError> {
@@ -407,7 +468,8 @@ mod tests {
         StoredState::bootstrap(Voters::new(&[4], &[]), vec![1, 2, 3])
     }
 
-    /// Writes a journal with entries 2 to 6, each synced separately. Returns the end offset of each frame.
+    /// Writes a journal with entries 2 to 6, each synced separately. Returns the end offset of each
+    /// frame.
     fn write_journal(folder: &Path) -> Vec<u64> {
         let mut journal = Journal::create(folder, VOTER, &initial_state()).expect("created");
         let mut ends = vec![journal.end];
@@ -450,7 +512,8 @@ mod tests {
         let folder = folder.path();
         let ends = write_journal(folder);
         let path = folder.join(JOURNAL_FILE);
-        // Entry 4 and later were never reported durable. Part of entry 4 is missing; the rest is there.
+        // Entry 4 and later were never reported durable. Part of entry 4 is missing; the rest is
+        // there.
         let mut bytes = std::fs::read(&path).expect("exists");
         let torn = usize::try_from(ends[2]).expect("within the size limit") + 20;
         bytes[torn..torn + 9].fill(0);
@@ -459,7 +522,8 @@ mod tests {
         std::fs::write(folder.join(MARKER_FILE), marker.to_bytes()).expect("marker written");
         let (mut journal, voter, stored) = Journal::open(folder).expect("opened").expect("exists");
         assert_eq!((voter, stored.last_index()), (VOTER, 3));
-        // An entry of the same length overwrites the torn one: the stale frames behind it must stay invalid.
+        // An entry of the same length overwrites the torn one: the stale frames behind it must stay
+        // invalid.
         journal.append(&[entry(4)]).and_then(|()| journal.sync()).expect("written");
         drop(journal);
         assert_eq!(last_index(folder), Ok(4));
@@ -471,8 +535,14 @@ mod tests {
         let folder = folder.path();
         write_journal(folder);
         std::fs::write(folder.join(NEW_JOURNAL_FILE), b"half of a snap").expect("left over");
-        let (mut journal, _, mut expected) = Journal::open(folder).expect("opened").expect("exists");
-        let snapshot = RaftSnapshot { index: 5, term: 1, voters: Voters::new(&[4], &[]), data: vec![9; 70_000].into() };
+        let (mut journal, _, mut expected) =
+            Journal::open(folder).expect("opened").expect("exists");
+        let snapshot = RaftSnapshot {
+            index: 5,
+            term: 1,
+            voters: Voters::new(&[4], &[]),
+            data: vec![9; 70_000].into(),
+        };
         let hard = Write::HardState(HardState { term: 1, vote: 4, commit: 6 });
         // Buffered frames are written before the snapshot.
         for batch in [vec![entry(7)], vec![Write::Compact(snapshot), hard], vec![entry(8)]] {
@@ -480,7 +550,10 @@ mod tests {
             expected.write(&batch);
         }
         journal.sync().expect("synced");
-        assert_eq!(Journal::open(folder).map(|_| ()), Err(StoreError::InUse { folder: folder.to_owned() }));
+        assert_eq!(
+            Journal::open(folder).map(|_| ()),
+            Err(StoreError::InUse { folder: folder.to_owned() })
+        );
         drop(journal);
         assert_eq!(Journal::open(folder).expect("opened").expect("exists").2, expected);
         // Restore the file from before the snapshot.

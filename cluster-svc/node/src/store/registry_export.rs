@@ -1,8 +1,9 @@
-//! A copy of the cluster registry in sled, next to the journal, for `cluster registry export --dir`. It is written with
-//! each snapshot and when the service stops, and can be read when the journal cannot.
+//! A copy of the cluster registry in sled, next to the journal, for
+//! `cluster registry export --dir`. It is written with each snapshot and when the service stops,
+//! and can be read when the journal cannot.
 //!
-//! The node does not depend on it, so it has its own thread: a full disk or a corrupt copy never delays the node's
-//! acknowledgements.
+//! The node does not depend on it, so it has its own thread: a full disk or a corrupt copy never
+//! delays the node's acknowledgements.
 
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
@@ -28,15 +29,17 @@ use crate::store::{identity, journal};
 const SLED_DIR: &str = "registry";
 /// The file that sled locks while it has the copy open.
 const SLED_LOCK_FILE: &str = "db";
-/// The record beside the hive that says how recent it is: the last applied entry and its cluster time.
+/// The record beside the hive that says how recent it is: the last applied entry and its cluster
+/// time.
 const META_TREE: &str = "meta";
 const POSITION_KEY: &[u8] = b"position";
-/// How long to wait for a newer snapshot before exporting. Snapshots come in quick succession while a cluster starts,
-/// when the machine is busy anyway.
+/// How long to wait for a newer snapshot before exporting. Snapshots come in quick succession while
+/// a cluster starts, when the machine is busy anyway.
 const DEBOUNCE: Duration = Duration::from_secs(2);
 /// The wait is also at least this many times as long as the last export took.
 const PAUSE_FACTOR: u32 = 20;
-/// How long the end of a service waits for the last copy. A clean stop promises one, so only a disk that hangs may take longer.
+/// How long the end of a service waits for the last copy. A clean stop promises one, so only a disk
+/// that hangs may take longer.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The cluster registry as a stopped node has left it.
@@ -71,17 +74,21 @@ impl From<StoreError> for RegistryCopyError {
     fn from(error: StoreError) -> RegistryCopyError {
         match error {
             StoreError::Damaged { reason, .. } => RegistryCopyError::Damaged(reason),
-            StoreError::OtherFormat { found, .. } => RegistryCopyError::Damaged(format!("its format is {found:?}")),
+            StoreError::OtherFormat { found, .. } => {
+                RegistryCopyError::Damaged(format!("its format is {found:?}"))
+            }
             other => RegistryCopyError::Store(other),
         }
     }
 }
 
 impl RegistryCopy {
-    /// Reads the copy in the folder of a stopped node. Needs neither the journal nor write access, and changes nothing.
+    /// Reads the copy in the folder of a stopped node. Needs neither the journal nor write access,
+    /// and changes nothing.
     ///
     /// # Errors
-    /// The folder is missing or is not a node's folder, the node runs, or the copy is missing or damaged.
+    /// The folder is missing or is not a node's folder, the node runs, or the copy is missing or
+    /// damaged.
     pub fn read(node_dir: &Path) -> Result<RegistryCopy, RegistryCopyError> {
         // Fails for a missing or forbidden folder, with the reason.
         fs::read_dir(node_dir)?;
@@ -103,14 +110,16 @@ impl RegistryCopy {
         let scratch = ScratchDir::new("wolfden-registry-")?;
         copy_files(&folder, scratch.path())?;
         let (hive_store, hive) = Db::open(scratch.path()).and_then(HiveStore::open)?;
-        let position = hive_store.db().get(META_TREE, POSITION_KEY)?.ok_or(RegistryCopyError::NoCopy)?;
-        let (applied, at) =
-            postcard::from_bytes(&position).map_err(|error| RegistryCopyError::Damaged(error.to_string()))?;
+        let position =
+            hive_store.db().get(META_TREE, POSITION_KEY)?.ok_or(RegistryCopyError::NoCopy)?;
+        let (applied, at) = postcard::from_bytes(&position)
+            .map_err(|error| RegistryCopyError::Damaged(error.to_string()))?;
         Ok(RegistryCopy { hive, applied, at })
     }
 }
 
-/// Copies everything below `from` into the folder `to`. The new files are writable, whatever the old ones were.
+/// Copies everything below `from` into the folder `to`. The new files are writable, whatever the
+/// old ones were.
 fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
@@ -156,7 +165,12 @@ impl RegistryExporter {
                 let source = pending.lock().unwrap_or_else(PoisonError::into_inner).take();
                 let started = Clock::start();
                 if let Some(Err(error)) = source.map(|source| write_copy(&folder, source)) {
-                    log.warning("DM", format!("the readable copy of the cluster registry was not written: {error}"));
+                    log.warning(
+                        "DM",
+                        format!(
+                            "the readable copy of the cluster registry was not written: {error}"
+                        ),
+                    );
                 }
                 pause = DEBOUNCE.max(started.elapsed() * PAUSE_FACTOR);
             }
@@ -189,7 +203,8 @@ enum ExportError {
     Io(#[from] io::Error),
 }
 
-/// Updates the copy in the store folder `folder`. sled is closed again, because it takes more memory than the rest of a node.
+/// Updates the copy in the store folder `folder`. sled is closed again, because it takes more
+/// memory than the rest of a node.
 fn write_copy(folder: &Path, source: ExportSource) -> Result<(), ExportError> {
     let state = match source {
         ExportSource::Snapshot(snapshot) => Arc::new(ClusterState::from_bytes(&snapshot.data)?),
@@ -201,10 +216,11 @@ fn write_copy(folder: &Path, source: ExportSource) -> Result<(), ExportError> {
     Ok(copy.commit(&state.hive, &[TreeOp::put(META_TREE, POSITION_KEY, position)])?)
 }
 
-/// A folder whose path keeps referring to it when it is moved or deleted, on systems that have `/proc`.
+/// A folder whose path keeps referring to it when it is moved or deleted, on systems that have
+/// `/proc`.
 ///
-/// sled creates missing parent folders at several points. Given the plain path, it would recreate the folder of a lab
-/// that the user has just removed.
+/// sled creates missing parent folders at several points. Given the plain path, it would recreate
+/// the folder of a lab that the user has just removed.
 struct OpenFolder {
     path: PathBuf,
     _handle: fs::File,
@@ -241,8 +257,8 @@ mod tests {
 
     fn state_with_name(name: &str) -> ClusterState {
         let mut state = ClusterState::empty();
-        let batch =
-            wolfden_api::registry::Batch::at("").set_value("ClusterName", wolfden_api::registry::Value::sz(name));
+        let batch = wolfden_api::registry::Batch::at("")
+            .set_value("ClusterName", wolfden_api::registry::Value::sz(name));
         state.hive.apply(&batch, clusreg::FileTime(1)).expect("valid batch");
         (state.applied, state.at) = (7, Time(9_000));
         state
@@ -257,7 +273,8 @@ mod tests {
     }
 
     fn export_snapshots(store: &Path, names: &[&str]) {
-        let exporter = RegistryExporter::start(store.to_owned(), LogWriter::silent()).expect("thread spawned");
+        let exporter =
+            RegistryExporter::start(store.to_owned(), LogWriter::silent()).expect("thread spawned");
         for name in names {
             let data = state_with_name(name).to_bytes().into();
             let snapshot = RaftSnapshot { index: 7, term: 1, voters: Voters::new(&[1], &[]), data };
@@ -309,11 +326,16 @@ mod tests {
     fn missing_folder_node_and_copy_are_told_apart() {
         let (node, store) = node_dir();
         let missing = RegistryCopy::read(&node.path().join("nowhere"));
-        assert!(matches!(missing, Err(RegistryCopyError::Io(error)) if error.kind() == io::ErrorKind::NotFound));
+        assert!(
+            matches!(missing, Err(RegistryCopyError::Io(error)) if error.kind() == io::ErrorKind::NotFound)
+        );
         assert!(matches!(RegistryCopy::read(&store), Err(RegistryCopyError::NoNode)));
         assert!(matches!(read_name(&node), Err(RegistryCopyError::NoCopy)));
         fs::create_dir(store.join(SLED_DIR)).expect("made");
-        assert!(matches!(read_name(&node), Err(RegistryCopyError::NoCopy)), "an empty store is no empty registry");
+        assert!(
+            matches!(read_name(&node), Err(RegistryCopyError::NoCopy)),
+            "an empty store is no empty registry"
+        );
     }
 
     #[cfg(target_os = "linux")]

@@ -1,15 +1,16 @@
 //! Replaces a node's store when it joins, rejoins or forces quorum.
 //!
-//! The store and the identity must match, and the process may be killed at any time. So the steps have a single commit
-//! point:
+//! The store and the identity must match, and the process may be killed at any time. So the steps
+//! have a single commit point:
 //!
 //! 1. The new store is created next to the current one, as `store.new`.
 //! 2. **The new store's identity is saved**, marking the replacement as pending.
 //! 3. The current store, if any, is set aside and kept; the new one replaces it.
 //! 4. The identity marks the replacement as complete.
 //!
-//! After a crash before step 2, startup removes what step 1 left and nothing has changed. After a later crash it
-//! resumes at step 3. So a store never runs under the wrong identity and is never lost.
+//! After a crash before step 2, startup removes what step 1 left and nothing has changed. After a
+//! later crash it resumes at step 3. So a store never runs under the wrong identity and is never
+//! lost.
 
 use std::fs::{self, File};
 use std::io;
@@ -25,7 +26,11 @@ use crate::lifecycle::start::{NodeDirs, StartError};
 ///
 /// # Errors
 /// [`StartError`]; nothing has changed.
-pub(crate) fn prepare(folders: &NodeDirs, voter: VoterId, stored: &StoredState) -> Result<(), StartError> {
+pub(crate) fn prepare(
+    folders: &NodeDirs,
+    voter: VoterId,
+    stored: &StoredState,
+) -> Result<(), StartError> {
     remove_uncommitted_store(folders)?;
     let new_store = folders.new_store();
     StoreFile::create(&new_store, voter, stored)?;
@@ -33,11 +38,15 @@ pub(crate) fn prepare(folders: &NodeDirs, voter: VoterId, stored: &StoredState) 
     if read_back == *stored {
         return Ok(());
     }
-    let text = format!("{} does not hold what was written to it; check the disk, then try again", new_store.display());
+    let text = format!(
+        "{} does not hold what was written to it; check the disk, then try again",
+        new_store.display()
+    );
     Err(StartError::Io(io::Error::other(text)))
 }
 
-/// Saves the identity with the replacement marked as pending. From here on the new store is authoritative.
+/// Saves the identity with the replacement marked as pending. From here on the new store is
+/// authoritative.
 ///
 /// # Errors
 /// [`StartError`]; nothing has changed.
@@ -47,8 +56,9 @@ pub(crate) fn commit(folders: &NodeDirs, identity: &mut Identity) -> Result<(), 
     Ok(())
 }
 
-/// Completes a pending replacement: sets the current store aside and moves the new one into its place. Without one,
-/// removes a new store that was never committed. Called at every start, before the store is opened.
+/// Completes a pending replacement: sets the current store aside and moves the new one into its
+/// place. Without one, removes a new store that was never committed. Called at every start, before
+/// the store is opened.
 ///
 /// # Errors
 /// [`StartError`]; the next start tries again.

@@ -9,11 +9,20 @@ use super::*;
 const VOTER: VoterId = VoterId(4);
 
 fn entry(index: u64, term: u64) -> LogEntry {
-    LogEntry { index, term, body: EntryBody::Data(vec![index as u8; (index % 7) as usize + 1].into()) }
+    LogEntry {
+        index,
+        term,
+        body: EntryBody::Data(vec![index as u8; (index % 7) as usize + 1].into()),
+    }
 }
 
 fn snapshot(index: u64, term: u64, size: usize) -> RaftSnapshot {
-    RaftSnapshot { index, term, voters: Voters::new(&[4], &[]), data: vec![index as u8; size].into() }
+    RaftSnapshot {
+        index,
+        term,
+        voters: Voters::new(&[4], &[]),
+        data: vec![index as u8; size].into(),
+    }
 }
 
 fn hard_state(term: u64, commit: u64) -> Write {
@@ -52,12 +61,19 @@ fn store_matches_the_in_memory_model() {
             vec![Write::Compact(snapshot(9, 2, 70_000))],
             vec![Write::Entries(vec![entry(10, 2), entry(11, 2)])],
             // A leader's snapshot throws the whole log away.
-            vec![hard_state(3, 20), Write::Snapshot(snapshot(20, 3, 0)), Write::Entries(vec![entry(21, 3)])],
+            vec![
+                hard_state(3, 20),
+                Write::Snapshot(snapshot(20, 3, 0)),
+                Write::Entries(vec![entry(21, 3)]),
+            ],
         ],
     );
     check_against_model(
         &StoredState::empty(),
-        &[vec![hard_state(3, 20), Write::Snapshot(snapshot(20, 3, 5))], vec![Write::Entries(vec![entry(21, 3)])]],
+        &[
+            vec![hard_state(3, 20), Write::Snapshot(snapshot(20, 3, 5))],
+            vec![Write::Entries(vec![entry(21, 3)])],
+        ],
     );
 }
 
@@ -67,8 +83,12 @@ fn store_of_another_voter_is_refused() {
     let error = StoreFile::open(folder.path(), VOTER).map(|_| ()).expect_err("empty").to_string();
     assert!(error.contains("is empty"), "{error}");
     StoreFile::create(folder.path(), VoterId(9), &StoredState::empty()).expect("created");
-    let error = StoreFile::open(folder.path(), VOTER).map(|_| ()).expect_err("another voter").to_string();
-    assert!(error.contains("voter 9") && error.contains(&folder.path().display().to_string()), "{error}");
+    let error =
+        StoreFile::open(folder.path(), VOTER).map(|_| ()).expect_err("another voter").to_string();
+    assert!(
+        error.contains("voter 9") && error.contains(&folder.path().display().to_string()),
+        "{error}"
+    );
 }
 
 #[test]
@@ -80,7 +100,10 @@ fn store_of_another_format_is_refused_with_advice_and_left_as_it_is() {
         let error = StoreFile::open(folder.path(), VOTER).map(|_| ()).expect_err(&content);
         assert!(!error.is_corruption(), "rebuilding the node would not help");
         let message = error.to_string();
-        assert!(message.contains("`cluster export") && message.contains("`cluster apply"), "{message}");
+        assert!(
+            message.contains("`cluster export") && message.contains("`cluster apply"),
+            "{message}"
+        );
         assert_eq!(std::fs::read_dir(folder.path()).expect("listed").count(), 1);
         assert_eq!(std::fs::read_to_string(folder.path().join("journal")).expect("read"), content);
     }
@@ -96,7 +119,10 @@ fn inconsistent_store_is_reported_as_corrupt() {
     };
     let first = StoredState::bootstrap(Voters::new(&[4], &[]), vec![1, 2, 3]);
     check(&StoredState { entries: vec![entry(3, 1)], ..first.clone() }, "log entry 2 is missing");
-    check(&StoredState { hard_state: HardState { term: 1, vote: 0, commit: 9 }, ..first }, "committed");
+    check(
+        &StoredState { hard_state: HardState { term: 1, vote: 0, commit: 9 }, ..first },
+        "committed",
+    );
 }
 
 #[tokio::test]
@@ -105,11 +131,16 @@ async fn write_failure_stops_the_service_with_event_1080() {
     let (store, log_file) = (folder.path().join("store"), folder.path().join("cluster.log"));
     StoreFile::create(&store, VOTER, &StoredState::empty()).expect("created");
     let (file, _) = StoreFile::open(&store, VOTER).expect("opened");
-    let (log, log_thread) = LogWriter::open(&log_file, crate::clock::Clock::start()).expect("a log");
+    let (log, log_thread) =
+        LogWriter::open(&log_file, crate::clock::Clock::start()).expect("a log");
     let mut store_thread = Store::start(file, log).expect("thread spawned");
     std::fs::remove_dir_all(&store).expect("store removed");
     store_thread.persist(1, vec![Write::Compact(snapshot(0, 0, 5))]);
-    store_thread.progress.wait_for(|progress| progress.failure.is_some()).await.expect("failure is reported");
+    store_thread
+        .progress
+        .wait_for(|progress| progress.failure.is_some())
+        .await
+        .expect("failure is reported");
     store_thread.close();
     log_thread.finish();
     let log = std::fs::read_to_string(log_file).expect("written");
@@ -125,7 +156,8 @@ async fn hung_registry_export_does_not_block_writes() {
     let pipe = folder.path().join("registry/store.format");
     std::fs::create_dir(folder.path().join("registry")).expect("folder exists");
     assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo exists").success());
-    let state = postcard::to_stdvec(&wolfden_engine::state::ClusterState::empty()).expect("serializable");
+    let state =
+        postcard::to_stdvec(&wolfden_engine::state::ClusterState::empty()).expect("serializable");
     let (file, _) = StoreFile::open(folder.path(), VOTER).expect("opened");
     let mut store = Store::start(file, LogWriter::silent()).expect("thread spawned");
     for n in 1..=3 {
@@ -156,7 +188,10 @@ fn child_process_writes_until_killed() {
         loop {
             while submitted < store.progress.borrow().persisted + 8 {
                 submitted += 1;
-                store.persist(submitted, vec![Write::Entries(vec![entry(first + submitted - 1, 1)])]);
+                store.persist(
+                    submitted,
+                    vec![Write::Entries(vec![entry(first + submitted - 1, 1)])],
+                );
             }
             store.progress.changed().await.expect("store thread is alive");
             println!("persisted {}", first + store.progress.borrow().persisted - 1);
@@ -177,10 +212,15 @@ fn acknowledged_writes_survive_a_kill() {
             .stdout(Stdio::piped())
             .spawn()
             .expect("started");
-        let mut output = BufReader::new(child.stdout.take().expect("piped")).lines().map_while(Result::ok);
-        let parse_index = |line: String| line.strip_prefix("persisted ").and_then(|n| n.parse::<u64>().ok());
-        let mut last_acknowledged =
-            output.by_ref().filter_map(parse_index).nth(round * 5).expect("the child acknowledges writes");
+        let mut output =
+            BufReader::new(child.stdout.take().expect("piped")).lines().map_while(Result::ok);
+        let parse_index =
+            |line: String| line.strip_prefix("persisted ").and_then(|n| n.parse::<u64>().ok());
+        let mut last_acknowledged = output
+            .by_ref()
+            .filter_map(parse_index)
+            .nth(round * 5)
+            .expect("the child acknowledges writes");
         child.kill().expect("child process");
         child.wait().expect("child process");
         last_acknowledged = output.filter_map(parse_index).last().unwrap_or(last_acknowledged);
@@ -190,7 +230,8 @@ fn acknowledged_writes_survive_a_kill() {
             "round {round}: {} of {last_acknowledged}",
             stored.last_index()
         );
-        let expected: Vec<LogEntry> = (2..=stored.last_index()).map(|index| entry(index, 1)).collect();
+        let expected: Vec<LogEntry> =
+            (2..=stored.last_index()).map(|index| entry(index, 1)).collect();
         assert_eq!(stored.entries, expected);
     }
 }

@@ -17,7 +17,8 @@ use crate::security::cluster_secret::SECRET_VARIABLE;
 /// A watchdog that exits at once is not restarted more often than this.
 const MIN_RESTART_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The node's watchdog, and the deadlines that it has been given. Giving it a deadline never blocks.
+/// The node's watchdog, and the deadlines that it has been given. Giving it a deadline never
+/// blocks.
 pub(crate) struct Watchdog {
     config: MonitorConfig,
     process: Child,
@@ -27,30 +28,45 @@ pub(crate) struct Watchdog {
 }
 
 impl Watchdog {
-    /// Starts a watchdog that watches nothing yet. It exits after this handle is dropped, once its processes are gone.
+    /// Starts a watchdog that watches nothing yet. It exits after this handle is dropped, once its
+    /// processes are gone.
     pub(crate) fn start(config: &MonitorConfig) -> io::Result<Watchdog> {
         let (reader, input) = io::pipe()?;
         rustix::io::ioctl_fionbio(&input, true)?;
-        // Room for the deadlines of thousands of monitors. The default size holds those of about 500.
+        // Room for the deadlines of thousands of monitors. The default size holds those of
+        // about 500.
         wolfden_os::extras::set_pipe_size(&input, 512 * 1024);
         let process = Command::new(&config.executable)
             .arg(SUBCOMMAND)
             .arg(&config.run_dir)
             .envs(lab_clock_env())
             .env_remove(SECRET_VARIABLE)
-            // A signal to the service's process group, such as Ctrl-Z or `lab freeze`, must not reach it.
+            // A signal to the service's process group, such as Ctrl-Z or `lab freeze`, must not
+            // reach it.
             .process_group(0)
             .stdin(reader)
             .stdout(Stdio::null())
             .spawn()?;
-        if let Err(error) = process_files::record(&config.run_dir, SUBCOMMAND, process.id().unwrap_or(0)) {
-            config.log.warning("CS", format!("the process file of the watchdog was not written: {error}"));
+        if let Err(error) =
+            process_files::record(&config.run_dir, SUBCOMMAND, process.id().unwrap_or(0))
+        {
+            config.log.warning(
+                "CS",
+                format!("the process file of the watchdog was not written: {error}"),
+            );
         }
         let earliest_restart = config.clock.deadline_after(MIN_RESTART_INTERVAL);
-        Ok(Watchdog { config: config.clone(), process, earliest_restart, input, deadlines: BTreeMap::new() })
+        Ok(Watchdog {
+            config: config.clone(),
+            process,
+            earliest_restart,
+            input,
+            deadlines: BTreeMap::new(),
+        })
     }
 
-    /// Whether the tree's deadline has passed, so that the watchdog has killed it or is about to. That is final.
+    /// Whether the tree's deadline has passed, so that the watchdog has killed it or is about to.
+    /// That is final.
     pub(crate) fn is_fenced(&self, tree: &ProcessTree) -> bool {
         self.deadlines.get(tree).is_some_and(|deadline| *deadline <= self.config.clock.now())
     }
@@ -59,14 +75,18 @@ impl Watchdog {
         self.deadlines.contains_key(tree)
     }
 
-    /// Replaces all deadlines, except those that have passed. A tree that is left out is no longer watched.
+    /// Replaces all deadlines, except those that have passed. A tree that is left out is no longer
+    /// watched.
     ///
     /// # Errors
     /// When the watchdog has failed and cannot be replaced.
-    pub(crate) fn set_deadlines(&mut self, mut deadlines: BTreeMap<ProcessTree, Time>) -> io::Result<()> {
+    pub(crate) fn set_deadlines(
+        &mut self,
+        mut deadlines: BTreeMap<ProcessTree, Time>,
+    ) -> io::Result<()> {
         let previous = self.deadlines.clone();
-        // If a deadline passes while its renewal is being written, the watchdog may have acted on either. The second round
-        // restores that deadline, so that both sides agree.
+        // If a deadline passes while its renewal is being written, the watchdog may have acted on
+        // either. The second round restores that deadline, so that both sides agree.
         for _ in 0..2 {
             let now = self.config.clock.now();
             for (tree, deadline) in &mut deadlines {
@@ -100,7 +120,9 @@ impl Watchdog {
     }
 
     fn restart(&mut self, deadlines: &BTreeMap<ProcessTree, Time>, reason: &str) -> io::Result<()> {
-        self.config.log.warning("CS", format!("the watchdog has failed ({reason}); starting another one"));
+        self.config
+            .log
+            .warning("CS", format!("the watchdog has failed ({reason}); starting another one"));
         // It may have exited already.
         let _ = self.process.start_kill();
         *self = Watchdog::start(&self.config)?;
@@ -109,7 +131,8 @@ impl Watchdog {
 
     fn send_changes(&mut self, deadlines: &BTreeMap<ProcessTree, Time>) -> io::Result<()> {
         let removed = self.deadlines.keys().filter(|tree| !deadlines.contains_key(tree));
-        let changed = deadlines.keys().filter(|tree| self.deadlines.get(tree) != deadlines.get(tree));
+        let changed =
+            deadlines.keys().filter(|tree| self.deadlines.get(tree) != deadlines.get(tree));
         let mut lines = Vec::new();
         for tree in removed.chain(changed) {
             let deadline_ms = deadlines.get(tree).map(|at| self.config.clock.shared_time_ms(*at));

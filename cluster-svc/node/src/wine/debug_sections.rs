@@ -1,7 +1,7 @@
 //! Removes the debug information from the Windows programs and DLLs in a template.
 //!
-//! It is three quarters of a prefix on Debian, and every node would get a copy. Debuggers do not miss it, because Wine
-//! runs the originals in its own installation.
+//! It is three quarters of a prefix on Debian, and every node would get a copy. Debuggers do not
+//! miss it, because Wine runs the originals in its own installation.
 
 use std::path::Path;
 use std::{fs, io};
@@ -27,26 +27,32 @@ pub(super) fn strip_tree(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Cuts off the debug sections and symbols at the end of a PE file; `None` if there are no such sections. The sections
-/// stay in the section table without content, so the layout in memory does not change.
+/// Cuts off the debug sections and symbols at the end of a PE file; `None` if there are no such
+/// sections. The sections stay in the section table without content, so the layout in memory does
+/// not change.
 fn strip(image: &[u8]) -> Option<Vec<u8>> {
-    let header_offset = ImageDosHeader::parse(image).ok()?.nt_headers_offset() as usize + b"PE\0\0".len();
+    let header_offset =
+        ImageDosHeader::parse(image).ok()?.nt_headers_offset() as usize + b"PE\0\0".len();
     // Parsing the header advances the offset to the section table.
     let mut table_offset = header_offset as u64;
     let header = ImageFileHeader::parse(image, &mut table_offset).ok()?;
     let sections = header.sections(image, table_offset).ok()?;
     let strings = header.symbols(image).ok()?.strings();
 
-    let is_debug = |section: &ImageSectionHeader| section.name(strings).is_ok_and(|name| name.starts_with(b".debug"));
+    let is_debug = |section: &ImageSectionHeader| {
+        section.name(strings).is_ok_and(|name| name.starts_with(b".debug"))
+    };
     let kept_count = sections.iter().rposition(|section| !is_debug(section))? + 1;
     let kept_bytes = sections.iter().nth(kept_count)?.pointer_to_raw_data.get(LittleEndian);
     let mut stripped = image.get(..kept_bytes as usize)?.to_vec();
 
-    let (header, _) = object::from_bytes_mut::<ImageFileHeader>(stripped.get_mut(header_offset..)?).ok()?;
+    let (header, _) =
+        object::from_bytes_mut::<ImageFileHeader>(stripped.get_mut(header_offset..)?).ok()?;
     header.pointer_to_symbol_table.set(LittleEndian, 0);
     header.number_of_symbols.set(LittleEndian, 0);
     let table = stripped.get_mut(usize::try_from(table_offset).ok()?..)?;
-    let (table, _) = object::slice_from_bytes_mut::<ImageSectionHeader>(table, sections.len()).ok()?;
+    let (table, _) =
+        object::slice_from_bytes_mut::<ImageSectionHeader>(table, sections.len()).ok()?;
     for section in &mut table[kept_count..] {
         section.pointer_to_raw_data.set(LittleEndian, 0);
         section.size_of_raw_data.set(LittleEndian, 0);

@@ -7,30 +7,33 @@ use std::process::ExitStatus;
 use super::installation::{MIN_MAJOR_VERSION, WINDOWS_DIR_VARIABLE, WINE_VARIABLE};
 use super::launch::{SESSION_START_TIMEOUT, SUBCOMMAND};
 
-/// A failure to locate Wine, to create a prefix or to start a session. The message includes the cause.
+/// A failure to locate Wine, to create a prefix or to start a session. The message includes the
+/// cause.
 #[derive(Debug, thiserror::Error)]
 pub enum WineError {
     #[error(
-        "Windows DLLs need Wine, which is not installed. Install it on every node: on Debian or Ubuntu `apt-get \
-         install --no-install-recommends wine wine64`, on Fedora `dnf install wine-core`; any version from 8.0 on \
-         will do. Or name the program in {WINE_VARIABLE}"
+        "Windows DLLs need Wine, which is not installed. Install it on every node: on Debian or \
+         Ubuntu `apt-get install --no-install-recommends wine wine64`, on Fedora `dnf install \
+         wine-core`; any version from 8.0 on will do. Or name the program in {WINE_VARIABLE}"
     )]
     NotInstalled,
     #[error(
-        "Windows DLLs, programs and scripts need Wine on x86-64 Linux. Use Wolfden's container image for \
-         linux/amd64 (docs/getting-started/containers.md)"
+        "Windows DLLs, programs and scripts need Wine on x86-64 Linux. Use Wolfden's container \
+         image for linux/amd64 (docs/getting-started/containers.md)"
     )]
     UnsupportedSystem,
     #[error("{WINE_VARIABLE} names {0}, which is not a file")]
     LoaderNotAFile(PathBuf),
     #[error(
-        "{0} is missing: it is the Resource Monitor for Windows DLLs. Build it with `cargo xtask windows`, or name \
-         its directory in {WINDOWS_DIR_VARIABLE}"
+        "{0} is missing: it is the Resource Monitor for Windows DLLs. Build it with `cargo xtask \
+         windows`, or name its directory in {WINDOWS_DIR_VARIABLE}"
     )]
     MonitorMissing(PathBuf),
     #[error("{loader} is {version}; Windows DLLs need Wine {MIN_MAJOR_VERSION}.0 or later")]
     TooOld { loader: PathBuf, version: String },
-    #[error("{loader} printed no Wine version, but {output:?}; name another program in {WINE_VARIABLE}")]
+    #[error(
+        "{loader} printed no Wine version, but {output:?}; name another program in {WINE_VARIABLE}"
+    )]
     NoVersion { loader: PathBuf, output: String },
     #[error("the executable of this process cannot be found: {0}")]
     OwnExecutable(io::Error),
@@ -41,8 +44,8 @@ pub enum WineError {
     #[error("{path} cannot be removed: {error}")]
     Remove { path: PathBuf, error: io::Error },
     #[error(
-        "`wineboot --init` of {loader} made no prefix in {prefix} ({status}); try it by hand with WINEPREFIX set to \
-         an empty directory"
+        "`wineboot --init` of {loader} made no prefix in {prefix} ({status}); try it by hand with \
+         WINEPREFIX set to an empty directory"
     )]
     Boot { loader: PathBuf, prefix: PathBuf, status: ExitStatus },
     /// One of our replacements for files that older versions of Wine lack could not be copied.

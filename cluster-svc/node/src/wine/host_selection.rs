@@ -48,8 +48,8 @@ pub enum HostingError {
     #[error(transparent)]
     Wine(#[from] WineError),
     #[error(
-        "the library {dll_name:?} is not there: looked for {}. Copy it to one of these places on every node, or \
-         unregister the type and register it with the full path",
+        "the library {dll_name:?} is not there: looked for {}. Copy it to one of these places on \
+         every node, or unregister the type and register it with the full path",
         join_paths(.tried)
     )]
     DllNotFound { dll_name: String, tried: Vec<PathBuf> },
@@ -83,7 +83,8 @@ impl WineHosting {
     /// Which kind of process hosts a type with this `DllName`.
     ///
     /// # Errors
-    /// When it is a Windows DLL, and Wine is missing, or it is a path of this system at which there is no file.
+    /// When it is a Windows DLL, and Wine is missing, or it is a path of this system at which there
+    /// is no file.
     pub(crate) fn monitor_kind(&self, dll_name: &str) -> Result<MonitorKind, HostingError> {
         if !is_windows_dll(dll_name) {
             return Ok(MonitorKind::Native);
@@ -110,7 +111,9 @@ impl WineHosting {
         if let Some(exe_dir) = self.executable.parent() {
             dirs.extend([exe_dir.join(RESOURCES_DIR), exe_dir.to_owned(), exe_dir.join("windows")]);
         }
-        dirs.extend(std::env::var_os(DLL_DIR_VARIABLE).filter(|dir| !dir.is_empty()).map(PathBuf::from));
+        dirs.extend(
+            std::env::var_os(DLL_DIR_VARIABLE).filter(|dir| !dir.is_empty()).map(PathBuf::from),
+        );
         dirs
     }
 
@@ -123,15 +126,21 @@ impl WineHosting {
     pub(crate) fn find_dll(&self, dll_name: &str) -> Result<PathBuf, HostingError> {
         let candidates = candidate_paths(dll_name, &self.prefix, &self.search_dirs());
         let found = candidates.iter().find_map(|path| find_ignoring_case(path));
-        found.ok_or_else(|| HostingError::DllNotFound { dll_name: dll_name.to_owned(), tried: candidates })
+        found.ok_or_else(|| HostingError::DllNotFound {
+            dll_name: dll_name.to_owned(),
+            tried: candidates,
+        })
     }
 }
 
 /// A `.dll` that is not built into the monitor, or any Windows-style path.
 pub fn is_windows_dll(dll_name: &str) -> bool {
     let has_extension = dll_name.len() > 4
-        && dll_name.get(dll_name.len() - 4..).is_some_and(|end| wolfden_api::names::same(end, ".dll"));
-    !clusres::is_built_in_dll(dll_name) && (has_extension || split_drive(dll_name).is_some() || dll_name.contains('\\'))
+        && dll_name
+            .get(dll_name.len() - 4..)
+            .is_some_and(|end| wolfden_api::names::same(end, ".dll"));
+    !clusres::is_built_in_dll(dll_name)
+        && (has_extension || split_drive(dll_name).is_some() || dll_name.contains('\\'))
 }
 
 /// The letter of `C:\...`, and the rest with `/`.
@@ -237,7 +246,9 @@ mod tests {
         std::fs::create_dir_all(library.parent().expect("folder exists")).expect("created");
         std::fs::write(&library, "").expect("created");
         let wine = WineHosting::new(folder.path().join("bin/cluster"), folder.path().to_owned());
-        for name in [r"C:\WINDOWS\cluster\COUNTER.DLL", r"c:\windows\Cluster\Counter.dll", "counter.dll"] {
+        for name in
+            [r"C:\WINDOWS\cluster\COUNTER.DLL", r"c:\windows\Cluster\Counter.dll", "counter.dll"]
+        {
             assert_eq!(wine.find_dll(name).expect(name), library, "{name}");
         }
         assert!(wine.find_dll(r"C:\windows\system32\counter.dll").is_err());

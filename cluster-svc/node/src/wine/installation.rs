@@ -14,8 +14,9 @@ pub(crate) const WINDOWS_DIR_VARIABLE: &str = "WOLFDEN_WINDOWS_DIR";
 /// The oldest major version that is known to work.
 pub(crate) const MIN_MAJOR_VERSION: u32 = 8;
 
-/// Where distributions put the program itself. The `wine` in the path is a script on Debian that starts it, and comes last:
-/// a script between the service and Wine would have to exec to keep its process number.
+/// Where distributions put the program itself. The `wine` in the path is a script on Debian that
+/// starts it, and comes last: a script between the service and Wine would have to exec to keep its
+/// process number.
 const LOADERS: &[&str] = &[
     "/usr/lib/wine/wine64",
     "/opt/wine-stable/bin/wine64",
@@ -36,12 +37,12 @@ pub(crate) struct Installation {
 }
 
 impl Installation {
-    /// A command that runs Wine's loader. Start it from the calling thread, which turns off address space
-    /// randomization for all the programs that it starts from now on.
+    /// A command that runs Wine's loader. Start it from the calling thread, which turns off address
+    /// space randomization for all the programs that it starts from now on.
     ///
-    /// Debian's Wine has no preloader to reserve the fixed addresses that Windows programs need. Linux occasionally puts
-    /// the loader's heap at one of them. The process then exits with "failed to map the shared user data", and
-    /// `CreateProcess` fails with `ERROR_INTERNAL_ERROR`.
+    /// Debian's Wine has no preloader to reserve the fixed addresses that Windows programs need.
+    /// Linux occasionally puts the loader's heap at one of them. The process then exits with
+    /// "failed to map the shared user data", and `CreateProcess` fails with `ERROR_INTERNAL_ERROR`.
     pub(crate) fn loader_command(&self) -> Command {
         wolfden_os::extras::disable_address_randomization();
         Command::new(&self.loader)
@@ -58,9 +59,11 @@ pub(crate) fn find(executable: &Path) -> Result<Installation, WineError> {
     if !is_supported && std::env::var_os(WINE_VARIABLE).is_none() {
         return Err(WineError::UnsupportedSystem);
     }
-    let loader = find_loader(std::env::var_os(WINE_VARIABLE).map(PathBuf::from), std::env::var_os("PATH"))?;
+    let loader =
+        find_loader(std::env::var_os(WINE_VARIABLE).map(PathBuf::from), std::env::var_os("PATH"))?;
     let exe_dir = executable.parent().unwrap_or(Path::new("."));
-    let windows_dir = std::env::var_os(WINDOWS_DIR_VARIABLE).map_or_else(|| exe_dir.join("windows"), PathBuf::from);
+    let windows_dir = std::env::var_os(WINDOWS_DIR_VARIABLE)
+        .map_or_else(|| exe_dir.join("windows"), PathBuf::from);
     if !windows_dir.join(RESMON).is_file() {
         return Err(WineError::MonitorMissing(windows_dir.join(RESMON)));
     }
@@ -70,14 +73,24 @@ pub(crate) fn find(executable: &Path) -> Result<Installation, WineError> {
 /// The monitor as a Windows program.
 pub(crate) const RESMON: &str = "resmon.exe";
 
-fn find_loader(configured: Option<PathBuf>, path: Option<std::ffi::OsString>) -> Result<PathBuf, WineError> {
+fn find_loader(
+    configured: Option<PathBuf>,
+    path: Option<std::ffi::OsString>,
+) -> Result<PathBuf, WineError> {
     if let Some(configured) = configured {
-        return if configured.is_file() { Ok(configured) } else { Err(WineError::LoaderNotAFile(configured)) };
+        return if configured.is_file() {
+            Ok(configured)
+        } else {
+            Err(WineError::LoaderNotAFile(configured))
+        };
     }
     let standard = LOADERS.iter().map(PathBuf::from);
-    let dirs: Vec<PathBuf> = path.map(|path| std::env::split_paths(&path).collect()).unwrap_or_default();
-    let in_path = ["wine64", "wine"].into_iter().flat_map(|name| dirs.iter().map(move |dir| dir.join(name)));
-    let mut candidates = in_path.clone().filter(|file| file.ends_with("wine64")).chain(standard).chain(in_path);
+    let dirs: Vec<PathBuf> =
+        path.map(|path| std::env::split_paths(&path).collect()).unwrap_or_default();
+    let in_path =
+        ["wine64", "wine"].into_iter().flat_map(|name| dirs.iter().map(move |dir| dir.join(name)));
+    let mut candidates =
+        in_path.clone().filter(|file| file.ends_with("wine64")).chain(standard).chain(in_path);
     candidates.find(|file| file.is_file()).ok_or(WineError::NotInstalled)
 }
 
@@ -95,8 +108,10 @@ mod tests {
     fn loader_has_its_heap_at_the_same_address_every_time() {
         let installation = Installation { loader: "grep".into(), windows_dir: PathBuf::new() };
         let heap_start = || {
-            let output = installation.loader_command().args(["-F", "[heap]", "/proc/self/maps"]).output();
-            let mapping = String::from_utf8(output.expect("grep exists").stdout).expect("it is text");
+            let output =
+                installation.loader_command().args(["-F", "[heap]", "/proc/self/maps"]).output();
+            let mapping =
+                String::from_utf8(output.expect("grep exists").stdout).expect("it is text");
             mapping.split_once('-').expect("the line starts with an address range").0.to_owned()
         };
         assert_eq!(heap_start(), heap_start());
@@ -124,14 +139,19 @@ mod tests {
         std::fs::write(&file, "").expect("written");
         assert_eq!(find_loader(Some(file.clone()), None).expect("found by name"), file);
         assert_eq!(find_loader(None, Some(folder.path().into())).expect("found in PATH"), file);
-        let missing = find_loader(Some(folder.path().join("no")), None).expect_err("not there").to_string();
+        let missing =
+            find_loader(Some(folder.path().join("no")), None).expect_err("not there").to_string();
         assert!(missing.contains(WINE_VARIABLE), "{missing}");
     }
 
     #[test]
     fn missing_component_error_gives_a_remedy() {
         let folder = tempfile::tempdir().expect("temp dir");
-        let problem = find(&folder.path().join("cluster")).expect_err("nothing is there").to_string();
-        assert!(["xtask windows", "apt-get", "container"].iter().any(|remedy| problem.contains(remedy)), "{problem}");
+        let problem =
+            find(&folder.path().join("cluster")).expect_err("nothing is there").to_string();
+        assert!(
+            ["xtask windows", "apt-get", "container"].iter().any(|remedy| problem.contains(remedy)),
+            "{problem}"
+        );
     }
 }

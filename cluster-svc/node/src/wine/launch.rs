@@ -1,8 +1,9 @@
 //! The programs between the service and Wine: `wine world`, `wine monitor` and `wine run`.
 //!
-//! Each does slow setup that the service must not wait for, then execs Wine, so the process that the service started,
-//! with its inherited lock, becomes the Windows program. `world` creates the prefix and keeps the node's Wine
-//! environment running; `monitor` waits for it and becomes a Resource Monitor.
+//! Each does slow setup that the service must not wait for, then execs Wine, so the process that
+//! the service started, with its inherited lock, becomes the Windows program. `world` creates the
+//! prefix and keeps the node's Wine environment running; `monitor` waits for it and becomes a
+//! Resource Monitor.
 
 use std::convert::Infallible;
 use std::ffi::OsString;
@@ -30,7 +31,8 @@ pub const SUBCOMMAND: &str = "wine";
 /// Environment variable: the file that exists while the node's Wine session is ready.
 pub(crate) const READY_VARIABLE: &str = "WOLFDEN_WINE_READY";
 
-/// Wine's messages for the keeper, and so for the services of its session: only what they give to ReportEvent.
+/// Wine's messages for the keeper, and so for the services of its session: only what they give to
+/// ReportEvent.
 const KEEPER_DEBUG_CHANNELS: &str = "-all,+eventlog";
 
 /// How often a monitor checks whether the session is ready.
@@ -56,19 +58,24 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 fn usage() -> ExitCode {
     eprintln!(
-        "usage: {SUBCOMMAND} world | monitor --connect ADDRESS | run RUN_DIR PROGRAM [ARGUMENT...]    (started by the Cluster service)"
+        "usage: {SUBCOMMAND} world | monitor --connect ADDRESS | run RUN_DIR PROGRAM \
+         [ARGUMENT...]    (started by the Cluster service)"
     );
     ExitCode::from(EXIT_NOT_READY)
 }
 
-/// Runs a Windows program in the Wine session of a node: the run directory of the node, the program, its arguments.
+/// Runs a Windows program in the Wine session of a node: the run directory of the node, the
+/// program, its arguments.
 fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
     let [run_dir, program, arguments @ ..] = args else {
         return Err(WineError::MissingRunArguments);
     };
     // Wine takes no relative prefix.
-    let prefix = std::path::absolute(run_dir).unwrap_or_else(|_| run_dir.into()).with_file_name(prefix::PREFIX_DIR);
-    let installation = installation::find(&wolfden_os::current_exe().map_err(WineError::OwnExecutable)?)?;
+    let prefix = std::path::absolute(run_dir)
+        .unwrap_or_else(|_| run_dir.into())
+        .with_file_name(prefix::PREFIX_DIR);
+    let installation =
+        installation::find(&wolfden_os::current_exe().map_err(WineError::OwnExecutable)?)?;
     prefix::ensure(&prefix, &installation)?;
     prefix::copy_drives(Path::new(run_dir), &prefix);
     // Wolfden's own Windows programs are found by bare name.
@@ -83,10 +90,14 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
         // The address is that of an earlier run, and may be another node's by now.
         wine.env(ENDPOINT_VARIABLE, NO_CLUSTER);
     }
-    // Wine reports the node's name as the computer name; running through resmon.exe substitutes the network name.
+    // Wine reports the node's name as the computer name; running through resmon.exe substitutes the
+    // network name.
     if let Some(name) = std::env::var_os(NETWORK_NAME_VARIABLE).filter(|name| !name.is_empty()) {
         let bundled = windows_path(&installation.windows_dir.join(RESMON));
-        wine.arg(bundled).arg(wrapper_command::SERVICE_AS_OPTION).arg(name).arg(wrapper_command::SEPARATOR.trim());
+        wine.arg(bundled)
+            .arg(wrapper_command::SERVICE_AS_OPTION)
+            .arg(name)
+            .arg(wrapper_command::SEPARATOR.trim());
     }
     let error = wine.arg(program).args(arguments).exec();
     Err(WineError::spawn(&installation.loader, error))
@@ -96,11 +107,16 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
 fn exec_keeper() -> Result<Infallible, WineError> {
     let (installation, prefix) = config_from_env()?;
     prefix::ensure(&prefix, &installation)?;
-    if let Some(run_dir) = std::env::var_os(READY_VARIABLE).as_ref().and_then(|ready| Path::new(ready).parent()) {
+    if let Some(run_dir) =
+        std::env::var_os(READY_VARIABLE).as_ref().and_then(|ready| Path::new(ready).parent())
+    {
         prefix::copy_drives(run_dir, &prefix);
     }
     prefix::set_node_name(&prefix, &required_var(NODE_VARIABLE)?.to_string_lossy())?;
-    let error = resmon_command(&installation, &prefix).arg("--hold").env("WINEDEBUG", KEEPER_DEBUG_CHANNELS).exec();
+    let error = resmon_command(&installation, &prefix)
+        .arg("--hold")
+        .env("WINEDEBUG", KEEPER_DEBUG_CHANNELS)
+        .exec();
     Err(WineError::spawn(&installation.loader, error))
 }
 
@@ -119,11 +135,14 @@ fn exec_monitor(arguments: &[OsString]) -> Result<Infallible, WineError> {
     if !is_ready {
         return Err(WineError::NodeSessionTimeout);
     }
-    Err(WineError::spawn(&installation.loader, resmon_command(&installation, &prefix).args(arguments).exec()))
+    Err(WineError::spawn(
+        &installation.loader,
+        resmon_command(&installation, &prefix).args(arguments).exec(),
+    ))
 }
 
-/// The environment variables for these subcommands. `directories`: where bare DLL names are searched; `ready`: the file
-/// that exists while the session is ready.
+/// The environment variables for these subcommands. `directories`: where bare DLL names are
+/// searched; `ready`: the file that exists while the session is ready.
 pub(crate) fn environment(
     node: &str,
     installation: &Installation,
@@ -143,13 +162,18 @@ pub(crate) fn environment(
 }
 
 fn required_var(name: &'static str) -> Result<PathBuf, WineError> {
-    std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from).ok_or(WineError::VariableNotSet(name))
+    std::env::var_os(name)
+        .filter(|value| !value.is_empty())
+        .map(PathBuf::from)
+        .ok_or(WineError::VariableNotSet(name))
 }
 
 /// The Wine installation and the prefix that the service has passed in the environment.
 fn config_from_env() -> Result<(Installation, PathBuf), WineError> {
-    let installation =
-        Installation { loader: required_var(WINE_VARIABLE)?, windows_dir: required_var(WINDOWS_DIR_VARIABLE)? };
+    let installation = Installation {
+        loader: required_var(WINE_VARIABLE)?,
+        windows_dir: required_var(WINDOWS_DIR_VARIABLE)?,
+    };
     Ok((installation, required_var(PREFIX_VARIABLE)?))
 }
 

@@ -1,11 +1,13 @@
 //! A node's Wine prefix: its own registry and drive C:.
 //!
-//! Wine takes some seconds and hundreds of megabytes to make one. So the first node of this user that needs one makes a
-//! template in the user's cache directory, once per version of Wine, and each node gets a copy of it. A prefix shares
-//! no file except [`CLUSTER_LIBRARIES`], because an installer may overwrite the files on its drive.
+//! Wine takes some seconds and hundreds of megabytes to make one. So the first node of this user
+//! that needs one makes a template in the user's cache directory, once per version of Wine, and
+//! each node gets a copy of it. A prefix shares no file except [`CLUSTER_LIBRARIES`], because an
+//! installer may overwrite the files on its drive.
 //!
-//! Drive C: may be older than the rest of the prefix, because PowerShell uses it without Wine (`SystemDrive.ps1` in the
-//! module ClusterHost). The template therefore only adds what is missing, and a prefix is never replaced.
+//! Drive C: may be older than the rest of the prefix, because PowerShell uses it without Wine
+//! (`SystemDrive.ps1` in the module ClusterHost). The template therefore only adds what is missing,
+//! and a prefix is never replaced.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -36,13 +38,15 @@ pub(crate) const CLUSTER_DIR: &str = "drive_c/windows/Cluster";
 /// Where the Physical Disk type notes drive letters, in the run directory.
 const DRIVES_DIR: &str = "drives";
 
-/// The libraries that replace Wine's stubs in System32. They are links to the files that the monitor has loaded, because
-/// Wine would load a copy separately, and the copy would not know the monitor's handles.
+/// The libraries that replace Wine's stubs in System32. They are links to the files that the
+/// monitor has loaded, because Wine would load a copy separately, and the copy would not know the
+/// monitor's handles.
 const CLUSTER_LIBRARIES: [&str; 2] = ["clusapi.dll", "resutils.dll"];
 /// The program that represents the Cluster service in [`CLUSTER_DIR`].
 const SERVICE_PROGRAM: &str = "clussvc.exe";
 
-/// The library of the host that answers for the names of the cluster (resmon/windows/resolver.c), and the files that it reads.
+/// The library of the host that answers for the names of the cluster (resmon/windows/resolver.c),
+/// and the files that it reads.
 const RESOLVER: &str = "libwolfden_resolver.so";
 const HOSTNAME_FILE: &str = "hostname";
 pub(super) const HOSTS_FILE: &str = "hosts";
@@ -50,14 +54,19 @@ pub(super) const HOSTS_FILE: &str = "hosts";
 /// [`wolfden_client::discovery::NODE_ENDPOINT_FILE`], as the host sees it.
 pub(super) const ENDPOINT_FILE: &str = "drive_c/windows/Cluster/endpoint.txt";
 
-/// Makes the prefix of a node when there is none, and gives it the files of this installation. Takes seconds the first time.
+/// Makes the prefix of a node when there is none, and gives it the files of this installation.
+/// Takes seconds the first time.
 ///
 /// # Errors
 /// When Wine is too old or fails to initialize a prefix, or on a file system error.
 pub(crate) fn ensure(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
     let io_error = |error| WineError::directory(prefix, error);
     // A monitor and an application may want it at the same moment.
-    let lock = OpenOptions::new().write(true).create(true).truncate(false).open(prefix.with_extension("lock"));
+    let lock = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(prefix.with_extension("lock"));
     let lock = lock.map_err(io_error)?;
     lock_exclusive(&lock).map_err(io_error)?;
 
@@ -66,10 +75,12 @@ pub(crate) fn ensure(prefix: &Path, installation: &Installation) -> Result<(), W
     install_cluster_files(prefix, &installation.windows_dir).map_err(io_error)
 }
 
-/// Replaces the files that differ from those of the installation, as they do after an update of Wolfden.
+/// Replaces the files that differ from those of the installation, as they do after an update of
+/// Wolfden.
 fn install_cluster_files(prefix: &Path, windows_dir: &Path) -> io::Result<()> {
     for name in CLUSTER_LIBRARIES {
-        let (link, target) = (prefix.join(SYSTEM_DIR).join(name), std::path::absolute(windows_dir.join(name))?);
+        let (link, target) =
+            (prefix.join(SYSTEM_DIR).join(name), std::path::absolute(windows_dir.join(name))?);
         if !fs::read_link(&link).is_ok_and(|current| current == target) {
             let staging = link.with_extension(wolfden_os::random::token());
             std::os::unix::fs::symlink(target, &staging)?;
@@ -85,10 +96,14 @@ fn install_cluster_files(prefix: &Path, windows_dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Gives the computer of a prefix the name of its node. Wine looks it up while it starts, which must not wait for DNS.
+/// Gives the computer of a prefix the name of its node. Wine looks it up while it starts, which
+/// must not wait for DNS.
 pub(super) fn set_node_name(prefix: &Path, node: &str) -> Result<(), WineError> {
-    let write = |name: &str, text: String| atomic_files::replace_without_sync(&prefix.join(name), text.as_bytes());
-    let written = write(HOSTNAME_FILE, format!("{node}\n")).and(write(HOSTS_FILE, format!("127.0.0.1 {node}\n")));
+    let write = |name: &str, text: String| {
+        atomic_files::replace_without_sync(&prefix.join(name), text.as_bytes())
+    };
+    let written = write(HOSTNAME_FILE, format!("{node}\n"))
+        .and(write(HOSTS_FILE, format!("127.0.0.1 {node}\n")));
     written.map_err(|error| WineError::directory(prefix, error))
 }
 
@@ -97,16 +112,22 @@ pub(super) fn node_name(prefix: &Path) -> Option<String> {
     fs::read_to_string(prefix.join(HOSTNAME_FILE)).ok().map(|name| name.trim_end().to_owned())
 }
 
-/// Lets the names of the cluster resolve for a program and all that it starts. The library exists on Linux only.
+/// Lets the names of the cluster resolve for a program and all that it starts. The library exists
+/// on Linux only.
 pub(super) fn preload_resolver(command: &mut Command, installation: &Installation) {
     let Ok(folder) = std::path::absolute(&installation.windows_dir) else { return };
     if !folder.join(RESOLVER).is_file() {
         return;
     }
     // LD_PRELOAD cannot hold a path with a space.
-    for (variable, entry) in [("LD_PRELOAD", RESOLVER.into()), ("LD_LIBRARY_PATH", folder.into_os_string())] {
+    for (variable, entry) in
+        [("LD_PRELOAD", RESOLVER.into()), ("LD_LIBRARY_PATH", folder.into_os_string())]
+    {
         let inherited = std::env::var_os(variable).filter(|list| !list.is_empty());
-        command.env(variable, inherited.into_iter().chain([entry]).collect::<Vec<_>>().join(":".as_ref()));
+        command.env(
+            variable,
+            inherited.into_iter().chain([entry]).collect::<Vec<_>>().join(":".as_ref()),
+        );
     }
 }
 
@@ -116,11 +137,12 @@ fn create_if_missing(prefix: &Path, installation: &Installation) -> Result<(), W
     }
     let template = ensure_template(&templates_dir(prefix), installation)?;
     private_files::create_dir(prefix).map_err(|error| WineError::directory(prefix, error))?;
-    copy_missing(&template, prefix).map_err(|error| WineError::CopyPrefix { prefix: prefix.to_owned(), error })
+    copy_missing(&template, prefix)
+        .map_err(|error| WineError::CopyPrefix { prefix: prefix.to_owned(), error })
 }
 
-/// Creates Wine drive letters for the disks that came online on this node before the prefix existed, and the path of
-/// shared volumes.
+/// Creates Wine drive letters for the disks that came online on this node before the prefix
+/// existed, and the path of shared volumes.
 pub(crate) fn copy_drives(run_dir: &Path, prefix: &Path) {
     if let Some(mount_dir) = std::env::var_os(clusres::storage::mounts::MOUNT_DIR_VARIABLE) {
         link_shared_volumes(Path::new(&mount_dir), prefix);
@@ -129,7 +151,10 @@ pub(crate) fn copy_drives(run_dir: &Path, prefix: &Path) {
     for entry in entries.flatten() {
         if let Ok(target) = fs::read_link(entry.path()) {
             // A drive that is there already is the same.
-            let _ = std::os::unix::fs::symlink(target, prefix.join("dosdevices").join(entry.file_name()));
+            let _ = std::os::unix::fs::symlink(
+                target,
+                prefix.join("dosdevices").join(entry.file_name()),
+            );
         }
     }
 }
@@ -143,9 +168,13 @@ fn link_shared_volumes(mount_dir: &Path, prefix: &Path) {
 
 /// The part of the user's cache directory that is ours, if the user has one that can be used.
 pub(crate) fn cache_dir() -> Option<PathBuf> {
-    let env_path = |name: &str| std::env::var_os(name).filter(|dir| !dir.is_empty()).map(PathBuf::from);
-    let cache = env_path("XDG_CACHE_HOME").or_else(|| env_path("HOME").map(|home| home.join(".cache")));
-    cache.map(|cache| cache.join("wolfden/wine")).filter(|dir| private_files::create_dir(dir).is_ok())
+    let env_path =
+        |name: &str| std::env::var_os(name).filter(|dir| !dir.is_empty()).map(PathBuf::from);
+    let cache =
+        env_path("XDG_CACHE_HOME").or_else(|| env_path("HOME").map(|home| home.join(".cache")));
+    cache
+        .map(|cache| cache.join("wolfden/wine"))
+        .filter(|dir| private_files::create_dir(dir).is_ok())
 }
 
 /// The cache directory; without one, beside the prefix.
@@ -156,13 +185,22 @@ fn templates_dir(prefix: &Path) -> PathBuf {
 /// The template for this version of Wine; made when it is not there. One process at a time.
 fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, WineError> {
     let version = wine_version(&installation.loader)?;
-    let name: String =
-        version.chars().map(|c| if c.is_ascii_alphanumeric() || c == '.' || c == '-' { c } else { '_' }).collect();
-    let (template, staging) =
-        (dir.join(format!("{name}.{TEMPLATE_VERSION}")), dir.join(format!("{name}.{TEMPLATE_VERSION}.new")));
+    let name: String = version
+        .chars()
+        .map(|c| if c.is_ascii_alphanumeric() || c == '.' || c == '-' { c } else { '_' })
+        .collect();
+    let (template, staging) = (
+        dir.join(format!("{name}.{TEMPLATE_VERSION}")),
+        dir.join(format!("{name}.{TEMPLATE_VERSION}.new")),
+    );
     let io_error = |error| WineError::directory(dir, error);
     private_files::create_dir(dir).map_err(io_error)?;
-    let lock = OpenOptions::new().write(true).create(true).truncate(false).open(dir.join("lock")).map_err(io_error)?;
+    let lock = OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(dir.join("lock"))
+        .map_err(io_error)?;
     lock_exclusive(&lock).map_err(io_error)?;
     if template.join(REGISTRY_FILE).is_file() {
         return Ok(template);
@@ -170,14 +208,16 @@ fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, W
     remove_tree(&staging)?;
     private_files::create_dir(&staging).map_err(io_error)?;
     println!(
-        "creating a Windows registry and drive C: for {version} in {}; this takes a few seconds and happens only once",
+        "creating a Windows registry and drive C: for {version} in {}; this takes a few seconds \
+         and happens only once",
         template.display()
     );
     run_wineboot(&staging, installation)?;
     let system = staging.join(SYSTEM_DIR);
     for name in COMPAT_FILES.into_iter().filter(|name| !system.join(name).exists()) {
         let bundled = installation.windows_dir.join("compat").join(name);
-        fs::copy(&bundled, system.join(name)).map_err(|error| WineError::CompatFile { path: bundled, error })?;
+        fs::copy(&bundled, system.join(name))
+            .map_err(|error| WineError::CompatFile { path: bundled, error })?;
     }
     fs::create_dir_all(staging.join(CLUSTER_DIR)).map_err(io_error)?;
     debug_sections::strip_tree(&staging).map_err(io_error)?;
@@ -211,7 +251,11 @@ fn run_wineboot(prefix: &Path, installation: &Installation) -> Result<(), WineEr
     let waited = set_wine_env(&mut Command::new(&server), prefix).arg("-w").status();
     waited.map_err(|error| WineError::spawn(&server, error))?;
     if !prefix.join(REGISTRY_FILE).is_file() {
-        return Err(WineError::Boot { loader: installation.loader.clone(), prefix: prefix.to_owned(), status });
+        return Err(WineError::Boot {
+            loader: installation.loader.clone(),
+            prefix: prefix.to_owned(),
+            status,
+        });
     }
     Ok(())
 }
@@ -219,28 +263,38 @@ fn run_wineboot(prefix: &Path, installation: &Installation) -> Result<(), WineEr
 /// The `wineserver` program: beside the loader, or in `PATH`.
 pub(crate) fn wineserver_path(loader: &Path) -> PathBuf {
     let candidates = ["wineserver64", "wineserver"].map(|name| loader.with_file_name(name));
-    candidates.into_iter().find(|file| file.is_file()).unwrap_or_else(|| PathBuf::from("wineserver"))
+    candidates
+        .into_iter()
+        .find(|file| file.is_file())
+        .unwrap_or_else(|| PathBuf::from("wineserver"))
 }
 
-/// The environment of every program of a prefix: no messages of Wine's own, no display, no menus or associations in the user's
-/// desktop, and our libraries of the cluster API instead of Wine's stubs.
+/// The environment of every program of a prefix: no messages of Wine's own, no display, no menus or
+/// associations in the user's desktop, and our libraries of the cluster API instead of Wine's
+/// stubs.
 pub(crate) fn set_wine_env<'a>(command: &'a mut Command, prefix: &Path) -> &'a mut Command {
     command
         .env("WINEPREFIX", prefix)
         .env("WINEDEBUG", "-all")
         .env(
             "WINEDLLOVERRIDES",
-            format!("clusapi,resutils=n,b;winemenubuilder.exe,mscoree,mshtml=d;{}", stub_programs::load_order(prefix)),
+            format!(
+                "clusapi,resutils=n,b;winemenubuilder.exe,mscoree,mshtml=d;{}",
+                stub_programs::load_order(prefix)
+            ),
         )
-        // Wine decodes file names by the locale. The user's may be unset or not installed, as in most containers.
+        // Wine decodes file names by the locale. The user's may be unset or not installed, as in
+        // most containers.
         .env("LC_ALL", "C.UTF-8")
-        // Debian's Wine looks for a prefix's server below TMPDIR, which differs between a node and a terminal.
+        // Debian's Wine looks for a prefix's server below TMPDIR, which differs between a node and
+        // a terminal.
         .env_remove("TMPDIR")
         .env_remove("DISPLAY")
         .env_remove("WAYLAND_DISPLAY")
 }
 
-/// Wine makes `Documents` and the like links into the home directory of the user; a private prefix has its own.
+/// Wine makes `Documents` and the like links into the home directory of the user; a private prefix
+/// has its own.
 fn detach_from_home(users: &Path) -> io::Result<()> {
     for entry in fs::read_dir(users)?.flatten() {
         let (path, kind) = (entry.path(), entry.file_type()?);
@@ -254,7 +308,8 @@ fn detach_from_home(users: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Copies what a folder of a prefix lacks from the same folder of the template. An interrupted copy can be repeated.
+/// Copies what a folder of a prefix lacks from the same folder of the template. An interrupted copy
+/// can be repeated.
 fn copy_missing(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     let existing: Vec<_> = fs::read_dir(to)?.flatten().map(|entry| entry.file_name()).collect();
@@ -266,7 +321,8 @@ fn copy_missing(from: &Path, to: &Path) -> io::Result<()> {
         let target = to.join(entry.file_name());
         // Names that differ only in case must lead to the same file or folder.
         if target.symlink_metadata().is_err()
-            && let Some(spelling) = existing.iter().find(|name| name.eq_ignore_ascii_case(entry.file_name()))
+            && let Some(spelling) =
+                existing.iter().find(|name| name.eq_ignore_ascii_case(entry.file_name()))
         {
             std::os::unix::fs::symlink(spelling, &target)?;
         }
@@ -320,10 +376,16 @@ mod tests {
     fn prefix_keeps_earlier_files_and_shares_none_with_the_template() {
         let folder = tempfile::tempdir().expect("temp dir");
         let (template, prefix) = (folder.path().join("template"), folder.path().join("wine"));
-        for name in [REGISTRY_FILE, "drive_c/windows/a.dll", "drive_c/windows/b.dll", "drive_c/windows/c.dll"] {
+        for name in [
+            REGISTRY_FILE,
+            "drive_c/windows/a.dll",
+            "drive_c/windows/b.dll",
+            "drive_c/windows/c.dll",
+        ] {
             write(&template, name, "Wine");
         }
-        node_paths::replace_link(&template.join("dosdevices/c:"), Path::new("../drive_c")).expect("linked");
+        node_paths::replace_link(&template.join("dosdevices/c:"), Path::new("../drive_c"))
+            .expect("linked");
         for name in ["a.dll", "B.DLL", "mine.dll"] {
             write(&prefix.join("drive_c/Windows"), name, "earlier");
         }
@@ -369,7 +431,8 @@ mod tests {
 
     #[test]
     fn version_check_rejects_a_program_that_is_not_wine() {
-        let problem = wine_version(Path::new("/bin/echo")).expect_err("echo is not Wine").to_string();
+        let problem =
+            wine_version(Path::new("/bin/echo")).expect_err("echo is not Wine").to_string();
         assert!(problem.contains("printed no Wine version"), "{problem}");
         let problem = wine_version(Path::new("/no/wine")).expect_err("not there").to_string();
         assert!(problem.contains("cannot be started"), "{problem}");

@@ -1,12 +1,14 @@
-//! A node's Wine session: one keeper process (`wine world`) that creates the prefix and keeps it running.
+//! A node's Wine session: one keeper process (`wine world`) that creates the prefix and keeps it
+//! running.
 //!
-//! Wine runs background programs for each prefix (wineserver, services.exe). They inherit the first program's open
-//! files, so that must not be a monitor: anything holding a monitor's lock is killed with it. Instead it is the keeper
-//! described in [`launch`], with its own lock. It exits on EOF on standard input, which the
-//! service keeps open, so however the service exits, the session ends once the last monitor is gone.
+//! Wine runs background programs for each prefix (wineserver, services.exe). They inherit the first
+//! program's open files, so that must not be a monitor: anything holding a monitor's lock is killed
+//! with it. Instead it is the keeper described in [`launch`], with its own lock. It exits on EOF on
+//! standard input, which the service keeps open, so however the service exits, the session ends
+//! once the last monitor is gone.
 //!
-//! If a session dies (say the wineserver is killed), so do its monitors. Leftover processes are killed, and the next
-//! monitor, or any other Windows program of the node, starts a new session.
+//! If a session dies (say the wineserver is killed), so do its monitors. Leftover processes are
+//! killed, and the next monitor, or any other Windows program of the node, starts a new session.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -89,18 +91,24 @@ impl Shared {
     }
 }
 
-/// Passes the requests of the node's other processes to start the session on to `inbox`, as long as the node runs. Called
-/// once per incarnation.
-pub(crate) fn listen_for_start_requests(run_dir: &Path, inbox: mpsc::Sender<Input>, log: &LogWriter) {
+/// Passes the requests of the node's other processes to start the session on to `inbox`, as long as
+/// the node runs. Called once per incarnation.
+pub(crate) fn listen_for_start_requests(
+    run_dir: &Path,
+    inbox: mpsc::Sender<Input>,
+    log: &LogWriter,
+) {
     // That of a node that was killed.
     clear_ready(run_dir);
     let mut requests = match signal(SignalKind::from_raw(START_SIGNAL.as_raw())) {
         Ok(requests) => requests,
-        Err(error) => return log.error("RHS", format!("cannot start Wine for Windows programs: {error}")),
+        Err(error) => {
+            return log.error("RHS", format!("cannot start Wine for Windows programs: {error}"));
+        }
     };
-    tokio::spawn(
-        async move { while requests.recv().await.is_some() && inbox.send(Input::WineWanted).await.is_ok() {} },
-    );
+    tokio::spawn(async move {
+        while requests.recv().await.is_some() && inbox.send(Input::WineWanted).await.is_ok() {}
+    });
 }
 
 /// Tells the processes that wait for the session why it does not come.
@@ -113,14 +121,20 @@ impl WineSessionConfig {
     /// Sets the environment variables for the `wine` subcommands.
     pub(crate) fn apply_env(&self, command: &mut Command) {
         let ready = ready_file(&self.run_dir);
-        command.envs(launch::environment(&self.node, &self.installation, &self.prefix, &self.directories, &ready));
+        command.envs(launch::environment(
+            &self.node,
+            &self.installation,
+            &self.prefix,
+            &self.directories,
+            &ready,
+        ));
         command.env(clusres::storage::mounts::MOUNT_DIR_VARIABLE, &self.mount_dir);
     }
 }
 
 impl WineSession {
-    /// Starts a session. `file` is the locked file of `lock`, which the process inherits; `inbox` is notified when all
-    /// its processes are gone.
+    /// Starts a session. `file` is the locked file of `lock`, which the process inherits; `inbox`
+    /// is notified when all its processes are gone.
     pub(crate) fn start(
         config: WineSessionConfig,
         lock: MonitorLock,
@@ -175,7 +189,13 @@ async fn supervise(
     inbox: mpsc::Sender<Input>,
 ) {
     let output = child.stdout.take();
-    let output_reader = tokio::spawn(serve_keeper(config.clone(), stdin, output, Arc::clone(&shared), inbox.clone()));
+    let output_reader = tokio::spawn(serve_keeper(
+        config.clone(),
+        stdin,
+        output,
+        Arc::clone(&shared),
+        inbox.clone(),
+    ));
     let event_reader = tokio::spawn(log_reported_events(child.stderr.take(), config.log.clone()));
     let start_timeout = async {
         tokio::time::sleep(SESSION_START_TIMEOUT).await;
@@ -211,7 +231,8 @@ async fn supervise(
     let _ = inbox.send(Input::WineExited).await;
 }
 
-/// Handles the keeper's output until it ends, and keeps the session current from the time that its prefix exists.
+/// Handles the keeper's output until it ends, and keeps the session current from the time that its
+/// prefix exists.
 async fn serve_keeper(
     config: WineSessionConfig,
     stdin: Option<ChildStdin>,
@@ -225,9 +246,15 @@ async fn serve_keeper(
     let updates = async {
         has_started.notified().await;
         // Its end closes standard input, which ends the keeper.
-        match session_updates::keep_current(&config, stdin, token.clone(), requested_syncs, &inbox).await {
+        match session_updates::keep_current(&config, stdin, token.clone(), requested_syncs, &inbox)
+            .await
+        {
             Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-                log_error(&config, &shared, format!("{} cannot be kept current: {error}", config.prefix.display()));
+                log_error(
+                    &config,
+                    &shared,
+                    format!("{} cannot be kept current: {error}", config.prefix.display()),
+                );
             }
             Ok(()) | Err(_) => {}
         }
@@ -244,9 +271,12 @@ async fn serve_keeper(
                 KeeperLine::Alive => shared.state().heartbeats += 1,
                 KeeperLine::Sync(number) => syncs.send_modify(|last| *last = number),
                 KeeperLine::Changed(key) => {
-                    // Heartbeats must not wait for a full inbox. A key is reported once until it has been read.
+                    // Heartbeats must not wait for a full inbox. A key is reported once until it
+                    // has been read.
                     let inbox = inbox.clone();
-                    tokio::spawn(async move { inbox.send(Input::WineKeyChanged(key)).await.is_ok() });
+                    tokio::spawn(
+                        async move { inbox.send(Input::WineKeyChanged(key)).await.is_ok() },
+                    );
                 }
                 KeeperLine::Text(text) => log_error(&config, &shared, text),
             }
@@ -260,20 +290,24 @@ fn log_error(config: &WineSessionConfig, shared: &Shared, text: String) {
     shared.state().last_error = Some(text);
 }
 
-/// Logs the strings that the services of the session give to ReportEvent. They inherit the keeper's standard error.
+/// Logs the strings that the services of the session give to ReportEvent. They inherit the keeper's
+/// standard error.
 async fn log_reported_events(output: Option<impl AsyncRead + Unpin>, log: LogWriter) {
     let Some(output) = output else { return };
     for_each_line(output, |line| {
         // Behind the mark come A or W, and the string as a literal of C.
-        if let Some((_, text)) = line.split_once(REPORTED_EVENT).and_then(|(_, rest)| rest.split_once(' ')) {
+        if let Some((_, text)) =
+            line.split_once(REPORTED_EVENT).and_then(|(_, rest)| rest.split_once(' '))
+        {
             log.info("RHS", format!("ReportEvent of a service: {}", text.trim_start_matches('L')));
         }
     })
     .await;
 }
 
-/// Completes when the keeper's heartbeats stop. Needed because programs outlive a dead wineserver until they call it.
-/// Several misses are required, because this service may have been frozen itself.
+/// Completes when the keeper's heartbeats stop. Needed because programs outlive a dead wineserver
+/// until they call it. Several misses are required, because this service may have been frozen
+/// itself.
 async fn wait_for_heartbeat_loss(shared: &Shared) {
     let (mut last, mut misses) = (0, 0);
     while misses < MAX_MISSED_HEARTBEATS {
@@ -288,7 +322,9 @@ fn mark_ready(config: &WineSessionConfig, content: &str) {
     let result = replace_without_sync(&ready_file(&config.run_dir), content.as_bytes());
     match result {
         Ok(()) => config.log.info("RHS", "the Wine session of this node is ready".into()),
-        Err(error) => config.log.error("RHS", format!("{}: {error}", ready_file(&config.run_dir).display())),
+        Err(error) => {
+            config.log.error("RHS", format!("{}: {error}", ready_file(&config.run_dir).display()))
+        }
     }
 }
 
@@ -300,7 +336,8 @@ fn clear_ready(run_dir: &Path) {
 
 /// Asks Wine to save its registry and to end with everything in it.
 async fn stop_wineserver(config: &WineSessionConfig) {
-    let mut command = std::process::Command::new(prefix::wineserver_path(&config.installation.loader));
+    let mut command =
+        std::process::Command::new(prefix::wineserver_path(&config.installation.loader));
     prefix::set_wine_env(&mut command, &config.prefix)
         .arg("-k")
         .stdin(Stdio::null())
@@ -308,7 +345,8 @@ async fn stop_wineserver(config: &WineSessionConfig) {
         .stderr(Stdio::null());
     let spawned = Command::from(command).kill_on_drop(true).spawn();
     if let Ok(mut child) = spawned {
-        // Processes that do not exit are found through the session's lock file and killed afterwards.
+        // Processes that do not exit are found through the session's lock file and killed
+        // afterwards.
         let _ = tokio::time::timeout(EXIT_TIMEOUT, child.wait()).await;
     }
 }

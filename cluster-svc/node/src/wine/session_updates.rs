@@ -1,6 +1,8 @@
-//! Keeps a node's Wine session current: the version of Windows, `HKLM\Cluster`, and the names that resolve.
+//! Keeps a node's Wine session current: the version of Windows, `HKLM\Cluster`, and the names that
+//! resolve.
 //!
-//! A task reads the cluster state as any client of the node does, and sends the keeper what has changed.
+//! A task reads the cluster state as any client of the node does, and sends the keeper what has
+//! changed.
 
 use std::fmt::Write;
 use std::io;
@@ -26,8 +28,9 @@ use crate::event_loop::Input;
 /// The pause after an update, unless a client of the session waits for the next.
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Sends the keeper the whole state, has it accept clients with `token`, and then sends it each change. `syncs` is the
-/// number of its last request for an update. Returns when the node has stopped.
+/// Sends the keeper the whole state, has it accept clients with `token`, and then sends it each
+/// change. `syncs` is the number of its last request for an update. Returns when the node has
+/// stopped.
 ///
 /// # Errors
 /// When the keeper has ended, or the prefix cannot be written.
@@ -53,7 +56,8 @@ pub(super) async fn keep_current(
         }
         let new_version = windows_version(&state.hive);
         let messages = [
-            (version.replace(new_version) != Some(new_version)).then_some(ToKeeper::Version(new_version)),
+            (version.replace(new_version) != Some(new_version))
+                .then_some(ToKeeper::Version(new_version)),
             registry_changes(&hive, &state.hive),
             (requested > answered).then_some(ToKeeper::Synced(requested)),
             listen.take(),
@@ -79,7 +83,10 @@ pub(super) async fn keep_current(
 
 async fn read_state(inbox: &mpsc::Sender<Input>) -> Option<Arc<ClusterState>> {
     let (reply, state) = oneshot::channel();
-    inbox.send(Input::Read(Box::new(move |engine, _| drop(reply.send(engine.snapshot()))))).await.ok()?;
+    inbox
+        .send(Input::Read(Box::new(move |engine, _| drop(reply.send(engine.snapshot())))))
+        .await
+        .ok()?;
     state.await.ok()
 }
 
@@ -88,23 +95,30 @@ fn registry_changes(old: &Hive, new: &Hive) -> Option<ToKeeper> {
     for difference in old.diff(new) {
         match difference {
             Difference::Removed { path } => removed.push(path),
-            Difference::Put { path } => changed.extend(new.key(&path).as_ref().map(KeyValues::from)),
+            Difference::Put { path } => {
+                changed.extend(new.key(&path).as_ref().map(KeyValues::from))
+            }
         }
     }
     (!removed.is_empty() || !changed.is_empty()).then_some(ToKeeper::Registry { removed, changed })
 }
 
-/// The lines `ADDRESS NAME` that resmon/windows/resolver.c reads. This node comes first, so that an address which the nodes of
-/// a lab share has its name.
+/// The lines `ADDRESS NAME` that resmon/windows/resolver.c reads. This node comes first, so that an
+/// address which the nodes of a lab share has its name.
 fn hosts_text(state: &ClusterState, own_name: &str) -> String {
-    let mut entries: Vec<(String, String)> =
-        InterfaceView::all(state).into_iter().map(|interface| (interface.address, interface.node)).collect();
+    let mut entries: Vec<(String, String)> = InterfaceView::all(state)
+        .into_iter()
+        .map(|interface| (interface.address, interface.node))
+        .collect();
     for node in state.nodes.values() {
-        let host = node.config.address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
-        if !entries
-            .iter()
-            .any(|(address, name)| names::same(name, &node.config.name) && address.parse::<IpAddr>().is_ok())
-        {
+        let host = node
+            .config
+            .address
+            .rsplit_once(':')
+            .map_or("", |(host, _)| host.trim_matches(['[', ']']));
+        if !entries.iter().any(|(address, name)| {
+            names::same(name, &node.config.name) && address.parse::<IpAddr>().is_ok()
+        }) {
             entries.push((host.to_owned(), node.config.name.clone()));
         }
     }
@@ -116,7 +130,10 @@ fn hosts_text(state: &ClusterState, own_name: &str) -> String {
     }
     let mut text = String::new();
     for (address, name) in entries {
-        if address.parse::<IpAddr>().is_ok() && !name.is_empty() && !name.contains(char::is_whitespace) {
+        if address.parse::<IpAddr>().is_ok()
+            && !name.is_empty()
+            && !name.contains(char::is_whitespace)
+        {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "{address} {name}");
         }

@@ -1,7 +1,8 @@
-//! A standalone Wine environment for commands that load a DLL: `cluster dll inspect` and `cluster dll test`.
+//! A standalone Wine environment for commands that load a DLL: `cluster dll inspect` and
+//! `cluster dll test`.
 //!
-//! Like a node's, its prefix is a copy of the user's template. It is created next to the template, and removed
-//! however the command ends.
+//! Like a node's, its prefix is a copy of the user's template. It is created next to the template,
+//! and removed however the command ends.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -38,8 +39,8 @@ pub struct StandaloneSession {
 }
 
 impl StandaloneSession {
-    /// Starts a Wine session for a DLL, if there is Wine and such a file. Takes a second or two, much longer when
-    /// Wine has never run for this user.
+    /// Starts a Wine session for a DLL, if there is Wine and such a file. Takes a second or two,
+    /// much longer when Wine has never run for this user.
     ///
     /// # Errors
     /// Why the DLL cannot be hosted here.
@@ -53,7 +54,8 @@ impl StandaloneSession {
     /// Why the DLL cannot be hosted, or Wine cannot be started.
     pub fn start_for(dll_name: Option<&str>) -> Result<StandaloneSession, HostingError> {
         let executable = wolfden_os::current_exe().map_err(WineError::OwnExecutable)?;
-        let cache = prefix::cache_dir().unwrap_or_else(|| std::env::temp_dir().join("wolfden-wine"));
+        let cache =
+            prefix::cache_dir().unwrap_or_else(|| std::env::temp_dir().join("wolfden-wine"));
         let folder = create_session_dir(&cache.join("commands"))?;
         let prefix = folder.path().join(prefix::PREFIX_DIR);
         let wine = WineHosting::new(executable.clone(), prefix.clone());
@@ -61,14 +63,17 @@ impl StandaloneSession {
         let installation = wine.installation()?;
 
         let ready = folder.path().join("ready");
-        let environment = launch::environment(NODE_NAME, &installation, &prefix, &wine.search_dirs(), &ready);
+        let environment =
+            launch::environment(NODE_NAME, &installation, &prefix, &wine.search_dirs(), &ready);
         let keeper = start_keeper(&executable, &environment)?;
         let session = StandaloneSession { executable, installation, folder, environment, keeper };
-        fs::write(&ready, "").map_err(|error| WineError::ReadyFile { path: ready.clone(), error })?;
+        fs::write(&ready, "")
+            .map_err(|error| WineError::ReadyFile { path: ready.clone(), error })?;
         Ok(session)
     }
 
-    /// The command that runs one of Wolfden's Windows programs in the session, with an option and a file of this system.
+    /// The command that runs one of Wolfden's Windows programs in the session, with an option and a
+    /// file of this system.
     pub fn program_command(&self, program: &str, option: &str, file: &Path) -> Command {
         let mut command = self.installation.loader_command();
         prefix::set_wine_env(&mut command, &self.folder.path().join(prefix::PREFIX_DIR))
@@ -87,7 +92,9 @@ impl StandaloneSession {
     /// The command that starts a monitor in the Wine session, without its connection settings.
     pub fn monitor_command(&self) -> Command {
         let mut command = Command::new(&self.executable);
-        command.args([launch::SUBCOMMAND, "monitor"]).envs(self.environment.iter().map(|(name, value)| (name, value)));
+        command
+            .args([launch::SUBCOMMAND, "monitor"])
+            .envs(self.environment.iter().map(|(name, value)| (name, value)));
         command
     }
 }
@@ -130,7 +137,10 @@ fn create_session_dir(parent: &Path) -> Result<ScratchDir, WineError> {
 }
 
 /// Starts the process that keeps the Wine session alive, and waits until the session is ready.
-fn start_keeper(executable: &Path, environment: &[(&'static str, std::ffi::OsString)]) -> Result<Child, WineError> {
+fn start_keeper(
+    executable: &Path,
+    environment: &[(&'static str, std::ffi::OsString)],
+) -> Result<Child, WineError> {
     let mut keeper = Command::new(executable)
         .args([launch::SUBCOMMAND, "world"])
         .envs(environment.iter().map(|(name, value)| (name, value)))
@@ -168,7 +178,8 @@ mod tests {
 
     #[test]
     fn keeper_failure_reports_its_last_output() {
-        let problem = start_keeper(Path::new("/bin/echo"), &[]).expect_err("echo is not Wine").to_string();
+        let problem =
+            start_keeper(Path::new("/bin/echo"), &[]).expect_err("echo is not Wine").to_string();
         assert!(problem.contains("wine world"), "{problem}");
     }
 }

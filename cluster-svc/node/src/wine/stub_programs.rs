@@ -1,8 +1,9 @@
 //! Replaces the programs of which Wine has only a stub.
 //!
-//! Wine's `powershell.exe`, `netsh.exe` and many more do nothing and exit with 0, so that installers go on. A resource that
-//! relied on one would be online without having done its work. In a node's prefix each is a copy of `stub.exe`
-//! (resmon/windows/stub.c), which says what is missing and exits with 1. A real program that a user has put in its place stays.
+//! Wine's `powershell.exe`, `netsh.exe` and many more do nothing and exit with 0, so that
+//! installers go on. A resource that relied on one would be online without having done its work. In
+//! a node's prefix each is a copy of `stub.exe` (resmon/windows/stub.c), which says what is missing
+//! and exits with 1. A real program that a user has put in its place stays.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -16,7 +17,8 @@ use super::prefix::SYSTEM_DIR;
 /// Our replacement, in the folder of the Windows binaries.
 const STUB: &str = "compat/stub.exe";
 
-/// The extension under which Wine's program is kept. Such a file also shows that the program has been replaced.
+/// The extension under which Wine's program is kept. Such a file also shows that the program has
+/// been replaced.
 const ORIGINAL_EXTENSION: &str = "exe.wine";
 
 /// What stands at offset 64 of each file that Wine has put into a prefix.
@@ -35,18 +37,23 @@ const ALWAYS_REPLACED: [&str; 9] = [
     "winmgmt.exe",
 ];
 
-/// What any other stub logs before its arguments. Which programs are stubs changes with each version of Wine.
+/// What any other stub logs before its arguments. Which programs are stubs changes with each
+/// version of Wine.
 const STUB_MESSAGE: &str = "stub:\0";
-/// How much of a program is searched for that message. A stub has almost no code before its strings.
+/// How much of a program is searched for that message. A stub has almost no code before its
+/// strings.
 const SEARCHED_BYTES: u64 = 48 * 1024;
 
 /// Programs that do part of their work. `stub.exe` passes that part to the original (see stub.h).
-const PARTLY_REPLACED: [&str; 6] = ["fsutil.exe", "ipconfig.exe", "net.exe", "ping.exe", "sc.exe", "wbem/wmic.exe"];
+const PARTLY_REPLACED: [&str; 6] =
+    ["fsutil.exe", "ipconfig.exe", "net.exe", "ping.exe", "sc.exe", "wbem/wmic.exe"];
 
 /// The programs of a prefix that may be stubs, relative to System32.
 fn programs(prefix: &Path) -> BTreeSet<String> {
     let entries = fs::read_dir(prefix.join(SYSTEM_DIR)).into_iter().flatten().flatten();
-    let found = entries.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| name.ends_with(".exe"));
+    let found = entries
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| name.ends_with(".exe"));
     ALWAYS_REPLACED.into_iter().chain(PARTLY_REPLACED).map(str::to_owned).chain(found).collect()
 }
 
@@ -54,12 +61,16 @@ fn is_listed(program: &str) -> bool {
     ALWAYS_REPLACED.contains(&program) || PARTLY_REPLACED.contains(&program)
 }
 
-/// An entry of `WINEDLLOVERRIDES`. Without it Wine runs its own program, whatever file is in System32.
+/// An entry of `WINEDLLOVERRIDES`. Without it Wine runs its own program, whatever file is in
+/// System32.
 pub(super) fn load_order(prefix: &Path) -> String {
     let mut replaced = programs(prefix);
     let system = prefix.join(SYSTEM_DIR);
-    replaced.retain(|program| is_listed(program) || system.join(program).with_extension(ORIGINAL_EXTENSION).exists());
-    let names: Vec<&str> = replaced.iter().filter_map(|program| program.rsplit('/').next()).collect();
+    replaced.retain(|program| {
+        is_listed(program) || system.join(program).with_extension(ORIGINAL_EXTENSION).exists()
+    });
+    let names: Vec<&str> =
+        replaced.iter().filter_map(|program| program.rsplit('/').next()).collect();
     format!("{}=n,b", names.join(","))
 }
 
@@ -108,20 +119,29 @@ mod tests {
             ("findstr.exe", of_wine(b"implemented by now"), false),
             ("schtasks.exe", b"the user's own, stub:\0".to_vec(), false),
         ];
-        cases.iter().for_each(|(name, bytes, _)| fs::write(system.join(name), bytes).expect("written"));
+        cases
+            .iter()
+            .for_each(|(name, bytes, _)| fs::write(system.join(name), bytes).expect("written"));
         let installation = tempfile::tempdir().expect("temp dir");
         fs::create_dir(installation.path().join("compat")).expect("created");
         fs::write(installation.path().join(STUB), "ours").expect("written");
         for _ in 0..2 {
             replace(prefix.path(), installation.path()).expect("replaced");
             for (name, _, is_replaced) in &cases {
-                assert_eq!(fs::read(system.join(name)).expect("exists") == b"ours", *is_replaced, "{name}");
+                assert_eq!(
+                    fs::read(system.join(name)).expect("exists") == b"ours",
+                    *is_replaced,
+                    "{name}"
+                );
             }
         }
         fs::write(system.join("netsh.exe"), "the user's own").expect("written");
         assert_eq!(fs::read(installation.path().join(STUB)).expect("exists"), b"ours");
         let load_order = load_order(prefix.path());
-        assert!(load_order.contains("pnputil.exe") && !load_order.contains("findstr.exe"), "{load_order}");
+        assert!(
+            load_order.contains("pnputil.exe") && !load_order.contains("findstr.exe"),
+            "{load_order}"
+        );
         assert_eq!(fs::read(system.join("net.exe.wine")).expect("kept"), of_wine(b"start"));
     }
 }

@@ -1,4 +1,5 @@
-//! The quorum device of a Cloud Witness: three blobs, named after the resource's id (docs/guides/cloud-witness.md).
+//! The quorum device of a Cloud Witness: three blobs, named after the resource's id
+//! (docs/guides/cloud-witness.md).
 //!
 //! | blob | what it is | who may write |
 //! |---|---|---|
@@ -6,8 +7,9 @@
 //! | `<id>.vote` | the epoch, the host heartbeat and the witness's store | the holder of its lease |
 //! | `<id>.grace` | the last grace request of each node | whoever has read the last version |
 //!
-//! A new host breaks the lease and takes one of its own, and the server refuses the former host from then on. So a write is
-//! its own ownership check (docs/internals/witness.md R2), and no copy for each epoch is needed (R1).
+//! A new host breaks the lease and takes one of its own, and the server refuses the former host
+//! from then on. So a write is its own ownership check (docs/internals/witness.md R2), and no copy
+//! for each epoch is needed (R1).
 
 use std::collections::BTreeMap;
 
@@ -28,7 +30,8 @@ const VOTE: &str = "vote";
 const GRACE: &str = "grace";
 /// How often a write is tried when other nodes get in between.
 const MAX_WRITE_ATTEMPTS: u32 = 16;
-/// How many voters' stores are kept. A node with an outdated state may host a former voter, and must not displace the present.
+/// How many voters' stores are kept. A node with an outdated state may host a former voter, and
+/// must not displace the present.
 const STORES_KEPT: usize = 4;
 
 /// The blobs of one Cloud Witness, and this node's path to them.
@@ -57,8 +60,13 @@ pub(super) struct CloudStore {
 }
 
 impl CloudDevice {
-    /// Fences the former host and raises the epoch. A voter without a store gets an empty one if `may_create`.
-    pub(super) fn acquire(self, voter: VoterId, may_create: bool) -> Result<CloudStore, DeviceError> {
+    /// Fences the former host and raises the epoch. A voter without a store gets an empty one if
+    /// `may_create`.
+    pub(super) fn acquire(
+        self,
+        voter: VoterId,
+        may_create: bool,
+    ) -> Result<CloudStore, DeviceError> {
         let name = self.blob_name(VOTE)?;
         if self.account.get(&name)?.is_none() {
             self.write(VOTE, &Vote::default(), None, None)?;
@@ -79,12 +87,18 @@ impl CloudDevice {
             vote.stores.insert(voter, StoredState::empty());
         }
         vote.epoch += 1;
-        let etag = self.write(VOTE, &vote, etag.as_deref(), Some(&lease))?.ok_or(DeviceError::LeaseLost)?;
+        let etag = self
+            .write(VOTE, &vote, etag.as_deref(), Some(&lease))?
+            .ok_or(DeviceError::LeaseLost)?;
         Ok(CloudStore { device: self, voter, lease, etag, vote })
     }
 
     /// As [`Device::poll`](super::device::Device::poll).
-    pub(super) fn poll(&self, voter: VoterId, request: Option<DeviceRecord>) -> Result<DeviceRecords, DeviceError> {
+    pub(super) fn poll(
+        &self,
+        voter: VoterId,
+        request: Option<DeviceRecord>,
+    ) -> Result<DeviceRecords, DeviceError> {
         let host_heartbeat = match self.observe(voter)? {
             Observation::NoStore => None,
             Observation::Store { host_heartbeat } => {
@@ -98,12 +112,15 @@ impl CloudDevice {
     pub(super) fn observe(&self, voter: VoterId) -> Result<Observation, DeviceError> {
         let (_, vote): (_, Vote) = self.read(VOTE)?;
         Ok(match vote.stores.contains_key(&voter) {
-            true => Observation::Store { host_heartbeat: vote.heartbeat.map(|(_, heartbeat)| heartbeat) },
+            true => Observation::Store {
+                host_heartbeat: vote.heartbeat.map(|(_, heartbeat)| heartbeat),
+            },
             false => Observation::NoStore,
         })
     }
 
-    /// Reads or writes the reservation for the resource type. `None`: the write was based on an outdated version.
+    /// Reads or writes the reservation for the resource type. `None`: the write was based on an
+    /// outdated version.
     pub(super) fn access_reservation(
         &self,
         request: ReservationRequest,
@@ -111,7 +128,9 @@ impl CloudDevice {
         let (etag, current): (_, ReservationVersion) = self.read(RESERVATION)?;
         match request {
             ReservationRequest::Read => Ok(Some(current)),
-            ReservationRequest::Write(next) if next.serial.checked_sub(1) == Some(current.serial) => {
+            ReservationRequest::Write(next)
+                if next.serial.checked_sub(1) == Some(current.serial) =>
+            {
                 Ok(self.write(RESERVATION, &next, etag.as_deref(), None)?.map(|_| next))
             }
             ReservationRequest::Write(_) => Ok(None),
@@ -137,12 +156,16 @@ impl CloudDevice {
     }
 
     /// The ETag and the content of a blob; no ETag and the default if it does not exist.
-    fn read<T: Default + DeserializeOwned>(&self, extension: &str) -> Result<(Option<String>, T), DeviceError> {
+    fn read<T: Default + DeserializeOwned>(
+        &self,
+        extension: &str,
+    ) -> Result<(Option<String>, T), DeviceError> {
         let name = self.blob_name(extension)?;
         let Some(blob) = self.account.get(&name)? else { return Ok((None, T::default())) };
         let damaged = |_| DeviceError::DamagedBlob(name.clone());
         let (version, content) = postcard::take_from_bytes(&blob.content).map_err(damaged)?;
-        format::check(version).map_err(|format| DeviceError::OtherFormat { name: name.clone(), format })?;
+        format::check(version)
+            .map_err(|format| DeviceError::OtherFormat { name: name.clone(), format })?;
         Ok((Some(blob.etag), postcard::from_bytes(content).map_err(damaged)?))
     }
 
@@ -172,11 +195,15 @@ impl CloudStore {
 
     /// The last host heartbeat of exactly the previous epoch.
     pub(super) fn previous_heartbeat(&self) -> Option<DeviceRecord> {
-        self.vote.heartbeat.filter(|(epoch, _)| epoch + 1 == self.vote.epoch).map(|(_, heartbeat)| heartbeat)
+        self.vote
+            .heartbeat
+            .filter(|(epoch, _)| epoch + 1 == self.vote.epoch)
+            .map(|(_, heartbeat)| heartbeat)
     }
 
-    /// Stores the writes and the heartbeat under the lease, or only checks the lease if there are none. With a heartbeat it
-    /// then returns the grace requests. After an error the store must not be used again.
+    /// Stores the writes and the heartbeat under the lease, or only checks the lease if there are
+    /// none. With a heartbeat it then returns the grace requests. After an error the store must not
+    /// be used again.
     pub(super) fn make_durable(
         &mut self,
         batches: &[&[Write]],
@@ -185,12 +212,18 @@ impl CloudStore {
         let CloudStore { device, voter, lease, etag, vote } = self;
         if batches.is_empty() && heartbeat.is_none() {
             let found = device.account.etag_under_lease(&device.blob_name(VOTE)?, lease)?;
-            return if found.as_deref() == Some(etag.as_str()) { Ok(Vec::new()) } else { Err(DeviceError::LeaseLost) };
+            return if found.as_deref() == Some(etag.as_str()) {
+                Ok(Vec::new())
+            } else {
+                Err(DeviceError::LeaseLost)
+            };
         }
         let store = vote.stores.entry(*voter).or_default();
         batches.iter().for_each(|writes| store.write(writes));
         vote.heartbeat = heartbeat.map(|heartbeat| (vote.epoch, heartbeat)).or(vote.heartbeat);
-        *etag = device.write(VOTE, &*vote, Some(etag.as_str()), Some(lease.as_str()))?.ok_or(DeviceError::LeaseLost)?;
+        *etag = device
+            .write(VOTE, &*vote, Some(etag.as_str()), Some(lease.as_str()))?
+            .ok_or(DeviceError::LeaseLost)?;
         if heartbeat.is_some() { Ok(device.read(GRACE)?.1) } else { Ok(Vec::new()) }
     }
 }
@@ -204,12 +237,18 @@ mod tests {
     /// The bytes are written by hand from postcard's specification, and must never change.
     #[test]
     fn vote_blob_keeps_its_layout() {
-        let record = DeviceRecord { node: NodeId(2), incarnation: 3, stamp: Time(300), lacks_majority: true };
+        let record = DeviceRecord {
+            node: NodeId(2),
+            incarnation: 3,
+            stamp: Time(300),
+            lacks_majority: true,
+        };
         let stores = BTreeMap::from([(VoterId(9), StoredState::default())]);
         let vote = Vote { epoch: 7, heartbeat: Some((6, record)), stores };
         let (format_and_epoch, heartbeat, one_voter, empty_store) =
             ([format::VERSION as u8, 7], [1, 6, 2, 3, 0xac, 2, 1], [1, 9], [0; 10]);
-        let expected = [&format_and_epoch[..], &heartbeat[..], &one_voter[..], &empty_store[..]].concat();
+        let expected =
+            [&format_and_epoch[..], &heartbeat[..], &one_voter[..], &empty_store[..]].concat();
         assert_eq!(encode(&vote), expected, "a new layout needs a new format::VERSION");
     }
 }

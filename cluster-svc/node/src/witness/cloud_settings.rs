@@ -1,7 +1,8 @@
 //! Where a Cloud Witness is, and its key, as the cluster registry has them.
 //!
-//! The key is encrypted with the cluster's secret and lies outside the resource's properties. Only the Cluster service
-//! decrypts it: the resource type, in its monitor, asks the service for each access.
+//! The key is encrypted with the cluster's secret and lies outside the resource's properties. Only
+//! the Cluster service decrypts it: the resource type, in its monitor, asks the service for each
+//! access.
 
 use std::path::Path;
 
@@ -13,7 +14,8 @@ use super::device::DeviceError;
 use crate::blob::Account;
 use crate::security::resource_encryption::ResourceCipher;
 
-/// The endpoint that means the server of the lab in which a node runs, whose port changes with each start.
+/// The endpoint that means the server of the lab in which a node runs, whose port changes with each
+/// start.
 pub const LAB_ENDPOINT: &str = "lab";
 /// The file in a lab's shared directory that has the URL of that server.
 pub const LAB_URL_FILE: &str = "cloud-witness.url";
@@ -33,7 +35,13 @@ pub struct CloudSettings {
 impl CloudSettings {
     /// Encrypts `key`, which is Base64.
     #[must_use]
-    pub fn new(resource: Guid, account_name: String, endpoint: String, key: &str, cipher: &ResourceCipher) -> Self {
+    pub fn new(
+        resource: Guid,
+        account_name: String,
+        endpoint: String,
+        key: &str,
+        cipher: &ResourceCipher,
+    ) -> Self {
         CloudSettings {
             resource,
             account_name,
@@ -47,13 +55,17 @@ impl CloudSettings {
     pub fn read(hive: &Hive, resource: Guid) -> Option<CloudSettings> {
         let key = format!("Resources\\{resource}");
         let text = |name| hive.sz(&format!("{key}\\Parameters"), name).unwrap_or_default();
-        let encrypted_key = hive.value(&format!("{key}\\Credentials"), KEY_NAME).map(|value| value.as_bytes().to_vec());
-        wolfden_api::names::same(&hive.sz(&key, "Type")?, clusres::CloudWitness::TYPE_NAME).then(|| CloudSettings {
-            resource,
-            account_name: text("AccountName"),
-            endpoint: text("EndPointInfo"),
-            encrypted_key: encrypted_key.unwrap_or_default(),
-        })
+        let encrypted_key = hive
+            .value(&format!("{key}\\Credentials"), KEY_NAME)
+            .map(|value| value.as_bytes().to_vec());
+        wolfden_api::names::same(&hive.sz(&key, "Type")?, clusres::CloudWitness::TYPE_NAME).then(
+            || CloudSettings {
+                resource,
+                account_name: text("AccountName"),
+                endpoint: text("EndPointInfo"),
+                encrypted_key: encrypted_key.unwrap_or_default(),
+            },
+        )
     }
 
     /// The change of the registry that stores the encrypted key.
@@ -67,15 +79,27 @@ impl CloudSettings {
     ///
     /// # Errors
     /// What is wrong, and what to do.
-    pub fn validate(&self, cipher: &ResourceCipher, shared_dir: &Path) -> Result<(), wolfden_api::Refusal> {
-        let validated = self.account(cipher, shared_dir).and_then(|account| Ok(account.create_container()?));
+    pub fn validate(
+        &self,
+        cipher: &ResourceCipher,
+        shared_dir: &Path,
+    ) -> Result<(), wolfden_api::Refusal> {
+        let validated =
+            self.account(cipher, shared_dir).and_then(|account| Ok(account.create_container()?));
         validated.map_err(|error| error.to_refusal())
     }
 
-    pub(super) fn account(&self, cipher: &ResourceCipher, shared_dir: &Path) -> Result<Account, DeviceError> {
-        let key = cipher.decrypt(self.resource, KEY_NAME, &self.encrypted_key).ok_or(DeviceError::NoCloudKey)?;
+    pub(super) fn account(
+        &self,
+        cipher: &ResourceCipher,
+        shared_dir: &Path,
+    ) -> Result<Account, DeviceError> {
+        let key = cipher
+            .decrypt(self.resource, KEY_NAME, &self.encrypted_key)
+            .ok_or(DeviceError::NoCloudKey)?;
         let endpoint = match self.endpoint.as_str() {
-            LAB_ENDPOINT => std::fs::read_to_string(shared_dir.join(LAB_URL_FILE)).map_err(DeviceError::NoLabServer)?,
+            LAB_ENDPOINT => std::fs::read_to_string(shared_dir.join(LAB_URL_FILE))
+                .map_err(DeviceError::NoLabServer)?,
             endpoint => endpoint.to_owned(),
         };
         Ok(Account::new(&self.account_name, &String::from_utf8_lossy(&key), &endpoint)?)

@@ -1,4 +1,5 @@
-//! The quorum device as the witness uses it: who owns it, and which voters' stores it holds (docs/internals/witness.md).
+//! The quorum device as the witness uses it: who owns it, and which voters' stores it holds
+//! (docs/internals/witness.md).
 //!
 //! | name in the folder | what it is |
 //! |---|---|
@@ -8,12 +9,13 @@
 //! | `voter-<id>/e<epoch>` | the store that this voter had in this epoch, complete |
 //! | `voter-<id>/e<epoch>.tmp` | a copy that is being made, or never got finished |
 //!
-//! An epoch is claimed by publishing a file name that must not exist yet, like a version of a reservation. A process
-//! that is suspended midway and resumes much later finds its number taken or obsolete, so it can never roll ownership
-//! back. With a single replaced file it could, and a stale store would pass for the newest.
+//! An epoch is claimed by publishing a file name that must not exist yet, like a version of a
+//! reservation. A process that is suspended midway and resumes much later finds its number taken or
+//! obsolete, so it can never roll ownership back. With a single replaced file it could, and a stale
+//! store would pass for the newest.
 //!
-//! Heartbeats and grace requests have one writer each and are replaced atomically. Every read opens the file anew: a cached one
-//! could let a node be fenced that is still running.
+//! Heartbeats and grace requests have one writer each and are replaced atomically. Every read opens
+//! the file anew: a cached one could let a node be fenced that is still running.
 
 use std::fs::{self, File};
 use std::io;
@@ -45,7 +47,8 @@ const MAX_CLAIM_ATTEMPTS: u32 = 16;
 const CLAIM_BACKOFF_MICROS: u64 = 4_000;
 /// How many files of previous owners are kept, for people and for processes that are listing them.
 const OWNERS_KEPT: u64 = 8;
-/// The minimum number of complete stores kept per voter while it is reacquired without committing anything.
+/// The minimum number of complete stores kept per voter while it is reacquired without committing
+/// anything.
 const STORES_KEPT: usize = 3;
 /// The largest file of an owner, a heartbeat or a request that is read, in bytes.
 const MAX_RECORD_BYTES: u64 = 4096;
@@ -61,7 +64,9 @@ pub(super) enum DeviceError {
     #[error("{0}")]
     Unreachable(resapi::Error),
     /// An I/O error.
-    #[error("{path}: {error}; check that the quorum device is connected, is writable and has free space")]
+    #[error(
+        "{path}: {error}; check that the quorum device is connected, is writable and has free space"
+    )]
     Io { path: PathBuf, error: io::Error },
     /// Somebody else owns it.
     #[error("the ownership went to node {host} with epoch {newer}; epoch {epoch} is over")]
@@ -74,7 +79,9 @@ pub(super) enum DeviceError {
         host: NodeId,
     },
     /// This node's ownership record is gone.
-    #[error("the record that epoch {epoch} owns {folder} is gone: the device was emptied or replaced")]
+    #[error(
+        "the record that epoch {epoch} owns {folder} is gone: the device was emptied or replaced"
+    )]
     Emptied {
         /// This node's epoch.
         epoch: u64,
@@ -87,7 +94,10 @@ pub(super) enum DeviceError {
     #[error("there is no store of {voter} in {folder}: the device was emptied or replaced")]
     Missing { voter: VoterId, folder: PathBuf },
     /// A grace request cannot be read, so nobody knows whether its node still runs something.
-    #[error("{path} is damaged: {error}; stop the node whose id is the first number in the name, and delete the file")]
+    #[error(
+        "{path} is damaged: {error}; stop the node whose id is the first number in the name, and \
+         delete the file"
+    )]
     GraceRequest { path: PathBuf, error: io::Error },
     #[error("{0}; {NEW_STORE_HINT}")]
     Location(LocationError),
@@ -101,15 +111,27 @@ pub(super) enum DeviceError {
     Blob(#[from] BlobError),
     #[error("another node has taken the lease of the cloud witness, or its blob was removed")]
     LeaseLost,
-    #[error("the blob {0} is damaged or of a newer version; delete the resource and set the cloud witness again")]
+    #[error(
+        "the blob {0} is damaged or of a newer version; delete the resource and set the cloud \
+         witness again"
+    )]
     DamagedBlob(String),
     #[error("the blob {name} {format}")]
     OtherFormat { name: String, format: OtherFormat },
-    #[error("the cloud witness has no access key in this cluster; set one with `cluster quorum set --cloud-witness`")]
+    #[error(
+        "the cloud witness has no access key in this cluster; set one with `cluster quorum set \
+         --cloud-witness`"
+    )]
     NoCloudKey,
-    #[error("the endpoint `lab` refers to a lab's witness server, but there is none ({0}); specify a URL")]
+    #[error(
+        "the endpoint `lab` refers to a lab's witness server, but there is none ({0}); specify a \
+         URL"
+    )]
     NoLabServer(io::Error),
-    #[error("taking over the witness's store was aborted; this is a bug in Wolfden, see the error output")]
+    #[error(
+        "taking over the witness's store was aborted; this is a bug in Wolfden, see the error \
+         output"
+    )]
     AcquirePanicked,
     #[error("writing the witness's store was aborted; this is a bug in Wolfden")]
     WritePanicked,
@@ -122,7 +144,9 @@ impl DeviceError {
             DeviceError::Blob(BlobError::AccountName | BlobError::Key | BlobError::Endpoint) => {
                 win32::ERROR_INVALID_PARAMETER
             }
-            DeviceError::Blob(BlobError::Denied { .. }) | DeviceError::NoCloudKey => win32::ERROR_LOGON_FAILURE,
+            DeviceError::Blob(BlobError::Denied { .. }) | DeviceError::NoCloudKey => {
+                win32::ERROR_LOGON_FAILURE
+            }
             _ => win32::ERROR_NOT_READY,
         };
         Refusal::new(code, self.to_string())
@@ -167,7 +191,8 @@ impl Device {
         Device { folder, storage }
     }
 
-    /// Begins an acquisition: raises the ownership epoch, durably. Every former owner is fenced from then on.
+    /// Begins an acquisition: raises the ownership epoch, durably. Every former owner is fenced
+    /// from then on.
     ///
     /// # Errors
     /// [`DeviceError`]; nothing has changed then, or the epoch belongs to nobody who uses it.
@@ -183,7 +208,8 @@ impl Device {
             let claim = Claim { epoch: newest + 1, host, key: wolfden_os::random::token() };
             let path = self.owner_path(claim.epoch);
             let text = to_json(&claim);
-            if publish_new(&path, &text).map_err(io_error_at(&path))? && self.newest_owner_epoch()? == Some(claim.epoch)
+            if publish_new(&path, &text).map_err(io_error_at(&path))?
+                && self.newest_owner_epoch()? == Some(claim.epoch)
             {
                 for old in 1..=OWNERS_KEPT {
                     // What is left behind is harmless, and the next claim tries again.
@@ -218,12 +244,16 @@ impl Device {
         Err(DeviceError::Fenced { epoch: claim.epoch, newer: newest, host: owner.host })
     }
 
-    /// Writes the host heartbeat of a claim. It is not flushed: a network file system does that on close, and a local
-    /// one loses power together with all nodes.
+    /// Writes the host heartbeat of a claim. It is not flushed: a network file system does that on
+    /// close, and a local one loses power together with all nodes.
     ///
     /// # Errors
     /// [`DeviceError`].
-    pub(super) fn write_heartbeat(&self, claim: &Claim, heartbeat: DeviceRecord) -> Result<(), DeviceError> {
+    pub(super) fn write_heartbeat(
+        &self,
+        claim: &Claim,
+        heartbeat: DeviceRecord,
+    ) -> Result<(), DeviceError> {
         self.check_reachable()?;
         let path = self.heartbeat_path(claim.epoch);
         // If the folder is gone, the ownership check gives a clearer error.
@@ -258,12 +288,17 @@ impl Device {
         Ok(requests)
     }
 
-    /// Without owning the device: writes `request` durably, and reads all records. Nothing is written to a folder that has no
-    /// store of `voter`, since that is not the one which the other nodes use.
+    /// Without owning the device: writes `request` durably, and reads all records. Nothing is
+    /// written to a folder that has no store of `voter`, since that is not the one which the other
+    /// nodes use.
     ///
     /// # Errors
     /// [`DeviceError`].
-    pub(super) fn poll(&self, voter: VoterId, request: Option<DeviceRecord>) -> Result<DeviceRecords, DeviceError> {
+    pub(super) fn poll(
+        &self,
+        voter: VoterId,
+        request: Option<DeviceRecord>,
+    ) -> Result<DeviceRecords, DeviceError> {
         self.check_reachable()?;
         let has_store = !self.store_epochs(voter)?.complete.is_empty();
         let names = names_in(&self.folder)?;
@@ -273,8 +308,11 @@ impl Device {
             let path = self.folder.join(&own_name);
             atomic_files::replace(&path, &to_json(&request)).map_err(io_error_at(&path))?;
             // Nothing of an earlier incarnation runs any more. What cannot be removed does no harm.
-            let incarnation_of = |name: &str| name.strip_prefix(&prefix)?.strip_suffix(".json")?.parse::<u64>().ok();
-            for earlier in names.iter().filter(|name| incarnation_of(name).is_some() && **name != own_name) {
+            let incarnation_of =
+                |name: &str| name.strip_prefix(&prefix)?.strip_suffix(".json")?.parse::<u64>().ok();
+            for earlier in
+                names.iter().filter(|name| incarnation_of(name).is_some() && **name != own_name)
+            {
                 let _ = fs::remove_file(self.folder.join(earlier));
             }
         }
@@ -295,12 +333,14 @@ impl Device {
     }
 
     fn newest_heartbeat(&self, names: &[String]) -> Option<DeviceRecord> {
-        let epoch = |name: &String| name.strip_prefix("heartbeat-")?.strip_suffix(".json")?.parse::<u64>().ok();
+        let epoch = |name: &String| {
+            name.strip_prefix("heartbeat-")?.strip_suffix(".json")?.parse::<u64>().ok()
+        };
         self.heartbeat(names.iter().filter_map(epoch).max()?)
     }
 
-    /// Copies the newest complete store of `voter` to a staging folder, and opens the copy to verify it. A
-    /// voter without a store gets an empty one if `may_create`.
+    /// Copies the newest complete store of `voter` to a staging folder, and opens the copy to
+    /// verify it. A voter without a store gets an empty one if `may_create`.
     ///
     /// # Errors
     /// [`DeviceError`]; what may be left of the copy is never looked at again.
@@ -355,7 +395,8 @@ impl Device {
     /// # Errors
     /// [`DeviceError`].
     pub(super) fn complete_copy(&self, claim: &Claim, voter: VoterId) -> Result<(), DeviceError> {
-        let (from, to) = (self.staging_path(voter, claim.epoch), self.store_path(voter, claim.epoch));
+        let (from, to) =
+            (self.staging_path(voter, claim.epoch), self.store_path(voter, claim.epoch));
         fs::rename(&from, &to).map_err(io_error_at(&from))?;
         let folder = self.voter_folder(voter);
         File::open(&folder).and_then(|folder| folder.sync_all()).map_err(io_error_at(&folder))
@@ -365,26 +406,34 @@ impl Device {
     ///
     /// # Errors
     /// [`DeviceError`].
-    pub(super) fn open(&self, claim: &Claim, voter: VoterId) -> Result<(StoreFile, StoredState), DeviceError> {
+    pub(super) fn open(
+        &self,
+        claim: &Claim,
+        voter: VoterId,
+    ) -> Result<(StoreFile, StoredState), DeviceError> {
         let folder = self.store_path(voter, claim.epoch);
         StoreFile::open(&folder, voter).map_err(DeviceError::Store)
     }
 
-    /// Once something was committed with the store of `claim`, removes all stores older than the one it was copied
-    /// from.
+    /// Once something was committed with the store of `claim`, removes all stores older than the
+    /// one it was copied from.
     pub(super) fn prune_after_commit(&self, claim: &Claim, voter: VoterId, source: Option<u64>) {
         self.remove_before(voter, source.unwrap_or(claim.epoch).min(claim.epoch));
     }
 
-    /// Removes all but the newest few stores. Each acquisition leaves one, even if it never commits anything.
+    /// Removes all but the newest few stores. Each acquisition leaves one, even if it never commits
+    /// anything.
     pub(super) fn prune_excess(&self, voter: VoterId) {
         let Ok(StoreEpochs { complete, .. }) = self.store_epochs(voter) else { return };
-        if let Some(oldest) = complete.len().checked_sub(STORES_KEPT).and_then(|index| complete.get(index)) {
+        if let Some(oldest) =
+            complete.len().checked_sub(STORES_KEPT).and_then(|index| complete.get(index))
+        {
             self.remove_before(voter, *oldest);
         }
     }
 
-    /// Removes stores of epochs below `first`. What cannot be removed stays: it takes room and does no harm.
+    /// Removes stores of epochs below `first`. What cannot be removed stays: it takes room and does
+    /// no harm.
     fn remove_before(&self, voter: VoterId, first: u64) {
         let Ok(StoreEpochs { complete, unfinished }) = self.store_epochs(voter) else { return };
         for epoch in complete.into_iter().filter(|epoch| *epoch < first) {
@@ -421,15 +470,19 @@ impl Device {
 
     fn newest_owner_epoch(&self) -> Result<Option<u64>, DeviceError> {
         let names = names_in(&self.folder)?;
-        let epoch = |name: &String| name.strip_prefix("owner-")?.strip_suffix(".json")?.parse::<u64>().ok();
+        let epoch =
+            |name: &String| name.strip_prefix("owner-")?.strip_suffix(".json")?.parse::<u64>().ok();
         Ok(names.iter().filter_map(epoch).max())
     }
 
-    /// The greatest epoch of any store of any voter; 0 for none. Somebody may have removed the owner files and left the
-    /// stores.
+    /// The greatest epoch of any store of any voter; 0 for none. Somebody may have removed the
+    /// owner files and left the stores.
     fn newest_store_epoch(&self) -> Result<u64, DeviceError> {
         let mut newest = 0;
-        for voter in names_in(&self.folder)?.iter().filter_map(|name| name.strip_prefix("voter-")?.parse().ok()) {
+        for voter in names_in(&self.folder)?
+            .iter()
+            .filter_map(|name| name.strip_prefix("voter-")?.parse().ok())
+        {
             let StoreEpochs { complete, unfinished } = self.store_epochs(VoterId(voter))?;
             newest = complete.into_iter().chain(unfinished).fold(newest, u64::max);
         }
@@ -439,7 +492,8 @@ impl Device {
     fn store_epochs(&self, voter: VoterId) -> Result<StoreEpochs, DeviceError> {
         let names = names_in(&self.voter_folder(voter))?;
         let epochs_with = |suffix: &str| {
-            let parse_epoch = |name: &String| name.strip_prefix('e')?.strip_suffix(suffix)?.parse::<u64>().ok();
+            let parse_epoch =
+                |name: &String| name.strip_prefix('e')?.strip_suffix(suffix)?.parse::<u64>().ok();
             let mut epochs: Vec<u64> = names.iter().filter_map(parse_epoch).collect();
             epochs.sort_unstable();
             epochs
@@ -468,7 +522,8 @@ fn names_in(folder: &Path) -> Result<Vec<String>, DeviceError> {
     };
     let mut names = Vec::new();
     for entry in entries {
-        let name = entry.map_err(|error| DeviceError::Io { path: folder.to_owned(), error })?.file_name();
+        let name =
+            entry.map_err(|error| DeviceError::Io { path: folder.to_owned(), error })?.file_name();
         names.extend(name.into_string());
     }
     Ok(names)
@@ -492,7 +547,8 @@ fn remove_dir(folder: &Path) -> Result<(), DeviceError> {
     }
 }
 
-/// Describes a store failure without the remedies for a node's own store, which do not apply to the witness.
+/// Describes a store failure without the remedies for a node's own store, which do not apply to the
+/// witness.
 fn describe_failure(failure: &NodeStoreError) -> String {
     match failure {
         NodeStoreError::Store(error) => describe_store_error(error),
@@ -509,11 +565,15 @@ fn describe_failure(failure: &NodeStoreError) -> String {
 /// Like [`describe_failure`], for a low-level store error.
 fn describe_store_error(error: &StoreError) -> String {
     match error {
-        StoreError::Io { path, operation: doing, reason } => format!("{doing} {} failed: {reason}", path.display()),
+        StoreError::Io { path, operation: doing, reason } => {
+            format!("{doing} {} failed: {reason}", path.display())
+        }
         StoreError::Damaged { folder, reason: damage } => {
             format!("the witness's store in {} is damaged: {damage}", folder.display())
         }
-        StoreError::InUse { folder } => format!("the witness's store in {} is in use", folder.display()),
+        StoreError::InUse { folder } => {
+            format!("the witness's store in {} is in use", folder.display())
+        }
         StoreError::Stopped { reason, .. } => reason.clone(),
         // The other errors have no such remedy in their text.
         other => other.to_string(),

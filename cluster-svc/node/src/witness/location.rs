@@ -1,7 +1,8 @@
-//! The witness store's location: on the device of the quorum resource, in the folder that `Quorum\Path` names.
+//! The witness store's location: on the device of the quorum resource, in the folder that
+//! `Quorum\Path` names.
 //!
-//! The node's task reads the cluster registry without touching a device; the folder is resolved later, on the thread
-//! that may block.
+//! The node's task reads the cluster registry without touching a device; the folder is resolved
+//! later, on the thread that may block.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -22,7 +23,10 @@ pub(super) enum LocationError {
     #[error("{0}")]
     Device(resapi::Error),
     /// The value of `Quorum\Path`, which leads out of the device.
-    #[error("{0} is not a folder on the quorum device; set another one with the quorum, {DEFAULT_FOLDER} for example")]
+    #[error(
+        "{0} is not a folder on the quorum device; set another one with the quorum, \
+         {DEFAULT_FOLDER} for example"
+    )]
     InvalidPath(String),
 }
 
@@ -87,20 +91,26 @@ impl DeviceSpec {
     pub(super) fn folder(&self, shared_dir: &Path) -> Result<PathBuf, LocationError> {
         let root = match &self.device {
             DeviceKind::Disk(selector) => device::disk_folder(shared_dir, selector),
-            DeviceKind::Share { path } => device::share_folder(shared_dir, path, &self.resource.to_string()),
-            DeviceKind::Other => Ok(shared_dir.join(OTHER_TYPES_DIR).join(self.resource.to_string())),
+            DeviceKind::Share { path } => {
+                device::share_folder(shared_dir, path, &self.resource.to_string())
+            }
+            DeviceKind::Other => {
+                Ok(shared_dir.join(OTHER_TYPES_DIR).join(self.resource.to_string()))
+            }
         };
         Ok(root?.join(self.relative_path()?))
     }
 
-    /// `Quorum\Path` relative to the device. A drive letter is ignored: the resource determines the device.
+    /// `Quorum\Path` relative to the device. A drive letter is ignored: the resource determines the
+    /// device.
     fn relative_path(&self) -> Result<PathBuf, LocationError> {
         let text = self.path.replace('\\', "/");
         let text = match text.split_once(':') {
             Some((drive, rest)) if drive.len() == 1 => rest,
             Some(_) | None => &text,
         };
-        let path: PathBuf = text.split('/').filter(|part| !part.is_empty() && *part != ".").collect();
+        let path: PathBuf =
+            text.split('/').filter(|part| !part.is_empty() && *part != ".").collect();
         if !path.components().all(|part| matches!(part, Component::Normal(_))) {
             return Err(LocationError::InvalidPath(self.path.clone()));
         }
@@ -139,20 +149,37 @@ mod tests {
     fn folder_is_resolved_on_the_device_of_the_resource() {
         let shared = tempfile::tempdir().expect("temp dir");
         let check = |type_name: &str, parameters: &[(&str, Value)], path: &str, expected: &str| {
-            let actual = resolve_folder(type_name, parameters, path, shared.path()).expect(expected);
+            let actual =
+                resolve_folder(type_name, parameters, path, shared.path()).expect(expected);
             assert_eq!(actual, shared.path().join(expected), "{type_name} {path}");
         };
         check("Physical Disk", &[("DiskPath", Value::sz("q"))], "", "disks/q/MSCS");
-        check("physical disk", &[("DiskPath", Value::sz("disks/q"))], "MSCS\\deep\\", "disks/q/MSCS/deep");
+        check(
+            "physical disk",
+            &[("DiskPath", Value::sz("disks/q"))],
+            "MSCS\\deep\\",
+            "disks/q/MSCS/deep",
+        );
         check("Physical Disk", &[("Signature", Value::dword(255))], "Q:\\x", "disks/000000ff/x");
-        check("Physical Disk", &[("DiskSignature", Value::dword(1))], "/x/./y", "disks/00000001/x/y");
+        check(
+            "Physical Disk",
+            &[("DiskSignature", Value::dword(1))],
+            "/x/./y",
+            "disks/00000001/x/y",
+        );
         check("File Share Witness", &[("SharePath", Value::sz("s"))], "", &format!("s/{ID}/MSCS"));
         check("Mine", &[], "", &format!("quorum/{ID}/MSCS"));
         let assert_refused = |parameters: &[(&str, Value)], path: &str, part: &str| {
-            let error = resolve_folder("Physical Disk", parameters, path, shared.path()).expect_err(part).to_string();
+            let error = resolve_folder("Physical Disk", parameters, path, shared.path())
+                .expect_err(part)
+                .to_string();
             assert!(error.contains(part), "{error}");
         };
-        assert_refused(&[("DiskPath", Value::sz("q"))], "..\\x", "not a folder on the quorum device");
+        assert_refused(
+            &[("DiskPath", Value::sz("q"))],
+            "..\\x",
+            "not a folder on the quorum device",
+        );
         assert_refused(&[], "", "set DiskPath");
         assert_refused(&[("DiskPath", Value::sz("/no/such/disk"))], "", "/no/such/disk");
     }

@@ -23,7 +23,8 @@ impl TestNode {
     fn new(node: u32, shared: &Path) -> TestNode {
         let run_dir = tempfile::tempdir().expect("temp dir");
         let storage = StoragePath::for_node(run_dir.path());
-        let cipher = Arc::new(ResourceCipher::new(crate::security::cluster_secret::Secret::generate()));
+        let cipher =
+            Arc::new(ResourceCipher::new(crate::security::cluster_secret::Secret::generate()));
         let config = WitnessConfig {
             node: NodeId(node),
             shared_dir: shared.to_owned(),
@@ -38,12 +39,23 @@ impl TestNode {
     fn request_acquire(&mut self, may_create: bool) {
         self.rounds += 1;
         let location = Location::read(&Hive::new(), Guid(1));
-        self.witness.acquire(AcquireRequest { round: self.rounds, location, voter: VOTER, may_create });
+        self.witness.acquire(AcquireRequest {
+            round: self.rounds,
+            location,
+            voter: VOTER,
+            may_create,
+        });
     }
 
     fn poll(&mut self, voter: VoterId, request: Option<DeviceRecord>) -> Option<DeviceRecords> {
         let location = Location::read(&Hive::new(), Guid(1));
-        self.witness.poll(PollRequest { resource: Guid(1), location, voter, stamp: Time(1), request });
+        self.witness.poll(PollRequest {
+            resource: Guid(1),
+            location,
+            voter,
+            stamp: Time(1),
+            request,
+        });
         let WitnessAction::Event(Event::WitnessPolled { records, .. }) = self.next_action() else {
             panic!("not the answer to a poll")
         };
@@ -52,7 +64,8 @@ impl TestNode {
 
     fn expect_checked(&mut self, epoch: u64, heartbeat: DeviceRecord) -> Vec<DeviceRecord> {
         self.witness.check(epoch, heartbeat);
-        let WitnessAction::Event(Event::WitnessChecked { grace_requests, .. }) = self.next_action() else {
+        let WitnessAction::Event(Event::WitnessChecked { grace_requests, .. }) = self.next_action()
+        else {
             panic!("the check failed")
         };
         grace_requests
@@ -71,7 +84,9 @@ impl TestNode {
     fn expect_acquired(&mut self, may_create: bool) -> (u64, StoredState) {
         self.request_acquire(may_create);
         match self.next_action() {
-            WitnessAction::Event(Event::WitnessTaken { round, epoch, stored, .. }) if round == self.rounds => {
+            WitnessAction::Event(Event::WitnessTaken { round, epoch, stored, .. })
+                if round == self.rounds =>
+            {
                 (epoch, *stored)
             }
             other => panic!("{other:?}"),
@@ -81,7 +96,9 @@ impl TestNode {
     fn expect_refused(&mut self, may_create: bool) -> (bool, String) {
         self.request_acquire(may_create);
         match self.next_action() {
-            WitnessAction::Event(Event::WitnessRefused { round, missing, text }) if round == self.rounds => {
+            WitnessAction::Event(Event::WitnessRefused { round, missing, text })
+                if round == self.rounds =>
+            {
                 (missing, text)
             }
             other => panic!("{other:?}"),
@@ -95,8 +112,8 @@ impl TestNode {
         }
     }
 
-    /// Requests an acquisition and waits for its result, which flushes the queue. Returns the output of earlier
-    /// sessions.
+    /// Requests an acquisition and waits for its result, which flushes the queue. Returns the
+    /// output of earlier sessions.
     fn drain_stale_output(&mut self) -> Vec<WitnessAction> {
         self.request_acquire(true);
         let mut stale = Vec::new();
@@ -114,10 +131,18 @@ impl TestNode {
 fn batch(index: u64) -> Vec<Write> {
     let hard = Write::HardState(HardState { term: 1, vote: 9, commit: index });
     if index == 1 {
-        let snapshot = RaftSnapshot { index: 1, term: 1, voters: Voters::new(&[9], &[]), data: vec![7].into() };
+        let snapshot = RaftSnapshot {
+            index: 1,
+            term: 1,
+            voters: Voters::new(&[9], &[]),
+            data: vec![7].into(),
+        };
         return vec![Write::Snapshot(snapshot), hard];
     }
-    vec![Write::Entries(vec![LogEntry { index, term: 1, body: EntryBody::Data(vec![1].into()) }]), hard]
+    vec![
+        Write::Entries(vec![LogEntry { index, term: 1, body: EntryBody::Data(vec![1].into()) }]),
+        hard,
+    ]
 }
 
 fn message() -> PeerMessage {
@@ -141,7 +166,11 @@ fn store_survives_a_change_of_host() {
     assert_eq!(node.next_action(), WitnessAction::Event(Event::WitnessPersisted { epoch, n: 1 }));
     assert_eq!(
         node.next_action(),
-        WitnessAction::Event(Event::WitnessChecked { epoch, stamp: Time(5), grace_requests: Vec::new() })
+        WitnessAction::Event(Event::WitnessChecked {
+            epoch,
+            stamp: Time(5),
+            grace_requests: Vec::new()
+        })
     );
     assert_eq!(node.next_action(), WitnessAction::Send { to: NodeId(2), message: message() });
     assert_eq!(node.next_action(), WitnessAction::Event(Event::WitnessPersisted { epoch, n: 2 }));
@@ -155,10 +184,12 @@ fn store_survives_a_change_of_host() {
     assert_eq!(node.drain_stale_output(), []);
 }
 
-/// With two owners at once, an operation that the fenced one submits after the epoch was raised is never acknowledged.
+/// With two owners at once, an operation that the fenced one submits after the epoch was raised is
+/// never acknowledged.
 fn check_fenced(submit: impl Fn(&mut Witness, u64)) {
     let shared = tempfile::tempdir().expect("temp dir");
-    let (mut first, mut second) = (TestNode::new(1, shared.path()), TestNode::new(2, shared.path()));
+    let (mut first, mut second) =
+        (TestNode::new(1, shared.path()), TestNode::new(2, shared.path()));
     let (epoch, _) = first.expect_acquired(true);
     first.witness.persist(epoch, 1, batch(1));
     assert_eq!(first.next_action(), WitnessAction::Event(Event::WitnessPersisted { epoch, n: 1 }));
@@ -172,7 +203,10 @@ fn check_fenced(submit: impl Fn(&mut Witness, u64)) {
     first.witness.send(epoch, NodeId(3), message());
     first.witness.check(epoch, device_record(1, 7));
     second.witness.persist(later_epoch, 1, batch(2));
-    assert_eq!(second.next_action(), WitnessAction::Event(Event::WitnessPersisted { epoch: later_epoch, n: 1 }));
+    assert_eq!(
+        second.next_action(),
+        WitnessAction::Event(Event::WitnessPersisted { epoch: later_epoch, n: 1 })
+    );
     assert_eq!(first.drain_stale_output(), []);
 }
 
@@ -213,7 +247,8 @@ fn acknowledged_writes_survive_repeated_takeovers() {
                 }
             }
         }
-        let WitnessAction::Event(Event::WitnessTaken { epoch, stored, .. }) = node.next_action() else {
+        let WitnessAction::Event(Event::WitnessTaken { epoch, stored, .. }) = node.next_action()
+        else {
             panic!("not taken")
         };
         // One unacknowledged write may be there too.
@@ -222,7 +257,10 @@ fn acknowledged_writes_survive_repeated_takeovers() {
         for n in 1..=5 {
             acknowledged += 1;
             node.witness.persist(epoch, n, batch(acknowledged));
-            assert_eq!(node.next_action(), WitnessAction::Event(Event::WitnessPersisted { epoch, n }));
+            assert_eq!(
+                node.next_action(),
+                WitnessAction::Event(Event::WitnessPersisted { epoch, n })
+            );
         }
         previous = Some((node, epoch));
     }
@@ -239,7 +277,10 @@ fn cut_storage_path_or_emptied_device_ends_the_hosting() {
     let text = node.expect_lost(epoch);
     assert!(text.contains("storage path") && text.contains("error 21, ERROR_NOT_READY"), "{text}");
     let (missing, text) = node.expect_refused(true);
-    assert!(!missing && text.contains("storage path"), "a device out of reach is not an empty one: {text}");
+    assert!(
+        !missing && text.contains("storage path"),
+        "a device out of reach is not an empty one: {text}"
+    );
     storage.set_cut(false).expect("restored");
     let (epoch, stored) = node.expect_acquired(false);
     assert_eq!(stored.last_index(), 1, "the write that was not acknowledged may be there");
@@ -247,8 +288,11 @@ fn cut_storage_path_or_emptied_device_ends_the_hosting() {
     node.witness.check(epoch, device_record(1, 1));
     assert!(node.expect_lost(epoch).contains("emptied or replaced"));
     assert!(node.expect_refused(false).0, "missing");
-    std::fs::write(shared.path().join("quorum").join(Guid(1).to_string()).join("MSCS").join("voter-9"), "")
-        .expect_err("the refused acquisition has created the voter's folder");
+    std::fs::write(
+        shared.path().join("quorum").join(Guid(1).to_string()).join("MSCS").join("voter-9"),
+        "",
+    )
+    .expect_err("the refused acquisition has created the voter's folder");
 }
 
 #[test]
@@ -285,7 +329,10 @@ fn the_host_and_a_node_in_grace_see_each_others_newest_records() {
     for stamp in [10, 20] {
         host.expect_checked(epoch, device_record(1, stamp));
         let request = device_record(2, stamp + 1);
-        let expected = DeviceRecords { host_heartbeat: Some(device_record(1, stamp)), grace_requests: vec![request] };
+        let expected = DeviceRecords {
+            host_heartbeat: Some(device_record(1, stamp)),
+            grace_requests: vec![request],
+        };
         assert_eq!(other.poll(VOTER, Some(request)), Some(expected));
         assert_eq!(host.expect_checked(epoch, device_record(1, stamp + 2)), [request]);
     }
@@ -302,7 +349,9 @@ fn a_new_host_gets_the_last_heartbeat_of_exactly_the_previous_epoch() {
     first.expect_checked(epoch, device_record(1, 10));
     for expected in [Some(device_record(1, 10)), None] {
         second.request_acquire(false);
-        let WitnessAction::Event(Event::WitnessTaken { previous_heartbeat, .. }) = second.next_action() else {
+        let WitnessAction::Event(Event::WitnessTaken { previous_heartbeat, .. }) =
+            second.next_action()
+        else {
             panic!("not taken")
         };
         assert_eq!(previous_heartbeat, expected);
@@ -315,7 +364,8 @@ fn a_folder_without_the_store_of_the_voter_grants_no_grace() {
     let mut node = TestNode::new(2, shared.path());
     assert_eq!(node.poll(VOTER, Some(device_record(2, 1))), Some(DeviceRecords::default()));
     assert!(!shared.path().join("quorum").exists(), "a poll has created the folder");
-    // As where every machine has a folder of its own, and the witness got a new voter id on another.
+    // As where every machine has a folder of its own, and the witness got a new voter id on
+    // another.
     let (epoch, _) = node.expect_acquired(true);
     node.expect_checked(epoch, device_record(2, 5));
     assert_eq!(node.poll(VoterId(10), Some(device_record(2, 6))), Some(DeviceRecords::default()));

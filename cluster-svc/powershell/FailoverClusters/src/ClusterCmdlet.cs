@@ -1,19 +1,41 @@
 // What all cmdlets share: which cluster, which objects, asking first, waiting, and errors.
 
 /// On a cmdlet or a parameter that cannot be used.
-public sealed class RefusedAttribute(string reason) : Attribute { public string Reason => reason; }
+public sealed class RefusedAttribute(string reason) : Attribute
+{
+    public string Reason => reason;
+}
+
 /// On a parameter that asks for what is so anyway.
-public sealed class RedundantAttribute(string reason) : Attribute { public string Reason => reason; }
+public sealed class RedundantAttribute(string reason) : Attribute
+{
+    public string Reason => reason;
+}
 
 /// A cmdlet of Windows that the module does not have.
 public abstract class UnsupportedCmdlet : PSCmdlet
 {
-    [Parameter(ValueFromRemainingArguments = true, ValueFromPipeline = true, DontShow = true)] public object[] Arguments { get; set; }
+    [Parameter(ValueFromRemainingArguments = true, ValueFromPipeline = true, DontShow = true)]
+    public object[] Arguments { get; set; }
 
-    protected override void BeginProcessing() => ThrowTerminatingError(NotSupported(MyInvocation.MyCommand.Name, GetType().GetCustomAttribute<RefusedAttribute>()));
+    protected override void BeginProcessing() =>
+        ThrowTerminatingError(
+            NotSupported(
+                MyInvocation.MyCommand.Name,
+                GetType().GetCustomAttribute<RefusedAttribute>()
+            )
+        );
 
     internal static ErrorRecord NotSupported(string what, RefusedAttribute refused) =>
-        new(new ClusterCmdletException(ERROR_NOT_SUPPORTED, $"{what} is not supported: {refused.Reason}."), "NotSupported", ErrorCategory.NotImplemented, what);
+        new(
+            new ClusterCmdletException(
+                ERROR_NOT_SUPPORTED,
+                $"{what} is not supported: {refused.Reason}."
+            ),
+            "NotSupported",
+            ErrorCategory.NotImplemented,
+            what
+        );
 }
 
 public abstract class ClusterCmdlet : PSCmdlet
@@ -23,179 +45,354 @@ public abstract class ClusterCmdlet : PSCmdlet
     /// The object that came down the pipeline, or null.
     protected object Input { get; private set; }
 
-    /// What it takes from the pipeline. Anything else would only stand for its cluster, and be ignored otherwise.
+    /// What it takes from the pipeline. Anything else would only stand for its cluster, and be
+    /// ignored otherwise.
     protected abstract Type[] InputClasses { get; }
 
-    /// Is called for each input object, or once. Returns an object, several, or null; a response of the API is not written.
+    /// Is called for each input object, or once. Returns an object, several, or null; a response of
+    /// the API is not written.
     protected abstract object Run();
 
     protected override void BeginProcessing()
     {
         foreach (var (name, value) in MyInvocation.BoundParameters)
         {
-            if (GetType().GetProperty(name) is not { } parameter || value is SwitchParameter { IsPresent: false } or false) continue;
-            if (parameter.GetCustomAttribute<RefusedAttribute>() is { } refused) ThrowTerminatingError(UnsupportedCmdlet.NotSupported("-" + name, refused));
-            if (parameter.GetCustomAttribute<RedundantAttribute>() is { } redundant) WriteVerbose($"-{name} is not needed: {redundant.Reason}.");
+            if (
+                GetType().GetProperty(name) is not { } parameter
+                || value is SwitchParameter { IsPresent: false } or false
+            )
+                continue;
+            if (parameter.GetCustomAttribute<RefusedAttribute>() is { } refused)
+                ThrowTerminatingError(UnsupportedCmdlet.NotSupported("-" + name, refused));
+            if (parameter.GetCustomAttribute<RedundantAttribute>() is { } redundant)
+                WriteVerbose($"-{name} is not needed: {redundant.Reason}.");
         }
     }
 
     protected override void ProcessRecord()
     {
-        foreach (var input in MyInvocation.BoundParameters.GetValueOrDefault("InputObject") as PSObject[] ?? [null])
+        foreach (
+            var input in MyInvocation.BoundParameters.GetValueOrDefault("InputObject") as PSObject[]
+                ?? [null]
+        )
         {
             (Input, target) = (input?.BaseObject, null);
-            Attempt(() => Input == null || InputClasses.Any(type => type.IsInstanceOfType(Input)) ? Run() : throw InvalidInput());
+            Attempt(() =>
+                Input == null || InputClasses.Any(type => type.IsInstanceOfType(Input))
+                    ? Run()
+                    : throw InvalidInput()
+            );
         }
     }
 
-    /// Writes the result, or the refusal as an error that does not terminate: scripts ask with -ErrorAction whether something exists.
+    /// Writes the result, or the refusal as an error that does not terminate: scripts ask with
+    /// -ErrorAction whether something exists.
     protected void Attempt(Func<object> work)
     {
         var outer = Connection.Cancellation;
         Connection.Cancellation = PipelineStopToken;
-        try { if (work() is { } result and not JsonNode) WriteObject(result, true); }
+        try
+        {
+            if (work() is { } result and not JsonNode)
+                WriteObject(result, true);
+        }
         catch (ClusterCmdletException error)
         {
             var (id, category) = error.ErrorCode switch
             {
                 _ when error.IsNotFound => ("ClusterObjectNotFound", ErrorCategory.ObjectNotFound),
-                EPT_S_NOT_REGISTERED => ("ClusterEndpointNotRegistered", ErrorCategory.ConnectionError),
+                EPT_S_NOT_REGISTERED => (
+                    "ClusterEndpointNotRegistered",
+                    ErrorCategory.ConnectionError
+                ),
                 RPC_S_SERVER_UNAVAILABLE => ("ClusterRpcConnection", ErrorCategory.ConnectionError),
                 _ => ("ClusterCmdletException", ErrorCategory.NotSpecified),
             };
             WriteError(new(error, id, category, Input));
         }
-        finally { Connection.Cancellation = outer; }
+        finally
+        {
+            Connection.Cancellation = outer;
+        }
     }
 
-    protected static ClusterCmdletException Invalid(string message) => new(ERROR_INVALID_PARAMETER, message);
-    protected static ClusterCmdletException NotFound(string message) => new(ERROR_NOT_FOUND, message, isNotFound: true);
-    protected static bool Matches(string pattern, string name) => WildcardPattern.Get(pattern, WildcardOptions.IgnoreCase).IsMatch(name);
-    protected static bool MatchesAny(string[] patterns, object name) => patterns?.Any(pattern => Matches(pattern, $"{name}")) != false;
+    protected static ClusterCmdletException Invalid(string message) =>
+        new(ERROR_INVALID_PARAMETER, message);
+
+    protected static ClusterCmdletException NotFound(string message) =>
+        new(ERROR_NOT_FOUND, message, isNotFound: true);
+
+    protected static bool Matches(string pattern, string name) =>
+        WildcardPattern.Get(pattern, WildcardOptions.IgnoreCase).IsMatch(name);
+
+    protected static bool MatchesAny(string[] patterns, object name) =>
+        patterns?.Any(pattern => Matches(pattern, $"{name}")) != false;
 
     /// Without a name, a session on a node uses the Cluster service of that node.
     protected static Cluster Connect(string name)
     {
         var connection = Connection.Find(name);
         var isLocal = name is null or ".";
-        if ((isLocal ? Connection.Variable("COMPUTERNAME") : Connection.HostName(name)) is { } computer && connection.Lab is { } lab
-            && lab["Nodes"].AsArray().FirstOrDefault(it => computer.Equals((string)it["Name"], StringComparison.OrdinalIgnoreCase)) is { } node)
+        if (
+            (isLocal ? Connection.Variable("COMPUTERNAME") : Connection.HostName(name))
+                is { } computer
+            && connection.Lab is { } lab
+            && lab["Nodes"]
+                .AsArray()
+                .FirstOrDefault(it =>
+                    computer.Equals((string)it["Name"], StringComparison.OrdinalIgnoreCase)
+                )
+                is { } node
+        )
         {
             if (isLocal && (string)node["Process"] == "stopped")
-                throw new ClusterCmdletException(EPT_S_NOT_REGISTERED, $"The cluster service is not running on {computer}. Start it, or name the cluster with -Cluster.");
-            // The lab answers for the side that has quorum. This fails if the node is on the other side.
-            var mayBeCutOff = node["Unplugged"] != null || lab["Links"].AsArray().Any(it => (bool)it["Cut"]);
-            if (mayBeCutOff && (string)node["Process"] == "running") Connection.Find((string)node["ApiAddress"]).Get("/cluster");
+                throw new ClusterCmdletException(
+                    EPT_S_NOT_REGISTERED,
+                    $"The cluster service is not running on {computer}. Start it, or name the cluster with -Cluster."
+                );
+            // The lab answers for the side that has quorum. This fails if the node is on the other
+            // side.
+            var mayBeCutOff =
+                node["Unplugged"] != null || lab["Links"].AsArray().Any(it => (bool)it["Cut"]);
+            if (mayBeCutOff && (string)node["Process"] == "running")
+                Connection.Find((string)node["ApiAddress"]).Get("/cluster");
         }
         return ClusterObject.ClusterAt(connection);
     }
 
-    protected string ClusterName => (MyInvocation.BoundParameters.GetValueOrDefault("Cluster") ?? MyInvocation.BoundParameters.GetValueOrDefault("CimSession"))?.ToString();
+    protected string ClusterName =>
+        (
+            MyInvocation.BoundParameters.GetValueOrDefault("Cluster")
+            ?? MyInvocation.BoundParameters.GetValueOrDefault("CimSession")
+        )?.ToString();
     protected Connection Api => Target.Connection;
 
     /// The cluster of the input object, or else of -Cluster.
-    protected Cluster Target => target ??= Input switch
-    {
-        null => Connect(ClusterName),
-        ClusterObject it => CheckedCluster(it),
-        ClusterParameter it => CheckedCluster(it.ClusterObject),
-        ClusterFaultDomain it => CheckedCluster(it.Cluster),
-        ClusterDiskInfo it => CheckedCluster(it.Cluster),
-        ClusterRegistryCheckpoint it => CheckedCluster(it.Resource),
-        _ => throw InvalidInput(),
-    };
+    protected Cluster Target =>
+        target ??= Input switch
+        {
+            null => Connect(ClusterName),
+            ClusterObject it => CheckedCluster(it),
+            ClusterParameter it => CheckedCluster(it.ClusterObject),
+            ClusterFaultDomain it => CheckedCluster(it.Cluster),
+            ClusterDiskInfo it => CheckedCluster(it.Cluster),
+            ClusterRegistryCheckpoint it => CheckedCluster(it.Resource),
+            _ => throw InvalidInput(),
+        };
 
-    Cluster CheckedCluster(ClusterObject it) => ClusterName == null || Connection.Find(ClusterName).Url == it.Connection.Url
-        ? ClusterObject.ClusterAt(it.Connection) : throw Invalid($"'{it}' does not belong to the cluster '{ClusterName}'.");
+    Cluster CheckedCluster(ClusterObject it) =>
+        ClusterName == null || Connection.Find(ClusterName).Url == it.Connection.Url
+            ? ClusterObject.ClusterAt(it.Connection)
+            : throw Invalid($"'{it}' does not belong to the cluster '{ClusterName}'.");
 
     protected ClusterCmdletException InvalidInput() =>
-        Invalid($"{MyInvocation.MyCommand.Name} does not accept {Input.GetType().Name} from the pipeline. It accepts {string.Join(", ", InputClasses.Select(it => it.Name))}.");
+        Invalid(
+            $"{MyInvocation.MyCommand.Name} does not accept {Input.GetType().Name} from the pipeline. It accepts {string.Join(", ", InputClasses.Select(it => it.Name))}."
+        );
 
-    /// The objects with these names or patterns, or all; of them, those that have to do with the input object.
-    protected List<T> Find<T>(params string[] names) where T : ClusterObject, new()
+    /// The objects with these names or patterns, or all; of them, those that have to do with the
+    /// input object.
+    protected List<T> Find<T>(params string[] names)
+        where T : ClusterObject, new()
     {
-        names = [.. (names ?? []).Where(name => name != null).Select(name => typeof(T) == typeof(ClusterNode) ? Connection.HostName(name) : name)];
+        names =
+        [
+            .. (names ?? [])
+                .Where(name => name != null)
+                .Select(name =>
+                    typeof(T) == typeof(ClusterNode) ? Connection.HostName(name) : name
+                ),
+        ];
         var all = new Lazy<List<T>>(Target.All<T>);
-        if (Input is T itself) return names.Length == 0 || MatchesAny(names, itself) ? [itself] : [];
+        if (Input is T itself)
+            return names.Length == 0 || MatchesAny(names, itself) ? [itself] : [];
         var found = names.Length == 0 ? all.Value : [];
         foreach (var name in names)
         {
-            if (name.IndexOfAny(['*', '?']) >= 0) found.AddRange(all.Value.Where(it => Matches(name, it.Name)));
-            else Attempt(() => { found.Add(Target.Open<T>(name)); return null; });
+            if (name.IndexOfAny(['*', '?']) >= 0)
+                found.AddRange(all.Value.Where(it => Matches(name, it.Name)));
+            else
+                Attempt(() =>
+                {
+                    found.Add(Target.Open<T>(name));
+                    return null;
+                });
         }
-        return Input is null or Cluster ? found : found.FindAll(it => Input is not ClusterMember input ? throw InvalidInput()
-            : RefersTo(it, input) ?? (it is ClusterNode ? null : RefersTo(input, it)) ?? throw InvalidInput());
+        return Input is null or Cluster
+            ? found
+            : found.FindAll(it =>
+                Input is not ClusterMember input
+                    ? throw InvalidInput()
+                    : RefersTo(it, input)
+                        ?? (it is ClusterNode ? null : RefersTo(input, it))
+                        ?? throw InvalidInput()
+            );
     }
 
     /// Whether `to` is the owner, type, node or network of `from`; null if it has no such thing.
     protected static bool? RefersTo(ClusterObject from, ClusterObject to)
     {
         var kind = to.Kind;
-        return (string)(from.View["Owner" + kind] ?? from.View[kind]) is string name ? to.Equals(name) : null;
+        return (string)(from.View["Owner" + kind] ?? from.View[kind]) is string name
+            ? to.Equals(name)
+            : null;
     }
 
-    /// Works on each object that is named or piped in, never on all for want of a name. A refusal of one does not stop the others.
-    protected object Each<T>(string[] names, Func<T, object> work) where T : ClusterObject, new()
+    /// Works on each object that is named or piped in, never on all for want of a name. A refusal
+    /// of one does not stop the others.
+    protected object Each<T>(string[] names, Func<T, object> work)
+        where T : ClusterObject, new()
     {
-        if ((Input is T) == (names?.FirstOrDefault() != null)) throw Invalid($"Either name a {typeof(T).Name} or pipe one in.");
-        foreach (var it in Find<T>(names)) Attempt(() => work(it));
+        if ((Input is T) == (names?.FirstOrDefault() != null))
+            throw Invalid($"Either name a {typeof(T).Name} or pipe one in.");
+        foreach (var it in Find<T>(names))
+            Attempt(() => work(it));
         return null;
     }
 
-    protected object Each<T>(string name, Func<T, object> work) where T : ClusterObject, new() => Each([name], work);
+    protected object Each<T>(string name, Func<T, object> work)
+        where T : ClusterObject, new() => Each([name], work);
 
     /// Without a name, a cmdlet for nodes means the computer that it runs on.
-    protected string[] OrThisNode(string[] names) => names ?? (Input is ClusterNode ? null : [ThisNode]);
-    protected static string ThisNode => Connection.Variable("COMPUTERNAME") ?? Environment.MachineName;
+    protected string[] OrThisNode(string[] names) =>
+        names ?? (Input is ClusterNode ? null : [ThisNode]);
+
+    protected static string ThisNode =>
+        Connection.Variable("COMPUTERNAME") ?? Environment.MachineName;
 
     /// -WhatIf and -Confirm, and the question that only -Force turns off.
-    protected bool Confirmed(ClusterObject it, bool force = true) => ShouldProcess(it.Name) && (force || ShouldContinue($"Are you sure that you want to do this to '{it}'?", MyInvocation.MyCommand.Name));
+    protected bool Confirmed(ClusterObject it, bool force = true) =>
+        ShouldProcess(it.Name)
+        && (
+            force
+            || ShouldContinue(
+                $"Are you sure that you want to do this to '{it}'?",
+                MyInvocation.MyCommand.Name
+            )
+        );
 
-    /// Requests an operation and waits until the object has settled: without `seconds` for as long as it takes, with 0 not at all.
-    protected static T Apply<T>(T it, string operation, int? seconds, object body = null) where T : ClusterObject
+    /// Requests an operation and waits until the object has settled: without `seconds` for as long
+    /// as it takes, with 0 not at all.
+    protected static T Apply<T>(T it, string operation, int? seconds, object body = null)
+        where T : ClusterObject
     {
-        var (response, kind, clock) = (it.Send("POST", "/" + operation, body), it.Kind, Stopwatch.StartNew());
-        int Remaining() => Math.Min(Connection.MaxWaitSeconds, (seconds ?? int.MaxValue) - (int)clock.Elapsed.TotalSeconds);
+        var (response, kind, clock) = (
+            it.Send("POST", "/" + operation, body),
+            it.Kind,
+            Stopwatch.StartNew()
+        );
+        int Remaining() =>
+            Math.Min(
+                Connection.MaxWaitSeconds,
+                (seconds ?? int.MaxValue) - (int)clock.Elapsed.TotalSeconds
+            );
         while ((bool)response["Pending"] && Remaining() > 0)
-            response = it.Connection.Send("GET", $"/settled?{kind.ToLowerInvariant()}={it.Id}&wait={Remaining()}");
-        if ((bool)response["Pending"] || operation is not ("online" or "move") || response[kind] is not { } view) return it;
+            response = it.Connection.Send(
+                "GET",
+                $"/settled?{kind.ToLowerInvariant()}={it.Id}&wait={Remaining()}"
+            );
+        if (
+            (bool)response["Pending"]
+            || operation is not ("online" or "move")
+            || response[kind] is not { } view
+        )
+            return it;
         var state = (string)view["State"];
-        var failed = state == "Failed" && it is ClusterGroup ? it.All<ClusterResource>().Find(member => RefersTo(member, it) == true && member.LastView["LastError"] != null) : null;
-        var reason = failed != null ? $"{failed}: {failed.LastView["LastError"]}" : (string)(view["LastError"] ?? view["Waiting"].AsArray().FirstOrDefault());
+        var failed =
+            state == "Failed" && it is ClusterGroup
+                ? it.All<ClusterResource>()
+                    .Find(member =>
+                        RefersTo(member, it) == true && member.LastView["LastError"] != null
+                    )
+                : null;
+        var reason =
+            failed != null
+                ? $"{failed}: {failed.LastView["LastError"]}"
+                : (string)(view["LastError"] ?? view["Waiting"].AsArray().FirstOrDefault());
         return state == "Failed" || (operation == "online" && state != "Online" && reason != null)
-            ? throw new ClusterCmdletException(ERROR_RESMON_ONLINE_FAILED, $"'{it}' is {state}. {reason}") : it;
+            ? throw new ClusterCmdletException(
+                ERROR_RESMON_ONLINE_FAILED,
+                $"'{it}' is {state}. {reason}"
+            )
+            : it;
     }
 
-    protected static string WaitQuery(int? seconds) => seconds == 0 ? "" : $"?wait={Math.Min(seconds ?? int.MaxValue, Connection.MaxWaitSeconds)}";
+    protected static string WaitQuery(int? seconds) =>
+        seconds == 0 ? "" : $"?wait={Math.Min(seconds ?? int.MaxValue, Connection.MaxWaitSeconds)}";
 
-    /// Polls for so many seconds; without any, for the longest wait of the API, after which it fails.
+    /// Polls for so many seconds; without any, for the longest wait of the API, after which it
+    /// fails.
     protected void WaitUntil(string what, int? seconds, Func<bool> condition)
     {
-        for (var clock = Stopwatch.StartNew(); seconds != 0 && !ClusterCmdletException.OrDefault(condition); Thread.Sleep(100))
+        for (
+            var clock = Stopwatch.StartNew();
+            seconds != 0 && !ClusterCmdletException.OrDefault(condition);
+            Thread.Sleep(100)
+        )
         {
             PipelineStopToken.ThrowIfCancellationRequested();
-            if (clock.Elapsed.TotalSeconds >= seconds) return;
-            if (seconds == null && clock.Elapsed.TotalSeconds >= Connection.MaxWaitSeconds) throw new ClusterCmdletException(ERROR_TIMEOUT, $"Timed out waiting until {what}.");
+            if (clock.Elapsed.TotalSeconds >= seconds)
+                return;
+            if (seconds == null && clock.Elapsed.TotalSeconds >= Connection.MaxWaitSeconds)
+                throw new ClusterCmdletException(ERROR_TIMEOUT, $"Timed out waiting until {what}.");
         }
     }
 
     protected static T Then<T>(JsonNode response, T result) => result;
 
-    protected ClusterGroup AddGroup(string name, GroupType? type) => Target.Open<ClusterGroup>(Api.Send("POST", "/groups", new { Name = name, GroupType = type })["Id"]);
+    protected ClusterGroup AddGroup(string name, GroupType? type) =>
+        Target.Open<ClusterGroup>(
+            Api.Send("POST", "/groups", new { Name = name, GroupType = type })["Id"]
+        );
 
-    protected static ClusterResource AddResource(ClusterGroup group, string name, string type, object parameters = null, bool separateMonitor = false) => group.Open<ClusterResource>(
-        group.Connection.Send("POST", "/resources", new { Name = name, Group = group.Id, ResourceType = type, SeparateMonitor = separateMonitor, Parameters = parameters })["Id"]);
+    protected static ClusterResource AddResource(
+        ClusterGroup group,
+        string name,
+        string type,
+        object parameters = null,
+        bool separateMonitor = false
+    ) =>
+        group.Open<ClusterResource>(
+            group.Connection.Send(
+                "POST",
+                "/resources",
+                new
+                {
+                    Name = name,
+                    Group = group.Id,
+                    ResourceType = type,
+                    SeparateMonitor = separateMonitor,
+                    Parameters = parameters,
+                }
+            )["Id"]
+        );
 
     /// `address` is an IPv4 or IPv6 address, with or without the length of its prefix.
-    protected static (string Type, Dictionary<string, object> Parameters) ParseAddress(string address)
+    protected static (string Type, Dictionary<string, object> Parameters) ParseAddress(
+        string address
+    )
     {
         var parts = address.Split('/', 2);
         var isV6 = address.Contains(':');
-        if (!IPAddress.TryParse(parts[0], out _) || (parts.Length == 2 && !(byte.TryParse(parts[1], out var length) && length <= (isV6 ? 128 : 32))))
+        if (
+            !IPAddress.TryParse(parts[0], out _)
+            || (
+                parts.Length == 2
+                && !(byte.TryParse(parts[1], out var length) && length <= (isV6 ? 128 : 32))
+            )
+        )
             throw Invalid($"'{address}' is not an address such as 127.0.9.1 or 10.0.0.9/24.");
         var parameters = new Dictionary<string, object> { ["Address"] = parts[0] };
-        if (parts.Length == 2 && isV6) parameters["PrefixLength"] = byte.Parse(parts[1]);
-        else if (parts.Length == 2) parameters["SubnetMask"] = string.Join('.', BitConverter.GetBytes((uint)(~0UL << 32 - byte.Parse(parts[1]))).AsEnumerable().Reverse());
+        if (parts.Length == 2 && isV6)
+            parameters["PrefixLength"] = byte.Parse(parts[1]);
+        else if (parts.Length == 2)
+            parameters["SubnetMask"] = string.Join(
+                '.',
+                BitConverter
+                    .GetBytes((uint)(~0UL << 32 - byte.Parse(parts[1])))
+                    .AsEnumerable()
+                    .Reverse()
+            );
         return (isV6 ? "IPv6 Address" : "IP Address", parameters);
     }
 
@@ -205,56 +402,118 @@ public abstract class ClusterCmdlet : PSCmdlet
         return AddResource(group, $"IP Address {parameters["Address"]}", type, parameters);
     }
 
-    protected static void DependOn(ClusterResource it, string conjunction, IEnumerable<ClusterResource> providers) =>
-        it.Send("PUT", "/dependencies", new { Expression = string.Join($" {conjunction} ", providers.Select(provider => $"[{provider.Id}]")) });
+    protected static void DependOn(
+        ClusterResource it,
+        string conjunction,
+        IEnumerable<ClusterResource> providers
+    ) =>
+        it.Send(
+            "PUT",
+            "/dependencies",
+            new
+            {
+                Expression = string.Join(
+                    $" {conjunction} ",
+                    providers.Select(provider => $"[{provider.Id}]")
+                ),
+            }
+        );
 
-    protected static JsonNode DeleteResource(ClusterResource it) => Apply(it, "offline", null).Send("DELETE");
+    protected static JsonNode DeleteResource(ClusterResource it) =>
+        Apply(it, "offline", null).Send("DELETE");
 
     protected const int MaxNetBiosNameLength = 15;
 
-    /// A group with addresses and a name, disks, and perhaps one resource that depends on them. If a step is refused, nothing is left of it.
-    protected ClusterGroup AddRole(string name, GroupType groupType, string[] addresses, string[] disks, string[] checkpoints, int? wait, Func<ClusterGroup, ClusterResource> addMain)
+    /// A group with addresses and a name, disks, and perhaps one resource that depends on them. If
+    /// a step is refused, nothing is left of it.
+    protected ClusterGroup AddRole(
+        string name,
+        GroupType groupType,
+        string[] addresses,
+        string[] disks,
+        string[] checkpoints,
+        int? wait,
+        Func<ClusterGroup, ClusterResource> addMain
+    )
     {
         var hasAccessPoint = addresses != null || Api.IsLab;
-        if (!hasAccessPoint && groupType == GroupType.FileServer) throw Invalid("A file server needs -StaticAddress, because only a lab emulates DHCP.");
-        var storage = (disks ?? []).Select(Target.Open<ClusterResource>).Select(disk => (Disk: disk, Group: disk.OwnerGroup.Id)).ToList();
+        if (!hasAccessPoint && groupType == GroupType.FileServer)
+            throw Invalid("A file server needs -StaticAddress, because only a lab emulates DHCP.");
+        var storage = (disks ?? [])
+            .Select(Target.Open<ClusterResource>)
+            .Select(disk => (Disk: disk, Group: disk.OwnerGroup.Id))
+            .ToList();
         var taken = Target.All<ClusterGroup>();
-        var group = AddGroup(name ?? Enumerable.Range(1, taken.Count).Select(number => $"Role{number}").First(free => !taken.Exists(it => it.Equals(free))), groupType);
+        var group = AddGroup(
+            name
+                ?? Enumerable
+                    .Range(1, taken.Count)
+                    .Select(number => $"Role{number}")
+                    .First(free => !taken.Exists(it => it.Equals(free))),
+            groupType
+        );
         try
         {
             // An online disk can only join a group on its own node.
-            if (storage.Find(it => it.Disk.State == ClusterResourceState.Online).Disk is { } online) Apply(group, "move", null, new { Node = online.OwnerNode.Name });
+            if (storage.Find(it => it.Disk.State == ClusterResourceState.Online).Disk is { } online)
+                Apply(group, "move", null, new { Node = online.OwnerNode.Name });
             var (main, providers) = (addMain?.Invoke(group), storage.ConvertAll(it => it.Disk));
-            foreach (var key in checkpoints ?? []) main.Send("POST", "/checkpoints", new { Key = key });
+            foreach (var key in checkpoints ?? [])
+                main.Send("POST", "/checkpoints", new { Key = key });
             if (hasAccessPoint)
             {
-                var dnsName = string.Concat(group.Name.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_' ? letter : '-'));
-                var names = new { Name = string.Concat(dnsName.Take(MaxNetBiosNameLength)).ToUpperInvariant(), DnsName = dnsName };
+                var dnsName = string.Concat(
+                    group.Name.Select(letter =>
+                        char.IsAsciiLetterOrDigit(letter) || letter == '_' ? letter : '-'
+                    )
+                );
+                var names = new
+                {
+                    Name = string.Concat(dnsName.Take(MaxNetBiosNameLength)).ToUpperInvariant(),
+                    DnsName = dnsName,
+                };
                 providers.Add(AddResource(group, group.Name, "Network Name", names));
-                var addressResources = addresses?.Select(address => AddAddress(group, address))
-                    ?? [AddResource(group, $"IP Address ({group})", "IP Address", new { EnableDhcp = 1 })];
+                var addressResources =
+                    addresses?.Select(address => AddAddress(group, address))
+                    ??
+                    [
+                        AddResource(
+                            group,
+                            $"IP Address ({group})",
+                            "IP Address",
+                            new { EnableDhcp = 1 }
+                        ),
+                    ];
                 DependOn(providers[^1], "or", addressResources);
             }
             storage.ForEach(it => it.Disk.Send("POST", "/group", new { Group = group.Id }));
-            if (main != null) DependOn(main, "and", providers);
+            if (main != null)
+                DependOn(main, "and", providers);
         }
         catch (ClusterCmdletException)
         {
-            foreach (var (disk, home) in storage.Where(it => RefersTo(it.Disk, group) == true)) disk.Send("POST", "/group", new { Group = home });
+            foreach (var (disk, home) in storage.Where(it => RefersTo(it.Disk, group) == true))
+                disk.Send("POST", "/group", new { Group = home });
             group.Send("DELETE", "?force=true");
             throw;
         }
-        if (!hasAccessPoint) WriteWarning($"'{group}' has no address and no network name, because only a lab emulates DHCP. Use -StaticAddress to add both.");
+        if (!hasAccessPoint)
+            WriteWarning(
+                $"'{group}' has no address and no network name, because only a lab emulates DHCP. Use -StaticAddress to add both."
+            );
         return Apply(group, "online", wait);
     }
 
-    /// Moves Available Storage to the node of `group` if the resource is in it, so that the resource can join that group.
+    /// Moves Available Storage to the node of `group` if the resource is in it, so that the
+    /// resource can join that group.
     protected static void BringStorageTo(ClusterGroup group, ClusterResource resource)
     {
-        if (resource.OwnerGroup.GroupType == GroupType.AvailableStorage) Apply(resource.OwnerGroup, "move", null, new { Node = group.OwnerNode.Name });
+        if (resource.OwnerGroup.GroupType == GroupType.AvailableStorage)
+            Apply(resource.OwnerGroup, "move", null, new { Node = group.OwnerNode.Name });
     }
 
-    /// Sets the quorum model, after bringing the witness (if any) online on the node of the core group.
+    /// Sets the quorum model, after bringing the witness (if any) online on the node of the core
+    /// group.
     protected static void UseWitness(Cluster cluster, ClusterResource witness, string type)
     {
         if (witness != null)
@@ -262,44 +521,106 @@ public abstract class ClusterCmdlet : PSCmdlet
             BringStorageTo(cluster.All<ClusterGroup>().Find(it => it.IsCoreGroup), witness);
             Apply(witness, "online", null);
         }
-        cluster.Connection.Send("PUT", "/quorum" + WaitQuery(null), new { QuorumType = type, QuorumResource = witness?.Id });
+        cluster.Connection.Send(
+            "PUT",
+            "/quorum" + WaitQuery(null),
+            new { QuorumType = type, QuorumResource = witness?.Id }
+        );
     }
 
     /// The name of a role's main resource: as on Windows, or with that of the role if it is taken.
-    protected static string MainName(ClusterGroup group, string name) => group.Equals(name) || group.All<ClusterResource>().Exists(it => it.Equals(name)) ? $"{name} ({group})" : name;
+    protected static string MainName(ClusterGroup group, string name) =>
+        group.Equals(name) || group.All<ClusterResource>().Exists(it => it.Equals(name))
+            ? $"{name} ({group})"
+            : name;
 
-    protected static List<ClusterDiskInfo> AvailableDisks(Cluster cluster) => [.. cluster.Connection.Get("/disks").AsArray().Where(it => it["Resource"] == null)
-        .Select(it => new ClusterDiskInfo(cluster, (string)it["Id"], (string)it["ResourceName"], (uint)it["Number"], (ulong?)it["Size"]))];
+    protected static List<ClusterDiskInfo> AvailableDisks(Cluster cluster) =>
+        [
+            .. cluster
+                .Connection.Get("/disks")
+                .AsArray()
+                .Where(it => it["Resource"] == null)
+                .Select(it => new ClusterDiskInfo(
+                    cluster,
+                    (string)it["Id"],
+                    (string)it["ResourceName"],
+                    (uint)it["Number"],
+                    (ulong?)it["Size"]
+                )),
+        ];
 
     protected static ClusterResource AddDisk(ClusterDiskInfo disk) =>
-        disk.Cluster.Open<ClusterResource>(disk.Cluster.Connection.Send("POST", $"/disks/{disk.Number}/resource{WaitQuery(null)}", new { disk.Name })["Resource"]["Id"]);
+        disk.Cluster.Open<ClusterResource>(
+            disk.Cluster.Connection.Send(
+                "POST",
+                $"/disks/{disk.Number}/resource{WaitQuery(null)}",
+                new { disk.Name }
+            )["Resource"]["Id"]
+        );
 
-    protected ClusterQuorumSettings Quorum() => Api.Get("/quorum") is var quorum
-        ? new(Target, Target.Open<ClusterResource>(quorum["QuorumResource"]), (string)quorum["QuorumType"] == "DiskOnly" ? ClusterQuorumType.DiskOnly : ClusterQuorumType.Majority) : null;
+    protected ClusterQuorumSettings Quorum() =>
+        Api.Get("/quorum") is var quorum
+            ? new(
+                Target,
+                Target.Open<ClusterResource>(quorum["QuorumResource"]),
+                (string)quorum["QuorumType"] == "DiskOnly"
+                    ? ClusterQuorumType.DiskOnly
+                    : ClusterQuorumType.Majority
+            )
+            : null;
 
     /// A folder in the user's state directory, beside the labs' own files.
     protected static string StateFolder(params string[] below) =>
-        Path.Combine([Connection.Variable("XDG_STATE_HOME") ?? $"{Connection.Variable("HOME")}/.local/state", "wolfden", .. below]);
+        Path.Combine([
+            Connection.Variable("XDG_STATE_HOME") ?? $"{Connection.Variable("HOME")}/.local/state",
+            "wolfden",
+            .. below,
+        ]);
 
-    protected static string ReportFolder => Directory.CreateDirectory(StateFolder("reports"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
+    protected static string ReportFolder =>
+        Directory
+            .CreateDirectory(
+                StateFolder("reports"),
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+            )
+            .FullName;
+
     /// A file as Get-Item returns it, which other cmdlets take from the pipeline.
-    protected PSObject Item(string file) => InvokeProvider.Item.Get([file], force: true, literalPath: true)[0];
+    protected PSObject Item(string file) =>
+        InvokeProvider.Item.Get([file], force: true, literalPath: true)[0];
 
-    protected static string LabFolder(string name) => StateFolder("clusters", name.ToLowerInvariant());
+    protected static string LabFolder(string name) =>
+        StateFolder("clusters", name.ToLowerInvariant());
 
     /// Starts a lab in the background, and returns when its nodes are up.
     protected static Cluster StartLab(string name, IEnumerable<string> options)
     {
-        var lab = ClusterProgram.Run(["up", "--detach", "--port=0", "--name=" + name, "--dir=" + LabFolder(name), .. options]);
+        var lab = ClusterProgram.Run([
+            "up",
+            "--detach",
+            "--port=0",
+            "--name=" + name,
+            "--dir=" + LabFolder(name),
+            .. options,
+        ]);
         Connection.ForgetDiscoveries();
         return Connect((string)lab["Url"]);
     }
 
-    /// Lets ClusterHost, if it is loaded, follow a change of a lab's nodes. `joined` are the servers that have become nodes of `lab`.
-    protected void UpdateSystemDrive(Connection lab = null, params string[] joined) => InvokeCommand.InvokeScript(
-        "foreach ($module in Get-Module ClusterHost) { & $module Update-SystemDrive $args[0] $args[1] }", lab?.Url, joined);
+    /// Lets ClusterHost, if it is loaded, follow a change of a lab's nodes. `joined` are the
+    /// servers that have become nodes of `lab`.
+    protected void UpdateSystemDrive(Connection lab = null, params string[] joined) =>
+        InvokeCommand.InvokeScript(
+            "foreach ($module in Get-Module ClusterHost) { & $module Update-SystemDrive $args[0] $args[1] }",
+            lab?.Url,
+            joined
+        );
 
-    /// The option that names the cluster to `cluster start` and `cluster node start`. Without it they ask the node of this machine.
-    protected static string[] LabOption(Connection connection) => connection?.Lab == null ? [] : ["--cluster=" + connection.Url];
-    protected static bool IsUp(ClusterNode node) => node.State is ClusterNodeState.Up or ClusterNodeState.Paused;
+    /// The option that names the cluster to `cluster start` and `cluster node start`. Without it
+    /// they ask the node of this machine.
+    protected static string[] LabOption(Connection connection) =>
+        connection?.Lab == null ? [] : ["--cluster=" + connection.Url];
+
+    protected static bool IsUp(ClusterNode node) =>
+        node.State is ClusterNodeState.Up or ClusterNodeState.Paused;
 }

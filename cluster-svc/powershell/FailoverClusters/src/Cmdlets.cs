@@ -6,12 +6,21 @@ partial class GetClusterCommand
 {
     protected override object Run()
     {
-        if (Domain == null) return Named(Connect(Name));
+        if (Domain == null)
+            return Named(Connect(Name));
         // A search of the domain may find nothing, which is no error.
-        if (!Domain.Equals(Cluster.UserDomain, StringComparison.OrdinalIgnoreCase) && Domain != ".") return null;
-        var addresses = ClusterProgram.Run(["lab", "list"]).AsArray().Select(lab => (string)lab["Url"]).Append(null);
-        return addresses.Select(url => ClusterCmdletException.OrDefault(() => Named(Connect(url))))
-            .Where(it => it != null && Matches(Connection.HostName(Name ?? "*"), it.Name)).DistinctBy(it => it.Id).ToList();
+        if (!Domain.Equals(Cluster.UserDomain, StringComparison.OrdinalIgnoreCase) && Domain != ".")
+            return null;
+        var addresses = ClusterProgram
+            .Run(["lab", "list"])
+            .AsArray()
+            .Select(lab => (string)lab["Url"])
+            .Append(null);
+        return addresses
+            .Select(url => ClusterCmdletException.OrDefault(() => Named(Connect(url))))
+            .Where(it => it != null && Matches(Connection.HostName(Name ?? "*"), it.Name))
+            .DistinctBy(it => it.Id)
+            .ToList();
     }
 
     static Cluster Named(Cluster cluster) => Then(cluster.View, cluster);
@@ -24,24 +33,48 @@ partial class NewClusterCommand
         if (Name.Length > MaxNetBiosNameLength)
         {
             Name = Name[..MaxNetBiosNameLength];
-            WriteWarning($"The cluster is named '{Name}', because a NetBIOS name has at most {MaxNetBiosNameLength} characters.");
+            WriteWarning(
+                $"The cluster is named '{Name}', because a NetBIOS name has at most {MaxNetBiosNameLength} characters."
+            );
         }
         var isDistributed = ManagementPointNetworkType == AdminAccessPointResType.Distributed;
         var hasAddress = AdministrativeAccessPoint != AdminAccessPoint.None && !isDistributed;
-        if (!hasAddress && StaticAddress != null) WriteWarning("-StaticAddress is not used, because this kind of cluster has no address of its own.");
+        if (!hasAddress && StaticAddress != null)
+            WriteWarning(
+                "-StaticAddress is not used, because this kind of cluster has no address of its own."
+            );
         var addresses = (StaticAddress ?? []).Select(ParseAddress).ToList();
-        if (addresses is [{ Type: not "IP Address" }, ..]) throw Invalid("The first address of a cluster must be an IPv4 address.");
+        if (addresses is [{ Type: not "IP Address" }, ..])
+            throw Invalid("The first address of a cluster must be an IPv4 address.");
         if (Directory.Exists(LabFolder(Name)))
-            throw new ClusterCmdletException(ERROR_ALREADY_EXISTS, $"The cluster '{Name}' already exists in {LabFolder(Name)}. Start it with Start-Cluster {Name}. You can then delete it with Remove-Cluster.");
-        if (!Force && ClusterProgram.Run(["lab", "list"]).AsArray().Count > 0
-            && !ShouldContinue($"Another lab is running. From now on, commands that do not specify a cluster will go to '{Name}'. Continue?", "New-Cluster")) return null;
+            throw new ClusterCmdletException(
+                ERROR_ALREADY_EXISTS,
+                $"The cluster '{Name}' already exists in {LabFolder(Name)}. Start it with Start-Cluster {Name}. You can then delete it with Remove-Cluster."
+            );
+        if (
+            !Force
+            && ClusterProgram.Run(["lab", "list"]).AsArray().Count > 0
+            && !ShouldContinue(
+                $"Another lab is running. From now on, commands that do not specify a cluster will go to '{Name}'. Continue?",
+                "New-Cluster"
+            )
+        )
+            return null;
         var nodes = Array.ConvertAll(Node ?? [ThisNode], Connection.HostName);
-        var cluster = StartLab(Name, nodes.Select(node => "--node=" + node).Append("--timing=real"));
+        var cluster = StartLab(
+            Name,
+            nodes.Select(node => "--node=" + node).Append("--timing=real")
+        );
         UpdateSystemDrive(cluster.Connection, nodes);
         var group = cluster.All<ClusterGroup>().Find(it => it.IsCoreGroup);
         var disks = NoStorage ? [] : AvailableDisks(cluster).ConvertAll(AddDisk);
-        if (AdministrativeAccessPoint is { } accessPoint) cluster.Connection.SetValue("", "AdminAccessPoint", (uint)accessPoint);
-        if (!hasAddress) ReplaceAccessPoint(group, isDistributed && AdministrativeAccessPoint != AdminAccessPoint.None);
+        if (AdministrativeAccessPoint is { } accessPoint)
+            cluster.Connection.SetValue("", "AdminAccessPoint", (uint)accessPoint);
+        if (!hasAddress)
+            ReplaceAccessPoint(
+                group,
+                isDistributed && AdministrativeAccessPoint != AdminAccessPoint.None
+            );
         try
         {
             if (hasAddress && addresses.Count > 0)
@@ -49,13 +82,26 @@ partial class NewClusterCommand
                 Apply(group, "offline", null);
                 var first = cluster.Open<ClusterResource>("Cluster IP Address");
                 first.Send("PATCH", "/parameters", addresses[0].Parameters);
-                DependOn(cluster.Open<ClusterResource>("Cluster Name"), "or", StaticAddress.Skip(1).Select(address => AddAddress(group, address)).Prepend(first));
+                DependOn(
+                    cluster.Open<ClusterResource>("Cluster Name"),
+                    "or",
+                    StaticAddress
+                        .Skip(1)
+                        .Select(address => AddAddress(group, address))
+                        .Prepend(first)
+                );
             }
             Apply(group, "online", null);
         }
-        catch (ClusterCmdletException error) { WriteWarning($"The cluster is running, but some of its addresses are unavailable. {error.Message}"); }
+        catch (ClusterCmdletException error)
+        {
+            WriteWarning(
+                $"The cluster is running, but some of its addresses are unavailable. {error.Message}"
+            );
+        }
         // Windows takes the smallest disk. Those of a lab are all alike.
-        if (Node?.Length > 1 && disks.Count > 0) UseWitness(cluster, disks[^1], "NodeAndDiskMajority");
+        if (Node?.Length > 1 && disks.Count > 0)
+            UseWitness(cluster, disks[^1], "NodeAndDiskMajority");
         return cluster;
     }
 
@@ -66,8 +112,14 @@ partial class NewClusterCommand
         group.Connection.Send("DELETE", "/registry?value=ClusterNameResource");
         group.Open<ClusterResource>("Cluster Name").Send("DELETE");
         group.Open<ClusterResource>("Cluster IP Address").Send("DELETE");
-        if (!addsDistributedName) return;
-        var name = AddResource(group, "Cluster Name", "Distributed Network Name", new { DnsName = Name });
+        if (!addsDistributedName)
+            return;
+        var name = AddResource(
+            group,
+            "Cluster Name",
+            "Distributed Network Name",
+            new { DnsName = Name }
+        );
         group.Connection.SetValue("", "ClusterNameResource", name.Id);
     }
 }
@@ -76,9 +128,23 @@ partial class RemoveClusterCommand
 {
     protected override object Run()
     {
-        if (Api.Lab == null) throw new ClusterCmdletException(ERROR_NOT_SUPPORTED, "Only a lab can be removed. For a multi-machine cluster, stop the nodes and delete their folders.");
+        if (Api.Lab == null)
+            throw new ClusterCmdletException(
+                ERROR_NOT_SUPPORTED,
+                "Only a lab can be removed. For a multi-machine cluster, stop the nodes and delete their folders."
+            );
         var name = ClusterCmdletException.OrDefault(() => Target.Name) ?? Api.Url;
-        if (!ShouldProcess(name) || !(Force || ShouldContinue($"Are you sure that you want to stop '{name}' and delete {Api.Lab["Directory"]}?", "Remove-Cluster"))) return null;
+        if (
+            !ShouldProcess(name)
+            || !(
+                Force
+                || ShouldContinue(
+                    $"Are you sure that you want to stop '{name}' and delete {Api.Lab["Directory"]}?",
+                    "Remove-Cluster"
+                )
+            )
+        )
+            return null;
         // Given the name, `down` refuses to delete a lab that merely has a role of that name.
         ClusterProgram.Run(["--cluster=" + (ClusterName ?? Api.Url), "down", "--delete"]);
         Interlocked.Increment(ref Connection.Changes);
@@ -95,55 +161,133 @@ partial class StartClusterCommand
         Connection.ForgetDiscoveries();
         var running = ClusterCmdletException.OrDefault(() => Connection.Find(Name));
         // A stopped lab takes precedence over another lab's node or role of the same name.
-        if (Name != null && Directory.Exists(LabFolder(Name)) && running?.Lab is { } lab && !Matches(Name, (string)lab["Name"])) running = null;
+        if (
+            Name != null
+            && Directory.Exists(LabFolder(Name))
+            && running?.Lab is { } lab
+            && !Matches(Name, (string)lab["Name"])
+        )
+            running = null;
         if (running == null && Name != null)
         {
-            if (!Directory.Exists(LabFolder(Name))) return Connect(Name);
-            if (Wait != null) WriteWarning("-Wait cannot shorten the start of a stopped lab. The cmdlet returns when the nodes are up.");
+            if (!Directory.Exists(LabFolder(Name)))
+                return Connect(Name);
+            if (Wait != null)
+                WriteWarning(
+                    "-Wait cannot shorten the start of a stopped lab. The cmdlet returns when the nodes are up."
+                );
             var cluster = StartLab(Name, []);
             UpdateSystemDrive();
             return cluster;
         }
         ClusterProgram.Run(["start", .. LabOption(running)]);
-        WaitUntil("all nodes are up", Wait, () => Connect(Name).All<ClusterNode>().TrueForAll(IsUp));
+        WaitUntil(
+            "all nodes are up",
+            Wait,
+            () => Connect(Name).All<ClusterNode>().TrueForAll(IsUp)
+        );
         return Connect(Name);
     }
 }
 
-partial class StopClusterCommand { protected override object Run() => Confirmed(Target, Force) ? Target.Send("POST", "/stop" + WaitQuery(Wait)) : null; }
-partial class UpdateClusterFunctionalLevelCommand { protected override object Run() => Confirmed(Target, Force) ? Then(Target.Send("POST", "/functional-level"), Target) : null; }
+partial class StopClusterCommand
+{
+    protected override object Run() =>
+        Confirmed(Target, Force) ? Target.Send("POST", "/stop" + WaitQuery(Wait)) : null;
+}
 
-/// `cluster validate`. Nodes that are in no cluster yet are validated as the cluster that New-Cluster would make of them.
+partial class UpdateClusterFunctionalLevelCommand
+{
+    protected override object Run() =>
+        Confirmed(Target, Force) ? Then(Target.Send("POST", "/functional-level"), Target) : null;
+}
+
+/// `cluster validate`. Nodes that are in no cluster yet are validated as the cluster that
+/// New-Cluster would make of them.
 partial class TestClusterCommand
 {
     protected override object Run()
     {
-        if (List && (ReportName ?? ClusterName ?? Input ?? Node) != null) throw Invalid("-List shows the tests of every cluster. It can be combined only with -Include and -Ignore.");
-        if (!List && !ShouldProcess(ClusterName ?? "cluster")) return null;
+        if (List && (ReportName ?? ClusterName ?? Input ?? Node) != null)
+            throw Invalid(
+                "-List shows the tests of every cluster. It can be combined only with -Include and -Ignore."
+            );
+        if (!List && !ShouldProcess(ClusterName ?? "cluster"))
+            return null;
         var nodes = Node?.Select(Connection.HostName).ToArray();
-        var live = List ? null : nodes == null || Input != null || ClusterName != null ? Target : ClusterCmdletException.OrDefault(() => Connect(nodes[0]));
+        var live =
+            List ? null
+            : nodes == null || Input != null || ClusterName != null ? Target
+            : ClusterCmdletException.OrDefault(() => Connect(nodes[0]));
         var members = live?.All<ClusterNode>().ConvertAll(node => node.Name) ?? [];
-        var planned = members.Union(nodes ?? (List ? ["n1"] : []), StringComparer.OrdinalIgnoreCase).ToList();
-        if (nodes != null && members.Except(nodes, StringComparer.OrdinalIgnoreCase).Any()) WriteWarning($"A cluster is validated as a whole, so all of {string.Join(", ", planned)} are.");
-        if (live != null && planned.Count == members.Count) return Validate("--cluster=" + live.Connection.Url);
+        var planned = members
+            .Union(nodes ?? (List ? ["n1"] : []), StringComparer.OrdinalIgnoreCase)
+            .ToList();
+        if (nodes != null && members.Except(nodes, StringComparer.OrdinalIgnoreCase).Any())
+            WriteWarning(
+                $"A cluster is validated as a whole, so all of {string.Join(", ", planned)} are."
+            );
+        if (live != null && planned.Count == members.Count)
+            return Validate("--cluster=" + live.Connection.Url);
         var file = Path.Combine(ReportFolder, $"{Guid.NewGuid()}.json");
-        File.WriteAllText(file, JsonSerializer.Serialize(new { nodes = planned.Select(name => new { name }) }));
-        if (!List) WriteVerbose($"{string.Join(", ", planned)} are not a cluster yet, so a new cluster of these nodes is validated.");
-        try { return Validate(file); } finally { File.Delete(file); }
+        File.WriteAllText(
+            file,
+            JsonSerializer.Serialize(new { nodes = planned.Select(name => new { name }) })
+        );
+        if (!List)
+            WriteVerbose(
+                $"{string.Join(", ", planned)} are not a cluster yet, so a new cluster of these nodes is validated."
+            );
+        try
+        {
+            return Validate(file);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
     }
 
     object Validate(string source)
     {
-        var page = ReportName == null ? Path.Combine(ReportFolder, $"Validation Report {DateTime.Now:yyyy.MM.dd 'At' HH.mm.ss}.htm")
-            : GetUnresolvedProviderPathFromPSPath(Regex.Replace(ReportName, @"\.html?$", "") + ".htm");
-        string[] selection = [.. (Include ?? []).Select(it => "--include=" + it), .. (Ignore ?? []).Select(it => "--ignore=" + it)];
-        var (_, output, errors) = ClusterProgram.Output(["validate", source, .. selection, .. List ? [] : new[] { "--html=" + page }]);
-        var tests = output.Length > 0 ? JsonNode.Parse(output)["Tests"].AsArray() : throw Invalid(errors);
-        if (List) return tests.Select(test => new ClusterTestInfo((string)test["Category"], (string)test["Name"]));
-        foreach (var line in errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)) WriteWarning(line);
+        var page =
+            ReportName == null
+                ? Path.Combine(
+                    ReportFolder,
+                    $"Validation Report {DateTime.Now:yyyy.MM.dd 'At' HH.mm.ss}.htm"
+                )
+                : GetUnresolvedProviderPathFromPSPath(
+                    Regex.Replace(ReportName, @"\.html?$", "") + ".htm"
+                );
+        string[] selection =
+        [
+            .. (Include ?? []).Select(it => "--include=" + it),
+            .. (Ignore ?? []).Select(it => "--ignore=" + it),
+        ];
+        var (_, output, errors) = ClusterProgram.Output([
+            "validate",
+            source,
+            .. selection,
+            .. List ? [] : new[] { "--html=" + page },
+        ]);
+        var tests =
+            output.Length > 0 ? JsonNode.Parse(output)["Tests"].AsArray() : throw Invalid(errors);
+        if (List)
+            return tests.Select(test => new ClusterTestInfo(
+                (string)test["Category"],
+                (string)test["Name"]
+            ));
+        foreach (var line in errors.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            WriteWarning(line);
         foreach (var test in tests)
-            foreach (var finding in test["Findings"].AsArray().Where(it => (string)it["Outcome"] is "Warning" or "Failed"))
-                WriteWarning($"{test["Category"]} - {test["Name"]}: {finding["Outcome"]}: {finding["Text"]}");
+        foreach (
+            var finding in test["Findings"]
+                .AsArray()
+                .Where(it => (string)it["Outcome"] is "Warning" or "Failed")
+        )
+            WriteWarning(
+                $"{test["Category"]} - {test["Name"]}: {finding["Outcome"]}: {finding["Text"]}"
+            );
         return Item(page);
     }
 }
@@ -154,15 +298,30 @@ partial class GetClusterLogCommand
 
     protected override object Run()
     {
-        var folder = Destination == null ? ReportFolder : GetUnresolvedProviderPathFromPSPath(Destination);
-        return Each<ClusterNode>(Node ?? (Input is ClusterNode ? null : ["*"]), node =>
-        {
-            var file = (string)Api.Run(["log", "--node=" + node, "--destination=" + folder, .. TimeSpan == null ? [] : new[] { $"--span={TimeSpan}" }])[0]["File"];
-            var text = File.ReadAllText(file);
-            if (UseLocalTime) text = Regex.Replace(text, @"(?m)(?<=^\w+\.\w+::)[\d/]{10}-[\d:]{8}", ToLocalTime);
-            File.WriteAllText(file, Header(node) + text);
-            return Item(file);
-        });
+        var folder =
+            Destination == null ? ReportFolder : GetUnresolvedProviderPathFromPSPath(Destination);
+        return Each<ClusterNode>(
+            Node ?? (Input is ClusterNode ? null : ["*"]),
+            node =>
+            {
+                var file = (string)
+                    Api.Run([
+                        "log",
+                        "--node=" + node,
+                        "--destination=" + folder,
+                        .. TimeSpan == null ? [] : new[] { $"--span={TimeSpan}" },
+                    ])[0]["File"];
+                var text = File.ReadAllText(file);
+                if (UseLocalTime)
+                    text = Regex.Replace(
+                        text,
+                        @"(?m)(?<=^\w+\.\w+::)[\d/]{10}-[\d:]{8}",
+                        ToLocalTime
+                    );
+                File.WriteAllText(file, Header(node) + text);
+                return Item(file);
+            }
+        );
     }
 
     /// What guides and parsers look for at the top of the file.
@@ -172,8 +331,13 @@ partial class GetClusterLogCommand
         return $"""
             [=== Cluster ===]
             UTC = localtime + time zone offset; with daylight savings, the time zone offset of this machine is {offset.TotalMinutes} minutes, or {offset.Hours} hours
-            The logs were generated using {(UseLocalTime ? "local time" : "Coordinated Universal Time (UTC)")}
-            The current time is {(UseLocalTime ? DateTime.Now : DateTime.UtcNow).ToString(TimeFormat, Invariant)}
+            The logs were generated using {(
+                UseLocalTime ? "local time" : "Coordinated Universal Time (UTC)"
+            )}
+            The current time is {(UseLocalTime ? DateTime.Now : DateTime.UtcNow).ToString(
+                TimeFormat,
+                Invariant
+            )}
             Current node: name ({node}) id ({node.Id})
 
             [=== Cluster Logs ===]
@@ -181,91 +345,221 @@ partial class GetClusterLogCommand
             """;
     }
 
-    static string ToLocalTime(Match utc) => DateTime.ParseExact(utc.Value, TimeFormat, Invariant).ToLocalTime().ToString(TimeFormat, Invariant);
+    static string ToLocalTime(Match utc) =>
+        DateTime
+            .ParseExact(utc.Value, TimeFormat, Invariant)
+            .ToLocalTime()
+            .ToString(TimeFormat, Invariant);
+
     static IFormatProvider Invariant => System.Globalization.CultureInfo.InvariantCulture;
 }
 
 partial class SetClusterLogCommand
 {
-    protected override object Run() => Then(Target.Send("PATCH", "", new
-    {
-        Properties = new Dictionary<string, int?> { ["ClusterLogSize"] = Size, ["ClusterLogLevel"] = Level }.Where(it => it.Value != null).ToDictionary(),
-    }), Target);
+    protected override object Run() =>
+        Then(
+            Target.Send(
+                "PATCH",
+                "",
+                new
+                {
+                    Properties = new Dictionary<string, int?>
+                    {
+                        ["ClusterLogSize"] = Size,
+                        ["ClusterLogLevel"] = Level,
+                    }
+                        .Where(it => it.Value != null)
+                        .ToDictionary(),
+                }
+            ),
+            Target
+        );
 }
 
 // Access: the owner's token, and the read-only tokens by their names
 
 partial class GetClusterAccessCommand
 {
-    protected override object Run() => Api.Run("token", "list").AsArray().Select(name => new ClusterAccessRule((string)name, "Allow", "Read"))
-        .Prepend(new("Owner", "Allow", "Full")).Where(rule => MatchesAny(User, rule.IdentityReference));
+    protected override object Run() =>
+        Api.Run("token", "list")
+            .AsArray()
+            .Select(name => new ClusterAccessRule((string)name, "Allow", "Read"))
+            .Prepend(new("Owner", "Allow", "Full"))
+            .Where(rule => MatchesAny(User, rule.IdentityReference));
 }
 
 partial class GrantClusterAccessCommand
 {
     protected override object Run()
     {
-        if (Full == ReadOnly) throw Invalid("Specify either -Full or -ReadOnly.");
-        if (ReadOnly) return User.Select(name => new ClusterAccessRule(name, "Allow", "Read", (string)Api.Run("token", "create", "--read-only", "--", name)["Token"]));
-        WriteWarning($"Nothing was granted: '{Target}' has no user accounts. Every session of its owner has full access.");
+        if (Full == ReadOnly)
+            throw Invalid("Specify either -Full or -ReadOnly.");
+        if (ReadOnly)
+            return User.Select(name => new ClusterAccessRule(
+                name,
+                "Allow",
+                "Read",
+                (string)Api.Run("token", "create", "--read-only", "--", name)["Token"]
+            ));
+        WriteWarning(
+            $"Nothing was granted: '{Target}' has no user accounts. Every session of its owner has full access."
+        );
         return null;
     }
 }
 
-partial class RemoveClusterAccessCommand { protected override object Run() => (User ?? throw Invalid("Name the token with -User.")).Select(name => Api.Run("token", "revoke", "--", name)).ToList().LastOrDefault(); }
+partial class RemoveClusterAccessCommand
+{
+    protected override object Run() =>
+        (User ?? throw Invalid("Name the token with -User."))
+            .Select(name => Api.Run("token", "revoke", "--", name))
+            .ToList()
+            .LastOrDefault();
+}
 
 // Quorum
 
-partial class GetClusterQuorumCommand { protected override object Run() => Quorum(); }
+partial class GetClusterQuorumCommand
+{
+    protected override object Run() => Quorum();
+}
 
-/// The API takes a resource that is online. The cmdlet also makes the resource for a share or an account, and deletes the one before.
+/// The API takes a resource that is online. The cmdlet also makes the resource for a share or an
+/// account, and deletes the one before.
 partial class SetClusterQuorumCommand
 {
     protected override object Run()
     {
-        if (new bool[] { NoWitness, CloudWitness, DiskOnly != null, DiskWitness != null, FileShareWitness != null }.Count(isGiven => isGiven) != 1)
-            throw Invalid("Specify one of -NoWitness, -DiskWitness, -FileShareWitness, -CloudWitness or -DiskOnly.");
-        if (!CloudWitness && (AccountName ?? AccessKey ?? Endpoint) != null) throw Invalid("-AccountName, -AccessKey and -Endpoint require -CloudWitness.");
+        if (
+            new bool[]
+            {
+                NoWitness,
+                CloudWitness,
+                DiskOnly != null,
+                DiskWitness != null,
+                FileShareWitness != null,
+            }.Count(isGiven => isGiven) != 1
+        )
+            throw Invalid(
+                "Specify one of -NoWitness, -DiskWitness, -FileShareWitness, -CloudWitness or -DiskOnly."
+            );
+        if (!CloudWitness && (AccountName ?? AccessKey ?? Endpoint) != null)
+            throw Invalid("-AccountName, -AccessKey and -Endpoint require -CloudWitness.");
         var before = Quorum().QuorumResource;
-        if (FileShareWitness != null) UseShare();
-        else if (CloudWitness) Use(Target.Open<ClusterResource>(Api.Send("PUT", "/quorum/cloud-witness" + WaitQuery(null), new { AccountName, AccessKey, Endpoint })["Resource"]["Id"]));
-        else Use(Target.Open<ClusterResource>(DiskOnly ?? DiskWitness), DiskOnly != null ? "DiskOnly" : NoWitness ? "NodeMajority" : "NodeAndDiskMajority");
+        if (FileShareWitness != null)
+            UseShare();
+        else if (CloudWitness)
+            Use(
+                Target.Open<ClusterResource>(
+                    Api.Send(
+                        "PUT",
+                        "/quorum/cloud-witness" + WaitQuery(null),
+                        new
+                        {
+                            AccountName,
+                            AccessKey,
+                            Endpoint,
+                        }
+                    )["Resource"]["Id"]
+                )
+            );
+        else
+            Use(
+                Target.Open<ClusterResource>(DiskOnly ?? DiskWitness),
+                DiskOnly != null ? "DiskOnly"
+                    : NoWitness ? "NodeMajority"
+                    : "NodeAndDiskMajority"
+            );
         var after = Quorum();
-        if (before?.ResourceType.Name is "File Share Witness" or "Cloud Witness" && !before.Equals(after.QuorumResource)) DeleteResource(before);
+        if (
+            before?.ResourceType.Name is "File Share Witness" or "Cloud Witness"
+            && !before.Equals(after.QuorumResource)
+        )
+            DeleteResource(before);
         return after;
     }
 
     void Use(ClusterResource witness, string type = null) => UseWitness(Target, witness, type);
 
-    /// A cluster has at most one File Share Witness. If the new path does not work, all is as before.
+    /// A cluster has at most one File Share Witness. If the new path does not work, all is as
+    /// before.
     void UseShare()
     {
         const string type = "File Share Witness";
         if (Target.All<ClusterResource>().Find(it => it.ResourceType.Equals(type)) is not { } share)
         {
-            var added = AddResource(Target.All<ClusterGroup>().Find(it => it.IsCoreGroup), type, type, new { SharePath = FileShareWitness });
-            try { Use(added); } catch (ClusterCmdletException) { DeleteResource(added); throw; }
+            var added = AddResource(
+                Target.All<ClusterGroup>().Find(it => it.IsCoreGroup),
+                type,
+                type,
+                new { SharePath = FileShareWitness }
+            );
+            try
+            {
+                Use(added);
+            }
+            catch (ClusterCmdletException)
+            {
+                DeleteResource(added);
+                throw;
+            }
             return;
         }
-        var (oldPath, isWitness) = ((string)share.GetPrivateProperties().Find(it => it.Name == "SharePath").Value, share.Equals(Quorum().QuorumResource));
-        void SetPath(string path) => Apply(share, "offline", null).Send("PATCH", "/parameters", new { SharePath = path });
-        if (oldPath == FileShareWitness) { Use(share); return; }
-        if (isWitness) Use(null, "NodeMajority");
-        try { SetPath(FileShareWitness); Use(share); }
-        catch (ClusterCmdletException) { SetPath(oldPath); if (isWitness) Use(share); throw; }
+        var (oldPath, isWitness) = (
+            (string)share.GetPrivateProperties().Find(it => it.Name == "SharePath").Value,
+            share.Equals(Quorum().QuorumResource)
+        );
+        void SetPath(string path) =>
+            Apply(share, "offline", null).Send("PATCH", "/parameters", new { SharePath = path });
+        if (oldPath == FileShareWitness)
+        {
+            Use(share);
+            return;
+        }
+        if (isWitness)
+            Use(null, "NodeMajority");
+        try
+        {
+            SetPath(FileShareWitness);
+            Use(share);
+        }
+        catch (ClusterCmdletException)
+        {
+            SetPath(oldPath);
+            if (isWitness)
+                Use(share);
+            throw;
+        }
     }
 }
 
 // Nodes
 
-partial class GetClusterNodeCommand { protected override object Run() => Find<ClusterNode>(Name); }
-partial class RemoveClusterNodeCommand { protected override object Run() => Each<ClusterNode>(OrThisNode(Name), it => Confirmed(it, Force) ? it.Send("DELETE", WaitQuery(Wait)) : null); }
+partial class GetClusterNodeCommand
+{
+    protected override object Run() => Find<ClusterNode>(Name);
+}
+
+partial class RemoveClusterNodeCommand
+{
+    protected override object Run() =>
+        Each<ClusterNode>(
+            OrThisNode(Name),
+            it => Confirmed(it, Force) ? it.Send("DELETE", WaitQuery(Wait)) : null
+        );
+}
 
 /// `Get-ClusterNode | Resume-ClusterNode` resumes the nodes that are paused.
 partial class ResumeClusterNodeCommand
 {
-    protected override object Run() => Each<ClusterNode>(OrThisNode(Name),
-        it => Input is ClusterNode && it.State == ClusterNodeState.Up ? it : Apply(it, "resume", 0, new { Failback = $"{Failback}" }));
+    protected override object Run() =>
+        Each<ClusterNode>(
+            OrThisNode(Name),
+            it =>
+                Input is ClusterNode && it.State == ClusterNodeState.Up
+                    ? it
+                    : Apply(it, "resume", 0, new { Failback = $"{Failback}" })
+        );
 }
 
 partial class ClearClusterNodeCommand
@@ -274,10 +568,22 @@ partial class ClearClusterNodeCommand
     {
         foreach (var name in (OrThisNode(Name) ?? [$"{Input}"]).Select(Connection.HostName))
         {
-            var cluster = Input != null || ClusterName != null ? Target : ClusterCmdletException.OrDefault(() => ClusterObject.ClusterAt(Connection.Find(null)));
-            if (cluster?.Connection.IsLab == false) throw new ClusterCmdletException(ERROR_NOT_SUPPORTED, $"Evict '{name}', and delete its folder on its machine.");
+            var cluster =
+                Input != null || ClusterName != null
+                    ? Target
+                    : ClusterCmdletException.OrDefault(() =>
+                        ClusterObject.ClusterAt(Connection.Find(null))
+                    );
+            if (cluster?.Connection.IsLab == false)
+                throw new ClusterCmdletException(
+                    ERROR_NOT_SUPPORTED,
+                    $"Evict '{name}', and delete its folder on its machine."
+                );
             if (cluster?.All<ClusterNode>().Exists(it => it.Equals(name)) == true)
-                throw new ClusterCmdletException(ERROR_NOT_SUPPORTED, $"'{name}' is still a member. Evict it with Remove-ClusterNode.");
+                throw new ClusterCmdletException(
+                    ERROR_NOT_SUPPORTED,
+                    $"'{name}' is still a member. Evict it with Remove-ClusterNode."
+                );
             WriteVerbose($"'{name}' is not in a cluster, so there is nothing to clear.");
         }
         return null;
@@ -288,7 +594,11 @@ partial class AddClusterNodeCommand
 {
     protected override object Run()
     {
-        if (Api.Lab == null) throw new ClusterCmdletException(ERROR_NOT_SUPPORTED, "To add a machine, run `cluster node token` here, then `cluster node join` on that machine.");
+        if (Api.Lab == null)
+            throw new ClusterCmdletException(
+                ERROR_NOT_SUPPORTED,
+                "To add a machine, run `cluster node token` here, then `cluster node join` on that machine."
+            );
         foreach (var name in (Name ?? [ThisNode]).Select(Connection.HostName))
             Attempt(() =>
             {
@@ -296,7 +606,8 @@ partial class AddClusterNodeCommand
                 UpdateSystemDrive(Api, name);
                 return Target.Open<ClusterNode>(name);
             });
-        if (!NoStorage) AvailableDisks(Target).ForEach(disk => AddDisk(disk));
+        if (!NoStorage)
+            AvailableDisks(Target).ForEach(disk => AddDisk(disk));
         return null;
     }
 }
@@ -305,18 +616,46 @@ partial class SuspendClusterNodeCommand
 {
     protected override object Run()
     {
-        if (!Drain && !ForceDrain && TargetNode != null) throw Invalid("-TargetNode requires -Drain.");
-        if (!Drain && !ForceDrain && Wait) WriteVerbose("-Wait is not needed: without -Drain a node is paused at once.");
-        return Each<ClusterNode>(OrThisNode(Name), it =>
-        {
-            if (!Confirmed(it)) return null;
-            var hosted = Wait && (Drain || ForceDrain) ? it.All<ClusterGroup>().FindAll(group => RefersTo(group, it) == true) : [];
-            Apply(it, "pause", Wait ? null : 0, new { Drain = Drain || ForceDrain, ForceDrain = (bool)ForceDrain, Target = TargetNode?.Split('.')[0] });
-            // A drain is completed when the groups have left. Scripts go on as if they had arrived.
-            WaitUntil($"the roles have moved off '{it}'", null, () => !hosted.Exists(group => group.State == ClusterGroupState.Pending));
-            return Wait && (Drain || ForceDrain) && it.DrainStatus == ClusterNodeDrainStatus.Failed
-                ? throw new ClusterCmdletException(ERROR_HOST_NODE_NOT_AVAILABLE, $"'{it}' is paused, but not all roles could be moved off it. Run `cluster events` for details.") : it;
-        });
+        if (!Drain && !ForceDrain && TargetNode != null)
+            throw Invalid("-TargetNode requires -Drain.");
+        if (!Drain && !ForceDrain && Wait)
+            WriteVerbose("-Wait is not needed: without -Drain a node is paused at once.");
+        return Each<ClusterNode>(
+            OrThisNode(Name),
+            it =>
+            {
+                if (!Confirmed(it))
+                    return null;
+                var hosted =
+                    Wait && (Drain || ForceDrain)
+                        ? it.All<ClusterGroup>().FindAll(group => RefersTo(group, it) == true)
+                        : [];
+                Apply(
+                    it,
+                    "pause",
+                    Wait ? null : 0,
+                    new
+                    {
+                        Drain = Drain || ForceDrain,
+                        ForceDrain = (bool)ForceDrain,
+                        Target = TargetNode?.Split('.')[0],
+                    }
+                );
+                // A drain is completed when the groups have left. Scripts go on as if they had arrived.
+                WaitUntil(
+                    $"the roles have moved off '{it}'",
+                    null,
+                    () => !hosted.Exists(group => group.State == ClusterGroupState.Pending)
+                );
+                return
+                    Wait && (Drain || ForceDrain) && it.DrainStatus == ClusterNodeDrainStatus.Failed
+                    ? throw new ClusterCmdletException(
+                        ERROR_HOST_NODE_NOT_AVAILABLE,
+                        $"'{it}' is paused, but not all roles could be moved off it. Run `cluster events` for details."
+                    )
+                    : it;
+            }
+        );
     }
 }
 
@@ -324,38 +663,81 @@ partial class StopClusterNodeCommand
 {
     protected override object Run()
     {
-        try { _ = Target.View; }
-        catch (ClusterCmdletException error) when (error.ErrorCode == ERROR_SHARING_PAUSED && Api.IsLab)
+        try
         {
-            // Without quorum a node cannot be looked up, but its service can be stopped, as before forcing quorum.
-            foreach (var name in (OrThisNode(Name) ?? [$"{Input}"]).Select(Connection.HostName).Where(name => ShouldProcess(name)))
+            _ = Target.View;
+        }
+        catch (ClusterCmdletException error)
+            when (error.ErrorCode == ERROR_SHARING_PAUSED && Api.IsLab)
+        {
+            // Without quorum a node cannot be looked up, but its service can be stopped, as before
+            // forcing quorum.
+            foreach (
+                var name in (OrThisNode(Name) ?? [$"{Input}"])
+                    .Select(Connection.HostName)
+                    .Where(name => ShouldProcess(name))
+            )
                 Api.Send("POST", $"/lab/nodes/{Connection.Escape(name)}/stop");
             return null;
         }
-        return Each<ClusterNode>(OrThisNode(Name), it =>
-        {
-            if (!Confirmed(it)) return null;
-            it.Send("POST", "/stop" + WaitQuery(Wait));
-            WaitUntil($"'{it}' is down", Wait, () => it.State is ClusterNodeState.Down or ClusterNodeState.Unknown);
-            return it;
-        });
+        return Each<ClusterNode>(
+            OrThisNode(Name),
+            it =>
+            {
+                if (!Confirmed(it))
+                    return null;
+                it.Send("POST", "/stop" + WaitQuery(Wait));
+                WaitUntil(
+                    $"'{it}' is down",
+                    Wait,
+                    () => it.State is ClusterNodeState.Down or ClusterNodeState.Unknown
+                );
+                return it;
+            }
+        );
     }
 }
 
-/// Goes by names, because no node may be there to answer. All nodes are started before any is waited for.
+/// Goes by names, because no node may be there to answer. All nodes are started before any is
+/// waited for.
 partial class StartClusterNodeCommand
 {
     protected override object Run()
     {
-        var names = (Input is ClusterNode piped && Name == null ? [piped.Name] : OrThisNode(Name)).Select(Connection.HostName);
-        var cluster = Input != null || ClusterName != null ? Api : ClusterCmdletException.OrDefault(() => Connection.Find(null));
-        (bool IsGiven, string Name)[] options = [(ForceQuorum, "--force-quorum"), (PreventQuorum, "--prevent-quorum"), (ClearQuarantine, "--clear-quarantine")];
+        var names = (
+            Input is ClusterNode piped && Name == null ? [piped.Name] : OrThisNode(Name)
+        ).Select(Connection.HostName);
+        var cluster =
+            Input != null || ClusterName != null
+                ? Api
+                : ClusterCmdletException.OrDefault(() => Connection.Find(null));
+        (bool IsGiven, string Name)[] options =
+        [
+            (ForceQuorum, "--force-quorum"),
+            (PreventQuorum, "--prevent-quorum"),
+            (ClearQuarantine, "--clear-quarantine"),
+        ];
         foreach (var name in names)
             Attempt(() =>
             {
-                if (cluster?.Lab?["EvictedNodes"]?.AsArray().Any(it => name.Equals((string)it, StringComparison.OrdinalIgnoreCase)) == true)
-                    throw new ClusterCmdletException(ERROR_INVALID_STATE, $"{name} was evicted. Run Add-ClusterNode {name} to add it again.");
-                ClusterProgram.Run(["node", "start", .. LabOption(cluster), .. options.Where(it => it.IsGiven).Select(it => it.Name), "--", name]);
+                if (
+                    cluster
+                        ?.Lab?["EvictedNodes"]?.AsArray()
+                        .Any(it => name.Equals((string)it, StringComparison.OrdinalIgnoreCase))
+                    == true
+                )
+                    throw new ClusterCmdletException(
+                        ERROR_INVALID_STATE,
+                        $"{name} was evicted. Run Add-ClusterNode {name} to add it again."
+                    );
+                ClusterProgram.Run([
+                    "node",
+                    "start",
+                    .. LabOption(cluster),
+                    .. options.Where(it => it.IsGiven).Select(it => it.Name),
+                    "--",
+                    name,
+                ]);
                 started.Add((cluster?.Url, name));
                 return null;
             });
@@ -364,13 +746,16 @@ partial class StartClusterNodeCommand
 
     readonly List<(string Url, string Name)> started = [];
 
-    protected override void EndProcessing() => started.ForEach(node => Attempt(() =>
-    {
-        ClusterNode Open() => Connect(node.Url).Open<ClusterNode>(node.Name);
-        Interlocked.Increment(ref Connection.Changes);
-        WaitUntil($"'{node.Name}' is up", Wait, () => IsUp(Open()));
-        return ClusterCmdletException.OrDefault(Open);
-    }));
+    protected override void EndProcessing() =>
+        started.ForEach(node =>
+            Attempt(() =>
+            {
+                ClusterNode Open() => Connect(node.Url).Open<ClusterNode>(node.Name);
+                Interlocked.Increment(ref Connection.Changes);
+                WaitUntil($"'{node.Name}' is up", Wait, () => IsUp(Open()));
+                return ClusterCmdletException.OrDefault(Open);
+            })
+        );
 }
 
 // Groups
@@ -378,40 +763,146 @@ partial class StartClusterNodeCommand
 /// Lists leave out the groups of shared volumes, so that scripts do not take them for roles.
 partial class GetClusterGroupCommand
 {
-    protected override object Run() => Find<ClusterGroup>(Name).FindAll(it => Input is ClusterResource or ClusterGroup || Name?.Any(it.Equals) == true
-        || (GroupType)(uint)it.LastView["GroupType"] != GroupType.ClusterSharedVolume);
+    protected override object Run() =>
+        Find<ClusterGroup>(Name)
+            .FindAll(it =>
+                Input is ClusterResource or ClusterGroup
+                || Name?.Any(it.Equals) == true
+                || (GroupType)(uint)it.LastView["GroupType"] != GroupType.ClusterSharedVolume
+            );
 }
 
-partial class AddClusterGroupCommand { protected override object Run() => Name.Select(name => AddGroup(name, GroupType)); }
-partial class StartClusterGroupCommand { protected override object Run() => Each<ClusterGroup>(Name, it => Apply(it, "online", Wait, new { IgnoreLocked = (bool)IgnoreLocked })); }
-partial class StopClusterGroupCommand { protected override object Run() => Each<ClusterGroup>(Name, it => Apply(it, "offline", Wait, new { IgnoreLocked = (bool)IgnoreLocked })); }
-partial class MoveClusterGroupCommand { protected override object Run() => Each<ClusterGroup>(Name, it => Apply(it, "move", Wait, new { Node = Node?.Split('.')[0], IgnoreLocked = (bool)IgnoreLocked })); }
-partial class RemoveClusterGroupCommand { protected override object Run() => Each<ClusterGroup>(Name, it => Confirmed(it, Force) ? it.Send("DELETE", WaitQuery(null) + (RemoveResources ? "&force=true" : "")) : null); }
+partial class AddClusterGroupCommand
+{
+    protected override object Run() => Name.Select(name => AddGroup(name, GroupType));
+}
 
-partial class AddClusterServerRoleCommand { protected override object Run() => AddRole(Name, GroupType.Unknown, StaticAddress, Storage, null, Wait, null); }
+partial class StartClusterGroupCommand
+{
+    protected override object Run() =>
+        Each<ClusterGroup>(
+            Name,
+            it => Apply(it, "online", Wait, new { IgnoreLocked = (bool)IgnoreLocked })
+        );
+}
+
+partial class StopClusterGroupCommand
+{
+    protected override object Run() =>
+        Each<ClusterGroup>(
+            Name,
+            it => Apply(it, "offline", Wait, new { IgnoreLocked = (bool)IgnoreLocked })
+        );
+}
+
+partial class MoveClusterGroupCommand
+{
+    protected override object Run() =>
+        Each<ClusterGroup>(
+            Name,
+            it =>
+                Apply(
+                    it,
+                    "move",
+                    Wait,
+                    new { Node = Node?.Split('.')[0], IgnoreLocked = (bool)IgnoreLocked }
+                )
+        );
+}
+
+partial class RemoveClusterGroupCommand
+{
+    protected override object Run() =>
+        Each<ClusterGroup>(
+            Name,
+            it =>
+                Confirmed(it, Force)
+                    ? it.Send("DELETE", WaitQuery(null) + (RemoveResources ? "&force=true" : ""))
+                    : null
+        );
+}
+
+partial class AddClusterServerRoleCommand
+{
+    protected override object Run() =>
+        AddRole(Name, GroupType.Unknown, StaticAddress, Storage, null, Wait, null);
+}
 
 partial class AddClusterGenericApplicationRoleCommand
 {
-    protected override object Run() => AddRole(Name, GroupType.GenericApplication, StaticAddress, Storage, CheckpointKey, Wait, group => AddResource(group,
-        MainName(group, $"{Path.GetFileNameWithoutExtension(CommandLine.Split(' ')[0])} Application"), "Generic Application", new { CommandLine = $"{CommandLine} {Parameters}".Trim() }));
+    protected override object Run() =>
+        AddRole(
+            Name,
+            GroupType.GenericApplication,
+            StaticAddress,
+            Storage,
+            CheckpointKey,
+            Wait,
+            group =>
+                AddResource(
+                    group,
+                    MainName(
+                        group,
+                        $"{Path.GetFileNameWithoutExtension(CommandLine.Split(' ')[0])} Application"
+                    ),
+                    "Generic Application",
+                    new { CommandLine = $"{CommandLine} {Parameters}".Trim() }
+                )
+        );
 }
 
 partial class AddClusterGenericScriptRoleCommand
 {
-    protected override object Run() => AddRole(Name, GroupType.GenericScript, StaticAddress, Storage, null, Wait, group => AddResource(group,
-        MainName(group, $"{Path.GetFileNameWithoutExtension(ScriptFilePath)} Script"), "Generic Script", new { ScriptFilepath = ScriptFilePath }));
+    protected override object Run() =>
+        AddRole(
+            Name,
+            GroupType.GenericScript,
+            StaticAddress,
+            Storage,
+            null,
+            Wait,
+            group =>
+                AddResource(
+                    group,
+                    MainName(group, $"{Path.GetFileNameWithoutExtension(ScriptFilePath)} Script"),
+                    "Generic Script",
+                    new { ScriptFilepath = ScriptFilePath }
+                )
+        );
 }
 
 partial class AddClusterGenericServiceRoleCommand
 {
-    protected override object Run() => AddRole(Name, GroupType.GenericService, StaticAddress, Storage, CheckpointKey, Wait,
-        group => AddResource(group, MainName(group, ServiceName), "Generic Service", new { ServiceName }));
+    protected override object Run() =>
+        AddRole(
+            Name,
+            GroupType.GenericService,
+            StaticAddress,
+            Storage,
+            CheckpointKey,
+            Wait,
+            group =>
+                AddResource(
+                    group,
+                    MainName(group, ServiceName),
+                    "Generic Service",
+                    new { ServiceName }
+                )
+        );
 }
 
 partial class AddClusterFileServerRoleCommand
 {
-    protected override object Run() => AddRole(Name, GroupType.FileServer, StaticAddress,
-        Storage, null, Wait, group => AddResource(group, $"File Server ({group})", "File Server"));
+    protected override object Run() =>
+        AddRole(
+            Name,
+            GroupType.FileServer,
+            StaticAddress,
+            Storage,
+            null,
+            Wait,
+            group => AddResource(group, $"File Server ({group})", "File Server")
+        );
 }
 
 // Resources
@@ -419,105 +910,262 @@ partial class AddClusterFileServerRoleCommand
 /// Lists leave out shared volumes, as on Windows.
 partial class GetClusterResourceCommand
 {
-    protected override object Run() => Find<ClusterResource>(Name).FindAll(it => Input is ClusterResource or ClusterGroup || Name?.Any(it.Equals) == true
-        || it.LastView["SharedVolume"] == null);
+    protected override object Run() =>
+        Find<ClusterResource>(Name)
+            .FindAll(it =>
+                Input is ClusterResource or ClusterGroup
+                || Name?.Any(it.Equals) == true
+                || it.LastView["SharedVolume"] == null
+            );
 }
 
-partial class AddClusterResourceCommand { protected override object Run() => Each<ClusterGroup>(Group, group => AddResource(group, Name, ResourceType, separateMonitor: SeparateMonitor)); }
-partial class StartClusterResourceCommand { protected override object Run() => Each<ClusterResource>(Name, it => Apply(it, "online", Wait, new { IgnoreLocked = (bool)IgnoreLocked })); }
-partial class StopClusterResourceCommand { protected override object Run() => Each<ClusterResource>(Name, it => Apply(it, "offline", Wait, new { IgnoreLocked = (bool)IgnoreLocked })); }
-partial class TestClusterResourceFailureCommand { protected override object Run() => Each<ClusterResource>(Name, it => Apply(it, "fail", 0)); }
+partial class AddClusterResourceCommand
+{
+    protected override object Run() =>
+        Each<ClusterGroup>(
+            Group,
+            group => AddResource(group, Name, ResourceType, separateMonitor: SeparateMonitor)
+        );
+}
+
+partial class StartClusterResourceCommand
+{
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Name,
+            it => Apply(it, "online", Wait, new { IgnoreLocked = (bool)IgnoreLocked })
+        );
+}
+
+partial class StopClusterResourceCommand
+{
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Name,
+            it => Apply(it, "offline", Wait, new { IgnoreLocked = (bool)IgnoreLocked })
+        );
+}
+
+partial class TestClusterResourceFailureCommand
+{
+    protected override object Run() => Each<ClusterResource>(Name, it => Apply(it, "fail", 0));
+}
 
 partial class MoveClusterResourceCommand
 {
-    protected override object Run() => Each<ClusterResource>(Name, it =>
-    {
-        var group = it.Open<ClusterGroup>(Group ?? throw Invalid("Name the group with -Group."));
-        if (it.State == ClusterResourceState.Online)
-        {
-            BringStorageTo(group, it);
-            if (group.GroupType == GroupType.AvailableStorage) Apply(group, "move", null, new { Node = it.OwnerNode.Name });
-        }
-        return Apply(it, "group", 0, new { Group = group.Id });
-    });
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Name,
+            it =>
+            {
+                var group = it.Open<ClusterGroup>(
+                    Group ?? throw Invalid("Name the group with -Group.")
+                );
+                if (it.State == ClusterResourceState.Online)
+                {
+                    BringStorageTo(group, it);
+                    if (group.GroupType == GroupType.AvailableStorage)
+                        Apply(group, "move", null, new { Node = it.OwnerNode.Name });
+                }
+                return Apply(it, "group", 0, new { Group = group.Id });
+            }
+        );
 }
 
 partial class UpdateClusterNetworkNameResourceCommand
 {
-    protected override object Run() => Each<ClusterResource>(Name, it => it.ResourceType.Name.EndsWith("Network Name") && it.State == ClusterResourceState.Online
-        ? it : throw new ClusterCmdletException(ERROR_INVALID_STATE, $"'{it}' is not a network name that is online."));
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Name,
+            it =>
+                it.ResourceType.Name.EndsWith("Network Name")
+                && it.State == ClusterResourceState.Online
+                    ? it
+                    : throw new ClusterCmdletException(
+                        ERROR_INVALID_STATE,
+                        $"'{it}' is not a network name that is online."
+                    )
+        );
 }
 
-/// Scripts rely on it to take the resource offline and remove the dependencies on it; the API refuses a resource with either.
+/// Scripts rely on it to take the resource offline and remove the dependencies on it; the API
+/// refuses a resource with either.
 partial class RemoveClusterResourceCommand
 {
-    protected override object Run() => Each<ClusterResource>(Name, it =>
-    {
-        if (!Confirmed(it, Force)) return null;
-        // This is refused, and must not be taken apart first.
-        if (it.IsCoreResource) return it.Send("DELETE");
-        Apply(it, "offline", null, new { Temporary = true });
-        foreach (var dependent in it.All<ClusterResource>().Where(other => other.LastView["DependsOn"].AsArray().Any(name => it.Equals((string)name))))
-            dependent.Send("DELETE", "/dependencies/" + it.Id);
-        return it.Send("DELETE");
-    });
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Name,
+            it =>
+            {
+                if (!Confirmed(it, Force))
+                    return null;
+                // This is refused, and must not be taken apart first.
+                if (it.IsCoreResource)
+                    return it.Send("DELETE");
+                Apply(it, "offline", null, new { Temporary = true });
+                foreach (
+                    var dependent in it.All<ClusterResource>()
+                        .Where(other =>
+                            other
+                                .LastView["DependsOn"]
+                                .AsArray()
+                                .Any(name => it.Equals((string)name))
+                        )
+                )
+                    dependent.Send("DELETE", "/dependencies/" + it.Id);
+                return it.Send("DELETE");
+            }
+        );
 }
 
 partial class GetClusterResourceDependencyCommand
 {
-    protected override object Run() => Each<ClusterResource>(Resource, it => new ClusterResourceDependency(it, !Guid ? (string)it.View["DependencyExpression"]
-        : it.View["DependsOn"].AsArray().Aggregate((string)it.View["DependencyExpression"], (text, name) => text.Replace($"[{name}]", $"[{it.Open<ClusterResource>(name).Id}]"))));
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Resource,
+            it => new ClusterResourceDependency(
+                it,
+                !Guid
+                    ? (string)it.View["DependencyExpression"]
+                    : it.View["DependsOn"]
+                        .AsArray()
+                        .Aggregate(
+                            (string)it.View["DependencyExpression"],
+                            (text, name) =>
+                                text.Replace($"[{name}]", $"[{it.Open<ClusterResource>(name).Id}]")
+                        )
+            )
+        );
 }
 
-partial class SetClusterResourceDependencyCommand { protected override object Run() => Each<ClusterResource>(Resource, it => Then(it.Send("PUT", "/dependencies", new { Expression = Dependency ?? "" }), it)); }
-partial class AddClusterResourceDependencyCommand { protected override object Run() => Each<ClusterResource>(Resource, it => Then(it.Send("POST", "/dependencies/" + Connection.Escape(Provider)), it)); }
-partial class RemoveClusterResourceDependencyCommand { protected override object Run() => Each<ClusterResource>(Resource, it => Confirmed(it) ? Then(it.Send("DELETE", "/dependencies/" + Connection.Escape(Provider)), it) : null); }
+partial class SetClusterResourceDependencyCommand
+{
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Resource,
+            it => Then(it.Send("PUT", "/dependencies", new { Expression = Dependency ?? "" }), it)
+        );
+}
+
+partial class AddClusterResourceDependencyCommand
+{
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Resource,
+            it => Then(it.Send("POST", "/dependencies/" + Connection.Escape(Provider)), it)
+        );
+}
+
+partial class RemoveClusterResourceDependencyCommand
+{
+    protected override object Run() =>
+        Each<ClusterResource>(
+            Resource,
+            it =>
+                Confirmed(it)
+                    ? Then(it.Send("DELETE", "/dependencies/" + Connection.Escape(Provider)), it)
+                    : null
+        );
+}
 
 partial class GetClusterCheckpointCommand
 {
-    protected override object Run() => Find<ClusterResource>(ResourceName).SelectMany(it => Api.Get(it.Path + "/checkpoints").AsArray()
-        .Where(key => Matches(CheckpointName ?? "*", (string)key)).Select(key => new ClusterRegistryCheckpoint(it, (string)key)));
+    protected override object Run() =>
+        Find<ClusterResource>(ResourceName)
+            .SelectMany(it =>
+                Api.Get(it.Path + "/checkpoints")
+                    .AsArray()
+                    .Where(key => Matches(CheckpointName ?? "*", (string)key))
+                    .Select(key => new ClusterRegistryCheckpoint(it, (string)key))
+            );
 }
 
 partial class AddClusterCheckpointCommand
 {
-    protected override object Run() => Each<ClusterResource>(ResourceName, it => Then(
-        it.Send("POST", "/checkpoints", new { Key = RegistryCheckpoint ?? throw Invalid("Name the key with -RegistryCheckpoint.") }), new ClusterRegistryCheckpoint(it, RegistryCheckpoint)));
+    protected override object Run() =>
+        Each<ClusterResource>(
+            ResourceName,
+            it =>
+                Then(
+                    it.Send(
+                        "POST",
+                        "/checkpoints",
+                        new
+                        {
+                            Key = RegistryCheckpoint
+                                ?? throw Invalid("Name the key with -RegistryCheckpoint."),
+                        }
+                    ),
+                    new ClusterRegistryCheckpoint(it, RegistryCheckpoint)
+                )
+        );
 }
 
 partial class RemoveClusterCheckpointCommand
 {
-    protected override object Run() => Input is ClusterRegistryCheckpoint piped && (ResourceName ?? CheckpointName) == null ? Remove(piped.Resource, piped.Name)
-        : Each<ClusterResource>(ResourceName, it => Remove(it, CheckpointName ?? throw Invalid("Name the key with -CheckpointName.")));
+    protected override object Run() =>
+        Input is ClusterRegistryCheckpoint piped && (ResourceName ?? CheckpointName) == null
+            ? Remove(piped.Resource, piped.Name)
+            : Each<ClusterResource>(
+                ResourceName,
+                it =>
+                    Remove(
+                        it,
+                        CheckpointName ?? throw Invalid("Name the key with -CheckpointName.")
+                    )
+            );
 
-    JsonNode Remove(ClusterResource it, string key) => Confirmed(it, Force) ? it.Send("DELETE", "/checkpoints", new { Key = key }) : null;
+    JsonNode Remove(ClusterResource it, string key) =>
+        Confirmed(it, Force) ? it.Send("DELETE", "/checkpoints", new { Key = key }) : null;
 }
 
 // Owners and parameters
 
 partial class GetClusterOwnerNodeCommand
 {
-    protected override object Run() => new[] { Resource, Group, ResourceType }.Count(name => name != null) > 1 ? throw Invalid("Specify one of -Resource, -Group or -ResourceType.")
-        : Group != null || Input is ClusterGroup && Resource == null ? Each<ClusterGroup>(Group, it => Owners(it, "PreferredOwners"))
-        : ResourceType != null || Input is ClusterResourceType && Resource == null ? Each<ClusterResourceType>(ResourceType, it => new ClusterOwnerNodeList(it, it.All<ClusterNode>()))
+    protected override object Run() =>
+        new[] { Resource, Group, ResourceType }.Count(name => name != null) > 1
+            ? throw Invalid("Specify one of -Resource, -Group or -ResourceType.")
+        : Group != null || Input is ClusterGroup && Resource == null
+            ? Each<ClusterGroup>(Group, it => Owners(it, "PreferredOwners"))
+        : ResourceType != null || Input is ClusterResourceType && Resource == null
+            ? Each<ClusterResourceType>(
+                ResourceType,
+                it => new ClusterOwnerNodeList(it, it.All<ClusterNode>())
+            )
         : Each<ClusterResource>(Resource, it => Owners(it, "PossibleOwners"));
 
-    static ClusterOwnerNodeList Owners(ClusterObject it, string member) => new(it, [.. it.View[member].AsArray().Select(it.Open<ClusterNode>)]);
+    static ClusterOwnerNodeList Owners(ClusterObject it, string member) =>
+        new(it, [.. it.View[member].AsArray().Select(it.Open<ClusterNode>)]);
 }
 
 partial class SetClusterOwnerNodeCommand
 {
     protected override object Run()
     {
-        if (Resource != null && Group != null) throw Invalid("Specify either -Resource or -Group.");
-        var owners = Owners.Where(name => name != "").Select(name => Target.Open<ClusterNode>(Connection.HostName(name)).Name).ToList();
-        return Group != null || Input is ClusterGroup && Resource == null ? Each<ClusterGroup>(Group, it => it.Send("PUT", "/owners", owners)) : Each<ClusterResource>(Resource, it =>
-        {
-            var present = it.View["PossibleOwners"].AsArray().Select(name => (string)name).ToList();
-            foreach (var name in owners.Except(present)) it.Send("PUT", "/owners/" + Connection.Escape(name));
-            foreach (var name in present.Except(owners)) it.Send("DELETE", "/owners/" + Connection.Escape(name));
-            return null;
-        });
+        if (Resource != null && Group != null)
+            throw Invalid("Specify either -Resource or -Group.");
+        var owners = Owners
+            .Where(name => name != "")
+            .Select(name => Target.Open<ClusterNode>(Connection.HostName(name)).Name)
+            .ToList();
+        return Group != null || Input is ClusterGroup && Resource == null
+            ? Each<ClusterGroup>(Group, it => it.Send("PUT", "/owners", owners))
+            : Each<ClusterResource>(
+                Resource,
+                it =>
+                {
+                    var present = it.View["PossibleOwners"]
+                        .AsArray()
+                        .Select(name => (string)name)
+                        .ToList();
+                    foreach (var name in owners.Except(present))
+                        it.Send("PUT", "/owners/" + Connection.Escape(name));
+                    foreach (var name in present.Except(owners))
+                        it.Send("DELETE", "/owners/" + Connection.Escape(name));
+                    return null;
+                }
+            );
     }
 }
 
@@ -529,63 +1177,146 @@ partial class GetClusterParameterCommand
         var of = Input as ClusterObject ?? cluster;
         var all = of.GetPrivateProperties();
         // Scripts written for Windows parse the signature as hexadecimal text.
-        if (all.Find(it => it.Name == "DiskSignature") is { Value: uint number } signature) signature.Value = $"0x{number:X}";
+        if (all.Find(it => it.Name == "DiskSignature") is { Value: uint number } signature)
+            signature.Value = $"0x{number:X}";
         foreach (var name in Name ?? [])
-            Attempt(() => all.FindAll(it => Matches(name, it.Name)) is var found && (found.Count > 0 || name.Contains('*')) ? found : throw NotFound($"'{of}' has no parameter '{name}'."));
+            Attempt(() =>
+                all.FindAll(it => Matches(name, it.Name)) is var found
+                && (found.Count > 0 || name.Contains('*'))
+                    ? found
+                    : throw NotFound($"'{of}' has no parameter '{name}'.")
+            );
         return Name == null ? all : null;
     }
 }
 
-/// The parameters of one object are set together at the end, because its library checks them together.
+/// The parameters of one object are set together at the end, because its library checks them
+/// together.
 partial class SetClusterParameterCommand
 {
     readonly List<ClusterParameter> changes = [];
 
     protected override object Run()
     {
-        if (Delete && (Create || Value != null || Multiple?.Values.Cast<object>().Any(it => it != null) == true)) throw Invalid("-Delete cannot be combined with -Create or a value.");
-        if (Name != null && !Delete && !MyInvocation.BoundParameters.ContainsKey("Value")) throw Invalid("Give -Value or -Delete.");
-        var (cluster, values) = (Target, Multiple ?? (Name == null ? [] : new Hashtable { [Name] = Value }));
-        if ((Input is ClusterParameter) == (values.Count > 0)) throw Invalid("Specify -Name or -Multiple, or pipe parameters in.");
-        if (Input is ClusterParameter piped) changes.Add(piped);
-        changes.AddRange(values.Cast<DictionaryEntry>().Select(it => new ClusterParameter(Input as ClusterObject ?? cluster, $"{it.Key}", it.Value)));
+        if (
+            Delete
+            && (
+                Create
+                || Value != null
+                || Multiple?.Values.Cast<object>().Any(it => it != null) == true
+            )
+        )
+            throw Invalid("-Delete cannot be combined with -Create or a value.");
+        if (Name != null && !Delete && !MyInvocation.BoundParameters.ContainsKey("Value"))
+            throw Invalid("Give -Value or -Delete.");
+        var (cluster, values) = (
+            Target,
+            Multiple ?? (Name == null ? [] : new Hashtable { [Name] = Value })
+        );
+        if ((Input is ClusterParameter) == (values.Count > 0))
+            throw Invalid("Specify -Name or -Multiple, or pipe parameters in.");
+        if (Input is ClusterParameter piped)
+            changes.Add(piped);
+        changes.AddRange(
+            values
+                .Cast<DictionaryEntry>()
+                .Select(it => new ClusterParameter(
+                    Input as ClusterObject ?? cluster,
+                    $"{it.Key}",
+                    it.Value
+                ))
+        );
         return null;
     }
 
-    protected override void EndProcessing() => changes.GroupBy(it => it.ClusterObject).ToList().ForEach(of => Attempt(() =>
-    {
-        var known = of.Key.GetPrivateProperties().Select(it => it.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var body = new Dictionary<string, object>();
-        foreach (var it in of)
-        {
-            body[it.Name] = Delete ? null : ClusterParameter.ToJson(it.Value);
-            if (known.Contains(it.Name)) continue;
-            if (!Create) throw NotFound($"'{of.Key}' has no parameter '{it.Name}'.{(Delete ? "" : " -Create adds it.")}");
-            if (body[it.Name] == null) throw Invalid($"'{it.Name}' cannot be created without a value.");
-            if (body[it.Name] is byte[]) throw Invalid($"To create a binary parameter, run `cluster resource params NAME {it.Name}:BINARY=...`.");
-        }
-        if (of.Key.Send("PATCH", "/parameters", body)["Note"] is { } note) WriteWarning((string)note);
-        return null;
-    }));
+    protected override void EndProcessing() =>
+        changes
+            .GroupBy(it => it.ClusterObject)
+            .ToList()
+            .ForEach(of =>
+                Attempt(() =>
+                {
+                    var known = of
+                        .Key.GetPrivateProperties()
+                        .Select(it => it.Name)
+                        .ToHashSet(StringComparer.OrdinalIgnoreCase);
+                    var body = new Dictionary<string, object>();
+                    foreach (var it in of)
+                    {
+                        body[it.Name] = Delete ? null : ClusterParameter.ToJson(it.Value);
+                        if (known.Contains(it.Name))
+                            continue;
+                        if (!Create)
+                            throw NotFound(
+                                $"'{of.Key}' has no parameter '{it.Name}'.{(Delete ? "" : " -Create adds it.")}"
+                            );
+                        if (body[it.Name] == null)
+                            throw Invalid($"'{it.Name}' cannot be created without a value.");
+                        if (body[it.Name] is byte[])
+                            throw Invalid(
+                                $"To create a binary parameter, run `cluster resource params NAME {it.Name}:BINARY=...`."
+                            );
+                    }
+                    if (of.Key.Send("PATCH", "/parameters", body)["Note"] is { } note)
+                        WriteWarning((string)note);
+                    return null;
+                })
+            );
 }
 
 // Types, networks and storage
 
-partial class GetClusterResourceTypeCommand { protected override object Run() => Find<ClusterResourceType>(Name); }
-partial class RemoveClusterResourceTypeCommand { protected override object Run() => Each<ClusterResourceType>(Name, it => Confirmed(it) ? it.Send("DELETE") : null); }
+partial class GetClusterResourceTypeCommand
+{
+    protected override object Run() => Find<ClusterResourceType>(Name);
+}
+
+partial class RemoveClusterResourceTypeCommand
+{
+    protected override object Run() =>
+        Each<ClusterResourceType>(Name, it => Confirmed(it) ? it.Send("DELETE") : null);
+}
 
 partial class AddClusterResourceTypeCommand
 {
     protected override object Run()
     {
         // Any other name is looked up by the nodes.
-        var library = Dll.StartsWith("./") || Dll.StartsWith("../") || Dll.StartsWith('~') ? GetUnresolvedProviderPathFromPSPath(Dll) : Dll;
-        Api.Send("POST", "/resource-types/" + Connection.Escape(Name), new { DllName = library, DisplayName });
+        var library =
+            Dll.StartsWith("./") || Dll.StartsWith("../") || Dll.StartsWith('~')
+                ? GetUnresolvedProviderPathFromPSPath(Dll)
+                : Dll;
+        Api.Send(
+            "POST",
+            "/resource-types/" + Connection.Escape(Name),
+            new { DllName = library, DisplayName }
+        );
         return Target.Open<ClusterResourceType>(Name);
     }
 }
 
-partial class GetClusterNetworkCommand { protected override object Run() => Find<ClusterNetwork>(Name); }
-partial class GetClusterNetworkInterfaceCommand { protected override object Run() => Find<ClusterNetworkInterface>(Name).Where(it => MatchesAny(Node, it.LastView["Node"]) && MatchesAny(Network, it.LastView["Network"])); }
-partial class GetClusterAvailableDiskCommand { protected override object Run() => AvailableDisks(Target).Where(it => Disk == null || $"{Disk.Properties["Number"]?.Value}" == $"{it.Number}"); }
-partial class AddClusterDiskCommand { protected override object Run() => AddDisk((ClusterDiskInfo)Then(Target.LastView, Input)); }
+partial class GetClusterNetworkCommand
+{
+    protected override object Run() => Find<ClusterNetwork>(Name);
+}
+
+partial class GetClusterNetworkInterfaceCommand
+{
+    protected override object Run() =>
+        Find<ClusterNetworkInterface>(Name)
+            .Where(it =>
+                MatchesAny(Node, it.LastView["Node"]) && MatchesAny(Network, it.LastView["Network"])
+            );
+}
+
+partial class GetClusterAvailableDiskCommand
+{
+    protected override object Run() =>
+        AvailableDisks(Target)
+            .Where(it => Disk == null || $"{Disk.Properties["Number"]?.Value}" == $"{it.Number}");
+}
+
+partial class AddClusterDiskCommand
+{
+    protected override object Run() => AddDisk((ClusterDiskInfo)Then(Target.LastView, Input));
+}

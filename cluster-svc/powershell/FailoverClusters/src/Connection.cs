@@ -1,12 +1,23 @@
-// How the module reaches a cluster. The program `cluster` finds its address and token; the requests are those of docs/reference/rest-api.md.
+// How the module reaches a cluster. The program `cluster` finds its address and token; the requests
+// are those of docs/reference/rest-api.md.
 
 /// The codes that the module itself gives or looks at.
 static class Win32Error
 {
-    public const int ERROR_ACCESS_DENIED = 5, ERROR_NOT_SUPPORTED = 50, ERROR_INVALID_PARAMETER = 87, ERROR_ALREADY_EXISTS = 183,
-        ERROR_NOT_FOUND = 1168, ERROR_TIMEOUT = 1460, RPC_S_SERVER_UNAVAILABLE = 1722, ERROR_HOST_NODE_NOT_AVAILABLE = 5005,
-        ERROR_RESMON_ONLINE_FAILED = 5018, ERROR_INVALID_STATE = 5023, ERROR_SHARING_PAUSED = 70, EPT_S_NOT_REGISTERED = 1753,
-        ERROR_CLUSTER_NODE_DOWN = 5050, ERROR_CLUSTER_NO_QUORUM = 5925;
+    public const int ERROR_ACCESS_DENIED = 5,
+        ERROR_NOT_SUPPORTED = 50,
+        ERROR_INVALID_PARAMETER = 87,
+        ERROR_ALREADY_EXISTS = 183,
+        ERROR_NOT_FOUND = 1168,
+        ERROR_TIMEOUT = 1460,
+        RPC_S_SERVER_UNAVAILABLE = 1722,
+        ERROR_HOST_NODE_NOT_AVAILABLE = 5005,
+        ERROR_RESMON_ONLINE_FAILED = 5018,
+        ERROR_INVALID_STATE = 5023,
+        ERROR_SHARING_PAUSED = 70,
+        EPT_S_NOT_REGISTERED = 1753,
+        ERROR_CLUSTER_NODE_DOWN = 5050,
+        ERROR_CLUSTER_NO_QUORUM = 5925;
 }
 
 /// A refusal, with its Win32 code. As on Windows, the inner exception has the code too.
@@ -19,7 +30,14 @@ public sealed class ClusterCmdletException(int code, string message, bool isNotF
     /// The result, or the default if it is refused.
     internal static T OrDefault<T>(Func<T> request)
     {
-        try { return request(); } catch (ClusterCmdletException) { return default; }
+        try
+        {
+            return request();
+        }
+        catch (ClusterCmdletException)
+        {
+            return default;
+        }
     }
 }
 
@@ -28,29 +46,63 @@ public static class ClusterProgram
 {
     public static string FileName { get; set; }
 
-    /// Runs it with --json. Unless it succeeds, throws its message, with `failureCode` if that names no code.
-    internal static JsonNode Run(IEnumerable<string> arguments, int failureCode = ERROR_INVALID_STATE)
+    /// Runs it with --json. Unless it succeeds, throws its message, with `failureCode` if that
+    /// names no code.
+    internal static JsonNode Run(
+        IEnumerable<string> arguments,
+        int failureCode = ERROR_INVALID_STATE
+    )
     {
         var (exitCode, output, errors) = Output(arguments);
-        if (exitCode != 0 && Connection.ParseRefusal(errors.Split('\n')[^1]) is { } refusal) throw refusal;
-        return exitCode == 0 ? JsonNode.Parse(output.Length == 0 ? "null" : output)
-            : throw new ClusterCmdletException(exitCode switch { 1 => failureCode, 2 => ERROR_INVALID_PARAMETER, 124 => ERROR_TIMEOUT, _ => exitCode }, errors);
+        if (exitCode != 0 && Connection.ParseRefusal(errors.Split('\n')[^1]) is { } refusal)
+            throw refusal;
+        return exitCode == 0
+            ? JsonNode.Parse(output.Length == 0 ? "null" : output)
+            : throw new ClusterCmdletException(
+                exitCode switch
+                {
+                    1 => failureCode,
+                    2 => ERROR_INVALID_PARAMETER,
+                    124 => ERROR_TIMEOUT,
+                    _ => exitCode,
+                },
+                errors
+            );
     }
 
-    internal static (int ExitCode, string Output, string Errors) Output(IEnumerable<string> arguments)
+    internal static (int ExitCode, string Output, string Errors) Output(
+        IEnumerable<string> arguments
+    )
     {
-        var start = new ProcessStartInfo(FileName, arguments.Prepend("--json")) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(FileName, arguments.Prepend("--json"))
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         Process process;
-        try { process = Process.Start(start); }
+        try
+        {
+            process = Process.Start(start);
+        }
         catch (System.ComponentModel.Win32Exception)
         {
-            throw new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, "The `cluster` program was not found. Install Wolfden, or add its folder to the PATH.");
+            throw new ClusterCmdletException(
+                RPC_S_SERVER_UNAVAILABLE,
+                "The `cluster` program was not found. Install Wolfden, or add its folder to the PATH."
+            );
         }
         using (process)
         {
-            var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+            var (output, errors) = (
+                process.StandardOutput.ReadToEndAsync(),
+                process.StandardError.ReadToEndAsync()
+            );
             process.WaitForExitAsync(Connection.Cancellation).GetAwaiter().GetResult();
-            return (process.ExitCode, output.Result, Regex.Replace(errors.Result, "(?m)^cluster: ", "").Trim());
+            return (
+                process.ExitCode,
+                output.Result,
+                Regex.Replace(errors.Result, "(?m)^cluster: ", "").Trim()
+            );
         }
     }
 }
@@ -63,41 +115,58 @@ public static class NativeLibraries
     /// `programFolder` is that of `cluster`, which has the libraries beside it.
     public static void Provide(string programFolder)
     {
-        if (Interlocked.Exchange(ref folder, programFolder) != null) return;
+        if (Interlocked.Exchange(ref folder, programFolder) != null)
+            return;
         AppDomain.CurrentDomain.AssemblyLoad += (_, loaded) =>
         {
-            if (loaded.LoadedAssembly is { IsDynamic: false, Location: "" } compiled) NativeLibrary.SetDllImportResolver(compiled, Resolve);
+            if (loaded.LoadedAssembly is { IsDynamic: false, Location: "" } compiled)
+                NativeLibrary.SetDllImportResolver(compiled, Resolve);
         };
     }
 
     static IntPtr Resolve(string library, Assembly assembly, DllImportSearchPath? searchPath)
     {
         var name = Path.GetFileNameWithoutExtension(library).ToLowerInvariant();
-        if (name is not ("clusapi" or "resutils")) return IntPtr.Zero;
-        return NativeLibrary.Load(Path.Combine(folder, $"lib{name}.{(OperatingSystem.IsMacOS() ? "dylib" : "so")}"));
+        if (name is not ("clusapi" or "resutils"))
+            return IntPtr.Zero;
+        return NativeLibrary.Load(
+            Path.Combine(folder, $"lib{name}.{(OperatingSystem.IsMacOS() ? "dylib" : "so")}")
+        );
     }
 }
 
-/// The REST API at one address. The token is sent only over TLS, to a server of the authority that it names (SECURITY.md).
+/// The REST API at one address. The token is sent only over TLS, to a server of the authority that
+/// it names (SECURITY.md).
 public sealed class Connection
 {
     /// The longest `?wait=` of the API.
     internal const int MaxWaitSeconds = 600;
+
     /// For so long a name means the same cluster, without another discovery.
     const int DiscoveryLifetimeMs = 3000;
-    static readonly ConcurrentDictionary<string, (Connection Connection, string Node, long Time)> Discovered = new();
+    static readonly ConcurrentDictionary<
+        string,
+        (Connection Connection, string Node, long Time)
+    > Discovered = new();
     static readonly ConcurrentDictionary<string, Connection> ByAddress = new();
     readonly ConcurrentDictionary<string, CachedResponse> lists = new();
     HttpClient http;
 
-    /// Counts the changes that this process has asked for: what was read before the last one is out of date.
+    /// Counts the changes that this process has asked for: what was read before the last one is out
+    /// of date.
     internal static int Changes;
+
     /// Ctrl-C in the cmdlet that runs on this thread.
-    [ThreadStatic] internal static CancellationToken Cancellation;
+    [ThreadStatic]
+    internal static CancellationToken Cancellation;
 
     public string Url { get; }
 
-    public Connection(string url, string token) { Url = url; UseToken(token); }
+    public Connection(string url, string token)
+    {
+        Url = url;
+        UseToken(token);
+    }
 
     /// The cluster that `cluster --cluster` finds by this name or address.
     public static Connection Find(string name) => Discover(name, DiscoveryLifetimeMs).Connection;
@@ -106,89 +175,189 @@ public sealed class Connection
     public static string FindNode(string name)
     {
         var found = ClusterCmdletException.OrDefault(() => Discover(name, DiscoveryLifetimeMs));
-        if (found.Node == null || found.Node.Equals(HostName(name), StringComparison.OrdinalIgnoreCase)) return HostName(name);
+        if (
+            found.Node == null
+            || found.Node.Equals(HostName(name), StringComparison.OrdinalIgnoreCase)
+        )
+            return HostName(name);
         // A role may have moved since its name was last resolved.
         found = Discover(name, maxAgeMs: 0);
         // Callers go on with the node's name alone, which must not lead them to another lab.
-        return found.Node != null && Find(found.Node) == found.Connection ? found.Node : HostName(name);
+        return found.Node != null && Find(found.Node) == found.Connection
+            ? found.Node
+            : HostName(name);
     }
 
     static (Connection Connection, string Node) Discover(string name, int maxAgeMs)
     {
         var key = string.Join('\n', name, Variable("CLUSTER_ENDPOINT"), Variable("CLUSTER_TOKEN"));
-        if (Discovered.TryGetValue(key, out var known) && Environment.TickCount64 - known.Time < maxAgeMs) return (known.Connection, known.Node);
+        if (
+            Discovered.TryGetValue(key, out var known)
+            && Environment.TickCount64 - known.Time < maxAgeMs
+        )
+            return (known.Connection, known.Node);
         JsonNode found;
-        try { found = ClusterProgram.Run(string.IsNullOrEmpty(name) ? ["token"] : ["token", "--cluster=" + name], RPC_S_SERVER_UNAVAILABLE); }
+        try
+        {
+            found = ClusterProgram.Run(
+                string.IsNullOrEmpty(name) ? ["token"] : ["token", "--cluster=" + name],
+                RPC_S_SERVER_UNAVAILABLE
+            );
+        }
         catch (ClusterCmdletException error) when (error.ErrorCode == ERROR_INVALID_PARAMETER)
         {
             // An unknown name has the same code as in OpenCluster.
             throw new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, error.Message);
         }
-        var connection = ByAddress.GetOrAdd($"{found["Url"]}\n{Variable("CLUSTER_TOKEN")}", _ => new((string)found["Url"], (string)found["Token"]));
+        var connection = ByAddress.GetOrAdd(
+            $"{found["Url"]}\n{Variable("CLUSTER_TOKEN")}",
+            _ => new((string)found["Url"], (string)found["Token"])
+        );
         connection.UseToken((string)found["Token"]);
         Discovered[key] = (connection, (string)found["Node"], Environment.TickCount64);
         return (connection, (string)found["Node"]);
     }
 
-    public static Connection Of(object objectOrName) => (objectOrName as ClusterObject)?.Connection ?? Find(objectOrName?.ToString());
+    public static Connection Of(object objectOrName) =>
+        (objectOrName as ClusterObject)?.Connection ?? Find(objectOrName?.ToString());
 
     /// To be called when a lab has been started or ended.
     internal static void ForgetDiscoveries() => Discovered.Clear();
+
     internal static string HostName(string name) => name.Split('.')[0];
-    internal static string Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    internal static string Variable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
     /// A name as a segment of a path. The three that a URL cannot hold would address the parent.
-    internal static string Escape(object name) => $"{name}" is not ("" or "." or "..") ? Uri.EscapeDataString($"{name}")
-        : throw new ClusterCmdletException(ERROR_INVALID_PARAMETER, $"'{name}' is not the name of an object.");
+    internal static string Escape(object name) =>
+        $"{name}" is not ("" or "." or "..")
+            ? Uri.EscapeDataString($"{name}")
+            : throw new ClusterCmdletException(
+                ERROR_INVALID_PARAMETER,
+                $"'{name}' is not the name of an object."
+            );
 
     /// What GET /lab answers; null for a cluster on several machines.
     internal JsonNode Lab => ClusterCmdletException.OrDefault(() => Get("/lab"));
     public bool IsLab => Lab != null;
+
     internal JsonNode Get(string path) => JsonNode.Parse(GetText(path));
+
     public string GetText(string path) => Request("GET", path, null);
 
     internal JsonNode Send(string method, string path, object body = null)
     {
-        try { return JsonNode.Parse(Request(method, path, body)); } finally { Interlocked.Increment(ref Changes); }
+        try
+        {
+            return JsonNode.Parse(Request(method, path, body));
+        }
+        finally
+        {
+            Interlocked.Increment(ref Changes);
+        }
     }
 
     /// Runs `cluster` for this cluster.
     internal JsonNode Run(params string[] arguments)
     {
-        try { return ClusterProgram.Run(arguments.Prepend("--cluster=" + Url)); } finally { Interlocked.Increment(ref Changes); }
+        try
+        {
+            return ClusterProgram.Run(arguments.Prepend("--cluster=" + Url));
+        }
+        finally
+        {
+            Interlocked.Increment(ref Changes);
+        }
     }
 
     /// A key of the cluster registry, with its Keys and Values.
     internal JsonNode GetKey(string key) => Get("/registry?key=" + Uri.EscapeDataString(key));
 
-    internal JsonNode GetValue(string key, string name) => GetKey(key)["Values"].AsArray().FirstOrDefault(it => (string)it["Name"] == name)?["Value"];
+    internal JsonNode GetValue(string key, string name) =>
+        GetKey(key)["Values"].AsArray().FirstOrDefault(it => (string)it["Name"] == name)?["Value"];
 
     /// Sets a text or a number in the cluster registry.
-    internal JsonNode SetValue(string key, string name, object value) => Send("PUT", "/registry?key=" + Uri.EscapeDataString(key),
-        new { Values = new[] { new { Name = name, Type = value is string ? "REG_SZ" : "REG_DWORD", Value = value } } });
+    internal JsonNode SetValue(string key, string name, object value) =>
+        Send(
+            "PUT",
+            "/registry?key=" + Uri.EscapeDataString(key),
+            new
+            {
+                Values = new[]
+                {
+                    new
+                    {
+                        Name = name,
+                        Type = value is string ? "REG_SZ" : "REG_DWORD",
+                        Value = value,
+                    },
+                },
+            }
+        );
 
     /// The objects of a collection, by name.
-    internal JsonNode List(string path) => lists.GetOrAdd(path, _ => new(() =>
-        new JsonObject(Get(path).AsArray().Select(it => KeyValuePair.Create((string)it["Name"], it.DeepClone()))))).Current;
+    internal JsonNode List(string path) =>
+        lists
+            .GetOrAdd(
+                path,
+                _ =>
+                    new(() =>
+                        new JsonObject(
+                            Get(path)
+                                .AsArray()
+                                .Select(it =>
+                                    KeyValuePair.Create((string)it["Name"], it.DeepClone())
+                                )
+                        )
+                    )
+            )
+            .Current;
 
     internal string Request(string method, string path, object body)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(method), $"https://{new Uri(Url).Authority}/api/v1{path}");
-        if (body != null) request.Content = new StringContent(JsonSerializer.Serialize(body), Encoding.UTF8, "application/json");
+        using var request = new HttpRequestMessage(
+            new HttpMethod(method),
+            $"https://{new Uri(Url).Authority}/api/v1{path}"
+        );
+        if (body != null)
+            request.Content = new StringContent(
+                JsonSerializer.Serialize(body),
+                Encoding.UTF8,
+                "application/json"
+            );
         using var response = Transmit(request);
-        // A node without quorum answers with what it knew last, where all is well. A monitor must get an error instead.
-        // Only the event log can be read without quorum.
-        if (response.Headers.TryGetValues("x-wolfden-state", out var state) && state.Contains("stale") && method == "GET" && !path.StartsWith("/events"))
-            return Request(method, $"{path}{(path.Contains('?') ? '&' : '?')}consistent=true", null);
+        // A node without quorum answers with what it knew last, where all is well. A monitor must
+        // get an error instead. Only the event log can be read without quorum.
+        if (
+            response.Headers.TryGetValues("x-wolfden-state", out var state)
+            && state.Contains("stale")
+            && method == "GET"
+            && !path.StartsWith("/events")
+        )
+            return Request(
+                method,
+                $"{path}{(path.Contains('?') ? '&' : '?')}consistent=true",
+                null
+            );
         var text = response.Content.ReadAsStringAsync().Result;
-        if (response.IsSuccessStatusCode) return text;
+        if (response.IsSuccessStatusCode)
+            return text;
         // Windows fails to open such a cluster, with codes of its own.
         throw ParseRefusal(text, response.StatusCode == HttpStatusCode.NotFound) switch
         {
-            null => new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, $"{Url} returned status {(int)response.StatusCode}."),
-            { ErrorCode: ERROR_CLUSTER_NODE_DOWN } when response.StatusCode == HttpStatusCode.ServiceUnavailable =>
-                new ClusterCmdletException(EPT_S_NOT_REGISTERED, "The cluster service is not running. Start it with Start-Cluster."),
-            { ErrorCode: ERROR_CLUSTER_NO_QUORUM } refusal when method == "GET" => new ClusterCmdletException(ERROR_SHARING_PAUSED, refusal.Message),
+            null => new ClusterCmdletException(
+                RPC_S_SERVER_UNAVAILABLE,
+                $"{Url} returned status {(int)response.StatusCode}."
+            ),
+            { ErrorCode: ERROR_CLUSTER_NODE_DOWN }
+                when response.StatusCode == HttpStatusCode.ServiceUnavailable =>
+                new ClusterCmdletException(
+                    EPT_S_NOT_REGISTERED,
+                    "The cluster service is not running. Start it with Start-Cluster."
+                ),
+            { ErrorCode: ERROR_CLUSTER_NO_QUORUM } refusal when method == "GET" =>
+                new ClusterCmdletException(ERROR_SHARING_PAUSED, refusal.Message),
             var refusal => refusal,
         };
     }
@@ -196,40 +365,89 @@ public sealed class Connection
     /// An error as the API and `cluster --json` write it; null for other text.
     internal static ClusterCmdletException ParseRefusal(string text, bool isNotFound = false) =>
         text.StartsWith('{') && JsonNode.Parse(text)["Error"] is { } error
-            ? new ClusterCmdletException((int)error["Code"], $"{error["Message"]} ({error["Name"]})", isNotFound) : null;
+            ? new ClusterCmdletException(
+                (int)error["Code"],
+                $"{error["Message"]} ({error["Name"]})",
+                isNotFound
+            )
+            : null;
 
     HttpResponseMessage Transmit(HttpRequestMessage request)
     {
-        try { return http.Send(request, Cancellation); }
-        catch (HttpRequestException error) when (error.InnerException is System.Security.Authentication.AuthenticationException)
+        try
         {
-            throw new ClusterCmdletException(ERROR_ACCESS_DENIED, $"The server at {Url} is not the cluster that issued this token, so nothing was sent to it.");
+            return http.Send(request, Cancellation);
         }
-        catch (Exception error) when (error is HttpRequestException or OperationCanceledException && !Cancellation.IsCancellationRequested)
+        catch (HttpRequestException error)
+            when (error.InnerException is System.Security.Authentication.AuthenticationException)
         {
-            var isSent = error is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError };
+            throw new ClusterCmdletException(
+                ERROR_ACCESS_DENIED,
+                $"The server at {Url} is not the cluster that issued this token, so nothing was sent to it."
+            );
+        }
+        catch (Exception error)
+            when (error is HttpRequestException or OperationCanceledException
+                && !Cancellation.IsCancellationRequested
+            )
+        {
+            var isSent =
+                error
+                is not HttpRequestException
+                {
+                    HttpRequestError: HttpRequestError.ConnectionError
+                        or HttpRequestError.SecureConnectionError
+                };
             throw isSent && request.Method != HttpMethod.Get
-                ? new ClusterCmdletException(ERROR_TIMEOUT, $"{Url} did not answer. The change may have taken effect.")
-                : new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, $"The cluster service is not running: there is no response from {Url}.");
+                ? new ClusterCmdletException(
+                    ERROR_TIMEOUT,
+                    $"{Url} did not answer. The change may have taken effect."
+                )
+                : new ClusterCmdletException(
+                    RPC_S_SERVER_UNAVAILABLE,
+                    $"The cluster service is not running: there is no response from {Url}."
+                );
         }
     }
 
     void UseToken(string token)
     {
-        if (http?.DefaultRequestHeaders.Authorization.Parameter == token) return;
+        if (http?.DefaultRequestHeaders.Authorization.Parameter == token)
+            return;
         var fingerprint = token.Split('-').ElementAtOrDefault(1);
-        var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false, PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20) };
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
+        };
         handler.SslOptions.EnabledSslProtocols = System.Security.Authentication.SslProtocols.Tls13;
         handler.SslOptions.CertificateChainPolicy = PolicyTrusting([]);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, server, sent, _) =>
-            IsSignedByAuthority(server as X509Certificate2, sent?.ChainPolicy.ExtraStore ?? [], fingerprint);
-        http = new(handler) { Timeout = TimeSpan.FromSeconds(MaxWaitSeconds + 75), DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
+            IsSignedByAuthority(
+                server as X509Certificate2,
+                sent?.ChainPolicy.ExtraStore ?? [],
+                fingerprint
+            );
+        http = new(handler)
+        {
+            Timeout = TimeSpan.FromSeconds(MaxWaitSeconds + 75),
+            DefaultRequestHeaders = { Authorization = new("Bearer", token) },
+        };
     }
 
-    /// The check of wolfden-client's `tls`: among the certificates that the server sent is the authority, and that has signed its own.
-    public static bool IsSignedByAuthority(X509Certificate2 server, X509Certificate2Collection sent, string fingerprint)
+    /// The check of wolfden-client's `tls`: among the certificates that the server sent is the
+    /// authority, and that has signed its own.
+    public static bool IsSignedByAuthority(
+        X509Certificate2 server,
+        X509Certificate2Collection sent,
+        string fingerprint
+    )
     {
-        using var chain = new X509Chain { ChainPolicy = PolicyTrusting([.. sent.Where(it => Fingerprint(it) == fingerprint)]) };
+        using var chain = new X509Chain
+        {
+            ChainPolicy = PolicyTrusting([.. sent.Where(it => Fingerprint(it) == fingerprint)]),
+        };
         return server != null && chain.Build(server);
     }
 
@@ -242,16 +460,23 @@ public sealed class Connection
 
     static X509ChainPolicy PolicyTrusting(X509Certificate2[] authorities)
     {
-        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
         policy.CustomTrustStore.AddRange(authorities);
         return policy;
     }
 }
 
-/// A response that is requested again when it is older than a moment, or than the last change. One that is slow to get is kept longer.
+/// A response that is requested again when it is older than a moment, or than the last change. One
+/// that is slow to get is kept longer.
 sealed class CachedResponse(Func<JsonNode> request, JsonNode first = null)
 {
-    const int MinLifetimeMs = 200, MaxLifetimeMs = 3000;
+    const int MinLifetimeMs = 200,
+        MaxLifetimeMs = 3000;
     long expiry = Environment.TickCount64 + MinLifetimeMs;
     int changes = Connection.Changes;
 
@@ -262,9 +487,12 @@ sealed class CachedResponse(Func<JsonNode> request, JsonNode first = null)
         get
         {
             var start = Environment.TickCount64;
-            if (Last != null && changes == Connection.Changes && start < expiry) return Last;
+            if (Last != null && changes == Connection.Changes && start < expiry)
+                return Last;
             (changes, Last) = (Connection.Changes, request());
-            expiry = Environment.TickCount64 + Math.Clamp(5 * (Environment.TickCount64 - start), MinLifetimeMs, MaxLifetimeMs);
+            expiry =
+                Environment.TickCount64
+                + Math.Clamp(5 * (Environment.TickCount64 - start), MinLifetimeMs, MaxLifetimeMs);
             return Last;
         }
     }

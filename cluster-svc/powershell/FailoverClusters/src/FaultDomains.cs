@@ -1,10 +1,27 @@
-// Fault domains. The cluster acts on each node's FaultDomainId, a path such as "Oslo/Rack 2" (docs/guides/sites.md). What a path
-// cannot say, such as an empty rack or a description, is kept as XML in the cluster registry.
+// Fault domains. The cluster acts on each node's FaultDomainId, a path such as "Oslo/Rack 2"
+// (docs/guides/sites.md). What a path cannot say, such as an empty rack or a description, is kept
+// as XML in the cluster registry.
 
-public enum FaultDomainType { Unknown, Site = 1000, Rack = 2000, Chassis = 3000, Node = 4000 }
+public enum FaultDomainType
+{
+    Unknown,
+    Site = 1000,
+    Rack = 2000,
+    Chassis = 3000,
+    Node = 4000,
+}
 
 /// A copy of a site, rack, chassis or node.
-public sealed record ClusterFaultDomain(Cluster Cluster, string Name, string Id, FaultDomainType Type, string ParentName, string[] ChildrenNames, string Description, string Location)
+public sealed record ClusterFaultDomain(
+    Cluster Cluster,
+    string Name,
+    string Id,
+    FaultDomainType Type,
+    string ParentName,
+    string[] ChildrenNames,
+    string Description,
+    string Location
+)
 {
     public override string ToString() => Name;
 }
@@ -13,6 +30,7 @@ public sealed record ClusterFaultDomain(Cluster Cluster, string Name, string Id,
 sealed class Topology
 {
     const string ValueName = "FaultDomainTopology";
+
     /// A path begins with a site. This one stands for none.
     const string DefaultSite = "Default Site";
     static readonly string[] Levels = ["Site", "Rack", "Chassis", "Node"];
@@ -22,7 +40,8 @@ sealed class Topology
 
     public XElement Root { get; set; }
 
-    /// Reads the stored domains, and puts each node where its FaultDomainId says: that may have been set by other means.
+    /// Reads the stored domains, and puts each node where its FaultDomainId says: that may have
+    /// been set by other means.
     public Topology(Cluster cluster)
     {
         (this.cluster, nodes) = (cluster, cluster.All<ClusterNode>());
@@ -33,18 +52,41 @@ sealed class Topology
         {
             var parent = Root;
             // Such as "Site:Oslo", "Rack:" and "Chassis:".
-            var levels = node.FaultDomain ?? throw new ClusterCmdletException(ERROR_NOT_SUPPORTED, "Fault domains need Windows Server 2016 or later.");
-            foreach (var level in levels.Cast<string>().Select(text => text.Split(':', 2)).Where(level => level[1] is not ("" or DefaultSite)))
-                parent = parent.Elements().FirstOrDefault(it => HasName(it, level[1])) ?? Add(parent, level[0], level[1]);
-            if (stored.Find(it => HasName(it, node.Name)) is { } known) parent.Add(known);
-            else Add(parent, "Node", node.Name);
+            var levels =
+                node.FaultDomain
+                ?? throw new ClusterCmdletException(
+                    ERROR_NOT_SUPPORTED,
+                    "Fault domains need Windows Server 2016 or later."
+                );
+            foreach (
+                var level in levels
+                    .Cast<string>()
+                    .Select(text => text.Split(':', 2))
+                    .Where(level => level[1] is not ("" or DefaultSite))
+            )
+                parent =
+                    parent.Elements().FirstOrDefault(it => HasName(it, level[1])) ?? Add(
+                        parent,
+                        level[0],
+                        level[1]
+                    );
+            if (stored.Find(it => HasName(it, node.Name)) is { } known)
+                parent.Add(known);
+            else
+                Add(parent, "Node", node.Name);
         }
     }
 
     public static XElement Parse(string xml)
     {
-        try { return XElement.Parse(xml); }
-        catch (System.Xml.XmlException error) { throw Invalid($"This is not XML: {error.Message}"); }
+        try
+        {
+            return XElement.Parse(xml);
+        }
+        catch (System.Xml.XmlException error)
+        {
+            throw Invalid($"This is not XML: {error.Message}");
+        }
     }
 
     public static XElement Add(XElement parent, string type, string name)
@@ -55,52 +97,106 @@ sealed class Topology
     }
 
     /// The domain that is to be a parent; the root for no name.
-    public XElement Parent(string name) => string.IsNullOrEmpty(name) ? Root : Find([name], null)[0];
+    public XElement Parent(string name) =>
+        string.IsNullOrEmpty(name) ? Root : Find([name], null)[0];
 
     /// The domains with these names or patterns, and these ids. Null means any.
     public List<XElement> Find(string[] names, string[] ids)
     {
         static bool Matches(XElement it, string pattern) =>
-            WildcardPattern.Get(it.Name == "Node" ? Connection.HostName(pattern) : pattern, WildcardOptions.IgnoreCase).IsMatch(NameOf(it));
-        if (names?.FirstOrDefault(name => !name.Contains('*') && !Root.Descendants().Any(it => Matches(it, name))) is { } missing)
-            throw new ClusterCmdletException(ERROR_NOT_FOUND, $"There is no fault domain '{missing}'.", isNotFound: true);
-        return [.. Root.Descendants().Where(it => names?.Any(name => Matches(it, name)) != false && ids?.Any(id => id == IdOf(it)) != false)];
+            WildcardPattern
+                .Get(
+                    it.Name == "Node" ? Connection.HostName(pattern) : pattern,
+                    WildcardOptions.IgnoreCase
+                )
+                .IsMatch(NameOf(it));
+        if (
+            names?.FirstOrDefault(name =>
+                !name.Contains('*') && !Root.Descendants().Any(it => Matches(it, name))
+            ) is
+            { } missing
+        )
+            throw new ClusterCmdletException(
+                ERROR_NOT_FOUND,
+                $"There is no fault domain '{missing}'.",
+                isNotFound: true
+            );
+        return
+        [
+            .. Root.Descendants()
+                .Where(it =>
+                    names?.Any(name => Matches(it, name)) != false
+                    && ids?.Any(id => id == IdOf(it)) != false
+                ),
+        ];
     }
 
     /// The domains that a cmdlet is to change: never all for want of a name.
-    public List<XElement> Select(object input, string[] names, string[] ids) => input is ClusterFaultDomain piped ? Find([piped.Name], null)
-        : (names ?? ids) != null ? Find(names, ids) : throw Invalid("Name a fault domain or pipe one in.");
+    public List<XElement> Select(object input, string[] names, string[] ids) =>
+        input is ClusterFaultDomain piped ? Find([piped.Name], null)
+        : (names ?? ids) != null ? Find(names, ids)
+        : throw Invalid("Name a fault domain or pipe one in.");
 
-    public ClusterFaultDomain Copy(XElement it) => new(cluster, NameOf(it), IdOf(it), Enum.Parse<FaultDomainType>(it.Name.LocalName), NameOf(it.Parent),
-        [.. it.Elements().Select(NameOf)], (string)it.Attribute("Description") ?? "", (string)it.Attribute("Location") ?? "");
+    public ClusterFaultDomain Copy(XElement it) =>
+        new(
+            cluster,
+            NameOf(it),
+            IdOf(it),
+            Enum.Parse<FaultDomainType>(it.Name.LocalName),
+            NameOf(it.Parent),
+            [.. it.Elements().Select(NameOf)],
+            (string)it.Attribute("Description") ?? "",
+            (string)it.Attribute("Location") ?? ""
+        );
 
     /// Checks all domains, and only then stores them.
     public void Save()
     {
-        if (Root.Name != "Topology") throw Invalid("The outermost element must be Topology.");
+        if (Root.Name != "Topology")
+            throw Invalid("The outermost element must be Topology.");
         foreach (var it in Root.Descendants())
         {
             var name = NameOf(it);
-            if (name.Trim() != name || name is "" or DefaultSite || name.Contains('/')) throw Invalid($"A fault domain cannot be called '{name}'.");
-            if (Array.IndexOf(Levels, it.Name.LocalName) <= Array.IndexOf(Levels, it.Parent.Name.LocalName))
-                throw Invalid($"The {it.Name} '{name}' cannot be in a {it.Parent.Name}. The order is {string.Join(", ", Levels)}.");
-            if (Root.Descendants().Count(other => HasName(other, name)) > 1) throw Invalid($"Two fault domains are called '{name}'.");
-            if (it.Name == "Node" && !nodes.Exists(node => node.Equals(name))) throw Invalid($"There is no node '{name}'.");
+            if (name.Trim() != name || name is "" or DefaultSite || name.Contains('/'))
+                throw Invalid($"A fault domain cannot be called '{name}'.");
+            if (
+                Array.IndexOf(Levels, it.Name.LocalName)
+                <= Array.IndexOf(Levels, it.Parent.Name.LocalName)
+            )
+                throw Invalid(
+                    $"The {it.Name} '{name}' cannot be in a {it.Parent.Name}. The order is {string.Join(", ", Levels)}."
+                );
+            if (Root.Descendants().Count(other => HasName(other, name)) > 1)
+                throw Invalid($"Two fault domains are called '{name}'.");
+            if (it.Name == "Node" && !nodes.Exists(node => node.Equals(name)))
+                throw Invalid($"There is no node '{name}'.");
         }
         cluster.Connection.SetValue("", ValueName, Root.ToString(SaveOptions.DisableFormatting));
         foreach (var node in nodes)
         {
-            var domains = Root.Descendants("Node").Where(it => HasName(it, node.Name)).Ancestors().Reverse().Skip(1).ToList();
+            var domains = Root.Descendants("Node")
+                .Where(it => HasName(it, node.Name))
+                .Ancestors()
+                .Reverse()
+                .Skip(1)
+                .ToList();
             var names = domains.ConvertAll(NameOf);
-            if (domains.Count > 0 && domains[0].Name != "Site") names.Insert(0, DefaultSite);
+            if (domains.Count > 0 && domains[0].Name != "Site")
+                names.Insert(0, DefaultSite);
             var path = string.Join('/', names);
-            if (path != node.FaultDomainId) node.FaultDomainId = path;
+            if (path != node.FaultDomainId)
+                node.FaultDomainId = path;
         }
     }
 
     static string NameOf(XElement it) => (string)it.Attribute("Name") ?? "";
-    static bool HasName(XElement it, string name) => name.Equals(NameOf(it), StringComparison.OrdinalIgnoreCase);
-    static string IdOf(XElement it) => new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(NameOf(it)))[..16]).ToString();
+
+    static bool HasName(XElement it, string name) =>
+        name.Equals(NameOf(it), StringComparison.OrdinalIgnoreCase);
+
+    static string IdOf(XElement it) =>
+        new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(NameOf(it)))[..16]).ToString();
+
     static ClusterCmdletException Invalid(string message) => new(ERROR_INVALID_PARAMETER, message);
 }
 
@@ -109,7 +205,10 @@ partial class GetClusterFaultDomainCommand
     protected override object Run()
     {
         var topology = new Topology(Target);
-        return topology.Find(Name, Id).Select(topology.Copy).Where(it => Type == null || Type.Any(type => type == it.Type));
+        return topology
+            .Find(Name, Id)
+            .Select(topology.Copy)
+            .Where(it => Type == null || Type.Any(type => type == it.Type));
     }
 }
 
@@ -134,12 +233,17 @@ partial class SetClusterFaultDomainCommand
         var domains = topology.Select(Input, Name, Id);
         foreach (var domain in domains)
         {
-            if (NewName != null) domain.SetAttributeValue("Name", NewName);
-            if (Description != null) domain.SetAttributeValue("Description", Description);
-            if (Location != null) domain.SetAttributeValue("Location", Location);
-            if (FaultDomain == null) continue;
+            if (NewName != null)
+                domain.SetAttributeValue("Name", NewName);
+            if (Description != null)
+                domain.SetAttributeValue("Description", Description);
+            if (Location != null)
+                domain.SetAttributeValue("Location", Location);
+            if (FaultDomain == null)
+                continue;
             var parent = topology.Parent(FaultDomain);
-            if (parent.AncestorsAndSelf().Contains(domain)) throw Invalid("A fault domain cannot be inside itself.");
+            if (parent.AncestorsAndSelf().Contains(domain))
+                throw Invalid("A fault domain cannot be inside itself.");
             domain.Remove();
             parent.Add(domain);
         }
@@ -153,17 +257,26 @@ partial class RemoveClusterFaultDomainCommand
     protected override object Run()
     {
         var topology = new Topology(Target);
-        var domains = topology.Select(Input, Name, Id).FindAll(it => ShouldProcess(topology.Copy(it).Name));
+        var domains = topology
+            .Select(Input, Name, Id)
+            .FindAll(it => ShouldProcess(topology.Copy(it).Name));
         var copies = domains.ConvertAll(topology.Copy);
-        if (copies.Find(it => it.Type == FaultDomainType.Node || it.ChildrenNames.Length > 0) is { } used)
+        if (
+            copies.Find(it => it.Type == FaultDomainType.Node || it.ChildrenNames.Length > 0) is
+            { } used
+        )
             throw Invalid($"'{used}' cannot be removed: only an empty site, rack or chassis can.");
         domains.Remove();
-        if (domains.Count > 0) topology.Save();
+        if (domains.Count > 0)
+            topology.Save();
         return PassThru ? copies : null;
     }
 }
 
-partial class GetClusterFaultDomainXMLCommand { protected override object Run() => new Topology(Target).Root.ToString(); }
+partial class GetClusterFaultDomainXMLCommand
+{
+    protected override object Run() => new Topology(Target).Root.ToString();
+}
 
 partial class SetClusterFaultDomainXMLCommand
 {

@@ -1,5 +1,5 @@
-//! The methods of the MS-CMRP interface, by opnum. Each closure's signature defines the wire format: parameters in,
-//! results out.
+//! The methods of the MS-CMRP interface, by opnum. Each closure's signature defines the wire
+//! format: parameters in, results out.
 
 mod access;
 mod cluster;
@@ -23,8 +23,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use msrpc::ndr::{Decode, Encode, EnumList, Handle, Reader, Writer};
 use msrpc::pdu::fault;
 use wolfden_api::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_CLUSTER_NO_QUORUM, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_IO_PENDING,
-    ERROR_SHARING_PAUSED, ERROR_SUCCESS, ERROR_TIMEOUT, RPC_S_CALL_FAILED,
+    ERROR_ACCESS_DENIED, ERROR_CLUSTER_NO_QUORUM, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER,
+    ERROR_IO_PENDING, ERROR_SHARING_PAUSED, ERROR_SUCCESS, ERROR_TIMEOUT, RPC_S_CALL_FAILED,
 };
 use wolfden_api::rpc::{Id, Kind, Object, Relation, Request, Response};
 use wolfden_api::{Operation, object};
@@ -35,7 +35,8 @@ use self::notifications::{NotificationPort, PortKind};
 
 /// Maximum number of open handles per association group.
 const MAX_HANDLES: usize = 10_000;
-/// The `rpc_status` result of every method. The client's RPC runtime overwrites it if the call itself fails.
+/// The `rpc_status` result of every method. The client's RPC runtime overwrites it if the call
+/// itself fails.
 const RPC_S_OK: u32 = 0;
 /// The state of an object that cannot be read: ClusterNodeStateUnknown and its like.
 const STATE_UNKNOWN: i32 = -1;
@@ -61,7 +62,8 @@ pub(super) struct HandleTable {
 /// The NDR-encoded results of a method, or a DCE/RPC fault status.
 type CallResult = Result<Vec<u8>, u32>;
 
-/// Executes a method, given its opnum and its NDR-encoded parameters. `None` if the opnum is not one of its methods.
+/// Executes a method, given its opnum and its NDR-encoded parameters. `None` if the opnum is not
+/// one of its methods.
 type DispatchFn = fn(&mut Dispatcher, u16, &[u8]) -> Option<CallResult>;
 
 const DISPATCH_FUNCTIONS: &[DispatchFn] = &[
@@ -94,7 +96,11 @@ pub(super) struct Dispatcher {
 }
 
 impl Dispatcher {
-    pub(super) fn new(session: Arc<Session>, handles: Arc<HandleTable>, stream: Arc<TcpStream>) -> Dispatcher {
+    pub(super) fn new(
+        session: Arc<Session>,
+        handles: Arc<HandleTable>,
+        stream: Arc<TcpStream>,
+    ) -> Dispatcher {
         Dispatcher { session, handles, stream, user: String::new() }
     }
 
@@ -107,15 +113,23 @@ impl Dispatcher {
             user.clone_into(&mut self.user);
         }
         tracing::debug!("{user} calls method {opnum} of the cluster protocol");
-        DISPATCH_FUNCTIONS.iter().find_map(|dispatch| dispatch(self, opnum, stub)).unwrap_or_else(|| {
-            // Logged, so that trying a new client yields a list of what is missing.
-            tracing::warn!("{user} called method {opnum} of the cluster protocol, which is not implemented");
-            Err(fault::OP_RANGE)
-        })
+        DISPATCH_FUNCTIONS.iter().find_map(|dispatch| dispatch(self, opnum, stub)).unwrap_or_else(
+            || {
+                // Logged, so that trying a new client yields a list of what is missing.
+                tracing::warn!(
+                    "{user} called method {opnum} of the cluster protocol, which is not implemented"
+                );
+                Err(fault::OP_RANGE)
+            },
+        )
     }
 
     /// Decodes the parameters from `stub`, runs `handler`, and encodes its results.
-    fn invoke<I: Decode, O: Encode>(&mut self, stub: &[u8], handler: impl FnOnce(&mut Self, I) -> O) -> CallResult {
+    fn invoke<I: Decode, O: Encode>(
+        &mut self,
+        stub: &[u8],
+        handler: impl FnOnce(&mut Self, I) -> O,
+    ) -> CallResult {
         let input = I::decode(&mut Reader::new(stub)).map_err(|error| {
             tracing::warn!("{} sent malformed parameters: {error}", self.user);
             fault::BAD_STUB
@@ -143,8 +157,13 @@ impl Dispatcher {
         handle
     }
 
-    /// Closes a handle, if it is of the kind that the method closes. Returns what the handle is now, and the Win32 code.
-    fn close_handle(&mut self, handle: Handle, is_expected: impl Fn(&HandleTarget) -> bool) -> (Handle, u32) {
+    /// Closes a handle, if it is of the kind that the method closes. Returns what the handle is
+    /// now, and the Win32 code.
+    fn close_handle(
+        &mut self,
+        handle: Handle,
+        is_expected: impl Fn(&HandleTarget) -> bool,
+    ) -> (Handle, u32) {
         let mut handles = self.lock_handles();
         if !handles.get(&handle).is_some_and(is_expected) {
             return (handle, ERROR_INVALID_HANDLE);
@@ -185,7 +204,8 @@ impl Dispatcher {
         self.session.request(request).map_err(|code| match code {
             // A client would retry after RPC_S_CALL_FAILED, but the change may have been applied.
             RPC_S_CALL_FAILED if !request.is_read_only() => ERROR_TIMEOUT,
-            // The protocol's code for a server that can only read, on which a client tries another node.
+            // The protocol's code for a server that can only read, on which a client tries another
+            // node.
             ERROR_CLUSTER_NO_QUORUM => ERROR_SHARING_PAUSED,
             code => code,
         })
@@ -213,20 +233,36 @@ impl Dispatcher {
         }
     }
 
-    /// The objects related to `id`, for each bit of `relations` that is set in `mask`, each with its bit.
-    fn related(&self, id: &Id, relations: &[(u32, Relation)], mask: u32) -> Result<Vec<(u32, Object)>, u32> {
+    /// The objects related to `id`, for each bit of `relations` that is set in `mask`, each with
+    /// its bit.
+    fn related(
+        &self,
+        id: &Id,
+        relations: &[(u32, Relation)],
+        mask: u32,
+    ) -> Result<Vec<(u32, Object)>, u32> {
         let mut entries = Vec::new();
         for &(bit, relation) in relations.iter().filter(|(bit, _)| mask & bit != 0) {
-            let objects = self.request_objects(&Request::Related { object: id.clone(), relation })?;
+            let objects =
+                self.request_objects(&Request::Related { object: id.clone(), relation })?;
             entries.extend(objects.into_iter().map(|object| (bit, object)));
         }
         Ok(entries)
     }
 
     /// The results of a method that enumerates the names of [`Dispatcher::related`] objects.
-    fn related_names(&self, id: Result<Id, u32>, relations: &[(u32, Relation)], mask: u32) -> (EnumList, u32, u32) {
+    fn related_names(
+        &self,
+        id: Result<Id, u32>,
+        relations: &[(u32, Relation)],
+        mask: u32,
+    ) -> (EnumList, u32, u32) {
         let entries = id.and_then(|id| self.related(&id, relations, mask));
-        names_result(entries.map(|entries| entries.into_iter().map(|(bit, object)| (bit, object.name)).collect()))
+        names_result(
+            entries.map(|entries| {
+                entries.into_iter().map(|(bit, object)| (bit, object.name)).collect()
+            }),
+        )
     }
 
     // ---- operations ----
@@ -234,7 +270,8 @@ impl Dispatcher {
     /// Executes an operation. Returns `rpc_status` and the Win32 code.
     fn execute(&self, operation: Result<Operation, u32>) -> (u32, u32) {
         let reason = format!("{} asks for it", self.user);
-        let response = operation.and_then(|operation| self.send_request(&Request::Execute { operation, reason }));
+        let response = operation
+            .and_then(|operation| self.send_request(&Request::Execute { operation, reason }));
         let code = match response {
             Ok(Response::Pending) => ERROR_IO_PENDING,
             Ok(_) => ERROR_SUCCESS,
@@ -245,7 +282,10 @@ impl Dispatcher {
 
     /// Executes an operation that creates an object, and returns the object.
     fn create(&self, operation: Operation) -> Result<Object, u32> {
-        self.request_object(&Request::Execute { operation, reason: format!("{} asks for it", self.user) })
+        self.request_object(&Request::Execute {
+            operation,
+            reason: format!("{} asks for it", self.user),
+        })
     }
 
     /// The object behind a handle, as an operation names it.
@@ -270,7 +310,9 @@ impl Dispatcher {
         (kind, second_kind): (Kind, Kind),
         operation: impl FnOnce(R, S) -> Operation,
     ) -> (u32, u32) {
-        let ids = self.writable_id(first, kind).and_then(|first| Ok((first, self.writable_id(second, second_kind)?)));
+        let ids = self
+            .writable_id(first, kind)
+            .and_then(|first| Ok((first, self.writable_id(second, second_kind)?)));
         self.execute(ids.map(|(first, second)| operation(first.to_ref(), second.to_ref())))
     }
 }
@@ -305,7 +347,11 @@ fn names_result(result: Result<Vec<(u32, String)>, u32>) -> (EnumList, u32, u32)
 /// Opens a handle for the object. Returns the Win32 code, `rpc_status` and the handle.
 fn handle_result(dispatcher: &mut Dispatcher, result: Result<Object, u32>) -> (u32, u32, Handle) {
     match result {
-        Ok(object) => (ERROR_SUCCESS, RPC_S_OK, dispatcher.open_handle(HandleTarget::Object(object.id, Access::All))),
+        Ok(object) => (
+            ERROR_SUCCESS,
+            RPC_S_OK,
+            dispatcher.open_handle(HandleTarget::Object(object.id, Access::All)),
+        ),
         Err(code) => (code, RPC_S_OK, Handle::default()),
     }
 }

@@ -1,9 +1,11 @@
-//! The protocol of the real clusapi.dll (MS-CMRP over DCE/RPC), with which third-party clients administer the cluster.
+//! The protocol of the real clusapi.dll (MS-CMRP over DCE/RPC), with which third-party clients
+//! administer the cluster.
 //!
-//! Each method is translated into a `wolfden_api::rpc` request and sent, as libclusapi would, to any node that can
-//! respond. See docs/guides/rpc-clients.md for usage.
+//! Each method is translated into a `wolfden_api::rpc` request and sent, as libclusapi would, to
+//! any node that can respond. See docs/guides/rpc-clients.md for usage.
 //!
-//! Callers authenticate with NTLM and every call is sealed. The user can disable authentication on loopback only.
+//! Callers authenticate with NTLM and every call is sealed. The user can disable authentication on
+//! loopback only.
 
 mod methods;
 mod ndr_structures;
@@ -28,11 +30,22 @@ use wolfden_os::admission::{Admission, Limits, Pool, Refused, blocking};
 use self::methods::{Dispatcher, HandleTable};
 
 /// The interface of the cluster, version 3.
-const CLUSAPI: Syntax =
-    ([0xb2, 0xb8, 0x7d, 0xb9, 0x63, 0x4c, 0xcf, 0x11, 0xbf, 0xf6, 0x08, 0x00, 0x2b, 0xe2, 0x3f, 0x2f], 3);
-/// The service control manager, version 2. Clients first ask it whether the Cluster service is running.
-const SERVICE_MANAGER: Syntax =
-    ([0x81, 0xbb, 0x7a, 0x36, 0x44, 0x98, 0xf1, 0x35, 0xad, 0x32, 0x98, 0xf0, 0x38, 0x00, 0x10, 0x03], 2);
+const CLUSAPI: Syntax = (
+    [
+        0xb2, 0xb8, 0x7d, 0xb9, 0x63, 0x4c, 0xcf, 0x11, 0xbf, 0xf6, 0x08, 0x00, 0x2b, 0xe2, 0x3f,
+        0x2f,
+    ],
+    3,
+);
+/// The service control manager, version 2. Clients first ask it whether the Cluster service is
+/// running.
+const SERVICE_MANAGER: Syntax = (
+    [
+        0x81, 0xbb, 0x7a, 0x36, 0x44, 0x98, 0xf1, 0x35, 0xad, 0x32, 0x98, 0xf0, 0x38, 0x00, 0x10,
+        0x03,
+    ],
+    2,
+);
 /// The clients that have authenticated; further ones are disconnected.
 const CLIENTS: Pool = Pool { clients: "clients of the cluster protocol", connections: 64 };
 /// How long a connection may be idle.
@@ -47,22 +60,27 @@ const FIRST_ASSOCIATION_GROUP: u32 = 0x1000;
 const ADMIN: &str = "admin";
 
 /// Where foreign clients are served, and whom.
-#[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, clap::Args, serde::Serialize, serde::Deserialize,
+)]
 pub struct ForeignClients {
-    /// Serve MS-CMRP clients, such as Samba's rpcclient, at this address. Use port 0 for any free port
+    /// Serve MS-CMRP clients, such as Samba's rpcclient, at this address. Use port 0 for any free
+    /// port
     #[arg(long, value_name = "ADDRESS")]
     pub cmrp: Option<SocketAddrV4>,
     /// Serve the RPC endpoint mapper at this address. MS-CMRP clients expect it on port 135
     #[arg(long, value_name = "ADDRESS", requires = "cmrp")]
     pub cmrp_mapper: Option<SocketAddrV4>,
-    /// A file of NAME:PASSWORD lines for MS-CMRP users, readable only by you [default: admin, with the cluster token as
-    /// the password]
+    /// A file of NAME:PASSWORD lines for MS-CMRP users, readable only by you [default: admin, with
+    /// the cluster token as the password]
     #[arg(long, value_name = "FILE", requires = "cmrp")]
     pub cmrp_users: Option<PathBuf>,
-    /// Disable MS-CMRP authentication, allowing any program on this computer to administer the cluster
+    /// Disable MS-CMRP authentication, allowing any program on this computer to administer the
+    /// cluster
     #[arg(long, requires = "cmrp", conflicts_with = "cmrp_users")]
     pub cmrp_open: bool,
-    /// The endpoint was enabled by default, not by the user: an address that cannot be bound is skipped.
+    /// The endpoint was enabled by default, not by the user: an address that cannot be bound is
+    /// skipped.
     #[arg(skip)]
     #[serde(skip)]
     is_optional: bool,
@@ -95,7 +113,8 @@ pub enum CmrpError {
     NoUsers { file: PathBuf },
     /// Access without authentication was requested on an address that is not loopback.
     #[error(
-        "--cmrp-open admits anyone who can reach {0}; use an address in 127.0.0.0/8, or name users with --cmrp-users"
+        "--cmrp-open admits anyone who can reach {0}; use an address in 127.0.0.0/8, or name users \
+         with --cmrp-users"
     )]
     Open(SocketAddrV4),
 }
@@ -116,9 +135,10 @@ impl Users {
         match self {
             Users::Anonymous => None,
             Users::Named(accounts) => Some(accounts.clone()),
-            Users::Admin(tokens) => {
-                Some(vec![Account { name: ADMIN.to_owned(), password: tokens.borrow().text.clone() }])
-            }
+            Users::Admin(tokens) => Some(vec![Account {
+                name: ADMIN.to_owned(),
+                password: tokens.borrow().text.clone(),
+            }]),
         }
     }
 }
@@ -139,15 +159,17 @@ impl ForeignClients {
     pub fn to_args(&self) -> Vec<std::ffi::OsString> {
         let mut args = Vec::new();
         for (option, address) in [("--cmrp", self.cmrp), ("--cmrp-mapper", self.cmrp_mapper)] {
-            args.extend(address.into_iter().flat_map(|address| [option.into(), address.to_string().into()]));
+            args.extend(
+                address.into_iter().flat_map(|address| [option.into(), address.to_string().into()]),
+            );
         }
         args.extend(self.cmrp_users.iter().flat_map(|file| ["--cmrp-users".into(), file.into()]));
         args.extend(self.cmrp_open.then(|| "--cmrp-open".into()));
         args
     }
 
-    /// The options for a demo: unless `--cmrp` is given, serves at the cluster address, with the endpoint mapper on
-    /// port 135 if this user may bind it.
+    /// The options for a demo: unless `--cmrp` is given, serves at the cluster address, with the
+    /// endpoint mapper on port 135 if this user may bind it.
     #[must_use]
     pub fn with_demo_defaults(self) -> ForeignClients {
         let address = CLUSTER_ADDRESS.parse().ok().map(wolfden_os::network::loopback_fallback);
@@ -166,7 +188,11 @@ impl ForeignClients {
     ///
     /// # Errors
     /// An address cannot be bound or is not allowed, or the users file is invalid.
-    pub fn serve(&self, endpoint: &str, tokens: &TokenWatch) -> Result<Option<CmrpAddresses>, CmrpError> {
+    pub fn serve(
+        &self,
+        endpoint: &str,
+        tokens: &TokenWatch,
+    ) -> Result<Option<CmrpAddresses>, CmrpError> {
         let Some(address) = self.cmrp else { return Ok(None) };
         if self.cmrp_open && !address.ip().is_loopback() {
             return Err(CmrpError::Open(address));
@@ -184,18 +210,25 @@ impl ForeignClients {
         });
         let Some((listener, local_address)) = self.listen(address)? else { return Ok(None) };
         let for_clients = Arc::clone(&shared);
-        spawn_acceptor(listener, "cmrp", move |client| for_clients.serve_client(client, local_address));
+        spawn_acceptor(listener, "cmrp", move |client| {
+            for_clients.serve_client(client, local_address)
+        });
         let mut mapper = None;
         if let Some(address) = self.cmrp_mapper
             && let Some((listener, mapper_address)) = self.listen(address)?
         {
-            spawn_acceptor(listener, "cmrp-mapper", move |client| shared.serve_mapper(client, local_address));
+            spawn_acceptor(listener, "cmrp-mapper", move |client| {
+                shared.serve_mapper(client, local_address)
+            });
             mapper = Some(mapper_address);
         }
         Ok(Some(CmrpAddresses { address: local_address, mapper }))
     }
 
-    fn listen(&self, address: SocketAddrV4) -> Result<Option<(TcpListener, SocketAddrV4)>, CmrpError> {
+    fn listen(
+        &self,
+        address: SocketAddrV4,
+    ) -> Result<Option<(TcpListener, SocketAddrV4)>, CmrpError> {
         match listen(address) {
             Err(_) if self.is_optional => Ok(None),
             listening => listening.map(Some),
@@ -210,8 +243,8 @@ fn listen(address: SocketAddrV4) -> Result<(TcpListener, SocketAddrV4), CmrpErro
     Ok((listener, SocketAddrV4::new(*address.ip(), port)))
 }
 
-/// Accepts connections, with one thread per client: a client's calls are serialized as on Windows, and a blocked call
-/// delays no other client.
+/// Accepts connections, with one thread per client: a client's calls are serialized as on Windows,
+/// and a blocked call delays no other client.
 fn spawn_acceptor(
     listener: TcpListener,
     name: &'static str,
@@ -219,12 +252,20 @@ fn spawn_acceptor(
 ) {
     let admission = Admission::new(Limits::DEFAULT);
     let accepting = blocking::serve(listener, admission.clone(), name, move |client| {
-        let peer = client.stream().peer_addr().map_or(Ipv4Addr::UNSPECIFIED.into(), |peer| peer.ip());
+        let peer =
+            client.stream().peer_addr().map_or(Ipv4Addr::UNSPECIFIED.into(), |peer| peer.ip());
         match serve(client) {
             Ok(()) | Err(ConnectionError::Io(_)) => {}
-            Err(reason @ (ConnectionError::Protocol(_) | ConnectionError::Refused(_) | ConnectionError::NoNode)) => {
+            Err(
+                reason @ (ConnectionError::Protocol(_)
+                | ConnectionError::Refused(_)
+                | ConnectionError::NoNode),
+            ) => {
                 if let Some(count) = admission.count_rejection() {
-                    tracing::warn!("a client of the cluster protocol at {peer}: {reason} ({count} rejected so far)");
+                    tracing::warn!(
+                        "a client of the cluster protocol at {peer}: {reason} ({count} rejected so \
+                         far)"
+                    );
                 }
             }
         }
@@ -271,7 +312,8 @@ impl Shared {
             }
             let request = connection.receive(&mut pdu, &mut out);
             // Without accounts, a client counts as authenticated from its first PDU on.
-            let is_authenticated = request.is_ok() && (accounts.is_none() || connection.user().is_some());
+            let is_authenticated =
+                request.is_ok() && (accounts.is_none() || connection.user().is_some());
             if is_authenticated && session.is_none() {
                 session = Some(self.open_session(client)?);
             }
@@ -295,7 +337,12 @@ impl Shared {
                 }
                 match result {
                     Ok(stub) => connection.write_response(request, &stub, &mut out),
-                    Err(status) => connection.write_fault(request.call_id, request.context_id, status, &mut out),
+                    Err(status) => connection.write_fault(
+                        request.call_id,
+                        request.context_id,
+                        status,
+                        &mut out,
+                    ),
                 }
             }
             client.write_all(&out)?;
@@ -326,21 +373,32 @@ impl Shared {
         self.groups.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Serves the endpoint mapper to anybody. A client may authenticate as it would to the cluster, but
-    /// keeps the limits of one that has not: it only asks for a port.
+    /// Serves the endpoint mapper to anybody. A client may authenticate as it would to the cluster,
+    /// but keeps the limits of one that has not: it only asks for a port.
     fn serve_mapper(
         &self,
         mut client: &blocking::Connection,
         local_address: SocketAddrV4,
     ) -> Result<(), ConnectionError> {
         let (accounts, challenge) = (self.users.accounts(), wolfden_os::random::bytes());
-        let mut connection = Connection::new(&[MAPPER], local_address.port(), 1, accounts, challenge).public();
+        let mut connection =
+            Connection::new(&[MAPPER], local_address.port(), 1, accounts, challenge).public();
         let mut out = Vec::new();
         while let Some(mut pdu) = read_pdu(client)? {
             if let Some(request) = connection.receive(&mut pdu, &mut out)? {
-                match endpoint_mapper::call(request.opnum, &request.stub, &[CLUSAPI, SERVICE_MANAGER], local_address) {
+                match endpoint_mapper::call(
+                    request.opnum,
+                    &request.stub,
+                    &[CLUSAPI, SERVICE_MANAGER],
+                    local_address,
+                ) {
                     Ok(stub) => connection.write_response(&request, &stub, &mut out),
-                    Err(status) => connection.write_fault(request.call_id, request.context_id, status, &mut out),
+                    Err(status) => connection.write_fault(
+                        request.call_id,
+                        request.context_id,
+                        status,
+                        &mut out,
+                    ),
                 }
             }
             client.write_all(&out)?;
@@ -350,8 +408,8 @@ impl Shared {
     }
 }
 
-/// Whether the client has disconnected. Only the connection's own thread may call this, because it toggles non-blocking
-/// mode.
+/// Whether the client has disconnected. Only the connection's own thread may call this, because it
+/// toggles non-blocking mode.
 fn is_disconnected(stream: &TcpStream) -> bool {
     let peeked = stream.set_nonblocking(true).and_then(|()| stream.peek(&mut [0]));
     let is_closed = match peeked {
@@ -365,7 +423,11 @@ fn is_disconnected(stream: &TcpStream) -> bool {
 fn read_pdu(mut stream: impl Read) -> Result<Option<Vec<u8>>, ConnectionError> {
     let mut head = [0; HEADER_BYTES];
     if let Err(error) = stream.read_exact(&mut head) {
-        return if error.kind() == io::ErrorKind::UnexpectedEof { Ok(None) } else { Err(error.into()) };
+        return if error.kind() == io::ErrorKind::UnexpectedEof {
+            Ok(None)
+        } else {
+            Err(error.into())
+        };
     }
     let mut pdu = head.to_vec();
     pdu.resize(pdu::pdu_length(&head)?, 0);
@@ -380,7 +442,10 @@ fn read_users_file(file: &Path) -> Result<Vec<Account>, CmrpError> {
     if file.metadata().map_err(unreadable)?.permissions().mode() & 0o077 != 0 {
         return Err(CmrpError::UsersFileNotPrivate { file: file.to_owned() });
     }
-    let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'));
+    let lines = text
+        .lines()
+        .enumerate()
+        .filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'));
     let accounts = lines.map(|(number, line)| match line.split_once(':') {
         Some((name, password)) if !name.is_empty() && !password.is_empty() => {
             Ok(Account { name: name.to_owned(), password: password.to_owned() })
@@ -388,5 +453,9 @@ fn read_users_file(file: &Path) -> Result<Vec<Account>, CmrpError> {
         _ => Err(CmrpError::MalformedUser { file: file.to_owned(), line: number + 1 }),
     });
     let accounts = accounts.collect::<Result<Vec<Account>, CmrpError>>()?;
-    if accounts.is_empty() { Err(CmrpError::NoUsers { file: file.to_owned() }) } else { Ok(accounts) }
+    if accounts.is_empty() {
+        Err(CmrpError::NoUsers { file: file.to_owned() })
+    } else {
+        Ok(accounts)
+    }
 }

@@ -40,7 +40,8 @@ impl Encode for ObjectList {
             } else {
                 [Some(&object.parent_name), Some(&object.parent)]
             };
-            let texts = [Some(&object.name), Some(&object.id.id)].into_iter().chain(owner).flatten();
+            let texts =
+                [Some(&object.name), Some(&object.id.id)].into_iter().chain(owner).flatten();
             texts.for_each(|text| text.as_str().encode(writer));
             properties.iter().for_each(|list| Bytes(list.clone()).encode(writer));
         }
@@ -69,15 +70,18 @@ pub(super) struct SecurityDescriptor {
 }
 
 impl SecurityDescriptor {
-    /// Its bytes, if they are a descriptor in self-relative form whose parts begin inside it (MS-DTYP 2.4.6).
+    /// Its bytes, if they are a descriptor in self-relative form whose parts begin inside it
+    /// (MS-DTYP 2.4.6).
     pub(super) fn into_valid_bytes(self) -> Option<Vec<u8>> {
         const REVISION: u8 = 1;
         const SE_SELF_RELATIVE: u16 = 0x8000;
         let bytes = self.bytes?;
         let mut reader = Reader::new(&bytes);
         let [revision, _] = reader.array().ok()?;
-        let (control, owner, group, sacl, dacl) = <(u16, u32, u32, u32, u32)>::decode(&mut reader).ok()?;
-        let is_inside = |offset: u32| usize::try_from(offset).is_ok_and(|offset| offset < bytes.len());
+        let (control, owner, group, sacl, dacl) =
+            <(u16, u32, u32, u32, u32)>::decode(&mut reader).ok()?;
+        let is_inside =
+            |offset: u32| usize::try_from(offset).is_ok_and(|offset| offset < bytes.len());
         let is_valid = revision == REVISION
             && control & SE_SELF_RELATIVE != 0
             && [owner, group, sacl, dacl].into_iter().all(is_inside);
@@ -85,7 +89,11 @@ impl SecurityDescriptor {
     }
 
     /// Reads the bytes that follow the structure, if its `pointer` to them is not null.
-    fn decode_referent(reader: &mut Reader<'_>, pointer: u32, size: u32) -> Result<Self, DecodeError> {
+    fn decode_referent(
+        reader: &mut Reader<'_>,
+        pointer: u32,
+        size: u32,
+    ) -> Result<Self, DecodeError> {
         if pointer == 0 {
             return Ok(SecurityDescriptor { bytes: None, size });
         }
@@ -100,7 +108,8 @@ pub(super) struct SecurityAttributes(pub(super) SecurityDescriptor);
 
 impl Decode for SecurityAttributes {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let (_length, pointer, size, _used, _inherits) = <(u32, u32, u32, u32, u32)>::decode(reader)?;
+        let (_length, pointer, size, _used, _inherits) =
+            <(u32, u32, u32, u32, u32)>::decode(reader)?;
         SecurityDescriptor::decode_referent(reader, pointer, size).map(SecurityAttributes)
     }
 }
@@ -123,8 +132,8 @@ impl Encode for SecurityDescriptor {
     }
 }
 
-/// `[size_is(, *count)] PNOTIFICATION_RPC*`: events with the client's registration keys. Each contains a 64-bit field
-/// and is aligned to 8 bytes.
+/// `[size_is(, *count)] PNOTIFICATION_RPC*`: events with the client's registration keys. Each
+/// contains a 64-bit field and is aligned to 8 bytes.
 pub(super) struct Notifications(pub(super) Vec<(u32, Event)>);
 
 impl Encode for Notifications {

@@ -1,7 +1,8 @@
 //! The connection on which a request has arrived: its pool, and whether it is in use.
 //!
-//! Every connection begins unauthenticated ([`wolfden_os::admission`]). Whoever checks a request's credentials calls
-//! [`assign_pool`]; a connection for which nobody does is closed after a few seconds.
+//! Every connection begins unauthenticated ([`wolfden_os::admission`]). Whoever checks a request's
+//! credentials calls [`assign_pool`]; a connection for which nobody does is closed after a few
+//! seconds.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -30,7 +31,8 @@ pub(crate) const CLUSAPI: Pool = Pool { clients: "programs that call clusapi", c
 /// Browsers that have only the dashboard's cookie.
 pub(crate) const PAGES: Pool = Pool { clients: "dashboards", connections: 128 };
 /// Clients with a read-only token, whichever protocol they speak.
-pub(crate) const READERS: Pool = Pool { clients: "clients with read-only tokens", connections: 128 };
+pub(crate) const READERS: Pool =
+    Pool { clients: "clients with read-only tokens", connections: 128 };
 
 /// Marks a request that a lab or a node passes on for a reader, so that it counts as the reader's.
 pub const READER_HEADER: &str = "x-wolfden-reader";
@@ -39,25 +41,30 @@ tokio::task_local! {
     static CONNECTION: ConnectionHandle;
 }
 
-/// Moves the connection of the request that this task serves to `pool`, because its client has authenticated.
-/// `headers` are those of the request.
+/// Moves the connection of the request that this task serves to `pool`, because its client has
+/// authenticated. `headers` are those of the request.
 ///
 /// # Errors
 /// The 503 response, if there is no room. The request must not be carried out.
 pub fn assign_pool(headers: &HeaderMap, pool: Pool) -> Result<(), Box<Response<Body>>> {
     let pool = if headers.contains_key(READER_HEADER) { READERS } else { pool };
     // Tests call routers without a connection.
-    let assigned = CONNECTION.try_with(|connection| connection.admitted().permit.assign(pool)).unwrap_or(Ok(()));
+    let assigned = CONNECTION
+        .try_with(|connection| connection.admitted().permit.assign(pool))
+        .unwrap_or(Ok(()));
     assigned.map_err(|refused| Box::new(too_busy(refused)))
 }
 
 /// Whether this task serves a client with a read-only token.
 #[must_use]
 pub fn is_serving_reader() -> bool {
-    CONNECTION.try_with(|connection| connection.admitted().permit.pool() == Some(READERS)).unwrap_or(false)
+    CONNECTION
+        .try_with(|connection| connection.admitted().permit.pool() == Some(READERS))
+        .unwrap_or(false)
 }
 
-/// Wraps the task that serves this task's connection after an upgrade, so that the connection keeps its place.
+/// Wraps the task that serves this task's connection after an upgrade, so that the connection keeps
+/// its place.
 pub(crate) fn keep_connection<F: Future<Output = ()>>(task: F) -> impl Future<Output = ()> {
     let request = CONNECTION.try_with(ConnectionHandle::begin_request).ok();
     async move {
@@ -69,9 +76,12 @@ pub(crate) fn keep_connection<F: Future<Output = ()>>(task: F) -> impl Future<Ou
 }
 
 fn too_busy(refused: Refused) -> Response<Body> {
-    let text = format!("Too busy: {refused}. Nothing was changed. Close connections, or try again in a moment.");
+    let text = format!(
+        "Too busy: {refused}. Nothing was changed. Close connections, or try again in a moment."
+    );
     let refusal = Refusal::new(RPC_S_SERVER_TOO_BUSY, text);
-    let mut response = ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, refusal).into_response();
+    let mut response =
+        ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, refusal).into_response();
     response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
     response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     response
@@ -134,7 +144,11 @@ pub(super) struct TrackedService {
 }
 
 impl TrackedService {
-    pub(super) fn new(routes: Router, connection: ConnectionHandle, peer: PeerSocket) -> TrackedService {
+    pub(super) fn new(
+        routes: Router,
+        connection: ConnectionHandle,
+        peer: PeerSocket,
+    ) -> TrackedService {
         TrackedService { routes: TowerToHyperService::new(routes), peer, connection }
     }
 }

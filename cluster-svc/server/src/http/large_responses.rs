@@ -1,9 +1,9 @@
 //! Large responses: built in the background, a few at a time, within a budget.
 //!
-//! A response covering the whole cluster or registry can be many megabytes, and a client may read it slowly or never.
-//! So clients share one copy ([`ResponseCache`]), and the total buffered is limited: further requests wait a while and are then
-//! refused. Small responses bypass all this. Readers have a budget and a worker of their own, so that they delay nobody
-//! else.
+//! A response covering the whole cluster or registry can be many megabytes, and a client may read
+//! it slowly or never. So clients share one copy ([`ResponseCache`]), and the total buffered is
+//! limited: further requests wait a while and are then refused. Small responses bypass all this.
+//! Readers have a budget and a worker of their own, so that they delay nobody else.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
@@ -36,7 +36,10 @@ struct Budget {
 
 impl Budget {
     fn new(workers: usize) -> Budget {
-        Budget { workers: Arc::new(Semaphore::new(workers)), memory: Arc::new(Semaphore::new(MAX_UNITS as usize)) }
+        Budget {
+            workers: Arc::new(Semaphore::new(workers)),
+            memory: Arc::new(Semaphore::new(MAX_UNITS as usize)),
+        }
     }
 
     /// That of the client which this task serves.
@@ -66,8 +69,8 @@ impl BudgetedBuffer {
     }
 }
 
-/// Acquires a permit for CPU-heavy work. Move it to the thread that does the work, which continues if the client
-/// disconnects.
+/// Acquires a permit for CPU-heavy work. Move it to the thread that does the work, which continues
+/// if the client disconnects.
 ///
 /// # Errors
 /// 1723 (`RPC_S_SERVER_TOO_BUSY`) on timeout.
@@ -86,8 +89,8 @@ pub async fn build(
     get_or_build(estimated_bytes, || None, render).await.map(BudgetedBuffer::into_bytes)
 }
 
-/// Returns the `cached` buffer, or builds one. The cache is checked again after waiting, since another request may have
-/// filled it.
+/// Returns the `cached` buffer, or builds one. The cache is checked again after waiting, since
+/// another request may have filled it.
 async fn get_or_build(
     estimated_bytes: usize,
     cached: impl Fn() -> Option<Arc<BudgetedBuffer>>,
@@ -111,7 +114,8 @@ async fn get_or_build(
     let needed = budget_units(bytes.len()) as usize;
     match budget.num_permits().checked_sub(needed) {
         Some(surplus) => drop(budget.split(surplus)),
-        // The estimate was too low. The buffer may exceed the budget, but is charged as far as possible.
+        // The estimate was too low. The buffer may exceed the budget, but is charged as far as
+        // possible.
         None => {
             let missing = u32::try_from(needed - budget.num_permits()).unwrap_or(MAX_UNITS);
             if let Ok(more) = Arc::clone(memory).try_acquire_many_owned(missing) {
@@ -127,16 +131,20 @@ fn budget_units(bytes: usize) -> u32 {
 }
 
 async fn acquire(semaphore: &Arc<Semaphore>, count: u32) -> Result<OwnedSemaphorePermit, Refusal> {
-    let permit = tokio::time::timeout(ACQUIRE_TIMEOUT, Arc::clone(semaphore).acquire_many_owned(count)).await;
+    let permit =
+        tokio::time::timeout(ACQUIRE_TIMEOUT, Arc::clone(semaphore).acquire_many_owned(count))
+            .await;
     permit.ok().and_then(Result::ok).ok_or_else(too_busy)
 }
 
 fn too_busy() -> Refusal {
-    let text = "Too many expensive requests or large downloads are in progress. Try again in a moment.";
+    let text =
+        "Too many expensive requests or large downloads are in progress. Try again in a moment.";
     Refusal::new(RPC_S_SERVER_TOO_BUSY, text)
 }
 
-/// A cached response and the state version that it was built from. It lives while a client is reading it.
+/// A cached response and the state version that it was built from. It lives while a client is
+/// reading it.
 type CacheEntry = (u64, Weak<BudgetedBuffer>);
 
 /// Responses that are being downloaded, shared with clients that ask for the same.
@@ -147,7 +155,8 @@ pub struct ResponseCache {
 }
 
 impl ResponseCache {
-    /// The response for `key` at state `version`; built only if no client is still reading the same one.
+    /// The response for `key` at state `version`; built only if no client is still reading the same
+    /// one.
     ///
     /// # Errors
     /// As [`build`].
@@ -203,8 +212,13 @@ mod tests {
     async fn response_over_the_memory_budget_is_refused_after_timeout() {
         let half = MAX_UNITS as usize / 2 * UNIT_BYTES + UNIT_BYTES;
         let first = build(half, || vec![0; INLINE_BYTES]).await.expect("within budget");
-        let second = build(half, move || vec![0; half]).await.expect("the first one was smaller than estimated");
-        assert_eq!(build(half, Vec::new).await.expect_err("over budget").code, RPC_S_SERVER_TOO_BUSY);
+        let second = build(half, move || vec![0; half])
+            .await
+            .expect("the first one was smaller than estimated");
+        assert_eq!(
+            build(half, Vec::new).await.expect_err("over budget").code,
+            RPC_S_SERVER_TOO_BUSY
+        );
         assert!(build(1, || vec![1]).await.is_ok(), "small responses bypass the budget");
         drop((first, second));
         assert!(build(half, Vec::new).await.is_ok());

@@ -1,14 +1,16 @@
 //! The HTTP server of a node or lab: connection limits and idle clients.
 //!
-//! The cluster's store, monitors and peer connections need descriptors and memory first, so clients get only a limited
-//! share:
+//! The cluster's store, monitors and peer connections need descriptors and memory first, so clients
+//! get only a limited share:
 //!
-//! - Connections that have not authenticated are limited in number, time and memory, and a new one displaces the oldest.
-//! - The others are in one pool for each kind of client ([`assign_pool`]). In a full pool a new one evicts the longest
-//!   idle; if all are active it gets 503 with an explanation.
+//! - Connections that have not authenticated are limited in number, time and memory, and a new one
+//!   displaces the oldest.
+//! - The others are in one pool for each kind of client ([`assign_pool`]). In a full pool a new one
+//!   evicts the longest idle; if all are active it gets 503 with an explanation.
 //! - No connection uses the last descriptors ([`open_file_limit`]).
 //! - A client that stalls in sending a request or reading its response is disconnected.
-//! - Large responses are built a few at a time, shared, and kept within a budget ([`large_responses`]).
+//! - Large responses are built a few at a time, shared, and kept within a budget
+//!   ([`large_responses`]).
 
 mod connections;
 pub mod large_responses;
@@ -43,8 +45,8 @@ use self::write_timeout::WriteTimeout;
 const MAX_UNAUTHENTICATED: usize = 512;
 /// How much of a request is buffered, in bytes. Before authentication nothing else is kept.
 const MAX_BUFFER_BYTES: usize = 64 * 1024;
-/// How long a client may take to send the head of its next request. Longer than our own clients keep an idle
-/// connection, so that none sends on a connection that is being closed.
+/// How long a client may take to send the head of its next request. Longer than our own clients
+/// keep an idle connection, so that none sends on a connection that is being closed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The first byte that a TLS client sends (RFC 8446, 5.1). No HTTP request begins with it.
 const TLS_HANDSHAKE_RECORD: u8 = 22;
@@ -81,15 +83,25 @@ impl HttpServer {
     ///
     /// # Errors
     /// The thread or the runtime cannot be created.
-    pub(crate) fn start(listener: TcpListener, tls: Option<TlsAcceptor>, routes: Router) -> io::Result<HttpServer> {
+    pub(crate) fn start(
+        listener: TcpListener,
+        tls: Option<TlsAcceptor>,
+        routes: Router,
+    ) -> io::Result<HttpServer> {
         let listener = listener.into_std()?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (shutdown, shutdown_rx) = watch::channel(false);
         let (alive, stopped) = watch::channel(());
         std::thread::Builder::new().name("api".into()).spawn(move || {
             let serving = async {
-                serve_with_tls(TcpListener::from_std(listener)?, tls, PlainHttp::LoopbackOnly, routes, shutdown_rx)
-                    .await
+                serve_with_tls(
+                    TcpListener::from_std(listener)?,
+                    tls,
+                    PlainHttp::LoopbackOnly,
+                    routes,
+                    shutdown_rx,
+                )
+                .await
             };
             let result = runtime.block_on(serving);
             if let Err(error) = result {
@@ -114,11 +126,16 @@ impl HttpServer {
 ///
 /// # Errors
 /// When the listener cannot be used.
-pub async fn serve(listener: TcpListener, routes: Router, shutdown: watch::Receiver<bool>) -> io::Result<()> {
+pub async fn serve(
+    listener: TcpListener,
+    routes: Router,
+    shutdown: watch::Receiver<bool>,
+) -> io::Result<()> {
     serve_with_tls(listener, None, PlainHttp::Anywhere, routes, shutdown).await
 }
 
-/// Like [`serve`], over TLS if `tls` is given. `plain_http` says which clients may still do without.
+/// Like [`serve`], over TLS if `tls` is given. `plain_http` says which clients may still do
+/// without.
 ///
 /// # Errors
 /// When the listener cannot be used.
@@ -135,7 +152,8 @@ pub async fn serve_with_tls(
     let (open_connections, _) = watch::channel(());
     let rejection_permits = Arc::new(Semaphore::new(MAX_CONCURRENT_REJECTIONS));
     loop {
-        // The connections accepted so far get to read what they were sent, before a new one can displace them.
+        // The connections accepted so far get to read what they were sent, before a new one can
+        // displace them.
         tokio::task::yield_now().await;
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,
@@ -159,7 +177,8 @@ pub async fn serve_with_tls(
                 let is_open = open_connections.subscribe();
                 tokio::spawn(handle.clone().scope(async move {
                     let _is_open = is_open;
-                    // Responses are small and latency matters; a failure here only makes them slower.
+                    // Responses are small and latency matters; a failure here only makes them
+                    // slower.
                     let _ = stream.set_nodelay(true);
                     let peer = PeerSocket::of(&stream);
                     let allows_plain = plain_http.allows(&peer);
@@ -179,7 +198,8 @@ pub async fn serve_with_tls(
             None => {
                 if let Ok(permit) = Arc::clone(&rejection_permits).try_acquire_owned() {
                     tokio::spawn(async move {
-                        let _ = tokio::time::timeout(REJECT_TIMEOUT, reject_connection(stream)).await;
+                        let _ =
+                            tokio::time::timeout(REJECT_TIMEOUT, reject_connection(stream)).await;
                         drop(permit);
                     });
                 }
@@ -195,9 +215,13 @@ pub async fn serve_with_tls(
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
-/// Completes the TLS handshake. With `allows_plain` a client may do without, as a browser does, which does not know the
-/// cluster's authority.
-async fn negotiate(stream: TcpStream, tls: Option<TlsAcceptor>, allows_plain: bool) -> io::Result<Box<dyn Stream>> {
+/// Completes the TLS handshake. With `allows_plain` a client may do without, as a browser does,
+/// which does not know the cluster's authority.
+async fn negotiate(
+    stream: TcpStream,
+    tls: Option<TlsAcceptor>,
+    allows_plain: bool,
+) -> io::Result<Box<dyn Stream>> {
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
     if allows_plain {
         let mut first = [0];
@@ -232,8 +256,12 @@ async fn serve_connection(
 ) {
     let service = TrackedService::new(routes, handle.clone(), peer);
     let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(MAX_BUFFER_BYTES);
-    let connection = builder.serve_connection(TokioIo::new(WriteTimeout::new(stream)), service).with_upgrades();
+    builder
+        .timer(TokioTimer::new())
+        .header_read_timeout(IDLE_TIMEOUT)
+        .max_buf_size(MAX_BUFFER_BYTES);
+    let connection =
+        builder.serve_connection(TokioIo::new(WriteTimeout::new(stream)), service).with_upgrades();
     tokio::pin!(connection);
     let mut is_closing = false;
     loop {
@@ -257,7 +285,8 @@ async fn serve_connection(
     }
 }
 
-/// Sends 503. Reads the request first: closing with unread data would reset the connection and lose the response.
+/// Sends 503. Reads the request first: closing with unread data would reset the connection and lose
+/// the response.
 async fn reject_connection(mut stream: TcpStream) -> io::Result<()> {
     let mut head = Vec::new();
     let mut chunk = [0; 1024];
@@ -267,12 +296,13 @@ async fn reject_connection(mut stream: TcpStream) -> io::Result<()> {
             count => head.extend_from_slice(&chunk[..count]),
         }
     }
-    let text = "Too many connections are in use: the last file descriptors are reserved for the cluster itself. Nothing was \
-         changed. Close connections, or try again in a moment.";
+    let text = "Too many connections are in use: the last file descriptors are reserved for the \
+        cluster itself. Nothing was changed. Close connections, or try again in a moment.";
     let error = RefusalView::from_refusal(&Refusal::new(RPC_S_SERVER_TOO_BUSY, text));
     let body = serde_json::to_string(&RefusalBody { error }).unwrap_or_default();
     let response = format!(
-        "HTTP/1.1 503 Service Unavailable\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\
+        "HTTP/1.1 503 Service Unavailable\r\ncontent-type: application/json\r\n\
+         content-length: {}\r\n\
          retry-after: 1\r\nconnection: close\r\n\r\n{body}",
         body.len()
     );

@@ -16,9 +16,14 @@ pub struct PeerSocket {
 impl PeerSocket {
     pub(super) fn of(stream: &tokio::net::TcpStream) -> PeerSocket {
         // A listener on `::` sees IPv4 addresses in their IPv6 form.
-        let canonical = |address: SocketAddr| SocketAddr::new(address.ip().to_canonical(), address.port());
-        let addresses = stream.peer_addr().ok().map(canonical).zip(stream.local_addr().ok().map(canonical));
-        PeerSocket { addresses: addresses.filter(|(_, server)| server.ip().is_loopback()), user: Arc::default() }
+        let canonical =
+            |address: SocketAddr| SocketAddr::new(address.ip().to_canonical(), address.port());
+        let addresses =
+            stream.peer_addr().ok().map(canonical).zip(stream.local_addr().ok().map(canonical));
+        PeerSocket {
+            addresses: addresses.filter(|(_, server)| server.ip().is_loopback()),
+            user: Arc::default(),
+        }
     }
 
     /// Whether the connection cannot have come from another computer.
@@ -49,7 +54,8 @@ mod tests {
     #[tokio::test]
     async fn open_connection_has_a_user_and_a_closed_one_has_none() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
-        let client = TcpStream::connect(listener.local_addr().expect("bound")).await.expect("connected");
+        let client =
+            TcpStream::connect(listener.local_addr().expect("bound")).await.expect("connected");
         let (mut accepted, _) = listener.accept().await.expect("accepted");
         let (open, closed) = (PeerSocket::of(&accepted), PeerSocket::of(&accepted));
         assert_eq!(open.user(), Some(rustix::process::geteuid().as_raw()));

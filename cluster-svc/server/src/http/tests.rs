@@ -12,7 +12,10 @@ async fn start_server(routes: Router) -> std::net::SocketAddr {
     address
 }
 
-async fn accept_as_owner(request: axum::extract::Request, next: axum::middleware::Next) -> axum::response::Response {
+async fn accept_as_owner(
+    request: axum::extract::Request,
+    next: axum::middleware::Next,
+) -> axum::response::Response {
     match assign_pool(request.headers(), OWNER) {
         Ok(()) => next.run(request).await,
         Err(response) => *response,
@@ -45,7 +48,11 @@ async fn idle_connections_are_evicted_and_busy_ones_cause_503() {
     let mut newcomer = TcpStream::connect(address).await.expect("connects");
     assert!(get_root(&mut newcomer).await.contains("hello"));
     let mut first = idle.swap_remove(0);
-    assert_eq!(first.read(&mut [0; 1]).await.ok(), Some(0), "the longest idle connection was closed");
+    assert_eq!(
+        first.read(&mut [0; 1]).await.ok(),
+        Some(0),
+        "the longest idle connection was closed"
+    );
     drop((idle, newcomer));
 
     let mut busy = Vec::new();

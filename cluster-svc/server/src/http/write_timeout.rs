@@ -1,5 +1,5 @@
-//! A connection with a write timeout: a client may be slow, but one that reads nothing for a while is disconnected to
-//! free its buffers.
+//! A connection with a write timeout: a client may be slow, but one that reads nothing for a while
+//! is disconnected to free its buffers.
 
 use std::future::Future;
 use std::io::{self, IoSlice};
@@ -31,7 +31,11 @@ impl<S> WriteTimeout<S> {
     }
 
     /// Passes on the result of a write, or fails it if it has been pending for the timeout.
-    fn check_stall<T>(&mut self, result: Poll<io::Result<T>>, context: &mut Context<'_>) -> Poll<io::Result<T>> {
+    fn check_stall<T>(
+        &mut self,
+        result: Poll<io::Result<T>>,
+        context: &mut Context<'_>,
+    ) -> Poll<io::Result<T>> {
         if result.is_ready() {
             self.stall_timer = None;
             return result;
@@ -39,22 +43,31 @@ impl<S> WriteTimeout<S> {
         let timeout = self.timeout;
         let stall_timer = self.stall_timer.get_or_insert_with(|| Box::pin(sleep(timeout)));
         match stall_timer.as_mut().poll(context) {
-            Poll::Ready(()) => {
-                Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the client has stopped reading")))
-            }
+            Poll::Ready(()) => Poll::Ready(Err(io::Error::new(
+                io::ErrorKind::TimedOut,
+                "the client has stopped reading",
+            ))),
             Poll::Pending => Poll::Pending,
         }
     }
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeout<S> {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_read(context, buf)
     }
 }
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_write(context, bytes);
         self.check_stall(result, context)
     }

@@ -1,7 +1,9 @@
-//! The authority under which a request runs, so that it is checked again when the change is applied.
+//! The authority under which a request runs, so that it is checked again when the change is
+//! applied.
 //!
-//! A change waits between its authentication and its commit, for as long as its node is cut off or its client is slow. On a
-//! network it is therefore committed with a condition that a rotation of the cluster secret makes false.
+//! A change waits between its authentication and its commit, for as long as its node is cut off or
+//! its client is slow. On a network it is therefore committed with a condition that a rotation of
+//! the cluster secret makes false.
 
 use std::cell::Cell;
 
@@ -22,8 +24,8 @@ struct Authorization {
     is_cancellable: Cell<bool>,
 }
 
-/// Runs `work` for a client who authenticated while `token` was the cluster token. `None` if `revoked` completes first: `work` is not
-/// polled after that.
+/// Runs `work` for a client who authenticated while `token` was the cluster token. `None` if
+/// `revoked` completes first: `work` is not polled after that.
 pub(crate) async fn run<T>(
     token: Token,
     revoked: impl Future<Output = ()>,
@@ -45,20 +47,27 @@ pub(crate) async fn run<T>(
     AUTHORIZATION.scope(Authorization { token, is_cancellable: Cell::new(true) }, race).await
 }
 
-/// The token with which to act for the current request. It is not the latest one, which would let a request that was
-/// authenticated just before a rotation act after it. `None` outside a request, and in one that rotates.
+/// The token with which to act for the current request. It is not the latest one, which would let a
+/// request that was authenticated just before a rotation act after it. `None` outside a request,
+/// and in one that rotates.
 pub(crate) fn token() -> Option<Token> {
-    AUTHORIZATION.try_with(|current| current.is_cancellable.get().then(|| current.token.clone())).ok().flatten()
+    AUTHORIZATION
+        .try_with(|current| current.is_cancellable.get().then(|| current.token.clone()))
+        .ok()
+        .flatten()
 }
 
-/// Lets the current request run on when its token is replaced, because it is what replaces it. Its changes still take
-/// effect only before that.
+/// Lets the current request run on when its token is replaced, because it is what replaces it. Its
+/// changes still take effect only before that.
 pub(crate) fn outlive_rotation() {
     let _ = AUTHORIZATION.try_with(|authorization| authorization.is_cancellable.set(false));
 }
 
 /// Commits a command, unless the secret of the current request is retired before it is applied.
-pub(super) async fn submit(node: &NodeHandle, command: Command) -> Result<CommandOutput, RequestError> {
+pub(super) async fn submit(
+    node: &NodeHandle,
+    command: Command,
+) -> Result<CommandOutput, RequestError> {
     let can_rotate = node.metadata().api_address.starts_with(wolfden_client::tls::SCHEME);
     let secret = AUTHORIZATION.try_with(|authorization| authorization.token.secret.clone()).ok();
     let Some(secret) = secret.filter(|_| can_rotate) else { return node.submit(command).await };
@@ -71,14 +80,19 @@ pub(super) async fn submit(node: &NodeHandle, command: Command) -> Result<Comman
     if is_retired() {
         return Err(rotated().into());
     }
-    match node.submit(Command::Batch(vec![Command::Client(Operation::Registry { batch }), command])).await {
+    match node
+        .submit(Command::Batch(vec![Command::Client(Operation::Registry { batch }), command]))
+        .await
+    {
         Err(RequestError::Refused(_)) if is_retired() => Err(rotated().into()),
         result => result,
     }
 }
 
-/// The refusal of a request that came with the token from before a rotation. Its code makes libclusapi connect anew.
+/// The refusal of a request that came with the token from before a rotation. Its code makes
+/// libclusapi connect anew.
 pub(crate) fn rotated() -> Refusal {
-    let text = "The cluster secret was rotated during this request. Send it again with the new token.";
+    let text =
+        "The cluster secret was rotated during this request. Send it again with the new token.";
     Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text)
 }

@@ -1,7 +1,8 @@
-//! Which resource uses which disk, and the disks that none uses (reference 05, STORAGE_GET_AVAILABLE_DISKS).
+//! Which resource uses which disk, and the disks that none uses (reference 05,
+//! STORAGE_GET_AVAILABLE_DISKS).
 //!
-//! A storage library may respond itself, since it knows its devices. Otherwise the response lists this cluster's
-//! candidates for a Physical Disk.
+//! A storage library may respond itself, since it knows its devices. Otherwise the response lists
+//! this cluster's candidates for a Physical Disk.
 
 use std::path::{Path, PathBuf};
 
@@ -29,7 +30,8 @@ pub(crate) const PHYSICAL_DISK: &str = "Physical Disk";
 /// A pool is a folder among the disks too.
 const STORAGE_POOL: &str = "Storage Pool";
 
-/// Handles STORAGE_GET_AVAILABLE_DISKS(_EX). `None` for any other code, or if the type is not of the storage class.
+/// Handles STORAGE_GET_AVAILABLE_DISKS(_EX). `None` for any other code, or if the type is not of
+/// the storage class.
 pub(super) async fn list(
     backend: &dyn Backend,
     state: &ClusterState,
@@ -41,13 +43,17 @@ pub(super) async fn list(
         return Ok(None);
     }
     let resource_type = state.find_type(type_name)?;
-    let (name, library) = (resource_type.config.name.clone(), resource_type.config.dll_name.clone());
-    let (status, class) = backend.type_control(name, library, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, Vec::new()).await?;
+    let (name, library) =
+        (resource_type.config.name.clone(), resource_type.config.dll_name.clone());
+    let (status, class) = backend
+        .type_control(name, library, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, Vec::new())
+        .await?;
     if status != win32::ERROR_SUCCESS || !class.starts_with(&CLUS_RESCLASS_STORAGE.to_le_bytes()) {
         return Ok(None);
     }
-    let find =
-        move |shared_dir: &Path, used: &[PathBuf], _: &[Guid]| clusres::free_disks(shared_dir, used, is_extended);
+    let find = move |shared_dir: &Path, used: &[PathBuf], _: &[Guid]| {
+        clusres::free_disks(shared_dir, used, is_extended)
+    };
     Ok(Some(with_used_folders(backend, state, find).await?))
 }
 
@@ -55,18 +61,24 @@ pub(super) async fn list(
 ///
 /// # Errors
 /// `ERROR_NOT_READY` if the shared storage hangs.
-pub(crate) async fn views(backend: &dyn Backend, state: &ClusterState) -> Result<Vec<DiskView>, Refusal> {
+pub(crate) async fn views(
+    backend: &dyn Backend,
+    state: &ClusterState,
+) -> Result<Vec<DiskView>, Refusal> {
     let shared_dir = backend.shared_dir();
     let disks = disks_and_users(backend, state).await?;
-    // The available disks get the free names in order, so adding one disk does not change the names of the others.
+    // The available disks get the free names in order, so adding one disk does not change the names
+    // of the others.
     let mut free_names = (1..=u32::MAX)
         .map(|number| format!("Cluster Disk {number}"))
         .filter(|name| state.find_resource(name).is_none());
     let mut views = Vec::new();
     for (disk, user) in disks {
         let resource = user.and_then(|id| state.resources.get(&id));
-        let shared_volume = resource.and_then(|resource| SharedVolumeView::of_resource(state, resource));
-        let drive = user.and_then(|id| state.hive.sz(&Object::Resource(id).parameters_key(), "Drive"));
+        let shared_volume =
+            resource.and_then(|resource| SharedVolumeView::of_resource(state, resource));
+        let drive =
+            user.and_then(|id| state.hive.sz(&Object::Resource(id).parameters_key(), "Drive"));
         let (letter, file_system, volume_path) = match &shared_volume {
             Some(volume) => (None, SHARED_FILE_SYSTEM, common_path(&shared_dir, &volume.name)),
             None => (drive.and_then(|text| drive_letter(&text).ok()), FILE_SYSTEM, disk.volume),
@@ -99,7 +111,8 @@ pub(super) async fn disks_and_users(
 ) -> Result<Vec<(Disk, Option<Guid>)>, Refusal> {
     let list = |shared_dir: &Path, used: &[PathBuf], users: &[Guid]| -> Vec<(Disk, Option<Guid>)> {
         let with_user = |disk: Disk| {
-            let user = used.iter().position(|folder| *folder == disk.folder).map(|index| users[index]);
+            let user =
+                used.iter().position(|folder| *folder == disk.folder).map(|index| users[index]);
             (disk, user)
         };
         clusres::list_disks(shared_dir, used).into_iter().map(with_user).collect()
@@ -108,7 +121,11 @@ pub(super) async fn disks_and_users(
 }
 
 /// The identity of a resource's disk; `None` if it has no disk, or the disk cannot be found.
-pub(crate) async fn identity(backend: &dyn Backend, state: &ClusterState, object: &Object) -> Option<DiskIdentity> {
+pub(crate) async fn identity(
+    backend: &dyn Backend,
+    state: &ClusterState,
+    object: &Object,
+) -> Option<DiskIdentity> {
     let Object::Resource(id) = object else { return None };
     let selector = selector(state, state.resources.get(id)?)?;
     let shared_dir = backend.shared_dir();
@@ -118,29 +135,41 @@ pub(crate) async fn identity(backend: &dyn Backend, state: &ClusterState, object
     selector.identity(&shared_dir)
 }
 
-/// Calls `read`, on a thread that may hang, with the shared directory, the folders that resources use as disks, and the
-/// ids of those resources in the same order.
+/// Calls `read`, on a thread that may hang, with the shared directory, the folders that resources
+/// use as disks, and the ids of those resources in the same order.
 async fn with_used_folders<T: Send + 'static>(
     backend: &dyn Backend,
     state: &ClusterState,
     read: impl FnOnce(&Path, &[PathBuf], &[Guid]) -> T + Send + 'static,
 ) -> Result<T, Refusal> {
     let with_id = |resource: &Resource| Some((selector(state, resource)?, resource.id));
-    let selectors: Vec<(DiskSelector, Guid)> = state.resources.values().filter_map(with_id).collect();
+    let selectors: Vec<(DiskSelector, Guid)> =
+        state.resources.values().filter_map(with_id).collect();
     let shared_dir = backend.shared_dir();
     let read = move || {
         // A resource whose disk is not configured or does not exist uses none.
-        let resolve =
-            |(selector, id): (DiskSelector, Guid)| Some((device::disk_folder(&shared_dir, &selector).ok()?, id));
-        let (used, users): (Vec<PathBuf>, Vec<Guid>) = selectors.into_iter().filter_map(resolve).unzip();
+        let resolve = |(selector, id): (DiskSelector, Guid)| {
+            Some((device::disk_folder(&shared_dir, &selector).ok()?, id))
+        };
+        let (used, users): (Vec<PathBuf>, Vec<Guid>) =
+            selectors.into_iter().filter_map(resolve).unzip();
         read(&shared_dir, &used, &users)
     };
     access_storage(read).await
 }
 
-async fn access_storage<T: Send + 'static>(read: impl FnOnce() -> T + Send + 'static) -> Result<T, Refusal> {
-    let result = tokio::task::spawn_blocking(move || shared_storage::call(shared_storage::TIMEOUT, read)).await;
-    let hangs = || Refusal::new(win32::ERROR_NOT_READY, "The shared storage does not answer; check its server.");
+async fn access_storage<T: Send + 'static>(
+    read: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Refusal> {
+    let result =
+        tokio::task::spawn_blocking(move || shared_storage::call(shared_storage::TIMEOUT, read))
+            .await;
+    let hangs = || {
+        Refusal::new(
+            win32::ERROR_NOT_READY,
+            "The shared storage does not answer; check its server.",
+        )
+    };
     result.ok().flatten().ok_or_else(hangs)
 }
 
@@ -149,8 +178,9 @@ fn selector(state: &ClusterState, resource: &Resource) -> Option<DiskSelector> {
     let key = Object::Resource(resource.id).parameters_key();
     let text = |name: &str| state.hive.sz(&key, name).unwrap_or_default();
     if same(&resource.config.type_name, STORAGE_POOL) {
-        let path =
-            Some(text("PoolPath")).filter(|path| !path.is_empty()).unwrap_or_else(|| resource.config.name.clone());
+        let path = Some(text("PoolPath"))
+            .filter(|path| !path.is_empty())
+            .unwrap_or_else(|| resource.config.name.clone());
         return Some(DiskSelector { path, ..DiskSelector::default() });
     }
     same(&resource.config.type_name, PHYSICAL_DISK)

@@ -1,8 +1,9 @@
 //! What the API needs of a node, and nothing more.
 //!
-//! Handlers use a [`Backend`] rather than the driver, so tests can put a fixture behind the same routes. `node_backend`
-//! implements it for a real node. Two calls wait for other nodes: [`Backend::catch_up`], until this node is up to date,
-//! and [`Backend::submit`], until the change is committed.
+//! Handlers use a [`Backend`] rather than the driver, so tests can put a fixture behind the same
+//! routes. `node_backend` implements it for a real node. Two calls wait for other nodes:
+//! [`Backend::catch_up`], until this node is up to date, and [`Backend::submit`], until the change
+//! is committed.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -42,14 +43,16 @@ pub type NumberedNotice = (u64, Arc<Notice>);
 pub trait Backend: Send + Sync + 'static {
     /// A snapshot of this node's view of the cluster. Fails if the node has stopped.
     fn snapshot(&self) -> BoxFuture<'_, Result<NodeSnapshot, NodeStoppedError>>;
-    /// Waits until a snapshot includes everything committed before this call, through any node. Returns false if that
-    /// cannot be confirmed.
+    /// Waits until a snapshot includes everything committed before this call, through any node.
+    /// Returns false if that cannot be confirmed.
     fn catch_up(&self) -> BoxFuture<'_, bool>;
-    /// Commits a command and waits until this node has applied it. Only `requests::execute` calls it.
+    /// Commits a command and waits until this node has applied it. Only `requests::execute` calls
+    /// it.
     fn submit(&self, command: Command) -> BoxFuture<'_, Result<CommandOutput, RequestError>>;
     /// An applied log index that covers every command to which this node has responded.
     fn applied(&self) -> u64;
-    /// Notices of this node, oldest first: the first `limit` after the one numbered `after`, or the newest `limit`.
+    /// Notices of this node, oldest first: the first `limit` after the one numbered `after`, or the
+    /// newest `limit`.
     fn history(&self, after: Option<u64>, limit: usize) -> Vec<NumberedNotice>;
     /// What this node has recorded for histories since `cursor`.
     fn records(&self, cursor: RecordCursor) -> NodeRecords;
@@ -57,12 +60,16 @@ pub trait Backend: Send + Sync + 'static {
     fn findings(&self) -> Vec<FindingRecord> {
         Vec::new()
     }
-    /// The trace records of a resource on this node that are newer than a revision, and the current revision.
+    /// The trace records of a resource on this node that are newer than a revision, and the current
+    /// revision.
     fn trace(&self, _resource: Guid, _after: u64) -> (Vec<StoredRecord>, u64) {
         (Vec::new(), 0)
     }
     /// The faults that are injected into entry points on this node, after applying `change`.
-    fn faults(&self, _change: Option<FaultChange>) -> BoxFuture<'_, Result<Vec<InjectedFault>, Refusal>> {
+    fn faults(
+        &self,
+        _change: Option<FaultChange>,
+    ) -> BoxFuture<'_, Result<Vec<InjectedFault>, Refusal>> {
         Box::pin(async { Ok(Vec::new()) })
     }
     /// Changes whenever anything that a client can see has changed, new notices included.
@@ -70,7 +77,12 @@ pub trait Backend: Send + Sync + 'static {
     /// Subscribes to the state update of each command from now on.
     fn updates(&self) -> broadcast::Receiver<Arc<Update>>;
     /// ResourceControl on this node. Refused when the resource is not open here.
-    fn control(&self, resource: Guid, code: u32, input: Vec<u8>) -> BoxFuture<'_, Result<ControlReply, RequestError>>;
+    fn control(
+        &self,
+        resource: Guid,
+        code: u32,
+        input: Vec<u8>,
+    ) -> BoxFuture<'_, Result<ControlReply, RequestError>>;
     /// ResourceTypeControl on this node, with the library of that name.
     fn type_control(
         &self,
@@ -83,7 +95,8 @@ pub trait Backend: Send + Sync + 'static {
     fn libraries(&self) -> BoxFuture<'_, Result<BTreeMap<Guid, LibraryVersion>, NodeStoppedError>> {
         Box::pin(async { Ok(BTreeMap::new()) })
     }
-    /// Reloads the library of this name for resources that do not run on this node. Returns at once.
+    /// Reloads the library of this name for resources that do not run on this node. Returns at
+    /// once.
     fn reload_library(&self, _dll_name: String) {}
     /// Encrypts and decrypts data for resource libraries.
     fn cipher(&self) -> &ResourceCipher;

@@ -1,13 +1,16 @@
 //! Control codes (reference 05.3). `wolfden_api::codes::routing` routes them for all interfaces:
 //!
-//! 1. Most codes of a resource or a resource type go to its library, on the node that owns the resource. What the
-//!    library and the monitor do not process (ERROR_INVALID_FUNCTION) the Cluster service processes itself.
-//! 2. Codes of all other objects, and the few of a resource that no library can know, are the service's alone.
-//! 3. Internal codes are sent by the service alone: a program that sends one gets ERROR_INVALID_FUNCTION.
+//! 1. Most codes of a resource or a resource type go to its library, on the node that owns the
+//!    resource. What the library and the monitor do not process (ERROR_INVALID_FUNCTION) the
+//!    Cluster service processes itself.
+//! 2. Codes of all other objects, and the few of a resource that no library can know, are the
+//!    service's alone.
+//! 3. Internal codes are sent by the service alone: a program that sends one gets
+//!    ERROR_INVALID_FUNCTION.
 //!
-//! A registry checkpoint is added on the node that owns the resource, because it keeps a key of that node's own registry. Crypto
-//! checkpoints keep keys of a cryptographic service that exists on Windows only: adding one is refused with
-//! ERROR_CALL_NOT_IMPLEMENTED, and there are none to list.
+//! A registry checkpoint is added on the node that owns the resource, because it keeps a key of
+//! that node's own registry. Crypto checkpoints keep keys of a cryptographic service that exists on
+//! Windows only: adding one is refused with ERROR_CALL_NOT_IMPLEMENTED, and there are none to list.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -37,7 +40,8 @@ use super::{available_disks, derived_properties, lookup, objects, properties};
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 const OPEN_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The operation part of a control code, the same for every kind of object (reference 05.4): function << 2 | access.
+/// The operation part of a control code, the same for every kind of object (reference 05.4):
+/// function << 2 | access.
 pub(crate) mod operation {
     pub(crate) const UNKNOWN: u32 = 0;
     pub(crate) const GET_CHARACTERISTICS: u32 = 0x05;
@@ -90,7 +94,9 @@ pub(crate) fn control_code(kind: Kind, operation: u32) -> u32 {
     const CLUSCTL_OBJECT_SHIFT: u32 = 24;
     const CLCTL_MODIFY_MASK: u32 = 1 << 22;
     let is_modify = matches!(operation, operation::SET_COMMON | operation::SET_PRIVATE);
-    object_number(kind) << CLUSCTL_OBJECT_SHIFT | if is_modify { CLCTL_MODIFY_MASK } else { 0 } | operation
+    object_number(kind) << CLUSCTL_OBJECT_SHIFT
+        | if is_modify { CLCTL_MODIFY_MASK } else { 0 }
+        | operation
 }
 
 /// The result of a control code.
@@ -118,7 +124,8 @@ pub async fn control(
     control_as(backend, target, host, code, input, false).await
 }
 
-/// Like [`control`]. With `as_user`, a library of version 4 is called through its entry points for that.
+/// Like [`control`]. With `as_user`, a library of version 4 is called through its entry points for
+/// that.
 pub(super) async fn control_as(
     backend: &dyn Backend,
     target: &Object,
@@ -139,17 +146,23 @@ pub(super) async fn control_as(
     {
         return Ok(ControlOutcome::Refused(refusal.code, refusal.message));
     }
-    if let Some(outcome) = super::shared_volumes::control(backend, &snapshot.state, target, code).await? {
+    if let Some(outcome) =
+        super::shared_volumes::control(backend, &snapshot.state, target, code).await?
+    {
         return Ok(outcome);
     }
     let for_monitor = if as_user { code | CONTROL_AS_USER } else { code };
     let library_outcome = match (route(code), target) {
-        (Route::Notification | Route::Unsupported, _) => return Ok(no_output(win32::ERROR_INVALID_FUNCTION)),
+        (Route::Notification | Route::Unsupported, _) => {
+            return Ok(no_output(win32::ERROR_INVALID_FUNCTION));
+        }
         (Route::Library(fallback), Object::Resource(id)) => {
-            resource_control(backend, &snapshot.state, *id, host, (for_monitor, fallback), input).await?
+            resource_control(backend, &snapshot.state, *id, host, (for_monitor, fallback), input)
+                .await?
         }
         (Route::Library(fallback), Object::ResourceType(name)) => {
-            type_control(backend, &snapshot.state, name, host, (for_monitor, fallback), input).await?
+            type_control(backend, &snapshot.state, name, host, (for_monitor, fallback), input)
+                .await?
         }
         (Route::Library(_) | Route::Service, _) => None,
     };
@@ -159,7 +172,8 @@ pub(super) async fn control_as(
     };
     if let ControlOutcome::Completed(win32::ERROR_SUCCESS, output) = &mut outcome
         && code == CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES
-        && let Some(list) = derived_properties::fill_in(backend, &snapshot.state, target, output).await
+        && let Some(list) =
+            derived_properties::fill_in(backend, &snapshot.state, target, output).await
     {
         *output = list;
     }
@@ -187,7 +201,8 @@ fn no_output(code: u32) -> ControlOutcome {
 /// The node that owns a resource. Fails if `host` names another node.
 fn resource_owner(state: &ClusterState, id: Guid, host: Option<NodeId>) -> Result<NodeId, Refusal> {
     let resource = state.resources.get(&id);
-    let owner = resource.and_then(|resource| state.groups.get(&resource.group)).map(|group| group.owner);
+    let owner =
+        resource.and_then(|resource| state.groups.get(&resource.group)).map(|group| group.owner);
     let owner = owner.ok_or_else(|| objects::not_found(Kind::Resource, &id.to_string()))?;
     if host.is_none_or(|host| host == owner) {
         return Ok(owner);
@@ -216,7 +231,8 @@ async fn resource_control(
     let deadline = tokio::time::Instant::now() + OPEN_TIMEOUT;
     loop {
         match backend.control(id, code, input.to_vec()).await {
-            // Of the codes without a fallback, only the private property formats can be derived from stored values.
+            // Of the codes without a fallback, only the private property formats can be derived
+            // from stored values.
             Ok(ControlReply { code: win32::ERROR_INVALID_FUNCTION, .. })
                 if fallback != Fallback::None || operation(code) == operation::GET_PRIVATE_FMTS =>
             {
@@ -232,7 +248,9 @@ async fn resource_control(
             Err(RequestError::Refused(_)) if !needs_library => return Ok(None),
             // A control that may have reached the library is never retried.
             Err(error) if !is_not_open(&error) => return Err(error),
-            Err(_) if tokio::time::Instant::now() < deadline => tokio::time::sleep(OPEN_RETRY_INTERVAL).await,
+            Err(_) if tokio::time::Instant::now() < deadline => {
+                tokio::time::sleep(OPEN_RETRY_INTERVAL).await
+            }
             Err(error) => return Err(error),
         }
     }
@@ -242,7 +260,10 @@ async fn resource_control(
 fn is_not_open(error: &RequestError) -> bool {
     match error {
         RequestError::Refused(refusal) => {
-            matches!(refusal.code, win32::ERROR_RESMON_INVALID_STATE | win32::ERROR_RESOURCE_NOT_AVAILABLE)
+            matches!(
+                refusal.code,
+                win32::ERROR_RESMON_INVALID_STATE | win32::ERROR_RESOURCE_NOT_AVAILABLE
+            )
         }
         RequestError::Unknown(_) => false,
     }
@@ -261,14 +282,17 @@ async fn type_control(
         return Ok(Some(ControlOutcome::Redirect(host)));
     }
     let resource_type = state.find_type(name)?;
-    let (name, library) = (resource_type.config.name.clone(), resource_type.config.dll_name.clone());
+    let (name, library) =
+        (resource_type.config.name.clone(), resource_type.config.dll_name.clone());
     match backend.type_control(name, library, code, input.to_vec()).await {
         Ok((win32::ERROR_INVALID_FUNCTION, _)) => Ok(None),
-        // The library is missing, or is a Windows DLL that cannot run here: fall back to stored values, with an unknown
-        // class.
+        // The library is missing, or is a Windows DLL that cannot run here: fall back to stored
+        // values, with an unknown class.
         Ok((ERROR_MOD_NOT_FOUND, _)) if is_served_from_registry(operation(code)) => Ok(None),
         Ok((code, output)) => Ok(Some(ControlOutcome::Completed(code, output))),
-        Err(RequestError::Refused(_)) if fallback == Fallback::Service || is_served_from_registry(operation(code)) => {
+        Err(RequestError::Refused(_))
+            if fallback == Fallback::Service || is_served_from_registry(operation(code)) =>
+        {
             Ok(None)
         }
         Err(error) => Err(error),
@@ -291,7 +315,8 @@ fn is_served_from_registry(operation: u32) -> bool {
 /// CLUSTER_QUORUM_VALUE: 1 if the cluster would lose quorum without this voter, otherwise 0.
 fn check_voter_down(state: &ClusterState, voter_id: &str) -> Result<u32, u32> {
     let node = voter_id.parse().ok().map(NodeId).filter(|id| state.nodes.contains_key(id));
-    let witness = state.quorum_resource().filter(|resource| same(&resource.id.to_string(), voter_id));
+    let witness =
+        state.quorum_resource().filter(|resource| same(&resource.id.to_string(), voter_id));
     // An empty id removes no voter.
     if !voter_id.is_empty() && node.is_none() && witness.is_none() {
         return Err(win32::ERROR_INVALID_PARAMETER);
@@ -328,33 +353,49 @@ async fn service_control(
                 let Some(key) = parse_checkpoint_key(input) else {
                     return Ok(no_output(win32::ERROR_INVALID_PARAMETER));
                 };
-                super::execute(backend, [Operation::DeleteCheckpoint { resource: (*id).into(), key }]).await?;
+                super::execute(
+                    backend,
+                    [Operation::DeleteCheckpoint { resource: (*id).into(), key }],
+                )
+                .await?;
                 return Ok(no_output(win32::ERROR_SUCCESS));
             }
             CLUSCTL_RESOURCE_ADD_CRYPTO_CHECKPOINT | CLUSCTL_RESOURCE_ADD_CRYPTO_CHECKPOINT_EX => {
                 return Ok(no_output(win32::ERROR_CALL_NOT_IMPLEMENTED));
             }
-            CLUSCTL_RESOURCE_DELETE_CRYPTO_CHECKPOINT => return Ok(no_output(win32::ERROR_FILE_NOT_FOUND)),
+            CLUSCTL_RESOURCE_DELETE_CRYPTO_CHECKPOINT => {
+                return Ok(no_output(win32::ERROR_FILE_NOT_FOUND));
+            }
             _ => {}
         }
     }
     if let Object::ResourceType(name) = target
-        && let Some(free_disks) = available_disks::list(backend, &snapshot.state, name, code).await?
+        && let Some(free_disks) =
+            available_disks::list(backend, &snapshot.state, name, code).await?
     {
         return Ok(ControlOutcome::Completed(win32::ERROR_SUCCESS, free_disks));
     }
     if code == CLUSCTL_CLUSTER_CHECK_VOTER_DOWN {
-        return Ok(match check_voter_down(&snapshot.state, &wide::decode(input).unwrap_or_default()) {
-            Ok(value) => ControlOutcome::Completed(win32::ERROR_SUCCESS, value.to_le_bytes().to_vec()),
-            Err(code) => no_output(code),
-        });
+        return Ok(
+            match check_voter_down(&snapshot.state, &wide::decode(input).unwrap_or_default()) {
+                Ok(value) => {
+                    ControlOutcome::Completed(win32::ERROR_SUCCESS, value.to_le_bytes().to_vec())
+                }
+                Err(code) => no_output(code),
+            },
+        );
     }
     let operation = operation(code);
     if properties::is_set_or_validate(operation) {
         return properties::set_or_validate(backend, target, operation, input).await.map(no_output);
     }
     let (node_info, peers) = (backend.node_info(), backend.peers());
-    let context = ViewContext { state: &snapshot.state, local: &snapshot.status, node_info: &node_info, peers: &peers };
+    let context = ViewContext {
+        state: &snapshot.state,
+        local: &snapshot.status,
+        node_info: &node_info,
+        peers: &peers,
+    };
     Ok(match read_control(context, target, operation) {
         Ok(Some(output)) => ControlOutcome::Completed(win32::ERROR_SUCCESS, output),
         Ok(None) => no_output(win32::ERROR_INVALID_FUNCTION),
@@ -363,20 +404,29 @@ async fn service_control(
 }
 
 /// The output of a read-only control code. `None` if the object does not support it.
-fn read_control(context: ViewContext<'_>, target: &Object, operation: u32) -> Result<Option<Vec<u8>>, u32> {
+fn read_control(
+    context: ViewContext<'_>,
+    target: &Object,
+    operation: u32,
+) -> Result<Option<Vec<u8>>, u32> {
     let state = context.state;
     let info = objects::describe(state, target).map_err(|refusal| refusal.code)?;
     let number = |number: u32| Ok(Some(number.to_le_bytes().to_vec()));
     let text = |text: &str| Ok(Some(wide::to_bytes(text)));
-    let list = |names: Vec<String>| Ok(Some(wide::encode_multi_sz(names.iter().map(String::as_str))));
+    let list =
+        |names: Vec<String>| Ok(Some(wide::encode_multi_sz(names.iter().map(String::as_str))));
     let is_kind = |kinds: &[Kind]| kinds.contains(&target.kind());
     match operation {
         operation::UNKNOWN => Ok(Some(Vec::new())),
-        operation::GET_CHARACTERISTICS if !is_kind(&[Kind::Cluster]) => number(objects::characteristics(state, target)),
+        operation::GET_CHARACTERISTICS if !is_kind(&[Kind::Cluster]) => {
+            number(objects::characteristics(state, target))
+        }
         // CLUS_RESCLASS_UNKNOWN, without a subclass.
         operation::GET_CLASS_INFO if is_kind(&[Kind::ResourceType]) => Ok(Some(vec![0; 8])),
         operation::GET_FLAGS if !is_kind(&[Kind::Cluster]) => number(objects::flags(state, target)),
-        operation::GET_NAME if !is_kind(&[Kind::Cluster, Kind::GroupSet, Kind::AffinityRule]) => text(&info.name),
+        operation::GET_NAME if !is_kind(&[Kind::Cluster, Kind::GroupSet, Kind::AffinityRule]) => {
+            text(&info.name)
+        }
         operation::GET_ID if !is_kind(&[Kind::Cluster]) => text(&info.id.id),
         operation::GET_RESOURCE_TYPE if is_kind(&[Kind::Resource]) => text(&info.type_name),
         operation::GET_NODE if is_kind(&[Kind::NetInterface]) => text(&info.parent_name),
@@ -391,7 +441,11 @@ fn read_control(context: ViewContext<'_>, target: &Object, operation: u32) -> Re
         },
         GET_NETWORK_NAME if is_kind(&[Kind::Resource]) => match target {
             Object::Resource(id) => {
-                match state.resources.get(id).and_then(|resource| provider_network_name(state, resource)) {
+                match state
+                    .resources
+                    .get(id)
+                    .and_then(|resource| provider_network_name(state, resource))
+                {
                     Some(name) => text(&name),
                     None => Err(win32::ERROR_DEPENDENCY_NOT_FOUND),
                 }
@@ -403,7 +457,9 @@ fn read_control(context: ViewContext<'_>, target: &Object, operation: u32) -> Re
         {
             // No type here asks for checkpoints of all its resources.
             let checkpoints = match target {
-                Object::Resource(id) if operation == operation::GET_REGISTRY_CHECKPOINTS => state.checkpoints(*id),
+                Object::Resource(id) if operation == operation::GET_REGISTRY_CHECKPOINTS => {
+                    state.checkpoints(*id)
+                }
                 _ => Vec::new(),
             };
             list(checkpoints.into_iter().map(|(_, key)| key).collect())
@@ -435,10 +491,16 @@ fn provider_network_name(state: &ClusterState, resource: &Resource) -> Option<St
     let mut stack: Vec<Guid> = resource.config.dependencies.providers().collect();
     let mut visited = BTreeSet::new();
     while let Some(id) = stack.pop() {
-        let Some(provider) = state.resources.get(&id).filter(|_| visited.insert(id)) else { continue };
+        let Some(provider) = state.resources.get(&id).filter(|_| visited.insert(id)) else {
+            continue;
+        };
         if same(&provider.config.type_name, NETWORK_NAME_TYPE) {
-            let read =
-                |name| state.hive.sz(&Object::Resource(id).parameters_key(), name).filter(|text| !text.is_empty());
+            let read = |name| {
+                state
+                    .hive
+                    .sz(&Object::Resource(id).parameters_key(), name)
+                    .filter(|text| !text.is_empty())
+            };
             return read("Name").or_else(|| read("DnsName").as_deref().map(netbios_name));
         }
         stack.extend(provider.config.dependencies.providers());
@@ -446,17 +508,26 @@ fn provider_network_name(state: &ClusterState, resource: &Resource) -> Option<St
     None
 }
 
-/// Parses a checkpoint key: relative to the machine root, without a backslash at either end (reference 06.7).
+/// Parses a checkpoint key: relative to the machine root, without a backslash at either end
+/// (reference 06.7).
 fn parse_checkpoint_key(input: &[u8]) -> Option<String> {
-    wide::decode(input).filter(|key| !key.is_empty() && !key.starts_with('\\') && !key.ends_with('\\'))
+    wide::decode(input)
+        .filter(|key| !key.is_empty() && !key.starts_with('\\') && !key.ends_with('\\'))
 }
 
-/// Saves the current content of a key of this node's local registry; from then on the monitor saves and restores it
-/// (`resmon::checkpoints`).
-async fn add_checkpoint(backend: &dyn Backend, resource: Guid, input: &[u8]) -> Result<u32, RequestError> {
+/// Saves the current content of a key of this node's local registry; from then on the monitor saves
+/// and restores it (`resmon::checkpoints`).
+async fn add_checkpoint(
+    backend: &dyn Backend,
+    resource: Guid,
+    input: &[u8],
+) -> Result<u32, RequestError> {
     let Some(key) = parse_checkpoint_key(input) else { return Ok(win32::ERROR_INVALID_PARAMETER) };
     let (key_path, directory) = (key.clone(), node_directory(&backend.node_info().log_path));
-    let exported = tokio::task::spawn_blocking(move || LocalRegistry::for_node(&directory).export_key(&key_path)).await;
+    let exported = tokio::task::spawn_blocking(move || {
+        LocalRegistry::for_node(&directory).export_key(&key_path)
+    })
+    .await;
     let content = match exported {
         Ok(Ok(Some(content))) => content,
         Ok(Ok(None)) => return Ok(win32::ERROR_FILE_NOT_FOUND),
@@ -466,7 +537,8 @@ async fn add_checkpoint(backend: &dyn Backend, resource: Guid, input: &[u8]) -> 
         }
         Err(_) => return Ok(win32::ERROR_GEN_FAILURE),
     };
-    super::execute(backend, [Operation::AddCheckpoint { resource: resource.into(), key, content }]).await?;
+    super::execute(backend, [Operation::AddCheckpoint { resource: resource.into(), key, content }])
+        .await?;
     Ok(win32::ERROR_SUCCESS)
 }
 
@@ -485,7 +557,12 @@ mod tests {
     use crate::fake_cluster::{FakeBackend, run_async};
     use wolfden_cluster_fixture::{IP, SITE, WEB};
 
-    async fn send_control(fake: &Arc<FakeBackend>, target: &Object, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
+    async fn send_control(
+        fake: &Arc<FakeBackend>,
+        target: &Object,
+        code: u32,
+        input: &[u8],
+    ) -> (u32, Vec<u8>) {
         match control(&**fake, target, None, code, input).await {
             Ok(ControlOutcome::Completed(code, output)) => (code, output),
             Ok(ControlOutcome::Refused(code, _)) => (code, Vec::new()),
@@ -503,13 +580,22 @@ mod tests {
                 let (code, output) = send_control(&fake, &site, code, &[]).await;
                 (code, wide::decode(&output).unwrap_or_default())
             };
-            assert_eq!(text(CLUSCTL_RESOURCE_GET_NAME).await, (win32::ERROR_SUCCESS, "Web Site".into()));
-            assert_eq!(text(CLUSCTL_RESOURCE_GET_ID).await, (win32::ERROR_SUCCESS, SITE.to_string()));
+            assert_eq!(
+                text(CLUSCTL_RESOURCE_GET_NAME).await,
+                (win32::ERROR_SUCCESS, "Web Site".into())
+            );
+            assert_eq!(
+                text(CLUSCTL_RESOURCE_GET_ID).await,
+                (win32::ERROR_SUCCESS, SITE.to_string())
+            );
             assert_eq!(
                 text(CLUSCTL_RESOURCE_GET_RESOURCE_TYPE).await,
                 (win32::ERROR_SUCCESS, "Generic Application".into())
             );
-            assert_eq!(text(CLUSCTL_RESOURCE_GET_NETWORK_NAME).await.0, win32::ERROR_DEPENDENCY_NOT_FOUND);
+            assert_eq!(
+                text(CLUSCTL_RESOURCE_GET_NETWORK_NAME).await.0,
+                win32::ERROR_DEPENDENCY_NOT_FOUND
+            );
             assert_eq!(text(CLUSCTL_RESOURCE_QUERY_DELETE).await.0, win32::ERROR_SUCCESS);
             assert_eq!(
                 send_control(&fake, &site, CLUSCTL_RESOURCE_GET_REGISTRY_CHECKPOINTS, &[]).await,
@@ -522,7 +608,10 @@ mod tests {
             );
             // Internal codes, and those of another kind of object.
             for code in [CLUSCTL_RESOURCE_DELETE, CLUSCTL_GROUP_GET_NAME] {
-                assert_eq!(send_control(&fake, &site, code, &[]).await.0, win32::ERROR_INVALID_FUNCTION);
+                assert_eq!(
+                    send_control(&fake, &site, code, &[]).await.0,
+                    win32::ERROR_INVALID_FUNCTION
+                );
             }
         });
     }
@@ -539,13 +628,27 @@ mod tests {
                 type_name: "Network Name".into(),
                 separate_monitor: false,
             });
-            fake.must_apply(Operation::AddDependency { dependent: IP.into(), provider: name.into() });
-            for (property, value, expected) in [("DnsName", "shop", "SHOP"), ("Name", "WEB", "WEB")] {
+            fake.must_apply(Operation::AddDependency {
+                dependent: IP.into(),
+                provider: name.into(),
+            });
+            for (property, value, expected) in [("DnsName", "shop", "SHOP"), ("Name", "WEB", "WEB")]
+            {
                 let batch = Batch::at("").create_key(format!("Resources\\{name}\\Parameters"));
-                fake.must_apply(Operation::Registry { batch: batch.set_value(property, Value::sz(value)) });
-                let (code, output) =
-                    send_control(&fake, &Object::Resource(SITE), CLUSCTL_RESOURCE_GET_NETWORK_NAME, &[]).await;
-                assert_eq!((code, wide::decode(&output).as_deref()), (win32::ERROR_SUCCESS, Some(expected)));
+                fake.must_apply(Operation::Registry {
+                    batch: batch.set_value(property, Value::sz(value)),
+                });
+                let (code, output) = send_control(
+                    &fake,
+                    &Object::Resource(SITE),
+                    CLUSCTL_RESOURCE_GET_NETWORK_NAME,
+                    &[],
+                )
+                .await;
+                assert_eq!(
+                    (code, wide::decode(&output).as_deref()),
+                    (win32::ERROR_SUCCESS, Some(expected))
+                );
             }
         });
     }
@@ -555,20 +658,34 @@ mod tests {
         run_async(async {
             let fake = FakeBackend::new();
             let site = Object::Resource(SITE);
-            let add =
-                |key: &str| Operation::AddCheckpoint { resource: SITE.into(), key: key.into(), content: String::new() };
+            let add = |key: &str| Operation::AddCheckpoint {
+                resource: SITE.into(),
+                key: key.into(),
+                content: String::new(),
+            };
             fake.must_apply(add("Software\\App"));
             fake.must_apply(add("Software\\Other"));
-            let listed = async || send_control(&fake, &site, CLUSCTL_RESOURCE_GET_REGISTRY_CHECKPOINTS, &[]).await.1;
+            let listed = async || {
+                send_control(&fake, &site, CLUSCTL_RESOURCE_GET_REGISTRY_CHECKPOINTS, &[]).await.1
+            };
             assert_eq!(listed().await, wide::encode_multi_sz(["Software\\App", "Software\\Other"]));
             let remove = async |key: &str| {
-                send_control(&fake, &site, CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT, &wide::to_bytes(key)).await.0
+                send_control(
+                    &fake,
+                    &site,
+                    CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT,
+                    &wide::to_bytes(key),
+                )
+                .await
+                .0
             };
             assert_eq!(remove("software\\app").await, win32::ERROR_SUCCESS);
             assert_eq!(remove("software\\app").await, win32::ERROR_FILE_NOT_FOUND);
             assert_eq!(listed().await, wide::encode_multi_sz(["Software\\Other"]));
             fake.must_apply(Operation::DeleteResource { resource: SITE.into() });
-            assert!(fake.state().hive.key(&wolfden_api::checkpoint::path(&SITE.to_string())).is_none());
+            assert!(
+                fake.state().hive.key(&wolfden_api::checkpoint::path(&SITE.to_string())).is_none()
+            );
         });
     }
 
@@ -577,14 +694,22 @@ mod tests {
         run_async(async {
             let fake = FakeBackend::new();
             let check_voter = async |voter_id: &str| {
-                let (code, output) =
-                    send_control(&fake, &Object::Cluster, CLUSCTL_CLUSTER_CHECK_VOTER_DOWN, &wide::to_bytes(voter_id))
-                        .await;
+                let (code, output) = send_control(
+                    &fake,
+                    &Object::Cluster,
+                    CLUSCTL_CLUSTER_CHECK_VOTER_DOWN,
+                    &wide::to_bytes(voter_id),
+                )
+                .await;
                 (code, output.first().copied())
             };
             let voters = fake.state().votes_in_force().total();
             assert_eq!(check_voter("").await, (win32::ERROR_SUCCESS, Some(0)));
-            assert_eq!(check_voter("1").await, (win32::ERROR_SUCCESS, Some(u8::from(voters < 3))), "{voters} votes");
+            assert_eq!(
+                check_voter("1").await,
+                (win32::ERROR_SUCCESS, Some(u8::from(voters < 3))),
+                "{voters} votes"
+            );
             assert_eq!(check_voter("77").await, (win32::ERROR_INVALID_PARAMETER, None));
         });
     }

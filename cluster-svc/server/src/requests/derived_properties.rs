@@ -1,6 +1,7 @@
 //! Private properties that Windows fills in by itself: a disk's identity and an address's network.
 //!
-//! They are derived on every read instead of being stored, so they cannot outlast a new `DiskPath` or `Address`.
+//! They are derived on every read instead of being stored, so they cannot outlast a new `DiskPath`
+//! or `Address`.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,11 @@ const DISK_ID: &str = "DiskIdGuid";
 const NETWORK: &str = "Network";
 
 /// The derived properties of an object, by name.
-pub(crate) async fn of(backend: &dyn Backend, state: &ClusterState, object: &Object) -> BTreeMap<&'static str, Value> {
+pub(crate) async fn of(
+    backend: &dyn Backend,
+    state: &ClusterState,
+    object: &Object,
+) -> BTreeMap<&'static str, Value> {
     let mut values = BTreeMap::new();
     if let Some(disk) = available_disks::identity(backend, state, object).await {
         values.insert(DISK_SIGNATURE, Value::Dword(disk.signature));
@@ -37,7 +42,8 @@ pub(crate) async fn of(backend: &dyn Backend, state: &ClusterState, object: &Obj
     values
 }
 
-/// A library's property list with the derived values filled in; `None` if there are none, or the list is malformed.
+/// A library's property list with the derived values filled in; `None` if there are none, or the
+/// list is malformed.
 pub(super) async fn fill_in(
     backend: &dyn Backend,
     state: &ClusterState,

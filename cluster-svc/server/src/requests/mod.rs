@@ -1,7 +1,7 @@
 //! Query and command handling shared by all interfaces, such as REST and libclusapi.
 //!
-//! An interface only translates requests and responses. It does no validation or defaulting, so a request gets the same
-//! response everywhere.
+//! An interface only translates requests and responses. It does no validation or defaulting, so a
+//! request gets the same response everywhere.
 //!
 //! | file | handles |
 //! |---|---|
@@ -75,22 +75,28 @@ impl RequestHandler {
     pub async fn handle(&self, request: Request) -> Response {
         let backend = self.backend();
         if !request.is_read_only() && !backend.catch_up().await {
-            let text =
-                "This node has no contact with a majority of the cluster. Nothing was changed; try another node.";
+            let text = "This node has no contact with a majority of the cluster. Nothing was \
+                changed; try another node.";
             return refusal_response(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text));
         }
         let result = match request {
             Request::Cluster => self.cluster_info().await.map_err(RequestError::from),
             Request::Nodes => self.node_addresses().await.map_err(RequestError::from),
-            Request::Execute { operation, reason } => operations::handle(backend, operation, &reason).await,
+            Request::Execute { operation, reason } => {
+                operations::handle(backend, operation, &reason).await
+            }
             Request::Control { target, host, code, input, as_user } => {
                 handle_control(backend, &target, host, code, &input, as_user).await
             }
-            Request::RegistryBatch { base, commands } => registry::apply_batch(backend, base, commands).await,
+            Request::RegistryBatch { base, commands } => {
+                registry::apply_batch(backend, base, commands).await
+            }
             Request::Crypt { resource: target, key, action, data } => {
                 self.crypt(&target, &key, action, &data).await.map_err(RequestError::from)
             }
-            Request::Watch { after, wait_ms } => Ok(Response::Events(self.notifications.watch(after, wait_ms).await)),
+            Request::Watch { after, wait_ms } => {
+                Ok(Response::Events(self.notifications.watch(after, wait_ms).await))
+            }
             other => match backend.snapshot().await {
                 Ok(snapshot) => query_state(&snapshot.state, other).map_err(RequestError::from),
                 Err(stopped) => Err(stopped.into()),
@@ -117,15 +123,25 @@ impl RequestHandler {
 
     async fn node_addresses(&self) -> Result<Response, Refusal> {
         let (snapshot, local_id) = (self.backend.snapshot().await?, self.backend.node_info().node);
-        let mut addresses: Vec<NodeAddress> =
-            snapshot.state.nodes.keys().filter_map(|id| node_address(self.backend(), &snapshot.state, *id)).collect();
+        let mut addresses: Vec<NodeAddress> = snapshot
+            .state
+            .nodes
+            .keys()
+            .filter_map(|id| node_address(self.backend(), &snapshot.state, *id))
+            .collect();
         // This node comes first, since it is known to respond.
         addresses.sort_by_key(|node| (node.id != local_id.0, !node.is_up, node.id));
         Ok(Response::Nodes(addresses))
     }
 
     /// Encrypts or decrypts data with the key of this name of a resource.
-    async fn crypt(&self, target: &rpc::Id, key: &str, action: CryptAction, data: &[u8]) -> Result<Response, Refusal> {
+    async fn crypt(
+        &self,
+        target: &rpc::Id,
+        key: &str,
+        action: CryptAction,
+        data: &[u8],
+    ) -> Result<Response, Refusal> {
         let (snapshot, object) = (self.backend.snapshot().await?, resolve_id(target)?);
         snapshot.state.name_of(&object)?;
         let Object::Resource(resource) = object else {
@@ -150,11 +166,19 @@ async fn handle_control(
     as_user: bool,
 ) -> Result<Response, RequestError> {
     let object = resolve_id(target)?;
-    Ok(match control_codes::control_as(backend, &object, host.map(NodeId), code, input, as_user).await? {
-        ControlOutcome::Completed(code, output) => Response::ControlResult { code, output },
-        ControlOutcome::Refused(code, _) => Response::ControlResult { code, output: Vec::new() },
-        ControlOutcome::Redirect(node) => Response::Redirect(wait_for_address(backend, node).await?),
-    })
+    Ok(
+        match control_codes::control_as(backend, &object, host.map(NodeId), code, input, as_user)
+            .await?
+        {
+            ControlOutcome::Completed(code, output) => Response::ControlResult { code, output },
+            ControlOutcome::Refused(code, _) => {
+                Response::ControlResult { code, output: Vec::new() }
+            }
+            ControlOutcome::Redirect(node) => {
+                Response::Redirect(wait_for_address(backend, node).await?)
+            }
+        },
+    )
 }
 
 /// Converts an API id into an engine object.
@@ -190,13 +214,19 @@ pub(crate) fn is_state_query(request: &Request) -> bool {
 /// Executes a query of the replicated state.
 pub(crate) fn query_state(state: &ClusterState, request: Request) -> Result<Response, Refusal> {
     match request {
-        Request::Find { kind, name } => objects::object_response(state, &state.find_object(kind, &name)?),
+        Request::Find { kind, name } => {
+            objects::object_response(state, &state.find_object(kind, &name)?)
+        }
         Request::Get(id) => objects::object_response(state, &resolve_id(&id)?),
         Request::SharedVolumes => Ok(Response::Objects(objects::shared_volumes(state))),
         Request::List(kind) => Ok(Response::Objects(objects::list(state, kind))),
-        Request::Related { object: target, relation } => objects::related(state, &resolve_id(&target)?, relation),
+        Request::Related { object: target, relation } => {
+            objects::related(state, &resolve_id(&target)?, relation)
+        }
         Request::Expression(id) => objects::dependency_expression(state, &resolve_id(&id)?),
-        Request::CanDependOn { dependent, provider } => objects::check_can_depend(state, &dependent, &provider),
+        Request::CanDependOn { dependent, provider } => {
+            objects::check_can_depend(state, &dependent, &provider)
+        }
         Request::ReadKey { path } => registry::read_key(state, &path),
         Request::ReadValue { path, name } => registry::read_value(state, &path, &name),
         Request::ReadMany(reads) => Ok(registry::read_many(state, &reads)),
@@ -208,9 +238,10 @@ pub(crate) fn query_state(state: &ClusterState, request: Request) -> Result<Resp
         | Request::Control { .. }
         | Request::RegistryBatch { .. }
         | Request::Watch { .. }
-        | Request::Crypt { .. } => {
-            Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, "This request is not a query of the cluster state."))
-        }
+        | Request::Crypt { .. } => Err(Refusal::new(
+            win32::ERROR_INVALID_PARAMETER,
+            "This request is not a query of the cluster state.",
+        )),
     }
 }
 
@@ -222,7 +253,9 @@ pub(crate) fn estimate_response_bytes(state: &ClusterState, request: &Request) -
         Request::Export => 3 * state.hive.bytes(),
         Request::ReadKey { path } => {
             let key = state.hive.key(path);
-            let data_bytes = |key: &clusreg::Key<'_>| key.values().map(|(_, value)| value.data.len()).sum::<usize>();
+            let data_bytes = |key: &clusreg::Key<'_>| {
+                key.values().map(|(_, value)| value.data.len()).sum::<usize>()
+            };
             key.map_or(0, |key| data_bytes(&key) + key.subkeys().count() * OBJECT_BYTES)
         }
         _ => 0,
@@ -234,10 +267,16 @@ fn node_address(backend: &dyn Backend, state: &ClusterState, id: NodeId) -> Opti
     let node = state.nodes.get(&id)?;
     let url = backend.peers().remove(&id).and_then(|peer| peer.api_address).unwrap_or_default();
     let address = url.strip_prefix("http://").unwrap_or(&url).to_owned();
-    Some(NodeAddress { name: node.config.name.clone(), id: id.0, address, is_up: node.state == NodeState::Up })
+    Some(NodeAddress {
+        name: node.config.name.clone(),
+        id: id.0,
+        address,
+        is_up: node.state == NodeState::Up,
+    })
 }
 
-/// The address of a node to redirect to. Waits briefly for it to be announced; fails if the node is down.
+/// The address of a node to redirect to. Waits briefly for it to be announced; fails if the node is
+/// down.
 async fn wait_for_address(backend: &dyn Backend, node: NodeId) -> Result<NodeAddress, Refusal> {
     let deadline = tokio::time::Instant::now() + ADDRESS_TIMEOUT;
     loop {
@@ -245,13 +284,18 @@ async fn wait_for_address(backend: &dyn Backend, node: NodeId) -> Result<NodeAdd
         let address = node_address(backend, &state, node).filter(|address| address.is_up);
         match address {
             Some(address) if !address.address.is_empty() => return Ok(address),
-            Some(_) if tokio::time::Instant::now() < deadline => tokio::time::sleep(ADDRESS_RETRY_INTERVAL).await,
+            Some(_) if tokio::time::Instant::now() < deadline => {
+                tokio::time::sleep(ADDRESS_RETRY_INTERVAL).await
+            }
             Some(_) | None => {
                 let name = lookup::node_name(&state, node);
                 let text = format!(
-                    "Node '{name}' must handle this request, but it is down. Start the node, or move the group."
+                    "Node '{name}' must handle this request, but it is down. Start the node, or \
+                     move the group."
                 );
-                return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text).with_fact("Node", name));
+                return Err(
+                    Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text).with_fact("Node", name)
+                );
             }
         }
     }

@@ -19,8 +19,8 @@ use wolfden_view::{LocalStatus, NodeInfo, NodeProcesses};
 use super::backend::{Backend, BoxFuture, NodeSnapshot, NumberedNotice};
 use crate::http::is_serving_reader;
 
-/// How many control codes of readers a node passes to its monitors at a time. Their queues are short, and resource
-/// libraries send control codes too.
+/// How many control codes of readers a node passes to its monitors at a time. Their queues are
+/// short, and resource libraries send control codes too.
 const MAX_READER_CONTROLS: usize = 8;
 
 /// Makes a control call; that of a reader when it is its turn.
@@ -78,7 +78,10 @@ impl Backend for NodeHandle {
         NodeHandle::trace(self, resource, after)
     }
 
-    fn faults(&self, change: Option<FaultChange>) -> BoxFuture<'_, Result<Vec<InjectedFault>, Refusal>> {
+    fn faults(
+        &self,
+        change: Option<FaultChange>,
+    ) -> BoxFuture<'_, Result<Vec<InjectedFault>, Refusal>> {
         Box::pin(NodeHandle::faults(self, change))
     }
 
@@ -90,7 +93,12 @@ impl Backend for NodeHandle {
         NodeHandle::updates(self)
     }
 
-    fn control(&self, resource: Guid, code: u32, input: Vec<u8>) -> BoxFuture<'_, Result<ControlReply, RequestError>> {
+    fn control(
+        &self,
+        resource: Guid,
+        code: u32,
+        input: Vec<u8>,
+    ) -> BoxFuture<'_, Result<ControlReply, RequestError>> {
         let node = self.clone();
         let call = async move { NodeHandle::control(&node, resource, code, input).await };
         Box::pin(control_in_turn(is_serving_reader(), call))
@@ -104,7 +112,8 @@ impl Backend for NodeHandle {
         input: Vec<u8>,
     ) -> BoxFuture<'_, Result<(u32, Vec<u8>), RequestError>> {
         let node = self.clone();
-        let call = async move { NodeHandle::type_control(&node, type_name, dll_name, code, input).await };
+        let call =
+            async move { NodeHandle::type_control(&node, type_name, dll_name, code, input).await };
         Box::pin(control_in_turn(is_serving_reader(), call))
     }
 
@@ -184,7 +193,11 @@ mod tests {
                 begun.add_permits(1);
                 std::future::pending::<Result<(), RequestError>>().await
             };
-            assert!(tokio::time::timeout(Duration::from_secs(1), control_in_turn(true, slow_call)).await.is_err());
+            assert!(
+                tokio::time::timeout(Duration::from_secs(1), control_in_turn(true, slow_call))
+                    .await
+                    .is_err()
+            );
         }
         assert_eq!(begun.available_permits(), MAX_READER_CONTROLS);
         assert_eq!(control_in_turn(false, async { Ok(7) }).await, Ok(7));

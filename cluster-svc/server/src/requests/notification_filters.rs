@@ -33,7 +33,8 @@ pub(crate) mod v1 {
     pub(crate) const CLUSTER_PROPERTY: u32 = 0x4000_0000;
 }
 
-/// Version 2, in which each type of object has its own bits: `NODE_STATE` is CLUSTER_CHANGE_NODE_STATE_V2.
+/// Version 2, in which each type of object has its own bits: `NODE_STATE` is
+/// CLUSTER_CHANGE_NODE_STATE_V2.
 pub(crate) mod v2 {
     pub(crate) const CLUSTER_GROUP_ADDED: u64 = 0x4;
     pub(crate) const CLUSTER_NETWORK_ADDED: u64 = 0x10;
@@ -84,7 +85,8 @@ pub(crate) mod v2 {
     pub(crate) const RESOURCE_TYPE_SPECIFIC: u64 = 0x20;
 }
 
-/// The bits of one kind of object, for the changes that most kinds have. 0 where a change is not reported.
+/// The bits of one kind of object, for the changes that most kinds have. 0 where a change is not
+/// reported.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct KindFilters {
     pub(crate) v1_state: u32,

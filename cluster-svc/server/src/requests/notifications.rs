@@ -1,7 +1,8 @@
 //! Notification port events (reference 08.3).
 //!
-//! While there are listeners, one task translates each engine [`Update`] into port events and numbers it. Clients
-//! request everything after the last number they saw; one that falls too far behind is told that events were lost.
+//! While there are listeners, one task translates each engine [`Update`] into port events and
+//! numbers it. Clients request everything after the last number they saw; one that falls too far
+//! behind is told that events were lost.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,8 +14,8 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 use wolfden_api::object::Object as ObjectKey;
 use wolfden_api::rpc::{
-    Event, KeyChange, Kind, MAX_WATCH_MS, NotificationBatch, NotificationItem, Object, RegCommand, RegValue,
-    object_type,
+    Event, KeyChange, Kind, MAX_WATCH_MS, NotificationBatch, NotificationItem, Object, RegCommand,
+    RegValue, object_type,
 };
 use wolfden_engine::state::{Delta, Update};
 
@@ -56,13 +57,21 @@ impl NotificationHub {
         self.ring.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The events after sequence number `after`, as soon as there are any; empty after `wait_ms`. With `None`, returns
-    /// the current sequence number at once.
-    pub(super) async fn watch(self: &Arc<Self>, after: Option<u64>, wait_ms: u32) -> NotificationBatch {
+    /// The events after sequence number `after`, as soon as there are any; empty after `wait_ms`.
+    /// With `None`, returns the current sequence number at once.
+    pub(super) async fn watch(
+        self: &Arc<Self>,
+        after: Option<u64>,
+        wait_ms: u32,
+    ) -> NotificationBatch {
         let was_watching = self.ensure_started();
         let after = after.filter(|_| was_watching);
         let Some(after) = after else {
-            return NotificationBatch { last: self.lock_ring().newest, has_gap: !was_watching, items: Vec::new() };
+            return NotificationBatch {
+                last: self.lock_ring().newest,
+                has_gap: !was_watching,
+                items: Vec::new(),
+            };
         };
         let mut newest = self.newest.subscribe();
         let wait = Duration::from_millis(u64::from(wait_ms.min(MAX_WATCH_MS)));
@@ -71,10 +80,16 @@ impl NotificationHub {
         let ring = self.lock_ring();
         let oldest = ring.items.front().map_or(ring.newest + 1, |(number, _)| *number);
         let is_lost = after > ring.newest || after + 1 < oldest;
-        let undelivered =
-            ring.items.range(ring.items.partition_point(|(number, _)| *number <= after)..).take(MAX_BATCH_ITEMS);
+        let undelivered = ring
+            .items
+            .range(ring.items.partition_point(|(number, _)| *number <= after)..)
+            .take(MAX_BATCH_ITEMS);
         let last = undelivered.clone().next_back().map_or(ring.newest, |(number, _)| *number);
-        NotificationBatch { last, has_gap: is_lost, items: undelivered.map(|(_, item)| item.clone()).collect() }
+        NotificationBatch {
+            last,
+            has_gap: is_lost,
+            items: undelivered.map(|(_, item)| item.clone()).collect(),
+        }
     }
 
     /// Starts the task that collects updates, if needed. Returns whether it was already running.
@@ -126,8 +141,11 @@ impl NotificationHub {
 
 /// Translates an update into notification port events.
 fn translate_update(update: &Update) -> NotificationItem {
-    let mut events: Vec<Event> =
-        update.deltas().iter().flat_map(|(object, delta)| delta_events(update, object, *delta)).collect();
+    let mut events: Vec<Event> = update
+        .deltas()
+        .iter()
+        .flat_map(|(object, delta)| delta_events(update, object, *delta))
+        .collect();
     events.retain(|event| event.flags != 0 || event.filter != 0);
     let keys = key_changes(&update.before.hive, &update.after.hive);
     events.extend(keys.iter().flat_map(registry_events));
@@ -137,18 +155,22 @@ fn translate_update(update: &Update) -> NotificationItem {
 /// The events for one change of one object.
 fn delta_events(update: &Update, target: &ObjectKey, delta: Delta) -> Vec<Event> {
     let (before, after) = (&*update.before, &*update.after);
-    let Ok(object) = objects::describe(after, target).or_else(|_| objects::describe(before, target)) else {
+    let Ok(object) =
+        objects::describe(after, target).or_else(|_| objects::describe(before, target))
+    else {
         return Vec::new();
     };
     let kind = target.kind();
     let filters = KindFilters::of(kind);
     let single_event = |flags, filter| vec![new_event(&object, flags, filter, Vec::new())];
     let property_event = |flags| single_event(flags, filters.v1_property);
-    let state_change_events =
-        |target: &ObjectKey| match (objects::describe(before, target), objects::describe(after, target)) {
-            (Ok(old), Ok(new)) if old.state != new.state => state_events(&new, new.state),
-            _ => Vec::new(),
-        };
+    let state_change_events = |target: &ObjectKey| match (
+        objects::describe(before, target),
+        objects::describe(after, target),
+    ) {
+        (Ok(old), Ok(new)) if old.state != new.state => state_events(&new, new.state),
+        _ => Vec::new(),
+    };
     match delta {
         Delta::Added => added_events(&object),
         Delta::Deleted => single_event(filters.v2_deleted, filters.v1_deleted),
@@ -163,7 +185,9 @@ fn delta_events(update: &Update, target: &ObjectKey, delta: Delta) -> Vec<Event>
         Delta::GroupState(to) => state_events(&object, group_state_code(to)),
         Delta::NodeState => state_change_events(target),
         Delta::Links => {
-            let network_objects = [Kind::Network, Kind::NetInterface].into_iter().flat_map(|kind| after.objects(kind));
+            let network_objects = [Kind::Network, Kind::NetInterface]
+                .into_iter()
+                .flat_map(|kind| after.objects(kind));
             network_objects.flat_map(|(target, _)| state_change_events(&target)).collect()
         }
         // V1 reports a new owner as a state change.
@@ -185,7 +209,11 @@ fn delta_events(update: &Update, target: &ObjectKey, delta: Delta) -> Vec<Event>
         }
         Delta::TypeNotification => {
             let raised = after.type_notification.iter();
-            raised.map(|raised| new_event(&object, v2::RESOURCE_TYPE_SPECIFIC, 0, raised.payload.clone())).collect()
+            raised
+                .map(|raised| {
+                    new_event(&object, v2::RESOURCE_TYPE_SPECIFIC, 0, raised.payload.clone())
+                })
+                .collect()
         }
         Delta::ResourceState(..) | Delta::Renamed | Delta::Drained | Delta::Level(_) => Vec::new(),
     }
@@ -208,9 +236,12 @@ fn new_event(object: &Object, flags: u64, filter: u32, buffer: Vec<u8>) -> Event
 /// Events for a new object. V1 has a bit for each kind; V2 reports it on the parent object.
 fn added_events(object: &Object) -> Vec<Event> {
     let filter = KindFilters::of(object.id.kind).v1_added;
-    let on_cluster =
-        |flags| Event { object_type: object_type::CLUSTER, ..new_event(object, flags, filter, Vec::new()) };
-    let on_parent = |object_type, flags| Event { object_type, ..new_event(object, flags, filter, Vec::new()) };
+    let on_cluster = |flags| Event {
+        object_type: object_type::CLUSTER,
+        ..new_event(object, flags, filter, Vec::new())
+    };
+    let on_parent =
+        |object_type, flags| Event { object_type, ..new_event(object, flags, filter, Vec::new()) };
     match object.id.kind {
         Kind::Group => vec![on_cluster(v2::CLUSTER_GROUP_ADDED)],
         Kind::Network => vec![on_cluster(v2::CLUSTER_NETWORK_ADDED)],
@@ -225,7 +256,8 @@ fn added_events(object: &Object) -> Vec<Event> {
 /// An object entered a state.
 fn state_events(object: &Object, state: i32) -> Vec<Event> {
     let kind = object.id.kind;
-    let state_event = |flags, filter| new_event(object, flags, filter, state.to_le_bytes().to_vec());
+    let state_event =
+        |flags, filter| new_event(object, flags, filter, state.to_le_bytes().to_vec());
     let terminal_states = [ClusterResourceOnline, ClusterResourceOffline, ClusterResourceFailed];
     let is_terminal = kind == Kind::Resource && terminal_states.contains(&state);
     let filters = KindFilters::of(kind);
@@ -247,11 +279,19 @@ fn key_changes(old: &Hive, new: &Hive) -> Vec<KeyChange> {
                 (path, vec![command(RegCommand::DELETE_KEY, "", no_value())])
             }
             Difference::Put { path } => {
-                let create = old.key(&path).is_none().then(|| command(RegCommand::CREATE_KEY, "", no_value()));
-                let values = old.values(&path).diff(new.values(&path)).into_iter().map(|(name, value)| match value {
-                    Some(value) => command(RegCommand::SET_VALUE, name, to_reg_value(value)),
-                    None => command(RegCommand::DELETE_VALUE, name, no_value()),
-                });
+                let create = old
+                    .key(&path)
+                    .is_none()
+                    .then(|| command(RegCommand::CREATE_KEY, "", no_value()));
+                let values =
+                    old.values(&path).diff(new.values(&path)).into_iter().map(|(name, value)| {
+                        match value {
+                            Some(value) => {
+                                command(RegCommand::SET_VALUE, name, to_reg_value(value))
+                            }
+                            None => command(RegCommand::DELETE_VALUE, name, no_value()),
+                        }
+                    });
                 (path, create.into_iter().chain(values).collect())
             }
         };
@@ -272,7 +312,8 @@ fn registry_events(change: &KeyChange) -> Vec<Event> {
         type_name: String::new(),
         buffer: Vec::new(),
     };
-    let has_command = |codes: &[u32]| change.commands.iter().any(|command| codes.contains(&command.command));
+    let has_command =
+        |codes: &[u32]| change.commands.iter().any(|command| codes.contains(&command.command));
     let mut events = Vec::new();
     if has_command(&[RegCommand::CREATE_KEY, RegCommand::DELETE_KEY]) {
         events.push(registry_event(v2::REGISTRY_NAME, v1::REGISTRY_NAME));
@@ -299,7 +340,8 @@ mod tests {
 
     /// Names, with the new state or else the V1 bit, of the events that have one of these bits.
     fn summarize(items: &[NotificationItem], filter: u32) -> Vec<String> {
-        let events = items.iter().flat_map(|item| &item.events).filter(|event| event.filter & filter != 0);
+        let events =
+            items.iter().flat_map(|item| &item.events).filter(|event| event.filter & filter != 0);
         let describe = |event: &Event| match event.buffer[..] {
             [state, 0, 0, 0] => format!("{} is {state}", event.name),
             _ => format!("{} {:#x}", event.name, event.filter),
@@ -310,26 +352,40 @@ mod tests {
     #[test]
     fn changes_undone_within_one_entry_still_emit_events() {
         let (node, group) = (NodeId(2), Guid(0x77));
-        let rename =
-            |name: &str| Operation::Rename { object: wolfden_api::object::Object::Resource(IP), name: name.into() };
+        let rename = |name: &str| Operation::Rename {
+            object: wolfden_api::object::Object::Resource(IP),
+            name: name.into(),
+        };
         let commands = [
-            Operation::PauseNode { node: node.into(), drain: wolfden_api::DrainMode::None, target: None },
+            Operation::PauseNode {
+                node: node.into(),
+                drain: wolfden_api::DrainMode::None,
+                target: None,
+            },
             Operation::ResumeNode { node: node.into(), failback: Failback::None },
             Operation::CreateGroup { id: group, name: "Brief".into(), group_type: None },
             Operation::DeleteGroup { group: group.into(), force: false },
             rename("Other"),
             rename("Web IP"),
         ];
-        let propose =
-            |(sequence, command)| Proposal { id: RequestId { node, incarnation: 1, sequence }, done_below: 1, command };
+        let propose = |(sequence, command)| Proposal {
+            id: RequestId { node, incarnation: 1, sequence },
+            done_below: 1,
+            command,
+        };
         let mut state = Fixture::default().state;
         let applied = state.apply(
             state.applied + 1,
-            &LogBatch { at: NOON, proposals: (1..).zip(commands.map(Into::into)).map(propose).collect() },
+            &LogBatch {
+                at: NOON,
+                proposals: (1..).zip(commands.map(Into::into)).map(propose).collect(),
+            },
         );
-        let items: Vec<NotificationItem> = applied.updates.iter().map(|update| translate_update(update)).collect();
+        let items: Vec<NotificationItem> =
+            applied.updates.iter().map(|update| translate_update(update)).collect();
         // The node is paused (2), then up (0).
-        let expected = ["n2 is 2", "n2 is 0", "Brief 0x4000", "Brief 0x2000", "Other 0x800", "Web IP 0x800"];
+        let expected =
+            ["n2 is 2", "n2 is 0", "Brief 0x4000", "Brief 0x2000", "Other 0x800", "Web IP 0x800"];
         let filter = v1::NODE_STATE | v1::GROUP_ADDED | v1::GROUP_DELETED | v1::RESOURCE_PROPERTY;
         assert_eq!(summarize(&items, filter), expected);
     }
@@ -339,7 +395,10 @@ mod tests {
         fake_cluster::run_async(async {
             let cluster = FakeBackend::new();
             let cycle_group = || {
-                cluster.must_apply(Operation::OfflineGroup { group: WEB.into(), options: Default::default() });
+                cluster.must_apply(Operation::OfflineGroup {
+                    group: WEB.into(),
+                    options: Default::default(),
+                });
                 cluster.must_apply(Operation::OnlineGroup {
                     group: WEB.into(),
                     node: None,
@@ -353,7 +412,10 @@ mod tests {
             let batch = hub.watch(Some(first.last), 10_000).await;
             assert!(!batch.has_gap);
             // Pending (4), offline (1), pending, online (0).
-            assert_eq!(summarize(&batch.items, v1::GROUP_STATE), ["Web is 4", "Web is 1", "Web is 4", "Web is 0"]);
+            assert_eq!(
+                summarize(&batch.items, v1::GROUP_STATE),
+                ["Web is 4", "Web is 1", "Web is 4", "Web is 0"]
+            );
             (0..fake_cluster::MAX_UPDATE_LAG).for_each(|_| cycle_group());
             assert!(hub.watch(Some(batch.last), 10_000).await.has_gap);
         });
@@ -366,18 +428,28 @@ mod tests {
             hive.apply(&batch, FileTime(1)).expect("a valid batch");
             hive
         };
-        let old = Batch::at("").create_key("Gone\\Below").create_key("Kept").set_value("Old", Value::dword(1));
+        let old = Batch::at("")
+            .create_key("Gone\\Below")
+            .create_key("Kept")
+            .set_value("Old", Value::dword(1));
         let old = apply(&Hive::default(), old.set_value("Same", Value::dword(2)));
-        let new = Batch::at("").delete_key("Gone\\Below").delete_key("Gone").create_key("New\\Below");
+        let new =
+            Batch::at("").delete_key("Gone\\Below").delete_key("Gone").create_key("New\\Below");
         let new = apply(&old, new);
-        let new = apply(&new, Batch::at("Kept").delete_value("Old").set_value("Fresh", Value::dword(3)));
+        let new =
+            apply(&new, Batch::at("Kept").delete_value("Old").set_value("Fresh", Value::dword(3)));
         let changes = key_changes(&old, &new).into_iter().map(|change| {
-            let commands = change.commands.into_iter().map(|command| (command.command, command.name)).collect();
+            let commands = change
+                .commands
+                .into_iter()
+                .map(|command| (command.command, command.name))
+                .collect();
             (change.path, commands)
         });
         let changes: BTreeMap<String, Vec<(u32, String)>> = changes.collect();
-        let owned =
-            |commands: &[(u32, &str)]| commands.iter().map(|(code, name)| (*code, (*name).to_owned())).collect();
+        let owned = |commands: &[(u32, &str)]| {
+            commands.iter().map(|(code, name)| (*code, (*name).to_owned())).collect()
+        };
         let expected = [
             ("Gone", owned(&[(RegCommand::DELETE_KEY, "")])),
             ("Kept", owned(&[(RegCommand::SET_VALUE, "Fresh"), (RegCommand::DELETE_VALUE, "Old")])),

@@ -18,7 +18,11 @@ pub(super) fn object_response(state: &ClusterState, object: &Object) -> Result<R
 
 /// All objects of a kind.
 pub(super) fn list(state: &ClusterState, kind: Kind) -> Vec<ObjectInfo> {
-    state.objects(kind).iter().filter_map(|(object, _)| self::describe(state, object).ok()).collect()
+    state
+        .objects(kind)
+        .iter()
+        .filter_map(|(object, _)| self::describe(state, object).ok())
+        .collect()
 }
 
 pub(super) fn not_found(kind: Kind, id: &str) -> Refusal {
@@ -42,8 +46,13 @@ pub(super) fn describe(state: &ClusterState, object: &Object) -> Result<ObjectIn
     let core_flags = |is_core: bool| if is_core { CLUS_FLAG_CORE } else { 0 };
     let text = |name: &str| state.hive.sz(&base.key, name).unwrap_or_default();
     Ok(match object {
-        Object::Cluster | Object::ResourceType(_) | Object::GroupSet(_) | Object::AffinityRule(_) => base,
-        Object::Node(id) => ObjectInfo { state: state.nodes.get(id).map_or(0, node_state_code), ..base },
+        Object::Cluster
+        | Object::ResourceType(_)
+        | Object::GroupSet(_)
+        | Object::AffinityRule(_) => base,
+        Object::Node(id) => {
+            ObjectInfo { state: state.nodes.get(id).map_or(0, node_state_code), ..base }
+        }
         Object::Group(id) => {
             let owner = state.groups.get(id).map_or(NodeId(0), |group| group.owner);
             ObjectInfo {
@@ -56,7 +65,10 @@ pub(super) fn describe(state: &ClusterState, object: &Object) -> Result<ObjectIn
             }
         }
         Object::Resource(id) => {
-            let resource = state.resources.get(id).ok_or_else(|| not_found(Kind::Resource, &id.to_string()))?;
+            let resource = state
+                .resources
+                .get(id)
+                .ok_or_else(|| not_found(Kind::Resource, &id.to_string()))?;
             let group = state.groups.get(&resource.group);
             ObjectInfo {
                 state: resource_state_code(resource.state),
@@ -69,8 +81,9 @@ pub(super) fn describe(state: &ClusterState, object: &Object) -> Result<ObjectIn
             }
         }
         Object::Network(_) => {
-            let reported =
-                state.find_network_if_multiple(&object.id()).map(|network| state.network_state(network) as i32);
+            let reported = state
+                .find_network_if_multiple(&object.id())
+                .map(|network| state.network_state(network) as i32);
             let is_up = || state.nodes.values().any(|node| node.state == NodeState::Up);
             ObjectInfo { state: reported.unwrap_or_else(|| link_state_code(is_up())), ..base }
         }
@@ -78,10 +91,12 @@ pub(super) fn describe(state: &ClusterState, object: &Object) -> Result<ObjectIn
             let parent = text("Node");
             let node = parent.parse().ok().and_then(|id| state.nodes.get(&NodeId(id)));
             let reported = state.find_network_if_multiple(&text("Network")).zip(node);
-            let reported = reported.map(|(network, node)| state.interface_state(network, node.id) as i32);
+            let reported =
+                reported.map(|(network, node)| state.interface_state(network, node.id) as i32);
             ObjectInfo {
-                state: reported
-                    .unwrap_or_else(|| link_state_code(node.is_some_and(|node| node.state == NodeState::Up))),
+                state: reported.unwrap_or_else(|| {
+                    link_state_code(node.is_some_and(|node| node.state == NodeState::Up))
+                }),
                 parent_name: node.map(|node| node.config.name.clone()).unwrap_or_default(),
                 type_name: text("Network"),
                 parent,
@@ -98,7 +113,8 @@ pub(crate) fn characteristics(state: &ClusterState, object: &Object) -> u32 {
 
 /// The CLUS_FLAG_* bits of an object.
 pub(crate) fn flags(state: &ClusterState, object: &Object) -> u32 {
-    describe(state, object).map_or(0, |info| info.flags) | state.hive.dword(&object.key(), "Flags").unwrap_or(0)
+    describe(state, object).map_or(0, |info| info.flags)
+        | state.hive.dword(&object.key(), "Flags").unwrap_or(0)
 }
 
 /// The name of a network by its id.
@@ -108,42 +124,71 @@ pub(super) fn network_name(state: &ClusterState, id: &str) -> String {
 }
 
 /// The objects that have the given relation to `target`.
-pub(super) fn related(state: &ClusterState, target: &Object, relation: Relation) -> Result<Response, Refusal> {
+pub(super) fn related(
+    state: &ClusterState,
+    target: &Object,
+    relation: Relation,
+) -> Result<Response, Refusal> {
     state.name_of(target)?;
     let objects: Vec<Object> = match (target, relation) {
-        (Object::Group(id), Relation::Members) => state.resources_of(*id).map(|r| Object::Resource(r.id)).collect(),
+        (Object::Group(id), Relation::Members) => {
+            state.resources_of(*id).map(|r| Object::Resource(r.id)).collect()
+        }
         (Object::Group(id), Relation::Nodes) => {
             let preferred = state.groups.get(id).map(|group| group.config.preferred_owners.clone());
             preferred.into_iter().flatten().map(Object::Node).collect()
         }
         (Object::Resource(id), Relation::Nodes) => {
-            let possible = state.resources.get(id).and_then(|resource| resource.config.possible_owners.clone());
+            let possible = state
+                .resources
+                .get(id)
+                .and_then(|resource| resource.config.possible_owners.clone());
             let is_possible = |id: &NodeId| possible.as_ref().is_none_or(|list| list.contains(id));
             state.nodes.keys().copied().filter(is_possible).map(Object::Node).collect()
         }
         (Object::Resource(id), Relation::DependsOn) => {
-            let providers = state.resources.get(id).map(|resource| resource.config.dependencies.providers());
+            let providers =
+                state.resources.get(id).map(|resource| resource.config.dependencies.providers());
             providers.into_iter().flatten().map(Object::Resource).collect()
         }
         (Object::Resource(id), Relation::Provides) => {
             let depends = |other: &&Resource| other.config.dependencies.contains(*id);
-            state.resources.values().filter(depends).map(|other| Object::Resource(other.id)).collect()
+            state
+                .resources
+                .values()
+                .filter(depends)
+                .map(|other| Object::Resource(other.id))
+                .collect()
         }
         (Object::ResourceType(name), Relation::Members) => {
             let has_type = |resource: &&Resource| same(&resource.config.type_name, name);
-            state.resources.values().filter(has_type).map(|resource| Object::Resource(resource.id)).collect()
+            state
+                .resources
+                .values()
+                .filter(has_type)
+                .map(|resource| Object::Resource(resource.id))
+                .collect()
         }
-        (Object::ResourceType(name), Relation::Nodes) => {
-            state.nodes.keys().copied().filter(|id| !state.lacks_type_library(name, *id)).map(Object::Node).collect()
-        }
-        (Object::Node(id), Relation::Members) => {
-            state.groups.values().filter(|group| group.owner == *id).map(|group| Object::Group(group.id)).collect()
-        }
+        (Object::ResourceType(name), Relation::Nodes) => state
+            .nodes
+            .keys()
+            .copied()
+            .filter(|id| !state.lacks_type_library(name, *id))
+            .map(Object::Node)
+            .collect(),
+        (Object::Node(id), Relation::Members) => state
+            .groups
+            .values()
+            .filter(|group| group.owner == *id)
+            .map(|group| Object::Group(group.id))
+            .collect(),
         (Object::Node(id), Relation::Nodes) => {
             let prefers = |group: &&Group| group.config.preferred_owners.contains(id);
             state.groups.values().filter(prefers).map(|group| Object::Group(group.id)).collect()
         }
-        (Object::Node(_), Relation::Interfaces) => interfaces(state, |info| info.parent == target.id()),
+        (Object::Node(_), Relation::Interfaces) => {
+            interfaces(state, |info| info.parent == target.id())
+        }
         (Object::Network(_), Relation::Members | Relation::Interfaces) => {
             interfaces(state, |info| same(&info.type_name, &target.id()))
         }
@@ -157,7 +202,9 @@ pub(super) fn related(state: &ClusterState, target: &Object, relation: Relation)
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
     };
-    Ok(Response::Objects(objects.iter().filter_map(|object| describe(state, object).ok()).collect()))
+    Ok(Response::Objects(
+        objects.iter().filter_map(|object| describe(state, object).ok()).collect(),
+    ))
 }
 
 /// The network interfaces whose description satisfies `predicate`.
@@ -167,12 +214,18 @@ fn interfaces(state: &ClusterState, predicate: impl Fn(&ObjectInfo) -> bool) -> 
 }
 
 /// The dependency expression with ids (reference 03.3).
-pub(super) fn dependency_expression(state: &ClusterState, target: &Object) -> Result<Response, Refusal> {
+pub(super) fn dependency_expression(
+    state: &ClusterState,
+    target: &Object,
+) -> Result<Response, Refusal> {
     state.name_of(target)?;
     let text = match target {
         Object::Resource(id) => {
-            let dependencies = state.resources.get(id).map(|resource| &resource.config.dependencies);
-            dependencies.map(|expression| expression.display(|id| id.to_string())).unwrap_or_default()
+            let dependencies =
+                state.resources.get(id).map(|resource| &resource.config.dependencies);
+            dependencies
+                .map(|expression| expression.display(|id| id.to_string()))
+                .unwrap_or_default()
         }
         Object::Group(_) | Object::GroupSet(_) => state
             .providers(target)
@@ -186,7 +239,11 @@ pub(super) fn dependency_expression(state: &ClusterState, target: &Object) -> Re
 }
 
 /// CanResourceBeDependent (reference 03.3).
-pub(super) fn check_can_depend(state: &ClusterState, dependent: &str, provider: &str) -> Result<Response, Refusal> {
+pub(super) fn check_can_depend(
+    state: &ClusterState,
+    dependent: &str,
+    provider: &str,
+) -> Result<Response, Refusal> {
     let parse = |id: &str| id.parse::<Guid>().map_err(|_| not_found(Kind::Resource, id));
     state.check_can_depend(parse(dependent)?, parse(provider)?)?;
     Ok(Response::Done)
@@ -205,5 +262,8 @@ pub(super) fn quorum(state: &ClusterState) -> Response {
 
 /// The disks that are shared volumes.
 pub(super) fn shared_volumes(state: &ClusterState) -> Vec<ObjectInfo> {
-    state.shared_volumes().filter_map(|volume| describe(state, &Object::Resource(volume.disk.id)).ok()).collect()
+    state
+        .shared_volumes()
+        .filter_map(|volume| describe(state, &Object::Resource(volume.disk.id)).ok())
+        .collect()
 }

@@ -10,7 +10,8 @@ use super::backend::Backend;
 use super::control_codes::{ControlOutcome, control, node_directory};
 use super::{objects, wait_for_address, witness_probe};
 
-/// Commits operations, all or none, and waits until this node has applied them. Returns the output of the last one.
+/// Commits operations, all or none, and waits until this node has applied them. Returns the output
+/// of the last one.
 ///
 /// Every change that any interface makes goes through here.
 pub(crate) async fn execute(
@@ -33,7 +34,9 @@ pub(crate) async fn execute(
 /// Refuses to register a file that is no library. The engine cannot know that: it reads no files.
 async fn check_library_file(backend: &dyn Backend, dll_name: String) -> Result<(), Refusal> {
     let node_dir = node_directory(&backend.node_info().log_path);
-    let checked = tokio::task::spawn_blocking(move || wolfden_node::library_file::check(&dll_name, &node_dir));
+    let checked = tokio::task::spawn_blocking(move || {
+        wolfden_node::library_file::check(&dll_name, &node_dir)
+    });
     // If the task has panicked, the loader decides later.
     checked.await.unwrap_or(Ok(()))
 }
@@ -56,18 +59,23 @@ pub(super) async fn handle(
     let result = execute(backend, [operation]).await?;
     if let Some(created) = created {
         // The object exists by now, so any later error is an unknown outcome, not a refusal.
-        let lookup_failed = || RequestError::unknown("The object was created, but this node can no longer look it up.");
+        let lookup_failed = || {
+            RequestError::unknown("The object was created, but this node can no longer look it up.")
+        };
         let state = backend.snapshot().await.map_err(|_| lookup_failed())?.state;
         return objects::object_response(&state, &created).map_err(|_| lookup_failed());
     }
     Ok(match result {
-        CommandOutput::Done | CommandOutput::Node { .. } | CommandOutput::Imported(_) => Response::Done,
+        CommandOutput::Done | CommandOutput::Node { .. } | CommandOutput::Imported(_) => {
+            Response::Done
+        }
         CommandOutput::Pending if is_fail_resource => Response::Done,
         CommandOutput::Pending => Response::Pending,
     })
 }
 
-/// If the operation creates an object, assigns the object a new id, whatever the client sent, and returns the object.
+/// If the operation creates an object, assigns the object a new id, whatever the client sent, and
+/// returns the object.
 fn assign_id(operation: &mut Operation) -> Option<Object> {
     match operation {
         Operation::CreateGroup { id, .. } => {
@@ -90,7 +98,8 @@ fn assign_id(operation: &mut Operation) -> Option<Object> {
     }
 }
 
-/// Sets the quorum resource, after asking its library whether it can be the witness, and of what kind.
+/// Sets the quorum resource, after asking its library whether it can be the witness, and of what
+/// kind.
 async fn set_witness(
     backend: &dyn Backend,
     resource: &ResourceRef,
@@ -113,14 +122,21 @@ async fn set_witness(
     };
     match witness_probe::probe_kind(send_control).await {
         Ok(kind @ Some(_)) => {
-            execute(backend, [Operation::SetQuorum { resource: Some(id.into()), kind, size, path }]).await?;
+            execute(
+                backend,
+                [Operation::SetQuorum { resource: Some(id.into()), kind, size, path }],
+            )
+            .await?;
             Ok(Response::Done)
         }
         Ok(None) => {
-            let text = "The type of this resource cannot be the quorum resource; use a disk or a file share witness.";
+            let text = "The type of this resource cannot be the quorum resource; use a disk or a \
+                file share witness.";
             Err(Refusal::new(win32::ERROR_NOT_QUORUM_CAPABLE, text).into())
         }
-        Err(ProbeError::Redirect(node)) => Ok(Response::Redirect(wait_for_address(backend, node).await?)),
+        Err(ProbeError::Redirect(node)) => {
+            Ok(Response::Redirect(wait_for_address(backend, node).await?))
+        }
         Err(ProbeError::Failed(error)) => Err(error),
     }
 }
@@ -144,10 +160,15 @@ mod tests {
             let fake = FakeBackend::new();
             let sets = [Object::GroupSet(Guid(71)), Object::GroupSet(Guid(72))];
             for (set, name) in sets.iter().zip(["A", "B"]) {
-                fake.must_apply(Operation::CreateSet { set: set.clone(), name: name.to_owned(), settings: Vec::new() });
+                fake.must_apply(Operation::CreateSet {
+                    set: set.clone(),
+                    name: name.to_owned(),
+                    settings: Vec::new(),
+                });
             }
-            let move_to =
-                |set: &Object| handle(&*fake, Operation::MoveToSet { set: set.clone(), group: WEB.into() }, "");
+            let move_to = |set: &Object| {
+                handle(&*fake, Operation::MoveToSet { set: set.clone(), group: WEB.into() }, "")
+            };
             for set in &sets {
                 assert_eq!(move_to(set).await, Ok(Response::Done));
                 assert_eq!(fake.state().group_set_of(WEB).as_ref(), Some(set));
@@ -162,8 +183,14 @@ mod tests {
         run_async(async {
             let fake = FakeBackend::new();
             for name in ["A", "B"] {
-                let create = Operation::CreateGroup { id: Guid::NIL, name: name.to_owned(), group_type: None };
-                let Ok(Response::Object(created)) = handle(&*fake, create, "").await else { panic!("no group {name}") };
+                let create = Operation::CreateGroup {
+                    id: Guid::NIL,
+                    name: name.to_owned(),
+                    group_type: None,
+                };
+                let Ok(Response::Object(created)) = handle(&*fake, create, "").await else {
+                    panic!("no group {name}")
+                };
                 assert_eq!(created.name, name);
                 assert_ne!(created.id.id, Guid::NIL.to_string());
             }
@@ -175,8 +202,12 @@ mod tests {
         run_async(async {
             let fake = FakeBackend::new();
             let (resource, kind) = (Some(SITE.into()), Some(Witness::Disk));
-            let result =
-                handle(&*fake, Operation::SetQuorum { resource, kind, size: 1024, path: String::new() }, "").await;
+            let result = handle(
+                &*fake,
+                Operation::SetQuorum { resource, kind, size: 1024, path: String::new() },
+                "",
+            )
+            .await;
             let Err(RequestError::Refused(refusal)) = result else { panic!("{result:?}") };
             assert_eq!(refusal.code, win32::ERROR_NOT_QUORUM_CAPABLE);
         });

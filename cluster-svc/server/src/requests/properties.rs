@@ -1,8 +1,9 @@
-//! Properties: common ones of every object, and private ones of those without a resource library (reference 04.1).
+//! Properties: common ones of every object, and private ones of those without a resource library
+//! (reference 04.1).
 //!
-//! Common properties are those of the engine's table, stored as values of the object's own key, or known to the service
-//! alone. Private ones are the values of its `Parameters` key, without any table. Clients read and write both as
-//! property lists.
+//! Common properties are those of the engine's table, stored as values of the object's own key, or
+//! known to the service alone. Private ones are the values of its `Parameters` key, without any
+//! table. Clients read and write both as property lists.
 
 use resapi_sys_mock::property_list::{self, Format};
 use resapi_sys_mock::wide;
@@ -18,8 +19,9 @@ use wolfden_view::{ViewContext, property_value};
 use super::backend::Backend;
 use super::control_codes::operation;
 
-/// Read-only properties of nodes and of the cluster, in the order in which Windows reports them, because some programs
-/// access them by position. Unlisted ones follow. `PreventQuorum` is writable, but is reported here too.
+/// Read-only properties of nodes and of the cluster, in the order in which Windows reports them,
+/// because some programs access them by position. Unlisted ones follow. `PreventQuorum` is
+/// writable, but is reported here too.
 const READ_ONLY_ORDER: [&str; 18] = [
     common::node::NODE_NAME,
     common::node::NODE_HIGHEST_VERSION,
@@ -45,7 +47,10 @@ const READ_ONLY_ORDER: [&str; 18] = [
 pub(super) fn is_set_or_validate(operation: u32) -> bool {
     matches!(
         operation,
-        operation::SET_COMMON | operation::VALIDATE_COMMON | operation::SET_PRIVATE | operation::VALIDATE_PRIVATE
+        operation::SET_COMMON
+            | operation::VALIDATE_COMMON
+            | operation::SET_PRIVATE
+            | operation::VALIDATE_PRIVATE
     )
 }
 
@@ -53,7 +58,10 @@ pub(super) fn is_set_or_validate(operation: u32) -> bool {
 pub(super) fn returns_list(operation: u32) -> bool {
     matches!(
         operation,
-        operation::GET_COMMON | operation::GET_RO_COMMON | operation::GET_PRIVATE | operation::GET_RO_PRIVATE
+        operation::GET_COMMON
+            | operation::GET_RO_COMMON
+            | operation::GET_PRIVATE
+            | operation::GET_RO_PRIVATE
     )
 }
 
@@ -63,42 +71,59 @@ pub(super) fn read(context: ViewContext<'_>, object: &Object, operation: u32) ->
     let windows = context.state.config.windows;
     let table = || properties::listed(windows, kind);
     let build_list = |properties: &[&properties::Property]| {
-        let entry =
-            |p: &&properties::Property| Some((p.name, common_list_value(p, property_value(context, object, p))?));
+        let entry = |p: &&properties::Property| {
+            Some((p.name, common_list_value(p, property_value(context, object, p))?))
+        };
         property_list::build(properties.iter().filter_map(entry))
     };
     let private = object.parameters_key();
-    let private = || context.state.hive.key(&private).into_iter().flat_map(|key| key.values().collect::<Vec<_>>());
+    let private = || {
+        context
+            .state
+            .hive
+            .key(&private)
+            .into_iter()
+            .flat_map(|key| key.values().collect::<Vec<_>>())
+    };
     let has_private = !matches!(kind, Kind::GroupSet | Kind::AffinityRule);
     Some(match operation {
         operation::ENUM_COMMON => wide::encode_multi_sz(table().map(|property| property.name)),
-        operation::GET_COMMON => build_list(&table().filter(|property| !property.read_only).collect::<Vec<_>>()),
+        operation::GET_COMMON => {
+            build_list(&table().filter(|property| !property.read_only).collect::<Vec<_>>())
+        }
         operation::GET_RO_COMMON => {
             let position = |property: &&properties::Property| {
-                READ_ONLY_ORDER.iter().position(|name| wolfden_api::names::same(name, property.name))
+                READ_ONLY_ORDER
+                    .iter()
+                    .position(|name| wolfden_api::names::same(name, property.name))
             };
-            let mut read_only: Vec<_> =
-                table().filter(|property| property.read_only || position(property).is_some()).collect();
+            let mut read_only: Vec<_> = table()
+                .filter(|property| property.read_only || position(property).is_some())
+                .collect();
             read_only.sort_by_key(|property| position(property).unwrap_or(READ_ONLY_ORDER.len()));
             build_list(&read_only)
         }
-        operation::GET_COMMON_FMTS => {
-            property_list::build_formats(table().map(|property| (property.name, common_list_format(property))))
-        }
+        operation::GET_COMMON_FMTS => property_list::build_formats(
+            table().map(|property| (property.name, common_list_format(property))),
+        ),
         operation::GET_COMMON_RESOURCE_FMTS if kind == Kind::ResourceType => {
             let resource_properties = properties::listed(windows, Kind::Resource);
             property_list::build_formats(
                 resource_properties.map(|property| (property.name, common_list_format(property))),
             )
         }
-        operation::ENUM_PRIVATE if has_private => wide::encode_multi_sz(private().map(|(name, _)| name)),
+        operation::ENUM_PRIVATE if has_private => {
+            wide::encode_multi_sz(private().map(|(name, _)| name))
+        }
         operation::GET_PRIVATE if has_private => {
             property_list::build(private().map(|(name, value)| (name, to_list_value(value))))
         }
-        operation::GET_RO_PRIVATE if has_private => property_list::build(Vec::<(String, property_list::Value)>::new()),
-        operation::GET_PRIVATE_FMTS if has_private => {
-            property_list::build_formats(private().map(|(name, value)| (name, list_format(value.kind))))
+        operation::GET_RO_PRIVATE if has_private => {
+            property_list::build(Vec::<(String, property_list::Value)>::new())
         }
+        operation::GET_PRIVATE_FMTS if has_private => property_list::build_formats(
+            private().map(|(name, value)| (name, list_format(value.kind))),
+        ),
         _ => return None,
     })
 }
@@ -121,7 +146,8 @@ pub(super) async fn set_or_validate(
             properties::check_in(windows, object.kind(), name, value.as_ref())?;
         }
     }
-    let validate_only = matches!(operation, operation::VALIDATE_COMMON | operation::VALIDATE_PRIVATE);
+    let validate_only =
+        matches!(operation, operation::VALIDATE_COMMON | operation::VALIDATE_PRIVATE);
     if !validate_only && !values.is_empty() {
         let object = object.clone();
         let change = match is_common {
@@ -136,7 +162,8 @@ pub(super) async fn set_or_validate(
 /// Name and value, or `None` to delete.
 type PropertyUpdates = Vec<(String, Option<Value>)>;
 
-/// Parses a property list. Only the first value of each property counts; an empty one deletes it (reference 04.1).
+/// Parses a property list. Only the first value of each property counts; an empty one deletes it
+/// (reference 04.1).
 pub(super) fn parse_updates(input: &[u8]) -> Result<PropertyUpdates, u32> {
     let list = property_list::parse(input).map_err(|error| error.win32())?;
     let mut values = PropertyUpdates::new();
@@ -152,10 +179,16 @@ pub(super) fn parse_updates(input: &[u8]) -> Result<PropertyUpdates, u32> {
     Ok(values)
 }
 
-/// A common property as a list has it. Texts, lists of texts and bytes without a value are there, empty, as on Windows.
-fn common_list_value(property: &properties::Property, value: Option<Value>) -> Option<property_list::Value> {
+/// A common property as a list has it. Texts, lists of texts and bytes without a value are there,
+/// empty, as on Windows.
+fn common_list_value(
+    property: &properties::Property,
+    value: Option<Value>,
+) -> Option<property_list::Value> {
     match (value, property.kind) {
-        (Some(value), _) if property.is_file_time => value.as_qword().map(property_list::Value::FileTime),
+        (Some(value), _) if property.is_file_time => {
+            value.as_qword().map(property_list::Value::FileTime)
+        }
         (Some(value), _) => Some(to_list_value(&value)),
         (None, ValueType::SZ) => Some(property_list::Value::Sz(String::new())),
         (None, ValueType::MULTI_SZ) => Some(property_list::Value::MultiSz(Vec::new())),

@@ -1,7 +1,8 @@
 //! Property lists against those captured from Windows Server 2022.
 //!
-//! Source: github.com/prometheus-community/windows_exporter, internal/headers/clusapi/testdata. A `?` stands for a value
-//! that belongs to that cluster or to ours alone; the process id is that of the fake node's monitor.
+//! Source: github.com/prometheus-community/windows_exporter, internal/headers/clusapi/testdata. A
+//! `?` stands for a value that belongs to that cluster or to ours alone; the process id is that of
+//! the fake node's monitor.
 
 use resapi_sys_mock::property_list::{self, Value};
 use wolfden_api::codes::control::{
@@ -59,10 +60,13 @@ async fn send(fake: &FakeBackend, target: &Object, code: u32, input: &[u8]) -> V
 
 fn assert_members(list: &[u8], expected: &str) {
     let list = property_list::parse(list).expect("a list");
-    let expected: Vec<(&str, &str)> = expected.split(',').filter_map(|entry| entry.trim().split_once('=')).collect();
+    let expected: Vec<(&str, &str)> =
+        expected.split(',').filter_map(|entry| entry.trim().split_once('=')).collect();
     let names: Vec<&str> = list.iter().map(|property| property.name.as_str()).collect();
     assert_eq!(names, expected.iter().map(|(name, _)| *name).collect::<Vec<_>>());
-    for (property, (name, expected)) in list.iter().zip(expected).filter(|(_, (_, value))| *value != "?") {
+    for (property, (name, expected)) in
+        list.iter().zip(expected).filter(|(_, (_, value))| *value != "?")
+    {
         let found = match property.value().expect("a value") {
             Value::Dword(number) => number.to_string(),
             Value::ULargeInteger(number) => format!("{number}u64"),
@@ -84,12 +88,21 @@ fn lists_have_the_members_order_and_defaults_of_server_2022() {
         // What was read can be written back.
         send(&fake, &Object::Cluster, CLUSCTL_CLUSTER_VALIDATE_COMMON_PROPERTIES, &list).await;
 
-        let (snapshot, node_info, peers) = (fake.snapshot().await.expect("it runs"), fake.node_info(), fake.peers());
-        let context =
-            ViewContext { state: &snapshot.state, local: &snapshot.status, node_info: &node_info, peers: &peers };
-        for (operation, expected) in [(operation::GET_COMMON, RESOURCE), (operation::GET_RO_COMMON, RESOURCE_READ_ONLY)]
+        let (snapshot, node_info, peers) =
+            (fake.snapshot().await.expect("it runs"), fake.node_info(), fake.peers());
+        let context = ViewContext {
+            state: &snapshot.state,
+            local: &snapshot.status,
+            node_info: &node_info,
+            peers: &peers,
+        };
+        for (operation, expected) in
+            [(operation::GET_COMMON, RESOURCE), (operation::GET_RO_COMMON, RESOURCE_READ_ONLY)]
         {
-            assert_members(&properties::read(context, &Object::Resource(SITE), operation).expect("a list"), expected);
+            assert_members(
+                &properties::read(context, &Object::Resource(SITE), operation).expect("a list"),
+                expected,
+            );
         }
     });
 }
@@ -106,8 +119,14 @@ fn lists_end_with_one_more_end_mark() {
             let list = send(&fake, &target, code, &[]).await;
             let (properties, mark) = list.split_at(list.len() - 4);
             assert_eq!(mark, [0; 4]);
-            assert!(property_list::parse(properties).is_ok(), "{code:#x}: the mark is not that of a property");
-            assert!(property_list::parse(&properties[..properties.len() - 4]).is_err(), "{code:#x}: only one more");
+            assert!(
+                property_list::parse(properties).is_ok(),
+                "{code:#x}: the mark is not that of a property"
+            );
+            assert!(
+                property_list::parse(&properties[..properties.len() - 4]).is_err(),
+                "{code:#x}: only one more"
+            );
         }
     });
 }
@@ -118,10 +137,21 @@ fn an_older_version_lists_what_it_had() {
     run_async(async {
         let fake = FakeBackend::new();
         let level = registry::Value::dword(WindowsVersion::Server2012R2.functional_level());
-        fake.must_apply(Operation::Registry { batch: Batch::at("").set_value("ClusterFunctionalLevel", level) });
+        fake.must_apply(Operation::Registry {
+            batch: Batch::at("").set_value("ClusterFunctionalLevel", level),
+        });
         let list = send(&fake, &Object::Cluster, CLUSCTL_CLUSTER_GET_COMMON_PROPERTIES, &[]).await;
         let list = property_list::parse(&list).expect("a list");
-        let names = ["DrainOnShutdown", "RootMemoryReserved", "QuarantineThreshold", "CrossSiteDelay", "S2DBusTypes"];
-        assert_eq!(names.map(|name| property_list::find(&list, name).is_some()), [true, true, false, false, false]);
+        let names = [
+            "DrainOnShutdown",
+            "RootMemoryReserved",
+            "QuarantineThreshold",
+            "CrossSiteDelay",
+            "S2DBusTypes",
+        ];
+        assert_eq!(
+            names.map(|name| property_list::find(&list, name).is_some()),
+            [true, true, false, false, false]
+        );
     });
 }

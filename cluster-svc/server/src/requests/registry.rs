@@ -17,7 +17,11 @@ pub(super) fn read_key(state: &ClusterState, path: &str) -> Result<Response, Ref
 }
 
 /// One value.
-pub(super) fn read_value(state: &ClusterState, path: &str, name: &str) -> Result<Response, Refusal> {
+pub(super) fn read_value(
+    state: &ClusterState,
+    path: &str,
+    name: &str,
+) -> Result<Response, Refusal> {
     let key = state.hive.key(path).ok_or_else(|| key_not_found(path))?;
     let value = key.value(name).ok_or_else(|| value_not_found(path, name))?;
     Ok(Response::Value(to_reg_value(value)))
@@ -28,7 +32,10 @@ pub(super) fn read_many(state: &ClusterState, reads: &[(String, Option<String>)]
     let read_one = |(path, name): &(String, Option<String>)| {
         let key = state.hive.key(path).ok_or(win32::ERROR_FILE_NOT_FOUND)?;
         match name {
-            Some(name) => key.value(name).map(|value| Some(to_reg_value(value))).ok_or(win32::ERROR_FILE_NOT_FOUND),
+            Some(name) => key
+                .value(name)
+                .map(|value| Some(to_reg_value(value)))
+                .ok_or(win32::ERROR_FILE_NOT_FOUND),
             None => Ok(None),
         }
     };
@@ -39,7 +46,8 @@ pub(super) fn to_reg_value(value: &Value) -> RegValue {
     RegValue { kind: value.kind.0, bytes: value.data.clone() }
 }
 
-/// Applies an atomic batch. On failure the response has the index of the failed command (reference 06.4).
+/// Applies an atomic batch. On failure the response has the index of the failed command (reference
+/// 06.4).
 pub(super) async fn apply_batch(
     backend: &dyn Backend,
     base: String,
@@ -51,20 +59,27 @@ pub(super) async fn apply_batch(
             Some(command) => batch = batch.command(command),
             None => {
                 let failed = i32::try_from(index).unwrap_or(-1);
-                return Ok(Response::BatchFailed { failed_index: failed, code: win32::ERROR_INVALID_PARAMETER });
+                return Ok(Response::BatchFailed {
+                    failed_index: failed,
+                    code: win32::ERROR_INVALID_PARAMETER,
+                });
             }
         }
     }
     let operation = match batch.commands.as_slice() {
         // This is how ClusterRegDeleteValue is sent.
-        [Command::DeleteValue { name }] => Operation::DeleteRegistryValue { key: batch.base, name: name.clone() },
+        [Command::DeleteValue { name }] => {
+            Operation::DeleteRegistryValue { key: batch.base, name: name.clone() }
+        }
         _ => Operation::Registry { batch },
     };
     match super::execute(backend, [operation]).await {
         Ok(_) => Ok(Response::Done),
         Err(RequestError::Refused(refusal)) => {
             match refusal.failed_command.and_then(|index| i32::try_from(index).ok()) {
-                Some(failed) => Ok(Response::BatchFailed { failed_index: failed, code: refusal.code }),
+                Some(failed) => {
+                    Ok(Response::BatchFailed { failed_index: failed, code: refusal.code })
+                }
                 None => Err(refusal.into()),
             }
         }

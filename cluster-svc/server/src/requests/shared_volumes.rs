@@ -1,11 +1,11 @@
-//! The control codes of a Cluster Shared Volume. The Cluster service answers them, because the disk's library does not know
-//! that its disk is shared.
+//! The control codes of a Cluster Shared Volume. The Cluster service answers them, because the
+//! disk's library does not know that its disk is shared.
 
 use resapi_sys_mock::property_list;
 use wolfden_api::codes::control::{
-    CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO, CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO,
-    CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX,
-    CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO,
+    CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO,
+    CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO,
+    CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX, CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO,
 };
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
@@ -26,7 +26,8 @@ const VOLUME_INFO_BYTES: u32 = 640;
 const FRIENDLY_NAME_UNITS: usize = 260;
 const VOLUME_NAME_UNITS: usize = 50;
 
-/// MS-CMRP 3.1.4.3.1.48, .52 and .53, and the disk's description; `None` for any other code, or if the target is not a shared volume.
+/// MS-CMRP 3.1.4.3.1.48, .52 and .53, and the disk's description; `None` for any other code, or if
+/// the target is not a shared volume.
 pub(super) async fn control(
     backend: &dyn Backend,
     state: &ClusterState,
@@ -34,12 +35,15 @@ pub(super) async fn control(
     code: u32,
 ) -> Result<Option<ControlOutcome>, RequestError> {
     let Object::Resource(id) = target else { return Ok(None) };
-    let Some(volume) = state.resources.get(id).and_then(|disk| state.shared_volume(disk.group)) else {
+    let Some(volume) = state.resources.get(id).and_then(|disk| state.shared_volume(disk.group))
+    else {
         return Ok(None);
     };
     let view = SharedVolumeView::new(state, volume);
     let output = match code {
-        CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO if volume.disk.state != ResourceState::Online => {
+        CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO
+            if volume.disk.state != ResourceState::Online =>
+        {
             return Ok(Some(ControlOutcome::Refused(
                 win32::ERROR_RESOURCE_NOT_ONLINE,
                 "the disk is not online".to_owned(),
@@ -50,15 +54,27 @@ pub(super) async fn control(
         }
         CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO | CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX => {
             let disks = available_disks::disks_and_users(backend, state).await?;
-            let Some((disk, _)) = disks.iter().find(|(_, user)| *user == Some(*id)) else { return Ok(None) };
+            let Some((disk, _)) = disks.iter().find(|(_, user)| *user == Some(*id)) else {
+                return Ok(None);
+            };
             let is_extended = code == CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX;
-            property_list::build_values(&disk.info_values(None, clusres::SHARED_FILE_SYSTEM, is_extended))
+            property_list::build_values(&disk.info_values(
+                None,
+                clusres::SHARED_FILE_SYSTEM,
+                is_extended,
+            ))
         }
         // A disk has only one volume, so the name in the input is not needed.
-        CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO | CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO => {
-            let switch = Value::dword((code == CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO).into());
+        CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO
+        | CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO => {
+            let switch =
+                Value::dword((code == CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO).into());
             let values = vec![(REDIRECTED_ACCESS.to_owned(), Some(switch))];
-            execute(backend, [Operation::SetPrivate { object: Object::Group(volume.group.id), values }]).await?;
+            execute(
+                backend,
+                [Operation::SetPrivate { object: Object::Group(volume.group.id), values }],
+            )
+            .await?;
             fixed_text(&volume_name(backend, state, target).await, VOLUME_NAME_UNITS)
         }
         _ => return Ok(None),
@@ -68,7 +84,10 @@ pub(super) async fn control(
 
 /// Empty if the disk cannot be found.
 async fn volume_name(backend: &dyn Backend, state: &ClusterState, disk: &Object) -> String {
-    available_disks::identity(backend, state, disk).await.map(|disk| disk.volume_name()).unwrap_or_default()
+    available_disks::identity(backend, state, disk)
+        .await
+        .map(|disk| disk.volume_name())
+        .unwrap_or_default()
 }
 
 /// A value list with one CLUS_CSV_VOLUME_INFO.
@@ -85,5 +104,10 @@ fn volume_info(view: &SharedVolumeView, volume_name: &str) -> Vec<u8> {
 
 /// UTF-16, padded with at least one NUL to this many units.
 fn fixed_text(text: &str, units: usize) -> Vec<u8> {
-    text.encode_utf16().take(units - 1).chain(std::iter::repeat(0)).take(units).flat_map(u16::to_le_bytes).collect()
+    text.encode_utf16()
+        .take(units - 1)
+        .chain(std::iter::repeat(0))
+        .take(units)
+        .flat_map(u16::to_le_bytes)
+        .collect()
 }

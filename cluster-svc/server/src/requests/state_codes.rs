@@ -1,8 +1,9 @@
-//! The states of objects as the numbers of Windows, which clusapi, notifications and metrics report.
+//! The states of objects as the numbers of Windows, which clusapi, notifications and metrics
+//! report.
 
 use resapi_sys_mock::abi::{
-    ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOfflinePending, ClusterResourceOnline,
-    ClusterResourceOnlinePending,
+    ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOfflinePending,
+    ClusterResourceOnline, ClusterResourceOnlinePending,
 };
 use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 
@@ -44,7 +45,8 @@ pub(crate) fn resource_state_code(state: ResourceState) -> i32 {
     }
 }
 
-/// CLUSTER_NETWORK_STATE or CLUSTER_NETINTERFACE_STATE, where all that is known is whether a node that uses it is up.
+/// CLUSTER_NETWORK_STATE or CLUSTER_NETINTERFACE_STATE, where all that is known is whether a node
+/// that uses it is up.
 pub(super) fn link_state_code(is_up: bool) -> i32 {
     /// ClusterNetworkUp and ClusterNetInterfaceUp.
     const UP: i32 = 3;

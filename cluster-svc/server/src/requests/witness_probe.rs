@@ -1,13 +1,15 @@
-//! Whether a resource can be the witness, and of what kind, judged by the characteristics and class that its library
-//! reports (reference 7.4).
+//! Whether a resource can be the witness, and of what kind, judged by the characteristics and class
+//! that its library reports (reference 7.4).
 
 use resapi_sys_mock::abi::{CLUS_CHAR_QUORUM, CLUS_RESCLASS_STORAGE};
 use wolfden_api::Witness;
-use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO,
+};
 use wolfden_api::codes::win32;
 
-/// The kind of witness that a resource can be, if any. `send_control` sends a control code without input to its
-/// library.
+/// The kind of witness that a resource can be, if any. `send_control` sends a control code without
+/// input to its library.
 pub(crate) async fn probe_kind<E, F>(send_control: impl Fn(u32) -> F) -> Result<Option<Witness>, E>
 where
     F: Future<Output = Result<(u32, Vec<u8>), E>>,

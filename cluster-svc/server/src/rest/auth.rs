@@ -1,7 +1,7 @@
 //! Authentication and authorization for a cluster's servers.
 //!
-//! A node listens on loopback, which every local user's programs and browser pages can reach. So being local proves
-//! nothing, and one of these credentials is required:
+//! A node listens on loopback, which every local user's programs and browser pages can reach. So
+//! being local proves nothing, and one of these credentials is required:
 //!
 //! | credential | access | holder |
 //! |---|---|---|
@@ -9,10 +9,9 @@
 //! | a read-only token | read and watch | anyone the owner gives one to (`cluster token create`) |
 //! | a page cookie | read and watch; full with the page's key | the owner's browser, see `browser_auth` |
 //!
-//! Browsers send cookies automatically, so requests with a cookie or no credential get two more checks: *Host* must
-//! name a loopback address or what a lab's [`Exposure`] allows, to prevent DNS rebinding;
-//! *Origin* and *Sec-Fetch-Site*, which a page cannot forge, must
-//! match this server.
+//! Browsers send cookies automatically, so requests with a cookie or no credential get two more
+//! checks: *Host* must name a loopback address or what a lab's [`Exposure`] allows, to prevent DNS
+//! rebinding; *Origin* and *Sec-Fetch-Site*, which a page cannot forge, must match this server.
 //!
 //! A credential must stay valid for as long as its request runs ([`Principal::while_valid`]).
 
@@ -54,7 +53,8 @@ const CHUNKS_PER_CHECK: usize = 256;
 pub use wolfden_engine::state::READ_ONLY_TOKENS_KEY;
 
 /// Checks whether the cluster has a read-only token with this digest ([`token_digest`]).
-pub type ReadOnlyTokenCheck = Arc<dyn Fn(String) -> BoxFuture<'static, Result<(), AuthError>> + Send + Sync>;
+pub type ReadOnlyTokenCheck =
+    Arc<dyn Fn(String) -> BoxFuture<'static, Result<(), AuthError>> + Send + Sync>;
 
 /// Why a credential is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,7 +93,8 @@ pub enum Principal {
     Reader(ReadOnlySession),
 }
 
-/// The session of a client that has authenticated with the cluster token. It lasts until the token is rotated.
+/// The session of a client that has authenticated with the cluster token. It lasts until the token
+/// is rotated.
 #[derive(Clone)]
 pub struct TokenSession {
     /// Has seen the token of this session, and no later one.
@@ -121,13 +122,14 @@ pub fn read_only_token_check(backend: Arc<dyn Backend>) -> ReadOnlyTokenCheck {
     Arc::new(move |digest| {
         let backend = Arc::clone(&backend);
         Box::pin(async move {
-            // The token may just have been created or revoked at another node. Without quorum, fall back to local
-            // state.
+            // The token may just have been created or revoked at another node. Without quorum, fall
+            // back to local state.
             let _ = tokio::time::timeout(consistency::CATCH_UP_TIMEOUT, backend.catch_up()).await;
             let Ok(snapshot) = backend.snapshot().await else { return Err(AuthError::Unverified) };
             let digests = snapshot.state.hive.key(READ_ONLY_TOKENS_KEY);
-            let is_known =
-                digests.is_some_and(|key| key.values().any(|(_, value)| value.as_sz().as_ref() == Some(&digest)));
+            let is_known = digests.is_some_and(|key| {
+                key.values().any(|(_, value)| value.as_sz().as_ref() == Some(&digest))
+            });
             if is_known { Ok(()) } else { Err(AuthError::Invalid) }
         })
     })
@@ -135,7 +137,11 @@ pub fn read_only_token_check(backend: Arc<dyn Backend>) -> ReadOnlyTokenCheck {
 
 impl Authenticator {
     /// Creates the authenticator of a loopback server on `port`.
-    pub fn new(tokens: TokenWatch, port: u16, read_only_check: ReadOnlyTokenCheck) -> Authenticator {
+    pub fn new(
+        tokens: TokenWatch,
+        port: u16,
+        read_only_check: ReadOnlyTokenCheck,
+    ) -> Authenticator {
         Authenticator::exposed(tokens, port, Exposure::default(), read_only_check)
     }
 
@@ -150,8 +156,18 @@ impl Authenticator {
     }
 
     /// Creates the authenticator of a server that listens on a network at `address`.
-    pub fn on_network(tokens: TokenWatch, address: SocketAddr, read_only_check: ReadOnlyTokenCheck) -> Authenticator {
-        Authenticator::with_host(tokens, address.port(), Some(address.ip()), Exposure::default(), read_only_check)
+    pub fn on_network(
+        tokens: TokenWatch,
+        address: SocketAddr,
+        read_only_check: ReadOnlyTokenCheck,
+    ) -> Authenticator {
+        Authenticator::with_host(
+            tokens,
+            address.port(),
+            Some(address.ip()),
+            Exposure::default(),
+            read_only_check,
+        )
     }
 
     fn with_host(
@@ -185,7 +201,8 @@ impl Authenticator {
         self.0.tokens.clone()
     }
 
-    /// Opens a session for a client that has proved it knows `token`, if that is still the cluster token.
+    /// Opens a session for a client that has proved it knows `token`, if that is still the cluster
+    /// token.
     pub(super) fn open_session(&self, token: &str) -> Option<TokenSession> {
         let mut tokens = self.tokens();
         let current = tokens.borrow_and_update().clone();
@@ -193,9 +210,16 @@ impl Authenticator {
     }
 
     /// Opens a session for the read-only token with this digest, if the cluster has it.
-    pub(super) async fn open_read_only_session(&self, digest: String) -> Result<Principal, AuthError> {
+    pub(super) async fn open_read_only_session(
+        &self,
+        digest: String,
+    ) -> Result<Principal, AuthError> {
         let rotation = self.open_session(&self.token()).ok_or(AuthError::Invalid)?;
-        let session = ReadOnlySession { rotation, digest, read_only_check: Arc::clone(&self.0.read_only_check) };
+        let session = ReadOnlySession {
+            rotation,
+            digest,
+            read_only_check: Arc::clone(&self.0.read_only_check),
+        };
         session.check().await?;
         Ok(Principal::Reader(session))
     }
@@ -223,7 +247,9 @@ impl Authenticator {
         let (scheme, host) = self.origin();
         match (self.public_url(), self.0.exposure.listen) {
             (Some(url), _) => url.origin().to_owned(),
-            (None, Some(ip)) if !ip.is_unspecified() => format!("{scheme}{}", SocketAddr::new(ip, self.0.port)),
+            (None, Some(ip)) if !ip.is_unspecified() => {
+                format!("{scheme}{}", SocketAddr::new(ip, self.0.port))
+            }
             (None, _) => format!("{scheme}{host}"),
         }
     }
@@ -231,7 +257,8 @@ impl Authenticator {
     /// Does `name[:port]` name this server?
     fn is_own_host(&self, host: &str) -> bool {
         let address = strip_port(host);
-        let is_public = self.public_url().is_some_and(|url| url.host().eq_ignore_ascii_case(address));
+        let is_public =
+            self.public_url().is_some_and(|url| url.host().eq_ignore_ascii_case(address));
         // A published port may have any address. DNS rebinding needs a name.
         let is_published = self.0.exposure.listen.is_some() && address.parse::<IpAddr>().is_ok();
         if is_public || is_published {
@@ -239,7 +266,8 @@ impl Authenticator {
         }
         match self.0.host {
             None => {
-                address.eq_ignore_ascii_case("localhost") || address.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+                address.eq_ignore_ascii_case("localhost")
+                    || address.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
             }
             Some(own_ip) => address.parse::<IpAddr>().is_ok_and(|address| address == own_ip),
         }
@@ -264,7 +292,10 @@ impl Authenticator {
     pub(super) async fn authenticate_token(&self, token: &str) -> Result<Principal, AuthError> {
         let cluster_token = self.token();
         if token::secrets_equal(token, &cluster_token) {
-            return self.open_session(&cluster_token).map(Principal::Owner).ok_or(AuthError::Invalid);
+            return self
+                .open_session(&cluster_token)
+                .map(Principal::Owner)
+                .ok_or(AuthError::Invalid);
         }
         // A malformed token is not worth a cluster lookup.
         if !token::is_token(token) {
@@ -280,13 +311,16 @@ impl Authenticator {
         }
         let file = self.0.tokens.borrow().file.display().to_string();
         let reason = match bearer_token(request.headers()) {
-            Some(_) => "This cluster does not know the token that was sent; it may have been revoked or replaced.",
+            Some(_) => {
+                "This cluster does not know the token that was sent; it may have been revoked or \
+                 replaced."
+            }
             None => "This request needs the token of this cluster.",
         };
         let text = format!(
-            "{reason} It is in {file}, which only the owner of the cluster can read. The `cluster` command finds it \
-             automatically unless CLUSTER_TOKEN is set. To pass it to curl: cluster token --curl | curl -K - \
-             https://ADDRESS/api/v1/nodes"
+            "{reason} It is in {file}, which only the owner of the cluster can read. The `cluster` \
+             command finds it automatically unless CLUSTER_TOKEN is set. To pass it to curl: \
+             cluster token --curl | curl -K - https://ADDRESS/api/v1/nodes"
         );
         let refusal = Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("TokenFile", &file);
         let mut response = ApiError::with_status(StatusCode::UNAUTHORIZED, refusal).into_response();
@@ -298,16 +332,23 @@ impl Authenticator {
     }
 }
 
-async fn authenticate(State(auth): State<Authenticator>, mut request: Request, next: Next) -> Response {
+async fn authenticate(
+    State(auth): State<Authenticator>,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let forbidden = |refusal| ApiError::with_status(StatusCode::FORBIDDEN, refusal).into_response();
     let peer = request.extensions().get::<PeerSocket>().cloned().unwrap_or_default();
     let headers = request.headers();
     let principal = match bearer_token(headers) {
         Some(token) => auth.authenticate_token(token).await,
         None => {
-            if let Err(refusal) =
-                check_same_origin(&auth, request.uri(), headers, browser_auth::is_navigation(&request))
-            {
+            if let Err(refusal) = check_same_origin(
+                &auth,
+                request.uri(),
+                headers,
+                browser_auth::is_navigation(&request),
+            ) {
                 if browser_auth::is_navigation(&request) {
                     return browser_auth::wrong_address_page();
                 }
@@ -344,30 +385,37 @@ async fn authenticate(State(auth): State<Authenticator>, mut request: Request, n
         Ok(response) => principal.end_stream_on_revocation(response),
         Err(AuthError::Unverified) => unverified_response(),
         // It may have been committed before the rotation.
-        Err(AuthError::Invalid) if may_change => ApiError::from(RequestError::unknown(text)).into_response(),
-        Err(AuthError::Invalid) => {
-            ApiError::with_status(StatusCode::UNAUTHORIZED, Refusal::new(win32::ERROR_ACCESS_DENIED, text))
-                .into_response()
+        Err(AuthError::Invalid) if may_change => {
+            ApiError::from(RequestError::unknown(text)).into_response()
         }
+        Err(AuthError::Invalid) => ApiError::with_status(
+            StatusCode::UNAUTHORIZED,
+            Refusal::new(win32::ERROR_ACCESS_DENIED, text),
+        )
+        .into_response(),
     }
 }
 
 /// The 503 response for [`AuthError::Unverified`].
 pub(super) fn unverified_response() -> Response {
-    let text = "The nodes are slow or not running, so the read-only token could not be checked. Try again shortly.";
-    ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text))
-        .into_response()
+    let text = "The nodes are slow or not running, so the read-only token could not be checked. \
+        Try again shortly.";
+    ApiError::with_status(
+        StatusCode::SERVICE_UNAVAILABLE,
+        Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text),
+    )
+    .into_response()
 }
 
-/// Other schemes are ignored, because a proxy that asks for a password may pass that on. A scheme's name is
-/// case-insensitive (RFC 9110, 11.1).
+/// Other schemes are ignored, because a proxy that asks for a password may pass that on. A scheme's
+/// name is case-insensitive (RFC 9110, 11.1).
 fn bearer_token(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = header_str(headers, AUTHORIZATION.as_str())?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("Bearer").then_some(token.trim())
 }
 
-/// The request again, if it sends a control code that only reads. It is decided here and not in the handler, because a
-/// lab passes requests on with the cluster token.
+/// The request again, if it sends a control code that only reads. It is decided here and not in the
+/// handler, because a lab passes requests on with the cluster token.
 async fn as_read_only_control(request: Request) -> Option<Request> {
     if request.method() != Method::POST || !is_control_path(request.uri().path()) {
         return None;
@@ -387,10 +435,12 @@ impl Principal {
         let text = match self {
             Principal::Owner(_) => return Ok(()),
             Principal::Page(_) => {
-                "This page was opened before the cluster restarted, so it is read-only. To make changes, open the \
-                 link that `cluster dashboard` prints."
+                "This page was opened before the cluster restarted, so it is read-only. To make \
+                 changes, open the link that `cluster dashboard` prints."
             }
-            Principal::Reader(_) => "This token is for reading only. Ask the owner of the cluster to make the change.",
+            Principal::Reader(_) => {
+                "This token is for reading only. Ask the owner of the cluster to make the change."
+            }
         };
         Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text))
     }
@@ -412,7 +462,8 @@ impl Principal {
         }
     }
 
-    /// Completes when the credentials are no longer valid: at once on a rotation, within seconds on a revocation.
+    /// Completes when the credentials are no longer valid: at once on a rotation, within seconds on
+    /// a revocation.
     pub async fn revoked(&self) {
         let revoked = async {
             let Principal::Reader(session) = self else { return std::future::pending().await };
@@ -433,10 +484,11 @@ impl Principal {
     /// Runs `work` for this client.
     ///
     /// # Errors
-    /// The credentials are no longer known to be valid: `work` is abandoned, commits nothing after a rotation, and its
-    /// result is withheld.
+    /// The credentials are no longer known to be valid: `work` is abandoned, commits nothing after
+    /// a rotation, and its result is withheld.
     pub async fn while_valid<T>(&self, work: impl Future<Output = T>) -> Result<T, AuthError> {
-        let output = authorization::run(self.token_session().token.clone(), self.revoked(), work).await;
+        let output =
+            authorization::run(self.token_session().token.clone(), self.revoked(), work).await;
         let output = output.ok_or(AuthError::Invalid)?;
         if let Principal::Reader(session) = self {
             session.check().await?;
@@ -451,19 +503,23 @@ impl Principal {
         }
     }
 
-    /// Ends an event stream when the token that opened it is revoked or rotated, before any later event is sent.
+    /// Ends an event stream when the token that opened it is revoked or rotated, before any later
+    /// event is sent.
     fn end_stream_on_revocation(self, response: Response) -> Response {
         if response.headers().get(CONTENT_TYPE).is_none_or(|kind| kind != "text/event-stream") {
             return response;
         }
         response.map(|body| {
             let principal = self.clone();
-            let checked = body.into_data_stream().ready_chunks(CHUNKS_PER_CHECK).take_while(move |_| {
-                let principal = principal.clone();
-                async move { principal.is_valid().await }
-            });
+            let checked =
+                body.into_data_stream().ready_chunks(CHUNKS_PER_CHECK).take_while(move |_| {
+                    let principal = principal.clone();
+                    async move { principal.is_valid().await }
+                });
             Body::from_stream(
-                checked.flat_map(futures_util::stream::iter).take_until(async move { self.revoked().await }),
+                checked
+                    .flat_map(futures_util::stream::iter)
+                    .take_until(async move { self.revoked().await }),
             )
         })
     }
@@ -490,26 +546,43 @@ impl ReadOnlySession {
     }
 }
 
-/// Rejects cross-site requests and DNS rebinding. Top-level navigation from another site is allowed.
+/// Rejects cross-site requests and DNS rebinding. Top-level navigation from another site is
+/// allowed.
 ///
 /// # Errors
 /// 5 (`ERROR_ACCESS_DENIED`, HTTP 403), with advice.
-fn check_same_origin(auth: &Authenticator, uri: &Uri, headers: &HeaderMap, is_navigation: bool) -> Result<(), Refusal> {
-    let host = uri.authority().map(|a| a.as_str()).or_else(|| header_str(headers, HOST.as_str())).unwrap_or_default();
+fn check_same_origin(
+    auth: &Authenticator,
+    uri: &Uri,
+    headers: &HeaderMap,
+    is_navigation: bool,
+) -> Result<(), Refusal> {
+    let host = uri
+        .authority()
+        .map(|a| a.as_str())
+        .or_else(|| header_str(headers, HOST.as_str()))
+        .unwrap_or_default();
     let (scheme, own_host) = auth.origin();
     if !auth.is_own_host(host) {
         let served = match auth.0.host {
             None => {
-                "only loopback names such as 127.0.0.1 and localhost are. Use http://127.0.0.1 with the port, start the lab with --public-url".to_owned()
+                "only loopback names such as 127.0.0.1 and localhost are. Use http://127.0.0.1 \
+                 with the port, start the lab with --public-url"
+                    .to_owned()
             }
-            Some(_) => format!("only those to the address of this node are. Use {scheme}{own_host}"),
+            Some(_) => {
+                format!("only those to the address of this node are. Use {scheme}{own_host}")
+            }
         };
         let subject = format!("Requests to '{host}' are not served: {served}, or send the token.");
         return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, subject).with_fact("Host", host));
     }
     let refuse = |subject: String, origin: &str| {
-        let text = format!("{subject} may not use this cluster. Open the dashboard at {scheme}{host}/.");
-        Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Origin", origin).with_fact("Host", host))
+        let text =
+            format!("{subject} may not use this cluster. Open the dashboard at {scheme}{host}/.");
+        Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text)
+            .with_fact("Origin", origin)
+            .with_fact("Host", host))
     };
     if let Some(origin) = headers.get(ORIGIN) {
         let origin = origin.to_str().unwrap_or("unreadable");
@@ -554,19 +627,33 @@ mod tests {
 
     #[tokio::test]
     async fn token_rotation_ends_every_session() {
-        let token = |text: &str| Token { text: text.into(), file: "f".into(), secret: Secret::generate() };
+        let token =
+            |text: &str| Token { text: text.into(), file: "f".into(), secret: Secret::generate() };
         let (sender, tokens) = tokio::sync::watch::channel(token("wolfden-1"));
-        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
-        let network = Authenticator::on_network(tokens.clone(), ([10, 0, 0, 1], 7820).into(), Arc::clone(&reject_all));
+        let reject_all: ReadOnlyTokenCheck =
+            Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
+        let network = Authenticator::on_network(
+            tokens.clone(),
+            ([10, 0, 0, 1], 7820).into(),
+            Arc::clone(&reject_all),
+        );
         let loopback = Authenticator::new(tokens, 7820, reject_all);
         let link = network.create_link("https://10.0.0.1:7820");
         let code = link.split_once("token=").expect("a code").1;
-        let [remote, local] = [&network, &loopback].map(|auth| auth.authenticate_token("wolfden-1"));
-        let (remote, local) = (remote.await.expect("authenticated"), local.await.expect("authenticated"));
+        let [remote, local] =
+            [&network, &loopback].map(|auth| auth.authenticate_token("wolfden-1"));
+        let (remote, local) =
+            (remote.await.expect("authenticated"), local.await.expect("authenticated"));
         assert!(remote.is_valid().await && local.is_valid().await);
         sender.send_replace(token("wolfden-2"));
-        assert!(!remote.is_valid().await, "a remote session ends: the client may have been evicted");
-        assert!(!local.is_valid().await, "so does a local one: another user may have had the token");
+        assert!(
+            !remote.is_valid().await,
+            "a remote session ends: the client may have been evicted"
+        );
+        assert!(
+            !local.is_valid().await,
+            "so does a local one: another user may have had the token"
+        );
         assert_eq!(local.while_valid(async { "done" }).await, Err(AuthError::Invalid));
         for auth in [&network, &loopback] {
             assert!(
@@ -575,7 +662,11 @@ mod tests {
             );
         }
         let response = network.redeem_link(code, &HeaderMap::new(), &PeerSocket::default()).await;
-        assert_eq!(response.status(), StatusCode::UNAUTHORIZED, "a link from before the rotation is invalid");
+        assert_eq!(
+            response.status(),
+            StatusCode::UNAUTHORIZED,
+            "a link from before the rotation is invalid"
+        );
     }
 
     #[tokio::test]
@@ -583,7 +674,8 @@ mod tests {
         let is_registered = Arc::new(AtomicBool::new(true));
         let registered = Arc::clone(&is_registered);
         let check: ReadOnlyTokenCheck = Arc::new(move |_| {
-            let verdict = if registered.load(Ordering::SeqCst) { Ok(()) } else { Err(AuthError::Invalid) };
+            let verdict =
+                if registered.load(Ordering::SeqCst) { Ok(()) } else { Err(AuthError::Invalid) };
             Box::pin(std::future::ready(verdict))
         });
         let auth = Authenticator::new(crate::fake_cluster::token().into_watch(), 7820, check);
@@ -601,9 +693,11 @@ mod tests {
 
     #[tokio::test]
     async fn link_that_is_made_during_a_rotation_belongs_to_the_old_token() {
-        let token = |text: &str| Token { text: text.into(), file: "f".into(), secret: Secret::generate() };
+        let token =
+            |text: &str| Token { text: text.into(), file: "f".into(), secret: Secret::generate() };
         let (sender, tokens) = tokio::sync::watch::channel(token("wolfden-1"));
-        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
+        let reject_all: ReadOnlyTokenCheck =
+            Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
         let auth = Authenticator::on_network(tokens, ([10, 0, 0, 1], 7820).into(), reject_all);
         let owner = auth.authenticate_token("wolfden-1").await.expect("the cluster token");
         let request = async {
@@ -618,12 +712,20 @@ mod tests {
 
     #[test]
     fn host_header_must_name_this_server() {
-        let token = Token { text: "wolfden-1".into(), file: "f".into(), secret: Secret::generate() }.into_watch();
-        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
-        let network = Authenticator::on_network(token.clone(), ([10, 0, 0, 1], 7820).into(), Arc::clone(&reject_all));
+        let token =
+            Token { text: "wolfden-1".into(), file: "f".into(), secret: Secret::generate() }
+                .into_watch();
+        let reject_all: ReadOnlyTokenCheck =
+            Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
+        let network = Authenticator::on_network(
+            token.clone(),
+            ([10, 0, 0, 1], 7820).into(),
+            Arc::clone(&reject_all),
+        );
         let loopback = Authenticator::new(token, 7820, reject_all);
         let check = |auth: &Authenticator, host: &str, is_served: bool| {
-            let headers: HeaderMap = [(HOST, HeaderValue::try_from(host).expect("a host"))].into_iter().collect();
+            let headers: HeaderMap =
+                [(HOST, HeaderValue::try_from(host).expect("a host"))].into_iter().collect();
             let served = check_same_origin(auth, &Uri::from_static("/"), &headers, false);
             assert_eq!(served.is_ok(), is_served, "{host}: {served:?}");
         };

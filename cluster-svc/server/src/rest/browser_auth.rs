@@ -1,16 +1,19 @@
 //! Authenticates the owner's browser without typing a token.
 //!
 //! 1. `cluster demo`, `cluster up` and `cluster dashboard` print a link with a one-time code.
-//! 2. Following it sets a cookie that scripts cannot read and redirects to the page with a key after the `#`, so no
-//!    secret stays in the URL.
-//! 3. The page keeps the key where only pages on the same port can read it, and sends it with each change.
+//! 2. Following it sets a cookie that scripts cannot read and redirects to the page with a key
+//!    after the `#`, so no secret stays in the URL.
+//! 3. The page keeps the key where only pages on the same port can read it, and sends it with each
+//!    change.
 //!
-//! A browser sends a cookie for 127.0.0.1 to servers on any port, including those of other local users. So the cookie
-//! names the user whose browser followed the link, and counts only on that user's connections. Where the system does
-//! not tell users apart, a cookie stolen that way gives only read access.
+//! A browser sends a cookie for 127.0.0.1 to servers on any port, including those of other local
+//! users. So the cookie names the user whose browser followed the link, and counts only on that
+//! user's connections. Where the system does not tell users apart, a cookie stolen that way gives
+//! only read access.
 //!
-//! The cookie is valid as long as the cluster token, so an open page survives a restart. The key is not: while the
-//! server was down, someone else may have had its port, and with it the browser's storage for that port.
+//! The cookie is valid as long as the cluster token, so an open page survives a restart. The key is
+//! not: while the server was down, someone else may have had its port, and with it the browser's
+//! storage for that port.
 
 use std::collections::VecDeque;
 
@@ -22,7 +25,9 @@ use axum::{Json, http::HeaderValue};
 use wolfden_client::token::{hmac_hex, secrets_equal};
 use wolfden_view::DashboardLink;
 
-use super::auth::{AuthError, Authenticator, Principal, header_str, token_digest, unverified_response};
+use super::auth::{
+    AuthError, Authenticator, Principal, header_str, token_digest, unverified_response,
+};
 use super::dashboard::html_page;
 use super::exposure::PublicUrl;
 use crate::http::PeerSocket;
@@ -38,8 +43,8 @@ const MAX_LINKS: usize = 100;
 const COOKIE_MAX_AGE_S: u32 = 30 * 24 * 3600;
 
 /// HTML hint for a browser that has no cookie.
-const LOGIN_HINT: &str =
-    "<p>To open its dashboard, use the link that the command <code>cluster dashboard</code> prints.</p>";
+const LOGIN_HINT: &str = "<p>To open its dashboard, use the link that the command <code>cluster \
+    dashboard</code> prints.</p>";
 
 /// Unused links, oldest first.
 #[derive(Debug, Default)]
@@ -59,11 +64,14 @@ pub async fn create_link(
     Extension(peer): Extension<PeerSocket>,
     headers: HeaderMap,
 ) -> Json<DashboardLink> {
-    // The browser hands the link to whoever holds its address. So it names this server's own, except for a client
-    // behind a tunnel of the cluster's owner, who needs the other end of that. `localhost` is two addresses.
+    // The browser hands the link to whoever holds its address. So it names this server's own,
+    // except for a client behind a tunnel of the cluster's owner, who needs the other end of that.
+    // `localhost` is two addresses.
     let (scheme, own_host) = auth.origin();
     let host = header_str(&headers, HOST.as_str());
-    let origin = match host.filter(|host| auth.public_url().is_none() && *host != own_host && is_owner(&peer)) {
+    let origin = match host
+        .filter(|host| auth.public_url().is_none() && *host != own_host && is_owner(&peer))
+    {
         Some(tunnel) => format!("{scheme}{}", tunnel.replacen("localhost:", "127.0.0.1:", 1)),
         None => auth.dashboard_origin(),
     };
@@ -77,10 +85,11 @@ fn is_owner(peer: &PeerSocket) -> bool {
 
 /// Whether this is a top-level browser navigation that expects HTML.
 pub(super) fn is_navigation(request: &Request) -> bool {
-    let absent_or_equals =
-        |name: &str, expected: &str| header_str(request.headers(), name).is_none_or(|value| value == expected);
-    let accepts_html =
-        header_str(request.headers(), ACCEPT.as_str()).is_some_and(|accepted| accepted.contains("text/html"));
+    let absent_or_equals = |name: &str, expected: &str| {
+        header_str(request.headers(), name).is_none_or(|value| value == expected)
+    };
+    let accepts_html = header_str(request.headers(), ACCEPT.as_str())
+        .is_some_and(|accepted| accepted.contains("text/html"));
     request.method() == Method::GET
         && accepts_html
         && absent_or_equals("sec-fetch-dest", "document")
@@ -89,29 +98,38 @@ pub(super) fn is_navigation(request: &Request) -> bool {
 
 /// The one-time code in a `GET /?token=...` request, if any.
 pub(super) fn link_code(request: &Request) -> Option<String> {
-    let query = request.uri().query().filter(|_| request.method() == Method::GET && request.uri().path() == "/")?;
+    let query = request
+        .uri()
+        .query()
+        .filter(|_| request.method() == Method::GET && request.uri().path() == "/")?;
     query.split('&').find_map(|part| part.strip_prefix("token=")).map(str::to_owned)
 }
 
 /// The 401 page for an unauthenticated browser.
 pub(super) fn unauthorized_page(headers: &HeaderMap) -> Response {
-    // A cross-site navigation omits the SameSite cookie. A refresh started by this page includes it.
-    let is_cross_site =
-        header_str(headers, "sec-fetch-site").is_some_and(|site| site != "none" && site != "same-origin");
+    // A cross-site navigation omits the SameSite cookie. A refresh started by this page includes
+    // it.
+    let is_cross_site = header_str(headers, "sec-fetch-site")
+        .is_some_and(|site| site != "none" && site != "same-origin");
     let reload = is_cross_site.then_some("");
-    html_response(StatusCode::UNAUTHORIZED, reload, &format!("<h1>This is a Wolfden cluster</h1>{LOGIN_HINT}"))
+    html_response(
+        StatusCode::UNAUTHORIZED,
+        reload,
+        &format!("<h1>This is a Wolfden cluster</h1>{LOGIN_HINT}"),
+    )
 }
 
 /// The 403 page for a browser that has used a host name which this server does not know.
 pub(super) fn wrong_address_page() -> Response {
-    let text = "<h1>This cluster is not served at this address</h1>\
-        <p>To use a proxy or a host name, start the lab with <code>--public-url</code> and the address in your browser.</p>";
+    let text = "<h1>This cluster is not served at this address</h1><p>To use a proxy or a host \
+        name, start the lab with <code>--public-url</code> and the address in your browser.</p>";
     html_response(StatusCode::FORBIDDEN, None, &format!("{text}{LOGIN_HINT}"))
 }
 
 /// A small HTML page, optionally redirecting to `redirect_to` (empty: reload).
 ///
-/// It uses a meta refresh, because a browser attributes an HTTP redirect to the site that held the link.
+/// It uses a meta refresh, because a browser attributes an HTTP redirect to the site that held the
+/// link.
 fn html_response(status: StatusCode, redirect_to: Option<&str>, body: &str) -> Response {
     let head = match redirect_to {
         Some("") => "<meta http-equiv=\"refresh\" content=\"0\">".to_owned(),
@@ -134,8 +152,9 @@ impl Authenticator {
         self.add_link(base, false)
     }
 
-    /// Creates a one-time link on loopback that is useless to other users, and so is safe on a command line. `None` if
-    /// the system does not report who owns a socket, or if a proxy may connect on behalf of others.
+    /// Creates a one-time link on loopback that is useless to other users, and so is safe on a
+    /// command line. `None` if the system does not report who owns a socket, or if a proxy may
+    /// connect on behalf of others.
     #[must_use]
     pub fn create_owner_link(&self) -> Option<String> {
         if !wolfden_os::extras::are_enabled() || self.public_url().is_some() {
@@ -156,15 +175,23 @@ impl Authenticator {
         format!("{base}/?token={code}")
     }
 
-    /// Redeems the code of a link. A read-only token in place of the code opens a read-only dashboard.
-    pub(super) async fn redeem_link(&self, code: &str, headers: &HeaderMap, peer: &PeerSocket) -> Response {
+    /// Redeems the code of a link. A read-only token in place of the code opens a read-only
+    /// dashboard.
+    pub(super) async fn redeem_link(
+        &self,
+        code: &str,
+        headers: &HeaderMap,
+        peer: &PeerSocket,
+    ) -> Response {
         let token = self.token();
         let is_valid = {
             let mut links = self.links();
             let digest = hmac_hex(&token, code);
             let index = links.0.iter().position(|pending| secrets_equal(&pending.digest, &digest));
             if index.is_some_and(|index| links.0[index].is_owner_only && !is_owner(peer)) {
-                let text = format!("<h1>This link works only for the user who started the cluster</h1>{LOGIN_HINT}");
+                let text = format!(
+                    "<h1>This link works only for the user who started the cluster</h1>{LOGIN_HINT}"
+                );
                 return html_response(StatusCode::UNAUTHORIZED, None, &text);
             }
             index.and_then(|index| links.0.remove(index)).is_some()
@@ -177,7 +204,10 @@ impl Authenticator {
         }
         match self.authenticate_token(code).await {
             Ok(Principal::Reader(_)) => {
-                return self.login_response(&self.cookie(&token, &user_name(peer), &token_digest(code)), "/");
+                return self.login_response(
+                    &self.cookie(&token, &user_name(peer), &token_digest(code)),
+                    "/",
+                );
             }
             Err(AuthError::Unverified) => return unverified_response(),
             Ok(Principal::Owner(_) | Principal::Page(_)) | Err(AuthError::Invalid) => {}
@@ -185,7 +215,8 @@ impl Authenticator {
         if self.authenticate_cookie(headers, peer).await.is_ok() {
             return html_response(StatusCode::OK, Some("/"), "");
         }
-        let text = format!("<h1>This link was used before</h1><p>A link works only once.</p>{LOGIN_HINT}");
+        let text =
+            format!("<h1>This link was used before</h1><p>A link works only once.</p>{LOGIN_HINT}");
         html_response(StatusCode::UNAUTHORIZED, None, &text)
     }
 
@@ -193,7 +224,9 @@ impl Authenticator {
         let mut response = html_response(StatusCode::OK, Some(redirect_to), "");
         let name = self.cookie_name();
         let secure = if self.dashboard_origin().starts_with("https://") { "; Secure" } else { "" };
-        let cookie = format!("{name}={cookie}; Path=/; Max-Age={COOKIE_MAX_AGE_S}; HttpOnly; SameSite=Strict{secure}");
+        let cookie = format!(
+            "{name}={cookie}; Path=/; Max-Age={COOKIE_MAX_AGE_S}; HttpOnly; SameSite=Strict{secure}"
+        );
         if let Ok(value) = HeaderValue::try_from(cookie) {
             response.headers_mut().insert(SET_COOKIE, value);
         }
@@ -208,19 +241,24 @@ impl Authenticator {
     ) -> Result<Principal, AuthError> {
         let name = self.cookie_name();
         let cookie_headers = headers.get_all(COOKIE).iter().filter_map(|line| line.to_str().ok());
-        let mut cookies =
-            cookie_headers.flat_map(|line| line.split(';')).filter_map(|cookie| cookie.trim().split_once('='));
-        let (_, cookie) = cookies.find(|(cookie_name, _)| *cookie_name == name).ok_or(AuthError::Invalid)?;
+        let mut cookies = cookie_headers
+            .flat_map(|line| line.split(';'))
+            .filter_map(|cookie| cookie.trim().split_once('='));
+        let (_, cookie) =
+            cookies.find(|(cookie_name, _)| *cookie_name == name).ok_or(AuthError::Invalid)?;
         let token = self.token();
-        let (user, role) =
-            cookie.rsplit_once('.').and_then(|(signed, _)| signed.split_once('.')).ok_or(AuthError::Invalid)?;
+        let (user, role) = cookie
+            .rsplit_once('.')
+            .and_then(|(signed, _)| signed.split_once('.'))
+            .ok_or(AuthError::Invalid)?;
         if !secrets_equal(cookie, &self.cookie(&token, user, role)) || user != user_name(peer) {
             return Err(AuthError::Invalid);
         }
         if role != OWNER {
             return self.open_read_only_session(role.to_owned()).await;
         }
-        let has_key = header_str(headers, KEY_HEADER).is_some_and(|key| secrets_equal(key, &self.csrf_token(&token)));
+        let has_key = header_str(headers, KEY_HEADER)
+            .is_some_and(|key| secrets_equal(key, &self.csrf_token(&token)));
         self.open_session(&token)
             .map(if has_key { Principal::Owner } else { Principal::Page })
             .ok_or(AuthError::Invalid)
@@ -233,7 +271,10 @@ impl Authenticator {
 
     /// `USER.ROLE.MAC`, where the role is [`OWNER`] or the digest of a read-only token.
     fn cookie(&self, token: &str, user: &str, role: &str) -> String {
-        format!("{user}.{role}.{}", hmac_hex(token, &format!("cookie {} {user} {role}", self.origin().1)))
+        format!(
+            "{user}.{role}.{}",
+            hmac_hex(token, &format!("cookie {} {user} {role}", self.origin().1))
+        )
     }
 
     fn csrf_token(&self, token: &str) -> String {

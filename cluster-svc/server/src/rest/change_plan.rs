@@ -19,8 +19,8 @@ use crate::requests;
 
 /// The operations that a request translates to, and what to report about them.
 ///
-/// The object to wait for is looked up beforehand and given by id, so that the response describes the object that was
-/// changed. Other objects can be given by name.
+/// The object to wait for is looked up beforehand and given by id, so that the response describes
+/// the object that was changed. Other objects can be given by name.
 pub(super) struct ChangePlan {
     /// Committed atomically.
     pub(super) operations: Vec<Operation>,
@@ -77,7 +77,8 @@ impl SettledQuery {
             }),
             self.resource.as_ref().map(|name| match name.parse() {
                 Ok(id) => Ok(ChangeTarget::Resource(id)),
-                Err(_) => lookup::resource(state, name).map(|resource| ChangeTarget::Resource(resource.id)),
+                Err(_) => lookup::resource(state, name)
+                    .map(|resource| ChangeTarget::Resource(resource.id)),
             }),
             self.quorum.map(|_| Ok(ChangeTarget::Quorum)),
         ];
@@ -85,15 +86,16 @@ impl SettledQuery {
         match (selected.next(), selected.next()) {
             (Some(object), None) => object,
             _ => {
-                let text = "Specify what to wait for: one of node=, group=, resource= and quorum=true.";
+                let text =
+                    "Specify what to wait for: one of node=, group=, resource= and quorum=true.";
                 Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text))
             }
         }
     }
 }
 
-/// `GET /settled`: the state of an object once it has settled. Unlike `?wait=` on a change, it can be repeated at any
-/// node.
+/// `GET /settled`: the state of an object once it has settled. Unlike `?wait=` on a change, it can
+/// be repeated at any node.
 pub(super) async fn show_settled(
     State(api): State<Api>,
     QueryParams(query): QueryParams<SettledQuery>,
@@ -113,7 +115,8 @@ impl IntoResponse for AcceptedResponse {
 }
 
 impl Api {
-    /// Builds a plan from the current state, commits it, and waits up to `wait` seconds for it to settle.
+    /// Builds a plan from the current state, commits it, and waits up to `wait` seconds for it to
+    /// settle.
     pub(super) async fn apply_change(
         &self,
         wait: Option<u32>,
@@ -125,14 +128,19 @@ impl Api {
         Ok(AcceptedResponse(Accepted { id: plan.created.map(|id| id.to_string()), ..accepted }))
     }
 
-    /// Commits operations, all or none. Success also shows that this node is in contact with a quorum.
-    pub(super) async fn submit(&self, operations: impl Into<Vec<Operation>>) -> Result<CommandOutput, RequestError> {
+    /// Commits operations, all or none. Success also shows that this node is in contact with a
+    /// quorum.
+    pub(super) async fn submit(
+        &self,
+        operations: impl Into<Vec<Operation>>,
+    ) -> Result<CommandOutput, RequestError> {
         let output = requests::execute(&*self.backend, operations).await?;
         self.quorum_contact.renew();
         Ok(output)
     }
 
-    /// Waits up to `wait` seconds for the object to settle and returns its state; returns at once if `wait` is `None`.
+    /// Waits up to `wait` seconds for the object to settle and returns its state; returns at once
+    /// if `wait` is `None`.
     ///
     /// Infallible: the change is already committed, whatever happens to this node.
     pub(super) async fn wait_settled(&self, changed: ChangeTarget, wait: Option<u32>) -> Accepted {
@@ -142,7 +150,8 @@ impl Api {
         let mut changes = self.backend.changed();
         changes.borrow_and_update();
         let mut latest = Accepted::without_state(changed);
-        let deadline = tokio::time::Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
+        let deadline =
+            tokio::time::Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
         loop {
             match self.read_state(move |context| changed.to_response(context)).await {
                 Ok(accepted) => latest = accepted,

@@ -20,16 +20,17 @@ const UNKNOWN_TYPE: &str = "application/octet-stream";
 const INDEX: &str = "index.html";
 const SIMULATOR: &str = "engine.wasm";
 
-/// Content-Security-Policy: only the dashboard's own files. Inline styles are needed for animation, and WebAssembly for
-/// the simulator.
-const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; \
-    frame-ancestors 'none'; base-uri 'none'; form-action 'self'";
+/// Content-Security-Policy: only the dashboard's own files. Inline styles are needed for animation,
+/// and WebAssembly for the simulator.
+const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; \
+    style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'; base-uri \
+    'none'; form-action 'self'";
 
 /// What stands in for the dashboard when it was not built.
-const PLACEHOLDER_HTML: &str = "<h1>Wolfden is running</h1><p>This program was built without the dashboard. \
-To include it, run <code>cargo xtask web</code>, then build and start the program again. <code>cargo demo</code> does all three.</p>\
-<p>Everything works without it: <code>cluster status</code>, or the \
-<a href=\"/api/v1/openapi.json\">REST API</a>.</p>";
+const PLACEHOLDER_HTML: &str = "<h1>Wolfden is running</h1><p>This program was built without the \
+    dashboard. To include it, run <code>cargo xtask web</code>, then build and start the program \
+    again. <code>cargo demo</code> does all three.</p><p>Everything works without it: \
+    <code>cluster status</code>, or the <a href=\"/api/v1/openapi.json\">REST API</a>.</p>";
 
 /// The line to print beside a link to the dashboard if it is missing or incomplete.
 #[must_use]
@@ -37,15 +38,18 @@ pub fn dashboard_notice() -> Option<&'static str> {
     let files = DashboardFiles::of_process();
     if files.read(INDEX).is_none() {
         return Some(
-            "This program was built without the dashboard. To include it, run `cargo xtask web` and build again.",
+            "This program was built without the dashboard. To include it, run `cargo xtask web` \
+             and build again.",
         );
     }
     Some(match files.unfinished_simulator_build()? {
         UnfinishedBuild::Running { .. } => {
-            "The simulator for lessons and forecasts is still being compiled. The dashboard shows its progress."
+            "The simulator for lessons and forecasts is still being compiled. The dashboard shows \
+             its progress."
         }
         UnfinishedBuild::Failed { .. } => {
-            "The simulator for lessons and forecasts has not been compiled. To compile it, run `cargo xtask web`."
+            "The simulator for lessons and forecasts has not been compiled. To compile it, run \
+             `cargo xtask web`."
         }
     })
 }
@@ -56,7 +60,8 @@ pub fn page_text(name: &str) -> Option<String> {
     String::from_utf8(decompress(DashboardFiles::of_process().read(name)?).into_owned()).ok()
 }
 
-/// Serves the dashboard at every path that is not part of the API. Used by nodes and by the lab's own server.
+/// Serves the dashboard at every path that is not part of the API. Used by nodes and by the lab's
+/// own server.
 pub fn page_router<S: Clone + Send + Sync + 'static>() -> Router<S> {
     Router::new().fallback(get(serve).fallback(no_such_route))
 }
@@ -65,7 +70,8 @@ pub fn page_router<S: Clone + Send + Sync + 'static>() -> Router<S> {
 pub(super) fn html_page(head: &str, body: &str) -> Html<String> {
     let style = "body{font:16px/1.5 sans-serif;max-width:40em;margin:4em auto;padding:0 1em}";
     Html(format!(
-        "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Wolfden</title>{head}<style>{style}</style>{body}</html>"
+        "<!doctype html><html lang=\"en\"><meta \
+         charset=\"utf-8\"><title>Wolfden</title>{head}<style>{style}</style>{body}</html>"
     ))
 }
 
@@ -81,8 +87,12 @@ fn file_response(files: DashboardFiles<'_>, path: &str, headers: &HeaderMap) -> 
         && let Some(build) = files.unfinished_simulator_build()
     {
         return match build {
-            UnfinishedBuild::Running { last_line } => (StatusCode::ACCEPTED, last_line).into_response(),
-            UnfinishedBuild::Failed { last_lines } => (StatusCode::FAILED_DEPENDENCY, last_lines).into_response(),
+            UnfinishedBuild::Running { last_line } => {
+                (StatusCode::ACCEPTED, last_line).into_response()
+            }
+            UnfinishedBuild::Failed { last_lines } => {
+                (StatusCode::FAILED_DEPENDENCY, last_lines).into_response()
+            }
         };
     }
     if let Some(file) = files.read(path).filter(|_| path != INDEX) {
@@ -92,15 +102,21 @@ fn file_response(files: DashboardFiles<'_>, path: &str, headers: &HeaderMap) -> 
         return asset_response(media_type(path), file, cache, headers);
     }
     if path == SIMULATOR {
-        return (StatusCode::NOT_FOUND, "The simulator is not part of this build: `cargo xtask web`.\n")
+        return (
+            StatusCode::NOT_FOUND,
+            "The simulator is not part of this build: `cargo xtask web`.\n",
+        )
             .into_response();
     }
     if path.starts_with("assets/") {
-        return (StatusCode::NOT_FOUND, "The dashboard was rebuilt. Reload the page.\n").into_response();
+        return (StatusCode::NOT_FOUND, "The dashboard was rebuilt. Reload the page.\n")
+            .into_response();
     }
     match files.read(INDEX) {
         Some(file) => asset_response(media_type(INDEX), file, "no-cache", headers),
-        None => ([(header::CACHE_CONTROL, "no-cache")], html_page("", PLACEHOLDER_HTML)).into_response(),
+        None => {
+            ([(header::CACHE_CONTROL, "no-cache")], html_page("", PLACEHOLDER_HTML)).into_response()
+        }
     }
 }
 
@@ -144,24 +160,32 @@ fn decompress(data: Cow<'static, [u8]>) -> Cow<'static, [u8]> {
         return data;
     }
     let mut plain = Vec::new();
-    flate2::read::GzDecoder::new(data.as_ref()).read_to_end(&mut plain).expect("the build has compressed it");
+    flate2::read::GzDecoder::new(data.as_ref())
+        .read_to_end(&mut plain)
+        .expect("the build has compressed it");
     plain.into()
 }
 
 fn accepts_gzip(request_headers: &HeaderMap) -> bool {
-    let values = request_headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
+    let values = request_headers
+        .get_all(header::ACCEPT_ENCODING)
+        .iter()
+        .filter_map(|value| value.to_str().ok());
     values.flat_map(|value| value.split(',')).any(|encoding| {
         let (name, weight) = encoding.split_once(';').unwrap_or((encoding, ""));
-        let is_refused = weight.trim().strip_prefix("q=").and_then(|q| q.parse::<f32>().ok()) == Some(0.0);
+        let is_refused =
+            weight.trim().strip_prefix("q=").and_then(|q| q.parse::<f32>().ok()) == Some(0.0);
         matches!(name.trim(), "gzip" | "*") && !is_refused
     })
 }
 
 async fn no_such_route(uri: Uri) -> Response {
-    let is_lab = uri.path().strip_prefix(PREFIX).is_some_and(|p| p == "/lab" || p.starts_with("/lab/"));
+    let is_lab =
+        uri.path().strip_prefix(PREFIX).is_some_and(|p| p == "/lab" || p.starts_with("/lab/"));
     let text = if is_lab {
-        "This is the address of a node, not of a lab. Faults can be injected at the address that `cluster demo` or `cluster up` printed. \
-         Nodes on several machines are started by `cluster start` or `cluster node start NAME` on one of those machines, without --cluster."
+        "This is the address of a node, not of a lab. Faults can be injected at the address that \
+         `cluster demo` or `cluster up` printed. Nodes on several machines are started by `cluster \
+         start` or `cluster node start NAME` on one of those machines, without --cluster."
             .to_owned()
     } else {
         format!("There is nothing at {}. See {PREFIX}/openapi.json.", uri.path())
@@ -184,7 +208,13 @@ mod tests {
     /// A `web-ui` folder in which each file contains its own path.
     fn checkout() -> tempfile::TempDir {
         let web = tempfile::tempdir().expect("created");
-        for name in ["dist/index.html", "dist/engine.wasm", "dist/assets/a.js", "dist/.vite/a.md", "generated/secret"] {
+        for name in [
+            "dist/index.html",
+            "dist/engine.wasm",
+            "dist/assets/a.js",
+            "dist/.vite/a.md",
+            "generated/secret",
+        ] {
             let path = web.path().join(name);
             fs::create_dir_all(path.parent().expect("it has a folder")).expect("created");
             fs::write(path, name).expect("written");
@@ -199,7 +229,14 @@ mod tests {
         assert_eq!(files.read("assets/a.js").as_deref(), Some(&b"dist/assets/a.js"[..]));
 
         let absolute = web.path().join("generated/secret").display().to_string();
-        for name in ["../generated/secret", "assets/../../generated/secret", &absolute, ".vite/a.md", "assets", ""] {
+        for name in [
+            "../generated/secret",
+            "assets/../../generated/secret",
+            &absolute,
+            ".vite/a.md",
+            "assets",
+            "",
+        ] {
             assert_eq!(files.read(name), None, "{name}");
         }
     }
@@ -208,9 +245,13 @@ mod tests {
     async fn simulator_is_withheld_until_its_build_has_succeeded() {
         let web = checkout();
         let check = async |status: u16, text: &str| {
-            let response = file_response(DashboardFiles::Checkout(web.path()), SIMULATOR, &HeaderMap::new());
+            let response =
+                file_response(DashboardFiles::Checkout(web.path()), SIMULATOR, &HeaderMap::new());
             assert_eq!(response.status(), status);
-            assert_eq!(axum::body::to_bytes(response.into_body(), usize::MAX).await.expect("a body"), text);
+            assert_eq!(
+                axum::body::to_bytes(response.into_body(), usize::MAX).await.expect("a body"),
+                text
+            );
         };
 
         let mut log = fs::File::create(web.path().join(SIMULATOR_LOG)).expect("created");
@@ -229,7 +270,8 @@ mod tests {
     #[test]
     fn every_built_file_has_a_media_type() {
         let dist = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../web-ui/dist");
-        let entries = [dist.join("assets"), dist].into_iter().flat_map(fs::read_dir).flatten().flatten();
+        let entries =
+            [dist.join("assets"), dist].into_iter().flat_map(fs::read_dir).flatten().flatten();
         for entry in entries.filter(|entry| entry.path().extension().is_some()) {
             let name = entry.file_name().display().to_string();
             assert_ne!(media_type(&name), UNKNOWN_TYPE, "{name}");
@@ -245,13 +287,24 @@ mod tests {
         let check = async |accepted: Option<&str>, is_gzip: bool| {
             let mut request_headers = HeaderMap::new();
             if let Some(accepted) = accepted {
-                request_headers.insert(header::ACCEPT_ENCODING, accepted.parse().expect("a header"));
+                request_headers
+                    .insert(header::ACCEPT_ENCODING, accepted.parse().expect("a header"));
             }
-            let response = asset_response("text/javascript", compressed.clone().into(), "no-cache", &request_headers);
+            let response = asset_response(
+                "text/javascript",
+                compressed.clone().into(),
+                "no-cache",
+                &request_headers,
+            );
             let encoding = response.headers().get(header::CONTENT_ENCODING).cloned();
-            assert_eq!(encoding.is_some_and(|encoding| encoding == "gzip"), is_gzip, "{accepted:?}");
+            assert_eq!(
+                encoding.is_some_and(|encoding| encoding == "gzip"),
+                is_gzip,
+                "{accepted:?}"
+            );
             assert_eq!(response.headers()[header::VARY], "accept-encoding");
-            let body = axum::body::to_bytes(response.into_body(), usize::MAX).await.expect("a body");
+            let body =
+                axum::body::to_bytes(response.into_body(), usize::MAX).await.expect("a body");
             assert_eq!(body, if is_gzip { compressed.as_slice() } else { text.as_bytes() });
         };
         check(Some("gzip, deflate, br, zstd"), true).await;

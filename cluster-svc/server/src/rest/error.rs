@@ -1,5 +1,5 @@
-//! Errors as HTTP responses: the status, the Win32 code and its name, a message, the facts, and whether anything may
-//! have changed.
+//! Errors as HTTP responses: the status, the Win32 code and its name, a message, the facts, and
+//! whether anything may have changed.
 
 use axum::Json;
 use axum::http::StatusCode;
@@ -12,8 +12,8 @@ use wolfden_view::{Outcome, RefusalBody, RefusalView};
 /// The result of a REST handler.
 pub type ApiResult<T> = Result<T, ApiError>;
 
-/// An error response. `status` overrides the status derived from the code, for cases that HTTP distinguishes and Win32
-/// does not.
+/// An error response. `status` overrides the status derived from the code, for cases that HTTP
+/// distinguishes and Win32 does not.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ApiError {
     /// Win32 code, message and facts.
@@ -34,7 +34,10 @@ impl ApiError {
     #[must_use]
     pub fn from_remote(status: StatusCode, view: RefusalView) -> ApiError {
         let outcome = view.outcome;
-        let refusal = Refusal { facts: view.facts.into_iter().collect(), ..Refusal::new(view.code, view.message) };
+        let refusal = Refusal {
+            facts: view.facts.into_iter().collect(),
+            ..Refusal::new(view.code, view.message)
+        };
         ApiError { refusal, outcome, status: Some(status) }
     }
 
@@ -48,8 +51,9 @@ impl ApiError {
     }
 }
 
-/// The HTTP status for a refusal's Win32 code: 404 not found, 400 invalid, 403 not permitted, 503 when another node or
-/// a retry may succeed, else 409: the current state does not allow it. 504 is not a refusal: the outcome is unknown.
+/// The HTTP status for a refusal's Win32 code: 404 not found, 400 invalid, 403 not permitted, 503
+/// when another node or a retry may succeed, else 409: the current state does not allow it. 504 is
+/// not a refusal: the outcome is unknown.
 #[must_use]
 pub fn http_status(win32_code: u32) -> StatusCode {
     match win32_code {
@@ -95,14 +99,16 @@ impl From<RequestError> for ApiError {
 
 impl From<NodeStoppedError> for ApiError {
     fn from(_: NodeStoppedError) -> ApiError {
-        let text = "The Cluster service of this node is stopping. Try another node, or restart this one.";
+        let text =
+            "The Cluster service of this node is stopping. Try another node, or restart this one.";
         Refusal::new(win32::ERROR_CLUSTER_SHUTTING_DOWN, text).into()
     }
 }
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let error = RefusalView { outcome: self.outcome, ..RefusalView::from_refusal(&self.refusal) };
+        let error =
+            RefusalView { outcome: self.outcome, ..RefusalView::from_refusal(&self.refusal) };
         (self.status(), Json(RefusalBody { error })).into_response()
     }
 }

@@ -19,7 +19,10 @@ pub struct Exposure {
 pub struct PublicUrl(Url);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("use http:// or https://, a host and an optional port, with no path, as in http://127.0.0.1:9000")]
+#[error(
+    "use http:// or https://, a host and an optional port, with no path, as in \
+     http://127.0.0.1:9000"
+)]
 pub struct ParsePublicUrlError;
 
 impl FromStr for PublicUrl {
@@ -65,7 +68,9 @@ mod tests {
         assert_eq!(origin("HTTPS://Lab.Example:443/").as_deref(), Some("https://lab.example"));
         assert_eq!(origin("http://[::1]:9000").as_deref(), Some("http://[::1]:9000"));
         assert_eq!(origin("http://localhost:9000").as_deref(), Some("http://127.0.0.1:9000"));
-        for invalid in ["localhost:9000", "ftp://a", "http://a/lab", "http://me@a", "http://a?x", ""] {
+        for invalid in
+            ["localhost:9000", "ftp://a", "http://a/lab", "http://me@a", "http://a?x", ""]
+        {
             assert_eq!(origin(invalid), None, "{invalid}");
         }
     }

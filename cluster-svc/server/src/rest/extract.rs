@@ -19,12 +19,12 @@ use super::error::ApiError;
 /// Maximum size of a request body, in bytes.
 pub(super) const MAX_BODY_BYTES: usize = 1 << 20;
 
-/// How much of a body that is too long is read and discarded, in bytes. A client that is still sending when the
-/// connection closes gets a reset instead of the refusal.
+/// How much of a body that is too long is read and discarded, in bytes. A client that is still
+/// sending when the connection closes gets a reset instead of the refusal.
 const MAX_DISCARDED_BYTES: usize = 32 << 20;
 
-/// Maximum length of a name in a path or body, in characters. A coarse bound; the engine has its own limit for display
-/// names.
+/// Maximum length of a name in a path or body, in characters. A coarse bound; the engine has its
+/// own limit for display names.
 pub(super) const MAX_NAME_CHARS: usize = 1024;
 
 /// Longest wait that a client can ask for, in seconds.
@@ -63,23 +63,29 @@ impl WaitQuery {
     }
 }
 
-/// Refuses a URL with a segment that is `.` or `..`, however it is encoded: forwarding would normalize it to another
-/// URL.
+/// Refuses a URL with a segment that is `.` or `..`, however it is encoded: forwarding would
+/// normalize it to another URL.
 pub fn reject_dot_segments(uri: &Uri) -> Result<(), Refusal> {
-    let is_dot_segment = |segment: &str| matches!(segment.replace("%2e", ".").replace("%2E", ".").as_str(), "." | "..");
+    let is_dot_segment = |segment: &str| {
+        matches!(segment.replace("%2e", ".").replace("%2E", ".").as_str(), "." | "..")
+    };
     if !uri.path().split('/').any(is_dot_segment) {
         return Ok(());
     }
-    let text = "A path segment cannot be '.' or '..'. Refer to the object by its id, or pass a registry key in the query \
-         string.";
+    let text = "A path segment cannot be '.' or '..'. Refer to the object by its id, or pass a \
+        registry key in the query string.";
     Err(Refusal::new(win32::ERROR_INVALID_NAME, text).with_fact("Path", uri.path()))
 }
 
 /// Validates `wait=` against [`MAX_WAIT_S`].
 pub(super) fn check_wait(wait: Option<u32>) -> Result<Option<u32>, Refusal> {
     if wait.is_some_and(|s| s > MAX_WAIT_S) {
-        let text = format!("A request waits for at most {MAX_WAIT_S} seconds. To wait longer, repeat the request.");
-        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_WAIT_S));
+        let text = format!(
+            "A request waits for at most {MAX_WAIT_S} seconds. To wait longer, repeat the request."
+        );
+        return Err(
+            Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_WAIT_S)
+        );
     }
     Ok(wait)
 }
@@ -89,12 +95,14 @@ impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for PathPar
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<PathParams<T>, ApiError> {
         if parts.uri.path().len() > 4 * MAX_NAME_CHARS {
-            let text = format!("The path is too long. Names have at most {MAX_NAME_CHARS} characters.");
+            let text =
+                format!("The path is too long. Names have at most {MAX_NAME_CHARS} characters.");
             return Err(Refusal::new(win32::ERROR_INVALID_NAME, text).into());
         }
         let path = Path::<T>::from_request_parts(parts, state).await;
-        path.map(|Path(t)| PathParams(t))
-            .map_err(|e| Refusal::new(win32::ERROR_INVALID_NAME, to_sentence(&e.body_text())).into())
+        path.map(|Path(t)| PathParams(t)).map_err(|e| {
+            Refusal::new(win32::ERROR_INVALID_NAME, to_sentence(&e.body_text())).into()
+        })
     }
 }
 
@@ -103,9 +111,9 @@ impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for QueryPa
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<QueryParams<T>, ApiError> {
         let query = Query::<T>::from_request_parts(parts, state).await;
-        query
-            .map(|Query(t)| QueryParams(t))
-            .map_err(|e| Refusal::new(win32::ERROR_INVALID_PARAMETER, to_sentence(&e.body_text())).into())
+        query.map(|Query(t)| QueryParams(t)).map_err(|e| {
+            Refusal::new(win32::ERROR_INVALID_PARAMETER, to_sentence(&e.body_text())).into()
+        })
     }
 }
 
@@ -128,7 +136,8 @@ pub(super) fn parse<T: DeserializeOwned + 'static>(body: &[u8]) -> Result<T, Ref
 /// The body is not JSON, or does not have the shape of `T`.
 pub fn parse_json_body<T: DeserializeOwned + 'static>(body: &[u8]) -> serde_json::Result<T> {
     // serde would read an array as the fields of a struct, in their order.
-    if body.trim_ascii_start().starts_with(b"[") && TypeId::of::<T>() != TypeId::of::<Vec<String>>() {
+    if body.trim_ascii_start().starts_with(b"[") && TypeId::of::<T>() != TypeId::of::<Vec<String>>()
+    {
         return Err(serde::de::Error::custom("expected an object"));
     }
     serde_json::from_slice(if body.is_empty() { b"{}" } else { body })
@@ -136,8 +145,12 @@ pub fn parse_json_body<T: DeserializeOwned + 'static>(body: &[u8]) -> serde_json
 
 fn json_refusal(error: serde_json::Error) -> Refusal {
     let (code, summary) = match error.classify() {
-        Category::Data => (win32::ERROR_INVALID_PARAMETER, "The body does not match the schema of this request"),
-        Category::Syntax | Category::Eof | Category::Io => (win32::ERROR_INVALID_DATA, "The body is not JSON"),
+        Category::Data => {
+            (win32::ERROR_INVALID_PARAMETER, "The body does not match the schema of this request")
+        }
+        Category::Syntax | Category::Eof | Category::Io => {
+            (win32::ERROR_INVALID_DATA, "The body is not JSON")
+        }
     };
     Refusal::new(code, format!("{summary}: {error}. See /api/v1/openapi.json."))
 }
@@ -145,8 +158,10 @@ fn json_refusal(error: serde_json::Error) -> Refusal {
 /// Reads the raw body; fails with 413 beyond `max_bytes`.
 pub(super) async fn read_body(request: Request, max_bytes: usize) -> Result<Bytes, ApiError> {
     let refuse = |reason: &str| {
-        let text = format!("The body cannot be read ({reason}). It may have at most {max_bytes} bytes.");
-        let refusal = Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", max_bytes);
+        let text =
+            format!("The body cannot be read ({reason}). It may have at most {max_bytes} bytes.");
+        let refusal =
+            Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", max_bytes);
         ApiError::with_status(StatusCode::PAYLOAD_TOO_LARGE, refusal)
     };
     let mut chunks = request.into_body().into_data_stream();

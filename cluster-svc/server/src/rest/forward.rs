@@ -26,7 +26,8 @@ const FORWARDED_HEADER: &str = "x-wolfden-passed-on";
 /// Timeout of a forwarded request. Longer than a control may wait for its resource to be opened.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long to wait for a node that is up to announce its API address. It does so at startup and then every second.
+/// How long to wait for a node that is up to announce its API address. It does so at startup and
+/// then every second.
 const ADDRESS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Interval between attempts to reach the node.
@@ -83,7 +84,8 @@ impl Forwarder {
 
     /// The cluster token, and a client that sends it.
     fn client(&self) -> (Token, reqwest::Client) {
-        let token = crate::requests::authorization::token().unwrap_or_else(|| self.tokens.borrow().clone());
+        let token =
+            crate::requests::authorization::token().unwrap_or_else(|| self.tokens.borrow().clone());
         let mut cache = self.cached_client.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(cached) = cache.as_ref().filter(|(cached_token, _)| *cached_token == token) {
             return cached.clone();
@@ -97,8 +99,11 @@ impl Forwarder {
         let (token, client) = self.client();
         let url = token.url(address, request.uri.path_and_query().map_or("/", |p| p.as_str()));
         let builder = client.request(request.method.clone(), url).timeout(FORWARD_TIMEOUT);
-        let builder =
-            if crate::http::is_serving_reader() { builder.header(crate::http::READER_HEADER, "1") } else { builder };
+        let builder = if crate::http::is_serving_reader() {
+            builder.header(crate::http::READER_HEADER, "1")
+        } else {
+            builder
+        };
         let builder = builder.header(FORWARDED_HEADER, "1");
         match request.body {
             Some(body) => builder.json(body),
@@ -124,7 +129,9 @@ impl Api {
         Err(match serde_json::from_slice::<RefusalBody>(&bytes) {
             Ok(RefusalBody { error }) => ApiError::from_remote(status, error),
             Err(_) => {
-                let text = format!("The node that owns the object returned an unexpected status, {status}.");
+                let text = format!(
+                    "The node that owns the object returned an unexpected status, {status}."
+                );
                 if request.method.is_safe() {
                     Refusal::new(win32::ERROR_INVALID_DATA, text).into()
                 } else {
@@ -134,8 +141,9 @@ impl Api {
         })
     }
 
-    /// Sends a request without a body to all other nodes at once, unless it came from one of them. Returns each node's
-    /// name with its response, which is `None` if the request failed or took longer than `timeout`.
+    /// Sends a request without a body to all other nodes at once, unless it came from one of them.
+    /// Returns each node's name with its response, which is `None` if the request failed or took
+    /// longer than `timeout`.
     pub(super) async fn query_peers<T: DeserializeOwned>(
         &self,
         hop: Hop,
@@ -159,32 +167,40 @@ impl Api {
             return Ok(Vec::new());
         }
         let peers = self.read_state(|context| {
-            let peers = context.state.nodes.values().filter(|node| node.id != context.node_info.node);
+            let peers =
+                context.state.nodes.values().filter(|node| node.id != context.node_info.node);
             peers.map(|node| (node.id, node.config.name.clone())).collect::<Vec<_>>()
         });
         let query_peer = |(to, name)| {
-            let request = self.forward_json(PeerRequest { to, hop, method: method.clone(), uri, body });
+            let request =
+                self.forward_json(PeerRequest { to, hop, method: method.clone(), uri, body });
             async move {
-                let response = tokio::time::timeout(timeout, request).await.ok().and_then(Result::ok);
+                let response =
+                    tokio::time::timeout(timeout, request).await.ok().and_then(Result::ok);
                 (name, response.and_then(|json| serde_json::from_value(json).ok()))
             }
         };
         Ok(join_all(peers.await?.into_iter().map(query_peer)).await)
     }
 
-    /// Sends a request and returns the status and body of the response. Retries for a moment while the node is up but
-    /// cannot be connected to.
-    pub(super) async fn send_to_peer(&self, request: &PeerRequest<'_>) -> ApiResult<(StatusCode, Vec<u8>)> {
+    /// Sends a request and returns the status and body of the response. Retries for a moment while
+    /// the node is up but cannot be connected to.
+    pub(super) async fn send_to_peer(
+        &self,
+        request: &PeerRequest<'_>,
+    ) -> ApiResult<(StatusCode, Vec<u8>)> {
         let to = request.to;
         let name = self.read_state(move |context| lookup::node_name(context.state, to)).await?;
         if request.hop.is_forwarded {
             let text = format!("The object moved to '{name}' during the request. Try again.");
-            return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_GROUP_OWNER, text).with_fact("Node", name).into());
+            return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_GROUP_OWNER, text)
+                .with_fact("Node", name)
+                .into());
         }
         let unreachable = |reason: &str| {
             let text = format!(
-                "This request must be handled by node '{name}', which {reason}. Bring the node up, or try again \
-                     later."
+                "This request must be handled by node '{name}', which {reason}. Bring the node up, \
+                 or try again later."
             );
             Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text).with_fact("Node", &name)
         };
@@ -193,20 +209,34 @@ impl Api {
             if request.method.is_safe() {
                 return unreachable(reason).into();
             }
-            RequestError::unknown(format!("The request was forwarded to node '{name}', which {reason}.")).into()
+            RequestError::unknown(format!(
+                "The request was forwarded to node '{name}', which {reason}."
+            ))
+            .into()
         };
         let deadline = tokio::time::Instant::now() + ADDRESS_TIMEOUT;
         let response = loop {
             let reason = match self.backend.peers().get(&to).and_then(|p| p.api_address.clone()) {
                 None => "has not announced its API address".to_owned(),
-                Some(address) => match self.forwarder.build_request(&address, request).send().await {
+                Some(address) => match self.forwarder.build_request(&address, request).send().await
+                {
                     Ok(response) => break response,
-                    // The address may belong to an earlier incarnation; nothing was delivered, so a retry is safe.
-                    Err(error) if error.is_connect() => format!("does not answer ({})", error.without_url()),
-                    Err(error) => return Err(interrupted(&format!("does not answer ({})", error.without_url()))),
+                    // The address may belong to an earlier incarnation; nothing was delivered, so a
+                    // retry is safe.
+                    Err(error) if error.is_connect() => {
+                        format!("does not answer ({})", error.without_url())
+                    }
+                    Err(error) => {
+                        return Err(interrupted(&format!(
+                            "does not answer ({})",
+                            error.without_url()
+                        )));
+                    }
                 },
             };
-            let is_up = self.read_state(move |context| context.state.nodes.get(&to).map(|n| n.state)).await?
+            let is_up = self
+                .read_state(move |context| context.state.nodes.get(&to).map(|n| n.state))
+                .await?
                 == Some(NodeState::Up);
             if !is_up || tokio::time::Instant::now() >= deadline {
                 return Err(unreachable(&reason).into());
@@ -214,7 +244,10 @@ impl Api {
             tokio::time::sleep(ADDRESS_RETRY_INTERVAL).await;
         };
         let status = response.status();
-        let bytes = response.bytes().await.map_err(|e| interrupted(&format!("aborted its answer ({e})")))?;
+        let bytes = response
+            .bytes()
+            .await
+            .map_err(|e| interrupted(&format!("aborted its answer ({e})")))?;
         Ok((status, bytes.to_vec()))
     }
 }

@@ -1,8 +1,10 @@
-//! Collects the records of all nodes into one [`History`](wolfden_view::history::History), for a lab and for a node.
+//! Collects the records of all nodes into one [`History`](wolfden_view::history::History), for a
+//! lab and for a node.
 //!
-//! Each node keeps its own records, so they are fetched only when somebody asks, and only what is new. That uses the REST
-//! API, which works without quorum and across a partition of the cluster network. The history is built on another thread
-//! and shared among clients, and building it takes a bounded share of the time however many ask.
+//! Each node keeps its own records, so they are fetched only when somebody asks, and only what is
+//! new. That uses the REST API, which works without quorum and across a partition of the cluster
+//! network. The history is built on another thread and shared among clients, and building it takes
+//! a bounded share of the time however many ask.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -38,7 +40,11 @@ pub trait RecordSource: Send + Sync + 'static {
     /// The names of the nodes that should answer now.
     fn nodes(&self) -> impl Future<Output = Vec<String>> + Send;
     /// The records of a node after `cursor`; `None` if it does not answer.
-    fn fetch(&self, node: &str, cursor: RecordCursor) -> impl Future<Output = Option<NodeRecords>> + Send;
+    fn fetch(
+        &self,
+        node: &str,
+        cursor: RecordCursor,
+    ) -> impl Future<Output = Option<NodeRecords>> + Send;
 }
 
 /// The records that have been collected. Clones share them.
@@ -96,7 +102,8 @@ impl HistoryCollector {
         self.collect_within(source, source.nodes().await, REQUEST_WAIT).await;
     }
 
-    /// Asks one node for its new records, and returns when it has answered or has been given up. Cancel-safe.
+    /// Asks one node for its new records, and returns when it has answered or has been given up.
+    /// Cancel-safe.
     pub async fn collect_from(&self, source: &impl RecordSource, node: &str) {
         let cursor = self.lock_store().await.builder.cursor(node);
         let sent_at = self.clock.record_time().0;
@@ -107,7 +114,8 @@ impl HistoryCollector {
         if let Some(records) = answer.filter(|_| store.builder.cursor(node) == cursor) {
             let is_back = self.pending().not_answering.remove(node);
             store.revision += u64::from(is_back || !records.records.is_empty());
-            // The node read its clock between the two times. Only beyond them is it known to be off.
+            // The node read its clock between the two times. Only beyond them is it known to be
+            // off.
             let now = records.now.clamp(sent_at, received_at);
             store.builder.add_node_records(records, now);
         } else if is_missing && self.pending().not_answering.insert(node.to_owned()) {
@@ -121,13 +129,21 @@ impl HistoryCollector {
         self.build().await.json
     }
 
-    /// The `ResourceLane`s of the role with this name, as a JSON list; empty if no such role is known.
+    /// The `ResourceLane`s of the role with this name, as a JSON list; empty if no such role is
+    /// known.
     pub async fn resource_lanes_json(&self, role: String) -> Bytes {
-        self.on_other_thread(move |store, now| to_json_bytes(&store.builder.resource_lanes(&role, now)).into()).await
+        self.on_other_thread(move |store, now| {
+            to_json_bytes(&store.builder.resource_lanes(&role, now)).into()
+        })
+        .await
     }
 
-    /// The `History` as JSON: at once, after each change, and now and then without one. It never ends.
-    pub fn updates<S: RecordSource>(self, source: Arc<S>) -> impl Stream<Item = Bytes> + Send + 'static {
+    /// The `History` as JSON: at once, after each change, and now and then without one. It never
+    /// ends.
+    pub fn updates<S: RecordSource>(
+        self,
+        source: Arc<S>,
+    ) -> impl Stream<Item = Bytes> + Send + 'static {
         stream::unfold((self, source, None), |(collector, source, last)| async move {
             let build = collector.next_update(&source, last).await;
             Some((build.json.clone(), (collector, source, Some(build))))
@@ -166,7 +182,12 @@ impl HistoryCollector {
         self.collect_within(source, nodes, POLL_INTERVAL).await;
     }
 
-    async fn collect_within(&self, source: &Arc<impl RecordSource>, nodes: Vec<String>, wait: Duration) {
+    async fn collect_within(
+        &self,
+        source: &Arc<impl RecordSource>,
+        nodes: Vec<String>,
+        wait: Duration,
+    ) {
         let mut tasks = Vec::new();
         for node in nodes {
             if !self.pending().asked.insert(node.clone()) {
@@ -187,18 +208,26 @@ impl HistoryCollector {
     async fn build(&self) -> Build {
         self.on_other_thread(|store, now| {
             let started = Instant::now();
-            if let Some(build) = store.last_build.as_ref().filter(|build| started < build.reusable_until) {
+            if let Some(build) =
+                store.last_build.as_ref().filter(|build| started < build.reusable_until)
+            {
                 return build.clone();
             }
             let json = to_json_bytes(&store.builder.history(now)).into();
             let reusable_until = Instant::now() + BUILD_PAUSE_FACTOR * started.elapsed();
-            store.last_build.insert(Build { json, revision: store.revision, reusable_until }).clone()
+            store
+                .last_build
+                .insert(Build { json, revision: store.revision, reusable_until })
+                .clone()
         })
         .await
     }
 
     /// Runs `read` with the store and the present time.
-    async fn on_other_thread<T: Send + 'static>(&self, read: impl FnOnce(&mut Store, u64) -> T + Send + 'static) -> T {
+    async fn on_other_thread<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&mut Store, u64) -> T + Send + 'static,
+    ) -> T {
         let mut store = self.lock_store().await;
         let now = self.clock.record_time().0;
         match tokio::task::spawn_blocking(move || read(&mut store, now)).await {

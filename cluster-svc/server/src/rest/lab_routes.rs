@@ -1,7 +1,7 @@
 //! The routes that a lab serves beside those of its nodes.
 //!
-//! The lab builds its router from [`LabRoute::ALL`], and `openapi.json` is generated from the same list, so the two
-//! cannot differ. A node answers them with 404.
+//! The lab builds its router from [`LabRoute::ALL`], and `openapi.json` is generated from the same
+//! list, so the two cannot differ. A node answers them with 404.
 
 use axum::routing::MethodFilter;
 
@@ -34,7 +34,8 @@ lab_routes! {
     Client: Get "/lab/client" "The demo client's results, or null; after=N returns only requests after number N";
     End: Post "/lab/end" "Stops the cluster and the lab; the shutdown is complete when the lab process exits";
     StartAll: Post "/lab/start" "Starts all nodes that are stopped and not evicted; wait= waits until they are up";
-    Heal: Post "/lab/heal" "Restores all links, cables and storage paths, thaws and starts all nodes; wait= waits until they are up";
+    Heal: Post "/lab/heal" "Restores all links, cables and storage paths, thaws and starts all \
+        nodes; wait= waits until they are up";
     KillSeveral: Post "/lab/kill" "Kills several nodes simultaneously, or none if any of them cannot be killed";
     AddNode: Post "/lab/nodes" "Joins a new or evicted node to the cluster; wait= waits until it is up";
     RemoveNode: Delete "/lab/nodes/{node}" "Deletes the folder of an evicted node";
@@ -48,7 +49,8 @@ lab_routes! {
     Links: Put "/lab/links" "Cuts or restores the link between two nodes";
     Cables: Put "/lab/cables" "Pulls or plugs in network cables of a node";
     Partition: Put "/lab/partition" "Cuts the links between sides, and restores all others";
-    Storage: Put "/lab/storage" "Cuts or restores the path from a node to all disks and shares, or from all nodes to one device";
+    Storage: Put "/lab/storage" "Cuts or restores the path from a node to all disks and shares, or \
+        from all nodes to one device";
     Site: Post "/lab/sites/{site}" "Assigns nodes to a site, configures or cuts its links, or switches its power off or on";
 }
 
@@ -74,8 +76,14 @@ impl LabRoute {
         use super::route::{BodySchema, Consistency, route};
 
         let (method, path, summary) = self.definition();
-        let base = route(method, path, &format!("Only in a lab. {summary}"), Consistency::Local, || async {})
-            .with_response_schema(BodySchema::AcceptedAs(Type::of::<lab::LabView>()));
+        let base = route(
+            method,
+            path,
+            &format!("Only in a lab. {summary}"),
+            Consistency::Local,
+            || async {},
+        )
+        .with_response_schema(BodySchema::AcceptedAs(Type::of::<lab::LabView>()));
         match self {
             LabRoute::Show => base.with_response::<lab::LabView>(),
             LabRoute::Client => base

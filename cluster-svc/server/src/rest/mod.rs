@@ -1,9 +1,10 @@
 //! The REST API of a node, and the dashboard page.
 //!
-//! Its JSON is defined in `wolfden-view`. A request goes through four steps: `auth` requires the cluster token or a page
-//! cookie; `consistency` ensures that the node has caught up; `extract` parses and validates path, query and body; the
-//! handler resolves names to ids and calls the node's [`backend::Backend`]. The response is a *view* or a *refusal*.
-//! All this runs on its own thread, and whole-cluster responses on yet another, because heartbeats depend on the node's
+//! Its JSON is defined in `wolfden-view`. A request goes through four steps: `auth` requires the
+//! cluster token or a page cookie; `consistency` ensures that the node has caught up; `extract`
+//! parses and validates path, query and body; the handler resolves names to ids and calls the
+//! node's [`backend::Backend`]. The response is a *view* or a *refusal*. All this runs on its own
+//! thread, and whole-cluster responses on yet another, because heartbeats depend on the node's
 //! thread.
 //!
 //! | file | what |
@@ -18,8 +19,8 @@
 //! | `browser_auth` | one-time links to the dashboard, its cookie and its key |
 //! | `dashboard` | every other path: the embedded dashboard |
 //!
-//! Deliberately absent: any clustering logic. Whether a change is allowed is decided in the engine; the API only checks
-//! what can be checked without knowing the state.
+//! Deliberately absent: any clustering logic. Whether a change is allowed is decided in the engine;
+//! the API only checks what can be checked without knowing the state.
 
 pub mod auth;
 mod browser_auth;
@@ -79,8 +80,13 @@ pub fn router(node: NodeHandle, auth: &Authenticator) -> Router {
 pub fn router_for(backend: Arc<dyn Backend>, auth: &Authenticator) -> Router {
     let forwarder = Forwarder::new(auth.tokens());
     let history = HistoryCollector::new(Clock::start());
-    let api =
-        Api { backend, forwarder, history, cache: ResponseCache::default(), quorum_contact: QuorumContact::default() };
+    let api = Api {
+        backend,
+        forwarder,
+        history,
+        cache: ResponseCache::default(),
+        quorum_contact: QuorumContact::default(),
+    };
     let api = route_table::router().layer(Extension(api.clone())).with_state(api);
     auth.protect(api.layer(compression()).merge(page_router()))
 }
@@ -113,15 +119,31 @@ impl Api {
     async fn read_state<R>(&self, read: impl FnOnce(ViewContext<'_>) -> R) -> ApiResult<R> {
         let NodeSnapshot { state, status } = self.backend.snapshot().await?;
         let (node_info, peers) = (self.backend.node_info(), self.backend.peers());
-        Ok(read(ViewContext { state: &state, local: &status, node_info: &node_info, peers: &peers }))
+        Ok(read(ViewContext {
+            state: &state,
+            local: &status,
+            node_info: &node_info,
+            peers: &peers,
+        }))
     }
 
     /// Renders a response from many objects, on a separate thread if it is large.
-    async fn render_bulk(&self, write: impl FnOnce(ViewContext<'_>) -> Vec<u8> + Send + 'static) -> ApiResult<Bytes> {
+    async fn render_bulk(
+        &self,
+        write: impl FnOnce(ViewContext<'_>) -> Vec<u8> + Send + 'static,
+    ) -> ApiResult<Bytes> {
         let NodeSnapshot { state, status } = self.backend.snapshot().await?;
         let (node_info, peers) = (self.backend.node_info(), self.backend.peers());
-        let estimated_bytes = (state.resources.len() + state.groups.len() + state.nodes.len()) * OBJECT_BYTES;
-        let write = move || write(ViewContext { state: &state, local: &status, node_info: &node_info, peers: &peers });
+        let estimated_bytes =
+            (state.resources.len() + state.groups.len() + state.nodes.len()) * OBJECT_BYTES;
+        let write = move || {
+            write(ViewContext {
+                state: &state,
+                local: &status,
+                node_info: &node_info,
+                peers: &peers,
+            })
+        };
         Ok(large_responses::build(estimated_bytes, write).await?)
     }
 }
@@ -134,7 +156,9 @@ fn to_json_bytes(view: &impl Serialize) -> Vec<u8> {
 /// A response with an already serialized body.
 fn bytes_response(content_type: &'static str, bytes: Bytes) -> Response {
     let mut response = Response::new(Body::from(bytes));
-    response.headers_mut().insert(header::CONTENT_TYPE, header::HeaderValue::from_static(content_type));
+    response
+        .headers_mut()
+        .insert(header::CONTENT_TYPE, header::HeaderValue::from_static(content_type));
     response
 }
 

@@ -1,7 +1,7 @@
 //! `/openapi.json`: the API as OpenAPI 3.1.
 //!
-//! The service embeds `web-ui/openapi.json`. A test generates that file from the routes and fails when it is stale, so
-//! the code that builds schemas is compiled for tests only.
+//! The service embeds `web-ui/openapi.json`. A test generates that file from the routes and fails
+//! when it is stale, so the code that builds schemas is compiled for tests only.
 
 #[cfg(test)]
 mod document;
@@ -14,7 +14,12 @@ pub(super) use {document::Type, utoipa::ToSchema};
 static DOCUMENT: &[u8] = include_bytes!("../../../../web-ui/openapi.json");
 
 pub(super) async fn show(request_headers: HeaderMap) -> Response {
-    super::dashboard::asset_response("application/json", DOCUMENT.into(), "no-cache", &request_headers)
+    super::dashboard::asset_response(
+        "application/json",
+        DOCUMENT.into(),
+        "no-cache",
+        &request_headers,
+    )
 }
 
 #[cfg(not(test))]

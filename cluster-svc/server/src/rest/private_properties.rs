@@ -1,8 +1,8 @@
 //! Private properties as JSON.
 //!
 //! Those of a resource or a type belong to its library, as on Windows. It says which there are, and
-//! `CLUSCTL_..._SET_PRIVATE_PROPERTIES` asks it to check and store new values. A read never fails for the library's
-//! sake: if that does not answer, the result is what the cluster registry holds.
+//! `CLUSCTL_..._SET_PRIVATE_PROPERTIES` asks it to check and store new values. A read never fails
+//! for the library's sake: if that does not answer, the result is what the cluster registry holds.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,14 +11,17 @@ use clusreg::FileTime;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
-use resapi_sys_mock::property_list::{self, Choice, DESCRIBE_PROPERTY_TABLE, Description, Format, syntax};
+use resapi_sys_mock::property_list::{
+    self, Choice, DESCRIBE_PROPERTY_TABLE, Description, Format, syntax,
+};
 use resapi_sys_mock::wide;
 use resmon::protocol::{ControlReply, DESCRIBE_PRIVATE_PROPERTIES};
 use serde_json::Value as Json;
 use tokio::time::Instant;
 use wolfden_api::built_in_values::netbios_name;
 use wolfden_api::codes::control::{
-    CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS,
+    CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS,
+    CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS,
     CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES,
 };
 use wolfden_api::codes::win32;
@@ -29,7 +32,9 @@ use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError};
 use wolfden_engine::state::ClusterState;
 use wolfden_view::request::JsonProperties;
 use wolfden_view::role::{FieldView, PropertyTableView, value_text};
-use wolfden_view::values::{from_json_inferred, from_json_lenient, to_json, to_sentence, type_name};
+use wolfden_view::values::{
+    from_json_inferred, from_json_lenient, to_json, to_sentence, type_name,
+};
 use wolfden_view::{ChoiceView, PropertyView, code_name, lookup};
 
 use super::error::ApiResult;
@@ -38,7 +43,8 @@ use super::{Api, consistency};
 use crate::requests::control_codes::{control_code, operation};
 use crate::requests::derived_properties;
 
-/// How long a read waits for libraries; for all resources, [`READ_TIMEOUT_PER_RESOURCE`] longer for each.
+/// How long a read waits for libraries; for all resources, [`READ_TIMEOUT_PER_RESOURCE`] longer for
+/// each.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 const READ_TIMEOUT_PER_RESOURCE: Duration = Duration::from_millis(10);
 /// The upper limit of the two together, well below a client's timeout.
@@ -51,12 +57,12 @@ const TABLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Text properties of simulated types themselves, which no library declares.
 const SIMULATED_TYPE_PROPERTIES: [(&str, &str); 2] =
     [("Virtual Machine", "MigrationExcludeNetworks"), ("Virtual Machine", "MigrationNetworkOrder")];
-const NO_TABLE_NOTE: &str =
-    "Its library does not describe its properties. These are the ones that other resources of the type have.";
+const NO_TABLE_NOTE: &str = "Its library does not describe its properties. These are the ones that \
+    other resources of the type have.";
 
 /// Note returned when a library has stored properties that it will use only after a restart.
-const STORED_NOTE: &str = "The properties are stored; the resource uses them the next time it comes online (5024 \
-     ERROR_RESOURCE_PROPERTIES_STORED).";
+const STORED_NOTE: &str = "The properties are stored; the resource uses them the next time it \
+    comes online (5024 ERROR_RESOURCE_PROPERTIES_STORED).";
 
 /// The private properties of one object.
 pub(super) struct PrivateProperties {
@@ -66,9 +72,14 @@ pub(super) struct PrivateProperties {
 }
 
 impl PrivateProperties {
-    pub(super) fn only_stored(state: &ClusterState, object: &Object, reason: &str) -> PrivateProperties {
+    pub(super) fn only_stored(
+        state: &ClusterState,
+        object: &Object,
+        reason: &str,
+    ) -> PrivateProperties {
         let note = format!(
-            "Only stored private properties are shown, because the resource library did not answer: {}.",
+            "Only stored private properties are shown, because the resource library did not \
+             answer: {}.",
             reason.trim_end_matches('.')
         );
         PrivateProperties { views: to_views(Vec::new(), &stored(state, object)), note: Some(note) }
@@ -80,19 +91,28 @@ pub(super) async fn read(api: &Api, object: &Object) -> ApiResult<PrivatePropert
     read_until(api, object.clone(), Instant::now() + READ_TIMEOUT).await
 }
 
-/// Reads those of all resources. Each owner has a queue of its own, so that a frozen one delays no other.
+/// Reads those of all resources. Each owner has a queue of its own, so that a frozen one delays no
+/// other.
 pub(super) async fn read_all_resources(api: &Api) -> ApiResult<BTreeMap<Guid, PrivateProperties>> {
     let mut by_owner: BTreeMap<Option<NodeId>, Vec<Guid>> = BTreeMap::new();
     let state = api.backend.snapshot().await?.state;
     for resource in state.resources.values() {
-        by_owner.entry(state.groups.get(&resource.group).map(|group| group.owner)).or_default().push(resource.id);
+        by_owner
+            .entry(state.groups.get(&resource.group).map(|group| group.owner))
+            .or_default()
+            .push(resource.id);
     }
     let count = u32::try_from(state.resources.len()).unwrap_or(u32::MAX);
-    let deadline = Instant::now() + (READ_TIMEOUT + READ_TIMEOUT_PER_RESOURCE * count).min(MAX_READ_TIMEOUT);
-    let read_one =
-        |id: Guid| async move { read_until(api, Object::Resource(id), deadline).await.map(|read| (id, read)) };
+    let deadline =
+        Instant::now() + (READ_TIMEOUT + READ_TIMEOUT_PER_RESOURCE * count).min(MAX_READ_TIMEOUT);
+    let read_one = |id: Guid| async move {
+        read_until(api, Object::Resource(id), deadline).await.map(|read| (id, read))
+    };
     let read_queue = |ids: Vec<Guid>| {
-        stream::iter(ids).map(read_one).buffer_unordered(CONCURRENT_READS_PER_NODE).collect::<Vec<_>>()
+        stream::iter(ids)
+            .map(read_one)
+            .buffer_unordered(CONCURRENT_READS_PER_NODE)
+            .collect::<Vec<_>>()
     };
     join_all(by_owner.into_values().map(read_queue)).await.into_iter().flatten().collect()
 }
@@ -100,12 +120,17 @@ pub(super) async fn read_all_resources(api: &Api) -> ApiResult<BTreeMap<Guid, Pr
 async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<PrivateProperties> {
     let ask = async {
         match &object {
-            Object::Resource(id) => match api.query_library(*id, DESCRIBE_PRIVATE_PROPERTIES).await? {
-                ControlReply { code: win32::ERROR_SUCCESS, output, .. } => Ok(Description::decode(&output)),
-                ControlReply { code, .. } => {
-                    Err(Refusal::new(code, format!("its monitor said {}", code_name(code))).into())
+            Object::Resource(id) => {
+                match api.query_library(*id, DESCRIBE_PRIVATE_PROPERTIES).await? {
+                    ControlReply { code: win32::ERROR_SUCCESS, output, .. } => {
+                        Ok(Description::decode(&output))
+                    }
+                    ControlReply { code, .. } => {
+                        Err(Refusal::new(code, format!("its monitor said {}", code_name(code)))
+                            .into())
+                    }
                 }
-            },
+            }
             other => describe(api, other, Hop::first()).await,
         }
     };
@@ -122,15 +147,22 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
             let views = to_views(described, &stored(context.state, &object));
             PrivateProperties { views, note: None }
         }
-        Some(Err(error)) => PrivateProperties::only_stored(context.state, &object, &error.refusal.message),
+        Some(Err(error)) => {
+            PrivateProperties::only_stored(context.state, &object, &error.refusal.message)
+        }
         None => PrivateProperties::only_stored(context.state, &object, "it took too long"),
     })
     .await
 }
 
-async fn fill_in_derived_values(api: &Api, object: &Object, described: &mut [Description]) -> ApiResult<()> {
+async fn fill_in_derived_values(
+    api: &Api,
+    object: &Object,
+    described: &mut [Description],
+) -> ApiResult<()> {
     // Most resources have none, and need no snapshot.
-    if !described.iter().any(|property| derived_properties::NAMES.contains(&property.name.as_str())) {
+    if !described.iter().any(|property| derived_properties::NAMES.contains(&property.name.as_str()))
+    {
         return Ok(());
     }
     let state = api.backend.snapshot().await?.state;
@@ -150,17 +182,25 @@ async fn describe(api: &Api, object: &Object, hop: Hop) -> ApiResult<Vec<Descrip
         ApiResult::Ok(if reply.code == win32::ERROR_SUCCESS { reply.output } else { Vec::new() })
     };
     match object {
-        Object::Resource(_) => Ok(Description::decode(&output_of(DESCRIBE_PRIVATE_PROPERTIES).await?)),
+        Object::Resource(_) => {
+            Ok(Description::decode(&output_of(DESCRIBE_PRIVATE_PROPERTIES).await?))
+        }
         Object::ResourceType(type_name) => {
             let answers = [
                 output_of(control_code(object.kind(), operation::GET_PRIVATE_FMTS)).await?,
                 output_of(control_code(object.kind(), operation::GET_PRIVATE)).await?,
                 output_of(control_code(object.kind(), operation::GET_RO_PRIVATE)).await?,
             ];
-            let declared =
-                SIMULATED_TYPE_PROPERTIES.iter().filter(|(of_type, _)| same(of_type, type_name)).map(|(_, name)| {
+            let declared = SIMULATED_TYPE_PROPERTIES
+                .iter()
+                .filter(|(of_type, _)| same(of_type, type_name))
+                .map(|(_, name)| {
                     let empty = property_list::Value::Sz(String::new());
-                    Description { value: None, default: Some(empty.clone()), ..Description::from_value(name, empty) }
+                    Description {
+                        value: None,
+                        default: Some(empty.clone()),
+                        ..Description::from_value(name, empty)
+                    }
                 });
             Ok(Description::combine(declared.collect(), &answers))
         }
@@ -171,14 +211,19 @@ async fn describe(api: &Api, object: &Object, hop: Hop) -> ApiResult<Vec<Descrip
 /// The values of an object's `Parameters` key.
 fn stored(state: &ClusterState, object: &Object) -> Vec<(String, Value)> {
     let key = state.hive.key(&object.parameters_key());
-    key.into_iter().flat_map(|key| key.values()).map(|(name, value)| (name.to_owned(), value.clone())).collect()
+    key.into_iter()
+        .flat_map(|key| key.values())
+        .map(|(name, value)| (name.to_owned(), value.clone()))
+        .collect()
 }
 
 /// Completes what a library says with what is stored.
 fn complete(mut described: Vec<Description>, stored: &[(String, Value)]) -> Vec<Description> {
     for description in described.iter_mut().filter(|description| !description.is_read_only) {
         // What a library reports while nothing is stored is its default.
-        if description.default.is_none() && !stored.iter().any(|(name, _)| same(name, &description.name)) {
+        if description.default.is_none()
+            && !stored.iter().any(|(name, _)| same(name, &description.name))
+        {
             description.default = description.value.clone();
         }
     }
@@ -193,13 +238,27 @@ fn complete(mut described: Vec<Description>, stored: &[(String, Value)]) -> Vec<
     described
 }
 
-fn to_views(described: Vec<Description>, stored: &[(String, Value)]) -> BTreeMap<String, PropertyView> {
+fn to_views(
+    described: Vec<Description>,
+    stored: &[(String, Value)],
+) -> BTreeMap<String, PropertyView> {
     let json = |value: Option<&property_list::Value>| {
         let value = value.map(property_list::Value::to_registry);
         value.map_or(Json::Null, |(kind, data)| to_json(&Value { kind: ValueType(kind), data }))
     };
     let view = |description: Description| {
-        let Description { name, format, is_read_only, range, default, value, unit, help, choices, .. } = description;
+        let Description {
+            name,
+            format,
+            is_read_only,
+            range,
+            default,
+            value,
+            unit,
+            help,
+            choices,
+            ..
+        } = description;
         let view = PropertyView {
             value: json(value.as_ref().or(default.as_ref())),
             kind: type_name(registry_type(format)),
@@ -238,17 +297,26 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
             Some(table) => Description::decode(&table),
             // A library that was not made with `resapi` tells only names and formats.
             None => {
-                let formats = output_of(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS).await?;
+                let formats =
+                    output_of(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS).await?;
                 Description::combine(Vec::new(), &[formats, Vec::new(), Vec::new()])
             }
         };
-        Some((described, output_of(CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES).await.unwrap_or_default()))
+        Some((
+            described,
+            output_of(CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES).await.unwrap_or_default(),
+        ))
     };
     let deadline = Instant::now() + TABLE_TIMEOUT;
     let answer = tokio::time::timeout_at(deadline, ask).await.ok().flatten();
-    let characteristics = tokio::time::timeout_at(deadline, output_of(CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS)).await;
-    let bits =
-        characteristics.ok().flatten().and_then(|output| output.first_chunk::<4>().copied()).map(u32::from_le_bytes);
+    let characteristics =
+        tokio::time::timeout_at(deadline, output_of(CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS))
+            .await;
+    let bits = characteristics
+        .ok()
+        .flatten()
+        .and_then(|output| output.first_chunk::<4>().copied())
+        .map(u32::from_le_bytes);
     let is_quorum_capable = bits.map(|bits| bits & CLUS_CHAR_QUORUM != 0);
     let note = answer.is_none().then(|| NO_TABLE_NOTE.to_owned());
     let (described, required) = answer.unwrap_or_default();
@@ -262,16 +330,27 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
     let named = required.iter().filter(|entry| entry.syntax == syntax::NAME);
     let required_dependency_types = named.filter_map(|entry| wide::decode(entry.data)).collect();
 
-    let fields = described.into_iter().filter(|description| !description.is_read_only).map(to_field).collect();
+    let fields = described
+        .into_iter()
+        .filter(|description| !description.is_read_only)
+        .map(to_field)
+        .collect();
     let table = api.read_state(|context| {
         lookup::resource_type(context.state, resource_type)
             .map(|found| PropertyTableView::new(context.state, found, fields))
     });
-    Ok(PropertyTableView { required_dependencies, required_dependency_types, is_quorum_capable, note, ..table.await?? })
+    Ok(PropertyTableView {
+        required_dependencies,
+        required_dependency_types,
+        is_quorum_capable,
+        note,
+        ..table.await??
+    })
 }
 
 fn to_field(description: Description) -> FieldView {
-    let Description { name, format, is_required, range, default, unit, help, choices, .. } = description;
+    let Description { name, format, is_required, range, default, unit, help, choices, .. } =
+        description;
     let default = default.filter(|_| !is_required).map(|value| value.to_registry());
     let default = default.map(|(kind, data)| value_text(&Value { kind: ValueType(kind), data }));
     let is_largest = default == Some(u32::MAX.to_string());
@@ -298,14 +377,16 @@ fn registry_type(format: Format) -> ValueType {
         Format::ExpandSz => ValueType::EXPAND_SZ,
         Format::MultiSz => ValueType::MULTI_SZ,
         Format::ULargeInteger | Format::LargeInteger | Format::FileTime => ValueType::QWORD,
-        Format::Binary | Format::SecurityDescriptor | Format::Unknown | Format::ValueList | Format::PropertyList => {
-            ValueType::BINARY
-        }
+        Format::Binary
+        | Format::SecurityDescriptor
+        | Format::Unknown
+        | Format::ValueList
+        | Format::PropertyList => ValueType::BINARY,
     }
 }
 
-/// Sets private properties through the object's library; null deletes one. Returns a note if they take effect only
-/// after a restart.
+/// Sets private properties through the object's library; null deletes one. Returns a note if they
+/// take effect only after a restart.
 ///
 /// # Errors
 /// The library's error code, with its reason; 5050 if the node that must call the library is down.
@@ -336,31 +417,46 @@ pub(super) async fn set(
         // Libraries store the properties themselves, so a failure may leave a partial write.
         code if code == win32::ERROR_TIMEOUT || after != before => {
             let reason = reply.reason.map(|reason| format!(": {reason}")).unwrap_or_default();
-            let text =
-                format!("The resource library failed with {} while it stored the properties{reason}.", code_name(code));
+            let text = format!(
+                "The resource library failed with {} while it stored the properties{reason}.",
+                code_name(code)
+            );
             return Err(RequestError::unknown(text).into());
         }
         _ => return Err(refused_by_library(reply, &entries, &known).into()),
     };
-    let is_deleted = |name: &str| properties.iter().any(|(given, json)| json.is_null() && same(given, name));
-    let values: Vec<_> = after.into_iter().filter(|(name, _)| is_deleted(name)).map(|(name, _)| (name, None)).collect();
+    let is_deleted =
+        |name: &str| properties.iter().any(|(given, json)| json.is_null() && same(given, name));
+    let values: Vec<_> = after
+        .into_iter()
+        .filter(|(name, _)| is_deleted(name))
+        .map(|(name, _)| (name, None))
+        .collect();
     if !values.is_empty() {
-        api.submit([Operation::SetPrivate { object: object.clone(), values }]).await.map_err(|error| {
-            RequestError::unknown(format!("The defaults were stored, but not deleted afterwards: {error}"))
-        })?;
+        api.submit([Operation::SetPrivate { object: object.clone(), values }]).await.map_err(
+            |error| {
+                RequestError::unknown(format!(
+                    "The defaults were stored, but not deleted afterwards: {error}"
+                ))
+            },
+        )?;
     }
     Ok(note)
 }
 
 fn has_type(state: &ClusterState, object: &Object, types: [&str; 2]) -> bool {
     let Object::Resource(id) = object else { return false };
-    state.resources.get(id).is_some_and(|resource| types.iter().any(|name| same(name, &resource.config.type_name)))
+    state
+        .resources
+        .get(id)
+        .is_some_and(|resource| types.iter().any(|name| same(name, &resource.config.type_name)))
 }
 
 /// If only one of Name and DnsName is set, the other follows it.
 fn complete_network_names(entries: &mut Vec<(String, property_list::Value)>) {
     use property_list::Value::Sz;
-    let given = |wanted: &str| entries.iter().find(|(name, _)| name == wanted).map(|(_, value)| value);
+    let given =
+        |wanted: &str| entries.iter().find(|(name, _)| name == wanted).map(|(_, value)| value);
     let (name, value) = match (given("Name"), given("DnsName")) {
         (Some(Sz(name)), None) if !name.is_empty() => ("DnsName", name.clone()),
         (None, Some(Sz(dns_name))) if !dns_name.is_empty() => ("Name", netbios_name(dns_name)),
@@ -369,7 +465,8 @@ fn complete_network_names(entries: &mut Vec<(String, property_list::Value)>) {
     entries.push((name.to_owned(), Sz(value)));
 }
 
-/// Refuses what the cluster registry would refuse. A library stores the properties one by one, and would stop halfway.
+/// Refuses what the cluster registry would refuse. A library stores the properties one by one, and
+/// would stop halfway.
 fn check_storable(
     state: &ClusterState,
     object: &Object,
@@ -381,11 +478,13 @@ fn check_storable(
         batch = batch.set_value(name, Value { kind: ValueType(kind), data });
     }
     let trial = state.hive.clone().apply(&batch, FileTime::from_unix_ms(0));
-    trial.map(drop).map_err(|failed| Refusal::new(failed.error.win32(), to_sentence(&failed.error.to_string())))
+    trial.map(drop).map_err(|failed| {
+        Refusal::new(failed.error.win32(), to_sentence(&failed.error.to_string()))
+    })
 }
 
-/// The entries of the property list for a SET. The value of a known property is converted to its format; of others the
-/// format follows from JSON.
+/// The entries of the property list for a SET. The value of a known property is converted to its
+/// format; of others the format follows from JSON.
 ///
 /// # Errors
 /// As [`wolfden_view::values`]; 87 for the deletion of a required number.
@@ -400,7 +499,10 @@ fn to_entries(
             _ if json.is_null() => Some(deletion(description)?),
             Some(known) => {
                 let json = named_number(known, json)?.map_or_else(|| json.clone(), Json::from);
-                in_format(known.format, &from_json_lenient(name, registry_type(known.format), &json)?)
+                in_format(
+                    known.format,
+                    &from_json_lenient(name, registry_type(known.format), &json)?,
+                )
             }
             None => {
                 let value = from_json_inferred(name, json)?;
@@ -408,21 +510,26 @@ fn to_entries(
             }
         };
         let does_not_fit = || {
-            Refusal::new(win32::ERROR_INVALID_DATA, format!("{json} does not fit the format of '{name}'."))
-                .with_fact("Property", name)
+            Refusal::new(
+                win32::ERROR_INVALID_DATA,
+                format!("{json} does not fit the format of '{name}'."),
+            )
+            .with_fact("Property", name)
         };
         Ok((name.clone(), value.ok_or_else(does_not_fit)?))
     };
     properties.iter().map(entry).collect()
 }
 
-/// The number that a name among a property's choices stands for; `None` if `json` is no word, or no numbers are named.
+/// The number that a name among a property's choices stands for; `None` if `json` is no word, or no
+/// numbers are named.
 ///
 /// # Errors
 /// 87 for any other word.
 fn named_number(description: &Description, json: &Json) -> Result<Option<u32>, Refusal> {
     let Description { name, choices, .. } = description;
-    let Some(text) = json.as_str().filter(|_| choices.iter().any(|choice| choice.number.is_some())) else {
+    let Some(text) = json.as_str().filter(|_| choices.iter().any(|choice| choice.number.is_some()))
+    else {
         return Ok(None);
     };
     match choices.iter().find(|choice| same(&choice.name, text)) {
@@ -438,15 +545,22 @@ fn named_number(description: &Description, json: &Json) -> Result<Option<u32>, R
 
 fn in_format(format: Format, value: &Value) -> Option<property_list::Value> {
     match format {
-        Format::Word => value.as_dword().and_then(|number| u16::try_from(number).ok()).map(property_list::Value::Word),
+        Format::Word => value
+            .as_dword()
+            .and_then(|number| u16::try_from(number).ok())
+            .map(property_list::Value::Word),
         _ => property_list::Value::from_bytes(format.list_value(), &value.data),
     }
 }
 
-/// What a library is sent to delete a property: an empty value (reference 04.1). Property tables refuse an empty
-/// number, so a number is set to its default where that is known, and [`set`] deletes the stored value afterwards.
+/// What a library is sent to delete a property: an empty value (reference 04.1). Property tables
+/// refuse an empty number, so a number is set to its default where that is known, and [`set`]
+/// deletes the stored value afterwards.
 fn deletion(description: Option<&Description>) -> Result<property_list::Value, Refusal> {
-    let empty = |format: Format| property_list::Value::Other { syntax: format.list_value(), data: Vec::new() };
+    let empty = |format: Format| property_list::Value::Other {
+        syntax: format.list_value(),
+        data: Vec::new(),
+    };
     let Some(Description { name, format, is_required, default, .. }) = description else {
         return Ok(empty(Format::Sz));
     };
@@ -454,7 +568,8 @@ fn deletion(description: Option<&Description>) -> Result<property_list::Value, R
         return Ok(empty(*format));
     }
     if *is_required {
-        let text = format!("'{name}' is required and cannot be deleted. Give it another value instead.");
+        let text =
+            format!("'{name}' is required and cannot be deleted. Give it another value instead.");
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Property", name));
     }
     Ok(default.clone().unwrap_or_else(|| empty(*format)))
@@ -467,17 +582,26 @@ fn refused_by_library(
 ) -> Refusal {
     let names = entries.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
     let refusal = |text: String| Refusal::new(reply.code, text).with_fact("Properties", &names);
-    let broken_rule =
-        || entries.iter().find_map(|(name, value)| broken_rule(known.iter().find(|d| d.name == *name)?, value));
+    let broken_rule = || {
+        entries
+            .iter()
+            .find_map(|(name, value)| broken_rule(known.iter().find(|d| d.name == *name)?, value))
+    };
     if let Some(reason) = reply.reason.clone().or_else(broken_rule) {
-        let text = format!("The resource library refused to set {names}: {reason}. Nothing was changed.");
+        let text =
+            format!("The resource library refused to set {names}: {reason}. Nothing was changed.");
         return refusal(text).with_fact("Reason", reason);
     }
-    let writable: Vec<&str> = known.iter().filter(|d| !d.is_read_only).map(|d| d.name.as_str()).collect();
-    let hint =
-        if writable.is_empty() { String::new() } else { format!(" Its private properties: {}.", writable.join(", ")) };
+    let writable: Vec<&str> =
+        known.iter().filter(|d| !d.is_read_only).map(|d| d.name.as_str()).collect();
+    let hint = if writable.is_empty() {
+        String::new()
+    } else {
+        format!(" Its private properties: {}.", writable.join(", "))
+    };
     refusal(format!(
-        "The resource library refused to set {names} and logged no reason. Nothing was changed; check names, types and ranges.{hint}"
+        "The resource library refused to set {names} and logged no reason. Nothing was changed; \
+         check names, types and ranges.{hint}"
     ))
 }
 
@@ -505,8 +629,10 @@ mod tests {
     use super::*;
 
     fn known() -> Vec<Description> {
-        let number =
-            |name| Description { default: Some(ListValue::Dword(80)), ..Description::new(name, Format::Dword) };
+        let number = |name| Description {
+            default: Some(ListValue::Dword(80)),
+            ..Description::new(name, Format::Dword)
+        };
         vec![
             Description { range: Some(1..=100), ..number("Port") },
             Description { is_required: true, ..number("Slots") },
@@ -520,20 +646,31 @@ mod tests {
 
     fn entry(json: Json) -> Result<(String, ListValue), u32> {
         let properties = serde_json::from_value(json).expect("the test writes an object");
-        to_entries(&properties, &known()).map(|mut entries| entries.remove(0)).map_err(|refusal| refusal.code)
+        to_entries(&properties, &known())
+            .map(|mut entries| entries.remove(0))
+            .map_err(|refusal| refusal.code)
     }
 
     #[test]
     fn declared_format_wins_over_json_type() {
-        let check = |json: Json, name: &str, value: ListValue| assert_eq!(entry(json), Ok((name.to_owned(), value)));
+        let check = |json: Json, name: &str, value: ListValue| {
+            assert_eq!(entry(json), Ok((name.to_owned(), value)))
+        };
         check(json!({"port": 8080}), "Port", ListValue::Dword(8080));
         check(json!({"PORT": "8080"}), "Port", ListValue::Dword(8080));
         check(json!({"Small": 7}), "Small", ListValue::Word(7));
         check(json!({"Signed": 7}), "Signed", ListValue::Long(7));
         check(json!({"CommandLine": 7}), "CommandLine", ListValue::Sz("7".into()));
         check(json!({"Other": 7}), "Other", ListValue::Dword(7));
-        check(json!({"Other": ["a", "b"]}), "Other", ListValue::MultiSz(vec!["a".into(), "b".into()]));
-        assert_eq!(entry(json!({"Port": "many"})), Err(win32::ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH));
+        check(
+            json!({"Other": ["a", "b"]}),
+            "Other",
+            ListValue::MultiSz(vec!["a".into(), "b".into()]),
+        );
+        assert_eq!(
+            entry(json!({"Port": "many"})),
+            Err(win32::ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH)
+        );
         assert_eq!(entry(json!({"Small": 65_536})), Err(win32::ERROR_INVALID_DATA));
         assert_eq!(entry(json!({"Other": {}})), Err(win32::ERROR_INVALID_DATA));
     }
@@ -541,7 +678,8 @@ mod tests {
     #[test]
     fn deletion_is_an_empty_value_or_the_default_of_a_number() {
         let deletion = |name: &str| entry(json!({ name: null })).map(|(_, value)| value);
-        let empty = |format: Format| Ok(ListValue::Other { syntax: format.list_value(), data: Vec::new() });
+        let empty =
+            |format: Format| Ok(ListValue::Other { syntax: format.list_value(), data: Vec::new() });
         assert_eq!(deletion("Port"), Ok(ListValue::Dword(80)));
         assert_eq!(deletion("Plain"), empty(Format::Dword));
         assert_eq!(deletion("CommandLine"), empty(Format::Sz));
@@ -550,13 +688,19 @@ mod tests {
 
     #[test]
     fn library_without_a_table_shows_its_default_while_nothing_is_stored() {
-        let described = ["Set", "Unset"].map(|name| Description::from_value(name, ListValue::Dword(4)));
+        let described =
+            ["Set", "Unset"].map(|name| Description::from_value(name, ListValue::Dword(4)));
         let stored = [("SET".to_owned(), Value::dword(4)), ("Extra".to_owned(), Value::sz("x"))];
         let views = to_views(described.to_vec(), &stored);
-        let rows: Vec<_> =
-            views.iter().map(|(name, view)| json!([name, view.kind, view.value, view.default])).collect();
-        let expected =
-            json!([["Extra", "REG_SZ", "x", null], ["Set", "REG_DWORD", 4, null], ["Unset", "REG_DWORD", 4, 4]]);
+        let rows: Vec<_> = views
+            .iter()
+            .map(|(name, view)| json!([name, view.kind, view.value, view.default]))
+            .collect();
+        let expected = json!([
+            ["Extra", "REG_SZ", "x", null],
+            ["Set", "REG_DWORD", 4, null],
+            ["Unset", "REG_DWORD", 4, 4]
+        ]);
         assert_eq!(json!(rows), expected);
     }
 
@@ -564,7 +708,8 @@ mod tests {
     fn silent_refusal_is_explained_from_the_declaration() {
         let message = |name: &str, number: u32| {
             let reply = ControlReply::from((win32::ERROR_INVALID_PARAMETER, Vec::new()));
-            refused_by_library(reply, &[(name.to_owned(), ListValue::Dword(number))], &known()).message
+            refused_by_library(reply, &[(name.to_owned(), ListValue::Dword(number))], &known())
+                .message
         };
         assert!(message("Port", 101).contains("Port is 101: choose 1 to 100"));
         assert!(message("Hits", 1).contains("Hits is read-only"));

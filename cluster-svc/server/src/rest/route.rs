@@ -1,8 +1,8 @@
 //! Route descriptions: a [`Route`] holds a handler and its entry in `openapi.json`.
 //!
-//! Most routes only translate. [`get_route`] and its variants take a function from node state to a view;
-//! [`change_route`] takes one from a body to a command to commit. Path, query, body, waiting and refusals are handled
-//! here for all routes.
+//! Most routes only translate. [`get_route`] and its variants take a function from node state to a
+//! view; [`change_route`] takes one from a body to a command to commit. Path, query, body, waiting
+//! and refusals are handled here for all routes.
 
 use std::any::TypeId;
 use std::collections::BTreeMap;
@@ -25,7 +25,10 @@ use super::openapi::{ToSchema, Type};
 use super::{Api, bytes_response, consistency, to_json_bytes};
 
 /// A REST route with its OpenAPI description.
-#[cfg_attr(not(test), expect(dead_code, reason = "only the test that generates openapi.json reads these"))]
+#[cfg_attr(
+    not(test),
+    expect(dead_code, reason = "only the test that generates openapi.json reads these")
+)]
 pub(super) struct Route {
     pub(super) method: Method,
     /// The path without the API prefix.
@@ -128,7 +131,8 @@ pub(super) enum Consistency {
     Local,
 }
 
-/// A route with a custom handler. Describe its bodies with [`Route::with_body`] and [`Route::with_response`].
+/// A route with a custom handler. Describe its bodies with [`Route::with_body`] and
+/// [`Route::with_response`].
 pub(super) fn route<T: 'static>(
     method: Method,
     path: &str,
@@ -154,7 +158,16 @@ fn with_consistency(
     };
     let response = if method == Method::Get { BodySchema::AnyObject } else { BodySchema::Accepted };
     let (path, summary) = (path.to_owned(), summary.to_owned());
-    Route { method, path, summary, consistency, query: &[], body: BodySchema::Empty, response, method_router }
+    Route {
+        method,
+        path,
+        summary,
+        consistency,
+        query: &[],
+        body: BodySchema::Empty,
+        response,
+        method_router,
+    }
 }
 
 impl Route {
@@ -201,7 +214,10 @@ where
 pub(super) fn map_route<const N: usize, T>(
     path: &str,
     summary: &str,
-    view: impl Fn(ViewContext<'_>, [&str; N]) -> Result<BTreeMap<String, T>, Refusal> + Send + Sync + 'static,
+    view: impl Fn(ViewContext<'_>, [&str; N]) -> Result<BTreeMap<String, T>, Refusal>
+    + Send
+    + Sync
+    + 'static,
 ) -> Route
 where
     T: Serialize + ToSchema + Send + 'static,
@@ -224,7 +240,8 @@ fn view_route<const N: usize, T: Serialize + Send + 'static>(
 // Type-erased, so that the surrounding handler code is compiled once and not per route.
 type ViewFn = Arc<dyn Fn(ViewContext<'_>, &[String]) -> Result<Vec<u8>, Refusal> + Send + Sync>;
 type ListFn = Arc<dyn Fn(ViewContext<'_>) -> Vec<u8> + Send + Sync>;
-type PlanFn = Arc<dyn Fn(&ClusterState, &[String], &[u8]) -> Result<ChangePlan, Refusal> + Send + Sync>;
+type PlanFn =
+    Arc<dyn Fn(&ClusterState, &[String], &[u8]) -> Result<ChangePlan, Refusal> + Send + Sync>;
 
 fn erased_get_route(path: &str, summary: &str, view: ViewFn) -> Route {
     let handler = move |State(api): State<Api>,
@@ -240,7 +257,10 @@ fn erased_get_route(path: &str, summary: &str, view: ViewFn) -> Route {
 
 fn erased_list_route(path: &str, summary: &str, list: ListFn) -> Route {
     let handler = move |State(api): State<Api>, QueryParams(Empty {}): QueryParams<Empty>| async move {
-        ApiResult::Ok(bytes_response("application/json", api.render_bulk(move |context| list(context)).await?))
+        ApiResult::Ok(bytes_response(
+            "application/json",
+            api.render_bulk(move |context| list(context)).await?,
+        ))
     };
     route(Method::Get, path, summary, Consistency::Preferred, handler)
 }
@@ -266,7 +286,8 @@ pub(super) fn list_route<T: Serialize + ToSchema + Send + 'static>(
         .with_response_schema(BodySchema::List(Type::of::<T>()))
 }
 
-/// A route that changes the cluster: `plan` turns the path parameters and the body into the command to commit.
+/// A route that changes the cluster: `plan` turns the path parameters and the body into the command
+/// to commit.
 pub(super) fn change_route<const N: usize, B>(
     method: Method,
     path: &str,
@@ -280,7 +301,9 @@ where
         method,
         path,
         summary,
-        Arc::new(move |state, params, body| plan(state, path_params(params), extract::parse(body)?)),
+        Arc::new(move |state, params, body| {
+            plan(state, path_params(params), extract::parse(body)?)
+        }),
     );
     base.with_body::<B>()
 }

@@ -4,9 +4,10 @@ use axum::Router;
 use wolfden_view::{KeyView, NoticeView, QuorumView, request};
 
 use super::handlers::{
-    arbitration_steps, cloud_witness, cluster, commands, configuration, disks, entry_points, event_stream,
-    events_and_log, groups, history, library_check, library_findings, library_versions, metrics, nodes, objects,
-    quorum, registry, resource_types, resources, roles, secret_rotation, simulation_state, source_listing, trace,
+    arbitration_steps, cloud_witness, cluster, commands, configuration, disks, entry_points,
+    event_stream, events_and_log, groups, history, library_check, library_findings,
+    library_versions, metrics, nodes, objects, quorum, registry, resource_types, resources, roles,
+    secret_rotation, simulation_state, source_listing, trace,
 };
 use super::openapi::Type;
 use super::route::{BodySchema, Consistency, Method, Route, route};
@@ -52,9 +53,9 @@ pub(super) fn full_path(path: &str) -> String {
 
 /// Builds the axum router from all routes.
 pub(super) fn router() -> Router<Api> {
-    all_routes()
-        .into_iter()
-        .fold(Router::new(), |router, entry| router.route(&full_path(&entry.path), entry.method_router))
+    all_routes().into_iter().fold(Router::new(), |router, entry| {
+        router.route(&full_path(&entry.path), entry.method_router)
+    })
 }
 
 fn quorum_routes() -> Vec<Route> {
@@ -68,10 +69,22 @@ fn quorum_routes() -> Vec<Route> {
             quorum::show,
         )
         .with_response::<QuorumView>(),
-        route(Put, "/quorum", "Sets the quorum model and its witness", Consistency::Required, quorum::put)
-            .with_body::<request::SetQuorum>(),
-        route(Patch, "/quorum", "Changes a part of the quorum model", Consistency::Required, quorum::patch)
-            .with_body::<request::SetQuorum>(),
+        route(
+            Put,
+            "/quorum",
+            "Sets the quorum model and its witness",
+            Consistency::Required,
+            quorum::put,
+        )
+        .with_body::<request::SetQuorum>(),
+        route(
+            Patch,
+            "/quorum",
+            "Changes a part of the quorum model",
+            Consistency::Required,
+            quorum::patch,
+        )
+        .with_body::<request::SetQuorum>(),
         route(
             Put,
             "/quorum/cloud-witness",
@@ -92,7 +105,8 @@ fn quorum_routes() -> Vec<Route> {
         route(
             Get,
             "/simulations/state",
-            "The replicated state, active faults and resource timings, as the starting point for a simulation",
+            "The replicated state, active faults and resource timings, as the starting point for a \
+             simulation",
             Consistency::Preferred,
             simulation_state::show,
         ),
@@ -102,9 +116,11 @@ fn quorum_routes() -> Vec<Route> {
 fn configuration_routes() -> Vec<Route> {
     use Method::{Get, Put};
     let read = "The whole configuration as a document: TOML, or JSON with format=json";
-    let write = "Applies a configuration document, TOML or JSON; dry_run=true only reports the differences";
+    let write =
+        "Applies a configuration document, TOML or JSON; dry_run=true only reports the differences";
     vec![
-        route(Get, "/configuration", read, Consistency::Preferred, configuration::show).with_query(&["format"]),
+        route(Get, "/configuration", read, Consistency::Preferred, configuration::show)
+            .with_query(&["format"]),
         route(Put, "/configuration", write, Consistency::Required, configuration::apply)
             .with_any_body()
             .with_response::<wolfden_view::ConfigurationView>()
@@ -150,13 +166,20 @@ fn diagnostic_routes() -> Vec<Route> {
         )
         .with_response::<wolfden_view::Accepted>()
         .with_query(&["node", "group", "resource", "quorum", "wait"]),
-        route(Get, "/events", "What happened, newest last", Consistency::Preferred, events_and_log::events)
-            .with_response_schema(BodySchema::List(Type::of::<NoticeView>()))
-            .with_query(&["after", "limit", "level", "subject", "log"]),
+        route(
+            Get,
+            "/events",
+            "What happened, newest last",
+            Consistency::Preferred,
+            events_and_log::events,
+        )
+        .with_response_schema(BodySchema::List(Type::of::<NoticeView>()))
+        .with_query(&["after", "limit", "level", "subject", "log"]),
         route(
             Get,
             "/stream",
-            "Server-sent events: snapshot (Snapshot), notice (NoticeView) and, with history=true, history (History)",
+            "Server-sent events: snapshot (Snapshot), notice (NoticeView) and, with history=true, \
+             history (History)",
             Consistency::Local,
             event_stream::subscribe,
         )
@@ -182,8 +205,8 @@ fn diagnostic_routes() -> Vec<Route> {
         route(
             Post,
             "/dll/check",
-            "Inspects or tests a resource type's library outside the cluster (labs only). Server-sent events: \
-             progress, then report or failed",
+            "Inspects or tests a resource type's library outside the cluster (labs only). \
+             Server-sent events: progress, then report or failed",
             Consistency::Local,
             library_check::refuse,
         )
@@ -192,8 +215,8 @@ fn diagnostic_routes() -> Vec<Route> {
         route(
             Post,
             "/arbitration/test",
-            "Tests a resource type's arbitration in virtual time (labs only). Server-sent events: progress, then \
-             report or failed",
+            "Tests a resource type's arbitration in virtual time (labs only). Server-sent events: \
+             progress, then report or failed",
             Consistency::Local,
             library_check::refuse_arbitration_test,
         )

@@ -1,5 +1,5 @@
-//! How this node starts: it forms a cluster, joins one, resumes from its folder, or rejoins because that folder has
-//! changed.
+//! How this node starts: it forms a cluster, joins one, resumes from its folder, or rejoins because
+//! that folder has changed.
 
 use std::path::Path;
 
@@ -25,7 +25,8 @@ use super::error::{BootstrapError, RestoredFolder, SecretError, ServiceError};
 use super::{RunOptions, rejoin};
 
 /// What a restore means for credentials.
-pub(super) const CREDENTIALS_REVOKED: &str = "it has a new secret, and all earlier tokens are revoked";
+pub(super) const CREDENTIALS_REVOKED: &str =
+    "it has a new secret, and all earlier tokens are revoked";
 
 /// Establishes this node's identity from the options and from what its folder holds.
 ///
@@ -41,8 +42,12 @@ pub(super) async fn establish_identity(
 ) -> Result<Identity, ServiceError> {
     let directory = folders.directory.clone();
     if let Some(folder) = &options.restore {
-        let identity = backup::restore(folder, folders).map_err(|error| BootstrapError::Restore(Box::new(error)))?;
-        log.warning("CS", format!("the cluster was restored from {}; {CREDENTIALS_REVOKED}", folder.display()));
+        let identity = backup::restore(folder, folders)
+            .map_err(|error| BootstrapError::Restore(Box::new(error)))?;
+        log.warning(
+            "CS",
+            format!("the cluster was restored from {}; {CREDENTIALS_REVOKED}", folder.display()),
+        );
         return Ok(identity);
     }
     if options.as_copy {
@@ -57,7 +62,9 @@ pub(super) async fn establish_identity(
     }
     if let Some(identity) = &stored_identity {
         if options.form || !options.join.is_empty() {
-            return Err(BootstrapError::AlreadyMember { directory, node: identity.name.clone() }.into());
+            return Err(
+                BootstrapError::AlreadyMember { directory, node: identity.name.clone() }.into()
+            );
         }
         if !wolfden_api::names::same(&identity.name, &options.node) {
             let (stored, requested) = (identity.name.clone(), options.node.clone());
@@ -71,7 +78,10 @@ pub(super) async fn establish_identity(
     if options.form {
         let setting = |name: &str, value: Option<u32>| value.map(|value| (name.to_owned(), value));
         let properties = [
-            setting(common::cluster::CLUSTER_FUNCTIONAL_LEVEL, options.windows.map(WindowsVersion::functional_level)),
+            setting(
+                common::cluster::CLUSTER_FUNCTIONAL_LEVEL,
+                options.windows.map(WindowsVersion::functional_level),
+            ),
             setting(common::cluster::SAME_SUBNET_DELAY, options.heartbeat),
             setting(common::cluster::SAME_SUBNET_THRESHOLD, options.threshold),
             setting(common::cluster::CROSS_SUBNET_DELAY, options.heartbeat),
@@ -83,20 +93,32 @@ pub(super) async fn establish_identity(
         if options.listen.ip().is_loopback() {
             return Ok(start::form_cluster(folders, node, cluster, address, properties, now)?);
         }
-        let core = options.cluster_address.clone().map(|subnet| start::core_spec(subnet.address, subnet.mask));
-        return Ok(start::form_cluster_with_core(folders, node, cluster, address, properties, core, now)?);
+        let core = options
+            .cluster_address
+            .clone()
+            .map(|subnet| start::core_spec(subnet.address, subnet.mask));
+        return Ok(start::form_cluster_with_core(
+            folders, node, cluster, address, properties, core, now,
+        )?);
     }
     if options.join.is_empty() {
         return Err(BootstrapError::NotMember { directory }.into());
     }
     let secrets = join_secrets(options, None)?;
     let claim = join_claim(options, None, folders);
-    let applicant = JoinRequest { name: &options.node, address, secrets: &secrets, claim, former_cluster: None };
+    let applicant = JoinRequest {
+        name: &options.node,
+        address,
+        secrets: &secrets,
+        claim,
+        former_cluster: None,
+    };
     let membership = join::join(&options.join, applicant).await?;
     init_member(folders, options, address, &membership, secrets)
 }
 
-/// `--rebuild` and `--replace`: joins with an empty store, through the nodes named by `--join` or else the last known peers.
+/// `--rebuild` and `--replace`: joins with an empty store, through the nodes named by `--join` or
+/// else the last known peers.
 async fn rebuild(
     options: &RunOptions,
     stored_identity: Option<&Identity>,
@@ -113,13 +135,18 @@ async fn rebuild(
     let secrets = join_secrets(options, stored_identity)?;
     let (claim, former_cluster) =
         (join_claim(options, stored_identity, folders), stored_identity.map(Identity::cluster_id));
-    let applicant = JoinRequest { name: &options.node, address, secrets: &secrets, claim, former_cluster };
+    let applicant =
+        JoinRequest { name: &options.node, address, secrets: &secrets, claim, former_cluster };
     let membership = join::join(&sponsors, applicant).await?;
     init_member(folders, options, address, &membership, secrets)
 }
 
 /// What the options and the folder say that this node is.
-fn join_claim(options: &RunOptions, stored_identity: Option<&Identity>, folders: &NodeDirs) -> JoinClaim {
+fn join_claim(
+    options: &RunOptions,
+    stored_identity: Option<&Identity>,
+    folders: &NodeDirs,
+) -> JoinClaim {
     if options.replace {
         return JoinClaim::Replacing;
     }
@@ -128,11 +155,14 @@ fn join_claim(options: &RunOptions, stored_identity: Option<&Identity>, folders:
         let was_node = (options.lab && options.rebuild) || folders.store.exists();
         return if was_node { JoinClaim::Returning { voter: None } } else { JoinClaim::New };
     };
-    if !wolfden_api::names::same(&identity.name, &options.node) || copy_detection::is_from_another_machine(identity) {
+    if !wolfden_api::names::same(&identity.name, &options.node)
+        || copy_detection::is_from_another_machine(identity)
+    {
         return JoinClaim::New;
     }
     let provenance = copy_detection::detect(&folders.directory, identity);
-    let is_original = matches!(provenance, Ok(Provenance::Original | Provenance::Moved(_))) && !identity.is_rolled_back;
+    let is_original = matches!(provenance, Ok(Provenance::Original | Provenance::Moved(_)))
+        && !identity.is_rolled_back;
     JoinClaim::Returning { voter: is_original.then_some(identity.voter) }
 }
 
@@ -144,7 +174,8 @@ fn init_member(
     membership: &Membership,
     secrets: Secrets,
 ) -> Result<Identity, ServiceError> {
-    let identity = Identity::for_member(options.node.clone(), address.to_owned(), membership, secrets);
+    let identity =
+        Identity::for_member(options.node.clone(), address.to_owned(), membership, secrets);
     Ok(start::install_store(folders, identity, &StoredState::empty())?)
 }
 
@@ -160,15 +191,17 @@ async fn resume(
         let (directory, node) = (folders.directory.clone(), identity.name.clone());
         return Err(BootstrapError::OtherMachine { directory, node }.into());
     }
-    let provenance =
-        copy_detection::detect(&folders.directory, identity).map_err(ServiceError::at_path(&folders.directory))?;
+    let provenance = copy_detection::detect(&folders.directory, identity)
+        .map_err(ServiceError::at_path(&folders.directory))?;
     match &provenance {
         Provenance::Copy(original) => {
             let (directory, original) = (folders.directory.clone(), original.clone());
             let (node, cluster) = (identity.name.clone(), identity.cluster.clone());
             return Err(BootstrapError::Copied { directory, original, node, cluster }.into());
         }
-        Provenance::Moved(from) => log.info("CS", format!("this node has moved here from {}", from.display())),
+        Provenance::Moved(from) => {
+            log.info("CS", format!("this node has moved here from {}", from.display()))
+        }
         Provenance::Restored => process_files::remove_all_but_own(&folders.run),
         Provenance::Original => {}
     }
@@ -176,7 +209,8 @@ async fn resume(
     // Forcing quorum declares this store authoritative, whatever its history.
     if is_intact || options.force_quorum {
         if !is_intact {
-            let text = "this store is an old one: credentials that were revoked since are valid again; run `cluster rotate-secret`";
+            let text = "this store is an old one: credentials that were revoked since are valid \
+                again; run `cluster rotate-secret`";
             log.warning("CS", text.into());
         }
         return Ok(identity.clone());
@@ -184,8 +218,8 @@ async fn resume(
     rejoin_after_rollback(options, identity, folders, address, log).await
 }
 
-/// Rejoins with an empty store, because the store was rolled back and has lost votes and acknowledged writes. If it
-/// kept voting, the cluster could lose committed changes.
+/// Rejoins with an empty store, because the store was rolled back and has lost votes and
+/// acknowledged writes. If it kept voting, the cluster could lose committed changes.
 async fn rejoin_after_rollback(
     options: &RunOptions,
     identity: &Identity,
@@ -193,7 +227,8 @@ async fn rejoin_after_rollback(
     address: &str,
     log: &LogWriter,
 ) -> Result<Identity, ServiceError> {
-    let folder = RestoredFolder { directory: folders.directory.clone(), node: identity.name.clone() };
+    let folder =
+        RestoredFolder { directory: folders.directory.clone(), node: identity.name.clone() };
     let sponsors = identity.peer_addresses();
     if sponsors.is_empty() {
         return Err(BootstrapError::RestoredWithoutPeers(folder).into());
@@ -201,31 +236,50 @@ async fn rejoin_after_rollback(
     log.warning("CS", format!("{folder}; it joins again through {}", sponsors.join(", ")));
     let secrets = identity.secrets();
     let claim = JoinClaim::Returning { voter: None };
-    let applicant = JoinRequest { name: &identity.name, address, secrets: &secrets, claim, former_cluster: None };
+    let applicant = JoinRequest {
+        name: &identity.name,
+        address,
+        secrets: &secrets,
+        claim,
+        former_cluster: None,
+    };
     let joined = join::join(&sponsors, applicant).await;
-    let membership = joined.map_err(|error| BootstrapError::RejoinFailed { folder, source: Box::new(error) })?;
+    let membership =
+        joined.map_err(|error| BootstrapError::RejoinFailed { folder, source: Box::new(error) })?;
     init_member(folders, options, address, &membership, secrets)
 }
 
 /// `--as-copy`: turns a copied folder into a separate single-node cluster.
 fn detach_copy(folders: &NodeDirs, log: &LogWriter) -> Result<Identity, ServiceError> {
     let directory = &folders.directory;
-    let detached =
-        fork_cluster::fork(std::slice::from_ref(directory)).map_err(|error| BootstrapError::Fork(Box::new(error)))?;
+    let detached = fork_cluster::fork(std::slice::from_ref(directory))
+        .map_err(|error| BootstrapError::Fork(Box::new(error)))?;
     log.warning(
         "CS",
-        format!("this copy is a cluster of its own from now on, with everything up to entry {}", detached.index),
+        format!(
+            "this copy is a cluster of its own from now on, with everything up to entry {}",
+            detached.index
+        ),
     );
-    Ok(Identity::load(directory)?.ok_or_else(|| BootstrapError::EmptyCopy { directory: directory.clone() })?)
+    Ok(Identity::load(directory)?
+        .ok_or_else(|| BootstrapError::EmptyCopy { directory: directory.clone() })?)
 }
 
-/// The secrets of the cluster to join: from `--secret-file`, the environment, or the stored identity.
-fn join_secrets(options: &RunOptions, stored_identity: Option<&Identity>) -> Result<Secrets, SecretError> {
+/// The secrets of the cluster to join: from `--secret-file`, the environment, or the stored
+/// identity.
+fn join_secrets(
+    options: &RunOptions,
+    stored_identity: Option<&Identity>,
+) -> Result<Secrets, SecretError> {
     if let Some(file) = &options.secret_file {
         return read_secret_file(file).map(Into::into);
     }
     if let Some(text) = std::env::var_os(SECRET_VARIABLE) {
-        return text.to_str().and_then(Secret::parse).map(Into::into).ok_or(SecretError::InvalidVariable);
+        return text
+            .to_str()
+            .and_then(Secret::parse)
+            .map(Into::into)
+            .ok_or(SecretError::InvalidVariable);
     }
     stored_identity.map(Identity::secrets).ok_or(SecretError::NotGiven)
 }
@@ -243,6 +297,8 @@ fn read_secret_file(file: &Path) -> Result<Secret, SecretError> {
     let text = std::fs::read_to_string(file).map_err(unreadable)?;
     match serde_json::from_str::<Member>(&text) {
         Ok(member) => Ok(member.secret),
-        Err(_) => Secret::parse(&text).ok_or_else(|| SecretError::InvalidFile { file: file.to_owned() }),
+        Err(_) => {
+            Secret::parse(&text).ok_or_else(|| SecretError::InvalidFile { file: file.to_owned() })
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! The REST API at the cluster's own addresses: those of the core group, on the node where they are online.
+//! The REST API at the cluster's own addresses: those of the core group, on the node where they are
+//! online.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,7 +16,8 @@ use crate::http::HttpServer;
 /// How often the addresses are looked up, and one that could not be bound is tried again.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Keeps a server at `port` of each cluster address that is online on this node, until the node stops.
+/// Keeps a server at `port` of each cluster address that is online on this node, until the node
+/// stops.
 pub(super) async fn serve(
     node: NodeHandle,
     port: u16,
@@ -24,8 +26,11 @@ pub(super) async fn serve(
 ) {
     let mut servers: BTreeMap<SocketAddr, HttpServer> = BTreeMap::new();
     let mut reported = BTreeSet::new();
-    while let Ok(hosts) = node.read(|engine, _| engine.state().cluster_addresses_on(engine.config().node)).await {
-        let wanted: Vec<SocketAddr> = hosts.into_iter().map(|host| SocketAddr::new(host, port)).collect();
+    while let Ok(hosts) =
+        node.read(|engine, _| engine.state().cluster_addresses_on(engine.config().node)).await
+    {
+        let wanted: Vec<SocketAddr> =
+            hosts.into_iter().map(|host| SocketAddr::new(host, port)).collect();
         for (address, server) in std::mem::take(&mut servers) {
             if wanted.contains(&address) {
                 servers.insert(address, server);
@@ -38,10 +43,18 @@ pub(super) async fn serve(
             if servers.contains_key(&address) {
                 continue;
             }
-            match TcpListener::bind(address).await.and_then(|listener| start_server(listener, address)) {
+            match TcpListener::bind(address)
+                .await
+                .and_then(|listener| start_server(listener, address))
+            {
                 Ok(server) => drop(servers.insert(address, server)),
                 Err(error) if reported.insert(address) => {
-                    log.warning("API", format!("nothing is served at the cluster's address {address} yet: {error}"));
+                    log.warning(
+                        "API",
+                        format!(
+                            "nothing is served at the cluster's address {address} yet: {error}"
+                        ),
+                    );
                 }
                 Err(_) => {}
             }

@@ -1,4 +1,5 @@
-//! The `--cmrp` options of a node on its own machine. They are kept in its folder, because systemd starts it without any.
+//! The `--cmrp` options of a node on its own machine. They are kept in its folder, because systemd
+//! starts it without any.
 
 use std::io;
 use std::path::Path;
@@ -12,8 +13,12 @@ use crate::cmrp::ForeignClients;
 /// The name of the file in the node's folder.
 const FILE_NAME: &str = "cmrp.json";
 
-/// The options that apply to this start: those that were given, which are then kept, or else those that were kept.
-pub(super) fn resolve(options: &RunOptions, directory: &Path) -> Result<ForeignClients, ServiceError> {
+/// The options that apply to this start: those that were given, which are then kept, or else those
+/// that were kept.
+pub(super) fn resolve(
+    options: &RunOptions,
+    directory: &Path,
+) -> Result<ForeignClients, ServiceError> {
     let file = directory.join(FILE_NAME);
     if !options.in_words {
         return Ok(options.foreign.clone());

@@ -1,8 +1,8 @@
 //! Why a service does not run, and what to do about it.
 //!
-//! Store and identity errors say what was found and where. The remedy depends on the reader: a user is told the
-//! options of the command that started the service; a lab, which knows the other nodes, learns from the exit code that it can
-//! rebuild the node.
+//! Store and identity errors say what was found and where. The remedy depends on the reader: a user
+//! is told the options of the command that started the service; a lab, which knows the other nodes,
+//! learns from the exit code that it can rebuild the node.
 
 use std::io;
 use std::net::SocketAddr;
@@ -29,7 +29,8 @@ use crate::cmrp::CmrpError;
 /// What precedes an error on the service's standard error.
 pub const ERROR_PREFIX: &str = "cluster-svc: ";
 
-/// The exit code when the data in the node's folder is unusable. `--rebuild` helps if other nodes are running.
+/// The exit code when the data in the node's folder is unusable. `--rebuild` helps if other nodes
+/// are running.
 pub const EXIT_BAD_DATA: u8 = 3;
 
 /// What has started the service. That decides which commands an error can advise.
@@ -58,11 +59,13 @@ pub(super) enum ServiceError {
     #[error(transparent)]
     NodeName(#[from] NodeNameError),
     #[error(
-        "--listen {0}: the other nodes need a specific address to connect to; specify this machine's network address"
+        "--listen {0}: the other nodes need a specific address to connect to; specify this \
+         machine's network address"
     )]
     UnspecifiedListenAddress(SocketAddr),
     #[error(
-        "--api {0}: this endpoint is for local programs only; use --listen ADDRESS to serve the API to other machines"
+        "--api {0}: this endpoint is for local programs only; use --listen ADDRESS to serve the \
+         API to other machines"
     )]
     ApiNotOnLoopback(SocketAddr),
 
@@ -125,7 +128,8 @@ pub(super) enum BindError {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum BootstrapError {
     #[error(
-        "{} belongs to node '{node}' of a cluster already; start it without --form and --join, or with another --dir",
+        "{} belongs to node '{node}' of a cluster already; start it without --form and --join, or \
+         with another --dir",
         directory.display()
     )]
     AlreadyMember { directory: PathBuf, node: String },
@@ -136,16 +140,17 @@ pub(super) enum BootstrapError {
     #[error("the addresses of the other nodes are unknown")]
     NoSponsors,
     #[error(
-        "{} is a copy of {}, where node '{node}' of cluster {cluster} lives; nothing was started. To turn the copy \
-         into a separate cluster, start it with --as-copy",
+        "{} is a copy of {}, where node '{node}' of cluster {cluster} lives; nothing was started. \
+         To turn the copy into a separate cluster, start it with --as-copy",
         directory.display(),
         original.display()
     )]
     Copied { directory: PathBuf, original: PathBuf, node: String, cluster: String },
     #[error(
-        "{} comes from another machine, on which node '{node}' may still run; nothing was started. If this machine takes \
-         its place, run `cluster node join TOKEN --replace`; if it is a further node, `cluster node join TOKEN --rebuild \
-         --name NAME --listen ADDRESS`. If no other node is left, start it with --force-quorum",
+        "{} comes from another machine, on which node '{node}' may still run; nothing was started. \
+         If this machine takes its place, run `cluster node join TOKEN --replace`; if it is a \
+         further node, `cluster node join TOKEN --rebuild --name NAME --listen ADDRESS`. If no \
+         other node is left, start it with --force-quorum",
         directory.display()
     )]
     OtherMachine { directory: PathBuf, node: String },
@@ -170,14 +175,15 @@ pub(super) struct RestoredFolder {
     pub(super) node: String,
 }
 
-const SECRET_FILE_REMEDY: &str = "specify a member's identity.json, or a file that contains only the secret";
+const SECRET_FILE_REMEDY: &str =
+    "specify a member's identity.json, or a file that contains only the secret";
 
 /// The secret of the cluster to join cannot be had.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SecretError {
     #[error(
-        "joining requires the cluster secret; pass --secret-file with a member's identity.json, or set \
-         {SECRET_VARIABLE}"
+        "joining requires the cluster secret; pass --secret-file with a member's identity.json, or \
+         set {SECRET_VARIABLE}"
     )]
     NotGiven,
     #[error("the variable {SECRET_VARIABLE} holds no secret; set it to a member's secret")]
@@ -213,10 +219,13 @@ impl ServiceError {
     /// `None` if the error does not come from damaged data.
     fn damage(&self) -> Option<Damage> {
         let (ServiceError::Start(error) | ServiceError::ForceQuorum(error)) = self else {
-            return matches!(self, ServiceError::MissingIdentity { .. }).then_some(Damage::Identity);
+            return matches!(self, ServiceError::MissingIdentity { .. })
+                .then_some(Damage::Identity);
         };
         match error {
-            StartError::Identity(error) => matches!(error, IdentityError::Damaged { .. }).then_some(Damage::Identity),
+            StartError::Identity(error) => {
+                matches!(error, IdentityError::Damaged { .. }).then_some(Damage::Identity)
+            }
             StartError::Store(error) => error.is_corruption().then_some(Damage::Store),
             StartError::Engine { .. } => Some(Damage::Store),
             StartError::Io(_) => None,
@@ -231,13 +240,19 @@ impl ServiceError {
             }
             ServiceError::Start(error) | ServiceError::ForceQuorum(error) => match error {
                 StartError::Identity(_) => Some(events::CS_EVENT_REG_OPERATION_FAILED),
-                StartError::Store(_) | StartError::Engine { .. } => Some(events::DM_DATABASE_CORRUPT_OR_MISSING),
+                StartError::Store(_) | StartError::Engine { .. } => {
+                    Some(events::DM_DATABASE_CORRUPT_OR_MISSING)
+                }
                 StartError::Io(_) => None,
             },
             ServiceError::MissingIdentity { .. } => Some(events::CS_EVENT_REG_OPERATION_FAILED),
             ServiceError::Bind(_) => Some(events::CS_EVENT_RPC_INIT_FAILED),
-            ServiceError::Join(JoinError::Refused { .. }) => Some(events::NM_EVENT_BEGIN_JOIN_FAILED),
-            ServiceError::Join(JoinError::WrongSecret { .. }) => Some(events::SERVICE_CONNECT_AUTHENTICATION_FAILURE),
+            ServiceError::Join(JoinError::Refused { .. }) => {
+                Some(events::NM_EVENT_BEGIN_JOIN_FAILED)
+            }
+            ServiceError::Join(JoinError::WrongSecret { .. }) => {
+                Some(events::SERVICE_CONNECT_AUTHENTICATION_FAILURE)
+            }
             ServiceError::Join(JoinError::TimedOut { .. }) => Some(events::SERVICE_NO_CONNECTIVITY),
             ServiceError::NodeName(_)
             | ServiceError::UnspecifiedListenAddress(_)
@@ -258,7 +273,8 @@ impl ServiceError {
         }
     }
 
-    /// Appends the error to the node's cluster log, if that exists; a stopped service cannot be queried.
+    /// Appends the error to the node's cluster log, if that exists; a stopped service cannot be
+    /// queried.
     pub(super) fn log(&self, directory: &Path, launcher: Launcher) {
         let file = directory.join("log").join("cluster.log");
         if is_node_folder(directory)
@@ -279,7 +295,8 @@ impl ServiceError {
         if self.damage().is_some() { ExitCode::from(EXIT_BAD_DATA) } else { ExitCode::FAILURE }
     }
 
-    /// The end of the message, for errors whose remedy depends on the launcher; empty for the others.
+    /// The end of the message, for errors whose remedy depends on the launcher; empty for the
+    /// others.
     fn remedy(&self, launcher: Launcher) -> &'static str {
         match launcher {
             Launcher::Lab if self.damage().is_some() => "",
@@ -292,20 +309,29 @@ impl ServiceError {
     fn remedy_for_service(&self) -> &'static str {
         match (self.damage(), self) {
             (Some(Damage::Store), _) => {
-                ". If other nodes of its cluster are running, start it with --rebuild to copy their store; the old \
-                 store is set aside. Otherwise, restore a copy of the folder"
+                ". If other nodes of its cluster are running, start it with --rebuild to copy \
+                 their store; the old store is set aside. Otherwise, restore a copy of the folder"
             }
             (Some(Damage::Identity), _) => {
-                ". Restore a copy of the file. Or, if another node is running, start this one with --rebuild --join \
-                 ADDRESS --secret-file FILE, using that node's address and identity.json; the old store is set aside"
+                ". Restore a copy of the file. Or, if another node is running, start this one with \
+                 --rebuild --join ADDRESS --secret-file FILE, using that node's address and \
+                 identity.json; the old store is set aside"
             }
-            (None, ServiceError::Bind(BindError::Address { .. })) => "; use another port, or port 0 for any",
-            (None, ServiceError::Bind(BindError::Interface { .. })) => "; use another address or port",
-            (None, ServiceError::Bind(BindError::PublicApi { .. })) => "; use another port with --api",
-            (None, ServiceError::Bootstrap(BootstrapError::NoSponsors)) => "; add --join ADDRESS of one of them",
+            (None, ServiceError::Bind(BindError::Address { .. })) => {
+                "; use another port, or port 0 for any"
+            }
+            (None, ServiceError::Bind(BindError::Interface { .. })) => {
+                "; use another address or port"
+            }
+            (None, ServiceError::Bind(BindError::PublicApi { .. })) => {
+                "; use another port with --api"
+            }
+            (None, ServiceError::Bootstrap(BootstrapError::NoSponsors)) => {
+                "; add --join ADDRESS of one of them"
+            }
             (None, ServiceError::Bootstrap(BootstrapError::RestoredWithoutPeers(_))) => {
-                "; if there are any, start it with --rebuild --join ADDRESS. If this folder is all that is left of the \
-                 cluster, start it with --as-copy"
+                "; if there are any, start it with --rebuild --join ADDRESS. If this folder is all \
+                 that is left of the cluster, start it with --as-copy"
             }
             (None, ServiceError::Bootstrap(BootstrapError::RejoinFailed { .. })) => {
                 ". If this folder is all that is left of the cluster, start it with --as-copy"
@@ -318,39 +344,52 @@ impl ServiceError {
     fn remedy_for_machine(&self) -> &'static str {
         match (self.damage(), self) {
             (Some(Damage::Store), _) => {
-                ". If other nodes of its cluster are running, use `cluster node run --rebuild --setup` to copy their \
-                 store; the old store is set aside. Otherwise see `cluster repair --help` and `cluster node restore \
-                 --help`"
+                ". If other nodes of its cluster are running, use `cluster node run --rebuild \
+                 --setup` to copy their store; the old store is set aside. Otherwise see `cluster \
+                 repair --help` and `cluster node restore --help`"
             }
-            (Some(Damage::Identity), _) | (None, ServiceError::Bootstrap(BootstrapError::NoSponsors)) => {
-                ". Get a token from `cluster node token` on a member, and rejoin: `cluster node join TOKEN --rebuild \
-                 --listen ADDRESS`"
+            (Some(Damage::Identity), _)
+            | (None, ServiceError::Bootstrap(BootstrapError::NoSponsors)) => {
+                ". Get a token from `cluster node token` on a member, and rejoin: `cluster node \
+                 join TOKEN --rebuild --listen ADDRESS`"
             }
-            (None, ServiceError::Bind(BindError::Address { source, .. } | BindError::Interface { source, .. }))
-                if source.kind() == io::ErrorKind::AddrNotAvailable =>
+            (
+                None,
+                ServiceError::Bind(
+                    BindError::Address { source, .. } | BindError::Interface { source, .. },
+                ),
+            ) if source.kind() == io::ErrorKind::AddrNotAvailable => {
+                ". This machine has no such address. Set the node's new address with `cluster node \
+                 run --setup --listen ADDRESS`; if every machine's address has changed, add --peer \
+                 with another member's address"
+            }
+            (None, ServiceError::Bind(BindError::Address { address, .. }))
+                if !address.ip().is_loopback() =>
             {
-                ". This machine has no such address. Set the node's new address with `cluster node run --setup \
-                 --listen ADDRESS`; if every machine's address has changed, add --peer with another member's address"
-            }
-            (None, ServiceError::Bind(BindError::Address { address, .. })) if !address.ip().is_loopback() => {
                 "; use another port with --listen ADDRESS:PORT"
             }
-            (None, ServiceError::Bind(BindError::Interface { .. })) => "; use another port with --listen ADDRESS:PORT",
+            (None, ServiceError::Bind(BindError::Interface { .. })) => {
+                "; use another port with --listen ADDRESS:PORT"
+            }
             (None, ServiceError::Bind(BindError::Address { .. } | BindError::PublicApi { .. })) => {
                 "; use another port with --port"
             }
             (
                 None,
-                ServiceError::Bootstrap(BootstrapError::RestoredWithoutPeers(_) | BootstrapError::RejoinFailed { .. }),
+                ServiceError::Bootstrap(
+                    BootstrapError::RestoredWithoutPeers(_) | BootstrapError::RejoinFailed { .. },
+                ),
             ) => {
-                ". If other members are running, rejoin: `cluster node join TOKEN --rebuild`. If this folder is all \
-                 that is left of the cluster: `cluster node run --as-copy`"
+                ". If other members are running, rejoin: `cluster node join TOKEN --rebuild`. If \
+                 this folder is all that is left of the cluster: `cluster node run --as-copy`"
             }
             (None, ServiceError::Lock(ServiceLockError::AlreadyRunning { .. })) => {
-                ". Stop it with `systemctl stop wolfden`; after `cluster stop`, the process keeps running and waits \
-                 for `cluster start`"
+                ". Stop it with `systemctl stop wolfden`; after `cluster stop`, the process keeps \
+                 running and waits for `cluster start`"
             }
-            (None, ServiceError::Cmrp(_)) => ". The node keeps these options until it is given others, or --no-cmrp",
+            (None, ServiceError::Cmrp(_)) => {
+                ". The node keeps these options until it is given others, or --no-cmrp"
+            }
             (None, _) => "",
         }
     }

@@ -1,4 +1,5 @@
-//! Listen addresses: the service reuses its last port if possible, and uses the same port on every address.
+//! Listen addresses: the service reuses its last port if possible, and uses the same port on every
+//! address.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
@@ -23,8 +24,10 @@ pub(super) struct ParseInterfaceError;
 
 /// Validates an `--interface` value: an IPv4 address and a prefix length of 8 to 30.
 pub(super) fn parse_interface(text: &str) -> Result<String, ParseInterfaceError> {
-    let is_valid_prefix = |length: &str| length.parse().is_ok_and(|length: u32| (8..=30).contains(&length));
-    let is_valid_host = interface_ip(text).is_some_and(|host| host.is_ipv4() && !host.is_unspecified());
+    let is_valid_prefix =
+        |length: &str| length.parse().is_ok_and(|length: u32| (8..=30).contains(&length));
+    let is_valid_host =
+        interface_ip(text).is_some_and(|host| host.is_ipv4() && !host.is_unspecified());
     match text.split_once('/') {
         Some((_, length)) if is_valid_host && is_valid_prefix(length) => Ok(text.to_owned()),
         _ => Err(ParseInterfaceError),
@@ -42,20 +45,24 @@ pub(super) fn reusable_interfaces(interfaces: &[String], requested: SocketAddr) 
     if is_compatible { interfaces.to_vec() } else { Vec::new() }
 }
 
-/// Listens for other nodes: at `requested`, or on one port of all `interfaces`. Loopback addresses that this
-/// computer lacks share a listener on 127.0.0.1.
+/// Listens for other nodes: at `requested`, or on one port of all `interfaces`. Loopback addresses
+/// that this computer lacks share a listener on 127.0.0.1.
 pub(super) async fn listen(
     requested: SocketAddr,
     interfaces: &[String],
     last: Option<SocketAddr>,
 ) -> Result<Vec<TcpListener>, ServiceError> {
     let mut hosts = Vec::new();
-    for host in interfaces.iter().filter_map(|interface| interface_ip(interface)).map(loopback_fallback) {
+    for host in
+        interfaces.iter().filter_map(|interface| interface_ip(interface)).map(loopback_fallback)
+    {
         if !hosts.contains(&host) {
             hosts.push(host);
         }
     }
-    let Some((first, others)) = hosts.split_first() else { return Ok(vec![bind(requested, last).await?]) };
+    let Some((first, others)) = hosts.split_first() else {
+        return Ok(vec![bind(requested, last).await?]);
+    };
     // A lab leaves the port to the system.
     let requested_port = if requested.ip() == *first { requested.port() } else { 0 };
     let mut last = last.map(|last| SocketAddr::new(loopback_fallback(last.ip()), last.port()));
@@ -83,19 +90,26 @@ pub(super) fn primary_address(interfaces: &[String], bound: SocketAddr) -> Socke
     host.map_or(bound, |host| SocketAddr::new(host, bound.port()))
 }
 
-/// Binds `requested`. For port 0 it first retries the previous port for a moment, since the process that held it may
-/// still be exiting, and then takes any port.
-pub(super) async fn bind(requested: SocketAddr, last: Option<SocketAddr>) -> Result<TcpListener, BindError> {
+/// Binds `requested`. For port 0 it first retries the previous port for a moment, since the process
+/// that held it may still be exiting, and then takes any port.
+pub(super) async fn bind(
+    requested: SocketAddr,
+    last: Option<SocketAddr>,
+) -> Result<TcpListener, BindError> {
     if let Some(last) = last.filter(|last| requested.port() == 0 && last.ip() == requested.ip()) {
         for _ in 0..LAST_PORT_TIMEOUT.as_millis() / PORT_RETRY_INTERVAL.as_millis() {
             match TcpListener::bind(last).await {
                 Ok(listener) => return Ok(listener),
-                Err(error) if error.kind() == ErrorKind::AddrInUse => tokio::time::sleep(PORT_RETRY_INTERVAL).await,
+                Err(error) if error.kind() == ErrorKind::AddrInUse => {
+                    tokio::time::sleep(PORT_RETRY_INTERVAL).await
+                }
                 Err(_) => break,
             }
         }
     }
-    TcpListener::bind(requested).await.map_err(|source| BindError::Address { address: requested, source })
+    TcpListener::bind(requested)
+        .await
+        .map_err(|source| BindError::Address { address: requested, source })
 }
 
 #[cfg(all(test, target_os = "linux"))]
@@ -115,17 +129,21 @@ mod tests {
             [1, 2].map(|n| format!("127.{n}.0.9:{port}"))
         );
         drop(listeners);
-        let rebound = listen(requested, &interfaces, Some(addresses[0])).await.expect("the same ports");
+        let rebound =
+            listen(requested, &interfaces, Some(addresses[0])).await.expect("the same ports");
         assert_eq!(rebound[1].local_addr().expect("bound").port(), port);
         for invalid in ["127.1.0.9", "0.0.0.0/16", "127.1.0.9/0", "n1/16", "::1/64"] {
             assert!(parse_interface(invalid).is_err(), "{invalid}");
         }
         assert!(parse_interface("127.1.0.9/16").is_ok() && parse_interface("10.1.0.9/24").is_ok());
         drop(rebound);
-        let listeners = listen(addresses[0], &interfaces, None).await.expect("the requested port is free");
+        let listeners =
+            listen(addresses[0], &interfaces, None).await.expect("the requested port is free");
         assert_eq!(listeners[1].local_addr().expect("bound").port(), port);
-        let (stored, other_address) =
-            (["10.0.0.1/24", "10.1.0.1/24"].map(str::to_owned), SocketAddr::from(([10, 9, 0, 1], 3343)));
+        let (stored, other_address) = (
+            ["10.0.0.1/24", "10.1.0.1/24"].map(str::to_owned),
+            SocketAddr::from(([10, 9, 0, 1], 3343)),
+        );
         assert_eq!(reusable_interfaces(&stored, SocketAddr::from(([10, 0, 0, 1], 3343))), stored);
         assert_eq!(reusable_interfaces(&stored, requested), stored);
         assert!(reusable_interfaces(&stored, other_address).is_empty());

@@ -1,8 +1,9 @@
 //! `cluster-svc run`: the Cluster service of one node as a process.
 //!
-//! It establishes its identity (forms a cluster, joins one, or resumes from its directory), ensures that nothing from a
-//! previous incarnation runs, starts the node and its REST API, prints one line of JSON when it is ready, and runs
-//! until it is told to stop: by SIGTERM, SIGINT, a client, or the exit of its parent (`--parent-pipe`).
+//! It establishes its identity (forms a cluster, joins one, or resumes from its directory), ensures
+//! that nothing from a previous incarnation runs, starts the node and its REST API, prints one line
+//! of JSON when it is ready, and runs until it is told to stop: by SIGTERM, SIGINT, a client, or
+//! the exit of its parent (`--parent-pipe`).
 
 mod bootstrap;
 mod cluster_address;
@@ -35,7 +36,9 @@ use crate::rest::{Authenticator, read_only_token_check};
 pub use error::{ERROR_PREFIX, EXIT_BAD_DATA};
 use error::{Launcher, ServiceError};
 use public_endpoint::PublicEndpoint;
-pub use public_endpoint::{ClusterAddress, JOIN_TOKEN_LIFETIME, ParseClusterAddressError, join_token};
+pub use public_endpoint::{
+    ClusterAddress, JOIN_TOKEN_LIFETIME, ParseClusterAddressError, join_token,
+};
 use rejoin::RestartArgs;
 use shutdown::{ShutdownRequest, watch_shutdown};
 use wolfden_node::clock::Clock;
@@ -55,7 +58,11 @@ use wolfden_node::{LinkFaults, NodeHandle};
 
 /// The options of `run`.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "run", about = "Runs the Cluster service of one node", disable_version_flag = true)]
+#[command(
+    name = "run",
+    about = "Runs the Cluster service of one node",
+    disable_version_flag = true
+)]
 pub struct RunOptions {
     /// The node name: up to 15 letters, digits, hyphens and underscores.
     #[arg(long)]
@@ -72,20 +79,20 @@ pub struct RunOptions {
     /// Join a cluster through the first of these node addresses that responds.
     #[arg(long, num_args = 1..)]
     pub join: Vec<String>,
-    /// Read the cluster secret from a member's identity.json or a file containing only the secret. Alternatively, set
-    /// CLUSTER_SECRET.
+    /// Read the cluster secret from a member's identity.json or a file containing only the secret.
+    /// Alternatively, set CLUSTER_SECRET.
     #[arg(long, requires = "join", value_name = "FILE")]
     pub secret_file: Option<PathBuf>,
-    /// Set this node's store aside and rebuild it from the other nodes. Their last known addresses are used unless you
-    /// specify --join.
+    /// Set this node's store aside and rebuild it from the other nodes. Their last known addresses
+    /// are used unless you specify --join.
     #[arg(long, conflicts_with = "form")]
     pub rebuild: bool,
-    /// Replace the member of the same name, after waiting until it can no longer be running resources. Any existing
-    /// store is set aside.
+    /// Replace the member of the same name, after waiting until it can no longer be running
+    /// resources. Any existing store is set aside.
     #[arg(long, requires = "join")]
     pub replace: bool,
-    /// Start without quorum and make this node's store authoritative (/FQ). The other nodes set their stores aside and
-    /// rejoin.
+    /// Start without quorum and make this node's store authoritative (/FQ). The other nodes set
+    /// their stores aside and rejoin.
     #[arg(long, visible_alias = "fq", conflicts_with_all = ["form", "join", "rebuild", "rejoin", "prevent_quorum"])]
     pub force_quorum: bool,
     /// Join a running cluster, but never form one (/PQ).
@@ -94,8 +101,8 @@ pub struct RunOptions {
     /// Turn a copied or restored folder into a separate single-node cluster.
     #[arg(long, conflicts_with_all = ["form", "join", "rejoin", "force_quorum", "prevent_quorum"])]
     pub as_copy: bool,
-    /// Restore this backup (from `cluster node backup`) as a single-node cluster with a new secret. Any existing store
-    /// is set aside.
+    /// Restore this backup (from `cluster node backup`) as a single-node cluster with a new secret.
+    /// Any existing store is set aside.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["form", "join", "rebuild", "rejoin", "as_copy", "force_quorum", "prevent_quorum"])]
     pub restore: Option<PathBuf>,
     /// Another member's new address, if it changed while this node was stopped.
@@ -107,21 +114,23 @@ pub struct RunOptions {
     /// The incarnations that stopped with the cluster.
     #[arg(long, hide = true, requires = "standby")]
     pub stopped_incarnation: Vec<u64>,
-    /// Rejoin through one of these addresses after quorum was forced without this node. There is no timeout.
+    /// Rejoin through one of these addresses after quorum was forced without this node. There is no
+    /// timeout.
     #[arg(long, num_args = 1.., hide = true, conflicts_with_all = ["form", "join"])]
     pub rejoin: Vec<String>,
     /// The event that caused the rejoin, as JSON.
     #[arg(long, hide = true)]
     pub rejoin_cause: Option<String>,
-    /// The address to listen on for other nodes. Port 0 selects the previous port or any free port. If other machines
-    /// can reach this address, nodes use TLS and the REST API is also served there, on the --api port.
+    /// The address to listen on for other nodes. Port 0 selects the previous port or any free port.
+    /// If other machines can reach this address, nodes use TLS and the REST API is also served
+    /// there, on the --api port.
     #[arg(long, default_value = "127.0.0.1:0")]
     pub listen: SocketAddr,
     /// The new cluster's IP address and prefix length, such as 10.0.0.100/24.
     #[arg(long, value_name = "ADDRESS/LENGTH", requires = "form")]
     pub cluster_address: Option<ClusterAddress>,
-    /// The node's address on a network, such as 127.1.0.1/16. Repeat for each network. The addresses are saved for
-    /// later runs. If you specify --listen, its address comes first.
+    /// The node's address on a network, such as 127.1.0.1/16. Repeat for each network. The
+    /// addresses are saved for later runs. If you specify --listen, its address comes first.
     #[arg(long, value_name = "ADDRESS/LENGTH", value_parser = listen_addresses::parse_interface)]
     pub interface: Vec<String>,
     /// The local address for the REST API. Port 0 selects the previous port or any free port.
@@ -145,18 +154,20 @@ pub struct RunOptions {
     /// Links that are cut from the start: `ID`, `ID:in` or `ID:out`.
     #[arg(long, hide = true, value_parser = parse_link)]
     pub lab_cut: Vec<(u32, CutDirection)>,
-    /// The Windows Server version that a new cluster emulates: 2012R2, 2016, 2019 or 2022 [default: 2022]
+    /// The Windows Server version that a new cluster emulates: 2012R2, 2016, 2019 or 2022 [default:
+    /// 2022]
     #[arg(long, requires = "form", value_name = "VERSION")]
     pub windows: Option<wolfden_api::WindowsVersion>,
-    /// The heartbeat interval of a new cluster, in milliseconds (SameSubnetDelay and CrossSubnetDelay).
+    /// The heartbeat interval of a new cluster, in milliseconds (SameSubnetDelay and
+    /// CrossSubnetDelay).
     #[arg(long, requires = "form", value_parser = clap::value_parser!(u32).range(250..=2000))]
     pub heartbeat: Option<u32>,
-    /// The number of missed heartbeats before a new cluster declares a node down (SameSubnetThreshold and
-    /// CrossSubnetThreshold).
+    /// The number of missed heartbeats before a new cluster declares a node down
+    /// (SameSubnetThreshold and CrossSubnetThreshold).
     #[arg(long, requires = "form", value_parser = clap::value_parser!(u32).range(3..=120))]
     pub threshold: Option<u32>,
-    /// The number of seconds that groups wait for their node after a full restart (ClusterGroupWaitDelay of a new
-    /// cluster).
+    /// The number of seconds that groups wait for their node after a full restart
+    /// (ClusterGroupWaitDelay of a new cluster).
     #[arg(long, requires = "form", value_parser = clap::value_parser!(u32).range(0..=3600))]
     pub group_wait: Option<u32>,
     /// Print plain text instead of JSON, and refer to `cluster node run` options in messages.
@@ -249,14 +260,24 @@ pub fn init_tracing() {
     use tracing_subscriber::prelude::*;
     let from_env = std::env::var("RUST_LOG").ok().and_then(|text| text.parse().ok());
     let filter = from_env.unwrap_or_else(|| Targets::new().with_default(tracing::Level::WARN));
-    // Messages quote what clients have sent, which must not begin a line of its own or control the terminal.
-    let fields = tracing_subscriber::fmt::format::debug_fn(|writer, field, value| match field.name() {
-        "message" => write!(writer, "{}", wolfden_node::log::single_line(&format!("{value:?}"))),
-        name => write!(writer, " {name}={}", wolfden_node::log::single_line(&format!("{value:?}"))),
-    });
+    // Messages quote what clients have sent, which must not begin a line of its own or control the
+    // terminal.
+    let fields =
+        tracing_subscriber::fmt::format::debug_fn(|writer, field, value| match field.name() {
+            "message" => {
+                write!(writer, "{}", wolfden_node::log::single_line(&format!("{value:?}")))
+            }
+            name => {
+                write!(writer, " {name}={}", wolfden_node::log::single_line(&format!("{value:?}")))
+            }
+        });
     let output = tracing_subscriber::fmt::layer().fmt_fields(fields).with_writer(std::io::stderr);
-    // Write errors, e.g. from a closed terminal, are ignored. A second call in the same process changes nothing.
-    let _ = tracing_subscriber::registry().with(filter).with(output.log_internal_errors(false)).try_init();
+    // Write errors, e.g. from a closed terminal, are ignored. A second call in the same process
+    // changes nothing.
+    let _ = tracing_subscriber::registry()
+        .with(filter)
+        .with(output.log_internal_errors(false))
+        .try_init();
 }
 
 /// Runs the service until it has stopped or must restart.
@@ -282,7 +303,8 @@ async fn run(options: RunOptions) -> Result<RunOutcome, ServiceError> {
     }
     let prepared = tokio::select! {
         prepared = prepare(&options) => prepared?,
-        // Stopped before the node started, while waiting for the previous incarnation or for a sponsor.
+        // Stopped before the node started, while waiting for the previous incarnation or for a
+        // sponsor.
         _ = shutdown.wait_for(|end| *end != ShutdownRequest::NotRequested) => return Ok(RunOutcome::Stopped),
     };
     if options.setup {
@@ -320,38 +342,56 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
     let shared_dir = create_shared_dir(options, &folders).map_err(ServiceError::SharedDir)?;
     let clock = Clock::start();
     let log_file = folders.log_file();
-    let (log, log_thread) = LogWriter::open(&log_file, clock).map_err(ServiceError::at_path(&log_file))?;
+    let (log, log_thread) =
+        LogWriter::open(&log_file, clock).map_err(ServiceError::at_path(&log_file))?;
     let service_lock = ServiceLock::acquire(&folders.run, options.lab, &log).await?;
 
     let stored_identity = Identity::load(&folders.directory);
     let is_replaced = options.rebuild || options.replace || options.restore.is_some();
-    let mut stored_identity = if is_replaced { stored_identity.unwrap_or(None) } else { stored_identity? };
+    let mut stored_identity =
+        if is_replaced { stored_identity.unwrap_or(None) } else { stored_identity? };
     if let Some(identity) = stored_identity.as_mut().filter(|_| !options.peer.is_empty()) {
-        identity.extra_peers =
-            options.peer.iter().filter(|peer| **peer != options.listen).map(ToString::to_string).collect();
+        identity.extra_peers = options
+            .peer
+            .iter()
+            .filter(|peer| **peer != options.listen)
+            .map(ToString::to_string)
+            .collect();
     }
     let last_address = |address: fn(&Identity) -> &String| {
         stored_identity.as_ref().map(address).and_then(|address_text| address_text.parse().ok())
     };
     let stored_interfaces = || {
-        stored_identity
-            .as_ref()
-            .map(|stored_identity| listen_addresses::reusable_interfaces(&stored_identity.interfaces, options.listen))
+        stored_identity.as_ref().map(|stored_identity| {
+            listen_addresses::reusable_interfaces(&stored_identity.interfaces, options.listen)
+        })
     };
-    let interfaces =
-        if options.interface.is_empty() { stored_interfaces().unwrap_or_default() } else { options.interface.clone() };
-    let listeners =
-        listen_addresses::listen(options.listen, &interfaces, last_address(|identity| &identity.address)).await?;
-    let api_listener = listen_addresses::bind(options.api, last_address(|identity| &identity.api_address)).await?;
-    let address = listen_addresses::primary_address(&interfaces, listeners[0].local_addr()?).to_string();
+    let interfaces = if options.interface.is_empty() {
+        stored_interfaces().unwrap_or_default()
+    } else {
+        options.interface.clone()
+    };
+    let listeners = listen_addresses::listen(
+        options.listen,
+        &interfaces,
+        last_address(|identity| &identity.address),
+    )
+    .await?;
+    let api_listener =
+        listen_addresses::bind(options.api, last_address(|identity| &identity.api_address)).await?;
+    let address =
+        listen_addresses::primary_address(&interfaces, listeners[0].local_addr()?).to_string();
     let api_address = api_listener.local_addr()?.to_string();
-    let mut identity = bootstrap::establish_identity(options, stored_identity, &folders, &address, clock, &log).await?;
+    let mut identity =
+        bootstrap::establish_identity(options, stored_identity, &folders, &address, clock, &log)
+            .await?;
     replace_store::finish(&folders, &mut identity)?;
     if options.force_quorum {
         log.warning("CS", "quorum is forced: this node forms its cluster alone (FixQuorum)".into());
         force_quorum::force_quorum(&folders, &mut identity).map_err(ServiceError::ForceQuorum)?;
     }
-    let prevent_quorum = options.prevent_quorum || identity.prevents_quorum_at_next_start && !options.force_quorum;
+    let prevent_quorum =
+        options.prevent_quorum || identity.prevents_quorum_at_next_start && !options.force_quorum;
     identity.prevents_quorum_at_next_start = prevent_quorum && options.setup;
     let foreign = cmrp_options::resolve(options, &folders.directory)?;
     identity.address.clone_from(&address);
@@ -371,7 +411,9 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         pid: std::process::id(),
     };
     let ready_message = match &public {
-        Some(public) if options.in_words => public_endpoint::ready_text(options, &identity, public, clock),
+        Some(public) if options.in_words => {
+            public_endpoint::ready_text(options, &identity, public, clock)
+        }
         Some(_) | None => serde_json::to_string(&ready).expect("strings and numbers are JSON"),
     };
     let setup = NodeOptions {
@@ -382,18 +424,36 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         clock,
         log,
         listeners,
-        links: options.lab_cut.iter().map(|(node, direction)| (NodeId(*node), (*direction).into())).collect(),
+        links: options
+            .lab_cut
+            .iter()
+            .map(|(node, direction)| (NodeId(*node), (*direction).into()))
+            .collect(),
         lab: options.lab,
         prevent_quorum,
         force_quorum: options.force_quorum,
         public_port: public.as_ref().map(|public| public.address.port()),
     };
     let public = public.map(|public| (public.listener, public.address));
-    Ok(PreparedService { setup, log_thread, api_listener, public, ready, ready_message, token, foreign })
+    Ok(PreparedService {
+        setup,
+        log_thread,
+        api_listener,
+        public,
+        ready,
+        ready_message,
+        token,
+        foreign,
+    })
 }
 
-/// Puts the credentials of local programs in place, and returns the token. The nodes of a lab have the lab's.
-fn prepare_credentials(options: &RunOptions, folders: &NodeDirs, identity: &Identity) -> Result<Token, ServiceError> {
+/// Puts the credentials of local programs in place, and returns the token. The nodes of a lab have
+/// the lab's.
+fn prepare_credentials(
+    options: &RunOptions,
+    folders: &NodeDirs,
+    identity: &Identity,
+) -> Result<Token, ServiceError> {
     let token = match folders.directory.parent().filter(|_| options.lab) {
         Some(lab_dir) => Token::load_or_create(lab_dir)?,
         None => {
@@ -412,28 +472,46 @@ async fn serve(
     options: &RunOptions,
     mut shutdown: watch::Receiver<ShutdownRequest>,
 ) -> Result<RunOutcome, ServiceError> {
-    let PreparedService { setup, log_thread, api_listener, public, ready, ready_message, token, foreign } = prepared;
+    let PreparedService {
+        setup,
+        log_thread,
+        api_listener,
+        public,
+        ready,
+        ready_message,
+        token,
+        foreign,
+    } = prepared;
     let api_address = api_listener.local_addr()?;
     setup.service_lock.hold_until_exit()?;
     let storage = StoragePath::for_node(&setup.dirs.run);
     let shutdown_state = shutdown.clone();
     let (directory, log) = (setup.dirs.directory.clone(), setup.log.clone());
     let (handle, node) = start::start(setup)?;
-    if let Some(cause) = options.rejoin_cause.as_deref().and_then(|json| serde_json::from_str(json).ok()) {
+    if let Some(cause) =
+        options.rejoin_cause.as_deref().and_then(|json| serde_json::from_str(json).ok())
+    {
         handle.restore_notice(cause);
     }
     let (sender, tokens) = watch::channel(token);
     if public.is_some() {
-        tokio::spawn(public_endpoint::keep_credentials_current(handle.clone(), directory, sender, log.clone()));
+        tokio::spawn(public_endpoint::keep_credentials_current(
+            handle.clone(),
+            directory,
+            sender,
+            log.clone(),
+        ));
     }
     foreign.serve(ready.api.trim_start_matches("http://"), &tokens)?;
     let read_only_check = read_only_token_check(Arc::new(handle.clone()));
     let mut servers = Vec::new();
     let is_on_network = public.is_some();
     if let Some((listener, address)) = public {
-        let (node, tokens, read_only_check) = (handle.clone(), tokens.clone(), Arc::clone(&read_only_check));
+        let (node, tokens, read_only_check) =
+            (handle.clone(), tokens.clone(), Arc::clone(&read_only_check));
         let start_server = move |listener: TcpListener, address: SocketAddr| {
-            let auth = Authenticator::on_network(tokens.clone(), address, Arc::clone(&read_only_check));
+            let auth =
+                Authenticator::on_network(tokens.clone(), address, Arc::clone(&read_only_check));
             HttpServer::start(
                 listener,
                 Some(api_tls::acceptor(tokens.clone(), address.ip())),
@@ -446,14 +524,17 @@ async fn serve(
     let tls = api_tls::acceptor(tokens.clone(), api_address.ip());
     let auth = Authenticator::new(tokens, api_address.port(), read_only_check);
     let routes = routes(handle.clone(), &auth, options.lab.then_some(storage));
-    servers.push(HttpServer::start(api_listener, Some(tls), routes).map_err(ServiceError::HttpServer)?);
+    servers.push(
+        HttpServer::start(api_listener, Some(tls), routes).map_err(ServiceError::HttpServer)?,
+    );
     tokio::spawn(async move {
         // The watcher lives as long as the process.
         let is_orphan = shutdown
             .wait_for(|state| *state != ShutdownRequest::NotRequested)
             .await
             .is_ok_and(|state| *state == ShutdownRequest::Orphaned);
-        // The lab has exited, so the whole cluster stops: do not drain to nodes that are about to stop too.
+        // The lab has exited, so the whole cluster stops: do not drain to nodes that are about to
+        // stop too.
         if is_orphan && handle.metadata().lab {
             handle.stop_cluster()
         } else {
@@ -463,20 +544,26 @@ async fn serve(
         handle.stop_now();
     });
     print_line(&ready_message);
-    // Spawned as a task: the runtime makes a system call before each poll of its main future, which would delay every
-    // message.
+    // Spawned as a task: the runtime makes a system call before each poll of its main future, which
+    // would delay every message.
     let result = tokio::spawn(node).await;
     // Let responses in flight reach their clients.
     for server in servers {
         server.shut_down(RESPONSE_DRAIN_TIMEOUT).await;
     }
     // Connection tasks may still hold log writers, so the flush is bounded by a timeout.
-    let _ = tokio::time::timeout(LOG_FLUSH_TIMEOUT, tokio::task::spawn_blocking(move || log_thread.finish())).await;
+    let _ = tokio::time::timeout(
+        LOG_FLUSH_TIMEOUT,
+        tokio::task::spawn_blocking(move || log_thread.finish()),
+    )
+    .await;
     let restart = match result?? {
         NodeExit::Rejoin(rejoin) => Some(RestartArgs::rejoin(options, &rejoin)),
         NodeExit::Restart(mode) => Some(RestartArgs::start(options, mode)),
         // On one machine, whoever started the services can start them again.
-        NodeExit::ClusterStopped(stopped) => is_on_network.then(|| RestartArgs::standby(options, &stopped)),
+        NodeExit::ClusterStopped(stopped) => {
+            is_on_network.then(|| RestartArgs::standby(options, &stopped))
+        }
         NodeExit::Stopped => None,
     };
     let may_restart = *shutdown_state.borrow() == ShutdownRequest::NotRequested;
@@ -491,7 +578,8 @@ const LOG_FLUSH_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// All routes of the node, behind authentication. `lab` is the storage path that a lab may cut.
 fn routes(handle: NodeHandle, auth: &Authenticator, lab: Option<StoragePath>) -> axum::Router {
-    let routes = crate::clusapi::router(handle.clone(), auth).merge(crate::rest::router(handle.clone(), auth));
+    let routes = crate::clusapi::router(handle.clone(), auth)
+        .merge(crate::rest::router(handle.clone(), auth));
     match lab {
         Some(storage) => routes.merge(auth.protect(lab_endpoints::routes(handle, storage))),
         None => routes,
@@ -508,10 +596,16 @@ fn create_shared_dir(options: &RunOptions, folders: &NodeDirs) -> std::io::Resul
     let prepare = move || {
         use wolfden_os::private_files::{check_no_other_writer, prepare_user_dir};
         prepare_user_dir(&path)?;
-        // What an administrator has named or mounted may belong to anybody; what lies in a folder such as /tmp may not.
-        if is_default && path.parent().is_some_and(|parent| check_no_other_writer(parent, &["shared"]).is_err()) {
-            check_no_other_writer(&path, &[])
-                .map_err(|error| std::io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
+        // What an administrator has named or mounted may belong to anybody; what lies in a folder
+        // such as /tmp may not.
+        if is_default
+            && path
+                .parent()
+                .is_some_and(|parent| check_no_other_writer(parent, &["shared"]).is_err())
+        {
+            check_no_other_writer(&path, &[]).map_err(|error| {
+                std::io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+            })?;
         }
         path.canonicalize()
     };
@@ -579,7 +673,8 @@ mod tests {
         let options = |args: &[&str]| {
             let dir = folder.path().join("n1").display().to_string();
             let argv = ["run", "--dir", &dir].into_iter().chain(args.iter().copied());
-            RunOptions::try_parse_from(argv.map(str::to_owned).collect::<Vec<_>>()).expect("valid options")
+            RunOptions::try_parse_from(argv.map(str::to_owned).collect::<Vec<_>>())
+                .expect("valid options")
         };
         let check = async |args: &[&str], expected: &str| {
             let error = run(options(args)).await.expect_err(expected).to_string();
@@ -592,7 +687,8 @@ mod tests {
         check(&["--node", "n1", "--join", "127.0.0.1:1"], "--secret-file").await;
         check(&["--node", "n1", "--as-copy"], "there is no node").await;
         let folders = NodeDirs::create(&folder.path().join("n1")).expect("the folders are created");
-        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Clock::start().now()).expect("formed");
+        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Clock::start().now())
+            .expect("formed");
         check(&["--node", "n2"], "belongs to node 'n1'").await;
         check(&["--node", "n1", "--form"], "without --form").await;
     }
@@ -602,13 +698,15 @@ mod tests {
     async fn startup_failure_logs_its_event_id() {
         let folder = tempfile::tempdir().expect("a folder");
         let folders = NodeDirs::create(&folder.path().join("n1")).expect("the folders are created");
-        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Clock::start().now()).expect("formed");
+        start::form_cluster(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Clock::start().now())
+            .expect("formed");
         let check = async |node: &str, args: &[&str], event: u32| {
             let directory = folder.path().join(node);
             let dir = directory.display().to_string();
-            let argv = ["run", "--node", node, "--dir", &dir].into_iter().chain(args.iter().copied());
-            let options =
-                RunOptions::try_parse_from(argv.map(str::to_owned).collect::<Vec<_>>()).expect("valid options");
+            let argv =
+                ["run", "--node", node, "--dir", &dir].into_iter().chain(args.iter().copied());
+            let options = RunOptions::try_parse_from(argv.map(str::to_owned).collect::<Vec<_>>())
+                .expect("valid options");
             run(options).await.expect_err("the start fails").log(&directory, Launcher::Service);
             let log = std::fs::read_to_string(directory.join("log/cluster.log")).expect("a log");
             // The service's log thread may append earlier lines afterwards.
@@ -620,7 +718,8 @@ mod tests {
         folders.set_store_aside().expect("the store is moved away");
         check("n1", &["--force-quorum"], events::DM_DATABASE_CORRUPT_OR_MISSING_FIXQUORUM).await;
 
-        let (identity, backup) = (folders.directory.join("identity.json"), folder.path().join("kept"));
+        let (identity, backup) =
+            (folders.directory.join("identity.json"), folder.path().join("kept"));
         std::fs::copy(&identity, &backup).expect("copied");
         std::fs::write(&identity, "{").expect("written");
         check("n1", &[], events::CS_EVENT_REG_OPERATION_FAILED).await;

@@ -1,5 +1,5 @@
-//! Extras for a networked node: a remote REST API over TLS, alongside the local one, and setup messages for the
-//! administrator.
+//! Extras for a networked node: a remote REST API over TLS, alongside the local one, and setup
+//! messages for the administrator.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -26,7 +26,8 @@ use super::error::{BindError, ServiceError};
 
 /// How often the addresses in the authority's file are compared with those of the cluster.
 const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// After how long that file is written again, so that a copy of it is valid for nearly its whole time.
+/// After how long that file is written again, so that a copy of it is valid for nearly its whole
+/// time.
 const AUTHORITY_RENEWAL_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// How long the join token that is printed for a new cluster is valid.
 pub const JOIN_TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 3600);
@@ -74,7 +75,8 @@ pub(super) struct PublicEndpoint {
 }
 
 impl PublicEndpoint {
-    /// Binds the node's `--listen` address at the port of the loopback API. `None` for a node on loopback.
+    /// Binds the node's `--listen` address at the port of the loopback API. `None` for a node on
+    /// loopback.
     pub(super) async fn bind(
         options: &RunOptions,
         identity: &Identity,
@@ -90,39 +92,53 @@ impl PublicEndpoint {
             .await
             .map_err(|source| BindError::PublicApi { address: api_address, source })?;
         let members = std::iter::once(address).chain(identity.peers.values());
-        let members = members.filter_map(|address| address.parse().ok()).map(|address: SocketAddr| address.ip());
+        let members = members
+            .filter_map(|address| address.parse().ok())
+            .map(|address: SocketAddr| address.ip());
         write_authority(&folders.directory, secret, &members.collect())?;
         Ok(Some(PublicEndpoint { listener, address: api_address }))
     }
 }
 
-/// Writes the certificate of the cluster's certificate authority, limited to these addresses, into a node's directory.
-fn write_authority(directory: &Path, secret: &Secret, addresses: &BTreeSet<IpAddr>) -> Result<(), ServiceError> {
+/// Writes the certificate of the cluster's certificate authority, limited to these addresses, into
+/// a node's directory.
+fn write_authority(
+    directory: &Path,
+    secret: &Secret,
+    addresses: &BTreeSet<IpAddr>,
+) -> Result<(), ServiceError> {
     let file = directory.join(certificate_authority::FILE_NAME);
     let addresses: Vec<IpAddr> = addresses.iter().copied().collect();
     let pem = CertificateAuthority::from_secret(secret).pem(&addresses, Clock::start().wall_time());
     identity::replace_file(&file, pem.as_bytes()).map_err(ServiceError::at_path(&file))
 }
 
-/// Where clients on the network reach the cluster: the addresses of its nodes and of its core group.
+/// Where clients on the network reach the cluster: the addresses of its nodes and of its core
+/// group.
 fn endpoint_addresses(state: &ClusterState) -> BTreeSet<IpAddr> {
-    let nodes = state.nodes.values().filter_map(|node| node.config.address.parse::<SocketAddr>().ok());
+    let nodes =
+        state.nodes.values().filter_map(|node| node.config.address.parse::<SocketAddr>().ok());
     let core = state
         .resources
         .values()
         .filter(|resource| state.groups.get(&resource.group).is_some_and(|group| group.is_core()));
-    let core = core.filter_map(|resource| state.hive.sz(&format!("Resources\\{}\\Parameters", resource.id), "Address"));
-    let addresses = nodes.map(|address| address.ip()).chain(core.filter_map(|address| address.parse().ok()));
+    let core = core.filter_map(|resource| {
+        state.hive.sz(&format!("Resources\\{}\\Parameters", resource.id), "Address")
+    });
+    let addresses =
+        nodes.map(|address| address.ip()).chain(core.filter_map(|address| address.parse().ok()));
     addresses.filter(|address| !address.is_loopback()).collect()
 }
 
 /// Writes the name and password of the cluster's file servers into a node's directory.
 pub(super) fn write_file_server_login(directory: &Path, token: &Token) -> Result<(), ServiceError> {
-    clusres::write_file_server_login(directory, &token.file_server_password()).map_err(ServiceError::at_path(directory))
+    clusres::write_file_server_login(directory, &token.file_server_password())
+        .map_err(ServiceError::at_path(directory))
 }
 
-/// On each rotation of the cluster secret, publishes the new token to the servers and rewrites the credentials of local
-/// programs. Keeps the authority's file in step with the secret and with the cluster's addresses.
+/// On each rotation of the cluster secret, publishes the new token to the servers and rewrites the
+/// credentials of local programs. Keeps the authority's file in step with the secret and with the
+/// cluster's addresses.
 pub(super) async fn keep_credentials_current(
     node: NodeHandle,
     directory: PathBuf,
@@ -131,7 +147,10 @@ pub(super) async fn keep_credentials_current(
 ) {
     let report = |written: Result<(), ServiceError>| {
         if let Err(error) = written {
-            log.error("CS", format!("{error}; the file is out of date until the service is started again"));
+            log.error(
+                "CS",
+                format!("{error}; the file is out of date until the service is started again"),
+            );
         }
     };
     let mut secrets = node.secrets();
@@ -141,18 +160,22 @@ pub(super) async fn keep_credentials_current(
         if secret != tokens.borrow().secret {
             let token = Token::derive(&directory, &secret);
             let publish = || {
-                tokens.send_if_modified(|current| std::mem::replace(current, token.clone()) != token);
+                tokens
+                    .send_if_modified(|current| std::mem::replace(current, token.clone()) != token);
             };
             report(token.write(publish).map_err(ServiceError::Io));
             // The old token must cease to count even if the disk is full.
             publish();
             report(write_file_server_login(&directory, &token));
         }
-        let Ok(addresses) = node.read(|engine, _| endpoint_addresses(engine.state())).await else { return };
+        let Ok(addresses) = node.read(|engine, _| endpoint_addresses(engine.state())).await else {
+            return;
+        };
         let current = (secret, addresses);
         // A node that has just joined knows no addresses yet.
         if !current.1.is_empty()
-            && (exported.as_ref() != Some(&current) || exported_at.elapsed() > AUTHORITY_RENEWAL_INTERVAL)
+            && (exported.as_ref() != Some(&current)
+                || exported_at.elapsed() > AUTHORITY_RENEWAL_INTERVAL)
         {
             report(write_authority(&directory, &current.0, &current.1));
             (exported, exported_at) = (Some(current), tokio::time::Instant::now());
@@ -164,28 +187,36 @@ pub(super) async fn keep_credentials_current(
 }
 
 /// The plain-text message that is printed when the node is ready.
-pub(super) fn ready_text(options: &RunOptions, identity: &Identity, public: &PublicEndpoint, clock: Clock) -> String {
+pub(super) fn ready_text(
+    options: &RunOptions,
+    identity: &Identity,
+    public: &PublicEndpoint,
+    clock: Clock,
+) -> String {
     let Identity { name, address, .. } = identity;
     let mut text = match (options.form, options.join.is_empty()) {
         _ if options.restore.is_some() => format!(
-            "Node {name} was restored, and is now the cluster's only active member; {}.\nRejoin the other machines \
-             with a token from `cluster node token`.\n",
+            "Node {name} was restored, and is now the cluster's only active member; {}.\n\
+             Rejoin the other machines with a token from `cluster node token`.\n",
             super::bootstrap::CREDENTIALS_REVOKED
         ),
         _ if options.force_quorum => format!(
-            "Node {name} forces quorum. Changes that it has missed are lost; if one of them revoked a token or rotated the \
-             secret, run `cluster rotate-secret`.\n"
+            "Node {name} forces quorum. Changes that it has missed are lost; if one of them \
+             revoked a token or rotated the secret, run `cluster rotate-secret`.\n"
         ),
         (true, _) => format!("Node {name} has formed the cluster {}.\n", options.cluster_name),
         (false, false) => format!("Node {name} has joined the cluster.\n"),
         (false, true) => {
-            format!("Node {name} is looking for its cluster; `cluster status` shows whether it is still a member.\n")
+            format!(
+                "Node {name} is looking for its cluster; `cluster status` shows whether it is \
+                 still a member.\n"
+            )
         }
     };
     if options.setup {
         text.push_str(
-            "It is not running yet. Use `systemctl enable --now wolfden` to start it now and at boot, or `cluster \
-             node run` to run it in this terminal.\n",
+            "It is not running yet. Use `systemctl enable --now wolfden` to start it now and at \
+             boot, or `cluster node run` to run it in this terminal.\n",
         );
     } else {
         let _ = writeln!(
@@ -202,8 +233,9 @@ pub(super) fn ready_text(options: &RunOptions, identity: &Identity, public: &Pub
         let hours = JOIN_TOKEN_LIFETIME.as_secs() / 3600;
         let _ = write!(
             text,
-            "\nTo add a node, run this on its machine within {hours} hours, using that machine's address. This node \
-             must be running:\n\n    echo {} | cluster node join - --listen ADDRESS\n\n",
+            "\nTo add a node, run this on its machine within {hours} hours, using that machine's \
+             address. This node must be running:\n\n    echo {} | cluster node join - --listen \
+             ADDRESS\n\n",
             token.encode()
         );
     }
@@ -225,7 +257,10 @@ mod tests {
     #[test]
     fn cluster_address_requires_a_valid_prefix_length() {
         let parsed: ClusterAddress = "10.0.0.100/24".parse().expect("an address");
-        assert_eq!((parsed.address.as_str(), parsed.mask.as_str()), ("10.0.0.100", "255.255.255.0"));
+        assert_eq!(
+            (parsed.address.as_str(), parsed.mask.as_str()),
+            ("10.0.0.100", "255.255.255.0")
+        );
         assert_eq!(parsed.to_string(), "10.0.0.100/24");
         for invalid in ["10.0.0.100", "10.0.0.100/0", "10.0.0.100/33", "n1/24", ""] {
             assert!(invalid.parse::<ClusterAddress>().is_err(), "{invalid}");

@@ -1,10 +1,11 @@
 //! Restarts of the service: into standby, out of it, and to rejoin.
 //!
-//! Automatic rejoin is for a node superseded by forced quorum (event 5396), or whose store has lost acknowledged writes.
+//! Automatic rejoin is for a node superseded by forced quorum (event 5396), or whose store has lost
+//! acknowledged writes.
 //!
-//! The process re-executes itself with `--rejoin`. It keeps its PID, parent and output streams, so a supervisor sees
-//! one continuous service, but nothing of the previous incarnation remains. It asks the nodes of the new lineage until
-//! one admits it, and only then gives up its old store.
+//! The process re-executes itself with `--rejoin`. It keeps its PID, parent and output streams, so
+//! a supervisor sees one continuous service, but nothing of the previous incarnation remains. It
+//! asks the nodes of the new lineage until one admits it, and only then gives up its old store.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -33,12 +34,16 @@ pub(super) struct RestartArgs {
 }
 
 impl RestartArgs {
-    /// The current options without those that create or repair the store, and with that of this mode.
+    /// The current options without those that create or repair the store, and with that of this
+    /// mode.
     pub(super) fn start(options: &RunOptions, mode: StartMode) -> RestartArgs {
         let mut args: Vec<OsString> = vec!["--node".into(), options.node.clone().into()];
         args.extend(["--dir".into(), options.dir.clone().into()]);
         args.extend(["--listen".into(), options.listen.to_string().into()]);
-        options.interface.iter().for_each(|interface| args.extend(["--interface".into(), interface.into()]));
+        options
+            .interface
+            .iter()
+            .for_each(|interface| args.extend(["--interface".into(), interface.into()]));
         args.extend(["--api".into(), options.api.to_string().into()]);
         if let Some(shared) = &options.shared {
             args.extend(["--shared".into(), shared.clone().into()]);
@@ -79,7 +84,9 @@ impl RestartArgs {
             };
             args.extend(["--lab-cut".into(), format!("{node}{direction}").into()]);
         }
-        if let Some(cause) = rejoin.cause.as_ref().and_then(|notice| serde_json::to_string(notice).ok()) {
+        if let Some(cause) =
+            rejoin.cause.as_ref().and_then(|notice| serde_json::to_string(notice).ok())
+        {
             args.extend(["--rejoin-cause".into(), cause.into()]);
         }
         args.push("--rejoin".into());
@@ -87,7 +94,8 @@ impl RestartArgs {
         RestartArgs { args }
     }
 
-    /// Replaces this process by `exec`. `leading_args` is the command line before the options. Returns only on failure.
+    /// Replaces this process by `exec`. `leading_args` is the command line before the options.
+    /// Returns only on failure.
     pub(super) fn replace_process(self, leading_args: &[OsString]) -> std::io::Error {
         let executable = match wolfden_os::current_exe() {
             Ok(executable) => executable,
@@ -99,20 +107,31 @@ impl RestartArgs {
     }
 }
 
-/// Retries the sponsors indefinitely until one admits this node to the lineage that now has quorum. That must be a
-/// newer lineage, unless this node's own store has lost acknowledged writes.
-pub(super) async fn rejoin(sponsors: &[String], identity: &Identity, address: &str, log: &LogWriter) -> Membership {
+/// Retries the sponsors indefinitely until one admits this node to the lineage that now has quorum.
+/// That must be a newer lineage, unless this node's own store has lost acknowledged writes.
+pub(super) async fn rejoin(
+    sponsors: &[String],
+    identity: &Identity,
+    address: &str,
+    log: &LogWriter,
+) -> Membership {
     let mut last_warning = String::new();
     let secrets = identity.secrets();
     // A store that was rolled back may be an old image of a machine that still runs.
-    let claim = JoinClaim::Returning { voter: Some(identity.voter).filter(|_| !identity.is_rolled_back) };
+    let claim =
+        JoinClaim::Returning { voter: Some(identity.voter).filter(|_| !identity.is_rolled_back) };
     let former_cluster = Some(identity.cluster_id());
-    let applicant = JoinRequest { name: &identity.name, address, secrets: &secrets, claim, former_cluster };
+    let applicant =
+        JoinRequest { name: &identity.name, address, secrets: &secrets, claim, former_cluster };
     loop {
         let reason = match join::join(sponsors, applicant).await {
             Ok(membership) if membership.lineage > identity.lineage => return membership,
-            Ok(membership) if membership.lineage == identity.lineage && identity.is_rolled_back => return membership,
-            Ok(_) => "the sponsor belongs to the lineage that a forced quorum has replaced".to_owned(),
+            Ok(membership) if membership.lineage == identity.lineage && identity.is_rolled_back => {
+                return membership;
+            }
+            Ok(_) => {
+                "the sponsor belongs to the lineage that a forced quorum has replaced".to_owned()
+            }
             Err(error) => error.to_string(),
         };
         // Log a repeated reason only once.
@@ -133,21 +152,28 @@ mod tests {
 
     #[test]
     fn restart_keeps_the_options_and_adds_rejoin() {
-        let args =
-            "run --node n1 --dir /d --api 127.0.0.1:8 --shared /s --parent-pipe --lab --lab-cut 9 --force-quorum";
+        let args = "run --node n1 --dir /d --api 127.0.0.1:8 --shared /s --parent-pipe --lab \
+            --lab-cut 9 --force-quorum";
         let options = RunOptions::try_parse_from(args.split(' ')).expect("good options");
         let link = |incoming_cut, outgoing_cut| LinkFaults { incoming_cut, outgoing_cut };
         let rejoin = Rejoin {
             lineage: Lineage { number: 1, tie_breaker: 5 },
             sponsors: vec!["127.0.0.1:2".into(), "127.0.0.1:3".into()],
-            links: vec![(NodeId(2), link(true, true)), (NodeId(3), link(true, false)), (NodeId(4), link(false, true))],
+            links: vec![
+                (NodeId(2), link(true, true)),
+                (NodeId(3), link(true, false)),
+                (NodeId(4), link(false, true)),
+            ],
             cause: None,
         };
         let restart = RestartArgs::rejoin(&options, &rejoin);
-        let text: Vec<String> = restart.args.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
-        let expected = "--node n1 --dir /d --listen 127.0.0.1:0 --api 127.0.0.1:8 --shared /s --parent-pipe \
-                        --lab --lab-cut 2 --lab-cut 3:in --lab-cut 4:out --rejoin 127.0.0.1:2 127.0.0.1:3";
+        let text: Vec<String> =
+            restart.args.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
+        let expected = "--node n1 --dir /d --listen 127.0.0.1:0 --api 127.0.0.1:8 --shared /s \
+            --parent-pipe --lab --lab-cut 2 --lab-cut 3:in --lab-cut 4:out --rejoin 127.0.0.1:2 \
+            127.0.0.1:3";
         assert_eq!(text.join(" "), expected);
-        RunOptions::try_parse_from(std::iter::once("run".into()).chain(restart.args)).expect("good options");
+        RunOptions::try_parse_from(std::iter::once("run".into()).chain(restart.args))
+            .expect("good options");
     }
 }

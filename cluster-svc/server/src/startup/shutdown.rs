@@ -6,8 +6,8 @@ use rustix::process::{Signal, kill_current_process_group};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{oneshot, watch};
 
-/// How long a graceful stop may take after the parent process has exited. A new lab in the same folder does not wait
-/// that long.
+/// How long a graceful stop may take after the parent process has exited. A new lab in the same
+/// folder does not wait that long.
 const ORPHAN_STOP_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Whether and how the service was asked to stop.
@@ -23,7 +23,9 @@ pub(super) enum ShutdownRequest {
 }
 
 /// Watches for signals and, with `parent_pipe`, for the exit of the parent process.
-pub(super) fn watch_shutdown(parent_pipe: bool) -> std::io::Result<watch::Receiver<ShutdownRequest>> {
+pub(super) fn watch_shutdown(
+    parent_pipe: bool,
+) -> std::io::Result<watch::Receiver<ShutdownRequest>> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     // The terminal was closed.
@@ -31,8 +33,9 @@ pub(super) fn watch_shutdown(parent_pipe: bool) -> std::io::Result<watch::Receiv
     let (sender, receiver) = watch::channel(ShutdownRequest::NotRequested);
     let (parent_exit_tx, parent_exit_rx) = oneshot::channel();
     let unused_tx = if parent_pipe {
-        // A frozen node must wake up when its lab is killed. The kernel wakes an orphaned process group, but the group
-        // does not count as orphaned if a process of the same session adopts it, such as the shell of a container.
+        // A frozen node must wake up when its lab is killed. The kernel wakes an orphaned process
+        // group, but the group does not count as orphaned if a process of the same session adopts
+        // it, such as the shell of a container.
         wolfden_os::extras::wake_when_parent_exits()?;
         std::thread::Builder::new().name("parent".into()).spawn(move || {
             // The input is discarded; end of file, or an error, means that the parent has exited.
@@ -56,7 +59,11 @@ pub(super) fn watch_shutdown(parent_pipe: bool) -> std::io::Result<watch::Receiv
             _ = hang_up.recv() => parent_pipe,
             _ = &mut parent_exit_rx => true,
         };
-        sender.send_replace(if is_orphan { ShutdownRequest::Orphaned } else { ShutdownRequest::Graceful });
+        sender.send_replace(if is_orphan {
+            ShutdownRequest::Orphaned
+        } else {
+            ShutdownRequest::Graceful
+        });
         tokio::select! {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}

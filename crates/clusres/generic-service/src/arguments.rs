@@ -1,9 +1,11 @@
 //! Splits StartupParameters into arguments.
 
-/// Splits at whitespace outside of double quotes. The quotes are removed; an unclosed one extends to the end.
+/// Splits at whitespace outside of double quotes. The quotes are removed; an unclosed one extends
+/// to the end.
 #[must_use]
 pub fn split(text: &str) -> Vec<String> {
-    let (mut args, mut current, mut is_quoted, mut in_argument) = (Vec::new(), String::new(), false, false);
+    let (mut args, mut current, mut is_quoted, mut in_argument) =
+        (Vec::new(), String::new(), false, false);
     for ch in text.chars() {
         match ch {
             '"' => {

@@ -1,4 +1,5 @@
-//! The monitor's environment, and the system functions that the safe crates lack. The monitor supplies both once.
+//! The monitor's environment, and the system functions that the safe crates lack. The monitor
+//! supplies both once.
 
 use std::path::PathBuf;
 use std::sync::OnceLock;
@@ -40,7 +41,8 @@ pub struct NodeEnvironment {
 
 static ENVIRONMENT: OnceLock<NodeEnvironment> = OnceLock::new();
 
-/// Sets the environment. The monitor calls this before it opens the first resource; later calls have no effect.
+/// Sets the environment. The monitor calls this before it opens the first resource; later calls
+/// have no effect.
 pub fn init(env: NodeEnvironment) {
     ENVIRONMENT.get_or_init(|| env);
 }
@@ -50,6 +52,8 @@ pub fn init(env: NodeEnvironment) {
 /// # Errors
 /// `ERROR_INVALID_STATE` if `init` has not been called.
 pub(crate) fn current() -> Result<&'static NodeEnvironment> {
-    let missing = || Error::new(win32::ERROR_INVALID_STATE, "this monitor was not given the name of its node");
+    let missing = || {
+        Error::new(win32::ERROR_INVALID_STATE, "this monitor was not given the name of its node")
+    };
     ENVIRONMENT.get().ok_or_else(missing)
 }

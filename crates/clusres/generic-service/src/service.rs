@@ -69,9 +69,14 @@ impl ResourceType for GenericService {
         loop {
             let status = controller.query_status(&service)?;
             match (status.current_state, controller.live_process(&status)) {
-                (ServiceState::Running, Some(process)) => return Ok(RunningService { controller, process }),
+                (ServiceState::Running, Some(process)) => {
+                    return Ok(RunningService { controller, process });
+                }
                 (ServiceState::Running | ServiceState::Stopped | ServiceState::StopPending, _) => {
-                    let text = format!("the service {} stopped while starting; see its own log", controller.name());
+                    let text = format!(
+                        "the service {} stopped while starting; see its own log",
+                        controller.name()
+                    );
                     return Err(Error::new(win32::ERROR_PROCESS_ABORTED, text)
                         .with_event(events::RES_GENSVC_FAILED_AFTER_START, &[]));
                 }
@@ -87,7 +92,8 @@ impl ResourceType for GenericService {
     fn is_alive(&self, running: &mut RunningService, _: &Context) -> Result {
         let RunningService { controller, process } = running;
         if process.has_exited() {
-            let text = format!("the process of the service {} exited unexpectedly", controller.name());
+            let text =
+                format!("the process of the service {} exited unexpectedly", controller.name());
             return Err(Error::new(win32::ERROR_PROCESS_ABORTED, text));
         }
         match controller.query_status(&controller.service()?)?.current_state {
@@ -118,8 +124,13 @@ impl ResourceType for GenericService {
     }
 }
 
-/// Sleeps once. Only the service's own progress is reported, so PendingTimeout ends the wait for a hung service.
-fn wait_for_progress(status: &ServiceStatus, last_checkpoint: &mut Option<u32>, cx: &Worker) -> Result {
+/// Sleeps once. Only the service's own progress is reported, so PendingTimeout ends the wait for a
+/// hung service.
+fn wait_for_progress(
+    status: &ServiceStatus,
+    last_checkpoint: &mut Option<u32>,
+    cx: &Worker,
+) -> Result {
     if last_checkpoint.replace(status.checkpoint) != Some(status.checkpoint) {
         cx.checkpoint()?;
     }
@@ -143,7 +154,9 @@ impl Controller {
         let has_stopped = || match &process {
             Some(process) if process.has_exited() => true,
             None if status.current_state == ServiceState::Running => true,
-            _ => service.query_status().is_ok_and(|status| status.current_state == ServiceState::Stopped),
+            _ => service
+                .query_status()
+                .is_ok_and(|status| status.current_state == ServiceState::Stopped),
         };
         let deadline = Instant::now() + TERMINATE_TIMEOUT;
         if !has_stopped() {
@@ -156,33 +169,44 @@ impl Controller {
         if has_stopped() {
             return;
         }
-        let Some(process) = process.or_else(|| self.live_process(&service.query_status().ok()?)) else { return };
-        self.context.log().warning(format!("the service {} did not stop; killing its process", self.name()));
+        let Some(process) = process.or_else(|| self.live_process(&service.query_status().ok()?))
+        else {
+            return;
+        };
+        self.context
+            .log()
+            .warning(format!("the service {} did not stop; killing its process", self.name()));
         if !process.terminate() && !process.has_exited() {
-            self.context.log().error(format!("the process of the service {} cannot be killed", self.name()));
+            self.context
+                .log()
+                .error(format!("the process of the service {} cannot be killed", self.name()));
         }
     }
 
     fn service(&self) -> Result<Service> {
-        let manager = ServiceManager::local_computer(None::<&str>, ServiceManagerAccess::CONNECT).map_err(|error| {
+        let manager = ServiceManager::local_computer(None::<&str>, ServiceManagerAccess::CONNECT)
+            .map_err(|error| {
             self.to_failure("cannot be opened: the service control manager does not answer", &error)
         })?;
-        let access =
-            ServiceAccess::QUERY_STATUS | ServiceAccess::QUERY_CONFIG | ServiceAccess::START | ServiceAccess::STOP;
-        manager
-            .open_service(self.name(), access)
-            .map_err(|error| {
-                let name = self.name();
-                let problem = format!(
-                    "cannot be opened; install it on every node that may own the group, or, if it is a program of this machine, describe it \
-                     in services/{name}.service of the shared folder"
-                );
-                self.to_failure(&problem, &error).with_event(events::RES_GENSVC_OPEN_FAILED, &[])
-            })
+        let access = ServiceAccess::QUERY_STATUS
+            | ServiceAccess::QUERY_CONFIG
+            | ServiceAccess::START
+            | ServiceAccess::STOP;
+        manager.open_service(self.name(), access).map_err(|error| {
+            let name = self.name();
+            let problem = format!(
+                "cannot be opened; install it on every node that may own the group, or, if it is a \
+                 program of this machine, describe it in services/{name}.service of the shared \
+                 folder"
+            );
+            self.to_failure(&problem, &error).with_event(events::RES_GENSVC_OPEN_FAILED, &[])
+        })
     }
 
     fn query_status(&self, service: &Service) -> Result<ServiceStatus> {
-        service.query_status().map_err(|error| self.to_failure("cannot be queried for its state", &error))
+        service
+            .query_status()
+            .map_err(|error| self.to_failure("cannot be queried for its state", &error))
     }
 
     /// Stops the service if it is already running, so that the resource starts it itself.
@@ -191,16 +215,22 @@ impl Controller {
         if status.current_state == ServiceState::Stopped {
             return Ok(());
         }
-        // Wine still reports a service as running after its process was killed, but lets it be started again.
+        // Wine still reports a service as running after its process was killed, but lets it be
+        // started again.
         let Some(process) = self.live_process(&status) else {
-            self.context.log().info("the process of the service had exited unexpectedly; starting it again");
+            self.context
+                .log()
+                .info("the process of the service had exited unexpectedly; starting it again");
             return Ok(());
         };
-        self.context.log().info("the service is already running; stopping it so that the cluster can start it");
+        self.context
+            .log()
+            .info("the service is already running; stopping it so that the cluster can start it");
         self.stop(service, &*process, cx)
     }
 
-    /// Starts the service with its StartupParameters; with UseNetworkName, under the network name that it depends on.
+    /// Starts the service with its StartupParameters; with UseNetworkName, under the network name
+    /// that it depends on.
     fn start(&self, service: &Service) -> Result {
         let args = arguments::split(&self.settings.startup_parameters);
         let config = service
@@ -208,16 +238,20 @@ impl Controller {
             .map_err(|error| self.to_failure("cannot be queried for its command line", &error))?;
         let configured = config.executable_path.to_string_lossy().into_owned();
         // A monitor that died during a start leaves its wrapper command in the configuration.
-        let unwrapped = wrapper_command::parse_wrapped(&configured).map(|(_, original)| original.to_owned());
+        let unwrapped =
+            wrapper_command::parse_wrapped(&configured).map(|(_, original)| original.to_owned());
         let original = unwrapped.clone().unwrap_or_else(|| configured.clone());
         let name = self.settings.use_network_name.then(|| self.network_name());
-        let wanted =
-            name.map_or_else(|| original.clone(), |name| wrapper_command::wrap(&self.env.program, &name, &original));
+        let wanted = name.map_or_else(
+            || original.clone(),
+            |name| wrapper_command::wrap(&self.env.program, &name, &original),
+        );
         if wanted != configured {
             self.set_command(&wanted)?;
         }
         let started = service.start(&args).map_err(|error| {
-            self.to_failure("cannot be started", &error).with_event(events::RES_GENSVC_START_FAILED, &[])
+            self.to_failure("cannot be started", &error)
+                .with_event(events::RES_GENSVC_START_FAILED, &[])
         });
         if wanted != original {
             self.set_command(&original)?;
@@ -227,11 +261,18 @@ impl Controller {
 
     fn set_command(&self, command: &str) -> Result {
         self.env.system.set_service_command(self.name(), command).map_err(|code| {
-            Error::new(code, format!("the command of the service {} cannot be changed to {command}", self.name()))
+            Error::new(
+                code,
+                format!(
+                    "the command of the service {} cannot be changed to {command}",
+                    self.name()
+                ),
+            )
         })
     }
 
-    /// The name of the Network Name that this service depends on; this node's name when it depends on none.
+    /// The name of the Network Name that this service depends on; this node's name when it depends
+    /// on none.
     fn network_name(&self) -> String {
         let references = providers::of(&self.context);
         let is_provider = |id: &str, name: &str| providers::contains(&references, id, name);
@@ -270,6 +311,9 @@ impl Controller {
             }
             other => (None, other.to_string()),
         };
-        Error::new(code.unwrap_or(win32::ERROR_GEN_FAILURE), format!("the service {} {problem}: {reason}", self.name()))
+        Error::new(
+            code.unwrap_or(win32::ERROR_GEN_FAILURE),
+            format!("the service {} {problem}: {reason}", self.name()),
+        )
     }
 }

@@ -1,10 +1,10 @@
-//! A standalone guard, for processes that host built-in types without being a Resource Monitor, and for trying a guard
-//! by hand:
+//! A standalone guard, for processes that host built-in types without being a Resource Monitor, and
+//! for trying a guard by hand:
 //!
-//! - `clusres-guard guard --pid-file FILE -- PROGRAM...` is the guard that [`clusres::process::process_guard`]
-//!   describes.
-//! - `clusres-guard run --pid-file FILE -- PROGRAM...` runs a program under a guard as a monitor would, in the foreground.
-//!   Kill it in any way, and the program dies too.
+//! - `clusres-guard guard --pid-file FILE -- PROGRAM...` is the guard that
+//!   [`clusres::process::process_guard`] describes.
+//! - `clusres-guard run --pid-file FILE -- PROGRAM...` runs a program under a guard as a monitor
+//!   would, in the foreground. Kill it in any way, and the program dies too.
 
 #![forbid(unsafe_code)]
 
@@ -33,7 +33,8 @@ fn main() {
 }
 
 fn run(arguments: Vec<OsString>) -> i32 {
-    let args: Vec<String> = arguments.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
+    let args: Vec<String> =
+        arguments.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
     let [option, pid_file, dashes, command @ ..] = args.as_slice() else {
         eprintln!("{USAGE}");
         return clusres::process::process_guard::EXIT_USAGE;
@@ -77,8 +78,12 @@ fn run(arguments: Vec<OsString>) -> i32 {
         Ok(application) => {
             let code = match exit_receiver.recv() {
                 Ok(ProgramExit::Exited(code)) => code,
-                Ok(ProgramExit::Signalled(signal)) => clusres::process::process_guard::EXIT_SIGNAL_BASE + signal,
-                Ok(ProgramExit::GuardLost) | Err(_) => clusres::process::process_guard::EXIT_NOT_STARTED,
+                Ok(ProgramExit::Signalled(signal)) => {
+                    clusres::process::process_guard::EXIT_SIGNAL_BASE + signal
+                }
+                Ok(ProgramExit::GuardLost) | Err(_) => {
+                    clusres::process::process_guard::EXIT_NOT_STARTED
+                }
             };
             drop(application);
             let _ = output_done.recv_timeout(OUTPUT_TIMEOUT);

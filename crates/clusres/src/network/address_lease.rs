@@ -1,8 +1,8 @@
 //! An address that was added to a real interface, where other computers reach it.
 //!
-//! The address has a lifetime of seconds and a thread keeps renewing it, so if its resource is killed or frozen it
-//! expires before another node takes it. A gratuitous ARP announces the move at once, because neighbours cache the
-//! previous owner for minutes.
+//! The address has a lifetime of seconds and a thread keeps renewing it, so if its resource is
+//! killed or frozen it expires before another node takes it. A gratuitous ARP announces the move at
+//! once, because neighbours cache the previous owner for minutes.
 
 use std::net::IpAddr;
 use std::process::{Command, Stdio};
@@ -23,8 +23,8 @@ const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(LIFETIME_S as u64 + 1);
 /// Interval of probing whether another computer still has the address.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// An address on an interface, renewed while this exists. Dropped without [`AddressLease::release`], it stays until it
-/// expires.
+/// An address on an interface, renewed while this exists. Dropped without
+/// [`AddressLease::release`], it stays until it expires.
 pub(crate) struct AddressLease {
     subnet: Subnet,
     interface: String,
@@ -35,8 +35,8 @@ impl AddressLease {
     /// Adds the address to the interface, once no other computer has it.
     ///
     /// # Errors
-    /// `ERROR_CLUSTER_IPADDR_IN_USE` if another computer keeps the address, `ERROR_ACCESS_DENIED` if it cannot be
-    /// added, `ERROR_OPERATION_ABORTED` if stopped.
+    /// `ERROR_CLUSTER_IPADDR_IN_USE` if another computer keeps the address, `ERROR_ACCESS_DENIED`
+    /// if it cannot be added, `ERROR_OPERATION_ABORTED` if stopped.
     pub(crate) fn acquire(subnet: Subnet, interface: String, cx: &Worker) -> Result<AddressLease> {
         let mut waited = Duration::ZERO;
         while is_in_use_elsewhere(subnet.address, &interface) {
@@ -81,7 +81,8 @@ impl AddressLease {
     }
 }
 
-/// Whether another computer replies to ARP for the address. False if `arping` is missing or not permitted.
+/// Whether another computer replies to ARP for the address. False if `arping` is missing or not
+/// permitted.
 fn is_in_use_elsewhere(address: IpAddr, interface: &str) -> bool {
     arping(&["-D", "-c", "1", "-w", "1"], address, interface)
         .and_then(|mut child| child.wait().ok())

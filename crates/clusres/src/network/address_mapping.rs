@@ -1,9 +1,12 @@
-//! Address mapping, with which a lab accepts any address without privileges (docs/guides/built-in-types.md).
+//! Address mapping, with which a lab accepts any address without privileges
+//! (docs/guides/built-in-types.md).
 //!
-//! The cluster keeps the configured address, and a loopback address stands in for it. The address resource shows that in
-//! its property MappedAddress, and the role's programs get it in place of the configured one.
+//! The cluster keeps the configured address, and a loopback address stands in for it. The address
+//! resource shows that in its property MappedAddress, and the role's programs get it in place of
+//! the configured one.
 //!
-//! Mapped addresses and DHCP leases are [reserved](super::address_reservations), so no two labs or roles share one.
+//! Mapped addresses and DHCP leases are [reserved](super::address_reservations), so no two labs or
+//! roles share one.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,8 +23,9 @@ use crate::resource_instance::Instance;
 const ADDRESS_VARIABLE: &str = "WOLFDEN_ADDRESS";
 const FIRST_DHCP_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 77, 100, 1);
 
-/// The loopback address that stands in for `configured` in a lab. 10.0.0.50 becomes 127.10.0.50, and a loopback address
-/// stays as it is, unless that is taken. May block until the lab's process has replied.
+/// The loopback address that stands in for `configured` in a lab. 10.0.0.50 becomes 127.10.0.50,
+/// and a loopback address stays as it is, unless that is taken. May block until the lab's process
+/// has replied.
 ///
 /// # Errors
 /// No address is free, the lab does not reply, or file system errors.
@@ -50,7 +54,8 @@ pub(crate) fn dhcp_lease(instance: &Instance) -> io::Result<Ipv4Addr> {
 
 /// Whether `address` is this resource's [`dhcp_lease`], which needs no mapping.
 pub(crate) fn is_dhcp_lease(instance: &Instance, address: IpAddr) -> bool {
-    address_reservations::find(&instance.env.shared_dir, instance.file_key()).is_some_and(|lease| lease == address)
+    address_reservations::find(&instance.env.shared_dir, instance.file_key())
+        .is_some_and(|lease| lease == address)
 }
 
 /// The addresses that a resource hands to its programs.
@@ -67,12 +72,14 @@ impl ProgramAddresses {
         let env = &instance.env;
         let references = instance.providers();
         if references.is_empty() && !env.is_lab {
-            // A shared directory on the network may hang, which must not hold up a resource that does not need it.
+            // A shared directory on the network may hang, which must not hold up a resource that
+            // does not need it.
             return ProgramAddresses::default();
         }
         let online = claim_records::addresses(&env.shared_dir).unwrap_or_default();
-        let direct =
-            online.iter().find(|record| providers::contains(&references, &record.resource_id, &record.resource));
+        let direct = online
+            .iter()
+            .find(|record| providers::contains(&references, &record.resource_id, &record.resource));
         let provided = match direct {
             Some(record) => Some(record.effective_address().to_owned()),
             None => instance.provider_name().and_then(|name| name.addresses.into_iter().next()),
@@ -82,8 +89,10 @@ impl ProgramAddresses {
 
     /// Replaces each configured address in `text` with its mapped address.
     pub(crate) fn translate(&self, text: &str) -> String {
-        let mappings =
-            self.online.iter().filter_map(|record| Some((&*record.address, record.mapped_address.as_deref()?)));
+        let mappings = self
+            .online
+            .iter()
+            .filter_map(|record| Some((&*record.address, record.mapped_address.as_deref()?)));
         replace_addresses(text, mappings)
     }
 
@@ -99,7 +108,10 @@ impl ProgramAddresses {
 }
 
 /// Replaces the first address of each pair with the second. A replacement is never replaced again.
-fn replace_addresses<'a>(text: &str, mappings: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+fn replace_addresses<'a>(
+    text: &str,
+    mappings: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> String {
     let mut places = BTreeMap::new();
     for (address, replacement) in mappings {
         places.extend(find_address(text, address).map(|start| (start, (address, replacement))));
@@ -120,8 +132,9 @@ fn replace_addresses<'a>(text: &str, mappings: impl IntoIterator<Item = (&'a str
 /// Where `address` occurs in `text`, except as part of a longer address, a name or a file's path.
 fn find_address(text: &str, address: &str) -> impl Iterator<Item = usize> {
     let is_ipv6 = address.contains(':');
-    let continues_word =
-        move |letter: char| letter.is_alphanumeric() || "._-".contains(letter) || (is_ipv6 && letter == ':');
+    let continues_word = move |letter: char| {
+        letter.is_alphanumeric() || "._-".contains(letter) || (is_ipv6 && letter == ':')
+    };
     text.match_indices(address).map(|(start, _)| start).filter(move |start| {
         let (before, after) = (&text[..*start], &text[start + address.len()..]);
         let is_in_path = before.ends_with('/') && !before.ends_with("//");
@@ -140,10 +153,15 @@ mod tests {
             replace("10.0.0.5,--bind=10.0.0.5:80 http://10.0.0.5/ tcp:10.0.0.5"),
             "X,--bind=X:80 http://X/ tcp:X"
         );
-        for unchanged in ["10.0.0.50", "110.0.0.5", "10.0.0.5.conf", "/srv/10.0.0.5/data", "app-10.0.0.5"] {
+        for unchanged in
+            ["10.0.0.50", "110.0.0.5", "10.0.0.5.conf", "/srv/10.0.0.5/data", "app-10.0.0.5"]
+        {
             assert_eq!(replace(unchanged), unchanged);
         }
-        assert_eq!(replace_addresses("[fd00::7]:80 fd00::7:1", [("fd00::7", "::1")]), "[::1]:80 fd00::7:1");
+        assert_eq!(
+            replace_addresses("[fd00::7]:80 fd00::7:1", [("fd00::7", "::1")]),
+            "[::1]:80 fd00::7:1"
+        );
     }
 
     #[test]
@@ -159,7 +177,8 @@ mod tests {
             ("fd00::7", "::1"),
         ];
         for (configured, expected) in cases.iter().chain(cases.iter().rev()) {
-            let mapped = map_to_loopback(shared.path(), configured.parse().expect("an address")).expect("reserved");
+            let mapped = map_to_loopback(shared.path(), configured.parse().expect("an address"))
+                .expect("reserved");
             assert_eq!(mapped.to_string(), *expected);
         }
     }

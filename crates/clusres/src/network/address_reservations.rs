@@ -1,11 +1,13 @@
 //! Reserves loopback addresses among all labs on this computer.
 //!
-//! A file `ADDRESS.reserved` in a lab's shared directory names the holder within that lab, so an address stays the same
-//! across failovers and restarts. For each file, the lab's own process binds a UDP socket to that address. The socket
-//! excludes other labs, whoever runs them, and is released however the lab ends.
+//! A file `ADDRESS.reserved` in a lab's shared directory names the holder within that lab, so an
+//! address stays the same across failovers and restarts. For each file, the lab's own process binds
+//! a UDP socket to that address. The socket excludes other labs, whoever runs them, and is released
+//! however the lab ends.
 //!
 //! 1. A resource creates the file, and sends the lab an empty datagram.
-//! 2. The lab binds a socket for each new file, or removes the file if another lab has the address. Then it replies.
+//! 2. The lab binds a socket for each new file, or removes the file if another lab has the address.
+//!    Then it replies.
 //! 3. If the file is still there, the address is reserved.
 //!
 //! The datagram carries no request, so it needs no authentication.
@@ -29,7 +31,8 @@ const LAB_PORT_FILE: &str = "lab.port";
 const SUFFIX: &str = ".reserved";
 /// How many addresses are tried for one reservation.
 const MAX_CANDIDATES: u32 = 4096;
-/// How long the lab may take to confirm a reservation, in lab time, and how often it is asked meanwhile.
+/// How long the lab may take to confirm a reservation, in lab time, and how often it is asked
+/// meanwhile.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(30);
 const RESEND_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -41,8 +44,8 @@ pub struct LabReservations {
 }
 
 impl LabReservations {
-    /// Takes back the addresses that the lab had before, as far as they are free. The lab must answer each datagram that
-    /// arrives at `lab_port`, after calling [`LabReservations::confirm`].
+    /// Takes back the addresses that the lab had before, as far as they are free. The lab must
+    /// answer each datagram that arrives at `lab_port`, after calling [`LabReservations::confirm`].
     ///
     /// # Errors
     /// File system errors.
@@ -68,8 +71,8 @@ impl LabReservations {
         Ok(())
     }
 
-    /// Reserves one port, which is all that a role can have to itself on a computer with a single loopback address.
-    /// Returns false if another lab has it.
+    /// Reserves one port, which is all that a role can have to itself on a computer with a single
+    /// loopback address. Returns false if another lab has it.
     pub fn hold(&mut self, address: SocketAddr) -> bool {
         let Entry::Vacant(entry) = self.sockets.entry(address) else { return true };
         match UdpSocket::bind(address) {
@@ -86,11 +89,13 @@ impl LabReservations {
 /// The address that is reserved for `holder`, if any.
 pub(super) fn find(shared_dir: &Path, holder: &str) -> Option<Ipv4Addr> {
     let folder = addresses_dir(shared_dir);
-    reserved_addresses(&folder).into_iter().find(|address| is_held_by(&reservation_file(&folder, *address), holder))
+    reserved_addresses(&folder)
+        .into_iter()
+        .find(|address| is_held_by(&reservation_file(&folder, *address), holder))
 }
 
-/// The address that is reserved for `holder`, or else the first free one from `start` on. Blocks until the lab has
-/// confirmed a new reservation.
+/// The address that is reserved for `holder`, or else the first free one from `start` on. Blocks
+/// until the lab has confirmed a new reservation.
 ///
 /// # Errors
 /// `AddrInUse` if no address is free, `TimedOut` if the lab does not reply, and file system errors.
@@ -101,7 +106,8 @@ pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::R
     let folder = addresses_dir(shared_dir);
     private_files::create_dir(&folder)?;
 
-    let candidates = (0..MAX_CANDIDATES).map(|offset| Ipv4Addr::from_bits(start.to_bits() + offset));
+    let candidates =
+        (0..MAX_CANDIDATES).map(|offset| Ipv4Addr::from_bits(start.to_bits() + offset));
     for candidate in candidates.filter(Ipv4Addr::is_loopback) {
         let file = reservation_file(&folder, candidate);
         if !file.exists() && atomic_files::publish_new(&file, holder.as_bytes())? {
@@ -112,8 +118,8 @@ pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::R
         }
     }
     let text = format!(
-        "no loopback address after {start} is free; check that no other program uses UDP port {LOCK_PORT}, or delete \
-         the files *{SUFFIX} in {}",
+        "no loopback address after {start} is free; check that no other program uses UDP port \
+         {LOCK_PORT}, or delete the files *{SUFFIX} in {}",
         folder.display()
     );
     Err(io::Error::new(io::ErrorKind::AddrInUse, text))
@@ -133,16 +139,25 @@ fn ask_lab(folder: &Path) -> io::Result<()> {
     while started.elapsed() < CONFIRMATION_TIMEOUT {
         socket.send(&[])?;
         match socket.recv(&mut [0]) {
-            Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted) => {}
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted
+                ) => {}
             reply => return reply.map(drop),
         }
     }
-    Err(io::Error::new(io::ErrorKind::TimedOut, "the lab did not confirm the address; check that it is not suspended"))
+    Err(io::Error::new(
+        io::ErrorKind::TimedOut,
+        "the lab did not confirm the address; check that it is not suspended",
+    ))
 }
 
 fn reserved_addresses(folder: &Path) -> Vec<Ipv4Addr> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.filter_map(|entry| entry.file_name().to_str()?.strip_suffix(SUFFIX)?.parse().ok()).collect()
+    entries
+        .filter_map(|entry| entry.file_name().to_str()?.strip_suffix(SUFFIX)?.parse().ok())
+        .collect()
 }
 
 fn reservation_file(folder: &Path, address: Ipv4Addr) -> PathBuf {

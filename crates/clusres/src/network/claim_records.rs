@@ -1,5 +1,5 @@
-//! The addresses and names that are online, read from the shared directory. IP Address and Network Name resources
-//! write these claims, and dependent resources use them to find their providers.
+//! The addresses and names that are online, read from the shared directory. IP Address and Network
+//! Name resources write these claims, and dependent resources use them to find their providers.
 
 use std::io;
 use std::path::Path;
@@ -89,7 +89,9 @@ impl AddressRecord {
 impl NameRecord {
     fn is_known_as(&self, name: &str) -> bool {
         let is_same = |candidate: &str| wolfden_api::names::same(candidate, name);
-        is_same(&self.name) || is_same(&self.dns_name) || self.aliases.iter().any(|alias| is_same(alias))
+        is_same(&self.name)
+            || is_same(&self.dns_name)
+            || self.aliases.iter().any(|alias| is_same(alias))
     }
 }
 
@@ -134,14 +136,23 @@ mod tests {
     fn lookup_finds_online_names_by_netbios_dns_and_alias() {
         let shared = tempfile::tempdir().expect("temp dir");
         assert_eq!(look_up(shared.path(), "WEB").expect("an empty cluster"), None);
-        let claim =
-            Claim::try_acquire(name_path(shared.path(), "Web"), &record("Web")).expect("no I/O error").expect("free");
+        let claim = Claim::try_acquire(name_path(shared.path(), "Web"), &record("Web"))
+            .expect("no I/O error")
+            .expect("free");
         for name in ["web", "WEB.EXAMPLE", "Shop"] {
-            assert_eq!(look_up(shared.path(), name).expect("no I/O error"), Some(record("Web")), "{name}");
+            assert_eq!(
+                look_up(shared.path(), name).expect("no I/O error"),
+                Some(record("Web")),
+                "{name}"
+            );
         }
         assert_eq!(look_up(shared.path(), "other").expect("no I/O error"), None);
         assert!(shared.path().join("names/WEB.json").exists());
         drop(claim);
-        assert_eq!(look_up(shared.path(), "web").expect("no I/O error"), None, "the claimer is dead");
+        assert_eq!(
+            look_up(shared.path(), "web").expect("no I/O error"),
+            None,
+            "the claimer is dead"
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Adds an address to a real network interface and removes it again, with Linux's `ip`. This needs privileges.
+//! Adds an address to a real network interface and removes it again, with Linux's `ip`. This needs
+//! privileges.
 
 use std::io;
 use std::net::IpAddr;
@@ -12,7 +13,8 @@ use crate::network::subnet::{Subnet, interface_for, prefix_length_in};
 
 /// The output of `ip -o addr show`: one line for each local address.
 fn list_addresses() -> String {
-    let output = Command::new("ip").args(["-o", "addr", "show"]).output().map(|output| output.stdout);
+    let output =
+        Command::new("ip").args(["-o", "addr", "show"]).output().map(|output| output.stdout);
     String::from_utf8_lossy(&output.unwrap_or_default()).into_owned()
 }
 
@@ -22,7 +24,8 @@ pub fn subnet_length(address: IpAddr) -> Option<u32> {
     prefix_length_in(&list_addresses(), address)
 }
 
-/// The interface to add `subnet` to: the one that the property names, else the one whose own address is in the network.
+/// The interface to add `subnet` to: the one that the property names, else the one whose own
+/// address is in the network.
 ///
 /// # Errors
 /// `ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP` when there is none.
@@ -34,13 +37,14 @@ pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<Strin
         Error::new(
             win32::ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP,
             format!(
-                "no interface of this node is in the network of {0}/{1}; choose {2}, or name the interface in the private \
-                 property Interface",
+                "no interface of this node is in the network of {0}/{1}; choose {2}, or name the \
+                 interface in the private property Interface",
                 subnet.address,
                 subnet.prefix,
                 loopback_hint(subnet.address)
             ),
-        ).with_event(events::RES_IPADDR_IPV4_ADDRESS_CREATE_FAILED, &[&subnet.address])
+        )
+        .with_event(events::RES_IPADDR_IPV4_ADDRESS_CREATE_FAILED, &[&subnet.address])
     })
 }
 
@@ -52,8 +56,19 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
     let Subnet { address, prefix } = subnet;
     let network = format!("{address}/{prefix}");
     let lifetime = LIFETIME_S.to_string();
-    let mut args = vec!["addr", "add", &network, "dev", interface, "valid_lft", &lifetime, "preferred_lft", &lifetime];
-    // The claim already rules out duplicates, and the address would be unusable during duplicate address detection.
+    let mut args = vec![
+        "addr",
+        "add",
+        &network,
+        "dev",
+        interface,
+        "valid_lft",
+        &lifetime,
+        "preferred_lft",
+        &lifetime,
+    ];
+    // The claim already rules out duplicates, and the address would be unusable during duplicate
+    // address detection.
     args.extend(address.is_ipv6().then_some("nodad"));
     check_output(Command::new("ip").args(args).output()).map_err(|error| {
         let code = win32::ERROR_ACCESS_DENIED;
@@ -68,10 +83,22 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
 /// # Errors
 /// `ERROR_ACCESS_DENIED` with the command's error output.
 pub(crate) fn renew(subnet: Subnet, interface: &str) -> Result {
-    let (address, lifetime) = (format!("{}/{}", subnet.address, subnet.prefix), LIFETIME_S.to_string());
-    let args = ["addr", "change", &address, "dev", interface, "valid_lft", &lifetime, "preferred_lft", &lifetime];
-    check_output(Command::new("ip").args(args).output())
-        .map_err(|error| Error::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be kept: {error}")))
+    let (address, lifetime) =
+        (format!("{}/{}", subnet.address, subnet.prefix), LIFETIME_S.to_string());
+    let args = [
+        "addr",
+        "change",
+        &address,
+        "dev",
+        interface,
+        "valid_lft",
+        &lifetime,
+        "preferred_lft",
+        &lifetime,
+    ];
+    check_output(Command::new("ip").args(args).output()).map_err(|error| {
+        Error::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be kept: {error}"))
+    })
 }
 
 /// For messages: the addresses that need neither an interface nor privileges.
@@ -90,9 +117,14 @@ fn remedy(address: IpAddr) -> String {
 /// `ERROR_ACCESS_DENIED` with the command's error output.
 pub(crate) fn remove(subnet: Subnet, interface: &str) -> Result {
     let Subnet { address, prefix } = subnet;
-    let output = Command::new("ip").args(["addr", "del", &format!("{address}/{prefix}"), "dev", interface]).output();
+    let output = Command::new("ip")
+        .args(["addr", "del", &format!("{address}/{prefix}"), "dev", interface])
+        .output();
     check_output(output).map_err(|error| {
-        Error::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be removed from {interface}: {error}"))
+        Error::new(
+            win32::ERROR_ACCESS_DENIED,
+            format!("{address} cannot be removed from {interface}: {error}"),
+        )
     })
 }
 

@@ -1,8 +1,9 @@
 //! An address held by one node: code shared by the IP Address and IPv6 Address types.
 //!
-//! The real types detect duplicates by probing the network; here one live process holds a claim in the shared
-//! directory. A lab maps the address to loopback ([`address_mapping`]). Otherwise an address that the machine lacks is
-//! added to a real interface, privileges permitting ([`crate::network::address_lease`]).
+//! The real types detect duplicates by probing the network; here one live process holds a claim in
+//! the shared directory. A lab maps the address to loopback ([`address_mapping`]). Otherwise an
+//! address that the machine lacks is added to a real interface, privileges permitting
+//! ([`crate::network::address_lease`]).
 
 use std::net::IpAddr;
 
@@ -34,12 +35,13 @@ pub struct ManagedAddress {
 }
 
 impl ManagedAddress {
-    /// Claims the address, and maps it or adds it to `interface` or a suitable one if needed. Stores the mapping in
-    /// `mapped_property`. Listens on `probe_port` unless that is 0.
+    /// Claims the address, and maps it or adds it to `interface` or a suitable one if needed.
+    /// Stores the mapping in `mapped_property`. Listens on `probe_port` unless that is 0.
     ///
     /// # Errors
-    /// `ERROR_CLUSTER_IPADDR_IN_USE` if the address is in use, `ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP` if no interface
-    /// is in its network, `ERROR_ACCESS_DENIED` if it cannot be added, `ERROR_OPERATION_ABORTED` if stopped.
+    /// `ERROR_CLUSTER_IPADDR_IN_USE` if the address is in use,
+    /// `ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP` if no interface is in its network,
+    /// `ERROR_ACCESS_DENIED` if it cannot be added, `ERROR_OPERATION_ABORTED` if stopped.
     pub(crate) fn acquire(
         instance: &Instance,
         subnet: Subnet,
@@ -49,10 +51,21 @@ impl ManagedAddress {
         cx: &Worker,
     ) -> Result<ManagedAddress> {
         // Naming an interface asks for a real address, even in a lab.
-        let address = if interface.is_empty() { effective_address(instance, subnet.address)? } else { subnet.address };
+        let address = if interface.is_empty() {
+            effective_address(instance, subnet.address)?
+        } else {
+            subnet.address
+        };
         let mut record = record(instance, subnet.address, address);
         let claim = take_claim(instance, subnet, &record)?.release_on_drop(cx.log());
-        let mut managed = ManagedAddress { subnet, effective: address, log: cx.log(), claim, probe: None, lease: None };
+        let mut managed = ManagedAddress {
+            subnet,
+            effective: address,
+            log: cx.log(),
+            claim,
+            probe: None,
+            lease: None,
+        };
         if record.mapped_address.is_none() && !has_address(address)? {
             let interface = interface::choose_interface(subnet, interface)?;
             let lease = managed.lease.insert(AddressLease::acquire(subnet, interface, cx)?);
@@ -61,8 +74,9 @@ impl ManagedAddress {
         }
         store_if_changed(cx, mapped_property, record.mapped_address.unwrap_or_default())?;
         if probe_port != 0 {
-            let probe = ProbeListener::listen(address, probe_port)
-                .context(format_args!("the probe port {probe_port} of {address} cannot be opened"))?;
+            let probe = ProbeListener::listen(address, probe_port).context(format_args!(
+                "the probe port {probe_port} of {address} cannot be opened"
+            ))?;
             cx.log().info(format_args!("probes are answered at {}", probe.local_addr()));
             managed.probe = Some(probe);
         }
@@ -72,11 +86,14 @@ impl ManagedAddress {
     /// For IsAlive.
     ///
     /// # Errors
-    /// `ERROR_CLUSTER_IPADDR_IN_USE` if the claim was removed, `ERROR_NETWORK_NOT_AVAILABLE` if the computer no longer
-    /// has the address.
+    /// `ERROR_CLUSTER_IPADDR_IN_USE` if the claim was removed, `ERROR_NETWORK_NOT_AVAILABLE` if the
+    /// computer no longer has the address.
     pub(crate) fn check(&self) -> Result {
         if !self.claim.is_intact() {
-            return Err(in_use_failure(self.subnet.address, "the claim to it was removed from the shared directory"));
+            return Err(in_use_failure(
+                self.subnet.address,
+                "the claim to it was removed from the shared directory",
+            ));
         }
         if !has_address(self.effective)? {
             return Err(Error::new(
@@ -97,7 +114,8 @@ impl ManagedAddress {
 
 impl Drop for ManagedAddress {
     fn drop(&mut self) {
-        // The claim is dropped afterwards, so nobody takes an address that this node still answers for.
+        // The claim is dropped afterwards, so nobody takes an address that this node still answers
+        // for.
         self.probe = None;
         if let Some(Err(failure)) = self.lease.take().map(AddressLease::release) {
             self.log.warning(failure.message);
@@ -108,8 +126,11 @@ impl Drop for ManagedAddress {
 /// The address at which `configured` is served. Logs the mapping, if there is one.
 fn effective_address(instance: &Instance, configured: IpAddr) -> Result<IpAddr> {
     let is_mapped = instance.env.is_lab && !address_mapping::is_dhcp_lease(instance, configured);
-    let preferred =
-        if is_mapped { address_mapping::map_to_loopback(&instance.env.shared_dir, configured)? } else { configured };
+    let preferred = if is_mapped {
+        address_mapping::map_to_loopback(&instance.env.shared_dir, configured)?
+    } else {
+        configured
+    };
     let effective = loopback_fallback(preferred);
     let log = instance.context.log();
     if effective != configured {
@@ -117,14 +138,15 @@ fn effective_address(instance: &Instance, configured: IpAddr) -> Result<IpAddr> 
     }
     if effective != preferred && preferred.is_ipv4() {
         log.info(format_args!(
-            "roles that share {effective} need different ports; on macOS, `sudo ifconfig lo0 alias {preferred}` gives \
-             this role its own address"
+            "roles that share {effective} need different ports; on macOS, `sudo ifconfig lo0 alias \
+             {preferred}` gives this role its own address"
         ));
     }
     Ok(effective)
 }
 
-/// Stores a private property. An unchanged value is not written, so a failover costs no registry update.
+/// Stores a private property. An unchanged value is not written, so a failover costs no registry
+/// update.
 pub(crate) fn store_if_changed(cx: &Worker, key: Key<String>, value: String) -> Result {
     if cx.property(key)? == value {
         return Ok(());
@@ -149,11 +171,18 @@ fn take_claim(instance: &Instance, subnet: Subnet, record: &AddressRecord) -> Re
                 &format!("resource {} on node {} has it", other.resource, other.node),
             ));
         }
-        Err(None) => return Err(in_use_failure(subnet.address, "another resource is claiming it right now")),
+        Err(None) => {
+            return Err(in_use_failure(
+                subnet.address,
+                "another resource is claiming it right now",
+            ));
+        }
     };
-    // Remove the address that a killed monitor of this node added to an interface. It may have expired already.
-    if let Some(interface) =
-        left_over.filter(|record| record.node == instance.env.node).and_then(|record| record.interface)
+    // Remove the address that a killed monitor of this node added to an interface. It may have
+    // expired already.
+    if let Some(interface) = left_over
+        .filter(|record| record.node == instance.env.node)
+        .and_then(|record| record.interface)
     {
         let _ = interface::remove(subnet, &interface);
     }
@@ -177,7 +206,9 @@ fn record(instance: &Instance, address: IpAddr, effective: IpAddr) -> AddressRec
 pub(crate) fn in_use_failure(address: IpAddr, detail: &str) -> Error {
     Error::new(
         win32::ERROR_CLUSTER_IPADDR_IN_USE,
-        format!("{address} is in use: {detail}; choose another address or take that resource offline"),
+        format!(
+            "{address} is in use: {detail}; choose another address or take that resource offline"
+        ),
     )
     .with_event(events::RES_IPADDR_IN_USE, &[&address])
 }

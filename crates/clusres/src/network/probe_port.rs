@@ -1,5 +1,5 @@
-//! The probe port of an IP Address, which load balancers use to find the owner node. Connections are closed at once; a
-//! successful connect is the answer.
+//! The probe port of an IP Address, which load balancers use to find the owner node. Connections
+//! are closed at once; a successful connect is the answer.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
@@ -24,7 +24,8 @@ pub(crate) struct ProbeListener {
 }
 
 impl ProbeListener {
-    /// Listens at the address itself, so that several nodes of one machine do not take each other's port.
+    /// Listens at the address itself, so that several nodes of one machine do not take each other's
+    /// port.
     pub(crate) fn listen(address: IpAddr, port: u16) -> io::Result<ProbeListener> {
         let listener = TcpListener::bind((address, port))?;
         let local_addr = listener.local_addr()?;
@@ -48,7 +49,8 @@ fn accept_loop(listener: &TcpListener, is_closed: &AtomicBool) {
     loop {
         let accepted = listener.accept();
         if is_closed.load(Ordering::SeqCst) {
-            // A program that is just being started has a copy of the socket, which would keep the port open.
+            // A program that is just being started has a copy of the socket, which would keep the
+            // port open.
             let _ = rustix::net::shutdown(listener, rustix::net::Shutdown::Both);
             return;
         }
@@ -74,12 +76,16 @@ mod tests {
 
     #[test]
     fn port_accepts_connections_until_dropped() {
-        let probe = ProbeListener::listen(std::net::Ipv4Addr::LOCALHOST.into(), 0).expect("a free port");
+        let probe =
+            ProbeListener::listen(std::net::Ipv4Addr::LOCALHOST.into(), 0).expect("a free port");
         let local_addr = probe.local_addr();
         for _ in 0..3 {
             TcpStream::connect(local_addr).expect("answers");
         }
         drop(probe);
-        assert_eq!(TcpStream::connect(local_addr).expect_err("closed").kind(), io::ErrorKind::ConnectionRefused);
+        assert_eq!(
+            TcpStream::connect(local_addr).expect_err("closed").kind(),
+            io::ErrorKind::ConnectionRefused
+        );
     }
 }

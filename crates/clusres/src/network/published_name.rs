@@ -1,7 +1,8 @@
-//! A name table entry held by one resource: code shared by the Network Name and Distributed Network Name types.
+//! A name table entry held by one resource: code shared by the Network Name and Distributed Network
+//! Name types.
 //!
-//! There is no DNS or NetBIOS to register with. A name is a claim in the shared directory, where dependent
-//! resources find it (see [`crate::network::claim_records`]).
+//! There is no DNS or NetBIOS to register with. A name is a claim in the shared directory, where
+//! dependent resources find it (see [`crate::network::claim_records`]).
 
 use resapi::codes::{events, win32};
 use resapi::properties::Key;
@@ -40,10 +41,16 @@ impl PublishedName {
         addresses: Vec<String>,
         statuses: &[Key<u32>],
     ) -> Result<PublishedName> {
-        let name =
-            settings.name.filter(|name| !name.is_empty()).or_else(|| settings.dns_name.as_deref().map(netbios_name));
-        let name = name
-            .ok_or_else(|| Error::new(win32::ERROR_INVALID_DATA, "property Name is required, unless DnsName is set"))?;
+        let name = settings
+            .name
+            .filter(|name| !name.is_empty())
+            .or_else(|| settings.dns_name.as_deref().map(netbios_name));
+        let name = name.ok_or_else(|| {
+            Error::new(
+                win32::ERROR_INVALID_DATA,
+                "property Name is required, unless DnsName is set",
+            )
+        })?;
         let name = check_name(&name, &instance.env.node)?;
         let record = NameRecord {
             dns_name: settings.dns_name.unwrap_or_else(|| name.to_ascii_lowercase()),
@@ -76,7 +83,11 @@ impl PublishedName {
             if cx.property(status)? != STATUS_REGISTERED
                 && let Err(failure) = cx.store(status, STATUS_REGISTERED)
             {
-                cx.log().warning(format_args!("{} cannot be stored: {}", status.name(), failure.message));
+                cx.log().warning(format_args!(
+                    "{} cannot be stored: {}",
+                    status.name(),
+                    failure.message
+                ));
             }
         }
         Ok(PublishedName { claim, record })
@@ -92,7 +103,8 @@ impl PublishedName {
             return Ok(());
         }
         let text = format!(
-            "{0} is no longer registered: it was removed from the shared directory; bring the resource online again",
+            "{0} is no longer registered: it was removed from the shared directory; bring the \
+             resource online again",
             self.record.name
         );
         Err(Error::new(win32::ERROR_INVALID_STATE, text)
@@ -107,7 +119,11 @@ impl PublishedName {
         if self.record.addresses != addresses {
             let record = NameRecord { addresses, ..self.record.clone() };
             self.claim.write(&record)?;
-            cx.log().info(format_args!("{} is now at {}", record.name, record.addresses.join(", ")));
+            cx.log().info(format_args!(
+                "{} is now at {}",
+                record.name,
+                record.addresses.join(", ")
+            ));
             self.record = record;
         }
         Ok(())
@@ -117,11 +133,17 @@ impl PublishedName {
 /// Validates a network name and returns it trimmed.
 fn check_name(name: &str, node: &str) -> Result<String> {
     let name = wolfden_api::built_in_values::network_name(name).map_err(|advice| {
-        Error::new(win32::ERROR_INVALID_NAME, format!("the network name `{name}` is invalid; {advice}"))
+        Error::new(
+            win32::ERROR_INVALID_NAME,
+            format!("the network name `{name}` is invalid; {advice}"),
+        )
     })?;
     if wolfden_api::names::same(name, node) {
-        let text = format!("{name} is the name of this node; set the private property Name to another name");
-        return Err(Error::new(win32::ERROR_DUP_NAME, text).with_event(events::RES_NETNAME_DUPLICATE, &[&name]));
+        let text = format!(
+            "{name} is the name of this node; set the private property Name to another name"
+        );
+        return Err(Error::new(win32::ERROR_DUP_NAME, text)
+            .with_event(events::RES_NETNAME_DUPLICATE, &[&name]));
     }
     Ok(name.to_owned())
 }
@@ -131,8 +153,11 @@ fn duplicate_failure(name: &str, other: Option<&NameRecord>) -> Error {
         || "another resource is registering it right now".to_owned(),
         |other| format!("resource {} on node {} has it", other.resource, other.node),
     );
-    Error::new(win32::ERROR_DUP_NAME, format!("the network name {name} is a duplicate: {detail}; choose another name"))
-        .with_event(events::RES_NETNAME_CANT_ADD_NAME_STATUS, &[])
+    Error::new(
+        win32::ERROR_DUP_NAME,
+        format!("the network name {name} is a duplicate: {detail}; choose another name"),
+    )
+    .with_event(events::RES_NETNAME_CANT_ADD_NAME_STATUS, &[])
 }
 
 #[cfg(test)]
@@ -142,8 +167,9 @@ mod tests {
     #[test]
     fn network_names_are_validated() {
         let check = |name: &str, code: u32| {
-            let code_of =
-                |checked: Result<String>| checked.map_or_else(|failure| failure.code.get(), |_| win32::ERROR_SUCCESS);
+            let code_of = |checked: Result<String>| {
+                checked.map_or_else(|failure| failure.code.get(), |_| win32::ERROR_SUCCESS)
+            };
             assert_eq!(code_of(check_name(name, "N1")), code, "{name}");
         };
         check("WEB", win32::ERROR_SUCCESS);

@@ -1,10 +1,12 @@
 //! Samba's `smbd` for one File Server: its location, configuration and authentication.
 //!
-//! It runs as the cluster's user, with its own folder, address and accounts, alongside any other local Samba. Shares
-//! are files in that folder, which File Share resources add and remove at run time.
+//! It runs as the cluster's user, with its own folder, address and accounts, alongside any other
+//! local Samba. Shares are files in that folder, which File Share resources add and remove at run
+//! time.
 //!
-//! A password is always required: loopback is open to all users of a computer. The Cluster service keeps it in
-//! [`LOGIN_FILE`], in the form that `smbclient -A` and `mount.cifs -o credentials=` read.
+//! A password is always required: loopback is open to all users of a computer. The Cluster service
+//! keeps it in [`LOGIN_FILE`], in the form that `smbclient -A` and `mount.cifs -o credentials=`
+//! read.
 
 use std::collections::hash_map::DefaultHasher;
 use std::fs::{self, File};
@@ -21,8 +23,9 @@ use wolfden_os::private_files;
 
 /// In the folder of each node: name and password for all file servers of the cluster.
 const LOGIN_FILE: &str = "file-server.login";
-/// Maximum length of the path of a server's folder: Samba creates Unix sockets in it, whose paths must be short. If the
-/// node's directory is too deep, the folder goes into the temporary directory.
+/// Maximum length of the path of a server's folder: Samba creates Unix sockets in it, whose paths
+/// must be short. If the node's directory is too deep, the folder goes into the temporary
+/// directory.
 const MAX_PATH_BYTES: usize = 75;
 /// Random bytes in the password.
 const PASSWORD_BYTES: usize = 16;
@@ -60,8 +63,8 @@ impl Samba {
         self.folder.display().to_string()
     }
 
-    /// Recreates the folder, without shares, and returns the command that starts the server; `None` when Samba is not
-    /// installed.
+    /// Recreates the folder, without shares, and returns the command that starts the server; `None`
+    /// when Samba is not installed.
     ///
     /// # Errors
     /// File system errors, or a failure of `pdbedit` to create the account.
@@ -72,10 +75,15 @@ impl Samba {
         port: u16,
         login_file: &Path,
     ) -> Result<Option<Vec<String>>> {
-        let (Some(smbd), Some(_)) = (find_program("smbd"), find_program("pdbedit")) else { return Ok(None) };
+        let (Some(smbd), Some(_)) = (find_program("smbd"), find_program("pdbedit")) else {
+            return Ok(None);
+        };
         self.remove();
         private_files::create_dir(&self.folder)?;
-        private_files::write(&self.folder.join("smb.conf"), self.global_config(name, addresses, port))?;
+        private_files::write(
+            &self.folder.join("smb.conf"),
+            self.global_config(name, addresses, port),
+        )?;
         private_files::write(&self.folder.join("shares.conf"), "")?;
         self.set_account(&load_or_create_login(login_file)?)?;
         let config_path = self.folder.join("smb.conf").display().to_string();
@@ -83,7 +91,8 @@ impl Samba {
         Ok(Some([smbd.display().to_string()].into_iter().chain(args.map(str::to_owned)).collect()))
     }
 
-    /// Takes over the login of the node if a rotation of the cluster secret has changed it, and disconnects all clients.
+    /// Takes over the login of the node if a rotation of the cluster secret has changed it, and
+    /// disconnects all clients.
     ///
     /// # Errors
     /// File system errors, or a failure of `pdbedit` or `smbcontrol`.
@@ -96,8 +105,9 @@ impl Samba {
         self.end_sessions()
     }
 
-    /// Ends the processes that serve clients: a session whose shares are only closed can connect them again without a
-    /// password. Each process of this Samba has a socket named by its id, and the server replaces its own workers.
+    /// Ends the processes that serve clients: a session whose shares are only closed can connect
+    /// them again without a password. Each process of this Samba has a socket named by its id, and
+    /// the server replaces its own workers.
     fn end_sessions(&self) -> Result {
         let server = fs::read_to_string(self.folder.join("smbd.pid"))?;
         for socket in fs::read_dir(self.folder.join("msg.sock"))?.flatten() {
@@ -119,21 +129,25 @@ impl Samba {
     }
 
     fn global_config(&self, name: &str, addresses: &[IpAddr], port: u16) -> String {
-        // The loopback interface has only one address of 127.0.0.0/8; Samba binds another one only if given its prefix
-        // length.
+        // The loopback interface has only one address of 127.0.0.0/8; Samba binds another one only
+        // if given its prefix length.
         let interface = |address: &IpAddr| match address {
             IpAddr::V4(address) if address.is_loopback() => format!("{address}/8"),
             other => other.to_string(),
         };
         let interfaces: Vec<String> = addresses.iter().map(interface).collect();
         let mut text = format!(
-            "[global]\nserver role = standalone server\nnetbios name = {name}\ndisable netbios = yes\nsmb ports = {port}\n\
-             interfaces = {}\nbind interfaces only = yes\nload printers = no\nprinting = bsd\nprintcap name = /dev/null\n\
+            "[global]\nserver role = standalone server\nnetbios name = {name}\n\
+             disable netbios = yes\nsmb ports = {port}\n\
+             interfaces = {}\nbind interfaces only = yes\nload printers = no\nprinting = bsd\n\
+             printcap name = /dev/null\n\
              rpc start on demand helpers = no\ncreate mask = 0600\ndirectory mask = 0700\n",
             interfaces.join(" ")
         );
         let folder = self.folder();
-        for kind in ["pid directory", "lock directory", "state directory", "cache directory", "private dir"] {
+        for kind in
+            ["pid directory", "lock directory", "state directory", "cache directory", "private dir"]
+        {
             text.push_str(&format!("{kind} = {folder}\n"));
         }
         text.push_str(&format!("ncalrpc dir = {folder}/rpc\ninclude = {folder}/shares.conf\n"));
@@ -165,17 +179,22 @@ impl Samba {
     }
 
     fn share_file(&self, share: &str) -> PathBuf {
-        self.folder.join(format!("{}.share", crate::environment::encode_file_name(&wolfden_api::names::fold(share))))
+        self.folder.join(format!(
+            "{}.share",
+            crate::environment::encode_file_name(&wolfden_api::names::fold(share))
+        ))
     }
 
-    /// Applies `change` under a lock, regenerates the file with all shares, and has Samba reload it.
+    /// Applies `change` under a lock, regenerates the file with all shares, and has Samba reload
+    /// it.
     fn change_shares(&self, change: impl FnOnce() -> io::Result<()>) -> Result {
         let lock = File::create(self.folder.join("shares.lock"))?;
         lock.lock()?;
         change()?;
         let files = fs::read_dir(&self.folder)?.flatten().map(|file| file.path());
-        let mut shares: Vec<PathBuf> =
-            files.filter(|path| path.extension().is_some_and(|extension| extension == "share")).collect();
+        let mut shares: Vec<PathBuf> = files
+            .filter(|path| path.extension().is_some_and(|extension| extension == "share"))
+            .collect();
         shares.sort();
         let combined = shares.iter().map(fs::read_to_string).collect::<io::Result<String>>()?;
         atomic_files::replace(&self.folder.join("shares.conf"), combined.as_bytes())?;
@@ -204,7 +223,8 @@ fn find_program(name: &str) -> Option<PathBuf> {
 }
 
 fn run_with_input(mut command: Command, input: &str) -> Result {
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+    let mut child =
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
         stdin.write_all(input.as_bytes())?;
     }
@@ -212,12 +232,16 @@ fn run_with_input(mut command: Command, input: &str) -> Result {
     if output.status.success() {
         return Ok(());
     }
-    let text = format!("{} says: {}", command.get_program().display(), String::from_utf8_lossy(&output.stderr).trim());
+    let text = format!(
+        "{} says: {}",
+        command.get_program().display(),
+        String::from_utf8_lossy(&output.stderr).trim()
+    );
     Err(Error::new(win32::ERROR_GEN_FAILURE, text))
 }
 
-/// Sets the password of the file servers on the node with this folder. The Cluster service calls it when it starts and
-/// after each rotation of its secret, with the same password on all nodes.
+/// Sets the password of the file servers on the node with this folder. The Cluster service calls it
+/// when it starts and after each rotation of its secret, with the same password on all nodes.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -237,10 +261,13 @@ fn login_text(user: &str, password: &str) -> String {
 /// The name of this process's user; empty if there is none.
 fn user_name() -> String {
     let output = Command::new("id").arg("-un").output();
-    output.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned()).unwrap_or_default()
+    output
+        .map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+        .unwrap_or_default()
 }
 
-/// Reads the user name and password. A monitor without a Cluster service generates them on first use.
+/// Reads the user name and password. A monitor without a Cluster service generates them on first
+/// use.
 fn load_or_create_login(path: &Path) -> Result<(String, String)> {
     if !path.exists() {
         let password = hex::encode(wolfden_os::random::bytes::<PASSWORD_BYTES>());
@@ -252,7 +279,10 @@ fn load_or_create_login(path: &Path) -> Result<(String, String)> {
         lines.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim().to_owned())
     };
     value("username").zip(value("password")).ok_or_else(|| {
-        let text = format!("{} has no username and password; restart the node to write it again", path.display());
+        let text = format!(
+            "{} has no username and password; restart the node to write it again",
+            path.display()
+        );
         Error::new(win32::ERROR_INVALID_DATA, text)
     })
 }

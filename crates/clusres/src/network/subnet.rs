@@ -1,5 +1,5 @@
-//! Pure functions for the IP Address and IPv6 Address types: validating addresses and subnet masks, and finding the
-//! interface an address belongs to.
+//! Pure functions for the IP Address and IPv6 Address types: validating addresses and subnet masks,
+//! and finding the interface an address belongs to.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -16,8 +16,8 @@ pub(crate) struct Subnet {
 }
 
 impl Subnet {
-    /// Parses the private properties Address and SubnetMask. An empty mask means 255.0.0.0 for a loopback address; any
-    /// other address needs one.
+    /// Parses the private properties Address and SubnetMask. An empty mask means 255.0.0.0 for a
+    /// loopback address; any other address needs one.
     ///
     /// # Errors
     /// `ERROR_INVALID_PARAMETER` with event 1047 (address) or 1046 (mask).
@@ -28,27 +28,37 @@ impl Subnet {
             mask => built_in_values::subnet_mask(mask).map_err(|_| {
                 Error::new(
                     win32::ERROR_INVALID_PARAMETER,
-                    format!("the subnet mask `{mask}` is invalid; set SubnetMask to something like 255.255.255.0"),
+                    format!(
+                        "the subnet mask `{mask}` is invalid; set SubnetMask to something like \
+                         255.255.255.0"
+                    ),
                 )
                 .with_event(events::RES_IPADDR_INVALID_SUBNET, &[])
             })?,
         };
         // Networks of one or two addresses have no broadcast address (RFC 3021).
         if prefix < 31 && address.to_bits().trailing_ones() >= 32 - prefix {
-            return Err(invalid_address(&address.to_string(), "do not use the broadcast address of its network"));
+            return Err(invalid_address(
+                &address.to_string(),
+                "do not use the broadcast address of its network",
+            ));
         }
         Ok(Subnet { address: address.into(), prefix })
     }
 
-    /// Parses the private properties Address and PrefixLength of an IPv6 Address. A length of 0 means 128 for the
-    /// loopback address and 64 for any other.
+    /// Parses the private properties Address and PrefixLength of an IPv6 Address. A length of 0
+    /// means 128 for the loopback address and 64 for any other.
     ///
     /// # Errors
     /// `ERROR_INVALID_PARAMETER` with event 1047.
     pub(crate) fn parse_v6(address: &str, prefix: u32) -> Result<Subnet> {
-        let parsed = built_in_values::ipv6_address(address).map_err(|advice| invalid_address(address, advice))?;
+        let parsed = built_in_values::ipv6_address(address)
+            .map_err(|advice| invalid_address(address, advice))?;
         let default_prefix = if parsed.is_loopback() { 128 } else { 64 };
-        Ok(Subnet { address: parsed.into(), prefix: if prefix == 0 { default_prefix } else { prefix } })
+        Ok(Subnet {
+            address: parsed.into(),
+            prefix: if prefix == 0 { default_prefix } else { prefix },
+        })
     }
 
     /// Whether `other` is in the same network.
@@ -65,15 +75,15 @@ impl Subnet {
 
 fn invalid_address(text: &str, advice: &str) -> Error {
     let text = format!("the address `{text}` is invalid; set Address again, and {advice}");
-    Error::new(win32::ERROR_INVALID_PARAMETER, text).with_event(events::RES_IPADDR_INVALID_ADDRESS, &[])
+    Error::new(win32::ERROR_INVALID_PARAMETER, text)
+        .with_event(events::RES_IPADDR_INVALID_ADDRESS, &[])
 }
 
 fn parse_address(text: &str) -> Result<Ipv4Addr> {
     if text.trim().is_empty() {
         let text = "there is no address; set Address to a unicast IPv4 address";
-        return Err(
-            Error::new(win32::ERROR_INVALID_PARAMETER, text).with_event(events::RES_IPADDR_MISSING_DATA, &[&"Address"])
-        );
+        return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text)
+            .with_event(events::RES_IPADDR_MISSING_DATA, &[&"Address"]));
     }
     built_in_values::ipv4_address(text).map_err(|advice| invalid_address(text, advice))
 }
@@ -92,7 +102,8 @@ fn parse_interfaces(listing: &str) -> impl Iterator<Item = (&str, IpAddr, u32)> 
 
 /// The interface whose own address is in the network of `wanted`.
 pub(crate) fn interface_for(wanted: Subnet, listing: &str) -> Option<String> {
-    let is_in_subnet = |(_, local, _): &(&str, IpAddr, u32)| wanted.contains(*local) && !local.is_loopback();
+    let is_in_subnet =
+        |(_, local, _): &(&str, IpAddr, u32)| wanted.contains(*local) && !local.is_loopback();
     parse_interfaces(listing).find(is_in_subnet).map(|(interface, ..)| interface.to_owned())
 }
 
@@ -108,7 +119,11 @@ mod tests {
     #[test]
     fn ipv4_masks_parse_to_prefix_lengths() {
         let check_valid = |address: &str, mask: &str, prefix: u32| {
-            assert_eq!(Subnet::parse(address, mask).expect(address).prefix, prefix, "{address} {mask}");
+            assert_eq!(
+                Subnet::parse(address, mask).expect(address).prefix,
+                prefix,
+                "{address} {mask}"
+            );
         };
         check_valid("127.0.10.1", "", 8);
         check_valid(" 127.0.10.1 ", "255.0.0.0", 8);
@@ -125,9 +140,17 @@ mod tests {
             assert!(failure.to_string().contains(event), "{}", failure.message);
         };
         check_invalid("", "255.255.255.0", "event 1362: Address");
-        for address in
-            ["x", "1.2.3", "1.2.3.4.5", "256.1.1.1", "::1", "0.0.0.0", "255.255.255.255", "224.0.0.1", "10.0.0.1/24"]
-        {
+        for address in [
+            "x",
+            "1.2.3",
+            "1.2.3.4.5",
+            "256.1.1.1",
+            "::1",
+            "0.0.0.0",
+            "255.255.255.255",
+            "224.0.0.1",
+            "10.0.0.1/24",
+        ] {
             check_invalid(address, "255.255.255.0", "1047");
         }
         for mask in ["", "x", "0.0.0.0", "255.0.255.0", "0.255.0.0", "255.255.255.1", "24"] {
@@ -138,9 +161,9 @@ mod tests {
     #[test]
     fn interface_is_found_by_subnet() {
         let listing = "1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever\n\
-                       2: eth0    inet 10.0.0.7/24 brd 10.0.0.255 scope global eth0\\ valid\n\
-                       3: eth1    inet 192.168.7.1/16 brd 192.168.255.255 scope global eth1\n nonsense\n\
-                       3: eth1    inet6 fd00:7::1/64 scope global nodad \n";
+            2: eth0    inet 10.0.0.7/24 brd 10.0.0.255 scope global eth0\\ valid\n\
+            3: eth1    inet 192.168.7.1/16 brd 192.168.255.255 scope global eth1\n nonsense\n\
+            3: eth1    inet6 fd00:7::1/64 scope global nodad \n";
         let check = |address: &str, mask: &str, expected: Option<&str>| {
             let wanted = Subnet::parse(address, mask).expect(address);
             assert_eq!(interface_for(wanted, listing).as_deref(), expected, "{address}");
@@ -161,7 +184,8 @@ mod tests {
 
     #[test]
     fn ipv6_addresses_are_validated_and_get_default_prefixes() {
-        let length = |address: &str, prefix| Subnet::parse_v6(address, prefix).expect(address).prefix;
+        let length =
+            |address: &str, prefix| Subnet::parse_v6(address, prefix).expect(address).prefix;
         assert_eq!([length("::1", 0), length("fd00::1", 0), length("fd00::1", 48)], [128, 64, 48]);
         for address in ["", "127.0.0.1", "::", "ff02::1", "fe80::1", "fd00::1/64", "x"] {
             let failure = Subnet::parse_v6(address, 0).expect_err(address);

@@ -1,5 +1,5 @@
-//! An application's command line: `%NAME%` is expanded from the environment, then the line is split by POSIX quoting
-//! rules. No other shell syntax applies.
+//! An application's command line: `%NAME%` is expanded from the environment, then the line is split
+//! by POSIX quoting rules. No other shell syntax applies.
 
 use resapi::codes::win32;
 use resapi::{Error, Result};
@@ -13,7 +13,10 @@ pub(crate) fn split(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Resu
     let args = shlex::split(&expanded).ok_or_else(|| {
         Error::new(
             win32::ERROR_BAD_ARGUMENTS,
-            format!("the command line `{expanded}` has a quote or backslash that is not closed; close it"),
+            format!(
+                "the command line `{expanded}` has a quote or backslash that is not closed; close \
+                 it"
+            ),
         )
     })?;
     if args.first().is_none_or(|program| program.is_empty()) {
@@ -25,8 +28,8 @@ pub(crate) fn split(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Resu
     Ok(args)
 }
 
-/// Replaces each `%NAME%` for which `lookup` has a value. Everything else stays as it is, including a lone `%`
-/// (reference 09.2: Online expands the environment).
+/// Replaces each `%NAME%` for which `lookup` has a value. Everything else stays as it is, including
+/// a lone `%` (reference 09.2: Online expands the environment).
 pub(crate) fn expand(text: &str, lookup: impl Fn(&str) -> Option<String>) -> String {
     let mut result = String::with_capacity(text.len());
     let mut rest = text;
@@ -54,7 +57,12 @@ pub(crate) fn expand(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Str
 /// # Errors
 /// `ERROR_INVALID_PARAMETER` with the line that has no name or holds a NUL.
 pub(crate) fn parse_environment(lines: &[String]) -> Result<Vec<(String, String)>> {
-    lines.iter().map(|line| line.trim_end_matches('\0')).filter(|line| !line.is_empty()).map(parse_assignment).collect()
+    lines
+        .iter()
+        .map(|line| line.trim_end_matches('\0'))
+        .filter(|line| !line.is_empty())
+        .map(parse_assignment)
+        .collect()
 }
 
 fn parse_assignment(line: &str) -> Result<(String, String)> {
@@ -67,8 +75,8 @@ fn parse_assignment(line: &str) -> Result<(String, String)> {
     }
 }
 
-/// Whether the program needs Wine: its file starts with `MZ`, its path has a drive letter, or it is a bare name that
-/// ends in `.exe`.
+/// Whether the program needs Wine: its file starts with `MZ`, its path has a drive letter, or it is
+/// a bare name that ends in `.exe`.
 pub(crate) fn is_windows_program(program: &str) -> bool {
     use std::io::Read;
     let is_windows_path = program.get(1..3) == Some(":\\");
@@ -92,8 +100,9 @@ mod tests {
 
     #[test]
     fn line_is_expanded_and_split_by_quoting_rules() {
-        let check =
-            |text: &str, expected: &[&str]| assert_eq!(split(text, test_variable).expect(text), expected, "{text}");
+        let check = |text: &str, expected: &[&str]| {
+            assert_eq!(split(text, test_variable).expect(text), expected, "{text}")
+        };
         check("sleep 5", &["sleep", "5"]);
         check("  sh -c 'echo \"x y\"; exit 3' ", &["sh", "-c", "echo \"x y\"; exit 3"]);
         check("\"/opt/my app/run\" --dir=%HOME%/data", &["/opt/my app/run", "--dir=/home/me/data"]);
@@ -117,7 +126,9 @@ mod tests {
 
     #[test]
     fn environment_lines_must_be_name_value_pairs() {
-        let lines = |lines: &[&str]| parse_environment(&lines.iter().map(|line| line.to_string()).collect::<Vec<_>>());
+        let lines = |lines: &[&str]| {
+            parse_environment(&lines.iter().map(|line| line.to_string()).collect::<Vec<_>>())
+        };
         assert_eq!(
             lines(&["A=1", "", "B=x=y", "C="]).expect("valid"),
             [("A", "1"), ("B", "x=y"), ("C", "")].map(|(a, b)| (a.to_string(), b.to_string()))

@@ -1,8 +1,9 @@
-//! The Resource Monitor's handle to a guarded program: start, stop, kill, wait and exit notification. Processes that
-//! outlive the program are stopped and killed in the same way.
+//! The Resource Monitor's handle to a guarded program: start, stop, kill, wait and exit
+//! notification. Processes that outlive the program are stopped and killed in the same way.
 //!
-//! See [`crate::process::process_guard`] for the intermediate process and its protocol. An [`Application`] owns the
-//! pipe that the guard watches: when it is dropped, or this process exits for any reason, the guard kills the program.
+//! See [`crate::process::process_guard`] for the intermediate process and its protocol. An
+//! [`Application`] owns the pipe that the guard watches: when it is dropped, or this process exits
+//! for any reason, the guard kills the program.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -26,15 +27,16 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 const ABANDON_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a slow start checks whether it should continue.
 const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The maximum length of a forwarded output line, in bytes; longer lines are split. A cluster log entry holds 500
-/// characters (reference 01.5).
+/// The maximum length of a forwarded output line, in bytes; longer lines are split. A cluster log
+/// entry holds 500 characters (reference 01.5).
 pub const MAX_LINE_BYTES: usize = 400;
 /// The variable with the monitor's token, which is removed from an application's environment.
 const TOKEN_VARIABLE: &str = "WOLFDEN_MONITOR_TOKEN";
-/// Marks a program and its descendants as belonging to one application, so that they can be found even if the guard is
-/// killed.
+/// Marks a program and its descendants as belonging to one application, so that they can be found
+/// even if the guard is killed.
 pub(super) const APPLICATION_VARIABLE: &str = "WOLFDEN_APPLICATION";
-/// How many times, and at what interval, the processes left by a killed guard are searched for and killed.
+/// How many times, and at what interval, the processes left by a killed guard are searched for and
+/// killed.
 const STRAY_ROUNDS: u32 = 100;
 const STRAY_INTERVAL: Duration = Duration::from_millis(5);
 /// Stack size of the threads that forward lines, in bytes.
@@ -49,7 +51,8 @@ pub struct LaunchOptions {
     pub pid_file: PathBuf,
     /// The program and its arguments.
     pub command: Vec<String>,
-    /// Processes that outlive the program keep running until stopped or until the [`Application`] is dropped.
+    /// Processes that outlive the program keep running until stopped or until the [`Application`]
+    /// is dropped.
     pub keeps_orphans: bool,
     /// Processes that leave the program's process group are left running and never killed.
     pub spares_daemons: bool,
@@ -108,8 +111,9 @@ pub struct Application {
 }
 
 impl Application {
-    /// Starts the program and waits until it exists, polling `should_continue` a few times per second. `on_line` gets
-    /// each output line on its own thread; `on_end` is called once, on another, when the program ends for any reason.
+    /// Starts the program and waits until it exists, polling `should_continue` a few times per
+    /// second. `on_line` gets each output line on its own thread; `on_end` is called once, on
+    /// another, when the program ends for any reason.
     ///
     /// # Errors
     /// The closest Win32 code, with the system's message, if the program or its guard cannot start;
@@ -120,18 +124,21 @@ impl Application {
         on_line: impl Fn(&str) + Send + 'static,
         on_end: impl FnOnce(ProgramExit) + Send + 'static,
     ) -> Result<Application> {
-        if let Some(directory) = launch.directory.as_deref().filter(|directory| !directory.is_dir()) {
+        if let Some(directory) = launch.directory.as_deref().filter(|directory| !directory.is_dir())
+        {
             return Err(Error::new(
                 win32::ERROR_FILE_NOT_FOUND,
                 format!(
-                    "the directory {} does not exist; correct the property CurrentDirectory, create it, or add a dependency on its disk",
+                    "the directory {} does not exist; correct the property CurrentDirectory, \
+                     create it, or add a dependency on its disk",
                     directory.display()
                 ),
             ));
         }
         let marker = (!launch.spares_daemons).then(|| unique_marker(launch));
         let mut guard = spawn_guard(launch, marker.as_deref())?;
-        let (commands, reports, output) = (guard.stdin.take(), guard.stdout.take(), guard.stderr.take());
+        let (commands, reports, output) =
+            (guard.stdin.take(), guard.stdout.take(), guard.stderr.take());
         let shared = Arc::new(Shared {
             phase: Mutex::new(Phase::Starting),
             changed: Condvar::new(),
@@ -145,8 +152,9 @@ impl Application {
             spawn_reader("output", move || forward_lines(output, on_line))?;
         }
         if let Some(reports) = reports {
-            application.reader =
-                Some(spawn_reader("guard", move || shared.read_reports(BufReader::new(reports), on_end))?);
+            application.reader = Some(spawn_reader("guard", move || {
+                shared.read_reports(BufReader::new(reports), on_end)
+            })?);
         }
         if let Err(failure) = application.wait_for_start(launch, should_continue) {
             application.abandon();
@@ -170,8 +178,8 @@ impl Application {
                     return Err(Error::new(
                         win32::ERROR_PROCESS_ABORTED,
                         format!(
-                            "the guard {} exited before it started the program; it must be an executable that \
-                             understands `guard`",
+                            "the guard {} exited before it started the program; it must be an \
+                             executable that understands `guard`",
                             launch.guard.display()
                         ),
                     ));
@@ -189,15 +197,22 @@ impl Application {
                 return Err(Error::cancelled());
             }
             let pause = remaining.min(START_POLL_INTERVAL);
-            phase = self.shared.changed.wait_timeout(phase, pause).unwrap_or_else(PoisonError::into_inner).0;
+            phase = self
+                .shared
+                .changed
+                .wait_timeout(phase, pause)
+                .unwrap_or_else(PoisonError::into_inner)
+                .0;
         }
     }
 
-    /// Ends a guard that has not reported the start. It may have started the program anyway, and then only the guard
-    /// knows what to kill, so its input is closed first and it is killed only if it does not exit.
+    /// Ends a guard that has not reported the start. It may have started the program anyway, and
+    /// then only the guard knows what to kill, so its input is closed first and it is killed only
+    /// if it does not exit.
     fn abandon(&self) {
         self.shared.commands().take();
-        let has_exited = matches!(*self.shared.phase(), Phase::StartFailed(_)) || self.wait_for_all(ABANDON_TIMEOUT);
+        let has_exited = matches!(*self.shared.phase(), Phase::StartFailed(_))
+            || self.wait_for_all(ABANDON_TIMEOUT);
         if !has_exited {
             self.shared.kill_directly();
         }
@@ -213,8 +228,9 @@ impl Application {
         self.shared.send_command("kill\n");
     }
 
-    /// Kills the program and waits up to `timeout` for all its processes to exit. If the guard does not respond in half
-    /// that time, the group is killed directly. Returns whether all have exited.
+    /// Kills the program and waits up to `timeout` for all its processes to exit. If the guard does
+    /// not respond in half that time, the group is killed directly. Returns whether all have
+    /// exited.
     pub fn kill_and_wait(&self, timeout: Duration) -> bool {
         self.kill();
         if self.wait_for_all(timeout / 2) {
@@ -226,20 +242,27 @@ impl Application {
 
     /// Waits up to `timeout` for the program to exit.
     pub fn wait(&self, timeout: Duration) -> Option<ProgramExit> {
-        match self.wait_while(timeout, |phase| !matches!(phase, Phase::OrphansRunning(_) | Phase::Ended(_))) {
+        match self.wait_while(timeout, |phase| {
+            !matches!(phase, Phase::OrphansRunning(_) | Phase::Ended(_))
+        }) {
             Phase::OrphansRunning(exit) | Phase::Ended(exit) => Some(exit),
             Phase::Starting | Phase::Running(_) | Phase::StartFailed(_) => None,
         }
     }
 
-    /// Waits up to `timeout` for the program and everything it started to exit. Returns whether they have.
+    /// Waits up to `timeout` for the program and everything it started to exit. Returns whether
+    /// they have.
     pub fn wait_for_all(&self, timeout: Duration) -> bool {
-        matches!(self.wait_while(timeout, |phase| !matches!(phase, Phase::Ended(_))), Phase::Ended(_))
+        matches!(
+            self.wait_while(timeout, |phase| !matches!(phase, Phase::Ended(_))),
+            Phase::Ended(_)
+        )
     }
 
     fn wait_while(&self, timeout: Duration, keep_waiting: impl Fn(&Phase) -> bool) -> Phase {
         let changed = &self.shared.changed;
-        let waited = changed.wait_timeout_while(self.shared.phase(), timeout, |phase| keep_waiting(phase));
+        let waited =
+            changed.wait_timeout_while(self.shared.phase(), timeout, |phase| keep_waiting(phase));
         waited.unwrap_or_else(PoisonError::into_inner).0.clone()
     }
 
@@ -257,7 +280,10 @@ impl Application {
     pub fn process_group(&self) -> Option<i32> {
         match *self.shared.phase() {
             Phase::Running(group) => Some(group.as_raw_nonzero().get()),
-            Phase::Starting | Phase::StartFailed(_) | Phase::OrphansRunning(_) | Phase::Ended(_) => None,
+            Phase::Starting
+            | Phase::StartFailed(_)
+            | Phase::OrphansRunning(_)
+            | Phase::Ended(_) => None,
         }
     }
 }
@@ -265,7 +291,8 @@ impl Application {
 impl Drop for Application {
     fn drop(&mut self) {
         self.shared.commands().take();
-        // `on_end` may hold the resource's registry key, which must not outlive Close. A panic has been printed.
+        // `on_end` may hold the resource's registry key, which must not outlive Close. A panic has
+        // been printed.
         let has_ended = matches!(*self.shared.phase(), Phase::Ended(_) | Phase::StartFailed(_));
         let _ = self.reader.take().filter(|_| has_ended).map(thread::JoinHandle::join);
     }
@@ -285,7 +312,8 @@ impl Shared {
         self.changed.notify_all();
     }
 
-    /// Sends a command to the guard. Write errors are ignored: the guard's exit is noticed on its output pipe.
+    /// Sends a command to the guard. Write errors are ignored: the guard's exit is noticed on its
+    /// output pipe.
     fn send_command(&self, line: &str) {
         if let Some(pipe) = &mut *self.commands() {
             let _ = pipe.write_all(line.as_bytes()).and_then(|()| pipe.flush());
@@ -300,8 +328,8 @@ impl Shared {
         self.kill_strays();
     }
 
-    /// Kills the processes that left the process group. Without the guard they can only be found by the marker in their
-    /// environment.
+    /// Kills the processes that left the process group. Without the guard they can only be found by
+    /// the marker in their environment.
     fn kill_strays(&self) {
         let Some(marker) = &self.marker else { return };
         for _ in 0..STRAY_ROUNDS {
@@ -325,8 +353,10 @@ impl Shared {
         let mut notify_exit = |exit| on_end.take().into_iter().for_each(|on_end| on_end(exit));
         for line in reports.lines().map_while(Result::ok) {
             let mut fields = line.splitn(3, ' ');
-            let (verb, number) =
-                (fields.next().unwrap_or(""), fields.next().and_then(|field| field.parse::<i32>().ok()));
+            let (verb, number) = (
+                fields.next().unwrap_or(""),
+                fields.next().and_then(|field| field.parse::<i32>().ok()),
+            );
             match (verb, number) {
                 ("started", Some(group)) if group > 1 => {
                     if let Some(group) = Pid::from_raw(group) {
@@ -372,8 +402,8 @@ fn unique_marker(launch: &LaunchOptions) -> String {
 }
 
 fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child> {
-    // Spawn one guard at a time. Without pipe2, a child forked between creating a pipe and marking it close-on-exec
-    // would keep the pipe open and hide this monitor's death from the guard.
+    // Spawn one guard at a time. Without pipe2, a child forked between creating a pipe and marking
+    // it close-on-exec would keep the pipe open and hide this monitor's death from the guard.
     static SPAWN_LOCK: Mutex<()> = Mutex::new(());
     let _lock = SPAWN_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     let mut command = Command::new(&launch.guard);
@@ -398,7 +428,10 @@ fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child> {
     }
     command.spawn().map_err(|error| {
         let failure = Error::from(error);
-        Error::new(failure.code, format!("the guard {} cannot be started: {}", launch.guard.display(), failure.message))
+        Error::new(
+            failure.code,
+            format!("the guard {} cannot be started: {}", launch.guard.display(), failure.message),
+        )
     })
 }
 
@@ -411,11 +444,19 @@ fn start_failure(errno: i32, text: &str) -> Error {
     Error::new(code, text)
 }
 
-fn spawn_reader(name: &str, work: impl FnOnce() + Send + 'static) -> Result<thread::JoinHandle<()>> {
-    thread::Builder::new().name(name.into()).stack_size(READER_STACK_BYTES).spawn(work).map_err(Error::from)
+fn spawn_reader(
+    name: &str,
+    work: impl FnOnce() + Send + 'static,
+) -> Result<thread::JoinHandle<()>> {
+    thread::Builder::new()
+        .name(name.into())
+        .stack_size(READER_STACK_BYTES)
+        .spawn(work)
+        .map_err(Error::from)
 }
 
-/// Forwards each line, in pieces of at most [`MAX_LINE_BYTES`] bytes, until the last writer has closed the pipe.
+/// Forwards each line, in pieces of at most [`MAX_LINE_BYTES`] bytes, until the last writer has
+/// closed the pipe.
 fn forward_lines(output: impl Read, on_line: impl Fn(&str)) {
     let mut reader = BufReader::new(output);
     let mut line = Vec::new();

@@ -1,26 +1,27 @@
-//! The guard: a small process between a Resource Monitor and an application. It ensures that the application dies
-//! whenever its monitor does, and that no unrelated process is ever signalled.
+//! The guard: a small process between a Resource Monitor and an application. It ensures that the
+//! application dies whenever its monitor does, and that no unrelated process is ever signalled.
 //!
-//! The monitor starts `<guard> guard --pid-file F -- program arguments...` with pipes on standard input and output. The
-//! guard starts the program in a new process group. Only the guard signals that group, because it is the parent: until
-//! it reaps the program, the group id cannot be reused. The protocol has one message per line:
+//! The monitor starts `<guard> guard --pid-file F -- program arguments...` with pipes on standard
+//! input and output. The guard starts the program in a new process group. Only the guard signals
+//! that group, because it is the parent: until it reaps the program, the group id cannot be reused.
+//! The protocol has one message per line:
 //!
-//! - monitor to guard, on standard input: `stop` (SIGTERM to the group), `signal NUMBER` (to the program alone),
-//!   `kill` (SIGKILL). End of file means that the
-//!   monitor is gone: SIGKILL.
-//! - guard to monitor, on standard output: `started GROUP`, or `refused ERRNO TEXT`; later `exited CODE` or
-//!   `signalled NUMBER`, and `left` if descendants are still running.
+//! - monitor to guard, on standard input: `stop` (SIGTERM to the group), `signal NUMBER` (to the
+//!   program alone), `kill` (SIGKILL). End of file means that the monitor is gone: SIGKILL.
+//! - guard to monitor, on standard output: `started GROUP`, or `refused ERRNO TEXT`; later
+//!   `exited CODE` or `signalled NUMBER`, and `left` if descendants are still running.
 //!
 //! With `--account NAME` the program runs as that user, and the guard does not.
 //!
-//! The application's stdout and stderr both go to the guard's stderr. The file F holds the process group id while the
-//! application runs.
+//! The application's stdout and stderr both go to the guard's stderr. The file F holds the process
+//! group id while the application runs.
 //!
-//! Processes that outlive the program are its *orphans* (see `orphans`). They are killed before the exit is reported:
-//! to the cluster, a program that daemonizes has failed (reference 09.2: alive = the process exists). With `--keep`
-//! they keep running under the same guard, as a script's background jobs must, and `stop` and `kill` then apply to
-//! them. With `--spare-daemons` only the program's process group belongs to it: the first Windows program on a node may
-//! start the Wine server, which others share.
+//! Processes that outlive the program are its *orphans* (see `orphans`). They are killed before the
+//! exit is reported: to the cluster, a program that daemonizes has failed (reference 09.2: alive =
+//! the process exists). With `--keep` they keep running under the same guard, as a script's
+//! background jobs must, and `stop` and `kill` then apply to them. With `--spare-daemons` only the
+//! program's process group belongs to it: the first Windows program on a node may start the Wine
+//! server, which others share.
 
 use std::ffi::OsString;
 use std::fs;
@@ -33,7 +34,8 @@ use std::thread;
 use std::time::Duration;
 
 use rustix::process::{
-    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus, kill_process_group, wait, waitid, waitpid,
+    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus, kill_process_group, wait, waitid,
+    waitpid,
 };
 use wolfden_os::{extras, process_identity};
 
@@ -46,21 +48,24 @@ pub const EXIT_USAGE: i32 = 64;
 /// The exit code of a guard that could not start the program (as in a shell).
 pub const EXIT_NOT_STARTED: i32 = 126;
 
-/// A guard whose program was ended by a signal exits with this plus the signal's number (as in a shell).
+/// A guard whose program was ended by a signal exits with this plus the signal's number (as in a
+/// shell).
 pub const EXIT_SIGNAL_BASE: i32 = 128;
 
 /// Interval between rounds of killing, once everything has to end.
 const KILL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Runs a guard until its application exits. Returns the application's exit code, or 128 + the signal that ended it.
-/// `arguments` are those after `guard`.
+/// Runs a guard until its application exits. Returns the application's exit code, or 128 + the
+/// signal that ended it. `arguments` are those after `guard`.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> i32 {
     resapi::ffi::reset_signals();
     let options = match GuardOptions::parse(arguments) {
         Ok(options) => options,
         Err(problem) => {
             eprintln!(
-                "guard: {problem}\nusage: guard --pid-file FILE [--account NAME] [--keep] [--spare-daemons] -- PROGRAM [ARGUMENT...]"
+                "guard: {problem}\n\
+                 usage: guard --pid-file FILE [--account NAME] [--keep] [--spare-daemons] -- \
+                 PROGRAM [ARGUMENT...]"
             );
             return EXIT_USAGE;
         }
@@ -107,9 +112,14 @@ impl GuardOptions {
         let mut account = String::new();
         while let Some(argument) = arguments.next() {
             if argument == "--pid-file" {
-                pid_file = Some(PathBuf::from(arguments.next().ok_or(UsageError::MissingPidFileValue)?));
+                pid_file =
+                    Some(PathBuf::from(arguments.next().ok_or(UsageError::MissingPidFileValue)?));
             } else if argument == "--account" {
-                account = arguments.next().ok_or(UsageError::MissingAccount)?.to_string_lossy().into_owned();
+                account = arguments
+                    .next()
+                    .ok_or(UsageError::MissingAccount)?
+                    .to_string_lossy()
+                    .into_owned();
             } else if argument == "--keep" {
                 keeps_orphans = true;
             } else if argument == "--spare-daemons" {
@@ -120,7 +130,13 @@ impl GuardOptions {
                     return Err(UsageError::MissingProgram);
                 }
                 let pid_file = pid_file.ok_or(UsageError::MissingPidFile)?;
-                return Ok(GuardOptions { pid_file, keeps_orphans, spares_daemons, account, command });
+                return Ok(GuardOptions {
+                    pid_file,
+                    keeps_orphans,
+                    spares_daemons,
+                    account,
+                    command,
+                });
             } else {
                 return Err(UsageError::UnknownArgument(argument));
             }
@@ -149,13 +165,15 @@ enum SignalTarget {
 
 impl GuardedProgram {
     fn start(options: &GuardOptions) -> io::Result<GuardedProgram> {
-        let network_name = std::env::var_os(wolfden_api::names::NETWORK_NAME_VARIABLE).unwrap_or_default();
+        let network_name =
+            std::env::var_os(wolfden_api::names::NETWORK_NAME_VARIABLE).unwrap_or_default();
         if !options.spares_daemons && !network_name.is_empty() {
             extras::set_private_hostname(&network_name);
         }
         let is_subreaper = !options.spares_daemons && extras::adopt_orphans();
         let mut command = wolfden_os::programs::command(Path::new(&options.command[0]));
-        resapi::ffi::run_as(&mut command, &options.account).map_err(|failure| io::Error::other(failure.message))?;
+        resapi::ffi::run_as(&mut command, &options.account)
+            .map_err(|failure| io::Error::other(failure.message))?;
         let child = command
             .args(&options.command[1..])
             .stdin(Stdio::null())
@@ -191,11 +209,12 @@ impl GuardedProgram {
         Ok(guarded)
     }
 
-    /// Waits for the program and its orphans to exit, while another thread reads the monitor's commands.
-    /// Returns the exit code.
+    /// Waits for the program and its orphans to exit, while another thread reads the monitor's
+    /// commands. Returns the exit code.
     fn supervise(self) -> i32 {
         let target = Arc::clone(&self.target);
-        let listener = thread::Builder::new().name("commands".into()).spawn(move || read_commands(&target));
+        let listener =
+            thread::Builder::new().name("commands".into()).spawn(move || read_commands(&target));
         if listener.is_err() {
             send_signal(&self.target, Signal::KILL);
         }
@@ -204,10 +223,11 @@ impl GuardedProgram {
             self.kill_orphans();
         }
         remove_pid_file(&self.pid_file);
-        let (verb, number, code) = match (status.exit_status(), status.terminating_signal().unwrap_or(0)) {
-            (Some(code), _) => ("exited", code, code),
-            (None, signal) => ("signalled", signal, EXIT_SIGNAL_BASE + signal),
-        };
+        let (verb, number, code) =
+            match (status.exit_status(), status.terminating_signal().unwrap_or(0)) {
+                (Some(code), _) => ("exited", code, code),
+                (None, signal) => ("signalled", signal, EXIT_SIGNAL_BASE + signal),
+            };
         report(&format!("{verb} {number}"));
         if self.keeps_orphans {
             self.wait_for_orphans();
@@ -224,7 +244,8 @@ impl GuardedProgram {
         loop {
             orphans::wait_for_child_exit();
             let mut target = lock_target(&self.target);
-            let peek_options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT | WaitIdOptions::NOHANG;
+            let peek_options =
+                WaitIdOptions::EXITED | WaitIdOptions::NOWAIT | WaitIdOptions::NOHANG;
             let reaped = if let Ok(Some(status)) = waitid(WaitId::Pid(self.program), peek_options)
                 && !status.stopped()
             {
@@ -271,9 +292,12 @@ fn read_commands(target: &Mutex<SignalTarget>) {
             Ok("stop") => send_signal(target, Signal::TERM),
             Ok("kill") | Err(_) => send_signal(target, Signal::KILL),
             Ok(line) => {
-                let signal =
-                    line.strip_prefix("signal ").and_then(|number| Signal::from_named_raw(number.parse().ok()?));
-                if let (Some(signal), SignalTarget::Program(program)) = (signal, *lock_target(target)) {
+                let signal = line
+                    .strip_prefix("signal ")
+                    .and_then(|number| Signal::from_named_raw(number.parse().ok()?));
+                if let (Some(signal), SignalTarget::Program(program)) =
+                    (signal, *lock_target(target))
+                {
                     let _ = rustix::process::kill_process(program, signal);
                 }
             }
@@ -282,7 +306,8 @@ fn read_commands(target: &Mutex<SignalTarget>) {
     kill_until_exit(target);
 }
 
-/// Kills the program, and then the orphans that would otherwise be kept. The guard exits when none is left.
+/// Kills the program, and then the orphans that would otherwise be kept. The guard exits when none
+/// is left.
 fn kill_until_exit(target: &Mutex<SignalTarget>) {
     loop {
         send_signal(target, Signal::KILL);
@@ -316,7 +341,10 @@ fn write_pid_file(path: &Path, group: Pid) -> io::Result<()> {
         wolfden_os::private_files::create_dir(folder)?;
     }
     process_identity::write_start_time(path, group)?;
-    wolfden_os::atomic_files::replace_without_sync(path, format!("{}\n", group.as_raw_nonzero()).as_bytes())
+    wolfden_os::atomic_files::replace_without_sync(
+        path,
+        format!("{}\n", group.as_raw_nonzero()).as_bytes(),
+    )
 }
 
 fn remove_pid_file(path: &Path) {
@@ -344,8 +372,10 @@ mod tests {
 
     #[test]
     fn arguments_after_double_dash_go_to_the_program() {
-        let options =
-            GuardOptions::parse(["--pid-file", "f", "--", "x", "--", "--pid-file"].map(OsString::from)).expect("valid");
+        let options = GuardOptions::parse(
+            ["--pid-file", "f", "--", "x", "--", "--pid-file"].map(OsString::from),
+        )
+        .expect("valid");
         assert_eq!(options.command, ["x", "--", "--pid-file"]);
         assert!(!options.keeps_orphans && !options.spares_daemons);
         assert_eq!(options.pid_file, Path::new("f"));

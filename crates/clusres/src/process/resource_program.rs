@@ -1,7 +1,7 @@
 //! The program behind a resource: the resource is online as long as it runs.
 //!
-//! It runs under a guard (see [`crate::process::process_guard`]), in its own process group; its output goes to the
-//! cluster log line by line; its exit is reported at once.
+//! It runs under a guard (see [`crate::process::process_guard`]), in its own process group; its
+//! output goes to the cluster log line by line; its exit is reported at once.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,7 +20,8 @@ use crate::storage::mounts::MOUNT_DIR_VARIABLE;
 
 /// How often a running Offline reports progress.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the report of a failure waits for the end of the output, which another process may keep open.
+/// How long the report of a failure waits for the end of the output, which another process may keep
+/// open.
 const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_millis(200);
 /// How long a killed program may take to exit.
 const KILL_TIMEOUT: Duration = Duration::from_secs(4);
@@ -32,7 +33,8 @@ pub(crate) struct Program {
     noun: &'static str,
     /// The event that Windows logs when the program exits by itself.
     exit_event: Option<u32>,
-    /// Where the output goes, until the resource is closed. The thread that reads the output may run for longer.
+    /// Where the output goes, until the resource is closed. The thread that reads the output may
+    /// run for longer.
     output_log: Arc<Mutex<Option<Log>>>,
 }
 
@@ -78,11 +80,12 @@ impl Program {
         }
     }
 
-    /// For Online. First kills what an earlier monitor left running. `with_context` rewords a failure to start.
+    /// For Online. First kills what an earlier monitor left running. `with_context` rewords a
+    /// failure to start.
     ///
     /// # Errors
-    /// The result of `with_context`; `ERROR_PROCESS_ABORTED` if the program exits at once; `ERROR_OPERATION_ABORTED` if
-    /// stopped.
+    /// The result of `with_context`; `ERROR_PROCESS_ABORTED` if the program exits at once;
+    /// `ERROR_OPERATION_ABORTED` if stopped.
     pub(crate) fn start(
         &self,
         launch: &LaunchOptions,
@@ -91,10 +94,9 @@ impl Program {
     ) -> Result<RunningProgram> {
         let noun = self.noun;
         if process_identity::kill_left_over(&launch.pid_file) == LeftOver::Killed {
-            self.instance
-                .context
-                .log()
-                .warning(format_args!("a process of the {noun} that an earlier monitor left behind was killed"));
+            self.instance.context.log().warning(format_args!(
+                "a process of the {noun} that an earlier monitor left behind was killed"
+            ));
         }
         self.check_devices(launch)?;
         let launch = &self.with_mount_dir(launch);
@@ -111,23 +113,28 @@ impl Program {
             Ok(())
         })?;
         match running.application.wait(Duration::ZERO) {
-            Some(exit) => {
-                Err(Error::new(win32::ERROR_PROCESS_ABORTED, format!("the {noun} {exit} right after its start")))
-            }
+            Some(exit) => Err(Error::new(
+                win32::ERROR_PROCESS_ABORTED,
+                format!("the {noun} {exit} right after its start"),
+            )),
             None => Ok(RunningProgram { running, noun }),
         }
     }
 
-    /// A device's own path exists on every node. Refuses it unless its disk is online here, and warns of it otherwise.
+    /// A device's own path exists on every node. Refuses it unless its disk is online here, and
+    /// warns of it otherwise.
     fn check_devices(&self, launch: &LaunchOptions) -> Result {
         let mut texts = launch.command.clone();
-        texts.extend(launch.directory.iter().map(|directory| directory.to_string_lossy().into_owned()));
+        texts.extend(
+            launch.directory.iter().map(|directory| directory.to_string_lossy().into_owned()),
+        );
         texts.extend(launch.environment.values().cloned());
         let mounts = self.instance.env.mounts();
         for text in texts {
             if let Some(device) = mounts.device_named_in(&text)? {
                 self.instance.context.log().warning(format_args!(
-                    "`{text}` bypasses the mount point of a disk; write %{MOUNT_DIR_VARIABLE}%/{} for {}",
+                    "`{text}` bypasses the mount point of a disk; write %{MOUNT_DIR_VARIABLE}%/{} \
+                     for {}",
                     mounts.name_of(&device),
                     device.display()
                 ));
@@ -141,8 +148,15 @@ impl Program {
         let expand = |text: &str| self.instance.expand_mount_dir(text);
         LaunchOptions {
             command: launch.command.iter().map(|word| expand(word)).collect(),
-            directory: launch.directory.as_ref().map(|directory| expand(&directory.to_string_lossy()).into()),
-            environment: launch.environment.iter().map(|(name, value)| (name.clone(), expand(value))).collect(),
+            directory: launch
+                .directory
+                .as_ref()
+                .map(|directory| expand(&directory.to_string_lossy()).into()),
+            environment: launch
+                .environment
+                .iter()
+                .map(|(name, value)| (name.clone(), expand(value)))
+                .collect(),
             ..launch.clone()
         }
     }
@@ -171,7 +185,9 @@ impl Program {
                 if is_stopping.load(Ordering::SeqCst) {
                     return;
                 }
-                let event = exit_event.map(|id| format!(" {}", FailureEvent::new(id, &[]))).unwrap_or_default();
+                let event = exit_event
+                    .map(|id| format!(" {}", FailureEvent::new(id, &[])))
+                    .unwrap_or_default();
                 let mut text = format!("the {noun} {exit}");
                 // A program that gives up has usually said why.
                 if matches!(exit, ProgramExit::Exited(code) if code != 0) {
@@ -203,7 +219,10 @@ impl RunningProgram {
         if self.running.application.is_running() {
             return Ok(());
         }
-        Err(Error::new(win32::ERROR_PROCESS_ABORTED, format!("the process of the {} does not exist", self.noun)))
+        Err(Error::new(
+            win32::ERROR_PROCESS_ABORTED,
+            format!("the process of the {} does not exist", self.noun),
+        ))
     }
 
     /// For Offline: SIGTERM, then SIGKILL after `timeout`.
@@ -216,14 +235,20 @@ impl RunningProgram {
         running.application.stop();
         let started = Instant::now();
         while started.elapsed() < timeout {
-            if running.application.wait(CHECKPOINT_INTERVAL.min(timeout.saturating_sub(started.elapsed()))).is_some() {
+            if running
+                .application
+                .wait(CHECKPOINT_INTERVAL.min(timeout.saturating_sub(started.elapsed())))
+                .is_some()
+            {
                 running.dismiss();
                 return Ok(());
             }
             cx.checkpoint()?;
         }
         let timeout_ms = timeout.as_millis();
-        cx.log().warning(format_args!("the {noun} did not exit within {timeout_ms} ms of SIGTERM; killing it"));
+        cx.log().warning(format_args!(
+            "the {noun} did not exit within {timeout_ms} ms of SIGTERM; killing it"
+        ));
         running.close()
     }
 }

@@ -1,8 +1,9 @@
-//! Native services: `services/<ServiceName>.service` in the shared directory, in systemd unit format, so a package's
-//! unit can be copied there.
+//! Native services: `services/<ServiceName>.service` in the shared directory, in systemd unit
+//! format, so a package's unit can be copied there.
 //!
-//! The cluster starts and stops the program itself, so only the start settings are used: `ExecStart`,
-//! `WorkingDirectory` and `Environment` in the section `[Service]`. The program has to stay in the foreground.
+//! The cluster starts and stops the program itself, so only the start settings are used:
+//! `ExecStart`, `WorkingDirectory` and `Environment` in the section `[Service]`. The program has to
+//! stay in the foreground.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -31,10 +32,15 @@ pub(crate) struct ServiceUnit {
 
 /// The unit file of a service, found case-insensitively; `None` if there is none.
 pub(crate) fn find_unit(shared_dir: &Path, name: &str) -> Option<PathBuf> {
-    let files = fs::read_dir(environment::services_dir(shared_dir)).ok()?.flatten().map(|file| file.path());
-    files.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION)).find(|path| {
-        path.file_stem().and_then(|stem| stem.to_str()).is_some_and(|stem| wolfden_api::names::same(stem, name))
-    })
+    let files =
+        fs::read_dir(environment::services_dir(shared_dir)).ok()?.flatten().map(|file| file.path());
+    files.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION)).find(
+        |path| {
+            path.file_stem()
+                .and_then(|stem| stem.to_str())
+                .is_some_and(|stem| wolfden_api::names::same(stem, name))
+        },
+    )
 }
 
 /// Parses a unit file.
@@ -55,8 +61,12 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit> {
         if !is_service_section {
             continue;
         }
-        let invalid = |reason: &str| Error::new(win32::ERROR_INVALID_PARAMETER, format!("`{line}`: {reason}"));
-        let Some((key, value)) = line.split_once('=').map(|(key, value)| (key.trim(), value.trim())) else {
+        let invalid = |reason: &str| {
+            Error::new(win32::ERROR_INVALID_PARAMETER, format!("`{line}`: {reason}"))
+        };
+        let Some((key, value)) =
+            line.split_once('=').map(|(key, value)| (key.trim(), value.trim()))
+        else {
             return Err(invalid("a line is NAME=value"));
         };
         match key {
@@ -64,15 +74,19 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit> {
             "ExecStart" => return Err(invalid("a service is one program")),
             "WorkingDirectory" => service.directory = Some(value.into()),
             "Environment" => {
-                let assignments = shlex::split(value).ok_or_else(|| invalid("a quote is not closed"))?;
+                let assignments =
+                    shlex::split(value).ok_or_else(|| invalid("a quote is not closed"))?;
                 service.environment.extend(command_line::parse_environment(&assignments)?);
             }
-            "Type" if value == "forking" => return Err(invalid("the program has to stay in the foreground")),
+            "Type" if value == "forking" => {
+                return Err(invalid("the program has to stay in the foreground"));
+            }
             _ => service.ignored_keys.push(key.to_owned()),
         }
     }
     if service.command.is_empty() {
-        let text = "there is no `ExecStart=` under `[Service]`; set it to the service's command line";
+        let text =
+            "there is no `ExecStart=` under `[Service]`; set it to the service's command line";
         return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
     }
     Ok(service)
@@ -84,13 +98,15 @@ mod tests {
 
     #[test]
     fn start_settings_are_parsed_and_other_keys_ignored() {
-        let text = "# a comment\n[Unit]\nDescription=Shop\nExecStart=not here\n\n[Service]\nType=simple\n\
-                    ExecStart=/usr/bin/shop --port 80 \\\n  --quiet\nWorkingDirectory=/srv\n\
-                    Environment=A=1 \"B=x y\"\nEnvironment=C=3\nUser=www\n[Install]\nWantedBy=x\n";
+        let text = "# a comment\n[Unit]\nDescription=Shop\nExecStart=not here\n\n[Service]\n\
+            Type=simple\n\
+            ExecStart=/usr/bin/shop --port 80 \\\n  --quiet\nWorkingDirectory=/srv\n\
+            Environment=A=1 \"B=x y\"\nEnvironment=C=3\nUser=www\n[Install]\nWantedBy=x\n";
         let service = parse_unit(text).expect("a good unit");
         assert_eq!(service.command, "/usr/bin/shop --port 80    --quiet");
         assert_eq!(service.directory, Some("/srv".into()));
-        let environment: Vec<_> = service.environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let environment: Vec<_> =
+            service.environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
         assert_eq!(environment, ["A=1", "B=x y", "C=3"]);
         assert_eq!(service.ignored_keys, ["Type", "User"]);
     }

@@ -1,9 +1,10 @@
-//! The location of disks and shares, and whether this node can reach them. Shared by the resource types and the Cluster
-//! service, which keeps the witness store on the same device.
+//! The location of disks and shares, and whether this node can reach them. Shared by the resource
+//! types and the Cluster service, which keeps the witness store on the same device.
 //!
-//! The storage path can be cut to inject a fault: while [`CUT_FILE`] exists in a node's run directory, every device
-//! appears disconnected on that node (21 ERROR_NOT_READY). Call [`StoragePath::check`] before every device access.
-//! It also takes the time of a round trip if a lab has put the storage at a distant site.
+//! The storage path can be cut to inject a fault: while [`CUT_FILE`] exists in a node's run
+//! directory, every device appears disconnected on that node (21 ERROR_NOT_READY). Call
+//! [`StoragePath::check`] before every device access. It also takes the time of a round trip if a
+//! lab has put the storage at a distant site.
 
 use std::fs;
 use std::io;
@@ -46,9 +47,15 @@ impl StoragePath {
     ///
     /// # Errors
     /// File system errors.
-    pub fn set_cut_devices<'a>(&self, resources: impl IntoIterator<Item = (&'a str, &'a str)>) -> io::Result<()> {
+    pub fn set_cut_devices<'a>(
+        &self,
+        resources: impl IntoIterator<Item = (&'a str, &'a str)>,
+    ) -> io::Result<()> {
         let path = self.marker.with_file_name(CUT_DEVICES_FILE);
-        let lines: String = resources.into_iter().map(|(id, name)| format!("{id}\n{}\n", folder_name(name))).collect();
+        let lines: String = resources
+            .into_iter()
+            .map(|(id, name)| format!("{id}\n{}\n", folder_name(name)))
+            .collect();
         if lines.is_empty() {
             remove_marker(&path)
         } else {
@@ -71,27 +78,38 @@ impl StoragePath {
     /// Whether the path is cut now, or the site of the storage out of reach.
     #[must_use]
     pub fn is_broken(&self) -> bool {
-        self.is_cut() || fs::read_to_string(self.marker.with_file_name(LINK_FILE)).is_ok_and(|text| text == UNREACHABLE)
+        self.is_cut()
+            || fs::read_to_string(self.marker.with_file_name(LINK_FILE))
+                .is_ok_and(|text| text == UNREACHABLE)
     }
 
-    /// Checks the path; call it before every access to a device. Blocks for a round trip to a distant one.
+    /// Checks the path; call it before every access to a device. Blocks for a round trip to a
+    /// distant one.
     ///
     /// # Errors
     /// `ERROR_NOT_READY` while the path is cut.
     pub fn check(&self) -> Result {
         if let Ok(text) = fs::read_to_string(self.marker.with_file_name(LINK_FILE)) {
-            let link: LinkQuality = text
-                .parse()
-                .map_err(|_| Error::new(win32::ERROR_NOT_READY, "the site of the device is out of reach"))?;
-            std::thread::sleep(Duration::from_millis(link.draw_round_trip_ms(&mut wolfden_os::random::u64)));
+            let link: LinkQuality = text.parse().map_err(|_| {
+                Error::new(win32::ERROR_NOT_READY, "the site of the device is out of reach")
+            })?;
+            std::thread::sleep(Duration::from_millis(
+                link.draw_round_trip_ms(&mut wolfden_os::random::u64),
+            ));
         }
         if self.is_device_cut() {
-            return Err(Error::new(win32::ERROR_NOT_READY, "the lab has disconnected the device from this node"));
+            return Err(Error::new(
+                win32::ERROR_NOT_READY,
+                "the lab has disconnected the device from this node",
+            ));
         }
         if !self.is_cut() {
             return Ok(());
         }
-        let text = format!("the storage path of this node is cut; remove {} to restore it", self.marker.display());
+        let text = format!(
+            "the storage path of this node is cut; remove {} to restore it",
+            self.marker.display()
+        );
         Err(Error::new(win32::ERROR_NOT_READY, text))
     }
 
@@ -140,7 +158,10 @@ pub struct DiskSelector {
 
 impl DiskSelector {
     /// Reads the properties by their names; one that is not set is empty, or 0.
-    pub fn read(text: impl Fn(&'static str) -> String, number: impl Fn(&'static str) -> u32) -> DiskSelector {
+    pub fn read(
+        text: impl Fn(&'static str) -> String,
+        number: impl Fn(&'static str) -> u32,
+    ) -> DiskSelector {
         let signature = match number("Signature") {
             0 => number("DiskSignature"),
             signature => signature,
@@ -148,7 +169,8 @@ impl DiskSelector {
         DiskSelector { path: text("DiskPath"), signature, id: text("DiskIdGuid") }
     }
 
-    /// The identity of the selected disk; `None` if there is none. Accesses the storage only if `path` is empty.
+    /// The identity of the selected disk; `None` if there is none. Accesses the storage only if
+    /// `path` is empty.
     #[must_use]
     pub fn identity(&self, shared_dir: &Path) -> Option<DiskIdentity> {
         let folder = environment::disks_dir(shared_dir).join(self.resolve(shared_dir).ok()?);
@@ -167,42 +189,50 @@ impl DiskSelector {
         }
         let not_found = |text: String| Error::new(win32::ERROR_FILE_NOT_FOUND, text);
         if id.is_empty() {
-            return Err(not_found("neither DiskPath nor Signature is set; set DiskPath".to_owned()));
+            return Err(not_found(
+                "neither DiskPath nor Signature is set; set DiskPath".to_owned(),
+            ));
         }
         disk_info::find_name(shared_dir, |disk| id.parse::<wolfden_api::Guid>() == Ok(disk.id))
-            .ok_or_else(|| not_found(format!("no disk has the DiskIdGuid {id}; see `cluster disk list`")))
+            .ok_or_else(|| {
+                not_found(format!("no disk has the DiskIdGuid {id}; see `cluster disk list`"))
+            })
     }
 }
 
-/// The folder backing a Physical Disk. One with a relative path or a signature is created if missing; any other must
-/// exist.
+/// The folder backing a Physical Disk. One with a relative path or a signature is created if
+/// missing; any other must exist.
 ///
 /// # Errors
-/// `ERROR_FILE_NOT_FOUND` if nothing is set or no disk has the id, `ERROR_INVALID_PARAMETER` if the path escapes the
-/// shared directory, or a file system error.
+/// `ERROR_FILE_NOT_FOUND` if nothing is set or no disk has the id, `ERROR_INVALID_PARAMETER` if the
+/// path escapes the shared directory, or a file system error.
 pub fn disk_folder(shared_dir: &Path, selector: &DiskSelector) -> Result<PathBuf> {
     let path = selector.resolve(shared_dir)?;
-    shared_folder::open_disk(&environment::disks_dir(shared_dir), &path).map_err(|folder_error| match folder_error {
-        FolderError::LeavesSharedDirectory => {
-            Error::new(win32::ERROR_INVALID_PARAMETER, format!("{path}: {folder_error}"))
-        }
-        FolderError::Io(error) => {
-            let failure = Error::from(error);
-            let text = format!("{path}: {}; connect the disk or correct DiskPath", failure.message);
-            Error::new(failure.code, text)
+    shared_folder::open_disk(&environment::disks_dir(shared_dir), &path).map_err(|folder_error| {
+        match folder_error {
+            FolderError::LeavesSharedDirectory => {
+                Error::new(win32::ERROR_INVALID_PARAMETER, format!("{path}: {folder_error}"))
+            }
+            FolderError::Io(error) => {
+                let failure = Error::from(error);
+                let text =
+                    format!("{path}: {}; connect the disk or correct DiskPath", failure.message);
+                Error::new(failure.code, text)
+            }
         }
     })
 }
 
-/// The folder of one cluster's File Share Witness on its share: `<SharePath>/<id of the resource>`. It is created if
-/// missing; a share with an absolute path has to exist.
+/// The folder of one cluster's File Share Witness on its share: `<SharePath>/<id of the resource>`.
+/// It is created if missing; a share with an absolute path has to exist.
 ///
 /// # Errors
 /// `ERROR_BAD_NETPATH` if the share is unusable, or a file system error.
 pub fn share_folder(shared_dir: &Path, share_path: &str, resource_id: &str) -> Result<PathBuf> {
     let folder = shared_folder::open(shared_dir, share_path).map_err(|error| {
         let text = format!(
-            "the share {share_path} cannot be used: {error}; make it available or correct SharePath to a folder that all nodes see"
+            "the share {share_path} cannot be used: {error}; make it available or correct \
+             SharePath to a folder that all nodes see"
         );
         Error::new(win32::ERROR_BAD_NETPATH, text)
     })?;
@@ -235,12 +265,17 @@ mod tests {
     fn distant_storage_takes_a_round_trip_or_is_out_of_reach() {
         let run_dir = tempfile::tempdir().expect("temp dir");
         let storage_path = StoragePath::for_node(run_dir.path());
-        storage_path.set_link(Some(LinkQuality { latency_ms: 30, ..LinkQuality::default() })).expect("set");
+        storage_path
+            .set_link(Some(LinkQuality { latency_ms: 30, ..LinkQuality::default() }))
+            .expect("set");
         let started = std::time::Instant::now();
         assert_eq!(storage_path.check(), Ok(()));
         assert!(started.elapsed() >= Duration::from_millis(60));
         storage_path.set_link(None).expect("set");
-        assert_eq!(storage_path.check().map_err(|failure| failure.code.get()), Err(win32::ERROR_NOT_READY));
+        assert_eq!(
+            storage_path.check().map_err(|failure| failure.code.get()),
+            Err(win32::ERROR_NOT_READY)
+        );
         storage_path.set_link(Some(LinkQuality::default())).expect("set");
         assert_eq!(storage_path.check(), Ok(()));
     }
@@ -250,10 +285,16 @@ mod tests {
         let shared = tempfile::tempdir().expect("temp dir");
         let check = |path: &str, signatures: (u32, u32), expected: Result<&str, u32>| {
             let text = |name| if name == "DiskPath" { path.to_owned() } else { String::new() };
-            let selector =
-                DiskSelector::read(text, |name| if name == "Signature" { signatures.0 } else { signatures.1 });
-            let actual = disk_folder(shared.path(), &selector).map_err(|failure| failure.code.get());
-            assert_eq!(actual, expected.map(|name| shared.path().join("disks").join(name)), "{path} {signatures:?}");
+            let selector = DiskSelector::read(text, |name| {
+                if name == "Signature" { signatures.0 } else { signatures.1 }
+            });
+            let actual =
+                disk_folder(shared.path(), &selector).map_err(|failure| failure.code.get());
+            assert_eq!(
+                actual,
+                expected.map(|name| shared.path().join("disks").join(name)),
+                "{path} {signatures:?}"
+            );
         };
         check("a", (1, 2), Ok("a"));
         check("disks/b", (0, 0), Ok("b"));

@@ -1,8 +1,8 @@
-//! A Physical Disk's responses to the `STORAGE_*` control codes (reference 05), matching those of Windows for a disk
-//! with one partition.
+//! A Physical Disk's responses to the `STORAGE_*` control codes (reference 05), matching those of
+//! Windows for a disk with one partition.
 //!
-//! A disk here is a folder, so its identifiers are derived from the folder's name (see [`DiskIdentity`]). The list of all
-//! disks, and the numbered ones of a lab, are here too.
+//! A disk here is a folder, so its identifiers are derived from the folder's name (see
+//! [`DiskIdentity`]). The list of all disks, and the numbered ones of a lab, are here too.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -60,13 +60,14 @@ impl DiskInfo {
     /// Handles one of `HANDLED_CODES`; any other code gets default processing.
     pub(crate) fn control(&self, code: u32, input: &[u8]) -> Result<Control> {
         let disk = || Disk::read(&self.shared_dir, &all_disks(&self.shared_dir), &self.folder);
-        let info = |is_extended| build_values(&disk().info_values(self.letter, FILE_SYSTEM, is_extended));
+        let info =
+            |is_extended| build_values(&disk().info_values(self.letter, FILE_SYSTEM, is_extended));
         Ok(match code {
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO => Control::Done(info(false)),
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX => Control::Done(info(true)),
-            control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_NUMBER_INFO => {
-                Control::Done([disk().number.unwrap_or(0).to_le_bytes(), SECTOR_BYTES.to_le_bytes()].concat())
-            }
+            control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_NUMBER_INFO => Control::Done(
+                [disk().number.unwrap_or(0).to_le_bytes(), SECTOR_BYTES.to_le_bytes()].concat(),
+            ),
             control::CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS => {
                 Control::Done(Value::MultiSz(self.mount_points()).bytes())
             }
@@ -88,22 +89,30 @@ impl DiskInfo {
         };
         match self.resolve_path(&path) {
             Some(file) if file.exists() => Ok(Control::done()),
-            Some(_) => refuse(win32::ERROR_FILE_NOT_FOUND, format!("{path} does not exist on this disk")),
+            Some(_) => {
+                refuse(win32::ERROR_FILE_NOT_FOUND, format!("{path} does not exist on this disk"))
+            }
             None => {
-                let text = format!("{path} is not on this disk, which is {}", self.mount_points().join(" or "));
+                let text = format!(
+                    "{path} is not on this disk, which is {}",
+                    self.mount_points().join(" or ")
+                );
                 refuse(win32::ERROR_FILE_NOT_FOUND, text)
             }
         }
     }
 
-    /// Maps a path on this disk to a local one. It must start with the drive letter, the volume name or the mount point.
+    /// Maps a path on this disk to a local one. It must start with the drive letter, the volume
+    /// name or the mount point.
     fn resolve_path(&self, path: &str) -> Option<PathBuf> {
         let identity = DiskIdentity::of_folder(&self.shared_dir, &self.folder);
         let on_drive = |drive: &str| {
             let (start, rest) = path.split_at_checked(drive.len())?;
             start.eq_ignore_ascii_case(drive).then(|| rest.replace('\\', "/"))
         };
-        if let Some(rest) = on_drive(&identity.device_name(self.letter)).or_else(|| on_drive(&identity.volume_name())) {
+        if let Some(rest) = on_drive(&identity.device_name(self.letter))
+            .or_else(|| on_drive(&identity.volume_name()))
+        {
             return Some(self.folder.join(rest.trim_start_matches('/')));
         }
         // Under Wine, drive Z: is the file system of the host.
@@ -112,14 +121,16 @@ impl DiskInfo {
     }
 }
 
-/// The identifiers that every interface reports for a disk. They follow from its name, so a copy of the cluster has the same.
+/// The identifiers that every interface reports for a disk. They follow from its name, so a copy of
+/// the cluster has the same.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskIdentity {
     /// What selects it as `DiskPath`.
     pub name: String,
     /// What selects it as `DiskIdGuid`, and the GUID of its volume.
     pub id: Guid,
-    /// What selects it as `DiskSignature`: its name if that is 8 hex digits, otherwise a hash of the name.
+    /// What selects it as `DiskSignature`: its name if that is 8 hex digits, otherwise a hash of
+    /// the name.
     pub signature: u32,
 }
 
@@ -147,7 +158,8 @@ impl DiskIdentity {
         format!(r"{}\", self.device_name(None))
     }
 
-    /// The name of its partition: the drive, such as `Q:`, or else the volume name without its last backslash.
+    /// The name of its partition: the drive, such as `Q:`, or else the volume name without its last
+    /// backslash.
     #[must_use]
     pub fn device_name(&self, letter: Option<char>) -> String {
         match letter {
@@ -160,7 +172,8 @@ impl DiskIdentity {
 /// A disk, whether a resource uses it or not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disk {
-    /// Its position among the shared directory's disks, from 1. Any other disk has none, and reports 0 where one is required.
+    /// Its position among the shared directory's disks, from 1. Any other disk has none, and
+    /// reports 0 where one is required.
     pub number: Option<u32>,
     pub identity: DiskIdentity,
     pub folder: PathBuf,
@@ -186,7 +199,12 @@ impl Disk {
 
     /// The output of STORAGE_GET_DISK_INFO, or of its extended form.
     #[must_use]
-    pub fn info_values(&self, letter: Option<char>, file_system: &str, is_extended: bool) -> Vec<Value> {
+    pub fn info_values(
+        &self,
+        letter: Option<char>,
+        file_system: &str,
+        is_extended: bool,
+    ) -> Vec<Value> {
         let number = self.number.unwrap_or(0);
         let raw_value = |syntax, data| Value::Other { syntax, data };
         let dword = |syntax, number: u32| raw_value(syntax, number.to_le_bytes().to_vec());
@@ -198,7 +216,8 @@ impl Disk {
             dword(syntax::DISK_NUMBER, number),
         ];
         if is_extended {
-            partition.extend([self.total_bytes.to_le_bytes(), self.free_bytes.to_le_bytes()].concat());
+            partition
+                .extend([self.total_bytes.to_le_bytes(), self.free_bytes.to_le_bytes()].concat());
             partition.extend([number.to_le_bytes(), 1u32.to_le_bytes()].concat());
             partition.extend(encode_guid(self.identity.id));
             values.push(raw_value(syntax::DISK_SIZE, self.total_bytes.to_le_bytes().to_vec()));
@@ -210,20 +229,29 @@ impl Disk {
     }
 }
 
-/// The disks of the shared directory by number, then the other `used` folders. An unused folder that contains disks is not
-/// a disk itself.
+/// The disks of the shared directory by number, then the other `used` folders. An unused folder
+/// that contains disks is not a disk itself.
 #[must_use]
 pub fn list_disks(shared_dir: &Path, used: &[PathBuf]) -> Vec<Disk> {
     let numbered = all_disks(shared_dir);
-    let others: BTreeSet<&PathBuf> = used.iter().filter(|folder| !numbered.contains(folder)).collect();
-    let is_disk = |folder: &&PathBuf| used.contains(folder) || !used.iter().any(|disk| disk.starts_with(folder));
-    numbered.iter().filter(is_disk).chain(others).map(|folder| Disk::read(shared_dir, &numbered, folder)).collect()
+    let others: BTreeSet<&PathBuf> =
+        used.iter().filter(|folder| !numbered.contains(folder)).collect();
+    let is_disk = |folder: &&PathBuf| {
+        used.contains(folder) || !used.iter().any(|disk| disk.starts_with(folder))
+    };
+    numbered
+        .iter()
+        .filter(is_disk)
+        .chain(others)
+        .map(|folder| Disk::read(shared_dir, &numbered, folder))
+        .collect()
 }
 
 /// The lowest number that no numbered disk has.
 #[must_use]
 pub fn next_disk_number(shared_dir: &Path) -> u32 {
-    let taken: Vec<u32> = all_disks(shared_dir).iter().filter_map(|folder| number_in_name(folder)).collect();
+    let taken: Vec<u32> =
+        all_disks(shared_dir).iter().filter_map(|folder| number_in_name(folder)).collect();
     (1..=u32::MAX).find(|number| !taken.contains(number)).unwrap_or(u32::MAX)
 }
 
@@ -232,7 +260,8 @@ pub fn next_disk_number(shared_dir: &Path) -> u32 {
 /// # Errors
 /// File system errors.
 pub fn create_numbered_disk(shared_dir: &Path, number: u32) -> Result<String> {
-    let selector = DiskSelector { path: format!("{NUMBERED_PREFIX}{number}"), ..DiskSelector::default() };
+    let selector =
+        DiskSelector { path: format!("{NUMBERED_PREFIX}{number}"), ..DiskSelector::default() };
     device::disk_folder(shared_dir, &selector)?;
     Ok(selector.path)
 }
@@ -251,43 +280,59 @@ fn space(folder: &Path) -> (u64, u64) {
 fn id_for_name(name: &str) -> Guid {
     const OFFSET_BASIS: u128 = 0x6C62_272E_07BB_0142_62B8_2175_6295_C58D;
     const PRIME: u128 = 0x0100_0000_0000_0000_0000_013B;
-    Guid(name.bytes().fold(OFFSET_BASIS, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)))
+    Guid(
+        name.bytes().fold(OFFSET_BASIS, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)),
+    )
 }
 
 /// The name of the first of the shared directory's disks that matches.
-pub(crate) fn find_name(shared_dir: &Path, is_wanted: impl Fn(&DiskIdentity) -> bool) -> Option<String> {
-    let mut disks = all_disks(shared_dir).into_iter().map(|folder| DiskIdentity::of_folder(shared_dir, &folder));
+pub(crate) fn find_name(
+    shared_dir: &Path,
+    is_wanted: impl Fn(&DiskIdentity) -> bool,
+) -> Option<String> {
+    let mut disks = all_disks(shared_dir)
+        .into_iter()
+        .map(|folder| DiskIdentity::of_folder(shared_dir, &folder));
     disks.find(is_wanted).map(|disk| disk.name)
 }
 
-/// The folders of all of the cluster's disks, used or not. The numbered ones come first, so that they keep their numbers
-/// when others are created; those follow by name.
+/// The folders of all of the cluster's disks, used or not. The numbered ones come first, so that
+/// they keep their numbers when others are created; those follow by name.
 fn all_disks(shared_dir: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(environment::disks_dir(shared_dir)).into_iter().flatten().flatten();
-    let mut disks: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
+    let entries =
+        std::fs::read_dir(environment::disks_dir(shared_dir)).into_iter().flatten().flatten();
+    let mut disks: Vec<PathBuf> =
+        entries.map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
     disks.sort_by_cached_key(|folder| (number_in_name(folder).unwrap_or(u32::MAX), folder.clone()));
     disks
 }
 
-/// The cluster's unused disks as a value list: the output of CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS or its
-/// extended form. A Physical Disk selects one by its signature.
+/// The cluster's unused disks as a value list: the output of
+/// CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS or its extended form. A Physical Disk selects
+/// one by its signature.
 #[must_use]
 pub fn free_disks(shared_dir: &Path, used: &[PathBuf], is_extended: bool) -> Vec<u8> {
     let free = list_disks(shared_dir, used).into_iter().filter(|disk| !used.contains(&disk.folder));
-    build_values(&free.flat_map(|disk| disk.info_values(None, FILE_SYSTEM, is_extended)).collect::<Vec<_>>())
+    build_values(
+        &free.flat_map(|disk| disk.info_values(None, FILE_SYSTEM, is_extended)).collect::<Vec<_>>(),
+    )
 }
 
 fn refuse(code: u32, text: String) -> Result<Control> {
     Err(Error::new(code, text))
 }
 
-/// Encodes CLUS_PARTITION_INFO: flags, device name, label, serial number, maximum name length, file system flags and
-/// name.
+/// Encodes CLUS_PARTITION_INFO: flags, device name, label, serial number, maximum name length, file
+/// system flags and name.
 fn encode_partition_info(disk: &DiskIdentity, letter: Option<char>, file_system: &str) -> Vec<u8> {
     let mut bytes = PARTITION_FLAGS.to_le_bytes().to_vec();
     bytes.extend(fixed_wide_string(&disk.device_name(letter), MAX_PATH));
     bytes.extend(fixed_wide_string(&disk.name, MAX_PATH));
-    bytes.extend([disk.signature, MAX_COMPONENT_LENGTH, FILE_SYSTEM_FLAGS].into_iter().flat_map(u32::to_le_bytes));
+    bytes.extend(
+        [disk.signature, MAX_COMPONENT_LENGTH, FILE_SYSTEM_FLAGS]
+            .into_iter()
+            .flat_map(u32::to_le_bytes),
+    );
     bytes.extend(fixed_wide_string(file_system, FILE_SYSTEM_NAME_UNITS));
     bytes
 }
@@ -303,14 +348,16 @@ fn encode_guid(id: Guid) -> [u8; 16] {
 
 /// Encodes text as a zero-padded UTF-16 array of `units` code units.
 fn fixed_wide_string(text: &str, units: usize) -> Vec<u8> {
-    let mut bytes: Vec<u8> = text.encode_utf16().take(units - 1).flat_map(u16::to_le_bytes).collect();
+    let mut bytes: Vec<u8> =
+        text.encode_utf16().take(units - 1).flat_map(u16::to_le_bytes).collect();
     bytes.resize(units * 2, 0);
     bytes
 }
 
 /// Decodes a NUL-terminated UTF-16 string.
 fn decode_wide_string(bytes: &[u8]) -> Option<String> {
-    let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
+    let units: Vec<u16> =
+        bytes.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
     let end = units.iter().position(|unit| *unit == 0)?;
     String::from_utf16(&units[..end]).ok()
 }
@@ -343,19 +390,25 @@ mod tests {
                 panic!("{code:#x} is answered")
             };
             let values = parse_values(&list).expect("a value list");
-            let actual: Vec<(u32, usize)> = values.iter().map(|value| (value.syntax, value.data.len())).collect();
+            let actual: Vec<(u32, usize)> =
+                values.iter().map(|value| (value.syntax, value.data.len())).collect();
             assert_eq!(actual, expected);
             assert_eq!(values[0].data, 0x1234_ABCDu32.to_le_bytes());
         };
         // sizeof(CLUS_PARTITION_INFO) and sizeof(CLUS_PARTITION_INFO_EX).
         let (partition_info_bytes, partition_info_ex_bytes) = (1120, 1160);
-        let common = [(syntax::DISK_SIGNATURE, 4), (syntax::SCSI_ADDRESS, 4), (syntax::DISK_NUMBER, 4)];
+        let common =
+            [(syntax::DISK_SIGNATURE, 4), (syntax::SCSI_ADDRESS, 4), (syntax::DISK_NUMBER, 4)];
         check(
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO,
             &[&common[..], &[(syntax::PARTITION_INFO, partition_info_bytes)]].concat(),
         );
-        let extended = [(syntax::DISK_SIZE, 8), (syntax::PARTITION_INFO_EX, partition_info_ex_bytes)];
-        check(control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX, &[&common[..], &extended].concat());
+        let extended =
+            [(syntax::DISK_SIZE, 8), (syntax::PARTITION_INFO_EX, partition_info_ex_bytes)];
+        check(
+            control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX,
+            &[&common[..], &extended].concat(),
+        );
     }
 
     /// The expected values are the FNV-1a hashes of "a".
@@ -374,15 +427,22 @@ mod tests {
         let shared = tempfile::tempdir().expect("temp dir");
         let disks: Vec<PathBuf> =
             ["0000004d", "data", "used"].map(|name| shared.path().join("disks").join(name)).into();
-        disks.iter().for_each(|disk| std::fs::create_dir_all(disk).expect("the folder can be written"));
+        disks
+            .iter()
+            .for_each(|disk| std::fs::create_dir_all(disk).expect("the folder can be written"));
         let list = free_disks(shared.path(), &disks[2..], false);
         let values = parse_values(&list).expect("a value list");
         let signatures = values.iter().filter(|value| value.syntax == syntax::DISK_SIGNATURE);
-        let signatures: Vec<u32> =
-            signatures.filter_map(|value| Some(u32::from_le_bytes(*value.data.as_array()?))).collect();
+        let signatures: Vec<u32> = signatures
+            .filter_map(|value| Some(u32::from_le_bytes(*value.data.as_array()?)))
+            .collect();
         assert_eq!((signatures.len(), signatures[0]), (2, 0x4D));
-        let find =
-            |signature| device::disk_folder(shared.path(), &DiskSelector { signature, ..DiskSelector::default() });
+        let find = |signature| {
+            device::disk_folder(
+                shared.path(),
+                &DiskSelector { signature, ..DiskSelector::default() },
+            )
+        };
         for (signature, disk) in signatures.into_iter().zip(&disks) {
             assert_eq!(find(signature).expect("a disk"), *disk);
         }
@@ -392,14 +452,18 @@ mod tests {
     #[test]
     fn numbered_disks_keep_their_numbers_and_are_found_by_id() {
         let shared = tempfile::tempdir().expect("temp dir");
-        std::fs::create_dir_all(shared.path().join("disks/archive")).expect("the folder can be written");
+        std::fs::create_dir_all(shared.path().join("disks/archive"))
+            .expect("the folder can be written");
         for number in 1..=10 {
             assert_eq!(next_disk_number(shared.path()), number);
             create_numbered_disk(shared.path(), number).expect("the folder can be written");
         }
-        let disks =
-            list_disks(shared.path(), &[shared.path().join("elsewhere"), shared.path().join("disks/disk2/part")]);
-        let names: Vec<_> = disks[7..].iter().map(|disk| (disk.number, disk.identity.name.as_str())).collect();
+        let disks = list_disks(
+            shared.path(),
+            &[shared.path().join("elsewhere"), shared.path().join("disks/disk2/part")],
+        );
+        let names: Vec<_> =
+            disks[7..].iter().map(|disk| (disk.number, disk.identity.name.as_str())).collect();
         let elsewhere = shared.path().join("elsewhere").display().to_string();
         assert_eq!(
             names,
@@ -411,11 +475,19 @@ mod tests {
                 (None, elsewhere.as_str())
             ]
         );
-        let find = |id: String| device::disk_folder(shared.path(), &DiskSelector { id, ..DiskSelector::default() });
+        let find = |id: String| {
+            device::disk_folder(shared.path(), &DiskSelector { id, ..DiskSelector::default() })
+        };
         for disk in &disks[..10] {
-            assert_eq!(find(disk.identity.id_in_braces().to_uppercase()).expect("a disk"), disk.folder);
+            assert_eq!(
+                find(disk.identity.id_in_braces().to_uppercase()).expect("a disk"),
+                disk.folder
+            );
         }
-        assert_eq!(find(Guid(7).to_string()).expect_err("no disk has it").code, win32::ERROR_FILE_NOT_FOUND);
+        assert_eq!(
+            find(Guid(7).to_string()).expect_err("no disk has it").code,
+            win32::ERROR_FILE_NOT_FOUND
+        );
     }
 
     #[test]
@@ -423,7 +495,8 @@ mod tests {
         let shared = tempfile::tempdir().expect("temp dir");
         let disk = test_disk(shared.path());
         let check = |path: &str, is_valid: bool| {
-            let response = disk.control(control::CLUSCTL_RESOURCE_STORAGE_IS_PATH_VALID, &wide(path));
+            let response =
+                disk.control(control::CLUSCTL_RESOURCE_STORAGE_IS_PATH_VALID, &wide(path));
             assert_eq!(response == Ok(Control::done()), is_valid, "{path}: {response:?}");
         };
         check("Q:\\", true);
@@ -434,7 +507,11 @@ mod tests {
         check("/mounts/n2/data/Bases", false);
         check(r"Z:\mounts\n1\data\Bases", true);
         check("/tmp", false);
-        let points = disk.control(control::CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, &1u32.to_le_bytes());
-        assert_eq!(points.unwrap(), Control::Done([wide("Q:\\"), wide("/mounts/n1/data"), vec![0, 0]].concat()));
+        let points =
+            disk.control(control::CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, &1u32.to_le_bytes());
+        assert_eq!(
+            points.unwrap(),
+            Control::Done([wide("Q:\\"), wide("/mounts/n1/data"), vec![0, 0]].concat())
+        );
     }
 }

@@ -1,9 +1,10 @@
-//! Drive letters for Windows programs of this node: while a Physical Disk with the property `Drive` is online here, its
-//! mount point is that drive in the node's Wine prefix (see docs/guides/resource-types/windows-dlls.md). Every disk's volume
-//! name is such a drive too.
+//! Drive letters for Windows programs of this node: while a Physical Disk with the property `Drive`
+//! is online here, its mount point is that drive in the node's Wine prefix (see
+//! docs/guides/resource-types/windows-dlls.md). Every disk's volume name is such a drive too.
 //!
-//! A Wine drive is a link in the prefix's `dosdevices`, visible to running programs at once. The prefix may not exist
-//! yet, so the links are also kept in `drives` in the run directory and copied when a Windows program starts.
+//! A Wine drive is a link in the prefix's `dosdevices`, visible to running programs at once. The
+//! prefix may not exist yet, so the links are also kept in `drives` in the run directory and copied
+//! when a Windows program starts.
 
 use std::fs;
 use std::io;
@@ -19,15 +20,20 @@ const RUN_DRIVES: &str = "drives";
 /// The drive links of the node's Wine prefix, relative to the parent of the run directory.
 const PREFIX_DRIVES: &str = "wine/dosdevices";
 
-/// Parses the property `Drive` (`Q`, `Q:` or `Q:\`) into a lower-case letter; `None` when it is empty.
+/// Parses the property `Drive` (`Q`, `Q:` or `Q:\`) into a lower-case letter; `None` when it is
+/// empty.
 ///
 /// # Errors
 /// `ERROR_INVALID_PARAMETER` for anything else, and for the reserved letters.
 pub(crate) fn parse_letter(text: &str) -> Result<Option<char>> {
     let text = text.trim();
-    let letter = (!text.is_empty()).then(|| wolfden_api::built_in_values::drive_letter(text)).transpose();
+    let letter =
+        (!text.is_empty()).then(|| wolfden_api::built_in_values::drive_letter(text)).transpose();
     letter.map_err(|advice| {
-        Error::new(win32::ERROR_INVALID_PARAMETER, format!("the property Drive is `{text}`; {advice}"))
+        Error::new(
+            win32::ERROR_INVALID_PARAMETER,
+            format!("the property Drive is `{text}`; {advice}"),
+        )
     })
 }
 
@@ -46,7 +52,8 @@ pub(crate) fn mount(run_dir: &Path, device_name: &str, disk: &Path) -> io::Resul
 pub(crate) fn unmount(run_dir: &Path, device_name: &str, disk: &Path) {
     for link in link_paths(run_dir, device_name) {
         if fs::read_link(&link).is_ok_and(|target| target == disk) {
-            // A link that cannot be removed points to a folder that the node does not own, which is detected there.
+            // A link that cannot be removed points to a folder that the node does not own, which is
+            // detected there.
             let _ = fs::remove_file(&link);
         }
     }
@@ -64,13 +71,21 @@ mod tests {
 
     #[test]
     fn drive_letters_are_parsed() {
-        for (text, expected) in
-            [("", None), ("Q", Some('q')), ("q:", Some('q')), (r"R:\", Some('r')), (" S: ", Some('s'))]
-        {
+        for (text, expected) in [
+            ("", None),
+            ("Q", Some('q')),
+            ("q:", Some('q')),
+            (r"R:\", Some('r')),
+            (" S: ", Some('s')),
+        ] {
             assert_eq!(parse_letter(text).expect(text), expected, "{text}");
         }
         for text in ["C:", "z", "QQ", "1:", ":", r"\\server"] {
-            assert_eq!(parse_letter(text).expect_err(text).code, win32::ERROR_INVALID_PARAMETER, "{text}");
+            assert_eq!(
+                parse_letter(text).expect_err(text).code,
+                win32::ERROR_INVALID_PARAMETER,
+                "{text}"
+            );
         }
     }
 
@@ -86,10 +101,14 @@ mod tests {
         assert_eq!(fs::read_link(drives.join("q:")).expect("a link"), disk);
         assert_eq!(fs::read_link(run.join("drives/q:")).expect("a link"), disk);
         unmount(&run, "Q:", &folder.path().join("another"));
-        assert!(fs::symlink_metadata(drives.join("q:")).is_ok(), "another disk's letter is not taken away");
+        assert!(
+            fs::symlink_metadata(drives.join("q:")).is_ok(),
+            "another disk's letter is not taken away"
+        );
         unmount(&run, "Q:", &disk);
         assert!(
-            fs::symlink_metadata(drives.join("q:")).is_err() && fs::symlink_metadata(run.join("drives/q:")).is_err()
+            fs::symlink_metadata(drives.join("q:")).is_err()
+                && fs::symlink_metadata(run.join("drives/q:")).is_err()
         );
     }
 }

@@ -1,4 +1,5 @@
-//! The maintenance mode of a disk: its private property, and the buffers of its control codes (reference 05.5).
+//! The maintenance mode of a disk: its private property, and the buffers of its control codes
+//! (reference 05.5).
 
 use resapi::codes::win32;
 use resapi::sys::abi::{ClusterResourceOffline, ClusterResourceOnline};
@@ -20,7 +21,8 @@ pub(crate) enum MaintenanceMode {
 }
 
 impl MaintenanceMode {
-    /// The mode in the cluster registry now. `cluster apply` writes it there without telling the library.
+    /// The mode in the cluster registry now. `cluster apply` writes it there without telling the
+    /// library.
     pub(crate) fn read(context: &Context) -> Self {
         let stored = || context.resource_key()?.key("Parameters").ok()??.value(PROPERTY).ok()?;
         match stored() {
@@ -30,22 +32,26 @@ impl MaintenanceMode {
     }
 
     fn from_number(number: u32) -> Option<Self> {
-        let all = [Self::Off, Self::DisableIsAliveCheck, Self::OfflineResource, Self::UnclusterResource];
+        let all =
+            [Self::Off, Self::DisableIsAliveCheck, Self::OfflineResource, Self::UnclusterResource];
         all.into_iter().find(|mode| *mode as u32 == number)
     }
 
-    /// Parses the input of SET_MAINTENANCE_MODE. Without the signature, what follows the first number is the caller's
-    /// private data.
+    /// Parses the input of SET_MAINTENANCE_MODE. Without the signature, what follows the first
+    /// number is the caller's private data.
     pub(crate) fn parse(input: &[u8]) -> Result<Self> {
-        const MALFORMED: &str = "send a CLUS_MAINTENANCE_MODE_INFO or a CLUS_MAINTENANCE_MODE_INFOEX";
-        let numbers: Vec<u32> = input.as_chunks().0.iter().map(|bytes| u32::from_le_bytes(*bytes)).collect();
+        const MALFORMED: &str =
+            "send a CLUS_MAINTENANCE_MODE_INFO or a CLUS_MAINTENANCE_MODE_INFOEX";
+        let numbers: Vec<u32> =
+            input.as_chunks().0.iter().map(|bytes| u32::from_le_bytes(*bytes)).collect();
         match numbers[..] {
             [] if input.is_empty() => Err(Error::new(win32::RPC_X_BAD_STUB_DATA, MALFORMED)),
             [] => Err(Error::new(win32::ERROR_INVALID_PARAMETER, MALFORMED)),
             [0, ..] => Ok(Self::Off),
             [_, kind, _, EXTENDED_SIGNATURE, ..] => {
                 Self::from_number(kind).filter(|mode| *mode != Self::Off).ok_or_else(|| {
-                    let text = format!("there is no maintenance mode of type {kind}: choose 1 to 3");
+                    let text =
+                        format!("there is no maintenance mode of type {kind}: choose 1 to 3");
                     Error::new(win32::ERROR_INVALID_PARAMETER, text)
                 })
             }
@@ -58,10 +64,13 @@ impl MaintenanceMode {
         matches!(self, Self::Off | Self::DisableIsAliveCheck)
     }
 
-    /// The output of QUERY_MAINTENANCE_MODE for a disk that is online: a CLUS_MAINTENANCE_MODE_INFOEX.
+    /// The output of QUERY_MAINTENANCE_MODE for a disk that is online: a
+    /// CLUS_MAINTENANCE_MODE_INFOEX.
     pub(crate) fn to_info(self) -> Vec<u8> {
-        let internal_state = if self.is_mounted() { ClusterResourceOnline } else { ClusterResourceOffline };
-        let fields = [u32::from(self != Self::Off), self as u32, internal_state as u32, EXTENDED_SIGNATURE];
+        let internal_state =
+            if self.is_mounted() { ClusterResourceOnline } else { ClusterResourceOffline };
+        let fields =
+            [u32::from(self != Self::Off), self as u32, internal_state as u32, EXTENDED_SIGNATURE];
         fields.map(u32::to_le_bytes).concat()
     }
 }

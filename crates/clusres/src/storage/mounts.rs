@@ -1,10 +1,12 @@
 //! Mount points: the paths by which the programs of one node reach the disks that are online there.
 //!
-//! The folder that backs a disk is the *device*. Its mount point `<shared>/mounts/<node>/<name>` is a symbolic link to
-//! it, so no privileges are needed. A link cannot invalidate open files, as dismounting a volume does on Windows, so the
-//! programs that have some are killed instead (see `open_files`).
+//! The folder that backs a disk is the *device*. Its mount point `<shared>/mounts/<node>/<name>` is
+//! a symbolic link to it, so no privileges are needed. A link cannot invalidate open files, as
+//! dismounting a volume does on Windows, so the programs that have some are killed instead (see
+//! `open_files`).
 //!
-//! A node that dies or freezes cannot unmount. Whoever mounts the disk next does it, having won the reservation.
+//! A node that dies or freezes cannot unmount. Whoever mounts the disk next does it, having won the
+//! reservation.
 
 use std::fs;
 use std::io;
@@ -20,13 +22,15 @@ use wolfden_os::searchable_dirs::{self, SEARCHABLE_MODE};
 use crate::environment;
 use crate::storage::open_files::{self, Scope};
 
-/// Environment variable: the folder with the mount points of this node. Monitors and all that they start have it.
+/// Environment variable: the folder with the mount points of this node. Monitors and all that they
+/// start have it.
 pub const MOUNT_DIR_VARIABLE: &str = "WOLFDEN_MOUNT_DIR";
 
-/// What stands before the name of a node in the folder that keeps its links while its storage path is cut. No node's
-/// own folder begins with a dot.
+/// What stands before the name of a node in the folder that keeps its links while its storage path
+/// is cut. No node's own folder begins with a dot.
 const CUT_PREFIX: &str = ".cut-";
-/// Beside the folders of the nodes: for each Physical Disk, a link to the device that it mounted last.
+/// Beside the folders of the nodes: for each Physical Disk, a link to the device that it mounted
+/// last.
 const DEVICES_DIR: &str = ".devices";
 /// The way from a link in any of these folders to the shared directory.
 const LINK_TO_SHARED_DIR: &str = "../..";
@@ -60,8 +64,8 @@ impl NodeMounts {
         node_paths::volume(shared_dir, &mount_name(shared_dir, device))
     }
 
-    /// The name of a device's mount point, which is the same on all nodes: its path with `-` for `/`, relative to the
-    /// folder of all disks if it is there.
+    /// The name of a device's mount point, which is the same on all nodes: its path with `-` for
+    /// `/`, relative to the folder of all disks if it is there.
     pub(crate) fn name_of(&self, device: &Path) -> String {
         mount_name(&self.shared_dir, device)
     }
@@ -71,14 +75,15 @@ impl NodeMounts {
         self.folder().join(self.name_of(device))
     }
 
-    /// Mounts a device whose reservation this node holds. Returns the processes of other nodes that still used it and
-    /// were killed.
+    /// Mounts a device whose reservation this node holds. Returns the processes of other nodes that
+    /// still used it and were killed.
     ///
     /// # Errors
     /// `ERROR_ALREADY_EXISTS` if another disk has the same mount point; file system errors.
     pub(crate) fn mount(&self, device: &Path) -> Result<Vec<i32>> {
         let (name, target) = (self.name_of(device), self.link_target(device));
-        let former_owners = self.other_nodes().into_iter().filter(|node| node.has_link(&name, &target));
+        let former_owners =
+            self.other_nodes().into_iter().filter(|node| node.has_link(&name, &target));
         let killed = former_owners.flat_map(|node| node.remove(&name, Scope::All)).collect();
         self.allow_other_accounts(device)?;
         let link = self.folder().join(&name);
@@ -86,7 +91,8 @@ impl NodeMounts {
             && existing != target
         {
             let text = format!(
-                "the mount point {} is already used by the disk {}; change the DiskPath of one of them",
+                "the mount point {} is already used by the disk {}; change the DiskPath of one of \
+                 them",
                 link.display(),
                 existing.display()
             );
@@ -98,20 +104,21 @@ impl NodeMounts {
         Ok(killed)
     }
 
-    /// Renames what a program has created in the place of a mount point while the disk was away, as `mkdir -p` does.
-    /// Returns its new path.
+    /// Renames what a program has created in the place of a mount point while the disk was away, as
+    /// `mkdir -p` does. Returns its new path.
     pub(crate) fn move_obstacle(&self, device: &Path) -> io::Result<Option<PathBuf>> {
         let path = self.mount_point(device);
         if path.is_symlink() || !path.exists() {
             return Ok(None);
         }
-        let mut candidates =
-            (1..=u32::MAX).map(|number| self.folder().join(format!("{}.stray{number}", self.name_of(device))));
+        let mut candidates = (1..=u32::MAX)
+            .map(|number| self.folder().join(format!("{}.stray{number}", self.name_of(device))));
         let Some(moved) = candidates.find(|candidate| !candidate.exists()) else { return Ok(None) };
         fs::rename(path, &moved).map(|()| Some(moved))
     }
 
-    /// Removes a mount point, if it is there. Returns the programs of this node that still used it and were killed.
+    /// Removes a mount point, if it is there. Returns the programs of this node that still used it
+    /// and were killed.
     pub(crate) fn unmount(&self, name: &str) -> Vec<i32> {
         self.remove(name, Scope::Guarded)
     }
@@ -138,13 +145,17 @@ impl NodeMounts {
         }
     }
 
-    /// Takes all mount points away and kills the programs that use them, or gives the mount points back. The disks stay
-    /// online until their reservations are lost.
+    /// Takes all mount points away and kills the programs that use them, or gives the mount points
+    /// back. The disks stay online until their reservations are lost.
     ///
     /// # Errors
     /// File system errors.
     pub fn set_cut(&self, cut: bool) -> io::Result<()> {
-        let (from, to) = if cut { (self.folder(), self.cut_folder()) } else { (self.cut_folder(), self.folder()) };
+        let (from, to) = if cut {
+            (self.folder(), self.cut_folder())
+        } else {
+            (self.cut_folder(), self.folder())
+        };
         for link in links_in(&from) {
             let (Some(name), device) = (link.file_name(), link.canonicalize()) else { continue };
             searchable_dirs::create(&to, SEARCHABLE_MODE)?;
@@ -163,7 +174,10 @@ impl NodeMounts {
     pub(crate) fn register_device(&self, resource: &str, device: &Path) -> io::Result<()> {
         private_files::create_dir(&self.devices_dir())?;
         self.unregister_device(resource);
-        symlink(self.link_target(device), self.devices_dir().join(environment::encode_file_name(resource)))
+        symlink(
+            self.link_target(device),
+            self.devices_dir().join(environment::encode_file_name(resource)),
+        )
     }
 
     /// Makes the device of a resource an ordinary folder again.
@@ -172,12 +186,14 @@ impl NodeMounts {
         let _ = fs::remove_file(self.devices_dir().join(environment::encode_file_name(resource)));
     }
 
-    /// Finds the registered device whose path occurs in `text`, which is a path or a piece of a command line.
+    /// Finds the registered device whose path occurs in `text`, which is a path or a piece of a
+    /// command line.
     ///
     /// # Errors
     /// `ERROR_NOT_READY` if that disk is not online on this node.
     pub(crate) fn device_named_in(&self, text: &str) -> Result<Option<PathBuf>> {
-        let targets = links_in(&self.devices_dir()).into_iter().filter_map(|link| fs::read_link(link).ok());
+        let targets =
+            links_in(&self.devices_dir()).into_iter().filter_map(|link| fs::read_link(link).ok());
         let devices = targets.map(|target| match target.strip_prefix(LINK_TO_SHARED_DIR) {
             Ok(path) => self.shared_dir.join(path),
             Err(_) => target,
@@ -188,7 +204,8 @@ impl NodeMounts {
         match named.filter(|device| contains_path(&text, &device.to_string_lossy())).max() {
             Some(device) if !self.mount_point(&device).is_symlink() => {
                 let text = format!(
-                    "the disk {} is not online on this node; add a dependency on that Physical Disk",
+                    "the disk {} is not online on this node; add a dependency on that Physical \
+                     Disk",
                     device.display()
                 );
                 Err(Error::new(win32::ERROR_NOT_READY, text))
@@ -197,7 +214,8 @@ impl NodeMounts {
         }
     }
 
-    /// Translates a path on a device to the one through its mount point. Any other path stays as it is.
+    /// Translates a path on a device to the one through its mount point. Any other path stays as it
+    /// is.
     ///
     /// # Errors
     /// As [`NodeMounts::device_named_in`].
@@ -205,7 +223,12 @@ impl NodeMounts {
         let path: PathBuf = path.components().collect();
         let device = self.device_named_in(&path.to_string_lossy())?;
         let mounted = device.and_then(|device| {
-            Some(self.mount_point(&device).components().chain(path.strip_prefix(&device).ok()?.components()).collect())
+            Some(
+                self.mount_point(&device)
+                    .components()
+                    .chain(path.strip_prefix(&device).ok()?.components())
+                    .collect(),
+            )
         });
         Ok(mounted.unwrap_or(path))
     }
@@ -217,16 +240,20 @@ impl NodeMounts {
         for path in [&cut_link, &link, &cut_link] {
             let _ = fs::remove_file(path);
         }
-        device.map(|device| open_files::kill_users(&device, &self.folder(), scope)).unwrap_or_default()
+        device
+            .map(|device| open_files::kill_users(&device, &self.folder(), scope))
+            .unwrap_or_default()
     }
 
     fn has_link(&self, name: &str, target: &Path) -> bool {
-        let leads_there = |folder: &PathBuf| fs::read_link(folder.join(name)).is_ok_and(|found| found == target);
+        let leads_there =
+            |folder: &PathBuf| fs::read_link(folder.join(name)).is_ok_and(|found| found == target);
         [self.folder(), self.cut_folder()].iter().any(leads_there)
     }
 
     fn other_nodes(&self) -> Vec<NodeMounts> {
-        let folders = fs::read_dir(self.shared_dir.join(MOUNTS_DIR)).into_iter().flatten().flatten();
+        let folders =
+            fs::read_dir(self.shared_dir.join(MOUNTS_DIR)).into_iter().flatten().flatten();
         let names = folders.filter_map(|folder| folder.file_name().into_string().ok());
         let others = names.filter(|node| *node != self.node && !node.starts_with('.'));
         others.map(|node| NodeMounts { shared_dir: self.shared_dir.clone(), node }).collect()
@@ -240,14 +267,16 @@ impl NodeMounts {
         self.shared_dir.join(MOUNTS_DIR).join(format!("{CUT_PREFIX}{}", self.node))
     }
 
-    /// Relative inside the shared directory, so that the copy of a lab does not lead to the disks of the original.
+    /// Relative inside the shared directory, so that the copy of a lab does not lead to the disks
+    /// of the original.
     fn link_target(&self, device: &Path) -> PathBuf {
         device
             .strip_prefix(&self.shared_dir)
             .map_or_else(|_| device.to_owned(), |path| Path::new(LINK_TO_SHARED_DIR).join(path))
     }
 
-    /// Creates the folder, and opens the way to it and to the device as far as that lies in the shared directory.
+    /// Creates the folder, and opens the way to it and to the device as far as that lies in the
+    /// shared directory.
     fn allow_other_accounts(&self, device: &Path) -> io::Result<()> {
         let folder = self.folder();
         searchable_dirs::create(&folder, SEARCHABLE_MODE)?;
@@ -264,8 +293,9 @@ impl NodeMounts {
 /// Whether `path`, or one below it, occurs in `text`, and not as a part of another path.
 fn contains_path(text: &str, path: &str) -> bool {
     let is_in_name = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
-    text.match_indices(path)
-        .any(|(start, _)| !text[..start].ends_with(is_in_name) && !text[start + path.len()..].starts_with(is_in_name))
+    text.match_indices(path).any(|(start, _)| {
+        !text[..start].ends_with(is_in_name) && !text[start + path.len()..].starts_with(is_in_name)
+    })
 }
 
 pub(super) fn links_in(folder: &Path) -> Vec<PathBuf> {

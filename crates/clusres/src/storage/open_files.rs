@@ -1,7 +1,8 @@
-//! Ends the use of a disk that is being unmounted, by killing the processes of its node that have files open on it.
+//! Ends the use of a disk that is being unmounted, by killing the processes of its node that have
+//! files open on it.
 //!
-//! Only processes that the cluster started are considered, never a user's shell. They are found on Linux, and on this
-//! computer only; on another one the lease ends them.
+//! Only processes that the cluster started are considered, never a user's shell. They are found on
+//! Linux, and on this computer only; on another one the lease ends them.
 
 use std::collections::BTreeSet;
 use std::os::unix::ffi::OsStrExt;
@@ -28,10 +29,11 @@ pub(super) enum Scope {
     All,
 }
 
-/// Kills the users of `device`, a canonical path, and waits until they have exited. A node's processes are known by its
-/// `mount_dir`. Returns their ids.
+/// Kills the users of `device`, a canonical path, and waits until they have exited. A node's
+/// processes are known by its `mount_dir`. Returns their ids.
 pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i32> {
-    // A node keeps its open files on a shared volume when it stops coordinating it, or loses its path to the disk.
+    // A node keeps its open files on a shared volume when it stops coordinating it, or loses its
+    // path to the disk.
     if super::shared_volumes::mounted_devices(mount_dir).iter().any(|mounted| mounted == device) {
         return Vec::new();
     }
@@ -57,11 +59,13 @@ pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i
 }
 
 fn guards(mount_dir: &Path) -> Vec<i32> {
-    let is_of_node =
-        |pid: &i32| process_info::has_variable(*pid, MOUNT_DIR_VARIABLE, &[mount_dir.as_os_str().as_bytes()]);
+    let is_of_node = |pid: &i32| {
+        process_info::has_variable(*pid, MOUNT_DIR_VARIABLE, &[mount_dir.as_os_str().as_bytes()])
+    };
     let is_guard = |pid: &i32| {
         let arguments = process_info::arguments(*pid);
-        arguments.get(1).is_some_and(|first| first == "guard") && arguments.iter().any(|word| word == "--pid-file")
+        arguments.get(1).is_some_and(|first| first == "guard")
+            && arguments.iter().any(|word| word == "--pid-file")
     };
     process_info::all_pids().filter(is_guard).filter(is_of_node).collect()
 }

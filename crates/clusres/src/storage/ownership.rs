@@ -1,12 +1,12 @@
-//! Real-time ownership of a shared disk or share: challenges for it, defends it on a dedicated thread, detects its
-//! loss.
+//! Real-time ownership of a shared disk or share: challenges for it, defends it on a dedicated
+//! thread, detects its loss.
 //!
-//! The rules are in [`wolfden_api::reservation`]; this file adds a monotonic clock, a thread and a way to stop. Used by the
-//! Physical Disk and the File Share Witness. `acquire` blocks; every other method may be called meanwhile, and
-//! `release` cancels it.
+//! The rules are in [`wolfden_api::reservation`]; this file adds a monotonic clock, a thread and a
+//! way to stop. Used by the Physical Disk and the File Share Witness. `acquire` blocks; every other
+//! method may be called meanwhile, and `release` cancels it.
 //!
-//! In maintenance mode the owner outlasts a disk that is away, and reserves one again that has come back without a
-//! reservation. A reservation that another node has taken is lost all the same.
+//! In maintenance mode the owner outlasts a disk that is away, and reserves one again that has come
+//! back without a reservation. A reservation that another node has taken is lost all the same.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
@@ -14,7 +14,9 @@ use std::time::Duration;
 
 use resapi::codes::win32;
 use resapi::{Error, Result};
-use wolfden_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Holder, logged};
+use wolfden_api::reservation::{
+    ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Holder, logged,
+};
 use wolfden_os::lab_clock::Instant;
 
 use crate::storage::reservation_store::ReservationStore;
@@ -24,7 +26,8 @@ const MAX_WRITE_ATTEMPTS: u32 = 64;
 /// Stack size of the defending thread.
 const DEFENDER_STACK_BYTES: usize = 256 * 1024;
 
-/// Called once, on the defending thread, when ownership is lost involuntarily; the text gives the cause.
+/// Called once, on the defending thread, when ownership is lost involuntarily; the text gives the
+/// cause.
 pub(crate) type OnLost = Box<dyn Fn(&str) + Send>;
 
 /// Receives a message about each arbitration step, for the resource's log.
@@ -68,8 +71,9 @@ struct Tenure {
 }
 
 impl Ownership {
-    /// Creates an instance that owns nothing. `node` is the name of this node. Each step is passed to `log`, on
-    /// whichever thread takes it; defences are logged only the first time and on errors.
+    /// Creates an instance that owns nothing. `node` is the name of this node. Each step is passed
+    /// to `log`, on whichever thread takes it; defences are logged only the first time and on
+    /// errors.
     pub(crate) fn new(node: &str, log: LogFn) -> Ownership {
         let contender = Contender { node: node.to_owned(), key: wolfden_os::random::u64() };
         let shared = Shared {
@@ -90,13 +94,13 @@ impl Ownership {
         self
     }
 
-    /// Arbitrates for the disk and, on winning, defends it from then on. For the current owner only `on_lost` is
-    /// replaced. `should_continue` is polled a few times per interval.
+    /// Arbitrates for the disk and, on winning, defends it from then on. For the current owner only
+    /// `on_lost` is replaced. `should_continue` is polled a few times per interval.
     ///
     /// # Errors
-    /// `ERROR_QUORUM_OWNER_ALIVE` if the holder is alive; `ERROR_OPERATION_ABORTED` if `should_continue` returned false
-    /// or `release` was called; `ERROR_BUSY` if too many nodes change the record at once; `ERROR_NOT_READY` if the
-    /// storage path is cut; file system errors.
+    /// `ERROR_QUORUM_OWNER_ALIVE` if the holder is alive; `ERROR_OPERATION_ABORTED` if
+    /// `should_continue` returned false or `release` was called; `ERROR_BUSY` if too many nodes
+    /// change the record at once; `ERROR_NOT_READY` if the storage path is cut; file system errors.
     pub(crate) fn acquire(
         &self,
         store: &ReservationStore,
@@ -108,10 +112,15 @@ impl Ownership {
         let started_ms = self.shared.now_ms();
         let releases = {
             let mut state = self.shared.state();
-            if let Some(tenure) = state.tenure.as_mut().filter(|tenure| !tenure.defence.is_lost(started_ms)) {
+            if let Some(tenure) =
+                state.tenure.as_mut().filter(|tenure| !tenure.defence.is_lost(started_ms))
+            {
                 tenure.on_lost = on_lost;
                 drop(state);
-                self.shared.emit_log("arbitration won at once: this node holds the reservation already and defends it");
+                self.shared.emit_log(
+                    "arbitration won at once: this node holds the reservation already and defends \
+                     it",
+                );
                 return Ok(());
             }
             state.releases
@@ -120,7 +129,8 @@ impl Ownership {
         let took_ms = self.shared.now_ms() - started_ms;
         self.shared.emit_log(&match &result {
             Ok(()) => format!(
-                "arbitration won after {took_ms} ms; the reservation is defended every {} ms from now on",
+                "arbitration won after {took_ms} ms; the reservation is defended every {} ms from \
+                 now on",
                 timing.interval_ms
             ),
             Err(failure) => format!("arbitration lost after {took_ms} ms: {}", failure.message),
@@ -146,9 +156,11 @@ impl Ownership {
             match challenge.observe(now_ms, &version.record) {
                 ChallengeStep::Take(record) => {
                     if store.write(version.serial, &record)? {
-                        self.shared.emit_log(&takeover_message(&self.shared.contender, holder, |holder| {
-                            challenge.wait_ms(holder)
-                        }));
+                        self.shared.emit_log(&takeover_message(
+                            &self.shared.contender,
+                            holder,
+                            |holder| challenge.wait_ms(holder),
+                        ));
                         return self.begin_tenure(
                             store,
                             DefenceTimer::new(timing.interval_ms, now_ms),
@@ -168,7 +180,8 @@ impl Ownership {
                     if let Some(holder) = holder.filter(|_| !is_watching) {
                         is_watching = true;
                         self.shared.emit_log(&format!(
-                            "{} {} holds the reservation and promises to defend it every {} ms; waiting {} ms to see whether it does",
+                            "{} {} holds the reservation and promises to defend it every {} ms; \
+                             waiting {} ms to see whether it does",
                             logged::FOUND_HOLDER,
                             holder.node,
                             holder.interval_ms,
@@ -180,7 +193,10 @@ impl Ownership {
                 ChallengeStep::Refused(holder) => {
                     return Err(Error::new(
                         win32::ERROR_QUORUM_OWNER_ALIVE,
-                        format!("node {} holds it and defends it; take it offline there first", holder.node),
+                        format!(
+                            "node {} holds it and defends it; take it offline there first",
+                            holder.node
+                        ),
                     ));
                 }
             }
@@ -193,7 +209,13 @@ impl Ownership {
         }
     }
 
-    fn begin_tenure(&self, store: &ReservationStore, defence: DefenceTimer, on_lost: OnLost, releases: u64) -> Result {
+    fn begin_tenure(
+        &self,
+        store: &ReservationStore,
+        defence: DefenceTimer,
+        on_lost: OnLost,
+        releases: u64,
+    ) -> Result {
         let tenure_id = {
             let mut state = self.shared.state();
             state.tenure_count += 1;
@@ -202,7 +224,8 @@ impl Ownership {
             tenure_id
         };
         let shared = Arc::clone(&self.shared);
-        let defender = thread::Builder::new().name("defence".into()).stack_size(DEFENDER_STACK_BYTES);
+        let defender =
+            thread::Builder::new().name("defence".into()).stack_size(DEFENDER_STACK_BYTES);
         match defender.spawn(move || shared.defend(tenure_id)) {
             Ok(defender) => {
                 let defenders = &mut self.shared.state().defenders;
@@ -215,7 +238,8 @@ impl Ownership {
             }
         }
         if self.shared.state().releases != releases {
-            // `release` was called while the record was being written, so release what was just won.
+            // `release` was called while the record was being written, so release what was just
+            // won.
             self.release()?;
             return Err(Error::new(
                 win32::ERROR_OPERATION_ABORTED,
@@ -225,11 +249,13 @@ impl Ownership {
         Ok(())
     }
 
-    /// Defends the reservation at once, as in maintenance mode, so that a disk that has only just come back is not
-    /// lost when the mode ends. Returns whether that succeeded.
+    /// Defends the reservation at once, as in maintenance mode, so that a disk that has only just
+    /// come back is not lost when the mode ends. Returns whether that succeeded.
     pub(crate) fn reclaim(&self) -> bool {
         let tenure_id = self.shared.state().tenure.as_ref().map(|tenure| tenure.id);
-        tenure_id.is_some_and(|id| matches!(self.shared.defend_once(id, || true), DefenceResult::Defended))
+        tenure_id.is_some_and(|id| {
+            matches!(self.shared.defend_once(id, || true), DefenceResult::Defended)
+        })
     }
 
     /// Whether this instance owns the disk, judging by the time of its last defence.
@@ -246,8 +272,8 @@ impl Ownership {
     /// Reads the record and checks that it names this instance as the holder.
     ///
     /// # Errors
-    /// `ERROR_QUORUM_OWNER_ALIVE` with the name of the current holder, `ERROR_INVALID_STATE` when there is none, file
-    /// system errors.
+    /// `ERROR_QUORUM_OWNER_ALIVE` with the name of the current holder, `ERROR_INVALID_STATE` when
+    /// there is none, file system errors.
     pub(crate) fn check(&self, store: &ReservationStore) -> Result {
         let record = store.read()?.record;
         if record.is_held_by(&self.shared.contender) {
@@ -265,7 +291,8 @@ impl Ownership {
         }
     }
 
-    /// Stops defending and releases the disk; aborts a running `acquire`. Does nothing else if the disk is not owned.
+    /// Stops defending and releases the disk; aborts a running `acquire`. Does nothing else if the
+    /// disk is not owned.
     ///
     /// # Errors
     /// File system errors; the reservation then stays on the disk, undefended.
@@ -278,33 +305,47 @@ impl Ownership {
         self.shared.changed.notify_all();
         // A defence that has begun would otherwise write to the disk after the resource is offline.
         drop(self.shared.defending.lock());
-        let Some(tenure) = tenure.filter(|tenure| tenure.store.is_disk_present()) else { return Ok(()) };
+        let Some(tenure) = tenure.filter(|tenure| tenure.store.is_disk_present()) else {
+            return Ok(());
+        };
         for _ in 0..MAX_WRITE_ATTEMPTS {
             let version = tenure.store.read()?;
             let mut record = version.record;
             record.release(&self.shared.contender);
             if tenure.store.write(version.serial, &record)? {
-                self.shared.emit_log(&format!("{}; any node may take it at once", logged::RELEASED));
+                self.shared
+                    .emit_log(&format!("{}; any node may take it at once", logged::RELEASED));
                 return Ok(());
             }
         }
-        Err(Error::new(win32::ERROR_BUSY, "the reservation keeps changing; this node no longer defends it"))
+        Err(Error::new(
+            win32::ERROR_BUSY,
+            "the reservation keeps changing; this node no longer defends it",
+        ))
     }
 }
 
 impl Drop for Ownership {
     fn drop(&mut self) {
         let _ = self.release();
-        // After Close nothing may log or call back. A defender whose `on_lost` drops this cannot wait for itself.
+        // After Close nothing may log or call back. A defender whose `on_lost` drops this cannot
+        // wait for itself.
         let defenders = std::mem::take(&mut self.shared.state().defenders);
-        for defender in defenders.into_iter().filter(|defender| defender.thread().id() != thread::current().id()) {
+        for defender in defenders
+            .into_iter()
+            .filter(|defender| defender.thread().id() != thread::current().id())
+        {
             let _ = defender.join();
         }
     }
 }
 
 /// The log message for a reservation that was just taken from `previous`.
-fn takeover_message(contender: &Contender, previous: Option<&Holder>, wait_ms: impl Fn(&Holder) -> u64) -> String {
+fn takeover_message(
+    contender: &Contender,
+    previous: Option<&Holder>,
+    wait_ms: impl Fn(&Holder) -> u64,
+) -> String {
     match previous {
         None => format!("{}; it is taken at once", logged::TOOK_FREE),
         Some(holder) if holder.node == contender.node => {
@@ -348,8 +389,9 @@ impl Shared {
     /// Sleeps for `ms`, or until a release.
     fn sleep_unless_released(&self, releases: u64, ms: u64) {
         let state = self.state();
-        let waiting =
-            self.changed.wait_timeout_while(state, Duration::from_millis(ms), |state| state.releases == releases);
+        let waiting = self.changed.wait_timeout_while(state, Duration::from_millis(ms), |state| {
+            state.releases == releases
+        });
         drop(waiting);
     }
 
@@ -358,7 +400,8 @@ impl Shared {
         let mut failed_at_ms: Option<u64> = None;
         let mut is_first = true;
         while self.wait_until_due(tenure_id, failed_at_ms) {
-            // What a defence has read during maintenance is no loss, even if maintenance ends before it is judged.
+            // What a defence has read during maintenance is no loss, even if maintenance ends
+            // before it is judged.
             let began_in_maintenance = self.is_in_maintenance();
             let is_in_maintenance = || began_in_maintenance || self.is_in_maintenance();
             match self.defend_once(tenure_id, is_in_maintenance) {
@@ -374,10 +417,16 @@ impl Shared {
                 DefenceResult::Lost(text) => return self.report_loss(tenure_id, &text),
                 DefenceResult::Failed(failure) => {
                     let now_ms = self.now_ms();
-                    let lost = self.state().tenure.as_ref().is_some_and(|tenure| tenure.defence.is_lost(now_ms));
+                    let lost = self
+                        .state()
+                        .tenure
+                        .as_ref()
+                        .is_some_and(|tenure| tenure.defence.is_lost(now_ms));
                     if lost && !is_in_maintenance() {
-                        return self
-                            .report_loss(tenure_id, &format!("it could not be defended in time: {}", failure.message));
+                        return self.report_loss(
+                            tenure_id,
+                            &format!("it could not be defended in time: {}", failure.message),
+                        );
                     }
                     if failed_at_ms.is_none() {
                         self.emit_log(&format!(
@@ -391,14 +440,17 @@ impl Shared {
         }
     }
 
-    /// Waits until the next defence is due, or after a failure for a fraction of the interval. Returns false if the
-    /// tenure has ended.
+    /// Waits until the next defence is due, or after a failure for a fraction of the interval.
+    /// Returns false if the tenure has ended.
     fn wait_until_due(&self, tenure_id: u64, failed_at_ms: Option<u64>) -> bool {
         let mut state = self.state();
         loop {
-            let Some(tenure) = state.tenure.as_ref().filter(|tenure| tenure.id == tenure_id) else { return false };
+            let Some(tenure) = state.tenure.as_ref().filter(|tenure| tenure.id == tenure_id) else {
+                return false;
+            };
             let due_ms = tenure.defence.due_ms();
-            let due_ms = failed_at_ms.map_or(due_ms, |failure_ms| failure_ms + tenure.defence.retry_ms());
+            let due_ms =
+                failed_at_ms.map_or(due_ms, |failure_ms| failure_ms + tenure.defence.retry_ms());
             let remaining_ms = due_ms.saturating_sub(self.now_ms());
             if remaining_ms == 0 {
                 return true;
@@ -416,10 +468,11 @@ impl Shared {
         let _lock = self.defending.lock().unwrap_or_else(PoisonError::into_inner);
         let started_ms = self.now_ms();
         for _ in 0..MAX_WRITE_ATTEMPTS {
-            let (store, interval_ms) = match self.state().tenure.as_ref().filter(|tenure| tenure.id == tenure_id) {
-                Some(tenure) => (tenure.store.clone(), tenure.defence.interval_ms()),
-                None => return DefenceResult::TenureEnded,
-            };
+            let (store, interval_ms) =
+                match self.state().tenure.as_ref().filter(|tenure| tenure.id == tenure_id) {
+                    Some(tenure) => (tenure.store.clone(), tenure.defence.interval_ms()),
+                    None => return DefenceResult::TenureEnded,
+                };
             let version = match store.read() {
                 Ok(version) => version,
                 Err(failure) => return DefenceResult::Failed(failure),
@@ -440,7 +493,9 @@ impl Shared {
             }
             match store.write(version.serial, &record) {
                 Ok(true) => {
-                    if let Some(tenure) = self.state().tenure.as_mut().filter(|tenure| tenure.id == tenure_id) {
+                    if let Some(tenure) =
+                        self.state().tenure.as_mut().filter(|tenure| tenure.id == tenure_id)
+                    {
                         tenure.defence.record_defence(started_ms);
                     }
                     return DefenceResult::Defended;

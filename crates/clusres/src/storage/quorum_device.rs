@@ -1,5 +1,6 @@
-//! Code shared by the types that own a reservation. Online and Arbitrate acquire the same ownership, and its loss is
-//! reported to both the resource (it fails) and the Cluster service (it has lost quorum).
+//! Code shared by the types that own a reservation. Online and Arbitrate acquire the same
+//! ownership, and its loss is reported to both the resource (it fails) and the Cluster service (it
+//! has lost quorum).
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -31,7 +32,8 @@ struct Listeners {
 }
 
 impl QuorumDevice {
-    /// Creates a device that is not owned yet. `loss_message` is the prefix of the log message about a loss.
+    /// Creates a device that is not owned yet. `loss_message` is the prefix of the log message
+    /// about a loss.
     pub(crate) fn new(node: &str, context: &Context, loss_message: &'static str) -> QuorumDevice {
         let log = context.log();
         let listeners = Arc::<Mutex<Listeners>>::default();
@@ -47,7 +49,8 @@ impl QuorumDevice {
         self
     }
 
-    /// Begins or ends maintenance, which also ends when the device is released. Call [`Self::reclaim`] before it ends.
+    /// Begins or ends maintenance, which also ends when the device is released. Call
+    /// [`Self::reclaim`] before it ends.
     pub(crate) fn set_maintenance(&self, is_on: bool) {
         self.update_listeners(|listeners| listeners.is_in_maintenance = is_on);
     }
@@ -79,24 +82,36 @@ impl QuorumDevice {
     /// For Online: acquires ownership, unless Arbitrate already has.
     ///
     /// # Errors
-    /// `ERROR_RESOURCE_NOT_AVAILABLE` if another node owns it (reference 01.3), `ERROR_OPERATION_ABORTED` if stopped,
-    /// file system errors.
-    pub(crate) fn online(&self, store: &ReservationStore, timing: ArbitrationTiming, cx: &Worker) -> Result {
+    /// `ERROR_RESOURCE_NOT_AVAILABLE` if another node owns it (reference 01.3),
+    /// `ERROR_OPERATION_ABORTED` if stopped, file system errors.
+    pub(crate) fn online(
+        &self,
+        store: &ReservationStore,
+        timing: ArbitrationTiming,
+        cx: &Worker,
+    ) -> Result {
         self.update_listeners(|listeners| listeners.resource = Some(cx.failure_notice()));
-        self.ownership.acquire(store, timing, self.on_lost(), || cx.checkpoint().is_ok()).map_err(|failure| {
-            match failure.code.get() {
-                win32::ERROR_QUORUM_OWNER_ALIVE => Error::new(win32::ERROR_RESOURCE_NOT_AVAILABLE, failure.message),
+        self.ownership.acquire(store, timing, self.on_lost(), || cx.checkpoint().is_ok()).map_err(
+            |failure| match failure.code.get() {
+                win32::ERROR_QUORUM_OWNER_ALIVE => {
+                    Error::new(win32::ERROR_RESOURCE_NOT_AVAILABLE, failure.message)
+                }
                 _ => failure,
-            }
-        })
+            },
+        )
     }
 
     /// For Arbitrate: acquires ownership, and keeps `lost` to report a later loss.
     ///
     /// # Errors
-    /// `ERROR_QUORUM_OWNER_ALIVE` if the holder is alive, `ERROR_OPERATION_ABORTED` if terminated meanwhile, file
-    /// system errors.
-    pub(crate) fn arbitrate(&self, store: &ReservationStore, timing: ArbitrationTiming, lost: QuorumLost) -> Result {
+    /// `ERROR_QUORUM_OWNER_ALIVE` if the holder is alive, `ERROR_OPERATION_ABORTED` if terminated
+    /// meanwhile, file system errors.
+    pub(crate) fn arbitrate(
+        &self,
+        store: &ReservationStore,
+        timing: ArbitrationTiming,
+        lost: QuorumLost,
+    ) -> Result {
         self.update_listeners(|listeners| listeners.service = Some(lost));
         self.ownership.acquire(store, timing, self.on_lost(), || true)
     }
@@ -106,9 +121,13 @@ impl QuorumDevice {
     /// # Errors
     /// `ERROR_QUORUM_OWNER_ALIVE` or `ERROR_INVALID_STATE` when it is not.
     pub(crate) fn check(&self, store: &ReservationStore) -> Result {
-        // A late defence, as after a breakpoint, is no loss as long as the record still names this node.
+        // A late defence, as after a breakpoint, is no loss as long as the record still names this
+        // node.
         if !self.ownership.is_defending() {
-            return Err(Error::new(win32::ERROR_INVALID_STATE, "the reservation is not held by this node"));
+            return Err(Error::new(
+                win32::ERROR_INVALID_STATE,
+                "the reservation is not held by this node",
+            ));
         }
         self.ownership.check(store)
     }
@@ -137,7 +156,8 @@ impl QuorumDevice {
     }
 
     fn on_lost(&self) -> OnLost {
-        let (listeners, log, loss_message) = (Arc::clone(&self.listeners), self.log, self.loss_message);
+        let (listeners, log, loss_message) =
+            (Arc::clone(&self.listeners), self.log, self.loss_message);
         let event = self.loss_event.as_ref().map(|event| format!(" {event}")).unwrap_or_default();
         Box::new(move |cause| {
             let text = format!("{loss_message}: {cause}{event}");

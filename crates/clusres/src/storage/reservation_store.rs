@@ -1,12 +1,13 @@
-//! Stores a [`Reservation`] in a small folder on the shared disk, one file per version of the record, named by serial
-//! number.
+//! Stores a [`Reservation`] in a small folder on the shared disk, one file per version of the
+//! record, named by serial number.
 //!
-//! A change publishes version n + 1 under a name that must not exist yet, so only one of two changes based on the same
-//! version succeeds. There is no lock: a process frozen in mid-change resumes to find its number taken or obsolete, and
-//! its change refused. (With a lock file a frozen holder would block the disk for everyone, the very case reservations
-//! exist for.)
+//! A change publishes version n + 1 under a name that must not exist yet, so only one of two
+//! changes based on the same version succeeds. There is no lock: a process frozen in mid-change
+//! resumes to find its number taken or obsolete, and its change refused. (With a lock file a frozen
+//! holder would block the disk for everyone, the very case reservations exist for.)
 //!
-//! A Cloud Witness has no folder: its versions replace each other in a blob ([`cloud_reservation`]).
+//! A Cloud Witness has no folder: its versions replace each other in a blob
+//! ([`cloud_reservation`]).
 
 use std::fs;
 use std::io::{self, Read};
@@ -22,7 +23,8 @@ use crate::storage::device::StoragePath;
 
 /// The folder of the record, below the disk's root.
 pub(crate) const FOLDER: &str = ".reservation";
-/// How many versions stay on the disk. A reader that lists the folder must find one that is not removed before it opens it.
+/// How many versions stay on the disk. A reader that lists the folder must find one that is not
+/// removed before it opens it.
 const VERSIONS_KEPT: u64 = 16;
 /// How often a read is attempted if the version is removed between listing and opening.
 const MAX_READ_ATTEMPTS: u32 = 16;
@@ -48,14 +50,19 @@ pub(crate) struct VersionedRecord {
 }
 
 impl ReservationStore {
-    /// The record of the disk whose root folder is `disk`. The disk has to exist, its record need not.
+    /// The record of the disk whose root folder is `disk`. The disk has to exist, its record need
+    /// not.
     pub(crate) fn on_disk(disk: &Path) -> ReservationStore {
         ReservationStore { folder: disk.join(FOLDER), storage: None, cloud_witness: None }
     }
 
     /// The record of the Cloud Witness with this resource id.
     pub(crate) fn in_cloud(resource: &str) -> ReservationStore {
-        ReservationStore { folder: PathBuf::new(), storage: None, cloud_witness: Some(resource.to_owned()) }
+        ReservationStore {
+            folder: PathBuf::new(),
+            storage: None,
+            cloud_witness: Some(resource.to_owned()),
+        }
     }
 
     /// Makes reads and writes fail while this storage path is cut.
@@ -75,12 +82,13 @@ impl ReservationStore {
     /// The newest version.
     ///
     /// # Errors
-    /// File system errors, `ERROR_INVALID_DATA` when the record is corrupt, `ERROR_NOT_READY` while the storage path is
-    /// cut.
+    /// File system errors, `ERROR_INVALID_DATA` when the record is corrupt, `ERROR_NOT_READY` while
+    /// the storage path is cut.
     pub(crate) fn read(&self) -> Result<VersionedRecord> {
         self.check_storage_path()?;
         if let Some(resource) = &self.cloud_witness {
-            let version = cloud_reservation::access(resource, &ReservationRequest::Read)?.unwrap_or_default();
+            let version =
+                cloud_reservation::access(resource, &ReservationRequest::Read)?.unwrap_or_default();
             return Ok(VersionedRecord { serial: version.serial, record: version.record });
         }
         for _ in 0..MAX_READ_ATTEMPTS {
@@ -93,10 +101,14 @@ impl ReservationStore {
                 Err(error) => return Err(Error::from(error)),
             }
         }
-        Err(Error::from(io::Error::other(format!("{} changes faster than it can be read", self.folder.display()))))
+        Err(Error::from(io::Error::other(format!(
+            "{} changes faster than it can be read",
+            self.folder.display()
+        ))))
     }
 
-    /// Writes `record` as the successor of version `serial`. `false`: somebody else has written since; read again.
+    /// Writes `record` as the successor of version `serial`. `false`: somebody else has written
+    /// since; read again.
     ///
     /// # Errors
     /// File system errors, and `ERROR_NOT_READY` while the storage path is cut or the disk is away.
@@ -107,17 +119,22 @@ impl ReservationStore {
         }
         let next = serial.saturating_add(1);
         if let Some(resource) = &self.cloud_witness {
-            let request = ReservationRequest::Write(ReservationVersion { serial: next, record: record.clone() });
+            let request = ReservationRequest::Write(ReservationVersion {
+                serial: next,
+                record: record.clone(),
+            });
             return Ok(cloud_reservation::access(resource, &request)?.is_some());
         }
         wolfden_os::private_files::create_dir(&self.folder)?;
         let text = serde_json::to_vec_pretty(record).map_err(io::Error::from)?;
-        // Other nodes need to see the record, but it need not survive a power failure. A slow flush must not delay a defence.
+        // Other nodes need to see the record, but it need not survive a power failure. A slow flush
+        // must not delay a defence.
         if !atomic_files::publish_new_without_sync(&self.path(next), &text)? {
             return Ok(false);
         }
         let serials = self.serials()?;
-        // This process may have been frozen for so long that its serial number was used and removed again.
+        // This process may have been frozen for so long that its serial number was used and removed
+        // again.
         if serials.iter().max() != Some(&next) {
             return Ok(false);
         }
@@ -140,8 +157,10 @@ impl ReservationStore {
         let mut serials = Vec::new();
         for entry in entries {
             let name = entry?.file_name();
-            let serial =
-                name.to_str().and_then(|name| name.strip_suffix(".json")).and_then(|serial| serial.parse::<u64>().ok());
+            let serial = name
+                .to_str()
+                .and_then(|name| name.strip_suffix(".json"))
+                .and_then(|serial| serial.parse::<u64>().ok());
             serials.extend(serial);
         }
         Ok(serials)
@@ -152,12 +171,14 @@ impl ReservationStore {
         let mut text = Vec::new();
         fs::File::open(&path)?.take(MAX_RECORD_BYTES).read_to_end(&mut text)?;
         if text.iter().all(|byte| *byte == 0) {
-            // The disk lost power before the record was flushed. That clears a reservation, as on a SCSI disk.
+            // The disk lost power before the record was flushed. That clears a reservation, as on a
+            // SCSI disk.
             return Ok(Reservation::default());
         }
         serde_json::from_slice(&text).map_err(|error| {
             let message = format!(
-                "the reservation {} is damaged ({error}); remove this file if no node uses the disk",
+                "the reservation {} is damaged ({error}); remove this file if no node uses the \
+                 disk",
                 path.display()
             );
             io::Error::new(io::ErrorKind::InvalidData, message)
@@ -182,8 +203,15 @@ mod tests {
         let store = ReservationStore::on_disk(disk.path());
         let first = store.read().expect("empty");
         assert_eq!(first.serial, 0);
-        assert!(store.write(first.serial, &with_node(first.record.clone(), "n1")).expect("no I/O error"));
-        assert!(!store.write(first.serial, &with_node(first.record, "n2")).expect("no I/O error"), "n1 was faster");
+        assert!(
+            store
+                .write(first.serial, &with_node(first.record.clone(), "n1"))
+                .expect("no I/O error")
+        );
+        assert!(
+            !store.write(first.serial, &with_node(first.record, "n2")).expect("no I/O error"),
+            "n1 was faster"
+        );
         let second = store.read().expect("no I/O error");
         assert_eq!(second.serial, 1);
         assert!(second.record.registrations.contains_key("n1"));
@@ -196,7 +224,11 @@ mod tests {
         let stale = store.read().expect("empty");
         let mut serial = 0;
         for _ in 0..3 * VERSIONS_KEPT {
-            assert!(store.write(serial, &with_node(Reservation::default(), "n1")).expect("no I/O error"));
+            assert!(
+                store
+                    .write(serial, &with_node(Reservation::default(), "n1"))
+                    .expect("no I/O error")
+            );
             serial += 1;
         }
         assert!(store.serials().expect("no I/O error").len() as u64 <= VERSIONS_KEPT + 1);

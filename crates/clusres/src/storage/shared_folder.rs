@@ -1,5 +1,6 @@
-//! Disks and shares are folders. An absolute path is user-managed and has to exist, as a disk has to be connected; a
-//! relative one is in the cluster's shared directory and is created on first use.
+//! Disks and shares are folders. An absolute path is user-managed and has to exist, as a disk has
+//! to be connected; a relative one is in the cluster's shared directory and is created on first
+//! use.
 
 use std::fs;
 use std::io;
@@ -7,7 +8,8 @@ use std::path::{Path, PathBuf};
 
 use wolfden_os::{private_files, searchable_dirs};
 
-/// The mode of a new disk, as of any new file system: every account may enter it, and its owner gives folders away.
+/// The mode of a new disk, as of any new file system: every account may enter it, and its owner
+/// gives folders away.
 const DISK_MODE: u32 = 0o755;
 
 /// Why a folder cannot be used.
@@ -20,8 +22,9 @@ pub(crate) enum FolderError {
     Io(io::Error),
 }
 
-/// Resolves `text` to an existing folder. A relative path is below `base`, and is created as a private folder if
-/// missing. The owner and the permissions of one that exists are the user's to set.
+/// Resolves `text` to an existing folder. A relative path is below `base`, and is created as a
+/// private folder if missing. The owner and the permissions of one that exists are the user's to
+/// set.
 pub(crate) fn open(base: &Path, text: &str) -> Result<PathBuf, FolderError> {
     open_with_mode(base, text, private_files::FOLDER_MODE)
 }
@@ -34,7 +37,8 @@ pub(crate) fn open_disk(base: &Path, text: &str) -> Result<PathBuf, FolderError>
 fn open_with_mode(base: &Path, text: &str, mode: u32) -> Result<PathBuf, FolderError> {
     let path = Path::new(text);
     if path.is_relative() {
-        wolfden_api::built_in_values::folder(text).map_err(|_| FolderError::LeavesSharedDirectory)?;
+        wolfden_api::built_in_values::folder(text)
+            .map_err(|_| FolderError::LeavesSharedDirectory)?;
         let path = base.join(path);
         searchable_dirs::create(&path, mode).map_err(FolderError::Io)?;
         return Ok(path);
@@ -59,14 +63,20 @@ mod tests {
             matches!(open(Path::new("/nowhere"), text), Err(FolderError::Io(error)) if error.kind() == io::ErrorKind::NotFound)
         );
         fs::write(&absolute, "a file").expect("written");
-        assert!(matches!(open(Path::new("/nowhere"), text), Err(FolderError::Io(_))), "a file is no disk");
+        assert!(
+            matches!(open(Path::new("/nowhere"), text), Err(FolderError::Io(_))),
+            "a file is no disk"
+        );
     }
 
     #[test]
     fn parent_components_are_refused() {
         let base = tempfile::tempdir().expect("temp dir");
         for text in ["..", "../x", "a/../../x", "a/.."] {
-            assert!(matches!(open(base.path(), text), Err(FolderError::LeavesSharedDirectory)), "{text}");
+            assert!(
+                matches!(open(base.path(), text), Err(FolderError::LeavesSharedDirectory)),
+                "{text}"
+            );
         }
     }
 }

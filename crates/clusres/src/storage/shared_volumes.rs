@@ -1,7 +1,7 @@
 //! The mount points of Cluster Shared Volumes, which the Cluster service maintains on every member.
 //!
-//! A node's programs use `ClusterStorage/NAME` in its folder of mount points. The same path below the shared folder serves
-//! shells, and properties that need one literal path for all nodes.
+//! A node's programs use `ClusterStorage/NAME` in its folder of mount points. The same path below
+//! the shared folder serves shells, and properties that need one literal path for all nodes.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,8 @@ use crate::storage::open_files::{self, Scope};
 
 /// The name of the folder that holds the mount points.
 pub const ROOT: &str = "ClusterStorage";
-/// The link of an unavailable volume dangles, so that `mkdir -p` cannot create a folder in its place.
+/// The link of an unavailable volume dangles, so that `mkdir -p` cannot create a folder in its
+/// place.
 const UNAVAILABLE: &str = "the volume is not available/here";
 
 /// The device of each volume by its name; `None` while it is unavailable.
@@ -29,11 +30,15 @@ pub fn common_path(shared_dir: &Path, name: &str) -> PathBuf {
 
 /// The volume's own name, unless that could lead out of [`ROOT`] or collide with an encoded name.
 fn folder_name(volume: &str) -> String {
-    if volume.starts_with('.') || volume.contains(['/', '%']) { encode_file_name(volume) } else { volume.to_owned() }
+    if volume.starts_with('.') || volume.contains(['/', '%']) {
+        encode_file_name(volume)
+    } else {
+        volume.to_owned()
+    }
 }
 
-/// The links in a `ClusterStorage` folder at one moment. An update touches only the links that were wrong at that moment, so
-/// it does not undo a rename that happened since.
+/// The links in a `ClusterStorage` folder at one moment. An update touches only the links that were
+/// wrong at that moment, so it does not undo a rename that happened since.
 pub struct VolumeLinks {
     shared_dir: PathBuf,
     root: PathBuf,
@@ -73,13 +78,22 @@ impl VolumeLinks {
     pub fn update(mut self, volumes: &Volumes) -> io::Result<()> {
         for (name, device) in volumes {
             let link = self.root.join(folder_name(name));
-            let target = device.as_ref().map_or_else(|| PathBuf::from(UNAVAILABLE), |device| self.link_target(device));
-            if self.targets.remove(&link).is_some_and(|found| found.is_none_or(|found| found == target)) {
+            let target = device
+                .as_ref()
+                .map_or_else(|| PathBuf::from(UNAVAILABLE), |device| self.link_target(device));
+            if self
+                .targets
+                .remove(&link)
+                .is_some_and(|found| found.is_none_or(|found| found == target))
+            {
                 continue;
             }
             if !link.is_symlink() && link.exists() {
                 // A program has created it before the volume existed.
-                fs::rename(&link, link.with_extension(format!("stray-{}", wolfden_os::random::token())))?;
+                fs::rename(
+                    &link,
+                    link.with_extension(format!("stray-{}", wolfden_os::random::token())),
+                )?;
             }
             replace_link(&link, &target)?;
         }
@@ -94,15 +108,19 @@ impl VolumeLinks {
         VolumeLinks { shared_dir: shared_dir.to_owned(), root, targets }
     }
 
-    /// Links are relative inside the shared folder, so that the copy of a lab does not lead to the original.
+    /// Links are relative inside the shared folder, so that the copy of a lab does not lead to the
+    /// original.
     fn link_target(&self, device: &Path) -> PathBuf {
         let root = self.root.strip_prefix(&self.shared_dir).unwrap_or(&self.root);
         let to_shared_dir: PathBuf = root.components().map(|_| "..").collect();
-        device.strip_prefix(&self.shared_dir).map_or_else(|_| device.to_owned(), |path| to_shared_dir.join(path))
+        device
+            .strip_prefix(&self.shared_dir)
+            .map_or_else(|_| device.to_owned(), |path| to_shared_dir.join(path))
     }
 }
 
-/// Makes a node's mount points match `volumes`, and kills its programs that have files open on a volume that it loses.
+/// Makes a node's mount points match `volumes`, and kills its programs that have files open on a
+/// volume that it loses.
 ///
 /// # Errors
 /// Those of the file system.
@@ -110,7 +128,8 @@ pub fn mount(links: VolumeLinks, node: &str, volumes: &Volumes) -> io::Result<()
     update_node(links, node, volumes, Scope::Guarded)
 }
 
-/// Takes all volumes from a node that may be unable to give them up itself. No process of it keeps a file open on one.
+/// Takes all volumes from a node that may be unable to give them up itself. No process of it keeps
+/// a file open on one.
 ///
 /// # Errors
 /// Those of the file system.
@@ -119,7 +138,8 @@ pub fn fence(shared_dir: &Path, node: &str, volumes: &Volumes) -> io::Result<()>
     update_node(links, node, &volumes.keys().map(|name| (name.clone(), None)).collect(), Scope::All)
 }
 
-/// The canonical paths of the devices that are mounted as shared volumes in a node's folder of mount points.
+/// The canonical paths of the devices that are mounted as shared volumes in a node's folder of
+/// mount points.
 pub(super) fn mounted_devices(mount_dir: &Path) -> Vec<PathBuf> {
     links_in(&mount_dir.join(ROOT)).iter().filter_map(|link| link.canonicalize().ok()).collect()
 }

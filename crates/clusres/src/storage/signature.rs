@@ -1,8 +1,10 @@
-//! The signature by which a disk is recognized, as Windows does it by the one in its partition table.
+//! The signature by which a disk is recognized, as Windows does it by the one in its partition
+//! table.
 //!
-//! A folder of the same name on another machine, or the empty mount point of a file system that is not mounted, must
-//! not pass for the disk: an application would begin again from nothing. So the first Online writes a random signature
-//! to the disk, and to the resource's key in the cluster registry. Every later one compares the two.
+//! A folder of the same name on another machine, or the empty mount point of a file system that is
+//! not mounted, must not pass for the disk: an application would begin again from nothing. So the
+//! first Online writes a random signature to the disk, and to the resource's key in the cluster
+//! registry. Every later one compares the two.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -26,7 +28,8 @@ const MAX_BYTES: u64 = 64;
 /// File system errors.
 pub(crate) fn read(disk: &Path) -> Result<Option<String>> {
     let mut bytes = Vec::new();
-    match File::open(disk.join(FILE)).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes)) {
+    match File::open(disk.join(FILE)).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes))
+    {
         Ok(_) => Ok(Some(bytes.trim_ascii().escape_ascii().to_string())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error.into()),
@@ -42,24 +45,34 @@ pub(crate) fn read_or_create(disk: &Path) -> Result<String> {
         return Ok(signature);
     }
     // If another node has been faster, its signature counts.
-    atomic_files::publish_new(&disk.join(FILE), format!("{:016x}\n", wolfden_os::random::u64()).as_bytes())?;
+    atomic_files::publish_new(
+        &disk.join(FILE),
+        format!("{:016x}\n", wolfden_os::random::u64()).as_bytes(),
+    )?;
     read(disk)?.ok_or_else(|| io::Error::from(io::ErrorKind::NotFound).into())
 }
 
-/// Checks that `found`, the signature on `disk`, is the one that the resource knows, if it knows one.
+/// Checks that `found`, the signature on `disk`, is the one that the resource knows, if it knows
+/// one.
 ///
 /// # Errors
 /// `ERROR_FILE_NOT_FOUND` with advice; those of the registry.
-pub(crate) fn check(instance: &Instance, location: &str, disk: &Path, found: Option<&str>) -> Result {
-    let Some(expected) = recorded(&instance.context, location)?.filter(|expected| Some(expected.as_str()) != found)
+pub(crate) fn check(
+    instance: &Instance,
+    location: &str,
+    disk: &Path,
+    found: Option<&str>,
+) -> Result {
+    let Some(expected) =
+        recorded(&instance.context, location)?.filter(|expected| Some(expected.as_str()) != found)
     else {
         return Ok(());
     };
     let found = found.map_or("no signature".to_owned(), |found| format!("the signature {found}"));
     let text = format!(
-        "the disk of {} was not found: its signature is {expected}, but on {} the folder {} has {found}. Mount \
-         the same file system there on every node. If the disk was replaced, accept the new one: cluster registry delete \
-         'Resources\\{}' {DEVICE_SIGNATURE}",
+        "the disk of {} was not found: its signature is {expected}, but on {} the folder {} has \
+         {found}. Mount the same file system there on every node. If the disk was replaced, accept \
+         the new one: cluster registry delete 'Resources\\{}' {DEVICE_SIGNATURE}",
         instance.name(),
         instance.env.node,
         disk.display(),
@@ -74,15 +87,23 @@ pub(crate) fn check(instance: &Instance, location: &str, disk: &Path, found: Opt
 /// Those of the registry.
 pub(crate) fn record(context: &Context, location: &str, signature: &str) -> Result {
     let former = recorded(context, location)?;
-    let Some(key) = context.resource_key().filter(|_| former.as_deref() != Some(signature)) else { return Ok(()) };
-    key.set_value(DEVICE_SIGNATURE, &Value::MultiSz(vec![signature.to_owned(), location.to_owned()]))?;
+    let Some(key) = context.resource_key().filter(|_| former.as_deref() != Some(signature)) else {
+        return Ok(());
+    };
+    key.set_value(
+        DEVICE_SIGNATURE,
+        &Value::MultiSz(vec![signature.to_owned(), location.to_owned()]),
+    )?;
     if let Some(former) = former {
-        context.log().warning(format_args!("the disk was replaced: its signature is {signature}, and was {former}"));
+        context.log().warning(format_args!(
+            "the disk was replaced: its signature is {signature}, and was {former}"
+        ));
     }
     Ok(())
 }
 
-/// The signature that the resource knows. It knows none once an administrator has pointed it to another disk.
+/// The signature that the resource knows. It knows none once an administrator has pointed it to
+/// another disk.
 fn recorded(context: &Context, location: &str) -> Result<Option<String>> {
     let Some(key) = context.resource_key() else { return Ok(None) };
     let Some(Value::MultiSz(parts)) = key.value(DEVICE_SIGNATURE)? else { return Ok(None) };

@@ -1,4 +1,5 @@
-//! The volume of one Physical Disk on this node: its mount point and its drive letter, which come and go together.
+//! The volume of one Physical Disk on this node: its mount point and its drive letter, which come
+//! and go together.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +13,8 @@ use crate::resource_instance::Instance;
 use crate::storage::disk_info::DiskIdentity;
 use crate::storage::drive_letter;
 
-/// The extension of the file in the run directory that names the mount point, for the monitor after one that crashed.
+/// The extension of the file in the run directory that names the mount point, for the monitor after
+/// one that crashed.
 const RECORD_EXTENSION: &str = "mount";
 
 /// The volume of a disk, mounted or not.
@@ -37,30 +39,42 @@ impl Volume {
         volume
     }
 
-    /// Mounts `device`, unless that is done. `is_owner` is asked under the lock that [`Volume::unmount`] takes, so that
-    /// a disk which is being given up or lost does not stay mounted.
+    /// Mounts `device`, unless that is done. `is_owner` is asked under the lock that
+    /// [`Volume::unmount`] takes, so that a disk which is being given up or lost does not stay
+    /// mounted.
     ///
     /// # Errors
-    /// `ERROR_NOT_READY` if `is_owner` says no; those of [`NodeMounts::mount`](super::mounts::NodeMounts::mount).
-    pub(crate) fn mount(&self, device: &Path, letter: Option<char>, is_owner: impl FnOnce() -> bool) -> Result {
+    /// `ERROR_NOT_READY` if `is_owner` says no; those of
+    /// [`NodeMounts::mount`](super::mounts::NodeMounts::mount).
+    pub(crate) fn mount(
+        &self,
+        device: &Path,
+        letter: Option<char>,
+        is_owner: impl FnOnce() -> bool,
+    ) -> Result {
         let mut mounted = self.lock();
         if !is_owner() {
-            return Err(Error::new(win32::ERROR_NOT_READY, "the disk was lost before it could be mounted"));
+            return Err(Error::new(
+                win32::ERROR_NOT_READY,
+                "the disk was lost before it could be mounted",
+            ));
         }
         let Instance { context, env, .. } = &self.instance;
         let (mounts, log) = (env.mounts(), context.log());
         let (name, mount_point) = (mounts.name_of(device), mounts.mount_point(device));
         if let Some(moved) = mounts.move_obstacle(device)? {
             log.warning(format_args!(
-                "a program wrote to {} while the disk was not online here; the files were moved to {}; make the \
-                 program depend on the disk",
+                "a program wrote to {} while the disk was not online here; the files were moved to \
+                 {}; make the program depend on the disk",
                 mount_point.display(),
                 moved.display()
             ));
         }
         let killed = mounts.mount(device)?;
         if !killed.is_empty() {
-            log.warning(format_args!("processes {killed:?} of the former owner still used the disk and were killed"));
+            log.warning(format_args!(
+                "processes {killed:?} of the former owner still used the disk and were killed"
+            ));
         }
         let identity = DiskIdentity::of_folder(&env.shared_dir, device);
         let mut drives = vec![identity.device_name(None)];
@@ -77,9 +91,13 @@ impl Volume {
             drive_letter::mount(&env.run_dir, drive, &mount_point)?;
         }
         log.info(format_args!("the disk is mounted at {}", mount_point.display()));
-        if let Some(folder) = [&mount_point, device].into_iter().find_map(searchable_dirs::private_ancestor) {
+        if let Some(folder) =
+            [&mount_point, device].into_iter().find_map(searchable_dirs::private_ancestor)
+        {
             let folder = folder.display();
-            log.info(format_args!("other accounts cannot reach the disk; `chmod go+x {folder}` would let them"));
+            log.info(format_args!(
+                "other accounts cannot reach the disk; `chmod go+x {folder}` would let them"
+            ));
         }
         Ok(())
     }
@@ -108,12 +126,15 @@ impl Volume {
     /// # Errors
     /// `ERROR_PATH_NOT_FOUND` if somebody has removed the mount point.
     pub(crate) fn check(&self) -> Result {
-        let path: Option<PathBuf> =
-            self.lock().as_ref().map(|mounted| self.instance.env.mounts().folder().join(&mounted.name));
+        let path: Option<PathBuf> = self
+            .lock()
+            .as_ref()
+            .map(|mounted| self.instance.env.mounts().folder().join(&mounted.name));
         match path {
-            Some(path) if !(path.is_symlink() && path.is_dir()) => {
-                Err(Error::new(win32::ERROR_PATH_NOT_FOUND, format!("the mount point {} is gone", path.display())))
-            }
+            Some(path) if !(path.is_symlink() && path.is_dir()) => Err(Error::new(
+                win32::ERROR_PATH_NOT_FOUND,
+                format!("the mount point {} is gone", path.display()),
+            )),
             Some(_) | None => Ok(()),
         }
     }

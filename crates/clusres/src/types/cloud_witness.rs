@@ -1,5 +1,6 @@
-//! Cloud Witness: one vote stored in a blob (docs/guides/cloud-witness.md). It is arbitrated for as a File Share Witness is: the owner
-//! defends a reservation, and other nodes wait `ArbitrationDelayMs` before they take it.
+//! Cloud Witness: one vote stored in a blob (docs/guides/cloud-witness.md). It is arbitrated for as
+//! a File Share Witness is: the owner defends a reservation, and other nodes wait
+//! `ArbitrationDelayMs` before they take it.
 
 use resapi::codes::win32;
 use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
@@ -39,13 +40,18 @@ impl ResourceType for CloudWitness {
 
     fn open(cx: &Context) -> Result<Self> {
         let instance = Instance::open(cx)?;
-        let device = QuorumDevice::new(&instance.env.node, &instance.context, "the cloud witness was lost");
+        let device =
+            QuorumDevice::new(&instance.env.node, &instance.context, "the cloud witness was lost");
         Ok(CloudWitness { instance, device })
     }
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result {
         self.device
-            .online(&self.store(), ArbitrationTiming::share(settings.arbitration_delay_ms.into()), cx)
+            .online(
+                &self.store(),
+                ArbitrationTiming::share(settings.arbitration_delay_ms.into()),
+                cx,
+            )
             .map_err(with_event)
     }
 
@@ -54,7 +60,8 @@ impl ResourceType for CloudWitness {
     }
 
     fn offline(&self, _: (), _: &Worker) -> Result {
-        // Storage that is gone for good must not keep its resource from being taken offline and deleted.
+        // Storage that is gone for good must not keep its resource from being taken offline and
+        // deleted.
         self.device.release_or_warn();
         Ok(())
     }
@@ -65,7 +72,11 @@ impl ResourceType for CloudWitness {
 
     fn arbitrate(&self, settings: Settings, lost: QuorumLost, _: &Context) -> Result {
         self.device
-            .arbitrate(&self.store(), ArbitrationTiming::share(settings.arbitration_delay_ms.into()), lost)
+            .arbitrate(
+                &self.store(),
+                ArbitrationTiming::share(settings.arbitration_delay_ms.into()),
+                lost,
+            )
             .map_err(with_event)
     }
 

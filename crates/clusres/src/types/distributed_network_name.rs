@@ -1,11 +1,12 @@
-//! Distributed Network Name: one name for a service that runs on every node, with the addresses of all nodes that are up
-//! (reference 09.2). It is published where a Network Name is.
+//! Distributed Network Name: one name for a service that runs on every node, with the addresses of
+//! all nodes that are up (reference 09.2). It is published where a Network Name is.
 //!
-//! The resource is open on every possible owner, online or not. Each such node holds a claim next to the name, released
-//! when its monitor exits for any reason, so the owner sees which nodes are present. A frozen node keeps its claim
-//! until it is killed.
+//! The resource is open on every possible owner, online or not. Each such node holds a claim next
+//! to the name, released when its monitor exits for any reason, so the owner sees which nodes are
+//! present. A frozen node keeps its claim until it is killed.
 //!
-//! Nodes on one machine share an address. `NodeAddresses` gives each its own, for example from 127.0.0.0/8.
+//! Nodes on one machine share an address. `NodeAddresses` gives each its own, for example from
+//! 127.0.0.0/8.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -59,7 +60,8 @@ pub struct Settings {
     _status_dns: u32,
     #[property(default = u32::MAX, read_only)]
     _status_kerberos: u32,
-    // Wolfden extension: NODE=address, for nodes whose address is not that of their Cluster service.
+    // Wolfden extension: NODE=address, for nodes whose address is not that of their Cluster
+    // service.
     _node_addresses: Vec<String>,
 }
 
@@ -69,7 +71,8 @@ impl ResourceType for DistributedNetworkName {
     type Running = PublishedName;
 
     fn open(cx: &Context) -> Result<Self> {
-        let resource = DistributedNetworkName { instance: Instance::open(cx)?, presence: Mutex::default() };
+        let resource =
+            DistributedNetworkName { instance: Instance::open(cx)?, presence: Mutex::default() };
         resource.claim_presence()?;
         Ok(resource)
     }
@@ -122,15 +125,19 @@ impl DistributedNetworkName {
     fn addresses(&self) -> Result<Vec<String>> {
         self.claim_presence()?;
         let overrides = self.instance.context.property(Settings::NODE_ADDRESSES)?;
-        let overrides: Vec<(&str, &str)> = overrides.iter().filter_map(|line| line.split_once('=')).collect();
-        let members: Vec<Member> = claim_files::live_records(&self.claim_path("").folder, EXTENSION)?;
+        let overrides: Vec<(&str, &str)> =
+            overrides.iter().filter_map(|line| line.split_once('=')).collect();
+        let members: Vec<Member> =
+            claim_files::live_records(&self.claim_path("").folder, EXTENSION)?;
         let mut addresses = Vec::new();
         for (node, default_address) in members {
-            let entry = overrides.iter().find(|(name, _)| wolfden_api::names::same(name.trim(), &node));
+            let entry =
+                overrides.iter().find(|(name, _)| wolfden_api::names::same(name.trim(), &node));
             let address = entry.map_or(default_address, |(_, address)| address.trim().to_owned());
             if address.parse::<std::net::IpAddr>().is_err() {
                 let text = format!(
-                    "`{address}` is not a valid address for node {node}; correct NodeAddresses: NODE=127.0.9.1"
+                    "`{address}` is not a valid address for node {node}; correct NodeAddresses: \
+                     NODE=127.0.9.1"
                 );
                 return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
             }

@@ -1,8 +1,9 @@
-//! File Server: shares folders under the name and addresses of its Network Name (reference 09.2). Each share is a File
-//! Share resource that depends on it.
+//! File Server: shares folders under the name and addresses of its Network Name (reference 09.2).
+//! Each share is a File Share resource that depends on it.
 //!
-//! The server is Samba, one process per resource (see [`crate::network::samba`]). If Samba is not installed, the resource
-//! reports that and still comes online: its shares are checked but not served.
+//! The server is Samba, one process per resource (see [`crate::network::samba`]). If Samba is not
+//! installed, the resource reports that and still comes online: its shares are checked but not
+//! served.
 
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
@@ -10,7 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use resapi::codes::{events, win32};
-use resapi::{Context, Error, Guard, Properties, Required, ResourceType, Result, ResultExt, Worker, providers};
+use resapi::{
+    Context, Error, Guard, Properties, Required, ResourceType, Result, ResultExt, Worker, providers,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::claim_files::{self, Claim, ClaimPath, HeldClaim};
@@ -93,9 +96,13 @@ impl ResourceType for FileServer {
             .provider_name()
             .context("the file server cannot start")
             .map_err(|failure| failure.with_event(events::RES_FILESERVER_LEADER_FAILED, &[]))?;
-        let addresses: Vec<IpAddr> = name.addresses.iter().filter_map(|address| address.parse().ok()).collect();
+        let addresses: Vec<IpAddr> =
+            name.addresses.iter().filter_map(|address| address.parse().ok()).collect();
         let Some(first) = addresses.first() else {
-            return Err(Error::new(win32::ERROR_INVALID_STATE, format!("{} has no address", name.name)));
+            return Err(Error::new(
+                win32::ERROR_INVALID_STATE,
+                format!("{} has no address", name.name),
+            ));
         };
         let endpoint = SocketAddr::new(*first, choose_port(settings.port, *first));
         let command = self.samba.prepare(
@@ -107,9 +114,9 @@ impl ResourceType for FileServer {
         let program = command.map(|command| self.serve(command, endpoint, cx)).transpose()?;
         if program.is_none() {
             cx.log().warning(
-                    "Samba is not installed, so the shares are not served; their folders are only checked. Install smbd (package samba) and bring \
-                 the resource online again",
-);
+                "Samba is not installed, so the shares are not served; their folders are only \
+                 checked. Install smbd (package samba) and bring the resource online again",
+            );
         }
         let record = FileServerRecord {
             name: name.name,
@@ -118,9 +125,15 @@ impl ResourceType for FileServer {
             resource: self.instance.name().to_owned(),
             resource_id: self.instance.id.clone(),
         };
-        let Ok(claim) = Claim::try_acquire(claim_path(&self.instance.env.run_dir, self.instance.file_key()), &record)?
+        let Ok(claim) = Claim::try_acquire(
+            claim_path(&self.instance.env.run_dir, self.instance.file_key()),
+            &record,
+        )?
         else {
-            return Err(Error::new(win32::ERROR_BUSY, "another process on this node already runs this file server"));
+            return Err(Error::new(
+                win32::ERROR_BUSY,
+                "another process on this node already runs this file server",
+            ));
         };
         Ok(Server { program, endpoint, _claim: claim.release_on_drop(cx.log()), _files: files })
     }
@@ -146,12 +159,14 @@ impl ResourceType for FileServer {
 }
 
 impl FileServer {
-    /// The record of the Network Name that this file server depends on, which must be online on this node.
+    /// The record of the Network Name that this file server depends on, which must be online on
+    /// this node.
     fn provider_name(&self) -> Result<NameRecord> {
         let (references, env) = (self.instance.providers(), &self.instance.env);
         let mut names = claim_records::names(&env.shared_dir)?.into_iter();
         let is_provider = |record: &NameRecord| {
-            record.node == env.node && providers::contains(&references, &record.resource_id, &record.resource)
+            record.node == env.node
+                && providers::contains(&references, &record.resource_id, &record.resource)
         };
         names.find(is_provider).ok_or_else(|| {
             let text = "it depends on no Network Name that is online here; add a dependency on one";
@@ -160,23 +175,36 @@ impl FileServer {
     }
 
     /// Starts the server and waits until it accepts connections.
-    fn serve(&self, command: Vec<String>, endpoint: SocketAddr, cx: &Worker) -> Result<RunningProgram> {
+    fn serve(
+        &self,
+        command: Vec<String>,
+        endpoint: SocketAddr,
+        cx: &Worker,
+    ) -> Result<RunningProgram> {
         if let Err(error) = TcpListener::bind(endpoint) {
             let failure = Error::from(error);
             let text = format!(
-                "cannot listen on {endpoint}: {}; set the private property Port to a free port, or stop the program that listens there",
+                "cannot listen on {endpoint}: {}; set the private property Port to a free port, or \
+                 stop the program that listens there",
                 failure.message
             );
             return Err(Error::new(failure.code, text));
         }
-        let program = self.program.start(&self.program.launch_options(command), cx, |failure| failure)?;
+        let program =
+            self.program.start(&self.program.launch_options(command), cx, |failure| failure)?;
         let started = Instant::now();
         while TcpStream::connect_timeout(&endpoint, CONNECT_TIMEOUT).is_err() {
             if let Err(failure) = program.check() {
-                return Err(Error::new(failure.code, "Samba exited while starting; its output is in the cluster log"));
+                return Err(Error::new(
+                    failure.code,
+                    "Samba exited while starting; its output is in the cluster log",
+                ));
             }
             if started.elapsed() > START_TIMEOUT {
-                return Err(Error::new(win32::ERROR_TIMEOUT, format!("Samba was not ready within {START_TIMEOUT:?}")));
+                return Err(Error::new(
+                    win32::ERROR_TIMEOUT,
+                    format!("Samba was not ready within {START_TIMEOUT:?}"),
+                ));
             }
             cx.sleep(POLL_INTERVAL)?;
             cx.checkpoint()?;
@@ -200,14 +228,20 @@ fn claims_folder(run_dir: &Path) -> PathBuf {
 }
 
 fn claim_path(run_dir: &Path, key: &str) -> ClaimPath {
-    ClaimPath { folder: claims_folder(run_dir), stem: environment::encode_file_name(key), extension: "json" }
+    ClaimPath {
+        folder: claims_folder(run_dir),
+        stem: environment::encode_file_name(key),
+        extension: "json",
+    }
 }
 
 /// The record of the file server that a resource depends on, if that is online on this node.
 pub(crate) fn find_provider(instance: &Instance) -> Result<Option<FileServerRecord>> {
     let references = instance.providers();
-    let records: Vec<FileServerRecord> = claim_files::live_records(&claims_folder(&instance.env.run_dir), "json")?;
-    let is_provider =
-        |record: &FileServerRecord| providers::contains(&references, &record.resource_id, &record.resource);
+    let records: Vec<FileServerRecord> =
+        claim_files::live_records(&claims_folder(&instance.env.run_dir), "json")?;
+    let is_provider = |record: &FileServerRecord| {
+        providers::contains(&references, &record.resource_id, &record.resource)
+    };
     Ok(records.into_iter().find(is_provider))
 }

@@ -1,7 +1,7 @@
 //! File Share: a folder shared under a name while the resource is online (reference 09.2).
 //!
-//! It is served by the File Server that the resource depends on. Without one it is just a readable folder, which other
-//! resources can depend on.
+//! It is served by the File Server that the resource depends on. Without one it is just a readable
+//! folder, which other resources can depend on.
 
 use std::path::{Path, PathBuf};
 
@@ -74,9 +74,9 @@ impl ResourceType for FileShare {
             .context("the share could not be created")
             .map_err(|failure| failure.with_event(events::RES_SMB_CANT_CREATE_SHARE, &[]))?;
         cx.guard(share, |ActiveShare { name, server, .. }| match server {
-            Some(server) => {
-                server.remove_share(name).context(format_args!("the share {name} stops with its file server"))
-            }
+            Some(server) => server
+                .remove_share(name)
+                .context(format_args!("the share {name} stops with its file server")),
             None => Ok(()),
         })
     }
@@ -91,14 +91,14 @@ impl ResourceType for FileShare {
         self.instance.env.storage_path().check().and(readable).map_err(|failure| {
             let (folder, code) = (folder.display(), failure.code);
             let text = format!("the share {name} cannot be read: {}", failure.message);
-            Error::new(code, text).with_event(events::RES_SMB_SHARE_NOT_FOUND, &[&name, &folder, &code])
+            Error::new(code, text)
+                .with_event(events::RES_SMB_SHARE_NOT_FOUND, &[&name, &folder, &code])
         })?;
         if server.as_ref().is_some_and(|server| !server.has_share(name)) {
             let code = win32::ERROR_PATH_NOT_FOUND;
             let text = format!("the share {name} no longer exists");
-            return Err(
-                Error::new(code, text).with_event(events::RES_SMB_SHARE_FAILED, &[&name, &folder.display(), &code])
-            );
+            return Err(Error::new(code, text)
+                .with_event(events::RES_SMB_SHARE_FAILED, &[&name, &folder.display(), &code]));
         }
         Ok(())
     }
@@ -120,14 +120,20 @@ impl FileShare {
         let folder = env.mounts().resolve(&env.disks_dir().join(path))?;
         shared_folder::open(&env.disks_dir(), path).map_err(|error| {
             let text = format!(
-                "{path}: {error}; set Path to an existing folder, or to a folder on a disk, such as disk1/docs"
+                "{path}: {error}; set Path to an existing folder, or to a folder on a disk, such \
+                 as disk1/docs"
             );
             Error::new(win32::ERROR_PATH_NOT_FOUND, text)
         })?;
         let server = file_server::find_provider(&self.instance)?;
-        let served = server.as_ref().and_then(|server| server.endpoint.map(|endpoint| (server, endpoint)));
+        let served =
+            server.as_ref().and_then(|server| server.endpoint.map(|endpoint| (server, endpoint)));
         let Some((server, endpoint)) = served else {
-            let reason = if server.is_some() { "Samba is not installed" } else { "it depends on no File Server" };
+            let reason = if server.is_some() {
+                "Samba is not installed"
+            } else {
+                "it depends on no File Server"
+            };
             log.warning(format_args!("{} is checked and not served: {reason}", folder.display()));
             return Ok(ActiveShare { name, folder, server: None });
         };
@@ -158,7 +164,8 @@ impl FileShare {
         }
         if settings.share_sub_dirs {
             let is_hidden = settings.hide_sub_dir_shares;
-            for entry in std::fs::read_dir(folder)?.flatten().filter(|entry| entry.path().is_dir()) {
+            for entry in std::fs::read_dir(folder)?.flatten().filter(|entry| entry.path().is_dir())
+            {
                 let subfolder = entry.file_name().to_string_lossy().into_owned();
                 if let Ok(subfolder) = check_name(&subfolder) {
                     let suffix = if is_hidden { "$" } else { "" };
@@ -174,7 +181,9 @@ fn config_section(name: &str, folder: &Path) -> Result<String> {
     let folder = folder.display().to_string();
     // In smb.conf, `%` starts a variable.
     if folder.contains(|ch: char| ch == '%' || ch.is_control()) {
-        let text = format!("{folder} has a character that Samba does not allow in a path; rename the folder");
+        let text = format!(
+            "{folder} has a character that Samba does not allow in a path; rename the folder"
+        );
         return Err(Error::new(win32::ERROR_INVALID_NAME, text));
     }
     Ok(format!("[{name}]\npath = {folder}\nread only = no\n"))
@@ -182,7 +191,8 @@ fn config_section(name: &str, folder: &Path) -> Result<String> {
 
 fn check_name(name: &str) -> Result<String> {
     wolfden_api::built_in_values::share_name(name).map(str::to_owned).map_err(|advice| {
-        let text = format!("`{name}` cannot be the name of a share; set ShareName again, and {advice}");
+        let text =
+            format!("`{name}` cannot be the name of a share; set ShareName again, and {advice}");
         Error::new(win32::ERROR_INVALID_NAME, text)
     })
 }
@@ -200,7 +210,8 @@ mod tests {
             assert_eq!(check_name(bad).expect_err(bad).code, win32::ERROR_INVALID_NAME);
         }
         assert!(
-            config_section("x", Path::new("/srv/%20")).is_err() && config_section("x", Path::new("/srv/a\nb")).is_err()
+            config_section("x", Path::new("/srv/%20")).is_err()
+                && config_section("x", Path::new("/srv/a\nb")).is_err()
         );
         assert_eq!(
             config_section("x", Path::new("/srv/a b")).expect("valid"),

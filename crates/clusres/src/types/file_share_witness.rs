@@ -1,8 +1,9 @@
 //! File Share Witness: one vote stored on a share (reference 09.2, 07.5).
 //!
-//! The owner keeps `<SharePath>/<id>/Witness.log` locked. A file server revokes an unresponsive client's lock; a folder
-//! has no server, so the owner also defends a reservation (see [`wolfden_api::reservation`]) in the same folder, and that is
-//! authoritative. Other nodes wait `ArbitrationDelay` before taking the witness, which favours the current owner.
+//! The owner keeps `<SharePath>/<id>/Witness.log` locked. A file server revokes an unresponsive
+//! client's lock; a folder has no server, so the owner also defends a reservation (see
+//! [`wolfden_api::reservation`]) in the same folder, and that is authoritative. Other nodes wait
+//! `ArbitrationDelay` before taking the witness, which favours the current owner.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -20,7 +21,8 @@ use crate::storage::reservation_store::ReservationStore;
 /// The file that the owner keeps locked.
 const WITNESS_LOG: &str = "Witness.log";
 
-/// The ids of the events that Windows logs when a witness fails a health check, Online or arbitration.
+/// The ids of the events that Windows logs when a witness fails a health check, Online or
+/// arbitration.
 const EVENT_HEALTH_CHECK_FAILED: u32 = 1562;
 const EVENT_ONLINE_FAILED: u32 = 1563;
 const EVENT_ARBITRATION_FAILED: u32 = 1564;
@@ -54,15 +56,21 @@ impl ResourceType for FileShareWitness {
 
     fn open(cx: &Context) -> Result<Self> {
         let instance = Instance::open(cx)?;
-        let quorum_device = QuorumDevice::new(&instance.env.node, &instance.context, "the file share witness was lost")
-            .with_loss_event(events::RES_FSW_ALIVEFAILURE);
+        let quorum_device = QuorumDevice::new(
+            &instance.env.node,
+            &instance.context,
+            "the file share witness was lost",
+        )
+        .with_loss_event(events::RES_FSW_ALIVEFAILURE);
         Ok(FileShareWitness { instance, device: quorum_device, lock: Mutex::default() })
     }
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result {
         // Windows arbitrates before Online, so a share that is unreachable or taken fails there.
         let with_context = |failure: Error| match failure.code {
-            code if code == win32::ERROR_NOT_READY || code == win32::ERROR_RESOURCE_NOT_AVAILABLE => {
+            code if code == win32::ERROR_NOT_READY
+                || code == win32::ERROR_RESOURCE_NOT_AVAILABLE =>
+            {
                 self.event_failure("failed to arbitrate", EVENT_ARBITRATION_FAILED, failure)
             }
             _ => self.event_failure("failed to come online", EVENT_ONLINE_FAILED, failure),
@@ -74,16 +82,21 @@ impl ResourceType for FileShareWitness {
     }
 
     fn is_alive(&self, _: &mut (), _: &Context) -> Result {
-        let with_context = |failure| self.event_failure("failed a periodic check", EVENT_HEALTH_CHECK_FAILED, failure);
+        let with_context = |failure| {
+            self.event_failure("failed a periodic check", EVENT_HEALTH_CHECK_FAILED, failure)
+        };
         let folder = self.folder().map_err(with_context)?;
         self.device.check(&self.reservation_store(&folder)).map_err(with_context)?;
         match self.lock().as_ref().map(LockedFile::is_in_place) {
             Some(Ok(true)) => Ok(()),
-            Some(Ok(false)) => {
-                Err(with_context(Error::new(win32::ERROR_NOT_LOCKED, "Witness.log was replaced by another process")))
-            }
+            Some(Ok(false)) => Err(with_context(Error::new(
+                win32::ERROR_NOT_LOCKED,
+                "Witness.log was replaced by another process",
+            ))),
             Some(Err(error)) => Err(with_context(Error::from(error))),
-            None => Err(with_context(Error::new(win32::ERROR_NOT_LOCKED, "Witness.log is not locked"))),
+            None => {
+                Err(with_context(Error::new(win32::ERROR_NOT_LOCKED, "Witness.log is not locked")))
+            }
         }
     }
 
@@ -98,9 +111,12 @@ impl ResourceType for FileShareWitness {
     }
 
     fn arbitrate(&self, settings: Settings, lost: QuorumLost, _: &Context) -> Result {
-        let with_context = |failure| self.event_failure("lost the arbitration", EVENT_ARBITRATION_FAILED, failure);
+        let with_context =
+            |failure| self.event_failure("lost the arbitration", EVENT_ARBITRATION_FAILED, failure);
         let folder = self.folder().map_err(with_context)?;
-        self.device.arbitrate(&self.reservation_store(&folder), settings.timing(), lost).map_err(with_context)?;
+        self.device
+            .arbitrate(&self.reservation_store(&folder), settings.timing(), lost)
+            .map_err(with_context)?;
         self.lock_witness_log(&folder).map_err(with_context)
     }
 
@@ -115,15 +131,19 @@ impl FileShareWitness {
     fn folder(&self) -> Result<PathBuf> {
         let Instance { context, env, .. } = &self.instance;
         self.instance.storage_path().check()?;
-        device::share_folder(&env.shared_dir, &context.property(Settings::SHARE_PATH)?, self.instance.file_key())
+        device::share_folder(
+            &env.shared_dir,
+            &context.property(Settings::SHARE_PATH)?,
+            self.instance.file_key(),
+        )
     }
 
     fn reservation_store(&self, folder: &std::path::Path) -> ReservationStore {
         ReservationStore::on_disk(folder).with_storage_path(self.instance.storage_path())
     }
 
-    /// Locks Witness.log. A lock still held by a frozen former owner is broken, since the reservation shows that it has
-    /// lost.
+    /// Locks Witness.log. A lock still held by a frozen former owner is broken, since the
+    /// reservation shows that it has lost.
     fn lock_witness_log(&self, folder: &std::path::Path) -> Result {
         let mut lock = self.lock();
         if lock.is_some() {
@@ -135,7 +155,10 @@ impl FileShareWitness {
             None => {
                 std::fs::remove_file(&path)?;
                 LockedFile::try_lock(&path)?.ok_or_else(|| {
-                    Error::new(win32::ERROR_LOCK_VIOLATION, "another process keeps locking Witness.log")
+                    Error::new(
+                        win32::ERROR_LOCK_VIOLATION,
+                        "another process keeps locking Witness.log",
+                    )
                 })?
             }
         };

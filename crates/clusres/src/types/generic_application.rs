@@ -1,5 +1,5 @@
-//! Generic Application: a program that runs on one node at a time (reference 09.2). The resource is online while the process
-//! exists.
+//! Generic Application: a program that runs on one node at a time (reference 09.2). The resource is
+//! online while the process exists.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -62,7 +62,8 @@ impl ResourceType for GenericApplication {
                 self.instance.name(),
                 failure.message
             );
-            Error::new(failure.code, message).with_event(events::RES_GENAPP_CREATE_FAILED, &[&failure.code])
+            Error::new(failure.code, message)
+                .with_event(events::RES_GENAPP_CREATE_FAILED, &[&failure.code])
         })
     }
 
@@ -81,15 +82,20 @@ impl GenericApplication {
         let mut environment: BTreeMap<String, String> = configured.into_iter().collect();
         if settings.use_network_name {
             let name = self.instance.network_name();
-            environment.extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
+            environment
+                .extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
         }
         let addresses = ProgramAddresses::read(&self.instance);
         addresses.apply_to(&mut environment);
-        // The folder of the mount points is filled in after the line is split, since its path may have spaces.
-        let inherited = |name: &str| std::env::var(name).ok().filter(|_| name != MOUNT_DIR_VARIABLE);
+        // The folder of the mount points is filled in after the line is split, since its path may
+        // have spaces.
+        let inherited =
+            |name: &str| std::env::var(name).ok().filter(|_| name != MOUNT_DIR_VARIABLE);
         let lookup = |name: &str| environment.get(name).cloned().or_else(|| inherited(name));
-        let mut command = command_line::split(&addresses.translate(&settings.command_line), lookup)?;
-        let is_windows_program = command_line::is_windows_program(&self.instance.expand_mount_dir(&command[0]));
+        let mut command =
+            command_line::split(&addresses.translate(&settings.command_line), lookup)?;
+        let is_windows_program =
+            command_line::is_windows_program(&self.instance.expand_mount_dir(&command[0]));
         if is_windows_program {
             // The guard's executable can also start Wine in this node's prefix.
             let guard = self.instance.env.guard.display().to_string();

@@ -1,22 +1,24 @@
 //! Generic Script: a resource whose entry points are a user's program (reference 09.2).
 //!
-//! `ScriptFilepath` is any executable. It is started once per entry point, with the name of the entry point as its only
-//! argument: Open, Close, Online, Offline, Terminate, LooksAlive, IsAlive. Exit status 0 means success or healthy; a
-//! script exits with 0 for entry points it does not handle. Private properties are in the environment as
-//! `RESOURCE_<PROPERTY>`, the resource's name as `RESOURCE_NAME`. Its output goes to the cluster log.
+//! `ScriptFilepath` is any executable. It is started once per entry point, with the name of the
+//! entry point as its only argument: Open, Close, Online, Offline, Terminate, LooksAlive, IsAlive.
+//! Exit status 0 means success or healthy; a script exits with 0 for entry points it does not
+//! handle. Private properties are in the environment as `RESOURCE_<PROPERTY>`, the resource's name
+//! as `RESOURCE_NAME`. Its output goes to the cluster log.
 //!
-//! A script in VBScript or JScript (`.vbs`, `.js`) is loaded by the Windows script engine instead (`script_engine`), as
-//! in a real cluster: its functions are named after the entry points, and it has a `Resource` object. Only LooksAlive
-//! and IsAlive are required. An entry point that needs something which Wine lacks fails, even if the script hides the error.
+//! A script in VBScript or JScript (`.vbs`, `.js`) is loaded by the Windows script engine instead
+//! (`script_engine`), as in a real cluster: its functions are named after the entry points, and it
+//! has a `Resource` object. Only LooksAlive and IsAlive are required. An entry point that needs
+//! something which Wine lacks fails, even if the script hides the error.
 //!
-//! Calls follow the order in which the real script host is loaded: Online = Open, Online; Offline = Offline, Close;
-//! Terminate = Open, Terminate, Close. An entry point that takes longer than PendingTimeout is killed with its
-//! descendants (event 1232), and the resource is in *hang mode*: every later request is refused (event 1233) until
-//! Terminate.
+//! Calls follow the order in which the real script host is loaded: Online = Open, Online; Offline =
+//! Offline, Close; Terminate = Open, Terminate, Close. An entry point that takes longer than
+//! PendingTimeout is killed with its descendants (event 1232), and the resource is in *hang mode*:
+//! every later request is refused (event 1233) until Terminate.
 //!
-//! Background processes (`server &`, a daemon) outlive the script, as on Windows, and belong to the resource. Any that
-//! survive the script's Offline or Terminate are then killed, so the resource never runs both here and on its next
-//! owner.
+//! Background processes (`server &`, a daemon) outlive the script, as on Windows, and belong to the
+//! resource. Any that survive the script's Offline or Terminate are then killed, so the resource
+//! never runs both here and on its next owner.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -39,8 +41,8 @@ mod script_engine;
 
 /// PendingTimeout of a resource that sets none, in milliseconds (reference 04.1).
 const PENDING_TIMEOUT_MS: u32 = 180_000;
-/// Maximum time that Terminate waits for the script's Open, Terminate and Close together, regardless of PendingTimeout:
-/// a node that has lost its cluster must stop soon.
+/// Maximum time that Terminate waits for the script's Open, Terminate and Close together,
+/// regardless of PendingTimeout: a node that has lost its cluster must stop soon.
 const TERMINATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The message for a process that survives SIGKILL.
 const KILL_FAILED_MESSAGE: &str = "a process started by the script was killed but has not exited";
@@ -54,7 +56,8 @@ const BACKGROUND_STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// A Generic Script resource.
 pub struct GenericScript {
     instance: Instance,
-    /// This outlives `Running`, because the script's own Terminate needs its engine and its background processes.
+    /// This outlives `Running`, because the script's own Terminate needs its engine and its
+    /// background processes.
     state: Arc<Mutex<State>>,
     last_output_line: Arc<Mutex<String>>,
 }
@@ -114,7 +117,11 @@ impl ResourceType for GenericScript {
     type Running = ();
 
     fn open(cx: &Context) -> Result<Self> {
-        Ok(GenericScript { instance: Instance::open(cx)?, state: Arc::default(), last_output_line: Arc::default() })
+        Ok(GenericScript {
+            instance: Instance::open(cx)?,
+            state: Arc::default(),
+            last_output_line: Arc::default(),
+        })
     }
 
     fn online(&self, _: Settings, cx: &Worker) -> Result {
@@ -168,7 +175,10 @@ impl GenericScript {
     fn call_terminate(&self, hung_in: Option<ScriptEntryPoint>, has_run: bool) {
         if let Some(entry) = hung_in {
             // Do not call the script: it would hang again. Its processes have been killed.
-            self.instance.context.log().error(self.hang_mode_failure(ScriptEntryPoint::Terminate, entry));
+            self.instance
+                .context
+                .log()
+                .error(self.hang_mode_failure(ScriptEntryPoint::Terminate, entry));
             return;
         }
         if !has_run {
@@ -178,7 +188,8 @@ impl GenericScript {
         let timeout = TERMINATE_TIMEOUT;
         let started = Instant::now();
         let call = |entry| self.call(entry, timeout.saturating_sub(started.elapsed()), || true);
-        let entries = [ScriptEntryPoint::Open, ScriptEntryPoint::Terminate, ScriptEntryPoint::Close];
+        let entries =
+            [ScriptEntryPoint::Open, ScriptEntryPoint::Terminate, ScriptEntryPoint::Close];
         if let Err(failure) = entries.into_iter().try_for_each(call) {
             self.instance.context.log().warning(failure.message);
         }
@@ -186,7 +197,8 @@ impl GenericScript {
 
     /// Stops the script's background processes: SIGTERM, then SIGKILL after a timeout.
     fn stop_background(&self, mut should_continue: impl FnMut() -> bool) -> Result {
-        // The background processes stay in the state, so that Terminate finds them if this call is cancelled.
+        // The background processes stay in the state, so that Terminate finds them if this call is
+        // cancelled.
         let background = self.state().background.clone();
         let is_still_running = |script: &Arc<Application>| !script.wait_for_all(Duration::ZERO);
         if background.iter().any(is_still_running) {
@@ -200,15 +212,16 @@ impl GenericScript {
         let _interrupter = self.instance.context.guard(background.clone(), kill_all)?;
         let started = Instant::now();
         for script in &background {
-            while !script
-                .wait_for_all(CHECKPOINT_INTERVAL.min(BACKGROUND_STOP_TIMEOUT.saturating_sub(started.elapsed())))
-            {
+            while !script.wait_for_all(
+                CHECKPOINT_INTERVAL.min(BACKGROUND_STOP_TIMEOUT.saturating_sub(started.elapsed())),
+            ) {
                 if !should_continue() {
                     return Err(Error::cancelled());
                 }
                 if started.elapsed() >= BACKGROUND_STOP_TIMEOUT {
                     self.instance.context.log().warning(format_args!(
-                        "a background process of the script did not exit within {} s of SIGTERM; killing it",
+                        "a background process of the script did not exit within {} s of SIGTERM; \
+                         killing it",
                         BACKGROUND_STOP_TIMEOUT.as_secs()
                     ));
                     if !script.kill_and_wait(KILL_TIMEOUT) {
@@ -223,7 +236,12 @@ impl GenericScript {
     }
 
     /// Runs one entry point of the script to completion.
-    fn call(&self, entry: ScriptEntryPoint, timeout: Duration, should_continue: impl FnMut() -> bool) -> Result {
+    fn call(
+        &self,
+        entry: ScriptEntryPoint,
+        timeout: Duration,
+        should_continue: impl FnMut() -> bool,
+    ) -> Result {
         self.check_hang_mode(entry)?;
         let mut settings = Settings::load(self.instance.context.stored())?;
         settings.script_filepath = self.instance.expand_mount_dir(&settings.script_filepath);
@@ -243,7 +261,11 @@ impl GenericScript {
             WaitResult::Ended(ProgramExit::Exited(0)) => Ok(()),
             WaitResult::Ended(exit) => Err(Error::new(
                 win32::ERROR_RESOURCE_FAILED,
-                format!("{} of the script {} {exit}; 0 means success", entry.name(), launch.command[0]),
+                format!(
+                    "{} of the script {} {exit}; 0 means success",
+                    entry.name(),
+                    launch.command[0]
+                ),
             )),
             WaitResult::Stopped => Err(Error::cancelled()),
             WaitResult::TimedOut => {
@@ -254,7 +276,8 @@ impl GenericScript {
         }
     }
 
-    /// Like `call`, for a VBScript or JScript. Starts the engine and loads the script first if needed.
+    /// Like `call`, for a VBScript or JScript. Starts the engine and loads the script first if
+    /// needed.
     fn call_in_engine(
         &self,
         script: &str,
@@ -278,7 +301,8 @@ impl GenericScript {
                 interrupter = self.kill_on_terminate(&application)?;
                 let accepted = listener.accept_host(&application, deadline, &mut should_continue);
                 let loaded = accepted.and_then(|mut engine| {
-                    let result = engine.call(None, &self.instance, deadline, &mut should_continue)?;
+                    let result =
+                        engine.call(None, &self.instance, deadline, &mut should_continue)?;
                     Ok((engine, result))
                 });
                 loaded.map_err(|error| (application, error))
@@ -286,8 +310,11 @@ impl GenericScript {
         };
         let called = loaded.and_then(|(mut engine, loaded)| match loaded {
             FunctionResult::Done | FunctionResult::Missing => {
-                let result = engine.call(Some(entry.name()), &self.instance, deadline, &mut should_continue);
-                result.map_err(|error| (Arc::clone(&engine.application), error)).map(|result| (engine, result))
+                let result =
+                    engine.call(Some(entry.name()), &self.instance, deadline, &mut should_continue);
+                result
+                    .map_err(|error| (Arc::clone(&engine.application), error))
+                    .map(|result| (engine, result))
             }
             FunctionResult::Failed(text) => {
                 Ok((engine, FunctionResult::Failed(format!("it cannot be loaded: {text}"))))
@@ -303,7 +330,9 @@ impl GenericScript {
                 }
                 check_result(script, entry, result)
             }
-            Err((application, error)) => Err(self.fail_engine_call(&application, entry, timeout, error)),
+            Err((application, error)) => {
+                Err(self.fail_engine_call(&application, entry, timeout, error))
+            }
         }
     }
 
@@ -318,7 +347,8 @@ impl GenericScript {
         let exit = application.wait(Duration::ZERO);
         application.kill_and_wait(KILL_TIMEOUT);
 
-        let last_output = self.last_output_line.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let last_output =
+            self.last_output_line.lock().unwrap_or_else(PoisonError::into_inner).clone();
         match error {
             EngineError::Stopped => Error::cancelled(),
 
@@ -327,8 +357,14 @@ impl GenericScript {
                 self.timeout_failure(entry, timeout)
             }
             EngineError::Disconnected => {
-                let cause = exit.map_or_else(|| "has closed its connection".to_owned(), |exit| exit.to_string());
-                let text = format!("the script engine {cause} during {}; last output: {last_output}", entry.name());
+                let cause = exit.map_or_else(
+                    || "has closed its connection".to_owned(),
+                    |exit| exit.to_string(),
+                );
+                let text = format!(
+                    "the script engine {cause} during {}; last output: {last_output}",
+                    entry.name()
+                );
                 Error::new(win32::ERROR_PROCESS_ABORTED, text)
             }
         }
@@ -374,8 +410,12 @@ impl GenericScript {
             log.info(line);
         };
         let script = Application::start(launch, || true, on_line, |_| {}).map_err(|failure| {
-            let message =
-                format!("the script {} cannot be started for {}: {}", launch.command[0], entry.name(), failure.message);
+            let message = format!(
+                "the script {} cannot be started for {}: {}",
+                launch.command[0],
+                entry.name(),
+                failure.message
+            );
             Error::new(failure.code, message)
         })?;
         Ok(Arc::new(script))
@@ -388,13 +428,18 @@ impl GenericScript {
         Err(failure)
     }
 
-    fn launch_options(&self, settings: &Settings, entry: ScriptEntryPoint) -> Result<LaunchOptions> {
+    fn launch_options(
+        &self,
+        settings: &Settings,
+        entry: ScriptEntryPoint,
+    ) -> Result<LaunchOptions> {
         let script = settings.script_filepath.clone();
         if !Path::new(&script).is_file() {
             return Err(Error::new(
                 win32::ERROR_FILE_NOT_FOUND,
                 format!(
-                    "the script `{script}` does not exist on node {}; set ScriptFilepath to an executable file",
+                    "the script `{script}` does not exist on node {}; set ScriptFilepath to an \
+                     executable file",
                     self.instance.env.node
                 ),
             ));
@@ -411,14 +456,16 @@ impl GenericScript {
     }
 
     fn environment(&self, settings: &Settings) -> BTreeMap<String, String> {
-        let declared = std::iter::once((Settings::SCRIPT_FILEPATH.name(), settings.script_filepath.clone()));
-        let unknown = settings
-            .others
-            .iter()
-            .map(|(name, value)| (name.as_str(), self.instance.expand_mount_dir(&value_to_text(value))));
+        let declared =
+            std::iter::once((Settings::SCRIPT_FILEPATH.name(), settings.script_filepath.clone()));
+        let unknown = settings.others.iter().map(|(name, value)| {
+            (name.as_str(), self.instance.expand_mount_dir(&value_to_text(value)))
+        });
         let mut environment: BTreeMap<String, String> = declared
             .chain(unknown)
-            .flat_map(|(name, value)| variable_names(name).map(|variable| (variable, value.clone())))
+            .flat_map(|(name, value)| {
+                variable_names(name).map(|variable| (variable, value.clone()))
+            })
             .collect();
         self.state().addresses.apply_to(&mut environment);
         environment.insert("RESOURCE_NAME".into(), self.instance.name().to_owned());
@@ -427,7 +474,11 @@ impl GenericScript {
 
     /// PendingTimeout of this resource.
     fn pending_timeout(&self) -> Duration {
-        let stored = self.instance.context.resource_key().and_then(|key| key.value("PendingTimeout").ok().flatten());
+        let stored = self
+            .instance
+            .context
+            .resource_key()
+            .and_then(|key| key.value("PendingTimeout").ok().flatten());
         let timeout_ms = match stored {
             Some(Value::Dword(timeout_ms)) => timeout_ms,
             Some(_) | None => PENDING_TIMEOUT_MS,
@@ -439,7 +490,8 @@ impl GenericScript {
         Error::new(
             win32::ERROR_RESOURCE_CALL_TIMED_OUT,
             format!(
-                "{} of generic script {} is refused because {} hung before; bring the resource online again",
+                "{} of generic script {} is refused because {} hung before; bring the resource \
+                 online again",
                 requested.name(),
                 self.instance.name(),
                 hung_in.name()
@@ -482,7 +534,11 @@ enum WaitResult {
     TimedOut,
 }
 
-fn wait_for_script(script: &Application, timeout: Duration, mut should_continue: impl FnMut() -> bool) -> WaitResult {
+fn wait_for_script(
+    script: &Application,
+    timeout: Duration,
+    mut should_continue: impl FnMut() -> bool,
+) -> WaitResult {
     let started = Instant::now();
     loop {
         let remaining = timeout.saturating_sub(started.elapsed());
@@ -498,15 +554,17 @@ fn wait_for_script(script: &Application, timeout: Duration, mut should_continue:
     }
 }
 
-/// The two variable names of a property: as written, and in upper case. Characters that are invalid in a variable name
-/// become `_`.
+/// The two variable names of a property: as written, and in upper case. Characters that are invalid
+/// in a variable name become `_`.
 fn variable_names(property: &str) -> [String; 2] {
-    let sanitized: String = property.chars().map(|ch| if ch.is_ascii_alphanumeric() { ch } else { '_' }).collect();
+    let sanitized: String =
+        property.chars().map(|ch| if ch.is_ascii_alphanumeric() { ch } else { '_' }).collect();
     let upper = sanitized.to_ascii_uppercase();
     [format!("RESOURCE_{sanitized}"), format!("RESOURCE_{upper}")]
 }
 
-/// A value as a script sees it; lists are one item per line, bytes are hexadecimal. A variable cannot hold a NUL.
+/// A value as a script sees it; lists are one item per line, bytes are hexadecimal. A variable
+/// cannot hold a NUL.
 fn value_to_text(value: &Value) -> String {
     let text = match value {
         Value::Sz(text) | Value::ExpandSz(text) | Value::ExpandedSz(text) => text.clone(),

@@ -1,8 +1,8 @@
-//! Generic Service for native services: a program that the file `services/<ServiceName>.service` describes (see
-//! `process/service_unit.rs`), running on one node at a time (reference 09.2).
+//! Generic Service for native services: a program that the file `services/<ServiceName>.service`
+//! describes (see `process/service_unit.rs`), running on one node at a time (reference 09.2).
 //!
-//! A name without such a file is a Windows service, handled by the same type in a monitor under Wine. The Cluster
-//! service calls [`is_windows_service`] to choose between the two.
+//! A name without such a file is a Windows service, handled by the same type in a monitor under
+//! Wine. The Cluster service calls [`is_windows_service`] to choose between the two.
 
 use std::path::Path;
 use std::time::Duration;
@@ -29,7 +29,8 @@ pub struct GenericService {
     program: Program,
 }
 
-/// Whether a Generic Service with this `ServiceName` is a Windows service. False if it has no name yet.
+/// Whether a Generic Service with this `ServiceName` is a Windows service. False if it has no name
+/// yet.
 #[must_use]
 pub fn is_windows_service(shared_dir: &Path, service_name: &str) -> bool {
     !service_name.is_empty() && service_unit::find_unit(shared_dir, service_name).is_none()
@@ -53,7 +54,8 @@ impl ResourceType for GenericService {
 
     fn open(cx: &Context) -> Result<Self> {
         let instance = Instance::open(cx)?;
-        let program = Program::new(&instance, "service").with_exit_event(RES_GENSVC_FAILED_AFTER_START);
+        let program =
+            Program::new(&instance, "service").with_exit_event(RES_GENSVC_FAILED_AFTER_START);
         Ok(GenericService { instance, program })
     }
 
@@ -61,7 +63,8 @@ impl ResourceType for GenericService {
         let launch = self.launch_options(&settings)?;
         self.program.start(&launch, cx, |failure| {
             let (name, program, code) = (&settings.service_name, &launch.command[0], failure.code);
-            let text = format!("the service {name} could not be started: {program}: {}", failure.message);
+            let text =
+                format!("the service {name} could not be started: {program}: {}", failure.message);
             Error::new(code, text).with_event(events::RES_GENSVC_START_FAILED, &[&code])
         })
     }
@@ -85,30 +88,40 @@ impl GenericService {
         let file = service_unit::find_unit(shared_dir, name).ok_or_else(|| {
             let missing = environment::services_dir(shared_dir).join(format!("{name}.service"));
             let reason = format!(
-                "{} is missing; create it as a systemd unit, with the program in ExecStart. A Windows service needs \
-                 Wine",
+                "{} is missing; create it as a systemd unit, with the program in ExecStart. A \
+                 Windows service needs Wine",
                 missing.display()
             );
             open_failure(win32::ERROR_SERVICE_DOES_NOT_EXIST, reason)
         })?;
-        let with_context =
-            |failure: Error| open_failure(failure.code.get(), format!("{}: {}", file.display(), failure.message));
+        let with_context = |failure: Error| {
+            open_failure(failure.code.get(), format!("{}: {}", file.display(), failure.message))
+        };
         let text = std::fs::read_to_string(&file).map_err(|error| with_context(error.into()))?;
         let service = service_unit::parse_unit(&text).map_err(with_context)?;
         if !service.ignored_keys.is_empty() {
             let keys = service.ignored_keys.join(", ");
-            self.instance.context.log().info(format_args!("{}: {keys} have no effect here", file.display()));
+            self.instance
+                .context
+                .log()
+                .info(format_args!("{}: {keys} have no effect here", file.display()));
         }
 
         let mut environment = service.environment;
         if settings.use_network_name {
             let name = self.instance.network_name();
-            environment.extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
+            environment
+                .extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
         }
         let addresses = ProgramAddresses::read(&self.instance);
         addresses.apply_to(&mut environment);
         let full_line = format!("{} {}", service.command, settings.startup_parameters);
-        let command = command_line::split(&addresses.translate(&full_line), |_| None).map_err(with_context)?;
-        Ok(LaunchOptions { directory: service.directory, environment, ..self.program.launch_options(command) })
+        let command = command_line::split(&addresses.translate(&full_line), |_| None)
+            .map_err(with_context)?;
+        Ok(LaunchOptions {
+            directory: service.directory,
+            environment,
+            ..self.program.launch_options(command)
+        })
     }
 }

@@ -1,10 +1,13 @@
 //! IP Address: an address that follows its group from node to node (reference 09.2).
 //!
-//! A lab accepts any address, and assigns one if none is set (see [`crate::network::address_mapping`]).
+//! A lab accepts any address, and assigns one if none is set (see
+//! [`crate::network::address_mapping`]).
 
 use resapi::codes::{events, win32};
 use resapi::properties::FileTime;
-use resapi::{Context, Error, Properties, PropertyValue, ResourceClass, ResourceType, Result, Worker};
+use resapi::{
+    Context, Error, Properties, PropertyValue, ResourceClass, ResourceType, Result, Worker,
+};
 
 use crate::network::address_mapping;
 use crate::network::managed_address::{ManagedAddress, store_if_changed};
@@ -60,8 +63,8 @@ pub struct Settings {
     _dhcp_address: String,
     #[property(default = "255.0.0.0", read_only)]
     _dhcp_subnet_mask: String,
-    // Wolfden extension: the interface for an address outside of 127.0.0.0/8; empty = the one that is in its
-    // network, or none in a lab.
+    // Wolfden extension: the interface for an address outside of 127.0.0.0/8; empty = the one that
+    // is in its network, or none in a lab.
     #[property(default = "")]
     interface: String,
     // Wolfden extension.
@@ -82,12 +85,14 @@ impl ResourceType for IpAddress {
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<ManagedAddress> {
         let is_emulated = self.instance.env.is_lab && settings.interface.is_empty();
-        let subnet = if is_emulated && (settings.enable_dhcp || settings.address.trim().is_empty()) {
+        let subnet = if is_emulated && (settings.enable_dhcp || settings.address.trim().is_empty())
+        {
             self.obtain_lease(cx)?
         } else if settings.enable_dhcp {
             return Err(Error::new(
                 win32::ERROR_NOT_SUPPORTED,
-                "no lease can be obtained: only a lab emulates DHCP; set EnableDhcp to 0 and Address to an address",
+                "no lease can be obtained: only a lab emulates DHCP; set EnableDhcp to 0 and \
+                 Address to an address",
             )
             .with_event(events::RES_IPADDR_OBTAIN_LEASE_FAILED, &[]));
         } else if is_emulated && settings.subnet_mask.trim().is_empty() {

@@ -1,9 +1,9 @@
 //! IPv6 Address: the IPv6 counterpart of IP Address (reference 09.2).
 //!
-//! The real type derives its address from the cluster network. Here that network is local, so the address is
-//! configured. A lab maps it to `::1`; otherwise it is added to an interface (see
-//! [`crate::network::managed_address`]); `Interface` set to `lo` makes it a further loopback address. Adding one needs
-//! root or a private network namespace.
+//! The real type derives its address from the cluster network. Here that network is local, so the
+//! address is configured. A lab maps it to `::1`; otherwise it is added to an interface (see
+//! [`crate::network::managed_address`]); `Interface` set to `lo` makes it a further loopback
+//! address. Adding one needs root or a private network namespace.
 
 use resapi::{Context, Properties, ResourceClass, ResourceType, Result, Worker};
 
@@ -25,7 +25,8 @@ pub struct Settings {
     _network: Option<String>,
     #[property(default = 0, range = 0..=128)]
     prefix_length: u32,
-    // Wolfden extension: the interface to which the address is added; empty = the one that is in its network.
+    // Wolfden extension: the interface to which the address is added; empty = the one that is in
+    // its network.
     #[property(default = "")]
     interface: String,
     // Wolfden extension.
@@ -46,7 +47,14 @@ impl ResourceType for Ipv6Address {
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<ManagedAddress> {
         let subnet = Subnet::parse_v6(&settings.address, settings.prefix_length)?;
-        ManagedAddress::acquire(&self.instance, subnet, &settings.interface, 0, Settings::MAPPED_ADDRESS, cx)
+        ManagedAddress::acquire(
+            &self.instance,
+            subnet,
+            &settings.interface,
+            0,
+            Settings::MAPPED_ADDRESS,
+            cx,
+        )
     }
 
     fn is_alive(&self, address: &mut ManagedAddress, _: &Context) -> Result {

@@ -1,8 +1,9 @@
-//! Local Quorum: the quorum resource of a single-node cluster, which needs no shared disk (reference 09.2).
+//! Local Quorum: the quorum resource of a single-node cluster, which needs no shared disk
+//! (reference 09.2).
 //!
-//! The first node to arbitrate owns it permanently. Other nodes are told who the owner is, since two nodes with
-//! separate quorums would be two clusters. So it is stored in the shared directory, whereas the real one is private to
-//! its node.
+//! The first node to arbitrate owns it permanently. Other nodes are told who the owner is, since
+//! two nodes with separate quorums would be two clusters. So it is stored in the shared directory,
+//! whereas the real one is private to its node.
 
 use std::path::PathBuf;
 
@@ -48,7 +49,8 @@ impl ResourceType for LocalQuorum {
 
     fn open(cx: &Context) -> Result<Self> {
         let instance = Instance::open(cx)?;
-        let quorum_device = QuorumDevice::new(&instance.env.node, &instance.context, "the local quorum was lost");
+        let quorum_device =
+            QuorumDevice::new(&instance.env.node, &instance.context, "the local quorum was lost");
         Ok(LocalQuorum { instance, device: quorum_device })
     }
 
@@ -78,7 +80,8 @@ impl ResourceType for LocalQuorum {
 }
 
 impl LocalQuorum {
-    /// The reservation store. The first node to call this becomes its permanent owner; it fails on all others.
+    /// The reservation store. The first node to call this becomes its permanent owner; it fails on
+    /// all others.
     fn reservation_store(&self) -> Result<ReservationStore> {
         let Instance { context, env, .. } = &self.instance;
         let path = context.property(Settings::PATH)?.unwrap_or_else(|| DEFAULT_PATH.to_owned());
@@ -96,7 +99,8 @@ impl LocalQuorum {
         let node = std::fs::read_to_string(&file)?;
         if !wolfden_api::names::same(&node, &env.node) {
             let text = format!(
-                "this quorum belongs to node {node} alone; a cluster with several nodes needs a Physical Disk or a File Share Witness"
+                "this quorum belongs to node {node} alone; a cluster with several nodes needs a \
+                 Physical Disk or a File Share Witness"
             );
             return Err(Error::new(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER, text));
         }

@@ -1,11 +1,13 @@
 //! Network Name: the name under which clients find a group, wherever it runs (reference 09.2).
 //!
-//! Its addresses are those of the IP Address resources that it depends on; when one of several goes or comes, the name follows (see
-//! [`crate::network::published_name`]).
+//! Its addresses are those of the IP Address resources that it depends on; when one of several goes
+//! or comes, the name follows (see [`crate::network::published_name`]).
 
 use resapi::codes::events;
 use resapi::codes::{control, win32};
-use resapi::{Context, Control, Error, Properties, Required, ResourceType, Result, Worker, providers};
+use resapi::{
+    Context, Control, Error, Properties, Required, ResourceType, Result, Worker, providers,
+};
 
 use crate::network::claim_records;
 use crate::network::published_name::{NameSettings, PublishedName};
@@ -82,7 +84,13 @@ impl ResourceType for NetworkName {
         Ok(())
     }
 
-    fn resource_control(&self, name: Option<&mut PublishedName>, code: u32, _: &[u8], cx: &Context) -> Result<Control> {
+    fn resource_control(
+        &self,
+        name: Option<&mut PublishedName>,
+        code: u32,
+        _: &[u8],
+        cx: &Context,
+    ) -> Result<Control> {
         if code != control::CLUSCTL_RESOURCE_PROVIDER_STATE_CHANGE {
             return Ok(Control::Default);
         }
@@ -104,7 +112,9 @@ impl NetworkName {
             .collect();
         let mut provided: Vec<String> = local
             .iter()
-            .filter(|record| providers::contains(&references, &record.resource_id, &record.resource))
+            .filter(|record| {
+                providers::contains(&references, &record.resource_id, &record.resource)
+            })
             .map(|record| record.effective_address().to_owned())
             .collect();
         // Several addresses may be mapped to 127.0.0.1.
@@ -113,12 +123,14 @@ impl NetworkName {
             return Err(Error::new(
                 win32::ERROR_DEPENDENCY_NOT_FOUND,
                 format!(
-                    "no usable address for the name: none of the IP Address resources that {} depends on is online on node \
-                     {}; add a dependency on an IP Address and bring it online",
+                    "no usable address for the name: none of the IP Address resources that {} \
+                     depends on is online on node {}; add a dependency on an IP Address and bring \
+                     it online",
                     instance.name(),
                     instance.env.node
                 ),
-            ).with_event(events::RES_NETNAME_NO_IP_ADDRESS, &[]));
+            )
+            .with_event(events::RES_NETNAME_NO_IP_ADDRESS, &[]));
         }
         Ok(provided)
     }

@@ -1,18 +1,19 @@
 //! Physical Disk: a folder that all nodes see and one node at a time owns (reference 09.2, 07.4).
 //!
-//! Ownership is a persistent reservation stored on the disk itself (see [`wolfden_api::reservation`]). Online and Arbitrate
-//! challenge for it and then defend it every `DiskArbInterval`; Offline, Release and Terminate give it up. A node that
-//! loses it involuntarily fails the resource (event 1038) and, when the disk is the quorum resource, tells the Cluster
+//! Ownership is a persistent reservation stored on the disk itself (see
+//! [`wolfden_api::reservation`]). Online and Arbitrate challenge for it and then defend it every
+//! `DiskArbInterval`; Offline, Release and Terminate give it up. A node that loses it involuntarily
+//! fails the resource (event 1038) and, when the disk is the quorum resource, tells the Cluster
 //! service.
 //!
-//! Programs reach the disk through its mount point (see [`crate::storage::mounts`]), which a node has only while the disk
-//! is online there.
+//! Programs reach the disk through its mount point (see [`crate::storage::mounts`]), which a node
+//! has only while the disk is online there.
 //!
-//! A node takes only the folder that has the disk's signature (see [`crate::storage::signature`]). A disk that hangs
-//! fails, and its resource can still be stopped and moved.
+//! A node takes only the folder that has the disk's signature (see [`crate::storage::signature`]).
+//! A disk that hangs fails, and its resource can still be stopped and moved.
 //!
-//! In maintenance mode (reference 05.5) the disk stays online while its folder is away. The private property holds the
-//! mode, and the control codes set and read it.
+//! In maintenance mode (reference 05.5) the disk stays online while its folder is away. The private
+//! property holds the mode, and the control codes set and read it.
 
 use std::fs;
 use std::io;
@@ -22,11 +23,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use resapi::codes::control::{
-    CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE,
-    CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
+    CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_GET_CHARACTERISTICS,
+    CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
 };
 use resapi::codes::{events, win32};
-use resapi::{Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Value, Worker};
+use resapi::{
+    Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Value,
+    Worker,
+};
 use wolfden_api::Guid;
 use wolfden_api::reservation::ArbitrationTiming;
 use wolfden_os::timed_calls::TimedCalls;
@@ -44,7 +48,8 @@ use crate::storage::volume::Volume;
 /// How long the disk may take to answer.
 const IO_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// CLUS_CHAR_QUORUM, CLUS_CHAR_BROADCAST_DELETE and CLUS_CHAR_MONITOR_REATTACH, as on Windows Server 2012 R2.
+/// CLUS_CHAR_QUORUM, CLUS_CHAR_BROADCAST_DELETE and CLUS_CHAR_MONITOR_REATTACH, as on Windows
+/// Server 2012 R2.
 const CHARACTERISTICS: u32 = 0x1 | 0x20 | 0x800;
 
 /// A Physical Disk resource.
@@ -101,8 +106,8 @@ pub struct Settings {
     _virtual_disk_name: String,
     #[property(read_only)]
     _virtual_disk_description: String,
-    // Wolfden extension: the defence interval in milliseconds instead of DiskArbInterval, for demonstrations; 0 =
-    // not set.
+    // Wolfden extension: the defence interval in milliseconds instead of DiskArbInterval, for
+    // demonstrations; 0 = not set.
     /// Unless 0, it takes the place of DiskArbInterval.
     #[property(default = 0, range = 0..=600_000, unit = "ms")]
     arbitration_interval_ms: u32,
@@ -124,7 +129,12 @@ impl ResourceType for PhysicalDisk {
         )
         .with_loss_event(events::RES_DISK_RESERVATION_LOST);
         let volume = Arc::new(Volume::new(&instance));
-        Ok(PhysicalDisk { instance, device: Arc::new(quorum_device), calls: TimedCalls::new(), volume })
+        Ok(PhysicalDisk {
+            instance,
+            device: Arc::new(quorum_device),
+            calls: TimedCalls::new(),
+            volume,
+        })
     }
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result {
@@ -136,7 +146,8 @@ impl ResourceType for PhysicalDisk {
             &disk,
             self.access(move || signature::read(&folder))?.as_deref(),
         )?;
-        self.device.set_maintenance(MaintenanceMode::read(&self.instance.context) != MaintenanceMode::Off);
+        self.device
+            .set_maintenance(MaintenanceMode::read(&self.instance.context) != MaintenanceMode::Off);
         let volume = Arc::clone(&self.volume);
         self.device.unmount_on_loss(move || volume.unmount());
         self.device.online(&self.reservation_store()?, settings.timing(), cx)?;
@@ -145,7 +156,8 @@ impl ResourceType for PhysicalDisk {
             let failure = Error::from(error);
             let (disk, code) = (disk.display(), failure.code);
             let message = format!("the volume {disk} cannot be accessed: {}", failure.message);
-            return Err(Error::new(failure.code, message).with_event(events::RES_DISK_MOUNT_FAILED, &[&code]));
+            return Err(Error::new(failure.code, message)
+                .with_event(events::RES_DISK_MOUNT_FAILED, &[&code]));
         }
         if MaintenanceMode::read(&self.instance.context).is_mounted()
             && let Err(failure) = self.mount(&disk)
@@ -160,7 +172,8 @@ impl ResourceType for PhysicalDisk {
         if self.device.is_in_maintenance() {
             return Ok(());
         }
-        let (device, volume, store) = (Arc::clone(&self.device), Arc::clone(&self.volume), self.reservation_store()?);
+        let (device, volume, store) =
+            (Arc::clone(&self.device), Arc::clone(&self.volume), self.reservation_store()?);
         self.access(move || device.check(&store).and_then(|()| volume.check()))
     }
 
@@ -188,10 +201,18 @@ impl ResourceType for PhysicalDisk {
         self.apply_maintenance_mode();
     }
 
-    fn resource_control(&self, running: Option<&mut ()>, code: u32, input: &[u8], _: &Context) -> Result<Control> {
+    fn resource_control(
+        &self,
+        running: Option<&mut ()>,
+        code: u32,
+        input: &[u8],
+        _: &Context,
+    ) -> Result<Control> {
         let is_online = running.is_some();
         match code {
-            CLUSCTL_RESOURCE_GET_CHARACTERISTICS => Ok(Control::Done(CHARACTERISTICS.to_le_bytes().to_vec())),
+            CLUSCTL_RESOURCE_GET_CHARACTERISTICS => {
+                Ok(Control::Done(CHARACTERISTICS.to_le_bytes().to_vec()))
+            }
             CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE => {
                 self.set_maintenance_mode(input, is_online).map(|()| Control::done())
             }
@@ -199,7 +220,8 @@ impl ResourceType for PhysicalDisk {
                 .check_maintenance_is_possible(is_online)
                 .map(|()| Control::Done(MaintenanceMode::read(&self.instance.context).to_info())),
             CLUSCTL_RESOURCE_DELETE => {
-                let (mounts, key) = (self.instance.env.mounts(), self.instance.file_key().to_owned());
+                let (mounts, key) =
+                    (self.instance.env.mounts(), self.instance.file_key().to_owned());
                 // Storage that hangs does not keep the resource from being deleted.
                 let _ = self.calls.call_anyway(IO_TIMEOUT, move || mounts.unregister_device(&key));
                 Ok(Control::Default)
@@ -252,8 +274,8 @@ impl PhysicalDisk {
         Err(Error::new(win32::ERROR_CLUSTER_INVALID_REQUEST, text))
     }
 
-    /// Brings reservation and volume of an online disk in line with the mode that was just stored. A disk that is
-    /// still away when the mode ends fails at its next defence or health check.
+    /// Brings reservation and volume of an online disk in line with the mode that was just stored.
+    /// A disk that is still away when the mode ends fails at its next defence or health check.
     fn apply_maintenance_mode(&self) {
         if self.device.is_quorum_resource() {
             return;
@@ -261,8 +283,8 @@ impl PhysicalDisk {
         let context = &self.instance.context;
         let mode = MaintenanceMode::read(context);
         context.log().info(format_args!("the maintenance mode is {mode:?} now"));
-        // Maintenance lasts until the disk is reserved and mounted again: a defence or health check in between would
-        // find no reservation on a disk that has only just come back.
+        // Maintenance lasts until the disk is reserved and mounted again: a defence or health check
+        // in between would find no reservation on a disk that has only just come back.
         if mode != MaintenanceMode::Off {
             self.device.set_maintenance(true);
         }
@@ -271,7 +293,9 @@ impl PhysicalDisk {
         } else if self.device.reclaim()
             && let Err(failure) = self.disk_folder().and_then(|disk| self.mount(&disk))
         {
-            context.log().warning(format_args!("the volume cannot be mounted: {}", failure.message));
+            context
+                .log()
+                .warning(format_args!("the volume cannot be mounted: {}", failure.message));
         }
         self.device.set_maintenance(mode != MaintenanceMode::Off);
     }
@@ -302,7 +326,8 @@ impl PhysicalDisk {
         let find = move || device::disk_folder(&shared_dir, &selector);
         let result = self.instance.storage_path().check().and_then(|()| self.access(find));
         result.map_err(|failure| {
-            let text = format!("the disk of {} was not found: {}", self.instance.name(), failure.message);
+            let text =
+                format!("the disk of {} was not found: {}", self.instance.name(), failure.message);
             Error::new(failure.code, text).with_event(events::RES_DISK_MISSING, &[])
         })
     }
@@ -322,12 +347,15 @@ impl PhysicalDisk {
     }
 
     /// Uses the disk, but does not wait for one that hangs.
-    fn access<T: Send + 'static>(&self, access: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
+    fn access<T: Send + 'static>(
+        &self,
+        access: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         self.calls.call(IO_TIMEOUT, access).map_err(|error| self.access_failure(error))?
     }
 
-    /// Unmounts the volume and calls `release`. On a disk that hangs both finish when it answers again, and until then it
-    /// does not come online here; its reservation runs out meanwhile.
+    /// Unmounts the volume and calls `release`. On a disk that hangs both finish when it answers
+    /// again, and until then it does not come online here; its reservation runs out meanwhile.
     fn give_up<T: Send + 'static>(&self, release: fn(&QuorumDevice) -> T) -> Result<T> {
         let (device, volume) = (Arc::clone(&self.device), Arc::clone(&self.volume));
         let give_up = move || {
@@ -346,18 +374,23 @@ impl PhysicalDisk {
             return error.into();
         }
         let (node, seconds) = (&self.instance.env.node, IO_TIMEOUT.as_secs());
-        let text =
-            format!("the disk hangs on {node}: no answer within {seconds} s; check its file server and the network");
+        let text = format!(
+            "the disk hangs on {node}: no answer within {seconds} s; check its file server and the \
+             network"
+        );
         Error::new(win32::ERROR_SEM_TIMEOUT, text)
     }
 
     fn reservation_store(&self) -> Result<ReservationStore> {
-        Ok(ReservationStore::on_disk(&self.disk_folder()?).with_storage_path(self.instance.storage_path()))
+        Ok(ReservationStore::on_disk(&self.disk_folder()?)
+            .with_storage_path(self.instance.storage_path()))
     }
 }
 
 fn check_property(name: &str, value: &Value) -> Result {
-    if name == "DiskIdGuid" && matches!(value, Value::Sz(id) if !id.is_empty() && id.parse::<Guid>().is_err()) {
+    if name == "DiskIdGuid"
+        && matches!(value, Value::Sz(id) if !id.is_empty() && id.parse::<Guid>().is_err())
+    {
         let text = "DiskIdGuid is a GUID: write the Id that `cluster disk list` shows";
         return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
     }

@@ -1,5 +1,5 @@
-//! Storage Pool: a folder of virtual disks that one node at a time owns. Each is a Physical Disk that depends on the pool, with a
-//! `DiskPath` below it: `pool1/disk1`.
+//! Storage Pool: a folder of virtual disks that one node at a time owns. Each is a Physical Disk
+//! that depends on the pool, with a `DiskPath` below it: `pool1/disk1`.
 //!
 //! Ownership is a reservation, as for a disk (see [`wolfden_api::reservation`]).
 
@@ -29,7 +29,8 @@ pub struct StoragePool {
 #[derive(Properties)]
 #[properties(check = super::check_syntax::<StoragePool>)]
 pub struct Settings {
-    // Wolfden extension: the folder, below that of all disks; empty = one with the name of the resource.
+    // Wolfden extension: the folder, below that of all disks; empty = one with the name of the
+    // resource.
     _pool_path: Option<String>,
     #[property(default = false)]
     _arbitrate: bool,
@@ -64,7 +65,10 @@ impl ResourceType for StoragePool {
     fn online(&self, _: Settings, cx: &Worker) -> Result {
         self.ownership.online(&self.reservation_store()?, TIMING, cx)?;
         if let Err(failure) = self.store_capacity() {
-            self.instance.context.log().warning(format_args!("the capacity is not known: {}", failure.message));
+            self.instance
+                .context
+                .log()
+                .warning(format_args!("the capacity is not known: {}", failure.message));
         }
         Ok(())
     }
@@ -86,7 +90,9 @@ impl StoragePool {
     fn folder(&self) -> Result<PathBuf> {
         let Instance { context, env, .. } = &self.instance;
         self.instance.storage_path().check()?;
-        let path = context.property(Settings::POOL_PATH)?.unwrap_or_else(|| self.instance.name().to_owned());
+        let path = context
+            .property(Settings::POOL_PATH)?
+            .unwrap_or_else(|| self.instance.name().to_owned());
         shared_folder::open_disk(&env.disks_dir(), &path).map_err(|error| {
             let text = format!("the pool {path} cannot be used: {error}; correct PoolPath");
             Error::new(win32::ERROR_PATH_NOT_FOUND, text)
@@ -94,14 +100,17 @@ impl StoragePool {
     }
 
     fn reservation_store(&self) -> Result<ReservationStore> {
-        Ok(ReservationStore::on_disk(&self.folder()?).with_storage_path(self.instance.storage_path()))
+        Ok(ReservationStore::on_disk(&self.folder()?)
+            .with_storage_path(self.instance.storage_path()))
     }
 
     fn store_capacity(&self) -> Result {
         let stats = rustix::fs::statvfs(&self.folder()?).map_err(std::io::Error::from)?;
 
         let used = stats.f_blocks.saturating_sub(stats.f_bfree);
-        for (key, blocks) in [(Settings::TOTAL_CAPACITY, stats.f_blocks), (Settings::CONSUMED_CAPACITY, used)] {
+        for (key, blocks) in
+            [(Settings::TOTAL_CAPACITY, stats.f_blocks), (Settings::CONSUMED_CAPACITY, used)]
+        {
             let size = blocks.saturating_mul(stats.f_frsize) / MEBIBYTE;
             self.instance.context.store(key, u32::try_from(size).unwrap_or(u32::MAX))?;
         }

@@ -1,5 +1,5 @@
-//! A cluster of nodes in one process: a shared directory, an environment per node, and resources in the test host of
-//! `resapi`.
+//! A cluster of nodes in one process: a shared directory, an environment per node, and resources in
+//! the test host of `resapi`.
 
 #![allow(dead_code, unreachable_pub)] // each test program uses its own part of this
 
@@ -47,8 +47,14 @@ impl TestCluster {
         }
     }
 
-    /// Opens a resource on a node, with an id made of its name as the Cluster service would give one.
-    pub fn open<T: ResourceType>(&self, node: &str, name: &str, properties: &[(&str, Value)]) -> Resource {
+    /// Opens a resource on a node, with an id made of its name as the Cluster service would give
+    /// one.
+    pub fn open<T: ResourceType>(
+        &self,
+        node: &str,
+        name: &str,
+        properties: &[(&str, Value)],
+    ) -> Resource {
         self.open_in::<T>(&self.node_environment(node), name, properties)
     }
 
@@ -72,12 +78,14 @@ impl TestCluster {
         use std::os::unix::fs::PermissionsExt;
         let path = self.path(name);
         std::fs::write(&path, format!("#!/bin/sh\n{body}\n")).expect("written");
-        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).expect("the file belongs to this user");
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755))
+            .expect("the file belongs to this user");
         path.to_str().expect("valid UTF-8").to_owned()
     }
 }
 
-/// Compiles the fixture that daemonizes and writes its pid to the file named by its argument. Returns its path.
+/// Compiles the fixture that daemonizes and writes its pid to the file named by its argument.
+/// Returns its path.
 pub fn build_daemon() -> PathBuf {
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("classical-daemon");
     wolfden_c_fixtures::compile_program("crates/clusres/tests/fixtures/daemon.c", &program);
@@ -143,16 +151,23 @@ pub fn log_text(resource: &Resource) -> String {
 #[track_caller]
 pub fn assert_logged(resource: &Resource, fragments: &[&str]) {
     for fragment in fragments {
-        eventually(&format!("`{fragment}` in the log:\n{}", log_text(resource)), || resource.has_logged(fragment));
+        eventually(&format!("`{fragment}` in the log:\n{}", log_text(resource)), || {
+            resource.has_logged(fragment)
+        });
     }
 }
 
-/// Terminates a resource, and asserts that its pending Online or Offline was interrupted instead of being waited for.
+/// Terminates a resource, and asserts that its pending Online or Offline was interrupted instead of
+/// being waited for.
 pub fn assert_terminate_aborts(resource: &Resource) {
     // Left alone, the quickest of these calls would give up after 10 s.
     let limit = Duration::from_secs(9);
     std::thread::scope(|scope| {
         let terminate = scope.spawn(|| resource.terminate());
-        assert!(holds_within(limit, || terminate.is_finished()), "Terminate hangs: {}", log_text(resource));
+        assert!(
+            holds_within(limit, || terminate.is_finished()),
+            "Terminate hangs: {}",
+            log_text(resource)
+        );
     });
 }

@@ -1,19 +1,23 @@
-//! The derive macros of `resapi`. They only read syntax; `resapi::properties` has the rules, documentation and tests.
+//! The derive macros of `resapi`. They only read syntax; `resapi::properties` has the rules,
+//! documentation and tests.
 
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
 use syn::{
-    Attribute, Error, Expr, ExprLit, ExprRange, Field, Ident, ItemEnum, ItemStruct, Lit, LitStr, RangeLimits, Result,
+    Attribute, Error, Expr, ExprLit, ExprRange, Field, Ident, ItemEnum, ItemStruct, Lit, LitStr,
+    RangeLimits, Result,
 };
 
-/// Makes each field of a struct a private property. The module `resapi::properties` lists the attributes.
+/// Makes each field of a struct a private property. The module `resapi::properties` lists the
+/// attributes.
 #[proc_macro_derive(Properties, attributes(property, properties))]
 pub fn derive_properties(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     syn::parse(input).and_then(expand_struct).unwrap_or_else(Error::into_compile_error).into()
 }
 
-/// Makes an enum the type of a property with a fixed set of choices. See the module `resapi::properties`.
+/// Makes an enum the type of a property with a fixed set of choices. See the module
+/// `resapi::properties`.
 #[proc_macro_derive(PropertyValue)]
 pub fn derive_property_value(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     syn::parse(input).and_then(expand_enum).unwrap_or_else(Error::into_compile_error).into()
@@ -26,7 +30,10 @@ fn expand_struct(item: ItemStruct) -> Result<TokenStream> {
     let mut accepts_unknown = false;
     for field in &item.fields {
         let Field { ident: Some(ident), vis, ty, .. } = field else {
-            return Err(Error::new_spanned(field, "a property needs a name: use a struct with named fields"));
+            return Err(Error::new_spanned(
+                field,
+                "a property needs a name: use a struct with named fields",
+            ));
         };
         if field.attrs.iter().any(is_unknown_marker) {
             accepts_unknown = true;
@@ -91,17 +98,30 @@ fn field_attributes(field: &Field, snake_case: &str) -> Result<TokenStream> {
                     members.push(quote!(unit: #unit));
                 }
                 "default" => members.push(match meta.value()?.parse()? {
-                    Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => quote!(default_text: Some(#text)),
-                    Expr::Lit(ExprLit { lit: Lit::Bool(flag), .. }) => quote!(default_number: Some(#flag as u32)),
+                    Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => {
+                        quote!(default_text: Some(#text))
+                    }
+                    Expr::Lit(ExprLit { lit: Lit::Bool(flag), .. }) => {
+                        quote!(default_number: Some(#flag as u32))
+                    }
                     number => quote!(default_number: Some(#number)),
                 }),
                 "range" => match meta.value()?.parse()? {
-                    ExprRange { start: Some(min), limits: RangeLimits::Closed(_), end: Some(max), .. } => {
+                    ExprRange {
+                        start: Some(min),
+                        limits: RangeLimits::Closed(_),
+                        end: Some(max),
+                        ..
+                    } => {
                         members.push(quote!(range: Some((#min, #max))));
                     }
                     other => return Err(Error::new_spanned(other, "expected `min..=max`")),
                 },
-                _ => return Err(meta.error("expected name, default, range, unit, expand, read_only or immediate")),
+                _ => {
+                    return Err(meta.error(
+                        "expected name, default, range, unit, expand, read_only or immediate",
+                    ));
+                }
             }
             Ok(())
         })?;
@@ -132,7 +152,8 @@ fn expand_enum(item: ItemEnum) -> Result<TokenStream> {
         return Err(Error::new_spanned(variant, "a choice cannot have fields"));
     }
     let variants: Vec<&Ident> = item.variants.iter().map(|variant| &variant.ident).collect();
-    let names: Vec<String> = variants.iter().map(|variant| kebab_case(&variant.unraw().to_string())).collect();
+    let names: Vec<String> =
+        variants.iter().map(|variant| kebab_case(&variant.unraw().to_string())).collect();
     let (format, arms) = if item.variants.iter().any(|variant| variant.discriminant.is_some()) {
         (
             quote!(NamedNumbers(&[#((Self::#variants as u32, #names)),*])),
@@ -161,7 +182,8 @@ fn expand_enum(item: ItemEnum) -> Result<TokenStream> {
 }
 
 fn is_unknown_marker(attribute: &Attribute) -> bool {
-    attribute.path().is_ident("property") && attribute.parse_args::<Ident>().is_ok_and(|option| option == "unknown")
+    attribute.path().is_ident("property")
+        && attribute.parse_args::<Ident>().is_ok_and(|option| option == "unknown")
 }
 
 fn doc_line(attribute: &Attribute) -> Option<String> {

@@ -14,23 +14,25 @@ thread_local! {
 
 /// The monotonic clock of this node. Clones are the same clock.
 ///
-/// It keeps running while the machine is paused. The clocks of two nodes have different origins and may run at
-/// different rates, so a reading means nothing to another node. In a lab, it excludes stalls of the whole computer.
+/// It keeps running while the machine is paused. The clocks of two nodes have different origins and
+/// may run at different rates, so a reading means nothing to another node. In a lab, it excludes
+/// stalls of the whole computer.
 #[derive(Clone, Debug)]
 pub struct Clock {
     context: Context,
 }
 
 impl Context {
-    /// The clock for `arbitrate` and the defender. Unlike `std::time` and `std::thread::sleep`, it follows virtual time.
+    /// The clock for `arbitrate` and the defender. Unlike `std::time` and `std::thread::sleep`, it
+    /// follows virtual time.
     pub fn clock(&self) -> Clock {
         Clock { context: self.clone() }
     }
 }
 
 impl Clock {
-    /// The time since an arbitrary origin. In the simulator it advances in milliseconds, and in a lab in steps of
-    /// about 25 ms.
+    /// The time since an arbitrary origin. In the simulator it advances in milliseconds, and in a
+    /// lab in steps of about 25 ms.
     pub fn now(&self) -> Duration {
         static ORIGIN: OnceLock<Instant> = OnceLock::new();
         match &self.context.arbitration().scheduler {
@@ -39,12 +41,18 @@ impl Clock {
         }
     }
 
-    /// Waits for at least `duration`. Do not hold a `Mutex` that the resource needs elsewhere while sleeping.
+    /// Waits for at least `duration`. Do not hold a `Mutex` that the resource needs elsewhere while
+    /// sleeping.
     ///
     /// # Errors
-    /// [`Error::cancelled`] as soon as the calling method or defender is asked to stop. Propagate it with `?`.
+    /// [`Error::cancelled`] as soon as the calling method or defender is asked to stop. Propagate
+    /// it with `?`.
     pub fn sleep(&self, duration: Duration) -> Result {
-        self.context.arbitration().scheduler.iter().try_for_each(|scheduler| scheduler.check_thread())?;
+        self.context
+            .arbitration()
+            .scheduler
+            .iter()
+            .try_for_each(|scheduler| scheduler.check_thread())?;
         let worker = current_worker().unwrap_or_default();
         let started = self.now();
         let mut remaining = duration;
@@ -59,7 +67,8 @@ impl Clock {
     }
 }
 
-/// The time on the clock that the processes of a lab share, which starts at the wall-clock time; `None` outside a lab.
+/// The time on the clock that the processes of a lab share, which starts at the wall-clock time;
+/// `None` outside a lab.
 pub(super) fn lab_time() -> Option<Duration> {
     static LAST_READING: Mutex<Option<(Instant, Duration)>> = Mutex::new(None);
     let mut last = LAST_READING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -75,7 +84,8 @@ pub(super) fn lab_time() -> Option<Duration> {
     Some(reading)
 }
 
-/// `wolfden_os::lab_clock` defines the file. It is read here so that resource libraries do not depend on that crate.
+/// `wolfden_os::lab_clock` defines the file. It is read here so that resource libraries do not
+/// depend on that crate.
 fn read_lab_clock() -> Option<Duration> {
     const READ_ATTEMPTS: usize = 100;
     let path = std::env::var("WOLFDEN_LAB_CLOCK").ok()?;

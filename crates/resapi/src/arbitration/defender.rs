@@ -21,17 +21,19 @@ pub(super) struct Defence {
 }
 
 impl Context {
-    /// Runs `defend` in the background, in place of an earlier defender. Call it from `arbitrate` or `online`, once the
-    /// device is won.
+    /// Runs `defend` in the background, in place of an earlier defender. Call it from `arbitrate`
+    /// or `online`, once the device is won.
     ///
-    /// `defend` loops, and waits with [`crate::Clock::sleep`]. When it returns an error or panics, the device is lost:
-    /// the message is logged, [`QuorumLost`] is reported if the cluster has arbitrated, and the resource fails.
+    /// `defend` loops, and waits with [`crate::Clock::sleep`]. When it returns an error or panics,
+    /// the device is lost: the message is logged, [`QuorumLost`] is reported if the cluster has
+    /// arbitrated, and the resource fails.
     ///
-    /// The defender is stopped and joined before `release` and Close, and after `terminate` and a successful `offline`.
-    /// Once the defender has been asked to stop, its result is ignored.
+    /// The defender is stopped and joined before `release` and Close, and after `terminate` and a
+    /// successful `offline`. Once the defender has been asked to stop, its result is ignored.
     ///
     /// # Errors
-    /// [`Error::cancelled`] if the caller has been asked to stop, or a system error if no thread can be created.
+    /// [`Error::cancelled`] if the caller has been asked to stop, or a system error if no thread
+    /// can be created.
     pub fn start_defender(&self, defend: impl FnOnce() -> Result + Send + 'static) -> Result {
         self.stop_defender();
         // Locked throughout: a Release either is seen here, or finds the new defender.
@@ -56,7 +58,8 @@ impl Context {
         }
     }
 
-    /// Whether a defender is running. The cluster may call `arbitrate` on the owner, and calls `online` after it.
+    /// Whether a defender is running. The cluster may call `arbitrate` on the owner, and calls
+    /// `online` after it.
     pub fn is_defending(&self) -> bool {
         self.defence().defenders.last().is_some_and(|defender| !defender.is_stop_requested())
     }
@@ -81,7 +84,8 @@ impl Context {
     }
 
     fn run_defender(&self, worker: &Arc<Task>, defend: impl FnOnce() -> Result) {
-        let outcome = interruptible(worker, || catch_panic("the defender", defend)).and_then(|outcome| outcome);
+        let outcome = interruptible(worker, || catch_panic("the defender", defend))
+            .and_then(|outcome| outcome);
         let was_stopped = worker.is_stop_requested();
         worker.request_stop();
         let (Err(failure), false) = (outcome, was_stopped) else { return };

@@ -11,8 +11,8 @@ use crate::{Context, Error, Result};
 
 /// The device that all nodes share for one resource. Clones use the same connection.
 ///
-/// It holds named records of text, and offers three kinds of exclusion. While a node holds any of them, writes from
-/// other nodes fail with 170 (`ERROR_BUSY`). Reads are always allowed.
+/// It holds named records of text, and offers three kinds of exclusion. While a node holds any of
+/// them, writes from other nodes fail with 170 (`ERROR_BUSY`). Reads are always allowed.
 ///
 /// | kind | as on | belongs to | ends |
 /// |---|---|---|---|
@@ -21,8 +21,9 @@ use crate::{Context, Error, Result};
 /// | lease | a blob store | the connection | by `release_lease`, or when it expires by the device's clock |
 ///
 /// # Errors
-/// Every call is atomic, takes time, and can fail. After 21 (`ERROR_NOT_READY`) the request has not reached the device.
-/// After 1460 (`ERROR_TIMEOUT`) the answer was lost, and the request may have been carried out.
+/// Every call is atomic, takes time, and can fail. After 21 (`ERROR_NOT_READY`) the request has not
+/// reached the device. After 1460 (`ERROR_TIMEOUT`) the answer was lost, and the request may have
+/// been carried out.
 #[derive(Clone, Debug)]
 pub struct Device {
     context: Context,
@@ -41,7 +42,8 @@ impl Context {
 }
 
 impl Device {
-    /// The name of this node, and a number that is unique to this instance of the resource. Takes no time.
+    /// The name of this node, and a number that is unique to this instance of the resource. Takes
+    /// no time.
     pub fn initiator(&self) -> Result<Initiator> {
         match &self.context.arbitration().scheduler {
             Some(scheduler) => Ok(scheduler.initiator.clone()),
@@ -58,7 +60,8 @@ impl Device {
     /// Replaces the text of a record. Fails with 87 beyond 256 records or 4,096 bytes.
     #[track_caller]
     pub fn write(&self, record: &str, text: &str) -> Result {
-        self.is_done(DeviceRequest::Write { record: record.to_owned(), text: text.to_owned() }).map(drop)
+        self.is_done(DeviceRequest::Write { record: record.to_owned(), text: text.to_owned() })
+            .map(drop)
     }
 
     /// Writes `text` if the record holds `expected`, and returns whether it did.
@@ -110,14 +113,16 @@ impl Device {
         self.is_done(DeviceRequest::Unlock)
     }
 
-    /// Acquires the lease, starting when the request arrives. Returns false if another connection holds it.
+    /// Acquires the lease, starting when the request arrives. Returns false if another connection
+    /// holds it.
     #[track_caller]
     pub fn acquire_lease(&self, duration: Duration) -> Result<bool> {
         let duration_ms = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
         self.is_done(DeviceRequest::AcquireLease { duration_ms })
     }
 
-    /// Renews the lease, even if it has expired. Returns false if another connection has acquired it since.
+    /// Renews the lease, even if it has expired. Returns false if another connection has acquired
+    /// it since.
     #[track_caller]
     pub fn renew_lease(&self) -> Result<bool> {
         self.is_done(DeviceRequest::RenewLease)
@@ -141,7 +146,9 @@ impl Device {
         match self.request(request)? {
             DeviceAnswer::Done => Ok(true),
             DeviceAnswer::Refused => Ok(false),
-            DeviceAnswer::Conflict(node) => Err(Error::new(ERROR_BUSY, format!("{node} holds the device"))),
+            DeviceAnswer::Conflict(node) => {
+                Err(Error::new(ERROR_BUSY, format!("{node} holds the device")))
+            }
             DeviceAnswer::Full => Err(Error::new(
                 ERROR_INVALID_PARAMETER,
                 format!("a device holds at most {MAX_RECORDS} records of {MAX_RECORD_BYTES} bytes"),
@@ -159,7 +166,8 @@ impl Device {
     }
 
     fn backend(&self) -> Result<Arc<dyn DeviceBackend>> {
-        let mut connection = self.context.arbitration().connection.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connection =
+            self.context.arbitration().connection.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(backend) = &*connection {
             return Ok(Arc::clone(backend));
         }
@@ -168,5 +176,8 @@ impl Device {
 }
 
 fn unexpected(answer: &DeviceAnswer) -> Error {
-    Error::new(ERROR_INVALID_DATA, format!("the device gave an answer that does not fit the request: {answer}"))
+    Error::new(
+        ERROR_INVALID_DATA,
+        format!("the device gave an answer that does not fit the request: {answer}"),
+    )
 }

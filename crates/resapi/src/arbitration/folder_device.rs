@@ -1,9 +1,11 @@
 //! The device of a cluster of real processes: a folder below the directory that all nodes share.
 //!
-//! Each version of the [`DeviceState`] is a file, named by its number. A change publishes the next version under a name
-//! that must not exist yet, so of two changes to one version only one succeeds, and a process that is frozen in the
-//! middle of a request blocks nobody. Each connection keeps a file of its own locked, by which the others see that it
-//! lasts. Leases use the lab's clock, or the wall clock outside a lab. Nothing is flushed: the device is not meant to outlast the computer.
+//! Each version of the [`DeviceState`] is a file, named by its number. A change publishes the next
+//! version under a name that must not exist yet, so of two changes to one version only one
+//! succeeds, and a process that is frozen in the middle of a request blocks nobody. Each connection
+//! keeps a file of its own locked, by which the others see that it lasts. Leases use the lab's
+//! clock, or the wall clock outside a lab. Nothing is flushed: the device is not meant to outlast
+//! the computer.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind, Write};
@@ -13,7 +15,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use wolfden_api::codes::win32::{ERROR_INVALID_DATA, ERROR_NOT_READY, ERROR_TIMEOUT};
 use wolfden_api::device::{
-    CUT_DEVICES_FILE, CUT_FILE, DeviceAnswer, DeviceRequest, DeviceState, Initiator, LINK_FILE, UNREACHABLE,
+    CUT_DEVICES_FILE, CUT_FILE, DeviceAnswer, DeviceRequest, DeviceState, Initiator, LINK_FILE,
+    UNREACHABLE,
 };
 use wolfden_api::fields::Fields;
 
@@ -32,14 +35,19 @@ pub(super) struct FolderDevice {
     initiator: Initiator,
     /// The node's own directory, in which a lab marks its storage path as cut.
     run_dir: PathBuf,
-    /// A request has found the path cut, which has ended the connection's lock. Locked throughout a request.
+    /// A request has found the path cut, which has ended the connection's lock. Locked throughout a
+    /// request.
     was_cut: Mutex<bool>,
     _locked_file: File,
 }
 
 impl FolderDevice {
     /// Connects `node` to the device in `folder`, which is created if it is missing.
-    pub(super) fn connect(folder: PathBuf, node: String, run_dir: PathBuf) -> io::Result<FolderDevice> {
+    pub(super) fn connect(
+        folder: PathBuf,
+        node: String,
+        run_dir: PathBuf,
+    ) -> io::Result<FolderDevice> {
         let mut builder = DirBuilder::new();
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
@@ -52,21 +60,31 @@ impl FolderDevice {
             }
         };
         locked_file.lock()?;
-        create_new(&connection_file(&folder, connection, "path"))?.write_all(run_dir.to_string_lossy().as_bytes())?;
+        create_new(&connection_file(&folder, connection, "path"))?
+            .write_all(run_dir.to_string_lossy().as_bytes())?;
         let initiator = Initiator { node, connection };
-        Ok(FolderDevice { folder, initiator, run_dir, was_cut: Mutex::new(false), _locked_file: locked_file })
+        Ok(FolderDevice {
+            folder,
+            initiator,
+            run_dir,
+            was_cut: Mutex::new(false),
+            _locked_file: locked_file,
+        })
     }
 
     /// The newest version and its number; `None` if it was removed before it could be read.
     fn read(&self) -> Result<Option<(u64, DeviceState)>> {
-        let Some(version) = self.versions()?.into_iter().max() else { return Ok(Some((0, DeviceState::default()))) };
+        let Some(version) = self.versions()?.into_iter().max() else {
+            return Ok(Some((0, DeviceState::default())));
+        };
         let path = self.version_file(version);
         let text = match fs::read_to_string(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             read => read?,
         };
         let state = DeviceState::decode(&text).ok_or_else(|| {
-            let text = format!("the device is damaged; remove {} if no node uses it", path.display());
+            let text =
+                format!("the device is damaged; remove {} if no node uses it", path.display());
             Error::new(ERROR_INVALID_DATA, text)
         })?;
         Ok(Some((version, state)))
@@ -84,9 +102,13 @@ impl FolderDevice {
             linked => linked?,
         }
         let versions = self.versions()?;
-        // If this process stood still for long, it cannot tell whether the number had been used and removed before.
+        // If this process stood still for long, it cannot tell whether the number had been used and
+        // removed before.
         if versions.iter().any(|other| *other >= version + VERSIONS_KEPT) {
-            return Err(Error::new(ERROR_TIMEOUT, "the request took so long that its outcome is unknown"));
+            return Err(Error::new(
+                ERROR_TIMEOUT,
+                "the request took so long that its outcome is unknown",
+            ));
         }
         for old in versions.into_iter().filter(|old| old + VERSIONS_KEPT <= version) {
             let _ = fs::remove_file(self.version_file(old));
@@ -97,7 +119,9 @@ impl FolderDevice {
     /// Whether the process of another connection lives, and reaches the device.
     fn is_connected(&self, other: &Initiator) -> io::Result<bool> {
         let opened = fs::read_to_string(connection_file(&self.folder, other.connection, "path"))
-            .and_then(|marker| Ok((marker, File::open(connection_file(&self.folder, other.connection, "lock"))?)));
+            .and_then(|marker| {
+                Ok((marker, File::open(connection_file(&self.folder, other.connection, "lock"))?))
+            });
         let (run_dir, file) = match opened {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
             opened => opened?,
@@ -145,7 +169,11 @@ impl DeviceBackend for FolderDevice {
             let Some((version, before)) = self.read()? else { continue };
             let mut state = before.clone();
             if let Some(holder) = &before.lock {
-                let has_ended = if *holder == self.initiator { *was_cut } else { !self.is_connected(holder)? };
+                let has_ended = if *holder == self.initiator {
+                    *was_cut
+                } else {
+                    !self.is_connected(holder)?
+                };
                 if has_ended {
                     state.disconnect(holder);
                 }
@@ -201,7 +229,8 @@ mod tests {
         }
 
         fn connect(&self, node: &str) -> FolderDevice {
-            FolderDevice::connect(self.0.join("device"), node.to_owned(), self.0.join(node)).unwrap()
+            FolderDevice::connect(self.0.join("device"), node.to_owned(), self.0.join(node))
+                .unwrap()
         }
     }
 
@@ -214,7 +243,9 @@ mod tests {
     #[test]
     fn concurrent_swaps_lose_no_update() {
         let shared = Shared::new("swaps");
-        let read = |device: &FolderDevice| match device.request(&DeviceRequest::Read { record: "r".into() }) {
+        let read = |device: &FolderDevice| match device
+            .request(&DeviceRequest::Read { record: "r".into() })
+        {
             Ok(Text(text)) => text,
             other => panic!("{other:?}"),
         };
@@ -265,9 +296,15 @@ mod tests {
         let shared = Shared::new("stale");
         let (late, busy) = (shared.connect("n1"), shared.connect("n2"));
         for round in 0..2 * VERSIONS_KEPT {
-            assert_eq!(busy.request(&DeviceRequest::Write { record: "r".into(), text: round.to_string() }), Ok(Done));
+            assert_eq!(
+                busy.request(&DeviceRequest::Write { record: "r".into(), text: round.to_string() }),
+                Ok(Done)
+            );
         }
         assert_eq!(late.publish(1, &DeviceState::default()).unwrap_err().code, ERROR_TIMEOUT);
-        assert_eq!(late.request(&DeviceRequest::Read { record: "r".into() }), Ok(Text("31".into())));
+        assert_eq!(
+            late.request(&DeviceRequest::Read { record: "r".into() }),
+            Ok(Text("31".into()))
+        );
     }
 }

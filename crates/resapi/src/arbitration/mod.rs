@@ -1,7 +1,7 @@
 //! What a quorum-capable type arbitrates with: a [`Clock`], a [`Device`] and a defender.
 //!
-//! Code that waits only through the clock, starts no thread but the defender, and shares nothing with other nodes but
-//! the device runs unchanged in a lab and in the simulator.
+//! Code that waits only through the clock, starts no thread but the defender, and shares nothing
+//! with other nodes but the device runs unchanged in a lab and in the simulator.
 
 mod clock;
 mod defender;
@@ -30,6 +30,10 @@ pub(crate) struct Arbitration {
 impl Default for Arbitration {
     /// For an instance that is being opened on this thread.
     fn default() -> Self {
-        Self { scheduler: scheduler::current(), defence: Mutex::default(), connection: Mutex::default() }
+        Self {
+            scheduler: scheduler::current(),
+            defence: Mutex::default(),
+            connection: Mutex::default(),
+        }
     }
 }

@@ -37,7 +37,8 @@ pub(super) fn connect(context: &Context) -> Result<Arc<dyn DeviceBackend>> {
         let initiator = Initiator { node: context.node()?, connection };
         return Ok(Arc::new(MemoryDevice { resource: context.name().to_owned(), initiator }));
     }
-    let folder = monitor_folder("WOLFDEN_SHARED_DIR")?.join("devices").join(folder_name(context.name()));
+    let folder =
+        monitor_folder("WOLFDEN_SHARED_DIR")?.join("devices").join(folder_name(context.name()));
     let run_dir = monitor_folder("WOLFDEN_RUN_DIR")?;
     Ok(Arc::new(FolderDevice::connect(folder, monitor_variable("WOLFDEN_NODE")?, run_dir)?))
 }
@@ -45,8 +46,10 @@ pub(super) fn connect(context: &Context) -> Result<Arc<dyn DeviceBackend>> {
 /// An environment variable that the Cluster service gives its monitors.
 fn monitor_variable(name: &str) -> Result<String> {
     std::env::var(name).map_err(|error| {
-        let text =
-            format!("only Wolfden provides this device ({name}: {error}); on other hosts, arbitrate on a real device");
+        let text = format!(
+            "only Wolfden provides this device ({name}: {error}); on other hosts, arbitrate on a \
+             real device"
+        );
         Error::new(ERROR_NOT_SUPPORTED, text)
     })
 }
@@ -74,15 +77,22 @@ impl DeviceBackend for MemoryDevice {
 
     fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer> {
         let mut devices = DEVICES.lock().unwrap_or_else(PoisonError::into_inner);
-        let (origin, state) =
-            devices.entry(self.resource.clone()).or_insert_with(|| (Instant::now(), DeviceState::default()));
-        Ok(state.apply(&self.initiator, request, u64::try_from(origin.elapsed().as_millis()).unwrap_or(u64::MAX)))
+        let (origin, state) = devices
+            .entry(self.resource.clone())
+            .or_insert_with(|| (Instant::now(), DeviceState::default()));
+        Ok(state.apply(
+            &self.initiator,
+            request,
+            u64::try_from(origin.elapsed().as_millis()).unwrap_or(u64::MAX),
+        ))
     }
 }
 
 impl Drop for MemoryDevice {
     fn drop(&mut self) {
-        if let Some((_, state)) = DEVICES.lock().unwrap_or_else(PoisonError::into_inner).get_mut(&self.resource) {
+        if let Some((_, state)) =
+            DEVICES.lock().unwrap_or_else(PoisonError::into_inner).get_mut(&self.resource)
+        {
             state.disconnect(&self.initiator);
         }
     }

@@ -1,7 +1,9 @@
-//! Virtual time for one instance: its threads run one at a time, and only when the simulator says so.
+//! Virtual time for one instance: its threads run one at a time, and only when the simulator says
+//! so.
 //!
-//! A thread has the *turn* until it waits or ends. The simulator learns of each wait from a [`Report`], and ends it with
-//! [`Scheduler::wake`]. Which thread runs next depends on nothing else, so a run can be repeated exactly.
+//! A thread has the *turn* until it waits or ends. The simulator learns of each wait from a
+//! [`Report`], and ends it with [`Scheduler::wake`]. Which thread runs next depends on nothing
+//! else, so a run can be repeated exactly.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -91,11 +93,20 @@ pub(crate) fn report(report: impl FnOnce() -> Report) -> bool {
 /// The simulator's side.
 impl Scheduler {
     pub(crate) fn new(initiator: Initiator, is_watched: bool) -> Arc<Scheduler> {
-        Arc::new(Scheduler { initiator, is_watched, state: Mutex::default(), turn_ended: Condvar::new() })
+        Arc::new(Scheduler {
+            initiator,
+            is_watched,
+            state: Mutex::default(),
+            turn_ended: Condvar::new(),
+        })
     }
 
     /// Adds a thread, which runs when it gets its turn.
-    pub(crate) fn spawn(self: &Arc<Self>, name: &str, body: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
+    pub(crate) fn spawn(
+        self: &Arc<Self>,
+        name: &str,
+        body: impl FnOnce() + Send + 'static,
+    ) -> std::io::Result<()> {
         let (scheduler, wait) = (Arc::clone(self), self.lock().new_wait());
         let run = move || {
             CURRENT.set(Some(Arc::clone(&scheduler)));
@@ -132,13 +143,16 @@ impl Scheduler {
             state.turn = Some(waiter.wait);
             drop(state);
             waiter.thread.unpark();
-            let waited = self.turn_ended.wait_timeout_while(self.lock(), MAX_TURN, |state| state.turn.is_some());
+            let waited = self
+                .turn_ended
+                .wait_timeout_while(self.lock(), MAX_TURN, |state| state.turn.is_some());
             state = waited.unwrap_or_else(PoisonError::into_inner).0;
             if state.turn.is_some() {
                 state.is_stuck = true;
                 let text = format!(
-                    "it has neither returned nor used its clock or device for {} s of real time. Does it hold a Mutex \
-                     while it sleeps or calls the device, or wait in std::thread::sleep?",
+                    "it has neither returned nor used its clock or device for {} s of real time. \
+                     Does it hold a Mutex while it sleeps or calls the device, or wait in \
+                     std::thread::sleep?",
                     MAX_TURN.as_secs()
                 );
                 state.reports.push(Report::Escaped { text });
@@ -168,11 +182,17 @@ impl Scheduler {
         Duration::from_millis(self.lock().now_ms)
     }
 
-    /// Sleeps for at least a millisecond. Returns false if `is_interrupted` comes to hold first, or the node dies.
-    pub(crate) fn sleep(&self, duration: Duration, is_interrupted: impl Fn() -> bool + Send + 'static) -> bool {
+    /// Sleeps for at least a millisecond. Returns false if `is_interrupted` comes to hold first, or
+    /// the node dies.
+    pub(crate) fn sleep(
+        &self,
+        duration: Duration,
+        is_interrupted: impl Fn() -> bool + Send + 'static,
+    ) -> bool {
         self.count_call();
         let ms = u64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX).max(1);
-        !is_interrupted() && self.wait(|wait| Some(Report::Sleeps { wait, ms }), is_interrupted).is_some()
+        !is_interrupted()
+            && self.wait(|wait| Some(Report::Sleeps { wait, ms }), is_interrupted).is_some()
     }
 
     /// Lets the other threads run until `condition` holds, or the node dies.
@@ -200,8 +220,8 @@ impl Scheduler {
         if current().is_some_and(|current| std::ptr::eq(Arc::as_ptr(&current), self)) {
             return Ok(());
         }
-        let text =
-            "it uses its clock or device on a thread that it created. Start the thread with Context::start_defender.";
+        let text = "it uses its clock or device on a thread that it created. Start the thread with \
+            Context::start_defender.";
         self.report(Report::Escaped { text: text.to_owned() });
         Err(Error::cancelled())
     }
@@ -211,8 +231,8 @@ impl Scheduler {
         let mut state = self.lock();
         state.calls = state.calls.saturating_add(1);
         if state.calls > MAX_CALLS_AT_ONE_TIME && !thread::panicking() {
-            let text =
-                "it loops without letting time advance. Wait with Clock::sleep, and propagate its error with `?`.";
+            let text = "it loops without letting time advance. Wait with Clock::sleep, and \
+                propagate its error with `?`.";
             state.reports.push(Report::Escaped { text: text.to_owned() });
             state.calls = 0;
             drop(state);
@@ -231,7 +251,11 @@ impl Scheduler {
             state.reports.extend(report(wait));
             wait
         };
-        self.end_turn(Some(Waiter { wait, thread: thread::current(), condition: Box::new(condition) }));
+        self.end_turn(Some(Waiter {
+            wait,
+            thread: thread::current(),
+            condition: Box::new(condition),
+        }));
         self.await_turn(wait);
         self.lock().outcomes.remove(&wait)
     }
@@ -269,8 +293,9 @@ impl State {
 
     /// Of the threads that can go on, the one that has waited longest.
     fn take_runnable(&mut self) -> Option<Waiter> {
-        let can_run =
-            |waiter: &Waiter| self.is_ended || self.outcomes.contains_key(&waiter.wait) || (waiter.condition)();
+        let can_run = |waiter: &Waiter| {
+            self.is_ended || self.outcomes.contains_key(&waiter.wait) || (waiter.condition)()
+        };
         let index = self.waiters.iter().position(can_run).filter(|_| !self.is_stuck)?;
         self.waiters.remove(index)
     }

@@ -1,8 +1,8 @@
 //! Version 3 and 4 control calls, which may complete later on a library thread.
 //!
-//! A code that the type marks as slow ([`ResourceType::SLOW_CONTROLS`]) gets a thread; its buffers belong to this
-//! library until the thread has called `EndControlCall`. Every other code is answered at once, as in version 1.
-//! Portable types ignore the caller's token (version 4).
+//! A code that the type marks as slow ([`ResourceType::SLOW_CONTROLS`]) gets a thread; its buffers
+//! belong to this library until the thread has called `EndControlCall`. Every other code is
+//! answered at once, as in version 1. Portable types ignore the caller's token (version 4).
 
 use core::ffi::c_void;
 
@@ -23,25 +23,30 @@ struct ControlBuffers {
     returned: *mut u32,
 }
 
-// SAFETY: the monitor promises that the buffers stay valid, and are touched by nobody else, until the call has been ended.
+// SAFETY: the monitor promises that the buffers stay valid, and are touched by nobody else, until
+// the call has been ended.
 unsafe impl Send for ControlBuffers {}
 
-/// Runs `handler` on a new thread, and completes the call with its result. Returns the entry point's immediate result.
+/// Runs `handler` on a new thread, and completes the call with its result. Returns the entry
+/// point's immediate result.
 fn complete_async(
     is_async: *mut BOOL,
     buffers: ControlBuffers,
     completion: ControlCompletion,
     handler: impl FnOnce(&ControlBuffers) -> u32 + Send + 'static,
 ) -> u32 {
-    // SAFETY: not NULL as the caller has checked, and writable by the monitor's promise. Written before the thread
-    // exists, because the thread may complete the call first.
+    // SAFETY: not NULL as the caller has checked, and writable by the monitor's promise. Written
+    // before the thread exists, because the thread may complete the call first.
     unsafe { is_async.write(1) };
     let body = move || {
         let buffers = buffers;
         let code = handler(&buffers);
         completion.complete(code);
     };
-    match std::thread::Builder::new().name("control".into()).spawn(Box::new(body) as Box<dyn FnOnce() + Send>) {
+    match std::thread::Builder::new()
+        .name("control".into())
+        .spawn(Box::new(body) as Box<dyn FnOnce() + Send>)
+    {
         Ok(_detached) => 0,
         Err(_) => {
             // SAFETY: as above.
@@ -62,13 +67,14 @@ pub(super) unsafe extern "system" fn begin_resource_control(
     context: i64,
     is_async: *mut BOOL,
 ) -> u32 {
-    let is_slow =
-        !is_async.is_null() && instance_table::find(resource as usize).is_some_and(|instance| instance.is_slow(code));
+    let is_slow = !is_async.is_null()
+        && instance_table::find(resource as usize).is_some_and(|instance| instance.is_slow(code));
     if let Some(completion) = is_slow.then(|| ControlCompletion::for_resource(context)).flatten() {
         let buffers = ControlBuffers { input, input_size, output, output_size, returned };
         let id = resource as usize;
         return complete_async(is_async, buffers, completion, move |buffers| {
-            // SAFETY: the monitor's promises about the buffers hold until the call is ended; the number is looked up anew.
+            // SAFETY: the monitor's promises about the buffers hold until the call is ended; the
+            // number is looked up anew.
             unsafe {
                 resource_control(
                     id as RESID,
@@ -140,7 +146,17 @@ pub(super) unsafe extern "system" fn begin_resource_control_as_user(
 ) -> u32 {
     // SAFETY: the monitor's promises, passed on.
     unsafe {
-        begin_resource_control(resource, code, input, input_size, output, output_size, returned, context, is_async)
+        begin_resource_control(
+            resource,
+            code,
+            input,
+            input_size,
+            output,
+            output_size,
+            returned,
+            context,
+            is_async,
+        )
     }
 }
 

@@ -1,5 +1,5 @@
-//! What [`HostClient::query_cluster`](resapi_sys_mock::host::HostClient::query_cluster) answers, from the functions of
-//! `clusapi.dll`. Here a resource is known by its name.
+//! What [`HostClient::query_cluster`](resapi_sys_mock::host::HostClient::query_cluster) answers,
+//! from the functions of `clusapi.dll`. Here a resource is known by its name.
 
 use core::ffi::c_void;
 use std::ptr::{null, null_mut};
@@ -8,7 +8,9 @@ use resapi_sys_mock::abi::{ClusterResourceOnline, ClusterResourceStateUnknown};
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resapi_sys_mock::wide;
 use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_RESOURCE_TYPE;
-use wolfden_api::codes::win32::{ERROR_GEN_FAILURE, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{
+    ERROR_GEN_FAILURE, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS,
+};
 
 /// `CLUSTER_RESOURCE_ENUM_DEPENDS`.
 const ENUM_DEPENDS: u32 = 1;
@@ -34,7 +36,13 @@ unsafe extern "system" {
         group_units: *mut u32,
     ) -> i32;
     fn ClusterResourceOpenEnum(resource: Raw, kinds: u32) -> Raw;
-    fn ClusterResourceEnum(enumeration: Raw, index: u32, kind: *mut u32, name: *mut u16, units: *mut u32) -> u32;
+    fn ClusterResourceEnum(
+        enumeration: Raw,
+        index: u32,
+        kind: *mut u32,
+        name: *mut u16,
+        units: *mut u32,
+    ) -> u32;
     fn ClusterResourceCloseEnum(enumeration: Raw) -> u32;
     fn ClusterResourceControl(
         resource: Raw,
@@ -70,7 +78,10 @@ pub(crate) fn query_cluster(name: &str, code: u32, input: &[u8]) -> Result<Vec<u
     // SAFETY: NULL names the cluster of this node.
     let cluster = Handle::new(unsafe { OpenCluster(null()) }, CloseCluster)?;
     // SAFETY: the cluster is open, and the name NUL-terminated.
-    let resource = Handle::new(unsafe { OpenClusterResource(cluster.0, units.as_ptr()) }, CloseClusterResource)?;
+    let resource = Handle::new(
+        unsafe { OpenClusterResource(cluster.0, units.as_ptr()) },
+        CloseClusterResource,
+    )?;
     match code {
         DESCRIBE_RESOURCE => describe(&resource, name).map(ResourceSummary::encode),
         code => control(&resource, code, input),
@@ -83,14 +94,21 @@ fn describe(resource: &Handle<i32>, name: &str) -> Result<ResourceSummary, u32> 
     let (mut node_units, mut group_units) = (NAME_UNITS, NAME_UNITS);
     // SAFETY: the resource is open, and both buffers have the room stated.
     let state = unsafe {
-        GetClusterResourceState(resource.0, node.as_mut_ptr(), &mut node_units, group.as_mut_ptr(), &mut group_units)
+        GetClusterResourceState(
+            resource.0,
+            node.as_mut_ptr(),
+            &mut node_units,
+            group.as_mut_ptr(),
+            &mut group_units,
+        )
     };
     if state == ClusterResourceStateUnknown {
         return Err(last_error());
     }
     Ok(ResourceSummary {
         name: name.to_owned(),
-        type_name: wide::decode(&control(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE, &[])?).unwrap_or_default(),
+        type_name: wide::decode(&control(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE, &[])?)
+            .unwrap_or_default(),
         group: text(&group),
         node: text(&node),
         is_online: state == ClusterResourceOnline,
@@ -100,12 +118,23 @@ fn describe(resource: &Handle<i32>, name: &str) -> Result<ResourceSummary, u32> 
 
 fn providers(resource: &Handle<i32>) -> Result<Vec<String>, u32> {
     // SAFETY: the resource is open.
-    let list = Handle::new(unsafe { ClusterResourceOpenEnum(resource.0, ENUM_DEPENDS) }, ClusterResourceCloseEnum)?;
+    let list = Handle::new(
+        unsafe { ClusterResourceOpenEnum(resource.0, ENUM_DEPENDS) },
+        ClusterResourceCloseEnum,
+    )?;
     let (mut names, mut name) = (Vec::new(), vec![0; NAME_UNITS as usize]);
     loop {
         let (mut kind, mut units) = (0, NAME_UNITS);
         // SAFETY: the enumeration is open, and the buffer has the room stated.
-        match unsafe { ClusterResourceEnum(list.0, names.len() as u32, &mut kind, name.as_mut_ptr(), &mut units) } {
+        match unsafe {
+            ClusterResourceEnum(
+                list.0,
+                names.len() as u32,
+                &mut kind,
+                name.as_mut_ptr(),
+                &mut units,
+            )
+        } {
             ERROR_SUCCESS => names.push(text(&name)),
             ERROR_NO_MORE_ITEMS => return Ok(names),
             code => return Err(code),
@@ -119,9 +148,19 @@ fn control(resource: &Handle<i32>, code: u32, input: &[u8]) -> Result<Vec<u8>, u
     for _ in 0..MAX_ATTEMPTS {
         let mut output = vec![0u8; size as usize];
         let (buffer, input_size) = (output.as_mut_ptr().cast(), input.len() as u32);
-        // SAFETY: the resource is open, NULL names its owner, and both buffers have the sizes stated.
+        // SAFETY: the resource is open, NULL names its owner, and both buffers have the sizes
+        // stated.
         match unsafe {
-            ClusterResourceControl(resource.0, null_mut(), code, input_pointer, input_size, buffer, size, &mut size)
+            ClusterResourceControl(
+                resource.0,
+                null_mut(),
+                code,
+                input_pointer,
+                input_size,
+                buffer,
+                size,
+                &mut size,
+            )
         } {
             ERROR_MORE_DATA => {}
             ERROR_SUCCESS => {

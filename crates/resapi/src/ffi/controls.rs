@@ -1,4 +1,5 @@
-//! Control codes that follow from the declarations of a type: private properties, class, dependencies (reference 01.8).
+//! Control codes that follow from the declarations of a type: private properties, class,
+//! dependencies (reference 01.8).
 //!
 //! These are handled before the type's own `control` is called, so all types respond alike.
 
@@ -48,7 +49,8 @@ pub(super) fn to_response(result: Control) -> ControlResponse {
     }
 }
 
-/// Handles the resource control codes that follow from the type's declarations; `None` leaves the code to the type.
+/// Handles the resource control codes that follow from the type's declarations; `None` leaves the
+/// code to the type.
 pub(super) fn resource_control(
     descriptor: &TypeDescriptor,
     resource: &dyn DynResource,
@@ -72,28 +74,40 @@ pub(super) fn resource_control(
             set_properties(resource, properties, is_in_service, on_immediate_change, input)
         }
         CLUSCTL_RESOURCE_GET_CLASS_INFO => Ok(class_info(descriptor.class)),
-        CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES if !descriptor.required_dependencies.is_empty() => {
+        CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES
+            if !descriptor.required_dependencies.is_empty() =>
+        {
             Ok(required_dependencies(descriptor.required_dependencies))
         }
         _ => return None,
     })
 }
 
-/// Handles a type control code: from the type's declarations if possible, otherwise through its `resource_type_control`.
-pub(super) fn type_control(descriptor: &TypeDescriptor, code: u32, input: &[u8]) -> ControlResponse {
+/// Handles a type control code: from the type's declarations if possible, otherwise through its
+/// `resource_type_control`.
+pub(super) fn type_control(
+    descriptor: &TypeDescriptor,
+    code: u32,
+    input: &[u8],
+) -> ControlResponse {
     match code {
         CLUSCTL_RESOURCE_TYPE_UNKNOWN => ControlResponse::from_code(ERROR_SUCCESS),
-        CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS => property_formats(descriptor.properties),
-        DESCRIBE_PROPERTY_TABLE => {
-            ControlResponse::success(Description::encode(descriptor.properties.iter().map(Property::description)))
+        CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS => {
+            property_formats(descriptor.properties)
         }
+        DESCRIBE_PROPERTY_TABLE => ControlResponse::success(Description::encode(
+            descriptor.properties.iter().map(Property::description),
+        )),
         CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO => class_info(descriptor.class),
-        CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES if !descriptor.required_dependencies.is_empty() => {
+        CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES
+            if !descriptor.required_dependencies.is_empty() =>
+        {
             required_dependencies(descriptor.required_dependencies)
         }
         _ => {
-            let response =
-                catch_panic("type_control", || (descriptor.type_control)(code, input)).flatten().map(to_response);
+            let response = catch_panic("type_control", || (descriptor.type_control)(code, input))
+                .flatten()
+                .map(to_response);
             // There is no log without a resource, so only the code is returned.
             response.unwrap_or_else(|failure| ControlResponse::from_code(failure.code.get()))
         }
@@ -102,7 +116,8 @@ pub(super) fn type_control(descriptor: &TypeDescriptor, code: u32, input: &[u8])
 
 fn enum_property_names(properties: &Stored) -> Result<ControlResponse> {
     let current = properties.load_current()?;
-    let mut names: Vec<_> = current.table().iter().map(|property| property.name.to_owned()).collect();
+    let mut names: Vec<_> =
+        current.table().iter().map(|property| property.name.to_owned()).collect();
     names.extend(current.unknown().into_iter().map(|(name, _)| name));
     Ok(ControlResponse::success(wide::encode_multi_sz(names.iter().map(String::as_str))))
 }
@@ -110,8 +125,9 @@ fn enum_property_names(properties: &Stored) -> Result<ControlResponse> {
 fn get_property_values(properties: &Stored, is_read_only: bool) -> Result<ControlResponse> {
     let current = properties.load_current()?;
     let table = current.table().iter().filter(|property| property.is_read_only == is_read_only);
-    let mut list: Vec<_> =
-        table.map(|property| (property.name.to_owned(), current.value_or_default(property))).collect();
+    let mut list: Vec<_> = table
+        .map(|property| (property.name.to_owned(), current.value_or_default(property)))
+        .collect();
     if !is_read_only {
         list.extend(current.unknown());
     }
@@ -124,7 +140,8 @@ fn property_formats(table: &[Property]) -> ControlResponse {
     ))
 }
 
-/// Validates a complete property list against the stored `properties`, and returns its changes. `None` deletes a value.
+/// Validates a complete property list against the stored `properties`, and returns its changes.
+/// `None` deletes a value.
 fn validate_list(
     resource: &dyn DynResource,
     properties: &Stored,
@@ -136,7 +153,9 @@ fn validate_list(
     let malformed = |error: property_list::ListError| Error::new(error.win32(), error.to_string());
     let list = property_list::parse(input).map_err(malformed)?;
     if list.len() > MAX_PROPERTIES_PER_SET {
-        let message = format!("more than {MAX_PROPERTIES_PER_SET} properties in one list: send several lists");
+        let message = format!(
+            "more than {MAX_PROPERTIES_PER_SET} properties in one list: send several lists"
+        );
         return Err(Error::new(ERROR_INVALID_DATA, message));
     }
     let mut changes = Vec::new();
@@ -145,7 +164,10 @@ fn validate_list(
         let value = match properties.property(&item.name) {
             Some(property) => {
                 let value = property.validate_entry(&entry)?;
-                resource.validate_property(property.name, value.as_ref().unwrap_or(&property.default_value()))?;
+                resource.validate_property(
+                    property.name,
+                    value.as_ref().unwrap_or(&property.default_value()),
+                )?;
                 value
             }
             None => {
@@ -160,7 +182,8 @@ fn validate_list(
     Ok(changes)
 }
 
-/// Writes the values that differ. Returns 5024 if the resource will see them only at its next online.
+/// Writes the values that differ. Returns 5024 if the resource will see them only at its next
+/// online.
 fn set_properties(
     resource: &dyn DynResource,
     properties: &Stored,
@@ -209,10 +232,13 @@ fn required_dependencies(required: &[Required]) -> ControlResponse {
     let values: Vec<_> = required
         .iter()
         .map(|required| match required {
-            Required::Type(name) => Value::Other { syntax: syntax::NAME, data: wide::to_bytes(name) },
-            Required::Class(class) => {
-                Value::Other { syntax: syntax::RESCLASS, data: class.number().to_le_bytes().to_vec() }
+            Required::Type(name) => {
+                Value::Other { syntax: syntax::NAME, data: wide::to_bytes(name) }
             }
+            Required::Class(class) => Value::Other {
+                syntax: syntax::RESCLASS,
+                data: class.number().to_le_bytes().to_vec(),
+            },
         })
         .collect();
     ControlResponse::success(property_list::build_values(&values))

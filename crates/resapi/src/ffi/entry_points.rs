@@ -3,10 +3,13 @@
 use core::ffi::c_void;
 use std::sync::Arc;
 
-use resapi_sys_mock::abi::{BOOL, HANDLE, HKEY, LPCWSTR, PQUORUM_RESOURCE_LOST, RESID, RESOURCE_HANDLE};
+use resapi_sys_mock::abi::{
+    BOOL, HANDLE, HKEY, LPCWSTR, PQUORUM_RESOURCE_LOST, RESID, RESOURCE_HANDLE,
+};
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::{
-    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_SUCCESS,
+    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER,
+    ERROR_MORE_DATA, ERROR_SUCCESS,
 };
 
 use super::controls::ControlResponse;
@@ -17,7 +20,11 @@ use super::type_descriptor::TypeDescriptor;
 use super::{catch_panic, controls, instance_table};
 use crate::{Request, ResourceType};
 
-pub(super) unsafe extern "system" fn open<T: ResourceType>(name: LPCWSTR, key: HKEY, handle: RESOURCE_HANDLE) -> RESID {
+pub(super) unsafe extern "system" fn open<T: ResourceType>(
+    name: LPCWSTR,
+    key: HKEY,
+    handle: RESOURCE_HANDLE,
+) -> RESID {
     // SAFETY: the monitor promises NULL or NUL-terminated UTF-16.
     open_instance(TypeDescriptor::for_type::<T>(), unsafe { wide::read(name) }, key, handle)
 }
@@ -91,7 +98,9 @@ pub(super) unsafe extern "system" fn online_v2(
     let Some(parameters) = (unsafe { copy_buffer(parameters, parameters_size) }) else {
         return ERROR_INVALID_PARAMETER;
     };
-    with_instance(resource, "Online", |instance| instance.online(Request { flags, parameters, destination: None }))
+    with_instance(resource, "Online", |instance| {
+        instance.online(Request { flags, parameters, destination: None })
+    })
 }
 
 pub(super) unsafe extern "system" fn offline(resource: RESID) -> u32 {
@@ -113,7 +122,9 @@ pub(super) unsafe extern "system" fn offline_v2(
     };
     // SAFETY: the monitor promises NULL or NUL-terminated UTF-16.
     let destination = unsafe { wide::read(destination) }.filter(|name| !name.is_empty());
-    with_instance(resource, "Offline", |instance| instance.offline(Request { flags, parameters, destination }))
+    with_instance(resource, "Offline", |instance| {
+        instance.offline(Request { flags, parameters, destination })
+    })
 }
 
 /// `Cancel` of version 2 and later.
@@ -141,9 +152,13 @@ pub(super) unsafe extern "system" fn is_alive(resource: RESID) -> BOOL {
     BOOL::from(code == ERROR_SUCCESS)
 }
 
-pub(super) unsafe extern "system" fn arbitrate(resource: RESID, lost: PQUORUM_RESOURCE_LOST) -> u32 {
+pub(super) unsafe extern "system" fn arbitrate(
+    resource: RESID,
+    lost: PQUORUM_RESOURCE_LOST,
+) -> u32 {
     with_instance(resource, "Arbitrate", |instance| {
-        // SAFETY: the monitor promises that the callback may be called from any thread, any time later.
+        // SAFETY: the monitor promises that the callback may be called from any thread, any time
+        // later.
         instance.arbitrate(unsafe { QuorumLost::new(instance.handle(), lost) })
     })
 }
@@ -162,8 +177,8 @@ pub(super) unsafe extern "system" fn resource_control(
     returned: *mut u32,
 ) -> u32 {
     with_instance(resource, "ResourceControl", |instance| {
-        // SAFETY: the monitor promises `input_size` readable bytes, `output_size` writable ones, and a `returned`
-        // that is NULL or writable.
+        // SAFETY: the monitor promises `input_size` readable bytes, `output_size` writable ones,
+        // and a `returned` that is NULL or writable.
         unsafe {
             with_control_buffers(input, input_size, output, output_size, returned, |input| {
                 instance.control(code, input)
@@ -192,8 +207,13 @@ pub(super) unsafe extern "system" fn type_control<T: ResourceType>(
     .unwrap_or(ERROR_EXCEPTION_IN_RESOURCE_CALL)
 }
 
-/// Calls `body` with the open instance, catching panics; ERROR_INVALID_HANDLE (6) if there is none with this id.
-fn with_instance(resource: RESID, entry_point: &str, body: impl FnOnce(Arc<Instance>) -> u32) -> u32 {
+/// Calls `body` with the open instance, catching panics; ERROR_INVALID_HANDLE (6) if there is none
+/// with this id.
+fn with_instance(
+    resource: RESID,
+    entry_point: &str,
+    body: impl FnOnce(Arc<Instance>) -> u32,
+) -> u32 {
     catch_panic(entry_point, || match instance_table::find(resource as usize) {
         Some(instance) => body(instance),
         None => ERROR_INVALID_HANDLE,
@@ -201,12 +221,12 @@ fn with_instance(resource: RESID, entry_point: &str, body: impl FnOnce(Arc<Insta
     .unwrap_or(ERROR_EXCEPTION_IN_RESOURCE_CALL)
 }
 
-/// Passes the input to `body` and copies its output back; ERROR_MORE_DATA (234) with the required size if it does not
-/// fit.
+/// Passes the input to `body` and copies its output back; ERROR_MORE_DATA (234) with the required
+/// size if it does not fit.
 ///
 /// # Safety
-/// `input` is NULL or readable for `input_size` bytes, `output` NULL or writable for `output_size` bytes,
-/// `returned` NULL or writable.
+/// `input` is NULL or readable for `input_size` bytes, `output` NULL or writable for `output_size`
+/// bytes, `returned` NULL or writable.
 unsafe fn with_control_buffers(
     input: *mut c_void,
     input_size: u32,
@@ -235,8 +255,15 @@ unsafe fn with_control_buffers(
         return ERROR_MORE_DATA;
     }
     if length > 0 {
-        // SAFETY: `output` has room for `output_size` bytes, at least `length`; the response is our own memory.
-        unsafe { std::ptr::copy_nonoverlapping(response.output.as_ptr(), output.cast::<u8>(), response.output.len()) };
+        // SAFETY: `output` has room for `output_size` bytes, at least `length`; the response is our
+        // own memory.
+        unsafe {
+            std::ptr::copy_nonoverlapping(
+                response.output.as_ptr(),
+                output.cast::<u8>(),
+                response.output.len(),
+            )
+        };
     }
     response.code
 }

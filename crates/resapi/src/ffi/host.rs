@@ -1,8 +1,8 @@
 //! How this library reaches the cluster registry and events.
 //!
-//! A library calls the functions that Windows has: those of `clusapi.dll` and `kernel32.dll`, or elsewhere those of
-//! `libclusapi`, which its monitor has loaded. It exports nothing for that. Only a program into which types are linked, a
-//! monitor or a test, binds a table of its own.
+//! A library calls the functions that Windows has: those of `clusapi.dll` and `kernel32.dll`, or
+//! elsewhere those of `libclusapi`, which its monitor has loaded. It exports nothing for that. Only
+//! a program into which types are linked, a monitor or a test, binds a table of its own.
 
 use std::cell::Cell;
 use std::sync::{PoisonError, RwLock};
@@ -13,16 +13,17 @@ use resapi_sys_mock::host::HostTable;
 static HOST: RwLock<Option<HostClient>> = RwLock::new(None);
 
 thread_local! {
-    /// The host most recently bound on this thread, which takes precedence, as with the monitor's callbacks.
+    /// The host most recently bound on this thread, which takes precedence, as with the monitor's
+    /// callbacks.
     static THREAD_HOST: Cell<Option<HostClient>> = const { Cell::new(None) };
 }
 
-/// Binds the host's functions for all resources opened from now on. Returns 0, 87 for NULL or a short table, 1306 for a
-/// version that is too old.
+/// Binds the host's functions for all resources opened from now on. Returns 0, 87 for NULL or a
+/// short table, 1306 for a version that is too old.
 ///
 /// # Safety
-/// As [`HostClient::new`]: the host promises that `table` is NULL or a host table, and that its functions stay callable
-/// as long as this library is loaded.
+/// As [`HostClient::new`]: the host promises that `table` is NULL or a host table, and that its
+/// functions stay callable as long as this library is loaded.
 pub unsafe fn bind_host(table: *const HostTable) -> u32 {
     // SAFETY: the host's promise, passed on.
     match unsafe { HostClient::new(table) } {
@@ -62,10 +63,12 @@ mod unix {
     /// A function that is missing answers 120, so without `libclusapi` Open fails.
     pub(super) fn system_host() -> Option<HostClient> {
         static HOST: OnceLock<Option<HostClient>> = OnceLock::new();
-        // SAFETY: `libclusapi` exports these names with the signatures of the table, callable from any thread, and is
-        // never unloaded. `WolfdenHostTable` returns NULL or the table of a monitor.
+        // SAFETY: `libclusapi` exports these names with the signatures of the table, callable from
+        // any thread, and is never unloaded. `WolfdenHostTable` returns NULL or the table of a
+        // monitor.
         *HOST.get_or_init(|| unsafe {
-            let monitor = find::<unsafe extern "system" fn() -> *const HostTable>(c"WolfdenHostTable");
+            let monitor =
+                find::<unsafe extern "system" fn() -> *const HostTable>(c"WolfdenHostTable");
             let monitor = monitor.and_then(|table| HostClient::new(table()).ok());
             HostClient::new(&HostTable {
                 ClusterRegOpenKey: find(c"ClusterRegOpenKey"),
@@ -106,12 +109,19 @@ use windows::system_host;
 mod windows {
     use core::ffi::c_void;
 
-    use resapi_sys_mock::abi::{BOOL, DWORD, FILETIME, HANDLE, HKEY, LONG, LPCWSTR, LPWSTR, REGSAM};
+    use resapi_sys_mock::abi::{
+        BOOL, DWORD, FILETIME, HANDLE, HKEY, LONG, LPCWSTR, LPWSTR, REGSAM,
+    };
     use resapi_sys_mock::host::{HostClient, HostTable};
 
     #[link(name = "clusapi", kind = "raw-dylib")]
     unsafe extern "system" {
-        fn ClusterRegOpenKey(key: HKEY, sub_key: LPCWSTR, access: REGSAM, result: *mut HKEY) -> LONG;
+        fn ClusterRegOpenKey(
+            key: HKEY,
+            sub_key: LPCWSTR,
+            access: REGSAM,
+            result: *mut HKEY,
+        ) -> LONG;
         fn ClusterRegCreateKey(
             key: HKEY,
             sub_key: LPCWSTR,
@@ -122,8 +132,20 @@ mod windows {
             disposition: *mut DWORD,
         ) -> LONG;
         fn ClusterRegCloseKey(key: HKEY) -> LONG;
-        fn ClusterRegQueryValue(key: HKEY, name: LPCWSTR, kind: *mut DWORD, data: *mut u8, size: *mut DWORD) -> LONG;
-        fn ClusterRegSetValue(key: HKEY, name: LPCWSTR, kind: DWORD, data: *const u8, size: DWORD) -> DWORD;
+        fn ClusterRegQueryValue(
+            key: HKEY,
+            name: LPCWSTR,
+            kind: *mut DWORD,
+            data: *mut u8,
+            size: *mut DWORD,
+        ) -> LONG;
+        fn ClusterRegSetValue(
+            key: HKEY,
+            name: LPCWSTR,
+            kind: DWORD,
+            data: *const u8,
+            size: DWORD,
+        ) -> DWORD;
         fn ClusterRegDeleteValue(key: HKEY, name: LPCWSTR) -> DWORD;
         fn ClusterRegEnumValue(
             key: HKEY,
@@ -145,7 +167,12 @@ mod windows {
 
     #[link(name = "kernel32", kind = "raw-dylib")]
     unsafe extern "system" {
-        fn CreateEventW(security: *mut c_void, manual_reset: BOOL, initial_state: BOOL, name: LPCWSTR) -> HANDLE;
+        fn CreateEventW(
+            security: *mut c_void,
+            manual_reset: BOOL,
+            initial_state: BOOL,
+            name: LPCWSTR,
+        ) -> HANDLE;
         fn SetEvent(event: HANDLE) -> BOOL;
         fn CloseHandle(handle: HANDLE) -> BOOL;
         fn SetLastError(code: DWORD);
@@ -169,8 +196,9 @@ mod windows {
     };
 
     pub(super) fn system_host() -> Option<HostClient> {
-        // SAFETY: a static table of functions that Windows promises with these signatures, callable from any
-        // thread. Only handles that the monitor or these functions gave us are passed to them.
+        // SAFETY: a static table of functions that Windows promises with these signatures, callable
+        // from any thread. Only handles that the monitor or these functions gave us are passed to
+        // them.
         unsafe { HostClient::new(&TABLE) }.ok()
     }
 }

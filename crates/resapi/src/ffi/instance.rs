@@ -1,21 +1,27 @@
 //! One resource: its instance of the type, its workers, and what the ABI layer adds to every type.
 //!
-//! The 300 ms rule (reference 01.3) is enforced here: `Online` and `Offline` start a worker and return 997; the worker
-//! reports completion. Task rules:
+//! The 300 ms rule (reference 01.3) is enforced here: `Online` and `Offline` start a worker and
+//! return 997; the worker reports completion. Task rules:
 //!
 //! 1. A worker first waits for its predecessor, so two never work on one resource.
-//! 2. Whatever `online` returns is kept, even after a stop request. Whoever made the request then finds it and stops it.
-//! 3. A worker that was asked to stop calls the type no more and reports nothing further: the monitor has moved on.
-//! 4. An Online that the monitor no longer awaits is undone by its worker: its Terminate may have come before it.
+//! 2. Whatever `online` returns is kept, even after a stop request. Whoever made the request then
+//!    finds it and stops it.
+//! 3. A worker that was asked to stop calls the type no more and reports nothing further: the
+//!    monitor has moved on.
+//! 4. An Online that the monitor no longer awaits is undone by its worker: its Terminate may have
+//!    come before it.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use resapi_sys_mock::abi::{
-    CLUSTER_RESOURCE_STATE, ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOfflinePending,
-    ClusterResourceOnline, ClusterResourceOnlinePending, LOG_ERROR, RESOURCE_HANDLE,
+    CLUSTER_RESOURCE_STATE, ClusterResourceFailed, ClusterResourceOffline,
+    ClusterResourceOfflinePending, ClusterResourceOnline, ClusterResourceOnlinePending, LOG_ERROR,
+    RESOURCE_HANDLE,
 };
-use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{
+    ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS,
+};
 
 use super::catch_panic;
 use super::controls::{self, ControlResponse};
@@ -39,8 +45,8 @@ pub(super) struct Instance {
     context: Context,
     handle: RESOURCE_HANDLE,
     state: Mutex<InstanceState>,
-    /// Locked while a health check or a control borrows `Running`. A worker takes `Running` out instead, because the
-    /// simulator must be able to wait for a worker.
+    /// Locked while a health check or a control borrows `Running`. A worker takes `Running` out
+    /// instead, because the simulator must be able to wait for a worker.
     slot: Mutex<Slot>,
 }
 
@@ -95,9 +101,12 @@ impl Instance {
     ) -> Result<Arc<Instance>> {
         let monitor = Monitor::new(handle);
         let host = host();
-        let key = host.filter(|_| key != 0).map(|host| RegistryKey::duplicate(host, key)).transpose();
-        let key = key.inspect_err(|failure| monitor.log(LOG_ERROR, &format!("Open failed: {failure}")))?;
-        let properties = Stored::new(descriptor.properties, descriptor.accepts_unknown, key.clone());
+        let key =
+            host.filter(|_| key != 0).map(|host| RegistryKey::duplicate(host, key)).transpose();
+        let key =
+            key.inspect_err(|failure| monitor.log(LOG_ERROR, &format!("Open failed: {failure}")))?;
+        let properties =
+            Stored::new(descriptor.properties, descriptor.accepts_unknown, key.clone());
         let context = Context::new(name, descriptor.name, monitor, properties, key, host);
         if let Err(failure) = context.stored().refresh() {
             // Not a reason to refuse the instance: it must stay possible to correct the property.
@@ -106,14 +115,21 @@ impl Instance {
         Self::create(descriptor, context)
     }
 
-    /// Creates an instance for the simulator, on a thread of its scheduler. The type is asked about the properties.
-    pub(super) fn open_simulated(descriptor: &'static TypeDescriptor, properties: Stored) -> Result<Arc<Instance>> {
+    /// Creates an instance for the simulator, on a thread of its scheduler. The type is asked about
+    /// the properties.
+    pub(super) fn open_simulated(
+        descriptor: &'static TypeDescriptor,
+        properties: Stored,
+    ) -> Result<Arc<Instance>> {
         let name = descriptor.name;
-        let context = Context::new(name.to_owned(), name, Monitor::SIMULATED, properties.clone(), None, None);
+        let context =
+            Context::new(name.to_owned(), name, Monitor::SIMULATED, properties.clone(), None, None);
         let instance = Self::create(descriptor, context)?;
         catch_panic("validate_properties", || {
-            let mut set =
-                properties.table().iter().filter_map(|property| Some((property.name, properties.get(property.name)?)));
+            let mut set = properties
+                .table()
+                .iter()
+                .filter_map(|property| Some((property.name, properties.get(property.name)?)));
             set.try_for_each(|(name, value)| instance.resource().validate_property(name, &value))?;
             instance.resource().validate_properties(&properties)
         })??;
@@ -174,18 +190,23 @@ impl Instance {
             Transition::Offline => self.context.disarm_failure_notice(),
         }
         let (instance, thread_worker) = (Arc::clone(&self), Arc::clone(&worker));
-        // If the worker has the last reference to the instance, the type is dropped before it counts as finished.
-        let body = move || instance.run_transition(transition, &thread_worker, predecessor, request);
+        // If the worker has the last reference to the instance, the type is dropped before it
+        // counts as finished.
+        let body =
+            move || instance.run_transition(transition, &thread_worker, predecessor, request);
         match worker.spawn(&format!("{} {}", transition.name(), self.context.name()), body) {
             Ok(()) => ERROR_IO_PENDING,
             Err(error) => {
-                self.context.log().error(format_args!("{} failed: no worker thread: {error}", transition.name()));
+                self.context
+                    .log()
+                    .error(format_args!("{} failed: no worker thread: {error}", transition.name()));
                 ERROR_NOT_ENOUGH_MEMORY
             }
         }
     }
 
-    /// The body of a worker: waits for its predecessor, runs the transition and sends the final report.
+    /// The body of a worker: waits for its predecessor, runs the transition and sends the final
+    /// report.
     fn run_transition(
         &self,
         transition: Transition,
@@ -193,7 +214,12 @@ impl Instance {
         predecessor: Option<Arc<Task>>,
         request: Request,
     ) {
-        let cx = Worker::new(self.context.clone(), Arc::clone(worker), transition.pending_state(), request);
+        let cx = Worker::new(
+            self.context.clone(),
+            Arc::clone(worker),
+            transition.pending_state(),
+            request,
+        );
         if let Some(predecessor) = predecessor {
             predecessor.join(None);
         }
@@ -203,7 +229,9 @@ impl Instance {
             Transition::Offline => self.take_offline(&cx),
         });
         if worker.is_abandoned() {
-            self.context.log().info(format_args!("{} was aborted: a stop was requested", transition.name()));
+            self.context
+                .log()
+                .info(format_args!("{} was aborted: a stop was requested", transition.name()));
         } else {
             self.report_outcome(transition, worker, outcome);
         }
@@ -255,14 +283,21 @@ impl Instance {
         }
     }
 
-    /// Lends `Running` to a call, if the resource is online. A panic may leave it inconsistent, and so fails the resource.
-    fn with_running<R>(&self, method: &str, body: impl FnOnce(Option<&mut Running>) -> Result<R>) -> Result<R> {
+    /// Lends `Running` to a call, if the resource is online. A panic may leave it inconsistent, and
+    /// so fails the resource.
+    fn with_running<R>(
+        &self,
+        method: &str,
+        body: impl FnOnce(Option<&mut Running>) -> Result<R>,
+    ) -> Result<R> {
         let mut slot = self.lock_slot();
         let Some(running) = &mut slot.running else {
             drop(slot);
             return body(None);
         };
-        let outcome = interruptible(&self.context.scope().task(), || catch_panic(method, || body(Some(running))));
+        let outcome = interruptible(&self.context.scope().task(), || {
+            catch_panic(method, || body(Some(running)))
+        });
         drop(slot);
         outcome.inspect_err(|panic| self.context.fail(panic))?
     }
@@ -270,7 +305,9 @@ impl Instance {
     fn deliver_pending_change(&self) {
         let mut slot = self.lock_slot();
         let Slot { running: Some(running), has_pending_change: true } = &mut *slot else { return };
-        let outcome = catch_panic("properties_changed", || self.resource().properties_changed(running, &self.context));
+        let outcome = catch_panic("properties_changed", || {
+            self.resource().properties_changed(running, &self.context)
+        });
         slot.has_pending_change = false;
         drop(slot);
         if let Err(failure) = outcome.flatten() {
@@ -278,7 +315,8 @@ impl Instance {
         }
     }
 
-    /// Sends the final report. Unless the resource is online then, the monitor's response changes nothing.
+    /// Sends the final report. Unless the resource is online then, the monitor's response changes
+    /// nothing.
     fn report_outcome(&self, transition: Transition, worker: &Task, outcome: Result) {
         let (monitor, checkpoint) = (self.context.monitor(), worker.next_checkpoint());
         match (transition, outcome) {
@@ -295,7 +333,9 @@ impl Instance {
                 self.lock_state().is_in_service = false;
                 monitor.report(ClusterResourceOffline, checkpoint, 0);
             }
-            (Transition::Offline, Err(failure)) if failure.flags & DECLINE_FLAGS != 0 && monitor.has_flags() => {
+            (Transition::Offline, Err(failure))
+                if failure.flags & DECLINE_FLAGS != 0 && monitor.has_flags() =>
+            {
                 self.context.rearm_failure_notice();
                 self.context.log().warning(format_args!("Offline declined: {}", failure.message));
                 monitor.report_failure(ClusterResourceOnline, checkpoint, &failure);
@@ -310,16 +350,19 @@ impl Instance {
 
     fn call_terminate(&self) {
         self.context.abort_arbitration();
-        if let Err(failure) = catch_panic("terminate", || self.resource().terminate(&self.context)) {
+        if let Err(failure) = catch_panic("terminate", || self.resource().terminate(&self.context))
+        {
             self.context.log().severe(format_args!("Terminate failed: {failure}"));
         }
         self.context.stop_defender();
         self.context.scope().run_cleanups();
     }
 
-    /// The final state and failure event of a successful online; Failed if a failure was signalled meanwhile.
+    /// The final state and failure event of a successful online; Failed if a failure was signalled
+    /// meanwhile.
     fn final_online_state(&self) -> (CLUSTER_RESOURCE_STATE, usize) {
-        // Create the event first: a later failure signals it, and an earlier failure is detected below.
+        // Create the event first: a later failure signals it, and an earlier failure is detected
+        // below.
         let event = self.context.create_failure_event();
         match self.context.failure_reason() {
             Some(_reason_is_logged) => (ClusterResourceFailed, 0),
@@ -360,14 +403,16 @@ impl Instance {
         }
     }
 
-    /// Whether this code is slow, and so completed asynchronously where the interface version allows it.
+    /// Whether this code is slow, and so completed asynchronously where the interface version
+    /// allows it.
     pub(super) fn is_slow(&self, code: u32) -> bool {
         self.descriptor.slow_controls.contains(&code)
     }
 
     /// The four steps that [`crate::ResourceType`] describes.
     pub(super) fn terminate(&self) {
-        // Terminate may overlap itself, and neither call may return before the resource has stopped.
+        // Terminate may overlap itself, and neither call may return before the resource has
+        // stopped.
         let termination = Arc::new(Task::default());
         let earlier = self.lock_state().termination.replace(Arc::clone(&termination));
         if let Some(earlier) = earlier {
@@ -384,10 +429,13 @@ impl Instance {
         scope.cancel();
         scope.run_cleanups();
 
-        // No limit of our own: to return would tell the cluster that the resource may start elsewhere. The monitor's
-        // DeadlockTimeout ends the wait, and the process with it.
+        // No limit of our own: to return would tell the cluster that the resource may start
+        // elsewhere. The monitor's DeadlockTimeout ends the wait, and the process with it.
         if let Some(worker) = worker.filter(|worker| !worker.join(Some(SLOW_STOP))) {
-            self.context.log().warning("Terminate is waiting for online or offline to return: wait with Worker::sleep, or add a guard that unblocks it");
+            self.context.log().warning(
+                "Terminate is waiting for online or offline to return: wait with Worker::sleep, or \
+                 add a guard that unblocks it",
+            );
             worker.join(None);
         }
         self.drop_running();
@@ -425,13 +473,18 @@ impl Instance {
     }
 
     pub(super) fn arbitrate(&self, lost: QuorumLost) -> u32 {
-        // Other nodes may have set the properties since this one opened the resource, which was never online here.
+        // Other nodes may have set the properties since this one opened the resource, which was
+        // never online here.
         let is_in_service = self.lock_state().is_in_service;
         if let Err(failure) = if is_in_service { Ok(()) } else { self.context.stored().refresh() } {
-            self.context.log().warning(format_args!("Arbitrate continues with the previous properties: {failure}"));
+            self.context.log().warning(format_args!(
+                "Arbitrate continues with the previous properties: {failure}"
+            ));
         }
         self.context.run_arbitration(&lost, || {
-            self.call_logged("Arbitrate", |resource| resource.arbitrate(lost.clone(), &self.context))
+            self.call_logged("Arbitrate", |resource| {
+                resource.arbitrate(lost.clone(), &self.context)
+            })
         })
     }
 
@@ -467,7 +520,10 @@ impl Instance {
         };
         let response = catch_panic("control", respond).flatten();
         response.unwrap_or_else(|failure| {
-            self.context.log().warning(format_args!("control code {} refused: {failure}", controls::code_name(code)));
+            self.context.log().warning(format_args!(
+                "control code {} refused: {failure}",
+                controls::code_name(code)
+            ));
             ControlResponse::from_code(failure.code.get())
         })
     }

@@ -1,7 +1,7 @@
 //! The open instances of this library, by the number that serves as their `RESID`.
 //!
-//! A `RESID` is a number that is never used twice, not a pointer: whatever a monitor passes in, the worst that can
-//! happen is that it names no live instance.
+//! A `RESID` is a number that is never used twice, not a pointer: whatever a monitor passes in, the
+//! worst that can happen is that it names no live instance.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,12 +1,14 @@
-//! The layer between the C ABI and the trait: the only place with unsafe code, checks and caught panics.
+//! The layer between the C ABI and the trait: the only place with unsafe code, checks and caught
+//! panics.
 //!
-//! A monitor calls `Startup` (`startup`) and gets a static function table per resource type. Each function of that
-//! table (`entry_points`) checks its pointers, looks the instance up (`instance_table`), and calls a safe method of
-//! `instance`; a panic is caught there. In the other direction, `monitor_callbacks` and `host` wrap the functions that the
-//! monitor provides, `clusapi` and `child` those of the system.
+//! A monitor calls `Startup` (`startup`) and gets a static function table per resource type. Each
+//! function of that table (`entry_points`) checks its pointers, looks the instance up
+//! (`instance_table`), and calls a safe method of `instance`; a panic is caught there. In the other
+//! direction, `monitor_callbacks` and `host` wrap the functions that the monitor provides,
+//! `clusapi` and `child` those of the system.
 //!
-//! One boundary per direction: no other file of this crate touches a raw pointer. Items are public only where the
-//! macros or the monitor need them.
+//! One boundary per direction: no other file of this crate touches a raw pointer. Items are public
+//! only where the macros or the monitor need them.
 
 mod async_control;
 #[cfg_attr(unix, path = "child/unix.rs")]

@@ -5,11 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use resapi_sys_mock::abi::{
-    CLRES_CALLBACK_FUNCTION_TABLE, CLUSTER_RESOURCE_STATE, ClusterResourceOfflinePending, ClusterResourceOnlinePending,
-    FAILURE_TYPE_EMBEDDED, HANDLE, LOG_LEVEL, LOG_LINE_MAX_CHARS, PEND_CONTROL_CALL, PEND_TYPE_CONTROL_CALL,
-    PLOG_EVENT_ROUTINE, PQUORUM_RESOURCE_LOST, PSET_RESOURCE_LOCKED_MODE_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE,
-    PSET_RESOURCE_STATUS_ROUTINE_EX, PSIGNAL_FAILURE_ROUTINE, RESOURCE_HANDLE, RESOURCE_STATUS, RESOURCE_STATUS_EX,
-    ResourceExitStateTerminate,
+    CLRES_CALLBACK_FUNCTION_TABLE, CLUSTER_RESOURCE_STATE, ClusterResourceOfflinePending,
+    ClusterResourceOnlinePending, FAILURE_TYPE_EMBEDDED, HANDLE, LOG_LEVEL, LOG_LINE_MAX_CHARS,
+    PEND_CONTROL_CALL, PEND_TYPE_CONTROL_CALL, PLOG_EVENT_ROUTINE, PQUORUM_RESOURCE_LOST,
+    PSET_RESOURCE_LOCKED_MODE_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE,
+    PSET_RESOURCE_STATUS_ROUTINE_EX, PSIGNAL_FAILURE_ROUTINE, RESOURCE_HANDLE, RESOURCE_STATUS,
+    RESOURCE_STATUS_EX, ResourceExitStateTerminate,
 };
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::ERROR_NOT_SUPPORTED;
@@ -23,8 +24,8 @@ use crate::arbitration::scheduler;
 static CALLBACKS: RwLock<Callbacks> = RwLock::new(Callbacks::NONE);
 
 thread_local! {
-    /// The callbacks of the last `Startup` on this thread. Two hosts can share a process, as in tests: each starts a
-    /// type and opens a resource of it on one thread.
+    /// The callbacks of the last `Startup` on this thread. Two hosts can share a process, as in
+    /// tests: each starts a type and opens a resource of it on one thread.
     static THREAD_CALLBACKS: Cell<Option<Callbacks>> = const { Cell::new(None) };
 }
 
@@ -52,7 +53,10 @@ impl Callbacks {
     };
 
     /// The callbacks passed to `Startup`.
-    pub(super) const fn v1(set_status: PSET_RESOURCE_STATUS_ROUTINE, log_event: PLOG_EVENT_ROUTINE) -> Self {
+    pub(super) const fn v1(
+        set_status: PSET_RESOURCE_STATUS_ROUTINE,
+        log_event: PLOG_EVENT_ROUTINE,
+    ) -> Self {
         Self { set_status, log_event, ..Self::NONE }
     }
 
@@ -71,14 +75,16 @@ impl Callbacks {
 
     /// The callbacks of the last startup, preferring one on this thread.
     fn current() -> Self {
-        THREAD_CALLBACKS.get().unwrap_or_else(|| *CALLBACKS.read().unwrap_or_else(PoisonError::into_inner))
+        THREAD_CALLBACKS
+            .get()
+            .unwrap_or_else(|| *CALLBACKS.read().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Installs the callbacks for all resources opened from now on.
     ///
     /// # Safety
-    /// The monitor promises that all are NULL or have their signatures, may be called from any thread, and stay
-    /// callable as long as this library is loaded.
+    /// The monitor promises that all are NULL or have their signatures, may be called from any
+    /// thread, and stay callable as long as this library is loaded.
     pub(super) unsafe fn install(self) {
         *CALLBACKS.write().unwrap_or_else(PoisonError::into_inner) = self;
         THREAD_CALLBACKS.set(Some(self));
@@ -105,14 +111,25 @@ impl Monitor {
         self.handle
     }
 
-    /// Reports a state; `event` is 0 or the failure event. Returns false if the resource was terminated and the worker
-    /// should stop.
-    pub(crate) fn report(&self, state: CLUSTER_RESOURCE_STATE, checkpoint: u32, event: usize) -> bool {
+    /// Reports a state; `event` is 0 or the failure event. Returns false if the resource was
+    /// terminated and the worker should stop.
+    pub(crate) fn report(
+        &self,
+        state: CLUSTER_RESOURCE_STATE,
+        checkpoint: u32,
+        event: usize,
+    ) -> bool {
         self.report_with(state, checkpoint, event, 0, 0)
     }
 
-    /// Reports a state with the code and the flags of a failure, which a monitor of version 1 does not get.
-    pub(crate) fn report_failure(&self, state: CLUSTER_RESOURCE_STATE, checkpoint: u32, failure: &Error) -> bool {
+    /// Reports a state with the code and the flags of a failure, which a monitor of version 1 does
+    /// not get.
+    pub(crate) fn report_failure(
+        &self,
+        state: CLUSTER_RESOURCE_STATE,
+        checkpoint: u32,
+        failure: &Error,
+    ) -> bool {
         self.report_with(state, checkpoint, 0, failure.code.get(), failure.flags)
     }
 
@@ -121,10 +138,12 @@ impl Monitor {
         self.callbacks.set_status_ex.is_some()
     }
 
-    /// Enters locked mode for this reason, or leaves it. Returns a Win32 code: 50 with a monitor of version 1.
+    /// Enters locked mode for this reason, or leaves it. Returns a Win32 code: 50 with a monitor of
+    /// version 1.
     pub(crate) fn set_locked_mode(&self, reason: Option<u32>) -> u32 {
         let Some(callback) = self.callbacks.set_locked_mode else { return ERROR_NOT_SUPPORTED };
-        // SAFETY: the monitor promised signature, threads and lifetime in `install`, and the handle in `Open`.
+        // SAFETY: the monitor promised signature, threads and lifetime in `install`, and the handle
+        // in `Open`.
         unsafe { callback(self.handle, reason.is_some().into(), reason.unwrap_or(0)) }
     }
 
@@ -135,9 +154,17 @@ impl Monitor {
         unsafe { callback(self.handle, FAILURE_TYPE_EMBEDDED, code) }
     }
 
-    fn report_with(&self, state: CLUSTER_RESOURCE_STATE, checkpoint: u32, event: usize, code: u32, flags: u32) -> bool {
+    fn report_with(
+        &self,
+        state: CLUSTER_RESOURCE_STATE,
+        checkpoint: u32,
+        event: usize,
+        code: u32,
+        flags: u32,
+    ) -> bool {
         if let Some(scheduler) = scheduler::current() {
-            let is_final = state != ClusterResourceOnlinePending && state != ClusterResourceOfflinePending;
+            let is_final =
+                state != ClusterResourceOnlinePending && state != ClusterResourceOfflinePending;
             scheduler.replace_final_code(is_final.then_some(code));
             return true;
         }
@@ -155,10 +182,14 @@ impl Monitor {
             return exit_state != ResourceExitStateTerminate as u32;
         }
         let Some(set_status) = self.callbacks.set_status else { return true };
-        let mut status =
-            RESOURCE_STATUS { ResourceState: state, CheckPoint: checkpoint, WaitHint: 0, EventHandle: event as HANDLE };
-        // SAFETY: the monitor promised signature, threads and lifetime in `install`, and the handle in `Open`; the
-        // status is ours.
+        let mut status = RESOURCE_STATUS {
+            ResourceState: state,
+            CheckPoint: checkpoint,
+            WaitHint: 0,
+            EventHandle: event as HANDLE,
+        };
+        // SAFETY: the monitor promised signature, threads and lifetime in `install`, and the handle
+        // in `Open`; the status is ours.
         let exit_state = unsafe { set_status(self.handle, &mut status) };
         exit_state != ResourceExitStateTerminate as u32
     }
@@ -169,7 +200,8 @@ impl Monitor {
             return;
         }
         if cfg!(miri) {
-            // The variadic callback ends in C code, which Miri cannot run: hand the line to the test directly.
+            // The variadic callback ends in C code, which Miri cannot run: hand the line to the
+            // test directly.
             crate::testing::callback_recorder::log(self.handle, level, line);
             return;
         }
@@ -178,11 +210,12 @@ impl Monitor {
         let (text, event) = FailureEvent::split_line(line);
         let event = event.map(|event| format!(" {event}")).unwrap_or_default();
         let room = LOG_LINE_MAX_CHARS.saturating_sub(event.chars().count());
-        let line: String = text.chars().take(room).chain(event.chars()).take(LOG_LINE_MAX_CHARS).collect();
+        let line: String =
+            text.chars().take(room).chain(event.chars()).take(LOG_LINE_MAX_CHARS).collect();
         // The line is an insert, never the format: a % in it stays a %.
         let (format, line) = (wide::to_units("%1"), wide::to_units(&line));
-        // SAFETY: the monitor promised signature, threads and lifetime in `install`; the format asks for one string,
-        // and one NUL-terminated string follows.
+        // SAFETY: the monitor promised signature, threads and lifetime in `install`; the format
+        // asks for one string, and one NUL-terminated string follows.
         unsafe { log_event(self.handle, level, format.as_ptr(), line.as_ptr()) };
     }
 }
@@ -209,7 +242,8 @@ impl ControlCompletion {
     /// Completes the call with `code`. Its buffers return to the monitor.
     pub(super) fn complete(self, code: u32) {
         if let Some(callback) = self.callback {
-            // SAFETY: the monitor promised signature, threads and lifetime in `install`, and the context with the call.
+            // SAFETY: the monitor promised signature, threads and lifetime in `install`, and the
+            // context with the call.
             unsafe { callback(self.context, code) };
         }
     }
@@ -225,20 +259,21 @@ pub struct QuorumLost {
 
 impl QuorumLost {
     /// # Safety
-    /// The monitor promises that `callback` is NULL or may be called from any thread as long as this library is
-    /// loaded.
+    /// The monitor promises that `callback` is NULL or may be called from any thread as long as
+    /// this library is loaded.
     pub(super) unsafe fn new(handle: RESOURCE_HANDLE, callback: PQUORUM_RESOURCE_LOST) -> Self {
         Self { handle, callback, is_reported: Arc::default() }
     }
 
-    /// Another node won the quorum resource, or it broke: the Cluster service on this node stops, because it has
-    /// lost quorum (reference 01.3). The first call counts.
+    /// Another node won the quorum resource, or it broke: the Cluster service on this node stops,
+    /// because it has lost quorum (reference 01.3). The first call counts.
     pub fn report(&self) {
         if self.is_reported.swap(true, Ordering::SeqCst) || scheduler::report(|| Report::Lost) {
             return;
         }
         if let Some(callback) = self.callback {
-            // SAFETY: the monitor promised signature, threads and lifetime with the call of `Arbitrate`.
+            // SAFETY: the monitor promised signature, threads and lifetime with the call of
+            // `Arbitrate`.
             unsafe { callback(self.handle) };
         }
     }

@@ -1,6 +1,8 @@
-//! How the simulator reaches the types of a library: the export `WolfdenSimulate` ([`wolfden_api::simulation`]).
+//! How the simulator reaches the types of a library: the export `WolfdenSimulate`
+//! ([`wolfden_api::simulation`]).
 //!
-//! An instance is the same [`Instance`] as in a monitor. It has no cluster registry and no providers.
+//! An instance is the same [`Instance`] as in a monitor. It has no cluster registry and no
+//! providers.
 
 use core::ffi::c_void;
 use std::collections::BTreeMap;
@@ -22,7 +24,8 @@ use crate::properties::Stored;
 use crate::{Request, ResourceType, Result, Value};
 
 /// Receives the reply: the caller's context, and UTF-8 text that is valid during the call.
-pub type ReplyRoutine = unsafe extern "system" fn(context: *mut c_void, text: *const u8, length: usize);
+pub type ReplyRoutine =
+    unsafe extern "system" fn(context: *mut c_void, text: *const u8, length: usize);
 
 /// By their numbers.
 type Instances = BTreeMap<u64, (Arc<Scheduler>, Arc<Instance>)>;
@@ -32,7 +35,8 @@ static INSTANCES: Mutex<Instances> = Mutex::new(BTreeMap::new());
 /// The body of `WolfdenSimulate`.
 ///
 /// # Safety
-/// The simulator promises that `message` points to `length` bytes, and that `reply` may be called with `context`.
+/// The simulator promises that `message` points to `length` bytes, and that `reply` may be called
+/// with `context`.
 pub unsafe fn simulate_export(
     entries: &[TypeEntry],
     message: *const u8,
@@ -42,7 +46,8 @@ pub unsafe fn simulate_export(
 ) {
     // SAFETY: the simulator's promise.
     let message = String::from_utf8_lossy(unsafe { std::slice::from_raw_parts(message, length) });
-    let text = super::catch_panic("the simulation", || simulate(entries, &message)).unwrap_or_default();
+    let text =
+        super::catch_panic("the simulation", || simulate(entries, &message)).unwrap_or_default();
     // SAFETY: the simulator's promise; the text outlives the call.
     unsafe { reply(context, text.as_ptr(), text.len()) };
 }
@@ -70,22 +75,33 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
             .collect(),
         Command::Open { type_name, initiator, properties, now_ms, is_watched } => {
             match entries.iter().find(|entry| wolfden_api::names::same(entry.name, &type_name)) {
-                Some(entry) => open((entry.descriptor)(), &Scheduler::new(initiator, is_watched), properties, now_ms),
+                Some(entry) => open(
+                    (entry.descriptor)(),
+                    &Scheduler::new(initiator, is_watched),
+                    properties,
+                    now_ms,
+                ),
                 None => vec![Report::Refused { text: format!("there is no type '{type_name}'") }],
             }
         }
         Command::Call { instance, entry, now_ms } => {
-            let Some((scheduler, instance)) = instances().get(&instance).cloned() else { return Vec::new() };
+            let Some((scheduler, instance)) = instances().get(&instance).cloned() else {
+                return Vec::new();
+            };
             let own = Arc::clone(&scheduler);
             start(&scheduler, &format!("{entry:?}"), now_ms, move || call(&own, &instance, entry))
         }
         Command::Wake { instance, wait, outcome, now_ms } => {
-            let Some((scheduler, _)) = instances().get(&instance).cloned() else { return Vec::new() };
+            let Some((scheduler, _)) = instances().get(&instance).cloned() else {
+                return Vec::new();
+            };
             scheduler.wake(wait, outcome);
             scheduler.run(now_ms)
         }
         Command::Destroy { instance } => {
-            let Some((scheduler, instance)) = instances().remove(&instance) else { return Vec::new() };
+            let Some((scheduler, instance)) = instances().remove(&instance) else {
+                return Vec::new();
+            };
             scheduler.end();
             // The calls in progress return first; one of them could start a defender.
             let mut reports = scheduler.run(0);
@@ -95,10 +111,17 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
     }
 }
 
-fn start(scheduler: &Arc<Scheduler>, name: &str, now_ms: u64, body: impl FnOnce() + Send + 'static) -> Vec<Report> {
+fn start(
+    scheduler: &Arc<Scheduler>,
+    name: &str,
+    now_ms: u64,
+    body: impl FnOnce() + Send + 'static,
+) -> Vec<Report> {
     match scheduler.spawn(name, body) {
         Ok(()) => scheduler.run(now_ms),
-        Err(error) => vec![Report::Refused { text: format!("the system has no thread for {name}: {error}") }],
+        Err(error) => {
+            vec![Report::Refused { text: format!("the system has no thread for {name}: {error}") }]
+        }
     }
 }
 
@@ -112,8 +135,8 @@ fn open(
     log_simulated_panics();
     let own = Arc::clone(scheduler);
     start(scheduler, "Open", now_ms, move || {
-        let opened =
-            parse_properties(descriptor, &values).and_then(|parsed| Instance::open_simulated(descriptor, parsed));
+        let opened = parse_properties(descriptor, &values)
+            .and_then(|parsed| Instance::open_simulated(descriptor, parsed));
         own.report(match opened {
             Ok(opened) => {
                 let instance = NEXT.fetch_add(1, Ordering::Relaxed);
@@ -125,7 +148,8 @@ fn open(
     })
 }
 
-/// Sends the place of a panic to the log of its run. Shrinking repeats a panic hundreds of times, which would flood the terminal.
+/// Sends the place of a panic to the log of its run. Shrinking repeats a panic hundreds of times,
+/// which would flood the terminal.
 fn log_simulated_panics() {
     static INSTALL: Once = Once::new();
     INSTALL.call_once(|| {
@@ -140,7 +164,10 @@ fn log_simulated_panics() {
 }
 
 /// Lists are separated by commas.
-fn parse_properties(descriptor: &TypeDescriptor, values: &BTreeMap<String, String>) -> Result<Stored> {
+fn parse_properties(
+    descriptor: &TypeDescriptor,
+    values: &BTreeMap<String, String>,
+) -> Result<Stored> {
     let properties = Stored::new(descriptor.properties, descriptor.accepts_unknown, None);
     for (name, text) in values {
         let Some(property) = properties.property(name) else {
@@ -152,9 +179,15 @@ fn parse_properties(descriptor: &TypeDescriptor, values: &BTreeMap<String, Strin
         let value = match property.default_value() {
             Value::Sz(_) => Value::Sz(text.clone()),
             Value::ExpandSz(_) => Value::ExpandSz(text.clone()),
-            Value::Dword(_) => Value::Dword(text.parse().map_err(|_| invalid(&format!("is a number, not '{text}'")))?),
+            Value::Dword(_) => Value::Dword(
+                text.parse().map_err(|_| invalid(&format!("is a number, not '{text}'")))?,
+            ),
             Value::MultiSz(_) => Value::MultiSz(text.split(',').map(str::to_owned).collect()),
-            _other => return Err(invalid("cannot be set in the simulator: only strings, numbers and lists can")),
+            _other => {
+                return Err(invalid(
+                    "cannot be set in the simulator: only strings, numbers and lists can",
+                ));
+            }
         };
         properties.update_cached(property.name, Some(&property.check(value)?));
     }

@@ -1,14 +1,16 @@
-//! `Startup` and `StartupEx`: which types this library has, and their static function tables in four versions.
+//! `Startup` and `StartupEx`: which types this library has, and their static function tables in
+//! four versions.
 
 use resapi_sys_mock::abi::{
-    CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, CLRES_V1_FUNCTIONS, CLRES_V2_FUNCTIONS, CLRES_V3_FUNCTIONS,
-    CLRES_V4_FUNCTIONS, CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00, LPCWSTR,
-    PARBITRATE_ROUTINE, PLOG_EVENT_ROUTINE, PRELEASE_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE,
+    CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, CLRES_V1_FUNCTIONS, CLRES_V2_FUNCTIONS,
+    CLRES_V3_FUNCTIONS, CLRES_V4_FUNCTIONS, CLRES_VERSION_V1_00, CLRES_VERSION_V2_00,
+    CLRES_VERSION_V3_00, CLRES_VERSION_V4_00, LPCWSTR, PARBITRATE_ROUTINE, PLOG_EVENT_ROUTINE,
+    PRELEASE_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE,
 };
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::{
-    ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_PARAMETER, ERROR_REVISION_MISMATCH,
-    ERROR_SUCCESS,
+    ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_PARAMETER,
+    ERROR_REVISION_MISMATCH, ERROR_SUCCESS,
 };
 
 use super::monitor_callbacks::Callbacks;
@@ -47,7 +49,10 @@ impl TypeEntry {
 
     /// The newest table in the monitor's version range.
     fn table(&self, min: u32, max: u32) -> Option<&'static CLRES_FUNCTION_TABLE> {
-        self.tables.iter().find(|(version, _)| (min..=max).contains(version)).map(|(_, table)| *table)
+        self.tables
+            .iter()
+            .find(|(version, _)| (min..=max).contains(version))
+            .map(|(_, table)| *table)
     }
 }
 
@@ -63,8 +68,10 @@ struct FunctionTables<T>(std::marker::PhantomData<T>);
 
 impl<T: ResourceType> FunctionTables<T> {
     // Both or none: their presence is what makes the monitor call the type quorum-capable.
-    const ARBITRATE: PARBITRATE_ROUTINE = if T::QUORUM_CAPABLE { Some(entry_points::arbitrate) } else { None };
-    const RELEASE: PRELEASE_ROUTINE = if T::QUORUM_CAPABLE { Some(entry_points::release) } else { None };
+    const ARBITRATE: PARBITRATE_ROUTINE =
+        if T::QUORUM_CAPABLE { Some(entry_points::arbitrate) } else { None };
+    const RELEASE: PRELEASE_ROUTINE =
+        if T::QUORUM_CAPABLE { Some(entry_points::release) } else { None };
 
     const V1: &'static CLRES_FUNCTION_TABLE = &CLRES_FUNCTION_TABLE::v1(CLRES_V1_FUNCTIONS {
         Open: Some(entry_points::open::<T>),
@@ -128,12 +135,12 @@ impl<T: ResourceType> FunctionTables<T> {
     });
 }
 
-/// Implements `Startup`. Returns 0 and the table, 87 for NULL, 5080 for a type not among the entries, or 1306 if the
-/// monitor does not support version 1 (reference 01.2).
+/// Implements `Startup`. Returns 0 and the table, 87 for NULL, 5080 for a type not among the
+/// entries, or 1306 if the monitor does not support version 1 (reference 01.2).
 ///
 /// # Safety
-/// The monitor promises: `resource_type` is NULL or NUL-terminated UTF-16; the callbacks may be called from any
-/// thread as long as this library is loaded; `table` is NULL or writable.
+/// The monitor promises: `resource_type` is NULL or NUL-terminated UTF-16; the callbacks may be
+/// called from any thread as long as this library is loaded; `table` is NULL or writable.
 pub unsafe fn startup(
     entries: &[TypeEntry],
     resource_type: LPCWSTR,
@@ -166,8 +173,8 @@ pub unsafe extern "system" fn startup_ex_for<T: ResourceType>(
     unsafe { startup_ex(entries, resource_type, min_version, max_version, callbacks, table) }
 }
 
-/// Implements `StartupEx`. Returns 0 and the newest table the monitor supports, 87 for NULL, 5080 for a type not among
-/// the entries, or 1306 if there is no common version (reference 01.2).
+/// Implements `StartupEx`. Returns 0 and the newest table the monitor supports, 87 for NULL, 5080
+/// for a type not among the entries, or 1306 if there is no common version (reference 01.2).
 ///
 /// # Safety
 /// As [`startup`]; `callbacks` is NULL or a full table.
@@ -200,19 +207,26 @@ unsafe fn select_table(
 ) -> u32 {
     catch_panic("Startup", || {
         // SAFETY: NULL or NUL-terminated by the monitor's promise.
-        let Some(type_name) = (unsafe { wide::read(resource_type) }) else { return ERROR_INVALID_PARAMETER };
+        let Some(type_name) = (unsafe { wide::read(resource_type) }) else {
+            return ERROR_INVALID_PARAMETER;
+        };
         if table.is_null() {
             return ERROR_INVALID_PARAMETER;
         }
-        let exact_match = entries.iter().find(|entry| wolfden_api::names::same(entry.name, &type_name));
-        let Some(entry) = exact_match.or_else(|| entries.iter().find(|entry| entry.name == ANY_TYPE)) else {
+        let exact_match =
+            entries.iter().find(|entry| wolfden_api::names::same(entry.name, &type_name));
+        let Some(entry) =
+            exact_match.or_else(|| entries.iter().find(|entry| entry.name == ANY_TYPE))
+        else {
             return ERROR_CLUSTER_RESNAME_NOT_FOUND;
         };
-        let Some(selected) = entry.table(min_version, max_version) else { return ERROR_REVISION_MISMATCH };
+        let Some(selected) = entry.table(min_version, max_version) else {
+            return ERROR_REVISION_MISMATCH;
+        };
         // SAFETY: the monitor's promise about the callbacks, passed on.
         unsafe { callbacks.install() };
-        // SAFETY: not NULL, and writable by the monitor's promise. The table itself is constant: the monitor reads
-        // it only, although the C type does not say so.
+        // SAFETY: not NULL, and writable by the monitor's promise. The table itself is constant:
+        // the monitor reads it only, although the C type does not say so.
         unsafe { table.write(std::ptr::from_ref(selected).cast_mut()) };
         ERROR_SUCCESS
     })

@@ -1,10 +1,14 @@
-//! A [`ResourceType`] as plain values, so that its ABI wrapper is compiled once and not for each type.
+//! A [`ResourceType`] as plain values, so that its ABI wrapper is compiled once and not for each
+//! type.
 
 use std::any::Any;
 
 use super::monitor_callbacks::QuorumLost;
 use crate::properties::{Property, Stored};
-use crate::{Context, Control, Decline, Properties, Required, ResourceClass, ResourceType, Result, Value, Worker};
+use crate::{
+    Context, Control, Decline, Properties, Required, ResourceClass, ResourceType, Result, Value,
+    Worker,
+};
 
 /// The constants and functions of a type.
 pub(super) struct TypeDescriptor {
@@ -51,7 +55,13 @@ pub(super) trait DynResource: Send + Sync {
     fn validate_property(&self, name: &str, value: &Value) -> Result;
     fn validate_properties(&self, proposed: &Stored) -> Result;
     fn properties_changed(&self, running: &mut Running, cx: &Context) -> Result;
-    fn control(&self, running: Option<&mut Running>, code: u32, input: &[u8], cx: &Context) -> Result<Control>;
+    fn control(
+        &self,
+        running: Option<&mut Running>,
+        code: u32,
+        input: &[u8],
+        cx: &Context,
+    ) -> Result<Control>;
 }
 
 impl<T: ResourceType> DynResource for T {
@@ -96,7 +106,8 @@ impl<T: ResourceType> DynResource for T {
     fn validate_properties(&self, proposed: &Stored) -> Result {
         match T::Properties::load(proposed) {
             Ok(proposed) => T::validate_properties(self, &proposed),
-            // Properties can be set and corrected one at a time. Online reports what is still wrong.
+            // Properties can be set and corrected one at a time. Online reports what is still
+            // wrong.
             Err(_) => Ok(()),
         }
     }
@@ -106,7 +117,13 @@ impl<T: ResourceType> DynResource for T {
         Ok(())
     }
 
-    fn control(&self, running: Option<&mut Running>, code: u32, input: &[u8], cx: &Context) -> Result<Control> {
+    fn control(
+        &self,
+        running: Option<&mut Running>,
+        code: u32,
+        input: &[u8],
+        cx: &Context,
+    ) -> Result<Control> {
         T::resource_control(self, running.map(typed::<T>), code, input, cx)
     }
 }

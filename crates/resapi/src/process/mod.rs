@@ -1,11 +1,13 @@
 //! Child processes that belong to a resource, on Unix and on Windows.
 //!
-//! A [`Program`] says what to start, and can be run to its end. A [`Process`] is a server that runs while the resource is
-//! online; the [crate's page](crate) has an example. Both are killed with their descendants when the resource is
-//! terminated or its monitor dies, and in a Wolfden cluster also when the node's lease ends.
+//! A [`Program`] says what to start, and can be run to its end. A [`Process`] is a server that runs
+//! while the resource is online; the [crate's page](crate) has an example. Both are killed with
+//! their descendants when the resource is terminated or its monitor dies, and in a Wolfden cluster
+//! also when the node's lease ends.
 //!
-//! On Windows a program runs in a job object, and under the monitor's account only. Under Wolfden's monitor on Unix it runs
-//! under a guard. In tests without one, a descendant that leaves the process group is not found.
+//! On Windows a program runs in a job object, and under the monitor's account only. Under Wolfden's
+//! monitor on Unix it runs under a guard. In tests without one, a descendant that leaves the
+//! process group is not found.
 
 mod program;
 mod running;
@@ -59,9 +61,13 @@ impl fmt::Display for Exit {
     }
 }
 
-/// Changes the owner and group of a file or folder to those of an account. It is not recursive. Does nothing for `""`.
+/// Changes the owner and group of a file or folder to those of an account. It is not recursive.
+/// Does nothing for `""`.
 pub fn change_owner(path: impl AsRef<Path>, account: &str) -> Result {
     let path = path.as_ref();
-    let result = if account.is_empty() { Ok(()) } else { crate::ffi::child::change_owner(path, account) };
-    result.map_err(|failure| failure.prefixed(format_args!("{} cannot be given to {account}", path.display())))
+    let result =
+        if account.is_empty() { Ok(()) } else { crate::ffi::child::change_owner(path, account) };
+    result.map_err(|failure| {
+        failure.prefixed(format_args!("{} cannot be given to {account}", path.display()))
+    })
 }

@@ -11,7 +11,8 @@ use super::running::Running;
 use super::{Exit, Signal};
 use crate::{Context, Error, Result, Worker};
 
-/// A program with its arguments. It inherits the monitor's environment, and reads nothing from standard input.
+/// A program with its arguments. It inherits the monitor's environment, and reads nothing from
+/// standard input.
 #[derive(Clone, Debug, Default)]
 pub struct Program {
     pub(crate) path: OsString,
@@ -27,7 +28,8 @@ pub struct Program {
 pub struct Output {
     /// How the program ended.
     pub exit: Exit,
-    /// The lines of its standard output and standard error, each with a `\n`; at most the last 64 KiB.
+    /// The lines of its standard output and standard error, each with a `\n`; at most the last 64
+    /// KiB.
     pub text: String,
 }
 
@@ -63,8 +65,9 @@ impl Program {
         Self { directory: Some(directory.into()), ..self }
     }
 
-    /// Runs the program as this user, with the user's groups, HOME, USER and LOGNAME; `""` means the monitor's account.
-    /// Switching users fails with error 5 unless the monitor runs as root, and with error 50 on Windows.
+    /// Runs the program as this user, with the user's groups, HOME, USER and LOGNAME; `""` means
+    /// the monitor's account. Switching users fails with error 5 unless the monitor runs as root,
+    /// and with error 50 on Windows.
     #[must_use]
     pub fn account(self, account: impl AsRef<str>) -> Self {
         Self { account: account.as_ref().to_owned(), ..self }
@@ -76,11 +79,12 @@ impl Program {
         Self { stop_signal, ..self }
     }
 
-    /// Runs the program to completion, in `online` or `offline`. Its output goes to the log, and checkpoints are
-    /// reported.
+    /// Runs the program to completion, in `online` or `offline`. Its output goes to the log, and
+    /// checkpoints are reported.
     ///
     /// # Errors
-    /// 1067 unless the exit code is 0. The program is killed after `limit` (1460), or when the call is cancelled (995).
+    /// 1067 unless the exit code is 0. The program is killed after `limit` (1460), or when the call
+    /// is cancelled (995).
     pub fn run(&self, limit: Duration, cx: &Worker) -> Result {
         cx.check_cancelled()?;
         let running = Running::start(self, cx, Some(cx.log()), None)?;
@@ -91,7 +95,8 @@ impl Program {
         }
     }
 
-    /// Runs the program to completion and returns its output, for example in a health check. Any exit code is `Ok`.
+    /// Runs the program to completion and returns its output, for example in a health check. Any
+    /// exit code is `Ok`.
     ///
     /// # Errors
     /// If the program cannot be started. After `limit` it is killed, and the code is 1460.
@@ -107,13 +112,19 @@ impl Program {
 
     /// The last part of its path, for messages.
     pub(super) fn name(&self) -> String {
-        std::path::Path::new(&self.path).file_name().unwrap_or(&self.path).to_string_lossy().into_owned()
+        std::path::Path::new(&self.path)
+            .file_name()
+            .unwrap_or(&self.path)
+            .to_string_lossy()
+            .into_owned()
     }
 
     /// Gives `command` the environment and the directory.
     pub(crate) fn configure(&self, command: &mut Command) {
         // With this a program could pose as the monitor.
-        command.env_remove("WOLFDEN_MONITOR_TOKEN").envs(self.environment.iter().map(|(name, value)| (name, value)));
+        command
+            .env_remove("WOLFDEN_MONITOR_TOKEN")
+            .envs(self.environment.iter().map(|(name, value)| (name, value)));
         if let Some(directory) = &self.directory {
             command.current_dir(directory);
         }

@@ -1,4 +1,5 @@
-//! One started program. It has two threads until it ends: one waits for it, the other reads its output.
+//! One started program. It has two threads until it ends: one waits for it, the other reads its
+//! output.
 
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, PipeReader, Read};
@@ -17,7 +18,8 @@ use crate::{Context, Error, FailureNotice, Guard, Log, Result, ResultExt, Worker
 const MAX_LOGGED_CHARS: usize = 400;
 /// How much of the output is kept, and so the longest line.
 const MAX_KEPT_BYTES: usize = 64 * 1024;
-/// How long the rest of the output is waited for. A descendant that has escaped may keep the pipe open for ever.
+/// How long the rest of the output is waited for. A descendant that has escaped may keep the pipe
+/// open for ever.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The bounds on how often a wait checks its condition.
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -54,8 +56,8 @@ struct State {
 struct OutputTail(VecDeque<u8>);
 
 impl Default for OutputTail {
-    /// The buffer is allocated in full. If it grew with the output, the verifier would report a leak for any server
-    /// that logs its health checks.
+    /// The buffer is allocated in full. If it grew with the output, the verifier would report a
+    /// leak for any server that logs its health checks.
     fn default() -> OutputTail {
         OutputTail(VecDeque::with_capacity(MAX_KEPT_BYTES))
     }
@@ -78,7 +80,8 @@ impl OutputTail {
 }
 
 impl Running {
-    /// Starts a program for a resource, with its output going to `log`. The guard kills it, with a warning.
+    /// Starts a program for a resource, with its output going to `log`. The guard kills it, with a
+    /// warning.
     pub(super) fn start(
         program: &Program,
         cx: &Context,
@@ -86,20 +89,31 @@ impl Running {
         notice: Option<FailureNotice>,
     ) -> Result<Guard<Running>> {
         let path = program.path.to_string_lossy();
-        let running = Running::spawn(program, log, notice).context(format_args!("{path} cannot be started"))?;
+        let running = Running::spawn(program, log, notice)
+            .context(format_args!("{path} cannot be started"))?;
         let log = cx.log();
         cx.guard(running, move |running| {
             if running.wait(Duration::ZERO).is_none() {
                 // The kill comes first, because the log may block.
                 running.kill();
-                log.warning(format_args!("{} (process {}) was killed", running.name(), running.id()));
+                log.warning(format_args!(
+                    "{} (process {}) was killed",
+                    running.name(),
+                    running.id()
+                ));
             }
             Ok(())
         })
     }
 
-    fn spawn(program: &Program, log: Option<Log>, notice: Option<FailureNotice>) -> Result<Running> {
-        if let Some(directory) = program.directory.as_deref().filter(|directory| !directory.is_dir()) {
+    fn spawn(
+        program: &Program,
+        log: Option<Log>,
+        notice: Option<FailureNotice>,
+    ) -> Result<Running> {
+        if let Some(directory) =
+            program.directory.as_deref().filter(|directory| !directory.is_dir())
+        {
             let message = format!("its directory {} does not exist", directory.display());
             return Err(Error::new(ERROR_PATH_NOT_FOUND, message));
         }
@@ -110,7 +124,10 @@ impl Running {
         let waiter = Builder::new()
             .name("child".into())
             .spawn(move || thread_shared.supervise(&thread_program, log, &sender))?;
-        match started.recv().unwrap_or_else(|_| Err(Error::new(ERROR_PROCESS_ABORTED, "its thread has ended"))) {
+        match started
+            .recv()
+            .unwrap_or_else(|_| Err(Error::new(ERROR_PROCESS_ABORTED, "its thread has ended")))
+        {
             Ok(control) => {
                 shared.lock().waiter = Some(waiter);
                 Ok(Running { shared, control, stop_signal: program.stop_signal })
@@ -170,8 +187,8 @@ impl Running {
         Some(exit)
     }
 
-    /// Reports checkpoints until the program exits, `is_done` returns true or `limit` passes. Returns the exit, if any.
-    /// Fails only if the call is cancelled.
+    /// Reports checkpoints until the program exits, `is_done` returns true or `limit` passes.
+    /// Returns the exit, if any. Fails only if the call is cancelled.
     pub(super) fn wait_with_progress(
         &self,
         limit: Duration,
@@ -181,8 +198,8 @@ impl Running {
         let started_at = Instant::now();
         let mut reported_at = started_at;
         loop {
-            // A quick program is noticed quickly, and a slow one is not flooded with checks. Terminate ends this wait by
-            // killing the program.
+            // A quick program is noticed quickly, and a slow one is not flooded with checks.
+            // Terminate ends this wait by killing the program.
             let interval = (started_at.elapsed() / 4).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
             let exit = self.wait(interval.min(limit.saturating_sub(started_at.elapsed())));
             cx.check_cancelled()?;
@@ -198,11 +215,19 @@ impl Running {
 }
 
 impl Shared {
-    /// Starts the program and waits for its end. On Linux a child can be tied to the life of the thread that made it.
-    fn supervise(self: Arc<Self>, program: &Program, log: Option<Log>, started: &Sender<Result<Arc<Control>>>) {
+    /// Starts the program and waits for its end. On Linux a child can be tied to the life of the
+    /// thread that made it.
+    fn supervise(
+        self: Arc<Self>,
+        program: &Program,
+        log: Option<Log>,
+        started: &Sender<Result<Arc<Control>>>,
+    ) {
         let spawned = std::io::pipe().map_err(Error::from).and_then(|(output, input)| {
             let shared = Arc::clone(&self);
-            let reader = Builder::new().name("child output".into()).spawn(move || shared.read_output(output, log))?;
+            let reader = Builder::new()
+                .name("child output".into())
+                .spawn(move || shared.read_output(output, log))?;
             Ok((child::spawn(program, input)?, reader))
         });
         let (child, reader) = match spawned {
@@ -216,7 +241,8 @@ impl Shared {
         };
         let _ = started.send(Ok(child.control()));
         let exit = child.wait();
-        let is_output_closed = self.wait_until(OUTPUT_TIMEOUT, |state| state.is_output_closed).is_output_closed;
+        let is_output_closed =
+            self.wait_until(OUTPUT_TIMEOUT, |state| state.is_output_closed).is_output_closed;
         if is_output_closed {
             let _ = reader.join();
         }
@@ -229,7 +255,12 @@ impl Shared {
 
     fn read_output(&self, output: PipeReader, log: Option<Log>) {
         let (mut output, mut bytes) = (BufReader::new(output), Vec::new());
-        while output.by_ref().take(MAX_KEPT_BYTES as u64).read_until(b'\n', &mut bytes).is_ok_and(|count| count > 0) {
+        while output
+            .by_ref()
+            .take(MAX_KEPT_BYTES as u64)
+            .read_until(b'\n', &mut bytes)
+            .is_ok_and(|count| count > 0)
+        {
             let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned();
             bytes.clear();
             // After the exit the resource may be closed, and its log with it.
@@ -259,7 +290,11 @@ impl Shared {
         self.lock().notice.take()
     }
 
-    fn wait_until(&self, timeout: Duration, is_done: impl Fn(&State) -> bool) -> MutexGuard<'_, State> {
+    fn wait_until(
+        &self,
+        timeout: Duration,
+        is_done: impl Fn(&State) -> bool,
+    ) -> MutexGuard<'_, State> {
         let waited = self.changed.wait_timeout_while(self.lock(), timeout, |state| !is_done(state));
         waited.unwrap_or_else(PoisonError::into_inner).0
     }

@@ -10,7 +10,8 @@ use crate::{Error, Guard, Result, Worker};
 
 /// A running server. Keep it in [`ResourceType::Running`](crate::ResourceType::Running).
 ///
-/// It is a [`Guard`]: dropping it or terminating the resource kills the server and its descendants, and logs a warning.
+/// It is a [`Guard`]: dropping it or terminating the resource kills the server and its descendants,
+/// and logs a warning.
 #[derive(Debug)]
 #[must_use = "dropping a process kills it"]
 pub struct Process {
@@ -18,8 +19,8 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts the program, which must stay in the foreground. Its output goes to the cluster log. If it exits on its
-    /// own, the resource fails at once.
+    /// Starts the program, which must stay in the foreground. Its output goes to the cluster log.
+    /// If it exits on its own, the resource fails at once.
     ///
     /// # Errors
     /// If the program cannot be started, or the call has been cancelled.
@@ -30,12 +31,18 @@ impl Process {
         Ok(Self { running })
     }
 
-    /// Calls `check` until it succeeds, and reports checkpoints meanwhile. `check` needs a short timeout of its own.
+    /// Calls `check` until it succeeds, and reports checkpoints meanwhile. `check` needs a short
+    /// timeout of its own.
     ///
     /// # Errors
-    /// 1460 with the last error of `check` once `limit` has passed, so that a hung start fails over. 1067 with the
-    /// server's last line of output if it exits. 995 if the call is cancelled.
-    pub fn wait_until_ready(&self, limit: Duration, cx: &Worker, mut check: impl FnMut() -> Result) -> Result {
+    /// 1460 with the last error of `check` once `limit` has passed, so that a hung start fails
+    /// over. 1067 with the server's last line of output if it exits. 995 if the call is cancelled.
+    pub fn wait_until_ready(
+        &self,
+        limit: Duration,
+        cx: &Worker,
+        mut check: impl FnMut() -> Result,
+    ) -> Result {
         let mut last_check = Ok(());
         let exit = self.running.wait_with_progress(limit, cx, || {
             last_check = check();
@@ -46,7 +53,10 @@ impl Process {
         }
         last_check.map_err(|error| {
             let name = self.running.name();
-            Error::new(ERROR_TIMEOUT, format!("{name} was not ready within {limit:?}: {}", error.message))
+            Error::new(
+                ERROR_TIMEOUT,
+                format!("{name} was not ready within {limit:?}: {}", error.message),
+            )
         })
     }
 
@@ -58,8 +68,8 @@ impl Process {
         }
     }
 
-    /// Sends the [`Program::stop_signal`] and waits for the server to exit, reporting checkpoints. After `limit` the
-    /// server is killed, with a warning.
+    /// Sends the [`Program::stop_signal`] and waits for the server to exit, reporting checkpoints.
+    /// After `limit` the server is killed, with a warning.
     ///
     /// # Errors
     /// Only if the call is cancelled. The server is gone in every case.
@@ -67,12 +77,20 @@ impl Process {
         self.request_and_await_exit(limit, cx, || self.running.send_stop_signal())
     }
 
-    /// Like [`Process::stop`], but `request` asks the server to exit, for example by running its shutdown command. If
-    /// `request` fails, the error is logged and the stop signal is sent instead.
-    pub fn stop_with(self, limit: Duration, cx: &Worker, request: impl FnOnce() -> Result) -> Result {
+    /// Like [`Process::stop`], but `request` asks the server to exit, for example by running its
+    /// shutdown command. If `request` fails, the error is logged and the stop signal is sent
+    /// instead.
+    pub fn stop_with(
+        self,
+        limit: Duration,
+        cx: &Worker,
+        request: impl FnOnce() -> Result,
+    ) -> Result {
         self.request_and_await_exit(limit, cx, || {
             request().or_else(|error| {
-                cx.log().warning(format_args!("the stop request failed, so a signal is sent instead: {error}"));
+                cx.log().warning(format_args!(
+                    "the stop request failed, so a signal is sent instead: {error}"
+                ));
                 self.running.send_stop_signal()
             })
         })
@@ -84,7 +102,12 @@ impl Process {
     }
 
     /// The caller drops `self` afterwards, which kills a server that is still running.
-    fn request_and_await_exit(&self, limit: Duration, cx: &Worker, request: impl FnOnce() -> Result) -> Result {
+    fn request_and_await_exit(
+        &self,
+        limit: Duration,
+        cx: &Worker,
+        request: impl FnOnce() -> Result,
+    ) -> Result {
         self.running.expect_exit();
         if self.running.exit().is_some() {
             return Ok(());

@@ -6,7 +6,8 @@ use super::table::Kind;
 use super::{Format, Property, PropertyValue, Stored};
 use crate::{Result, ResultExt, Value};
 
-/// Identifies a property whose field has the type `T`. The derive macro defines one per field, such as `Settings::PORT`.
+/// Identifies a property whose field has the type `T`. The derive macro defines one per field, such
+/// as `Settings::PORT`.
 #[derive(Debug)]
 pub struct Key<T> {
     property: Property,
@@ -57,7 +58,9 @@ impl<T: PropertyValue> Key<T> {
             Format::Text => Property::text(name),
             Format::Choices(choices) => Property::text(name).choices(choices),
             Format::Number { max } => attributes.number(0, max),
-            Format::NamedNumbers(values) => attributes.number(values[0].0, u32::MAX).named_values(values),
+            Format::NamedNumbers(values) => {
+                attributes.number(values[0].0, u32::MAX).named_values(values)
+            }
             Format::Duration => {
                 assert!(
                     matches!(attributes.unit.as_bytes(), b"s" | b"ms"),
@@ -71,11 +74,20 @@ impl<T: PropertyValue> Key<T> {
         };
         let is_number = matches!(property.kind, Kind::Number { .. });
         assert!(is_number || attributes.range.is_none(), "only a number has a range");
-        assert!(is_number || attributes.default_number.is_none(), "the default does not suit the type of the field");
-        assert!(!attributes.expand || matches!(T::FORMAT, Format::Text), "only text can be expanded");
+        assert!(
+            is_number || attributes.default_number.is_none(),
+            "the default does not suit the type of the field"
+        );
+        assert!(
+            !attributes.expand || matches!(T::FORMAT, Format::Text),
+            "only text can be expanded"
+        );
         if let Some(text) = attributes.default_text {
             if let Format::Choices(choices) = T::FORMAT {
-                assert!(contains(choices, text), "the default is not among the choices, which are in kebab-case");
+                assert!(
+                    contains(choices, text),
+                    "the default is not among the choices, which are in kebab-case"
+                );
             }
             property = property.or(text);
         }
@@ -100,7 +112,9 @@ impl<T: PropertyValue> Key<T> {
     pub fn parse(&self, value: &Value) -> Result<T> {
         let unit = self.property.unit.unwrap_or_default();
         let parsed = match (self.property.kind, value) {
-            (Kind::Expand { .. }, Value::Sz(text) | Value::ExpandSz(text)) => T::parse(&Value::Sz(expand(text)), unit),
+            (Kind::Expand { .. }, Value::Sz(text) | Value::ExpandSz(text)) => {
+                T::parse(&Value::Sz(expand(text)), unit)
+            }
             _ => T::parse(value, unit),
         };
         parsed.context(format_args!("property {}", self.name()))
@@ -120,7 +134,8 @@ impl Attributes {
         immediate: false,
     };
 
-    /// `first` is shown for a required property that is not set, and `limit` is the largest value of the field's type.
+    /// `first` is shown for a required property that is not set, and `limit` is the largest value
+    /// of the field's type.
     const fn number(&self, first: u32, limit: u32) -> Property {
         let (min, max) = if let Some(range) = self.range { range } else { (0, limit) };
         assert!(max <= limit, "the range exceeds the type of the field");
@@ -137,7 +152,9 @@ impl Attributes {
 const fn contains(choices: &[&str], text: &str) -> bool {
     const fn are_equal(left: &[u8], right: &[u8]) -> bool {
         match (left, right) {
-            ([first, left @ ..], [second, right @ ..]) => *first == *second && are_equal(left, right),
+            ([first, left @ ..], [second, right @ ..]) => {
+                *first == *second && are_equal(left, right)
+            }
             _ => left.len() == right.len(),
         }
     }
@@ -147,7 +164,8 @@ const fn contains(choices: &[&str], text: &str) -> bool {
     }
 }
 
-/// Replaces each `%NAME%` with that environment variable. As on Windows, an unknown name is left as it is.
+/// Replaces each `%NAME%` with that environment variable. As on Windows, an unknown name is left as
+/// it is.
 fn expand(mut text: &str) -> String {
     let mut expanded = String::new();
     while let Some((before, after)) = text.split_once('%') {

@@ -1,6 +1,7 @@
 //! Private properties: the settings that an administrator gives each resource.
 //!
-//! Declare them as a struct. The cluster lists, validates and stores them, and `online` receives the values.
+//! Declare them as a struct. The cluster lists, validates and stores them, and `online` receives
+//! the values.
 //!
 //! ```
 //! use std::path::PathBuf;
@@ -30,8 +31,9 @@
 //! assert_eq!(Settings::STOP_TIMEOUT.name(), "StopTimeout");
 //! ```
 //!
-//! A field without a default is required, unless it is an `Option` or a `Vec`. Its doc comment becomes the help text.
-//! A leading underscore marks a property that the type accepts but does not use. [`PropertyValue`] lists the field types.
+//! A field without a default is required, unless it is an `Option` or a `Vec`. Its doc comment
+//! becomes the help text. A leading underscore marks a property that the type accepts but does not
+//! use. [`PropertyValue`] lists the field types.
 //!
 //! | In `#[property(..)]` | Meaning |
 //! |---|---|
@@ -68,7 +70,8 @@ pub use value::{FileTime, Format, IntoValue, PropertyValue, Secret};
 
 use crate::{Context, Result, Value};
 
-/// The private properties of a type. [Derive it](crate::properties), or implement it by hand if the table is data.
+/// The private properties of a type. [Derive it](crate::properties), or implement it by hand if the
+/// table is data.
 pub trait Properties: Sized {
     /// The declarations, in the order in which they are listed.
     const TABLE: &'static [Property];
@@ -79,7 +82,8 @@ pub trait Properties: Sized {
     /// Reads all values. Fails if one is invalid, or required and missing.
     fn load(stored: &Stored) -> Result<Self>;
 
-    /// Checks one value before it is stored. `name` is spelled as declared; for a deletion, `value` is the default.
+    /// Checks one value before it is stored. `name` is spelled as declared; for a deletion, `value`
+    /// is the default.
     fn check(_name: &str, _value: &Value) -> Result {
         Ok(())
     }
@@ -95,14 +99,16 @@ impl Properties for () {
 }
 
 impl Context {
-    /// Reads one property, for methods that do not receive them all: `cx.property(Settings::PORT)`. While the resource
-    /// is online, this is the value that is in effect. Fails with 2 if the property is required and missing.
+    /// Reads one property, for methods that do not receive them all: `cx.property(Settings::PORT)`.
+    /// While the resource is online, this is the value that is in effect. Fails with 2 if the
+    /// property is required and missing.
     pub fn property<T: PropertyValue>(&self, key: Key<T>) -> Result<T> {
         key.load(self.stored())
     }
 
-    /// Writes a property, even a read-only one: `cx.store(Settings::STATUS, 0)`. Call it from `online`, `offline` or a
-    /// control. Fails if the value is out of range, or the cluster registry refuses.
+    /// Writes a property, even a read-only one: `cx.store(Settings::STATUS, 0)`. Call it from
+    /// `online`, `offline` or a control. Fails if the value is out of range, or the cluster
+    /// registry refuses.
     pub fn store<T: IntoValue>(&self, key: Key<T>, value: T) -> Result {
         self.stored().store(key.name(), value.into_value())
     }

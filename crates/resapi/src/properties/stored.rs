@@ -9,13 +9,14 @@ use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, E
 use super::table::{self, Property};
 use crate::{Error, RegistryKey, Result};
 
-/// Name of the key, below the key of the resource, that holds private properties (reference 01.3, Open).
+/// Name of the key, below the key of the resource, that holds private properties (reference 01.3,
+/// Open).
 const PARAMETERS: &str = "Parameters";
 
 /// The untyped values of the private properties; clones show the same values.
 ///
-/// Values are read before `open` and again before each `online`, so they do not change while the resource runs, except
-/// those that are [`Property::immediate`].
+/// Values are read before `open` and again before each `online`, so they do not change while the
+/// resource runs, except those that are [`Property::immediate`].
 #[derive(Clone, Debug)]
 pub struct Stored {
     inner: Arc<Inner>,
@@ -34,7 +35,11 @@ struct Inner {
 type Values = BTreeMap<String, (String, Value)>;
 
 impl Stored {
-    pub(crate) fn new(table: &'static [Property], accepts_unknown: bool, key: Option<RegistryKey>) -> Self {
+    pub(crate) fn new(
+        table: &'static [Property],
+        accepts_unknown: bool,
+        key: Option<RegistryKey>,
+    ) -> Self {
         Self { inner: Arc::new(Inner { table, accepts_unknown, key, stored: RwLock::default() }) }
     }
 
@@ -49,8 +54,9 @@ impl Stored {
         stored.values().filter(|(name, _)| self.property(name).is_none()).cloned().collect()
     }
 
-    /// Writes one of the resource's own properties, even a read-only one, with immediate effect. `Err` when the value
-    /// does not fit the table, the name is not declared (87) or the registry refuses.
+    /// Writes one of the resource's own properties, even a read-only one, with immediate effect.
+    /// `Err` when the value does not fit the table, the name is not declared (87) or the registry
+    /// refuses.
     pub fn store(&self, name: &str, value: Value) -> Result {
         let value = match self.property(name) {
             Some(property) => property.check(value)?,
@@ -59,9 +65,9 @@ impl Stored {
         self.write(&[(name.to_owned(), Some(value))])
     }
 
-    /// Reloads all values; this happens automatically before `open`, each `online`, and each `arbitrate` of a resource
-    /// that is not in service. On an error (a stored value of a wrong type or out of range, or no answer from the
-    /// registry) the old values are kept.
+    /// Reloads all values; this happens automatically before `open`, each `online`, and each
+    /// `arbitrate` of a resource that is not in service. On an error (a stored value of a wrong
+    /// type or out of range, or no answer from the registry) the old values are kept.
     pub(crate) fn refresh(&self) -> Result {
         if self.inner.key.is_none() {
             return Ok(());
@@ -82,10 +88,15 @@ impl Stored {
         // One request to the Cluster service, not one for each property.
         let all = parameters.raw_values()?;
         for property in self.inner.table {
-            let Some((_, raw)) = all.iter().find(|(name, _)| property.has_name(name)) else { continue };
+            let Some((_, raw)) = all.iter().find(|(name, _)| property.has_name(name)) else {
+                continue;
+            };
             match property.decode_stored(raw) {
                 Ok(value) => {
-                    stored.insert(wolfden_api::names::fold(property.name), (property.name.to_owned(), value));
+                    stored.insert(
+                        wolfden_api::names::fold(property.name),
+                        (property.name.to_owned(), value),
+                    );
                 }
                 Err(failure) => first_error = first_error.or(Some(failure)),
             }
@@ -106,17 +117,23 @@ impl Stored {
     }
 
     pub(super) fn check_present(&self, property: &Property) -> Result {
-        if property.is_required && self.get(property.name).is_none_or(|value| table::is_empty(&value)) {
-            return Err(property.failure(ERROR_FILE_NOT_FOUND, "is required and not set: set it, then try again"));
+        if property.is_required
+            && self.get(property.name).is_none_or(|value| table::is_empty(&value))
+        {
+            return Err(property
+                .failure(ERROR_FILE_NOT_FOUND, "is required and not set: set it, then try again"));
         }
         Ok(())
     }
 
-    /// Writes values and deletes those that are `None`, in order. Not atomic: the registry functions of a resource
-    /// DLL have no batch here, and every value was checked before.
+    /// Writes values and deletes those that are `None`, in order. Not atomic: the registry
+    /// functions of a resource DLL have no batch here, and every value was checked before.
     pub(crate) fn write(&self, changes: &[(String, Option<Value>)]) -> Result {
         let Some(key) = &self.inner.key else {
-            return Err(Error::new(ERROR_NOT_READY, "this host offers no cluster registry to store properties in"));
+            return Err(Error::new(
+                ERROR_NOT_READY,
+                "this host offers no cluster registry to store properties in",
+            ));
         };
         let parameters = key.create_key(PARAMETERS)?;
         for (name, value) in changes {
@@ -135,15 +152,19 @@ impl Stored {
     pub(crate) fn update_cached(&self, name: &str, value: Option<&Value>) {
         let mut stored = self.inner.stored.write().unwrap_or_else(PoisonError::into_inner);
         match value {
-            Some(value) => stored.insert(wolfden_api::names::fold(name), (name.to_owned(), value.clone())),
+            Some(value) => {
+                stored.insert(wolfden_api::names::fold(name), (name.to_owned(), value.clone()))
+            }
             None => stored.remove(&wolfden_api::names::fold(name)),
         };
     }
 
-    /// A snapshot of what the registry holds now, for control codes; this handle keeps the former values. An
-    /// invalid value reads as its default here, so that the others can be read and it can be corrected.
+    /// A snapshot of what the registry holds now, for control codes; this handle keeps the former
+    /// values. An invalid value reads as its default here, so that the others can be read and it
+    /// can be corrected.
     pub(crate) fn load_current(&self) -> Result<Self> {
-        let current = Self::new(self.inner.table, self.inner.accepts_unknown, self.inner.key.clone());
+        let current =
+            Self::new(self.inner.table, self.inner.accepts_unknown, self.inner.key.clone());
         let (stored, _first_error) = current.load()?;
         *current.inner.stored.write().unwrap_or_else(PoisonError::into_inner) = stored;
         Ok(current)

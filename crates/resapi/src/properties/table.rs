@@ -1,6 +1,7 @@
 //! The table of private properties: names, formats, defaults, ranges, units, choices and help.
 //!
-//! The table decides what the control codes list, what a SET accepts (reference 04), and what forms and `--help` show.
+//! The table decides what the control codes list, what a SET accepts (reference 04), and what forms
+//! and `--help` show.
 
 use resapi_sys_mock::abi::{REG_DWORD, REG_EXPAND_SZ};
 use resapi_sys_mock::host;
@@ -11,7 +12,8 @@ use wolfden_api::codes::win32::{
 
 use crate::{Error, Result};
 
-/// One row of a property table. The derive macro makes these; only a handwritten table needs the `const` functions.
+/// One row of a property table. The derive macro makes these; only a handwritten table needs the
+/// `const` functions.
 #[derive(Clone, Copy, Debug)]
 pub struct Property {
     pub(crate) name: &'static str,
@@ -69,11 +71,15 @@ impl Property {
         Self::new(name, Kind::FileTime)
     }
 
-    /// Inclusive limits of a number. Fails to compile for any other format, or if the default is out of range.
+    /// Inclusive limits of a number. Fails to compile for any other format, or if the default is
+    /// out of range.
     pub const fn range(self, minimum: u32, maximum: u32) -> Self {
         match self.kind {
             Kind::Number { default, .. } => {
-                assert!(minimum <= default && default <= maximum, "the default is outside of its own range");
+                assert!(
+                    minimum <= default && default <= maximum,
+                    "the default is outside of its own range"
+                );
                 Self { kind: Kind::Number { default, minimum, maximum }, ..self }
             }
             Kind::Text { .. } | Kind::Expand { .. } | Kind::List | Kind::Bytes | Kind::FileTime => {
@@ -93,12 +99,14 @@ impl Property {
         }
     }
 
-    /// The resource cannot come online while this property is missing or empty, and it cannot be deleted.
+    /// The resource cannot come online while this property is missing or empty, and it cannot be
+    /// deleted.
     pub const fn required(self) -> Self {
         Self { is_required: true, ..self }
     }
 
-    /// Only the resource itself writes this property (with [`crate::Context::store`]); users see it.
+    /// Only the resource itself writes this property (with [`crate::Context::store`]); users see
+    /// it.
     pub const fn read_only(self) -> Self {
         Self { is_read_only: true, ..self }
     }
@@ -119,15 +127,19 @@ impl Property {
         Self { help: Some(help), ..self }
     }
 
-    /// Restricts the property to these strings and the default. Case does not matter, and the value is stored as it is
-    /// given here. Fails to compile for any format other than [`Property::text`].
+    /// Restricts the property to these strings and the default. Case does not matter, and the value
+    /// is stored as it is given here. Fails to compile for any format other than
+    /// [`Property::text`].
     pub const fn choices(self, choices: &'static [&'static str]) -> Self {
-        assert!(matches!(self.kind, Kind::Text { .. }), "only strings have choices; numbers have named values");
+        assert!(
+            matches!(self.kind, Kind::Text { .. }),
+            "only strings have choices; numbers have named values"
+        );
         Self { choices, ..self }
     }
 
-    /// Restricts the property to these numbers. Each has a name that users can enter instead. Fails to compile for any
-    /// other format, or if the default is not among them.
+    /// Restricts the property to these numbers. Each has a name that users can enter instead. Fails
+    /// to compile for any other format, or if the default is not among them.
     pub const fn named_values(self, named_values: &'static [(u32, &'static str)]) -> Self {
         let Kind::Number { default, .. } = self.kind else {
             panic!("only numbers have named values; texts have choices")
@@ -177,14 +189,19 @@ impl Property {
     pub(crate) fn description(&self) -> Description {
         let range = match self.kind {
             Kind::Number { minimum, maximum, .. } => Some(minimum.into()..=maximum.into()),
-            Kind::Text { .. } | Kind::Expand { .. } | Kind::List | Kind::Bytes | Kind::FileTime => None,
+            Kind::Text { .. } | Kind::Expand { .. } | Kind::List | Kind::Bytes | Kind::FileTime => {
+                None
+            }
         };
         let texts = self.choices.iter().map(|name| (*name, None));
         let numbers = self.named_values.iter().map(|(number, name)| (*name, Some(*number)));
         Description {
             unit: self.unit.map(str::to_owned),
             help: self.help.map(str::to_owned),
-            choices: texts.chain(numbers).map(|(name, number)| Choice { name: name.to_owned(), number }).collect(),
+            choices: texts
+                .chain(numbers)
+                .map(|(name, number)| Choice { name: name.to_owned(), number })
+                .collect(),
             is_read_only: self.is_read_only,
             is_required: self.is_required,
             range,
@@ -216,11 +233,14 @@ impl Property {
         }
         if entry.data.is_empty() {
             if self.is_required {
-                return Err(self.failure(ERROR_INVALID_PARAMETER, "is required and cannot be deleted"));
+                return Err(
+                    self.failure(ERROR_INVALID_PARAMETER, "is required and cannot be deleted")
+                );
             }
             return Ok(None);
         }
-        let value = entry.value().map_err(|error| self.failure(ERROR_INVALID_DATA, error.problem))?;
+        let value =
+            entry.value().map_err(|error| self.failure(ERROR_INVALID_DATA, error.problem))?;
         let value = self.check(value)?;
         if self.is_required && is_empty(&value) {
             return Err(self.failure(ERROR_INVALID_PARAMETER, "is required and cannot be empty"));
@@ -230,26 +250,32 @@ impl Property {
 
     /// Decodes and validates a value from the registry, which anybody may have written.
     pub(crate) fn decode_stored(&self, stored: &host::Value) -> Result<Value> {
-        let is_expand_for_text = matches!(self.kind, Kind::Text { .. }) && stored.kind == REG_EXPAND_SZ;
+        let is_expand_for_text =
+            matches!(self.kind, Kind::Text { .. }) && stored.kind == REG_EXPAND_SZ;
         // An export of Windows may have a time as eight bytes.
-        let is_bytes_for_time = matches!(self.kind, Kind::FileTime) && stored.kind == resapi_sys_mock::abi::REG_BINARY;
+        let is_bytes_for_time =
+            matches!(self.kind, Kind::FileTime) && stored.kind == resapi_sys_mock::abi::REG_BINARY;
         let (expected_kind, _) = self.default_value().to_registry();
         let is_compatible = stored.kind == expected_kind
             || is_expand_for_text
             || is_bytes_for_time
             || self.is_plain_for_expand(stored.kind);
         if !is_compatible {
-            let problem = format!("is stored as registry type {}, not {expected_kind}: set it again", stored.kind);
+            let problem = format!(
+                "is stored as registry type {}, not {expected_kind}: set it again",
+                stored.kind
+            );
             return Err(self.failure(ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, &problem));
         }
-        let value = Value::from_bytes(self.format().list_value(), &stored.data).ok_or_else(|| {
-            let problem = if stored.kind == REG_DWORD {
-                "is stored with a wrong size: set it again"
-            } else {
-                "is stored with half a character: set it again"
-            };
-            self.failure(ERROR_INVALID_DATA, problem)
-        })?;
+        let value =
+            Value::from_bytes(self.format().list_value(), &stored.data).ok_or_else(|| {
+                let problem = if stored.kind == REG_DWORD {
+                    "is stored with a wrong size: set it again"
+                } else {
+                    "is stored with half a character: set it again"
+                };
+                self.failure(ERROR_INVALID_DATA, problem)
+            })?;
         self.check(value)
     }
 
@@ -260,7 +286,8 @@ impl Property {
 
     /// Whether `syntax` is this property's format; an expandable text also accepts plain text.
     fn accepts_syntax(&self, syntax: u32) -> bool {
-        let is_plain_for_expand = matches!(self.kind, Kind::Expand { .. }) && syntax == Format::Sz.list_value();
+        let is_plain_for_expand =
+            matches!(self.kind, Kind::Expand { .. }) && syntax == Format::Sz.list_value();
         syntax == self.format().list_value() || is_plain_for_expand
     }
 
@@ -271,9 +298,14 @@ impl Property {
         };
         match (self.kind, &value) {
             (Kind::Number { minimum, maximum, .. }, &Value::Dword(number)) => {
-                if !self.named_values.is_empty() && self.named_values.iter().all(|(named, _)| *named != number) {
-                    let allowed: Vec<_> =
-                        self.named_values.iter().map(|(named, name)| format!("{named} ({name})")).collect();
+                if !self.named_values.is_empty()
+                    && self.named_values.iter().all(|(named, _)| *named != number)
+                {
+                    let allowed: Vec<_> = self
+                        .named_values
+                        .iter()
+                        .map(|(named, name)| format!("{named} ({name})"))
+                        .collect();
                     return Err(refuse(&number, format!("one of {}", allowed.join(", "))));
                 }
                 if !(minimum..=maximum).contains(&number) {
@@ -283,9 +315,14 @@ impl Property {
                 Ok(value)
             }
             (Kind::Text { default }, Value::Sz(text)) if !self.choices.is_empty() => {
-                let choice =
-                    self.choices.iter().copied().chain([default]).find(|choice| wolfden_api::names::same(choice, text));
-                let choice = choice.ok_or_else(|| refuse(text, format!("one of {}", self.choices.join(", "))))?;
+                let choice = self
+                    .choices
+                    .iter()
+                    .copied()
+                    .chain([default])
+                    .find(|choice| wolfden_api::names::same(choice, text));
+                let choice = choice
+                    .ok_or_else(|| refuse(text, format!("one of {}", self.choices.join(", "))))?;
                 Ok(Value::Sz(choice.to_owned()))
             }
             (Kind::Text { .. }, Value::Sz(_))
@@ -316,7 +353,9 @@ pub(crate) fn is_empty(value: &Value) -> bool {
     match value {
         Value::Sz(text) | Value::ExpandSz(text) | Value::ExpandedSz(text) => text.is_empty(),
         Value::MultiSz(list) => list.is_empty(),
-        Value::Binary(data) | Value::SecurityDescriptor(data) | Value::Other { data, .. } => data.is_empty(),
+        Value::Binary(data) | Value::SecurityDescriptor(data) | Value::Other { data, .. } => {
+            data.is_empty()
+        }
         Value::Dword(_)
         | Value::ULargeInteger(_)
         | Value::Long(_)

@@ -11,11 +11,13 @@ use crate::{Error, Result, Value};
 
 /// The type of a property's field. A value that does not parse is refused when it is set.
 ///
-/// Derive it for an enum without fields. The choices are the names of the variants in kebab-case. They are stored as
-/// text, or as numbers if the enum has explicit discriminants. Implement it by hand for a syntax of your own.
+/// Derive it for an enum without fields. The choices are the names of the variants in kebab-case.
+/// They are stored as text, or as numbers if the enum has explicit discriminants. Implement it by
+/// hand for a syntax of your own.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be a property",
-    note = "use a type such as String, PathBuf, u32, bool, Duration or Vec<String>, or implement `PropertyValue`"
+    note = "use a type such as String, PathBuf, u32, bool, Duration or Vec<String>, or implement \
+        `PropertyValue`"
 )]
 pub trait PropertyValue: Sized {
     /// How the value is stored in the cluster registry.
@@ -24,7 +26,8 @@ pub trait PropertyValue: Sized {
     /// Whether a field without a default is optional.
     const MAY_BE_EMPTY: bool = matches!(Self::FORMAT, Format::List | Format::Bytes);
 
-    /// Converts a value of that format. `unit` is the field's unit, or empty. Error messages are shown to the user.
+    /// Converts a value of that format. `unit` is the field's unit, or empty. Error messages are
+    /// shown to the user.
     fn parse(value: &Value, unit: &str) -> Result<Self>;
 }
 
@@ -52,7 +55,8 @@ pub enum Format {
     FileTime,
 }
 
-/// Text that cannot be logged by accident. It is not encrypted: every reader of the cluster registry can see it.
+/// Text that cannot be logged by accident. It is not encrypted: every reader of the cluster
+/// registry can see it.
 #[derive(Clone)]
 pub struct Secret(String);
 

@@ -9,7 +9,8 @@ use resapi_sys_mock::abi::{
     ResourceExitStateContinue, ResourceExitStateTerminate,
 };
 
-static RECORDERS: RwLock<BTreeMap<RESOURCE_HANDLE, Arc<CallbackRecorder>>> = RwLock::new(BTreeMap::new());
+static RECORDERS: RwLock<BTreeMap<RESOURCE_HANDLE, Arc<CallbackRecorder>>> =
+    RwLock::new(BTreeMap::new());
 
 /// Records the callbacks of one resource.
 #[derive(Default)]
@@ -41,7 +42,10 @@ impl CallbackRecorder {
     /// Creates a recorder and registers it for the callbacks with this handle.
     pub(crate) fn new(handle: RESOURCE_HANDLE) -> Arc<Self> {
         let recorder = Arc::<Self>::default();
-        RECORDERS.write().unwrap_or_else(PoisonError::into_inner).insert(handle, Arc::clone(&recorder));
+        RECORDERS
+            .write()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(handle, Arc::clone(&recorder));
         recorder
     }
 
@@ -63,7 +67,11 @@ impl CallbackRecorder {
         self.wait(timeout, |recorded| (recorded.reports.len() >= count).then_some(())).is_some()
     }
 
-    fn wait<R>(&self, timeout: Duration, mut check: impl FnMut(&mut Recorded) -> Option<R>) -> Option<R> {
+    fn wait<R>(
+        &self,
+        timeout: Duration,
+        mut check: impl FnMut(&mut Recorded) -> Option<R>,
+    ) -> Option<R> {
         let deadline = Instant::now() + timeout;
         let mut recorded = self.recorded();
         loop {
@@ -74,7 +82,11 @@ impl CallbackRecorder {
             if remaining.is_zero() {
                 return None;
             }
-            recorded = self.changed.wait_timeout(recorded, remaining).unwrap_or_else(PoisonError::into_inner).0;
+            recorded = self
+                .changed
+                .wait_timeout(recorded, remaining)
+                .unwrap_or_else(PoisonError::into_inner)
+                .0;
         }
     }
 }
@@ -97,7 +109,11 @@ pub(crate) fn report(handle: RESOURCE_HANDLE, status: &RESOURCE_STATUS_EX) -> u3
             recorded.event = status.EventHandle as usize;
         }
     }
-    let exit_state = if recorded.answers_terminated { ResourceExitStateTerminate } else { ResourceExitStateContinue };
+    let exit_state = if recorded.answers_terminated {
+        ResourceExitStateTerminate
+    } else {
+        ResourceExitStateContinue
+    };
     drop(recorded);
     recorder.changed.notify_all();
     exit_state as u32

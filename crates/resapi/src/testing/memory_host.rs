@@ -1,4 +1,5 @@
-//! Cluster registry and events in memory: what a host gives to resource libraries, without a cluster.
+//! Cluster registry and events in memory: what a host gives to resource libraries, without a
+//! cluster.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -6,7 +7,9 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use resapi_sys_mock::host::{Host, HostTable, Value, table};
-use wolfden_api::codes::win32::{ERROR_BAD_PATHNAME, ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_NO_MORE_ITEMS};
+use wolfden_api::codes::win32::{
+    ERROR_BAD_PATHNAME, ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_NO_MORE_ITEMS,
+};
 
 use super::mock_cluster::MockCluster;
 
@@ -128,7 +131,11 @@ impl MemoryHost {
             if remaining.is_zero() {
                 break;
             }
-            state = HOST.signalled.wait_timeout(state, remaining).unwrap_or_else(PoisonError::into_inner).0;
+            state = HOST
+                .signalled
+                .wait_timeout(state, remaining)
+                .unwrap_or_else(PoisonError::into_inner)
+                .0;
         }
         state.events.get(&event) == Some(&true)
     }
@@ -169,7 +176,10 @@ impl Host for MemoryHost {
         let mut level = state.path(key)?;
         for name in path.split('\\').filter(|name| !name.is_empty()) {
             level = format!("{level}\\{}", wolfden_api::names::fold(name));
-            state.keys.entry(level.clone()).or_insert_with(|| Key { name: name.to_owned(), ..Key::default() });
+            state
+                .keys
+                .entry(level.clone())
+                .or_insert_with(|| Key { name: name.to_owned(), ..Key::default() });
         }
         Ok((state.open(full), is_new))
     }
@@ -181,7 +191,10 @@ impl Host for MemoryHost {
     fn query_value(&self, key: usize, name: &str) -> Result<Value, u32> {
         let state = self.lock();
         let values = &state.key(key)?.values;
-        values.get(&wolfden_api::names::fold(name)).map(|(_, value)| value.clone()).ok_or(ERROR_FILE_NOT_FOUND)
+        values
+            .get(&wolfden_api::names::fold(name))
+            .map(|(_, value)| value.clone())
+            .ok_or(ERROR_FILE_NOT_FOUND)
     }
 
     fn set_value(&self, key: usize, name: &str, value: Value) -> Result<(), u32> {
@@ -192,7 +205,12 @@ impl Host for MemoryHost {
 
     fn delete_value(&self, key: usize, name: &str) -> Result<(), u32> {
         let mut state = self.lock();
-        state.key_mut(key)?.values.remove(&wolfden_api::names::fold(name)).map(drop).ok_or(ERROR_FILE_NOT_FOUND)
+        state
+            .key_mut(key)?
+            .values
+            .remove(&wolfden_api::names::fold(name))
+            .map(drop)
+            .ok_or(ERROR_FILE_NOT_FOUND)
     }
 
     fn value_at(&self, key: usize, index: u32) -> Result<(String, Value), u32> {
@@ -230,7 +248,13 @@ impl Host for MemoryHost {
         self.lock().events.remove(&event).map(drop).ok_or(ERROR_INVALID_HANDLE)
     }
 
-    fn query_cluster(&self, key: usize, resource: &str, code: u32, _input: &[u8]) -> Result<Vec<u8>, u32> {
+    fn query_cluster(
+        &self,
+        key: usize,
+        resource: &str,
+        code: u32,
+        _input: &[u8],
+    ) -> Result<Vec<u8>, u32> {
         let state = self.lock();
         state.clusters.get(&state.path(key)?).ok_or(ERROR_INVALID_HANDLE)?.answer(resource, code)
     }

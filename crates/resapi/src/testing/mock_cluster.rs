@@ -1,4 +1,5 @@
-//! The cluster around a resource under test: its node, its group, and the disks and addresses that it depends on.
+//! The cluster around a resource under test: its node, its group, and the disks and addresses that
+//! it depends on.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -6,7 +7,8 @@ use std::path::PathBuf;
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resapi_sys_mock::property_list::{self, Value};
 use wolfden_api::codes::control::{
-    CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS,
+    CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
+    CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS,
 };
 use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_RESOURCE_NOT_FOUND};
 
@@ -37,10 +39,16 @@ pub struct MockCluster {
 impl MockProvider {
     /// The output of a control code, or 1.
     pub fn control(&self, code: u32) -> Result<Vec<u8>, u32> {
-        let class_info = |class: ResourceClass| [class.number().to_le_bytes(), class.subclass().to_le_bytes()].concat();
+        let class_info = |class: ResourceClass| {
+            [class.number().to_le_bytes(), class.subclass().to_le_bytes()].concat()
+        };
         match (self, code) {
-            (MockProvider::Disk(_), CLUSCTL_RESOURCE_GET_CLASS_INFO) => Ok(class_info(ResourceClass::Storage)),
-            (MockProvider::Address(_), CLUSCTL_RESOURCE_GET_CLASS_INFO) => Ok(class_info(ResourceClass::Network)),
+            (MockProvider::Disk(_), CLUSCTL_RESOURCE_GET_CLASS_INFO) => {
+                Ok(class_info(ResourceClass::Storage))
+            }
+            (MockProvider::Address(_), CLUSCTL_RESOURCE_GET_CLASS_INFO) => {
+                Ok(class_info(ResourceClass::Network))
+            }
             (MockProvider::Disk(path), CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS) => {
                 Ok(Value::MultiSz(vec![path.display().to_string()]).bytes())
             }
@@ -72,13 +80,19 @@ impl MockCluster {
         };
         if resource.is_empty() && code == DESCRIBE_RESOURCE {
             let providers = self.providers.iter().map(|(name, _)| name.clone()).collect();
-            return Ok(ResourceSummary { providers, ..summary(&self.name, &self.type_name) }.encode());
+            return Ok(
+                ResourceSummary { providers, ..summary(&self.name, &self.type_name) }.encode()
+            );
         }
-        let (name, provider) =
-            self.providers.iter().find(|(name, _)| name == resource).ok_or(ERROR_RESOURCE_NOT_FOUND)?;
+        let (name, provider) = self
+            .providers
+            .iter()
+            .find(|(name, _)| name == resource)
+            .ok_or(ERROR_RESOURCE_NOT_FOUND)?;
         match code {
             DESCRIBE_RESOURCE => {
-                Ok(ResourceSummary { is_online: true, ..summary(name, provider.type_name()) }.encode())
+                Ok(ResourceSummary { is_online: true, ..summary(name, provider.type_name()) }
+                    .encode())
             }
             code => provider.control(code),
         }

@@ -1,7 +1,7 @@
 //! Unit tests for resource types, without a cluster and without loading anything.
 //!
-//! [`open`] creates a resource of a type as a monitor would, through the same function table that a library exports,
-//! with a cluster registry in memory. The test then drives its lifecycle:
+//! [`open`] creates a resource of a type as a monitor would, through the same function table that a
+//! library exports, with a cluster registry in memory. The test then drives its lifecycle:
 //!
 //! ```
 //! # use resapi::{Context, ResourceType, Result, Worker};
@@ -22,10 +22,10 @@
 //! assert_eq!(lamp.offline(), Outcome::Offline);
 //! ```
 //!
-//! The resource is in the group `Group` on the node `n1`, and depends on what [`Resource::add_disk`] and
-//! [`Resource::add_address`] give it; required dependencies are not checked. Every wait for a report is bounded by
-//! [`WAIT`]. The log, the host and the callbacks belong to the process: do not mix these tests
-//! with a monitor of your own in one test binary.
+//! The resource is in the group `Group` on the node `n1`, and depends on what
+//! [`Resource::add_disk`] and [`Resource::add_address`] give it; required dependencies are not
+//! checked. Every wait for a report is bounded by [`WAIT`]. The log, the host and the callbacks
+//! belong to the process: do not mix these tests with a monitor of your own in one test binary.
 
 pub(crate) mod callback_recorder;
 pub(crate) mod memory_host;
@@ -39,7 +39,8 @@ use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::Duration;
 
 use resapi_sys_mock::abi::{
-    CLUSTER_RESOURCE_STATE, ClusterResourceOffline, ClusterResourceOnline, LOG_LEVEL, RESOURCE_HANDLE,
+    CLUSTER_RESOURCE_STATE, ClusterResourceOffline, ClusterResourceOnline, LOG_LEVEL,
+    RESOURCE_HANDLE,
 };
 use resapi_sys_mock::property_list::Value;
 use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_SUCCESS};
@@ -85,14 +86,16 @@ pub struct Resource {
 
 static NEXT_HANDLE: AtomicIsize = AtomicIsize::new(1);
 
-/// Starts a type and opens a resource with these stored properties. Fails with the error that `Startup` returned or
-/// `Open` set.
+/// Starts a type and opens a resource with these stored properties. Fails with the error that
+/// `Startup` returned or `Open` set.
 pub fn open<T: ResourceType>(name: &str, properties: &[(&str, Value)]) -> Result<Resource, u32> {
     crate::arbitration::keep_devices_in_memory();
     let driver = TestDriver::startup::<T>(&memory_host::TABLE)?;
     let handle = NEXT_HANDLE.fetch_add(1, Ordering::Relaxed);
     let key = MemoryHost::create_resource(handle);
-    MemoryHost::change_cluster(key, |own| (own.name, own.type_name) = (name.to_owned(), T::NAME.to_owned()));
+    MemoryHost::change_cluster(key, |own| {
+        (own.name, own.type_name) = (name.to_owned(), T::NAME.to_owned())
+    });
     let recorder = CallbackRecorder::new(handle);
     let registry = host().and_then(|host| RegistryKey::duplicate(host, key).ok());
     let mut resource = Resource { driver, id: 0, handle, key, registry, recorder };
@@ -109,7 +112,8 @@ pub fn open<T: ResourceType>(name: &str, properties: &[(&str, Value)]) -> Result
 }
 
 impl Resource {
-    /// Makes the resource depend on an online Physical Disk, which is mounted at the absolute `path`.
+    /// Makes the resource depend on an online Physical Disk, which is mounted at the absolute
+    /// `path`.
     pub fn add_disk(&self, name: &str, path: impl Into<PathBuf>) {
         MemoryHost::change_cluster(self.key, |own| {
             own.providers.push((name.to_owned(), MockProvider::Disk(path.into())))
@@ -216,7 +220,8 @@ impl Resource {
         self.driver.type_control(code, input)
     }
 
-    /// Waits until the resource signals a failure (see [`crate::FailureNotice`]); false when none comes.
+    /// Waits until the resource signals a failure (see [`crate::FailureNotice`]); false when none
+    /// comes.
     pub fn wait_for_failure(&self, timeout: Duration) -> bool {
         let event = self.recorder.recorded().event;
         MemoryHost::wait_for_event(event, timeout)
@@ -228,7 +233,8 @@ impl Resource {
         MemoryHost::has_event(event)
     }
 
-    /// From now on status reports are answered with "terminated", as a monitor does after a time-out.
+    /// From now on status reports are answered with "terminated", as a monitor does after a
+    /// time-out.
     pub fn answer_reports_with_terminated(&self, is_terminated: bool) {
         self.recorder.recorded().answers_terminated = is_terminated;
     }
@@ -238,7 +244,8 @@ impl Resource {
         self.recorder.recorded().reports.clone()
     }
 
-    /// The code of the [`crate::Error`] with which the last online or offline ended; 0 after a success.
+    /// The code of the [`crate::Error`] with which the last online or offline ended; 0 after a
+    /// success.
     pub fn error_code(&self) -> u32 {
         self.recorder.recorded().code
     }

@@ -28,49 +28,77 @@ pub(super) fn assumed(copy: &ClusterCopy, groups: &[GroupForecast]) -> Vec<Strin
 
 /// What decides the outcome of a cut between nodes.
 pub(super) fn of_cut_links(result: &RunResult) -> Vec<String> {
-    let Some(state) = result.state_before.as_ref().filter(|_| result.has_cut_links) else { return Vec::new() };
-    let mut sentences =
-        vec!["Clients still reach the nodes on both sides of a cut; 'unplug' cuts them off too.".to_owned()];
-    if let Some(owner) =
-        state.quorum_owner().filter(|_| state.votes().witness_has_vote() && !result.dropped_out.is_empty())
+    let Some(state) = result.state_before.as_ref().filter(|_| result.has_cut_links) else {
+        return Vec::new();
+    };
+    let mut sentences = vec![
+        "Clients still reach the nodes on both sides of a cut; 'unplug' cuts them off too."
+            .to_owned(),
+    ];
+    if let Some(owner) = state
+        .quorum_owner()
+        .filter(|_| state.votes().witness_has_vote() && !result.dropped_out.is_empty())
     {
         let name = state.node_name(owner);
         sentences.push(format!(
-            "{name} holds the witness. As long as that node can defend the witness, its side wins a tie, \
-             regardless of PreferredSite."
+            "{name} holds the witness. As long as that node can defend the witness, its side wins \
+             a tie, regardless of PreferredSite."
         ));
     }
     sentences
 }
 
-pub(super) fn left_out(copy: &ClusterCopy, groups: &[GroupForecast], results: &[RunResult]) -> Vec<String> {
+pub(super) fn left_out(
+    copy: &ClusterCopy,
+    groups: &[GroupForecast],
+    results: &[RunResult],
+) -> Vec<String> {
     let ClusterCopy { state, conditions, .. } = copy;
     let mut sentences = Vec::new();
     let other_side = copy.other_side();
     if !other_side.is_empty() {
         let names = list(&other_side, "and");
-        sentences
-            .push(format!("Roles on {names}, where a separate quorum may exist. Only the forced side is simulated."));
+        sentences.push(format!(
+            "Roles on {names}, where a separate quorum may exist. Only the forced side is \
+             simulated."
+        ));
     }
-    if let Some(witness) = wolfden_sim::world::live_copy::custom_witness(state).filter(|_| copy.witness.is_none()) {
-        sentences.push(format!("The code of {}, which is simulated as a built-in witness.", witness.config.name));
+    if let Some(witness) =
+        wolfden_sim::world::live_copy::custom_witness(state).filter(|_| copy.witness.is_none())
+    {
+        sentences.push(format!(
+            "The code of {}, which is simulated as a built-in witness.",
+            witness.config.name
+        ));
     }
     let starting = || groups.iter().filter(|group| group.to.iter().any(|to| to.node.is_some()));
     let times = || starting().flat_map(|group| &group.start_times);
-    let unmeasured: Vec<String> = times().filter(|(_, ms)| ms.is_none()).map(|(name, _)| name.clone()).collect();
+    let unmeasured: Vec<String> =
+        times().filter(|(_, ms)| ms.is_none()).map(|(name, _)| name.clone()).collect();
     if !unmeasured.is_empty() {
-        sentences.push(format!("The time to start {}, which has not been measured.", list(&unmeasured, "and")));
+        sentences.push(format!(
+            "The time to start {}, which has not been measured.",
+            list(&unmeasured, "and")
+        ));
     }
-    let failed =
-        state.resources.values().filter(|r| r.state == ResourceState::Failed && !is_out_of_order(state, r, conditions));
+    let failed = state
+        .resources
+        .values()
+        .filter(|r| r.state == ResourceState::Failed && !is_out_of_order(state, r, conditions));
     let failed: Vec<String> = failed.map(|resource| resource.config.name.clone()).collect();
     if !failed.is_empty() {
-        sentences.push(format!("Why {} failed, unless the cause is listed above.", list(&failed, "and")));
+        sentences.push(format!(
+            "Why {} failed, unless the cause is listed above.",
+            list(&failed, "and")
+        ));
     }
     sentences.extend(injected_faults(copy, false));
     sentences.extend(detection_of_false_starts(copy));
     if !conditions.silent.is_empty() {
-        sentences.push(format!("The local state of {}, which did not respond.", list(&conditions.silent, "and")));
+        sentences.push(format!(
+            "The local state of {}, which did not respond.",
+            list(&conditions.silent, "and")
+        ));
     }
     if conditions.source != ConditionSource::Configuration && !conditions.lacks_quorum {
         sentences.extend(differences(copy, &results[0]));
@@ -78,14 +106,22 @@ pub(super) fn left_out(copy: &ClusterCopy, groups: &[GroupForecast], results: &[
     if let Some(pending) = results.iter().find_map(|result| result.pending.as_ref()) {
         sentences.push(format!("What happens after the first 10 minutes, when {pending}."));
     }
-    if results.iter().flat_map(|result| result.groups.values()).any(|group| group.state == Some(GroupState::Failed)) {
-        sentences.push("Later attempts to start a failed resource (RetryPeriodOnFailure).".to_owned());
+    if results
+        .iter()
+        .flat_map(|result| result.groups.values())
+        .any(|group| group.state == Some(GroupState::Failed))
+    {
+        sentences
+            .push("Later attempts to start a failed resource (RetryPeriodOnFailure).".to_owned());
     }
     if conditions.source == ConditionSource::Nodes {
-        sentences.push("Faults that no node has noticed, and the latency between the nodes.".to_owned());
+        sentences
+            .push("Faults that no node has noticed, and the latency between the nodes.".to_owned());
     }
     sentences.push(
-        "Other load on the machines, and any warm-up time that a program needs after it is reported online.".to_owned(),
+        "Other load on the machines, and any warm-up time that a program needs after it is \
+         reported online."
+            .to_owned(),
     );
     sentences
 }
@@ -93,12 +129,18 @@ pub(super) fn left_out(copy: &ClusterCopy, groups: &[GroupForecast], results: &[
 fn node_conditions(copy: &ClusterCopy) -> impl Iterator<Item = String> {
     let ClusterCopy { state, conditions, .. } = copy;
     let names = |is_meant: &dyn Fn(&Node) -> bool| -> Vec<String> {
-        state.nodes.values().filter(|node| is_meant(node)).map(|node| node.config.name.clone()).collect()
+        state
+            .nodes
+            .values()
+            .filter(|node| is_meant(node))
+            .map(|node| node.config.name.clone())
+            .collect()
     };
     let runs = |node: &Node| conditions.running.contains(&node.config.name);
     let dead = names(&|node| !runs(node) && !conditions.frozen.contains(&node.config.name));
     let outside = names(&|node| runs(node) && node.state != NodeState::Up);
-    let witness = state.quorum_resource().filter(|witness| is_out_of_order(state, witness, conditions));
+    let witness =
+        state.quorum_resource().filter(|witness| is_out_of_order(state, witness, conditions));
     let sentences = [
         sentence(&dead, "stays down", "stay down"),
         sentence(&conditions.frozen, "is frozen", "are frozen"),
@@ -121,20 +163,28 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
         }
     };
     let mut links: Vec<String> = conditions.cut_links.iter().filter_map(describe).collect();
-    let mut cables: Vec<String> = conditions.unplugged.iter().map(|(node, _)| node.clone()).collect();
+    let mut cables: Vec<String> =
+        conditions.unplugged.iter().map(|(node, _)| node.clone()).collect();
     if conditions.source == ConditionSource::Nodes {
-        let between = |a, b| format!("between {} and {} on one network", state.node_name(a), state.node_name(b));
+        let between = |a, b| {
+            format!("between {} and {} on one network", state.node_name(a), state.node_name(b))
+        };
         links.extend(state.lost_links.iter().map(|(a, b, _)| between(*a, *b)));
         cables.extend(state.disconnected.iter().map(|(node, _)| state.node_name(*node)));
     }
     cables.dedup();
-    let dark: Vec<String> = conditions.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect();
+    let dark: Vec<String> =
+        conditions.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect();
     let faults = [
         sentence(&links, "is cut", "are cut")
             .map(|rest| format!("The link{} {rest}", if links.len() > 1 { "s" } else { "" })),
         sentence(&cables, "has a cable pulled", "have cables pulled"),
         sentence(&conditions.storage_cut, "cannot reach the storage", "cannot reach the storage"),
-        sentence(&conditions.cut_devices, "is cut off from all nodes", "are cut off from all nodes"),
+        sentence(
+            &conditions.cut_devices,
+            "is cut off from all nodes",
+            "are cut off from all nodes",
+        ),
         sentence(&dark, "has no power", "have no power"),
     ];
     let mut sentences: Vec<String> = faults.into_iter().flatten().collect();
@@ -142,42 +192,61 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
         sentences.push("No link or storage path is cut.".to_owned());
     }
     let distances = conditions.site_links.iter();
-    sentences
-        .extend(distances.map(|link| format!("The link between {} and {} has {}.", link.from, link.to, link.quality)));
+    sentences.extend(distances.map(|link| {
+        format!("The link between {} and {} has {}.", link.from, link.to, link.quality)
+    }));
     sentences
 }
 
-/// The faults in entry points that are simulated, or those that are not. The same fault on several nodes is named once.
+/// The faults in entry points that are simulated, or those that are not. The same fault on several
+/// nodes is named once.
 fn injected_faults(copy: &ClusterCopy, is_simulated: bool) -> Vec<String> {
     let mut faults: Vec<(String, Vec<String>)> = Vec::new();
     for (name, resource) in &copy.conditions.resources {
-        let is_meant = |fault: &&EntryPointFault| apply_fault(&mut Behaviour::default(), fault) == is_simulated;
+        let is_meant = |fault: &&EntryPointFault| {
+            apply_fault(&mut Behaviour::default(), fault) == is_simulated
+        };
         for fault in resource.faults.iter().filter(is_meant) {
             let effect = match fault.fault {
                 FaultKind::Fail => "fails".to_owned(),
                 FaultKind::Hang => "hangs".to_owned(),
                 FaultKind::Lie => "reports success without running".to_owned(),
-                FaultKind::Delay => format!("takes {}", duration(fault.delay_ms.unwrap_or(0).into())),
+                FaultKind::Delay => {
+                    format!("takes {}", duration(fault.delay_ms.unwrap_or(0).into()))
+                }
             };
-            let text = format!("{} of {name} {effect}{}", fault.entry_point, if fault.once { " once" } else { "" });
+            let text = format!(
+                "{} of {name} {effect}{}",
+                fault.entry_point,
+                if fault.once { " once" } else { "" }
+            );
             match faults.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, nodes)) => nodes.extend(fault.nodes.iter().cloned()),
                 None => faults.push((text, fault.nodes.clone())),
             }
         }
     }
-    faults.into_iter().map(|(text, nodes)| format!("{text} on {}, as injected.", list(&nodes, "and"))).collect()
+    faults
+        .into_iter()
+        .map(|(text, nodes)| format!("{text} on {}, as injected.", list(&nodes, "and")))
+        .collect()
 }
 
 /// Only a resource's code decides which poll notices that Online has started nothing.
 fn detection_of_false_starts(copy: &ClusterCopy) -> Option<String> {
-    let is_false_start = |fault: &EntryPointFault| fault.entry_point == "Online" && fault.fault == FaultKind::Lie;
-    let resources = copy.conditions.resources.iter().filter(|(_, known)| known.faults.iter().any(is_false_start));
+    let is_false_start =
+        |fault: &EntryPointFault| fault.entry_point == "Online" && fault.fault == FaultKind::Lie;
+    let resources = copy
+        .conditions
+        .resources
+        .iter()
+        .filter(|(_, known)| known.faults.iter().any(is_false_start));
     let names: Vec<String> = resources.map(|(name, _)| name.clone()).collect();
-    let (names, assumed) = ((!names.is_empty()).then(|| list(&names, "or"))?, duration(FALSE_ONLINE_DETECTION_MS));
+    let (names, assumed) =
+        ((!names.is_empty()).then(|| list(&names, "or"))?, duration(FALSE_ONLINE_DETECTION_MS));
     Some(format!(
-        "How soon a health check detects that {names} is not running. The forecast assumes {assumed}, but \
-         detection can take until the next IsAlive check."
+        "How soon a health check detects that {names} is not running. The forecast assumes \
+         {assumed}, but detection can take until the next IsAlive check."
     ))
 }
 
@@ -192,7 +261,10 @@ fn call_times(copy: &ClusterCopy, groups: &[GroupForecast]) -> Option<String> {
         }
         for (verb, samples) in [("starts", &resource.online_ms), ("stops", &resource.offline_ms)] {
             let extremes = samples.iter().min().zip(samples.iter().max());
-            calls.extend(extremes.map(|(min, max)| (*max, format!("{name} {verb} in {}", range(*min, *max)))));
+            calls.extend(
+                extremes
+                    .map(|(min, max)| (*max, format!("{name} {verb} in {}", range(*min, *max)))),
+            );
         }
     }
     calls.sort_by_key(|(ms, _)| std::cmp::Reverse(*ms));
@@ -211,19 +283,26 @@ fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
     let mut changed: Vec<String> = Vec::new();
     for (name, simulated) in &result.groups {
         let Some(group) = state.find_group(name) else { continue };
-        let is_online = matches!(state.group_state(group.id), GroupState::Online | GroupState::PartialOnline);
+        let is_online =
+            matches!(state.group_state(group.id), GroupState::Online | GroupState::PartialOnline);
         let is_failed = state.group_state(group.id) == GroupState::Failed;
         if !is_failed && is_online.then(|| state.node_name(group.owner)) != simulated.from {
-            let place = simulated.from.as_ref().map_or("down".to_owned(), |node| format!("online on {node}"));
+            let place = simulated
+                .from
+                .as_ref()
+                .map_or("down".to_owned(), |node| format!("online on {node}"));
             changed.push(format!("{name} is {place}"));
         }
     }
     let simulated = result.state_before.as_ref()?;
     if simulated.up_nodes() != state.up_nodes() {
-        let members: Vec<String> = simulated.up_nodes().iter().map(|id| simulated.node_name(*id)).collect();
+        let members: Vec<String> =
+            simulated.up_nodes().iter().map(|id| simulated.node_name(*id)).collect();
         changed.push(format!("the members are {}", list(&members, "and")));
     } else if simulated.votes().voters() != state.votes().voters() {
         changed.push("the votes have changed".to_owned());
     }
-    (!changed.is_empty()).then(|| format!("Changes in progress. The forecast begins once {}.", list(&changed, "and")))
+    (!changed.is_empty()).then(|| {
+        format!("Changes in progress. The forecast begins once {}.", list(&changed, "and"))
+    })
 }

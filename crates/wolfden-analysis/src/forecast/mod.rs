@@ -1,8 +1,9 @@
 //! Forecasts: what a fault or an operation would do to a cluster as it is now.
 //!
-//! A [`ClusterCopy`] has the cluster's state, the faults that are in force and the measured times of its resources. A
-//! [`Question`] is played on it with several seeds. The [`Forecast`] says what became of quorum and of each group, what it
-//! assumed and what it left out. Once the same has really happened, a [`Verdict`] says whether it held.
+//! A [`ClusterCopy`] has the cluster's state, the faults that are in force and the measured times
+//! of its resources. A [`Question`] is played on it with several seeds. The [`Forecast`] says what
+//! became of quorum and of each group, what it assumed and what it left out. Once the same has
+//! really happened, a [`Verdict`] says whether it held.
 
 mod assumptions;
 mod role_trial;
@@ -18,7 +19,9 @@ use wolfden_sim::arbitration::Algorithm;
 use wolfden_sim::world::World;
 use wolfden_view::simulation::{ConditionSource, Conditions, decode_state};
 
-pub use self::role_trial::{GUESSED_ONLINE_MS, ResourceStart, RoleTrial, SuggestedFault, TimeSource, try_role};
+pub use self::role_trial::{
+    GUESSED_ONLINE_MS, ResourceStart, RoleTrial, SuggestedFault, TimeSource, try_role,
+};
 use self::run::{GroupResult, RunResult};
 pub use self::tolerance::{Tolerance, tolerance};
 pub use self::verdict::{Cause, Verdict, VerdictKind, verdict};
@@ -28,7 +31,8 @@ use crate::sweep::{Source, SweepError};
 pub const DEFAULT_RUNS: u32 = 20;
 /// The most runs that can be asked for.
 pub const MAX_RUNS: u32 = 1_000;
-/// A larger cluster gets fewer runs: about this many, divided by its nodes times its nodes and resources.
+/// A larger cluster gets fewer runs: about this many, divided by its nodes times its nodes and
+/// resources.
 const WORK_LIMIT: usize = 40_000;
 
 /// A cluster of which any number of simulated copies can be made.
@@ -45,9 +49,11 @@ pub struct ClusterCopy {
 pub struct Question {
     /// Lines that change the copy first, such as a draft of a configuration. It settles after them.
     pub setup: Vec<String>,
-    /// The faults and operations. They come at once, unless `wait SPAN` or `until settled` stands between them.
+    /// The faults and operations. They come at once, unless `wait SPAN` or `until settled` stands
+    /// between them.
     pub lines: Vec<String>,
-    /// `None`: [`DEFAULT_RUNS`], or fewer for a large cluster. At least 1 and at most [`MAX_RUNS`] are made.
+    /// `None`: [`DEFAULT_RUNS`], or fewer for a large cluster. At least 1 and at most [`MAX_RUNS`]
+    /// are made.
     pub runs: Option<u32>,
 }
 
@@ -69,7 +75,8 @@ pub struct Forecast {
     pub quorum: QuorumForecast,
     /// Why the cluster would not carry out an operation.
     pub refusal: Option<String>,
-    /// The groups that stop, start or move in any run, or stay down although quorum comes back; by name.
+    /// The groups that stop, start or move in any run, or stay down although quorum comes back; by
+    /// name.
     pub groups: Vec<GroupForecast>,
     /// The groups that stay online where they are.
     pub unaffected: Vec<String>,
@@ -103,7 +110,8 @@ pub struct GroupForecast {
     pub from: Option<String>,
     /// Where it is online in the end, the most frequent first.
     pub to: Vec<Destination>,
-    /// For how long it serves nobody, over the runs in which it comes back; `None` if there is no such run.
+    /// For how long it serves nobody, over the runs in which it comes back; `None` if there is no
+    /// such run.
     pub outage: Option<OutageRange>,
     /// One for each run in which it is interrupted.
     pub samples: Vec<OutageSample>,
@@ -172,24 +180,30 @@ impl ClusterCopy {
         World::from_conditions(seed, &self.state, &self.conditions, self.witness.as_ref())
     }
 
-    /// While quorum is forced: the nodes that run and are no members. They may have a quorum of their own.
+    /// While quorum is forced: the nodes that run and are no members. They may have a quorum of
+    /// their own.
     fn other_side(&self) -> Vec<String> {
         let ClusterCopy { state, conditions, .. } = self;
         let left_out = state.nodes.values().filter(|node| state.needs_prevent_quorum(node));
-        left_out.map(|node| node.config.name.clone()).filter(|name| conditions.running.contains(name)).collect()
+        left_out
+            .map(|node| node.config.name.clone())
+            .filter(|name| conditions.running.contains(name))
+            .collect()
     }
 
     /// How many runs take about as long as `WORK_LIMIT` allows.
     fn affordable_runs(&self) -> u32 {
         let nodes = self.state.nodes.len();
-        u32::try_from(WORK_LIMIT / (nodes * (nodes + self.state.resources.len())).max(1)).unwrap_or(u32::MAX)
+        u32::try_from(WORK_LIMIT / (nodes * (nodes + self.state.resources.len())).max(1))
+            .unwrap_or(u32::MAX)
     }
 }
 
 /// Plays a question on copies of a cluster, with the seeds from 1.
 ///
 /// # Errors
-/// If the question is empty, or one of its lines is wrong. An operation that the cluster refuses is a forecast.
+/// If the question is empty, or one of its lines is wrong. An operation that the cluster refuses is
+/// a forecast.
 pub fn forecast(copy: &ClusterCopy, question: &Question) -> Result<Forecast, ForecastError> {
     let results = run_all(&|seed| Ok::<_, ForecastError>(copy.world(seed)), copy, question)?;
     Ok(summarize(copy, question, &results))
@@ -206,11 +220,17 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
     if let Source::Adjusted(original, _) = source
         && let Source::Copy(copy) = &**original
     {
-        return Ok(summarize(copy, question, &run_all(&|seed| source.world(seed), copy, question)?));
+        return Ok(summarize(
+            copy,
+            question,
+            &run_all(&|seed| source.world(seed), copy, question)?,
+        ));
     }
     let state = source.world(1)?.newest_state().ok_or(SweepError::NoNodeUp)?.clone();
     let witness = match source {
-        Source::Script(script) => script.clone().custom_witness_mut().and_then(|witness| witness.algorithm.take()),
+        Source::Script(script) => {
+            script.clone().custom_witness_mut().and_then(|witness| witness.algorithm.take())
+        }
         _ => None,
     };
     let copy = ClusterCopy {
@@ -222,7 +242,9 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
     let mut answer = summarize(&copy, question, &results);
     if let Source::Script(_) = source {
         answer.assumed = vec![
-            "Only the faults, link delays and resource timings that the cluster's description specifies.".to_owned(),
+            "Only the faults, link delays and resource timings that the cluster's description \
+             specifies."
+                .to_owned(),
         ];
         answer.assumed.extend(assumptions::of_cut_links(&results[0]));
         answer.assumed.extend(source.caveats().into_iter().map(str::to_owned));
@@ -230,9 +252,12 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
     }
     let has_vote = |node: &Node| copy.state.quorum.voters.voters.contains(&node.voter);
     if answer.quorum != QuorumForecast::Kept || !copy.state.nodes.values().all(has_vote) {
-        let voters: Vec<String> = copy.state.quorum.voters.voters.iter().map(|id| copy.state.voter_name(*id)).collect();
+        let voters: Vec<String> =
+            copy.state.quorum.voters.voters.iter().map(|id| copy.state.voter_name(*id)).collect();
         let needed = voters.len() / 2 + 1;
-        answer.assumed.push(format!("Voters at the start: {}. Votes needed: {needed}.", voters.join(", ")));
+        answer
+            .assumed
+            .push(format!("Voters at the start: {}. Votes needed: {needed}.", voters.join(", ")));
     }
     Ok(answer)
 }
@@ -245,7 +270,10 @@ fn run_all<E: From<ForecastError>>(
     if question.lines.iter().all(|line| line.trim().is_empty()) {
         return Err(ForecastError::NoQuestion.into());
     }
-    let runs = question.runs.unwrap_or_else(|| copy.affordable_runs().min(DEFAULT_RUNS)).clamp(1, MAX_RUNS);
+    let runs = question
+        .runs
+        .unwrap_or_else(|| copy.affordable_runs().min(DEFAULT_RUNS))
+        .clamp(1, MAX_RUNS);
     let mut results: Vec<RunResult> = Vec::new();
     for seed in 1..=runs {
         results.push(run::play(new_world(seed.into())?, &copy.conditions, question, seed == 1)?);
@@ -259,7 +287,8 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
     // Then all roles are expected back, so those that stay down are worth a sentence.
     let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
     for (name, first) in &results[0].groups {
-        let of_runs: Vec<&GroupResult> = results.iter().filter_map(|result| result.groups.get(name)).collect();
+        let of_runs: Vec<&GroupResult> =
+            results.iter().filter_map(|result| result.groups.get(name)).collect();
         if of_runs.iter().any(|group| group.from != group.to || group.outage.is_some())
             || is_quorum_back && first.is_wanted
         {
@@ -283,7 +312,8 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
         summary: text::summary(quorum, &groups, results),
         quorum,
         refusal: results.iter().find_map(|result| result.refusal.clone()),
-        assumed: [assumptions::assumed(copy, &groups), assumptions::of_cut_links(&results[0])].concat(),
+        assumed: [assumptions::assumed(copy, &groups), assumptions::of_cut_links(&results[0])]
+            .concat(),
         left_out: assumptions::left_out(copy, &groups, results),
         groups,
         unaffected,
@@ -302,14 +332,14 @@ impl GroupForecast {
         }
         to.sort_by_key(|destination| std::cmp::Reverse(destination.runs));
         let returns = results.iter().filter(|result| result.from.is_some() && result.to.is_some());
-        let lengths: Vec<u64> =
-            returns.map(|result| result.outage.as_ref().and_then(|outage| outage.length_ms).unwrap_or(0)).collect();
-        let outage = lengths.iter().min().zip(lengths.iter().max()).map(|(&min_ms, &max_ms)| OutageRange {
-            min_ms,
-            max_ms,
-            text: text::range(min_ms, max_ms),
+        let lengths: Vec<u64> = returns
+            .map(|result| result.outage.as_ref().and_then(|outage| outage.length_ms).unwrap_or(0))
+            .collect();
+        let outage = lengths.iter().min().zip(lengths.iter().max()).map(|(&min_ms, &max_ms)| {
+            OutageRange { min_ms, max_ms, text: text::range(min_ms, max_ms) }
         });
-        let longest = |name: &String| conditions.resources.get(name)?.online_ms.iter().max().copied();
+        let longest =
+            |name: &String| conditions.resources.get(name)?.online_ms.iter().max().copied();
         let mut group = GroupForecast {
             name: name.to_owned(),
             from: results[0].from.clone(),
@@ -317,7 +347,11 @@ impl GroupForecast {
             outage,
             samples: results.iter().filter_map(|result| result.outage.clone()).collect(),
             text: String::new(),
-            start_times: results[0].resources.iter().map(|name| (name.clone(), longest(name))).collect(),
+            start_times: results[0]
+                .resources
+                .iter()
+                .map(|name| (name.clone(), longest(name)))
+                .collect(),
         };
         group.text = text::group_sentence(&group, results);
         group

@@ -1,4 +1,5 @@
-//! A draft of a role, tried on a copy of the cluster: how it starts, and which faults are worth a [forecast](super::forecast()).
+//! A draft of a role, tried on a copy of the cluster: how it starts, and which faults are worth a
+//! [forecast](super::forecast()).
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,8 @@ use wolfden_view::simulation::Conditions;
 use super::text::list;
 use super::{ClusterCopy, ForecastError, assumptions};
 
-/// The start time of a resource when neither it nor another of its type has been measured, and the user has not said.
+/// The start time of a resource when neither it nor another of its type has been measured, and the
+/// user has not said.
 pub const GUESSED_ONLINE_MS: u64 = 500;
 /// The longest start time that a user can give.
 const MAX_ONLINE_MS: u64 = 3_600_000;
@@ -32,7 +34,8 @@ const MAX_FAILED_RESOURCES: usize = 8;
 pub struct RoleTrial {
     /// Its owner.
     pub node: String,
-    /// From the first call of Online until the last resource is online; `None` if one that is needed stays down.
+    /// From the first call of Online until the last resource is online; `None` if one that is
+    /// needed stays down.
     pub total_ms: Option<u64>,
     /// In the order in which they are called.
     pub resources: Vec<ResourceStart>,
@@ -84,8 +87,8 @@ pub struct SuggestedFault {
     pub lines: Vec<String>,
 }
 
-/// Runs the scenario lines of a draft on a copy, then stops the role and starts it while watching. `guesses` has start times
-/// in ms by the names of resources.
+/// Runs the scenario lines of a draft on a copy, then stops the role and starts it while watching.
+/// `guesses` has start times in ms by the names of resources.
 ///
 /// # Errors
 /// If the copy refuses a line, or has no such role afterwards.
@@ -95,7 +98,10 @@ pub fn try_role(
     role: &str,
     guesses: &BTreeMap<String, u64>,
 ) -> Result<RoleTrial, ForecastError> {
-    let missing = || ForecastError::Line { line: role.to_owned(), problem: "the copy has no such role".to_owned() };
+    let missing = || ForecastError::Line {
+        line: role.to_owned(),
+        problem: "the copy has no such role".to_owned(),
+    };
     let state = stopped_role(copy, setup, role)?.cluster_state().ok_or_else(missing)?;
     let group = state.find_group(role).ok_or_else(missing)?.id;
     let mut conditions = copy.conditions.clone();
@@ -107,31 +113,43 @@ pub fn try_role(
         (known.online_ms, known.is_estimate) = (samples, source != TimeSource::Measured);
     }
     // A resource keeps the times that it gets first, so these need a copy of their own.
-    let mut runner = stopped_role(&ClusterCopy { conditions: conditions.clone(), ..copy.clone() }, setup, role)?;
+    let mut runner =
+        stopped_role(&ClusterCopy { conditions: conditions.clone(), ..copy.clone() }, setup, role)?;
     runner.capture_notices();
     execute(&mut runner, &format!("online {}", quote_name(role)))?;
     settle(&mut runner);
     let changes: Vec<(Guid, ResourceState, Time)> = (runner.take_notices().iter())
         .filter_map(|captured| {
-            let Some(Change::Resource { resource, to, .. }) = captured.notice.change else { return None };
+            let Some(Change::Resource { resource, to, .. }) = captured.notice.change else {
+                return None;
+            };
             times.contains_key(&resource).then_some((resource, to, captured.notice.at))
         })
         .collect();
     let state = runner.cluster_state().ok_or_else(missing)?;
-    let began =
-        changes.iter().filter(|change| change.1 == ResourceState::OnlineCallIssued).map(|change| change.2).min();
+    let began = changes
+        .iter()
+        .filter(|change| change.1 == ResourceState::OnlineCallIssued)
+        .map(|change| change.2)
+        .min();
     let first = |id: Guid, to: ResourceState| {
-        let at = changes.iter().filter(|change| (change.0, change.1) == (id, to)).map(|change| change.2).min()?;
+        let at = changes
+            .iter()
+            .filter(|change| (change.0, change.1) == (id, to))
+            .map(|change| change.2)
+            .min()?;
         Some(at.since(began?).0)
     };
     let start = |resource: &Resource| {
-        let (takes_ms, source) = times.get(&resource.id).copied().unwrap_or((0, TimeSource::Guessed));
+        let (takes_ms, source) =
+            times.get(&resource.id).copied().unwrap_or((0, TimeSource::Guessed));
         ResourceStart {
             name: resource.config.name.clone(),
             resource_type: resource.config.type_name.clone(),
             text: describe_wait(&state, resource),
             called_ms: first(resource.id, ResourceState::OnlineCallIssued),
-            online_ms: first(resource.id, ResourceState::Online).filter(|_| resource.state == ResourceState::Online),
+            online_ms: first(resource.id, ResourceState::Online)
+                .filter(|_| resource.state == ResourceState::Online),
             takes_ms,
             source,
         }
@@ -139,9 +157,11 @@ pub fn try_role(
     let mut resources: Vec<ResourceStart> = state.resources_of(group).map(start).collect();
     resources.sort_by_key(|each| (each.called_ms.unwrap_or(u64::MAX), each.online_ms));
     let unused = state.unused_alternatives(group);
-    let is_online =
-        state.resources_of(group).all(|each| each.state == ResourceState::Online || unused.contains(&each.id));
-    let node = state.groups.get(&group).map(|group| state.node_name(group.owner)).ok_or_else(missing)?;
+    let is_online = state
+        .resources_of(group)
+        .all(|each| each.state == ResourceState::Online || unused.contains(&each.id));
+    let node =
+        state.groups.get(&group).map(|group| state.node_name(group.owner)).ok_or_else(missing)?;
     Ok(RoleTrial {
         total_ms: resources.iter().filter_map(|each| each.online_ms).max().filter(|_| is_online),
         faults: if is_online { suggest_faults(&state, &node, &resources) } else { Vec::new() },
@@ -153,12 +173,19 @@ pub fn try_role(
 }
 
 /// A copy in which the draft has been applied, and the role is offline.
-fn stopped_role(copy: &ClusterCopy, setup: &[String], role: &str) -> Result<SimRunner, ForecastError> {
+fn stopped_role(
+    copy: &ClusterCopy,
+    setup: &[String],
+    role: &str,
+) -> Result<SimRunner, ForecastError> {
     let mut runner = SimRunner::from_copy(copy.world(1));
     for line in setup {
         execute(&mut runner, line)?;
         if let (Some(state), Some(world)) = (runner.cluster_state(), runner.world_mut()) {
-            state.resources.values().for_each(|resource| world.set_call_times(resource, &copy.conditions));
+            state
+                .resources
+                .values()
+                .for_each(|resource| world.set_call_times(resource, &copy.conditions));
         }
     }
     settle(&mut runner);
@@ -173,7 +200,8 @@ fn execute(runner: &mut SimRunner, line: &str) -> Result<(), ForecastError> {
     let StepKind::Action(Action::Operation(operation)) = kind else {
         return Err(error("a draft can contain only commands".to_owned()));
     };
-    let response = runner.execute(&operation, line).map_err(|problem| error(problem.to_string()))?;
+    let response =
+        runner.execute(&operation, line).map_err(|problem| error(problem.to_string()))?;
     response.map_err(|refusal| error(refusal.to_string()))
 }
 
@@ -182,7 +210,11 @@ fn settle(runner: &mut SimRunner) {
 }
 
 /// At least one time for Online, in ms.
-fn start_times(copy: &ClusterCopy, resource: &Resource, guesses: &BTreeMap<String, u64>) -> (Vec<u64>, TimeSource) {
+fn start_times(
+    copy: &ClusterCopy,
+    resource: &Resource,
+    guesses: &BTreeMap<String, u64>,
+) -> (Vec<u64>, TimeSource) {
     let measured = |existing: &Resource| {
         let known = copy.conditions.resources.get(&existing.config.name)?;
         Some(known.online_ms.clone()).filter(|samples| !samples.is_empty())
@@ -192,7 +224,8 @@ fn start_times(copy: &ClusterCopy, resource: &Resource, guesses: &BTreeMap<Strin
     }
     // The time of the witness is that of an arbitration.
     let is_alike = |other: &&Resource| {
-        same(&other.config.type_name, &resource.config.type_name) && !copy.state.is_quorum_resource(other.id)
+        same(&other.config.type_name, &resource.config.type_name)
+            && !copy.state.is_quorum_resource(other.id)
     };
     // A start of a disk may include the wait for a reservation, which the copy adds by itself.
     let typical = |samples: Vec<u64>| match device_kind(resource) {
@@ -222,22 +255,38 @@ fn describe_wait(state: &ClusterState, resource: &Resource) -> String {
         if is_bracketed { format!("({})", list(&names, "or")) } else { list(&names, "or") }
     };
     let sets: Vec<String> = resource.config.dependencies.sets().iter().map(describe_set).collect();
-    if sets.is_empty() { "has no dependencies".to_owned() } else { format!("waits for {}", list(&sets, "and")) }
+    if sets.is_empty() {
+        "has no dependencies".to_owned()
+    } else {
+        format!("waits for {}", list(&sets, "and"))
+    }
 }
 
-fn suggest_faults(state: &ClusterState, owner: &str, resources: &[ResourceStart]) -> Vec<SuggestedFault> {
+fn suggest_faults(
+    state: &ClusterState,
+    owner: &str,
+    resources: &[ResourceStart],
+) -> Vec<SuggestedFault> {
     let fault = |title: String, lines: Vec<String>| SuggestedFault { title, lines };
     let kill = format!("kill {}", quote_name(owner));
     let mut faults = vec![fault(format!("{owner} dies"), vec![kill.clone()])];
-    let others = state.nodes.values().filter(|node| node.state == NodeState::Up && node.config.name != owner);
+    let others = state
+        .nodes
+        .values()
+        .filter(|node| node.state == NodeState::Up && node.config.name != owner);
     let others: Vec<&String> = others.map(|node| &node.config.name).collect();
     if !others.is_empty() {
-        let cuts = others.iter().map(|other| format!("cut {} {}", quote_name(owner), quote_name(other)));
+        let cuts =
+            others.iter().map(|other| format!("cut {} {}", quote_name(owner), quote_name(other)));
         faults.push(fault(format!("{owner} is cut off"), cuts.collect()));
     }
     if let [one, other] = others.as_slice() {
         for next in [one, other] {
-            let lines = vec![kill.clone(), "until settled".to_owned(), format!("kill {}", quote_name(next))];
+            let lines = vec![
+                kill.clone(),
+                "until settled".to_owned(),
+                format!("kill {}", quote_name(next)),
+            ];
             faults.push(fault(format!("{owner} dies, then {next}"), lines));
         }
     }
@@ -247,8 +296,13 @@ fn suggest_faults(state: &ClusterState, owner: &str, resources: &[ResourceStart]
         faults.push(fault(format!("{name} fails"), vec![format!("fail {}", quote_name(name))]));
     }
     // The scenario language gives devices no behaviour.
-    if let Some(last) = running.iter().rfind(|name| state.find_resource(name).and_then(device_kind).is_none()) {
-        let lines = vec![format!("{} fails online", quote_name(last)), format!("fail {}", quote_name(last))];
+    if let Some(last) =
+        running.iter().rfind(|name| state.find_resource(name).and_then(device_kind).is_none())
+    {
+        let lines = vec![
+            format!("{} fails online", quote_name(last)),
+            format!("fail {}", quote_name(last)),
+        ];
         faults.push(fault(format!("{last} keeps failing"), lines));
     }
     faults

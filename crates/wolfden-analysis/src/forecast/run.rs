@@ -1,4 +1,5 @@
-//! Runs a question in one world, and measures what clients would notice. Forecasts, sweeps and validation all use this.
+//! Runs a question in one world, and measures what clients would notice. Forecasts, sweeps and
+//! validation all use this.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -79,7 +80,8 @@ struct ForecastRunner<'a> {
     waited: BTreeSet<Guid>,
 }
 
-/// `conditions` has the times of resources that the question creates. `finds_cause`: a history is recorded, to learn what it calls the incident.
+/// `conditions` has the times of resources that the question creates. `finds_cause`: a history is
+/// recorded, to learn what it calls the incident.
 pub(crate) fn play(
     world: World,
     conditions: &Conditions,
@@ -87,8 +89,13 @@ pub(crate) fn play(
     finds_cause: bool,
 ) -> Result<RunResult, ForecastError> {
     let runner = SimRunner::from_copy(world);
-    let mut player =
-        ForecastRunner { runner, conditions, was_interrupted: false, last_change: Time(0), waited: BTreeSet::new() };
+    let mut player = ForecastRunner {
+        runner,
+        conditions,
+        was_interrupted: false,
+        last_change: Time(0),
+        waited: BTreeSet::new(),
+    };
     for line in &question.setup {
         if let Some(problem) = player.play_line(line)? {
             return Err(ForecastError::Line { line: line.clone(), problem });
@@ -119,25 +126,32 @@ pub(crate) fn play(
     }
     let pending = player.settle();
     let waited = std::mem::take(&mut player.waited);
-    let (was_interrupted, duration_ms) = (had_quorum && player.was_interrupted, player.last_change.since(asked_at).0);
+    let (was_interrupted, duration_ms) =
+        (had_quorum && player.was_interrupted, player.last_change.since(asked_at).0);
     let world = player.world();
     let (has_quorum, mut groups) = (sweep::has_quorum(world), BTreeMap::new());
     for (before, after) in before.into_iter().zip(world.outages_with_core_groups().groups) {
         let name = after.name;
-        let outage = after.first_down_ms.filter(|_| before.node.is_some()).map(|start_ms| OutageSample {
-            start_ms,
-            length_ms: after.node.is_some().then_some(after.total_ms),
-            node: after.node.clone(),
-        });
+        let outage =
+            after.first_down_ms.filter(|_| before.node.is_some()).map(|start_ms| OutageSample {
+                start_ms,
+                length_ms: after.node.is_some().then_some(after.total_ms),
+                node: after.node.clone(),
+            });
         let state = match world.newest_state() {
             Some(state) => state.find_group(&name).map(|group| state.group_state(group.id)),
             None => Some(GroupState::Offline),
         };
-        let resources = state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
+        let resources =
+            state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
         let had_failed = state_before.as_ref().is_some_and(|state| has_failed(state, &name));
-        let group = world.newest_state().and_then(|state| Some((state, state.find_group(&name)?.id)));
-        let is_wanted = group.is_some_and(|(state, id)| state.resources_of(id).any(|each| state.is_wanted(each)));
-        let reasons = group.filter(|_| has_quorum && is_wanted).map(|(state, id)| state.group_offline_reasons(id));
+        let group =
+            world.newest_state().and_then(|state| Some((state, state.find_group(&name)?.id)));
+        let is_wanted = group
+            .is_some_and(|(state, id)| state.resources_of(id).any(|each| state.is_wanted(each)));
+        let reasons = group
+            .filter(|_| has_quorum && is_wanted)
+            .map(|(state, id)| state.group_offline_reasons(id));
         let obstacle = reasons.into_iter().flatten().next();
         let has_waited = group.is_some_and(|(_, id)| waited.contains(&id));
         let (from, to) = (before.node, after.node);
@@ -189,7 +203,10 @@ impl ForecastRunner<'_> {
     /// Returns the cluster's refusal, if there is one.
     fn play_line(&mut self, line: &str) -> Result<Option<String>, ForecastError> {
         let steps = scenario::parse_steps(line, self.runner.names());
-        for step in steps.map_err(|failure| ForecastError::Line { line: line.to_owned(), problem: failure.text })? {
+        for step in steps.map_err(|failure| ForecastError::Line {
+            line: line.to_owned(),
+            problem: failure.text,
+        })? {
             if let Some(refusal) = self.play_step(line, step.kind)? {
                 return Ok(Some(refusal));
             }
@@ -200,7 +217,11 @@ impl ForecastRunner<'_> {
     fn play_step(&mut self, line: &str, kind: StepKind) -> Result<Option<String>, ForecastError> {
         let error = |problem: String| ForecastError::Line { line: line.to_owned(), problem };
         if let StepKind::Action(Action::Operation(operation)) = &kind {
-            match self.runner.execute(operation, line).map_err(|problem| error(problem.to_string()))? {
+            match self
+                .runner
+                .execute(operation, line)
+                .map_err(|problem| error(problem.to_string()))?
+            {
                 Ok(()) => {}
                 Err(RequestError::Refused(refusal)) => return Ok(Some(refusal.message)),
                 Err(RequestError::Unknown(reason)) => return Ok(Some(reason)),
@@ -208,20 +229,31 @@ impl ForecastRunner<'_> {
         } else if let StepKind::Advance(moment) = kind {
             let span = if let Moment::After(span) = moment { Some(span) } else { None };
             let span = span.filter(|span| *span <= MAX_WAIT);
-            self.wait(span.ok_or_else(|| error("use 'wait SPAN' to advance time by up to one hour".to_owned()))?);
+            self.wait(span.ok_or_else(|| {
+                error("use 'wait SPAN' to advance time by up to one hour".to_owned())
+            })?);
         } else if matches!(kind, StepKind::Until { condition: Condition::Settled, .. }) {
             self.settle();
         } else {
-            let script = Script { steps: vec![Step { line: 1, text: line.to_owned(), kind }], ..Script::default() };
-            if let Some(failure) = scenario::run_script(&script, &mut self.runner).into_iter().next() {
-                let problem = failure.text.strip_prefix(&format!("{line}: ")).unwrap_or(&failure.text);
+            let script = Script {
+                steps: vec![Step { line: 1, text: line.to_owned(), kind }],
+                ..Script::default()
+            };
+            if let Some(failure) =
+                scenario::run_script(&script, &mut self.runner).into_iter().next()
+            {
+                let problem =
+                    failure.text.strip_prefix(&format!("{line}: ")).unwrap_or(&failure.text);
                 return Err(error(problem.to_owned()));
             }
         }
         let conditions = self.conditions;
         let world = self.world();
         if let Some(state) = world.newest_state().cloned() {
-            state.resources.values().for_each(|resource| world.set_call_times(resource, conditions));
+            state
+                .resources
+                .values()
+                .for_each(|resource| world.set_call_times(resource, conditions));
         }
         Ok(None)
     }
@@ -255,7 +287,10 @@ impl ForecastRunner<'_> {
 
 /// The names of the nodes whose service runs with a lease, or without one.
 fn responsive_nodes(world: &World, has_lease: bool) -> Vec<String> {
-    let machines = world.machines.values().filter(|m| m.is_responsive() && m.holds_lease(world.now) == has_lease);
+    let machines = world
+        .machines
+        .values()
+        .filter(|m| m.is_responsive() && m.holds_lease(world.now) == has_lease);
     machines.map(|machine| machine.name.clone()).collect()
 }
 
@@ -266,7 +301,10 @@ fn has_failed(state: &ClusterState, group: &str) -> bool {
 /// The nodes whose drain has failed.
 fn failed_drains(state: Option<&ClusterState>) -> Vec<String> {
     let nodes = state.into_iter().flat_map(|state| state.nodes.values());
-    nodes.filter(|node| node.paused && node.drain == DrainStatus::Failed).map(|node| node.config.name.clone()).collect()
+    nodes
+        .filter(|node| node.paused && node.drain == DrainStatus::Failed)
+        .map(|node| node.config.name.clone())
+        .collect()
 }
 
 /// The cause of the first incident since a time, unless a later one is more than a consequence.
@@ -279,7 +317,9 @@ fn only_cause(incidents: &[Incident], since: Time) -> Option<Cause> {
 /// Whether some node has a lease or grace.
 fn may_run_resources(world: &World) -> bool {
     world.machines.values().filter(|machine| machine.is_responsive()).any(|machine| {
-        let is_in_grace = |engine: &Engine| engine.runs_until().is_some_and(|until| until > machine.clock(world.now));
+        let is_in_grace = |engine: &Engine| {
+            engine.runs_until().is_some_and(|until| until > machine.clock(world.now))
+        };
         machine.holds_lease(world.now) || machine.engine.as_ref().is_some_and(is_in_grace)
     })
 }

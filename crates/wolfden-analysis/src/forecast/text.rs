@@ -15,13 +15,19 @@ const MAX_LISTED: usize = 5;
 const MAX_NAMED_GROUPS: usize = 2;
 
 /// What becomes of the groups and of quorum, as one clause.
-pub(super) fn summary(quorum: QuorumForecast, groups: &[GroupForecast], results: &[RunResult]) -> String {
+pub(super) fn summary(
+    quorum: QuorumForecast,
+    groups: &[GroupForecast],
+    results: &[RunResult],
+) -> String {
     if results.iter().all(|result| result.refusal.is_some()) {
         return "the cluster refuses the request".to_owned();
     }
     let had_quorum = results.iter().any(|result| result.had_quorum);
     let quorum = match quorum {
-        QuorumForecast::Lost if had_quorum => return "quorum is lost, and everything stops".to_owned(),
+        QuorumForecast::Lost if had_quorum => {
+            return "quorum is lost, and everything stops".to_owned();
+        }
         QuorumForecast::Lost => return "there is still no quorum".to_owned(),
         QuorumForecast::Uncertain => {
             let lost = results.iter().filter(|result| !result.has_quorum).count();
@@ -31,20 +37,26 @@ pub(super) fn summary(quorum: QuorumForecast, groups: &[GroupForecast], results:
         QuorumForecast::Kept => "quorum is kept",
         QuorumForecast::Interrupted => "quorum is lost and then regained",
     };
-    let (mut stopping, mut moving, mut restarting, mut starting) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let (mut stopping, mut moving, mut restarting, mut starting) =
+        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     let (mut at_risk, mut staying_down) = (Vec::new(), Vec::new());
     for group in groups {
         let list = match () {
-            () if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) => &mut staying_down,
+            () if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) => {
+                &mut staying_down
+            }
             () if group.from.is_none() => &mut starting,
             () if group.may_end_on(None) && group.to.len() > 1 => &mut at_risk,
             () if group.may_end_on(None) => &mut stopping,
-            () if group.to.iter().all(|destination| destination.node == group.from) => &mut restarting,
+            () if group.to.iter().all(|destination| destination.node == group.from) => {
+                &mut restarting
+            }
             () => &mut moving,
         };
         list.push(group.name.clone());
     }
-    let verbs = [(stopping, "stop"), (moving, "move"), (restarting, "restart"), (starting, "start")];
+    let verbs =
+        [(stopping, "stop"), (moving, "move"), (restarting, "restart"), (starting, "start")];
     let mut clauses: Vec<String> = (verbs.iter().filter(|(names, _)| !names.is_empty()))
         .map(|(names, verb)| match names.len() {
             1 => format!("{} {verb}s", names[0]),
@@ -62,7 +74,11 @@ pub(super) fn summary(quorum: QuorumForecast, groups: &[GroupForecast], results:
         clauses.push("no role is interrupted".to_owned());
     }
     if let Some(result) = results.iter().find(|result| !result.undrained.is_empty()) {
-        let verb = if results.iter().all(|result| !result.undrained.is_empty()) { "fails" } else { "may fail" };
+        let verb = if results.iter().all(|result| !result.undrained.is_empty()) {
+            "fails"
+        } else {
+            "may fail"
+        };
         clauses.insert(0, format!("the drain of {} {verb}", list(&result.undrained, "and")));
     }
     clauses.splice(0..0, drop_out_clause(results));
@@ -88,31 +104,46 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
     let (name, total) = (&group.name, results.len());
     let mut nodes = Vec::new();
     for destination in &group.to {
-        let share = if group.to.len() > 1 { format!(" ({} of {total} runs)", destination.runs) } else { String::new() };
+        let share = if group.to.len() > 1 {
+            format!(" ({} of {total} runs)", destination.runs)
+        } else {
+            String::new()
+        };
         nodes.extend(destination.node.as_ref().map(|node| format!("{node}{share}")));
     }
     if nodes.is_empty() {
         let end = match results[0].state {
             None => "is deleted",
-            Some(_) if results[0].is_unsettled && results[0].is_wanted => "is still unavailable after 10 minutes",
+            Some(_) if results[0].is_unsettled && results[0].is_wanted => {
+                "is still unavailable after 10 minutes"
+            }
             Some(GroupState::Failed) if group.from.is_none() => "fails to start",
             Some(_) if group.from.is_none() => "stays down",
-            Some(_) if results[0].had_failed => "has already failed, and its remaining resources stop",
+            Some(_) if results[0].had_failed => {
+                "has already failed, and its remaining resources stop"
+            }
             Some(GroupState::Failed) => "fails and does not come back",
             Some(GroupState::PartialOnline) => "stays partly offline",
-            Some(GroupState::Online | GroupState::Offline | GroupState::Pending) => "stops and does not come back",
+            Some(GroupState::Online | GroupState::Offline | GroupState::Pending) => {
+                "stops and does not come back"
+            }
         };
-        let obstacle = results[0].obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+        let obstacle =
+            results[0].obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
         return format!("{name} {end}{obstacle}.");
     }
     let nodes = list(&nodes, "or");
-    let stays = group.to.iter().all(|destination| destination.node.is_none() || destination.node == group.from);
+    let stays = group
+        .to
+        .iter()
+        .all(|destination| destination.node.is_none() || destination.node == group.from);
     let verb = if stays { "ends up back on" } else { "moves to" };
     let mut sentence = match &group.outage {
         None => format!("{name} comes online on {nodes}."),
         Some(outage) if results[0].had_failed => {
             format!(
-                "{name} has already failed. It {verb} {nodes}, and its remaining resources are unavailable for {}.",
+                "{name} has already failed. It {verb} {nodes}, and its remaining resources are \
+                 unavailable for {}.",
                 outage.text
             )
         }
@@ -121,11 +152,15 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
     if results.iter().any(|result| result.has_waited) {
         sentence += " It first waits for its preferred node until ClusterGroupWaitDelay expires.";
     }
-    let failed = results.iter().filter(|result| result.to.is_some() && result.state == Some(GroupState::Failed));
+    let failed = results
+        .iter()
+        .filter(|result| result.to.is_some() && result.state == Some(GroupState::Failed));
     match failed.count() {
         0 => {}
         count if count == total => sentence += " One of its resources does not start.",
-        count => sentence += &format!(" In {count} of {total} runs one of its resources does not start."),
+        count => {
+            sentence += &format!(" In {count} of {total} runs one of its resources does not start.")
+        }
     }
     match group.to.iter().find(|destination| destination.node.is_none()) {
         Some(nowhere) => format!("{sentence} In {} of {total} runs it stays down.", nowhere.runs),
@@ -146,7 +181,11 @@ pub(super) fn range(min_ms: u64, max_ms: u64) -> String {
 /// `a, b and c`.
 pub(super) fn list(items: &[String], conjunction: &str) -> String {
     if items.len() > MAX_LISTED + 1 {
-        return format!("{} {conjunction} {} more", items[..MAX_LISTED].join(", "), items.len() - MAX_LISTED);
+        return format!(
+            "{} {conjunction} {} more",
+            items[..MAX_LISTED].join(", "),
+            items.len() - MAX_LISTED
+        );
     }
     join_list(items, conjunction)
 }

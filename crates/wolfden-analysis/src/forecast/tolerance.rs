@@ -22,29 +22,42 @@ pub struct Tolerance {
     pub text: String,
 }
 
-/// `None`: it is not known, because the cluster has no quorum, may have two sides, or is too large to simulate so often.
+/// `None`: it is not known, because the cluster has no quorum, may have two sides, or is too large
+/// to simulate so often.
 #[must_use]
 pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
     let ClusterCopy { state, conditions, .. } = copy;
-    let members = state.nodes.values().filter(|node| node.state == NodeState::Up).map(|node| &node.config.name);
+    let members = state
+        .nodes
+        .values()
+        .filter(|node| node.state == NodeState::Up)
+        .map(|node| &node.config.name);
     let members: Vec<&String> = members.collect();
     let is_live = conditions.source != ConditionSource::Configuration;
     let is_changing = is_live && members.iter().any(|name| !conditions.running.contains(name));
     let is_too_large = members.len() as u64 * u64::from(RUNS) > u64::from(copy.affordable_runs());
-    if members.is_empty() || conditions.lacks_quorum || is_changing || is_too_large || !copy.other_side().is_empty() {
+    if members.is_empty()
+        || conditions.lacks_quorum
+        || is_changing
+        || is_too_large
+        || !copy.other_side().is_empty()
+    {
         return None;
     }
     let mut by_effect: Vec<(String, Vec<String>)> = Vec::new();
     for name in members {
         let lines = vec![format!("kill {}", quote_name(name))];
-        let answer = forecast(copy, &Question { setup: Vec::new(), lines, runs: Some(RUNS) }).ok()?;
+        let answer =
+            forecast(copy, &Question { setup: Vec::new(), lines, runs: Some(RUNS) }).ok()?;
         let Some(effect) = lasting_effect(&answer) else { continue };
         match by_effect.iter_mut().find(|(known, _)| *known == effect) {
             Some((_, nodes)) => nodes.push(name.clone()),
             None => by_effect.push((effect, vec![name.clone()])),
         }
     }
-    let sentences = by_effect.iter().map(|(effect, nodes)| format!("If {} fails, {effect}.", list(nodes, "or")));
+    let sentences = by_effect
+        .iter()
+        .map(|(effect, nodes)| format!("If {} fails, {effect}.", list(nodes, "or")));
     let text = match by_effect.is_empty() {
         true => "Survives the loss of any one node.".to_owned(),
         false => sentences.collect::<Vec<_>>().join(" "),
@@ -53,7 +66,8 @@ pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
 }
 
 fn lasting_effect(forecast: &Forecast) -> Option<String> {
-    let lost = forecast.groups.iter().filter(|group| group.from.is_some() && group.may_end_on(None));
+    let lost =
+        forecast.groups.iter().filter(|group| group.from.is_some() && group.may_end_on(None));
     let lost: Vec<String> = lost.map(|group| group.name.clone()).collect();
     match forecast.quorum {
         QuorumForecast::Lost => Some("quorum is lost".to_owned()),

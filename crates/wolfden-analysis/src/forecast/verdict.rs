@@ -1,12 +1,13 @@
 //! Whether a forecast held, once what it was about has really happened.
 //!
-//! A forecast is compared with one incident only: the first after it was made, if that has the cause which the simulation
-//! had, and nothing has changed in between. The cause may also have joined an incident that had begun shortly before.
+//! A forecast is compared with one incident only: the first after it was made, if that has the
+//! cause which the simulation had, and nothing has changed in between. The cause may also have
+//! joined an incident that had begun shortly before.
 
 use serde::{Deserialize, Serialize};
 use wolfden_view::history::{
-    History, Incident, IncidentKind, IncidentPhase, IncidentStep, Outage, QuorumSpan, QuorumStatus, RoleLane,
-    RoleStatus,
+    History, Incident, IncidentKind, IncidentPhase, IncidentStep, Outage, QuorumSpan, QuorumStatus,
+    RoleLane, RoleStatus,
 };
 use wolfden_view::simulation::Conditions;
 
@@ -19,10 +20,11 @@ const TOLERANCE_MS: u64 = 300;
 const LEAD_MS: u64 = 100;
 /// Causes this close together count as one, since a lab injects them one after the other.
 const JOIN_MS: u64 = 1_000;
-/// The same where quorum is forced, for which a lab has to end a node's processes and start them again.
+/// The same where quorum is forced, for which a lab has to end a node's processes and start them
+/// again.
 const FORCED_JOIN_MS: u64 = 10_000;
-/// A forecast says where a group comes online that is not, but not when. That may take this much longer than in the simulator,
-/// whose services start at once.
+/// A forecast says where a group comes online that is not, but not when. That may take this much
+/// longer than in the simulator, whose services start at once.
 const START_ALLOWANCE_MS: u64 = 5_000;
 
 /// What an incident began with, as a [`History`] tells it.
@@ -83,50 +85,78 @@ struct ActualOutcome {
 
 impl Cause {
     pub(super) fn of(incident: &Incident) -> Cause {
-        Cause { kind: incident.kind, title: incident.title.clone(), actions: actions(incident, incident.from, JOIN_MS) }
+        Cause {
+            kind: incident.kind,
+            title: incident.title.clone(),
+            actions: actions(incident, incident.from, JOIN_MS),
+        }
     }
 
     /// Whether this is what began at `from`, as the first thing of the incident or later.
     fn matches(&self, incident: &Incident, from: u64, join_ms: u64) -> bool {
         match from == incident.from {
             true => self.kind == incident.kind && self.title == incident.title,
-            false => self.kind != IncidentKind::Moved && self.actions == actions(incident, from, join_ms),
+            false => {
+                self.kind != IncidentKind::Moved && self.actions == actions(incident, from, join_ms)
+            }
         }
     }
 }
 
-/// Judges a forecast. `None` as long as what it is about has not happened, and for ever once something else has.
+/// Judges a forecast. `None` as long as what it is about has not happened, and for ever once
+/// something else has.
 ///
-/// `changed_at` is when the cluster was first seen to differ from the copy, in ms since 1970: a history does not show changes
-/// of configuration. `now` has the times of resources as measured since, which tell why an outage was longer or shorter.
+/// `changed_at` is when the cluster was first seen to differ from the copy, in ms since 1970: a
+/// history does not show changes of configuration. `now` has the times of resources as measured
+/// since, which tell why an outage was longer or shorter.
 #[must_use]
-pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, now: &Conditions) -> Option<Verdict> {
+pub fn verdict(
+    forecast: &Forecast,
+    history: &History,
+    changed_at: Option<u64>,
+    now: &Conditions,
+) -> Option<Verdict> {
     let (incident, from) = first_event(history, forecast.time)?;
     let is_same_state = changed_at.is_none_or(|at| at + LEAD_MS >= from)
         && history.from <= forecast.time
         && !has_changed(history, forecast.time, from.saturating_sub(LEAD_MS));
-    let join_ms = if forecast.lines.iter().any(|line| line.starts_with("force ")) { FORCED_JOIN_MS } else { JOIN_MS };
+    let join_ms = if forecast.lines.iter().any(|line| line.starts_with("force ")) {
+        FORCED_JOIN_MS
+    } else {
+        JOIN_MS
+    };
     if !is_same_state || !forecast.cause.as_ref()?.matches(incident, from, join_ms) {
         return None;
     }
     let next_cause = next_cause(history, incident, from, join_ms);
     let until = next_cause.map_or(history.to, |at| at.saturating_sub(1));
-    let allowance_ms = if forecast.groups.iter().any(|group| group.from.is_none()) { START_ALLOWANCE_MS } else { 0 };
+    let allowance_ms = if forecast.groups.iter().any(|group| group.from.is_none()) {
+        START_ALLOWANCE_MS
+    } else {
+        0
+    };
     let due = from + forecast.duration_ms + tolerance_ms(forecast.duration_ms) + allowance_ms;
     let is_overdue = until > due;
-    let quorum =
-        history.quorum.iter().rfind(|span| span.from <= until).map_or(QuorumStatus::Unknown, |span| span.state);
+    let quorum = history
+        .quorum
+        .iter()
+        .rfind(|span| span.from <= until)
+        .map_or(QuorumStatus::Unknown, |span| span.state);
     let has_quorum = matches!(quorum, QuorumStatus::Kept | QuorumStatus::Forced);
     let (mut happened, mut reasons) = (Vec::new(), Vec::new());
     let mut is_over = has_quorum && incident.to.is_some() && !forecast.groups.is_empty();
     let mut is_wrong = match forecast.quorum {
-        QuorumForecast::Kept | QuorumForecast::Interrupted => is_overdue && quorum == QuorumStatus::Lost,
+        QuorumForecast::Kept | QuorumForecast::Interrupted => {
+            is_overdue && quorum == QuorumStatus::Lost
+        }
         QuorumForecast::Lost => is_overdue && has_quorum,
         QuorumForecast::Uncertain => false,
     };
     let mut timing_errors = Vec::new();
     for group in &forecast.groups {
-        let Some(actual) = history.role(&group.name).map(|lane| ActualOutcome::new(lane, from, until)) else {
+        let Some(actual) =
+            history.role(&group.name).map(|lane| ActualOutcome::new(lane, from, until))
+        else {
             continue;
         };
         let is_back = actual.node.is_some() && (actual.away_ms > 0 || actual.node != group.from);
@@ -159,45 +189,76 @@ pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, 
         happened.extend(describe_quorum(history, quorum, from, until).map(str::to_owned));
     }
     if is_wrong && reasons.is_empty() {
-        reasons.push("The cause is unknown. It may be something that the forecast does not model.".to_owned());
+        reasons.push(
+            "The cause is unknown. It may be something that the forecast does not model."
+                .to_owned(),
+        );
     }
     let (kind, title) = match () {
         () if is_wrong => (VerdictKind::Wrong, "The forecast was wrong"),
         () if is_over || (is_overdue && quorum != QuorumStatus::Unknown) => {
             (VerdictKind::Held, "The forecast was correct")
         }
-        () if next_cause.is_some() => (VerdictKind::Superseded, "Another event interrupted the forecast"),
+        () if next_cause.is_some() => {
+            (VerdictKind::Superseded, "Another event interrupted the forecast")
+        }
         () => (VerdictKind::Pending, "Waiting for the outcome"),
     };
-    let mut verdict = Verdict { kind, incident: incident.number, from, title: title.to_owned(), happened, reasons };
+    let mut verdict = Verdict {
+        kind,
+        incident: incident.number,
+        from,
+        title: title.to_owned(),
+        happened,
+        reasons,
+    };
     if kind == VerdictKind::Held
         && let Some((error_ms, group)) = timing_errors.into_iter().max_by_key(|(ms, _)| ms.abs())
     {
         let direction = if error_ms > 0 { "slower" } else { "faster" };
         verdict.kind = VerdictKind::TimingDiffered;
-        verdict.title = format!("Placement as forecast; {} {direction}", duration(error_ms.unsigned_abs()));
+        verdict.title =
+            format!("Placement as forecast; {} {direction}", duration(error_ms.unsigned_abs()));
         verdict.reasons.extend(largest_start_time_error(group, now));
     }
     Some(verdict)
 }
 
-/// The incident in which something was first done, or began, at `since` or later; and the time of that.
+/// The incident in which something was first done, or began, at `since` or later; and the time of
+/// that.
 fn first_event(history: &History, since: u64) -> Option<(&Incident, u64)> {
     let events = history.incidents.iter().filter_map(|incident| {
-        let joined = incident.steps.iter().find(|step| is_action(step) && step.at >= since).map(|step| step.at);
+        let joined = incident
+            .steps
+            .iter()
+            .find(|step| is_action(step) && step.at >= since)
+            .map(|step| step.at);
         Some((incident, if incident.from >= since { incident.from } else { joined? }))
     });
     events.min_by_key(|(_, from)| *from)
 }
 
 /// The roles that were down in all runs, and have come back between two times.
-fn unforeseen_returns<'a>(forecast: &Forecast, history: &'a History, from: u64, until: u64) -> Vec<&'a RoleLane> {
-    let is_named =
-        |name: &String| forecast.unaffected.contains(name) || forecast.groups.iter().any(|group| group.name == *name);
-    let has_ended = |outage: &Outage| {
-        outage.from < forecast.time && outage.to_node.is_some() && outage.to.is_some_and(|to| from < to && to <= until)
+fn unforeseen_returns<'a>(
+    forecast: &Forecast,
+    history: &'a History,
+    from: u64,
+    until: u64,
+) -> Vec<&'a RoleLane> {
+    let is_named = |name: &String| {
+        forecast.unaffected.contains(name)
+            || forecast.groups.iter().any(|group| group.name == *name)
     };
-    history.roles.iter().filter(|lane| !is_named(&lane.name) && lane.outages.iter().any(has_ended)).collect()
+    let has_ended = |outage: &Outage| {
+        outage.from < forecast.time
+            && outage.to_node.is_some()
+            && outage.to.is_some_and(|to| from < to && to <= until)
+    };
+    history
+        .roles
+        .iter()
+        .filter(|lane| !is_named(&lane.name) && lane.outages.iter().any(has_ended))
+        .collect()
 }
 
 /// Whether a node, a role or a cut changed between two times.
@@ -210,23 +271,31 @@ fn has_changed(history: &History, after: u64, before: u64) -> bool {
 
 /// When somebody next did something to the cluster, after what began at `from`.
 fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -> Option<u64> {
-    let is_repair = incident.steps.iter().any(|step| step.at == from && step.phase == IncidentPhase::Repair);
+    let is_repair =
+        incident.steps.iter().any(|step| step.at == from && step.phase == IncidentPhase::Repair);
     let is_later = |step: &&IncidentStep| {
         let is_opposite = (step.phase == IncidentPhase::Repair) != is_repair;
         step.at > from + if is_opposite { 0 } else { join_ms }
     };
     // A repair may belong to an earlier incident that still lasts.
     let so_far = history.incidents.iter().filter(|other| other.number <= incident.number);
-    let steps =
-        so_far.flat_map(|other| other.steps.iter().filter(move |step| is_deliberate(other, step))).filter(is_later);
+    let steps = so_far
+        .flat_map(|other| other.steps.iter().filter(move |step| is_deliberate(other, step)))
+        .filter(is_later);
     // Once it is over, nothing that comes later is a consequence.
-    let is_unrelated =
-        |later: &&Incident| !is_consequence(later) || incident.to.is_some_and(|to| later.from > to + JOIN_MS);
-    let later = history.incidents.iter().filter(|later| later.number > incident.number).filter(is_unrelated);
+    let is_unrelated = |later: &&Incident| {
+        !is_consequence(later) || incident.to.is_some_and(|to| later.from > to + JOIN_MS)
+    };
+    let later = history
+        .incidents
+        .iter()
+        .filter(|later| later.number > incident.number)
+        .filter(is_unrelated);
     steps.map(|step| step.at).chain(later.map(|later| later.from)).min()
 }
 
-/// Whether an incident may follow from an earlier one, as when a resource fails or a node joins again.
+/// Whether an incident may follow from an earlier one, as when a resource fails or a node joins
+/// again.
 pub(super) fn is_consequence(incident: &Incident) -> bool {
     !incident.steps.iter().any(|step| is_deliberate(incident, step))
 }
@@ -238,14 +307,21 @@ fn is_action(step: &IncidentStep) -> bool {
 /// Whether a step of the incident is an action that cannot follow from another.
 fn is_deliberate(incident: &Incident, step: &IncidentStep) -> bool {
     let mut causes = incident.causes.iter().filter(|cause| cause.at == step.at);
-    let may_follow = |kind| matches!(kind, IncidentKind::Failed | IncidentKind::Policy | IncidentKind::Unknown);
+    let may_follow =
+        |kind| matches!(kind, IncidentKind::Failed | IncidentKind::Policy | IncidentKind::Unknown);
     is_action(step) && !causes.any(|cause| may_follow(cause.kind))
 }
 
 /// The sentences of the action at this time, and of the deliberate ones that come with it.
 fn actions(incident: &Incident, from: u64, join_ms: u64) -> Vec<String> {
-    let steps = incident.steps.iter().filter(|step| is_action(step) && (from..=from + join_ms).contains(&step.at));
-    steps.filter(|step| step.at == from || is_deliberate(incident, step)).map(|step| step.text.to_string()).collect()
+    let steps = incident
+        .steps
+        .iter()
+        .filter(|step| is_action(step) && (from..=from + join_ms).contains(&step.at));
+    steps
+        .filter(|step| step.at == from || is_deliberate(incident, step))
+        .map(|step| step.text.to_string())
+        .collect()
 }
 
 fn tolerance_ms(ms: u64) -> u64 {
@@ -253,14 +329,25 @@ fn tolerance_ms(ms: u64) -> u64 {
 }
 
 /// What became of quorum between two times; `status` is that at the second.
-fn describe_quorum(history: &History, status: QuorumStatus, from: u64, until: u64) -> Option<&'static str> {
-    let is_loss = |span: &&QuorumSpan| span.state == QuorumStatus::Lost && span.to >= from && span.from <= until;
+fn describe_quorum(
+    history: &History,
+    status: QuorumStatus,
+    from: u64,
+    until: u64,
+) -> Option<&'static str> {
+    let is_loss = |span: &&QuorumSpan| {
+        span.state == QuorumStatus::Lost && span.to >= from && span.from <= until
+    };
     let lost_at = history.quorum.iter().find(is_loss).map(|span| span.from);
     let was_lost_before = lost_at.is_some_and(|at| at < from);
     match status {
-        QuorumStatus::Kept | QuorumStatus::Forced if was_lost_before => Some("Quorum was regained."),
+        QuorumStatus::Kept | QuorumStatus::Forced if was_lost_before => {
+            Some("Quorum was regained.")
+        }
         QuorumStatus::Lost if was_lost_before => Some("There was still no quorum."),
-        QuorumStatus::Kept | QuorumStatus::Forced if lost_at.is_some() => Some("Quorum was lost and regained."),
+        QuorumStatus::Kept | QuorumStatus::Forced if lost_at.is_some() => {
+            Some("Quorum was lost and regained.")
+        }
         QuorumStatus::Kept | QuorumStatus::Forced => Some("Quorum was kept."),
         QuorumStatus::Lost => Some("Quorum was lost."),
         QuorumStatus::InGrace | QuorumStatus::Unknown => None,
@@ -272,30 +359,42 @@ fn largest_start_time_error(group: &GroupForecast, now: &Conditions) -> Option<S
     let times = group.start_times.iter().filter_map(|(name, assumed_ms)| {
         Some((name, *now.resources.get(name)?.online_ms.first()?, assumed_ms.unwrap_or(0)))
     });
-    let (name, ms, assumed_ms) = times.max_by_key(|(_, ms, assumed_ms)| ms.abs_diff(*assumed_ms))?;
+    let (name, ms, assumed_ms) =
+        times.max_by_key(|(_, ms, assumed_ms)| ms.abs_diff(*assumed_ms))?;
     if ms.abs_diff(assumed_ms) <= TOLERANCE_MS / 2 {
         return None;
     }
-    Some(format!("{name} took {} to start; the forecast assumed {}.", duration(ms), duration(assumed_ms)))
+    Some(format!(
+        "{name} took {} to start; the forecast assumed {}.",
+        duration(ms),
+        duration(assumed_ms)
+    ))
 }
 
 impl ActualOutcome {
     fn new(lane: &RoleLane, from: u64, until: u64) -> ActualOutcome {
-        let outages = lane.outages.iter().filter(|outage| outage.to.is_none_or(|to| to > from) && outage.from <= until);
+        let outages = lane
+            .outages
+            .iter()
+            .filter(|outage| outage.to.is_none_or(|to| to > from) && outage.from <= until);
         // Of an outage that had begun before, the rest counts.
-        let start = |outage: &Outage| if outage.from + LEAD_MS >= from { outage.from } else { from };
+        let start =
+            |outage: &Outage| if outage.from + LEAD_MS >= from { outage.from } else { from };
         let last = lane.spans.iter().rfind(|span| span.from <= until);
         let mut spans = lane.spans.iter().filter(|span| (from..=until).contains(&span.from));
         ActualOutcome {
             was_away: outages.clone().any(|outage| outage.from + LEAD_MS < from),
-            away_ms: outages.map(|outage| outage.to.unwrap_or(until).min(until).saturating_sub(start(outage))).sum(),
+            away_ms: outages
+                .map(|outage| outage.to.unwrap_or(until).min(until).saturating_sub(start(outage)))
+                .sum(),
             node: last.filter(|span| span.state.is_serving()).and_then(|span| span.node.clone()),
             is_offline: last.is_some_and(|span| span.state == RoleStatus::Offline),
             has_failed: spans.any(|span| span.state == RoleStatus::Failed),
         }
     }
 
-    /// How much longer (positive) or shorter the outage was than its forecast range. `None` within the tolerance.
+    /// How much longer (positive) or shorter the outage was than its forecast range. `None` within
+    /// the tolerance.
     fn timing_error_ms(&self, group: &GroupForecast) -> Option<i64> {
         let range = group.outage.as_ref().filter(|_| self.node.is_some())?;
         let nearest_ms = self.away_ms.clamp(range.min_ms, range.max_ms);
@@ -305,7 +404,10 @@ impl ActualOutcome {
 
     fn describe(&self, name: &str, forecast: Option<&GroupForecast>) -> String {
         let Some(node) = &self.node else {
-            return format!("{name} {}.", if self.is_offline { "went offline" } else { "did not come back by itself" });
+            return format!(
+                "{name} {}.",
+                if self.is_offline { "went offline" } else { "did not come back by itself" }
+            );
         };
         if self.away_ms == 0 {
             return format!("{name} ran on {node} and was not interrupted.");

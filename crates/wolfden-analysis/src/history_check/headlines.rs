@@ -1,4 +1,5 @@
-//! Checks each sentence of a headline against the truth. A sentence that is not understood here counts as false.
+//! Checks each sentence of a headline against the truth. A sentence that is not understood here
+//! counts as false.
 
 use wolfden_view::history::{Headline, HeadlineSeverity, History, format_duration};
 
@@ -17,15 +18,20 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
                 .or_else(|| about_nodes(sentence, moment))
                 .or_else(|| about_roles(sentence, moment))
                 .or_else(|| about_counts(sentence, moment));
-            require(is_true == Some(true), || format!("headline: '{sentence}' is {is_true:?}; really {moment:?}"))
+            require(is_true == Some(true), || {
+                format!("headline: '{sentence}' is {is_true:?}; really {moment:?}")
+            })
         })?;
     }
     let check = |is_true: &dyn Fn(&Moment) -> bool| {
         truth.check_at(at, |moment| {
-            require(is_true(moment), || format!("headline: '{} {text}' hides {moment:?}", headline.title))
+            require(is_true(moment), || {
+                format!("headline: '{} {text}' hides {moment:?}", headline.title)
+            })
         })
     };
-    // Outages are checked separately, because the news of a failed role can lag behind that of a started node.
+    // Outages are checked separately, because the news of a failed role can lag behind that of a
+    // started node.
     let is_warning = headline.severity == HeadlineSeverity::Warning;
     check(&|moment| !is_warning || !moment.roles.iter().any(|role| role.has_outage))?;
     check(&|moment| is_complete(headline, &text, moment))
@@ -43,25 +49,36 @@ fn is_complete(headline: &Headline, text: &str, moment: &Moment) -> bool {
         HeadlineSeverity::QuorumLost => !moment.has_quorum(),
         HeadlineSeverity::Unknown => false,
     };
-    is_severity_true && (!has(Service::Down) || mentions(" down")) && (!has(Service::Frozen) || mentions(" frozen"))
+    is_severity_true
+        && (!has(Service::Down) || mentions(" down"))
+        && (!has(Service::Frozen) || mentions(" frozen"))
 }
 
 fn does_everything_run(moment: &Moment) -> bool {
-    let has_service = |name: &String| moment.node(name).is_some_and(|node| node.service == Service::Running);
-    moment.roles.iter().all(|role| (role.serves() || !role.is_wanted()) && role.serves_on.iter().all(has_service))
+    let has_service =
+        |name: &String| moment.node(name).is_some_and(|node| node.service == Service::Running);
+    moment
+        .roles
+        .iter()
+        .all(|role| (role.serves() || !role.is_wanted()) && role.serves_on.iter().all(has_service))
 }
 
 fn is_all_well(moment: &Moment) -> bool {
-    let are_nodes_well = moment.members().all(|node| node.is_up() && !node.is_paused() && !node.is_leaving);
+    let are_nodes_well =
+        moment.members().all(|node| node.is_up() && !node.is_paused() && !node.is_leaving);
     are_nodes_well && moment.cuts.is_empty() && does_everything_run(moment)
 }
 
 fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
-    let is_cut = [" is cut", " are cut", " pulled", " has no power"].iter().any(|words| sentence.contains(words));
+    let is_cut = [" is cut", " are cut", " pulled", " has no power"]
+        .iter()
+        .any(|words| sentence.contains(words));
     Some(match sentence {
         "Healthy" => is_all_well(moment),
         "No roles are down" => does_everything_run(moment) && moment.roles.iter().any(Role::serves),
-        "Not all roles are online" => moment.roles.iter().any(|role| !role.resources.is_empty() && !role.serves()),
+        "Not all roles are online" => {
+            moment.roles.iter().any(|role| !role.resources.is_empty() && !role.serves())
+        }
         "No roles are running" => !moment.roles.iter().any(Role::serves),
         "Quorum is lost" | "There is no quorum" => !moment.has_quorum(),
         "The cluster is stopped" => moment.nodes.iter().all(|node| node.service == Service::Down),
@@ -69,10 +86,13 @@ fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
         "Quorum was forced, and another side has quorum too" => {
             moment.nodes.iter().any(|node| node.has_lease && !node.is_of_newest_lineage)
         }
-        "No node holds the witness" => !moment.nodes.iter().any(|node| node.hosts_witness && node.is_of_newest_lineage),
-        "A paused node does not start roles until it is resumed" => {
-            moment.roles.iter().any(|role| !role.serves() && moment.node(&role.owner).is_some_and(Node::is_paused))
+        "No node holds the witness" => {
+            !moment.nodes.iter().any(|node| node.hosts_witness && node.is_of_newest_lineage)
         }
+        "A paused node does not start roles until it is resumed" => moment
+            .roles
+            .iter()
+            .any(|role| !role.serves() && moment.node(&role.owner).is_some_and(Node::is_paused)),
         "No role has a resource yet" => moment.roles.iter().all(|role| role.resources.is_empty()),
         _ if sentence.starts_with("Quorum is forced") => moment.force_count > 0,
         _ if is_cut => !moment.cuts.is_empty(),
@@ -90,8 +110,13 @@ fn about_outages(sentence: &str, history: &History, at: u64) -> Option<bool> {
     let prefixes = ["Last outage: ", "It was unavailable for ", "The longest outage was "];
     let said = prefixes.iter().find_map(|prefix| sentence.strip_prefix(prefix))?;
     let length = said.rsplit(", ").next()?.trim_start_matches("at most ");
-    let ended =
-        || history.roles.iter().flat_map(|lane| &lane.outages).filter(|outage| outage.to.is_some_and(|to| to <= at));
+    let ended = || {
+        history
+            .roles
+            .iter()
+            .flat_map(|lane| &lane.outages)
+            .filter(|outage| outage.to.is_some_and(|to| to <= at))
+    };
     let last = ended().filter_map(|outage| outage.to).max();
     let mut meant = ended().filter(|outage| outage.to == last || !sentence.starts_with("Last"));
     Some(meant.any(|outage| format_duration(outage.length(at)) == length))
@@ -99,12 +124,12 @@ fn about_outages(sentence: &str, history: &History, at: u64) -> Option<bool> {
 
 /// Whether by a time some role has served again after a pause of this length.
 pub(super) fn has_been_offline(history: &History, length: &str, by: u64) -> bool {
-    let mut pauses = history.roles.iter().flat_map(|lane| lane.spans.split(|span| span.state.is_serving()));
+    let mut pauses =
+        history.roles.iter().flat_map(|lane| lane.spans.split(|span| span.state.is_serving()));
     pauses.any(|spans| {
-        spans
-            .first()
-            .zip(spans.last())
-            .is_some_and(|(first, last)| last.to <= by && format_duration(last.to - first.from) == length)
+        spans.first().zip(spans.last()).is_some_and(|(first, last)| {
+            last.to <= by && format_duration(last.to - first.from) == length
+        })
     })
 }
 
@@ -116,9 +141,12 @@ fn about_votes(sentence: &str, moment: &Moment) -> Option<bool> {
     } else if sentence.starts_with("Enough votes are present") {
         return Some(!moment.has_quorum());
     }
-    let numbers: Vec<usize> = sentence.split([' ', ',', ';']).filter_map(|word| word.parse().ok()).collect();
+    let numbers: Vec<usize> =
+        sentence.split([' ', ',', ';']).filter_map(|word| word.parse().ok()).collect();
     let [.., present, total, said_needed] = numbers[..] else { return None };
-    sentence.ends_with(" needed").then_some(present < needed && (total, said_needed) == (moment.vote_count, needed))
+    sentence
+        .ends_with(" needed")
+        .then_some(present < needed && (total, said_needed) == (moment.vote_count, needed))
 }
 
 fn about_nodes(sentence: &str, moment: &Moment) -> Option<bool> {
@@ -136,14 +164,23 @@ fn about_nodes(sentence: &str, moment: &Moment) -> Option<bool> {
     all(&["is down", "are down"], Service::Down)
         .or_else(|| all(&["is frozen", "are frozen"], Service::Frozen))
         .or_else(|| some(&["is paused", "are paused", "could not be drained"], &Node::is_paused))
-        .or_else(|| some(&["has no quorum", "have no quorum"], &|node| is_outside(node) && !node.has_lease))
         .or_else(|| {
-            some(&["has not joined yet", "have not joined yet", "is quarantined", "are quarantined"], &is_outside)
+            some(&["has no quorum", "have no quorum"], &|node| is_outside(node) && !node.has_lease)
         })
         .or_else(|| {
-            some(&["has no contact with a majority", "have no contact with a majority"], &|n| n.has_lease_or_grace)
+            some(
+                &["has not joined yet", "have not joined yet", "is quarantined", "are quarantined"],
+                &is_outside,
+            )
         })
-        .or_else(|| some(&["is leaving the cluster", "are leaving the cluster"], &|node| node.is_leaving))
+        .or_else(|| {
+            some(&["has no contact with a majority", "have no contact with a majority"], &|n| {
+                n.has_lease_or_grace
+            })
+        })
+        .or_else(|| {
+            some(&["is leaving the cluster", "are leaving the cluster"], &|node| node.is_leaving)
+        })
         .or_else(|| Some(in_grace()?.0.is_among(named(&|node| node.has_lease_or_grace))))
 }
 
@@ -158,23 +195,36 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
         let (subject, place) = Subject::around(sentence, predicates)?;
         Some(subject.is_among(named(&|role| is_meant(role, place))))
     };
-    if let Some(rest) = sentence.strip_prefix("A resource of ").or(sentence.strip_prefix("Resources of ")) {
-        return Some(Subject::before(rest, &["has failed", "have failed"])?.is_among(named(&Role::serves)));
+    if let Some(rest) =
+        sentence.strip_prefix("A resource of ").or(sentence.strip_prefix("Resources of "))
+    {
+        return Some(
+            Subject::before(rest, &["has failed", "have failed"])?.is_among(named(&Role::serves)),
+        );
     }
     if let Some(names) = sentence.strip_prefix("No node can host ") {
         return Some(Subject(names).is_among(named(&|role| !role.serves())));
     }
-    let is_orphan =
-        |role: &Role| moment.nodes.iter().any(|node| node.service != Service::Running && role.runs_on(&node.name));
+    let is_orphan = |role: &Role| {
+        moment.nodes.iter().any(|node| node.service != Service::Running && role.runs_on(&node.name))
+    };
     if let Some(rest) = sentence.strip_prefix("The state of ") {
         return Some(Subject::before(rest, &["is unknown"])?.is_among(named(&is_orphan)));
     }
     let is_up_on = |role: &Role, place: &str| Subject(place).is(&role.up_on);
     some(&["is unavailable", "are unavailable", "are starting"], &|role| !role.serves())
-        .or_else(|| some(&["has failed", "have failed"], &|role| !role.serves() && role.is_wanted()))
-        .or_else(|| some(&["is waiting to start", "are waiting to start"], &|role| !role.serves() && role.is_wanted()))
+        .or_else(|| {
+            some(&["has failed", "have failed"], &|role| !role.serves() && role.is_wanted())
+        })
+        .or_else(|| {
+            some(&["is waiting to start", "are waiting to start"], &|role| {
+                !role.serves() && role.is_wanted()
+            })
+        })
         .or_else(|| some(&["are back"], &Role::serves))
-        .or_else(|| some(&["are stopping", "are unreachable"], &|role| role.is_up() && !role.serves()))
+        .or_else(|| {
+            some(&["are stopping", "are unreachable"], &|role| role.is_up() && !role.serves())
+        })
         .or_else(|| {
             some(&["is partly online", "are partly online"], &|r| {
                 r.serves_on.iter().any(|on| !r.is_fully_online_on(on))
@@ -182,24 +232,36 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
         })
         .or_else(|| some(&["are running twice"], &|role| role.up_on.len() > 1))
         .or_else(|| some(&["are still running without a Cluster service"], &is_orphan))
-        .or_else(|| placed(&["is still running on"], &|role, place| is_orphan(role) && is_up_on(role, place)))
+        .or_else(|| {
+            placed(&["is still running on"], &|role, place| {
+                is_orphan(role) && is_up_on(role, place)
+            })
+        })
         .or_else(|| placed(&["is back on", "is running on both"], &is_up_on))
         .or_else(|| {
-            placed(&["is stopping on", "is unreachable on"], &|role, place| is_up_on(role, place) && !role.serves())
+            placed(&["is stopping on", "is unreachable on"], &|role, place| {
+                is_up_on(role, place) && !role.serves()
+            })
         })
-        .or_else(|| placed(&["is starting on"], &|role, place| !role.serves() && moment.is_starting(role, place)))
+        .or_else(|| {
+            placed(&["is starting on"], &|role, place| {
+                !role.serves() && moment.is_starting(role, place)
+            })
+        })
 }
 
 fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
     let roles = || moment.roles.iter().filter(|role| !role.resources.is_empty());
     if let Some(rest) = sentence.strip_suffix(", at least in part") {
-        let is_any_partial = roles().any(|role| role.serves_on.iter().any(|on| !role.is_fully_online_on(on)));
+        let is_any_partial =
+            roles().any(|role| role.serves_on.iter().any(|on| !role.is_fully_online_on(on)));
         return Some(about_counts(rest, moment)? && is_any_partial);
     }
     let (total, online) = (roles().count(), roles().filter(|role| role.serves()).count());
     let unwanted = roles().filter(|role| !role.serves() && !role.is_wanted()).count();
     // A role that runs unseen is not counted as online.
-    let is_down = |name: &String| moment.node(name).is_some_and(|node| node.service == Service::Down);
+    let is_down =
+        |name: &String| moment.node(name).is_some_and(|node| node.service == Service::Down);
     let unseen = roles().filter(|role| role.serves_on.iter().any(is_down)).count();
     let numbers: Vec<usize> = sentence.split(' ').filter_map(|word| word.parse().ok()).collect();
     let is_share_true = |said, of| (online - unseen..=online).contains(&said) && of == total;
@@ -209,7 +271,9 @@ fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
         ("Both roles are online", _) => (online, total) == (2, 2),
         (_, &[all]) if sentence.ends_with(" roles are online") => (online, total) == (all, all),
         (_, &[said, of]) if sentence.ends_with(" online") => is_share_true(said, of),
-        (_, &[said, of, offline]) if sentence.ends_with(" stopped") => is_share_true(said, of) && offline <= unwanted,
+        (_, &[said, of, offline]) if sentence.ends_with(" stopped") => {
+            is_share_true(said, of) && offline <= unwanted
+        }
         _ => return None,
     })
 }

@@ -1,6 +1,8 @@
 //! Checks that incidents tell nothing that did not happen, and leave out no fault and no outage.
 
-use wolfden_view::history::{History, Incident, IncidentKind, IncidentStep, QuorumStatus, format_duration};
+use wolfden_view::history::{
+    History, Incident, IncidentKind, IncidentStep, QuorumStatus, format_duration,
+};
 
 use super::headlines::has_been_offline;
 use super::subjects::{Subject, sentences};
@@ -21,7 +23,9 @@ pub(super) fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdi
             let check = StepCheck { history, truth, incident, step, end };
             for sentence in sentences(&step.text.to_string()) {
                 let is_true = check.is_true(sentence);
-                require(is_true == Some(true), || format!("incident: '{sentence}' at {} is {is_true:?}", step.at))?;
+                require(is_true == Some(true), || {
+                    format!("incident: '{sentence}' at {} is {is_true:?}", step.at)
+                })?;
             }
         }
         if end >= since {
@@ -33,19 +37,26 @@ pub(super) fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdi
 }
 
 fn check_heading(incident: &Incident, truth: &GroundTruth, end: u64) -> Verdict {
-    let has_lost_quorum = truth.during(incident.from, end).iter().any(|moment| !moment.has_quorum());
+    let has_lost_quorum =
+        truth.during(incident.from, end).iter().any(|moment| !moment.has_quorum());
     let says_so = incident.is_quorum_lost || incident.summary.contains("quorum was lost");
-    require(has_lost_quorum || !says_so, || format!("incident: quorum was not lost in {incident:?}"))?;
+    require(has_lost_quorum || !says_so, || {
+        format!("incident: quorum was not lost in {incident:?}")
+    })?;
     let is_true = match Subject::before(&incident.title, &["was killed", "were killed"]) {
         Some(killed)
-            if !killed.0.contains(" was ") && !killed.0.contains(" were ") && incident.kind == IncidentKind::Killed =>
+            if !killed.0.contains(" was ")
+                && !killed.0.contains(" were ")
+                && incident.kind == IncidentKind::Killed =>
         {
             killed.is_among(changed_nodes(truth, incident.from, end, has_died))
         }
         _ => true,
     };
-    let mut moves = [&incident.title, &incident.summary].into_iter().flat_map(|text| text.split("; "));
-    let is_move_true = |clause: &str| are_moves_true(clause, truth, incident.from, end).unwrap_or(true);
+    let mut moves =
+        [&incident.title, &incident.summary].into_iter().flat_map(|text| text.split("; "));
+    let is_move_true =
+        |clause: &str| are_moves_true(clause, truth, incident.from, end).unwrap_or(true);
     require(is_true && moves.all(is_move_true), || {
         format!("incident: '{}: {}' is false", incident.title, incident.summary)
     })
@@ -53,33 +64,54 @@ fn check_heading(incident: &Incident, truth: &GroundTruth, end: u64) -> Verdict 
 
 /// Each outage belongs to an incident that names its role, and the node that was lost under it.
 fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
-    for (lane, outage) in history.roles.iter().flat_map(|lane| lane.outages.iter().map(move |outage| (lane, outage))) {
-        let Some(first) = history.incidents.first().filter(|_| outage.from >= since) else { continue };
-        let Some(incident) = history.incidents.iter().find(|incident| incident.number == outage.incident) else {
+    for (lane, outage) in
+        history.roles.iter().flat_map(|lane| lane.outages.iter().map(move |outage| (lane, outage)))
+    {
+        let Some(first) = history.incidents.first().filter(|_| outage.from >= since) else {
+            continue;
+        };
+        let Some(incident) =
+            history.incidents.iter().find(|incident| incident.number == outage.incident)
+        else {
             require(outage.incident < first.number, || format!("incident: none has {outage:?}"))?;
             continue;
         };
         let has_lost_node = truth.during(outage.from, outage.from).windows(2).any(|pair| {
-            pair[0].node(&outage.from_node).zip(pair[1].node(&outage.from_node)).is_some_and(|(a, b)| {
-                a.member.is_some() && a.service != Service::Down && b.service == Service::Down && !b.is_leaving
-            })
+            pair[0].node(&outage.from_node).zip(pair[1].node(&outage.from_node)).is_some_and(
+                |(a, b)| {
+                    a.member.is_some()
+                        && a.service != Service::Down
+                        && b.service == Service::Down
+                        && !b.is_leaving
+                },
+            )
         });
-        let names_node = incident.causes.iter().any(|cause| cause.nodes.contains(&outage.from_node));
+        let names_node =
+            incident.causes.iter().any(|cause| cause.nodes.contains(&outage.from_node));
         let is_told = incident.from <= outage.from
             && incident.roles.contains(&lane.name)
             && incident.longest_outage_ms >= Some(outage.length(history.to))
             && (names_node || !has_lost_node || incident.steps.len() == MAX_STEPS);
-        require(is_told, || format!("incident: {outage:?} of {} is not told by {incident:?}", lane.name))?;
+        require(is_told, || {
+            format!("incident: {outage:?} of {} is not told by {incident:?}", lane.name)
+        })?;
     }
     Ok(())
 }
 
 /// Each death, freeze and loss of quorum is in an incident.
 fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
-    let around = |at: u64| history.incidents.iter().filter(move |i| i.from <= at && i.to.is_none_or(|to| at <= to));
+    let around = |at: u64| {
+        history.incidents.iter().filter(move |i| i.from <= at && i.to.is_none_or(|to| at <= to))
+    };
     for pair in truth.during(since, history.to).windows(2) {
-        let (at, nodes) = (pair[1].at, pair[0].members().filter_map(|node| Some((node, pair[1].node(&node.name)?))));
-        for (_, node) in nodes.filter(|(a, b)| a.service != b.service && b.member.is_some() && !b.is_leaving) {
+        let (at, nodes) = (
+            pair[1].at,
+            pair[0].members().filter_map(|node| Some((node, pair[1].node(&node.name)?))),
+        );
+        for (_, node) in
+            nodes.filter(|(a, b)| a.service != b.service && b.member.is_some() && !b.is_leaving)
+        {
             let kinds = match node.service {
                 Service::Running => continue,
                 Service::Frozen => &[IncidentKind::Frozen][..],
@@ -92,34 +124,53 @@ fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
                     && (cause.at..=cause.at + SAME_STEP_MS).contains(&at)
             });
             let is_left_out = around(at).any(|incident| incident.steps.len() == MAX_STEPS);
-            require(is_told || is_left_out, || format!("incident: none tells that at {at} it became {node:?}"))?;
+            require(is_told || is_left_out, || {
+                format!("incident: none tells that at {at} it became {node:?}")
+            })?;
         }
     }
     let is_loss = |pair: &&[wolfden_view::history::QuorumSpan]| {
         pair[0].state != QuorumStatus::Lost && pair[1].state == QuorumStatus::Lost
     };
-    for at in history.quorum.windows(2).filter(is_loss).map(|pair| pair[1].from).filter(|at| *at >= since) {
-        require(around(at).any(|incident| incident.is_quorum_lost), || format!("incident: none lost quorum at {at}"))?;
+    for at in
+        history.quorum.windows(2).filter(is_loss).map(|pair| pair[1].from).filter(|at| *at >= since)
+    {
+        require(around(at).any(|incident| incident.is_quorum_lost), || {
+            format!("incident: none lost quorum at {at}")
+        })?;
     }
     Ok(())
 }
 
 fn has_ended(before: &Node, after: &Node) -> bool {
-    after.incarnation != before.incarnation || before.service != Service::Down && after.service == Service::Down
+    after.incarnation != before.incarnation
+        || before.service != Service::Down && after.service == Service::Down
 }
 
 fn has_died(before: &Node, after: &Node) -> bool {
     has_ended(before, after) && (after.service != Service::Down || !after.is_leaving)
 }
 
-fn changed_nodes(truth: &GroundTruth, from: u64, to: u64, is_meant: impl Fn(&Node, &Node) -> bool) -> Vec<&String> {
+fn changed_nodes(
+    truth: &GroundTruth,
+    from: u64,
+    to: u64,
+    is_meant: impl Fn(&Node, &Node) -> bool,
+) -> Vec<&String> {
     let pairs = truth.known_during(from, to).windows(2);
-    let nodes = pairs.flat_map(|pair| pair[0].nodes.iter().filter_map(|node| Some((node, pair[1].node(&node.name)?))));
+    let nodes = pairs.flat_map(|pair| {
+        pair[0].nodes.iter().filter_map(|node| Some((node, pair[1].node(&node.name)?)))
+    });
     nodes.filter(|(before, after)| is_meant(before, after)).map(|(node, _)| &node.name).collect()
 }
 
 /// Roles may be renamed, so all names that they had count.
-fn roles_where(truth: &GroundTruth, from: u64, to: u64, is_meant: impl Fn(&Role) -> bool) -> Vec<&String> {
+fn roles_where(
+    truth: &GroundTruth,
+    from: u64,
+    to: u64,
+    is_meant: impl Fn(&Role) -> bool,
+) -> Vec<&String> {
     let roles = truth.known_during(from, to).iter().flat_map(|moment| &moment.roles);
     roles.filter(|role| is_meant(role)).map(|role| &role.name).collect()
 }
@@ -160,7 +211,9 @@ impl StepCheck<'_> {
         if sentence.contains(" failed in ") {
             return self.about_roles(sentence);
         }
-        self.about_cluster(sentence).or_else(|| self.about_nodes(sentence)).or_else(|| self.about_roles(sentence))
+        self.about_cluster(sentence)
+            .or_else(|| self.about_nodes(sentence))
+            .or_else(|| self.about_roles(sentence))
     }
 
     fn about_cluster(&self, sentence: &str) -> Option<bool> {
@@ -169,15 +222,23 @@ impl StepCheck<'_> {
         let has_more_cuts = |a: &Moment, b: &Moment| b.cuts.difference(&a.cuts).next().is_some();
         let now = || truth.known_during(at, at).iter();
         Some(match sentence {
-            "Quorum was lost" => truth.during(at, self.end).iter().any(|moment| !moment.has_quorum()),
-            "Quorum was regained" => now().any(|moment| moment.nodes.iter().any(|node| node.has_lease_or_grace)),
+            "Quorum was lost" => {
+                truth.during(at, self.end).iter().any(|moment| !moment.has_quorum())
+            }
+            "Quorum was regained" => {
+                now().any(|moment| moment.nodes.iter().any(|node| node.has_lease_or_grace))
+            }
             "Only the Cluster service was suspended, so resources may run until its lease ends" => {
-                let freezes = |a: &Node, b: &Node| a.service != b.service && b.service == Service::Frozen;
+                let freezes =
+                    |a: &Node, b: &Node| a.service != b.service && b.service == Service::Frozen;
                 !changed_nodes(truth, at, at + SAME_STEP_MS, freezes).is_empty()
             }
             // These explain the sentence before them.
-            "The cause was not recorded" | "Its copy of the cluster database is now authoritative" => true,
-            _ if sentence.ends_with(" needed") || sentence.starts_with("Enough votes") => self.incident.is_quorum_lost,
+            "The cause was not recorded"
+            | "Its copy of the cluster database is now authoritative" => true,
+            _ if sentence.ends_with(" needed") || sentence.starts_with("Enough votes") => {
+                self.incident.is_quorum_lost
+            }
             _ if sentence.starts_with("Quorum was forced on") => {
                 truth.has_change(at, at + SAME_STEP_MS, |a, b| a.force_count < b.force_count)
             }
@@ -195,7 +256,12 @@ impl StepCheck<'_> {
     fn about_nodes(&self, sentence: &str) -> Option<bool> {
         let (truth, at) = (self.truth, self.step.at);
         let done = |predicates: &[&str], is_meant: &dyn Fn(&Node, &Node) -> bool| {
-            Some(Subject::before(sentence, predicates)?.is_among(changed_nodes(truth, at, at + SAME_STEP_MS, is_meant)))
+            Some(Subject::before(sentence, predicates)?.is_among(changed_nodes(
+                truth,
+                at,
+                at + SAME_STEP_MS,
+                is_meant,
+            )))
         };
         let that_were = |is_meant: &dyn Fn(&Node) -> bool| -> Vec<&String> {
             let nodes = truth.known_during(at, self.end).iter().flat_map(|moment| &moment.nodes);
@@ -218,95 +284,159 @@ impl StepCheck<'_> {
         } else if let Some(names) = sentence.strip_prefix("The forced cluster continued without ") {
             let is_forced = truth.during(at, at).iter().any(|moment| moment.force_count > 0);
             return Some(is_forced && Subject(names).is_among(removed()));
-        } else if let Some(rest) = sentence.strip_prefix("The other nodes received no heartbeat from ") {
+        } else if let Some(rest) =
+            sentence.strip_prefix("The other nodes received no heartbeat from ")
+        {
             let are_there_others = truth.during(at, at).iter().any(|moment| {
-                moment.nodes.len() > 1 && moment.nodes.iter().any(|node| node.service == Service::Running)
+                moment.nodes.len() > 1
+                    && moment.nodes.iter().any(|node| node.service == Service::Running)
             });
-            return Some(are_there_others && Subject::around(rest, &["for"])?.0.is_among(removed()));
+            return Some(
+                are_there_others && Subject::around(rest, &["for"])?.0.is_among(removed()),
+            );
         } else if let Some(rest) = sentence.strip_prefix("Roles cannot start on ") {
-            return Some(Subject::before(rest, &["during the pause"])?.is_among(that_were(&Node::is_paused)));
+            return Some(
+                Subject::before(rest, &["during the pause"])?.is_among(that_were(&Node::is_paused)),
+            );
         } else if let Some(subject) = Subject::before(sentence, &["was evicted", "were evicted"]) {
             let is_gone = |name: &&String| {
-                truth.during(at, self.end).iter().any(|moment| moment.members().all(|node| node.name != **name))
+                truth
+                    .during(at, self.end)
+                    .iter()
+                    .any(|moment| moment.members().all(|node| node.name != **name))
             };
-            return Some(subject.is_among(self.history.nodes.iter().map(|lane| &lane.name).filter(is_gone)));
+            return Some(
+                subject.is_among(self.history.nodes.iter().map(|lane| &lane.name).filter(is_gone)),
+            );
         } else if let Some((subject, _)) = Subject::around(sentence, &["discarded"]) {
             let is_forced = truth.during(at, at).iter().any(|moment| moment.force_count > 0);
-            return Some(is_forced && subject.is_among(changed_nodes(truth, at, at + SAME_STEP_MS, has_ended)));
+            return Some(
+                is_forced
+                    && subject.is_among(changed_nodes(truth, at, at + SAME_STEP_MS, has_ended)),
+            );
         }
         done(&["was killed", "were killed"], &has_died)
             .or_else(|| {
-                done(&["was stopped", "were stopped"], &|a, b| b.is_leaving && !a.is_leaving || has_ended(a, b))
-            })
-            .or_else(|| done(&["was started", "were started"], &|a, b| a.incarnation != b.incarnation))
-            .or_else(|| {
-                done(&["was frozen", "were frozen"], &|a, b| a.service != b.service && b.service == Service::Frozen)
+                done(&["was stopped", "were stopped"], &|a, b| {
+                    b.is_leaving && !a.is_leaving || has_ended(a, b)
+                })
             })
             .or_else(|| {
-                done(&["was thawed", "were thawed"], &|a, b| a.service != b.service && a.service == Service::Frozen)
+                done(&["was started", "were started"], &|a, b| a.incarnation != b.incarnation)
             })
-            .or_else(|| done(&["was paused", "were paused"], &|a, b| !a.is_paused() && b.is_paused()))
-            .or_else(|| done(&["was resumed", "were resumed"], &|a, b| a.is_paused() && !b.is_paused()))
+            .or_else(|| {
+                done(&["was frozen", "were frozen"], &|a, b| {
+                    a.service != b.service && b.service == Service::Frozen
+                })
+            })
+            .or_else(|| {
+                done(&["was thawed", "were thawed"], &|a, b| {
+                    a.service != b.service && a.service == Service::Frozen
+                })
+            })
+            .or_else(|| {
+                done(&["was paused", "were paused"], &|a, b| !a.is_paused() && b.is_paused())
+            })
+            .or_else(|| {
+                done(&["was resumed", "were resumed"], &|a, b| a.is_paused() && !b.is_paused())
+            })
             .or_else(|| became(&["could not be drained"], &Node::is_paused))
             .or_else(|| became(&["rejoined the cluster"], &Node::is_up))
             .or_else(|| became(&["won the witness by arbitration"], &|node| node.hosts_witness))
             .or_else(|| became(&["lost contact"], &|node| !node.has_lease || is_removed(node)))
-            .or_else(|| became(&["lost quorum"], &|node| node.service == Service::Running && !node.has_lease))
+            .or_else(|| {
+                became(&["lost quorum"], &|node| {
+                    node.service == Service::Running && !node.has_lease
+                })
+            })
     }
 
     fn about_roles(&self, sentence: &str) -> Option<bool> {
         let (truth, at) = (self.truth, self.step.at);
-        let that_were = |is_meant: &dyn Fn(&Role) -> bool| roles_where(truth, at, self.end, is_meant);
+        let that_were =
+            |is_meant: &dyn Fn(&Role) -> bool| roles_where(truth, at, self.end, is_meant);
         let some = |predicates: &[&str], is_meant: &dyn Fn(&Role) -> bool| {
             Some(Subject::around(sentence, predicates)?.0.is_among(that_were(is_meant)))
         };
-        if let Some(ran) = sentence.strip_prefix("It hosted ").or(sentence.strip_prefix("They hosted ")) {
+        if let Some(ran) =
+            sentence.strip_prefix("It hosted ").or(sentence.strip_prefix("They hosted "))
+        {
             return Some(self.has_run(ran, sentence.starts_with("It")));
-        } else if let Some((role, rest)) = Subject::around(sentence, &["was online again on", "followed on"]) {
+        } else if let Some((role, rest)) =
+            Subject::around(sentence, &["was online again on", "followed on"])
+        {
             let (node, length) = rest.split_once(" after ")?;
             let mut outages = self.history.roles.iter().flat_map(|lane| &lane.outages);
             let is_meant = |outage: &wolfden_view::history::Outage| {
-                let ends_here = outage.to.is_some_and(|to| (at..=at + SAME_CONSEQUENCE_MS).contains(&to));
+                let ends_here =
+                    outage.to.is_some_and(|to| (at..=at + SAME_CONSEQUENCE_MS).contains(&to));
                 outage.incident == self.incident.number
                     && ends_here
                     && length.ends_with(&format_duration(outage.length(0)))
             };
             return Some(
-                outages.any(is_meant) && role.is_among(that_were(&|role| role.serves_on.iter().any(|on| on == node))),
+                outages.any(is_meant)
+                    && role.is_among(that_were(&|role| role.serves_on.iter().any(|on| on == node))),
             );
         } else if let Some((_, length)) = Subject::around(sentence, &["had been offline for"]) {
             return Some(has_been_offline(self.history, length, self.end));
         } else if let Some(names) = sentence.strip_prefix("No node can host ") {
             return Some(Subject(names).is_among(that_were(&|role| !role.serves())));
         } else if let Some(subject) = Subject::before(sentence, &["stayed there"]) {
-            let is_paused =
-                |name: &String| truth.during(at, self.end).iter().any(|m| m.node(name).is_some_and(Node::is_paused));
+            let is_paused = |name: &String| {
+                truth.during(at, self.end).iter().any(|m| m.node(name).is_some_and(Node::is_paused))
+            };
             return Some(subject.is_among(that_were(&|role| role.up_on.iter().any(is_paused))));
         } else if let Some(rest) = sentence.strip_prefix("The cluster stopped ") {
             let providers = rest.split_once(" depends on ").map(|(_, providers)| providers);
             let lacks = |role: &Role, providers: &str| {
-                role.resources.iter().any(|resource| !resource.is_wanted && providers.contains(&resource.name))
+                role.resources
+                    .iter()
+                    .any(|resource| !resource.is_wanted && providers.contains(&resource.name))
             };
-            let has_reason = providers.is_none_or(|providers| !that_were(&|role| lacks(role, providers)).is_empty());
-            return Some(has_reason && Subject::around(rest, &["on"])?.0.is_among(that_were(&|role| !role.serves())));
+            let has_reason = providers
+                .is_none_or(|providers| !that_were(&|role| lacks(role, providers)).is_empty());
+            return Some(
+                has_reason
+                    && Subject::around(rest, &["on"])?
+                        .0
+                        .is_among(that_were(&|role| !role.serves())),
+            );
         } else if let Some((count, _)) = sentence.split_once(" more roles followed; ") {
             return Some(Subject(&format!("{count} roles")).is_among(that_were(&Role::serves)));
         } else if let Some((resources, _)) = Subject::around(sentence, &["failed in"]) {
             let roles = truth.during(at, at + SAME_STEP_MS).iter().flat_map(|moment| &moment.roles);
-            return Some(resources.is_among(roles.flat_map(|role| &role.resources).map(|resource| &resource.name)));
+            return Some(
+                resources.is_among(
+                    roles.flat_map(|role| &role.resources).map(|resource| &resource.name),
+                ),
+            );
         }
         let decision = sentence.rsplit(" fenced, ").next()?.trim_end_matches(", a preferred owner");
         are_moves_true(decision, truth, at, self.end)
-            .or_else(|| some(&["was taken offline on", "were taken offline on"], &|role| !role.is_wanted()))
+            .or_else(|| {
+                some(&["was taken offline on", "were taken offline on"], &|role| !role.is_wanted())
+            })
             .or_else(|| some(&["was brought online on", "were brought online on"], &Role::serves))
             .or_else(|| some(&["began running twice, on"], &|role| role.up_on.len() > 1))
             .or_else(|| some(&["began to move from", "began to fail back from"], &Role::serves))
-            .or_else(|| some(&["was restarted on", "were restarted on"], &|role| role.has_outage || !role.is_wanted()))
-            .or_else(|| some(&["was left failed on", "were left failed on", "stopped on"], &|role| !role.serves()))
+            .or_else(|| {
+                some(&["was restarted on", "were restarted on"], &|role| {
+                    role.has_outage || !role.is_wanted()
+                })
+            })
+            .or_else(|| {
+                some(&["was left failed on", "were left failed on", "stopped on"], &|role| {
+                    !role.serves()
+                })
+            })
             .or_else(|| {
                 let subject = Subject::before(
                     sentence,
-                    &["was taken offline before recovering", "were taken offline before recovering"],
+                    &[
+                        "was taken offline before recovering",
+                        "were taken offline before recovering",
+                    ],
                 )?;
                 Some(subject.is_among(that_were(&|_| true)))
             })
@@ -319,11 +449,18 @@ impl StepCheck<'_> {
         causes.map(|cause| &cause.nodes).any(|nodes| {
             let is_there = |role: &Role| role.up_on.iter().any(|on| nodes.contains(on));
             let are_all = |moment: &Moment| {
-                let mut names = moment.roles.iter().filter(|role| is_there(role)).map(|role| &role.name);
+                let mut names =
+                    moment.roles.iter().filter(|role| is_there(role)).map(|role| &role.name);
                 if roles == "no roles" { names.next().is_none() } else { Subject(roles).is(names) }
             };
             self.truth.known_during(at, at).iter().any(are_all)
-                || !is_one_node && Subject(roles).is_among(roles_where(self.truth, at, at + SAME_STEP_MS, is_there))
+                || !is_one_node
+                    && Subject(roles).is_among(roles_where(
+                        self.truth,
+                        at,
+                        at + SAME_STEP_MS,
+                        is_there,
+                    ))
         })
     }
 }

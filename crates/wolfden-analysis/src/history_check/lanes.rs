@@ -1,7 +1,8 @@
 //! Checks the lanes and outages of a history against the truth.
 
 use wolfden_view::history::{
-    History, NodeStatus, Outage, QuorumSpan, QuorumStatus, RoleLane, RoleSpan, RoleStatus, WITNESS, WitnessStatus,
+    History, NodeStatus, Outage, QuorumSpan, QuorumStatus, RoleLane, RoleSpan, RoleStatus, WITNESS,
+    WitnessStatus,
 };
 
 use super::truth::{GroundTruth, Moment, Node, Role, Service, Verdict, require};
@@ -17,8 +18,16 @@ macro_rules! span_at {
 pub(super) fn changes(history: &History) -> Vec<u64> {
     let nodes = history.nodes.iter().flat_map(|lane| &lane.spans).map(|span| span.from);
     let roles = history.roles.iter().flat_map(|lane| &lane.spans).map(|span| span.from);
-    let outages = history.roles.iter().flat_map(|lane| &lane.outages).flat_map(|outage| [Some(outage.from), outage.to]);
-    let quorum = history.quorum.iter().map(|span| span.from).chain(history.witness.iter().map(|span| span.from));
+    let outages = history
+        .roles
+        .iter()
+        .flat_map(|lane| &lane.outages)
+        .flat_map(|outage| [Some(outage.from), outage.to]);
+    let quorum = history
+        .quorum
+        .iter()
+        .map(|span| span.from)
+        .chain(history.witness.iter().map(|span| span.from));
     let cuts = history.cuts.iter().flat_map(|span| [span.from, span.to]);
     nodes.chain(roles).chain(outages.flatten()).chain(quorum).chain(cuts).collect()
 }
@@ -26,10 +35,16 @@ pub(super) fn changes(history: &History) -> Vec<u64> {
 /// Checks all lanes at one time.
 pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict {
     truth.check_at(at, |moment| {
-        let has_lane = |node: &Node| history.node(&node.name).is_some_and(|lane| span_at!(lane.spans, at).is_some());
+        let has_lane = |node: &Node| {
+            history.node(&node.name).is_some_and(|lane| span_at!(lane.spans, at).is_some())
+        };
         require(moment.members().all(has_lane), || "a node has no lane".to_owned())?;
-        let has_lane =
-            |role: &Role| history.roles.iter().any(|lane| lane.id == role.id && span_at!(lane.spans, at).is_some());
+        let has_lane = |role: &Role| {
+            history
+                .roles
+                .iter()
+                .any(|lane| lane.id == role.id && span_at!(lane.spans, at).is_some())
+        };
         require(moment.roles.iter().all(has_lane), || "a role has no lane".to_owned())
     })?;
     for lane in &history.nodes {
@@ -43,10 +58,15 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
     }
     for lane in &history.roles {
         let Some(span) = span_at!(lane.spans, at) else { continue };
-        let outage = lane.outages.iter().find(|outage| outage.from <= at && outage.to.is_none_or(|to| at < to));
+        let outage = lane
+            .outages
+            .iter()
+            .find(|outage| outage.from <= at && outage.to.is_none_or(|to| at < to));
         truth.check_at(at, |moment| {
             let role = moment.role_by_id(&lane.id);
-            require(is_role_true(span, role, moment), || format!("role lane: {span:?}; really {role:?}"))?;
+            require(is_role_true(span, role, moment), || {
+                format!("role lane: {span:?}; really {role:?}")
+            })?;
             let is_true = role.is_none_or(|role| match outage {
                 Some(outage) if span.state == RoleStatus::Unknown => !outage.is_exact,
                 Some(_) => !role.serves(),
@@ -57,11 +77,15 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
     }
     let quorum = span_at!(history.quorum, at).ok_or("there is no quorum lane")?;
     truth.check_at(at, |moment| {
-        require(is_quorum_true(quorum, moment), || format!("quorum lane: {quorum:?}; really {:?}", moment.nodes))
+        require(is_quorum_true(quorum, moment), || {
+            format!("quorum lane: {quorum:?}; really {:?}", moment.nodes)
+        })
     })?;
     let witness = span_at!(history.witness, at);
     truth.check_at(at, |moment| {
-        let holder = witness.filter(|span| span.state == WitnessStatus::Held).and_then(|span| span.node.as_deref());
+        let holder = witness
+            .filter(|span| span.state == WitnessStatus::Held)
+            .and_then(|span| span.node.as_deref());
         let is_true = match holder {
             Some(holder) => moment.node(holder).is_some_and(|node| node.hosts_witness),
             None => witness.is_none_or(|span| span.state != WitnessStatus::Unknown),
@@ -103,7 +127,8 @@ fn is_node_true(status: NodeStatus, node: Option<&Node>) -> bool {
 fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
     let Some(role) = role else { return span.state == RoleStatus::Deleted };
     let node = span.node.as_deref().unwrap_or_default();
-    let mut places: Vec<&String> = span.node.iter().chain(&span.also_on).filter(|_| span.state.is_up()).collect();
+    let mut places: Vec<&String> =
+        span.node.iter().chain(&span.also_on).filter(|_| span.state.is_up()).collect();
     places.sort();
     let mut up_on: Vec<&String> = role.up_on.iter().collect();
     up_on.sort();
@@ -120,7 +145,8 @@ fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
         RoleStatus::Deleted => false,
         // Only what has outlived a service that crashed is beyond the records.
         RoleStatus::Unknown => {
-            return role.runs_on(node) && moment.node(node).is_some_and(|n| n.service == Service::Down);
+            return role.runs_on(node)
+                && moment.node(node).is_some_and(|n| n.service == Service::Down);
         }
     };
     is_state_true && places == up_on && span.state.is_serving() == role.serves()
@@ -135,15 +161,19 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
         QuorumStatus::Lost => !keeps_running,
         QuorumStatus::Unknown => false,
     };
-    let can_vote = |node: &Node| node.service == Service::Running && node.member.is_some_and(|member| member.has_vote);
+    let can_vote = |node: &Node| {
+        node.service == Service::Running && node.member.is_some_and(|member| member.has_vote)
+    };
     let is_present = |voter: &String| match voter.as_str() {
         WITNESS => moment.nodes.iter().any(|node| node.hosts_witness),
         name => moment.node(name).is_some_and(can_vote),
     };
     let has_vote = |node: &Node| node.member.is_some_and(|member| member.has_vote);
     let is_voter = |voter: &String| voter == WITNESS || moment.node(voter).is_some_and(has_vote);
-    let mut with_lease =
-        moment.nodes.iter().filter(|node| can_vote(node) && node.has_lease && node.is_of_newest_lineage);
+    let mut with_lease = moment
+        .nodes
+        .iter()
+        .filter(|node| can_vote(node) && node.has_lease && node.is_of_newest_lineage);
     is_state_true
         && (span.votes, span.needed) == (moment.vote_count, moment.vote_count / 2 + 1)
         && span.voters.iter().all(is_voter)
@@ -154,12 +184,14 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
 /// Checks that an outage begins where the role served and ends where it serves again.
 pub(super) fn check_outage(lane: &RoleLane, outage: &Outage, truth: &GroundTruth) -> Verdict {
     let serves = |node: &String, from, to| {
-        truth
-            .known_during(from, to)
-            .iter()
-            .any(|moment| moment.role_by_id(&lane.id).is_some_and(|role| role.serves_on.contains(node)))
+        truth.known_during(from, to).iter().any(|moment| {
+            moment.role_by_id(&lane.id).is_some_and(|role| role.serves_on.contains(node))
+        })
     };
     let has_begun = serves(&outage.from_node, outage.from, outage.from);
-    let has_ended = outage.to.zip(outage.to_node.as_ref()).is_none_or(|(to, node)| serves(node, to, to));
-    require(has_begun && has_ended, || format!("outage of {}: it did not serve at the ends of {outage:?}", lane.name))
+    let has_ended =
+        outage.to.zip(outage.to_node.as_ref()).is_none_or(|(to, node)| serves(node, to, to));
+    require(has_begun && has_ended, || {
+        format!("outage of {}: it did not serve at the ends of {outage:?}", lane.name)
+    })
 }

@@ -1,8 +1,8 @@
 //! Checks a history against what really happened in the simulator.
 //!
-//! The checker looks at the machines after every simulator step, and reads none of the history's records. It then
-//! compares every lane, outage, headline and incident with those observations. A sentence that it does not recognise
-//! counts as false.
+//! The checker looks at the machines after every simulator step, and reads none of the history's
+//! records. It then compares every lane, outage, headline and incident with those observations. A
+//! sentence that it does not recognise counts as false.
 
 mod headlines;
 mod incidents;
@@ -24,23 +24,28 @@ pub use self::truth::GroundTruth;
 
 /// The invariant that a storm with a false history violates.
 pub const INVARIANT: &str = "true_history";
-/// The history is requested after this many changes, as a reader would while things happen, and before its oldest spans
-/// are dropped.
+/// The history is requested after this many changes, as a reader would while things happen, and
+/// before its oldest spans are dropped.
 const CHANGES_PER_REQUEST: usize = 40;
 
-/// Runs a storm and checks its history. A false statement is reported as a violation of [`INVARIANT`].
+/// Runs a storm and checks its history. A false statement is reported as a violation of
+/// [`INVARIANT`].
 #[must_use]
 pub fn run_storm(settings: Settings, trace: bool) -> (storm::Run, CheckedHistory) {
     let mut checker = None;
-    let (mut run, mut world) = storm::run_observed(settings, trace, |world| checker = Some(Checker::attach(world)));
+    let (mut run, mut world) =
+        storm::run_observed(settings, trace, |world| checker = Some(Checker::attach(world)));
     let checked = checker.expect("the storm has prepared its world").finish(&mut world);
     if let Some(error) = &checked.error {
-        run.outcome.violation.get_or_insert(Violation { invariant: INVARIANT, message: error.clone() });
+        run.outcome
+            .violation
+            .get_or_insert(Violation { invariant: INVARIANT, message: error.clone() });
     }
     (run, checked)
 }
 
-/// Checks every statement of a history about the time from `since` on, in milliseconds of world time.
+/// Checks every statement of a history about the time from `since` on, in milliseconds of world
+/// time.
 ///
 /// # Errors
 /// The first false statement, and what really happened.
@@ -50,12 +55,14 @@ pub fn check(history: &History, truth: &GroundTruth, since: u64) -> Result<(), S
     times.extend(lanes::changes(history));
     times.extend(history.headlines.iter().map(|headline| headline.from));
     for &at in times.range(since..=history.to) {
-        let verdict = lanes::check(history, truth, at).and_then(|()| headlines::check(history, truth, at));
+        let verdict =
+            lanes::check(history, truth, at).and_then(|()| headlines::check(history, truth, at));
         verdict.map_err(|error| format!("{error} at {at}"))?;
     }
 
     for lane in &history.roles {
-        let mut recent = lane.outages.iter().filter(|outage| outage.to.is_none_or(|to| to >= since));
+        let mut recent =
+            lane.outages.iter().filter(|outage| outage.to.is_none_or(|to| to >= since));
         recent.try_for_each(|outage| lanes::check_outage(lane, outage, truth))?;
     }
     incidents::check(history, truth, since)
@@ -84,7 +91,8 @@ impl Checker {
         world.set_observer(Box::new(move |world, point| {
             let mut progress = progress.borrow_mut();
             progress.truth.observe(world);
-            let is_due = progress.truth.moments.len() >= progress.checked_moments + CHANGES_PER_REQUEST;
+            let is_due =
+                progress.truth.moments.len() >= progress.checked_moments + CHANGES_PER_REQUEST;
             if is_due && point == ObservationPoint::EndOfInstant {
                 progress.check(world);
             }

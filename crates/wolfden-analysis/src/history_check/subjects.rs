@@ -14,7 +14,10 @@ pub(super) struct Subject<'a>(pub(super) &'a str);
 impl<'a> Subject<'a> {
     /// The subject of a sentence that ends with one of these predicates.
     pub(super) fn before(sentence: &'a str, predicates: &[&str]) -> Option<Subject<'a>> {
-        predicates.iter().find_map(|predicate| sentence.strip_suffix(predicate)?.strip_suffix(' ')).map(Subject)
+        predicates
+            .iter()
+            .find_map(|predicate| sentence.strip_suffix(predicate)?.strip_suffix(' '))
+            .map(Subject)
     }
 
     /// The subject of a sentence that has one of these predicates, and what follows that.
@@ -24,7 +27,9 @@ impl<'a> Subject<'a> {
     }
 
     fn count(self) -> Option<usize> {
-        [" nodes", " roles", " resources"].iter().find_map(|noun| self.0.strip_suffix(noun)?.parse().ok())
+        [" nodes", " roles", " resources"]
+            .iter()
+            .find_map(|noun| self.0.strip_suffix(noun)?.parse().ok())
     }
 
     fn names(self) -> impl Iterator<Item = &'a str> {
@@ -34,7 +39,10 @@ impl<'a> Subject<'a> {
     /// Whether it means some of these.
     pub(super) fn is_among<'b>(self, names: impl IntoIterator<Item = &'b String>) -> bool {
         let names: BTreeSet<&str> = names.into_iter().map(String::as_str).collect();
-        self.count().map_or_else(|| self.names().all(|name| names.contains(name)), |count| count <= names.len())
+        self.count().map_or_else(
+            || self.names().all(|name| names.contains(name)),
+            |count| count <= names.len(),
+        )
     }
 
     /// Whether it means just these.

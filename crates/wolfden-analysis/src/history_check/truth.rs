@@ -1,6 +1,8 @@
-//! What really happens in a world: the processes and resource instances of its machines. No record of a history is read here.
+//! What really happens in a world: the processes and resource instances of its machines. No record
+//! of a history is read here.
 //!
-//! Only the configuration (which roles there are, and what is wanted of them) comes from the replicated state.
+//! Only the configuration (which roles there are, and what is wanted of them) comes from the
+//! replicated state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +21,8 @@ pub struct GroundTruth {
     states: BTreeMap<Lineage, Arc<ClusterState>>,
     /// The newest lineage that has a lease, or had one last.
     lineage: Option<Lineage>,
-    /// The resources that only pretend to be online, and whose service has not been there to believe it.
+    /// The resources that only pretend to be online, and whose service has not been there to
+    /// believe it.
     exposed: BTreeSet<(NodeId, Guid)>,
     /// Changes whenever a moment may.
     fingerprint: Vec<u64>,
@@ -55,7 +58,8 @@ pub(super) struct Node {
     pub(super) has_lease_or_grace: bool,
     /// It knows that it is a member, and the others have not removed it since.
     pub(super) has_joined: bool,
-    /// A monitor has exited or stopped its resources, and the running service will learn of that in a later step.
+    /// A monitor has exited or stopped its resources, and the running service will learn of that in
+    /// a later step.
     awaits_news: bool,
     pub(super) hosts_witness: bool,
     pub(super) is_of_newest_lineage: bool,
@@ -107,18 +111,30 @@ impl GroundTruth {
             return;
         }
         let Some(state) = self.newest_state(world) else { return };
-        let pretends =
-            |machine: &Machine, id: &Guid| machine.instances.get(id).is_some_and(|i| i.is_online && !i.is_running);
-        self.exposed.retain(|(node, id)| world.machines.get(node).is_some_and(|machine| pretends(machine, id)));
+        let pretends = |machine: &Machine, id: &Guid| {
+            machine.instances.get(id).is_some_and(|i| i.is_online && !i.is_running)
+        };
+        self.exposed.retain(|(node, id)| {
+            world.machines.get(node).is_some_and(|machine| pretends(machine, id))
+        });
         for machine in world.machines.values().filter(|machine| !machine.is_responsive()) {
-            self.exposed
-                .extend(machine.instances.keys().filter(|id| pretends(machine, id)).map(|id| (machine.id, *id)));
+            self.exposed.extend(
+                machine
+                    .instances
+                    .keys()
+                    .filter(|id| pretends(machine, id))
+                    .map(|id| (machine.id, *id)),
+            );
         }
         let last = self.moments.last();
         let before = |group: &Group| last?.role_by_id(&group.id.to_string());
         let moment = Moment {
             at: last.map_or(world.now.0, |last| last.at),
-            nodes: world.machines.values().map(|machine| node(world, machine, &state, self.lineage)).collect(),
+            nodes: world
+                .machines
+                .values()
+                .map(|machine| node(world, machine, &state, self.lineage))
+                .collect(),
             roles: state
                 .groups
                 .values()
@@ -135,13 +151,22 @@ impl GroundTruth {
 
     fn newest_state(&mut self, world: &World) -> Option<Arc<ClusterState>> {
         for machine in world.machines.values() {
-            let Some(engine) = machine.engine.as_ref().filter(|engine| engine.has_state()) else { continue };
-            if self.states.get(&machine.lineage).is_none_or(|known| known.applied < engine.state().applied) {
+            let Some(engine) = machine.engine.as_ref().filter(|engine| engine.has_state()) else {
+                continue;
+            };
+            if self
+                .states
+                .get(&machine.lineage)
+                .is_none_or(|known| known.applied < engine.state().applied)
+            {
                 self.states.insert(machine.lineage, engine.snapshot());
             }
         }
         let quorate = world.machines.values().filter(|machine| has_lease(world, machine));
-        let newest = quorate.map(|machine| machine.lineage).filter(|lineage| self.states.contains_key(lineage)).max();
+        let newest = quorate
+            .map(|machine| machine.lineage)
+            .filter(|lineage| self.states.contains_key(lineage))
+            .max();
         self.lineage = newest.or(self.lineage).or(self.states.keys().copied().max());
         self.states.get(&self.lineage?).cloned()
     }
@@ -159,16 +184,22 @@ impl GroundTruth {
         &self.moments[first..self.moments.partition_point(|moment| moment.at <= to).max(first + 1)]
     }
 
-    /// Checks what is said about a millisecond against its last step. While news is on its way to a node, the statement
-    /// may instead describe any step since the last one that all nodes knew.
+    /// Checks what is said about a millisecond against its last step. While news is on its way to a
+    /// node, the statement may instead describe any step since the last one that all nodes knew.
     pub(super) fn check_at(&self, at: u64, check: impl Fn(&Moment) -> Verdict) -> Verdict {
         let mut verdicts = self.known_during(at + 1, at).iter().rev().map(check);
         let newest = verdicts.next().expect("there is a moment");
         newest.or_else(|error| verdicts.find(Result::is_ok).unwrap_or(Err(error)))
     }
 
-    /// Whether a change from one moment to the next, at a time from `from` to `to`, satisfies `is_meant`.
-    pub(super) fn has_change(&self, from: u64, to: u64, is_meant: impl Fn(&Moment, &Moment) -> bool) -> bool {
+    /// Whether a change from one moment to the next, at a time from `from` to `to`, satisfies
+    /// `is_meant`.
+    pub(super) fn has_change(
+        &self,
+        from: u64,
+        to: u64,
+        is_meant: impl Fn(&Moment, &Moment) -> bool,
+    ) -> bool {
         self.known_during(from, to).windows(2).any(|pair| is_meant(&pair[0], &pair[1]))
     }
 }
@@ -198,7 +229,8 @@ impl Moment {
         self.nodes.iter().filter(|node| node.member.is_some())
     }
 
-    /// Whether a role runs on a node, or that node may have called Online in a monitor of whose end it has not learned yet.
+    /// Whether a role runs on a node, or that node may have called Online in a monitor of whose end
+    /// it has not learned yet.
     pub(super) fn is_starting(&self, role: &Role, node: &str) -> bool {
         role.runs_on(node) || self.node(node).is_some_and(|node| node.awaits_news)
     }
@@ -229,7 +261,9 @@ impl Role {
 
     /// Whether it should serve.
     pub(super) fn is_wanted(&self) -> bool {
-        self.resources.iter().any(|resource| resource.is_wanted && (resource.is_top_level || resource.is_relied_on))
+        self.resources
+            .iter()
+            .any(|resource| resource.is_wanted && (resource.is_top_level || resource.is_relied_on))
     }
 
     pub(super) fn is_fully_online_on(&self, node: &str) -> bool {
@@ -271,24 +305,40 @@ fn fingerprint(world: &World) -> Vec<u64> {
 }
 
 fn cuts(world: &World) -> BTreeSet<String> {
-    let links = world.cuts().iter().filter(|(from, to)| from != to).map(|link| format!("link {link:?}"));
-    let networks =
-        world.network_cuts().iter().filter(|(from, to, _)| from != to).map(|link| format!("network {link:?}"));
+    let links =
+        world.cuts().iter().filter(|(from, to)| from != to).map(|link| format!("link {link:?}"));
+    let networks = world
+        .network_cuts()
+        .iter()
+        .filter(|(from, to, _)| from != to)
+        .map(|link| format!("network {link:?}"));
     let cables = world.pulled_cables().iter().map(|cable| format!("cable {cable:?}"));
     let storage = world.storage_cuts().iter().map(|node| format!("storage {node}"));
-    let sites = world.sites.sites().iter().filter(|site| world.sites.is_down(site)).map(|site| format!("site {site}"));
-    let devices = world.devices().iter().filter(|(_, device)| device.is_broken).map(|(id, _)| format!("device {id}"));
+    let sites = world
+        .sites
+        .sites()
+        .iter()
+        .filter(|site| world.sites.is_down(site))
+        .map(|site| format!("site {site}"));
+    let devices = world
+        .devices()
+        .iter()
+        .filter(|(_, device)| device.is_broken)
+        .map(|(id, _)| format!("device {id}"));
     links.chain(networks).chain(cables).chain(storage).chain(devices).chain(sites).collect()
 }
 
-/// A node that is pruned, or whose store is superseded, gives up its lease before that expires. Only its engine knows that.
+/// A node that is pruned, or whose store is superseded, gives up its lease before that expires.
+/// Only its engine knows that.
 fn has_lease(world: &World, machine: &Machine) -> bool {
     let phase = machine.engine.as_ref().map(Engine::membership_phase);
-    machine.is_quorate(world.now) && !matches!(phase, Some(MembershipPhase::NoQuorum | MembershipPhase::Starting))
+    machine.is_quorate(world.now)
+        && !matches!(phase, Some(MembershipPhase::NoQuorum | MembershipPhase::Starting))
 }
 
 fn has_lease_or_grace(world: &World, machine: &Machine) -> bool {
-    let is_in_grace = machine.engine.as_ref().is_some_and(|engine| engine.is_in_grace(machine.clock(world.now)));
+    let is_in_grace =
+        machine.engine.as_ref().is_some_and(|engine| engine.is_in_grace(machine.clock(world.now)));
     has_lease(world, machine) || machine.is_responsive() && is_in_grace
 }
 
@@ -298,9 +348,14 @@ fn awaits_news(machine: &Machine) -> bool {
 
 /// It has taken the device, and has opened the store on it.
 fn hosts_witness(machine: &Machine) -> bool {
-    let is_open = machine.engine.as_ref().and_then(Engine::witness_host).is_some_and(|(host, _)| host == machine.id);
+    let is_open = machine
+        .engine
+        .as_ref()
+        .and_then(Engine::witness_host)
+        .is_some_and(|(host, _)| host == machine.id);
     let has_device = machine.hosted_witness.as_ref().is_some_and(|hosted| hosted.epoch.is_some());
-    // A thawed host can lose the device in its very first step, before it learns what happened during the freeze.
+    // A thawed host can lose the device in its very first step, before it learns what happened
+    // during the freeze.
     machine.is_responsive() && is_open && (has_device || awaits_news(machine))
 }
 
@@ -316,12 +371,15 @@ fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<
             Some(_) => Service::Running,
         },
         incarnation: machine.incarnation,
-        is_leaving: machine.engine.as_ref().map_or(machine.stopped || machine.rejoining.is_some(), |e| e.is_leaving()),
+        is_leaving: machine
+            .engine
+            .as_ref()
+            .map_or(machine.stopped || machine.rejoining.is_some(), |e| e.is_leaving()),
         has_lease: has_lease(world, machine),
         has_lease_or_grace: has_lease_or_grace(world, machine),
-        has_joined: as_it_knows
-            .is_some_and(|node| node.state == NodeState::Up && node.incarnation == machine.incarnation)
-            && !is_removed,
+        has_joined: as_it_knows.is_some_and(|node| {
+            node.state == NodeState::Up && node.incarnation == machine.incarnation
+        }) && !is_removed,
         awaits_news: awaits_news(machine),
         hosts_witness: hosts_witness(machine),
         is_of_newest_lineage: lineage == Some(machine.lineage),
@@ -342,19 +400,30 @@ fn role(
     before: Option<&Role>,
 ) -> Role {
     let nodes_with = |id: Guid, is_meant: fn(&Instance) -> bool| -> Vec<String> {
-        // The monitors of a dead service end within 50 ms. Only what may run in isolation goes on serving.
+        // The monitors of a dead service end within 50 ms. Only what may run in isolation goes on
+        // serving.
         let is_alive = |machine: &&Machine| {
-            machine.engine.is_some() && !machine.is_suspended || machine.isolated_until.contains_key(&id)
+            machine.engine.is_some() && !machine.is_suspended
+                || machine.isolated_until.contains_key(&id)
         };
-        let machines = world.machines.values().filter(is_alive).filter(|machine| !exposed.contains(&(machine.id, id)));
-        machines.filter(|machine| machine.instances.get(&id).is_some_and(is_meant)).map(|m| m.name.clone()).collect()
+        let machines = world
+            .machines
+            .values()
+            .filter(is_alive)
+            .filter(|machine| !exposed.contains(&(machine.id, id)));
+        machines
+            .filter(|machine| machine.instances.get(&id).is_some_and(is_meant))
+            .map(|m| m.name.clone())
+            .collect()
     };
     let mut resources = Vec::new();
     for (resource, is_top_level) in state.with_top_level(group.id) {
         let (id, is_wanted) = (resource.id, state.is_wanted(resource) && !group.deleting);
         let online_on = nodes_with(id, |instance| instance.is_online && !instance.is_stopping);
-        let was_relied_on =
-            before.iter().flat_map(|role| &role.resources).any(|known| known.id == id && known.is_relied_on);
+        let was_relied_on = before
+            .iter()
+            .flat_map(|role| &role.resources)
+            .any(|known| known.id == id && known.is_relied_on);
         resources.push(Resource {
             id,
             name: resource.config.name.clone(),
@@ -363,7 +432,9 @@ fn role(
             is_relied_on: is_wanted && (was_relied_on || is_top_level && !online_on.is_empty()),
             online_on,
             stopping_on: nodes_with(id, |instance| instance.is_online && instance.is_stopping),
-            running_on: nodes_with(id, |instance| instance.is_running || instance.is_falsely_online),
+            running_on: nodes_with(id, |instance| {
+                instance.is_running || instance.is_falsely_online
+            }),
         });
     }
     let is_complete = |is_there: &dyn Fn(&Resource) -> bool| {
@@ -380,7 +451,8 @@ fn role(
             serves_on.push(name.clone());
         }
     }
-    let owner = state.nodes.get(&group.owner).map(|node| node.config.name.clone()).unwrap_or_default();
+    let owner =
+        state.nodes.get(&group.owner).map(|node| node.config.name.clone()).unwrap_or_default();
     let role = Role {
         id: group.id.to_string(),
         name: group.config.name.clone(),
@@ -391,7 +463,9 @@ fn role(
         has_outage: false,
     };
     Role {
-        has_outage: !role.serves() && role.is_wanted() && before.is_some_and(|b| b.serves() || b.has_outage),
+        has_outage: !role.serves()
+            && role.is_wanted()
+            && before.is_some_and(|b| b.serves() || b.has_outage),
         ..role
     }
 }

@@ -1,7 +1,8 @@
-//! An HTML report: each scenario, or a real cluster's log, drawn as on the dashboard, above a table of all entries.
+//! An HTML report: each scenario, or a real cluster's log, drawn as on the dashboard, above a table
+//! of all entries.
 //!
-//! The page is one self-contained file that opens from disk: it embeds the dashboard's drawing script and style, and
-//! fetches nothing. A build without the dashboard produces only the table.
+//! The page is one self-contained file that opens from disk: it embeds the dashboard's drawing
+//! script and style, and fetches nothing. A build without the dashboard produces only the table.
 
 use std::fmt::Write as _;
 
@@ -19,8 +20,9 @@ const STYLE: &str = include_str!("page.css");
 /// Placeholder for a chart until JavaScript draws it.
 const NO_SCRIPT: &str = "The diagram requires JavaScript. The table below lists every event.";
 /// Placeholder for a chart in a build without the dashboard.
-const NOT_BUILT: &str = "The diagram is unavailable because this program was built without the dashboard. The \
-     table below lists every event. To include the diagram, run `cargo xtask web` and rebuild.";
+const NOT_BUILT: &str = "The diagram is unavailable because this program was built without the \
+    dashboard. The table below lists every event. To include the diagram, run `cargo xtask web` \
+    and rebuild.";
 
 /// The dashboard's built rendering assets: `report.js` and `report.css`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,9 +46,15 @@ pub fn scenarios_page(runs: &[ScenarioRun], assets: Option<&ChartAssets>) -> Str
     finish_page(html, assets)
 }
 
-/// A page of a real cluster's logged history. `history` is a `wolfden_config::import::LogHistory` as JSON; `time` formats its times.
+/// A page of a real cluster's logged history. `history` is a `wolfden_config::import::LogHistory`
+/// as JSON; `time` formats its times.
 #[must_use]
-pub fn log_page(title: &str, history: &Value, time: impl Fn(u64) -> String, assets: Option<&ChartAssets>) -> String {
+pub fn log_page(
+    title: &str,
+    history: &Value,
+    time: impl Fn(u64) -> String,
+    assets: Option<&ChartAssets>,
+) -> String {
     let mut html = start_page(title, assets);
     write_chart(&mut html, "log", &history.to_string(), assets.is_some());
     html.push_str(
@@ -55,17 +63,30 @@ pub fn log_page(title: &str, history: &Value, time: impl Fn(u64) -> String, asse
     for line in history["Lines"].as_array().into_iter().flatten() {
         let text = |name: &str| escape_html(line[name].as_str().unwrap_or_default());
         let [node, component, message, flag] = ["Node", "Component", "Text", "Flag"].map(text);
-        let message = if flag.is_empty() { message } else { format!("<b class=\"step\">{flag}</b> {message}") };
+        let message = if flag.is_empty() {
+            message
+        } else {
+            format!("<b class=\"step\">{flag}</b> {message}")
+        };
         let time = time(line["At"].as_u64().unwrap_or_default());
-        let _ = writeln!(html, "<tr><td>{time}</td><td>{node}</td><td>{component}</td><td>{message}</td></tr>");
+        let _ = writeln!(
+            html,
+            "<tr><td>{time}</td><td>{node}</td><td>{component}</td><td>{message}</td></tr>"
+        );
     }
     html.push_str("</tbody>\n</table>\n");
     finish_page(html, assets)
 }
 
-/// The page of `cluster arbitration test`: the verdict, which is the first of `lines`, the diagram, and the other lines.
+/// The page of `cluster arbitration test`: the verdict, which is the first of `lines`, the diagram,
+/// and the other lines.
 #[must_use]
-pub fn arbitration_page(title: &str, lines: &[String], sequence: &Sequence, assets: Option<&ChartAssets>) -> String {
+pub fn arbitration_page(
+    title: &str,
+    lines: &[String],
+    sequence: &Sequence,
+    assets: Option<&ChartAssets>,
+) -> String {
     let mut html = start_page(title, assets);
     if let [verdict, rest @ ..] = lines {
         let _ = writeln!(html, "<p><b>{}</b></p>", escape_html(verdict));
@@ -75,7 +96,8 @@ pub fn arbitration_page(title: &str, lines: &[String], sequence: &Sequence, asse
     finish_page(html, assets)
 }
 
-/// The page of `cluster validate`: what has failed, the warnings, and then a table of the tests, each a link to its findings.
+/// The page of `cluster validate`: what has failed, the warnings, and then a table of the tests,
+/// each a link to its findings.
 #[must_use]
 pub fn validation_page(report: &validation::Report) -> String {
     let badge = |outcome: validation::Outcome| {
@@ -87,20 +109,38 @@ pub fn validation_page(report: &validation::Report) -> String {
     for outcome in [validation::Outcome::Failed, validation::Outcome::Warning] {
         let findings = report.tests.iter().flat_map(|test| &test.findings);
         for finding in findings.filter(|finding| finding.outcome == outcome) {
-            let _ = writeln!(html, "<p>{} {}</p>", badge(outcome), escape_html(&finding.text).replace('\n', "<br>"));
+            let _ = writeln!(
+                html,
+                "<p>{} {}</p>",
+                badge(outcome),
+                escape_html(&finding.text).replace('\n', "<br>")
+            );
         }
     }
     html.push_str("<table>\n<tr><th>Category</th><th>Test</th><th>Result</th></tr>\n");
     for (number, test) in report.tests.iter().enumerate() {
         let link = format!("<a href=\"#test-{number}\">{}</a>", test.name);
-        let _ = writeln!(html, "<tr><td>{}</td><td>{link}</td><td>{}</td></tr>", test.category, badge(test.outcome));
+        let _ = writeln!(
+            html,
+            "<tr><td>{}</td><td>{link}</td><td>{}</td></tr>",
+            test.category,
+            badge(test.outcome)
+        );
     }
     html.push_str("</table>\n");
     for (number, test) in report.tests.iter().enumerate() {
-        let _ = writeln!(html, "<section id=\"test-{number}\">\n<h2>{} {}</h2>", test.name, badge(test.outcome));
+        let _ = writeln!(
+            html,
+            "<section id=\"test-{number}\">\n<h2>{} {}</h2>",
+            test.name,
+            badge(test.outcome)
+        );
         for finding in &test.findings {
-            let mark =
-                if finding.outcome > validation::Outcome::Success { badge(finding.outcome) } else { String::new() };
+            let mark = if finding.outcome > validation::Outcome::Success {
+                badge(finding.outcome)
+            } else {
+                String::new()
+            };
             let lines: Vec<String> = finding.text.lines().map(escape_html).collect();
             let _ = writeln!(html, "<p>{mark} {}</p>", lines.join("<br>"));
         }
@@ -114,8 +154,10 @@ fn start_page(title: &str, assets: Option<&ChartAssets>) -> String {
     let title = escape_html(title);
     format!(
         "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width\">\n<meta name=\"color-scheme\" content=\"light dark\">\n\
-         <title>{title}</title>\n<style>\n{style}{STYLE}</style>\n</head>\n<body class=\"report\">\n<h1>{title}</h1>\n"
+         <meta name=\"viewport\" content=\"width=device-width\">\n\
+         <meta name=\"color-scheme\" content=\"light dark\">\n\
+         <title>{title}</title>\n<style>\n{style}{STYLE}</style>\n</head>\n\
+         <body class=\"report\">\n<h1>{title}</h1>\n"
     )
 }
 
@@ -174,7 +216,8 @@ fn write_section(html: &mut String, number: usize, run: &ScenarioRun, has_chart:
         run.runner.description()
     );
     let script = parse_file(&run.text).ok();
-    let description = script.as_ref().map(|script| script.description.join(" ")).unwrap_or_default();
+    let description =
+        script.as_ref().map(|script| script.description.join(" ")).unwrap_or_default();
     if !description.is_empty() {
         let _ = writeln!(html, "<p>{}</p>", escape_html(&description));
     }
@@ -190,13 +233,16 @@ fn write_section(html: &mut String, number: usize, run: &ScenarioRun, has_chart:
             let json = serde_json::to_string(history).expect("a history is JSON");
             write_chart(html, &format!("s{number}-history"), &json, has_chart);
         }
-        (None, Some(sequence)) => write_sequence(html, &format!("s{number}-sequence"), sequence, has_chart),
-        (None, None) => {
-            html.push_str("<p class=\"note\">The diagram is unavailable because no history was recorded.</p>\n")
+        (None, Some(sequence)) => {
+            write_sequence(html, &format!("s{number}-sequence"), sequence, has_chart)
         }
+        (None, None) => html.push_str(
+            "<p class=\"note\">The diagram is unavailable because no history was recorded.</p>\n",
+        ),
     }
     write_diff(html, run);
-    if let Some(script) = script.filter(|_| report.history.is_some() || !report.entries.is_empty()) {
+    if let Some(script) = script.filter(|_| report.history.is_some() || !report.entries.is_empty())
+    {
         write_table(html, &script, &report.entries, &format!("s{number}e"));
     }
     html.push_str("</section>\n");
@@ -211,11 +257,13 @@ fn write_diff(html: &mut String, run: &ScenarioRun) {
 
 fn write_table(html: &mut String, script: &Script, entries: &[Entry], anchor: &str) {
     html.push_str(
-        "<table>\n<thead><tr><th>Time</th><th>From</th><th>Event</th><th>What happened, and why</th></tr></thead>\n<tbody>\n",
+        "<table>\n<thead><tr><th>Time</th><th>From</th><th>Event</th><th>What happened, and \
+         why</th></tr></thead>\n<tbody>\n",
     );
     // Each action after `begin` has one entry.
     let steps = script.steps.iter().skip_while(|step| step.kind != StepKind::Begin);
-    let mut actions = steps.filter(|step| matches!(step.kind, StepKind::Action(_) | StepKind::Refused { .. }));
+    let mut actions =
+        steps.filter(|step| matches!(step.kind, StepKind::Action(_) | StepKind::Refused { .. }));
     for (index, entry) in entries.iter().enumerate() {
         let step = if matches!(entry.kind, EntryKind::Action(_)) { actions.next() } else { None };
         write_row(html, entry, &format!("{anchor}{index}"), step.map(|step| step.line));
@@ -225,7 +273,9 @@ fn write_table(html: &mut String, script: &Script, entries: &[Entry], anchor: &s
 
 fn write_row(html: &mut String, entry: &Entry, id: &str, line: Option<usize>) {
     let (class, from, event) = match &entry.kind {
-        EntryKind::Action(_) => ("act", line.map_or("script".to_owned(), |line| format!("line {line}")), None),
+        EntryKind::Action(_) => {
+            ("act", line.map_or("script".to_owned(), |line| format!("line {line}")), None)
+        }
         EntryKind::Response { is_refusal: true, .. } => ("refusal", "cluster".to_owned(), None),
         EntryKind::Response { is_refusal: false, .. } => ("notice", "cluster".to_owned(), None),
         EntryKind::Notice(notice) => ("notice", notice.component.clone(), notice.event),
@@ -235,7 +285,8 @@ fn write_row(html: &mut String, entry: &Entry, id: &str, line: Option<usize>) {
         EntryKind::Notice(notice) => notice.step,
         EntryKind::Action(_) | EntryKind::Response { .. } => None,
     };
-    let step = step.map_or(String::new(), |step| format!("<b class=\"step\">{}</b> ", step.as_str()));
+    let step =
+        step.map_or(String::new(), |step| format!("<b class=\"step\">{}</b> ", step.as_str()));
     let _ = write!(
         html,
         "<tr id=\"{id}\" class=\"{class}\"><td>{}</td><td>{}</td><td>{event}</td><td>{step}{}",

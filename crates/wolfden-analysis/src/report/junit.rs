@@ -1,7 +1,7 @@
 //! JUnit XML, for CI services.
 //!
-//! One suite, with one case per scenario. An unmet expectation is a failure; an unparsable file is an error. There are
-//! no durations: a scenario's time is virtual, or set by its own waits.
+//! One suite, with one case per scenario. An unmet expectation is a failure; an unparsable file is
+//! an error. There are no durations: a scenario's time is virtual, or set by its own waits.
 
 use std::io;
 
@@ -17,16 +17,19 @@ use super::{RunnerKind, ScenarioRun, is_xml_char};
 /// The XML writer's error.
 pub fn xml(runs: &[ScenarioRun]) -> io::Result<String> {
     let count = |verdict| runs.iter().filter(|p| p.report.verdict == verdict).count().to_string();
-    let (tests, failures, errors) = (runs.len().to_string(), count(Verdict::Failed), count(Verdict::Unreadable));
-    let counts = [("tests", tests.as_str()), ("failures", failures.as_str()), ("errors", errors.as_str())];
+    let (tests, failures, errors) =
+        (runs.len().to_string(), count(Verdict::Failed), count(Verdict::Unreadable));
+    let counts =
+        [("tests", tests.as_str()), ("failures", failures.as_str()), ("errors", errors.as_str())];
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
     writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
-    let suites = writer.create_element("testsuites").with_attributes([("name", "cluster scenario run")]);
+    let suites =
+        writer.create_element("testsuites").with_attributes([("name", "cluster scenario run")]);
     suites.with_attributes(counts).write_inner_content(|writer| {
         let suite = writer.create_element("testsuite").with_attributes([("name", "scenarios")]);
-        suite
-            .with_attributes(counts)
-            .write_inner_content(|writer| runs.iter().try_for_each(|run| write_case(writer, run)))?;
+        suite.with_attributes(counts).write_inner_content(|writer| {
+            runs.iter().try_for_each(|run| write_case(writer, run))
+        })?;
         Ok(())
     })?;
     let mut text = String::from_utf8(writer.into_inner()).map_err(io::Error::other)?;

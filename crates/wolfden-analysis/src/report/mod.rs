@@ -1,8 +1,9 @@
 //! Simulator results, as text for people and for programs.
 //!
-//! Takes the results of [`scenario::run`](wolfden_sim::scenario::run) and [`storm::run`](wolfden_sim::storm::run) and returns
-//! strings; files and terminals are left to the callers. The same input gives the same bytes: no time of day, no speed,
-//! and no local path unless the caller named a file by it.
+//! Takes the results of [`scenario::run`](wolfden_sim::scenario::run) and
+//! [`storm::run`](wolfden_sim::storm::run) and returns strings; files and terminals are left to the
+//! callers. The same input gives the same bytes: no time of day, no speed, and no local path unless
+//! the caller named a file by it.
 //!
 //! | module | what it makes |
 //! |---|---|
@@ -80,7 +81,9 @@ pub fn verdict_name(verdict: Verdict) -> &'static str {
 /// Formats rows as left-aligned columns.
 pub(crate) fn align_columns(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |column: usize| rows.iter().filter_map(|r| r.get(column)).map(|c| c.chars().count()).max().unwrap_or(0);
+    let width = |column: usize| {
+        rows.iter().filter_map(|r| r.get(column)).map(|c| c.chars().count()).max().unwrap_or(0)
+    };
     let widths: Vec<usize> = (0..columns).map(width).collect();
     let mut text = String::new();
     for row in rows {
@@ -93,11 +96,13 @@ pub(crate) fn align_columns(rows: &[Vec<String>]) -> String {
     text
 }
 
-/// The text without characters that XML and HTML cannot hold, and with the others escaped. For contents and for
-/// attributes in quotation marks.
+/// The text without characters that XML and HTML cannot hold, and with the others escaped. For
+/// contents and for attributes in quotation marks.
 fn escape_html(text: &str) -> String {
-    let sanitized: String =
-        text.chars().map(|c| if is_xml_char(c) { c } else { char::REPLACEMENT_CHARACTER }).collect();
+    let sanitized: String = text
+        .chars()
+        .map(|c| if is_xml_char(c) { c } else { char::REPLACEMENT_CHARACTER })
+        .collect();
     quick_xml::escape::escape(sanitized.as_str()).into_owned()
 }
 

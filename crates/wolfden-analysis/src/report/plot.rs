@@ -1,4 +1,5 @@
-//! A plot of estimates with their intervals against one parameter, as self-contained SVG for light and dark pages.
+//! A plot of estimates with their intervals against one parameter, as self-contained SVG for light
+//! and dark pages.
 
 use std::fmt::Write as _;
 
@@ -26,17 +27,17 @@ const CHARACTER_WIDTH: f64 = 6.4;
 const MAX_DECADES: f64 = 7.0;
 /// The length of the arrow below a bound.
 const ARROW: f64 = 14.0;
-const COLOURS: [&str; 8] = ["#8250e6", "#0e9488", "#d9770a", "#2f7fe0", "#d6409f", "#6a9a12", "#d93d42", "#7d8694"];
+const COLOURS: [&str; 8] =
+    ["#8250e6", "#0e9488", "#d9770a", "#2f7fe0", "#d6409f", "#6a9a12", "#d93d42", "#7d8694"];
 /// A page that defines the dashboard's colour variables gives the plot its own theme.
-const STYLE: &str = ".plot{--plot-ink:var(--ink,#14181f);--plot-soft:var(--soft,#5b6472);--plot-line:var(--line,#e3e6eb);\
-    --plot-back:var(--surface,#fff)}\
-    @media (prefers-color-scheme:dark){.plot{--plot-ink:var(--ink,#e4e9f0);--plot-soft:var(--soft,#b1b7c4);\
-    --plot-line:var(--line,#333c48);--plot-back:var(--surface,#181d26)}}\
-    .plot text{fill:var(--plot-soft);stroke:none}.plot .title,.plot .strong{fill:var(--plot-ink);font-weight:600}\
-    .plot .title{font-size:14px}.plot .halo{paint-order:stroke;stroke:var(--plot-back);stroke-width:4px;stroke-linejoin:round}\
-    .plot .grid{stroke:var(--plot-line)}.plot .accepted{fill:var(--plot-line);opacity:.55}\
-    .plot .limit{stroke:var(--plot-ink);stroke-dasharray:4 3}\
-    .plot .picked{fill:var(--plot-back);stroke:var(--plot-ink);stroke-width:2}";
+const STYLE: &str = ".plot{--plot-ink:var(--ink,#14181f);--plot-soft:var(--soft,#5b6472);--plot-line:var(--line,#e3e6eb);--plot-back:var(--surface,#fff)}@media \
+    (prefers-color-scheme:dark){.plot{--plot-ink:var(--ink,#e4e9f0);--plot-soft:var(--soft,#b1b7c4);--plot-line:var(--line,#333c48);--plot-back:var(--surface,#181d26)}}.plot \
+    text{fill:var(--plot-soft);stroke:none}.plot .title,.plot \
+    .strong{fill:var(--plot-ink);font-weight:600}.plot .title{font-size:14px}.plot \
+    .halo{paint-order:stroke;stroke:var(--plot-back);stroke-width:4px;stroke-linejoin:round}.plot \
+    .grid{stroke:var(--plot-line)}.plot .accepted{fill:var(--plot-line);opacity:.55}.plot \
+    .limit{stroke:var(--plot-ink);stroke-dasharray:4 3}.plot \
+    .picked{fill:var(--plot-back);stroke:var(--plot-ink);stroke-width:2}";
 
 #[derive(Default)]
 pub(super) struct Plot {
@@ -87,23 +88,29 @@ impl Plot {
         let width = width.max(MIN_WIDTH).round();
         let right = width - RIGHT_MARGIN;
         let legend_columns = if width < WIDTH { 1 } else { LEGEND_COLUMNS };
-        let legend: Vec<&str> = self.series.iter().map(|(name, _)| name.as_str()).filter(|n| !n.is_empty()).collect();
+        let legend: Vec<&str> =
+            self.series.iter().map(|(name, _)| name.as_str()).filter(|n| !n.is_empty()).collect();
         let height = LEGEND_TOP - 12.0 + legend.len().div_ceil(legend_columns) as f64 * LEGEND_ROW;
         let (title, x_label) = (escape_html(&self.title), escape_html(&self.x_label));
         // A narrow plot has room for the first part only.
         let fits = self.subtitle.chars().count() as f64 * CHARACTER_WIDTH <= width;
-        let subtitle = if fits { self.subtitle } else { self.subtitle.split(';').next().unwrap_or_default() };
+        let subtitle =
+            if fits { self.subtitle } else { self.subtitle.split(';').next().unwrap_or_default() };
         let mut svg = format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"plot\" viewBox=\"0 0 {width} {height}\" role=\"img\" \
-             aria-label=\"{title}\" font-family=\"system-ui, sans-serif\" font-size=\"12\">\n<style>{STYLE}</style>\n\
-             <text class=\"title\" x=\"16\" y=\"22\">{title}</text><text x=\"16\" y=\"39\">{subtitle}</text>\n\
+            "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"plot\" viewBox=\"0 0 {width} \
+             {height}\" role=\"img\" aria-label=\"{title}\" font-family=\"system-ui, sans-serif\" \
+             font-size=\"12\">\n<style>{STYLE}</style>\n\
+             <text class=\"title\" x=\"16\" y=\"22\">{title}</text><text x=\"16\" \
+             y=\"39\">{subtitle}</text>\n\
              <text x=\"{}\" y=\"{}\" text-anchor=\"middle\">{x_label}</text>\n",
             width / 2.0,
             BOTTOM + 40.0
         );
-        let (axis, numeric) = (self.axis(), self.numeric_positions(right).filter(|_| !self.is_grouped));
+        let (axis, numeric) =
+            (self.axis(), self.numeric_positions(right).filter(|_| !self.is_grouped));
         let band = (right - LEFT) / self.x_values.len() as f64;
-        let evenly = || (0..self.x_values.len()).map(|index| LEFT + band * (index as f64 + 0.5)).collect();
+        let evenly =
+            || (0..self.x_values.len()).map(|index| LEFT + band * (index as f64 + 0.5)).collect();
         let xs: Vec<f64> = numeric.clone().unwrap_or_else(evenly);
         self.write_accepted(&mut svg, &xs, right);
         self.write_axes(&mut svg, &axis, &xs, right);
@@ -113,7 +120,8 @@ impl Plot {
             // Without lines, the series stand side by side.
             let side = band * 0.6 * ((index as f64 + 0.5) / self.series.len() as f64 - 0.5);
             let shift = if numeric.is_some() { 0.0 } else { side };
-            let mut placed: Vec<(f64, Mark)> = marks.iter().map(|mark| (xs[mark.x] + shift, *mark)).collect();
+            let mut placed: Vec<(f64, Mark)> =
+                marks.iter().map(|mark| (xs[mark.x] + shift, *mark)).collect();
             placed.sort_by(|a, b| a.0.total_cmp(&b.0));
             if numeric.is_some() {
                 write_line(&mut svg, &axis, &placed);
@@ -122,7 +130,8 @@ impl Plot {
                 write_mark(&mut svg, &axis, *x, mark, self.unit);
             }
             if !name.is_empty() {
-                let x = LEFT + (index % legend_columns) as f64 * (right - LEFT) / legend_columns as f64;
+                let x =
+                    LEFT + (index % legend_columns) as f64 * (right - LEFT) / legend_columns as f64;
                 let y = LEGEND_TOP + (index / legend_columns) as f64 * LEGEND_ROW;
                 let _ = write!(svg, "<circle cx=\"{x}\" cy=\"{}\" r=\"4\"/>", y - 4.0);
                 write_text(&mut svg, "", (x + 10.0, y), "start", name);
@@ -139,12 +148,15 @@ impl Plot {
 
     /// Where the values stand, if there are several and all are numbers of one unit.
     fn numeric_positions(&self, right: f64) -> Option<Vec<f64>> {
-        let values: Vec<(f64, &str)> = self.x_values.iter().map(|value| split_unit(value)).collect::<Option<_>>()?;
+        let values: Vec<(f64, &str)> =
+            self.x_values.iter().map(|value| split_unit(value)).collect::<Option<_>>()?;
         let low = values.iter().map(|value| value.0).fold(f64::INFINITY, f64::min);
         let high = values.iter().map(|value| value.0).fold(0.0, f64::max);
-        let position =
-            |value: &(f64, &str)| LEFT + INSET + (value.0 - low) / (high - low) * (right - LEFT - 2.0 * INSET);
-        (low < high && values.iter().all(|value| value.1 == values[0].1)).then(|| values.iter().map(position).collect())
+        let position = |value: &(f64, &str)| {
+            LEFT + INSET + (value.0 - low) / (high - low) * (right - LEFT - 2.0 * INSET)
+        };
+        (low < high && values.iter().all(|value| value.1 == values[0].1))
+            .then(|| values.iter().map(position).collect())
     }
 
     fn axis(&self) -> Axis {
@@ -153,18 +165,22 @@ impl Plot {
         let high = tops.chain(self.limit.map(|limit| limit * 1.1)).fold(0.0, f64::max);
         let high = if high > 0.0 { high } else { 1.0 };
         let ticks = if self.is_logarithmic {
-            let values = self.marks().flat_map(|mark| [mark.value, mark.interval.1, mark.exact.unwrap_or(0.0)]);
+            let values = self
+                .marks()
+                .flat_map(|mark| [mark.value, mark.interval.1, mark.exact.unwrap_or(0.0)]);
             let low = values.filter(|value| *value > 0.0).fold(high, f64::min);
             let top = high.log10().ceil();
             let bottom = (low / 2.0).log10().floor().max(top - MAX_DECADES);
-            let bottom = self.limit.map_or(bottom, |limit| bottom.min((limit / 2.0).log10().floor()));
+            let bottom =
+                self.limit.map_or(bottom, |limit| bottom.min((limit / 2.0).log10().floor()));
             let stride = ((top - bottom) / MAX_DECADES).ceil();
             let count = ((top - bottom) / stride).ceil() as i32;
             (0..=count).map(|index| 10_f64.powi(bottom as i32 + index * stride as i32)).collect()
         } else {
             let magnitude = 10_f64.powf((high / 5.0).log10().floor());
             let steps = [1.0, 2.0, 5.0].map(|factor| factor * magnitude);
-            let step = steps.into_iter().find(|step| step * 6.0 >= high).unwrap_or(10.0 * magnitude);
+            let step =
+                steps.into_iter().find(|step| step * 6.0 >= high).unwrap_or(10.0 * magnitude);
             (0..=(high / step).ceil() as u32).map(|index| f64::from(index) * step).collect()
         };
         Axis { is_logarithmic: self.is_logarithmic, ticks }
@@ -174,7 +190,10 @@ impl Plot {
         // Neighbours make one band.
         for run in self.accepted.chunk_by(|a, b| a + 1 == *b) {
             let (from, to) = (xs[run[0]] - INSET / 2.0, xs[run[run.len() - 1]] + INSET / 2.0);
-            let _ = writeln!(svg, "<path class=\"accepted\" d=\"M{from:.1} {TOP}H{to:.1}V{BOTTOM}H{from:.1}z\"/>");
+            let _ = writeln!(
+                svg,
+                "<path class=\"accepted\" d=\"M{from:.1} {TOP}H{to:.1}V{BOTTOM}H{from:.1}z\"/>"
+            );
         }
         if let Some((first, last)) = self.accepted.first().zip(self.accepted.last()) {
             let x = f64::midpoint(xs[*first], xs[*last]).min(right - 44.0);
@@ -185,7 +204,11 @@ impl Plot {
     fn write_axes(&self, svg: &mut String, axis: &Axis, xs: &[f64], right: f64) {
         for tick in &axis.ticks {
             let (y, unit) = (axis.y(*tick), self.unit);
-            let label = if (1e-15..1e-4).contains(tick) { format!("{tick:.0e}") } else { round(*tick).to_string() };
+            let label = if (1e-15..1e-4).contains(tick) {
+                format!("{tick:.0e}")
+            } else {
+                round(*tick).to_string()
+            };
             let _ = write!(svg, "<path class=\"grid\" d=\"M{LEFT} {y:.1}H{right}\"/>");
             write_text(svg, "", (LEFT - 8.0, y + 4.0), "end", &format!("{label}{unit}"));
         }
@@ -194,7 +217,8 @@ impl Plot {
         // A label that would overlap another is left out; those of the picks come first.
         let mut taken: Vec<(f64, f64)> = Vec::new();
         for index in self.picks.iter().map(|(index, _)| *index).chain(indices) {
-            let words: Vec<&str> = self.picks.iter().filter(|pick| pick.0 == index).map(|pick| pick.1).collect();
+            let words: Vec<&str> =
+                self.picks.iter().filter(|pick| pick.0 == index).map(|pick| pick.1).collect();
             let label = format!("{} {}", self.x_values[index], words.join(", "));
             let half = label.trim_end().chars().count() as f64 * CHARACTER_WIDTH / 2.0 + 2.0;
             let x = xs[index].min(right + RIGHT_MARGIN - half);
@@ -212,17 +236,38 @@ impl Plot {
         if let Some(limit) = self.limit {
             let y = axis.y(limit);
             let _ = write!(svg, "<path class=\"limit\" d=\"M{LEFT} {y:.1}H{right}\"/>");
-            write_text(svg, "strong halo", (LEFT + 4.0, y - 6.0), "start", &format!("your limit: {limit}{unit}"));
+            write_text(
+                svg,
+                "strong halo",
+                (LEFT + 4.0, y - 6.0),
+                "start",
+                &format!("your limit: {limit}{unit}"),
+            );
         }
-        for mark in self.marks().filter(|mark| self.picks.iter().any(|pick| pick.0 == mark.x) && axis.has_point(mark)) {
+        for mark in self
+            .marks()
+            .filter(|mark| self.picks.iter().any(|pick| pick.0 == mark.x) && axis.has_point(mark))
+        {
             let (x, y) = (xs[mark.x], axis.y(mark.value));
             let _ = write!(svg, "<circle class=\"picked\" cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"4.5\"/>");
             // Outages rise to the right and rates fall, so the words keep clear of the line.
             let is_left = x < right - 60.0;
-            let at =
-                (x + if is_left { 9.0 } else { -9.0 }, y + if is_left == axis.is_logarithmic { -8.0 } else { 17.0 });
-            let value = if axis.is_logarithmic { two_digits(mark.value) } else { format!("{:.1}", mark.value) };
-            write_text(svg, "strong halo", at, if is_left { "start" } else { "end" }, &format!("{value}{unit}"));
+            let at = (
+                x + if is_left { 9.0 } else { -9.0 },
+                y + if is_left == axis.is_logarithmic { -8.0 } else { 17.0 },
+            );
+            let value = if axis.is_logarithmic {
+                two_digits(mark.value)
+            } else {
+                format!("{:.1}", mark.value)
+            };
+            write_text(
+                svg,
+                "strong halo",
+                at,
+                if is_left { "start" } else { "end" },
+                &format!("{value}{unit}"),
+            );
         }
         if !self.note.is_empty() {
             write_text(svg, "halo", (LEFT + 4.0, BOTTOM - 8.0), "start", &self.note);
@@ -231,7 +276,8 @@ impl Plot {
 }
 
 impl Axis {
-    /// Whether the mark's value has a place on it. Otherwise only its upper end is drawn, as a bound.
+    /// Whether the mark's value has a place on it. Otherwise only its upper end is drawn, as a
+    /// bound.
     fn has_point(&self, mark: &Mark) -> bool {
         !self.is_logarithmic || mark.value >= self.ticks[0]
     }
@@ -240,7 +286,9 @@ impl Axis {
     fn y(&self, value: f64) -> f64 {
         let (low, high) = (self.ticks[0], self.ticks[self.ticks.len() - 1]);
         let scale = |value: f64| if self.is_logarithmic { value.log10() } else { value };
-        BOTTOM - (scale(value.clamp(low, high)) - scale(low)) / (scale(high) - scale(low)) * (BOTTOM - TOP)
+        BOTTOM
+            - (scale(value.clamp(low, high)) - scale(low)) / (scale(high) - scale(low))
+                * (BOTTOM - TOP)
     }
 }
 
@@ -249,7 +297,8 @@ fn write_line(svg: &mut String, axis: &Axis, marks: &[(f64, Mark)]) {
     let point = |x: f64, value: f64| format!("{x:.1},{:.1} ", axis.y(value));
     let marks = || marks.iter().filter(|(_, mark)| axis.has_point(mark));
     let upper = marks().map(|(x, mark)| point(*x, mark.interval.1));
-    let band: String = upper.chain(marks().rev().map(|(x, mark)| point(*x, mark.interval.0))).collect();
+    let band: String =
+        upper.chain(marks().rev().map(|(x, mark)| point(*x, mark.interval.0))).collect();
     let line: String = marks().map(|(x, mark)| point(*x, mark.value)).collect();
     let _ = writeln!(svg, "<polygon points=\"{band}\" stroke=\"none\" opacity=\".16\"/>");
     let _ = writeln!(svg, "<polyline points=\"{line}\" fill=\"none\" stroke-width=\"2\"/>");
@@ -258,29 +307,45 @@ fn write_line(svg: &mut String, axis: &Axis, marks: &[(f64, Mark)]) {
 fn write_mark(svg: &mut String, axis: &Axis, x: f64, mark: &Mark, unit: &str) {
     let Mark { value, interval: (low, high), .. } = *mark;
     if axis.has_point(mark) {
-        let (y, tip) = (axis.y(value), format!("<title>{value:.3}{unit} ({low:.3} to {high:.3})</title>"));
-        let _ = write!(svg, "<path d=\"M{x:.1} {:.1}V{:.1}\" opacity=\".6\"/>", axis.y(low), axis.y(high));
+        let (y, tip) =
+            (axis.y(value), format!("<title>{value:.3}{unit} ({low:.3} to {high:.3})</title>"));
+        let _ = write!(
+            svg,
+            "<path d=\"M{x:.1} {:.1}V{:.1}\" opacity=\".6\"/>",
+            axis.y(low),
+            axis.y(high)
+        );
         let _ = match mark.is_lower_bound {
             true => writeln!(svg, "<path d=\"M{x:.1} {y:.1}m-5 4h10l-5 -9z\">{tip}</path>"),
             false => writeln!(svg, "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"3\">{tip}</circle>"),
         };
     } else {
-        let (y, lead) = (axis.y(high).min(BOTTOM - ARROW), if value > 0.0 { "Below" } else { "None seen: below" });
+        let (y, lead) = (
+            axis.y(high).min(BOTTOM - ARROW),
+            if value > 0.0 { "Below" } else { "None seen: below" },
+        );
         let _ = writeln!(
             svg,
-            "<path class=\"bound\" fill=\"none\" stroke-width=\"1.5\" d=\"M{x:.1} {y:.1}m-5 0h10m-5 0v{ARROW}m-4 -5l4 5l4 -5\">\
-             <title>{lead} {}{unit}</title></path>",
+            "<path class=\"bound\" fill=\"none\" stroke-width=\"1.5\" d=\"M{x:.1} {y:.1}m-5 \
+             0h10m-5 0v{ARROW}m-4 -5l4 5l4 -5\"><title>{lead} {}{unit}</title></path>",
             two_digits(high)
         );
     }
     if let Some(exact) = mark.exact {
-        let _ = writeln!(svg, "<path fill=\"none\" d=\"M{x:.1} {:.1}m0 -6l6 6l-6 6l-6 -6z\"/>", axis.y(exact));
+        let _ = writeln!(
+            svg,
+            "<path fill=\"none\" d=\"M{x:.1} {:.1}m0 -6l6 6l-6 6l-6 -6z\"/>",
+            axis.y(exact)
+        );
     }
 }
 
 fn write_text(svg: &mut String, class: &str, (x, y): (f64, f64), anchor: &str, text: &str) {
     let text = escape_html(text);
-    let _ = writeln!(svg, "<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{text}</text>");
+    let _ = writeln!(
+        svg,
+        "<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{text}</text>"
+    );
 }
 
 /// Without the error of binary fractions.

@@ -11,8 +11,8 @@ use super::{RunnerKind, ScenarioRun, verdict_name};
 /// Width of the verdict on a terminal.
 const VERDICT_COLUMNS: usize = 10;
 
-/// Formats a result for a terminal: the verdict on one line, then the failures and the log diff, or the invariants
-/// that were broken as expected.
+/// Formats a result for a terminal: the verdict on one line, then the failures and the log diff, or
+/// the invariants that were broken as expected.
 #[must_use]
 pub fn text(run: &ScenarioRun) -> String {
     let report = &run.report;
@@ -25,18 +25,32 @@ pub fn text(run: &ScenarioRun) -> String {
     let suffix = match (run.runner, report.verdict, run.updated, has_golden) {
         (RunnerKind::Real, Verdict::Passed | Verdict::Failed, _, _) => " (with real processes)",
         (RunnerKind::Simulated, _, true, _) => " (its expected log was written)",
-        (RunnerKind::Simulated, Verdict::Passed, false, false) if golden::names_a_source(&run.text) => {
+        (RunnerKind::Simulated, Verdict::Passed, false, false)
+            if golden::names_a_source(&run.text) =>
+        {
             " (not updated, because it cites a source)"
         }
-        (RunnerKind::Simulated, Verdict::Passed, false, false) => " (it has no expected log; --update writes one)",
-        (RunnerKind::Simulated | RunnerKind::Real, Verdict::Passed | Verdict::Failed | Verdict::Unreadable, _, _) => "",
+        (RunnerKind::Simulated, Verdict::Passed, false, false) => {
+            " (it has no expected log; --update writes one)"
+        }
+        (
+            RunnerKind::Simulated | RunnerKind::Real,
+            Verdict::Passed | Verdict::Failed | Verdict::Unreadable,
+            _,
+            _,
+        ) => "",
     };
     let mut text = format!("{label:<VERDICT_COLUMNS$} {}{suffix}\n", run.file);
     text.push_str(&failures(&report.failures));
     if report.verdict == Verdict::Passed {
-        for step in parse(golden::split(&run.text).0).map(|script| script.steps).unwrap_or_default() {
+        for step in parse(golden::split(&run.text).0).map(|script| script.steps).unwrap_or_default()
+        {
             if let StepKind::Expect(Condition::Broken { invariant }) = step.kind {
-                let _ = writeln!(text, "    it breaks the invariant {invariant}, as line {} expects", step.line);
+                let _ = writeln!(
+                    text,
+                    "    it breaks the invariant {invariant}, as line {} expects",
+                    step.line
+                );
             }
         }
     }
@@ -70,9 +84,13 @@ pub fn summary(verdicts: &[Verdict]) -> String {
 #[must_use]
 pub fn json(run: &ScenarioRun) -> String {
     let report = &run.report;
-    let failures: Vec<Value> =
-        report.failures.iter().map(|f| json!({ "Line": f.line, "Column": f.column, "Text": f.text })).collect();
-    let description = parse(golden::split(&run.text).0).map(|script| script.description).unwrap_or_default();
+    let failures: Vec<Value> = report
+        .failures
+        .iter()
+        .map(|f| json!({ "Line": f.line, "Column": f.column, "Text": f.text }))
+        .collect();
+    let description =
+        parse(golden::split(&run.text).0).map(|script| script.description).unwrap_or_default();
     let object = json!({
         "File": run.file,
         "Stage": run.runner.as_str(),

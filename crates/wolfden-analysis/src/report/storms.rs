@@ -29,7 +29,8 @@ pub fn outcome_text(outcome: &Outcome) -> String {
     match violation {
         None => format!("passed     seed {seed}: {counts}, settled after {settled_after_ms} ms\n"),
         Some(violation) => format!(
-            "FAILED     seed {seed}: the invariant {} was violated\n    {}\n    {counts}\n    replay: {} --trace\n",
+            "FAILED     seed {seed}: the invariant {} was violated\n    {}\n    {counts}\n    \
+             replay: {} --trace\n",
             violation.invariant,
             violation.message,
             replay_command(outcome)
@@ -37,13 +38,16 @@ pub fn outcome_text(outcome: &Outcome) -> String {
     }
 }
 
-/// One object on one line: settings, verdict, the violation and how to replay it, counts, and the trace if there is
-/// one.
+/// One object on one line: settings, verdict, the violation and how to replay it, counts, and the
+/// trace if there is one.
 #[must_use]
 pub fn json(outcome: &Outcome, trace: Option<&str>) -> String {
     let Outcome { settings, violation, acknowledged, steps, digest, settled_after_ms } = outcome;
-    let settings: serde_json::Map<String, Value> =
-        settings.to_pairs().into_iter().map(|(name, value)| (name.to_pascal_case(), value)).collect();
+    let settings: serde_json::Map<String, Value> = settings
+        .to_pairs()
+        .into_iter()
+        .map(|(name, value)| (name.to_pascal_case(), value))
+        .collect();
     let mut object = json!({
         "Settings": settings,
         "Verdict": if violation.is_none() { "passed" } else { "failed" },
@@ -60,14 +64,16 @@ pub fn json(outcome: &Outcome, trace: Option<&str>) -> String {
     format!("{object}\n")
 }
 
-/// A lower bound on a storm's virtual duration in ms, summed over its nodes: the safety and liveness phases. Cluster
-/// setup and aborted storms are not counted.
+/// A lower bound on a storm's virtual duration in ms, summed over its nodes: the safety and
+/// liveness phases. Cluster setup and aborted storms are not counted.
 #[must_use]
 pub fn node_ms(outcome: &Outcome) -> u64 {
     match outcome.violation {
-        None => {
-            outcome.settings.duration_ms.saturating_add(outcome.settled_after_ms).saturating_mul(outcome.settings.nodes)
-        }
+        None => outcome
+            .settings
+            .duration_ms
+            .saturating_add(outcome.settled_after_ms)
+            .saturating_mul(outcome.settings.nodes),
         Some(_) => 0,
     }
 }
@@ -75,7 +81,9 @@ pub fn node_ms(outcome: &Outcome) -> u64 {
 fn replay_command(outcome: &Outcome) -> String {
     let command = outcome.replay_command();
     match &outcome.violation {
-        Some(violation) if violation.invariant == history_check::INVARIANT => format!("{command} --check-history"),
+        Some(violation) if violation.invariant == history_check::INVARIANT => {
+            format!("{command} --check-history")
+        }
         Some(_) | None => command,
     }
 }

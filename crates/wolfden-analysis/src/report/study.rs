@@ -1,4 +1,5 @@
-//! The summary of a study as a table, and as a page with plots. The page is one file, without scripts.
+//! The summary of a study as a table, and as a page with plots. The page is one file, without
+//! scripts.
 
 use std::fmt::Write as _;
 
@@ -17,9 +18,11 @@ pub const PLOT_WIDTH: f64 = plot::WIDTH;
 const MAX_PLOTTED_GROUPS: usize = 12;
 const SCENARIO_COLUMNS: [&str; 6] =
     ["outage p50", "max", "mean (95 %)", "false removals a day (95 %)", "two owners", "failed"];
-const AVAILABILITY_COLUMNS: [&str; 3] = ["downtime in min/year (95 %)", "min/year without quorum", "availability in %"];
-const AVAILABILITY_NOTE: &str = "The time without quorum is calculated with a Markov chain, for up to 7 nodes whose links and sites do not fail. \
-    Where it is missing, the downtime includes only the failures that occurred in the runs.";
+const AVAILABILITY_COLUMNS: [&str; 3] =
+    ["downtime in min/year (95 %)", "min/year without quorum", "availability in %"];
+const AVAILABILITY_NOTE: &str = "The time without quorum is calculated with a Markov chain, for up \
+    to 7 nodes whose links and sites do not fail. Where it is missing, the downtime includes only \
+    the failures that occurred in the runs.";
 
 /// The summary as text: a line for each combination of values and each group.
 #[must_use]
@@ -29,8 +32,15 @@ pub fn table(summary: &Summary) -> String {
     if summary.has_random_failures {
         let _ = writeln!(text, "{AVAILABILITY_NOTE}");
     }
-    if let Some(row) = summary.points.iter().map(|point| &point.notable_run).find(|row| row.failure.is_some()) {
-        let _ = writeln!(text, "Failed run: {}\n    {}", row.failure.as_deref().unwrap_or_default(), row.replay);
+    if let Some(row) =
+        summary.points.iter().map(|point| &point.notable_run).find(|row| row.failure.is_some())
+    {
+        let _ = writeln!(
+            text,
+            "Failed run: {}\n    {}",
+            row.failure.as_deref().unwrap_or_default(),
+            row.replay
+        );
     }
     text
 }
@@ -51,9 +61,12 @@ pub fn advice_table(design: &Design, conclusion: &Conclusion) -> String {
             design.placements[answer.placement].label.clone(),
         ]);
     }
-    let Conclusion { title, text, outage_limit_s, rate_limit_per_year, assumptions, .. } = conclusion;
+    let Conclusion { title, text, outage_limit_s, rate_limit_per_year, assumptions, .. } =
+        conclusion;
     format!(
-        "{}\n{title}. {text}\n\nThe limits are {outage_limit_s} s of outage and {rate_limit_per_year} false failovers a year.\n\
+        "{}\n{title}. {text}\n\n\
+         The limits are {outage_limit_s} s of outage and {rate_limit_per_year} false failovers a \
+         year.\n\
          The network of {} drops out {} times a day, for {} s on average.\n{}\n",
         align_columns(&rows),
         design.subject_text(),
@@ -74,7 +87,8 @@ pub fn page(summary: &Summary) -> String {
     };
     let mut html = format!(
         "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width\">\n<title>{title}</title>\n<style>\n{STYLE}</style>\n</head>\n\
+         <meta name=\"viewport\" content=\"width=device-width\">\n<title>{title}</title>\n<style>\n\
+         {STYLE}</style>\n</head>\n\
          <body>\n<main>\n<h1>{title}</h1>\n<p>{}</p>\n<div class=\"plots\">\n{}</div>\n\
          <section>\n<h2>Results</h2>\n<table class=\"results\">\n",
         extent(summary),
@@ -82,7 +96,8 @@ pub fn page(summary: &Summary) -> String {
     );
     for (index, row) in cells(summary).iter().enumerate() {
         let tag = if index == 0 { "th" } else { "td" };
-        let row: Vec<String> = row.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape_html(cell))).collect();
+        let row: Vec<String> =
+            row.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape_html(cell))).collect();
         let _ = writeln!(html, "<tr>{}</tr>", row.concat());
     }
     html.push_str("</table>\n");
@@ -90,25 +105,31 @@ pub fn page(summary: &Summary) -> String {
         let _ = writeln!(html, "<p>{AVAILABILITY_NOTE}</p>");
     }
     html.push_str(
-        "</section>\n<section>\n<h2>Replay the first failed run or, if none failed, the longest outage</h2>\n<table>\n",
+        "</section>\n<section>\n\
+         <h2>Replay the first failed run or, if none failed, the longest outage</h2>\n<table>\n",
     );
     for PointSummary { parameters, notable_run, .. } in &summary.points {
         let failure = notable_run.failure.as_deref().unwrap_or_default();
-        let [values, failure, replay] = [describe(parameters).as_str(), failure, &notable_run.replay].map(escape_html);
+        let [values, failure, replay] =
+            [describe(parameters).as_str(), failure, &notable_run.replay].map(escape_html);
         let _ = writeln!(
             html,
-            "<tr><td>{values}</td><td><div class=\"failure\">{failure}</div><code>{replay}</code></td></tr>"
+            "<tr><td>{values}</td><td><div \
+             class=\"failure\">{failure}</div><code>{replay}</code></td></tr>"
         );
     }
     html + "</table>\n</section>\n</main>\n</body>\n</html>\n"
 }
 
-/// The plots as SVG documents: one for each group, then one of the false removals. `width` is as [`PLOT_WIDTH`].
+/// The plots as SVG documents: one for each group, then one of the false removals. `width` is as
+/// [`PLOT_WIDTH`].
 #[must_use]
 pub fn plots(summary: &Summary, width: f64) -> Vec<String> {
     let mut plots = Vec::new();
     for name in summary.groups().iter().take(MAX_PLOTTED_GROUPS) {
-        let plot = layout(summary, |point| group_mark(point, point.groups.iter().find(|group| group.name == *name)?));
+        let plot = layout(summary, |point| {
+            group_mark(point, point.groups.iter().find(|group| group.name == *name)?)
+        });
         plots.push(match summary.has_random_failures {
             true => Plot {
                 title: format!("Downtime of {name} per year"),
@@ -120,40 +141,56 @@ pub fn plots(summary: &Summary, width: f64) -> Vec<String> {
             },
             false => Plot {
                 title: format!("Outage of {name}"),
-                subtitle: "median; the band covers 95 % of the runs; ▲ some runs ended before the outage did",
+                subtitle: "median; the band covers 95 % of the runs; ▲ some runs ended before the \
+                    outage did",
                 unit: " s",
                 ..plot
             },
         });
     }
     if !summary.has_random_failures {
-        let (title, subtitle) =
-            ("False removals a day".to_owned(), "log scale; 95 % interval; ↓ upper bound (none seen)");
+        let (title, subtitle) = (
+            "False removals a day".to_owned(),
+            "log scale; 95 % interval; ↓ upper bound (none seen)",
+        );
         let plot = layout(summary, |point| Some(estimate_mark(point.false_removals_per_day)));
         plots.push(Plot { title, subtitle, is_logarithmic: true, ..plot });
     }
     plots.iter().map(|plot| plot.svg(width)).collect()
 }
 
-/// The outage and the false failovers of a study of heartbeats, with the witness where it ranks first. `is_complete`: the
-/// advised value is marked. Empty without runs.
+/// The outage and the false failovers of a study of heartbeats, with the witness where it ranks
+/// first. `is_complete`: the advised value is marked. Empty without runs.
 #[must_use]
-pub fn advice_plots(design: &Design, conclusion: &Conclusion, is_complete: bool, width: f64) -> Vec<String> {
+pub fn advice_plots(
+    design: &Design,
+    conclusion: &Conclusion,
+    is_complete: bool,
+    width: f64,
+) -> Vec<String> {
     let Some(best) = conclusion.answers.first() else { return Vec::new() };
     let index = |value: u32| design.values.iter().position(|other| *other == value).unwrap_or(0);
-    let mut answers: Vec<&Answer> = conclusion.answers.iter().filter(|one| one.placement == best.placement).collect();
+    let mut answers: Vec<&Answer> =
+        conclusion.answers.iter().filter(|one| one.placement == best.placement).collect();
     answers.sort_by_key(|answer| answer.value);
     let advised = (is_complete && conclusion.is_advised).then(|| (index(best.value), "advised"));
-    let meaning = if design.varies_threshold() { "missed heartbeats" } else { "ms between heartbeats" };
+    let meaning =
+        if design.varies_threshold() { "missed heartbeats" } else { "ms between heartbeats" };
     let plot = |limit: f64, mark: fn(&Answer) -> Option<Mark>| {
-        let marks = answers.iter().filter_map(|answer| Some(Mark { x: index(answer.value), ..mark(answer)? }));
+        let marks = answers
+            .iter()
+            .filter_map(|answer| Some(Mark { x: index(answer.value), ..mark(answer)? }));
         Plot {
             x_label: format!("{}: {meaning}", design.property),
             x_values: design.values.iter().map(u32::to_string).collect(),
             series: vec![(String::new(), marks.collect())],
             limit: Some(limit),
             picks: advised.into_iter().chain([(index(design.current), "today")]).collect(),
-            accepted: answers.iter().filter(|answer| answer.is_accepted()).map(|answer| index(answer.value)).collect(),
+            accepted: answers
+                .iter()
+                .filter(|answer| answer.is_accepted())
+                .map(|answer| index(answer.value))
+                .collect(),
             ..Plot::default()
         }
     };
@@ -166,14 +203,19 @@ pub fn advice_plots(design: &Design, conclusion: &Conclusion, is_complete: bool,
             false => design.placements[best.placement].label.clone(),
         },
         ..plot(conclusion.outage_limit_s, |answer| {
-            Some(estimate_mark(Estimate { value: answer.outage_s?, interval: Some(answer.outage_range_s) }))
+            Some(estimate_mark(Estimate {
+                value: answer.outage_s?,
+                interval: Some(answer.outage_range_s),
+            }))
         })
     };
     let rate = Plot {
         title: "False failovers a year".to_owned(),
         subtitle: "log scale; 95 % interval; ↓ upper bound",
         is_logarithmic: true,
-        ..plot(conclusion.rate_limit_per_year, |answer| Some(estimate_mark(answer.false_failovers_per_year)))
+        ..plot(conclusion.rate_limit_per_year, |answer| {
+            Some(estimate_mark(answer.false_failovers_per_year))
+        })
     };
     vec![outage.svg(width), rate.svg(width)]
 }
@@ -181,11 +223,18 @@ pub fn advice_plots(design: &Design, conclusion: &Conclusion, is_complete: bool,
 fn group_mark(point: &PointSummary, group: &GroupSummary) -> Option<Mark> {
     if point.notable_run.transitions.is_none() {
         let is_lower_bound = group.down_at_end_runs > 0;
-        return Some(Mark { x: 0, value: group.median_s, interval: group.range_s, exact: None, is_lower_bound });
+        return Some(Mark {
+            x: 0,
+            value: group.median_s,
+            interval: group.range_s,
+            exact: None,
+            is_lower_bound,
+        });
     }
     let downtime = group.downtime_minutes_per_year?;
     // A downtime that was never seen has no place on a logarithmic scale.
-    (downtime.value > 0.0).then(|| Mark { exact: minutes_without_quorum(point), ..estimate_mark(downtime) })
+    (downtime.value > 0.0)
+        .then(|| Mark { exact: minutes_without_quorum(point), ..estimate_mark(downtime) })
 }
 
 /// Per year.
@@ -194,16 +243,24 @@ fn minutes_without_quorum(point: &PointSummary) -> Option<f64> {
 }
 
 fn estimate_mark(Estimate { value, interval }: Estimate) -> Mark {
-    Mark { x: 0, value, interval: interval.unwrap_or((value, value)), exact: None, is_lower_bound: false }
+    Mark {
+        x: 0,
+        value,
+        interval: interval.unwrap_or((value, value)),
+        exact: None,
+        is_lower_bound: false,
+    }
 }
 
-/// An untitled plot along the first parameter that varies, with a series for each combination of the others.
+/// An untitled plot along the first parameter that varies, with a series for each combination of
+/// the others.
 fn layout(summary: &Summary, mark: impl Fn(&PointSummary) -> Option<Mark>) -> Plot {
     let varied = varied_parameters(summary);
     let mut x_values: Vec<String> = Vec::new();
     let mut series: Vec<(String, Vec<Mark>)> = Vec::new();
     for point in &summary.points {
-        let mut settings = varied.iter().filter_map(|(index, _)| point.parameters.get(*index).cloned());
+        let mut settings =
+            varied.iter().filter_map(|(index, _)| point.parameters.get(*index).cloned());
         let value = settings.next().map(|setting| setting.value).unwrap_or_default();
         let name = describe(&settings.collect::<Vec<Setting>>());
         let x = x_values.iter().position(|other| *other == value).unwrap_or_else(|| {
@@ -222,9 +279,11 @@ fn layout(summary: &Summary, mark: impl Fn(&PointSummary) -> Option<Mark>) -> Pl
 
 /// The index and name of each parameter that has more than one value.
 fn varied_parameters(summary: &Summary) -> Vec<(usize, &str)> {
-    let first = summary.points.first().into_iter().flat_map(|point| point.parameters.iter().enumerate());
-    let varied =
-        first.filter(|(index, own)| summary.points.iter().any(|point| point.parameters.get(*index) != Some(*own)));
+    let first =
+        summary.points.first().into_iter().flat_map(|point| point.parameters.iter().enumerate());
+    let varied = first.filter(|(index, own)| {
+        summary.points.iter().any(|point| point.parameters.get(*index) != Some(*own))
+    });
     varied.map(|(index, setting)| (index, setting.name.as_str())).collect()
 }
 
@@ -232,7 +291,9 @@ fn varied_parameters(summary: &Summary) -> Vec<(usize, &str)> {
 fn extent(Summary { runs, total, .. }: &Summary) -> String {
     match runs == total {
         true => format!("{runs} run(s), in virtual time."),
-        false => format!("Incomplete: {runs} of {total} runs. Use `cluster study merge` to combine the shards."),
+        false => format!(
+            "Incomplete: {runs} of {total} runs. Use `cluster study merge` to combine the shards."
+        ),
     }
 }
 
@@ -240,13 +301,21 @@ fn extent(Summary { runs, total, .. }: &Summary) -> String {
 #[must_use]
 pub fn cells(summary: &Summary) -> Vec<Vec<String>> {
     let parameters = summary.points.first().into_iter().flat_map(|point| &point.parameters);
-    let columns: &[&str] = if summary.has_random_failures { &AVAILABILITY_COLUMNS } else { &SCENARIO_COLUMNS };
-    let head = parameters.map(|setting| setting.name.as_str()).chain(["runs", "group"]).chain(columns.iter().copied());
+    let columns: &[&str] =
+        if summary.has_random_failures { &AVAILABILITY_COLUMNS } else { &SCENARIO_COLUMNS };
+    let head = parameters
+        .map(|setting| setting.name.as_str())
+        .chain(["runs", "group"])
+        .chain(columns.iter().copied());
     let mut rows: Vec<Vec<String>> = vec![head.map(str::to_owned).collect()];
     for point in &summary.points {
         for group in point.groups.iter().map(Some).chain(point.groups.is_empty().then_some(None)) {
-            let mut row: Vec<String> = point.parameters.iter().map(|setting| setting.value.clone()).collect();
-            row.extend([point.runs.to_string(), group.map_or("-", |group| group.name.as_str()).to_owned()]);
+            let mut row: Vec<String> =
+                point.parameters.iter().map(|setting| setting.value.clone()).collect();
+            row.extend([
+                point.runs.to_string(),
+                group.map_or("-", |group| group.name.as_str()).to_owned(),
+            ]);
             match summary.has_random_failures {
                 true => row.extend(availability_cells(point, group)),
                 false => row.extend(scenario_cells(point, group)),
@@ -282,19 +351,28 @@ fn availability_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [St
     let minutes = |minutes: f64| if minutes > 0.0 { two_digits(minutes) } else { "0".to_owned() };
     let downtime = group.and_then(|group| {
         let Some(estimate) = group.downtime_minutes_per_year else {
-            return point.notable_run.runs_needed.map(|runs| format!("unknown: the rarest failure needs {runs} runs"));
+            return point
+                .notable_run
+                .runs_needed
+                .map(|runs| format!("unknown: the rarest failure needs {runs} runs"));
         };
         Some(if group.max_s > 0.0 { format_estimate(estimate, minutes) } else { none_seen(point) })
     });
     let availability = group.filter(|group| group.max_s > 0.0).and_then(|group| group.availability);
-    let cells = [downtime, minutes_without_quorum(point).map(minutes), availability.map(|share| percent(share.value))];
+    let cells = [
+        downtime,
+        minutes_without_quorum(point).map(minutes),
+        availability.map(|share| percent(share.value)),
+    ];
     cells.map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
 }
 
 fn format_rate(rate: Estimate) -> String {
     match rate.interval {
         Some((_, high)) if rate.value == 0.0 => format!("none seen (below {})", two_digits(high)),
-        _ => format_estimate(rate, |rate| if rate > 0.0 { two_digits(rate) } else { "0".to_owned() }),
+        _ => {
+            format_estimate(rate, |rate| if rate > 0.0 { two_digits(rate) } else { "0".to_owned() })
+        }
     }
 }
 
@@ -302,7 +380,10 @@ fn none_seen(point: &PointSummary) -> String {
     format!("none seen in {} run(s)", point.runs)
 }
 
-fn format_estimate(Estimate { value, interval }: Estimate, format: impl Fn(f64) -> String) -> String {
+fn format_estimate(
+    Estimate { value, interval }: Estimate,
+    format: impl Fn(f64) -> String,
+) -> String {
     match interval {
         Some((low, high)) => format!("{} ({} to {})", format(value), format(low), format(high)),
         None => format(value),

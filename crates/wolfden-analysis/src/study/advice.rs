@@ -1,4 +1,5 @@
-//! What follows from a study of [heartbeats](super::heartbeats): its points, ranked by the user's limits.
+//! What follows from a study of [heartbeats](super::heartbeats): its points, ranked by the user's
+//! limits.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,8 +12,8 @@ const DAYS_PER_YEAR: f64 = 365.0;
 const DEFAULT_FALSE_FAILOVERS_PER_YEAR: f64 = 3.0;
 const MAX_FALSE_FAILOVERS_PER_YEAR: f64 = 1e6;
 
-/// What the user accepts. By default three false failovers, and twice the outage at the present value: with the witness
-/// moved if it has no end otherwise, and at least twice the detection time.
+/// What the user accepts. By default three false failovers, and twice the outage at the present
+/// value: with the witness moved if it has no end otherwise, and at least twice the detection time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 pub struct Limits {
@@ -50,8 +51,8 @@ pub struct Answer {
 pub struct Conclusion {
     pub outage_limit_s: f64,
     pub rate_limit_per_year: f64,
-    /// The best first: by the failures that are survived, then by the limits, then by the fewest changes and the
-    /// shortest outage.
+    /// The best first: by the failures that are survived, then by the limits, then by the fewest
+    /// changes and the shortest outage.
     pub answers: Vec<Answer>,
     /// The advice in one line; empty without runs.
     pub title: String,
@@ -69,21 +70,35 @@ impl Design {
     /// If a limit is not a positive number.
     pub fn conclude(&self, summary: &Summary, limits: Limits) -> Result<Conclusion, StudyError> {
         let results = |outage_limit_s: f64, rate_limit: f64| {
-            summary.points.iter().filter_map(move |point| self.answer(point, outage_limit_s, rate_limit))
+            summary
+                .points
+                .iter()
+                .filter_map(move |point| self.answer(point, outage_limit_s, rate_limit))
         };
-        let today_s =
-            results(0.0, 0.0).filter(|answer| answer.value == self.current).find_map(|answer| answer.outage_s);
+        let today_s = results(0.0, 0.0)
+            .filter(|answer| answer.value == self.current)
+            .find_map(|answer| answer.outage_s);
         let usual_s = (2.0 * today_s.unwrap_or(0.0).max(self.detection_ms as f64 / 1_000.0)).ceil();
-        let outage_limit_s = positive("OutageS", limits.outage_s.unwrap_or(usual_s), DAY_MS / 1_000.0)?;
+        let outage_limit_s =
+            positive("OutageS", limits.outage_s.unwrap_or(usual_s), DAY_MS / 1_000.0)?;
         let per_year = limits.false_failovers_per_year.unwrap_or(DEFAULT_FALSE_FAILOVERS_PER_YEAR);
-        let rate_limit_per_year = positive("FalseFailoversPerYear", per_year, MAX_FALSE_FAILOVERS_PER_YEAR)?;
+        let rate_limit_per_year =
+            positive("FalseFailoversPerYear", per_year, MAX_FALSE_FAILOVERS_PER_YEAR)?;
         let mut answers: Vec<Answer> = results(outage_limit_s, rate_limit_per_year).collect();
-        let survival = |answer: &Answer| (self.placements[answer.placement].fatal.len(), answer.outage_s.is_none());
-        let excess = |answer: &Answer| {
-            let outage = if answer.outage_s.is_some() { answer.outage_range_s.1 / outage_limit_s } else { 1.0 };
-            outage.max(1.0) * (upper_end(answer.false_failovers_per_year) / rate_limit_per_year).max(1.0)
+        let survival = |answer: &Answer| {
+            (self.placements[answer.placement].fatal.len(), answer.outage_s.is_none())
         };
-        let changes = |answer: &Answer| (answer.placement, answer.value != self.current, answer.value);
+        let excess = |answer: &Answer| {
+            let outage = if answer.outage_s.is_some() {
+                answer.outage_range_s.1 / outage_limit_s
+            } else {
+                1.0
+            };
+            outage.max(1.0)
+                * (upper_end(answer.false_failovers_per_year) / rate_limit_per_year).max(1.0)
+        };
+        let changes =
+            |answer: &Answer| (answer.placement, answer.value != self.current, answer.value);
         answers.sort_by(|a, b| {
             let by_limits = survival(a).cmp(&survival(b)).then(excess(a).total_cmp(&excess(b)));
             by_limits.then(changes(a).cmp(&changes(b)))
@@ -91,7 +106,15 @@ impl Design {
         let is_advised = answers.first().is_some_and(Answer::is_accepted);
         let title = answers.first().map(|best| self.title(best)).unwrap_or_default();
         let (text, assumptions) = (self.text(&answers), self.assumptions(summary));
-        Ok(Conclusion { outage_limit_s, rate_limit_per_year, answers, title, text, is_advised, assumptions })
+        Ok(Conclusion {
+            outage_limit_s,
+            rate_limit_per_year,
+            answers,
+            title,
+            text,
+            is_advised,
+            assumptions,
+        })
     }
 
     /// As in `site A`, or `n1`.
@@ -108,12 +131,16 @@ impl Design {
 
     fn answer(&self, point: &PointSummary, outage_limit_s: f64, rate_limit: f64) -> Option<Answer> {
         let number = point.notable_run.point as usize;
-        let (value, placement) = (self.values[number % self.values.len()], number / self.values.len());
+        let (value, placement) =
+            (self.values[number % self.values.len()], number / self.values.len());
         let worst = point.groups.iter().rev().max_by(|a, b| {
-            (a.down_at_end_runs > 0).cmp(&(b.down_at_end_runs > 0)).then(a.median_s.total_cmp(&b.median_s))
+            (a.down_at_end_runs > 0)
+                .cmp(&(b.down_at_end_runs > 0))
+                .then(a.median_s.total_cmp(&b.median_s))
         })?;
         let per_day = point.false_removals_per_day;
-        let interval = per_day.interval.map(|(low, high)| (low * DAYS_PER_YEAR, high * DAYS_PER_YEAR));
+        let interval =
+            per_day.interval.map(|(low, high)| (low * DAYS_PER_YEAR, high * DAYS_PER_YEAR));
         let false_failovers_per_year = Estimate { value: per_day.value * DAYS_PER_YEAR, interval };
         let has_ended = worst.down_at_end_runs == 0;
         Some(Answer {
@@ -124,7 +151,8 @@ impl Design {
             outage_s: has_ended.then_some(worst.median_s),
             outage_range_s: worst.range_s,
             false_failovers_per_year,
-            is_outage_accepted: has_ended && point.groups.iter().all(|group| group.range_s.1 <= outage_limit_s),
+            is_outage_accepted: has_ended
+                && point.groups.iter().all(|group| group.range_s.1 <= outage_limit_s),
             is_rate_accepted: upper_end(false_failovers_per_year) <= rate_limit,
         })
     }
@@ -159,32 +187,45 @@ impl Design {
                 true => format!("about {}", two_digits(estimate.value)),
                 false => format!("fewer than {}", two_digits(upper_end(estimate))),
             };
-            format!("losing {} {outage}, and there are {rate} false failovers a year.", self.subject_text())
+            format!(
+                "losing {} {outage}, and there are {rate} false failovers a year.",
+                self.subject_text()
+            )
         };
-        let today = answers.iter().find(|answer| answer.is_current).map(|today| format!("Today {}", describe(today)));
-        let best = answers.first().filter(|best| !best.is_current && best.outage_s.is_some()).map(|best| {
-            match (best.is_accepted(), best.placement > 0) {
+        let today = answers
+            .iter()
+            .find(|answer| answer.is_current)
+            .map(|today| format!("Today {}", describe(today)));
+        let best = answers.first().filter(|best| !best.is_current && best.outage_s.is_some()).map(
+            |best| match (best.is_accepted(), best.placement > 0) {
                 (true, _) => format!("Afterwards {}", describe(best)),
                 (false, false) => format!("At best, with {}, {}", best.value, describe(best)),
                 (false, true) => {
-                    format!("At best, with {} and the witness at {SEPARATE_SITE}, {}", best.value, describe(best))
+                    format!(
+                        "At best, with {} and the witness at {SEPARATE_SITE}, {}",
+                        best.value,
+                        describe(best)
+                    )
                 }
-            }
-        });
+            },
+        );
         today.into_iter().chain(best).collect::<Vec<_>>().join(" ")
     }
 
     fn assumptions(&self, summary: &Summary) -> Vec<String> {
         let general = [
-            "Drop-outs are independent, have exponentially distributed lengths, and do not affect the path to the \
-             witness.",
+            "Drop-outs are independent, have exponentially distributed lengths, and do not affect \
+             the path to the witness.",
             "Drop-outs that the cluster is certain to survive are counted but not simulated.",
-            "A false failover is the removal of a running node. Removals caused by steady packet loss are not counted.",
+            "A false failover is the removal of a running node. Removals caused by steady packet \
+             loss are not counted.",
             "Resources start and stop as quickly as they do in the simulated copy.",
         ];
-        let moved = (self.placements.len() > 1).then_some("The separate site has low latency and never fails.");
+        let moved = (self.placements.len() > 1)
+            .then_some("The separate site has low latency and never fails.");
         let failure = summary.points.iter().find_map(|point| point.notable_run.failure.as_deref());
-        let failure = failure.map(|text| format!("Some runs could not be completed and were excluded: {text}."));
+        let failure = failure
+            .map(|text| format!("Some runs could not be completed and were excluded: {text}."));
         general.into_iter().chain(moved).map(str::to_owned).chain(failure).collect()
     }
 }

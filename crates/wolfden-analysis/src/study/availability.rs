@@ -1,9 +1,9 @@
-//! Availability: the share of the time for which groups are online, while nodes, links, sites and the witness fail and are
-//! repaired at given rates.
+//! Availability: the share of the time for which groups are online, while nodes, links, sites and
+//! the witness fail and are repaired at given rates.
 //!
-//! A seed draws the same failures for every quorum model. Once the cluster has settled after a failure or a repair, nothing
-//! happens until the next, so that time is counted without being simulated. Quarantine is off: it would see the failures
-//! closer together than they are.
+//! A seed draws the same failures for every quorum model. Once the cluster has settled after a
+//! failure or a repair, nothing happens until the next, so that time is counted without being
+//! simulated. Quarantine is off: it would see the failures closer together than they are.
 
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -24,17 +24,21 @@ use super::{Experiment, Point, Row, Seeds, Setting, Study, StudyError};
 use crate::sweep::{Source, SweepError};
 use crate::template::Template;
 
-/// A run begins with everything up, which is not typical. It is measured after this many times the longest time to repair.
+/// A run begins with everything up, which is not typical. It is measured after this many times the
+/// longest time to repair.
 const WARM_UP_REPAIRS: u64 = 4;
-/// A rare failure can cause nearly all the downtime. With fewer of them than this, the spread of the runs says little about the error.
+/// A rare failure can cause nearly all the downtime. With fewer of them than this, the spread of
+/// the runs says little about the error.
 const MIN_FAILURES: u64 = 20;
 const POLLS_PER_DETECTION: u64 = 4;
 /// A trial ends after about this many steps of the engines.
 const TRIAL_STEPS: u64 = 100_000;
-/// The exact availability is rounded to one part in this many, so that text represents it without loss.
+/// The exact availability is rounded to one part in this many, so that text represents it without
+/// loss.
 const EXACT_PRECISION: f64 = 1e12;
 
-/// How long something works, and how long it takes to repair, on average. Both times are exponentially distributed.
+/// How long something works, and how long it takes to repair, on average. Both times are
+/// exponentially distributed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Rate {
     /// Mean time from a repair to the next failure, s. 0: it never fails.
@@ -88,9 +92,13 @@ impl Study {
         parameters: &[Parameter],
         seeds: Seeds,
     ) -> Result<Study, StudyError> {
-        Study::of_combinations(clusters, parameters, seeds, &format!("{plan:?}"), |source, settings| {
-            point(plan, source, settings)
-        })
+        Study::of_combinations(
+            clusters,
+            parameters,
+            seeds,
+            &format!("{plan:?}"),
+            |source, settings| point(plan, source, settings),
+        )
     }
 }
 
@@ -127,7 +135,9 @@ impl RandomFailures {
     pub(super) fn run(&self, seed: u64) -> (Row, Vec<String>) {
         let mut run = match self.start(seed) {
             Ok(run) => run,
-            Err(error) => return (Row { failure: Some(error.to_string()), ..Row::default() }, Vec::new()),
+            Err(error) => {
+                return (Row { failure: Some(error.to_string()), ..Row::default() }, Vec::new());
+            }
         };
         let warm_up_ms = self.warm_up_ms();
         run.run_until(warm_up_ms);
@@ -147,7 +157,8 @@ impl RandomFailures {
         (row, run.log)
     }
 
-    /// Makes the beginning of a run, which may be years long. Returns how many times longer the whole is.
+    /// Makes the beginning of a run, which may be years long. Returns how many times longer the
+    /// whole is.
     pub(super) fn trial(&self, seed: u64) -> f64 {
         let Ok(mut run) = self.start(seed) else { return 1.0 };
         let end_ms = self.warm_up_ms().saturating_add(self.plan.duration.0);
@@ -165,17 +176,23 @@ impl RandomFailures {
 
     fn start(&self, seed: u64) -> Result<Run, SweepError> {
         let mut world = self.source.world(seed)?;
-        let version = properties::windows_version(&world.newest_state().ok_or(SweepError::NoNodeUp)?.hive);
-        if properties::check_in(version, Kind::Cluster, common::cluster::QUARANTINE_THRESHOLD, None).is_ok() {
-            let values = vec![(common::cluster::QUARANTINE_THRESHOLD.to_owned(), Some(Value::dword(0)))];
-            let result = world.execute(Operation::SetProperties { object: Object::Cluster, values });
+        let version =
+            properties::windows_version(&world.newest_state().ok_or(SweepError::NoNodeUp)?.hive);
+        if properties::check_in(version, Kind::Cluster, common::cluster::QUARANTINE_THRESHOLD, None)
+            .is_ok()
+        {
+            let values =
+                vec![(common::cluster::QUARANTINE_THRESHOLD.to_owned(), Some(Value::dword(0)))];
+            let result =
+                world.execute(Operation::SetProperties { object: Object::Cluster, values });
             result.map_err(|error| SweepError::Setup(vec![Failure::at(1, error.to_string())]))?;
         }
         let _ = world.settle();
         world.measure_outages();
         world.remember_resources();
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
-        let nodes: Vec<NodeId> = state.nodes.values().filter(|n| n.state == NodeState::Up).map(|n| n.id).collect();
+        let nodes: Vec<NodeId> =
+            state.nodes.values().filter(|n| n.state == NodeState::Up).map(|n| n.id).collect();
         let votes = state.votes();
         Ok(Run {
             components: components(&self.plan, state, &nodes, world.sites.sites(), seed),
@@ -212,7 +229,11 @@ struct Run {
 impl Run {
     fn run_until(&mut self, end_ms: u64) {
         loop {
-            let due = self.components.iter().enumerate().map(|(index, component)| (component.next_ms, index));
+            let due = self
+                .components
+                .iter()
+                .enumerate()
+                .map(|(index, component)| (component.next_ms, index));
             let next = due.min().filter(|(at_ms, _)| *at_ms < end_ms);
             self.pass_time(next.map_or(end_ms, |(at_ms, _)| at_ms) - self.elapsed_ms);
             let Some((_, index)) = next else { return };
@@ -236,12 +257,15 @@ impl Run {
         }
     }
 
-    /// Whether no timer can change anything. A failed resource is retried, and so is arbitration while a link, a site or the witness is
-    /// down.
+    /// Whether no timer can change anything. A failed resource is retried, and so is arbitration
+    /// while a link, a site or the witness is down.
     fn can_skip(&self) -> bool {
-        let is_retried = |component: &Component| component.is_down && !matches!(component.fault, Fault::Service { .. });
-        let has_failed_resource = (self.world.newest_state())
-            .is_some_and(|state| state.resources.values().any(|resource| resource.state == ResourceState::Failed));
+        let is_retried = |component: &Component| {
+            component.is_down && !matches!(component.fault, Fault::Service { .. })
+        };
+        let has_failed_resource = (self.world.newest_state()).is_some_and(|state| {
+            state.resources.values().any(|resource| resource.state == ResourceState::Failed)
+        });
         self.skips_quiet_time
             && !has_failed_resource
             && !self.components.iter().any(is_retried)
@@ -258,8 +282,12 @@ impl Run {
         } else {
             component.fault.repair().expect("it can be repaired")
         };
-        let outage_ms = self.world.outages().groups.iter().map(|group| group.total_ms).max().unwrap_or(0);
-        self.log.push(format!("{} {change}; outage so far {outage_ms} ms", format_seconds(self.elapsed_ms)));
+        let outage_ms =
+            self.world.outages().groups.iter().map(|group| group.total_ms).max().unwrap_or(0);
+        self.log.push(format!(
+            "{} {change}; outage so far {outage_ms} ms",
+            format_seconds(self.elapsed_ms)
+        ));
         self.world.inject(&change).expect("it names a part of this cluster");
         // A node stays down until both it and its site have been repaired.
         if self.components.iter().any(|component| matches!(component.fault, Fault::Site { .. })) {
@@ -289,12 +317,26 @@ struct Component {
 }
 
 /// The components that can fail.
-fn components(plan: &Plan, state: &ClusterState, nodes: &[NodeId], sites: &[String], seed: u64) -> Vec<Component> {
-    // Each gets its generator even if it never fails, so that the others fail alike in every quorum model.
+fn components(
+    plan: &Plan,
+    state: &ClusterState,
+    nodes: &[NodeId],
+    sites: &[String],
+    seed: u64,
+) -> Vec<Component> {
+    // Each gets its generator even if it never fails, so that the others fail alike in every quorum
+    // model.
     let mut rng = Rng::new(seed ^ 0xA7A1_1AB1).fork();
     let mut components = Vec::new();
     let mut add = |fault, unit, rate| {
-        components.push(Component { fault, unit, rate, rng: rng.fork(), is_down: false, next_ms: 0 })
+        components.push(Component {
+            fault,
+            unit,
+            rate,
+            rng: rng.fork(),
+            is_down: false,
+            next_ms: 0,
+        })
     };
     let witness = state.quorum_resource().map(|resource| resource.config.name.clone());
     let rate = if witness.is_some() { plan.witness } else { Rate::default() };
@@ -311,7 +353,11 @@ fn components(plan: &Plan, state: &ClusterState, nodes: &[NodeId], sites: &[Stri
         }
     }
     for site in sites {
-        add(Fault::Site { site: site.clone(), fault: SiteFault::Power { is_on: false } }, None, plan.site);
+        add(
+            Fault::Site { site: site.clone(), fault: SiteFault::Power { is_on: false } },
+            None,
+            plan.site,
+        );
     }
     components.retain(|component| component.rate.mtbf_s > 0);
     components.iter_mut().for_each(Component::draw_next);

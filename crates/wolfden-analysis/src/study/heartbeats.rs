@@ -1,12 +1,13 @@
-//! Which heartbeats suit a cluster: waiting longer for them lengthens the outage after a real loss, and waiting less takes
-//! more drop-outs of the network for losses.
+//! Which heartbeats suit a cluster: waiting longer for them lengthens the outage after a real loss,
+//! and waiting less takes more drop-outs of the network for losses.
 //!
-//! Each run makes two copies of the cluster. In one a node or a site is lost, and the outage is measured. In the other it
-//! is cut off for a random time, and a removal from the membership counts as a false failover.
+//! Each run makes two copies of the cluster. In one a node or a site is lost, and the outage is
+//! measured. In the other it is cut off for a random time, and a removal from the membership counts
+//! as a false failover.
 //!
-//! Lengths of drop-outs are exponentially distributed, and nearly all are shorter than the outage that a cluster is
-//! certain to survive (docs/internals/membership.md). Only the longer ones are drawn, so one run stands for the time in which one of
-//! those occurs (importance sampling).
+//! Lengths of drop-outs are exponentially distributed, and nearly all are shorter than the outage
+//! that a cluster is certain to survive (docs/internals/membership.md). Only the longer ones are
+//! drawn, so one run stands for the time in which one of those occurs (importance sampling).
 
 use std::sync::Arc;
 
@@ -49,7 +50,8 @@ pub(super) const SEPARATE_SITE: &str = "a separate site";
 pub struct Plan {
     /// One of [`Design::properties`]; by default the threshold.
     pub property: Option<String>,
-    /// What is lost and what drops out: a site if there are several, else a node. By default the one with most resources.
+    /// What is lost and what drops out: a site if there are several, else a node. By default the
+    /// one with most resources.
     pub subject: Option<String>,
     /// The lowest value of the property.
     pub from: Option<u32>,
@@ -64,12 +66,14 @@ pub struct Plan {
     pub first_seed: Option<u64>,
 }
 
-/// A [`Plan`] with all its values, for one cluster. The points of its study are `values` for each of `placements` in turn.
+/// A [`Plan`] with all its values, for one cluster. The points of its study are `values` for each
+/// of `placements` in turn.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct Design {
-    /// The threshold and the delay between the nodes that are farthest apart, such as `CrossSiteThreshold`.
+    /// The threshold and the delay between the nodes that are farthest apart, such as
+    /// `CrossSiteThreshold`.
     pub properties: [String; 2],
     /// The one that is varied.
     pub property: String,
@@ -91,7 +95,8 @@ pub struct Design {
     pub values: Vec<u32>,
     /// The present place of the witness, and then a better one if there is one.
     pub placements: Vec<Placement>,
-    /// The site of the witness, which need not have nodes; `None` if there is no witness, or its site is not known.
+    /// The site of the witness, which need not have nodes; `None` if there is no witness, or its
+    /// site is not known.
     pub witness_site: Option<String>,
 }
 
@@ -118,8 +123,8 @@ pub struct Placement {
 }
 
 impl Study {
-    /// The study of a cluster's heartbeats, and its design, which [concludes](Design::conclude) from the rows. The duration of
-    /// a row is the time that its drop-out stands for.
+    /// The study of a cluster's heartbeats, and its design, which [concludes](Design::conclude)
+    /// from the rows. The duration of a row is the time that its drop-out stands for.
     ///
     /// # Errors
     /// If a value of the plan is invalid, or the cluster has nothing to study.
@@ -137,10 +142,12 @@ impl Study {
         let mut points = Vec::new();
         for (index, placement) in design.placements.iter().enumerate() {
             for value in design.values.iter().copied() {
-                let mut settings = vec![Setting { name: design.property.clone(), value: value.to_string() }];
+                let mut settings =
+                    vec![Setting { name: design.property.clone(), value: value.to_string() }];
                 let place = Setting { name: "layout".to_owned(), value: placement.label.clone() };
                 settings.extend((design.placements.len() > 1).then_some(place));
-                let experiment = LossAndDropout { shared: Arc::clone(&shared), value, moves_witness: index > 0 };
+                let experiment =
+                    LossAndDropout { shared: Arc::clone(&shared), value, moves_witness: index > 0 };
                 let experiment = Experiment::Heartbeats(Box::new(experiment));
                 points.push(Point { settings, groups: groups.clone(), experiment });
             }
@@ -160,24 +167,32 @@ impl Design {
     fn new(world: &World, plan: &Plan) -> Result<Design, StudyError> {
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
         let heartbeats = state.config.heartbeats();
-        let properties = ["Threshold", "Delay"].map(|suffix| format!("{}{suffix}", heartbeats.span));
+        let properties =
+            ["Threshold", "Delay"].map(|suffix| format!("{}{suffix}", heartbeats.span));
         let index = choose("Property", plan.property.as_deref(), &properties)?.unwrap_or(0);
-        let (property, current) = (properties[index].clone(), [heartbeats.threshold, heartbeats.delay.to_u32()][index]);
+        let (property, current) =
+            (properties[index].clone(), [heartbeats.threshold, heartbeats.delay.to_u32()][index]);
         let (are_subjects_sites, subjects) = subjects(world);
         if subjects.len() < 2 {
             return Err(StudyError::SingleNode);
         }
         let load = |index: &usize| {
             let machines = subjects[*index].ids.iter().filter_map(|node| world.machines.get(node));
-            let online = machines.flat_map(|machine| machine.instances.iter().filter(|(_, one)| one.is_running));
+            let online = machines
+                .flat_map(|machine| machine.instances.iter().filter(|(_, one)| one.is_running));
             online.filter(|(id, _)| !state.is_quorum_resource(**id)).count()
         };
-        let subject_names: Vec<String> = subjects.iter().map(|subject| subject.name.clone()).collect();
+        let subject_names: Vec<String> =
+            subjects.iter().map(|subject| subject.name.clone()).collect();
         let chosen = choose("Subject", plan.subject.as_deref(), &subject_names)?;
         let chosen = chosen.or_else(|| (0..subjects.len()).rev().max_by_key(load)).unwrap_or(0);
         let (from, to) = range(plan, &property, current)?;
         let step = (to - from).div_ceil(MAX_STEPS).max(1) as usize;
-        let mut values = if plan.values.is_empty() { (from..=to).step_by(step).collect() } else { plan.values.clone() };
+        let mut values = if plan.values.is_empty() {
+            (from..=to).step_by(step).collect()
+        } else {
+            plan.values.clone()
+        };
         values.extend([to, current]);
         values.sort_unstable();
         values.dedup();
@@ -187,7 +202,8 @@ impl Design {
         }
         let detection_ms = heartbeats.detection_time().0;
         let per_day = plan.dropouts_per_day.unwrap_or(DEFAULT_DROPOUTS_PER_DAY);
-        let mean_s = plan.mean_dropout_s.unwrap_or(detection_ms as f64 / 1_000.0 / DETECTION_TO_DROPOUT);
+        let mean_s =
+            plan.mean_dropout_s.unwrap_or(detection_ms as f64 / 1_000.0 / DETECTION_TO_DROPOUT);
         let layout = layout_of(world, state);
         Ok(Design {
             properties,
@@ -208,7 +224,8 @@ impl Design {
         })
     }
 
-    /// Cuts the subject off from the other nodes for this long, and returns whether a running node was removed.
+    /// Cuts the subject off from the other nodes for this long, and returns whether a running node
+    /// was removed.
     pub fn removes_a_node(&self, world: &mut World, length: Millis) -> bool {
         let mut links = self.links(world);
         // A link that is cut already stays so.
@@ -223,10 +240,14 @@ impl Design {
         outages.false_removals + outages.partition_removals > 0
     }
 
-    /// The longest drop-out of the subject that a cluster is certain to survive: the detection time less one delay.
+    /// The longest drop-out of the subject that a cluster is certain to survive: the detection time
+    /// less one delay.
     fn survived_ms(&self, world: &World) -> u64 {
         let Some(state) = world.newest_state() else { return 0 };
-        let pairs = self.links(world).into_iter().map(|(node, other)| state.heartbeats_between(node, other));
+        let pairs = self
+            .links(world)
+            .into_iter()
+            .map(|(node, other)| state.heartbeats_between(node, other));
         pairs.map(|pair| pair.detection_time().0.saturating_sub(pair.delay.0)).min().unwrap_or(0)
     }
 
@@ -238,7 +259,10 @@ impl Design {
     }
 
     fn subject_ids(&self) -> &[NodeId] {
-        self.subjects.iter().find(|subject| subject.name == self.subject).map_or(&[], |subject| subject.ids.as_slice())
+        self.subjects
+            .iter()
+            .find(|subject| subject.name == self.subject)
+            .map_or(&[], |subject| subject.ids.as_slice())
     }
 }
 
@@ -252,7 +276,8 @@ pub(super) struct LossAndDropout {
 
 impl LossAndDropout {
     pub(super) fn run(&self, seed: u64) -> Row {
-        self.try_run(seed).unwrap_or_else(|error| Row { failure: Some(error.to_string()), ..Row::default() })
+        self.try_run(seed)
+            .unwrap_or_else(|error| Row { failure: Some(error.to_string()), ..Row::default() })
     }
 
     fn try_run(&self, seed: u64) -> Result<Row, SweepError> {
@@ -263,23 +288,32 @@ impl LossAndDropout {
         let groups = Case::run(self.world(seed, &mut rng)?, &[fault], false)?.outages;
         let mut world = self.world(seed, &mut rng)?;
         let (survived_ms, mean_ms) = (design.survived_ms(&world), design.mean_dropout_s * 1_000.0);
-        let is_removed = design.removes_a_node(&mut world, Millis(survived_ms + rng.exponential(mean_ms)));
-        let represented_ms = DAY_MS / design.dropouts_per_day * (survived_ms as f64 / mean_ms).exp();
+        let is_removed =
+            design.removes_a_node(&mut world, Millis(survived_ms + rng.exponential(mean_ms)));
+        let represented_ms =
+            DAY_MS / design.dropouts_per_day * (survived_ms as f64 / mean_ms).exp();
         let duration_ms = represented_ms.min(MAX_REPRESENTED_MS) as u64;
-        Ok(Row::from(Outages { duration_ms, false_removals: u64::from(is_removed), partition_removals: 0, groups }))
+        Ok(Row::from(Outages {
+            duration_ms,
+            false_removals: u64::from(is_removed),
+            partition_removals: 0,
+            groups,
+        }))
     }
 
     /// A copy with the values of this point, at a random moment among its heartbeats.
     fn world(&self, seed: u64, rng: &mut Rng) -> Result<World, SweepError> {
         let (source, design) = &*self.shared;
         let mut world = source.world(seed)?;
-        let witness = world.newest_state().and_then(|state| Some(state.quorum.witness.as_ref()?.resource));
+        let witness =
+            world.newest_state().and_then(|state| Some(state.quorum.witness.as_ref()?.resource));
         if let Some(witness) = witness.filter(|_| self.moves_witness) {
             world.sites.place_device(SEPARATE_SITE, witness);
         }
         if self.value != design.current {
             let values = vec![(design.property.clone(), Some(Value::dword(self.value)))];
-            let result = world.execute(Operation::SetProperties { object: Object::Cluster, values });
+            let result =
+                world.execute(Operation::SetProperties { object: Object::Cluster, values });
             result.map_err(|error| SweepError::Setup(vec![Failure::at(1, error.to_string())]))?;
             let _ = world.settle();
         }
@@ -290,17 +324,26 @@ impl LossAndDropout {
 }
 
 /// The index of the name that is wanted, if one is.
-fn choose(field: &'static str, wanted: Option<&str>, choices: &[String]) -> Result<Option<usize>, StudyError> {
+fn choose(
+    field: &'static str,
+    wanted: Option<&str>,
+    choices: &[String],
+) -> Result<Option<usize>, StudyError> {
     let find = |wanted: &str| choices.iter().position(|choice| names::same(choice, wanted));
     let unknown = || invalid(field, format!("Choose one of {}.", choices.join(", ")));
     wanted.map(|wanted| find(wanted).ok_or_else(unknown)).transpose()
 }
 
-/// The sites with nodes that are up if there are several, and else those nodes; the first result says which.
+/// The sites with nodes that are up if there are several, and else those nodes; the first result
+/// says which.
 fn subjects(world: &World) -> (bool, Vec<Subject>) {
     let Some(state) = world.newest_state() else { return (false, Vec::new()) };
     let subject = |name: &str, ids: Vec<NodeId>| {
-        let nodes = ids.iter().filter_map(|id| state.nodes.get(id)).map(|node| node.config.name.clone()).collect();
+        let nodes = ids
+            .iter()
+            .filter_map(|id| state.nodes.get(id))
+            .map(|node| node.config.name.clone())
+            .collect();
         Subject { name: name.to_owned(), nodes, ids }
     };
     let up = || state.nodes.values().filter(|node| node.state == NodeState::Up);
@@ -315,8 +358,10 @@ fn subjects(world: &World) -> (bool, Vec<Subject>) {
 
 fn range(plan: &Plan, property: &str, current: u32) -> Result<(u32, u32), StudyError> {
     let known = properties::find(Kind::Cluster, property);
-    let bound = |value: Option<u64>| value.and_then(|value| u32::try_from(value).ok()).unwrap_or(current);
-    let (min, max) = (bound(known.and_then(|known| known.min)), bound(known.and_then(|known| known.max)));
+    let bound =
+        |value: Option<u64>| value.and_then(|value| u32::try_from(value).ok()).unwrap_or(current);
+    let (min, max) =
+        (bound(known.and_then(|known| known.min)), bound(known.and_then(|known| known.max)));
     let from = plan.from.unwrap_or((current / 2).clamp(min, max));
     let to = plan.to.unwrap_or(current.saturating_mul(2).clamp(min, max).max(from));
     if !(min..=max).contains(&from) {
@@ -328,17 +373,23 @@ fn range(plan: &Plan, property: &str, current: u32) -> Result<(u32, u32), StudyE
     Ok((from, to))
 }
 
-/// The present place, and a separate site if the witness shares one with nodes and would do better without.
+/// The present place, and a separate site if the witness shares one with nodes and would do better
+/// without.
 fn placements(layout: &Layout) -> Result<Vec<Placement>, VotesError> {
     let fatal_of = |layout: &Layout| -> Result<Vec<String>, VotesError> {
         let current = advise(layout)?.candidates.into_iter().find(|candidate| candidate.is_current);
         Ok(current.map(|candidate| candidate.fatal).unwrap_or_default())
     };
-    let label = layout.witness_site.as_ref().map(|site| format!("Witness at site {site}")).unwrap_or_default();
+    let label = layout
+        .witness_site
+        .as_ref()
+        .map(|site| format!("Witness at site {site}"))
+        .unwrap_or_default();
     let present = Placement { label, fatal: fatal_of(layout)? };
     let mut separate = layout.clone();
     separate.witness_site = None;
-    let moved = Placement { label: format!("Witness at {SEPARATE_SITE}"), fatal: fatal_of(&separate)? };
+    let moved =
+        Placement { label: format!("Witness at {SEPARATE_SITE}"), fatal: fatal_of(&separate)? };
     Ok(if moved.fatal.len() < present.fatal.len() { vec![present, moved] } else { vec![present] })
 }
 

@@ -1,8 +1,10 @@
-//! The availability of a cluster whose failovers take no time, exactly: the stationary distribution of a Markov chain.
+//! The availability of a cluster whose failovers take no time, exactly: the stationary distribution
+//! of a Markov chain.
 //!
-//! Nodes and the witness fail and are repaired independently, after exponentially distributed times. A state says what is up,
-//! who votes, and who has the newest configuration. The cluster runs while the voters that are up have quorum and one of them
-//! can read that configuration: a node of the last membership, or a disk. A file share holds no copy (reference 07).
+//! Nodes and the witness fail and are repaired independently, after exponentially distributed
+//! times. A state says what is up, who votes, and who has the newest configuration. The cluster
+//! runs while the voters that are up have quorum and one of them can read that configuration: a
+//! node of the last membership, or a disk. A file share holds no copy (reference 07).
 
 use std::collections::BTreeMap;
 
@@ -48,7 +50,8 @@ impl State {
             current_nodes: up.clone(),
             up,
             is_witness_up,
-            is_disk_current: is_witness_up && votes.witness.is_some_and(|witness| witness.kind == Witness::Disk),
+            is_disk_current: is_witness_up
+                && votes.witness.is_some_and(|witness| witness.kind == Witness::Disk),
             has_quorum: true,
         }
     }
@@ -68,9 +71,12 @@ impl State {
         if let Some(witness) = &mut votes.witness {
             witness.dynamic = self.voters.contains(&Voter::Witness(witness.kind));
         }
-        let access = if next.is_witness_up { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
-        let is_current = !next.up.is_disjoint(&self.current_nodes) || (self.is_disk_current && next.is_witness_up);
-        match is_current && quorum::quorum_status(&votes, &next.up, access) == QuorumStatus::Quorate {
+        let access =
+            if next.is_witness_up { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
+        let is_current = !next.up.is_disjoint(&self.current_nodes)
+            || (self.is_disk_current && next.is_witness_up);
+        match is_current && quorum::quorum_status(&votes, &next.up, access) == QuorumStatus::Quorate
+        {
             true => State::running(&votes, next.up, next.is_witness_up),
             false => State { has_quorum: false, ..next },
         }
@@ -84,8 +90,14 @@ impl State {
     }
 }
 
-/// The long-run share of the time with quorum. `None`: there are too many nodes, or the solution does not converge.
-pub(super) fn availability(start: &State, configured: &Votes, node: Rate, witness: Rate) -> Option<f64> {
+/// The long-run share of the time with quorum. `None`: there are too many nodes, or the solution
+/// does not converge.
+pub(super) fn availability(
+    start: &State,
+    configured: &Votes,
+    node: Rate,
+    witness: Rate,
+) -> Option<f64> {
     if start.up.len() > MAX_NODES {
         return None;
     }
@@ -96,25 +108,34 @@ pub(super) fn availability(start: &State, configured: &Votes, node: Rate, witnes
         return Some(1.0);
     }
     let (mut states, mut numbers) = (vec![start.clone()], BTreeMap::from([(start.clone(), 0)]));
-    // For each state: the states that lead to it with their rates, and the sum of the rates at which it is left.
+    // For each state: the states that lead to it with their rates, and the sum of the rates at
+    // which it is left.
     let mut incoming: Vec<Vec<(usize, f64)>> = vec![Vec::new()];
     let mut exit_rates: Vec<f64> = Vec::new();
     while let Some(state) = states.get(exit_rates.len()).cloned() {
         let mut exit_rate = 0.0;
         for (unit, rate) in &units {
             let mean_s = if state.is_up(*unit) { rate.mtbf_s } else { rate.mttr_s };
-            let number = *numbers.entry(state.after(configured, *unit)).or_insert_with_key(|next| {
-                states.push(next.clone());
-                incoming.push(Vec::new());
-                states.len() - 1
-            });
+            let number =
+                *numbers.entry(state.after(configured, *unit)).or_insert_with_key(|next| {
+                    states.push(next.clone());
+                    incoming.push(Vec::new());
+                    states.len() - 1
+                });
             incoming[number].push((exit_rates.len(), 1.0 / mean_s as f64));
             exit_rate += 1.0 / mean_s as f64;
         }
         exit_rates.push(exit_rate);
     }
     let probabilities = stationary_distribution(&incoming, &exit_rates)?;
-    Some(states.iter().zip(probabilities).filter(|(state, _)| state.has_quorum).map(|(_, share)| share).sum())
+    Some(
+        states
+            .iter()
+            .zip(probabilities)
+            .filter(|(state, _)| state.has_quorum)
+            .map(|(_, share)| share)
+            .sum(),
+    )
 }
 
 /// Solves the balance equations by Gauss-Seidel iteration.

@@ -1,7 +1,9 @@
-//! Studies: one experiment, run with many seeds at every combination of some parameters (docs/guides/studies.md).
+//! Studies: one experiment, run with many seeds at every combination of some parameters
+//! (docs/guides/studies.md).
 //!
-//! A [`Study`] numbers its runs, and [`Study::run`] is a function of that number alone. So the caller may spread the runs
-//! over any threads and machines, and [`Summary`] makes the same of their [`Row`]s.
+//! A [`Study`] numbers its runs, and [`Study::run`] is a function of that number alone. So the
+//! caller may spread the runs over any threads and machines, and [`Summary`] makes the same of
+//! their [`Row`]s.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -44,18 +46,28 @@ pub const MAX_POINTS: usize = 1_000;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StudyError {
     #[error(
-        "'{0}' is not a parameter. You can vary a cluster property (SameSubnetThreshold), a property of another \
-         object ('NodeWeight of n1'), 'latency SITE SITE', 'jitter SITE SITE', 'loss SITE SITE', 'delay SHARE', \
-         'interval DISK', or any NAME for which the scenario has a placeholder ${{NAME}}"
+        "'{0}' is not a parameter. You can vary a cluster property (SameSubnetThreshold), a \
+         property of another object ('NodeWeight of n1'), 'latency SITE SITE', 'jitter SITE SITE', \
+         'loss SITE SITE', 'delay SHARE', 'interval DISK', or any NAME for which the scenario has \
+         a placeholder ${{NAME}}"
     )]
     UnknownParameter(String),
-    #[error("'{parameter}' cannot be varied: that needs a scenario with the line '{line}' before 'begin'")]
+    #[error(
+        "'{parameter}' cannot be varied: that needs a scenario with the line '{line}' before \
+         'begin'"
+    )]
     NoSuchLine { parameter: String, line: String },
     #[error("'{0}' is varied twice; give all its values at once, as in NAME=1,2,3")]
     VariedTwice(String),
-    #[error("write NAME=VALUES, where VALUES is a list such as 10,20,40 or a range with a step such as 0..30%:5")]
+    #[error(
+        "write NAME=VALUES, where VALUES is a list such as 10,20,40 or a range with a step such as \
+         0..30%:5"
+    )]
     InvalidValues,
-    #[error("a study is limited to {MAX_POINTS} combinations of values; use fewer values or larger steps")]
+    #[error(
+        "a study is limited to {MAX_POINTS} combinations of values; use fewer values or larger \
+         steps"
+    )]
     TooManyPoints,
     #[error("there are not that many seeds after {0}; use a smaller first seed")]
     TooManySeeds(u64),
@@ -69,11 +81,14 @@ pub enum StudyError {
     #[error("this cluster has no sites; leave out --site-failures")]
     NoSites,
     #[error(
-        "specify what happens in each run, for example \"kill n1\", or name a scenario that has lines after \
-         'begin'"
+        "specify what happens in each run, for example \"kill n1\", or name a scenario that has \
+         lines after 'begin'"
     )]
     NothingHappens,
-    #[error("the cluster has no group that is online, so there is no outage to measure; bring one online first")]
+    #[error(
+        "the cluster has no group that is online, so there is no outage to measure; bring one \
+         online first"
+    )]
     NoGroupOnline,
     #[error("a single-node cluster has no heartbeats to miss; start or add a second node")]
     SingleNode,
@@ -159,13 +174,16 @@ pub struct Row {
     pub false_removals: u64,
     /// With random failures: how many failures and repairs there were.
     pub transitions: Option<u64>,
-    /// With random failures: the outage that the same failures would cause if failovers took no time.
+    /// With random failures: the outage that the same failures would cause if failovers took no
+    /// time.
     pub instant_outage_ms: Option<u64>,
     /// With random failures: the long-run availability in that case, from 0 to 1.
     pub exact_availability: Option<f64>,
-    /// With random failures, where that is not known: how many runs it takes for the rarest failure to be represented.
+    /// With random failures, where that is not known: how many runs it takes for the rarest failure
+    /// to be represented.
     pub runs_needed: Option<u64>,
-    /// The first line of the scenario that failed. The other figures cover the run as far as it went.
+    /// The first line of the scenario that failed. The other figures cover the run as far as it
+    /// went.
     pub failure: Option<String>,
     /// The command that repeats this run alone. The caller of [`Study::run`] fills it in.
     pub replay: String,
@@ -182,41 +200,57 @@ pub struct GroupResult {
 }
 
 impl Study {
-    /// A study in which each run has these lines, and goes on until the cluster has settled. Without lines, it runs the
-    /// scenario's own.
+    /// A study in which each run has these lines, and goes on until the cluster has settled.
+    /// Without lines, it runs the scenario's own.
     ///
     /// # Errors
-    /// If a parameter is unknown, a line cannot be parsed, or a cluster cannot be set up with some combination of values.
+    /// If a parameter is unknown, a line cannot be parsed, or a cluster cannot be set up with some
+    /// combination of values.
     pub fn of_lines(
         clusters: &[Template],
         lines: &[String],
         parameters: &[Parameter],
         seeds: Seeds,
     ) -> Result<Study, StudyError> {
-        Study::of_combinations(clusters, parameters, seeds, &format!("{lines:?}"), |source, settings| {
-            // A scenario may begin without quorum.
-            let world = match &source {
-                Source::Script(script) => {
-                    let mut setup = script.clone();
-                    setup.truncate_at_begin();
-                    sweep::run_setup(&setup).map_err(SweepError::Setup)?
-                }
-                _ => source.world(seeds.first)?,
-            };
-            let runner = SimRunner::from_copy(world);
-            let outages = runner.world_ref().map(World::outages).unwrap_or_default();
-            let experiment = match source {
-                _ if !lines.is_empty() => Experiment::Steps(Box::new(source), parse_lines(lines, runner.names())?),
-                Source::Script(script) if script.steps.last().is_some_and(|step| step.kind != StepKind::Begin) => {
-                    Experiment::Scenario(*script)
-                }
-                _ => return Err(StudyError::NothingHappens),
-            };
-            Ok(Point { settings, groups: outages.groups.into_iter().map(|group| group.name).collect(), experiment })
-        })
+        Study::of_combinations(
+            clusters,
+            parameters,
+            seeds,
+            &format!("{lines:?}"),
+            |source, settings| {
+                // A scenario may begin without quorum.
+                let world = match &source {
+                    Source::Script(script) => {
+                        let mut setup = script.clone();
+                        setup.truncate_at_begin();
+                        sweep::run_setup(&setup).map_err(SweepError::Setup)?
+                    }
+                    _ => source.world(seeds.first)?,
+                };
+                let runner = SimRunner::from_copy(world);
+                let outages = runner.world_ref().map(World::outages).unwrap_or_default();
+                let experiment = match source {
+                    _ if !lines.is_empty() => {
+                        Experiment::Steps(Box::new(source), parse_lines(lines, runner.names())?)
+                    }
+                    Source::Script(script)
+                        if script.steps.last().is_some_and(|step| step.kind != StepKind::Begin) =>
+                    {
+                        Experiment::Scenario(*script)
+                    }
+                    _ => return Err(StudyError::NothingHappens),
+                };
+                Ok(Point {
+                    settings,
+                    groups: outages.groups.into_iter().map(|group| group.name).collect(),
+                    experiment,
+                })
+            },
+        )
     }
 
-    /// A study with a point for each cluster at each combination of values. `plan` describes what happens in a run.
+    /// A study with a point for each cluster at each combination of values. `plan` describes what
+    /// happens in a run.
     fn of_combinations(
         clusters: &[Template],
         parameters: &[Parameter],
@@ -285,29 +319,34 @@ impl Study {
     pub fn caveats(&self) -> VecSet<&'static str> {
         let of_point = |point: &Point| match &point.experiment {
             Experiment::Scenario(script) => sweep::script_caveats(script),
-            Experiment::Steps(source, script) => [source.caveats(), sweep::script_caveats(script)].concat(),
+            Experiment::Steps(source, script) => {
+                [source.caveats(), sweep::script_caveats(script)].concat()
+            }
             Experiment::Availability(failures) => failures.source.caveats(),
             Experiment::Heartbeats(experiment) => experiment.shared.0.caveats(),
         };
         self.points.iter().flat_map(of_point).collect()
     }
 
-    /// Makes two short runs, at the first and the last values, for the caller to time. Returns the factor by which an average
-    /// run takes longer than that.
+    /// Makes two short runs, at the first and the last values, for the caller to time. Returns the
+    /// factor by which an average run takes longer than that.
     #[must_use]
     pub fn trial(&self) -> f64 {
-        let factors = [&self.points[0], &self.points[self.points.len() - 1]].map(|point| match &point.experiment {
-            Experiment::Availability(failures) => failures.trial(self.seeds.first),
-            experiment => {
-                experiment.run(self.seeds.first);
-                1.0
+        let factors = [&self.points[0], &self.points[self.points.len() - 1]].map(|point| {
+            match &point.experiment {
+                Experiment::Availability(failures) => failures.trial(self.seeds.first),
+                experiment => {
+                    experiment.run(self.seeds.first);
+                    1.0
+                }
             }
         });
         f64::midpoint(factors[0], factors[1]) / 2.0
     }
 
-    /// Makes the run with this number, which is below [`Study::total`]. Returns its row and its log. Each seed is run at all
-    /// combinations before the next, so a study that is cut short has about as many runs of each.
+    /// Makes the run with this number, which is below [`Study::total`]. Returns its row and its
+    /// log. Each seed is run at all combinations before the next, so a study that is cut short has
+    /// about as many runs of each.
     #[must_use]
     pub fn run(&self, run: u64) -> (Row, Vec<String>) {
         let (point, seed) = (run % self.point_count(), self.seeds.first + run / self.point_count());
@@ -328,7 +367,9 @@ impl Experiment {
             }
             Experiment::Steps(source, script) => match source.world(seed) {
                 Ok(world) => measure(script, SimRunner::from_copy(world)),
-                Err(error) => (Row { failure: Some(error.to_string()), ..Row::default() }, Vec::new()),
+                Err(error) => {
+                    (Row { failure: Some(error.to_string()), ..Row::default() }, Vec::new())
+                }
             },
             Experiment::Availability(failures) => failures.run(seed),
             Experiment::Heartbeats(experiment) => (experiment.run(seed), Vec::new()),
@@ -340,10 +381,11 @@ impl Experiment {
 fn parse_lines(lines: &[String], mut names: Names) -> Result<Script, StudyError> {
     let mut script = Script::default();
     for text in lines.iter().map(String::as_str).chain(["until settled"]) {
-        let steps = scenario::parse_steps(text, names.clone()).map_err(|failure| StudyError::Scenario {
-            settings: Vec::new(),
-            message: format!("{text}: {}", failure.text),
-        })?;
+        let steps =
+            scenario::parse_steps(text, names.clone()).map_err(|failure| StudyError::Scenario {
+                settings: Vec::new(),
+                message: format!("{text}: {}", failure.text),
+            })?;
         for mut step in steps {
             if let StepKind::Until { condition: Condition::Settled, timeout } = &mut step.kind {
                 *timeout = SETTLE_TIMEOUT.max(*timeout);
@@ -356,9 +398,13 @@ fn parse_lines(lines: &[String], mut names: Names) -> Result<Script, StudyError>
 }
 
 fn measure(script: &Script, mut runner: SimRunner) -> (Row, Vec<String>) {
-    let failure = scenario::run_script(script, &mut runner).into_iter().next().map(|failure| failure.text);
+    let failure =
+        scenario::run_script(script, &mut runner).into_iter().next().map(|failure| failure.text);
     let outages = runner.world_ref().map(World::outages).unwrap_or_default();
-    (Row { failure, ..Row::from(outages) }, runner.entries().iter().flat_map(Entry::lines).collect())
+    (
+        Row { failure, ..Row::from(outages) },
+        runner.entries().iter().flat_map(Entry::lines).collect(),
+    )
 }
 
 impl From<Outages> for Row {
@@ -366,7 +412,11 @@ impl From<Outages> for Row {
         let two_owners_ms = groups.iter().map(|group| group.two_owners_ms).max().unwrap_or(0);
         let groups = groups
             .into_iter()
-            .map(|group| GroupResult { name: group.name, outage_ms: group.total_ms, down_at_end: group.is_down })
+            .map(|group| GroupResult {
+                name: group.name,
+                outage_ms: group.total_ms,
+                down_at_end: group.is_down,
+            })
             .collect();
         Row { duration_ms, groups, two_owners_ms, false_removals, ..Row::default() }
     }
@@ -379,5 +429,9 @@ fn error_prefix(settings: &[Setting]) -> String {
 /// Settings as `NAME=VALUE, NAME=VALUE`.
 #[must_use]
 pub fn describe(settings: &[Setting]) -> String {
-    settings.iter().map(|Setting { name, value }| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
+    settings
+        .iter()
+        .map(|Setting { name, value }| format!("{name}={value}"))
+        .collect::<Vec<_>>()
+        .join(", ")
 }

@@ -20,7 +20,8 @@ pub struct Parameter {
 impl FromStr for Parameter {
     type Err = StudyError;
 
-    /// Reads `NAME=VALUES`. Values are separated by commas, and each may be a range `FROM..TO[:STEP]` that includes both ends.
+    /// Reads `NAME=VALUES`. Values are separated by commas, and each may be a range
+    /// `FROM..TO[:STEP]` that includes both ends.
     fn from_str(text: &str) -> Result<Parameter, StudyError> {
         let (name, list) = text.split_once('=').ok_or(StudyError::InvalidValues)?;
         let mut values: Vec<String> = Vec::new();
@@ -28,7 +29,8 @@ impl FromStr for Parameter {
             if item.is_empty() || item.contains(char::is_control) {
                 return Err(StudyError::InvalidValues);
             }
-            let expanded = if item.contains("..") { expand_range(item)? } else { vec![item.to_owned()] };
+            let expanded =
+                if item.contains("..") { expand_range(item)? } else { vec![item.to_owned()] };
             for value in expanded {
                 if !values.contains(&value) {
                     values.push(value);
@@ -58,16 +60,20 @@ fn expand_range(text: &str) -> Result<Vec<String>, StudyError> {
     if steps >= MAX_POINTS as f64 {
         return Err(StudyError::TooManyPoints);
     }
-    Ok((0..=steps as u32).map(|index| format!("{}{unit}", round(from.0 + f64::from(index) * step.0))).collect())
+    Ok((0..=steps as u32)
+        .map(|index| format!("{}{unit}", round(from.0 + f64::from(index) * step.0)))
+        .collect())
 }
 
 /// Splits `2.5%` into its number and its unit, which may be empty.
 pub(crate) fn split_unit(text: &str) -> Option<(f64, &str)> {
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
+    let (number, unit) =
+        text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
     Some((number.parse().ok()?, unit))
 }
 
-/// Every combination of values; the last parameter changes fastest. Without parameters there is one, which is empty.
+/// Every combination of values; the last parameter changes fastest. Without parameters there is
+/// one, which is empty.
 pub(super) fn combinations(parameters: &[Parameter]) -> Result<Vec<Vec<Setting>>, StudyError> {
     let mut points: Vec<Vec<Setting>> = vec![Vec::new()];
     for (index, Parameter { name, values }) in parameters.iter().enumerate() {

@@ -1,14 +1,16 @@
 //! Estimates with 95 % confidence intervals.
 //!
-//! Runs are independent of each other, but the moments within a run are not. So intervals come from the spread between runs.
-//! That spread says nothing about events too rare to have occurred, so runs that all agree give no interval, and that of a
-//! rate is never narrower than the number of events allows.
+//! Runs are independent of each other, but the moments within a run are not. So intervals come from
+//! the spread between runs. That spread says nothing about events too rare to have occurred, so
+//! runs that all agree give no interval, and that of a rate is never narrower than the number of
+//! events allows.
 
 use serde::Serialize;
 
 /// The 97.5th percentile of the normal distribution.
 const Z: f64 = 1.959_964;
-/// The same of Student's t distribution with 1 to 4 degrees of freedom, where its series is not good enough.
+/// The same of Student's t distribution with 1 to 4 degrees of freedom, where its series is not
+/// good enough.
 const SMALL_T: [f64; 4] = [12.706_2, 4.302_7, 3.182_4, 2.776_4];
 
 /// An estimate.
@@ -37,25 +39,30 @@ pub fn mean(values: &[f64]) -> Estimate {
     ratio(&runs).map(|value| value.max(0.0))
 }
 
-/// A share of the time, of which the part `known` has been calculated. Each run gives (time beyond that part, duration).
+/// A share of the time, of which the part `known` has been calculated. Each run gives (time beyond
+/// that part, duration).
 ///
-/// Estimating only the rest (the method of control variates) leaves the spread of the known part out of the interval.
+/// Estimating only the rest (the method of control variates) leaves the spread of the known part
+/// out of the interval.
 #[must_use]
 pub fn share(known: f64, runs: &[(f64, f64)]) -> Estimate {
     ratio(runs).map(|rest| (known + rest).clamp(0.0, 1.0))
 }
 
-/// Events per unit of time. Each run gives (events, duration). The interval includes the score interval of a Poisson count.
+/// Events per unit of time. Each run gives (events, duration). The interval includes the score
+/// interval of a Poisson count.
 #[must_use]
 pub fn rate(runs: &[(f64, f64)]) -> Estimate {
     let estimate = ratio(runs).map(|rate| rate.max(0.0));
     let (count, time) = sums(runs);
     let (centre, radius) = (count + Z * Z / 2.0, Z * (count + Z * Z / 4.0).sqrt());
-    let interval = (time > 0.0).then(|| widen(estimate, (centre - radius).max(0.0) / time, (centre + radius) / time));
+    let interval = (time > 0.0)
+        .then(|| widen(estimate, (centre - radius).max(0.0) / time, (centre + radius) / time));
     Estimate { interval, ..estimate }
 }
 
-/// The least of the ascending values that at least `share` of them do not exceed; 0 if there are none.
+/// The least of the ascending values that at least `share` of them do not exceed; 0 if there are
+/// none.
 #[must_use]
 pub fn percentile(sorted: &[f64], share: f64) -> f64 {
     let rank = (share * sorted.len() as f64).ceil() as usize;

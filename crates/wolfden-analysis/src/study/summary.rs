@@ -1,4 +1,5 @@
-//! What the rows of a study say together. A summary depends on the rows alone, and not on their order.
+//! What the rows of a study say together. A summary depends on the rows alone, and not on their
+//! order.
 
 use clusreg::{VecMap, VecSet};
 use serde::Serialize;
@@ -55,7 +56,8 @@ pub struct GroupSummary {
     pub range_s: (f64, f64),
     /// The number of runs that ended during an outage.
     pub down_at_end_runs: u64,
-    /// With random failures: the share of the time for which it is available in the long run, from 0 to 1.
+    /// With random failures: the share of the time for which it is available in the long run, from
+    /// 0 to 1.
     pub availability: Option<Estimate>,
     /// The same as downtime.
     pub downtime_minutes_per_year: Option<Estimate>,
@@ -78,24 +80,34 @@ impl Summary {
     /// The names of the groups at any point.
     #[must_use]
     pub fn groups(&self) -> VecSet<&str> {
-        self.points.iter().flat_map(|point| &point.groups).map(|group| group.name.as_str()).collect()
+        self.points
+            .iter()
+            .flat_map(|point| &point.groups)
+            .map(|group| group.name.as_str())
+            .collect()
     }
 }
 
 /// `rows` is not empty.
 fn summarize_point(rows: &[&Row]) -> PointSummary {
-    let count = |is_counted: fn(&Row) -> bool| rows.iter().filter(|row| is_counted(row)).count() as u64;
-    let removals: Vec<(f64, f64)> =
-        rows.iter().map(|row| (row.false_removals as f64, row.duration_ms as f64 / DAY_MS)).collect();
+    let count =
+        |is_counted: fn(&Row) -> bool| rows.iter().filter(|row| is_counted(row)).count() as u64;
+    let removals: Vec<(f64, f64)> = rows
+        .iter()
+        .map(|row| (row.false_removals as f64, row.duration_ms as f64 / DAY_MS))
+        .collect();
     let mut groups: VecMap<&str, Vec<(&Row, &GroupResult)>> = VecMap::new();
     for row in rows.iter().copied() {
         for group in &row.groups {
             groups.entry(group.name.as_str()).or_default().push((row, group));
         }
     }
-    let longest = rows.iter().max_by_key(|row| row.groups.iter().map(|group| group.outage_ms).max());
-    let notable = rows.iter().find(|row| row.failure.is_some()).or(longest).copied().unwrap_or(rows[0]);
-    let instant_outage_ms: Option<f64> = rows.iter().map(|row| row.instant_outage_ms.map(|ms| ms as f64)).sum();
+    let longest =
+        rows.iter().max_by_key(|row| row.groups.iter().map(|group| group.outage_ms).max());
+    let notable =
+        rows.iter().find(|row| row.failure.is_some()).or(longest).copied().unwrap_or(rows[0]);
+    let instant_outage_ms: Option<f64> =
+        rows.iter().map(|row| row.instant_outage_ms.map(|ms| ms as f64)).sum();
     let duration_ms: f64 = rows.iter().map(|row| row.duration_ms as f64).sum();
     PointSummary {
         parameters: rows[0].parameters.clone(),
@@ -105,13 +117,15 @@ fn summarize_point(rows: &[&Row]) -> PointSummary {
         two_owners_runs: count(|row| row.two_owners_ms > 0),
         failed_runs: count(|row| row.failure.is_some()),
         notable_run: notable.clone(),
-        instant_availability: instant_outage_ms.map(|outage_ms| 1.0 - outage_ms / duration_ms.max(1.0)),
+        instant_availability: instant_outage_ms
+            .map(|outage_ms| 1.0 - outage_ms / duration_ms.max(1.0)),
         exact_availability: rows.iter().find_map(|row| row.exact_availability),
     }
 }
 
 fn summarize_group(name: &str, results: &[(&Row, &GroupResult)]) -> GroupSummary {
-    let mut outages_s: Vec<f64> = results.iter().map(|(_, group)| group.outage_ms as f64 / 1_000.0).collect();
+    let mut outages_s: Vec<f64> =
+        results.iter().map(|(_, group)| group.outage_ms as f64 / 1_000.0).collect();
     outages_s.sort_by(f64::total_cmp);
     let percentile = |share: f64| statistics::percentile(&outages_s, share);
     let unavailability = unavailability(results);
@@ -123,15 +137,16 @@ fn summarize_group(name: &str, results: &[(&Row, &GroupResult)]) -> GroupSummary
         range_s: (percentile(0.025), percentile(0.975)),
         down_at_end_runs: results.iter().filter(|(_, group)| group.down_at_end).count() as u64,
         availability: unavailability.map(|estimate| estimate.map(|share| 1.0 - share)),
-        downtime_minutes_per_year: unavailability.map(|estimate| estimate.map(|share| share * MINUTES_PER_YEAR)),
+        downtime_minutes_per_year: unavailability
+            .map(|estimate| estimate.map(|share| share * MINUTES_PER_YEAR)),
     }
 }
 
-/// The long-run share of the time in which a group is unavailable; `None` unless failures came at random, and there are
-/// enough runs.
+/// The long-run share of the time in which a group is unavailable; `None` unless failures came at
+/// random, and there are enough runs.
 ///
-/// Where the Markov chain gives the time without quorum, the runs only estimate what failovers add to it. The result then
-/// includes double failures that are too rare to have occurred in any run.
+/// Where the Markov chain gives the time without quorum, the runs only estimate what failovers add
+/// to it. The result then includes double failures that are too rare to have occurred in any run.
 fn unavailability(results: &[(&Row, &GroupResult)]) -> Option<Estimate> {
     let exact = results.first()?.0.exact_availability;
     if results[0].0.runs_needed > Some(results.len() as u64) {

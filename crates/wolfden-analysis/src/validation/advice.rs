@@ -1,7 +1,8 @@
 //! Confirms quorum advice by simulation.
 //!
-//! Advice comes from counting votes, which ignores distance and the faults that are in force. So the advised configuration is
-//! applied to copies of the cluster, and is recommended only if it does at least as well there as the current one.
+//! Advice comes from counting votes, which ignores distance and the faults that are in force. So
+//! the advised configuration is applied to copies of the cluster, and is recommended only if it
+//! does at least as well there as the current one.
 
 use wolfden_api::rpc::Kind;
 use wolfden_engine::quorum::{Advice, Layout};
@@ -16,11 +17,13 @@ use crate::sweep::Sweep;
 
 const NEW_WITNESS: &str = "Advised Witness";
 
-/// Reconfigures a settled cluster as an administrator would. A new witness has the default arbitration times.
+/// Reconfigures a settled cluster as an administrator would. A new witness has the default
+/// arbitration times.
 pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimError> {
     let state = world.newest_state().ok_or(SimError::NoNodeRuns)?;
     let current = layout_of(&world, state);
-    let timing = if state.config.detection_time().0 < MIN_DETECTION_MS { Timing::Lab } else { Timing::Real };
+    let timing =
+        if state.config.detection_time().0 < MIN_DETECTION_MS { Timing::Lab } else { Timing::Real };
     let mut runner = SimRunner::from_copy(world);
 
     let mut commands = Vec::new();
@@ -36,7 +39,8 @@ pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimErr
         commands.push(AdminCommand::set_quorum(layout.model, Some(name)));
     }
     // Votes are given before others are taken away, so that some node always has one.
-    let mut changed: Vec<_> = layout.nodes.iter().filter(|node| !current.nodes.contains(node)).collect();
+    let mut changed: Vec<_> =
+        layout.nodes.iter().filter(|node| !current.nodes.contains(node)).collect();
     changed.sort_by_key(|node| !node.has_weight);
     for node in changed {
         let values = vec![("NodeWeight".to_owned(), u8::from(node.has_weight).to_string())];
@@ -50,14 +54,20 @@ pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimErr
     Ok(world)
 }
 
-/// The recommendation. `advised` is the sweep of the advised configuration; `None` if that is the current one.
-pub(super) fn conclude(advice: &Advice, current: &Sweep, advised: Option<&Result<Sweep, SimError>>) -> Finding {
+/// The recommendation. `advised` is the sweep of the advised configuration; `None` if that is the
+/// current one.
+pub(super) fn conclude(
+    advice: &Advice,
+    current: &Sweep,
+    advised: Option<&Result<Sweep, SimError>>,
+) -> Finding {
     let fatal_now = fatal_faults(current);
     let advised = match advised {
         Some(Ok(advised)) => advised,
         Some(Err(error)) => {
             return warning(format!(
-                "Another configuration may survive more, but could not be simulated in this cluster's state ({error})."
+                "Another configuration may survive more, but could not be simulated in this \
+                 cluster's state ({error})."
             ));
         }
         None if advice.candidates[0].layout.nodes.len() == 1 => {
@@ -66,24 +76,29 @@ pub(super) fn conclude(advice: &Advice, current: &Sweep, advised: Option<&Result
         None if fatal_now.is_empty() => {
             return finding(
                 Outcome::Success,
-                "Keep the configuration: in simulation, quorum survives every single fault.".to_owned(),
+                "Keep the configuration: in simulation, quorum survives every single fault."
+                    .to_owned(),
             );
         }
         None if advice.candidates[0].fatal.is_empty() => {
             return warning(format!(
-                "There are enough votes, but in simulation quorum is lost after: {}.\nCheck the latency to the \
-                 witness, and any active faults.",
+                "There are enough votes, but in simulation quorum is lost after: {}.\n\
+                 Check the latency to the witness, and any active faults.",
                 fatal_now.join(", ")
             ));
         }
         None => {
-            return finding(Outcome::Success, "No other witness or vote assignment survives more faults.".to_owned());
+            return finding(
+                Outcome::Success,
+                "No other witness or vote assignment survives more faults.".to_owned(),
+            );
         }
     };
     let fatal_then = fatal_faults(advised);
     if fatal_then.len() > fatal_now.len() {
         return warning(
-            "The configuration with the best vote assignment performs worse in simulation, so it is not recommended."
+            "The configuration with the best vote assignment performs worse in simulation, so it \
+             is not recommended."
                 .to_owned(),
         );
     }
@@ -93,12 +108,20 @@ pub(super) fn conclude(advice: &Advice, current: &Sweep, advised: Option<&Result
     sentences.push(if fatal_then.is_empty() {
         "With this change, quorum survives every single fault in simulation.".to_owned()
     } else {
-        format!("With this change, the simulation still loses quorum after: {}.", fatal_then.join(", "))
+        format!(
+            "With this change, the simulation still loses quorum after: {}.",
+            fatal_then.join(", ")
+        )
     });
     warning(sentences.join("\n"))
 }
 
 /// The single faults after which there is no quorum.
 fn fatal_faults(sweep: &Sweep) -> Vec<String> {
-    sweep.cases.iter().filter(|case| case.faults.len() == 1 && !case.after.quorum).map(|case| case.label()).collect()
+    sweep
+        .cases
+        .iter()
+        .filter(|case| case.faults.len() == 1 && !case.after.quorum)
+        .map(|case| case.label())
+        .collect()
 }

@@ -6,15 +6,16 @@ use wolfden_engine::Effect;
 use wolfden_sim::Replicas;
 use wolfden_sim::scenario::{self, SimRunner};
 use wolfden_view::history::{
-    Fact, Headline, HeadlineSeverity, History, HistoryBuilder, IncidentKind, IncidentStep, NodeStatus, QuorumStatus,
-    Record, RoleStatus, StateObserver,
+    Fact, Headline, HeadlineSeverity, History, HistoryBuilder, IncidentKind, IncidentStep,
+    NodeStatus, QuorumStatus, Record, RoleStatus, StateObserver,
 };
 
 use super::{Run, describe, play_checked};
 
 /// Three nodes, with Web on n1 and Hello on n2.
 pub(super) fn play(steps: &str) -> Run {
-    let setup = "nodes 3\ngroup Web on n1\nresource App in Web\ngroup Hello on n2\nresource Greeting in Hello\n";
+    let setup = "nodes 3\ngroup Web on n1\nresource App in Web\ngroup Hello on n2\n\
+        resource Greeting in Hello\n";
     play_checked(&format!("{setup}online Web\nonline Hello\nbegin\n{steps}\n"))
 }
 
@@ -23,11 +24,20 @@ fn titles(history: &History) -> Vec<&str> {
 }
 
 fn steps(history: &History) -> Vec<String> {
-    history.incidents.iter().flat_map(|incident| &incident.steps).map(|step| step.text.to_string()).collect()
+    history
+        .incidents
+        .iter()
+        .flat_map(|incident| &incident.steps)
+        .map(|step| step.text.to_string())
+        .collect()
 }
 
 fn assert_has_step(history: &History, step: &str) {
-    assert!(steps(history).iter().any(|told| told == step), "no '{step}' in\n{}", describe(history));
+    assert!(
+        steps(history).iter().any(|told| told == step),
+        "no '{step}' in\n{}",
+        describe(history)
+    );
 }
 
 fn headline(history: &History, after_ms: u64) -> &Headline {
@@ -56,20 +66,28 @@ fn partition_is_neither_a_death_nor_a_loss_of_quorum() {
     assert_eq!(node_states(&history, "n1").last(), Some(&NodeStatus::NoQuorum));
     assert!(!node_states(&history, "n1").contains(&NodeStatus::Down));
     assert_eq!(role_states(&history, "Hello"), [RoleStatus::Online]);
-    assert!(history.headlines.iter().all(|headline| headline.severity != HeadlineSeverity::QuorumLost));
+    assert!(
+        history.headlines.iter().all(|headline| headline.severity != HeadlineSeverity::QuorumLost)
+    );
 }
 
 #[test]
 fn outage_lasts_from_the_death_until_the_role_serves_again() {
-    let Run { history, .. } = play("after 1s\nGreeting takes 2s online\nkill n2 n3\nafter 10s\nstart n2 n3\nafter 20s");
-    let [outage] = &history.role("Hello").expect("it has a lane").outages[..] else { panic!("{history:#?}") };
+    let Run { history, .. } =
+        play("after 1s\nGreeting takes 2s online\nkill n2 n3\nafter 10s\nstart n2 n3\nafter 20s");
+    let [outage] = &history.role("Hello").expect("it has a lane").outages[..] else {
+        panic!("{history:#?}")
+    };
     // Ten seconds without quorum, and two to start.
     assert!(outage.from == history.from + 1_000 && outage.length(0) > 12_000, "{outage:?}");
     assert_eq!(titles(&history), ["n2 and n3 were killed"]);
     assert!(history.incidents[0].is_quorum_lost);
     let without_quorum = headline(&history, 10_000);
     assert_eq!(without_quorum.title, "Quorum is lost. No roles are running.");
-    assert_eq!(without_quorum.text.to_string(), "n1 has 1 of 3 votes; 2 are needed. n2 and n3 are down.");
+    assert_eq!(
+        without_quorum.text.to_string(),
+        "n1 has 1 of 3 votes; 2 are needed. n2 and n3 are down."
+    );
 }
 
 #[test]
@@ -82,52 +100,83 @@ fn outage_begins_with_the_death_and_not_with_its_detection() {
 
 #[test]
 fn failover_is_reported_in_four_steps() {
-    let Run { history, .. } =
-        play("cluster group owners Web n1 n3\nafter 1s\nkill n1\nuntil Web is Online on n3\nafter 5s");
+    let Run { history, .. } = play(
+        "cluster group owners Web n1 n3\nafter 1s\nkill n1\nuntil Web is Online on n3\nafter 5s",
+    );
     let [incident] = &history.incidents[..] else { panic!("{}", describe(&history)) };
     let steps: Vec<String> = incident.steps.iter().map(|step| step.text.to_string()).collect();
     assert_eq!(steps.len(), 4, "{steps:#?}");
     assert_eq!(steps[0], "n1 was killed. It hosted Web.");
-    assert_eq!(steps[1], "The other nodes received no heartbeat from n1 for 1.0 s, so they removed it.");
+    assert_eq!(
+        steps[1],
+        "The other nodes received no heartbeat from n1 for 1.0 s, so they removed it."
+    );
     assert!(steps[2].ends_with("Web moved to n3, a preferred owner."), "{steps:#?}");
     assert!(steps[3].starts_with("Web was online again on n3 after "), "{steps:#?}");
-    assert_eq!(history.headlines.last().expect("there is one").title, "n1 is down. Web is back on n3.");
+    assert_eq!(
+        history.headlines.last().expect("there is one").title,
+        "n1 is down. Web is back on n3."
+    );
 }
 
 #[test]
 fn new_offline_resource_changes_neither_the_past_nor_the_service() {
-    let Run { history, .. } = play("after 5s\ncluster resource create Spare --group Web --type Simulated\nafter 5s");
+    let Run { history, .. } =
+        play("after 5s\ncluster resource create Spare --group Web --type Simulated\nafter 5s");
     assert_eq!(role_states(&history, "Web"), [RoleStatus::Online, RoleStatus::Partial]);
     let lane = history.role("Web").expect("it has a lane");
     assert!(lane.spans[0].to >= history.from + 5_000 && lane.outages.is_empty(), "{lane:?}");
     let now = headline(&history, 10_000);
-    assert_eq!((now.severity, now.title.as_str()), (HeadlineSeverity::Warning, "Web is partly online."));
+    assert_eq!(
+        (now.severity, now.title.as_str()),
+        (HeadlineSeverity::Warning, "Web is partly online.")
+    );
     assert!(now.text.to_string().contains("online, at least in part."), "{now:?}");
     assert_eq!(history.incidents, []);
 }
 
 #[test]
 fn forced_quorum_is_reported_and_the_forced_node_did_not_die_with_the_others() {
-    let Run { history, .. } = play("after 1s\nkill n1 n2\nafter 30s\nstop n3\nafter 5s\nforce n3\nafter 20s");
+    let Run { history, .. } =
+        play("after 1s\nkill n1 n2\nafter 30s\nstop n3\nafter 5s\nforce n3\nafter 20s");
     let incident = &history.incidents[0];
     assert_eq!(incident.title, "n1 and n2 were killed");
-    assert!(incident.summary.starts_with("quorum was lost; quorum was forced"), "{}", describe(&history));
+    assert!(
+        incident.summary.starts_with("quorum was lost; quorum was forced"),
+        "{}",
+        describe(&history)
+    );
     assert_eq!(history.quorum.last().map(|span| span.state), Some(QuorumStatus::Forced));
-    assert!(history.headlines.last().expect("there is one").title.starts_with("Quorum is forced on n3."));
+    assert!(
+        history
+            .headlines
+            .last()
+            .expect("there is one")
+            .title
+            .starts_with("Quorum is forced on n3.")
+    );
 }
 
 #[test]
 fn role_that_runs_on_both_sides_of_a_forced_quorum_is_reported() {
-    let Run { history, .. } = play("partition n1 | n2 n3\nafter 2500ms\nstop n1\nafter 1s\nforce n1\nafter 5s");
+    let Run { history, .. } =
+        play("partition n1 | n2 n3\nafter 2500ms\nstop n1\nafter 1s\nforce n1\nafter 5s");
     let steps = steps(&history);
-    assert!(steps.iter().any(|step| step.contains("began running twice, on n1 and n")), "{steps:#?}");
-    assert!(!steps.iter().any(|step| step.contains("joined") || step.contains("removed n2")), "{steps:#?}");
+    assert!(
+        steps.iter().any(|step| step.contains("began running twice, on n1 and n")),
+        "{steps:#?}"
+    );
+    assert!(
+        !steps.iter().any(|step| step.contains("joined") || step.contains("removed n2")),
+        "{steps:#?}"
+    );
     assert_has_step(&history, "The forced cluster continued without n2 and n3.");
 }
 
 #[test]
 fn end_of_the_forced_side_moves_and_removes_nothing() {
-    let Run { history, .. } = play("partition n1 | n2 n3\nafter 5s\nkill n1\nforce n1\nafter 10s\nkill n1\nafter 10s");
+    let Run { history, .. } =
+        play("partition n1 | n2 n3\nafter 5s\nkill n1\nforce n1\nafter 10s\nkill n1\nafter 10s");
     let last = history.incidents.last().expect("there is one");
     let labels: Vec<&str> = last.steps.iter().map(|step| step.label.as_str()).collect();
     assert_eq!(labels, ["n1 killed"], "{}", describe(&history));
@@ -136,10 +185,12 @@ fn end_of_the_forced_side_moves_and_removes_nothing() {
 #[test]
 fn later_start_of_a_node_that_was_forced_once_forces_nothing() {
     let Run { history, .. } = play(
-        "kill n2 n3\nafter 3s\nstop n1\nafter 3s\nforce n1\nafter 3s\nstart n2 n3\nafter 10s\nkill n1\nafter 5s\nstart n1\nafter 5s",
+        "kill n2 n3\nafter 3s\nstop n1\nafter 3s\nforce n1\nafter 3s\nstart n2 n3\nafter 10s\n\
+         kill n1\nafter 5s\nstart n1\nafter 5s",
     );
     assert!(
-        steps(&history).ends_with(&["n1 was started.", "n1 rejoined the cluster."].map(str::to_owned)),
+        steps(&history)
+            .ends_with(&["n1 was started.", "n1 rejoined the cluster."].map(str::to_owned)),
         "{}",
         describe(&history)
     );
@@ -155,27 +206,49 @@ fn headline_says_why_roles_stay_on_paused_nodes() {
     );
     let setup = "nodes 2\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\n";
     let Run { history, .. } = play_checked(&format!("{setup}pause n1 drain\nafter 10s\n"));
-    assert!(headline(&history, 10_000).title.starts_with("n1 could not be drained."), "{}", describe(&history));
+    assert!(
+        headline(&history, 10_000).title.starts_with("n1 could not be drained."),
+        "{}",
+        describe(&history)
+    );
     assert_has_step(&history, "n1 could not be drained. Web stayed there.");
 }
 
 #[test]
 fn roles_on_a_paused_node_are_away_although_the_witness_starts() {
     let Run { history, .. } = play_checked(
-        "nodes 2\ndisk Q\nquorum node and disk Q\nresource Name in \"Cluster Group\"\nonline \"Cluster Group\" on n1\n\
+        "nodes 2\ndisk Q\nquorum node and disk Q\nresource Name in \"Cluster Group\"\n\
+         online \"Cluster Group\" on n1\n\
          begin\npause n2\nafter 5s\nkill n1\nafter 10s\n",
     );
-    assert_eq!(role_states(&history, "Cluster Group").last(), Some(&RoleStatus::Away), "{}", describe(&history));
+    assert_eq!(
+        role_states(&history, "Cluster Group").last(),
+        Some(&RoleStatus::Away),
+        "{}",
+        describe(&history)
+    );
     let summary = &history.incidents.last().expect("there is one").summary;
-    assert!(summary.ends_with("Cluster Group cannot start on a paused node"), "{}", describe(&history));
-    assert!(steps(&history).iter().any(|step| step.ends_with("Roles cannot start on n2 during the pause.")));
+    assert!(
+        summary.ends_with("Cluster Group cannot start on a paused node"),
+        "{}",
+        describe(&history)
+    );
+    assert!(
+        steps(&history)
+            .iter()
+            .any(|step| step.ends_with("Roles cannot start on n2 during the pause."))
+    );
 }
 
 #[test]
 fn role_that_was_away_already_is_reported_with_the_fault_that_moves_it() {
-    let Run { history, .. } = play("set RestartAction 0 of App\nfail App\nafter 10s\nkill n1\nafter 10s");
+    let Run { history, .. } =
+        play("set RestartAction 0 of App\nfail App\nafter 10s\nkill n1\nafter 10s");
     let [failure, death] = &history.incidents[..] else { panic!("{}", describe(&history)) };
-    assert_eq!((failure.title.as_str(), failure.summary.as_str()), ("App failed", "Web was left failed"));
+    assert_eq!(
+        (failure.title.as_str(), failure.summary.as_str()),
+        ("App failed", "Web was left failed")
+    );
     assert!(death.summary.starts_with("Web moved to n"), "{}", describe(&history));
     // The length of its outage belongs to the incident that began it.
     let has_return = |steps: &[IncidentStep]| steps.iter().any(|step| step.label == "Web is back");
@@ -185,9 +258,13 @@ fn role_that_was_away_already_is_reported_with_the_fault_that_moves_it() {
 #[test]
 fn title_does_not_join_one_fault_with_the_roles_of_another() {
     let Run { history, .. } = play_checked(
-        "nodes 5\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\nkill n5\nafter 10s\nfreeze n1\nafter 10s\n",
+        "nodes 5\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\nkill n5\nafter 10s\n\
+         freeze n1\nafter 10s\n",
     );
-    assert_eq!(history.headlines.last().expect("there is one").title, "n5 is down. No roles are down.");
+    assert_eq!(
+        history.headlines.last().expect("there is one").title,
+        "n5 is down. No roles are down."
+    );
     let Run { history, .. } = play("evict n1\nafter 10s");
     let now = history.headlines.last().expect("there is one").text.to_string();
     assert!(now.contains("Last outage: Web") && !now.contains("It was unavailable"), "{now}");
@@ -196,10 +273,15 @@ fn title_does_not_join_one_fault_with_the_roles_of_another() {
 #[test]
 fn role_that_no_node_can_host_is_not_said_to_have_moved() {
     let Run { history, .. } = play_checked(
-        "nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\nkill n1\nafter 10s\n",
+        "nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\nkill n1\n\
+         after 10s\n",
     );
     assert_eq!(history.incidents[0].summary, "no node could host Web");
-    assert!(headline(&history, 10_000).text.to_string().contains("No node can host Web."), "{}", describe(&history));
+    assert!(
+        headline(&history, 10_000).text.to_string().contains("No node can host Web."),
+        "{}",
+        describe(&history)
+    );
 }
 
 #[test]
@@ -207,7 +289,8 @@ fn repairs_that_come_together_are_reported_together() {
     // Web can run only on n1, so its outage lasts. The cut comes before the death, or after it.
     let setup = "nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\n";
     for faults in ["cut storage of n2\nafter 5s\nkill n1", "kill n1\nafter 5s\ncut storage of n2"] {
-        let Run { history, .. } = play_checked(&format!("{setup}{faults}\nafter 5s\nheal\nstart n1\nafter 10s\n"));
+        let Run { history, .. } =
+            play_checked(&format!("{setup}{faults}\nafter 5s\nheal\nstart n1\nafter 10s\n"));
         let latest = history.incidents.last().expect("there is one");
         let told: Vec<String> = latest.steps.iter().map(|step| step.text.to_string()).collect();
         for repair in ["n2 was reconnected to the storage.", "n1 was started."] {
@@ -218,9 +301,13 @@ fn repairs_that_come_together_are_reported_together() {
 
 #[test]
 fn role_that_is_taken_offline_is_reported_and_has_no_outage() {
-    let Run { history, .. } = play("move Web to n3\nafter 5s\noffline Web\nafter 18s\nonline Web\nafter 5s");
+    let Run { history, .. } =
+        play("move Web to n3\nafter 5s\noffline Web\nafter 18s\nonline Web\nafter 5s");
     assert_eq!(titles(&history), ["Web moved to n3", "Web was taken offline"]);
-    assert_eq!((history.incidents[1].kind, history.incidents[1].longest_outage_ms), (IncidentKind::Offline, None));
+    assert_eq!(
+        (history.incidents[1].kind, history.incidents[1].longest_outage_ms),
+        (IncidentKind::Offline, None)
+    );
     assert_has_step(&history, "Web was brought online on n3. It had been offline for 18.0 s.");
     let now = history.headlines.last().expect("there is one").text.to_string();
     assert!(now.ends_with("Web was offline for 18.0 s."), "{now}");
@@ -228,9 +315,10 @@ fn role_that_is_taken_offline_is_reported_and_has_no_outage() {
 
 #[test]
 fn eviction_is_reported_of_a_node_that_is_up_or_down() {
-    for (before, expected) in
-        [("", &["n3 was stopped"][..]), ("kill n3\nafter 5s\n", &["n3 was killed", "n3 was evicted"][..])]
-    {
+    for (before, expected) in [
+        ("", &["n3 was stopped"][..]),
+        ("kill n3\nafter 5s\n", &["n3 was killed", "n3 was evicted"][..]),
+    ] {
         let Run { history, .. } = play(&format!("{before}evict n3\nafter 10s"));
         assert_eq!(titles(&history), expected, "{}", describe(&history));
         assert_has_step(&history, "n3 was evicted.");
@@ -247,11 +335,17 @@ fn renamed_role_is_reported_by_its_new_name() {
 
 #[test]
 fn node_that_catches_up_does_not_repeat_an_old_move() {
-    let Run { world, history, .. } = play("move Web to n3\nuntil Web is Online on n3\npause n2\nafter 10s");
+    let Run { world, history, .. } =
+        play("move Web to n3\nuntil Web is Online on n3\npause n2\nafter 10s");
     // It applies the whole log in one step.
-    let engine = world.machines.values().find_map(|machine| machine.engine.as_ref()).expect("the nodes run");
-    let effects: Vec<Effect> =
-        engine.state().recent_notices.notices().map(|notice| Effect::Notice(notice.into())).collect();
+    let engine =
+        world.machines.values().find_map(|machine| machine.engine.as_ref()).expect("the nodes run");
+    let effects: Vec<Effect> = engine
+        .state()
+        .recent_notices
+        .notices()
+        .map(|notice| Effect::Notice(notice.into()))
+        .collect();
     let mut records = world.history_records();
     StateObserver::default().observe(world.now, engine, &effects, &mut records);
     let mut builder = HistoryBuilder::default();
@@ -262,8 +356,10 @@ fn node_that_catches_up_does_not_repeat_an_old_move() {
 #[test]
 fn old_state_of_a_forced_node_tells_nothing_new() {
     // n1 misses the pause, and the removal of n2.
-    let Run { history, .. } =
-        play("kill n1\nafter 5s\npause n3\nafter 5s\nkill n2\nafter 5s\nkill n3\nafter 5s\nforce n1\nafter 10s");
+    let Run { history, .. } = play(
+        "kill n1\nafter 5s\npause n3\nafter 5s\nkill n2\nafter 5s\nkill n3\nafter 5s\nforce n1\n\
+         after 10s",
+    );
     assert!(!steps(&history).iter().any(|step| step.contains("resumed")), "{}", describe(&history));
     let is_left_out = |step: &IncidentStep| step.label == "left out";
     let told = history.incidents.iter().filter(|incident| incident.steps.iter().any(is_left_out));
@@ -275,7 +371,8 @@ fn old_state_of_a_forced_node_tells_nothing_new() {
 fn cuts_that_lie_apart_are_steps_of_their_own() {
     let Run { history, .. } = play("after 1s\ncut n1 n2\nafter 400ms\ncut n1 n3\nafter 10s");
     assert_eq!(titles(&history), ["n1 was cut off from n2 and n3"]);
-    let causes: Vec<u64> = history.incidents[0].causes.iter().map(|cause| cause.at - history.from).collect();
+    let causes: Vec<u64> =
+        history.incidents[0].causes.iter().map(|cause| cause.at - history.from).collect();
     assert_eq!(causes, [1_000, 1_400]);
     assert_has_step(&history, "The link between n1 and n3 was cut.");
 }
@@ -283,14 +380,18 @@ fn cuts_that_lie_apart_are_steps_of_their_own() {
 #[test]
 fn frozen_service_is_distinguished_from_a_frozen_machine() {
     let Run { history, .. } = play("after 1s\nfreeze service of n1\nafter 10s");
-    let extent = "Only the Cluster service was suspended, so resources may run until its lease ends.";
+    let extent =
+        "Only the Cluster service was suspended, so resources may run until its lease ends.";
     assert_has_step(&history, &format!("n1 was frozen. It hosted Web. {extent}"));
 }
 
 #[test]
 fn removal_that_had_to_wait_for_quorum_does_not_understate_the_silence() {
     let Run { history, .. } = play("after 1s\nkill n1 n2\nafter 15s\nstart n2\nafter 30s");
-    assert_has_step(&history, "The other nodes received no heartbeat from n1 for more than 1.0 s, so they removed it.");
+    assert_has_step(
+        &history,
+        "The other nodes received no heartbeat from n1 for more than 1.0 s, so they removed it.",
+    );
 }
 
 #[test]
@@ -301,11 +402,12 @@ fn orderly_stop_of_the_cluster_is_no_loss_of_quorum() {
 
 #[test]
 fn reasons_that_are_left_out_are_counted() {
-    let roles =
-        ["A", "B", "C", "D"].map(|role| format!("group {role} on n1\nresource R{role} in {role}\nonline {role}\n"));
+    let roles = ["A", "B", "C", "D"]
+        .map(|role| format!("group {role} on n1\nresource R{role} in {role}\nonline {role}\n"));
     let Run { history, .. } =
         play_checked(&format!("nodes 3\n{}begin\nafter 1s\nkill n1\nafter 10s\n", roles.concat()));
-    let reasons: Vec<&String> = history.incidents[0].steps.iter().flat_map(|step| &step.why).collect();
+    let reasons: Vec<&String> =
+        history.incidents[0].steps.iter().flat_map(|step| &step.why).collect();
     assert!(reasons.iter().any(|reason| reason.ends_with("to see 1 more")), "{reasons:#?}");
 }
 
@@ -314,7 +416,8 @@ fn thaw_is_one_incident() {
     let Run { history, .. } = play("freeze n1\nafter 10s\nthaw n1\nafter 10s");
     assert_eq!(titles(&history), ["n1 was frozen", "n1 was thawed"]);
     assert!(
-        steps(&history).ends_with(&["n1 was thawed.", "n1 rejoined the cluster."].map(str::to_owned)),
+        steps(&history)
+            .ends_with(&["n1 was thawed.", "n1 rejoined the cluster."].map(str::to_owned)),
         "{}",
         describe(&history)
     );
@@ -322,29 +425,36 @@ fn thaw_is_one_incident() {
 
 #[test]
 fn service_that_ends_after_a_hang_says_why() {
-    let Run { history, .. } = play("set ClusSvcHangTimeout 60\nafter 1s\nfreeze n3\nafter 65s\nthaw n3\nafter 10s");
+    let Run { history, .. } =
+        play("set ClusSvcHangTimeout 60\nafter 1s\nfreeze n3\nafter 65s\nthaw n3\nafter 10s");
     assert_eq!(titles(&history), ["n3 was frozen", "n3 was thawed"]);
     assert_has_step(
         &history,
-        "The Cluster service on n3 shut itself down: it was unresponsive for 65 s (HangRecoveryAction).",
+        "The Cluster service on n3 shut itself down: it was unresponsive for 65 s \
+         (HangRecoveryAction).",
     );
 }
 
 #[test]
 fn role_that_loses_a_provider_is_reported_with_it() {
-    let setup = "nodes 2\ngroup Web on n1\nresource A in Web\nresource B in Web\nresource Disk in Web\n\
+    let setup = "nodes 2\ngroup Web on n1\nresource A in Web\nresource B in Web\n\
+        resource Disk in Web\n\
         resource App in Web depends ([A] or [B]) and [Disk]\nonline Web\nbegin\n";
-    let Run { history, .. } = play_checked(&format!("{setup}cluster resource offline Disk --temporary\nafter 5s\n"));
+    let Run { history, .. } =
+        play_checked(&format!("{setup}cluster resource offline Disk --temporary\nafter 5s\n"));
     assert_eq!(history.incidents[0].kind, IncidentKind::Policy);
     assert_has_step(
         &history,
-        "The cluster stopped Web on n1: App depends on Disk, which an administrator has set offline.",
+        "The cluster stopped Web on n1: App depends on Disk, which an administrator has set \
+         offline.",
     );
-    let Run { history, .. } =
-        play_checked(&format!("{setup}offline A\nafter 5s\ncluster resource offline B --temporary\nafter 5s\n"));
+    let Run { history, .. } = play_checked(&format!(
+        "{setup}offline A\nafter 5s\ncluster resource offline B --temporary\nafter 5s\n"
+    ));
     assert_has_step(
         &history,
-        "The cluster stopped Web on n1: App depends on A or B, all of which an administrator has set offline.",
+        "The cluster stopped Web on n1: App depends on A or B, all of which an administrator has \
+         set offline.",
     );
 }
 
@@ -359,15 +469,23 @@ fn preemption_is_a_step_of_the_failover_that_needs_it() {
     );
     assert_eq!(titles(&history), ["n1 was killed"]);
     assert_eq!(history.incidents[0].roles, ["Large", "Small"]);
-    assert_has_step(&history, "The cluster stopped Small on n2: Large has a higher priority and needs the memory.");
+    assert_has_step(
+        &history,
+        "The cluster stopped Small on n2: Large has a higher priority and needs the memory.",
+    );
 }
 
 #[test]
 fn stop_of_the_cluster_removes_nobody() {
-    let Run { history, .. } = play_checked("nodes 2\ndisk Q\nquorum node and disk Q\nbegin\nstop cluster\nafter 3s\n");
+    let Run { history, .. } =
+        play_checked("nodes 2\ndisk Q\nquorum node and disk Q\nbegin\nstop cluster\nafter 3s\n");
     assert_eq!(titles(&history), ["n1 and n2 were stopped"]);
-    // The node that takes the request knows at once that it stops. The other learns that a moment later.
-    assert_eq!(node_states(&history, "n1"), [NodeStatus::Up, NodeStatus::Leaving, NodeStatus::Down]);
+    // The node that takes the request knows at once that it stops. The other learns that a moment
+    // later.
+    assert_eq!(
+        node_states(&history, "n1"),
+        [NodeStatus::Up, NodeStatus::Leaving, NodeStatus::Down]
+    );
     assert!(!steps(&history).iter().any(|step| step.contains("removed")), "{}", describe(&history));
 }
 
@@ -403,17 +521,23 @@ fn fault_at_the_very_beginning_is_reported_like_any_other() {
 #[test]
 fn nodes_that_die_together_are_both_reported() {
     let Run { history, .. } = play("after 1s\nkill n1 n2\nafter 10s");
-    assert_eq!(history.incidents[0].steps[0].text.to_string(), "n1 and n2 were killed. They hosted Hello and Web.");
+    assert_eq!(
+        history.incidents[0].steps[0].text.to_string(),
+        "n1 and n2 were killed. They hosted Hello and Web."
+    );
     for node in ["n1", "n2"] {
         let spans = &history.node(node).expect("it has a lane").spans;
         assert_eq!((spans[1].state, spans[1].from), (NodeStatus::Down, history.from + 1_000));
     }
 }
 
-/// The history that the other nodes have without a lab: no faults, and `lost` last answered at `at`.
+/// The history that the other nodes have without a lab: no faults, and `lost` last answered at
+/// `at`.
 fn without_lab(run: &Run, lost: &str, at: u64) -> History {
     let is_known = |record: &Record| match &record.fact {
-        Fact::Process { .. } | Fact::NodeDeleted { .. } | Fact::Cuts(_) | Fact::Stalled { .. } => false,
+        Fact::Process { .. } | Fact::NodeDeleted { .. } | Fact::Cuts(_) | Fact::Stalled { .. } => {
+            false
+        }
         Fact::Node { node, .. } | Fact::Resource { node, .. } => node != lost || record.at < at,
         Fact::LastHeard { node } | Fact::Delayed { node, .. } => node == lost,
         Fact::RecordsBegin { .. } | Fact::RecordsEnd { .. } | Fact::Replicated { .. } => true,
@@ -426,15 +550,20 @@ fn without_lab(run: &Run, lost: &str, at: u64) -> History {
 
 #[test]
 fn without_a_lab_a_death_and_a_partition_are_both_reported_as_not_known() {
-    for (fault, answered_ms) in [("kill n1", 500), ("kill n1", 999), ("partition n1 | n2 n3", 999)] {
+    for (fault, answered_ms) in [("kill n1", 500), ("kill n1", 999), ("partition n1 | n2 n3", 999)]
+    {
         let run = play(&format!("after 1s\n{fault}\nafter 10s"));
         let history = without_lab(&run, "n1", run.history.from + answered_ms);
         assert_eq!(titles(&history), ["n1 stopped responding"], "{fault}");
         assert_eq!(node_states(&history, "n1"), [NodeStatus::Up, NodeStatus::Unknown], "{fault}");
         assert_eq!(history.not_answering, ["n1"]);
-        let outage = |history: &History| history.role("Web").expect("it has a lane").outages[0].clone();
+        let outage =
+            |history: &History| history.role("Web").expect("it has a lane").outages[0].clone();
         let (told, real) = (outage(&history), outage(&run.history));
-        assert!(!told.is_exact && told.from <= real.from && told.to == real.to, "{fault}: {told:?} covers {real:?}");
+        assert!(
+            !told.is_exact && told.from <= real.from && told.to == real.to,
+            "{fault}: {told:?} covers {real:?}"
+        );
         let last_step = history.incidents[0].steps.last().expect("it has steps").text.to_string();
         assert!(last_step.contains("after at most "), "{last_step}");
     }
@@ -465,7 +594,10 @@ fn records_grow_with_what_changes_and_not_with_the_size_of_the_cluster() {
     let mut runner = SimRunner::new(Replicas::Shared);
     runner.record_history();
     assert_eq!(
-        scenario::run_script(&scenario::parse_file(&(script + "begin\n")).expect("a scenario"), &mut runner),
+        scenario::run_script(
+            &scenario::parse_file(&(script + "begin\n")).expect("a scenario"),
+            &mut runner
+        ),
         []
     );
     let mut world = runner.into_world().expect("it is formed");
@@ -479,15 +611,21 @@ fn records_grow_with_what_changes_and_not_with_the_size_of_the_cluster() {
     let history = world.history().expect("it is recorded");
     let moved = history.incidents[0].roles.len();
     assert_eq!(moved, ROLES / NODES);
-    // Each node misses the dead one and may lose its lease for a moment; each role stops, moves and starts.
-    assert!(records.len() - at_rest <= 5 * NODES + 10 * moved, "{} records", records.len() - at_rest);
+    // Each node misses the dead one and may lose its lease for a moment; each role stops, moves and
+    // starts.
+    assert!(
+        records.len() - at_rest <= 5 * NODES + 10 * moved,
+        "{} records",
+        records.len() - at_rest
+    );
     assert_eq!(history.incidents[0].steps.len(), 4, "{}", describe(&history));
 }
 
 #[test]
 fn summary_does_not_pass_off_failed_attempts_as_a_failover() {
     for start in ["fail App", "offline Web\nwait 5s\nonline Web"] {
-        let history = play(&format!("App fails online\n{start}\nwait 60s\nexpect Web Failed")).history;
+        let history =
+            play(&format!("App fails online\n{start}\nwait 60s\nexpect Web Failed")).history;
         let summary = &history.incidents.last().expect("App has failed").summary;
         assert!(summary.ends_with("Web was left failed"), "{}", describe(&history));
     }
@@ -495,9 +633,10 @@ fn summary_does_not_pass_off_failed_attempts_as_a_failover() {
 
 #[test]
 fn nodes_that_join_because_of_a_death_are_part_of_its_incident() {
-    let setup = "nodes 3\ndisk Q\nquorum node and disk Q\ngroup Web on n1\nresource App in Web\nApp takes 2s online\nonline Web\n";
-    let faults =
-        "cut n1 n3\nafter 6s\ncut n1 n2\nafter 20s\nexpect Web Online on n1\nkill n1\nafter 60s\nexpect n3 Up\n";
+    let setup = "nodes 3\ndisk Q\nquorum node and disk Q\ngroup Web on n1\nresource App in Web\n\
+        App takes 2s online\nonline Web\n";
+    let faults = "cut n1 n3\nafter 6s\ncut n1 n2\nafter 20s\nexpect Web Online on n1\nkill n1\n\
+        after 60s\nexpect n3 Up\n";
     let history = play_checked(&format!("{setup}begin\n{faults}")).history;
     assert_eq!(titles(&history).last(), Some(&"n1 was killed"), "{}", describe(&history));
 }
@@ -518,16 +657,24 @@ fn outage_is_blamed_on_its_cause_and_not_on_a_later_harmless_fault() {
         (deaths, "unplug n2"),
     ];
     for ((cause, title), harmless) in cases {
-        let setup = "nodes 5 networks 2 timing real\ngroup Web on n5\nresource App in Web\nonline Web\nbegin";
-        let Run { history, .. } = play_checked(&format!("{setup}\n{cause}\nwait 10s\n{harmless}\nwait 90s\n"));
+        let setup = "nodes 5 networks 2 timing real\ngroup Web on n5\nresource App in Web\n\
+            online Web\nbegin";
+        let Run { history, .. } =
+            play_checked(&format!("{setup}\n{cause}\nwait 10s\n{harmless}\nwait 90s\n"));
         let blamed = history.incidents.iter().find(|incident| incident.roles == ["Web"]);
-        assert_eq!(blamed.map(|incident| incident.title.as_str()), Some(title), "{harmless}\n{}", describe(&history));
+        assert_eq!(
+            blamed.map(|incident| incident.title.as_str()),
+            Some(title),
+            "{harmless}\n{}",
+            describe(&history)
+        );
     }
 }
 
 #[test]
 fn manual_restart_is_called_a_restart_however_slow_the_resource_is() {
-    let Run { history, .. } = play("App takes 3s offline\nApp takes 3s online\nrestart App\nafter 10s");
+    let Run { history, .. } =
+        play("App takes 3s offline\nApp takes 3s online\nrestart App\nafter 10s");
     assert_eq!(titles(&history), ["Web was restarted manually"]);
     let Run { history, .. } = play("offline App\nafter 5s\nonline App\nafter 10s");
     assert_eq!(titles(&history), ["Web was taken offline"]);

@@ -1,7 +1,9 @@
-//! The history against what really happened in the simulator: in every scenario and in storms, at every step.
+//! The history against what really happened in the simulator: in every scenario and in storms, at
+//! every step.
 //!
-//! `WOLFDEN_HISTORY_STORMS` sets the number of storms, and `WOLFDEN_FIRST_SEED` the first seed. `SCENARIO=name` selects
-//! scenarios, and with `--nocapture` and `WOLFDEN_SHOW_HISTORY=1` their incidents and headlines are printed.
+//! `WOLFDEN_HISTORY_STORMS` sets the number of storms, and `WOLFDEN_FIRST_SEED` the first seed.
+//! `SCENARIO=name` selects scenarios, and with `--nocapture` and `WOLFDEN_SHOW_HISTORY=1` their
+//! incidents and headlines are printed.
 
 mod cases;
 mod reasons;
@@ -33,7 +35,8 @@ struct Run {
 /// Plays a scenario, and returns the failures of its own expectations too.
 fn play(text: &str) -> (Run, Vec<scenario::Failure>) {
     let script = scenario::parse_file(text).unwrap_or_else(|failures| panic!("{failures:?}"));
-    let begin = script.steps.iter().position(|step| step.kind == StepKind::Begin).expect("it begins") + 1;
+    let begin =
+        script.steps.iter().position(|step| step.kind == StepKind::Begin).expect("it begins") + 1;
     let part = |steps: &[_]| Script { steps: steps.to_vec(), ..Script::default() };
     let mut runner = SimRunner::default();
     assert_eq!(scenario::run_script(&part(&script.steps[..begin]), &mut runner), []);
@@ -56,9 +59,11 @@ fn play_checked(text: &str) -> Run {
 fn describe(history: &History) -> String {
     let mut text = String::new();
     for incident in &history.incidents {
-        writeln!(text, "{}. {}: {}", incident.number, incident.title, incident.summary).expect("writing to a String");
+        writeln!(text, "{}. {}: {}", incident.number, incident.title, incident.summary)
+            .expect("writing to a String");
         for step in &incident.steps {
-            writeln!(text, "{:>9} {}", step.at - history.from, step.text).expect("writing to a String");
+            writeln!(text, "{:>9} {}", step.at - history.from, step.text)
+                .expect("writing to a String");
         }
     }
     for headline in &history.headlines {
@@ -71,15 +76,17 @@ fn describe(history: &History) -> String {
 fn scenario_files(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).expect("the scenarios are part of the source");
     let paths = entries.map(|entry| entry.expect("a readable folder").path());
-    let mut files: Vec<PathBuf> =
-        paths.flat_map(|path| if path.is_dir() { scenario_files(&path) } else { vec![path] }).collect();
+    let mut files: Vec<PathBuf> = paths
+        .flat_map(|path| if path.is_dir() { scenario_files(&path) } else { vec![path] })
+        .collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == "scenario"));
     files.sort();
     files
 }
 
 fn check_scenarios(folder: &str) {
-    let mut files = scenario_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(folder));
+    let mut files =
+        scenario_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(folder));
     assert!(!files.is_empty(), "no scenario was found");
     let filter = std::env::var("SCENARIO").unwrap_or_default();
     files.retain(|file| file.to_string_lossy().contains(&filter));
@@ -92,11 +99,22 @@ fn check_scenarios(folder: &str) {
             println!("== {name}\n{}", describe(&run.history));
         }
         // A script loses no message by chance, so all that happens in it has a cause that is known.
-        let steps = run.history.incidents.iter().flat_map(|incident| &incident.steps).map(|step| step.text.to_string());
+        let steps = run
+            .history
+            .incidents
+            .iter()
+            .flat_map(|incident| &incident.steps)
+            .map(|step| step.text.to_string());
         let unexplained = steps.filter(|step| step.contains("The cause was not recorded"));
         errors.extend(unexplained.chain(run.error).map(|error| format!("-- {name}: {error}")));
     }
-    assert!(errors.is_empty(), "{} of {} scenarios:\n{}", errors.len(), files.len(), errors.join("\n"));
+    assert!(
+        errors.is_empty(),
+        "{} of {} scenarios:\n{}",
+        errors.len(),
+        files.len(),
+        errors.join("\n")
+    );
 }
 
 #[test]

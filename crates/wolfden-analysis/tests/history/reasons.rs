@@ -2,7 +2,8 @@
 
 use super::cases::play;
 
-/// Runs the steps, and asserts that the last step whose text contains `step` gives all the expected reasons.
+/// Runs the steps, and asserts that the last step whose text contains `step` gives all the expected
+/// reasons.
 fn assert_reasons(steps: &str, step: &str, expected: &[&str]) {
     let history = play(steps).history;
     let mut all = history.incidents.iter().flat_map(|incident| &incident.steps);
@@ -18,11 +19,17 @@ fn assert_reasons(steps: &str, step: &str, expected: &[&str]) {
 
 #[test]
 fn failed_role_names_the_limit_and_the_next_attempt() {
-    let policy = "cluster resource properties App RestartThreshold=0 RetryPeriodOnFailure=1800000\n";
+    let policy =
+        "cluster resource properties App RestartThreshold=0 RetryPeriodOnFailure=1800000\n";
     let failures = "fail App on request\nafter 5s\n".repeat(3);
     // Three nodes allow two failovers in six hours by default.
-    let limit = "FailoverThreshold is 2, and the group has failed over twice within its FailoverPeriod of 6 h";
-    assert_reasons(&format!("{policy}{failures}"), "left failed", &[limit, "the next attempt is in 30 min"]);
+    let limit = "FailoverThreshold is 2, and the group has failed over twice within its \
+        FailoverPeriod of 6 h";
+    assert_reasons(
+        &format!("{policy}{failures}"),
+        "left failed",
+        &[limit, "the next attempt is in 30 min"],
+    );
 }
 
 #[test]
@@ -30,7 +37,9 @@ fn restart_policy_is_named() {
     let failure = "fail App on request\nafter 5s";
     assert_reasons(failure, "restarted", &["'App' has failed once", "RestartThreshold is 1"]);
     for action in [0, 1] {
-        let steps = format!("cluster resource properties App RestartThreshold=0 RestartAction={action}\n{failure}");
+        let steps = format!(
+            "cluster resource properties App RestartThreshold=0 RestartAction={action}\n{failure}"
+        );
         assert_reasons(&steps, "left failed", &[&format!("RestartAction is {action}")]);
     }
 }
@@ -43,7 +52,11 @@ fn slow_move_names_the_slowest_resource() {
 
 #[test]
 fn removal_names_the_heartbeat_properties() {
-    assert_reasons("after 1s\nkill n1\nafter 10s", "removed", &["SameSubnetThreshold", "SameSubnetDelay"]);
+    assert_reasons(
+        "after 1s\nkill n1\nafter 10s",
+        "removed",
+        &["SameSubnetThreshold", "SameSubnetDelay"],
+    );
 }
 
 #[test]
@@ -55,15 +68,24 @@ fn one_cut_link_explains_which_node_had_to_leave() {
 #[test]
 fn tie_between_nodes_is_explained() {
     let steps = "move Hello to n1\nafter 5s\nmove Web\nafter 5s";
-    assert_reasons(steps, "Web moved to n2", &["ahead of n3 because the lower node ID breaks the tie"]);
+    assert_reasons(
+        steps,
+        "Web moved to n2",
+        &["ahead of n3 because the lower node ID breaks the tie"],
+    );
 }
 
 #[test]
 fn failover_of_several_roles_has_three_titles() {
-    let history = play("move Hello to n1\nafter 5s\nApp takes 2s online\nkill n1\nafter 10s").history;
+    let history =
+        play("move Hello to n1\nafter 5s\nApp takes 2s online\nkill n1\nafter 10s").history;
     let killed_at = history.incidents.last().expect("the kill is an incident").from;
-    let mut titles: Vec<&str> =
-        (killed_at - 1..history.to).filter_map(|at| Some(history.headline_at(at)?.title.as_str())).collect();
+    let mut titles: Vec<&str> = (killed_at - 1..history.to)
+        .filter_map(|at| Some(history.headline_at(at)?.title.as_str()))
+        .collect();
     titles.dedup();
-    assert_eq!(titles, ["Healthy", "n1 is down. Not all roles are online.", "n1 is down. Hello and Web are back."]);
+    assert_eq!(
+        titles,
+        ["Healthy", "n1 is down. Not all roles are online.", "n1 is down. Hello and Web are back."]
+    );
 }

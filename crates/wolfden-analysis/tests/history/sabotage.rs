@@ -1,7 +1,8 @@
 //! Readers that make the usual mistakes, each of which the check against the truth has to catch.
 
 use wolfden_view::history::{
-    Activity, Fact, History, HistoryBuilder, MembershipPhase, NodeStatus, Process, Record, Replicated, RoleStatus, Text,
+    Activity, Fact, History, HistoryBuilder, MembershipPhase, NodeStatus, Process, Record,
+    Replicated, RoleStatus, Text,
 };
 
 use super::{check, play_checked};
@@ -50,7 +51,8 @@ fn assert_caught(
     distort_records(&mut records);
     let mut history = read(records);
     distort_history(&mut history);
-    let error = check(&history, &run.truth, run.history.from).expect_err("the sabotage was not noticed");
+    let error =
+        check(&history, &run.truth, run.history.from).expect_err("the sabotage was not noticed");
     assert!(error.starts_with(part), "{error}");
 }
 
@@ -65,7 +67,10 @@ fn assert_history_caught(part: &str, distort: impl FnOnce(&mut History)) {
 #[test]
 fn reader_that_takes_a_partition_for_a_death_is_caught() {
     assert_records_caught("node lane", |records| {
-        let cut = records.iter_mut().find(|record| matches!(record.fact, Fact::Cuts(_))).expect("there is a cut");
+        let cut = records
+            .iter_mut()
+            .find(|record| matches!(record.fact, Fact::Cuts(_)))
+            .expect("there is a cut");
         cut.fact = Fact::Process { node: "n1".to_owned(), state: Process::Killed };
     });
 }
@@ -73,7 +78,9 @@ fn reader_that_takes_a_partition_for_a_death_is_caught() {
 #[test]
 fn reader_that_sees_a_death_only_when_it_is_detected_is_caught() {
     assert_records_caught("node lane", |records| {
-        let is_death = |record: &&mut Record| matches!(record.fact, Fact::Process { state: Process::Killed, .. });
+        let is_death = |record: &&mut Record| {
+            matches!(record.fact, Fact::Process { state: Process::Killed, .. })
+        };
         records.iter_mut().filter(is_death).for_each(|record| record.at += 1_000);
     });
 }
@@ -82,7 +89,8 @@ fn reader_that_sees_a_death_only_when_it_is_detected_is_caught() {
 fn reader_that_counts_a_starting_resource_as_serving_is_caught() {
     assert_records_caught("role lane", |records| {
         for record in records {
-            if let Fact::Resource { activity: activity @ Activity::Starting, .. } = &mut record.fact {
+            if let Fact::Resource { activity: activity @ Activity::Starting, .. } = &mut record.fact
+            {
                 *activity = Activity::Online;
             }
         }
@@ -123,7 +131,12 @@ fn reader_that_projects_todays_resources_into_the_past_is_caught() {
 #[test]
 fn reader_that_shortens_an_outage_is_caught() {
     assert_history_caught("outage", |history| {
-        let outage = history.roles.iter_mut().flat_map(|lane| &mut lane.outages).next().expect("there is an outage");
+        let outage = history
+            .roles
+            .iter_mut()
+            .flat_map(|lane| &mut lane.outages)
+            .next()
+            .expect("there is an outage");
         outage.from += 1;
     });
 }
@@ -132,11 +145,15 @@ fn reader_that_shortens_an_outage_is_caught() {
 fn reader_that_draws_wrong_lanes_is_caught() {
     assert_history_caught("role lane", |history| {
         let spans = history.roles.iter_mut().flat_map(|lane| &mut lane.spans);
-        spans.filter(|span| span.state == RoleStatus::Away).for_each(|span| span.state = RoleStatus::Offline);
+        spans
+            .filter(|span| span.state == RoleStatus::Away)
+            .for_each(|span| span.state = RoleStatus::Offline);
     });
     assert_history_caught("node lane", |history| {
         let spans = history.nodes.iter_mut().flat_map(|lane| &mut lane.spans);
-        spans.filter(|span| span.state == NodeStatus::Paused).for_each(|span| span.state = NodeStatus::Up);
+        spans
+            .filter(|span| span.state == NodeStatus::Paused)
+            .for_each(|span| span.state = NodeStatus::Up);
     });
 }
 
@@ -151,7 +168,8 @@ fn reader_with_a_false_headline_is_caught() {
         ("Quorum is lost", "n1 has 3 of 3 votes; 2 are needed."),
     ] {
         assert_history_caught("headline", |history| {
-            let index = history.headlines.iter().position(|headline| headline.title.contains(true_words));
+            let index =
+                history.headlines.iter().position(|headline| headline.title.contains(true_words));
             let index = index.unwrap_or_else(|| panic!("no headline says '{true_words}'"));
             history.headlines[index].title = false_title.to_owned();
         });
@@ -161,12 +179,19 @@ fn reader_with_a_false_headline_is_caught() {
 
 #[test]
 fn reader_with_a_false_incident_is_caught() {
-    assert_history_caught("incident", |history| history.incidents[0].steps[0].text = Text::from("n1 was killed."));
-    assert_history_caught("incident", |history| history.incidents[0].is_quorum_lost = true);
-    assert_history_caught("incident", |history| history.incidents.retain(|incident| !incident.is_quorum_lost));
     assert_history_caught("incident", |history| {
-        let moves =
-            history.incidents.iter_mut().find(|incident| incident.title.contains(" moved to ")).expect("they moved");
+        history.incidents[0].steps[0].text = Text::from("n1 was killed.")
+    });
+    assert_history_caught("incident", |history| history.incidents[0].is_quorum_lost = true);
+    assert_history_caught("incident", |history| {
+        history.incidents.retain(|incident| !incident.is_quorum_lost)
+    });
+    assert_history_caught("incident", |history| {
+        let moves = history
+            .incidents
+            .iter_mut()
+            .find(|incident| incident.title.contains(" moved to "))
+            .expect("they moved");
         moves.title = "Web moved to n1 and Files to n3".to_owned();
     });
 }

@@ -1,7 +1,8 @@
-//! Control codes (`CLUSCTL_*`) of every object, one line each (reference 05, `data/control-codes.csv`).
+//! Control codes (`CLUSCTL_*`) of every object, one line each (reference 05,
+//! `data/control-codes.csv`).
 //!
-//! The number packs object, access, modify and internal bits around an operation number; the functions below
-//! take it apart.
+//! The number packs object, access, modify and internal bits around an operation number; the
+//! functions below take it apart.
 
 pub use super::control_table::*;
 
@@ -16,7 +17,8 @@ const GLOBAL_BIT: u32 = 1 << 23;
 pub const ALL: &[&[(&str, u32)]] =
     &[RESOURCE, RESOURCE_TYPE, GROUP, NODE, NETWORK, NETINTERFACE, CLUSTER, GROUPSET, AFFINITYRULE];
 
-/// Object of a code: 1 resource, 2 resource type, 3 group, 4 node, 5 network, 6 network interface, 7 cluster.
+/// Object of a code: 1 resource, 2 resource type, 3 group, 4 node, 5 network, 6 network interface,
+/// 7 cluster.
 pub const fn object(code: u32) -> u32 {
     (code >> 24) & 0xFF
 }
@@ -31,24 +33,32 @@ pub const fn is_modify(code: u32) -> bool {
     code & MODIFY_BIT != 0
 }
 
-/// True if the code is known to be read-only, so it can be retried after an unknown outcome. Library-defined codes (bit
-/// 21) may do anything, and global ones (bit 23) notify every node.
+/// True if the code is known to be read-only, so it can be retried after an unknown outcome.
+/// Library-defined codes (bit 21) may do anything, and global ones (bit 23) notify every node.
 pub const fn is_read_only(code: u32) -> bool {
-    code & ACCESS_MASK == ACCESS_READ && !is_modify(code) && !is_internal(code) && code & (USER_BIT | GLOBAL_BIT) == 0
+    code & ACCESS_MASK == ACCESS_READ
+        && !is_modify(code)
+        && !is_internal(code)
+        && code & (USER_BIT | GLOBAL_BIT) == 0
 }
 
-/// Operation without object, global and modify bits, as `CLUSCTL_GET_CONTROL_FUNCTION` yields it: not shifted.
+/// Operation without object, global and modify bits, as `CLUSCTL_GET_CONTROL_FUNCTION` yields it:
+/// not shifted.
 pub const fn operation(code: u32) -> u32 {
     code & 0x3F_FFFF
 }
 
 /// Name of a code, for logs; `None` for user-defined and unknown codes.
 pub fn name(code: u32) -> Option<&'static str> {
-    ALL.iter().flat_map(|table| table.iter()).find(|(_, value)| *value == code).map(|(name, _)| *name)
+    ALL.iter()
+        .flat_map(|table| table.iter())
+        .find(|(_, value)| *value == code)
+        .map(|(name, _)| *name)
 }
 
 /// The output of a control code in the form that suits a caller's buffer of `capacity` bytes. Only
-/// QUERY_MAINTENANCE_MODE has two forms: the short one is the beginning of the extended one (MS-CMRP 3.1.4.3.1.42).
+/// QUERY_MAINTENANCE_MODE has two forms: the short one is the beginning of the extended one
+/// (MS-CMRP 3.1.4.3.1.42).
 pub fn fit_output(code: u32, mut output: Vec<u8>, capacity: u32) -> Vec<u8> {
     /// The size of CLUS_MAINTENANCE_MODE_INFO.
     const SHORT_FORM_BYTES: usize = 4;
@@ -72,7 +82,8 @@ mod tests {
     #[test]
     fn only_the_maintenance_query_has_a_short_form() {
         let length = |code, capacity| fit_output(code, vec![1; 16], capacity).len();
-        let lengths = [0, 4, 15, 16, 64].map(|capacity| length(CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, capacity));
+        let lengths = [0, 4, 15, 16, 64]
+            .map(|capacity| length(CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, capacity));
         assert_eq!(lengths, [4, 4, 4, 16, 16]);
         assert_eq!(length(CLUSCTL_RESOURCE_GET_NAME, 4), 16);
     }

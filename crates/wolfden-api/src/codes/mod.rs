@@ -1,6 +1,7 @@
 //! Numbers with names: control codes and Win32 errors.
 //!
-//! Characteristics, classes, flags and states belong to the types that carry them and are in `resapi_sys_mock::abi`.
+//! Characteristics, classes, flags and states belong to the types that carry them and are in
+//! `resapi_sys_mock::abi`.
 
 /// Declares numbers with names, and the table of them.
 macro_rules! table {

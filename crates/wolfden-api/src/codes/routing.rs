@@ -1,9 +1,9 @@
 //! Control code routing (reference 01.8, 05.3).
 //!
-//! A resource or resource type code goes to its library unless only the service knows the answer. If the library
-//! declines it (`ERROR_INVALID_FUNCTION`), the monitor or the service applies any default processing. The service
-//! handles codes for all other objects, and only it sends internal codes. Pure:
-//! `resapi-sys-mock/tests/control_code_routing.rs` checks every row of the reference.
+//! A resource or resource type code goes to its library unless only the service knows the answer.
+//! If the library declines it (`ERROR_INVALID_FUNCTION`), the monitor or the service applies any
+//! default processing. The service handles codes for all other objects, and only it sends internal
+//! codes. Pure: `resapi-sys-mock/tests/control_code_routing.rs` checks every row of the reference.
 
 use super::control::*;
 
@@ -14,7 +14,8 @@ pub enum Route {
     Service,
     /// The library, with a fallback if it returns `ERROR_INVALID_FUNCTION`.
     Library(Fallback),
-    /// Only the service sends the code, and libraries need not handle it. Clients get `ERROR_INVALID_FUNCTION`.
+    /// Only the service sends the code, and libraries need not handle it. Clients get
+    /// `ERROR_INVALID_FUNCTION`.
     Notification,
     /// Never handled or sent: a library must not support it.
     Unsupported,
@@ -49,7 +50,8 @@ const SERVICE_ONLY: [u32; 16] = [
     CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT,
     CLUSCTL_RESOURCE_TYPE_GET_REGISTRY_CHECKPOINTS,
     CLUSCTL_RESOURCE_TYPE_GET_CRYPTO_CHECKPOINTS,
-    // The service resolves the Network Name that the resource depends on; the resource's library is not asked.
+    // The service resolves the Network Name that the resource depends on; the resource's library is
+    // not asked.
     CLUSCTL_RESOURCE_GET_NETWORK_NAME,
     CLUSCTL_RESOURCE_QUERY_DELETE,
 ];

@@ -1,9 +1,10 @@
 //! Batches: the only way to change a hive. A list of commands applied atomically.
 //!
-//! The commands are those of `ClusterRegBatchAddCommand` (reference 06.4) and one of ours. Two of them delete keys,
-//! because Windows has two behaviours: `ClusterRegDeleteKey` deletes one key, which must exist and have no subkeys
-//! ([`Command::DeleteKey`]); DELETE_KEY in a Windows batch deletes the whole subtree and ignores a missing key
-//! ([`Command::DeleteTree`]). A program's own batch is translated to the second.
+//! The commands are those of `ClusterRegBatchAddCommand` (reference 06.4) and one of ours. Two of
+//! them delete keys, because Windows has two behaviours: `ClusterRegDeleteKey` deletes one key,
+//! which must exist and have no subkeys ([`Command::DeleteKey`]); DELETE_KEY in a Windows batch
+//! deletes the whole subtree and ignores a missing key ([`Command::DeleteTree`]). A program's own
+//! batch is translated to the second.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,8 +23,9 @@ pub struct Batch {
 
 /// One command of a batch (`CLUSTER_REG_COMMAND`, reference 06.4).
 ///
-/// Commands on keys name a key relative to the base of the batch. Commands on values act on the **current key**: the
-/// base at first, then the key of the last CREATE_KEY, and none after a key was deleted.
+/// Commands on keys name a key relative to the base of the batch. Commands on values act on the
+/// **current key**: the base at first, then the key of the last CREATE_KEY, and none after a key
+/// was deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 // Tools that trace formats tell types apart by name, and the engine has a `Command` too.
 #[serde(rename = "RegistryCommand")]
@@ -77,8 +79,8 @@ pub enum Command {
         /// What it is compared with.
         value: Value,
     },
-    /// Requires that the value exists, has the same type and is greater. Numbers compare numerically, strings by UTF-16
-    /// unit (case-sensitive), the rest bytewise.
+    /// Requires that the value exists, has the same type and is greater. Numbers compare
+    /// numerically, strings by UTF-16 unit (case-sensitive), the rest bytewise.
     ValueGreater {
         name: String,
         /// What it is compared with.
@@ -118,8 +120,8 @@ impl std::fmt::Display for Comparison {
 }
 
 impl Command {
-    /// The command's `CLUSTER_REG_COMMAND` number. [`Command::DeleteTree`] is received and reported as DELETE_KEY, so
-    /// it has that number.
+    /// The command's `CLUSTER_REG_COMMAND` number. [`Command::DeleteTree`] is received and reported
+    /// as DELETE_KEY, so it has that number.
     pub fn number(&self) -> u32 {
         match self {
             Command::SetValue { .. } => 1,
@@ -145,9 +147,9 @@ impl Command {
             | Command::DeleteTree { path }
             | Command::KeyExists { path }
             | Command::KeyNotExists { path } => path.len(),
-            Command::DeleteValue { name } | Command::ValueExists { name } | Command::ValueNotExists { name } => {
-                name.len()
-            }
+            Command::DeleteValue { name }
+            | Command::ValueExists { name }
+            | Command::ValueNotExists { name } => name.len(),
             Command::SetValue { name, value }
             | Command::ValueEqual { name, value }
             | Command::ValueNotEqual { name, value }

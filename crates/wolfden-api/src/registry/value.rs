@@ -1,9 +1,9 @@
 //! Values: a type number and raw bytes, exactly as the Windows registry keeps them.
 //!
-//! Strings are NUL-terminated UTF-16LE; a string list has a NUL after each string and one more at the end. Writers are
-//! not trusted: readers accept missing NULs, odd lengths and broken surrogates. As on Windows, the type is only a
-//! label: any number is allowed, and the data need not match it (a three-byte DWORD can be stored and read back, but
-//! has no numeric value).
+//! Strings are NUL-terminated UTF-16LE; a string list has a NUL after each string and one more at
+//! the end. Writers are not trusted: readers accept missing NULs, odd lengths and broken
+//! surrogates. As on Windows, the type is only a label: any number is allowed, and the data need
+//! not match it (a three-byte DWORD can be stored and read back, but has no numeric value).
 
 use std::fmt;
 
@@ -12,7 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 /// Between the strings of a list on one line.
 pub const LIST_SEPARATOR: char = ';';
 
-/// The type of a value: one of the `REG_*` numbers of Windows, or any other number (reference 06.3).
+/// The type of a value: one of the `REG_*` numbers of Windows, or any other number (reference
+/// 06.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ValueType(pub u32);
@@ -100,7 +101,8 @@ impl Value {
         Value { kind: ValueType::BINARY, data: bytes.into() }
     }
 
-    /// A list of strings (`REG_MULTI_SZ`). An empty string would end the list, so empty ones are left out.
+    /// A list of strings (`REG_MULTI_SZ`). An empty string would end the list, so empty ones are
+    /// left out.
     pub fn multi_sz<S: AsRef<str>>(items: impl IntoIterator<Item = S>) -> Value {
         let mut data = Vec::new();
         for item in items {
@@ -117,8 +119,8 @@ impl Value {
         Value { kind: ValueType::NONE, data: Vec::new() }
     }
 
-    /// The string of a SZ, EXPAND_SZ or LINK, up to its first NUL; `None` for other types. Broken UTF-16 becomes
-    /// U+FFFD.
+    /// The string of a SZ, EXPAND_SZ or LINK, up to its first NUL; `None` for other types. Broken
+    /// UTF-16 becomes U+FFFD.
     pub fn as_sz(&self) -> Option<String> {
         if !matches!(self.kind, ValueType::SZ | ValueType::EXPAND_SZ | ValueType::LINK) {
             return None;
@@ -168,7 +170,8 @@ impl Value {
 }
 
 impl fmt::Display for Value {
-    /// One line: the text of strings, the number of numbers, lists separated by `;`, hexadecimal for the rest.
+    /// One line: the text of strings, the number of numbers, lists separated by `;`, hexadecimal
+    /// for the rest.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(text) = self.as_sz() {
             return f.write_str(&text);

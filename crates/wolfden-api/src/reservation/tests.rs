@@ -1,4 +1,5 @@
-//! Tables for the reservation state machine: who holds the disk after which sequence, and at which moment.
+//! Tables for the reservation state machine: who holds the disk after which sequence, and at which
+//! moment.
 
 use super::*;
 
@@ -8,8 +9,8 @@ fn contender_on(name: &str) -> Contender {
     Contender { node: name.into(), key: u64::from(name.as_bytes()[1]) }
 }
 
-/// Runs steps such as `register n1`, `reserve n1`, `defend n2`, `preempt n2` (of whoever holds it), `release n1`; each ends
-/// in `ok` or in the refusal that is expected.
+/// Runs steps such as `register n1`, `reserve n1`, `defend n2`, `preempt n2` (of whoever holds it),
+/// `release n1`; each ends in `ok` or in the refusal that is expected.
 fn check(steps: &[(&str, &str)], holder: Option<&str>, registered: &[&str]) {
     let mut record = Reservation::default();
     for (step, expected) in steps {
@@ -46,13 +47,21 @@ fn check(steps: &[(&str, &str)], holder: Option<&str>, registered: &[&str]) {
         assert!(record.generation >= before.generation, "the generation never falls");
     }
     assert_eq!(record.holder.as_ref().map(|holder| holder.node.as_str()), holder, "{steps:?}");
-    assert_eq!(record.registrations.keys().map(String::as_str).collect::<Vec<_>>(), registered, "{steps:?}");
+    assert_eq!(
+        record.registrations.keys().map(String::as_str).collect::<Vec<_>>(),
+        registered,
+        "{steps:?}"
+    );
 }
 
 #[test]
 fn step_sequences_give_the_expected_holder_and_registrations() {
     check(&[("reserve n1", "not registered")], None, &[]);
-    check(&[("register n1", "ok"), ("reserve n1", "ok"), ("reserve n1", "ok")], Some("n1"), &["n1"]);
+    check(
+        &[("register n1", "ok"), ("reserve n1", "ok"), ("reserve n1", "ok")],
+        Some("n1"),
+        &["n1"],
+    );
     check(
         &[
             ("register n1", "ok"),
@@ -76,8 +85,21 @@ fn step_sequences_give_the_expected_holder_and_registrations() {
         Some("n2"),
         &["n2"],
     );
-    check(&[("register n1", "ok"), ("reserve n1", "ok"), ("preempt n2", "not registered")], Some("n1"), &["n1"]);
-    check(&[("register n1", "ok"), ("reserve n1", "ok"), ("release n1", "ok"), ("defend n1", "nobody")], None, &[]);
+    check(
+        &[("register n1", "ok"), ("reserve n1", "ok"), ("preempt n2", "not registered")],
+        Some("n1"),
+        &["n1"],
+    );
+    check(
+        &[
+            ("register n1", "ok"),
+            ("reserve n1", "ok"),
+            ("release n1", "ok"),
+            ("defend n1", "nobody"),
+        ],
+        None,
+        &[],
+    );
     check(
         &[("register n1", "ok"), ("register n2", "ok"), ("reserve n2", "ok"), ("release n1", "ok")],
         Some("n2"),
@@ -108,19 +130,23 @@ fn new_incarnation_of_the_same_node_fences_the_old_one() {
     let mut record = Reservation::default();
     record.register(&old);
     record.reserve(&old, INTERVAL_MS).expect("free");
-    let step = Challenge::new(new.clone(), ArbitrationTiming::disk(INTERVAL_MS)).observe(0, &record);
+    let step =
+        Challenge::new(new.clone(), ArbitrationTiming::disk(INTERVAL_MS)).observe(0, &record);
     let ChallengeStep::Take(record) = step else { panic!("the same node need not wait: {step:?}") };
     assert!(record.is_held_by(&new));
     assert!(record.clone().defend(&old).is_err(), "the old incarnation can no longer defend");
 }
 
-/// Simulates `n2` challenging the holder `n1`, starting at time 0. `defended_at` are the times of n1's defences.
-/// Returns the outcome and its time.
+/// Simulates `n2` challenging the holder `n1`, starting at time 0. `defended_at` are the times of
+/// n1's defences. Returns the outcome and its time.
 fn simulate_challenge(defended_at: &[u64], min_wait_ms: u64) -> (String, u64) {
     let mut record = Reservation::default();
     record.register(&contender_on("n1"));
     record.reserve(&contender_on("n1"), INTERVAL_MS).expect("free");
-    let mut challenge = Challenge::new(contender_on("n2"), ArbitrationTiming { interval_ms: INTERVAL_MS, min_wait_ms });
+    let mut challenge = Challenge::new(
+        contender_on("n2"),
+        ArbitrationTiming { interval_ms: INTERVAL_MS, min_wait_ms },
+    );
     let mut defences = defended_at.iter().peekable();
     let mut now = 0;
     loop {
@@ -151,15 +177,22 @@ fn challenge_succeeds_only_against_a_holder_that_does_not_defend() {
     assert_eq!(simulate_challenge(&[], 10_000), ("taken".into(), 10_001));
     // A live holder is detected at the first read after its defence.
     assert_eq!(simulate_challenge(&[2900], 0), ("refused by n1".into(), 3000));
-    assert_eq!(simulate_challenge(&[6900], 0), ("refused by n1".into(), 7001), "even in the last moment");
+    assert_eq!(
+        simulate_challenge(&[6900], 0),
+        ("refused by n1".into(), 7001),
+        "even in the last moment"
+    );
     // A defence before the first read is not seen as a change.
     assert_eq!(simulate_challenge(&[0], 0), ("taken".into(), 7001));
 }
 
 #[test]
 fn a_free_disk_is_taken_at_once() {
-    let step = Challenge::new(contender_on("n2"), ArbitrationTiming { interval_ms: INTERVAL_MS, min_wait_ms: 60_000 })
-        .observe(5, &Reservation::default());
+    let step = Challenge::new(
+        contender_on("n2"),
+        ArbitrationTiming { interval_ms: INTERVAL_MS, min_wait_ms: 60_000 },
+    )
+    .observe(5, &Reservation::default());
     let ChallengeStep::Take(record) = step else { panic!("{step:?}") };
     assert!(record.is_held_by(&contender_on("n2")));
 }
@@ -174,7 +207,9 @@ fn a_faster_challenger_wins() {
     let victim = record.holder.clone().expect("n1");
     record.register(&contender_on("n3"));
     record.preempt(&contender_on("n3"), &victim, INTERVAL_MS).expect("n1 was dead");
-    assert!(matches!(slow.observe(7001, &record), ChallengeStep::Refused(holder) if holder.node == "n3"));
+    assert!(
+        matches!(slow.observe(7001, &record), ChallengeStep::Refused(holder) if holder.node == "n3")
+    );
 }
 
 #[test]
@@ -221,7 +256,10 @@ fn holder_that_takes_its_own_reservation_again_is_seen_alive() {
     let mut other = Challenge::new(contender_on("n2"), ArbitrationTiming::REAL_DISK);
     assert!(matches!(other.observe(0, &record), ChallengeStep::Wait(_)));
     // n1 has not defended for two intervals, and arbitrates again just before n2's wait ends.
-    let step = Challenge::new(contender_on("n1"), ArbitrationTiming::REAL_DISK).observe(6900, &record);
+    let step =
+        Challenge::new(contender_on("n1"), ArbitrationTiming::REAL_DISK).observe(6900, &record);
     let ChallengeStep::Take(record) = step else { panic!("{step:?}") };
-    assert!(matches!(other.observe(7001, &record), ChallengeStep::Refused(holder) if holder.node == "n1"));
+    assert!(
+        matches!(other.observe(7001, &record), ChallengeStep::Refused(holder) if holder.node == "n1")
+    );
 }

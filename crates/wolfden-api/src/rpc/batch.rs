@@ -1,7 +1,8 @@
-//! Cluster registry batches as bytes: CLUSTER_REG_BATCH_UPDATE, as the real clusapi.dll sends them (MS-CMRP 2.2.3.17).
+//! Cluster registry batches as bytes: CLUSTER_REG_BATCH_UPDATE, as the real clusapi.dll sends them
+//! (MS-CMRP 2.2.3.17).
 //!
-//! After a version, each command is its number, the type of its value, its name with a terminating zero, and its data;
-//! each begins at an even offset.
+//! After a version, each command is its number, the type of its value, its name with a terminating
+//! zero, and its data; each begins at an even offset.
 
 use super::{RegCommand, RegValue};
 
@@ -45,16 +46,21 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<RegCommand>, ParseError> {
     while let Some(command) = take(4) {
         let command = read_u32(command);
         let kind = take(4).map(read_u32).ok_or(ParseError::Truncated)?;
-        let length =
-            take(4).map(read_u32).and_then(|length| usize::try_from(length).ok()).ok_or(ParseError::Truncated)?;
+        let length = take(4)
+            .map(read_u32)
+            .and_then(|length| usize::try_from(length).ok())
+            .ok_or(ParseError::Truncated)?;
         let name = take(length).ok_or(ParseError::Truncated)?;
-        let units: Vec<u16> = name.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
+        let units: Vec<u16> =
+            name.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
         let Some((0, text)) = units.split_last().filter(|_| length % 2 == 0) else {
             return Err(ParseError::UnterminatedName);
         };
         let name = String::from_utf16(text).map_err(|_| ParseError::NameNotUtf16)?;
-        let length =
-            take(4).map(read_u32).and_then(|length| usize::try_from(length).ok()).ok_or(ParseError::Truncated)?;
+        let length = take(4)
+            .map(read_u32)
+            .and_then(|length| usize::try_from(length).ok())
+            .ok_or(ParseError::Truncated)?;
         let data = take(length).ok_or(ParseError::Truncated)?.to_vec();
         // The last command may omit its padding.
         take(length % 2);

@@ -1,4 +1,5 @@
-//! The event filter of a notification port, shared by libclusapi and foreign clients (reference 08.3).
+//! The event filter of a notification port, shared by libclusapi and foreign clients (reference
+//! 08.3).
 
 use super::{Event, Id, KeyChange, Kind, RegCommand, RegValue, object_type};
 use crate::names;
@@ -51,7 +52,8 @@ impl Subscription {
             Scope::Object(id) if concerns_object(event, id) => event.name.clone(),
             Scope::Key(path, with_subtree) if event.object_type == object_type::REGISTRY => {
                 let relative = relative_path(path, &event.id)?;
-                // Without the subtree bit, only the creation and deletion of direct subkeys is reported.
+                // Without the subtree bit, only the creation and deletion of direct subkeys is
+                // reported.
                 let depth = if relative.is_empty() { 0 } else { relative.split('\\').count() };
                 let max_depth = usize::from(event.filter == REGISTRY_NAME);
                 if depth > max_depth && !with_subtree {
@@ -64,7 +66,10 @@ impl Subscription {
         let mut delivered = Event { name, ..event.clone() };
         match self.filter {
             Filter::V1(bits) => {
-                if event.object_type == object_type::REGISTRY && bits & REGISTRY_KINDS == 0 && bits & SUBTREE != 0 {
+                if event.object_type == object_type::REGISTRY
+                    && bits & REGISTRY_KINDS == 0
+                    && bits & SUBTREE != 0
+                {
                     delivered.filter = SUBTREE;
                     return Some(delivered);
                 }
@@ -78,7 +83,8 @@ impl Subscription {
     }
 }
 
-/// Whether the event concerns this object or one of its children (whose events carry its id as the parent).
+/// Whether the event concerns this object or one of its children (whose events carry its id as the
+/// parent).
 fn concerns_object(event: &Event, id: &Id) -> bool {
     let wanted_type = match id.kind {
         Kind::Cluster => return true,
@@ -108,16 +114,22 @@ fn relative_path(base: &str, path: &str) -> Option<String> {
 }
 
 impl KeyChange {
-    /// The change as batch notification commands relative to a key; empty if it is outside that key.
+    /// The change as batch notification commands relative to a key; empty if it is outside that
+    /// key.
     #[must_use]
     pub fn to_commands_under(&self, base: &str) -> Vec<RegCommand> {
         let Some(key) = relative_path(base, &self.path) else { return Vec::new() };
         let empty_value = || RegValue { kind: 0, bytes: Vec::new() };
         if self.commands.iter().any(|command| command.command == RegCommand::DELETE_KEY) {
-            return vec![RegCommand { command: RegCommand::DELETE_KEY, name: key, value: empty_value() }];
+            return vec![RegCommand {
+                command: RegCommand::DELETE_KEY,
+                name: key,
+                value: empty_value(),
+            }];
         }
         // CREATE_KEY makes the key current for the values that follow, whether it was there or not.
-        let current = RegCommand { command: RegCommand::CREATE_KEY, name: key, value: empty_value() };
+        let current =
+            RegCommand { command: RegCommand::CREATE_KEY, name: key, value: empty_value() };
         let values = self.commands.iter().filter_map(|command| match command.command {
             RegCommand::SET_VALUE => Some(command.clone()),
             RegCommand::DELETE_VALUE => Some(RegCommand {

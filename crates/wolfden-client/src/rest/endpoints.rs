@@ -1,4 +1,5 @@
-//! One method for each endpoint. `docs/reference/rest-api.md` describes them. Objects are given by name or id.
+//! One method for each endpoint. `docs/reference/rest-api.md` describes them. Objects are given by
+//! name or id.
 
 use std::collections::BTreeMap;
 
@@ -7,17 +8,20 @@ use serde::de::DeserializeOwned;
 use wolfden_api::rpc::Kind;
 use wolfden_view::history::History;
 use wolfden_view::lab::{
-    CableChange, EndRequest, KillRequest, LabView, LinkChange, NewNode, PartitionRequest, StartSwitches, StorageChange,
+    CableChange, EndRequest, KillRequest, LabView, LinkChange, NewNode, PartitionRequest,
+    StartSwitches, StorageChange,
 };
 use wolfden_view::request::{
-    Checkpoint, Control, Dependencies, JsonProperties, Locks, NewGroup, NewResource, NewRule, NewSet, NewType,
-    ObjectPatch, Offline, Pause, Regroup, ResourceDetails, Resume, Rotation, RunCommand, SetQuorum, SetValues, Target,
+    Checkpoint, Control, Dependencies, JsonProperties, Locks, NewGroup, NewResource, NewRule,
+    NewSet, NewType, ObjectPatch, Offline, Pause, Regroup, ResourceDetails, Resume, Rotation,
+    RunCommand, SetQuorum, SetValues, Target,
 };
 use wolfden_view::trace::{EntryPointFault, FaultsView, HealthCheck, HealthCheckView, TraceView};
 use wolfden_view::{
-    Accepted, ClusterView, ConfigurationView, ControlResult, DashboardLink, FindingView, GroupView, InterfaceView,
-    KeyView, NameView, NetworkView, NodeView, NoticeView, PlacementView, PropertyView, QuorumView, RegistryValue,
-    ResourceView, RotationView, RuleView, SetView, TypeView, VersionsView,
+    Accepted, ClusterView, ConfigurationView, ControlResult, DashboardLink, FindingView, GroupView,
+    InterfaceView, KeyView, NameView, NetworkView, NodeView, NoticeView, PlacementView,
+    PropertyView, QuorumView, RegistryValue, ResourceView, RotationView, RuleView, SetView,
+    TypeView, VersionsView,
 };
 
 use super::{Call, Client};
@@ -78,12 +82,20 @@ impl Client {
     }
 
     /// Add-ClusterDisk. `disk` is its number, name or id.
-    pub fn add_disk(&self, disk: &str, body: &wolfden_view::request::NewDiskResource) -> Call<Accepted> {
+    pub fn add_disk(
+        &self,
+        disk: &str,
+        body: &wolfden_view::request::NewDiskResource,
+    ) -> Call<Accepted> {
         self.call(Method::POST, &["disks", disk, "resource"]).json(body)
     }
 
     /// Add-ClusterSharedVolume.
-    pub fn share_disk(&self, resource: &str, body: &wolfden_view::request::NewSharedVolume) -> Call<Accepted> {
+    pub fn share_disk(
+        &self,
+        resource: &str,
+        body: &wolfden_view::request::NewSharedVolume,
+    ) -> Call<Accepted> {
         self.call(Method::POST, &["resources", resource, "share"]).json(body)
     }
 
@@ -106,7 +118,8 @@ impl Client {
         self.call(Method::PUT, &["quorum"]).json(body)
     }
 
-    /// Creates a Cloud Witness or gives one a new key, and brings it online; [`Client::set_quorum`] then lets it vote.
+    /// Creates a Cloud Witness or gives one a new key, and brings it online; [`Client::set_quorum`]
+    /// then lets it vote.
     pub fn put_cloud_witness(&self, body: &wolfden_view::request::CloudWitness) -> Call<Accepted> {
         self.call(Method::PUT, &["quorum", "cloud-witness"]).json(body)
     }
@@ -122,13 +135,26 @@ impl Client {
     }
 
     /// `document` is TOML or JSON.
-    pub fn apply_configuration(&self, document: &str, options: ImportOptions) -> Call<ConfigurationView> {
+    pub fn apply_configuration(
+        &self,
+        document: &str,
+        options: ImportOptions,
+    ) -> Call<ConfigurationView> {
         self.call(Method::PUT, &["configuration"]).import_options(options).text(document)
     }
 
-    /// The newest `limit` notices, oldest first, of at least `level` and about the object named `subject`.
-    pub fn events(&self, limit: u32, level: Option<&str>, subject: Option<&str>) -> Call<Vec<NoticeView>> {
-        self.get(&["events"]).query("limit", limit).optional_query("level", level).optional_query("subject", subject)
+    /// The newest `limit` notices, oldest first, of at least `level` and about the object named
+    /// `subject`.
+    pub fn events(
+        &self,
+        limit: u32,
+        level: Option<&str>,
+        subject: Option<&str>,
+    ) -> Call<Vec<NoticeView>> {
+        self.get(&["events"])
+            .query("limit", limit)
+            .optional_query("level", level)
+            .optional_query("subject", subject)
     }
 
     /// What ran where and when, with its incidents, from all nodes that answer. It needs no quorum.
@@ -141,8 +167,9 @@ impl Client {
         self.get_text(&["log"]).query("node", node).optional_query("tail", tail)
     }
 
-    /// The current state of the object that `change` concerns; `None` if it concerns none. With [`Call::wait`] this
-    /// waits for the change to settle, and unlike the change it can be repeated at any node.
+    /// The current state of the object that `change` concerns; `None` if it concerns none. With
+    /// [`Call::wait`] this waits for the change to settle, and unlike the change it can be repeated
+    /// at any node.
     #[must_use]
     pub fn settled(&self, change: &Accepted) -> Option<Call<Accepted>> {
         let node = change.node.as_ref().map(|node| ("node", node.id.as_str()));
@@ -187,7 +214,12 @@ impl Client {
     }
 
     /// Sets private properties; others stay as they are.
-    pub fn set_parameters(&self, kind: Kind, name: &str, values: &JsonProperties) -> Call<Accepted> {
+    pub fn set_parameters(
+        &self,
+        kind: Kind,
+        name: &str,
+        values: &JsonProperties,
+    ) -> Call<Accepted> {
         self.call(Method::PATCH, &object_path(kind, name, &["parameters"])).json(values)
     }
 
@@ -433,8 +465,8 @@ impl Client {
     }
 }
 
-/// The cluster registry. A `key` is a path below the root, separated by backslashes. It goes into the query, where `..` is
-/// not normalized away.
+/// The cluster registry. A `key` is a path below the root, separated by backslashes. It goes into
+/// the query, where `..` is not normalized away.
 impl Client {
     pub fn registry_key(&self, key: &str) -> Call<KeyView> {
         self.get(&["registry"]).query("key", key)
@@ -446,8 +478,16 @@ impl Client {
     }
 
     /// Deletes a `value` of the key, or else the key; with `tree` also its subkeys.
-    pub fn delete_from_registry(&self, key: &str, value: Option<&str>, tree: bool) -> Call<Accepted> {
-        self.call(Method::DELETE, &["registry"]).query("key", key).optional_query("value", value).flag("tree", tree)
+    pub fn delete_from_registry(
+        &self,
+        key: &str,
+        value: Option<&str>,
+        tree: bool,
+    ) -> Call<Accepted> {
+        self.call(Method::DELETE, &["registry"])
+            .query("key", key)
+            .optional_query("value", value)
+            .flag("tree", tree)
     }
 
     /// The key and its subkeys as `.reg` text.
@@ -456,7 +496,10 @@ impl Client {
     }
 
     pub fn import_registry(&self, reg_text: &str, options: ImportOptions) -> Call<Accepted> {
-        self.call(Method::POST, &["registry"]).query("format", "reg").import_options(options).text(reg_text)
+        self.call(Method::POST, &["registry"])
+            .query("format", "reg")
+            .import_options(options)
+            .text(reg_text)
     }
 }
 
@@ -504,7 +547,8 @@ impl Client {
 
     /// Kills or freezes only the Cluster service of a node.
     pub fn lab_service_action(&self, node: &str, action: NodeAction) -> Call<LabView> {
-        self.lab_node_action(node, action).json(&wolfden_view::lab::FaultScope { service_only: true })
+        self.lab_node_action(node, action)
+            .json(&wolfden_view::lab::FaultScope { service_only: true })
     }
 
     pub fn lab_kill(&self, body: &KillRequest) -> Call<LabView> {
@@ -527,7 +571,11 @@ impl Client {
         self.call(Method::PUT, &["lab", "storage"]).json(body)
     }
 
-    pub fn lab_change_site(&self, site: &str, action: &wolfden_view::lab::SiteAction) -> Call<LabView> {
+    pub fn lab_change_site(
+        &self,
+        site: &str,
+        action: &wolfden_view::lab::SiteAction,
+    ) -> Call<LabView> {
         self.call(Method::POST, &["lab", "sites", site]).json(action)
     }
 

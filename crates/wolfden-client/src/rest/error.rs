@@ -51,10 +51,11 @@ pub enum Error {
         /// `None` for a well-formed URL of another kind.
         cause: Option<url::ParseError>,
     },
-    /// The address is not on loopback, and the token does not name a certificate authority to verify the server with.
+    /// The address is not on loopback, and the token does not name a certificate authority to
+    /// verify the server with.
     #[error(
-        "there is no token for this cluster; run `cluster token` on one of its nodes and set CLUSTER_TOKEN to \
-         the result."
+        "there is no token for this cluster; run `cluster token` on one of its nodes and set \
+         CLUSTER_TOKEN to the result."
     )]
     TokenWithoutAuthority,
     #[error("cannot create an HTTP client: {0}")]
@@ -63,7 +64,8 @@ pub enum Error {
 
 /// No complete response arrived.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot connect to {url} ({}). Start a cluster with `cluster demo`, or specify one with --cluster URL.", self.reason())]
+#[error("cannot connect to {url} ({}). Start a cluster with `cluster demo`, or specify one with \
+    --cluster URL.", self.reason())]
 pub struct NoResponse {
     pub url: String,
     pub cause: Box<dyn std::error::Error + Send + Sync>,
@@ -97,7 +99,9 @@ impl NoResponse {
     /// The innermost cause, such as "Connection refused".
     #[must_use]
     pub fn reason(&self) -> String {
-        let Some(error) = self.cause.downcast_ref::<reqwest::Error>() else { return self.cause.to_string() };
+        let Some(error) = self.cause.downcast_ref::<reqwest::Error>() else {
+            return self.cause.to_string();
+        };
         if error.is_timeout() {
             return "the request timed out".to_owned();
         }
@@ -119,7 +123,11 @@ impl NoResponse {
 
 impl From<serde_json::Error> for ResponseProblem {
     fn from(error: serde_json::Error) -> ResponseProblem {
-        if error.is_data() { ResponseProblem::WrongShape(error) } else { ResponseProblem::NotJson(error) }
+        if error.is_data() {
+            ResponseProblem::WrongShape(error)
+        } else {
+            ResponseProblem::NotJson(error)
+        }
     }
 }
 

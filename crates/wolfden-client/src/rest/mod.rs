@@ -1,8 +1,8 @@
 //! The typed client of the REST API, for nodes and labs alike.
 //!
-//! Each endpoint is a method of [`Client`] that returns a [`Call`], which is sent when it is awaited:
-//! `client.move_group("Web", &Target::default()).wait(30).await?`. Bodies and responses are the types of
-//! [`wolfden_view`], which the server uses too. Nothing is retried.
+//! Each endpoint is a method of [`Client`] that returns a [`Call`], which is sent when it is
+//! awaited: `client.move_group("Web", &Target::default()).wait(30).await?`. Bodies and responses
+//! are the types of [`wolfden_view`], which the server uses too. Nothing is retried.
 
 mod endpoints;
 mod error;
@@ -29,7 +29,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(75);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an idle connection stays in the pool; shorter than a node keeps it open.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// First path segments of the routes that do not read replicated state, and so take no `?consistent=`.
+/// First path segments of the routes that do not read replicated state, and so take no
+/// `?consistent=`.
 const NODE_LOCAL_ROUTES: [&str; 5] = ["history", "stream", "log", "dll", "lab"];
 /// The same for the segment after the name of a resource.
 const NODE_LOCAL_RESOURCE_ROUTES: [&str; 2] = ["trace", "faults"];
@@ -53,16 +54,18 @@ pub struct RawResponse {
 }
 
 impl Client {
-    /// A client of `address`: `http://host:port`, `https://host:port` or `host:port`. Nothing is sent yet. A token
-    /// of a cluster is sent only over TLS, whatever the scheme.
+    /// A client of `address`: `http://host:port`, `https://host:port` or `host:port`. Nothing is
+    /// sent yet. A token of a cluster is sent only over TLS, whatever the scheme.
     ///
     /// # Errors
-    /// The address is invalid, or it is not on loopback and `token` does not name the cluster's certificate authority.
+    /// The address is invalid, or it is not on loopback and `token` does not name the cluster's
+    /// certificate authority.
     pub fn new(address: &str, token: String) -> Result<Client, Error> {
         let base = parse_address(address)?;
         let is_loopback = crate::http::is_loopback(base.as_str());
         let http = reqwest::Client::builder().pool_idle_timeout(POOL_IDLE_TIMEOUT).no_proxy();
-        // On loopback only the TLS handshake takes time, and a busy node is waited for as it is for a response.
+        // On loopback only the TLS handshake takes time, and a busy node is waited for as it is for
+        // a response.
         let http = if is_loopback { http } else { http.connect_timeout(CONNECT_TIMEOUT) };
         let http = match tls::token_fingerprint(&token) {
             Some(authority) => http.use_preconfigured_tls(tls::client_config(authority)),
@@ -70,7 +73,14 @@ impl Client {
             None => http,
         };
         let http = http.build().map_err(Error::Setup)?;
-        Ok(Client { base, token, timeout: REQUEST_TIMEOUT, consistent_reads: false, on_stale_read: None, http })
+        Ok(Client {
+            base,
+            token,
+            timeout: REQUEST_TIMEOUT,
+            consistent_reads: false,
+            on_stale_read: None,
+            http,
+        })
     }
 
     /// The same client for another address of the same cluster.
@@ -81,7 +91,8 @@ impl Client {
         Ok(Client { base: parse_address(address)?, ..self.clone() })
     }
 
-    /// Sets the timeout of each request; the default is 75 s. [`Call::wait`] adds to it, and event streams have none.
+    /// Sets the timeout of each request; the default is 75 s. [`Call::wait`] adds to it, and event
+    /// streams have none.
     #[must_use]
     pub fn with_timeout(self, timeout: Duration) -> Client {
         Client { timeout, ..self }
@@ -111,8 +122,9 @@ impl Client {
         self.base.as_str().trim_end_matches('/')
     }
 
-    /// Sends an untyped request, which may be malformed. `path` starts at the root and includes the query, as in
-    /// `/api/v1/groups?wait=5`. The token is added unless `headers` has `authorization` or `cookie`.
+    /// Sends an untyped request, which may be malformed. `path` starts at the root and includes the
+    /// query, as in `/api/v1/groups?wait=5`. The token is added unless `headers` has
+    /// `authorization` or `cookie`.
     ///
     /// # Errors
     /// No complete response arrived. An error status is not an error here.
@@ -130,7 +142,8 @@ impl Client {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        let is_credential = |name: &str| ["authorization", "cookie"].iter().any(|n| n.eq_ignore_ascii_case(name));
+        let is_credential =
+            |name: &str| ["authorization", "cookie"].iter().any(|n| n.eq_ignore_ascii_case(name));
         if !headers.iter().any(|(name, _)| is_credential(name)) {
             request = request.bearer_auth(&self.token);
         }
@@ -139,10 +152,14 @@ impl Client {
         }
         let response = request.send().await.map_err(|error| self.no_response(error))?;
         let status = response.status();
-        Ok(RawResponse { status, text: response.text().await.map_err(|error| self.no_response(error))? })
+        Ok(RawResponse {
+            status,
+            text: response.text().await.map_err(|error| self.no_response(error))?,
+        })
     }
 
-    /// A call with a JSON response. `segments` follow the API's prefix, and may contain any character.
+    /// A call with a JSON response. `segments` follow the API's prefix, and may contain any
+    /// character.
     fn call<T: DeserializeOwned>(&self, method: Method, segments: &[&str]) -> Call<T> {
         Call::new(self, method, segments, |text| serde_json::from_str(&text))
     }
@@ -166,7 +183,8 @@ impl Client {
 
 fn parse_address(address: &str) -> Result<Url, Error> {
     let invalid = |cause| Error::InvalidAddress { address: address.to_owned(), cause };
-    let full = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
+    let full =
+        if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
     let url = Url::parse(&full).map_err(|error| invalid(Some(error)))?;
     if !matches!(url.scheme(), "http" | "https") || !url.has_host() {
         return Err(invalid(None));
@@ -189,9 +207,22 @@ pub struct Call<T> {
 }
 
 impl<T> Call<T> {
-    fn new(client: &Client, method: Method, segments: &[&str], decode: fn(String) -> serde_json::Result<T>) -> Call<T> {
+    fn new(
+        client: &Client,
+        method: Method,
+        segments: &[&str],
+        decode: fn(String) -> serde_json::Result<T>,
+    ) -> Call<T> {
         let segments = segments.iter().map(|segment| (*segment).to_owned()).collect();
-        Call { client: client.clone(), method, segments, query: Vec::new(), body: None, wait: Duration::ZERO, decode }
+        Call {
+            client: client.clone(),
+            method,
+            segments,
+            query: Vec::new(),
+            body: None,
+            wait: Duration::ZERO,
+            decode,
+        }
     }
 
     /// Asks the server to respond when the object has settled, or after `seconds`.
@@ -239,14 +270,18 @@ impl<T> Call<T> {
 
     fn is_node_local(&self) -> bool {
         match self.segments.as_slice() {
-            [first, _, route, ..] if first == "resources" => NODE_LOCAL_RESOURCE_ROUTES.contains(&route.as_str()),
+            [first, _, route, ..] if first == "resources" => {
+                NODE_LOCAL_RESOURCE_ROUTES.contains(&route.as_str())
+            }
             _ => NODE_LOCAL_ROUTES.contains(&self.first_segment()),
         }
     }
 
     fn to_request(&self) -> Result<RequestBuilder, Error> {
         // URL normalization would remove these segments and change the meaning of the path.
-        if let Some(name) = self.segments.iter().find(|name| matches!(name.as_str(), "." | ".." | "")) {
+        if let Some(name) =
+            self.segments.iter().find(|name| matches!(name.as_str(), "." | ".." | ""))
+        {
             return Err(Error::NameNotUsableInUrl(name.clone()));
         }
         let mut url = self.client.base.clone();
@@ -261,9 +296,12 @@ impl<T> Call<T> {
         if self.client.consistent_reads && self.method.is_safe() && !self.is_node_local() {
             url.query_pairs_mut().append_pair("consistent", "true");
         }
-        let request = self.client.http.request(self.method.clone(), url).bearer_auth(&self.client.token);
+        let request =
+            self.client.http.request(self.method.clone(), url).bearer_auth(&self.client.token);
         Ok(match &self.body {
-            Some((content_type, body)) => request.header("content-type", *content_type).body(body.clone()),
+            Some((content_type, body)) => {
+                request.header("content-type", *content_type).body(body.clone())
+            }
             None => request,
         })
     }
@@ -285,16 +323,21 @@ impl<T> Call<T> {
         })
     }
 
-    /// A read without a response has simply failed, whereas a change may have taken effect once it was connected.
+    /// A read without a response has simply failed, whereas a change may have taken effect once it
+    /// was connected.
     fn transport_error(&self, error: reqwest::Error) -> Error {
         if tls::is_foreign_server(&error) {
-            let refusal = Refusal::new(ERROR_ACCESS_DENIED, tls::foreign_server_message(self.client.url()));
+            let refusal =
+                Refusal::new(ERROR_ACCESS_DENIED, tls::foreign_server_message(self.client.url()));
             return Error::Refused(RefusalView::from_refusal(&refusal));
         }
         if self.method.is_safe() || error.is_connect() {
             return self.client.no_response(error).into();
         }
-        Error::Interrupted { error: self.client.no_response(error), check_command: self.check_command() }
+        Error::Interrupted {
+            error: self.client.no_response(error),
+            check_command: self.check_command(),
+        }
     }
 
     /// The command with which a user can check whether this change took effect.
@@ -349,15 +392,24 @@ mod tests {
     fn names_are_escaped_in_the_path_and_registry_keys_go_into_the_query() {
         let call = client().move_group("a/b c", &Target::default()).wait(5);
         assert_eq!(request_url(&call), "http://127.0.0.1:7820/api/v1/groups/a%2Fb%20c/move?wait=5");
-        assert_eq!(request_url(&client().registry_key("a\\..")), "http://127.0.0.1:7820/api/v1/registry?key=a%5C..");
+        assert_eq!(
+            request_url(&client().registry_key("a\\..")),
+            "http://127.0.0.1:7820/api/v1/registry?key=a%5C.."
+        );
         assert!(matches!(client().group("..").to_request(), Err(Error::NameNotUsableInUrl(_))));
     }
 
     #[test]
     fn consistency_is_requested_only_for_reads_of_replicated_state() {
         let client = client().with_consistent_reads(true);
-        assert_eq!(request_url(&client.nodes()), "http://127.0.0.1:7820/api/v1/nodes?consistent=true");
+        assert_eq!(
+            request_url(&client.nodes()),
+            "http://127.0.0.1:7820/api/v1/nodes?consistent=true"
+        );
         assert_eq!(request_url(&client.lab()), "http://127.0.0.1:7820/api/v1/lab");
-        assert_eq!(request_url(&client.stop_cluster()), "http://127.0.0.1:7820/api/v1/cluster/stop");
+        assert_eq!(
+            request_url(&client.stop_cluster()),
+            "http://127.0.0.1:7820/api/v1/cluster/stop"
+        );
     }
 }

@@ -14,7 +14,8 @@ pub struct Event {
     pub kind: String,
     /// Where to resume after this event. Replicated notices and traces have one.
     pub id: Option<String>,
-    /// JSON: a [`wolfden_view::Snapshot`], a [`wolfden_view::NoticeView`] or a [`wolfden_view::trace::TraceView`].
+    /// JSON: a [`wolfden_view::Snapshot`], a [`wolfden_view::NoticeView`] or a
+    /// [`wolfden_view::trace::TraceView`].
     pub data: String,
 }
 
@@ -46,16 +47,28 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::open_stream`].
-    pub async fn open_trace_stream(&self, resource: &str, last_id: Option<&str>) -> Result<EventStream, Error> {
+    pub async fn open_trace_stream(
+        &self,
+        resource: &str,
+        last_id: Option<&str>,
+    ) -> Result<EventStream, Error> {
         self.open_events(self.get_text(&["resources", resource, "trace", "stream"]), last_id).await
     }
 
-    async fn open_events(&self, call: super::Call<String>, last_id: Option<&str>) -> Result<EventStream, Error> {
+    async fn open_events(
+        &self,
+        call: super::Call<String>,
+        last_id: Option<&str>,
+    ) -> Result<EventStream, Error> {
         let mut request = call.to_request()?;
         if let Some(id) = last_id {
             request = request.header("last-event-id", id);
         }
-        Ok(EventStream { client: self.clone(), response: call.send_checked(request).await?, parser: Parser::default() })
+        Ok(EventStream {
+            client: self.clone(),
+            response: call.send_checked(request).await?,
+            parser: Parser::default(),
+        })
     }
 }
 
@@ -72,7 +85,9 @@ impl EventStream {
             if self.parser.buffer.len() > MAX_EVENT_BYTES {
                 return Err(self.client.unexpected_response(ResponseProblem::EventTooLong));
             }
-            let Some(chunk) = self.response.chunk().await.map_err(|error| self.client.no_response(error))? else {
+            let Some(chunk) =
+                self.response.chunk().await.map_err(|error| self.client.no_response(error))?
+            else {
                 return Ok(None);
             };
             self.parser.buffer.extend_from_slice(&chunk);
@@ -84,7 +99,8 @@ impl EventStream {
     /// # Errors
     /// The data is not a `T`.
     pub fn decode<T: DeserializeOwned>(&self, event: &Event) -> Result<T, Error> {
-        serde_json::from_str(&event.data).map_err(|error| self.client.unexpected_response(error.into()))
+        serde_json::from_str(&event.data)
+            .map_err(|error| self.client.unexpected_response(error.into()))
     }
 }
 
@@ -99,7 +115,9 @@ struct Parser {
 impl Parser {
     /// Removes the first complete event from the buffer, skipping comments.
     fn next_event(&mut self) -> Option<Event> {
-        while let Some(offset) = self.buffer[self.searched..].windows(2).position(|pair| pair == b"\n\n") {
+        while let Some(offset) =
+            self.buffer[self.searched..].windows(2).position(|pair| pair == b"\n\n")
+        {
             let end = std::mem::take(&mut self.searched) + offset + 2;
             let event = parse_event(&String::from_utf8_lossy(&self.buffer[..end]));
             self.buffer.drain(..end);
@@ -157,14 +175,20 @@ mod tests {
     #[test]
     fn events_are_the_same_for_every_chunk_size() {
         let bytes =
-            "event: snapshot\ndata: ö\n\n: still here\n\nid: 7.0\nevent: notice\ndata: {}\n\ndata: cut".as_bytes();
+            "event: snapshot\ndata: ö\n\n: still here\n\nid: 7.0\nevent: notice\ndata: {}\n\n\
+             data: cut"
+                .as_bytes();
         for size in 1..=bytes.len() {
             let (mut parser, mut events) = (Parser::default(), Vec::new());
             for chunk in bytes.chunks(size) {
                 parser.buffer.extend_from_slice(chunk);
                 events.extend(std::iter::from_fn(|| parser.next_event()));
             }
-            assert_eq!(events, [event("snapshot", None, "ö"), event("notice", Some("7.0"), "{}")], "size {size}");
+            assert_eq!(
+                events,
+                [event("snapshot", None, "ö"), event("notice", Some("7.0"), "{}")],
+                "size {size}"
+            );
         }
     }
 }

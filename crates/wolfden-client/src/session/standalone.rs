@@ -1,9 +1,12 @@
-//! The cluster registry without a cluster: below the key that Open was given, a monitor's own functions read and write it.
+//! The cluster registry without a cluster: below the key that Open was given, a monitor's own
+//! functions read and write it.
 //!
-//! So a library that was linked with `clusapi` and `resutils` finds its properties even in a standalone test monitor.
-//! Everything else needs a cluster.
+//! So a library that was linked with `clusapi` and `resutils` finds its properties even in a
+//! standalone test monitor. Everything else needs a cluster.
 
-use resapi_sys_mock::abi::{CLUSREG_CREATE_KEY, CLUSREG_DELETE_VALUE, CLUSREG_SET_VALUE, KEY_ALL_ACCESS};
+use resapi_sys_mock::abi::{
+    CLUSREG_CREATE_KEY, CLUSREG_DELETE_VALUE, CLUSREG_SET_VALUE, KEY_ALL_ACCESS,
+};
 use resapi_sys_mock::host::{self, HostClient};
 use wolfden_api::codes::win32::{
     ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_NO_MORE_ITEMS, RPC_S_SERVER_UNAVAILABLE,
@@ -26,26 +29,33 @@ impl StandaloneRegistry {
                 let value = self.with_key(path, |key| self.monitor.query_value(key, name))?;
                 Ok(Response::Value(RegValue { kind: value.kind, bytes: value.data }))
             }
-            Request::RegistryBatch { base, commands } => Ok(match self.apply_batch(base, commands) {
-                Ok(()) => Response::Done,
-                Err((failed, code)) => Response::BatchFailed { failed_index: failed, code },
-            }),
+            Request::RegistryBatch { base, commands } => {
+                Ok(match self.apply_batch(base, commands) {
+                    Ok(()) => Response::Done,
+                    Err((failed, code)) => Response::BatchFailed { failed_index: failed, code },
+                })
+            }
             _ => Err(RPC_S_SERVER_UNAVAILABLE),
         }
     }
 
     fn read_key(&self, path: &str) -> Result<RegKey, u32> {
         self.with_key(path, |key| {
-            let value = |(name, value): (String, host::Value)| (name, RegValue { kind: value.kind, bytes: value.data });
+            let value = |(name, value): (String, host::Value)| {
+                (name, RegValue { kind: value.kind, bytes: value.data })
+            };
             Ok(RegKey {
                 values: collect_indexed(|index| self.monitor.value_at(key, index).map(value))?,
-                subkeys: collect_indexed(|index| self.monitor.key_at(key, index).map(|name| (name, 0)))?,
+                subkeys: collect_indexed(|index| {
+                    self.monitor.key_at(key, index).map(|name| (name, 0))
+                })?,
                 last_write: 0,
             })
         })
     }
 
-    /// Applies the commands in order, not atomically. An error carries the index of the failed command.
+    /// Applies the commands in order, not atomically. An error carries the index of the failed
+    /// command.
     fn apply_batch(&self, base: &str, commands: &[RegCommand]) -> Result<(), (i32, u32)> {
         let mut path = base.to_owned();
         for (index, command) in commands.iter().enumerate() {
@@ -58,19 +68,24 @@ impl StandaloneRegistry {
                     .collect::<Vec<_>>()
                     .join("\\");
                 let relative = self.relative_path(&path).map_err(with_index)?;
-                let key = self.monitor.create_key(self.key, &relative, KEY_ALL_ACCESS).map_err(with_index)?;
+                let key = self
+                    .monitor
+                    .create_key(self.key, &relative, KEY_ALL_ACCESS)
+                    .map_err(with_index)?;
                 self.monitor.close_key(key).map_err(with_index)?;
                 continue;
             }
             if command.command == RegCommand::DELETE_ONE_KEY {
                 let full_path = format!("{base}\\{}", command.name);
-                let relative = self.relative_path(full_path.trim_start_matches('\\')).map_err(with_index)?;
+                let relative =
+                    self.relative_path(full_path.trim_start_matches('\\')).map_err(with_index)?;
                 self.monitor.delete_key(self.key, &relative).map_err(with_index)?;
                 continue;
             }
             let result = self.with_key(&path, |key| match command.command {
                 CLUSREG_SET_VALUE => {
-                    let value = host::Value { kind: command.value.kind, data: command.value.bytes.clone() };
+                    let value =
+                        host::Value { kind: command.value.kind, data: command.value.bytes.clone() };
                     self.monitor.set_value(key, &command.name, &value)
                 }
                 CLUSREG_DELETE_VALUE => self.monitor.delete_value(key, &command.name),
@@ -81,7 +96,11 @@ impl StandaloneRegistry {
         Ok(())
     }
 
-    fn with_key<T>(&self, path: &str, action: impl FnOnce(usize) -> Result<T, u32>) -> Result<T, u32> {
+    fn with_key<T>(
+        &self,
+        path: &str,
+        action: impl FnOnce(usize) -> Result<T, u32>,
+    ) -> Result<T, u32> {
         let key = self.monitor.open_key(self.key, &self.relative_path(path)?, KEY_ALL_ACCESS)?;
         let result = action(key);
         // A key that cannot be closed was closed with its resource.
@@ -91,7 +110,10 @@ impl StandaloneRegistry {
 
     /// The path relative to the monitor's key; `ERROR_FILE_NOT_FOUND` if it lies outside.
     fn relative_path(&self, path: &str) -> Result<String, u32> {
-        let rest = path.get(self.path.len()..).filter(|_| path.starts_with(&self.path)).ok_or(ERROR_FILE_NOT_FOUND)?;
+        let rest = path
+            .get(self.path.len()..)
+            .filter(|_| path.starts_with(&self.path))
+            .ok_or(ERROR_FILE_NOT_FOUND)?;
         Ok(rest.trim_start_matches('\\').to_owned())
     }
 }

@@ -1,9 +1,10 @@
 //! Adds a real cluster's roles to a running cluster.
 //!
-//! The target keeps its identity: its name, votes, networks and core groups. Each real node is mapped to a target node
-//! so that the roles can fail over. A resource whose disks and addresses are unavailable is simulated, by a type whose
-//! name says so; the rest are really hosted (`hostable_resources`). The real subnets do not exist here, so an address
-//! is kept to the nodes of its subnet by its possible owners.
+//! The target keeps its identity: its name, votes, networks and core groups. Each real node is
+//! mapped to a target node so that the roles can fail over. A resource whose disks and addresses
+//! are unavailable is simulated, by a type whose name says so; the rest are really hosted
+//! (`hostable_resources`). The real subnets do not exist here, so an address is kept to the nodes
+//! of its subnet by its possible owners.
 
 use wolfden_api::names::{find, fold, same};
 use wolfden_engine::state::Subnet;
@@ -25,11 +26,22 @@ impl Imported {
         let document = std::mem::take(&mut self.document);
         let node_map = map_nodes(&document, nodes);
         for (source, target) in node_map.iter().filter(|(source, target)| source != target) {
-            self.findings.add(Treatment::Guessed, format!("node '{source}'"), format!("mapped to '{target}'"));
+            self.findings.add(
+                Treatment::Guessed,
+                format!("node '{source}'"),
+                format!("mapped to '{target}'"),
+            );
         }
-        let surplus = document.nodes.iter().filter(|node| !node_map.iter().any(|(source, _)| same(source, &node.name)));
+        let surplus = document
+            .nodes
+            .iter()
+            .filter(|node| !node_map.iter().any(|(source, _)| same(source, &node.name)));
         for node in surplus {
-            self.findings.add(Treatment::LeftOut, format!("node '{}'", node.name), "this cluster has fewer nodes");
+            self.findings.add(
+                Treatment::LeftOut,
+                format!("node '{}'", node.name),
+                "this cluster has fewer nodes",
+            );
         }
         self.findings.add(
             Treatment::LeftOut,
@@ -39,7 +51,10 @@ impl Imported {
         let translate = |owners: &mut Option<Vec<String>>| {
             let names = owners.take().unwrap_or_default().into_iter();
             let target: Vec<String> = names
-                .filter_map(|name| find(node_map.iter(), &name, |(source, _)| source).map(|(_, target)| target.clone()))
+                .filter_map(|name| {
+                    find(node_map.iter(), &name, |(source, _)| source)
+                        .map(|(_, target)| target.clone())
+                })
                 .collect();
             *owners = Some(target).filter(|names| !names.is_empty());
         };
@@ -64,28 +79,42 @@ impl Imported {
         }
         let mut resource_types = document.resource_types;
         let is_used = |name: &str| {
-            groups.iter().flat_map(|group| &group.resources).any(|resource| same(&resource.type_name, name))
+            groups
+                .iter()
+                .flat_map(|group| &group.resources)
+                .any(|resource| same(&resource.type_name, name))
         };
         let mut only_hosted = Vec::new();
         resource_types.retain(|resource_type| {
             let is_simulated = is_used(&format!("{}{SIMULATED_SUFFIX}", resource_type.name));
-            only_hosted.extend((!is_simulated && is_used(&resource_type.name)).then(|| resource_type.name.clone()));
+            only_hosted.extend(
+                (!is_simulated && is_used(&resource_type.name)).then(|| resource_type.name.clone()),
+            );
             is_simulated
         });
-        self.findings
-            .rows
-            .retain(|finding| finding.simulated_type.as_ref().is_none_or(|name| !only_hosted.contains(name)));
+        self.findings.rows.retain(|finding| {
+            finding.simulated_type.as_ref().is_none_or(|name| !only_hosted.contains(name))
+        });
         for resource_type in &mut resource_types {
             resource_type.name.push_str(SIMULATED_SUFFIX);
             resource_type.display_name = None;
             resource_type.library = SIMULATED.to_owned();
         }
-        for finding in self.findings.rows.iter_mut().filter(|finding| finding.treatment == Treatment::Simulated) {
+        for finding in self
+            .findings
+            .rows
+            .iter_mut()
+            .filter(|finding| finding.treatment == Treatment::Simulated)
+        {
             let is_mixed = finding.simulated_type.as_deref().is_some_and(is_used);
-            let resources_phrase =
-                if is_mixed { "those of its resources that cannot run here" } else { "its resources" };
-            finding.reason =
-                format!("{resources_phrase} are simulated; the type is called '...{SIMULATED_SUFFIX}' here");
+            let resources_phrase = if is_mixed {
+                "those of its resources that cannot run here"
+            } else {
+                "its resources"
+            };
+            finding.reason = format!(
+                "{resources_phrase} are simulated; the type is called '...{SIMULATED_SUFFIX}' here"
+            );
         }
         self.document = Document {
             cluster: Cluster::default(),
@@ -102,7 +131,10 @@ impl Imported {
 
 /// Narrows the possible owners of an address to the nodes that are on its network.
 fn keep_to_subnet(resource: &mut Resource, networks: &[Network], findings: &mut Findings) {
-    let Some(nodes) = network_of(resource, networks).and_then(|network| network.nodes.as_ref()) else { return };
+    let Some(nodes) = network_of(resource, networks).and_then(|network| network.nodes.as_ref())
+    else {
+        return;
+    };
     let owners = resource.possible_owners.get_or_insert_with(|| nodes.clone());
     owners.retain(|owner| nodes.iter().any(|node| same(node, owner)));
     let reason = format!("{}, since the others are not in its subnet", join_names(owners));
@@ -116,7 +148,10 @@ fn network_of<'a>(resource: &Resource, networks: &'a [Network]) -> Option<&'a Ne
         Some(_) | None => None,
     };
     if let Some(named) = text("Network") {
-        let name = named.strip_prefix("[[network ").and_then(|rest| rest.strip_suffix("]]")).unwrap_or(named);
+        let name = named
+            .strip_prefix("[[network ")
+            .and_then(|rest| rest.strip_suffix("]]"))
+            .unwrap_or(named);
         return find(networks.iter(), name, |network| &network.name);
     }
     let address = text("Address")?;

@@ -1,14 +1,16 @@
 //! `--rename`: an import that can be shared, because no text of the real cluster is in it.
 //!
-//! Names cannot be found in free text: a line or a value that nobody has seen before may hold a host, an account or a
-//! customer in any form. So nothing is searched and replaced. A new import is built, and every text in it is one of:
+//! Names cannot be found in free text: a line or a value that nobody has seen before may hold a
+//! host, an account or a customer in any form. So nothing is searched and replaced. A new import is
+//! built, and every text in it is one of:
 //!
 //! - a pseudonym such as `NODE1` or `Group2`;
 //! - a word or a sentence of this program: standard names, states, and the meaning of an event;
 //! - an IP address that was the whole value of a property, parsed and written again.
 //!
-//! Numbers and times are kept, and everything else is left out. To keep it so, every structure is built here with all
-//! its fields spelled out: a new field does not compile until it is decided what becomes of it.
+//! Numbers and times are kept, and everything else is left out. To keep it so, every structure is
+//! built here with all its fields spelled out: a new field does not compile until it is decided
+//! what becomes of it.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -26,7 +28,8 @@ use super::log_line::LineText;
 use super::merge::{CORE_GROUP_NAMES, UNKNOWN_TYPE};
 use crate::NODE_ID_PROPERTIES;
 use crate::document::{
-    AffinityRule, Cluster, Document, Group, GroupSet, Network, Quorum, Resource, ResourceType, SimpleObject,
+    AffinityRule, Cluster, Document, Group, GroupSet, Network, Quorum, Resource, ResourceType,
+    SimpleObject,
 };
 use crate::findings::{Findings, Treatment};
 use crate::setting::{Setting, Settings};
@@ -35,14 +38,17 @@ use crate::validation::parse_expression;
 /// The first column has the resource types of Windows.
 const TYPES_TABLE: &str = include_str!("../../../../docs/reference/data/resource-types.csv");
 /// The second column has their private properties.
-const PARAMETERS_TABLE: &str = include_str!("../../../../docs/reference/data/private-properties.csv");
-const OTHER_TYPES: [&str; 4] = ["SQL Server", "SQL Server Agent", "SQL Server Availability Group", UNKNOWN_TYPE];
+const PARAMETERS_TABLE: &str =
+    include_str!("../../../../docs/reference/data/private-properties.csv");
+const OTHER_TYPES: [&str; 4] =
+    ["SQL Server", "SQL Server Agent", "SQL Server Availability Group", UNKNOWN_TYPE];
 const OTHER_PARAMETERS: [&str; 3] = ["FailureConditionLevel", "HealthCheckTimeout", "LeaseTimeout"];
 /// Names that Windows gives in every cluster.
-const STANDARD_RESOURCES: [&str; 4] = ["Cluster Name", "Cluster IP Address", "File Share Witness", "Cloud Witness"];
+const STANDARD_RESOURCES: [&str; 4] =
+    ["Cluster Name", "Cluster IP Address", "File Share Witness", "Cloud Witness"];
 const COMPONENTS: [&str; 20] = [
-    "API", "CHANNEL", "CORE", "CS", "DCM", "DM", "GEM", "GUM", "IM", "JPM", "NDP", "NETFT", "NETFTAPI", "NM", "NODE",
-    "QUORUM", "RCM", "RES", "RGP", "RHS",
+    "API", "CHANNEL", "CORE", "CS", "DCM", "DM", "GEM", "GUM", "IM", "JPM", "NDP", "NETFT",
+    "NETFTAPI", "NM", "NODE", "QUORUM", "RCM", "RES", "RGP", "RHS",
 ];
 /// The internal states that say more than the API's state for them.
 const STATES: [&str; 15] = [
@@ -67,7 +73,8 @@ const CODE_MARKERS: [&str; 4] = ["status = ", "status (", "status ", "rror "];
 
 /// The import with pseudonyms, and without any other text of the real cluster.
 pub(super) fn anonymize(real: &Imported) -> Imported {
-    // A real cluster may have a `NODE1`. Then the pseudonyms are `NODE-1`, so that none is taken for a real name.
+    // A real cluster may have a `NODE1`. Then the pseudonyms are `NODE-1`, so that none is taken
+    // for a real name.
     let mut separator = String::new();
     loop {
         let mut pseudonyms = Pseudonyms { separator: separator.clone(), ..Pseudonyms::default() };
@@ -100,11 +107,15 @@ impl Pseudonyms {
     fn pseudonym(&mut self, stem: &'static str, name: &str) -> String {
         let given = self.given.entry(stem).or_default();
         let number = given.len() + 1;
-        given.entry(fold(name)).or_insert_with(|| format!("{stem}{}{number}", self.separator)).clone()
+        given
+            .entry(fold(name))
+            .or_insert_with(|| format!("{stem}{}{number}", self.separator))
+            .clone()
     }
 
     fn includes_a_real_name(&self) -> bool {
-        let is_real = |name: &String| self.given.values().any(|given| given.contains_key(&fold(name)));
+        let is_real =
+            |name: &String| self.given.values().any(|given| given.contains_key(&fold(name)));
         self.given.values().flat_map(BTreeMap::values).any(is_real)
     }
 
@@ -143,9 +154,17 @@ impl Pseudonyms {
             },
             groups: real.groups.iter().map(|group| self.group(group, real)).collect(),
             quorum: real.quorum.as_ref().and_then(|quorum| self.quorum(quorum)),
-            resource_types: real.resource_types.iter().map(|item| self.resource_type(item)).collect(),
+            resource_types: real
+                .resource_types
+                .iter()
+                .map(|item| self.resource_type(item))
+                .collect(),
             group_sets: real.group_sets.iter().map(|set| self.group_set(set, real)).collect(),
-            affinity_rules: real.affinity_rules.iter().filter_map(|rule| self.affinity_rule(rule)).collect(),
+            affinity_rules: real
+                .affinity_rules
+                .iter()
+                .filter_map(|rule| self.affinity_rule(rule))
+                .collect(),
         }
     }
 
@@ -206,12 +225,18 @@ impl Pseudonyms {
         })
     }
 
-    fn groups_or_sets(&mut self, names: Option<&[String]>, document: &Document) -> Option<Vec<String>> {
+    fn groups_or_sets(
+        &mut self,
+        names: Option<&[String]>,
+        document: &Document,
+    ) -> Option<Vec<String>> {
         let is_group = |name: &str| document.groups.iter().any(|group| same(&group.name, name));
         Some(
             names?
                 .iter()
-                .map(|name| self.name(if is_group(name) { Kind::Group } else { Kind::GroupSet }, name))
+                .map(|name| {
+                    self.name(if is_group(name) { Kind::Group } else { Kind::GroupSet }, name)
+                })
                 .collect(),
         )
     }
@@ -224,12 +249,17 @@ impl Pseudonyms {
             depends_on: self.groups_or_sets(real.depends_on.as_deref(), document),
             properties: self.properties(Kind::Group, &real.properties),
             parameters: self.parameters(&real.parameters),
-            resources: real.resources.iter().map(|resource| self.resource(resource, real)).collect(),
+            resources: real
+                .resources
+                .iter()
+                .map(|resource| self.resource(resource, real))
+                .collect(),
         }
     }
 
     fn resource(&mut self, real: &Resource, group: &Group) -> Resource {
-        self.values_left_out += real.keys.values().map(Settings::len).sum::<usize>() + real.checkpoints.len();
+        self.values_left_out +=
+            real.keys.values().map(Settings::len).sum::<usize>() + real.checkpoints.len();
         Resource {
             name: self.name(Kind::Resource, &real.name),
             type_name: self.name(Kind::ResourceType, &real.type_name),
@@ -253,7 +283,8 @@ impl Pseudonyms {
                 expression = expression.without(provider);
             }
         }
-        Some(expression.display(|id| names.get(&id).cloned().unwrap_or_default())).filter(|text| !text.is_empty())
+        Some(expression.display(|id| names.get(&id).cloned().unwrap_or_default()))
+            .filter(|text| !text.is_empty())
     }
 
     fn properties(&mut self, kind: Kind, real: &Settings) -> Settings {
@@ -265,7 +296,11 @@ impl Pseudonyms {
     }
 
     /// Keeps the settings that have a standard name and a value that can be kept.
-    fn settings(&mut self, real: &Settings, standard_name: impl Fn(&str) -> Option<&'static str>) -> Settings {
+    fn settings(
+        &mut self,
+        real: &Settings,
+        standard_name: impl Fn(&str) -> Option<&'static str>,
+    ) -> Settings {
         let keep = |(name, setting): (&String, &Setting)| {
             let name = standard_name(name)?;
             Some((name.to_owned(), self.setting(name, setting)?))
@@ -279,16 +314,20 @@ impl Pseudonyms {
         match real {
             Setting::Number(number) => Some(Setting::Number(*number)),
             Setting::Text(text) => self.text(name, text).map(Setting::Text),
-            Setting::List(items) => {
-                items.iter().map(|item| self.text(name, item)).collect::<Option<_>>().map(Setting::List)
-            }
+            Setting::List(items) => items
+                .iter()
+                .map(|item| self.text(name, item))
+                .collect::<Option<_>>()
+                .map(Setting::List),
             Setting::Typed { .. } | Setting::Bytes { .. } => None,
         }
     }
 
-    /// What stands for the text of a property. Only texts on which the cluster's behaviour depends have something.
+    /// What stands for the text of a property. Only texts on which the cluster's behaviour depends
+    /// have something.
     fn text(&mut self, property: &'static str, real: &str) -> Option<String> {
-        let is_cluster_name = self.given.get("CLUSTER").is_some_and(|given| given.contains_key(&fold(real)));
+        let is_cluster_name =
+            self.given.get("CLUSTER").is_some_and(|given| given.contains_key(&fold(real)));
         Some(match property {
             _ if real.is_empty() => String::new(),
             _ if NODE_ID_PROPERTIES.contains(&property) => self.name(Kind::Node, real),
@@ -300,36 +339,52 @@ impl Pseudonyms {
                 let levels = ["Site", "Rack", "Chassis"].into_iter().zip(parse_fault_domain(real));
                 levels.map(|(stem, name)| self.pseudonym(stem, &name)).collect::<Vec<_>>().join("/")
             }
-            "Network" => match real.strip_prefix("[[network ").and_then(|rest| rest.strip_suffix("]]")) {
-                Some(name) => format!("[[network {}]]", self.name(Kind::Network, name)),
-                None => self.name(Kind::Network, real),
-            },
+            "Network" => {
+                match real.strip_prefix("[[network ").and_then(|rest| rest.strip_suffix("]]")) {
+                    Some(name) => format!("[[network {}]]", self.name(Kind::Network, name)),
+                    None => self.name(Kind::Network, real),
+                }
+            }
             _ => real.parse::<IpAddr>().ok()?.to_string(),
         })
     }
 
     fn event(&mut self, real: &Event) -> Event {
         let fact = self.fact(&real.fact);
-        Event { at: real.at, node: self.node(real.node.as_deref()), text: line(&real.text, &fact.to_string()), fact }
+        Event {
+            at: real.at,
+            node: self.node(real.node.as_deref()),
+            text: line(&real.text, &fact.to_string()),
+            fact,
+        }
     }
 
     fn fact(&mut self, real: &Fact) -> Fact {
         match real {
-            Fact::State { kind, name, from, to } => {
-                Fact::State { kind: *kind, name: self.name(*kind, name), from: state(from), to: state(to) }
-            }
+            Fact::State { kind, name, from, to } => Fact::State {
+                kind: *kind,
+                name: self.name(*kind, name),
+                from: state(from),
+                to: state(to),
+            },
             Fact::Owner { group, from, to } => Fact::Owner {
                 group: self.name(Kind::Group, group),
                 from: self.node(from.as_deref()),
                 to: self.name(Kind::Node, to),
             },
-            Fact::Member { node, state } => Fact::Member { node: self.name(Kind::Node, node), state: *state },
+            Fact::Member { node, state } => {
+                Fact::Member { node: self.name(Kind::Node, node), state: *state }
+            }
             Fact::Paused { node, is_paused } => {
                 Fact::Paused { node: self.name(Kind::Node, node), is_paused: *is_paused }
             }
             Fact::Quorum { is_held } => Fact::Quorum { is_held: *is_held },
-            Fact::Voters(voters) => Fact::Voters(voters.iter().map(|voter| self.node(voter.as_deref())).collect()),
-            Fact::Vote { node, has_vote } => Fact::Vote { node: self.node(node.as_deref()), has_vote: *has_vote },
+            Fact::Voters(voters) => {
+                Fact::Voters(voters.iter().map(|voter| self.node(voter.as_deref())).collect())
+            }
+            Fact::Vote { node, has_vote } => {
+                Fact::Vote { node: self.node(node.as_deref()), has_vote: *has_vote }
+            }
             Fact::WitnessHost { node } => Fact::WitnessHost { node: self.name(Kind::Node, node) },
             Fact::Occurrence { occurrence, name } => Fact::Occurrence {
                 occurrence: *occurrence,
@@ -347,7 +402,11 @@ impl Pseudonyms {
     }
 
     fn known_state(&mut self, real: &KnownState) -> KnownState {
-        let value = if real.kind == Kind::Group { self.name(Kind::Node, &real.value) } else { state(&real.value) };
+        let value = if real.kind == Kind::Group {
+            self.name(Kind::Node, &real.value)
+        } else {
+            state(&real.value)
+        };
         KnownState { kind: real.kind, name: self.name(real.kind, &real.name), value }
     }
 
@@ -357,7 +416,12 @@ impl Pseudonyms {
         let names: usize = self.given.values().map(BTreeMap::len).sum();
         let remarks = real.findings.rows.len() + real.findings.more;
         for (treatment, count, subject, reason) in [
-            (Treatment::Renamed, names, "names", "replaced with pseudonyms; IP addresses in properties are kept"),
+            (
+                Treatment::Renamed,
+                names,
+                "names",
+                "replaced with pseudonyms; IP addresses in properties are kept",
+            ),
             (Treatment::LeftOut, self.values_left_out, "values", "they may contain names"),
             (
                 Treatment::LeftOut,
@@ -365,7 +429,12 @@ impl Pseudonyms {
                 "log messages",
                 "they may contain names; events are paraphrased",
             ),
-            (Treatment::LeftOut, remarks, "findings", "they quote the files; import without --rename to read them"),
+            (
+                Treatment::LeftOut,
+                remarks,
+                "findings",
+                "they quote the files; import without --rename to read them",
+            ),
         ] {
             if count > 0 {
                 findings.add(treatment, format!("{count} {subject}"), reason);
@@ -391,9 +460,16 @@ fn state(real: &str) -> String {
 /// A log line with the level, the component and the Win32 code of a real one, and another message.
 fn line(real: &str, message: &str) -> String {
     let real = LineText::parse(real);
-    let component = known(COMPONENTS, real.component).map(|component| format!("[{component}] ")).unwrap_or_default();
+    let component = known(COMPONENTS, real.component)
+        .map(|component| format!("[{component}] "))
+        .unwrap_or_default();
     let code = CODE_MARKERS.into_iter().find_map(|marker| {
-        let digits = real.message.split_once(marker)?.1.split(|ch: char| !ch.is_ascii_alphanumeric()).next()?;
+        let digits = real
+            .message
+            .split_once(marker)?
+            .1
+            .split(|ch: char| !ch.is_ascii_alphanumeric())
+            .next()?;
         win32::name(digits.parse().ok()?)
     });
     let code = code.map(|name| format!(" ({name})")).unwrap_or_default();

@@ -1,6 +1,8 @@
-//! Reads the lines of cluster logs: who wrote each, which objects they name, and what each node reports.
+//! Reads the lines of cluster logs: who wrote each, which objects they name, and what each node
+//! reports.
 //!
-//! All logs are read before any line is interpreted, because one log may say which name a node id of another has.
+//! All logs are read before any line is interpreted, because one log may say which name a node id
+//! of another has.
 
 use std::collections::BTreeMap;
 
@@ -29,29 +31,36 @@ const MAX_OFFSET_HOURS: u64 = 14;
 /// A line that is older than the one before it by more than this begins another sequence of lines.
 const MAX_DISORDER_MS: u64 = 1_000;
 /// Components that begin their lines with the id of the logging node.
-const SELF_NAMING_COMPONENTS: [&str; 9] = ["CORE", "GEM", "GUM", "JPM", "MM", "MRR", "NODE", "QUORUM", "RGP"];
+const SELF_NAMING_COMPONENTS: [&str; 9] =
+    ["CORE", "GEM", "GUM", "JPM", "MM", "MRR", "NODE", "QUORUM", "RGP"];
 /// How Get-ClusterLog and `cluster log --destination` end the name of a node's file.
 const FILE_SUFFIX: &str = "_cluster.log";
 
 /// Whether one of the first lines looks like a log line or a table heading.
 pub(super) fn is_log(text: &str) -> bool {
-    text.lines().take(SAMPLE_LINES).any(|line| line.starts_with("[=== ") || TimedLine::parse(line).is_some())
+    text.lines()
+        .take(SAMPLE_LINES)
+        .any(|line| line.starts_with("[=== ") || TimedLine::parse(line).is_some())
 }
 
-/// Refuses the log of Windows Server 2003 and earlier, whose Failover Manager has other wordings altogether.
+/// Refuses the log of Windows Server 2003 and earlier, whose Failover Manager has other wordings
+/// altogether.
 pub(super) fn check_version(text: &str) -> Result<(), ImportErrorKind> {
     let mut sample = text.lines().take(SAMPLE_LINES).filter_map(TimedLine::parse);
-    match sample.any(|line| LineText::parse(line.text).component == "FM") && !text.contains("[RCM]") {
+    match sample.any(|line| LineText::parse(line.text).component == "FM") && !text.contains("[RCM]")
+    {
         true => Err(ImportErrorKind::LogTooOld),
         false => Ok(()),
     }
 }
 
-/// Reads logs, each a file name and a text. Objects that only their lines name are added to `merged`.
+/// Reads logs, each a file name and a text. Objects that only their lines name are added to
+/// `merged`.
 pub(super) fn read(files: &[(&str, &str)], merged: &mut MergedInput) -> NodeViews {
     let patterns = Patterns::new();
     let mut names = LogNames::new(&merged.hive);
-    let mut logs: Vec<Log<'_>> = files.iter().map(|(_, text)| Log::read(text, &patterns, &mut names)).collect();
+    let mut logs: Vec<Log<'_>> =
+        files.iter().map(|(_, text)| Log::read(text, &patterns, &mut names)).collect();
     names.adopt_configured_ids(&merged.hive);
     for (log, (file_name, _)) in logs.iter_mut().zip(files) {
         log.adopt_file_name(file_name, &mut names);
@@ -69,13 +78,14 @@ pub(super) fn read(files: &[(&str, &str)], merged: &mut MergedInput) -> NodeView
 /// One file.
 #[derive(Default)]
 struct Log<'a> {
-    /// The nodes that wrote it, in turn: several logs may have been pasted into one file. The first also wrote the
-    /// lines before it was identified.
+    /// The nodes that wrote it, in turn: several logs may have been pasted into one file. The first
+    /// also wrote the lines before it was identified.
     writers: Vec<NodeRef>,
     /// A line has given the writer's name, so that other hints no longer count.
     is_writer_named: bool,
     clock: LogClock,
-    /// Counts the sequences of lines in order of time: sections, and what a node repeats when it catches up.
+    /// Counts the sequences of lines in order of time: sections, and what a node repeats when it
+    /// catches up.
     sequence: usize,
     previous_at: Time,
     /// The times at which each of the `writers` was running.
@@ -115,7 +125,8 @@ impl<'a> Log<'a> {
         log
     }
 
-    /// Reads a line without a time, which may begin a section, or name the log's node or its time zone.
+    /// Reads a line without a time, which may begin a section, or name the log's node or its time
+    /// zone.
     fn read_header(&mut self, line: &str, names: &mut LogNames) {
         if line.starts_with("[=== ") {
             self.begin_section();
@@ -131,7 +142,9 @@ impl<'a> Log<'a> {
     fn read_line(&mut self, timed: TimedLine<'a>, patterns: &Patterns, names: &mut LogNames) {
         let (at, text) = (self.clock.utc(timed), timed.text);
         let (parts, found) = (LineText::parse(text), patterns.recognize(text));
-        if let Some((found, name)) = found.as_ref().and_then(|found| Some((found, found.get("own_node")?))) {
+        if let Some((found, name)) =
+            found.as_ref().and_then(|found| Some((found, found.get("own_node")?)))
+        {
             self.set_writer(names.learn_node(name, found.ids("own_id").next()));
             self.started_at = at;
             self.is_writer_named = true;
@@ -142,9 +155,11 @@ impl<'a> Log<'a> {
             self.sequence += 1;
         }
         self.previous_at = at;
-        // A Wolfden node that catches up logs what it has missed with the times of then, when it did not run.
+        // A Wolfden node that catches up logs what it has missed with the times of then, when it
+        // did not run.
         let is_missed = at < self.started_at;
-        let (writer, is_from_wolfden) = (self.writers.len().saturating_sub(1), self.started_at != Time(0));
+        let (writer, is_from_wolfden) =
+            (self.writers.len().saturating_sub(1), self.started_at != Time(0));
         let line = Line { at, writer, sequence: self.sequence, is_missed, is_from_wolfden, text };
         if at > self.latest_at {
             self.latest_at = at;
@@ -178,8 +193,14 @@ impl<'a> Log<'a> {
     /// Takes the writer's name from `NODE_cluster.log`, if nothing else gives it.
     fn adopt_file_name(&mut self, path: &str, names: &mut LogNames) {
         let file_name = path.rsplit(['/', '\\']).next().unwrap_or_default();
-        let Some(start) = file_name.to_ascii_lowercase().strip_suffix(FILE_SUFFIX).map(str::len) else { return };
-        let Some(host) = file_name[..start].split('.').next().filter(|host| !host.is_empty()) else { return };
+        let Some(start) = file_name.to_ascii_lowercase().strip_suffix(FILE_SUFFIX).map(str::len)
+        else {
+            return;
+        };
+        let Some(host) = file_name[..start].split('.').next().filter(|host| !host.is_empty())
+        else {
+            return;
+        };
         match self.writers.as_slice() {
             [] => self.writers.push(names.learn_node(host, None)),
             [NodeRef::Id(id)] => names.bind_if_free(*id, host),
@@ -191,21 +212,33 @@ impl<'a> Log<'a> {
         let writer = |index: usize| self.writers.get(index).map(|writer| names.node(writer));
         for (line, found) in &self.recognized {
             // Wolfden repeats some of its own lines in the words of Windows.
-            let may_be_repeated = matches!(found.line_kind, LineKind::Occurs(_) | LineKind::Quorum(_))
-                && found.line_kind != LineKind::Occurs(Occurrence::SERVICE_STOPPING);
+            let may_be_repeated =
+                matches!(found.line_kind, LineKind::Occurs(_) | LineKind::Quorum(_))
+                    && found.line_kind != LineKind::Occurs(Occurrence::SERVICE_STOPPING);
             if line.is_from_wolfden && !found.is_agreed && may_be_repeated {
                 continue;
             }
             let node = writer(line.writer);
             for fact in interpret(found, node.as_deref(), names).unwrap_or_default() {
-                let event = Event { at: line.at, node: node.clone(), fact, text: line.text.to_owned() };
-                let (is_agreed, is_first_hand) = (found.is_agreed || line.is_missed, !line.is_missed);
+                let event =
+                    Event { at: line.at, node: node.clone(), fact, text: line.text.to_owned() };
+                let (is_agreed, is_first_hand) =
+                    (found.is_agreed || line.is_missed, !line.is_missed);
                 let (sequence, has_exact_time) = ((file, line.sequence), line.is_from_wolfden);
-                views.reports.push(Report { event, sequence, is_agreed, is_first_hand, has_exact_time });
+                views.reports.push(Report {
+                    event,
+                    sequence,
+                    is_agreed,
+                    is_first_hand,
+                    has_exact_time,
+                });
             }
         }
-        let warning =
-            |line: &Line<'_>| LogWarning { at: line.at, node: writer(line.writer), text: line.text.to_owned() };
+        let warning = |line: &Line<'_>| LogWarning {
+            at: line.at,
+            node: writer(line.writer),
+            text: line.text.to_owned(),
+        };
         views.warnings.extend(self.warnings.iter().map(warning));
         for (index, times) in &self.activity {
             if let Some(node) = writer(*index) {
@@ -218,7 +251,11 @@ impl<'a> Log<'a> {
 /// The id in `[CORE] Node 2: ...`, which is that of the logging node.
 fn own_id(line: LineText<'_>) -> Option<u32> {
     let rest = line.message.strip_prefix("Node ").or_else(|| line.message.strip_prefix("node "))?;
-    rest.split_once(':')?.0.parse().ok().filter(|_| SELF_NAMING_COMPONENTS.contains(&line.component))
+    rest.split_once(':')?
+        .0
+        .parse()
+        .ok()
+        .filter(|_| SELF_NAMING_COMPONENTS.contains(&line.component))
 }
 
 /// What a line of `writer` reports. `None` if it lacks a part.
@@ -247,9 +284,9 @@ fn interpret(found: &Match<'_>, writer: Option<&str>, names: &LogNames) -> Optio
         LineKind::Paused(is_paused) => Fact::Paused { node: node()?, is_paused },
         LineKind::Quorum(is_held) => Fact::Quorum { is_held },
         // Id 0 is the witness.
-        LineKind::Voters => {
-            Fact::Voters(found.ids("voters").map(|id| (id != 0).then(|| names.node(&NodeRef::Id(id)))).collect())
-        }
+        LineKind::Voters => Fact::Voters(
+            found.ids("voters").map(|id| (id != 0).then(|| names.node(&NodeRef::Id(id)))).collect(),
+        ),
         LineKind::Vote(has_vote) => Fact::Vote { node: node(), has_vote },
         LineKind::WitnessHost => Fact::WitnessHost { node: node()? },
         LineKind::Occurs(occurrence) => {
@@ -277,7 +314,8 @@ fn interpret_view(view: &Match<'_>, names: &LogNames) -> Vec<Fact> {
         return vec![Fact::Occurrence { occurrence: Occurrence::SERVICE_STARTED, name: None }];
     }
     let members = |placeholder, state| {
-        view.ids(placeholder).map(move |id| Fact::Member { node: names.node(&NodeRef::Id(id)), state })
+        view.ids(placeholder)
+            .map(move |id| Fact::Member { node: names.node(&NodeRef::Id(id)), state })
     };
     members("joiners", Membership::Up).chain(members("downers", Membership::Removed)).collect()
 }
@@ -297,16 +335,23 @@ impl LogClock {
     fn read_header(&mut self, line: &str) {
         self.is_local |= line.contains("generated using local time");
         if line.contains("UTC = localtime + ") {
-            let number = |token: &str| token.trim_matches(|ch: char| !ch.is_ascii_digit() && ch != '-').parse().ok();
+            let number = |token: &str| {
+                token.trim_matches(|ch: char| !ch.is_ascii_digit() && ch != '-').parse().ok()
+            };
             let mut numbers = line.split_whitespace().filter_map(number);
-            self.offset_minutes = Some(numbers.find(|n: &i64| n.unsigned_abs() > MAX_OFFSET_HOURS).unwrap_or(0));
+            self.offset_minutes =
+                Some(numbers.find(|n: &i64| n.unsigned_abs() > MAX_OFFSET_HOURS).unwrap_or(0));
         }
     }
 
     fn utc(&mut self, line: TimedLine<'_>) -> Time {
         let midnight_ms = match (line.midnight_ms, self.previous) {
             (Some(midnight_ms), _) => midnight_ms,
-            (None, Some((day, time_of_day))) if time_of_day - line.time_of_day_ms > MS_PER_DAY / 2 => day + MS_PER_DAY,
+            (None, Some((day, time_of_day)))
+                if time_of_day - line.time_of_day_ms > MS_PER_DAY / 2 =>
+            {
+                day + MS_PER_DAY
+            }
             (None, Some((day, _))) => day,
             (None, None) => {
                 self.is_day_assumed = true;
@@ -344,7 +389,9 @@ mod tests {
         let utc = |offset: &str| {
             let mut clock = LogClock::default();
             clock.read_header("The logs were generated using local time.");
-            clock.read_header(&format!("UTC = localtime + time zone offset;the offset of this machine is {offset}"));
+            clock.read_header(&format!(
+                "UTC = localtime + time zone offset;the offset of this machine is {offset}"
+            ));
             clock.utc(TimedLine { midnight_ms: Some(MS_PER_DAY), time_of_day_ms: 0, text: "" }).0
         };
         assert_eq!(utc("-480 minutes, or -8 hours."), 16 * 3_600_000);

@@ -1,9 +1,9 @@
 //! The tables of a cluster log: a dump of every object when the log was written.
 //!
-//! A table is `[=== Resources ===]`, a line of column names, one line per object and an empty line. Columns are named
-//! after members of the real service and vary by version, so names are matched without their decoration and unknown
-//! columns are ignored. Values are not quoted: a comma in a name shifts the rest of the line, which is detected by the
-//! field count, and the line is skipped.
+//! A table is `[=== Resources ===]`, a line of column names, one line per object and an empty line.
+//! Columns are named after members of the real service and vary by version, so names are matched
+//! without their decoration and unknown columns are ignored. Values are not quoted: a comma in a
+//! name shifts the rest of the line, which is detected by the field count, and the line is skipped.
 
 use wolfden_api::names::same;
 use wolfden_api::registry::{Value, ValueType};
@@ -36,12 +36,14 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) {
     for line in text.lines() {
         let line = line.trim_end();
         if let Some(name) = section_name(line) {
-            pending_kind = TABLES.iter().find(|(table_name, _)| same(table_name, name)).map(|(_, kind)| *kind);
+            pending_kind =
+                TABLES.iter().find(|(table_name, _)| same(table_name, name)).map(|(_, kind)| *kind);
             table = None;
         } else if line.is_empty() {
             table = None;
         } else if let Some(kind) = pending_kind.take() {
-            let columns: Vec<String> = split_fields(line).into_iter().map(|column| normalize_column(&column)).collect();
+            let columns: Vec<String> =
+                split_fields(line).into_iter().map(|column| normalize_column(&column)).collect();
             table = Some((kind, columns)).filter(|(_, columns)| columns.len() >= MIN_COLUMNS);
         } else if let Some((kind, columns)) = &table {
             let fields = split_fields(line);
@@ -53,7 +55,10 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) {
         }
     }
     if !malformed.is_empty() {
-        let reason = format!("their values do not match the columns of their table: {}", join_names(&malformed));
+        let reason = format!(
+            "their values do not match the columns of their table: {}",
+            join_names(&malformed)
+        );
         merged.findings.add(Treatment::LeftOut, "lines of the log's tables", reason);
     }
 }
@@ -135,7 +140,9 @@ fn read_row(kind: Kind, row: &Row<'_>, merged: &mut MergedInput) {
         if let Some(type_name) = row.get(&["type", "resourceType", "resType", "typeName"]) {
             merged.set_if_absent(&key, "Type", Value::sz(type_name));
         }
-        if let Some(group) = row.get(&["group", "ownerGroup", "groupName", "owningGroup", "groupId"]) {
+        if let Some(group) =
+            row.get(&["group", "ownerGroup", "groupName", "owningGroup", "groupId"])
+        {
             let group = match group.trim_matches(['{', '}']).parse::<wolfden_api::Guid>() {
                 Ok(id) => format!("Groups\\{id}"),
                 Err(_) => merged.ensure_object(Kind::Group, None, group),
@@ -150,7 +157,8 @@ fn read_row(kind: Kind, row: &Row<'_>, merged: &mut MergedInput) {
     for definition in properties::for_kind(kind)
         .filter(|definition| !matches!(definition.name, "Name" | "Type" | "NodeName" | "DllName"))
     {
-        let value = row.get(&[definition.name]).and_then(|field| parse_value(field, definition.kind));
+        let value =
+            row.get(&[definition.name]).and_then(|field| parse_value(field, definition.kind));
         if let Some(value) = value {
             merged.set_if_absent(&key, definition.name, value);
         }
@@ -159,8 +167,12 @@ fn read_row(kind: Kind, row: &Row<'_>, merged: &mut MergedInput) {
 
 fn parse_value(field: &str, kind: ValueType) -> Option<Value> {
     match kind {
-        ValueType::DWORD | ValueType::QWORD if same(field, "true") => clusreg::parse_value(kind, "1").ok(),
-        ValueType::DWORD | ValueType::QWORD if same(field, "false") => clusreg::parse_value(kind, "0").ok(),
+        ValueType::DWORD | ValueType::QWORD if same(field, "true") => {
+            clusreg::parse_value(kind, "1").ok()
+        }
+        ValueType::DWORD | ValueType::QWORD if same(field, "false") => {
+            clusreg::parse_value(kind, "0").ok()
+        }
         ValueType::DWORD | ValueType::QWORD => clusreg::parse_value(kind, field).ok(),
         ValueType::SZ => Some(Value::sz(field)),
         ValueType::MULTI_SZ => {

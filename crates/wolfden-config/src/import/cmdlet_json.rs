@@ -1,7 +1,7 @@
 //! Cmdlet JSON: `Get-ClusterGroup | ConvertTo-Json` and similar.
 //!
-//! An object's kind is inferred from its members. Enumerations are numbers or words, and a nested object may be just
-//! its name, because ConvertTo-Json stops at two levels.
+//! An object's kind is inferred from its members. Enumerations are numbers or words, and a nested
+//! object may be just its name, because ConvertTo-Json stops at two levels.
 
 use serde_json::{Map, Value as Json};
 use wolfden_api::names::same;
@@ -18,9 +18,17 @@ use crate::findings::Treatment;
 const MAX_DEPTH: usize = 8;
 
 /// The kinds that are told apart by their common properties.
-const KINDS: [Kind; 7] =
-    [Kind::Cluster, Kind::Node, Kind::Group, Kind::GroupSet, Kind::Resource, Kind::ResourceType, Kind::Network];
-/// Members that cmdlets add to one kind of object, or that settle the kind. The first that an object has counts.
+const KINDS: [Kind; 7] = [
+    Kind::Cluster,
+    Kind::Node,
+    Kind::Group,
+    Kind::GroupSet,
+    Kind::Resource,
+    Kind::ResourceType,
+    Kind::Network,
+];
+/// Members that cmdlets add to one kind of object, or that settle the kind. The first that an
+/// object has counts.
 const TELLING_MEMBERS: [(&str, Kind); 10] = [
     ("OwnerGroup", Kind::Resource),
     ("ResourceType", Kind::Resource),
@@ -55,7 +63,9 @@ pub(super) type Object = Map<String, Json>;
 pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErrorKind> {
     // A file may hold the output of several cmdlets, one after the other.
     let mut count = 0;
-    for json in serde_json::Deserializer::from_str(text.trim_start_matches('\u{FEFF}')).into_iter::<Json>() {
+    for json in
+        serde_json::Deserializer::from_str(text.trim_start_matches('\u{FEFF}')).into_iter::<Json>()
+    {
         let json = json.map_err(ImportErrorKind::InvalidJson)?;
         count += read_nested(&json, merged, 0);
     }
@@ -67,25 +77,37 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
 
 fn read_nested(json: &Json, merged: &mut MergedInput, depth: usize) -> usize {
     match json {
-        Json::Array(items) if depth < MAX_DEPTH => items.iter().map(|item| read_nested(item, merged, depth + 1)).sum(),
+        Json::Array(items) if depth < MAX_DEPTH => {
+            items.iter().map(|item| read_nested(item, merged, depth + 1)).sum()
+        }
         Json::Object(object) if depth < MAX_DEPTH => {
             if read_object(object, None, merged) {
                 return 1;
             }
-            // Windows PowerShell wraps an array in { "value": [], "Count": 0 }; users wrap several outputs in one
-            // object.
+            // Windows PowerShell wraps an array in { "value": [], "Count": 0 }; users wrap several
+            // outputs in one object.
             object
                 .values()
                 .filter(|inner| inner.is_array() || inner.is_object())
                 .map(|i| read_nested(i, merged, depth + 1))
                 .sum()
         }
-        Json::Array(_) | Json::Object(_) | Json::Null | Json::Bool(_) | Json::Number(_) | Json::String(_) => 0,
+        Json::Array(_)
+        | Json::Object(_)
+        | Json::Null
+        | Json::Bool(_)
+        | Json::Number(_)
+        | Json::String(_) => 0,
     }
 }
 
-/// Adds an object to `merged`, and returns whether it is one of a cluster. `asked_for`: its kind, if the command is known.
-pub(super) fn read_object(object: &Object, asked_for: Option<Kind>, merged: &mut MergedInput) -> bool {
+/// Adds an object to `merged`, and returns whether it is one of a cluster. `asked_for`: its kind,
+/// if the command is known.
+pub(super) fn read_object(
+    object: &Object,
+    asked_for: Option<Kind>,
+    merged: &mut MergedInput,
+) -> bool {
     let has = |name: &str| member(object, name).is_some();
     let name = text_or_name(member(object, "Name"));
     match () {
@@ -98,7 +120,8 @@ pub(super) fn read_object(object: &Object, asked_for: Option<Kind>, merged: &mut
         }
         () if has("QuorumResource") => read_quorum(object, merged),
         () if has("Node") && has("Network") => {
-            let ends = text_or_name(member(object, "Node")).zip(text_or_name(member(object, "Network")));
+            let ends =
+                text_or_name(member(object, "Node")).zip(text_or_name(member(object, "Network")));
             let Some((name, (node, network))) = name.zip(ends) else { return false };
             merged.add_interface(&name, &node, &network);
         }
@@ -108,11 +131,23 @@ pub(super) fn read_object(object: &Object, asked_for: Option<Kind>, merged: &mut
                 if let Some(name) = &name {
                     merged.set_if_absent("", "ClusterName", Value::sz(name));
                 }
-                read_properties(object, Kind::Cluster, "", name.as_deref().unwrap_or("the cluster"), merged);
+                read_properties(
+                    object,
+                    Kind::Cluster,
+                    "",
+                    name.as_deref().unwrap_or("the cluster"),
+                    merged,
+                );
             }
             (Some(Kind::Resource), Some(name)) => read_resource(object, &name, merged),
             (
-                Some(kind @ (Kind::Node | Kind::Group | Kind::GroupSet | Kind::ResourceType | Kind::Network)),
+                Some(
+                    kind @ (Kind::Node
+                    | Kind::Group
+                    | Kind::GroupSet
+                    | Kind::ResourceType
+                    | Kind::Network),
+                ),
                 Some(name),
             ) => {
                 read_named_object(object, kind, &name, merged);
@@ -128,12 +163,16 @@ pub(super) fn read_object(object: &Object, asked_for: Option<Kind>, merged: &mut
 fn infer_kind(object: &Object, asked_for: Option<Kind>) -> Option<Kind> {
     let has = |name: &str| member(object, name).is_some();
     let is_only_of = |kind: Kind, name: &str| {
-        KINDS.into_iter().all(|candidate| properties::find(candidate, name).is_some() == (candidate == kind))
+        KINDS
+            .into_iter()
+            .all(|candidate| properties::find(candidate, name).is_some() == (candidate == kind))
     };
     let own_properties = |kind: &Kind| object.keys().filter(|name| is_only_of(*kind, name)).count();
     // The cmdlets give nodes a `Type` too.
-    let is_telling = |kind: &Kind| own_properties(kind) > usize::from(*kind == Kind::Resource && has("Type"));
-    let has_node_id = text_or_name(member(object, "Id")).is_some_and(|id| id.parse::<u32>().is_ok());
+    let is_telling =
+        |kind: &Kind| own_properties(kind) > usize::from(*kind == Kind::Resource && has("Type"));
+    let has_node_id =
+        text_or_name(member(object, "Id")).is_some_and(|id| id.parse::<u32>().is_ok());
     TELLING_MEMBERS
         .into_iter()
         .find(|(name, _)| has(name))
@@ -170,7 +209,8 @@ fn read_named_object(object: &Object, kind: Kind, name: &str, merged: &mut Merge
 }
 
 fn read_resource(object: &Object, name: &str, merged: &mut MergedInput) {
-    let key = merged.ensure_object(Kind::Resource, member(object, "Id").and_then(Json::as_str), name);
+    let key =
+        merged.ensure_object(Kind::Resource, member(object, "Id").and_then(Json::as_str), name);
     if let Some(type_name) = text_or_name(member(object, "ResourceType")) {
         merged.set_if_absent(&key, "Type", Value::sz(&type_name));
     }
@@ -189,9 +229,13 @@ fn read_properties(object: &Object, kind: Kind, key: &str, owner: &str, merged: 
         if matches!(definition.name, "Name" | "Type" | "NodeName") || json.is_null() {
             continue;
         }
-        let number = json.as_str().and_then(|word| word_to_number(definition.name, word)).map(Json::from);
+        let number =
+            json.as_str().and_then(|word| word_to_number(definition.name, word)).map(Json::from);
         let is_numeric = matches!(definition.kind, ValueType::DWORD | ValueType::QWORD);
-        match to_registry_value(number.as_ref().filter(|_| is_numeric).unwrap_or(json), definition.kind) {
+        match to_registry_value(
+            number.as_ref().filter(|_| is_numeric).unwrap_or(json),
+            definition.kind,
+        ) {
             Some(value) => merged.set_if_absent(key, definition.name, value),
             None if definition.read_only => {}
             None => merged.findings.add(
@@ -205,7 +249,10 @@ fn read_properties(object: &Object, kind: Kind, key: &str, owner: &str, merged: 
 
 /// The number that a word stands for as the value of this property.
 fn word_to_number(property: &str, word: &str) -> Option<u32> {
-    let own = ENUMERATIONS.iter().filter(|(name, _)| *name == property).flat_map(|(_, words)| words.iter().copied());
+    let own = ENUMERATIONS
+        .iter()
+        .filter(|(name, _)| *name == property)
+        .flat_map(|(_, words)| words.iter().copied());
     let mut words = own.chain([("False", 0), ("True", 1), ("-1", u32::MAX)]);
     words.find(|(known, _)| same(known, word)).map(|(_, number)| number)
 }
@@ -215,18 +262,23 @@ fn to_registry_value(json: &Json, kind: ValueType) -> Option<Value> {
         (ValueType::DWORD, Json::Bool(is_set)) => Some(Value::dword((*is_set).into())),
         (ValueType::DWORD, Json::Number(number)) => {
             // The cmdlets print some DWORDs as signed: -1 is `u32::MAX`.
-            let number =
-                number.as_u64().or_else(|| number.as_i64().filter(|n| *n == -1).map(|_| u64::from(u32::MAX)))?;
+            let number = number
+                .as_u64()
+                .or_else(|| number.as_i64().filter(|n| *n == -1).map(|_| u64::from(u32::MAX)))?;
             u32::try_from(number).ok().map(Value::dword)
         }
         (ValueType::QWORD, Json::Number(number)) => number.as_u64().map(Value::qword),
-        (ValueType::DWORD | ValueType::QWORD, Json::String(text)) => clusreg::parse_value(kind, text).ok(),
+        (ValueType::DWORD | ValueType::QWORD, Json::String(text)) => {
+            clusreg::parse_value(kind, text).ok()
+        }
         (ValueType::SZ, Json::String(text)) => Some(Value::sz(text)),
         (ValueType::MULTI_SZ, Json::Array(items)) => {
             Some(Value::multi_sz(items.iter().filter_map(Json::as_str).collect::<Vec<_>>()))
         }
         (ValueType::MULTI_SZ, Json::String(text)) => Some(Value::multi_sz([text])),
-        (ValueType::MULTI_SZ, Json::Object(inner)) if inner.is_empty() => Some(Value::multi_sz(Vec::<String>::new())),
+        (ValueType::MULTI_SZ, Json::Object(inner)) if inner.is_empty() => {
+            Some(Value::multi_sz(Vec::<String>::new()))
+        }
         (ValueType::BINARY, Json::Array(items)) => {
             let bytes: Option<Vec<u8>> =
                 items.iter().map(|item| item.as_u64().and_then(|n| u8::try_from(n).ok())).collect();
@@ -236,7 +288,8 @@ fn to_registry_value(json: &Json, kind: ValueType) -> Option<Value> {
     }
 }
 
-/// Reads a row of Get-ClusterParameter. Rows do not name the kind of their owner, so it is taken for a resource.
+/// Reads a row of Get-ClusterParameter. Rows do not name the kind of their owner, so it is taken
+/// for a resource.
 fn read_parameter(object: &Object, merged: &mut MergedInput) {
     let (Some(owner), Some(name)) =
         (text_or_name(member(object, "ClusterObject")), text_or_name(member(object, "Name")))
@@ -250,18 +303,25 @@ fn read_parameter(object: &Object, merged: &mut MergedInput) {
             number.as_u64().map(|n| u32::try_from(n).map_or_else(|_| Value::qword(n), Value::dword))
         }
         Json::String(text) => Some(Value::sz(text)),
-        Json::Array(items) if items.iter().all(Json::is_number) => to_registry_value(json, ValueType::BINARY),
+        Json::Array(items) if items.iter().all(Json::is_number) => {
+            to_registry_value(json, ValueType::BINARY)
+        }
         Json::Array(_) => to_registry_value(json, ValueType::MULTI_SZ),
         Json::Null | Json::Object(_) => None,
     };
     let key = merged.ensure_object(Kind::Resource, None, &owner);
     match value {
         Some(value) => merged.set_if_absent(&format!("{key}\\Parameters"), &name, value),
-        None => merged.findings.add(Treatment::LeftOut, format!("{name} of '{owner}'"), "its value has no simple form"),
+        None => merged.findings.add(
+            Treatment::LeftOut,
+            format!("{name} of '{owner}'"),
+            "its value has no simple form",
+        ),
     }
 }
 
-/// Reads a row of Get-ClusterOwnerNode: the possible owners of a resource, or the preferred owners of a group.
+/// Reads a row of Get-ClusterOwnerNode: the possible owners of a resource, or the preferred owners
+/// of a group.
 fn read_owners(object: &Object, merged: &mut MergedInput) {
     let Some(owner) = text_or_name(member(object, "ClusterObject")) else { return };
     let nodes = member(object, "OwnerNodes").and_then(Json::as_array).cloned().unwrap_or_default();
@@ -270,9 +330,14 @@ fn read_owners(object: &Object, merged: &mut MergedInput) {
         let key = merged.ensure_object(Kind::Node, None, &node);
         ids.push(key.rsplit('\\').next().unwrap_or_default().to_owned());
     }
-    let is_group = crate::name_references::subkeys(&merged.hive, "Groups")
-        .any(|key| key.value("Name").and_then(Value::as_sz).is_some_and(|group_name| same(&group_name, &owner)));
-    let (kind, name) = if is_group { (Kind::Group, "PreferredOwners") } else { (Kind::Resource, "PossibleOwners") };
+    let is_group = crate::name_references::subkeys(&merged.hive, "Groups").any(|key| {
+        key.value("Name").and_then(Value::as_sz).is_some_and(|group_name| same(&group_name, &owner))
+    });
+    let (kind, name) = if is_group {
+        (Kind::Group, "PreferredOwners")
+    } else {
+        (Kind::Resource, "PossibleOwners")
+    };
     if !ids.is_empty() {
         let key = merged.ensure_object(kind, None, &owner);
         merged.set_if_absent(&key, name, Value::multi_sz(ids));
@@ -282,9 +347,13 @@ fn read_owners(object: &Object, merged: &mut MergedInput) {
 fn read_quorum(object: &Object, merged: &mut MergedInput) {
     let Some(witness) = text_or_name(member(object, "QuorumResource")) else { return };
     let key = merged.ensure_object(Kind::Resource, None, &witness);
-    merged.set_if_absent("Quorum", "Resource", Value::sz(key.rsplit('\\').next().unwrap_or_default()));
-    let is_disk_only =
-        text_or_name(member(object, "QuorumType")).is_some_and(|model| same(&model, Model::DiskOnly.name()));
+    merged.set_if_absent(
+        "Quorum",
+        "Resource",
+        Value::sz(key.rsplit('\\').next().unwrap_or_default()),
+    );
+    let is_disk_only = text_or_name(member(object, "QuorumType"))
+        .is_some_and(|model| same(&model, Model::DiskOnly.name()));
     if is_disk_only {
         merged.set_if_absent("Quorum", "MaxQuorumLogSize", Value::dword(Model::DiskOnly.size()));
     }

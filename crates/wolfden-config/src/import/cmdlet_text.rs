@@ -1,7 +1,8 @@
-//! What cmdlets print on a console: the output of `Format-List`, and their tables. People paste it, prompts included.
+//! What cmdlets print on a console: the output of `Format-List`, and their tables. People paste it,
+//! prompts included.
 //!
-//! Each list and each row becomes an object like those of `ConvertTo-Json`, which `cmdlet_json` reads. A value that the
-//! console has cut short is left out and reported.
+//! Each list and each row becomes an object like those of `ConvertTo-Json`, which `cmdlet_json`
+//! reads. A value that the console has cut short is left out and reported.
 
 use serde_json::Value as Json;
 use wolfden_api::Guid;
@@ -40,19 +41,24 @@ struct Record {
 /// Whether the first lines describe a cluster object.
 pub(super) fn is_cmdlet_text(text: &str) -> bool {
     let records = parse(text.lines().take(SAMPLE_LINES));
-    records.iter().any(|record| cmdlet_json::read_object(&record.to_object(), record.kind, &mut MergedInput::default()))
+    records.iter().any(|record| {
+        cmdlet_json::read_object(&record.to_object(), record.kind, &mut MergedInput::default())
+    })
 }
 
 /// Adds every cluster object in the text to `merged`. Fails if there is none.
 pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErrorKind> {
     let records = parse(text.lines());
-    let count =
-        records.iter().filter(|record| cmdlet_json::read_object(&record.to_object(), record.kind, merged)).count();
+    let count = records
+        .iter()
+        .filter(|record| cmdlet_json::read_object(&record.to_object(), record.kind, merged))
+        .count();
     if count == 0 {
         return Err(ImportErrorKind::NoClusterObject);
     }
     let members = records.iter().flat_map(|record| &record.members);
-    let mut cut: Vec<String> = members.filter(|(_, value)| is_cut_short(value)).map(|(name, _)| name.clone()).collect();
+    let mut cut: Vec<String> =
+        members.filter(|(_, value)| is_cut_short(value)).map(|(name, _)| name.clone()).collect();
     cut.sort();
     cut.dedup();
     if !cut.is_empty() {
@@ -60,8 +66,13 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
         merged.findings.add(Treatment::LeftOut, format!("values of {}", join_names(&cut)), reason);
     }
     if count < records.len() {
-        let reason = "their names are incomplete, or they are not importable objects; use | Format-List *";
-        merged.findings.add(Treatment::LeftOut, format!("{} lists or rows", records.len() - count), reason);
+        let reason =
+            "their names are incomplete, or they are not importable objects; use | Format-List *";
+        merged.findings.add(
+            Treatment::LeftOut,
+            format!("{} lists or rows", records.len() - count),
+            reason,
+        );
     }
     Ok(())
 }
@@ -70,7 +81,8 @@ fn parse<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Record> {
     let mut lines = lines.map(str::trim_end).peekable();
     let (mut records, mut list) = (Vec::new(), Record::default());
     let (mut kind, mut table): (Option<Kind>, Option<Table>) = (None, None);
-    // The column of the colons in the current list. A line that is indented beyond it continues a value.
+    // The column of the colons in the current list. A line that is indented beyond it continues a
+    // value.
     let mut colon_column = 0;
     while let Some(line) = lines.next() {
         let indent = line.len() - line.trim_start().len();
@@ -90,7 +102,8 @@ fn parse<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Record> {
             list.kind = kind;
             list.members.push((name.to_owned(), value.to_owned()));
         } else if let Some(cmdlet) = last_cmdlet(line) {
-            (kind, table) = (CMDLETS.iter().find(|(name, _)| same(name, cmdlet)).map(|(_, kind)| *kind), None);
+            (kind, table) =
+                (CMDLETS.iter().find(|(name, _)| same(name, cmdlet)).map(|(_, kind)| *kind), None);
         } else if let Some(rule) = lines.next_if(|next| !line.is_empty() && is_rule(next)) {
             table = Some(Table::new(line, rule));
         } else if line.trim_start().starts_with("PS ") {
@@ -110,13 +123,16 @@ fn parse<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Record> {
 fn split_member(line: &str) -> Option<(&str, &str)> {
     let (name, value) = line.split_once(':')?;
     let name = name.trim();
-    let is_name = !name.is_empty() && name.chars().all(|ch| ch.is_ascii_alphanumeric() || ch == '_');
-    (is_name && (value.is_empty() || value.starts_with(char::is_whitespace))).then(|| (name, value.trim()))
+    let is_name =
+        !name.is_empty() && name.chars().all(|ch| ch.is_ascii_alphanumeric() || ch == '_');
+    (is_name && (value.is_empty() || value.starts_with(char::is_whitespace)))
+        .then(|| (name, value.trim()))
 }
 
 /// The last cluster cmdlet of a command line, which is the one whose output follows.
 fn last_cmdlet(line: &str) -> Option<&str> {
-    let is_cmdlet = |word: &&str| word.get(..CMDLETS[0].0.len()).is_some_and(|start| same(start, CMDLETS[0].0));
+    let is_cmdlet =
+        |word: &&str| word.get(..CMDLETS[0].0.len()).is_some_and(|start| same(start, CMDLETS[0].0));
     line.split(|ch: char| !ch.is_ascii_alphabetic() && ch != '-').rfind(is_cmdlet)
 }
 
@@ -136,7 +152,8 @@ struct Table(Vec<(String, usize)>);
 impl Table {
     fn new(headings: &str, rule: &str) -> Table {
         let rule = rule.as_bytes();
-        let starts = (0..rule.len()).filter(|index| rule[*index] == b'-' && (*index == 0 || rule[index - 1] == b' '));
+        let starts = (0..rule.len())
+            .filter(|index| rule[*index] == b'-' && (*index == 0 || rule[index - 1] == b' '));
         Table(headings.split_whitespace().map(str::to_owned).zip(starts).collect())
     }
 
@@ -144,13 +161,18 @@ impl Table {
         let chars: Vec<char> = line.chars().collect();
         // A value that is aligned to the right may begin before its heading.
         let cell_start = |heading_start: usize| {
-            let is_inside_word =
-                |index: usize| index > 0 && index < chars.len() && chars[index] != ' ' && chars[index - 1] != ' ';
-            (0..=heading_start.min(chars.len())).rev().find(|index| !is_inside_word(*index)).unwrap_or(0)
+            let is_inside_word = |index: usize| {
+                index > 0 && index < chars.len() && chars[index] != ' ' && chars[index - 1] != ' '
+            };
+            (0..=heading_start.min(chars.len()))
+                .rev()
+                .find(|index| !is_inside_word(*index))
+                .unwrap_or(0)
         };
         let starts = || self.0.iter().skip(1).map(|(_, start)| cell_start(*start));
         let bounds = [0].into_iter().chain(starts()).zip(starts().chain([chars.len()]));
-        let cell = |(start, end): (usize, usize)| String::from_iter(&chars[start..end]).trim().to_owned();
+        let cell =
+            |(start, end): (usize, usize)| String::from_iter(&chars[start..end]).trim().to_owned();
         self.0.iter().map(|(heading, _)| heading.clone()).zip(bounds.map(cell)).collect()
     }
 }
@@ -159,9 +181,13 @@ impl Record {
     fn to_object(&self) -> Object {
         // Get-ClusterParameter says which values are numbers.
         let is_type = |name: &str| same(name, "Type") || same(name, "ParameterType");
-        let has_number = self.members.iter().any(|(name, value)| is_type(name) && value.contains("Int"));
+        let has_number =
+            self.members.iter().any(|(name, value)| is_type(name) && value.contains("Int"));
         let member = |(name, value): &(String, String)| {
-            let name = HEADINGS.iter().find(|(heading, _)| same(heading, name)).map_or(name.as_str(), |(_, name)| name);
+            let name = HEADINGS
+                .iter()
+                .find(|(heading, _)| same(heading, name))
+                .map_or(name.as_str(), |(_, name)| name);
             let number = value.parse::<u64>().ok().filter(|_| has_number && same(name, "Value"));
             (name.to_owned(), number.map_or_else(|| to_json(value), Json::from))
         };
@@ -172,7 +198,9 @@ impl Record {
 fn to_json(value: &str) -> Json {
     match value.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
         _ if value.is_empty() || is_cut_short(value) => Json::Null,
-        Some(items) if items.parse::<Guid>().is_err() => items.split(", ").filter(|item| !item.is_empty()).collect(),
+        Some(items) if items.parse::<Guid>().is_err() => {
+            items.split(", ").filter(|item| !item.is_empty()).collect()
+        }
         Some(_) | None => Json::from(value),
     }
 }

@@ -1,5 +1,6 @@
-//! Text encoding detection. `reg export` and Windows PowerShell write UTF-16, newer programs UTF-8, and old ones the
-//! system code page. The only declaration is a byte order mark, which may be missing.
+//! Text encoding detection. `reg export` and Windows PowerShell write UTF-16, newer programs UTF-8,
+//! and old ones the system code page. The only declaration is a byte order mark, which may be
+//! missing.
 
 /// How much of a file is sampled to detect the encoding.
 const SAMPLE_BYTES: usize = 4096;
@@ -21,7 +22,9 @@ pub(super) fn decode(bytes: &[u8]) -> String {
             _ => match std::str::from_utf8(bytes) {
                 Ok(text) => text.to_owned(),
                 // A truncated file may end within a character.
-                Err(error) if error.error_len().is_none() => String::from_utf8_lossy(bytes).into_owned(),
+                Err(error) if error.error_len().is_none() => {
+                    String::from_utf8_lossy(bytes).into_owned()
+                }
                 Err(_) => bytes.iter().map(|byte| char::from(*byte)).collect(),
             },
         },
@@ -51,7 +54,8 @@ mod tests {
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
         let with_bom = |bom: &[u8], bytes: &[u8]| [bom, bytes].concat();
-        let latin: Vec<u8> = text.chars().map(|ch| u8::try_from(u32::from(ch)).expect("latin")).collect();
+        let latin: Vec<u8> =
+            text.chars().map(|ch| u8::try_from(u32::from(ch)).expect("latin")).collect();
         for bytes in [
             with_bom(&[0xFF, 0xFE], &little),
             with_bom(&[0xFE, 0xFF], &big),

@@ -1,4 +1,5 @@
-//! The history of an imported cluster: events, each with what it means and the line that it was read from.
+//! The history of an imported cluster: events, each with what it means and the line that it was
+//! read from.
 
 use std::fmt;
 
@@ -13,7 +14,8 @@ const WITNESS: &str = "witness";
 
 /// Something that a cluster log records.
 ///
-/// In JSON it is flat: `at`, `node`, the `kind` and `name` of the object, `from`, `to`, perhaps a `detail`, and `text`.
+/// In JSON it is flat: `at`, `node`, the `kind` and `name` of the object, `from`, `to`, perhaps a
+/// `detail`, and `text`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
     /// When, in ms since 1970-01-01 UTC.
@@ -25,7 +27,8 @@ pub struct Event {
     pub text: String,
 }
 
-/// A line that is no event but may explain one: a warning, an error, or the view of a node that lost quorum.
+/// A line that is no event but may explain one: a warning, an error, or the view of a node that
+/// lost quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogWarning {
     /// When, in ms since 1970-01-01 UTC.
@@ -36,7 +39,8 @@ pub struct LogWarning {
     pub text: String,
 }
 
-/// The state of a node or a resource, or the owner of a group, for as long as no event gives another.
+/// The state of a node or a resource, or the owner of a group, for as long as no event gives
+/// another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownState {
     pub kind: Kind,
@@ -44,7 +48,8 @@ pub struct KnownState {
     pub value: String,
 }
 
-/// What an event means. As text it is a sentence of our own, which quotes nothing of the log but names and states.
+/// What an event means. As text it is a sentence of our own, which quotes nothing of the log but
+/// names and states.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fact {
     /// A resource or a group changed state. States have the internal names of the service.
@@ -63,7 +68,8 @@ pub enum Fact {
     Vote { node: Option<String>, has_vote: bool },
     /// A node won the arbitration for the witness.
     WitnessHost { node: String },
-    /// Something that changes no state. `name` is that of its object, if it has one and the line gives it.
+    /// Something that changes no state. `name` is that of its object, if it has one and the line
+    /// gives it.
     Occurrence { occurrence: Occurrence, name: Option<String> },
 }
 
@@ -89,7 +95,9 @@ impl Membership {
         match self {
             Membership::Up => ("Up", "joined"),
             Membership::Removed => ("Down", "was removed from the membership"),
-            Membership::CutOff => ("Down", "was removed from the membership while it was still running"),
+            Membership::CutOff => {
+                ("Down", "was removed from the membership while it was still running")
+            }
             Membership::Stopped => ("Down", "was stopped"),
             Membership::Terminated => ("Down", "exited unexpectedly"),
             Membership::Isolated => ("Isolated", "is isolated"),
@@ -175,7 +183,9 @@ impl Fact {
             Fact::Member { node, .. } | Fact::Paused { node, .. } => (Kind::Node, Some(node)),
             Fact::Quorum { .. } | Fact::WitnessHost { .. } => (Kind::Cluster, Some("quorum")),
             Fact::Voters(_) | Fact::Vote { .. } => (Kind::Cluster, Some("votes")),
-            Fact::Occurrence { occurrence, .. } if occurrence.kind == Kind::Cluster => (Kind::Cluster, Some("service")),
+            Fact::Occurrence { occurrence, .. } if occurrence.kind == Kind::Cluster => {
+                (Kind::Cluster, Some("service"))
+            }
             Fact::Occurrence { occurrence, name } => (occurrence.kind, name.as_deref()),
         }
     }
@@ -192,7 +202,9 @@ impl Fact {
             Fact::State { from, to, .. } => (Some(from), to.clone()),
             Fact::Owner { from, to, .. } => (from.as_deref(), to.clone()),
             Fact::Member { state, .. } => (None, state.state_and_phrase().0.to_owned()),
-            Fact::Paused { is_paused, .. } => (None, if *is_paused { "Paused" } else { "Resumed" }.to_owned()),
+            Fact::Paused { is_paused, .. } => {
+                (None, if *is_paused { "Paused" } else { "Resumed" }.to_owned())
+            }
             Fact::Quorum { is_held } => (None, if *is_held { "Kept" } else { "Lost" }.to_owned()),
             Fact::Voters(voters) => (None, join_voters(voters)),
             Fact::Vote { node, has_vote } => {
@@ -214,13 +226,17 @@ impl fmt::Display for Fact {
         };
         match self {
             Fact::State { from, to, .. } => write!(f, "{subject} went from {from} to {to}."),
-            Fact::Owner { from: Some(from), to, .. } => write!(f, "{subject} moved from '{from}' to '{to}'."),
+            Fact::Owner { from: Some(from), to, .. } => {
+                write!(f, "{subject} moved from '{from}' to '{to}'.")
+            }
             Fact::Owner { from: None, to, .. } => write!(f, "{subject} moved to '{to}'."),
             Fact::Member { state, .. } => write!(f, "{subject} {}.", state.state_and_phrase().1),
             Fact::Paused { is_paused, .. } => {
                 write!(f, "{subject} was {}.", if *is_paused { "paused" } else { "resumed" })
             }
-            Fact::Quorum { is_held } => write!(f, "{subject} {} quorum.", if *is_held { "has" } else { "lost" }),
+            Fact::Quorum { is_held } => {
+                write!(f, "{subject} {} quorum.", if *is_held { "has" } else { "lost" })
+            }
             Fact::Voters(voters) => write!(f, "The voters are: {}.", join_voters(voters)),
             Fact::Vote { .. } => write!(f, "A vote was {}.", self.values().1),
             Fact::WitnessHost { node } => write!(f, "The node '{node}' won the witness."),
@@ -248,7 +264,11 @@ impl Serialize for Event {
             text: &'a str,
         }
         let ((kind, name), (from, to)) = (self.fact.object(), self.fact.values());
-        let detail = if let Fact::Member { state, .. } = self.fact { Some(state.state_and_phrase().1) } else { None };
+        let detail = if let Fact::Member { state, .. } = self.fact {
+            Some(state.state_and_phrase().1)
+        } else {
+            None
+        };
         let (at, node, kind) = (self.at.0, self.node.as_deref(), kind_label_and_code(kind).0);
         FlatEvent { at, node, kind, name, from, to, detail, text: &self.text }.serialize(serializer)
     }

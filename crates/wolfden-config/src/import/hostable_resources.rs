@@ -1,8 +1,8 @@
-//! Which resources of a real cluster can really be hosted here: those with a supported type, parameters that are valid
-//! on this machine, and no simulated dependencies.
+//! Which resources of a real cluster can really be hosted here: those with a supported type,
+//! parameters that are valid on this machine, and no simulated dependencies.
 //!
-//! The real cluster's files and disks are unavailable, so a disk, share or program qualifies only if its path belongs
-//! to this system, and an address only if it is a loopback address.
+//! The real cluster's files and disks are unavailable, so a disk, share or program qualifies only
+//! if its path belongs to this system, and an address only if it is a loopback address.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,8 @@ use wolfden_api::names::{fold, same};
 use crate::document::{Group, Resource};
 use crate::setting::Setting;
 
-/// The condition under which a resource of a type can be hosted, with the parameter that it applies to.
+/// The condition under which a resource of a type can be hosted, with the parameter that it applies
+/// to.
 #[derive(Clone, Copy)]
 enum HostingRule {
     /// The parameter is a loopback address.
@@ -50,10 +51,12 @@ pub(super) fn hostable_resources(group: &Group) -> BTreeSet<String> {
         let before = hostable.len();
         for resource in &group.resources {
             let providers = provider_names(resource);
-            let needs_provider = RULES
-                .iter()
-                .any(|(name, rule)| same(name, &resource.type_name) && matches!(rule, HostingRule::Providers));
-            if providers.iter().any(|name| !hostable.contains(name)) || (needs_provider && providers.is_empty()) {
+            let needs_provider = RULES.iter().any(|(name, rule)| {
+                same(name, &resource.type_name) && matches!(rule, HostingRule::Providers)
+            });
+            if providers.iter().any(|name| !hostable.contains(name))
+                || (needs_provider && providers.is_empty())
+            {
                 hostable.remove(&fold(&resource.name));
             }
         }
@@ -64,16 +67,22 @@ pub(super) fn hostable_resources(group: &Group) -> BTreeSet<String> {
 }
 
 fn has_valid_parameters(resource: &Resource) -> bool {
-    let Some((_, rule)) = RULES.iter().find(|(name, _)| same(name, &resource.type_name)) else { return false };
+    let Some((_, rule)) = RULES.iter().find(|(name, _)| same(name, &resource.type_name)) else {
+        return false;
+    };
     let text = |name: &str| {
         let found = resource.parameters.iter().find(|(key, _)| same(key, name));
         match found {
-            Some((_, Setting::Text(text))) => text.trim().trim_start_matches(['"', '\'']).to_owned(),
+            Some((_, Setting::Text(text))) => {
+                text.trim().trim_start_matches(['"', '\'']).to_owned()
+            }
             Some(_) | None => String::new(),
         }
     };
     match rule {
-        HostingRule::Loopback(name) => text(name).parse::<IpAddr>().is_ok_and(|address| address.is_loopback()),
+        HostingRule::Loopback(name) => {
+            text(name).parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+        }
         HostingRule::LocalPath(name) => {
             let path = text(name);
             !path.is_empty() && !path.contains('\\') && path.get(1..2) != Some(":")
@@ -86,14 +95,23 @@ fn has_valid_parameters(resource: &Resource) -> bool {
 /// The folded names of the providers in a resource's dependency expression.
 fn provider_names(resource: &Resource) -> Vec<String> {
     let text = resource.depends_on.as_deref().unwrap_or_default();
-    text.split('[').skip(1).filter_map(|part| part.split_once(']')).map(|(name, _)| fold(name.trim())).collect()
+    text.split('[')
+        .skip(1)
+        .filter_map(|part| part.split_once(']'))
+        .map(|(name, _)| fold(name.trim()))
+        .collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn resource(name: &str, type_name: &str, parameter: (&str, &str), depends_on: Option<&str>) -> Resource {
+    fn resource(
+        name: &str,
+        type_name: &str,
+        parameter: (&str, &str),
+        depends_on: Option<&str>,
+    ) -> Resource {
         Resource {
             name: name.into(),
             type_name: type_name.into(),
@@ -132,6 +150,9 @@ mod tests {
         assert!(!is_hosted("Generic Application", "CommandLine", r#""C:\Program Files\x.exe""#));
         assert!(!is_hosted("Generic Application", "CommandLine", "c:/x.exe"));
         assert!(!is_hosted("Physical Disk", "DiskSignature", "1"), "its disk is not here");
-        assert!(is_hosted("IPv6 Address", "Address", "::1") && !is_hosted("IPv6 Address", "Address", "fd00::1"));
+        assert!(
+            is_hosted("IPv6 Address", "Address", "::1")
+                && !is_hosted("IPv6 Address", "Address", "fd00::1")
+        );
     }
 }

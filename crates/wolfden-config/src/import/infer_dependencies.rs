@@ -1,5 +1,5 @@
-//! Guesses missing dependencies from the resource types: a cluster log dump has none, and a registry may store them in
-//! an undocumented form.
+//! Guesses missing dependencies from the resource types: a cluster log dump has none, and a
+//! registry may store them in an undocumented form.
 
 use wolfden_api::names::same;
 
@@ -24,7 +24,11 @@ pub(super) fn infer_all(document: &mut Document, findings: &mut Findings) {
         for (resource, guessed) in group.resources.iter_mut().zip(guessed) {
             if let Some(text) = &guessed {
                 let subject = format!("the dependencies of '{}'", resource.name);
-                findings.add(Treatment::Guessed, subject, format!("{text}, as is usual for this resource type"));
+                findings.add(
+                    Treatment::Guessed,
+                    subject,
+                    format!("{text}, as is usual for this resource type"),
+                );
             }
             resource.depends_on = guessed;
         }
@@ -32,20 +36,31 @@ pub(super) fn infer_all(document: &mut Document, findings: &mut Findings) {
 }
 
 fn infer_expression(group: &Group, resource: &Resource) -> Option<String> {
-    let has_type = |item: &Resource, types: &[&str]| types.iter().any(|type_name| same(type_name, &item.type_name));
+    let has_type = |item: &Resource, types: &[&str]| {
+        types.iter().any(|type_name| same(type_name, &item.type_name))
+    };
     let references_to = |types: &[&str]| -> Vec<String> {
-        let others = group.resources.iter().filter(|item| item.name != resource.name && has_type(item, types));
+        let others = group
+            .resources
+            .iter()
+            .filter(|item| item.name != resource.name && has_type(item, types));
         others.map(|item| format!("[{}]", item.name)).collect()
     };
     let clauses: Vec<String> = match () {
         () if has_type(resource, &ADDRESS_TYPES) || has_type(resource, &DISK_TYPES) => Vec::new(),
         // Addresses of several subnets: one of them is enough.
-        () if has_type(resource, &NAME_TYPES) => {
-            Some(references_to(&ADDRESS_TYPES).join(" or ")).filter(|clause| !clause.is_empty()).into_iter().collect()
-        }
-        () => match TYPE_DEPENDENCIES.iter().find(|(dependent, _)| same(dependent, &resource.type_name)) {
+        () if has_type(resource, &NAME_TYPES) => Some(references_to(&ADDRESS_TYPES).join(" or "))
+            .filter(|clause| !clause.is_empty())
+            .into_iter()
+            .collect(),
+        () => match TYPE_DEPENDENCIES
+            .iter()
+            .find(|(dependent, _)| same(dependent, &resource.type_name))
+        {
             Some((_, provider)) => references_to(&[*provider]),
-            None => references_to(&DISK_TYPES).into_iter().chain(references_to(&NAME_TYPES)).collect(),
+            None => {
+                references_to(&DISK_TYPES).into_iter().chain(references_to(&NAME_TYPES)).collect()
+            }
         },
     };
     Some(clauses.iter().map(|clause| format!("({clause})")).collect::<Vec<_>>().join(" and "))

@@ -1,11 +1,16 @@
-//! The [`History`] of an imported cluster: its events become the records that a live cluster's history is made from.
+//! The [`History`] of an imported cluster: its events become the records that a live cluster's
+//! history is made from.
 //!
-//! A log says less than a node's records, so this fills in five things, and leaves the rest unknown:
+//! A log says less than a node's records, so this fills in five things, and leaves the rest
+//! unknown:
 //!
 //! 1. Before its first event, an object was in the state that this event leaves.
-//! 2. A resource that goes offline in an orderly way is still wanted online only if its role moves or fails at that time.
-//! 3. When a node loses quorum and no log shows that others went on without it, nothing is known of those others.
-//! 4. A node that is missed has been silent for the detection time, or since its last event if that is later.
+//! 2. A resource that goes offline in an orderly way is still wanted online only if its role moves
+//!    or fails at that time.
+//! 3. When a node loses quorum and no log shows that others went on without it, nothing is known of
+//!    those others.
+//! 4. A node that is missed has been silent for the detection time, or since its last event if that
+//!    is later.
 //! 5. A node that logs the removal of others and then loses quorum has only missed them.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +22,8 @@ use wolfden_api::rpc::Kind;
 use wolfden_engine::state::model::dependency::Expression;
 use wolfden_engine::{Activity, MembershipPhase};
 use wolfden_view::history::{
-    self as record, History, HistoryBuilder, Member, MemberState, NodeReport, Process, Record, Replicated, Role,
-    RoleResource, Version,
+    self as record, History, HistoryBuilder, Member, MemberState, NodeReport, Process, Record,
+    Replicated, Role, RoleResource, Version,
 };
 
 use super::Imported;
@@ -27,13 +32,15 @@ use super::log_line::LineText;
 
 /// Maximum number of events in a history; the newest are kept.
 const MAX_EVENTS: usize = 20_000;
-/// The history begins this long before the first event and ends this long after the last, so that both show.
+/// The history begins this long before the first event and ends this long after the last, so that
+/// both show.
 const MARGIN_MS: u64 = 1_000;
 /// The cause of a resource's stop is logged at most this long before it.
 const CAUSE_MS: u64 = 10_000;
 /// A move is complete, or a split decided, this long after it has begun.
 const OUTCOME_MS: u64 = 100_000;
-/// The detection time of current versions of Windows (reference 7.2), for a cluster whose own is not known.
+/// The detection time of current versions of Windows (reference 7.2), for a cluster whose own is
+/// not known.
 const DEFAULT_DETECTION_MS: u64 = 20_000;
 /// How many events before or after one are searched for its cause or its outcome.
 const MAX_NEIGHBOURS: usize = 2_000;
@@ -60,7 +67,8 @@ pub struct LogLine {
     pub level: &'static str,
     pub component: String,
     pub text: String,
-    /// A few words for an event that matters and that no lane shows, such as `SQL was not failed over`.
+    /// A few words for an event that matters and that no lane shows, such as
+    /// `SQL was not failed over`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flag: Option<String>,
 }
@@ -73,11 +81,15 @@ pub fn log_history(imported: &Imported) -> Option<LogHistory> {
     let (first, last) = (events.first()?.at.0, events.last()?.at.0);
     let detection_ms = detection_ms(imported);
     let first_silence = events.iter().find(|event| tells_of_silence(&event.fact));
-    let start = first_silence.map_or(first, |event| first.min(event.at.0.saturating_sub(detection_ms)));
-    let mut converter = Converter::new(imported, events, start.saturating_sub(MARGIN_MS), detection_ms);
+    let start =
+        first_silence.map_or(first, |event| first.min(event.at.0.saturating_sub(detection_ms)));
+    let mut converter =
+        Converter::new(imported, events, start.saturating_sub(MARGIN_MS), detection_ms);
     (0..events.len()).for_each(|index| converter.add(index));
-    let warnings = imported.warnings.iter().filter(|warning| left_out == 0 || warning.at.0 >= first);
-    let mut lines: Vec<LogLine> = warnings.map(|line| LogLine::new(line.at.0, line.node.clone(), &line.text)).collect();
+    let warnings =
+        imported.warnings.iter().filter(|warning| left_out == 0 || warning.at.0 >= first);
+    let mut lines: Vec<LogLine> =
+        warnings.map(|line| LogLine::new(line.at.0, line.node.clone(), &line.text)).collect();
     lines.extend(events.iter().map(LogLine::of_event));
     lines.sort_by_key(|line| line.at);
     // One line may report several events.
@@ -85,11 +97,16 @@ pub fn log_history(imported: &Imported) -> Option<LogHistory> {
     Some(LogHistory { history: converter.builder.history(last + MARGIN_MS), left_out, lines })
 }
 
-/// For how long a node is silent before it is missed: as Wolfden's own logs say, or else as the cluster is configured.
+/// For how long a node is silent before it is missed: as Wolfden's own logs say, or else as the
+/// cluster is configured.
 fn detection_ms(imported: &Imported) -> u64 {
-    let logged = |text: &str| text.split_once("no heartbeat for ")?.1.split_once(" ms")?.0.parse::<u32>().ok();
-    let logged = imported.warnings.iter().filter_map(|line| logged(&line.text)).max().map(u64::from);
-    let configured = || Some(crate::build_cluster(&imported.document).ok()?.config.detection_time().0);
+    let logged = |text: &str| {
+        text.split_once("no heartbeat for ")?.1.split_once(" ms")?.0.parse::<u32>().ok()
+    };
+    let logged =
+        imported.warnings.iter().filter_map(|line| logged(&line.text)).max().map(u64::from);
+    let configured =
+        || Some(crate::build_cluster(&imported.document).ok()?.config.detection_time().0);
     logged.or_else(configured).unwrap_or(DEFAULT_DETECTION_MS)
 }
 
@@ -98,7 +115,8 @@ fn tells_of_silence(fact: &Fact) -> bool {
     use Membership::{CutOff, Isolated, Quarantined, Removed};
     matches!(
         fact,
-        Fact::Member { state: Removed | CutOff | Isolated | Quarantined, .. } | Fact::Quorum { is_held: false }
+        Fact::Member { state: Removed | CutOff | Isolated | Quarantined, .. }
+            | Fact::Quorum { is_held: false }
     )
 }
 
@@ -110,7 +128,14 @@ impl LogLine {
             "WARN" => "Warning",
             _ => "Information",
         };
-        LogLine { at, node, level, component: component.to_owned(), text: message.to_owned(), flag: None }
+        LogLine {
+            at,
+            node,
+            level,
+            component: component.to_owned(),
+            text: message.to_owned(),
+            flag: None,
+        }
     }
 
     fn of_event(event: &Event) -> LogLine {
@@ -134,7 +159,8 @@ struct Converter<'a> {
     detection_ms: u64,
     /// The role of each resource. A resource whose role is unknown is its own.
     role_of: BTreeMap<&'a str, &'a str>,
-    /// Roles with a resource whose state is known. The state of any other role stands for that of one resource.
+    /// Roles with a resource whose state is known. The state of any other role stands for that of
+    /// one resource.
     roles_with_states: BTreeSet<&'a str>,
     roles: BTreeMap<&'a str, Role>,
     membership: record::Membership,
@@ -150,11 +176,18 @@ struct Converter<'a> {
 }
 
 impl<'a> Converter<'a> {
-    fn new(imported: &'a Imported, events: &'a [Event], start: u64, detection_ms: u64) -> Converter<'a> {
+    fn new(
+        imported: &'a Imported,
+        events: &'a [Event],
+        start: u64,
+        detection_ms: u64,
+    ) -> Converter<'a> {
         let resources = imported.document.resources();
-        let role_of: BTreeMap<&str, &str> =
-            resources.map(|(group, resource)| (resource.name.as_str(), group.name.as_str())).collect();
-        let has_fact = |is_wanted: fn(&Fact) -> bool| events.iter().any(|event| is_wanted(&event.fact));
+        let role_of: BTreeMap<&str, &str> = resources
+            .map(|(group, resource)| (resource.name.as_str(), group.name.as_str()))
+            .collect();
+        let has_fact =
+            |is_wanted: fn(&Fact) -> bool| events.iter().any(|event| is_wanted(&event.fact));
         let mut converter = Converter {
             events,
             builder: HistoryBuilder::default(),
@@ -186,37 +219,51 @@ impl<'a> Converter<'a> {
             states.map(|state| (state.name.as_str(), state.value.as_str()))
         };
         let mut resources: BTreeMap<&str, &str> = known(Kind::Resource).collect();
-        let mut owners: BTreeMap<&str, Option<&str>> = known(Kind::Group).map(|(role, on)| (role, Some(on))).collect();
+        let mut owners: BTreeMap<&str, Option<&str>> =
+            known(Kind::Group).map(|(role, on)| (role, Some(on))).collect();
         let mut role_states = BTreeMap::new();
         // Backwards, so that the first event of each object is the one that stays.
         for event in self.events.iter().rev() {
             if let Fact::State { kind, name, from, .. } = &event.fact {
-                let states = if *kind == Kind::Resource { &mut resources } else { &mut role_states };
+                let states =
+                    if *kind == Kind::Resource { &mut resources } else { &mut role_states };
                 states.insert(name.as_str(), from.as_str());
             } else if let Fact::Owner { group, from, .. } = &event.fact {
                 owners.insert(group, from.as_deref());
             }
         }
         self.roles_with_states = resources.keys().map(|name| self.role_name(name)).collect();
-        let mut states: Vec<(&str, &str, Option<&str>)> =
-            resources.into_iter().map(|(name, state)| (self.role_name(name), name, Some(state))).collect();
+        let mut states: Vec<(&str, &str, Option<&str>)> = resources
+            .into_iter()
+            .map(|(name, state)| (self.role_name(name), name, Some(state)))
+            .collect();
         let others: BTreeSet<&str> = role_states.keys().chain(owners.keys()).copied().collect();
         let others = others.into_iter().filter(|role| !self.roles_with_states.contains(role));
         // A role of which only the owner is known has a lane if it moves.
         let moves = |role: &str| {
-            self.events.iter().any(|event| matches!(&event.fact, Fact::Owner { group, .. } if group == role))
+            self.events
+                .iter()
+                .any(|event| matches!(&event.fact, Fact::Owner { group, .. } if group == role))
         };
         // One without resources, in logs that tell the states of others, is most likely empty.
         let has_states = self.events.iter().any(|event| matches!(event.fact, Fact::State { .. }));
         let may_run = |role: &str| !has_states || self.role_of.values().any(|known| *known == role);
         let others = others.map(|role| (role, role, role_states.get(role).copied()));
-        states.extend(others.filter(|(role, _, state)| state.is_some() || moves(role) && may_run(role)));
-        let alternatives = alternative_providers(imported, &states.iter().map(|(_, name, _)| *name).collect());
+        states.extend(
+            others.filter(|(role, _, state)| state.is_some() || moves(role) && may_run(role)),
+        );
+        let alternatives =
+            alternative_providers(imported, &states.iter().map(|(_, name, _)| *name).collect());
         for (id, (role, name, state)) in (1..).map(Guid).zip(states) {
             let role = self.roles.entry(role).or_insert_with(|| Role {
                 id,
                 name: role.to_owned(),
-                owner: owners.get(role).copied().flatten().filter(|owner| !owner.is_empty()).map(str::to_owned),
+                owner: owners
+                    .get(role)
+                    .copied()
+                    .flatten()
+                    .filter(|owner| !owner.is_empty())
+                    .map(str::to_owned),
                 is_owner_preferred: false,
                 moving: None,
                 reasons: Vec::new(),
@@ -228,7 +275,8 @@ impl<'a> Converter<'a> {
             role.resources.push(RoleResource {
                 id,
                 name: name.to_owned(),
-                // An excerpt may tell of a provider alone, so a role serves while all that it needs is online.
+                // An excerpt may tell of a provider alone, so a role serves while all that it needs
+                // is online.
                 is_top_level: !alternatives.contains(name),
                 is_wanted: state != Some("Offline"),
                 activity: state.map(activity_in),
@@ -246,7 +294,10 @@ impl<'a> Converter<'a> {
         let is_down = |value: &str| matches!(value, "Down" | "Quarantined");
         let mut states: BTreeMap<&str, Option<MemberState>> = listed
             .map(|node| {
-                (node.name.as_str(), Some(if is_down(&node.value) { MemberState::Fenced } else { MemberState::Up }))
+                (
+                    node.name.as_str(),
+                    Some(if is_down(&node.value) { MemberState::Fenced } else { MemberState::Up }),
+                )
             })
             .collect();
         for event in self.events.iter().rev() {
@@ -257,7 +308,8 @@ impl<'a> Converter<'a> {
                 states.insert(node, (*state != Membership::Up).then_some(MemberState::Up));
             }
         }
-        let owners: Vec<String> = self.roles.values().filter_map(|role| role.owner.clone()).collect();
+        let owners: Vec<String> =
+            self.roles.values().filter_map(|role| role.owner.clone()).collect();
         for owner in &owners {
             states.entry(owner).or_insert(Some(MemberState::Up));
         }
@@ -274,9 +326,14 @@ impl<'a> Converter<'a> {
         self.now = event.at.0;
         let before = self.membership.clone();
         match &event.fact {
-            Fact::State { kind: Kind::Group, name, .. } if self.roles_with_states.contains(name.as_str()) => {}
-            Fact::State { kind: Kind::Group, name, from, to } => self.change_state(index, name, name, from, to),
-            Fact::State { name, from, to, .. } => self.change_state(index, self.role_name(name), name, from, to),
+            Fact::State { kind: Kind::Group, name, .. }
+                if self.roles_with_states.contains(name.as_str()) => {}
+            Fact::State { kind: Kind::Group, name, from, to } => {
+                self.change_state(index, name, name, from, to)
+            }
+            Fact::State { name, from, to, .. } => {
+                self.change_state(index, self.role_name(name), name, from, to)
+            }
             Fact::Owner { group, to, .. } => self.change_owner(index, group, to),
             Fact::Member { node, state } => self.change_member(index, node, *state),
             Fact::Paused { node, is_paused } => self.member(node).is_paused = *is_paused,
@@ -292,8 +349,12 @@ impl<'a> Converter<'a> {
                 voters.iter().for_each(|voter| self.set_vote(voter.as_deref(), true));
             }
             Fact::Vote { node, has_vote } => self.set_vote(node.as_deref(), *has_vote),
-            Fact::WitnessHost { node } => self.membership.witness.get_or_insert_default().host = Some(node.clone()),
-            Fact::Occurrence { occurrence, name } => self.note(*occurrence, name.as_deref(), event.node.as_deref()),
+            Fact::WitnessHost { node } => {
+                self.membership.witness.get_or_insert_default().host = Some(node.clone())
+            }
+            Fact::Occurrence { occurrence, name } => {
+                self.note(*occurrence, name.as_deref(), event.node.as_deref())
+            }
         }
         if self.membership != before {
             self.record_membership();
@@ -307,11 +368,15 @@ impl<'a> Converter<'a> {
             _ => false,
         };
         // A resource that has failed may be terminated before a line says so.
-        let to_failure =
-            if is_terminated { around(self.events, index, 0, CAUSE_MS).position(is_failure) } else { None };
+        let to_failure = if is_terminated {
+            around(self.events, index, 0, CAUSE_MS).position(is_failure)
+        } else {
+            None
+        };
         let reported = self.failure_before(index + to_failure.unwrap_or(0), name);
         let stays_wanted = api_state(from) != "Online" || self.is_disturbed(index, role);
-        let mut resources = self.roles.get_mut(role).into_iter().flat_map(|role| &mut role.resources);
+        let mut resources =
+            self.roles.get_mut(role).into_iter().flat_map(|role| &mut role.resources);
         let Some(resource) = resources.find(|resource| resource.name == name) else { return };
         // What is terminated, or stopped without having come online, does not serve meanwhile.
         let was_up = matches!(resource.activity, Some(Activity::Online | Activity::Stopping));
@@ -324,7 +389,9 @@ impl<'a> Converter<'a> {
             "Online" | "OnlinePending" => (resource.is_wanted, resource.failure) = (true, None),
             state if state == "Failed" || to_failure.is_some() => {
                 resource.is_wanted = true;
-                resource.failure.get_or_insert_with(|| reported.unwrap_or("the log does not say why").to_owned());
+                resource.failure.get_or_insert_with(|| {
+                    reported.unwrap_or("the log does not say why").to_owned()
+                });
             }
             _ => resource.is_wanted &= stays_wanted,
         }
@@ -340,10 +407,14 @@ impl<'a> Converter<'a> {
             (Occurrence::DEADLOCKED, "it hung or crashed"),
         ];
         recent.find_map(|event| {
-            let known = reasons.iter().find(|(occurrence, _)| event.fact.is(*occurrence)).map(|(_, reason)| *reason);
+            let known = reasons
+                .iter()
+                .find(|(occurrence, _)| event.fact.is(*occurrence))
+                .map(|(_, reason)| *reason);
             // Wolfden's own line has the reason.
             let logged = || event.text.split_once("' failed: ")?.1.split(" (event ").next();
-            let reason = known.or_else(|| logged().filter(|_| event.fact.is(Occurrence::RESOURCE_FAILED)))?;
+            let reason = known
+                .or_else(|| logged().filter(|_| event.fact.is(Occurrence::RESOURCE_FAILED)))?;
             (event.fact.object().1 == Some(resource)).then_some(reason)
         })
     }
@@ -351,13 +422,22 @@ impl<'a> Converter<'a> {
     /// Whether the role moves, has a failure or loses its node around this event.
     fn is_disturbed(&self, index: usize, role: &str) -> bool {
         let owner = self.roles.get(role).and_then(|role| role.owner.as_deref());
-        let is_lost = |node: &Member| Some(node.name.as_str()) == owner && node.state != MemberState::Up;
-        let moves = |event: &Event| matches!(&event.fact, Fact::Owner { group, .. } if group == role);
+        let is_lost =
+            |node: &Member| Some(node.name.as_str()) == owner && node.state != MemberState::Up;
+        let moves =
+            |event: &Event| matches!(&event.fact, Fact::Owner { group, .. } if group == role);
         let is_cause = |event: &Event| match &event.fact {
-            Fact::State { name, to, .. } => api_state(to) == "Failed" && self.role_name(name) == role,
+            Fact::State { name, to, .. } => {
+                api_state(to) == "Failed" && self.role_name(name) == role
+            }
             Fact::Occurrence { occurrence, name: Some(name) } => {
-                let causes = [Occurrence::MOVE_STARTED, Occurrence::FAILOVER_STARTED, Occurrence::DEADLOCKED];
-                let is_cause = causes.contains(occurrence) || occurrence.event_id == Some(RCM_RESOURCE_FAILURE);
+                let causes = [
+                    Occurrence::MOVE_STARTED,
+                    Occurrence::FAILOVER_STARTED,
+                    Occurrence::DEADLOCKED,
+                ];
+                let is_cause = causes.contains(occurrence)
+                    || occurrence.event_id == Some(RCM_RESOURCE_FAILURE);
                 is_cause && self.role_name(name) == role
             }
             fact => matches!(fact, Fact::Quorum { is_held: false }) || moves(event),
@@ -367,7 +447,8 @@ impl<'a> Converter<'a> {
             || around(self.events, index, 0, OUTCOME_MS).any(moves)
     }
 
-    /// Nothing runs on the new owner until a line says so. If none does, what runs there is not known.
+    /// Nothing runs on the new owner until a line says so. If none does, what runs there is not
+    /// known.
     fn change_owner(&mut self, index: usize, name: &'a str, to: &str) {
         let is_told = around(self.events, index, 0, OUTCOME_MS)
             .any(|event| matches!(&event.fact, Fact::State { name: object, .. } if self.role_name(object) == name));
@@ -381,7 +462,8 @@ impl<'a> Converter<'a> {
 
     fn change_member(&mut self, index: usize, node: &'a str, state: Membership) {
         self.unaccounted.remove(node);
-        if tells_of_silence(&self.events[index].fact) && self.member(node).state == MemberState::Up {
+        if tells_of_silence(&self.events[index].fact) && self.member(node).state == MemberState::Up
+        {
             self.record_silence(index, node);
             if state == Membership::Removed && loses_quorum_next(self.events, index) {
                 return self.missed.push(node);
@@ -398,7 +480,8 @@ impl<'a> Converter<'a> {
             | Membership::Isolated
             | Membership::Quarantined => MemberState::Removed,
         };
-        // If only the start of the next service shows that one has ended, its end was earlier, and is not known.
+        // If only the start of the next service shows that one has ended, its end was earlier, and
+        // is not known.
         let is_seen_later = self
             .events
             .get(index + 1)
@@ -412,7 +495,8 @@ impl<'a> Converter<'a> {
             }
             Membership::Stopped | Membership::Terminated if !is_seen_later => {
                 // A service of Windows that has lost quorum ends on purpose.
-                let has_crashed = state == Membership::Terminated && !self.without_quorum.contains(node);
+                let has_crashed =
+                    state == Membership::Terminated && !self.without_quorum.contains(node);
                 self.ended.insert(node);
                 let state = if has_crashed { Process::Crashed } else { Process::Stopped };
                 self.record(record::Fact::Process { node: node.to_owned(), state });
@@ -430,9 +514,16 @@ impl<'a> Converter<'a> {
         if self.unaccounted.remove(node) {
             self.member(node).state = MemberState::Up;
         }
-        let is_change = if is_held { self.without_quorum.remove(node) } else { self.without_quorum.insert(node) };
+        let is_change = if is_held {
+            self.without_quorum.remove(node)
+        } else {
+            self.without_quorum.insert(node)
+        };
         if is_change {
-            self.record_phase(node, if is_held { MembershipPhase::Member } else { MembershipPhase::NoQuorum });
+            self.record_phase(
+                node,
+                if is_held { MembershipPhase::Member } else { MembershipPhase::NoQuorum },
+            );
         }
         if is_held {
             // The cluster goes on to log who is missing from it.
@@ -454,7 +545,11 @@ impl<'a> Converter<'a> {
             let is_removal = |state| matches!(state, Membership::CutOff | Membership::Removed);
             matches!(&event.fact, Fact::Member { node: removed, state } if removed == node && is_removal(*state))
         });
-        let others = self.membership.nodes.iter_mut().filter(|other| !others_went_on && other.state == MemberState::Up);
+        let others = self
+            .membership
+            .nodes
+            .iter_mut()
+            .filter(|other| !others_went_on && other.state == MemberState::Up);
         let mut silent = Vec::new();
         for other in others.filter(|other| !self.without_quorum.contains(other.name.as_str())) {
             other.state = MemberState::Removed;
@@ -468,18 +563,23 @@ impl<'a> Converter<'a> {
     fn record_silence(&mut self, index: usize, node: &str) {
         let earliest = self.now.saturating_sub(self.detection_ms);
         let is_sign_of_life = |event: &&Event| {
-            let has_joined =
-                matches!(&event.fact, Fact::Member { node: joined, state: Membership::Up } if joined == node);
+            let has_joined = matches!(&event.fact, Fact::Member { node: joined, state: Membership::Up } if joined == node);
             has_joined || event.node.as_deref() == Some(node)
         };
-        let recent = self.events[..index].iter().rev().take(MAX_NEIGHBOURS).take_while(|event| event.at.0 > earliest);
+        let recent = self.events[..index]
+            .iter()
+            .rev()
+            .take(MAX_NEIGHBOURS)
+            .take_while(|event| event.at.0 > earliest);
         let at = recent.filter(is_sign_of_life).map(|event| event.at.0).max().unwrap_or(earliest);
         self.builder.add(Record { at, fact: record::Fact::LastHeard { node: node.to_owned() } });
     }
 
     fn note(&mut self, occurrence: Occurrence, name: Option<&'a str>, writer: Option<&'a str>) {
         match (name, writer) {
-            (_, Some(writer)) if occurrence == Occurrence::SERVICE_STARTED => self.start_service(writer),
+            (_, Some(writer)) if occurrence == Occurrence::SERVICE_STARTED => {
+                self.start_service(writer)
+            }
             (Some(name), _) if occurrence == Occurrence::EVICTED => {
                 self.membership.nodes.retain(|node| node.name != name)
             }
@@ -490,7 +590,10 @@ impl<'a> Converter<'a> {
             }
             (Some(name), _) if occurrence == Occurrence::RESOURCE_DELETED => {
                 let role = self.role_name(name);
-                self.roles.get_mut(role).into_iter().for_each(|role| role.resources.retain(|other| other.name != name));
+                self.roles
+                    .get_mut(role)
+                    .into_iter()
+                    .for_each(|role| role.resources.retain(|other| other.name != name));
                 self.record_role(role);
             }
             _ => {}
@@ -511,17 +614,24 @@ impl<'a> Converter<'a> {
         }
     }
 
-    /// The node with this name. A new one has the vote that its first line about votes takes away, or else the default.
+    /// The node with this name. A new one has the vote that its first line about votes takes away,
+    /// or else the default.
     fn member(&mut self, name: &str) -> &mut Member {
-        let index = self.membership.nodes.iter().position(|node| node.name == name).unwrap_or_else(|| {
-            let first_change = self.events.iter().find_map(|event| match &event.fact {
-                Fact::Vote { node: Some(node), has_vote } if node == name => Some(*has_vote),
-                _ => None,
+        let index =
+            self.membership.nodes.iter().position(|node| node.name == name).unwrap_or_else(|| {
+                let first_change = self.events.iter().find_map(|event| match &event.fact {
+                    Fact::Vote { node: Some(node), has_vote } if node == name => Some(*has_vote),
+                    _ => None,
+                });
+                let has_vote =
+                    first_change.map_or(self.has_vote_by_default, |is_granted| !is_granted);
+                self.membership.nodes.push(Member {
+                    name: name.to_owned(),
+                    has_vote,
+                    ..Member::default()
+                });
+                self.membership.nodes.len() - 1
             });
-            let has_vote = first_change.map_or(self.has_vote_by_default, |is_granted| !is_granted);
-            self.membership.nodes.push(Member { name: name.to_owned(), has_vote, ..Member::default() });
-            self.membership.nodes.len() - 1
-        });
         &mut self.membership.nodes[index]
     }
 
@@ -569,38 +679,60 @@ impl<'a> Converter<'a> {
     }
 }
 
-/// The resources of which one among several is enough, as the addresses of several subnets are. Only dependents that are
-/// `known` count.
+/// The resources of which one among several is enough, as the addresses of several subnets are.
+/// Only dependents that are `known` count.
 fn alternative_providers<'a>(imported: &'a Imported, known: &BTreeSet<&str>) -> BTreeSet<&'a str> {
     let mut alternatives = BTreeSet::new();
     for (group, dependent) in
         imported.document.resources().filter(|(_, resource)| known.contains(resource.name.as_str()))
     {
         let members = || (1..).map(Guid).zip(&group.resources);
-        let id_of = |name: &str| members().find(|(_, member)| member.name == name).map_or(Guid(0), |(id, _)| id);
-        let expression =
-            dependent.depends_on.as_ref().and_then(|text| Expression::parse(text, |name| Ok(id_of(name))).ok());
+        let id_of = |name: &str| {
+            members().find(|(_, member)| member.name == name).map_or(Guid(0), |(id, _)| id)
+        };
+        let expression = dependent
+            .depends_on
+            .as_ref()
+            .and_then(|text| Expression::parse(text, |name| Ok(id_of(name))).ok());
         for set in expression.iter().flat_map(Expression::sets).filter(|set| set.len() > 1) {
-            alternatives.extend(members().filter(|(id, _)| set.contains(id)).map(|(_, member)| member.name.as_str()));
+            alternatives.extend(
+                members()
+                    .filter(|(id, _)| set.contains(id))
+                    .map(|(_, member)| member.name.as_str()),
+            );
         }
     }
     alternatives
 }
 
-/// The events from `before_ms` before the one at `index` to `after_ms` after it, but no more than [`MAX_NEIGHBOURS`] each way.
-fn around(events: &[Event], index: usize, before_ms: u64, after_ms: u64) -> impl Iterator<Item = &Event> {
+/// The events from `before_ms` before the one at `index` to `after_ms` after it, but no more than
+/// [`MAX_NEIGHBOURS`] each way.
+fn around(
+    events: &[Event],
+    index: usize,
+    before_ms: u64,
+    after_ms: u64,
+) -> impl Iterator<Item = &Event> {
     let at = events[index].at.0;
     let first = events.partition_point(|event| event.at.0 < at.saturating_sub(before_ms));
-    let first = if before_ms == 0 { index } else { first.max(index.saturating_sub(MAX_NEIGHBOURS)) };
-    events[first..].iter().take(index - first + MAX_NEIGHBOURS).take_while(move |event| event.at.0 <= at + after_ms)
+    let first =
+        if before_ms == 0 { index } else { first.max(index.saturating_sub(MAX_NEIGHBOURS)) };
+    events[first..]
+        .iter()
+        .take(index - first + MAX_NEIGHBOURS)
+        .take_while(move |event| event.at.0 <= at + after_ms)
 }
 
-/// Whether the node that has logged the event at `index` loses quorum before the cluster decides anything more.
+/// Whether the node that has logged the event at `index` loses quorum before the cluster decides
+/// anything more.
 fn loses_quorum_next(events: &[Event], index: usize) -> bool {
     let is_decision = |event: &Event| {
         let has_joined = matches!(event.fact, Fact::Member { state: Membership::Up, .. });
         has_joined
-            || matches!(event.fact, Fact::Owner { .. } | Fact::Voters(_) | Fact::Vote { .. } | Fact::WitnessHost { .. })
+            || matches!(
+                event.fact,
+                Fact::Owner { .. } | Fact::Voters(_) | Fact::Vote { .. } | Fact::WitnessHost { .. }
+            )
     };
     let (writer, loss) = (&events[index].node, Fact::Quorum { is_held: false });
     let mut following = around(events, index, 0, CAUSE_MS).take_while(|event| !is_decision(event));

@@ -1,7 +1,8 @@
 //! The parts of one line of a cluster log.
 //!
-//! A line reads `00001f40.00001f50::2020/05/21-14:03:07.123 INFO  [RCM] text`, preceded in the sections of event channels
-//! by a word in brackets. People who publish an excerpt often cut off the ids, and sometimes the date.
+//! A line reads `00001f40.00001f50::2020/05/21-14:03:07.123 INFO  [RCM] text`, preceded in the
+//! sections of event channels by a word in brackets. People who publish an excerpt often cut off
+//! the ids, and sometimes the date.
 
 use time::{Date, Month};
 
@@ -32,7 +33,10 @@ pub(super) struct LineText<'a> {
 
 impl TimedLine<'_> {
     pub(super) fn parse(line: &str) -> Option<TimedLine<'_>> {
-        let after_ids = line.split_once("::").filter(|(before, _)| ends_with_ids(before)).map(|(_, after)| after);
+        let after_ids = line
+            .split_once("::")
+            .filter(|(before, _)| ends_with_ids(before))
+            .map(|(_, after)| after);
         let (time, text) = after_ids.unwrap_or(line).trim().split_once(char::is_whitespace)?;
         let text = text.trim_start();
         // Without the ids, only the level tells a log line from other text that begins with a time.
@@ -52,19 +56,26 @@ impl LineText<'_> {
         let (first, after) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
         let level = LEVELS.into_iter().find(|level| *level == first);
         let rest = if level.is_some() { after.trim_start() } else { text };
-        let (component, message) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')).unwrap_or(("", rest));
+        let (component, message) =
+            rest.strip_prefix('[').and_then(|rest| rest.split_once(']')).unwrap_or(("", rest));
         LineText { level: level.unwrap_or_default(), component, message: message.trim_start() }
     }
 }
 
 fn ends_with_ids(text: &str) -> bool {
-    let is_id = |id: &str| (1..=MAX_ID_DIGITS).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_id = |id: &str| {
+        (1..=MAX_ID_DIGITS).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_hexdigit())
+    };
     let ids = text.rsplit([' ', '\t', ':', ']']).next().and_then(|ids| ids.split_once('.'));
     ids.is_some_and(|(process, thread)| is_id(process) && is_id(thread))
 }
 
 fn parse_numbers<const COUNT: usize>(text: &str, separators: &[char]) -> Option<[u16; COUNT]> {
-    text.split(separators).map(|part| part.parse().ok()).collect::<Option<Vec<u16>>>()?.try_into().ok()
+    text.split(separators)
+        .map(|part| part.parse().ok())
+        .collect::<Option<Vec<u16>>>()?
+        .try_into()
+        .ok()
 }
 
 fn parse_date(text: &str) -> Option<i64> {
@@ -87,9 +98,17 @@ mod tests {
 
     #[test]
     fn valid_timestamps_are_parsed_and_invalid_ones_rejected() {
-        let time = |line: &str| TimedLine::parse(line).map(|line| line.midnight_ms.unwrap_or(0) + line.time_of_day_ms);
+        let time = |line: &str| {
+            TimedLine::parse(line).map(|line| line.midnight_ms.unwrap_or(0) + line.time_of_day_ms)
+        };
         let dated = "2020/05/21-14:03:07.123 INFO  [RCM] rcm::RcmApi::MoveGroup: (ag, 2)";
-        for prefix in ["00001f40.00001f50::", "[System] 00001f40.00001f50::", "a.log:12:1f40.1f50::", "", "    "] {
+        for prefix in [
+            "00001f40.00001f50::",
+            "[System] 00001f40.00001f50::",
+            "a.log:12:1f40.1f50::",
+            "",
+            "    ",
+        ] {
             assert_eq!(time(&format!("{prefix}{dated}")), Some(1_590_069_787_123), "{prefix}");
         }
         assert_eq!(time("00:00:07.123 WARN  text"), Some(7_123));

@@ -1,7 +1,7 @@
 //! The objects that the lines of cluster logs name.
 //!
-//! A log of Windows Server 2012 R2, or an excerpt, has no tables. Its lines still name nodes, groups and resources, and
-//! some say which name a node id has or which group a resource is in.
+//! A log of Windows Server 2012 R2, or an excerpt, has no tables. Its lines still name nodes,
+//! groups and resources, and some say which name a node id has or which group a resource is in.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,8 @@ pub(super) enum NodeRef {
     Name(String),
 }
 
-/// What the logs have said about objects so far. All names in it are valid, and each has one spelling.
+/// What the logs have said about objects so far. All names in it are valid, and each has one
+/// spelling.
 #[derive(Default)]
 pub(super) struct LogNames {
     /// By kind and folded name; the configuration's objects are among them.
@@ -57,7 +58,9 @@ impl LogNames {
     pub(super) fn new(hive: &Hive) -> LogNames {
         let mut names = LogNames::default();
         for kind in [Kind::Node, Kind::Group, Kind::Resource] {
-            names.spellings.extend(ids_and_names(hive, kind).into_iter().map(|(_, name)| ((kind, fold(&name)), name)));
+            names.spellings.extend(
+                ids_and_names(hive, kind).into_iter().map(|(_, name)| ((kind, fold(&name)), name)),
+            );
         }
         names
     }
@@ -70,24 +73,31 @@ impl LogNames {
                 self.nodes.entry(name).or_default().insert(writer.clone());
             }
         }
-        let ids = ["id", "joiners", "downers", "old_view", "voters"].into_iter().flat_map(|list| found.ids(list));
+        let ids = ["id", "joiners", "downers", "old_view", "voters"]
+            .into_iter()
+            .flat_map(|list| found.ids(list));
         // Id 0 is the witness, or no node.
         for id in ids.filter(|id| *id != 0) {
             self.learn_id(id);
         }
         let group = found.get("group").map(|name| self.learn_spelling(Kind::Group, name));
-        if let Some(name) = found.get("resource").map(|name| self.learn_spelling(Kind::Resource, name)) {
+        if let Some(name) =
+            found.get("resource").map(|name| self.learn_spelling(Kind::Resource, name))
+        {
             let resource = self.resources.entry(name).or_default();
             resource.group = group.clone().or(resource.group.take());
             resource.type_name = found.get("type").map(str::to_owned).or(resource.type_name.take());
         }
-        if let (LineKind::Names, Some(group), Some(node)) = (found.line_kind, &group, found.get("node")) {
+        if let (LineKind::Names, Some(group), Some(node)) =
+            (found.line_kind, &group, found.get("node"))
+        {
             self.first_owners.insert(group.clone(), self.object(Kind::Node, node));
         }
         self.groups.extend(group);
     }
 
-    /// Notes a node, and its id if the same line has it. Some lines have a number where others have the name.
+    /// Notes a node, and its id if the same line has it. Some lines have a number where others have
+    /// the name.
     pub(super) fn learn_node(&mut self, name: &str, id: Option<u32>) -> NodeRef {
         if let (Ok(id), None) = (name.parse(), id) {
             return self.learn_id(id);
@@ -112,7 +122,8 @@ impl LogNames {
 
     /// Notes the nodes that a line removes, for [`LogNames::guess_ids`].
     pub(super) fn note_removals(&mut self, at: Time, writer: Option<&NodeRef>, found: &Match<'_>) {
-        let named = found.get("node").filter(|_| found.line_kind == LineKind::Member(Membership::Removed));
+        let named =
+            found.get("node").filter(|_| found.line_kind == LineKind::Member(Membership::Removed));
         let named = named.map(|name| NodeRef::Name(self.object(Kind::Node, name)));
         for node in found.ids("downers").map(NodeRef::Id).chain(named) {
             self.removals.entry(writer.cloned()).or_default().insert((at, node));
@@ -137,8 +148,14 @@ impl LogNames {
 
     /// Pairs ids and names that no line has together, so that one node does not appear as two.
     pub(super) fn guess_ids(&mut self, findings: &mut Findings) {
-        while let Some((id, name, reason)) = self.pair_removed_together().or_else(|| self.pair_left_over()) {
-            findings.add(Treatment::Guessed, format!("the name of node {id}"), format!("'{name}': {reason}"));
+        while let Some((id, name, reason)) =
+            self.pair_removed_together().or_else(|| self.pair_left_over())
+        {
+            findings.add(
+                Treatment::Guessed,
+                format!("the name of node {id}"),
+                format!("'{name}': {reason}"),
+            );
             self.node_ids.insert(id, Some(name));
         }
     }
@@ -150,13 +167,18 @@ impl LogNames {
         };
         self.removals.values().find_map(|removals| {
             removals.iter().find_map(|(at, _)| {
-                let since = removals.range((Time(at.0.saturating_sub(SAME_REMOVAL_MS)), NodeRef::Id(0))..);
-                let near = since.take_while(|(other, _)| other.0 <= at.0 + SAME_REMOVAL_MS).map(|(_, node)| node);
+                let since =
+                    removals.range((Time(at.0.saturating_sub(SAME_REMOVAL_MS)), NodeRef::Id(0))..);
+                let near = since
+                    .take_while(|(other, _)| other.0 <= at.0 + SAME_REMOVAL_MS)
+                    .map(|(_, node)| node);
                 let free: BTreeSet<&NodeRef> = near.filter(is_free).collect();
                 match Vec::from_iter(free).as_slice() {
-                    [NodeRef::Id(id), NodeRef::Name(name)] => {
-                        Some((*id, name.clone(), "the name and the id were logged as removed at the same time"))
-                    }
+                    [NodeRef::Id(id), NodeRef::Name(name)] => Some((
+                        *id,
+                        name.clone(),
+                        "the name and the id were logged as removed at the same time",
+                    )),
                     _ => None,
                 }
             })
@@ -164,7 +186,8 @@ impl LogNames {
     }
 
     fn pair_left_over(&self) -> Option<(u32, String, &'static str)> {
-        let names: Vec<_> = self.nodes.iter().filter(|(name, _)| self.id_of(name).is_none()).collect();
+        let names: Vec<_> =
+            self.nodes.iter().filter(|(name, _)| self.id_of(name).is_none()).collect();
         let [(name, writers)] = names[..] else { return None };
         // A line that has a name without an id is about another node than its writer.
         let is_candidate = |id: &u32| self.is_unnamed(*id) && !writers.contains(&NodeRef::Id(*id));
@@ -190,7 +213,9 @@ impl LogNames {
     /// The name of a node, or else `node 2`.
     pub(super) fn node(&self, node: &NodeRef) -> String {
         match node {
-            NodeRef::Id(id) => self.node_ids.get(id).cloned().flatten().unwrap_or_else(|| format!("node {id}")),
+            NodeRef::Id(id) => {
+                self.node_ids.get(id).cloned().flatten().unwrap_or_else(|| format!("node {id}"))
+            }
             NodeRef::Name(name) => name.clone(),
         }
     }
@@ -200,22 +225,28 @@ impl LogNames {
         match (found.ids(id).next(), found.get(name)) {
             (Some(id), _) => Some(self.node(&NodeRef::Id(id))),
             (None, Some(name)) => {
-                Some(name.parse().map_or_else(|_| self.object(Kind::Node, name), |id| self.node(&NodeRef::Id(id))))
+                Some(name.parse().map_or_else(
+                    |_| self.object(Kind::Node, name),
+                    |id| self.node(&NodeRef::Id(id)),
+                ))
             }
             (None, None) => None,
         }
     }
 
-    /// Adds the objects to the configuration, except those that were deleted and those of a kind that is listed whole.
+    /// Adds the objects to the configuration, except those that were deleted and those of a kind
+    /// that is listed whole.
     pub(super) fn add_objects(&self, reports: &[Report], merged: &mut MergedInput) {
         let deleted = deleted_objects(reports);
         let listed = merged.listed_kinds.clone();
-        let is_wanted = |kind, name: &str| !listed.contains(&kind) && !deleted.contains(&(kind, Some(name)));
+        let is_wanted =
+            |kind, name: &str| !listed.contains(&kind) && !deleted.contains(&(kind, Some(name)));
         let mut added = Vec::new();
         // An id without a name is probably one of the nodes that other files name.
         let has_other_nodes = !ids_and_names(&merged.hive, Kind::Node).is_empty();
         let ids = self.node_ids.iter().filter(|(_, name)| name.is_some() || !has_other_nodes);
-        let nodes = ids.map(|(id, _)| self.node(&NodeRef::Id(*id))).chain(self.nodes.keys().cloned());
+        let nodes =
+            ids.map(|(id, _)| self.node(&NodeRef::Id(*id))).chain(self.nodes.keys().cloned());
         for name in nodes.filter(|name| is_wanted(Kind::Node, name)) {
             if merged.find_id(Kind::Node, &name).is_none() {
                 merged.ensure_object(Kind::Node, None, &name);
@@ -230,7 +261,9 @@ impl LogNames {
             }
         }
         let mut ungrouped = Vec::new();
-        for (name, resource) in self.resources.iter().filter(|(name, _)| is_wanted(Kind::Resource, name)) {
+        for (name, resource) in
+            self.resources.iter().filter(|(name, _)| is_wanted(Kind::Resource, name))
+        {
             let is_new = merged.find_id(Kind::Resource, name).is_none();
             // An availability group has a resource of its own name.
             let group = resource.group.as_ref().unwrap_or(name);
@@ -239,7 +272,11 @@ impl LogNames {
                 continue;
             }
             let key = merged.ensure_object(Kind::Resource, None, name);
-            merged.set_if_absent(&key, "Type", Value::sz(resource.type_name.as_deref().unwrap_or(UNKNOWN_TYPE)));
+            merged.set_if_absent(
+                &key,
+                "Type",
+                Value::sz(resource.type_name.as_deref().unwrap_or(UNKNOWN_TYPE)),
+            );
             let group = merged.ensure_object(Kind::Group, None, group);
             merged.add_to_group(&group, &key);
             added.extend(is_new.then(|| name.clone()));
@@ -248,9 +285,14 @@ impl LogNames {
             (
                 Treatment::Guessed,
                 added,
-                "they appear only in log messages; there may be more, and groups are assumed to be online",
+                "they appear only in log messages; there may be more, and groups are assumed to be \
+                 online",
             ),
-            (Treatment::LeftOut, ungrouped, "the log does not show which group they are in; add a registry export"),
+            (
+                Treatment::LeftOut,
+                ungrouped,
+                "the log does not show which group they are in; add a registry export",
+            ),
         ] {
             if !names.is_empty() {
                 merged.findings.add(treatment, join_names(&names), reason);
@@ -270,7 +312,8 @@ impl LogNames {
 fn deleted_objects(reports: &[Report]) -> BTreeSet<(Kind, Option<&str>)> {
     let mut last = BTreeMap::new();
     for Report { event, .. } in reports {
-        let deletions = [Occurrence::RESOURCE_DELETED, Occurrence::GROUP_DELETED, Occurrence::EVICTED];
+        let deletions =
+            [Occurrence::RESOURCE_DELETED, Occurrence::GROUP_DELETED, Occurrence::EVICTED];
         let this = (event.at, deletions.into_iter().any(|deletion| event.fact.is(deletion)));
         let latest = last.entry(event.fact.object()).or_insert(this);
         *latest = this.max(*latest);

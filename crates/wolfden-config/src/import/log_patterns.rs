@@ -1,7 +1,9 @@
-//! The wordings that are understood in a cluster log, of Windows Server 2008 and later and of Wolfden itself.
+//! The wordings that are understood in a cluster log, of Windows Server 2008 and later and of
+//! Wolfden itself.
 //!
-//! A line is recognized by its text alone: the level is no guide, and the sections of event channels have no event ids.
-//! A template matches anywhere in a line, and the first that matches counts. Its placeholders are:
+//! A line is recognized by its text alone: the level is no guide, and the sections of event
+//! channels have no event ids. A template matches anywhere in a line, and the first that matches
+//! counts. Its placeholders are:
 //!
 //! | placeholder | what it stands for |
 //! |---|---|
@@ -17,7 +19,9 @@
 use super::history::{Membership, Occurrence};
 use super::log_line::LineText;
 
-use LineKind::{GroupState, Member, Move, Names, Occurs, OwnService, Quorum, ResourceState, WitnessHost};
+use LineKind::{
+    GroupState, Member, Move, Names, Occurs, OwnService, Quorum, ResourceState, WitnessHost,
+};
 
 /// Maximum length of what a placeholder stands for, in bytes. It bounds the backtracking.
 const MAX_CAPTURE_BYTES: usize = 300;
@@ -92,7 +96,8 @@ const WINDOWS: Table = &[
     // Resources.
     ("TransitionToState({resource}) {from}-->{to}", ResourceState),
     ("[RCM] Res {resource}: {from} -> {to}", ResourceState),
-    ("Cluster resource '{resource}' in clustered role '{group}' has transitioned from state {from} to state {to}", ResourceState),
+    ("Cluster resource '{resource}' in clustered role '{group}' has transitioned from state {from} \
+        to state {to}", ResourceState),
     ("[RHS] Resource {resource} IsAlive has indicated failure", Occurs(Occurrence::HEALTH_CHECK_FAILED)),
     ("[RHS] Resource {resource} LooksAlive has indicated failure", Occurs(Occurrence::HEALTH_CHECK_FAILED)),
     ("[RHS] Online for resource {resource} failed", Occurs(Occurrence::ONLINE_FAILED)),
@@ -116,9 +121,12 @@ const WINDOWS: Table = &[
     ("RcmMonitor::RecoverProcess", Occurs(Occurrence::MONITOR_ENDED)),
     ("RcmMonitor::RestartResources", Occurs(Occurrence::MONITOR_ENDED)),
     // Groups.
-    ("move of group {group} from {from_node}({from_id}) to {node}({id}) of type {_} is about to succeed", Move),
-    ("move of group {group} from {from_node}({from_id}) to {node}({id}) of type {_} is about to fail", Occurs(Occurrence::MOVE_FAILED)),
-    ("Clustered role '{group}' is moving from cluster node '{from_node}' to cluster node '{node}'", Move),
+    ("move of group {group} from {from_node}({from_id}) to {node}({id}) of type {_} is about to \
+        succeed", Move),
+    ("move of group {group} from {from_node}({from_id}) to {node}({id}) of type {_} is about to \
+        fail", Occurs(Occurrence::MOVE_FAILED)),
+    ("Clustered role '{group}' is moving from cluster node '{from_node}' to cluster node \
+        '{node}'", Move),
     ("Clustered role '{group}' is moving to cluster node '{node}'", Move),
     ("Group '{group}' has transitioned from state '{from}' to state '{to}'", GroupState),
     ("Group '{group}' transitioned from '{from}' to '{to}'", GroupState),
@@ -132,7 +140,8 @@ const WINDOWS: Table = &[
     ("Clustered role '{group}' has exceeded its failover threshold", Occurs(Occurrence::FAILOVER_REFUSED)),
     ("failed to bring clustered {_} '{group}' completely online or offline", Occurs(Occurrence::GROUP_INCOMPLETE)),
     // Membership. A view that is only proposed is none.
-    ("New View is <ViewChanged joiners=({joiners}) downers=({downers}) newView={_} oldView={_}({old_view})", LineKind::View),
+    ("New View is <ViewChanged joiners=({joiners}) downers=({downers}) newView={_} \
+        oldView={_}({old_view})", LineKind::View),
     ("New View is <ViewChanged joiners=({joiners}) downers=({downers})", LineKind::View),
     ("New join with n{id}: stage: 'Join Succeeded'", Member(Membership::Up)),
     ("New join with n{id}: stage: '{_}' status (", Occurs(Occurrence::JOIN_FAILED)),
@@ -200,7 +209,8 @@ pub(super) struct Patterns {
 #[derive(Clone, Debug)]
 pub(super) struct Match<'a> {
     pub(super) line_kind: LineKind,
-    /// It is one of Wolfden's sentences, which state what the cluster agreed on and not one node's view.
+    /// It is one of Wolfden's sentences, which state what the cluster agreed on and not one node's
+    /// view.
     pub(super) is_agreed: bool,
     captures: Vec<(&'static str, &'a str)>,
 }
@@ -232,7 +242,9 @@ enum Syntax {
 
 impl Patterns {
     pub(super) fn new() -> Patterns {
-        let compile = |table: Table, is_agreed| table.iter().map(move |row| Pattern::new(row.0, row.1, is_agreed));
+        let compile = |table: Table, is_agreed| {
+            table.iter().map(move |row| Pattern::new(row.0, row.1, is_agreed))
+        };
         Patterns {
             service: compile(WOLFDEN, true).chain(compile(WINDOWS, false)).collect(),
             libraries: compile(LIBRARIES, false).collect(),
@@ -275,7 +287,9 @@ impl Pattern {
         let mut placeholders = Vec::new();
         while let (Some(name), Some(followed_by)) = (parts.next(), parts.next()) {
             let syntax = match name {
-                "node" | "from_node" | "own_node" if !followed_by.starts_with('\'') => Syntax::HostName,
+                "node" | "from_node" | "own_node" if !followed_by.starts_with('\'') => {
+                    Syntax::HostName
+                }
                 "id" | "from_id" | "own_id" => Syntax::Id,
                 "joiners" | "downers" | "old_view" | "voters" => Syntax::Ids,
                 "from" | "to" => Syntax::State,
@@ -297,8 +311,12 @@ impl Pattern {
     }
 }
 
-/// Gives each placeholder the shortest text with which the rest still matches, since a name may contain anything.
-fn capture<'a>(placeholders: &[Placeholder], text: &'a str) -> Option<Vec<(&'static str, &'a str)>> {
+/// Gives each placeholder the shortest text with which the rest still matches, since a name may
+/// contain anything.
+fn capture<'a>(
+    placeholders: &[Placeholder],
+    text: &'a str,
+) -> Option<Vec<(&'static str, &'a str)>> {
     let Some((first, rest)) = placeholders.split_first() else { return Some(Vec::new()) };
     let longest = first.syntax.longest_prefix(text);
     let shortest = if first.followed_by.is_empty() { longest } else { 0 };
@@ -318,9 +336,10 @@ impl Syntax {
         match self {
             Syntax::Text => text.len(),
             Syntax::TypeName => run(|ch| !matches!(ch, ':' | '<')),
-            Syntax::HostName => {
-                text[..run(|ch| ch.is_alphanumeric() || matches!(ch, '-' | '_' | '.'))].trim_end_matches('.').len()
-            }
+            Syntax::HostName => text
+                [..run(|ch| ch.is_alphanumeric() || matches!(ch, '-' | '_' | '.'))]
+                .trim_end_matches('.')
+                .len(),
             Syntax::Id => run(|ch| ch.is_ascii_digit()),
             Syntax::Ids => run(|ch| ch.is_ascii_digit() || matches!(ch, ' ' | ',')),
             Syntax::State if text.starts_with('[') => text.find(']').map_or(0, |end| end + 1),

@@ -28,10 +28,12 @@ pub(super) struct MergedInput {
     /// The kinds of which a file lists all objects.
     pub(super) listed_kinds: BTreeSet<Kind>,
     pub(super) known_states: Vec<KnownState>,
-    /// Nodes that cmdlets name as owners. Added in `resolve_references`, since a node may be given with its id later.
+    /// Nodes that cmdlets name as owners. Added in `resolve_references`, since a node may be given
+    /// with its id later.
     pub(super) owner_nodes: BTreeSet<String>,
     pub(super) findings: Findings,
-    /// Dependency expressions by resource name. Resolved in `resolve_references`, since a resource may be defined later.
+    /// Dependency expressions by resource name. Resolved in `resolve_references`, since a resource
+    /// may be defined later.
     pub(super) expressions: Vec<(String, String)>,
     /// Cache of ids by kind and folded name.
     ids: BTreeMap<(Kind, String), String>,
@@ -97,19 +99,25 @@ impl MergedInput {
                 (1..).find(|id| !is_taken(id)).unwrap_or(1).to_string()
             }
             Kind::ResourceType | Kind::AffinityRule => name.to_owned(),
-            Kind::Cluster | Kind::Group | Kind::Resource | Kind::Network | Kind::NetInterface | Kind::GroupSet => {
-                derive_id(kind, name, 0).to_string()
-            }
+            Kind::Cluster
+            | Kind::Group
+            | Kind::Resource
+            | Kind::Network
+            | Kind::NetInterface
+            | Kind::GroupSet => derive_id(kind, name, 0).to_string(),
         }
     }
 
     /// Adds the interface of a node on a network. Each of the two is given by its name or its id.
     pub(super) fn add_interface(&mut self, name: &str, node: &str, network: &str) {
-        let mut id_by_name =
-            |kind, name| self.ensure_object(kind, None, name).rsplit('\\').next().unwrap_or_default().to_owned();
-        let node = node.parse::<u32>().map_or_else(|_| id_by_name(Kind::Node, node), |id| id.to_string());
+        let mut id_by_name = |kind, name| {
+            self.ensure_object(kind, None, name).rsplit('\\').next().unwrap_or_default().to_owned()
+        };
+        let node =
+            node.parse::<u32>().map_or_else(|_| id_by_name(Kind::Node, node), |id| id.to_string());
         let network_id = network.trim_matches(['{', '}']).parse::<Guid>();
-        let network = network_id.map_or_else(|_| id_by_name(Kind::Network, network), |id| id.to_string());
+        let network =
+            network_id.map_or_else(|_| id_by_name(Kind::Network, network), |id| id.to_string());
         let key = self.ensure_object(Kind::NetInterface, None, name);
         self.set_if_absent(&key, "Node", Value::sz(&node));
         self.set_if_absent(&key, "Network", Value::sz(&network));
@@ -137,7 +145,8 @@ impl MergedInput {
                 self.ensure_object(Kind::Node, None, &name);
             }
         }
-        let nodes: BTreeMap<String, String> = ids_and_names(&self.hive, Kind::Node).into_iter().collect();
+        let nodes: BTreeMap<String, String> =
+            ids_and_names(&self.hive, Kind::Node).into_iter().collect();
         for state in self.known_states.iter_mut().filter(|state| state.kind == Kind::Group) {
             if let Some(name) = nodes.get(&state.value) {
                 state.value.clone_from(name);
@@ -147,20 +156,31 @@ impl MergedInput {
             let by_name = |name: &str| {
                 let id = self.find_id(Kind::Resource, name).and_then(|id| id.parse::<Guid>().ok());
                 id.ok_or_else(|| {
-                    Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, format!("there is no resource '{name}'"))
+                    Refusal::new(
+                        win32::ERROR_RESOURCE_NOT_FOUND,
+                        format!("there is no resource '{name}'"),
+                    )
                 })
             };
             match (Expression::parse(&text, by_name), self.find_id(Kind::Resource, &name)) {
                 (Ok(expression), Some(id)) => {
                     let key = format!("Resources\\{id}");
-                    self.set_if_absent(&key, "DependencyExpression", Value::sz(&expression.to_stored()));
+                    self.set_if_absent(
+                        &key,
+                        "DependencyExpression",
+                        Value::sz(&expression.to_stored()),
+                    );
                 }
-                (Err(refusal), _) => {
-                    self.findings.add(Treatment::LeftOut, format!("the dependencies of '{name}'"), refusal.message)
-                }
-                (Ok(_), None) => {
-                    self.findings.add(Treatment::LeftOut, format!("the dependencies of '{name}'"), "it was not found")
-                }
+                (Err(refusal), _) => self.findings.add(
+                    Treatment::LeftOut,
+                    format!("the dependencies of '{name}'"),
+                    refusal.message,
+                ),
+                (Ok(_), None) => self.findings.add(
+                    Treatment::LeftOut,
+                    format!("the dependencies of '{name}'"),
+                    "it was not found",
+                ),
             }
         }
     }
@@ -171,7 +191,8 @@ impl MergedInput {
             let has_type = |key: clusreg::Key<'_>| {
                 key.value(common::group::GROUP_TYPE).and_then(Value::as_dword) == Some(group_type)
             };
-            let is_taken = crate::name_references::subkeys(&self.hive, folder(Kind::Group)).any(has_type);
+            let is_taken =
+                crate::name_references::subkeys(&self.hive, folder(Kind::Group)).any(has_type);
             if let Some(id) = self.find_id(Kind::Group, name).filter(|_| !is_taken) {
                 let key = format!("{}\\{id}", folder(Kind::Group));
                 self.set_if_absent(&key, common::group::GROUP_TYPE, Value::dword(group_type));
@@ -183,7 +204,8 @@ impl MergedInput {
 /// The id and the name of each object of a kind.
 pub(super) fn ids_and_names(hive: &Hive, kind: Kind) -> Vec<(String, String)> {
     let keys = crate::name_references::subkeys(hive, folder(kind));
-    keys.filter_map(|key| Some((key.name().to_owned(), key.value(name_value(kind))?.as_sz()?))).collect()
+    keys.filter_map(|key| Some((key.name().to_owned(), key.value(name_value(kind))?.as_sz()?)))
+        .collect()
 }
 
 /// The registry value that holds the name of an object of this kind.

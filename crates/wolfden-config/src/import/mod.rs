@@ -6,8 +6,9 @@
 //! | `Get-ClusterLog -Destination .` | the objects in its dump, and the history |
 //! | `Get-ClusterGroup \| ConvertTo-Json` or `\| Format-List *`, and similar | one kind of object each, with common properties |
 //!
-//! The inputs are merged into one cluster registry: the export first, with the others filling gaps. The result is read
-//! like any registry, adapted to Wolfden, and stripped of secrets. Every guess is recorded as a finding.
+//! The inputs are merged into one cluster registry: the export first, with the others filling gaps.
+//! The result is read like any registry, adapted to Wolfden, and stripped of secrets. Every guess
+//! is recorded as a finding.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -104,22 +105,29 @@ pub enum ImportErrorKind {
     #[error("the file has {bytes} bytes; the limit is {MAX_FILE_BYTES}")]
     TooLarge { bytes: usize },
     #[error(
-        "this is not a registry export, a cluster log or cmdlet output. To export the whole configuration, run \
-         'reg export HKLM\\Cluster cluster.reg' on a cluster node"
+        "this is not a registry export, a cluster log or cmdlet output. To export the whole \
+         configuration, run 'reg export HKLM\\Cluster cluster.reg' on a cluster node"
     )]
     UnknownFormat,
-    #[error("this file is in Windows 98 format; export again with: reg export HKLM\\Cluster cluster.reg")]
+    #[error(
+        "this file is in Windows 98 format; export again with: reg export HKLM\\Cluster cluster.reg"
+    )]
     Regedit4,
     #[error(
-        "logs from Windows Server 2003 or earlier are not supported; export the configuration instead: reg export \
-         HKLM\\Cluster cluster.reg"
+        "logs from Windows Server 2003 or earlier are not supported; export the configuration \
+         instead: reg export HKLM\\Cluster cluster.reg"
     )]
     LogTooOld,
-    #[error("it contains no cluster keys; on a cluster node, run: reg export HKLM\\Cluster cluster.reg")]
+    #[error(
+        "it contains no cluster keys; on a cluster node, run: reg export HKLM\\Cluster cluster.reg"
+    )]
     NoClusterKey,
     #[error("{0}; export it again with: | ConvertTo-Json -Depth 4")]
     InvalidJson(serde_json::Error),
-    #[error("it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth 4")]
+    #[error(
+        "it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth \
+         4"
+    )]
     NoClusterObject,
 }
 
@@ -132,7 +140,8 @@ enum SourceKind {
     Log,
 }
 
-/// Reads one cluster's files, in any order. With `rename`, the result has pseudonyms, and no text of the files.
+/// Reads one cluster's files, in any order. With `rename`, the result has pseudonyms, and no text
+/// of the files.
 ///
 /// # Errors
 /// The unreadable file, and what was expected.
@@ -144,7 +153,11 @@ pub fn read(sources: &[Source<'_>], rename: bool) -> Result<Imported, ImportErro
 ///
 /// # Errors
 /// The unreadable file, and what was expected.
-pub fn read_as(sources: &[Source<'_>], rename: bool, windows: Option<WindowsVersion>) -> Result<Imported, ImportError> {
+pub fn read_as(
+    sources: &[Source<'_>],
+    rename: bool,
+    windows: Option<WindowsVersion>,
+) -> Result<Imported, ImportError> {
     let mut texts = Vec::new();
     for source in sources {
         let error = |kind| ImportError { file: source.name.to_owned(), kind };
@@ -181,7 +194,8 @@ pub fn read_as(sources: &[Source<'_>], rename: bool, windows: Option<WindowsVers
     let mut document = hive_to_document(&hive, true, &mut findings);
     secrets::remove_secrets(&mut document, &mut findings);
     let real = Imported { document, history, warnings, state, findings };
-    // The steps below see only what is left after renaming, so their findings cannot quote a real name.
+    // The steps below see only what is left after renaming, so their findings cannot quote a real
+    // name.
     let mut imported = if rename { anonymize::anonymize(&real) } else { real };
     infer_dependencies::infer_all(&mut imported.document, &mut imported.findings);
     normalize::normalize(&mut imported.document, &mut imported.findings);
@@ -202,7 +216,8 @@ fn detect_kind(text: &str) -> Option<SourceKind> {
     }
 }
 
-/// Whether the text starts like JSON. TOML and log tables also start with a bracket, but no object follows it.
+/// Whether the text starts like JSON. TOML and log tables also start with a bracket, but no object
+/// follows it.
 fn is_json(start: &str) -> bool {
     let inside = start.strip_prefix('[').map(str::trim_start);
     start.starts_with('{') || inside.is_some_and(|inside| inside.starts_with(['{', ']']))
@@ -214,5 +229,6 @@ pub fn is_foreign(bytes: &[u8]) -> bool {
     let text = encoding::decode(bytes);
     // A Wolfden document may pass for cmdlet output: in JSON, or by a text that it quotes.
     let is_cmdlet_output = |kind| matches!(kind, SourceKind::CmdletJson | SourceKind::CmdletText);
-    detect_kind(&text).is_some_and(|kind| !is_cmdlet_output(kind) || Document::parse(&text).is_err())
+    detect_kind(&text)
+        .is_some_and(|kind| !is_cmdlet_output(kind) || Document::parse(&text).is_err())
 }

@@ -1,7 +1,7 @@
 //! Adapts imported data to a Wolfden cluster.
 //!
-//! A real cluster is not always what its documentation says, and a file may have been edited. Whatever
-//! [`Document::problems`] would flag is fixed and reported here.
+//! A real cluster is not always what its documentation says, and a file may have been edited.
+//! Whatever [`Document::problems`] would flag is fixed and reported here.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,12 +37,13 @@ pub(super) fn normalize(document: &mut Document, findings: &mut Findings) {
     remove_malformed_addresses(document, findings);
     for group in &mut document.groups {
         break_resource_cycles(group, findings);
-        // A resource without its own PersistentState follows its group, so an equal value is redundant.
-        let group_state = group.properties.get(PERSISTENT_STATE).cloned().unwrap_or(Setting::Number(0));
-        group
-            .resources
-            .iter_mut()
-            .for_each(|item| item.properties.retain(|name, value| name != PERSISTENT_STATE || *value != group_state));
+        // A resource without its own PersistentState follows its group, so an equal value is
+        // redundant.
+        let group_state =
+            group.properties.get(PERSISTENT_STATE).cloned().unwrap_or(Setting::Number(0));
+        group.resources.iter_mut().for_each(|item| {
+            item.properties.retain(|name, value| name != PERSISTENT_STATE || *value != group_state)
+        });
     }
     break_group_cycles(document, findings);
     normalize_quorum(document, findings);
@@ -70,7 +71,9 @@ fn sanitize_type_and_rule_names(document: &mut Document) {
         .for_each(|item| item.name = unique_name(&item.name, Kind::AffinityRule, &mut rules));
     let resources = document.groups.iter_mut().flat_map(|group| &mut group.resources);
     // With an empty set, a type name is sanitized the same way as above.
-    resources.for_each(|item| item.type_name = unique_name(&item.type_name, Kind::ResourceType, &mut BTreeSet::new()));
+    resources.for_each(|item| {
+        item.type_name = unique_name(&item.type_name, Kind::ResourceType, &mut BTreeSet::new())
+    });
 }
 
 fn sanitize_cluster_name(document: &mut Document, findings: &mut Findings) {
@@ -78,7 +81,11 @@ fn sanitize_cluster_name(document: &mut Document, findings: &mut Findings) {
     let is_allowed = |ch: &char| ch.is_ascii_alphanumeric() || matches!(ch, '-' | '_');
     let sanitized: String = name.chars().filter(is_allowed).take(MAX_CLUSTER_NAME_CHARS).collect();
     if sanitized != *name {
-        findings.add(Treatment::Renamed, format!("the cluster '{name}'"), format!("now named '{sanitized}'"));
+        findings.add(
+            Treatment::Renamed,
+            format!("the cluster '{name}'"),
+            format!("now named '{sanitized}'"),
+        );
         document.cluster.name = Some(sanitized).filter(|name| !name.is_empty());
     }
 }
@@ -89,29 +96,43 @@ fn normalize_nodes(document: &mut Document, findings: &mut Findings) {
     }
     let max_nodes = limits::NODES;
     if document.nodes.len() > max_nodes {
-        findings.add(Treatment::LeftOut, "nodes", format!("a cluster can have at most {max_nodes}"));
+        findings.add(
+            Treatment::LeftOut,
+            "nodes",
+            format!("a cluster can have at most {max_nodes}"),
+        );
         document.nodes.truncate(max_nodes);
         for members in document.networks.iter_mut().filter_map(|network| network.nodes.as_mut()) {
             members.retain(|name| document.nodes.iter().any(|node| node.name == *name));
         }
     }
     // Partial input may list only nodes that have no vote.
-    let is_zero = |name: &str, value: &Setting| same(name, NODE_WEIGHT) && *value == Setting::Number(0);
-    if document.nodes.iter().all(|node| node.properties.iter().any(|(name, value)| is_zero(name, value))) {
+    let is_zero =
+        |name: &str, value: &Setting| same(name, NODE_WEIGHT) && *value == Setting::Number(0);
+    if document
+        .nodes
+        .iter()
+        .all(|node| node.properties.iter().any(|(name, value)| is_zero(name, value)))
+    {
         let names: Vec<String> = document.nodes.iter().map(|node| node.name.clone()).collect();
         findings.add(
             Treatment::LeftOut,
             format!("NodeWeight 0 of {}", join_names(&names)),
             "no node would have a vote",
         );
-        document.nodes.iter_mut().for_each(|node| node.properties.retain(|name, _| !same(name, NODE_WEIGHT)));
+        document
+            .nodes
+            .iter_mut()
+            .for_each(|node| node.properties.retain(|name, _| !same(name, NODE_WEIGHT)));
     }
 }
 
 /// Fills in missing nodes from the owner lists, or else with [`DEFAULT_NODE_COUNT`] made-up ones.
 fn guess_nodes(document: &mut Document, findings: &mut Findings) {
-    let preferred = document.groups.iter().flat_map(|group| group.preferred_owners.iter().flatten());
-    let possible = document.resources().flat_map(|(_, resource)| resource.possible_owners.iter().flatten());
+    let preferred =
+        document.groups.iter().flat_map(|group| group.preferred_owners.iter().flatten());
+    let possible =
+        document.resources().flat_map(|(_, resource)| resource.possible_owners.iter().flatten());
     let mut names: Vec<String> = Vec::new();
     for name in preferred.chain(possible) {
         if !names.iter().any(|existing| same(existing, name)) {
@@ -121,30 +142,47 @@ fn guess_nodes(document: &mut Document, findings: &mut Findings) {
     if names.is_empty() {
         names = (1..=DEFAULT_NODE_COUNT).map(|number| format!("n{number}")).collect();
     }
-    findings.add(Treatment::Guessed, "the nodes", format!("{}: the files do not list the nodes", join_names(&names)));
-    document.nodes = names.into_iter().map(|name| SimpleObject { name, ..SimpleObject::default() }).collect();
+    findings.add(
+        Treatment::Guessed,
+        "the nodes",
+        format!("{}: the files do not list the nodes", join_names(&names)),
+    );
+    document.nodes =
+        names.into_iter().map(|name| SimpleObject { name, ..SimpleObject::default() }).collect();
 }
 
 /// Drops unused resource types, and gives the others the [`SIMULATED`] placeholder library.
 fn normalize_types(document: &mut Document, findings: &mut Findings) {
     let mut used: BTreeMap<String, (String, usize)> = BTreeMap::new();
     for (_, resource) in document.resources() {
-        used.entry(fold(&resource.type_name)).or_insert_with(|| (resource.type_name.clone(), 0)).1 += 1;
+        used.entry(fold(&resource.type_name))
+            .or_insert_with(|| (resource.type_name.clone(), 0))
+            .1 += 1;
     }
     let declared = std::mem::take(&mut document.resource_types);
     let unused = declared.iter().filter(|item| !used.contains_key(&fold(&item.name))).count();
     if unused > 0 {
-        findings.add(Treatment::LeftOut, format!("{unused} resource types"), "no resource uses them");
+        findings.add(
+            Treatment::LeftOut,
+            format!("{unused} resource types"),
+            "no resource uses them",
+        );
     }
     for (name, count) in used.into_values() {
         let declaration = find(declared.iter(), &name, |item| &item.name);
-        let library = declaration.map(|item| item.library.clone()).filter(|library| !library.is_empty());
-        let mut resource_type =
-            declaration.cloned().unwrap_or_else(|| ResourceType { name: name.clone(), ..ResourceType::default() });
+        let library =
+            declaration.map(|item| item.library.clone()).filter(|library| !library.is_empty());
+        let mut resource_type = declaration
+            .cloned()
+            .unwrap_or_else(|| ResourceType { name: name.clone(), ..ResourceType::default() });
         let library_note = library.map(|library| format!("the real library is {library}"));
-        let resources_phrase =
-            if count == 1 { "its resource is".to_owned() } else { format!("its {count} resources are") };
-        let mut reason = format!("{resources_phrase} simulated where a cluster does not have this type");
+        let resources_phrase = if count == 1 {
+            "its resource is".to_owned()
+        } else {
+            format!("its {count} resources are")
+        };
+        let mut reason =
+            format!("{resources_phrase} simulated where a cluster does not have this type");
         let mut description = "Simulated".to_owned();
         if let Some(library_note) = library_note {
             description.push_str(&format!("; {library_note}"));
@@ -174,11 +212,15 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
             continue;
         };
         for provider in valid.clone().providers() {
-            // Each provider must be in the group, and is checked alone to find the one that closes a cycle.
+            // Each provider must be in the group, and is checked alone to find the one that closes
+            // a cycle.
             let single = Expression::default().with(provider);
             let reason = match name(provider) {
                 None => "the provider is in another group",
-                Some(_) if dependency::check_dependency_graph(Guid(number), &single, &graph).is_err() => {
+                Some(_)
+                    if dependency::check_dependency_graph(Guid(number), &single, &graph)
+                        .is_err() =>
+                {
                     "that would be a circular dependency"
                 }
                 Some(_) => continue,
@@ -208,7 +250,10 @@ fn break_group_cycles(document: &mut Document, findings: &mut Findings) {
             edges.entry(group.clone()).or_default().insert(set_vertex(&set.name));
         }
         // The direct edge finds the cycles of a set that has no groups.
-        edges.entry(fold(&set.name)).or_default().extend(groups.into_iter().chain([set_vertex(&set.name)]));
+        edges
+            .entry(fold(&set.name))
+            .or_default()
+            .extend(groups.into_iter().chain([set_vertex(&set.name)]));
     }
     let reaches = |edges: &BTreeMap<String, BTreeSet<String>>, from: &str, to: &str| {
         let (mut visited, mut stack) = (BTreeSet::new(), vec![from.to_owned()]);
@@ -222,8 +267,12 @@ fn break_group_cycles(document: &mut Document, findings: &mut Findings) {
         }
         false
     };
-    let sets = document.group_sets.iter_mut().map(|item| (set_vertex(&item.name), &item.name, &mut item.depends_on));
-    let groups = document.groups.iter_mut().map(|item| (fold(&item.name), &item.name, &mut item.depends_on));
+    let sets = document
+        .group_sets
+        .iter_mut()
+        .map(|item| (set_vertex(&item.name), &item.name, &mut item.depends_on));
+    let groups =
+        document.groups.iter_mut().map(|item| (fold(&item.name), &item.name, &mut item.depends_on));
     for (dependent, name, providers) in sets.chain(groups) {
         let Some(list) = providers else { continue };
         list.retain(|provider| {
@@ -245,19 +294,24 @@ fn break_group_cycles(document: &mut Document, findings: &mut Findings) {
     }
 }
 
-/// The witness must be able to run on any node and have no dependents; otherwise quorum becomes node majority.
+/// The witness must be able to run on any node and have no dependents; otherwise quorum becomes
+/// node majority.
 fn normalize_quorum(document: &mut Document, findings: &mut Findings) {
-    let Some(name) = document.quorum.as_ref().and_then(|quorum| quorum.witness.clone()) else { return };
+    let Some(name) = document.quorum.as_ref().and_then(|quorum| quorum.witness.clone()) else {
+        return;
+    };
     let reference = format!("[{name}]");
-    let has_dependents =
-        document.resources().any(|(_, item)| item.depends_on.as_ref().is_some_and(|text| text.contains(&reference)));
+    let has_dependents = document
+        .resources()
+        .any(|(_, item)| item.depends_on.as_ref().is_some_and(|text| text.contains(&reference)));
     if has_dependents {
         findings.add(
             Treatment::LeftOut,
             format!("the witness '{name}'"),
             "other resources depend on it; quorum is node majority",
         );
-        document.quorum = Some(Quorum { model: Model::NodeMajority.name().to_owned(), witness: None });
+        document.quorum =
+            Some(Quorum { model: Model::NodeMajority.name().to_owned(), witness: None });
         return;
     }
     for group in &mut document.groups {

@@ -1,12 +1,14 @@
 //! Makes one history from the views of several nodes.
 //!
-//! Each log is what one node believed. When a cluster splits, each side logs that the other is down and begins to take
-//! over its groups, and only one side is right. So:
+//! Each log is what one node believed. When a cluster splits, each side logs that the other is down
+//! and begins to take over its groups, and only one side is right. So:
 //!
-//! 1. A node's word that another is down is judged by the other's own log, and by which of the two kept quorum.
+//! 1. A node's word that another is down is judged by the other's own log, and by which of the two
+//!    kept quorum.
 //! 2. What a node on the losing side says about owners and votes is set aside until it is back.
 //! 3. What several nodes or several sections of a log report counts once.
-//! 4. What changes nothing is dropped, and what a line leaves open is filled in from the events before it.
+//! 4. What changes nothing is dropped, and what a line leaves open is filled in from the events
+//!    before it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
@@ -45,7 +47,8 @@ pub(super) struct Report {
     pub(super) is_agreed: bool,
     /// The node ran at the time; otherwise it learned of the event when it caught up.
     pub(super) is_first_hand: bool,
-    /// Every report of this event has the same time, as with Wolfden's nodes. One with another time is another event.
+    /// Every report of this event has the same time, as with Wolfden's nodes. One with another time
+    /// is another event.
     pub(super) has_exact_time: bool,
 }
 
@@ -55,7 +58,8 @@ impl NodeViews {
         self.reports.sort_by_key(|report| report.event.at);
         self.activity.values_mut().for_each(|times| times.sort_unstable());
         let evidence = Evidence::new(&self.reports, &self.activity);
-        let verdicts: Vec<Option<Verdict>> = self.reports.iter().map(|report| evidence.judge(report)).collect();
+        let verdicts: Vec<Option<Verdict>> =
+            self.reports.iter().map(|report| evidence.judge(report)).collect();
         let (mut reports, mut warnings) = (Vec::new(), self.warnings);
         let mut losers = BTreeSet::new();
         for (mut report, verdict) in self.reports.into_iter().zip(verdicts) {
@@ -129,10 +133,13 @@ struct Evidence<'a> {
 
 impl<'a> Evidence<'a> {
     fn new(reports: &'a [Report], activity: &'a BTreeMap<String, Vec<Time>>) -> Evidence<'a> {
-        let mut evidence = Evidence { own_events: BTreeMap::new(), last_joins: BTreeMap::new(), activity };
+        let mut evidence =
+            Evidence { own_events: BTreeMap::new(), last_joins: BTreeMap::new(), activity };
         for report in reports {
             let event = &report.event;
-            if let (Fact::Member { node, state: Membership::Up }, true) = (&event.fact, report.is_agreed) {
+            if let (Fact::Member { node, state: Membership::Up }, true) =
+                (&event.fact, report.is_agreed)
+            {
                 evidence.last_joins.insert(node, event.at);
             }
             if let Some((writer, own_event)) =
@@ -146,18 +153,28 @@ impl<'a> Evidence<'a> {
 
     /// `None` unless the report removes a node.
     fn judge(&self, report: &Report) -> Option<Verdict> {
-        let Fact::Member { node, state: Membership::Removed } = &report.event.fact else { return None };
+        let Fact::Member { node, state: Membership::Removed } = &report.event.fact else {
+            return None;
+        };
         let at = report.event.at;
-        let Some(reporter) = report.event.node.as_deref().filter(|reporter| !report.is_agreed && reporter != node)
+        let Some(reporter) =
+            report.event.node.as_deref().filter(|reporter| !report.is_agreed && reporter != node)
         else {
             return Some(if self.logs_on(node, at) { Verdict::CutOff } else { Verdict::Down });
         };
         let reporter_lost = self.loses_quorum(reporter, at);
-        let is_covered = self.activity.get(node).and_then(|times| times.first()).is_some_and(|first| *first <= at);
-        let (node_won, reporter_won) =
-            (self.shows(node, at, OwnEvent::WonWitness), self.shows(reporter, at, OwnEvent::WonWitness));
+        let is_covered = self
+            .activity
+            .get(node)
+            .and_then(|times| times.first())
+            .is_some_and(|first| *first <= at);
+        let (node_won, reporter_won) = (
+            self.shows(node, at, OwnEvent::WonWitness),
+            self.shows(reporter, at, OwnEvent::WonWitness),
+        );
         // An excerpt may end early. A node that took part in the split was running all the same.
-        let took_part = self.shows(node, at, OwnEvent::Removed(reporter)) || (node_won && reporter_lost);
+        let took_part =
+            self.shows(node, at, OwnEvent::Removed(reporter)) || (node_won && reporter_lost);
         let is_running = self.logs_on(node, at) || (took_part && !self.has_ended(node, at));
         let is_confirmed = reporter_won
             || [OwnEvent::LostQuorum, OwnEvent::Stopped, OwnEvent::Terminated]
@@ -173,32 +190,41 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// A node's own events up to a time, newest first, and those after it within [`SPLIT_MS`], oldest first.
+    /// A node's own events up to a time, newest first, and those after it within [`SPLIT_MS`],
+    /// oldest first.
     fn own_events_around(
         &self,
         node: &str,
         at: Time,
-    ) -> (impl Iterator<Item = (Time, OwnEvent<'a>)>, impl Iterator<Item = (Time, OwnEvent<'a>)>) {
+    ) -> (impl Iterator<Item = (Time, OwnEvent<'a>)>, impl Iterator<Item = (Time, OwnEvent<'a>)>)
+    {
         let own_events = self.own_events.get(node).map_or(&[][..], Vec::as_slice);
-        let (before, after) = own_events.split_at(own_events.partition_point(|(time, _)| *time <= at));
-        (before.iter().rev().copied(), after.iter().copied().take_while(move |(time, _)| time.0 <= at.0 + SPLIT_MS))
+        let (before, after) =
+            own_events.split_at(own_events.partition_point(|(time, _)| *time <= at));
+        (
+            before.iter().rev().copied(),
+            after.iter().copied().take_while(move |(time, _)| time.0 <= at.0 + SPLIT_MS),
+        )
     }
 
-    /// Whether the node shows this event in the split around `at`, which a join or a start bounds on either side.
+    /// Whether the node shows this event in the split around `at`, which a join or a start bounds
+    /// on either side.
     fn shows(&self, node: &str, at: Time, wanted: OwnEvent<'_>) -> bool {
         let is_in_split = |(time, own_event): &(Time, OwnEvent<'a>)| {
             !matches!(own_event, OwnEvent::Started | OwnEvent::SawJoin) && time.0 + SPLIT_MS >= at.0
         };
         let (before, after) = self.own_events_around(node, at);
-        before.take_while(is_in_split).chain(after.take_while(is_in_split)).any(|(_, own_event)| own_event == wanted)
+        before
+            .take_while(is_in_split)
+            .chain(after.take_while(is_in_split))
+            .any(|(_, own_event)| own_event == wanted)
     }
 
     /// Whether the service that was a member has ended by then, according to its own log.
     fn has_ended(&self, node: &str, at: Time) -> bool {
-        let last = self
-            .own_events_around(node, at)
-            .0
-            .find(|(_, own_event)| !matches!(own_event, OwnEvent::Removed(_) | OwnEvent::LostQuorum));
+        let last = self.own_events_around(node, at).0.find(|(_, own_event)| {
+            !matches!(own_event, OwnEvent::Removed(_) | OwnEvent::LostQuorum)
+        });
         matches!(last, Some((_, OwnEvent::Started | OwnEvent::Stopped | OwnEvent::Terminated)))
     }
 
@@ -207,10 +233,12 @@ impl<'a> Evidence<'a> {
         let times = self.activity.get(node).map_or(&[][..], Vec::as_slice);
         let Some(next) = times.get(times.partition_point(|time| *time < at)) else { return false };
         let mut own_events = self.own_events_around(node, at).1;
-        let first_event =
-            own_events.find(|(_, own_event)| !matches!(own_event, OwnEvent::GainedQuorum | OwnEvent::SawJoin));
-        let is_new_service = first_event
-            .is_some_and(|(time, own_event)| own_event == OwnEvent::Started && time.0 <= next.0 + STARTUP_MS);
+        let first_event = own_events.find(|(_, own_event)| {
+            !matches!(own_event, OwnEvent::GainedQuorum | OwnEvent::SawJoin)
+        });
+        let is_new_service = first_event.is_some_and(|(time, own_event)| {
+            own_event == OwnEvent::Started && time.0 <= next.0 + STARTUP_MS
+        });
         next.0 <= at.0 + SPLIT_MS && !is_new_service && !self.has_ended(node, at)
     }
 
@@ -237,11 +265,19 @@ impl OwnEvent<'_> {
         match &report.event.fact {
             Fact::Member { state: Membership::Up, .. } => Some(OwnEvent::SawJoin),
             Fact::Member { node, state: Membership::Removed } => Some(OwnEvent::Removed(node)),
-            Fact::Member { node, state: Membership::Stopped } if is_writer(node) => Some(OwnEvent::Stopped),
-            Fact::Member { node, state: Membership::Terminated } if is_writer(node) => Some(OwnEvent::Terminated),
-            Fact::Quorum { is_held } => Some(if *is_held { OwnEvent::GainedQuorum } else { OwnEvent::LostQuorum }),
+            Fact::Member { node, state: Membership::Stopped } if is_writer(node) => {
+                Some(OwnEvent::Stopped)
+            }
+            Fact::Member { node, state: Membership::Terminated } if is_writer(node) => {
+                Some(OwnEvent::Terminated)
+            }
+            Fact::Quorum { is_held } => {
+                Some(if *is_held { OwnEvent::GainedQuorum } else { OwnEvent::LostQuorum })
+            }
             // Wolfden says this of every new host, with or without a split.
-            Fact::WitnessHost { node } if is_writer(node) && !report.is_agreed => Some(OwnEvent::WonWitness),
+            Fact::WitnessHost { node } if is_writer(node) && !report.is_agreed => {
+                Some(OwnEvent::WonWitness)
+            }
             Fact::Occurrence { occurrence, .. } => {
                 (*occurrence == Occurrence::SERVICE_STARTED).then_some(OwnEvent::Started)
             }
@@ -262,7 +298,10 @@ fn track_losers(losers: &mut BTreeSet<String>, event: &Event, verdict: Option<Ve
         losers.remove(node);
     }
     let Some(writer) = &event.node else { return };
-    let is_back = matches!(event.fact, Fact::Quorum { is_held: true } | Fact::Member { state: Membership::Up, .. });
+    let is_back = matches!(
+        event.fact,
+        Fact::Quorum { is_held: true } | Fact::Member { state: Membership::Up, .. }
+    );
     if verdict == Some(Verdict::ReporterLost) {
         losers.insert(writer.clone());
     } else if is_back || event.fact.is(Occurrence::SERVICE_STARTED) {
@@ -270,15 +309,23 @@ fn track_losers(losers: &mut BTreeSet<String>, event: &Event, verdict: Option<Ve
     }
 }
 
-/// Whether a report is only the view of the losing side. Its resource states count if no other log covers the time.
-fn is_mistaken(report: &Report, losers: &BTreeSet<String>, activity: &BTreeMap<String, Vec<Time>>) -> bool {
+/// Whether a report is only the view of the losing side. Its resource states count if no other log
+/// covers the time.
+fn is_mistaken(
+    report: &Report,
+    losers: &BTreeSet<String>,
+    activity: &BTreeMap<String, Vec<Time>>,
+) -> bool {
     let Event { at, node, fact, .. } = &report.event;
     if report.is_agreed || !node.as_ref().is_some_and(|node| losers.contains(node)) {
         return false;
     }
-    let covers = |times: &[Time]| times.first().is_some_and(|first| first <= at) && times.last() >= Some(at);
-    let has_better_log = || activity.iter().any(|(other, times)| !losers.contains(other) && covers(times));
-    matches!(fact, Fact::Owner { .. } | Fact::Voters(_)) || (matches!(fact, Fact::State { .. }) && has_better_log())
+    let covers =
+        |times: &[Time]| times.first().is_some_and(|first| first <= at) && times.last() >= Some(at);
+    let has_better_log =
+        || activity.iter().any(|(other, times)| !losers.contains(other) && covers(times));
+    matches!(fact, Fact::Owner { .. } | Fact::Voters(_))
+        || (matches!(fact, Fact::State { .. }) && has_better_log())
 }
 
 /// An object, and the node whose own matter the report is, if it is one.
@@ -286,8 +333,9 @@ type Topic = (Kind, Option<String>, Option<String>);
 
 /// Drops reports that repeat another.
 ///
-/// The sequences of lines are aligned for each object: a report is matched with an equal one that its own sequence has
-/// not passed yet. So a resource that fails twice in a second has two failures, however many nodes report them.
+/// The sequences of lines are aligned for each object: a report is matched with an equal one that
+/// its own sequence has not passed yet. So a resource that fails twice in a second has two
+/// failures, however many nodes report them.
 fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
     let mut kept: Vec<Report> = Vec::new();
     // Indexes into `kept`, in ascending order.
@@ -299,7 +347,10 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
         let (event, topic) = (&report.event, topic_of(&report));
         let object = (topic.0, topic.1.clone());
         let positions = reached.entry((topic.clone(), report.sequence)).or_default();
-        let position = positions.iter().rfind(|(kind, _)| *kind == discriminant(&event.fact)).map(|(_, index)| *index);
+        let position = positions
+            .iter()
+            .rfind(|(kind, _)| *kind == discriminant(&event.fact))
+            .map(|(_, index)| *index);
         let earlier = by_topic.entry(topic).or_default();
         let window_ms = if report.has_exact_time { 0 } else { DUPLICATE_WINDOW_MS };
         let is_recent = |index: &usize| kept[*index].event.at.0 + window_ms >= event.at.0;
@@ -310,9 +361,12 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
             .take_while(is_recent)
             .filter(|index| kept[*index].event.fact == event.fact)
             .collect();
-        // An excerpt may not show that its times are exact, so a match at the same time counts before the oldest.
+        // An excerpt may not show that its times are exact, so a match at the same time counts
+        // before the oldest.
         let unmatched = || equal.iter().rev().copied().filter(|index| Some(*index) > position);
-        let twin = unmatched().find(|index| kept[*index].event.at == event.at).or_else(|| unmatched().next());
+        let twin = unmatched()
+            .find(|index| kept[*index].event.at == event.at)
+            .or_else(|| unmatched().next());
         // One node has several wordings for one event.
         let repeated = last_of_object.get(&object).copied().filter(|last| equal.contains(last));
         let index = twin.or(repeated).unwrap_or(kept.len());
@@ -373,14 +427,20 @@ impl Replay {
             }
             Fact::Owner { group, from, to } => {
                 let before = self.owners.insert(group.clone(), (to.clone(), event.at));
-                let is_news = before
-                    .as_ref()
-                    .is_none_or(|(owner, since)| owner != to || since.0 + DUPLICATE_WINDOW_MS < event.at.0);
+                let is_news = before.as_ref().is_none_or(|(owner, since)| {
+                    owner != to || since.0 + DUPLICATE_WINDOW_MS < event.at.0
+                });
                 let before = before.map(|(owner, _)| owner);
-                *from = from.take().or(before).or_else(|| self.only_lost_node()).filter(|from| from != to);
+                *from = from
+                    .take()
+                    .or(before)
+                    .or_else(|| self.only_lost_node())
+                    .filter(|from| from != to);
                 is_news
             }
-            Fact::Quorum { is_held } => self.quorum.insert(event.node.clone(), *is_held) != Some(*is_held),
+            Fact::Quorum { is_held } => {
+                self.quorum.insert(event.node.clone(), *is_held) != Some(*is_held)
+            }
             Fact::Voters(voters) => self.voters.replace(voters.clone()).as_ref() != Some(&*voters),
             Fact::State { .. }
             | Fact::Paused { .. }
@@ -396,8 +456,10 @@ impl Replay {
     /// Follows the start, the join and the stop of the writer's service.
     fn follow_service(&mut self, writer: &str, event: &Event, is_agreed: bool) {
         if event.fact.is(Occurrence::SERVICE_STARTED) {
-            // Its predecessor ended, and no log says when. By another node's clock, the join may precede the start.
-            let was_member = matches!(self.members.get(writer), Some(Membership::Up | Membership::CutOff));
+            // Its predecessor ended, and no log says when. By another node's clock, the join may
+            // precede the start.
+            let was_member =
+                matches!(self.members.get(writer), Some(Membership::Up | Membership::CutOff));
             if was_member && !self.has_just_joined(writer, event.at) {
                 self.set_member(writer.to_owned(), Membership::Terminated, event);
             }
@@ -409,7 +471,9 @@ impl Replay {
         }
         let is_member = matches!(
             event.fact,
-            Fact::Member { state: Membership::Up, .. } | Fact::Quorum { is_held: true } | Fact::WitnessHost { .. }
+            Fact::Member { state: Membership::Up, .. }
+                | Fact::Quorum { is_held: true }
+                | Fact::WitnessHost { .. }
         );
         let is_absent = self.members.get(writer).is_some_and(|state| *state != Membership::Up);
         if is_member && !is_agreed && (self.joining.remove(writer) || is_absent) {
@@ -424,8 +488,11 @@ impl Replay {
     /// Records a change of membership that `event` shows, unless it is none.
     fn set_member(&mut self, node: String, state: Membership, event: &Event) {
         use Membership::{CutOff, Isolated, Quarantined, Removed, Stopped, Terminated, Up};
-        let state =
-            if matches!(state, Removed | Terminated) && self.stopping.contains(&node) { Stopped } else { state };
+        let state = if matches!(state, Removed | Terminated) && self.stopping.contains(&node) {
+            Stopped
+        } else {
+            state
+        };
         let is_news = self.members.get(&node).is_none_or(|before| match state {
             Up | Isolated | Quarantined => *before != state,
             Removed | CutOff => matches!(before, Up | Isolated),
@@ -444,8 +511,11 @@ impl Replay {
 
     /// The node whose groups are being taken over, if only one can be meant.
     fn only_lost_node(&self) -> Option<String> {
-        let is_lost = |state| matches!(state, Membership::Removed | Membership::CutOff | Membership::Terminated);
-        let mut lost = self.members.iter().filter(|(_, state)| is_lost(**state)).map(|(node, _)| node);
+        let is_lost = |state| {
+            matches!(state, Membership::Removed | Membership::CutOff | Membership::Terminated)
+        };
+        let mut lost =
+            self.members.iter().filter(|(_, state)| is_lost(**state)).map(|(node, _)| node);
         lost.next().filter(|_| lost.next().is_none()).cloned()
     }
 }

@@ -1,7 +1,9 @@
-//! Reads exports of a cluster's registry (`reg export HKLM\Cluster`), tolerating two common defects.
+//! Reads exports of a cluster's registry (`reg export HKLM\Cluster`), tolerating two common
+//! defects.
 //!
 //! 1. Support may load a dead cluster's hive under another name; the keys are then under that name.
-//! 2. A file may be truncated or edited. Each key is parsed separately, so one bad line costs one value.
+//! 2. A file may be truncated or edited. Each key is parsed separately, so one bad line costs one
+//!    value.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +34,8 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
     let sections = split_sections(start);
     let root = find_hive_root(&sections).ok_or(ImportErrorKind::NoClusterKey)?;
     if !same(root, ROOT) {
-        let reason = "its keys are treated as cluster keys because they contain groups or resources";
+        let reason =
+            "its keys are treated as cluster keys because they contain groups or resources";
         merged.findings.add(Treatment::Guessed, format!("the hive '{root}'"), reason);
     }
     merged.listed_kinds.extend([Kind::Node, Kind::Group, Kind::Resource]);
@@ -77,12 +80,17 @@ fn find_hive_root<'a>(sections: &[Section<'a>]) -> Option<&'a str> {
         let Some(rest) = strip_hklm(section.path) else { continue };
         let mut names = rest.split('\\');
         let (root, top) = (names.next().unwrap_or_default(), names.next().unwrap_or_default());
-        let is_marker = same(root, ROOT) || CLUSTER_MARKER_KEYS.iter().any(|marker| same(marker, top));
+        let is_marker =
+            same(root, ROOT) || CLUSTER_MARKER_KEYS.iter().any(|marker| same(marker, top));
         *marker_counts.entry(root).or_default() += usize::from(is_marker);
     }
     let named = marker_counts.keys().copied().find(|root| same(root, ROOT));
     named.or_else(|| {
-        marker_counts.into_iter().filter(|(_, count)| *count > 0).max_by_key(|(_, count)| *count).map(|(root, _)| root)
+        marker_counts
+            .into_iter()
+            .filter(|(_, count)| *count > 0)
+            .max_by_key(|(_, count)| *count)
+            .map(|(root, _)| root)
     })
 }
 
@@ -99,11 +107,17 @@ fn relative_path<'a>(path: &'a str, root: &str) -> Option<&'a str> {
     if rest.is_empty() { Some("") } else { rest.strip_prefix('\\') }
 }
 
-/// Parses the values of one key: as one batch if possible, otherwise one by one, reporting those that fail.
+/// Parses the values of one key: as one batch if possible, otherwise one by one, reporting those
+/// that fail.
 fn parse_values(path: &str, body: &str, findings: &mut Findings) -> Vec<Batch> {
     let parse = |body: &str| {
-        let batch = reg_text::import(&format!("{HEADER}\r\n\r\n[HKEY_LOCAL_MACHINE\\{}]\r\n{body}", full_path(path)))?;
-        let is_wanted = |command: &Command| matches!(command, Command::CreateKey { .. } | Command::SetValue { .. });
+        let batch = reg_text::import(&format!(
+            "{HEADER}\r\n\r\n[HKEY_LOCAL_MACHINE\\{}]\r\n{body}",
+            full_path(path)
+        ))?;
+        let is_wanted = |command: &Command| {
+            matches!(command, Command::CreateKey { .. } | Command::SetValue { .. })
+        };
         Ok::<Batch, reg_text::RegTextError>(Batch {
             commands: batch.commands.into_iter().filter(is_wanted).collect(),
             ..batch
@@ -118,7 +132,11 @@ fn parse_values(path: &str, body: &str, findings: &mut Findings) -> Vec<Batch> {
             Ok(batch) => batches.push(batch),
             Err(error) => {
                 let name = value.split('=').next().unwrap_or_default().trim();
-                findings.add(Treatment::LeftOut, format!("{name} in key '{path}'"), error.kind.to_string());
+                findings.add(
+                    Treatment::LeftOut,
+                    format!("{name} in key '{path}'"),
+                    error.kind.to_string(),
+                );
             }
         }
     }

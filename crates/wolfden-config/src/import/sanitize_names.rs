@@ -1,5 +1,6 @@
-//! Names that Wolfden cannot accept: those with brackets (dependency syntax), and duplicates that differ only in case.
-//! They are changed in the registry, where all references to the object use its id.
+//! Names that Wolfden cannot accept: those with brackets (dependency syntax), and duplicates that
+//! differ only in case. They are changed in the registry, where all references to the object use
+//! its id.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +31,9 @@ pub(super) fn sanitize_all(hive: &mut Hive, findings: &mut Findings) {
     for (kind, value) in kinds {
         let mut taken = BTreeSet::new();
         let path_and_name = |key: clusreg::Key<'_>| Some((key.path(), key.value(value)?.as_sz()?));
-        for (path, name) in subkeys(hive, folder(kind)).filter_map(path_and_name).collect::<Vec<_>>() {
+        for (path, name) in
+            subkeys(hive, folder(kind)).filter_map(path_and_name).collect::<Vec<_>>()
+        {
             let new_name = unique_name(&name, kind, &mut taken);
             if new_name != name {
                 findings.add(
@@ -50,8 +53,10 @@ pub(super) fn unique_name(name: &str, kind: Kind, taken: &mut BTreeSet<String>) 
     let sanitized = sanitize(name, kind);
     let numbered = (2..).map(|number| format!("{sanitized} ({number})"));
     let is_free = |name: &String| !taken.contains(&fold(name));
-    let found =
-        std::iter::once(sanitized.clone()).chain(numbered).find(is_free).expect("there are more numbers than names");
+    let found = std::iter::once(sanitized.clone())
+        .chain(numbered)
+        .find(is_free)
+        .expect("there are more numbers than names");
     taken.insert(fold(&found));
     found
 }

@@ -1,7 +1,7 @@
 //! Removes secrets from a real cluster's export: passwords, keys, tokens and permissions.
 //!
-//! A value is secret if its name suggests so or it contains a password. It is dropped, not masked, so no trace remains
-//! in the document.
+//! A value is secret if its name suggests so or it contains a password. It is dropped, not masked,
+//! so no trace remains in the document.
 
 use wolfden_api::names::fold;
 
@@ -9,8 +9,8 @@ use crate::document::Document;
 use crate::findings::{Findings, Treatment};
 use crate::setting::{Setting, Settings};
 
-/// Words in the names of values, folded. `ResourceData` is the encrypted password of a network name's computer object, and
-/// security descriptors name the accounts of a domain.
+/// Words in the names of values, folded. `ResourceData` is the encrypted password of a network
+/// name's computer object, and security descriptors name the accounts of a domain.
 const SECRET_NAME_PARTS: [&str; 14] = [
     "PASSWORD",
     "PASSWD",
@@ -28,7 +28,8 @@ const SECRET_NAME_PARTS: [&str; 14] = [
     "CRYPTO",
 ];
 /// Text that precedes a password in a connection string or a command line, folded.
-const PASSWORD_MARKERS: [&str; 6] = ["PASSWORD=", "PWD=", "ACCOUNTKEY=", "SHAREDACCESS", "/PASSWORD:", "-PASSWORD "];
+const PASSWORD_MARKERS: [&str; 6] =
+    ["PASSWORD=", "PWD=", "ACCOUNTKEY=", "SHAREDACCESS", "/PASSWORD:", "-PASSWORD "];
 /// Properties whose names match [`SECRET_NAME_PARTS`] but hold no secret.
 const HARMLESS: [&str; 3] = ["SecurityLevel", "SecurityLevelForStorage", "NetftIPSecEnabled"];
 
@@ -49,8 +50,14 @@ pub(super) fn remove_secrets(document: &mut Document, findings: &mut Findings) {
     };
     clean("the cluster".to_owned(), &mut document.cluster.properties);
     clean("the cluster".to_owned(), &mut document.cluster.parameters);
-    let nodes = document.nodes.iter_mut().map(|item| (&item.name, &mut item.properties, &mut item.parameters));
-    let networks = document.networks.iter_mut().map(|item| (&item.name, &mut item.properties, &mut item.parameters));
+    let nodes = document
+        .nodes
+        .iter_mut()
+        .map(|item| (&item.name, &mut item.properties, &mut item.parameters));
+    let networks = document
+        .networks
+        .iter_mut()
+        .map(|item| (&item.name, &mut item.properties, &mut item.parameters));
     for (name, properties, parameters) in nodes.chain(networks) {
         clean(format!("'{name}'"), properties);
         clean(format!("'{name}'"), parameters);
@@ -80,9 +87,11 @@ pub(super) fn remove_secrets(document: &mut Document, findings: &mut Findings) {
 
 fn is_secret(name: &str, setting: &Setting) -> bool {
     let mut setting = setting.clone();
-    let has_marker = |text: &String| PASSWORD_MARKERS.iter().any(|marker| fold(text).contains(marker));
+    let has_marker =
+        |text: &String| PASSWORD_MARKERS.iter().any(|marker| fold(text).contains(marker));
     let is_harmless = HARMLESS.iter().any(|harmless| wolfden_api::names::same(harmless, name));
-    (has_secret_name(name) && !is_harmless) || setting.strings_mut().into_iter().any(|text| has_marker(text))
+    (has_secret_name(name) && !is_harmless)
+        || setting.strings_mut().into_iter().any(|text| has_marker(text))
 }
 
 fn has_secret_name(name: &str) -> bool {

@@ -1,4 +1,5 @@
-//! Which version of Windows the imported files come from. What they leave out has the defaults of that version.
+//! Which version of Windows the imported files come from. What they leave out has the defaults of
+//! that version.
 
 use clusreg::Hive;
 use wolfden_api::WindowsVersion;
@@ -14,15 +15,22 @@ use crate::name_references::subkeys;
 /// A cluster log names its build within this many lines, if at all.
 const MAX_HEADER_LINES: usize = 50;
 
-/// Puts the version into the merged registry: the `given` one, or else the cluster's functional level, or else the oldest
-/// build among its nodes and `logs`.
-pub(super) fn record<'a>(merged: &mut MergedInput, given: Option<WindowsVersion>, logs: impl Iterator<Item = &'a str>) {
-    let oldest_build = node_builds(&merged.hive).into_iter().chain(logs.filter_map(log_build)).min();
-    let named = properties::named_windows_version(&merged.hive).or(oldest_build.map(WindowsVersion::nearest_to_build));
+/// Puts the version into the merged registry: the `given` one, or else the cluster's functional
+/// level, or else the oldest build among its nodes and `logs`.
+pub(super) fn record<'a>(
+    merged: &mut MergedInput,
+    given: Option<WindowsVersion>,
+    logs: impl Iterator<Item = &'a str>,
+) {
+    let oldest_build =
+        node_builds(&merged.hive).into_iter().chain(logs.filter_map(log_build)).min();
+    let named = properties::named_windows_version(&merged.hive)
+        .or(oldest_build.map(WindowsVersion::nearest_to_build));
     match given.or(named) {
         Some(version) => {
             let level = Value::dword(version.functional_level());
-            merged.apply(&Batch::at("").set_value(common::cluster::CLUSTER_FUNCTIONAL_LEVEL, level));
+            merged
+                .apply(&Batch::at("").set_value(common::cluster::CLUSTER_FUNCTIONAL_LEVEL, level));
         }
         None if subkeys(&merged.hive, folder(Kind::Resource)).next().is_some() => {
             let reason = format!(
@@ -36,12 +44,14 @@ pub(super) fn record<'a>(merged: &mut MergedInput, given: Option<WindowsVersion>
 }
 
 fn node_builds(hive: &Hive) -> Vec<u32> {
-    let builds =
-        subkeys(hive, folder(Kind::Node)).filter_map(|node| node.value(common::node::BUILD_NUMBER)?.as_dword());
+    let builds = subkeys(hive, folder(Kind::Node))
+        .filter_map(|node| node.value(common::node::BUILD_NUMBER)?.as_dword());
     // A node that has never joined has no build.
     builds.filter(|build| *build != 0).collect()
 }
 
 fn log_build(log: &str) -> Option<u32> {
-    log.lines().take(MAX_HEADER_LINES).find_map(|line| line.trim().strip_prefix("Build Number")?.trim().parse().ok())
+    log.lines()
+        .take(MAX_HEADER_LINES)
+        .find_map(|line| line.trim().strip_prefix("Build Number")?.trim().parse().ok())
 }

@@ -1,7 +1,8 @@
-//! Creates missing objects: groups, resources and types by one import, sets and rules by their own commands.
+//! Creates missing objects: groups, resources and types by one import, sets and rules by their own
+//! commands.
 //!
-//! The imported registry text holds only the new objects, plus any existing ones they need, such as a group that gains
-//! a resource.
+//! The imported registry text holds only the new objects, plus any existing ones they need, such as
+//! a group that gains a resource.
 
 use std::collections::BTreeMap;
 
@@ -22,10 +23,12 @@ use crate::name_references::{id_lookup, resolve};
 use crate::setting::{Setting, SettingError, Settings};
 use crate::{NODE_ID_PROPERTIES, Problem, SIMULATED, derive_id};
 
-/// The cluster's group that corresponds to a group of the document: by type for core groups, otherwise by name.
+/// The cluster's group that corresponds to a group of the document: by type for core groups,
+/// otherwise by name.
 pub(super) fn matching_group(state: &ClusterState, group: &Group) -> Option<Guid> {
     let core_type = group.group_type.filter(|kind| crate::CORE_GROUP_TYPES.contains(kind));
-    let by_type = core_type.and_then(|kind| state.groups.values().find(|existing| existing.config.group_type == kind));
+    let by_type = core_type
+        .and_then(|kind| state.groups.values().find(|existing| existing.config.group_type == kind));
     by_type.or_else(|| state.find_group(&group.name)).map(|existing| existing.id)
 }
 
@@ -39,17 +42,26 @@ impl ObjectIds {
     fn new(state: &ClusterState, document: &Document) -> ObjectIds {
         let new_id = |kind, name: &str| {
             // The derived id may belong to an object that has since been renamed.
-            let is_unused = |id: &Guid| !state.groups.contains_key(id) && !state.resources.contains_key(id);
-            (state.applied..).map(|salt| derive_id(kind, name, salt)).find(is_unused).expect("few ids are taken")
+            let is_unused =
+                |id: &Guid| !state.groups.contains_key(id) && !state.resources.contains_key(id);
+            (state.applied..)
+                .map(|salt| derive_id(kind, name, salt))
+                .find(is_unused)
+                .expect("few ids are taken")
         };
-        let group = |item: &Group| matching_group(state, item).unwrap_or_else(|| new_id(Kind::Group, &item.name));
+        let group = |item: &Group| {
+            matching_group(state, item).unwrap_or_else(|| new_id(Kind::Group, &item.name))
+        };
         let resource = |item: &Resource| {
             let existing = state.find_resource(&item.name).map(|existing| existing.id);
             existing.unwrap_or_else(|| new_id(Kind::Resource, &item.name))
         };
         ObjectIds {
             groups: document.groups.iter().map(|item| (fold(&item.name), group(item))).collect(),
-            resources: document.resources().map(|(_, item)| (fold(&item.name), resource(item))).collect(),
+            resources: document
+                .resources()
+                .map(|(_, item)| (fold(&item.name), resource(item)))
+                .collect(),
         }
     }
 
@@ -78,18 +90,30 @@ impl Planner<'_> {
             if self.scratch.state.find_type(&resource_type.name).is_ok() {
                 continue;
             }
-            let library = if resource_type.library.is_empty() { SIMULATED } else { &resource_type.library };
+            let library =
+                if resource_type.library.is_empty() { SIMULATED } else { &resource_type.library };
             let key = format!("ResourceTypes\\{}", resource_type.name);
-            batch = batch.create_key(&key).set_value(common::resource_type::DLL_NAME, Value::sz(library));
+            batch = batch
+                .create_key(&key)
+                .set_value(common::resource_type::DLL_NAME, Value::sz(library));
+            batch = batch.set_value(
+                "Name",
+                Value::sz(resource_type.display_name.as_ref().unwrap_or(&resource_type.name)),
+            );
             batch =
-                batch.set_value("Name", Value::sz(resource_type.display_name.as_ref().unwrap_or(&resource_type.name)));
-            batch = self.with_properties(batch, &ids, Kind::ResourceType, &resource_type.properties);
-            batch = self.with_parameters(batch, &ids, &format!("{key}\\Parameters"), &resource_type.parameters);
+                self.with_properties(batch, &ids, Kind::ResourceType, &resource_type.properties);
+            batch = self.with_parameters(
+                batch,
+                &ids,
+                &format!("{key}\\Parameters"),
+                &resource_type.parameters,
+            );
         }
         for group in &self.document.groups {
             let is_new = matching_group(&self.scratch.state, group).is_none();
             let exists = |item: &&Resource| self.scratch.state.find_resource(&item.name).is_some();
-            let new_resources: Vec<&Resource> = group.resources.iter().filter(|item| !exists(item)).collect();
+            let new_resources: Vec<&Resource> =
+                group.resources.iter().filter(|item| !exists(item)).collect();
             if !is_new && new_resources.is_empty() {
                 continue;
             }
@@ -101,7 +125,13 @@ impl Planner<'_> {
                 batch = self.with_group(batch, &ids, &key, group);
             }
             for resource in new_resources {
-                batch = self.with_resource(batch, &ids, &format!("Resources\\{}", id_of(resource)), group, resource);
+                batch = self.with_resource(
+                    batch,
+                    &ids,
+                    &format!("Resources\\{}", id_of(resource)),
+                    group,
+                    resource,
+                );
             }
         }
         if !batch.commands.is_empty() {
@@ -122,7 +152,14 @@ impl Planner<'_> {
         self.with_parameters(batch, ids, &format!("{key}\\Parameters"), &group.parameters)
     }
 
-    fn with_resource(&mut self, batch: Batch, ids: &ObjectIds, key: &str, group: &Group, resource: &Resource) -> Batch {
+    fn with_resource(
+        &mut self,
+        batch: Batch,
+        ids: &ObjectIds,
+        key: &str,
+        group: &Group,
+        resource: &Resource,
+    ) -> Batch {
         let subject = Subject::object(Kind::Resource, &resource.name);
         let mut batch = batch.create_key(key).set_value("Name", Value::sz(&resource.name));
         batch = batch.set_value("Type", Value::sz(&resource.type_name));
@@ -136,23 +173,30 @@ impl Planner<'_> {
             let find = |name: &str| {
                 let sibling = find_name(group.resources.iter(), name, |item| &item.name);
                 let id = sibling.map(|item| ids.resources[&fold(&item.name)]);
-                id.or_else(|| self.scratch.state.find_resource(name).map(|item| item.id)).ok_or_else(|| {
-                    let message = format!("It depends on '{name}', which does not exist.");
-                    Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, message)
-                })
+                id.or_else(|| self.scratch.state.find_resource(name).map(|item| item.id))
+                    .ok_or_else(|| {
+                        let message = format!("It depends on '{name}', which does not exist.");
+                        Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, message)
+                    })
             };
             match Expression::parse(expression, find) {
                 Ok(expression) => {
-                    let expression = self.replaced.iter().fold(expression, |remaining, id| remaining.without(*id));
-                    batch = batch.set_value("DependencyExpression", Value::sz(&expression.to_stored()));
+                    let expression = self
+                        .replaced
+                        .iter()
+                        .fold(expression, |remaining, id| remaining.without(*id));
+                    batch =
+                        batch.set_value("DependencyExpression", Value::sz(&expression.to_stored()));
                 }
-                Err(refusal) => {
-                    self.plan.problems.push(Problem { subject: subject.to_string(), reason: refusal.message })
-                }
+                Err(refusal) => self
+                    .plan
+                    .problems
+                    .push(Problem { subject: subject.to_string(), reason: refusal.message }),
             }
         }
         batch = self.with_properties(batch, ids, Kind::Resource, &resource.properties);
-        batch = self.with_parameters(batch, ids, &format!("{key}\\Parameters"), &resource.parameters);
+        batch =
+            self.with_parameters(batch, ids, &format!("{key}\\Parameters"), &resource.parameters);
         for (path, settings) in &resource.keys {
             let path = format!("{key}\\Parameters\\{path}");
             batch = self.with_parameters(batch.create_key(&path), ids, &path, settings);
@@ -161,28 +205,45 @@ impl Planner<'_> {
     }
 
     /// Adds common properties, which were validated before.
-    fn with_properties(&self, mut batch: Batch, ids: &ObjectIds, kind: Kind, properties: &Settings) -> Batch {
+    fn with_properties(
+        &self,
+        mut batch: Batch,
+        ids: &ObjectIds,
+        kind: Kind,
+        properties: &Settings,
+    ) -> Batch {
         let find = |kind: Kind, name: &str| ids.find(&self.scratch.state, kind, name);
         for (name, setting) in properties {
-            if let Some((name, Ok(value))) = common_value(&self.scratch.state, kind, name, setting, &find) {
+            if let Some((name, Ok(value))) =
+                common_value(&self.scratch.state, kind, name, setting, &find)
+            {
                 batch = batch.set_value(name, value);
             }
         }
         batch
     }
 
-    fn with_parameters(&mut self, mut batch: Batch, ids: &ObjectIds, key: &str, parameters: &Settings) -> Batch {
+    fn with_parameters(
+        &mut self,
+        mut batch: Batch,
+        ids: &ObjectIds,
+        key: &str,
+        parameters: &Settings,
+    ) -> Batch {
         if parameters.is_empty() {
             return batch;
         }
         batch = batch.create_key(key);
         for (name, setting) in parameters {
-            match resolve_value(setting, None, &|kind, name| ids.find(&self.scratch.state, kind, name)) {
+            match resolve_value(setting, None, &|kind, name| {
+                ids.find(&self.scratch.state, kind, name)
+            }) {
                 Ok(value) => batch = batch.set_value(name, value),
                 Err(error) => {
-                    self.plan
-                        .problems
-                        .push(Problem { subject: format!("'{name}' in '{key}'"), reason: error.to_string() });
+                    self.plan.problems.push(Problem {
+                        subject: format!("'{name}' in '{key}'"),
+                        reason: error.to_string(),
+                    });
                 }
             }
         }
@@ -194,25 +255,34 @@ impl Planner<'_> {
         let imported = match self.scratch.state.dry_run_import(&batch, false) {
             Ok(imported) => imported,
             Err(refusal) => {
-                self.plan.problems.push(Problem { subject: SUBJECT.to_owned(), reason: refusal.message });
+                self.plan
+                    .problems
+                    .push(Problem { subject: SUBJECT.to_owned(), reason: refusal.message });
                 return;
             }
         };
         for row in imported.rows {
-            let detail = Some(row.detail.clone()).filter(|detail| !detail.is_empty()).into_iter().collect();
+            let detail =
+                Some(row.detail.clone()).filter(|detail| !detail.is_empty()).into_iter().collect();
             let subject = Subject::Item(row.item);
             match row.outcome {
-                ImportOutcome::Created => self.record_difference(DiffAction::Create, &subject, detail),
-                ImportOutcome::Changed => self.record_difference(DiffAction::Change, &subject, detail),
-                ImportOutcome::LeftOut => {
-                    self.plan.problems.push(Problem { subject: subject.to_string(), reason: row.detail })
+                ImportOutcome::Created => {
+                    self.record_difference(DiffAction::Create, &subject, detail)
                 }
+                ImportOutcome::Changed => {
+                    self.record_difference(DiffAction::Change, &subject, detail)
+                }
+                ImportOutcome::LeftOut => self
+                    .plan
+                    .problems
+                    .push(Problem { subject: subject.to_string(), reason: row.detail }),
             }
         }
         self.try_operation(SUBJECT, Operation::Import { text: batch, exact: false });
     }
 
-    /// Creates missing group sets and affinity rules. Their groups are added later, by `change_sets`.
+    /// Creates missing group sets and affinity rules. Their groups are added later, by
+    /// `change_sets`.
     pub(super) fn create_sets(&mut self) {
         for set in &self.document.group_sets {
             if find_object(&self.scratch.state, Kind::GroupSet, &set.name).is_none() {
@@ -222,8 +292,12 @@ impl Planner<'_> {
         }
         for rule in &self.document.affinity_rules {
             if find_object(&self.scratch.state, Kind::AffinityRule, &rule.name).is_none() {
-                let rule_type = RULE_TYPES.iter().find(|(type_name, _)| same(type_name, &rule.rule_type));
-                let settings = rule_type.map(|(_, number)| ("RuleType".to_owned(), *number)).into_iter().collect();
+                let rule_type =
+                    RULE_TYPES.iter().find(|(type_name, _)| same(type_name, &rule.rule_type));
+                let settings = rule_type
+                    .map(|(_, number)| ("RuleType".to_owned(), *number))
+                    .into_iter()
+                    .collect();
                 self.create_set(
                     Object::AffinityRule(rule.name.clone()),
                     &rule.name,
@@ -234,9 +308,17 @@ impl Planner<'_> {
         }
     }
 
-    fn create_set(&mut self, set: Object, name: &str, settings: Vec<(String, u32)>, details: Vec<String>) {
+    fn create_set(
+        &mut self,
+        set: Object,
+        name: &str,
+        settings: Vec<(String, u32)>,
+        details: Vec<String>,
+    ) {
         let subject = Subject::object(set.kind(), name);
-        if self.try_operation(&subject, Operation::CreateSet { set, name: name.to_owned(), settings }) {
+        if self
+            .try_operation(&subject, Operation::CreateSet { set, name: name.to_owned(), settings })
+        {
             self.record_difference(DiffAction::Create, &subject, details);
         }
     }
@@ -254,8 +336,8 @@ impl Planner<'_> {
     }
 }
 
-/// Converts a common property to its canonical name and registry value. The value is an error if it names an unknown
-/// node.
+/// Converts a common property to its canonical name and registry value. The value is an error if it
+/// names an unknown node.
 pub(super) fn common_value(
     state: &ClusterState,
     kind: Kind,

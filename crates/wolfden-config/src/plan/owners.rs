@@ -11,7 +11,12 @@ use crate::document::{Group, Resource};
 
 impl Planner<'_> {
     /// Plans a group's preferred owners. Returns the details of the change.
-    pub(super) fn change_preferred_owners(&mut self, id: Guid, subject: &Subject, group: &Group) -> Vec<String> {
+    pub(super) fn change_preferred_owners(
+        &mut self,
+        id: Guid,
+        subject: &Subject,
+        group: &Group,
+    ) -> Vec<String> {
         let current = self
             .scratch
             .state
@@ -20,7 +25,11 @@ impl Planner<'_> {
             .map(|existing| existing.config.preferred_owners.clone())
             .unwrap_or_default();
         let nodes: Vec<NodeId> = match &group.preferred_owners {
-            Some(names) => self.node_ids(subject, names).iter().filter_map(|id| id.parse().ok().map(NodeId)).collect(),
+            Some(names) => self
+                .node_ids(subject, names)
+                .iter()
+                .filter_map(|id| id.parse().ok().map(NodeId))
+                .collect(),
             None if self.exact => Vec::new(),
             None => return Vec::new(),
         };
@@ -31,22 +40,27 @@ impl Planner<'_> {
         let detail = format!("preferred owners: {} -> {}", names_of(&current), names_of(&nodes));
         match self.try_operation(
             subject,
-            Operation::SetPreferredOwners { group: id.into(), nodes: nodes.into_iter().map(Into::into).collect() },
+            Operation::SetPreferredOwners {
+                group: id.into(),
+                nodes: nodes.into_iter().map(Into::into).collect(),
+            },
         ) {
             true => vec![detail],
             false => Vec::new(),
         }
     }
 
-    /// Plans the possible owners of all resources. All additions come first, so that a group can move off a node that
-    /// is removed.
+    /// Plans the possible owners of all resources. All additions come first, so that a group can
+    /// move off a node that is removed.
     pub(super) fn change_possible_owners(&mut self) {
         let mut removals = Vec::new();
         for (group, resource) in self.document.resources() {
             let Some(existing) = self.scratch.state.find_resource(&resource.name) else { continue };
-            let (id, subject) = (existing.id, Subject::object(Kind::Resource, &existing.config.name));
+            let (id, subject) =
+                (existing.id, Subject::object(Kind::Resource, &existing.config.name));
             let current = self.current_possible_owners(existing);
-            let Some(wanted) = self.wanted_possible_owners(&subject, resource).filter(|wanted| *wanted != current)
+            let Some(wanted) =
+                self.wanted_possible_owners(&subject, resource).filter(|wanted| *wanted != current)
             else {
                 continue;
             };
@@ -55,14 +69,22 @@ impl Planner<'_> {
             }
             let mut succeeded = true;
             for node in wanted.difference(&current).copied() {
-                succeeded &= self
-                    .try_operation(&subject, Operation::AddPossibleOwner { resource: id.into(), node: node.into() });
+                succeeded &= self.try_operation(
+                    &subject,
+                    Operation::AddPossibleOwner { resource: id.into(), node: node.into() },
+                );
             }
             if succeeded {
                 let nodes = self.node_names(wanted.iter().copied());
-                self.record_difference(DiffAction::Change, &subject, vec![format!("possible owners: {nodes}")]);
+                self.record_difference(
+                    DiffAction::Change,
+                    &subject,
+                    vec![format!("possible owners: {nodes}")],
+                );
             }
-            removals.extend(current.difference(&wanted).map(|node| (group, id, subject.clone(), *node)));
+            removals.extend(
+                current.difference(&wanted).map(|node| (group, id, subject.clone(), *node)),
+            );
         }
         for (group, resource, subject, node) in removals {
             if !self.move_off_node(group, resource, &subject, node) {
@@ -74,14 +96,23 @@ impl Planner<'_> {
         }
     }
 
-    /// If the resource is online or pending on `node`, moves its group to a node that all its resources allow. Returns true if the
-    /// removal of `node` must wait for that.
-    fn move_off_node(&mut self, group: &Group, resource: Guid, subject: &Subject, node: NodeId) -> bool {
+    /// If the resource is online or pending on `node`, moves its group to a node that all its
+    /// resources allow. Returns true if the removal of `node` must wait for that.
+    fn move_off_node(
+        &mut self,
+        group: &Group,
+        resource: Guid,
+        subject: &Subject,
+        node: NodeId,
+    ) -> bool {
         let state = &self.scratch.state;
-        let Some(existing) = state.resources.get(&resource).filter(|existing| !existing.state.is_stopped()) else {
+        let Some(existing) =
+            state.resources.get(&resource).filter(|existing| !existing.state.is_stopped())
+        else {
             return false;
         };
-        let Some(owning_group) = state.groups.get(&existing.group).filter(|owning_group| owning_group.owner == node)
+        let Some(owning_group) =
+            state.groups.get(&existing.group).filter(|owning_group| owning_group.owner == node)
         else {
             return false;
         };
@@ -96,7 +127,11 @@ impl Planner<'_> {
         let is_deferred = is_moving
             || self.try_operation(
                 subject,
-                Operation::MoveGroup { group: id.into(), to: Some(to.into()), options: Default::default() },
+                Operation::MoveGroup {
+                    group: id.into(),
+                    to: Some(to.into()),
+                    options: Default::default(),
+                },
             );
         if is_deferred {
             self.plan.deferred.push(format!(
@@ -109,11 +144,19 @@ impl Planner<'_> {
 
     fn current_possible_owners(&self, existing: &ExistingResource) -> BTreeSet<NodeId> {
         let all_nodes = || self.scratch.state.nodes.keys().copied().collect();
-        existing.config.possible_owners.clone().map_or_else(all_nodes, |list| list.into_iter().collect())
+        existing
+            .config
+            .possible_owners
+            .clone()
+            .map_or_else(all_nodes, |list| list.into_iter().collect())
     }
 
     /// The possible owners that the document asks for; `None` to leave them unchanged.
-    fn wanted_possible_owners(&mut self, subject: &Subject, resource: &Resource) -> Option<BTreeSet<NodeId>> {
+    fn wanted_possible_owners(
+        &mut self,
+        subject: &Subject,
+        resource: &Resource,
+    ) -> Option<BTreeSet<NodeId>> {
         if let Some(names) = &resource.possible_owners {
             // Called only to record unknown nodes as skipped.
             self.node_ids(subject, names);
@@ -122,17 +165,29 @@ impl Planner<'_> {
         self.resolve_possible_owners(resource).or_else(|| self.exact.then(all_nodes))
     }
 
-    /// Resolves the document's possible owners. If none of them is in the cluster, all nodes are possible.
+    /// Resolves the document's possible owners. If none of them is in the cluster, all nodes are
+    /// possible.
     fn resolve_possible_owners(&self, resource: &Resource) -> Option<BTreeSet<NodeId>> {
         let names = resource.possible_owners.as_ref()?;
-        let nodes: BTreeSet<NodeId> =
-            names.iter().filter_map(|name| self.scratch.state.find_node(name)).map(|node| node.id).collect();
-        Some(if nodes.is_empty() { self.scratch.state.nodes.keys().copied().collect() } else { nodes })
+        let nodes: BTreeSet<NodeId> = names
+            .iter()
+            .filter_map(|name| self.scratch.state.find_node(name))
+            .map(|node| node.id)
+            .collect();
+        Some(if nodes.is_empty() {
+            self.scratch.state.nodes.keys().copied().collect()
+        } else {
+            nodes
+        })
     }
 
     fn node_names(&self, nodes: impl Iterator<Item = NodeId>) -> String {
         let name = |id: NodeId| {
-            self.scratch.state.nodes.get(&id).map_or_else(|| id.to_string(), |node| node.config.name.clone())
+            self.scratch
+                .state
+                .nodes
+                .get(&id)
+                .map_or_else(|| id.to_string(), |node| node.config.name.clone())
         };
         format_names(nodes.map(name).collect())
     }

@@ -29,64 +29,109 @@ impl Planner<'_> {
         let wanted = &self.document.cluster;
         let subject = Subject::object(Kind::Cluster, "");
         let mut details = Vec::new();
-        if let Some(name) = wanted.name.as_ref().filter(|name| **name != self.scratch.state.config.name) {
+        if let Some(name) =
+            wanted.name.as_ref().filter(|name| **name != self.scratch.state.config.name)
+        {
             let detail = format!("Name: {} -> {name}", self.scratch.state.config.name);
-            if self.try_operation(&subject, Operation::Rename { object: Object::Cluster, name: name.clone() }) {
+            if self.try_operation(
+                &subject,
+                Operation::Rename { object: Object::Cluster, name: name.clone() },
+            ) {
                 details.push(detail);
             }
         }
-        self.change_properties(&Object::Cluster, &subject, &wanted.properties, &wanted.parameters, details);
+        self.change_properties(
+            &Object::Cluster,
+            &subject,
+            &wanted.properties,
+            &wanted.parameters,
+            details,
+        );
     }
 
-    /// Plans the properties of nodes, networks, types and groups. Missing nodes and networks cannot be created, and are
-    /// skipped.
+    /// Plans the properties of nodes, networks, types and groups. Missing nodes and networks cannot
+    /// be created, and are skipped.
     pub(super) fn change_objects(&mut self) {
-        let nodes = self.document.nodes.iter().map(|item| (Kind::Node, &item.name, &item.properties, &item.parameters));
-        let networks =
-            self.document.networks.iter().map(|item| (Kind::Network, &item.name, &item.properties, &item.parameters));
+        let nodes = self
+            .document
+            .nodes
+            .iter()
+            .map(|item| (Kind::Node, &item.name, &item.properties, &item.parameters));
+        let networks = self
+            .document
+            .networks
+            .iter()
+            .map(|item| (Kind::Network, &item.name, &item.properties, &item.parameters));
         for (kind, name, properties, parameters) in nodes.chain(networks) {
             let subject = Subject::object(kind, name);
             match find_object(&self.scratch.state, kind, name) {
-                Some(object) => self.change_properties(&object, &subject, properties, parameters, Vec::new()),
-                None => self.skip(&subject, "it is not in this cluster, and only a node that has it can add it"),
+                Some(object) => {
+                    self.change_properties(&object, &subject, properties, parameters, Vec::new())
+                }
+                None => self.skip(
+                    &subject,
+                    "it is not in this cluster, and only a node that has it can add it",
+                ),
             }
         }
         for item in &self.document.resource_types {
             let Ok(existing) = self.scratch.state.find_type(&item.name) else { continue };
-            let (object, library) =
-                (Object::ResourceType(existing.config.name.clone()), existing.config.dll_name.clone());
+            let (object, library) = (
+                Object::ResourceType(existing.config.name.clone()),
+                existing.config.dll_name.clone(),
+            );
             let subject = Subject::object(Kind::ResourceType, &item.name);
             let accepts_any_library = item.library.is_empty() || same(&item.library, SIMULATED);
             if !accepts_any_library && item.library != library {
                 self.skip(
                     &subject,
-                    format!("its library stays '{library}'; unregister the type first to change the library"),
+                    format!(
+                        "its library stays '{library}'; unregister the type first to change the \
+                         library"
+                    ),
                 );
             }
-            self.change_properties(&object, &subject, &item.properties, &item.parameters, Vec::new());
+            self.change_properties(
+                &object,
+                &subject,
+                &item.properties,
+                &item.parameters,
+                Vec::new(),
+            );
         }
         for item in &self.document.groups {
             let Some(id) = matching_group(&self.scratch.state, item) else { continue };
             let (subject, mut details) = self.rename(&Object::Group(id), &item.name);
             details.extend(self.change_preferred_owners(id, &subject, item));
-            self.change_properties(&Object::Group(id), &subject, &item.properties, &item.parameters, details);
+            self.change_properties(
+                &Object::Group(id),
+                &subject,
+                &item.properties,
+                &item.parameters,
+                details,
+            );
         }
     }
 
-    /// Renames an existing object to `name`, in exact mode only. Returns its subject and the details of the change.
+    /// Renames an existing object to `name`, in exact mode only. Returns its subject and the
+    /// details of the change.
     pub(super) fn rename(&mut self, object: &Object, name: &str) -> (Subject, Vec<String>) {
         let current = self.scratch.state.name_of(object).unwrap_or_default();
         let subject = Subject::object(object.kind(), &current);
         if current == name || !self.exact {
             return (subject, Vec::new());
         }
-        let succeeded =
-            self.try_operation(&subject, Operation::Rename { object: object.clone(), name: name.to_owned() });
-        let details = if succeeded { vec![format!("Name: {current} -> {name}")] } else { Vec::new() };
+        let succeeded = self.try_operation(
+            &subject,
+            Operation::Rename { object: object.clone(), name: name.to_owned() },
+        );
+        let details =
+            if succeeded { vec![format!("Name: {current} -> {name}")] } else { Vec::new() };
         (subject, details)
     }
 
-    /// Plans the common and private properties of an object, and records them together with the earlier `details`.
+    /// Plans the common and private properties of an object, and records them together with the
+    /// earlier `details`.
     pub(super) fn change_properties(
         &mut self,
         object: &Object,
@@ -95,17 +140,25 @@ impl Planner<'_> {
         parameters: &Settings,
         mut details: Vec<String>,
     ) {
-        let (common, private) =
-            (self.diff_common(object, subject, properties), self.diff_private(object, subject, parameters));
+        let (common, private) = (
+            self.diff_common(object, subject, properties),
+            self.diff_private(object, subject, parameters),
+        );
         let (changes, descriptions) = common;
         if !changes.is_empty()
-            && self.try_operation(subject, Operation::SetProperties { object: object.clone(), values: changes })
+            && self.try_operation(
+                subject,
+                Operation::SetProperties { object: object.clone(), values: changes },
+            )
         {
             details.extend(descriptions);
         }
         let (changes, descriptions) = private;
         if !changes.is_empty()
-            && self.try_operation(subject, Operation::SetPrivate { object: object.clone(), values: changes })
+            && self.try_operation(
+                subject,
+                Operation::SetPrivate { object: object.clone(), values: changes },
+            )
         {
             details.extend(descriptions);
         }
@@ -114,12 +167,21 @@ impl Planner<'_> {
         }
     }
 
-    fn diff_common(&mut self, object: &Object, subject: &Subject, wanted: &Settings) -> (Changes, Vec<String>) {
-        let (kind, path, windows) = (object.kind(), object.key(), self.scratch.state.config.windows);
+    fn diff_common(
+        &mut self,
+        object: &Object,
+        subject: &Subject,
+        wanted: &Settings,
+    ) -> (Changes, Vec<String>) {
+        let (kind, path, windows) =
+            (object.kind(), object.key(), self.scratch.state.config.windows);
         let (mut changes, mut descriptions) = (Vec::new(), Vec::new());
         for (name, setting) in wanted {
             let state = &self.scratch.state;
-            let Some((name, value)) = common_value(state, kind, name, setting, &id_lookup(state)) else { continue };
+            let Some((name, value)) = common_value(state, kind, name, setting, &id_lookup(state))
+            else {
+                continue;
+            };
             let value = match value {
                 Ok(value) => value,
                 Err(reason) => {
@@ -128,9 +190,11 @@ impl Planner<'_> {
                 }
             };
             let definition = properties::find(kind, name);
-            let current = definition.and_then(|definition| properties::read(&state.hive, definition, &path));
-            let is_unset_default =
-                definition.is_some_and(|definition| current.is_none() && is_default(windows, definition, &value));
+            let current =
+                definition.and_then(|definition| properties::read(&state.hive, definition, &path));
+            let is_unset_default = definition.is_some_and(|definition| {
+                current.is_none() && is_default(windows, definition, &value)
+            });
             if current.as_ref() == Some(&value) || is_unset_default {
                 continue;
             }
@@ -139,7 +203,11 @@ impl Planner<'_> {
                 continue;
             }
             descriptions.push(match NODE_ID_PROPERTIES.contains(&name) {
-                true => format!("{name}: {} -> {}", self.node_label(current.as_ref()), self.node_label(Some(&value))),
+                true => format!(
+                    "{name}: {} -> {}",
+                    self.node_label(current.as_ref()),
+                    self.node_label(Some(&value))
+                ),
                 false => format_change(name, current.as_ref(), Some(&value)),
             });
             changes.push((name.to_owned(), Some(value)));
@@ -147,12 +215,15 @@ impl Planner<'_> {
         if !self.exact {
             return (changes, descriptions);
         }
-        for definition in properties::for_kind(kind)
-            .filter(|definition| !definition.read_only && !SET_BY_COMMANDS.contains(&definition.name))
-        {
+        for definition in properties::for_kind(kind).filter(|definition| {
+            !definition.read_only && !SET_BY_COMMANDS.contains(&definition.name)
+        }) {
             let hive = &self.scratch.state.hive;
-            let is_wanted = wanted.keys().any(|name| properties::find(kind, name) == Some(definition));
-            let Some(current) = hive.value(&path, definition.name).filter(|_| !is_wanted) else { continue };
+            let is_wanted =
+                wanted.keys().any(|name| properties::find(kind, name) == Some(definition));
+            let Some(current) = hive.value(&path, definition.name).filter(|_| !is_wanted) else {
+                continue;
+            };
             let is_changed = !is_default(windows, definition, current);
             if is_changed && !self.would_stop_witness(object, definition.name, None) {
                 descriptions.push(format_change(definition.name, Some(current), None));
@@ -168,19 +239,27 @@ impl Planner<'_> {
             .map_or_else(|| "none".to_owned(), |node| node.config.name.clone())
     }
 
-    /// Whether setting this PersistentState would take the quorum resource offline, which a document may not do.
+    /// Whether setting this PersistentState would take the quorum resource offline, which a
+    /// document may not do.
     fn would_stop_witness(&self, object: &Object, name: &str, value: Option<u32>) -> bool {
         let state = &self.scratch.state;
-        let Some(witness) =
-            state.chosen_quorum_resource().filter(|_| name == common::resource::PERSISTENT_STATE && value != Some(1))
+        let Some(witness) = state
+            .chosen_quorum_resource()
+            .filter(|_| name == common::resource::PERSISTENT_STATE && value != Some(1))
         else {
             return false;
         };
         // A resource without its own PersistentState follows its group.
-        *object == Object::Group(witness.group) || (*object == Object::Resource(witness.id) && value == Some(0))
+        *object == Object::Group(witness.group)
+            || (*object == Object::Resource(witness.id) && value == Some(0))
     }
 
-    fn diff_private(&mut self, object: &Object, subject: &Subject, wanted: &Settings) -> (Changes, Vec<String>) {
+    fn diff_private(
+        &mut self,
+        object: &Object,
+        subject: &Subject,
+        wanted: &Settings,
+    ) -> (Changes, Vec<String>) {
         let path = object.parameters_key();
         let (mut changes, mut descriptions) = (Vec::new(), Vec::new());
         for (name, setting) in wanted {
@@ -188,13 +267,17 @@ impl Planner<'_> {
             match resolve_value(setting, None, &id_lookup(state)) {
                 Ok(value) if state.hive.value(&path, name) == Some(&value) => {}
                 Ok(value) => {
-                    descriptions.push(format_change(name, state.hive.value(&path, name), Some(&value)));
+                    descriptions.push(format_change(
+                        name,
+                        state.hive.value(&path, name),
+                        Some(&value),
+                    ));
                     changes.push((name.clone(), Some(value)));
                 }
-                Err(reason) => self
-                    .plan
-                    .problems
-                    .push(Problem { subject: subject.to_string(), reason: format!("{name}: {reason}") }),
+                Err(reason) => self.plan.problems.push(Problem {
+                    subject: subject.to_string(),
+                    reason: format!("{name}: {reason}"),
+                }),
             }
         }
         let existing = self.scratch.state.hive.key(&path).filter(|_| self.exact);
@@ -209,8 +292,9 @@ impl Planner<'_> {
         {
             existing.retain(|(name, _)| *name != crate::MAPPED_ADDRESS);
         }
-        for (name, current) in
-            existing.into_iter().filter(|(name, _)| !wanted.keys().any(|wanted_name| same(wanted_name, name)))
+        for (name, current) in existing
+            .into_iter()
+            .filter(|(name, _)| !wanted.keys().any(|wanted_name| same(wanted_name, name)))
         {
             descriptions.push(format_change(name, Some(current), None));
             changes.push((name.to_owned(), None));

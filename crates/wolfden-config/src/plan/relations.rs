@@ -21,17 +21,30 @@ impl Planner<'_> {
     /// Group sets, affinity rules, and what groups and sets depend on.
     pub(super) fn change_sets(&mut self) {
         for set in &self.document.group_sets {
-            let Some(object) = find_object(&self.scratch.state, Kind::GroupSet, &set.name) else { continue };
+            let Some(object) = find_object(&self.scratch.state, Kind::GroupSet, &set.name) else {
+                continue;
+            };
             let (subject, mut details) = self.rename(&object, &set.name);
             details.extend(self.change_members(&object, &subject, set.groups.as_deref()));
-            self.change_properties(&object, &subject, &set.properties, &crate::Settings::new(), details);
+            self.change_properties(
+                &object,
+                &subject,
+                &set.properties,
+                &crate::Settings::new(),
+                details,
+            );
         }
         for rule in &self.document.affinity_rules {
-            let Some(object) = find_object(&self.scratch.state, Kind::AffinityRule, &rule.name) else { continue };
+            let Some(object) = find_object(&self.scratch.state, Kind::AffinityRule, &rule.name)
+            else {
+                continue;
+            };
             let (subject, mut details) = self.rename(&object, &rule.name);
             details.extend(self.change_members(&object, &subject, rule.groups.as_deref()));
-            let wanted =
-                RULE_TYPES.iter().find(|(type_name, _)| same(type_name, &rule.rule_type)).map(|(_, number)| *number);
+            let wanted = RULE_TYPES
+                .iter()
+                .find(|(type_name, _)| same(type_name, &rule.rule_type))
+                .map(|(_, number)| *number);
             let current = self.scratch.state.hive.dword(&object.key(), "RuleType");
             if let Some(number) = wanted.filter(|wanted| Some(*wanted) != current) {
                 let batch = Batch::at(object.key()).set_value("RuleType", Value::dword(number));
@@ -42,7 +55,8 @@ impl Planner<'_> {
             let is_enabled = self.scratch.state.hive.dword(&object.key(), "Enabled") != Some(0);
             let should_enable = rule.enabled.unwrap_or(self.exact || is_enabled);
             if should_enable != is_enabled {
-                let batch = Batch::at(object.key()).set_value("Enabled", Value::dword(should_enable.into()));
+                let batch = Batch::at(object.key())
+                    .set_value("Enabled", Value::dword(should_enable.into()));
                 if self.try_operation(&subject, Operation::Registry { batch }) {
                     details.push(format!("enabled -> {should_enable}"));
                 }
@@ -51,17 +65,28 @@ impl Planner<'_> {
                 self.record_difference(DiffAction::Change, &subject, details);
             }
         }
-        let sets = self.document.group_sets.iter().map(|item| (Kind::GroupSet, &item.name, &item.depends_on));
-        let groups = self.document.groups.iter().map(|item| (Kind::Group, &item.name, &item.depends_on));
+        let sets = self
+            .document
+            .group_sets
+            .iter()
+            .map(|item| (Kind::GroupSet, &item.name, &item.depends_on));
+        let groups =
+            self.document.groups.iter().map(|item| (Kind::Group, &item.name, &item.depends_on));
         for (kind, name, providers) in sets.chain(groups) {
             if let Some(object) = find_object(&self.scratch.state, kind, name) {
-                let subject = Subject::object(kind, &self.scratch.state.name_of(&object).unwrap_or_default());
+                let subject =
+                    Subject::object(kind, &self.scratch.state.name_of(&object).unwrap_or_default());
                 self.change_providers(&object, &subject, providers.as_deref());
             }
         }
     }
 
-    fn change_members(&mut self, set: &Object, subject: &Subject, wanted: Option<&[String]>) -> Vec<String> {
+    fn change_members(
+        &mut self,
+        set: &Object,
+        subject: &Subject,
+        wanted: Option<&[String]>,
+    ) -> Vec<String> {
         let Some(wanted) = wanted.or(self.exact.then_some(&[])) else { return Vec::new() };
         let mut ids = BTreeSet::new();
         for name in wanted {
@@ -73,20 +98,35 @@ impl Planner<'_> {
         let current: BTreeSet<Guid> = self.scratch.state.groups_in(set).into_iter().collect();
         let mut details = Vec::new();
         let name = |planner: &Self, id| {
-            planner.scratch.state.groups.get(&id).map_or_else(String::new, |g| g.config.name.clone())
+            planner
+                .scratch
+                .state
+                .groups
+                .get(&id)
+                .map_or_else(String::new, |g| g.config.name.clone())
         };
         for group in current.difference(&ids).copied() {
-            if self.try_operation(subject, Operation::RemoveFromSet { set: Some(set.clone()), group: group.into() }) {
+            if self.try_operation(
+                subject,
+                Operation::RemoveFromSet { set: Some(set.clone()), group: group.into() },
+            ) {
                 details.push(format!("without '{}'", name(self, group)));
             }
         }
         for group in ids.difference(&current).copied() {
             // A group is in one set at most.
-            if let Some(other) = self.scratch.state.group_set_of(group).filter(|_| set.kind() == Kind::GroupSet) {
-                self.try_operation(subject, Operation::RemoveFromSet { set: Some(other), group: group.into() });
-            }
-            if self.try_operation(subject, Operation::AddToSet { set: set.clone(), group: group.into(), domains: None })
+            if let Some(other) =
+                self.scratch.state.group_set_of(group).filter(|_| set.kind() == Kind::GroupSet)
             {
+                self.try_operation(
+                    subject,
+                    Operation::RemoveFromSet { set: Some(other), group: group.into() },
+                );
+            }
+            if self.try_operation(
+                subject,
+                Operation::AddToSet { set: set.clone(), group: group.into(), domains: None },
+            ) {
                 details.push(format!("with '{}'", name(self, group)));
             }
         }
@@ -101,16 +141,21 @@ impl Planner<'_> {
                 .or_else(|| find_object(&self.scratch.state, Kind::GroupSet, name));
             match found {
                 Some(provider) => drop(providers.insert(provider.id())),
-                None => self.skip(subject, format!("it depends on '{name}', which is not in this cluster")),
+                None => self
+                    .skip(subject, format!("it depends on '{name}', which is not in this cluster")),
             }
         }
-        let current: BTreeSet<String> = self.scratch.state.providers(object).iter().map(Object::id).collect();
+        let current: BTreeSet<String> =
+            self.scratch.state.providers(object).iter().map(Object::id).collect();
         if providers == current {
             return;
         }
-        let expression = providers.iter().map(|id| format!("[{id}]")).collect::<Vec<_>>().join(" and ");
+        let expression =
+            providers.iter().map(|id| format!("[{id}]")).collect::<Vec<_>>().join(" and ");
         let change = ProviderChange::All(expression);
-        if self.try_operation(subject, Operation::SetProviders { dependent: object.clone(), change }) {
+        if self
+            .try_operation(subject, Operation::SetProviders { dependent: object.clone(), change })
+        {
             self.record_difference(
                 DiffAction::Change,
                 subject,
@@ -123,10 +168,13 @@ impl Planner<'_> {
     pub(super) fn move_resources(&mut self) {
         for (group, resource) in self.document.resources() {
             let Some(existing) = self.scratch.state.find_resource(&resource.name) else { continue };
-            let (id, current_group, subject) =
-                (existing.id, existing.group, Subject::object(Kind::Resource, &existing.config.name));
-            let target =
-                super::create::matching_group(&self.scratch.state, group).filter(|target| *target != current_group);
+            let (id, current_group, subject) = (
+                existing.id,
+                existing.group,
+                Subject::object(Kind::Resource, &existing.config.name),
+            );
+            let target = super::create::matching_group(&self.scratch.state, group)
+                .filter(|target| *target != current_group);
             let Some(target) = target.filter(|_| !self.replaced.contains(&id)) else { continue };
             let state = &self.scratch.state;
             let is_unshared = state.shared_volume(current_group).is_some()
@@ -137,12 +185,17 @@ impl Planner<'_> {
                 Operation::ChangeResourceGroup { resource: id.into(), group: target.into() }
             };
             if self.try_operation(&subject, operation) {
-                self.record_difference(DiffAction::Change, &subject, vec![format!("moves to group '{}'", group.name)]);
+                self.record_difference(
+                    DiffAction::Change,
+                    &subject,
+                    vec![format!("moves to group '{}'", group.name)],
+                );
             }
         }
     }
 
-    /// Plans the remaining settings of resources. New ones already have most of them from the import.
+    /// Plans the remaining settings of resources. New ones already have most of them from the
+    /// import.
     pub(super) fn change_resources(&mut self) {
         for (_, resource) in self.document.resources() {
             let Some(existing) = self.scratch.state.find_resource(&resource.name) else { continue };
@@ -155,9 +208,10 @@ impl Planner<'_> {
                     "it already exists as a '{type_name}'; delete it first to create a '{}'",
                     resource.type_name
                 );
-                self.plan
-                    .problems
-                    .push(Problem { subject: Subject::object(Kind::Resource, &resource.name).to_string(), reason });
+                self.plan.problems.push(Problem {
+                    subject: Subject::object(Kind::Resource, &resource.name).to_string(),
+                    reason,
+                });
                 continue;
             }
             let (subject, mut details) = self.rename(&Object::Resource(id), &resource.name);
@@ -173,8 +227,8 @@ impl Planner<'_> {
         }
     }
 
-    /// Clears all changed dependencies before setting the new ones; changing them one by one could close a temporary
-    /// cycle.
+    /// Clears all changed dependencies before setting the new ones; changing them one by one could
+    /// close a temporary cycle.
     pub(super) fn change_dependencies(&mut self) {
         let mut wanted = Vec::new();
         for (_, resource) in self.document.resources() {
@@ -185,7 +239,10 @@ impl Planner<'_> {
             let find = |name: &str| {
                 let found = self.scratch.state.find_resource(name).map(|item| item.id);
                 found.ok_or_else(|| {
-                    Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, format!("There is no resource '{name}'."))
+                    Refusal::new(
+                        win32::ERROR_RESOURCE_NOT_FOUND,
+                        format!("There is no resource '{name}'."),
+                    )
                 })
             };
             let expression = match &resource.depends_on {
@@ -193,53 +250,82 @@ impl Planner<'_> {
                 None if self.exact => Ok(Expression::default()),
                 None => continue,
             };
-            let expression = expression
-                .map(|remaining| self.replaced.iter().fold(remaining, |remaining, id| remaining.without(*id)));
+            let expression = expression.map(|remaining| {
+                self.replaced.iter().fold(remaining, |remaining, id| remaining.without(*id))
+            });
             let subject = Subject::object(Kind::Resource, &existing.config.name);
             match expression {
                 Ok(expression) if expression == existing.config.dependencies => {}
-                Ok(expression) => wanted.push((existing.id, subject, existing.config.dependencies.clone(), expression)),
-                Err(refusal) => {
-                    self.plan.problems.push(Problem { subject: subject.to_string(), reason: refusal.message })
-                }
+                Ok(expression) => wanted.push((
+                    existing.id,
+                    subject,
+                    existing.config.dependencies.clone(),
+                    expression,
+                )),
+                Err(refusal) => self
+                    .plan
+                    .problems
+                    .push(Problem { subject: subject.to_string(), reason: refusal.message }),
             }
         }
-        for (dependent, subject, ..) in wanted.iter().filter(|(_, _, current, _)| *current != Expression::default()) {
+        for (dependent, subject, ..) in
+            wanted.iter().filter(|(_, _, current, _)| *current != Expression::default())
+        {
             self.try_operation(
                 subject,
-                Operation::SetDependencies { dependent: (*dependent).into(), expression: String::new() },
+                Operation::SetDependencies {
+                    dependent: (*dependent).into(),
+                    expression: String::new(),
+                },
             );
         }
         for (dependent, subject, current, expression) in wanted {
-            let describe = |expression: &Expression| match expression.display(|id| self.scratch.state.resource_name(id))
+            let describe = |expression: &Expression| match expression
+                .display(|id| self.scratch.state.resource_name(id))
             {
                 text if text.is_empty() => "nothing".to_owned(),
                 text => text,
             };
             let detail = format!("depends on: {} -> {}", describe(&current), describe(&expression));
-            if expression == Expression::default() || self.set_dependencies(&subject, dependent, &expression) {
+            if expression == Expression::default()
+                || self.set_dependencies(&subject, dependent, &expression)
+            {
                 self.record_difference(DiffAction::Change, &subject, vec![detail]);
             }
         }
     }
 
-    /// SetClusterResourceDependencyExpression refuses to give a running resource providers that are not online. A document
-    /// may: an import sets them, and the resource then stops until they are.
-    fn set_dependencies(&mut self, subject: &Subject, dependent: Guid, expression: &Expression) -> bool {
+    /// SetClusterResourceDependencyExpression refuses to give a running resource providers that are
+    /// not online. A document may: an import sets them, and the resource then stops until they are.
+    fn set_dependencies(
+        &mut self,
+        subject: &Subject,
+        dependent: Guid,
+        expression: &Expression,
+    ) -> bool {
         let stored = expression.to_stored();
-        let operation = Operation::SetDependencies { dependent: dependent.into(), expression: stored.clone() };
-        // The plan is applied as one batch, within which a resource may still have its original state.
-        let is_stopped = |state: &ClusterState| state.resources.get(&dependent).is_none_or(|r| r.state.is_stopped());
+        let operation =
+            Operation::SetDependencies { dependent: dependent.into(), expression: stored.clone() };
+        // The plan is applied as one batch, within which a resource may still have its original
+        // state.
+        let is_stopped = |state: &ClusterState| {
+            state.resources.get(&dependent).is_none_or(|r| r.state.is_stopped())
+        };
         if is_stopped(self.original) && is_stopped(&self.scratch.state) {
             return self.try_operation(subject, operation);
         }
         let trial = ScratchCluster::new(self.scratch.state.clone()).apply_and_record(operation);
-        if let Some(refusal) = trial.err().filter(|refusal| refusal.code != win32::ERROR_RESOURCE_ONLINE) {
-            self.plan.problems.push(Problem { subject: subject.to_string(), reason: refusal.message });
+        if let Some(refusal) =
+            trial.err().filter(|refusal| refusal.code != win32::ERROR_RESOURCE_ONLINE)
+        {
+            self.plan
+                .problems
+                .push(Problem { subject: subject.to_string(), reason: refusal.message });
             return false;
         }
         let key = Object::Resource(dependent).key();
-        let text = Batch::at("").create_key(key).set_value("DependencyExpression", Value::sz(&stored));
+        let text =
+            Batch::at("").create_key(key).set_value("DependencyExpression", Value::sz(&stored));
         self.try_operation(subject, Operation::Import { text, exact: false })
     }
 
@@ -266,16 +352,17 @@ impl Planner<'_> {
                         ));
                         batch = batch.create_key(&key).set_value(name, value);
                     }
-                    Err(reason) => self
-                        .plan
-                        .problems
-                        .push(Problem { subject: subject.to_string(), reason: format!("{path}\\{name}: {reason}") }),
+                    Err(reason) => self.plan.problems.push(Problem {
+                        subject: subject.to_string(),
+                        reason: format!("{path}\\{name}: {reason}"),
+                    }),
                 }
             }
         }
         let parameters_key = self.scratch.state.hive.key(&parameters).filter(|_| self.exact);
         for key in parameters_key.iter().flat_map(|key| key.subkeys()) {
-            let is_wanted = |path: &String| same(path.split('\\').next().unwrap_or_default(), key.name());
+            let is_wanted =
+                |path: &String| same(path.split('\\').next().unwrap_or_default(), key.name());
             if !resource.keys.keys().any(is_wanted) {
                 details.push(format!("{}: deleted", key.name()));
                 batch = batch.delete_tree(key.path());
@@ -288,9 +375,16 @@ impl Planner<'_> {
         }
     }
 
-    fn change_checkpoints(&mut self, id: Guid, subject: &Subject, resource: &Resource) -> Vec<String> {
+    fn change_checkpoints(
+        &mut self,
+        id: Guid,
+        subject: &Subject,
+        resource: &Resource,
+    ) -> Vec<String> {
         let state = &self.scratch.state;
-        let content = |path: &str| state.hive.sz(path, wolfden_api::checkpoint::CONTENT_VALUE).unwrap_or_default();
+        let content = |path: &str| {
+            state.hive.sz(path, wolfden_api::checkpoint::CONTENT_VALUE).unwrap_or_default()
+        };
         let current: Vec<(String, String)> =
             state.checkpoints(id).into_iter().map(|(path, key)| (key, content(&path))).collect();
         let mut details = Vec::new();
@@ -301,16 +395,26 @@ impl Planner<'_> {
             }
             let (key, content) = (wanted.key.clone(), wanted.content.clone());
             if existing.is_some() {
-                self.try_operation(subject, Operation::DeleteCheckpoint { resource: id.into(), key: key.clone() });
+                self.try_operation(
+                    subject,
+                    Operation::DeleteCheckpoint { resource: id.into(), key: key.clone() },
+                );
             }
-            if self.try_operation(subject, Operation::AddCheckpoint { resource: id.into(), key, content }) {
+            if self.try_operation(
+                subject,
+                Operation::AddCheckpoint { resource: id.into(), key, content },
+            ) {
                 details.push(format!("checkpoint of '{}'", wanted.key));
             }
         }
-        let is_wanted = |key: &str| resource.checkpoints.iter().any(|wanted| same(&wanted.key, key));
+        let is_wanted =
+            |key: &str| resource.checkpoints.iter().any(|wanted| same(&wanted.key, key));
         let is_exact = self.exact;
         for (key, _) in current.iter().filter(|(key, _)| is_exact && !is_wanted(key)) {
-            if self.try_operation(subject, Operation::DeleteCheckpoint { resource: id.into(), key: key.clone() }) {
+            if self.try_operation(
+                subject,
+                Operation::DeleteCheckpoint { resource: id.into(), key: key.clone() },
+            ) {
                 details.push(format!("no checkpoint of '{key}'"));
             }
         }

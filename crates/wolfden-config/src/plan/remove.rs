@@ -11,23 +11,19 @@ use wolfden_engine::state::properties::common;
 use super::{DiffAction, Planner, Subject};
 
 impl Planner<'_> {
-    /// Deletes surplus group sets and affinity rules. Runs first, because their groups may join another set.
+    /// Deletes surplus group sets and affinity rules. Runs first, because their groups may join
+    /// another set.
     pub(super) fn remove_sets(&mut self) {
         if !self.exact {
             return;
         }
-        let sets = self
-            .scratch
-            .state
-            .objects(Kind::GroupSet)
-            .into_iter()
-            .filter(|(_, name)| !self.document.group_sets.iter().any(|item| same(&item.name, name)));
-        let rules = self
-            .scratch
-            .state
-            .objects(Kind::AffinityRule)
-            .into_iter()
-            .filter(|(_, name)| !self.document.affinity_rules.iter().any(|item| same(&item.name, name)));
+        let sets = self.scratch.state.objects(Kind::GroupSet).into_iter().filter(|(_, name)| {
+            !self.document.group_sets.iter().any(|item| same(&item.name, name))
+        });
+        let rules =
+            self.scratch.state.objects(Kind::AffinityRule).into_iter().filter(|(_, name)| {
+                !self.document.affinity_rules.iter().any(|item| same(&item.name, name))
+            });
         for (set, name) in sets.chain(rules).collect::<Vec<(Object, String)>>() {
             let subject = Subject::object(set.kind(), &name);
             for dependent in self.scratch.state.dependents_of(&set) {
@@ -51,17 +47,28 @@ impl Planner<'_> {
             .iter()
             .filter_map(|item| super::create::matching_group(&self.scratch.state, item))
             .collect();
-        let groups = self.scratch.state.groups.values().filter(|g| !wanted.contains(&g.id) && !g.deleting);
+        let groups =
+            self.scratch.state.groups.values().filter(|g| !wanted.contains(&g.id) && !g.deleting);
         let groups = groups.filter(|g| !crate::CORE_GROUP_TYPES.contains(&g.config.group_type));
-        for (group, name, count) in groups.map(|g| (g.id, g.config.name.clone(), g.resources.len())).collect::<Vec<_>>()
+        for (group, name, count) in
+            groups.map(|g| (g.id, g.config.name.clone(), g.resources.len())).collect::<Vec<_>>()
         {
             let subject = Subject::object(Kind::Group, &name);
             if self.is_witness_matching(|witness| witness.group == group) {
-                self.plan.deferred.push(format!("{subject} will be deleted when the quorum configuration changes"));
+                self.plan.deferred.push(format!(
+                    "{subject} will be deleted when the quorum configuration changes"
+                ));
                 continue;
             }
-            if self.try_operation(&subject, Operation::DeleteGroup { group: group.into(), force: true }) {
-                let details = if count == 0 { Vec::new() } else { vec![format!("with everything in it ({count})")] };
+            if self.try_operation(
+                &subject,
+                Operation::DeleteGroup { group: group.into(), force: true },
+            ) {
+                let details = if count == 0 {
+                    Vec::new()
+                } else {
+                    vec![format!("with everything in it ({count})")]
+                };
                 self.record_difference(DiffAction::Delete, &subject, details);
             }
         }
@@ -71,37 +78,52 @@ impl Planner<'_> {
 
     fn is_witness_matching(&self, predicate: impl Fn(&Resource) -> bool) -> bool {
         let state = &self.scratch.state;
-        state.resources.values().any(|resource| state.is_quorum_resource(resource.id) && predicate(resource))
+        state
+            .resources
+            .values()
+            .any(|resource| state.is_quorum_resource(resource.id) && predicate(resource))
     }
 
-    /// Deletes dependents before their providers. A running resource is taken offline, and deleted by the next plan.
+    /// Deletes dependents before their providers. A running resource is taken offline, and deleted
+    /// by the next plan.
     fn remove_resources(&mut self) {
-        let is_wanted = |name: &str| self.document.resources().any(|(_, item)| same(&item.name, name));
+        let is_wanted =
+            |name: &str| self.document.resources().any(|(_, item)| same(&item.name, name));
         let resources = self.scratch.state.resources.values();
-        let surplus = resources.filter(|r| self.replaced.contains(&r.id) || !is_wanted(&r.config.name));
-        let surplus = surplus.filter(|r| self.scratch.state.groups.get(&r.group).is_some_and(|g| !g.deleting));
-        let mut surplus: Vec<(Guid, String)> = surplus.map(|r| (r.id, r.config.name.clone())).collect();
+        let surplus =
+            resources.filter(|r| self.replaced.contains(&r.id) || !is_wanted(&r.config.name));
+        let surplus = surplus
+            .filter(|r| self.scratch.state.groups.get(&r.group).is_some_and(|g| !g.deleting));
+        let mut surplus: Vec<(Guid, String)> =
+            surplus.map(|r| (r.id, r.config.name.clone())).collect();
         while !surplus.is_empty() {
             let resources = &self.scratch.state.resources;
-            let is_needed = |id: Guid| resources.values().any(|r| r.config.dependencies.contains(id));
-            // If a remaining resource still depends on a surplus one, the engine refuses the deletion.
+            let is_needed =
+                |id: Guid| resources.values().any(|r| r.config.dependencies.contains(id));
+            // If a remaining resource still depends on a surplus one, the engine refuses the
+            // deletion.
             let next = surplus.iter().position(|(id, _)| !is_needed(*id)).unwrap_or(0);
             let (resource, name) = surplus.remove(next);
             let subject = Subject::object(Kind::Resource, &name);
             if self.is_witness_matching(|witness| witness.id == resource) {
-                self.plan.deferred.push(format!("{subject} will be deleted when the quorum configuration changes"));
+                self.plan.deferred.push(format!(
+                    "{subject} will be deleted when the quorum configuration changes"
+                ));
                 continue;
             }
             if self.scratch.state.is_core_resource(resource) {
                 self.skip(&subject, "the cluster's own name cannot be deleted");
                 continue;
             }
-            let is_inactive = self.scratch.state.resources.get(&resource).is_some_and(|r| r.state.is_stopped());
+            let is_inactive =
+                self.scratch.state.resources.get(&resource).is_some_and(|r| r.state.is_stopped());
             // Not OfflineResource, which is refused while the resource is pending.
             let stop = vec![(common::resource::PERSISTENT_STATE.to_owned(), Some(Value::dword(0)))];
             let operation = match is_inactive {
                 true => Operation::DeleteResource { resource: resource.into() },
-                false => Operation::SetProperties { object: Object::Resource(resource), values: stop },
+                false => {
+                    Operation::SetProperties { object: Object::Resource(resource), values: stop }
+                }
             };
             if !self.try_operation(&subject, operation) {
                 continue;
@@ -117,11 +139,14 @@ impl Planner<'_> {
     fn remove_types(&mut self) {
         let listed = &self.document.resource_types;
         let types = self.scratch.state.types.values().map(|existing| existing.config.name.clone());
-        let surplus = types.filter(|name| !listed.is_empty() && !listed.iter().any(|item| same(&item.name, name)));
+        let surplus = types
+            .filter(|name| !listed.is_empty() && !listed.iter().any(|item| same(&item.name, name)));
         for name in surplus.collect::<Vec<_>>() {
             let subject = Subject::object(Kind::ResourceType, &name);
             if self.scratch.state.resources.values().any(|r| same(&r.config.type_name, &name)) {
-                self.plan.deferred.push(format!("{subject} will be deleted when its resources are gone"));
+                self.plan
+                    .deferred
+                    .push(format!("{subject} will be deleted when its resources are gone"));
             } else if self.try_operation(&subject, Operation::DeleteType { name: name.into() }) {
                 self.record_difference(DiffAction::Delete, &subject, Vec::new());
             }

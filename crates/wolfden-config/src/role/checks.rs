@@ -1,4 +1,5 @@
-//! What can be seen to be wrong with a draft before anything is created, although the engine would accept it.
+//! What can be seen to be wrong with a draft before anything is created, although the engine would
+//! accept it.
 
 use std::net::Ipv4Addr;
 
@@ -15,8 +16,8 @@ const ADDRESS: &str = "Address";
 const SUBNET_MASK: &str = "SubnetMask";
 const USUAL_MASK: &str = "255.255.255.0";
 
-/// Private properties that no two resources of a type can share, since only one of them could be online: the type, the
-/// property, and what its value is.
+/// Private properties that no two resources of a type can share, since only one of them could be
+/// online: the type, the property, and what its value is.
 const EXCLUSIVE: [(&str, &str, &str); 4] = [
     (IP_ADDRESS, ADDRESS, "address"),
     ("IPv6 Address", ADDRESS, "address"),
@@ -24,7 +25,8 @@ const EXCLUSIVE: [(&str, &str, &str); 4] = [
     ("Physical Disk", "DiskPath", "disk"),
 ];
 
-/// The search for a free address starts after this one in a cluster without any. Loopback addresses need no privilege.
+/// The search for a free address starts after this one in a cluster without any. Loopback addresses
+/// need no privilege.
 const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 77, 0, 9);
 
 impl Planner<'_> {
@@ -37,17 +39,24 @@ impl Planner<'_> {
         mut values: Assignments,
     ) -> Assignments {
         values.retain(|(name, text)| {
-            let Some(message) = describe_invalid_value(fields.iter().find(|field| same(&field.name, name)), name, text)
-            else {
+            let Some(message) = describe_invalid_value(
+                fields.iter().find(|field| same(&field.name, name)),
+                name,
+                text,
+            ) else {
                 return true;
             };
-            self.plan.problems.push(RoleFinding { property: Some(name.clone()), ..finding(subject, part, message) });
+            self.plan.problems.push(RoleFinding {
+                property: Some(name.clone()),
+                ..finding(subject, part, message)
+            });
             false
         });
         values
     }
 
-    /// Checks that required private properties are set, and that the `edited` ones are well-formed and not another resource's.
+    /// Checks that required private properties are set, and that the `edited` ones are well-formed
+    /// and not another resource's.
     pub(super) fn check_parameters(
         &mut self,
         draft: &ResourceDraft,
@@ -55,29 +64,42 @@ impl Planner<'_> {
         edited: &Assignments,
         is_new: bool,
     ) {
-        let edit = |wanted: &str| edited.iter().find(|(name, _)| same(name, wanted)).map(|(_, text)| text.trim());
+        let edit = |wanted: &str| {
+            edited.iter().find(|(name, _)| same(name, wanted)).map(|(_, text)| text.trim())
+        };
         let mut problems = Vec::new();
-        for field in fields.iter().filter(|field| field.required && edit(&field.name).map_or(is_new, str::is_empty)) {
+        for field in fields
+            .iter()
+            .filter(|field| field.required && edit(&field.name).map_or(is_new, str::is_empty))
+        {
             problems.push((field.name.as_str(), format!("{} is required.", field.name)));
         }
         for (name, text) in edited {
             let checked = built_in_values::check_typed(&draft.resource_type, name, text);
             problems.extend(checked.err().map(|reason| (name.as_str(), format!("{reason}."))));
         }
-        for (_, property, noun) in EXCLUSIVE.into_iter().filter(|row| same(row.0, &draft.resource_type)) {
+        for (_, property, noun) in
+            EXCLUSIVE.into_iter().filter(|row| same(row.0, &draft.resource_type))
+        {
             let Some(value) = edit(property).filter(|value| !value.is_empty()) else { continue };
             let mut taken = self.taken_values(draft, property).into_iter();
             if let Some((holder, _)) = taken.find(|(_, other)| same(other, value)) {
                 problems.push((property, format!("{holder} already has this {noun}.")));
             } else if noun == "name" && self.scratch.state.find_node(value).is_some() {
-                problems.push((property, format!("{value} is the name of a node. Choose another.")));
+                problems
+                    .push((property, format!("{value} is the name of a node. Choose another.")));
             }
         }
         let is_ip_address = same(&draft.resource_type, IP_ADDRESS);
         let value = |name: &str| draft.parameters.get(name).map_or("", |text| text.trim());
-        let needs_mask = is_ip_address && value(ADDRESS).parse::<Ipv4Addr>().is_ok_and(|ip| !ip.is_loopback());
-        if needs_mask && value(SUBNET_MASK).is_empty() && (edit(ADDRESS).is_some() || edit(SUBNET_MASK).is_some()) {
-            problems.push((SUBNET_MASK, "An address outside of 127.0.0.0/8 needs a mask.".to_owned()));
+        let needs_mask =
+            is_ip_address && value(ADDRESS).parse::<Ipv4Addr>().is_ok_and(|ip| !ip.is_loopback());
+        if needs_mask
+            && value(SUBNET_MASK).is_empty()
+            && (edit(ADDRESS).is_some() || edit(SUBNET_MASK).is_some())
+        {
+            problems
+                .push((SUBNET_MASK, "An address outside of 127.0.0.0/8 needs a mask.".to_owned()));
         }
         for (property, message) in problems {
             let suggestion = match property {
@@ -86,38 +108,65 @@ impl Planner<'_> {
                 _ => None,
             };
             let problem = finding(Some(&draft.id), RolePart::Parameters, message);
-            self.plan.problems.push(RoleFinding { property: Some(property.to_owned()), suggestion, ..problem });
+            self.plan.problems.push(RoleFinding {
+                property: Some(property.to_owned()),
+                suggestion,
+                ..problem
+            });
         }
         if !edited.is_empty() && self.is_online(&draft.id) {
-            let text = format!("{} is online. It may use its new properties only after a restart.", draft.name);
+            let text = format!(
+                "{} is online. It may use its new properties only after a restart.",
+                draft.name
+            );
             self.plan.warnings.push(finding(Some(&draft.id), RolePart::Parameters, text));
         }
     }
 
-    /// The other resources of this one's type, by name, with the value that each will have for a private property.
+    /// The other resources of this one's type, by name, with the value that each will have for a
+    /// private property.
     fn taken_values(&self, own: &ResourceDraft, property: &str) -> Vec<(String, String)> {
         let state = &self.scratch.state;
-        let is_other =
-            |other: &&Resource| other.id != to_guid(&own.id) && same(&other.config.type_name, &own.resource_type);
+        let is_other = |other: &&Resource| {
+            other.id != to_guid(&own.id) && same(&other.config.type_name, &own.resource_type)
+        };
         let entry = |other: &Resource| {
-            let drafted =
-                self.change.draft.resource(&other.id.to_string()).and_then(|draft| draft.parameters.get(property));
-            let value =
-                drafted.cloned().or_else(|| state.hive.sz(&Object::Resource(other.id).parameters_key(), property))?;
+            let drafted = self
+                .change
+                .draft
+                .resource(&other.id.to_string())
+                .and_then(|draft| draft.parameters.get(property));
+            let value = drafted.cloned().or_else(|| {
+                state.hive.sz(&Object::Resource(other.id).parameters_key(), property)
+            })?;
             Some((other.config.name.clone(), value.trim().to_owned()))
         };
         state.resources.values().filter(is_other).filter_map(entry).collect()
     }
 
-    /// An address that no resource has, near the one that was typed, or else near those that the cluster uses.
+    /// An address that no resource has, near the one that was typed, or else near those that the
+    /// cluster uses.
     fn free_address(&self, own: &ResourceDraft) -> Option<String> {
         let parse = |text: &String| text.trim().parse::<Ipv4Addr>().ok();
         let mut taken: Vec<Ipv4Addr> =
             self.taken_values(own, ADDRESS).iter().filter_map(|(_, text)| parse(text)).collect();
-        let near = own.parameters.get(ADDRESS).and_then(parse).or(taken.iter().max().copied()).unwrap_or(FIRST_ADDRESS);
-        taken.extend(self.change.draft.resources.iter().filter_map(|draft| parse(draft.parameters.get(ADDRESS)?)));
+        let near = own
+            .parameters
+            .get(ADDRESS)
+            .and_then(parse)
+            .or(taken.iter().max().copied())
+            .unwrap_or(FIRST_ADDRESS);
+        taken.extend(
+            self.change
+                .draft
+                .resources
+                .iter()
+                .filter_map(|draft| parse(draft.parameters.get(ADDRESS)?)),
+        );
         let [a, b, c, last] = near.octets();
-        let mut candidates = (last.saturating_add(1)..u8::MAX).chain(2..last).map(|last| Ipv4Addr::new(a, b, c, last));
+        let mut candidates = (last.saturating_add(1)..u8::MAX)
+            .chain(2..last)
+            .map(|last| Ipv4Addr::new(a, b, c, last));
         candidates.find(|address| !taken.contains(address)).map(|address| address.to_string())
     }
 
@@ -128,14 +177,21 @@ impl Planner<'_> {
         if let [only] = allowed.as_slice()
             && state.nodes.len() > 1
         {
-            let text =
-                format!("Only {} can run all of the role's resources, so the role cannot fail over.", only.config.name);
+            let text = format!(
+                "Only {} can run all of the role's resources, so the role cannot fail over.",
+                only.config.name
+            );
             warnings.push(finding(None, RolePart::Owners, text));
         }
-        for name in
-            draft.preferred_owners.iter().filter(|name| !allowed.iter().any(|node| same(&node.config.name, name)))
+        for name in draft
+            .preferred_owners
+            .iter()
+            .filter(|name| !allowed.iter().any(|node| same(&node.config.name, name)))
         {
-            let text = format!("{name} is a preferred owner but not a possible owner of all of the role's resources.");
+            let text = format!(
+                "{name} is a preferred owner but not a possible owner of all of the role's \
+                 resources."
+            );
             warnings.push(finding(None, RolePart::Owners, text));
         }
         let failback = draft.properties.get("AutoFailbackType").is_some_and(|value| value == "1");
@@ -147,15 +203,25 @@ impl Planner<'_> {
             ));
         }
         for resource in &draft.resources {
-            let mut warn = |text: String| warnings.push(finding(Some(&resource.id), RolePart::Dependencies, text));
-            let required =
-                self.tables.get(&resource.resource_type).map(|table| table.required_dependencies.join(" and "));
-            if let Some(required) = required.filter(|required| !required.is_empty() && resource.depends_on.is_empty()) {
-                warn(format!("{} will not come online: its type requires a dependency on {required}.", resource.name));
+            let mut warn = |text: String| {
+                warnings.push(finding(Some(&resource.id), RolePart::Dependencies, text))
+            };
+            let required = self
+                .tables
+                .get(&resource.resource_type)
+                .map(|table| table.required_dependencies.join(" and "));
+            if let Some(required) =
+                required.filter(|required| !required.is_empty() && resource.depends_on.is_empty())
+            {
+                warn(format!(
+                    "{} will not come online: its type requires a dependency on {required}.",
+                    resource.name
+                ));
             }
             for network in resource.depends_on.iter().filter_map(|set| self.shared_network(set)) {
                 warn(format!(
-                    "The addresses of {} are all on {network}. If that network fails, they all do, and \"or\" does not help.",
+                    "The addresses of {} are all on {network}. If that network fails, they all do, \
+                     and \"or\" does not help.",
                     resource.name
                 ));
             }
@@ -167,7 +233,11 @@ impl Planner<'_> {
     fn shared_network(&self, alternatives: &[String]) -> Option<String> {
         let networks = &self.scratch.state.config.networks;
         let network_of = |id: &String| {
-            let draft = self.change.draft.resource(id).filter(|draft| same(&draft.resource_type, IP_ADDRESS))?;
+            let draft = self
+                .change
+                .draft
+                .resource(id)
+                .filter(|draft| same(&draft.resource_type, IP_ADDRESS))?;
             let named = draft.parameters.get("Network").filter(|name| !name.is_empty());
             let address = draft.parameters.get(ADDRESS)?;
             let found = networks.iter().find(|network| match named {
@@ -178,13 +248,20 @@ impl Planner<'_> {
             found.map(|network| network.name.clone())
         };
         let found: Vec<String> = alternatives.iter().map(network_of).collect::<Option<_>>()?;
-        found.first().filter(|first| found.len() > 1 && found.iter().all(|other| other == *first)).cloned()
+        found
+            .first()
+            .filter(|first| found.len() > 1 && found.iter().all(|other| other == *first))
+            .cloned()
     }
 }
 
-/// Why `text` cannot be the value of a field; `None` if it can, or if too little is known of the field.
+/// Why `text` cannot be the value of a field; `None` if it can, or if too little is known of the
+/// field.
 fn describe_invalid_value(field: Option<&FieldView>, name: &str, text: &str) -> Option<String> {
-    if name.is_empty() || name.contains('=') || name.chars().chain(text.chars()).any(char::is_control) {
+    if name.is_empty()
+        || name.contains('=')
+        || name.chars().chain(text.chars()).any(char::is_control)
+    {
         return Some("Remove control characters, and any equals sign in the name.".to_owned());
     }
     let field = field.filter(|_| !text.is_empty())?;

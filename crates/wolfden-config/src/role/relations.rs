@@ -10,28 +10,45 @@ use wolfden_view::role::{ResourceDraft, RolePart};
 use super::{Planner, finding, is_edited, to_guid};
 
 impl Planner<'_> {
-    /// Removes dependencies before others are added, so that no cycle arises on the way and providers can be deleted.
+    /// Removes dependencies before others are added, so that no cycle arises on the way and
+    /// providers can be deleted.
     pub(super) fn drop_dependencies(&mut self) {
         let change = self.change;
-        let is_removed = |id: &String| change.draft.resource(id).is_none() && self.base(id).is_some();
+        let is_removed =
+            |id: &String| change.draft.resource(id).is_none() && self.base(id).is_some();
         let mut reduced = Vec::new();
         for resource in self.scratch.state.resources_of(self.group) {
             let current = ResourceDraft::new(&self.scratch.state, resource);
-            let edited = change.draft.resource(&current.id).filter(|draft| self.has_edited_dependencies(draft));
+            let edited = change
+                .draft
+                .resource(&current.id)
+                .filter(|draft| self.has_edited_dependencies(draft));
             let is_dropped = |id: &String| {
-                is_removed(id) || edited.is_some_and(|draft| !draft.depends_on.iter().flatten().any(|kept| kept == id))
+                is_removed(id)
+                    || edited.is_some_and(|draft| {
+                        !draft.depends_on.iter().flatten().any(|kept| kept == id)
+                    })
             };
             if current.depends_on.iter().flatten().any(is_dropped) {
-                let keep = |set: &Vec<String>| set.iter().filter(|id| !is_dropped(id)).cloned().collect::<Vec<_>>();
-                let kept: Vec<_> = current.depends_on.iter().map(keep).filter(|set| !set.is_empty()).collect();
+                let keep = |set: &Vec<String>| {
+                    set.iter().filter(|id| !is_dropped(id)).cloned().collect::<Vec<_>>()
+                };
+                let kept: Vec<_> =
+                    current.depends_on.iter().map(keep).filter(|set| !set.is_empty()).collect();
                 reduced.push((current.id, edited, kept));
             }
         }
         for (id, edited, kept) in reduced {
             let exists = |provider: &String| self.current(provider).is_some();
-            let wanted = edited.map(|draft| &draft.depends_on).filter(|sets| sets.iter().flatten().all(exists));
-            let wanted = wanted.filter(|sets| self.would_keep_running(&id, sets)).map(|sets| self.depend(&id, sets));
-            if wanted.is_some_and(|command| self.try_run(Some(&id), RolePart::Dependencies, command).is_ok()) {
+            let wanted = edited
+                .map(|draft| &draft.depends_on)
+                .filter(|sets| sets.iter().flatten().all(exists));
+            let wanted = wanted
+                .filter(|sets| self.would_keep_running(&id, sets))
+                .map(|sets| self.depend(&id, sets));
+            if wanted.is_some_and(|command| {
+                self.try_run(Some(&id), RolePart::Dependencies, command).is_ok()
+            }) {
                 continue;
             }
             // The rest is set again later, once the providers are online.
@@ -45,7 +62,10 @@ impl Planner<'_> {
         let change = self.change;
         for removed in change.base.iter().flat_map(|base| &base.resources) {
             let id = removed.id.as_str();
-            let Some(current) = self.current(id).filter(|_| change.draft.resource(id).is_none()) else { continue };
+            let Some(current) = self.current(id).filter(|_| change.draft.resource(id).is_none())
+            else {
+                continue;
+            };
             let name = current.name;
             if self.state_of(id).is_some_and(|state| !state.is_stopped())
                 && !self.run(
@@ -62,21 +82,28 @@ impl Planner<'_> {
             {
                 continue;
             }
-            self.run(Some(id), RolePart::Whole, AdminCommand::Resource(ResourceChange::Delete(Named { name })));
+            self.run(
+                Some(id),
+                RolePart::Whole,
+                AdminCommand::Resource(ResourceChange::Delete(Named { name })),
+            );
         }
     }
 
-    /// Sets the dependencies of what is stopped, and then of what runs, whose new providers are brought online first.
+    /// Sets the dependencies of what is stopped, and then of what runs, whose new providers are
+    /// brought online first.
     pub(super) fn set_dependencies(&mut self) {
         let mut resources: Vec<&ResourceDraft> = self.change.draft.resources.iter().collect();
         resources.sort_by_key(|draft| self.is_online(&draft.id));
         for draft in resources {
-            let is_complete = draft.depends_on.iter().flatten().all(|provider| self.current(provider).is_some());
+            let is_complete =
+                draft.depends_on.iter().flatten().all(|provider| self.current(provider).is_some());
             if !is_complete || !self.has_edited_dependencies(draft) {
                 continue;
             }
             for set in &draft.depends_on {
-                let is_needed = self.is_online(&draft.id) && !set.iter().any(|provider| self.is_online(provider));
+                let is_needed = self.is_online(&draft.id)
+                    && !set.iter().any(|provider| self.is_online(provider));
                 if let Some(provider) = set.first().filter(|_| is_needed) {
                     let online = AdminCommand::Resource(ResourceChange::Online {
                         name: self.resource_name(provider),
@@ -86,11 +113,16 @@ impl Planner<'_> {
                     self.run(Some(provider), RolePart::Whole, online);
                 }
             }
-            self.run(Some(&draft.id), RolePart::Dependencies, self.depend(&draft.id, &draft.depends_on));
+            self.run(
+                Some(&draft.id),
+                RolePart::Dependencies,
+                self.depend(&draft.id, &draft.depends_on),
+            );
         }
     }
 
-    /// Adds possible owners, moves the role off a node that it must not use any more, and removes possible owners.
+    /// Adds possible owners, moves the role off a node that it must not use any more, and removes
+    /// possible owners.
     pub(super) fn change_owners(&mut self) {
         let (change, mut removals) = (self.change, Vec::new());
         for draft in &change.draft.resources {
@@ -99,16 +131,27 @@ impl Planner<'_> {
             if !is_edited(base, &draft.excluded_owners, &current.excluded_owners) {
                 continue;
             }
-            for node in current.excluded_owners.iter().filter(|node| !contains(&draft.excluded_owners, node)) {
-                let add =
-                    AdminCommand::Resource(ResourceChange::AddOwner { name: current.name.clone(), node: node.clone() });
+            for node in current
+                .excluded_owners
+                .iter()
+                .filter(|node| !contains(&draft.excluded_owners, node))
+            {
+                let add = AdminCommand::Resource(ResourceChange::AddOwner {
+                    name: current.name.clone(),
+                    node: node.clone(),
+                });
                 self.run(Some(&draft.id), RolePart::Owners, add);
             }
-            let excluded = draft.excluded_owners.iter().filter(|node| !contains(&current.excluded_owners, node));
+            let excluded = draft
+                .excluded_owners
+                .iter()
+                .filter(|node| !contains(&current.excluded_owners, node));
             removals.extend(excluded.map(|node| (draft.id.as_str(), node)));
         }
         if !removals.is_empty() && self.allowed_nodes().is_empty() {
-            let text = "No node can run all of the role's resources. Select at least one possible owner.".to_owned();
+            let text =
+                "No node can run all of the role's resources. Select at least one possible owner."
+                    .to_owned();
             self.plan.problems.push(finding(None, RolePart::Owners, text));
             return;
         }
@@ -143,13 +186,18 @@ impl Planner<'_> {
     pub(super) fn start(&mut self) {
         let (state, draft) = (&self.scratch.state, &self.change.draft);
         let is_wanted = state.groups.get(&self.group).is_some_and(|group| group.config.persistent);
-        let is_held_back = state.resources_of(self.group).any(|resource| resource.config.persistent == Some(false));
+        let is_held_back = state
+            .resources_of(self.group)
+            .any(|resource| resource.config.persistent == Some(false));
         let group_state = state.group_state(self.group);
-        let is_started = is_wanted && !is_held_back && matches!(group_state, GroupState::Online | GroupState::Pending);
+        let is_started = is_wanted
+            && !is_held_back
+            && matches!(group_state, GroupState::Online | GroupState::Pending);
         if !self.change.start || is_started || draft.resources.is_empty() {
             return;
         }
-        // A new group belongs to whichever node was asked, which need not be one that should run it.
+        // A new group belongs to whichever node was asked, which need not be one that should run
+        // it.
         let has_choice = !draft.preferred_owners.is_empty()
             || self.allowed_nodes().len() < state.nodes.len()
             || state.nodes.values().any(|node| node.paused);
@@ -158,42 +206,62 @@ impl Planner<'_> {
         self.run(
             None,
             RolePart::Whole,
-            AdminCommand::Group(GroupChange::Online { name: self.group_name(), node, ignore_locked: false }),
+            AdminCommand::Group(GroupChange::Online {
+                name: self.group_name(),
+                node,
+                ignore_locked: false,
+            }),
         );
     }
 
     /// The nodes that every resource of the draft allows.
     pub(super) fn allowed_nodes(&self) -> Vec<&Node> {
         let resources = &self.change.draft.resources;
-        let is_allowed =
-            |node: &&Node| !resources.iter().any(|each| contains(&each.excluded_owners, &node.config.name));
+        let is_allowed = |node: &&Node| {
+            !resources.iter().any(|each| contains(&each.excluded_owners, &node.config.name))
+        };
         self.scratch.state.nodes.values().filter(is_allowed).collect()
     }
 
     /// The most preferred of the allowed nodes that take groups now.
     fn best_node(&self) -> Option<String> {
         let preferred = &self.change.draft.preferred_owners;
-        let rank = |node: &&Node| preferred.iter().position(|name| same(name, &node.config.name)).unwrap_or(usize::MAX);
-        let available = self.allowed_nodes().into_iter().filter(|node| node.state == NodeState::Up && !node.paused);
+        let rank = |node: &&Node| {
+            preferred.iter().position(|name| same(name, &node.config.name)).unwrap_or(usize::MAX)
+        };
+        let available = self
+            .allowed_nodes()
+            .into_iter()
+            .filter(|node| node.state == NodeState::Up && !node.paused);
         available.min_by_key(rank).map(|node| node.config.name.clone())
     }
 
     fn has_edited_dependencies(&self, draft: &ResourceDraft) -> bool {
         let base = self.base(&draft.id).map(|base| &base.depends_on);
-        self.current(&draft.id).is_some_and(|current| is_edited(base, &draft.depends_on, &current.depends_on))
+        self.current(&draft.id)
+            .is_some_and(|current| is_edited(base, &draft.depends_on, &current.depends_on))
     }
 
     fn would_keep_running(&self, id: &str, sets: &[Vec<String>]) -> bool {
-        !self.is_online(id) || sets.iter().all(|set| set.iter().any(|provider| self.is_online(provider)))
+        !self.is_online(id)
+            || sets.iter().all(|set| set.iter().any(|provider| self.is_online(provider)))
     }
 
     fn depend(&self, id: &str, sets: &[Vec<String>]) -> AdminCommand {
         let write_set = |set: &Vec<String>| {
-            let names: Vec<String> = set.iter().map(|provider| format!("[{}]", self.resource_name(provider))).collect();
-            if set.len() > 1 && sets.len() > 1 { format!("({})", names.join(" or ")) } else { names.join(" or ") }
+            let names: Vec<String> =
+                set.iter().map(|provider| format!("[{}]", self.resource_name(provider))).collect();
+            if set.len() > 1 && sets.len() > 1 {
+                format!("({})", names.join(" or "))
+            } else {
+                names.join(" or ")
+            }
         };
         let expression = sets.iter().map(write_set).collect::<Vec<_>>().join(" and ");
-        AdminCommand::Resource(ResourceChange::Depend { name: self.resource_name(id), expression: Some(expression) })
+        AdminCommand::Resource(ResourceChange::Depend {
+            name: self.resource_name(id),
+            expression: Some(expression),
+        })
     }
 
     pub(super) fn is_online(&self, id: &str) -> bool {

@@ -6,7 +6,9 @@ use wolfden_config::{Document, Plan, plan};
 use wolfden_engine::RequestId;
 use wolfden_engine::quorum::Model;
 use wolfden_engine::replica::Voters;
-use wolfden_engine::state::{ClusterState, Command, LogBatch, NodeCommand, Proposal, ResourceState};
+use wolfden_engine::state::{
+    ClusterState, Command, LogBatch, NodeCommand, Proposal, ResourceState,
+};
 
 /// More rounds than any plan needs.
 const MAX_ROUNDS: usize = 8;
@@ -28,11 +30,17 @@ fn apply_command_at(state: &mut ClusterState, at: Time, command: impl Into<Comma
     }
 }
 
-/// Completes resource calls, updates the voters, and advances time while resources wait to come online.
+/// Completes resource calls, updates the voters, and advances time while resources wait to come
+/// online.
 pub(crate) fn settle(state: &mut ClusterState) {
     complete_calls(state);
     let nodes = state.nodes.values().map(|node| node.voter.0);
-    let witness = state.quorum.witness.iter().filter(|witness| !witness.is_leaving).map(|witness| witness.voter.0);
+    let witness = state
+        .quorum
+        .witness
+        .iter()
+        .filter(|witness| !witness.is_leaving)
+        .map(|witness| witness.voter.0);
     let voters: Vec<u64> = nodes.chain(witness).collect();
     let _ = state.on_voters_changed(state.applied + 1, &Voters::new(&voters, &[]));
     while state.resources.values().any(|r| r.state == ResourceState::WaitingToComeOnline) {
@@ -43,14 +51,16 @@ pub(crate) fn settle(state: &mut ClusterState) {
 }
 
 fn complete_calls(state: &mut ClusterState) {
-    let next_pending = |state: &ClusterState| state.resources.values().find(|r| r.state.has_call()).cloned();
+    let next_pending =
+        |state: &ClusterState| state.resources.values().find(|r| r.state.has_call()).cloned();
     while let Some(resource) = next_pending(state) {
         let status = match resource.state {
             ResourceState::OnlineCallIssued => Status::Online,
             ResourceState::OfflineCallIssued => Status::Offline,
             _ => Status::Terminated,
         };
-        let report = NodeCommand::Report { resource: resource.id, generation: resource.generation, status };
+        let report =
+            NodeCommand::Report { resource: resource.id, generation: resource.generation, status };
         apply_command(state, report);
     }
 }
@@ -69,13 +79,19 @@ pub(crate) fn converge(state: &mut ClusterState, document: &Document, exact: boo
         }
         settle(state);
         if let Some(quorum) = &next.quorum
-            && let Some(witness) = quorum.witness.as_ref().and_then(|name| state.find_resource(name)).map(|r| r.id)
+            && let Some(witness) =
+                quorum.witness.as_ref().and_then(|name| state.find_resource(name)).map(|r| r.id)
         {
             let model: Model = quorum.model.parse().expect("checked before");
             let (kind, size) = (model.witness().unwrap_or(Witness::Disk), model.size());
             apply_command(
                 state,
-                Operation::SetQuorum { resource: Some(witness.into()), kind: Some(kind), size, path: String::new() },
+                Operation::SetQuorum {
+                    resource: Some(witness.into()),
+                    kind: Some(kind),
+                    size,
+                    path: String::new(),
+                },
             );
         }
         next = plan(state, document, exact);

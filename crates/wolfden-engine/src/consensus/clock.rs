@@ -1,22 +1,25 @@
-//! Cluster time, which the leader stamps on log entries, and the ticks by which the replicas measure time.
+//! Cluster time, which the leader stamps on log entries, and the ticks by which the replicas
+//! measure time.
 //!
-//! Cluster time dates events and measures every delay, so it must be continuous across leaders and correct even when
-//! node clocks are not.
+//! Cluster time dates events and measures every delay, so it must be continuous across leaders and
+//! correct even when node clocks are not.
 //!
-//! A node measures time with a monotonic clock. Its wall clock can be set and keeps running while the computer sleeps;
-//! the driver reports such jumps (`Event::Clock`).
+//! A node measures time with a monotonic clock. Its wall clock can be set and keeps running while
+//! the computer sleeps; the driver reports such jumps (`Event::Clock`).
 //!
-//! 1. A leader continues from the last stamp or from its clock, whichever is later, so small skew never reorders
-//!    events.
-//! 2. Every heartbeat carries its sender's clock. If the leader's clock or a previous leader's last stamp is more than
-//!    a minute from the median of all clocks, the leader uses the median.
-//! 3. A stamp can therefore be more than a minute before the previous one. This is a correction: applying the entry
-//!    subtracts the difference from every time in the state, so running delays keep their length
-//!    (`state::time_correction`).
-//! 4. Cluster time jumps forward if it was behind, and the deadlines it passes become due. It never does so, not even by
-//!    a second, while the cluster waits out a period that another node times itself: the groups of an isolated node
-//!    must not start elsewhere early. A new leader then adds to the last stamp what has elapsed since it applied it.
-//! 5. A new leader stamps nothing until it has applied the entries that it inherited: one of them may begin such a wait.
+//! 1. A leader continues from the last stamp or from its clock, whichever is later, so small skew
+//!    never reorders events.
+//! 2. Every heartbeat carries its sender's clock. If the leader's clock or a previous leader's last
+//!    stamp is more than a minute from the median of all clocks, the leader uses the median.
+//! 3. A stamp can therefore be more than a minute before the previous one. This is a correction:
+//!    applying the entry subtracts the difference from every time in the state, so running delays
+//!    keep their length (`state::time_correction`).
+//! 4. Cluster time jumps forward if it was behind, and the deadlines it passes become due. It never
+//!    does so, not even by a second, while the cluster waits out a period that another node times
+//!    itself: the groups of an isolated node must not start elsewhere early. A new leader then adds
+//!    to the last stamp what has elapsed since it applied it.
+//! 5. A new leader stamps nothing until it has applied the entries that it inherited: one of them
+//!    may begin such a wait.
 
 use wolfden_api::{Millis, Time};
 
@@ -49,8 +52,11 @@ impl LeaderClock {
 
     fn from_last_stamp(cx: &Context, peers: &Peers) -> LeaderClock {
         let stamp = cx.state().at;
-        let first =
-            if may_jump_forward(cx) { stamp.max(cx.clock()) } else { stamp + cx.now().since(cx.stamp_applied_at()) };
+        let first = if may_jump_forward(cx) {
+            stamp.max(cx.clock())
+        } else {
+            stamp + cx.now().since(cx.stamp_applied_at())
+        };
         let mut clock = LeaderClock { base: (first, cx.now()), stamps_after: None };
         clock.correct(cx, peers);
         clock
@@ -71,8 +77,11 @@ impl LeaderClock {
         }
         let (current, local_clock) = (self.reading(cx), cx.clock());
         // The median is needed only if some clock is far off.
-        let is_near = |clock: Time| current.abs_diff(clock).max(local_clock.abs_diff(clock)) <= MAX_CLOCK_SKEW;
-        let all_agree = is_near(local_clock) && peers.clocks(cx.now(), cx.detection_time()).all(is_near);
+        let is_near = |clock: Time| {
+            current.abs_diff(clock).max(local_clock.abs_diff(clock)) <= MAX_CLOCK_SKEW
+        };
+        let all_agree =
+            is_near(local_clock) && peers.clocks(cx.now(), cx.detection_time()).all(is_near);
         let median = if all_agree { local_clock } else { median_clock(cx, peers) };
         let corrected = match () {
             () if current.abs_diff(median) > MAX_CLOCK_SKEW => median,
@@ -105,7 +114,8 @@ pub(super) fn follower_cluster_time(cx: &Context, peers: &Peers) -> Time {
     not_before_last_stamp(cx, median_clock(cx, peers))
 }
 
-/// The later of `current` and the state's timestamp, unless that is so far ahead that it must be corrected.
+/// The later of `current` and the state's timestamp, unless that is so far ahead that it must be
+/// corrected.
 fn not_before_last_stamp(cx: &Context, current: Time) -> Time {
     let stamp = cx.state().at;
     let is_wrong = stamp.since(current) > MAX_CLOCK_SKEW && !cx.sabotage().trust_every_clock;
@@ -116,8 +126,8 @@ fn may_jump_forward(cx: &Context) -> bool {
     !cx.state().has_isolated_nodes()
 }
 
-/// The median of the clocks of this node and its reachable peers. With an even count, this node's clock clamped
-/// between the middle two.
+/// The median of the clocks of this node and its reachable peers. With an even count, this node's
+/// clock clamped between the middle two.
 fn median_clock(cx: &Context, peers: &Peers) -> Time {
     let mut clocks: Vec<Time> = peers.clocks(cx.now(), cx.detection_time()).collect();
     let local_clock = cx.clock();
@@ -154,8 +164,8 @@ impl Ticker {
         self.next_tick + Millis(cx.tick_length().0 * self.idle_ticks)
     }
 
-    /// Delivers the ticks that the engine deliberately slept through. They are skipped after a longer pause than
-    /// planned.
+    /// Delivers the ticks that the engine deliberately slept through. They are skipped after a
+    /// longer pause than planned.
     pub(crate) fn replay_idle_ticks(&mut self, cx: &Context, replica: &mut Replica) {
         let (tick, idle) = (cx.tick_length(), std::mem::take(&mut self.idle_ticks));
         if cx.now() >= self.next_tick + Millis(tick.0 * (idle + u64::from(MAX_TICKS_AT_ONCE))) {
@@ -174,7 +184,8 @@ impl Ticker {
     pub(crate) fn run(&mut self, cx: &Context, replicas: &mut Replicas) -> TickOutcome {
         let tick = cx.tick_length();
         let (mut ticks, mut has_raft_heartbeat) = (0, false);
-        // After a long pause a few ticks are enough: the others have moved on, and so does the lease.
+        // After a long pause a few ticks are enough: the others have moved on, and so does the
+        // lease.
         while self.next_tick <= cx.now() && ticks < MAX_TICKS_AT_ONCE {
             has_raft_heartbeat |= replicas.tick(cx);
             self.next_tick = self.next_tick + tick;

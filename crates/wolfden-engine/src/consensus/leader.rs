@@ -1,4 +1,5 @@
-//! What only the leader does: propose, declare nodes down, fence them, keep the set of voters, watch deadlines.
+//! What only the leader does: propose, declare nodes down, fence them, keep the set of voters,
+//! watch deadlines.
 
 use clusreg::VecMap;
 use wolfden_api::{NodeId, Time, Witness};
@@ -30,13 +31,15 @@ pub(super) struct Leadership {
     previous_leader_contact: Option<Time>,
     /// When the next node is to be declared down or fenced, unless it is heard before.
     next_node_deadline: Option<Time>,
-    /// The entry that last shortened a timeout, and since when all nodes are known to have applied it.
+    /// The entry that last shortened a timeout, and since when all nodes are known to have applied
+    /// it.
     timeouts_applied: Option<(u64, Time)>,
     voter_changes: VoterChanges,
     in_flight: InFlight,
 }
 
-/// The leader's own proposals that are not applied yet (by request sequence number), so that each is made once.
+/// The leader's own proposals that are not applied yet (by request sequence number), so that each
+/// is made once.
 #[derive(Debug, Default)]
 struct InFlight {
     tick: Option<u64>,
@@ -51,7 +54,8 @@ impl Leadership {
         Leadership {
             voter: leading.id(),
             term: leading.term(),
-            // The last entry of its log is the empty one that a new leader appends, or comes after it.
+            // The last entry of its log is the empty one that a new leader appends, or comes after
+            // it.
             start_index: leading.last_index(),
             clock: LeaderClock::start(cx, peers, leading),
             has_granted: false,
@@ -63,11 +67,15 @@ impl Leadership {
         }
     }
 
-    /// Ends the leadership. Its own proposals are based on a stale view and must not reach the next leader.
+    /// Ends the leadership. Its own proposals are based on a stale view and must not reach the next
+    /// leader.
     pub(super) fn withdraw_requests(self, requests: &mut PendingRequests) {
         let InFlight { tick, down, fence, links, previous_timeouts } = self.in_flight;
-        let sequences =
-            [tick, links, previous_timeouts].into_iter().flatten().chain(down.into_values()).chain(fence.into_values());
+        let sequences = [tick, links, previous_timeouts]
+            .into_iter()
+            .flatten()
+            .chain(down.into_values())
+            .chain(fence.into_values());
         sequences.for_each(|sequence| requests.withdraw(sequence));
     }
 
@@ -91,14 +99,20 @@ impl Leadership {
         self.clock.cluster_time(cx)
     }
 
-    pub(super) fn take_first_grant(&mut self, cx: &Context, replicas: &Replicas, membership: &Membership) -> bool {
-        let is_first =
-            !self.has_granted && membership.leader_contact(cx, replicas, self.start_index).may_grant_leases();
+    pub(super) fn take_first_grant(
+        &mut self,
+        cx: &Context,
+        replicas: &Replicas,
+        membership: &Membership,
+    ) -> bool {
+        let is_first = !self.has_granted
+            && membership.leader_contact(cx, replicas, self.start_index).may_grant_leases();
         self.has_granted |= is_first;
         is_first
     }
 
-    /// Corrects the clock, and proposes a `Tick` when a timer is due or the state's timestamp is too far ahead.
+    /// Corrects the clock, and proposes a `Tick` when a timer is due or the state's timestamp is
+    /// too far ahead.
     pub(super) fn check_timers(
         &mut self,
         cx: &Context,
@@ -112,7 +126,8 @@ impl Leadership {
         }
         let (state, now) = (cx.state(), self.cluster_time(cx));
         timers.refresh(state);
-        let is_due = timers.next_deadline(state).is_some_and(|due| due <= now) || state.at.since(now) > MAX_CLOCK_SKEW;
+        let is_due = timers.next_deadline(state).is_some_and(|due| due <= now)
+            || state.at.since(now) > MAX_CLOCK_SKEW;
         if is_due && !is_in_flight(requests, self.in_flight.tick.as_ref()) {
             self.in_flight.tick = Some(requests.add(Command::Node(NodeCommand::Tick { at: now })));
         }
@@ -128,13 +143,15 @@ impl Leadership {
     ) {
         let contact = membership.leader_contact(cx, replicas, self.start_index);
         let (peers, connectivity) = (membership.peers(), membership.connectivity());
-        // Without contact to a majority a leader knows nothing of who is alive: it may just have woken up.
+        // Without contact to a majority a leader knows nothing of who is alive: it may just have
+        // woken up.
         let local = cx.node();
         if !contact.is_quorate() || connectivity.is_pruned(local) {
             return;
         }
         let fence = fence_length(cx.state().longest_grace_timeout());
-        self.previous_leader_contact = self.previous_leader_contact.or_else(|| contact.previous_leader_contact());
+        self.previous_leader_contact =
+            self.previous_leader_contact.or_else(|| contact.previous_leader_contact());
         let mut next: Option<Time> = None;
         let mut is_due = |at: Time| {
             if cx.now() < at {
@@ -142,7 +159,9 @@ impl Leadership {
             }
             cx.now() >= at
         };
-        for node in cx.state().nodes.values().filter(|member| member.id != local && member.incarnation != 0) {
+        for node in
+            cx.state().nodes.values().filter(|member| member.id != local && member.incarnation != 0)
+        {
             let (id, incarnation, down_at) = (node.id, node.incarnation, node.down_at);
             let last_heard = peers.last_heard(id).unwrap_or(peers.started());
             match node.state {
@@ -151,25 +170,32 @@ impl Leadership {
                     if (is_pruned || is_due(connectivity.node_deadline(cx, peers, id)))
                         && !is_in_flight(requests, self.in_flight.down.get(&id))
                     {
-                        let removal = Removal { is_pruned, is_logged: connectivity.has_logged_down(id) };
-                        let sequence =
-                            requests.add(Command::Node(NodeCommand::NodeDown { node: id, incarnation, removal }));
+                        let removal =
+                            Removal { is_pruned, is_logged: connectivity.has_logged_down(id) };
+                        let sequence = requests.add(Command::Node(NodeCommand::NodeDown {
+                            node: id,
+                            incarnation,
+                            removal,
+                        }));
                         self.in_flight.down.insert(id, sequence);
                     }
                 }
                 NodeState::Down if node.fenced => {}
                 NodeState::Down => {
                     // The lease of an ended incarnation still covers what its monitors run.
-                    let last_proof = self
-                        .previous_leader_contact
-                        .and_then(|previous| membership.grace().last_proof(contact, id, previous.max(last_heard)));
+                    let last_proof = self.previous_leader_contact.and_then(|previous| {
+                        membership.grace().last_proof(contact, id, previous.max(last_heard))
+                    });
                     let is_safe = connectivity.has_self_fenced(id, incarnation)
                         || last_proof.is_some_and(|proof| is_due(proof + fence));
                     if (is_safe || cx.sabotage().no_fence_delay)
                         && !is_in_flight(requests, self.in_flight.fence.get(&id))
                     {
-                        let sequence =
-                            requests.add(Command::Node(NodeCommand::NodeFenced { node: id, incarnation, down_at }));
+                        let sequence = requests.add(Command::Node(NodeCommand::NodeFenced {
+                            node: id,
+                            incarnation,
+                            down_at,
+                        }));
                         self.in_flight.fence.insert(id, sequence);
                     }
                 }
@@ -188,16 +214,21 @@ impl Leadership {
     ) {
         let has_links = cx.state().config.networks.len() > 1 || !cx.state().lost_links.is_empty();
         let contact = membership.leader_contact(cx, replicas, self.start_index);
-        if !has_links || !contact.is_quorate() || is_in_flight(requests, self.in_flight.links.as_ref()) {
+        if !has_links
+            || !contact.is_quorate()
+            || is_in_flight(requests, self.in_flight.links.as_ref())
+        {
             return;
         }
         if let Some(lost) = membership.changed_lost_links(cx) {
-            self.in_flight.links = Some(requests.add(Command::Node(NodeCommand::LinksChanged { lost })));
+            self.in_flight.links =
+                Some(requests.add(Command::Node(NodeCommand::LinksChanged { lost })));
         }
     }
 
-    /// Drops a timeout that was shortened, once every node that may run something has applied the change and all
-    /// earlier leases and grace have expired (`state::properties::previous_timeouts`).
+    /// Drops a timeout that was shortened, once every node that may run something has applied the
+    /// change and all earlier leases and grace have expired
+    /// (`state::properties::previous_timeouts`).
     pub(super) fn expire_previous_timeouts(
         &mut self,
         cx: &Context,
@@ -205,7 +236,9 @@ impl Leadership {
         requests: &mut PendingRequests,
     ) {
         let Some(index) = cx.state().expirable_timeouts_index() else { return };
-        if !membership.positions().all_have_applied(cx, index) && !cx.sabotage().forget_timeouts_early {
+        if !membership.positions().all_have_applied(cx, index)
+            && !cx.sabotage().forget_timeouts_early
+        {
             self.timeouts_applied = None;
             return;
         }
@@ -214,7 +247,8 @@ impl Leadership {
             .filter(|(applied_index, _)| *applied_index == index)
             .map_or(cx.now(), |(_, since)| since);
         self.timeouts_applied = Some((index, since));
-        let have_expired = cx.now().since(since) >= fence_length(cx.state().longest_grace_timeout());
+        let have_expired =
+            cx.now().since(since) >= fence_length(cx.state().longest_grace_timeout());
         if have_expired && !is_in_flight(requests, self.in_flight.previous_timeouts.as_ref()) {
             self.timeouts_applied = None;
             self.in_flight.previous_timeouts =
@@ -231,11 +265,20 @@ impl Leadership {
     ) -> Option<VoterChange> {
         let contact = membership.leader_contact(cx, replicas, self.start_index);
         let health = contact.witness_health(self.clock.set_at(), witness_lost_at);
-        let health = cx.reach_reports.as_ref().map_or(health, |reports| limit_health(health, cx.state(), reports));
+        let health = cx
+            .reach_reports
+            .as_ref()
+            .map_or(health, |reports| limit_health(health, cx.state(), reports));
         self.voter_changes.due_change(contact, membership, health)
     }
 
-    pub(super) fn propose(&mut self, cx: &Context, peers: &Peers, queue: &mut ProposalQueue, replicas: &mut Replicas) {
+    pub(super) fn propose(
+        &mut self,
+        cx: &Context,
+        peers: &Peers,
+        queue: &mut ProposalQueue,
+        replicas: &mut Replicas,
+    ) {
         while !queue.is_empty()
             && self.clock.may_stamp_entries(cx, peers)
             && replicas.leading().is_some_and(Replica::can_take_proposals)
@@ -258,8 +301,8 @@ impl Leadership {
     }
 }
 
-/// The most up-to-date voter that is reachable and not leaving. Nodes are preferred to the witness, which leads only if
-/// it must. `is_leaving` is about this node.
+/// The most up-to-date voter that is reachable and not leaving. Nodes are preferred to the witness,
+/// which leads only if it must. `is_leaving` is about this node.
 pub(super) fn best_successor(contact: Contact<'_>, is_leaving: bool) -> Option<VoterId> {
     let Contact { cx, replicas, peers, .. } = contact;
     let leading = replicas.leading()?;
@@ -270,20 +313,38 @@ pub(super) fn best_successor(contact: Contact<'_>, is_leaving: bool) -> Option<V
         if node == cx.node() {
             return !is_leaving;
         }
-        let is_staying =
-            cx.state().nodes.get(&node).is_some_and(|member| member.state == NodeState::Up && !member.leaving);
+        let is_staying = cx
+            .state()
+            .nodes
+            .get(&node)
+            .is_some_and(|member| member.state == NodeState::Up && !member.leaving);
         let last_heard = peers.last_heard(node).unwrap_or(Time(0));
         is_staying && cx.now().since(last_heard) < cx.detection_time()
     };
     let nodes_vote = cx.state().quorum.model.has_node_votes();
-    let is_witness =
-        |voter: &VoterId| cx.state().quorum.witness.as_ref().is_some_and(|witness| witness.voter == *voter);
-    let can_lead = |voter: &VoterId| {
-        !is_witness(voter) || cx.state().quorum.witness.as_ref().is_some_and(|witness| witness.kind == Witness::Disk)
+    let is_witness = |voter: &VoterId| {
+        cx.state().quorum.witness.as_ref().is_some_and(|witness| witness.voter == *voter)
     };
-    voters.into_iter().filter(|voter| *voter != leader && is_available(voter) && can_lead(voter)).max_by_key(|voter| {
-        (is_witness(voter) != nodes_vote, *voter == own_voter, leading.matched(*voter), std::cmp::Reverse(*voter))
-    })
+    let can_lead = |voter: &VoterId| {
+        !is_witness(voter)
+            || cx
+                .state()
+                .quorum
+                .witness
+                .as_ref()
+                .is_some_and(|witness| witness.kind == Witness::Disk)
+    };
+    voters
+        .into_iter()
+        .filter(|voter| *voter != leader && is_available(voter) && can_lead(voter))
+        .max_by_key(|voter| {
+            (
+                is_witness(voter) != nodes_vote,
+                *voter == own_voter,
+                leading.matched(*voter),
+                std::cmp::Reverse(*voter),
+            )
+        })
 }
 
 fn is_in_flight(requests: &PendingRequests, sequence: Option<&u64>) -> bool {

@@ -1,5 +1,5 @@
-//! The engine's use of the replicated log: leadership, proposals, linearizable reads, snapshots, cluster time and voter
-//! changes.
+//! The engine's use of the replicated log: leadership, proposals, linearizable reads, snapshots,
+//! cluster time and voter changes.
 
 pub(crate) mod clock;
 mod leader;
@@ -34,8 +34,9 @@ pub(crate) struct Consensus {
     leadership: Option<Leadership>,
     /// Outlives a leadership that passes from one voter on this node to the other.
     queue: ProposalQueue,
-    /// When leadership was last transferred. Transfers are rate-limited, so that it cannot bounce between two voters.
-    /// The limit outlives a leadership, because both voters may be on this node.
+    /// When leadership was last transferred. Transfers are rate-limited, so that it cannot bounce
+    /// between two voters. The limit outlives a leadership, because both voters may be on this
+    /// node.
     last_transfer: Option<Time>,
     /// The core group's owner, which is getting its vote back and is then to lead.
     next_leader: Option<VoterId>,
@@ -86,7 +87,11 @@ impl Consensus {
 
     /// When the leader has to declare a node down, fence one, or propose a timer of the state.
     pub(crate) fn next_deadline(&self, cx: &Context, peers: &Peers) -> Option<Time> {
-        let node = self.leadership.as_ref().and_then(Leadership::next_node_deadline).filter(|at| *at > cx.now());
+        let node = self
+            .leadership
+            .as_ref()
+            .and_then(Leadership::next_node_deadline)
+            .filter(|at| *at > cx.now());
         let timer = if self.is_leader() { self.timers.next_deadline(cx.state()) } else { None };
         let timer = timer.map(|due| cx.now() + due.since(self.cluster_time(cx, peers)));
         node.into_iter().chain(timer).min()
@@ -94,10 +99,12 @@ impl Consensus {
 
     // ---- gaining and losing leadership ----
 
-    /// Whether the voter through which this node leads, or its term, differs from the recorded leadership.
+    /// Whether the voter through which this node leads, or its term, differs from the recorded
+    /// leadership.
     pub(crate) fn has_leadership_changed(&self) -> bool {
         let current = self.replicas.leading().map(|replica| (replica.id(), replica.term()));
-        current != self.leadership.as_ref().map(|leadership| (leadership.voter(), leadership.term()))
+        current
+            != self.leadership.as_ref().map(|leadership| (leadership.voter(), leadership.term()))
     }
 
     /// Ends the recorded leadership, and begins a new one if a replica leads.
@@ -115,37 +122,50 @@ impl Consensus {
         let Some(leading) = self.replicas.leading() else { return self.queue.clear() };
         self.leadership = Some(Leadership::begin(cx, peers, leading));
         let via = if leading.id() == cx.voter() { "" } else { " by the witness that it hosts" };
-        out.log(cx, Level::Debug, Component::Gum, format!("This node leads{via}, term {}.", leading.term()));
+        out.log(
+            cx,
+            Level::Debug,
+            Component::Gum,
+            format!("This node leads{via}, term {}.", leading.term()),
+        );
     }
 
     /// True once in each leadership: as soon as it may grant leases.
     pub(crate) fn take_first_grant(&mut self, cx: &Context, membership: &Membership) -> bool {
-        self.leadership.as_mut().is_some_and(|leadership| leadership.take_first_grant(cx, &self.replicas, membership))
+        self.leadership
+            .as_mut()
+            .is_some_and(|leadership| leadership.take_first_grant(cx, &self.replicas, membership))
     }
 
     /// Hands leadership to another voter, if there is a suitable one and the rate limit allows it.
     pub(crate) fn transfer_to_best_voter(&mut self, cx: &Context, membership: &Membership) {
         let is_leaving = membership.local().is_leaving();
-        let Some(best) = leader::best_successor(membership.contact(cx, self), is_leaving) else { return };
+        let Some(best) = leader::best_successor(membership.contact(cx, self), is_leaving) else {
+            return;
+        };
         let min_interval = Millis(cx.detection_time().0 / MAX_TRANSFERS_PER_DETECTION);
         if self.last_transfer.is_some_and(|at| cx.now().since(at) < min_interval) {
             return;
         }
         self.last_transfer = Some(cx.now());
-        // The witness transfers only to nodes: under disk-only quorum there is no other voter, and it keeps leading.
+        // The witness transfers only to nodes: under disk-only quorum there is no other voter, and
+        // it keeps leading.
         if let Some(leading) = self.replicas.leading_mut() {
             // Fails if a transfer is already in progress.
             let _ = leading.transfer(best);
         }
     }
 
-    /// The first node of a cluster loses its vote, and so the leadership, when the second joins. It takes the leadership back with
-    /// its vote, because a split is resolved seconds sooner if the witness's side needs no election.
+    /// The first node of a cluster loses its vote, and so the leadership, when the second joins. It
+    /// takes the leadership back with its vote, because a split is resolved seconds sooner if the
+    /// witness's side needs no election.
     fn transfer_to_next_leader(&mut self) {
         let Some(leading) = self.replicas.leading_mut() else { return };
-        // A transfer holds up all proposals, so it must not wait for a node that lags or has died since.
+        // A transfer holds up all proposals, so it must not wait for a node that lags or has died
+        // since.
         let is_ready = |next: &mut VoterId| {
-            leading.voters().voters.contains(next) && leading.matched(*next) >= Some(leading.committed())
+            leading.voters().voters.contains(next)
+                && leading.matched(*next) >= Some(leading.committed())
         };
         if let Some(next) = self.next_leader.take_if(is_ready) {
             leading.transfer(next).expect("a leader can transfer to a voter");
@@ -172,10 +192,15 @@ impl Consensus {
         leadership.check_links(cx, &self.replicas, membership, requests);
         leadership.expire_previous_timeouts(cx, membership, requests);
         let leads_by_witness = leadership.voter() != cx.voter();
-        if let Some(change) = leadership.due_voter_change(cx, &self.replicas, membership, witness_lost_at) {
+        if let Some(change) =
+            leadership.due_voter_change(cx, &self.replicas, membership, witness_lost_at)
+        {
             let state = cx.state();
-            let core_owner =
-                state.groups.values().find(|group| group.is_core()).and_then(|core| state.nodes.get(&core.owner));
+            let core_owner = state
+                .groups
+                .values()
+                .find(|group| group.is_core())
+                .and_then(|core| state.nodes.get(&core.owner));
             if core_owner.is_some_and(|node| change == VoterChange::Promote(node.voter)) {
                 self.next_leader = Some(change.subject());
             }
@@ -183,14 +208,24 @@ impl Consensus {
         }
         self.propose(cx, membership.peers());
         self.transfer_to_next_leader();
-        // The witness keeps leading if it is the only voter; otherwise it leads only until a node can take over.
-        if membership.local().is_leaving() || (leads_by_witness && cx.state().quorum.model.has_node_votes()) {
+        // The witness keeps leading if it is the only voter; otherwise it leads only until a node
+        // can take over.
+        if membership.local().is_leaving()
+            || (leads_by_witness && cx.state().quorum.model.has_node_votes())
+        {
             self.transfer_to_best_voter(cx, membership);
         }
     }
 
-    /// If the replica refuses, because another change is in progress or a learner lags, it is retried in the next step.
-    fn change_voters(&mut self, cx: &Context, membership: &Membership, change: VoterChange, out: &mut Outbox) {
+    /// If the replica refuses, because another change is in progress or a learner lags, it is
+    /// retried in the next step.
+    fn change_voters(
+        &mut self,
+        cx: &Context,
+        membership: &Membership,
+        change: VoterChange,
+        out: &mut Outbox,
+    ) {
         let is_leader = |id| self.replicas.leading().is_some_and(|leading| leading.id() == id);
         if matches!(change, VoterChange::Demote(id) | VoterChange::Remove(id) if is_leader(id)) {
             return self.transfer_to_best_voter(cx, membership);
@@ -207,14 +242,16 @@ impl Consensus {
         }
     }
 
-    /// Queues proposals for the next entry, if this node leads. Otherwise their proposers send them again.
+    /// Queues proposals for the next entry, if this node leads. Otherwise their proposers send them
+    /// again.
     pub(crate) fn enqueue(&mut self, proposals: Vec<Proposal>) {
         if self.is_leader() {
             self.queue.enqueue(proposals);
         }
     }
 
-    /// Batches the queued proposals into log entries. The next entry waits until the previous one is durable.
+    /// Batches the queued proposals into log entries. The next entry waits until the previous one
+    /// is durable.
     pub(crate) fn propose(&mut self, cx: &Context, peers: &Peers) {
         if let Some(leadership) = &mut self.leadership {
             leadership.propose(cx, peers, &mut self.queue, &mut self.replicas);

@@ -1,8 +1,9 @@
 //! Applies log entries on another thread, so that a long apply does not delay heartbeats.
 //!
-//! The state machine is deterministic, so the result of an entry can be computed as soon as the entry is in the log. The
-//! driver does that while the entry is being flushed, and reports the flush only when both have finished. To the engine, a
-//! long apply is therefore a slow disk. A result is used when its entry is committed, and dropped if the entry is overwritten.
+//! The state machine is deterministic, so the result of an entry can be computed as soon as the
+//! entry is in the log. The driver does that while the entry is being flushed, and reports the
+//! flush only when both have finished. To the engine, a long apply is therefore a slow disk. A
+//! result is used when its entry is committed, and dropped if the entry is overwritten.
 //!
 //! This is optional: the engine applies an entry itself if there is no result for it.
 
@@ -12,7 +13,8 @@ use std::sync::Arc;
 use crate::replica::{EntryBody, LogEntry, Payload, Replica, Voters};
 use crate::state::{Applied, ClusterState};
 
-/// Log entries to apply to a copy of the state; see [`Engine::next_apply_job`](crate::Engine::next_apply_job).
+/// Log entries to apply to a copy of the state; see
+/// [`Engine::next_apply_job`](crate::Engine::next_apply_job).
 pub struct ApplyJob {
     state: Arc<ClusterState>,
     voters: Voters,
@@ -23,7 +25,8 @@ pub struct ApplyJob {
 #[derive(Default)]
 pub struct PreparedEntries(VecDeque<PreparedEntry>);
 
-/// The result of one entry. In Raft, its index and term also determine all earlier entries, and so the result.
+/// The result of one entry. In Raft, its index and term also determine all earlier entries, and so
+/// the result.
 pub(crate) struct PreparedEntry {
     index: u64,
     term: u64,
@@ -48,7 +51,10 @@ impl ApplyJob {
                     Payload::Voters(voters.clone())
                 }
             };
-            let Some(applied) = Arc::make_mut(&mut state).apply_payload(index, &payload, true) else { break };
+            let Some(applied) = Arc::make_mut(&mut state).apply_payload(index, &payload, true)
+            else {
+                break;
+            };
             results.push_back(PreparedEntry {
                 index,
                 term,
@@ -62,9 +68,16 @@ impl ApplyJob {
 }
 
 impl PreparedEntries {
-    /// The job for the entries that are neither applied to `state` nor prepared; `None` if there are none.
-    pub(crate) fn next_job(&mut self, state: Arc<ClusterState>, replica: &Replica) -> Option<ApplyJob> {
-        self.0.retain(|entry| entry.index > replica.applied() && replica.term_at(entry.index) == Some(entry.term));
+    /// The job for the entries that are neither applied to `state` nor prepared; `None` if there
+    /// are none.
+    pub(crate) fn next_job(
+        &mut self,
+        state: Arc<ClusterState>,
+        replica: &Replica,
+    ) -> Option<ApplyJob> {
+        self.0.retain(|entry| {
+            entry.index > replica.applied() && replica.term_at(entry.index) == Some(entry.term)
+        });
         let (index, state, voters) = match self.0.back() {
             Some(last) => (last.index, Arc::clone(&last.state), &last.voters),
             None => (replica.applied(), state, replica.voters()),
@@ -81,12 +94,20 @@ impl PreparedEntries {
     }
 
     /// Takes the result of an entry that has been committed, if there is one.
-    pub(crate) fn take(&mut self, index: u64, term: u64, payload: &Payload) -> Option<PreparedEntry> {
+    pub(crate) fn take(
+        &mut self,
+        index: u64,
+        term: u64,
+        payload: &Payload,
+    ) -> Option<PreparedEntry> {
         while self.0.front()?.index <= index {
             let entry = self.0.pop_front()?;
             if entry.index == index && entry.term == term {
                 if let Payload::Voters(voters) = payload {
-                    assert_eq!(*voters, entry.voters, "a voter change has the same result here and in the replica");
+                    assert_eq!(
+                        *voters, entry.voters,
+                        "a voter change has the same result here and in the replica"
+                    );
                 }
                 return Some(entry);
             }

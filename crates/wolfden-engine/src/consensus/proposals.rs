@@ -1,11 +1,11 @@
 //! This node's outstanding requests, and the leader's queue of proposals from all nodes.
 //!
-//! A request is resent to the current leader until this node applies an entry that carries it. The replicated state
-//! machine ensures that it takes effect once. So a lost message, leader change or leader crash delays the response but
-//! never loses it.
+//! A request is resent to the current leader until this node applies an entry that carries it. The
+//! replicated state machine ensures that it takes effect once. So a lost message, leader change or
+//! leader crash delays the response but never loses it.
 //!
-//! A change has one of three outcomes: done, refused with no effect, or unknown ([`RequestError`]). The last applies only to
-//! a request that was in flight when it timed out or this service stopped.
+//! A change has one of three outcomes: done, refused with no effect, or unknown ([`RequestError`]).
+//! The last applies only to a request that was in flight when it timed out or this service stopped.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,8 @@ use crate::outbox::Outbox;
 use crate::replica::MAX_PROPOSAL_BYTES;
 use crate::state::{Command, CommandOutput, Proposal};
 
-/// The longest a client waits before the outcome is reported unknown. RequestReplyTimeout can shorten it for changes.
+/// The longest a client waits before the outcome is reported unknown. RequestReplyTimeout can
+/// shorten it for changes.
 pub const CLIENT_TIMEOUT: Millis = Millis(20_000);
 /// Maximum number of pending requests of one node.
 const MAX_OUTSTANDING: usize = 16_384;
@@ -29,7 +30,8 @@ const MAX_OUTSTANDING: usize = 16_384;
 const MAX_PER_ENTRY: usize = 1024;
 /// Maximum size of one command, in bytes. The rest of an entry is reserved for its envelope.
 const MAX_COMMAND_BYTES: usize = MAX_PROPOSAL_BYTES - 1024;
-/// Maximum number of proposals in the leader's queue; more are dropped and resent by their proposers.
+/// Maximum number of proposals in the leader's queue; more are dropped and resent by their
+/// proposers.
 const MAX_QUEUED: usize = 65_536;
 /// Maximum number of proposals in one forwarded message.
 const MAX_PER_MESSAGE: usize = 256;
@@ -79,7 +81,8 @@ impl PendingRequests {
         }
     }
 
-    /// Validates a client's command and queues it for proposal. `is_cut_off`: this node has nobody to send it to.
+    /// Validates a client's command and queues it for proposal. `is_cut_off`: this node has nobody
+    /// to send it to.
     pub(crate) fn add_for_client(
         &mut self,
         cx: &Context,
@@ -95,13 +98,19 @@ impl PendingRequests {
             return reply(ticket, Err(refusal.into()), out);
         }
         let deadline = Some(cx.now() + CLIENT_TIMEOUT.min(cx.state().config.reply_timeout));
-        if cx.sabotage().reply_before_commit && matches!(command, Command::Client(Operation::Registry { .. })) {
+        if cx.sabotage().reply_before_commit
+            && matches!(command, Command::Client(Operation::Registry { .. }))
+        {
             self.insert(command, None, deadline);
             return reply(ticket, Ok(CommandOutput::Done), out);
         }
         if self.waiting.len() >= MAX_OUTSTANDING {
             let text = "Too many requests are pending on this node. Try again in a moment.";
-            return reply(ticket, Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()), out);
+            return reply(
+                ticket,
+                Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()),
+                out,
+            );
         }
         self.insert(command, Some(ticket), deadline);
     }
@@ -109,7 +118,8 @@ impl PendingRequests {
     fn insert(&mut self, command: Command, ticket: Option<u64>, deadline: Option<Time>) -> u64 {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
-        let outstanding = PendingRequest { command, ticket, deadline, sent_at: None, may_be_in_log: false };
+        let outstanding =
+            PendingRequest { command, ticket, deadline, sent_at: None, may_be_in_log: false };
         self.waiting.insert(sequence, outstanding);
         sequence
     }
@@ -122,8 +132,10 @@ impl PendingRequests {
         outcome: &Result<CommandOutput, Refusal>,
         out: &mut Outbox,
     ) {
-        // Delay the retry: the engine would propose its own command again at once, and it would panic again.
-        let has_panicked = outcome.as_ref().is_err_and(|refusal| refusal.code == win32::ERROR_INTERNAL_ERROR);
+        // Delay the retry: the engine would propose its own command again at once, and it would
+        // panic again.
+        let has_panicked =
+            outcome.as_ref().is_err_and(|refusal| refusal.code == win32::ERROR_INTERNAL_ERROR);
         if has_panicked && self.keep_pending_until(id, cx.now() + cx.detection_time()) {
             return;
         }
@@ -134,15 +146,21 @@ impl PendingRequests {
 
     /// Answers the requests that took effect within a snapshot that has just become the state.
     pub(crate) fn on_snapshot_restored(&mut self, cx: &Context, out: &mut Outbox) {
-        let Some(outcomes) = cx.state().outcomes.get(&(self.node, self.incarnation)) else { return };
-        let finished: Vec<_> =
-            self.waiting.keys().filter_map(|sequence| Some((self.id(*sequence), outcomes.get(sequence)?))).collect();
+        let Some(outcomes) = cx.state().outcomes.get(&(self.node, self.incarnation)) else {
+            return;
+        };
+        let finished: Vec<_> = self
+            .waiting
+            .keys()
+            .filter_map(|sequence| Some((self.id(*sequence), outcomes.get(sequence)?)))
+            .collect();
         for (id, outcome) in finished {
             self.on_applied(cx, id, outcome, out);
         }
     }
 
-    /// Removes an applied request. Returns its client's ticket, if any; `None` if the request was not pending here.
+    /// Removes an applied request. Returns its client's ticket, if any; `None` if the request was
+    /// not pending here.
     fn finish(&mut self, id: RequestId) -> Option<Option<u64>> {
         if id.node != self.node || id.incarnation != self.incarnation {
             return None;
@@ -150,15 +168,17 @@ impl PendingRequests {
         self.waiting.remove(&id.sequence).map(|request| request.ticket)
     }
 
-    /// Keeps one of the engine's own requests pending until `until` although it has been applied, to delay a retry.
-    /// Returns false if it is a client's or from another incarnation.
+    /// Keeps one of the engine's own requests pending until `until` although it has been applied,
+    /// to delay a retry. Returns false if it is a client's or from another incarnation.
     fn keep_pending_until(&mut self, id: RequestId, until: Time) -> bool {
         let is_own = id == self.id(id.sequence);
-        let request = self.waiting.get_mut(&id.sequence).filter(|request| is_own && request.ticket.is_none());
+        let request =
+            self.waiting.get_mut(&id.sequence).filter(|request| is_own && request.ticket.is_none());
         request.map(|request| request.deadline.get_or_insert(until)).is_some()
     }
 
-    /// Withdraws one of the engine's own requests. If it was already sent, it may still take effect.
+    /// Withdraws one of the engine's own requests. If it was already sent, it may still take
+    /// effect.
     pub(crate) fn withdraw(&mut self, sequence: u64) {
         self.waiting.remove(&sequence);
     }
@@ -171,7 +191,8 @@ impl PendingRequests {
         self.waiting.contains_key(&sequence)
     }
 
-    /// Fails client requests that have timed out, and unsent ones if there is neither quorum nor a leader.
+    /// Fails client requests that have timed out, and unsent ones if there is neither quorum nor a
+    /// leader.
     pub(crate) fn expire(&mut self, contact: Contact<'_>, out: &mut Outbox) {
         let cx = contact.cx;
         if self.is_empty() {
@@ -180,7 +201,8 @@ impl PendingRequests {
         let overdue = self.take_where(|request| request.deadline.is_some_and(|at| at <= cx.now()));
         fail_requests(cx, overdue, "The request timed out.", out);
         if contact.is_leaderless() {
-            let unsent = self.take_where(|request| request.ticket.is_some() && !request.may_be_in_log);
+            let unsent =
+                self.take_where(|request| request.ticket.is_some() && !request.may_be_in_log);
             fail_requests(cx, unsent, "", out);
         }
     }
@@ -188,28 +210,47 @@ impl PendingRequests {
     /// Fails all pending client requests, because the service is stopping.
     pub(crate) fn abort(&mut self, cx: &Context, out: &mut Outbox) {
         let pending = self.take_where(|request| request.ticket.is_some());
-        fail_requests(cx, pending, "The Cluster service on this node stopped before the request completed.", out);
+        fail_requests(
+            cx,
+            pending,
+            "The Cluster service on this node stopped before the request completed.",
+            out,
+        );
     }
 
     /// Removes the requests that match, and returns those of clients.
     fn take_where(&mut self, predicate: impl Fn(&PendingRequest) -> bool) -> Vec<AbandonedRequest> {
-        let sequences: Vec<u64> =
-            self.waiting.iter().filter(|(_, request)| predicate(request)).map(|(sequence, _)| *sequence).collect();
+        let sequences: Vec<u64> = self
+            .waiting
+            .iter()
+            .filter(|(_, request)| predicate(request))
+            .map(|(sequence, _)| *sequence)
+            .collect();
         let removed = sequences.into_iter().filter_map(|sequence| self.waiting.remove(&sequence));
         removed
             .filter_map(|request| {
-                Some(AbandonedRequest { ticket: request.ticket?, may_be_in_log: request.may_be_in_log })
+                Some(AbandonedRequest {
+                    ticket: request.ticket?,
+                    may_be_in_log: request.may_be_in_log,
+                })
             })
             .collect()
     }
 
-    /// The proposals to send now: never sent, or last sent at least `resend_interval` ago. Marks them as sent.
-    pub(crate) fn take_due_proposals(&mut self, now: Time, resend_interval: Millis) -> Vec<Proposal> {
+    /// The proposals to send now: never sent, or last sent at least `resend_interval` ago. Marks
+    /// them as sent.
+    pub(crate) fn take_due_proposals(
+        &mut self,
+        now: Time,
+        resend_interval: Millis,
+    ) -> Vec<Proposal> {
         let done_below = self.waiting.keys().next().copied().unwrap_or(self.next_sequence);
         let (node, incarnation) = (self.node, self.incarnation);
         self.waiting
             .iter_mut()
-            .filter(|(_, request)| request.sent_at.is_none_or(|at| now.since(at) >= resend_interval))
+            .filter(|(_, request)| {
+                request.sent_at.is_none_or(|at| now.since(at) >= resend_interval)
+            })
             .take(MAX_PER_MESSAGE)
             .map(|(sequence, request)| {
                 request.sent_at = Some(now);
@@ -245,8 +286,8 @@ fn reply(ticket: u64, result: Result<CommandOutput, RequestError>, out: &mut Out
 }
 
 fn no_quorum() -> Refusal {
-    let text = "This node has no contact with a majority of the cluster, so nothing can be changed. \
-                Start the other nodes, or repair the network.";
+    let text = "This node has no contact with a majority of the cluster, so nothing can be \
+        changed. Start the other nodes, or repair the network.";
     Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text)
 }
 
@@ -257,7 +298,8 @@ fn check_size(command: &Command) -> Result<(), Refusal> {
         return Ok(());
     }
     let text = format!(
-        "A change is limited to {MAX_COMMAND_BYTES} bytes, but this one has {bytes}. Split it into smaller changes."
+        "A change is limited to {MAX_COMMAND_BYTES} bytes, but this one has {bytes}. Split it into \
+         smaller changes."
     );
     Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_COMMAND_BYTES))
 }
@@ -282,7 +324,8 @@ impl ProposalQueue {
     /// The next entry's proposals, in order of their ids.
     pub(crate) fn next_entry(&mut self) -> Vec<Proposal> {
         let ids: Vec<RequestId> = self.waiting.keys().take(MAX_PER_ENTRY).copied().collect();
-        let proposals: Vec<Proposal> = ids.iter().filter_map(|id| self.waiting.remove(id)).collect();
+        let proposals: Vec<Proposal> =
+            ids.iter().filter_map(|id| self.waiting.remove(id)).collect();
         self.in_log.extend(ids);
         proposals
     }

@@ -1,13 +1,16 @@
 //! Linearizable reads: they see every change completed before the request.
 //!
-//! A node's state may be stale, and a node that was just cut off cannot tell. So before serving a read, it asks the
-//! leader for the commit index. The leader responds once a majority has confirmed, after the request, that it still
-//! leads. When the node has applied that index, its state includes every earlier change, made through any node.
+//! A node's state may be stale, and a node that was just cut off cannot tell. So before serving a
+//! read, it asks the leader for the commit index. The leader responds once a majority has
+//! confirmed, after the request, that it still leads. When the node has applied that index, its
+//! state includes every earlier change, made through any node.
 //!
-//! 1. One request is in flight at a time and covers all reads that arrived before it was sent. It is retried if lost.
+//! 1. One request is in flight at a time and covers all reads that arrived before it was sent. It
+//!    is retried if lost.
 //! 2. A node without a lease has no leader to ask, and reports at once that its state may be stale.
-//! 3. If the leader leads through its hosted witness, the witness may be the only voter to confirm. Device ownership
-//!    must then be verified after the request, or another node may already lead through it (docs/internals/witness.md R5).
+//! 3. If the leader leads through its hosted witness, the witness may be the only voter to confirm.
+//!    Device ownership must then be verified after the request, or another node may already lead
+//!    through it (docs/internals/witness.md R5).
 
 use clusreg::VecMap;
 use wolfden_api::{NodeId, Time};
@@ -59,7 +62,8 @@ pub(crate) struct Reads {
     /// Requests that the replica is confirming, by read context.
     confirming: VecMap<u64, LeaderRead>,
     next_context: u64,
-    /// Requests confirmed at an index by the witness alone, waiting for a check of device ownership.
+    /// Requests confirmed at an index by the witness alone, waiting for a check of device
+    /// ownership.
     awaiting_device_check: Vec<(LeaderRead, u64)>,
 }
 
@@ -92,7 +96,9 @@ impl Reads {
     /// Removes and returns the readers that match `predicate`.
     fn remove_readers(&mut self, predicate: impl Fn(&Reader) -> bool) -> Vec<Reader> {
         let request = self.request.iter_mut().map(|request| &mut request.readers);
-        let waiting = std::iter::once(&mut self.queued).chain(request).chain(self.awaiting_apply.values_mut());
+        let waiting = std::iter::once(&mut self.queued)
+            .chain(request)
+            .chain(self.awaiting_apply.values_mut());
         let mut removed = Vec::new();
         for readers in waiting {
             removed.extend(readers.iter().copied().filter(&predicate));
@@ -113,7 +119,8 @@ impl Reads {
         self.queued.push(Reader { ticket, since: cx.now() });
     }
 
-    /// Expires overdue reads, requests the read index, and completes the reads whose index is applied.
+    /// Expires overdue reads, requests the read index, and completes the reads whose index is
+    /// applied.
     pub(crate) fn process(
         &mut self,
         cx: &Context,
@@ -126,7 +133,8 @@ impl Reads {
         }
         let (now, contact) = (cx.now(), membership.contact(cx, consensus));
         let has_lease = !membership.lineage().is_rejoining() && contact.is_quorate();
-        let expired = self.remove_readers(|reader| !has_lease || now.since(reader.since) >= CLIENT_TIMEOUT);
+        let expired =
+            self.remove_readers(|reader| !has_lease || now.since(reader.since) >= CLIENT_TIMEOUT);
         complete_reads(expired, false, out);
         if self.request.is_none() && !self.queued.is_empty() {
             self.last_number += 1;
@@ -162,15 +170,27 @@ impl Reads {
         request.sent_at = Some(now);
         let (incarnation, number) = (cx.incarnation(), request.number);
         if leader != local {
-            membership.send(cx, consensus.replicas(), leader, PeerBody::ReadIndexRequest { incarnation, number }, out);
-        } else if !self.on_read_index_request(cx, consensus.replicas_mut(), local, incarnation, number) {
+            membership.send(
+                cx,
+                consensus.replicas(),
+                leader,
+                PeerBody::ReadIndexRequest { incarnation, number },
+                out,
+            );
+        } else if !self.on_read_index_request(
+            cx,
+            consensus.replicas_mut(),
+            local,
+            incarnation,
+            number,
+        ) {
             // This node was only just elected; retry in the next step.
             self.resend();
         }
     }
 
-    /// Starts confirming the commit index for a node's read. Returns false if that is not possible now; the node will
-    /// retry.
+    /// Starts confirming the commit index for a node's read. Returns false if that is not possible
+    /// now; the node will retry.
     pub(crate) fn on_read_index_request(
         &mut self,
         cx: &Context,
@@ -180,7 +200,9 @@ impl Reads {
         number: u64,
     ) -> bool {
         let request = LeaderRead { from, incarnation, number, since: cx.now() };
-        let is_same = |other: &LeaderRead| (other.from, other.incarnation, other.number) == (from, incarnation, number);
+        let is_same = |other: &LeaderRead| {
+            (other.from, other.incarnation, other.number) == (from, incarnation, number)
+        };
         if self.confirming.values().any(is_same) {
             return true;
         }
@@ -193,7 +215,8 @@ impl Reads {
         true
     }
 
-    /// This node's own replica has confirmed that it led when it was asked, and everything up to `index` was committed.
+    /// This node's own replica has confirmed that it led when it was asked, and everything up to
+    /// `index` was committed.
     pub(crate) fn on_read_confirmed(
         &mut self,
         cx: &Context,
@@ -208,8 +231,8 @@ impl Reads {
         }
     }
 
-    /// The hosted witness has confirmed that it led when the read was requested. That counts only after an ownership
-    /// check of its device.
+    /// The hosted witness has confirmed that it led when the read was requested. That counts only
+    /// after an ownership check of its device.
     pub(crate) fn on_read_confirmed_by_witness(
         &mut self,
         cx: &Context,
@@ -239,13 +262,15 @@ impl Reads {
         out: &mut Outbox,
     ) {
         let checked = replicas.witness().and_then(HostedWitness::checked_at);
-        let is_checked = |(request, _): &(LeaderRead, u64)| checked.is_some_and(|at| at > request.since);
-        let (ready, waiting) = std::mem::take(&mut self.awaiting_device_check).into_iter().partition(is_checked);
+        let is_checked =
+            |(request, _): &(LeaderRead, u64)| checked.is_some_and(|at| at > request.since);
+        let (ready, waiting) =
+            std::mem::take(&mut self.awaiting_device_check).into_iter().partition(is_checked);
         self.awaiting_device_check = waiting;
         let ready: Vec<(LeaderRead, u64)> = ready;
-        ready
-            .into_iter()
-            .for_each(|(request, index)| self.send_read_index(cx, replicas, membership, request, index, out));
+        ready.into_iter().for_each(|(request, index)| {
+            self.send_read_index(cx, replicas, membership, request, index, out)
+        });
     }
 
     fn send_read_index(
@@ -261,12 +286,25 @@ impl Reads {
         if from == cx.node() {
             return self.on_read_index_response(cx, incarnation, number, index);
         }
-        membership.send(cx, replicas, from, PeerBody::ReadIndexResponse { incarnation, number, index }, out);
+        membership.send(
+            cx,
+            replicas,
+            from,
+            PeerBody::ReadIndexResponse { incarnation, number, index },
+            out,
+        );
     }
 
     /// Moves the readers of the matching request to wait for `index` to be applied.
-    pub(crate) fn on_read_index_response(&mut self, cx: &Context, incarnation: u64, number: u64, index: u64) {
-        let is_match = |request: &mut ReadRequest| incarnation == cx.incarnation() && request.number == number;
+    pub(crate) fn on_read_index_response(
+        &mut self,
+        cx: &Context,
+        incarnation: u64,
+        number: u64,
+        index: u64,
+    ) {
+        let is_match =
+            |request: &mut ReadRequest| incarnation == cx.incarnation() && request.number == number;
         if let Some(request) = self.request.take_if(is_match) {
             self.awaiting_apply.entry(index).or_default().extend(request.readers);
         }

@@ -1,8 +1,8 @@
 //! The Raft replicas on this node: its own, and the witness's while it hosts that.
 //!
-//! A node normally leads through its own voter. It leads through the hosted witness under disk-only quorum, and briefly
-//! when only the witness has the newest log: the witness then wins the election and transfers leadership to its host's
-//! voter.
+//! A node normally leads through its own voter. It leads through the hosted witness under disk-only
+//! quorum, and briefly when only the witness has the newest log: the witness then wins the election
+//! and transfers leadership to its host's voter.
 
 use clusreg::VecMap;
 use wolfden_api::{Level, Millis, NodeId, Time, Witness};
@@ -12,11 +12,13 @@ use crate::config::EngineConfig;
 use crate::context::Context;
 use crate::outbox::Outbox;
 use crate::replica::{
-    RaftMessage, Replica, ReplicaConfig, ReplicaError, ReplicaOutput, ReplicaRefusal, StoredState, VoterId,
+    RaftMessage, Replica, ReplicaConfig, ReplicaError, ReplicaOutput, ReplicaRefusal, StoredState,
+    VoterId,
 };
 use crate::witness::hosted_voter::HostedWitness;
 
-/// Raft timing in ticks: (election timeout, stagger between the campaigns of two voters, leader heartbeat interval).
+/// Raft timing in ticks: (election timeout, stagger between the campaigns of two voters, leader
+/// heartbeat interval).
 pub(crate) const ELECTION_TICKS: (u32, u32, u32) = (8, 2, 4);
 
 pub(crate) struct Replicas {
@@ -32,13 +34,26 @@ pub(crate) struct Replicas {
 }
 
 impl Replicas {
-    pub(crate) fn start(config: &EngineConfig, stored: StoredState) -> Result<Replicas, ReplicaError> {
+    pub(crate) fn start(
+        config: &EngineConfig,
+        stored: StoredState,
+    ) -> Result<Replicas, ReplicaError> {
         let mut replica_config = ReplicaConfig::node(config.voter, config.seed);
-        (replica_config.election_ticks, replica_config.turn_ticks, replica_config.heartbeat_ticks) = ELECTION_TICKS;
+        (
+            replica_config.election_ticks,
+            replica_config.turn_ticks,
+            replica_config.heartbeat_ticks,
+        ) = ELECTION_TICKS;
         replica_config.may_lead = !config.prevent_quorum;
         replica_config.sabotage = config.sabotage.replica;
         let own = Replica::start(replica_config, stored)?;
-        Ok(Replicas { own, witness: None, routes: VecMap::new(), has_proposed: false, learner_campaign_at: None })
+        Ok(Replicas {
+            own,
+            witness: None,
+            routes: VecMap::new(),
+            has_proposed: false,
+            learner_campaign_at: None,
+        })
     }
 
     pub(crate) fn own(&self) -> &Replica {
@@ -72,15 +87,22 @@ impl Replicas {
     /// The voter on this node that leads.
     pub(crate) fn leading(&self) -> Option<&Replica> {
         let own_replica = Some(&self.own).filter(|replica| replica.is_leader());
-        let witness = self.witness().map(HostedWitness::replica).filter(|replica| replica.is_leader());
+        let witness =
+            self.witness().map(HostedWitness::replica).filter(|replica| replica.is_leader());
         witness
-            .filter(|witness| own_replica.is_none_or(|own_replica| own_replica.term() <= witness.term()))
+            .filter(|witness| {
+                own_replica.is_none_or(|own_replica| own_replica.term() <= witness.term())
+            })
             .or(own_replica)
     }
 
     pub(crate) fn leading_mut(&mut self) -> Option<&mut Replica> {
         let own_replica = Some(&mut self.own).filter(|replica| replica.is_leader());
-        let witness = self.witness.as_mut().map(HostedWitness::replica_mut).filter(|replica| replica.is_leader());
+        let witness = self
+            .witness
+            .as_mut()
+            .map(HostedWitness::replica_mut)
+            .filter(|replica| replica.is_leader());
         own_replica.into_iter().chain(witness).max_by_key(|replica| replica.term())
     }
 
@@ -93,8 +115,12 @@ impl Replicas {
         self.leading().unwrap_or(&self.own).term()
     }
 
-    /// Submits an entry, a voter change or a read to the replica that leads. Returns whether there is one and it accepted.
-    pub(super) fn submit<T>(&mut self, request: impl FnOnce(&mut Replica) -> Result<T, ReplicaRefusal>) -> bool {
+    /// Submits an entry, a voter change or a read to the replica that leads. Returns whether there
+    /// is one and it accepted.
+    pub(super) fn submit<T>(
+        &mut self,
+        request: impl FnOnce(&mut Replica) -> Result<T, ReplicaRefusal>,
+    ) -> bool {
         let is_accepted = self.leading_mut().is_some_and(|leading| request(leading).is_ok());
         self.has_proposed |= is_accepted;
         is_accepted
@@ -102,7 +128,8 @@ impl Replicas {
 
     /// Whether something was submitted since the last call, or a message waits for the witness.
     pub(crate) fn take_needs_drain(&mut self) -> bool {
-        std::mem::take(&mut self.has_proposed) || self.witness().is_some_and(HostedWitness::has_incoming)
+        std::mem::take(&mut self.has_proposed)
+            || self.witness().is_some_and(HostedWitness::has_incoming)
     }
 
     pub(crate) fn is_drained(&self) -> bool {
@@ -110,7 +137,8 @@ impl Replicas {
     }
 
     pub(crate) fn drain_own(&mut self, cx: &Context) -> Vec<ReplicaOutput> {
-        self.own.set_metadata_voter(file_share_voter(cx).filter(|_| !cx.sabotage().share_runs_ahead));
+        self.own
+            .set_metadata_voter(file_share_voter(cx).filter(|_| !cx.sabotage().share_runs_ahead));
         self.own.drain()
     }
 
@@ -123,23 +151,42 @@ impl Replicas {
         self.own.tick() | self.witness_mut().is_some_and(|hosted| hosted.replica_mut().tick())
     }
 
-    /// Handles what the witness's host knows of it. `checked_age` is the age of the last successful check of its device.
+    /// Handles what the witness's host knows of it. `checked_age` is the age of the last successful
+    /// check of its device.
     ///
-    /// Each response of the witness waits for several accesses to the device. At a distance they take longer than an election
-    /// timeout, so a leader that needs the witness's vote would step down before any response arrived.
-    pub(crate) fn on_witness_report(&mut self, cx: &Context, voter: VoterId, term: u64, checked_age: Option<Millis>) {
+    /// Each response of the witness waits for several accesses to the device. At a distance they
+    /// take longer than an election timeout, so a leader that needs the witness's vote would step
+    /// down before any response arrived.
+    pub(crate) fn on_witness_report(
+        &mut self,
+        cx: &Context,
+        voter: VoterId,
+        term: u64,
+        checked_age: Option<Millis>,
+    ) {
         if checked_age.is_some_and(|age| age.0 < cx.detection_time().0 / 2) {
             self.own.mark_active(voter, term);
         }
     }
 
     /// Delivers a message that came from node `from` to the replica that it addresses.
-    pub(crate) fn receive(&mut self, cx: &Context, from: NodeId, message: RaftMessage, out: &mut Outbox) {
+    pub(crate) fn receive(
+        &mut self,
+        cx: &Context,
+        from: NodeId,
+        message: RaftMessage,
+        out: &mut Outbox,
+    ) {
         self.routes.insert(message.from, from);
         if self.witness_with_voter(message.to).is_some() {
             self.deliver_to_witness(message);
         } else if let Err(rejected) = self.own.receive(message) {
-            out.log(cx, Level::Debug, Component::Gum, format!("A message of node {from} was rejected: {rejected}"));
+            out.log(
+                cx,
+                Level::Debug,
+                Component::Gum,
+                format!("A message of node {from} was rejected: {rejected}"),
+            );
         }
     }
 
@@ -155,9 +202,10 @@ impl Replicas {
         self.routes.get(&voter).copied()
     }
 
-    /// A file share refuses its vote to a log that is shorter than the one it has recorded, and has no entries to pass
-    /// on. If those entries exist only on a node that has lost its vote, no voter can be elected. So after a detection
-    /// time without a leader such a node campaigns, to replicate its log and resign.
+    /// A file share refuses its vote to a log that is shorter than the one it has recorded, and has
+    /// no entries to pass on. If those entries exist only on a node that has lost its vote, no
+    /// voter can be elected. So after a detection time without a leader such a node campaigns, to
+    /// replicate its log and resign.
     pub(crate) fn campaign_as_learner_if_leaderless(&mut self, cx: &Context, is_leaderless: bool) {
         if !is_leaderless || file_share_voter(cx).is_none() || cx.sabotage().no_learner_campaign {
             self.learner_campaign_at = None;
@@ -173,5 +221,10 @@ impl Replicas {
 
 /// The witness's voter, if that is a file share.
 fn file_share_voter(cx: &Context) -> Option<VoterId> {
-    cx.state().quorum.witness.as_ref().filter(|witness| witness.kind != Witness::Disk).map(|w| w.voter)
+    cx.state()
+        .quorum
+        .witness
+        .as_ref()
+        .filter(|witness| witness.kind != Witness::Disk)
+        .map(|w| w.voter)
 }

@@ -1,8 +1,9 @@
-//! Replicas in one process share states: one applies an entry and the others reuse the result. Sweeps, large simulated
-//! clusters and the dashboard would otherwise spend most of their time and memory on identical copies.
+//! Replicas in one process share states: one applies an entry and the others reuse the result.
+//! Sweeps, large simulated clusters and the dashboard would otherwise spend most of their time and
+//! memory on identical copies.
 //!
-//! This assumes that the state machine is deterministic, and cannot show it. Storms and scenarios, which do, run with
-//! [`ApplyMode::Traced`](crate::ApplyMode::Traced) instead.
+//! This assumes that the state machine is deterministic, and cannot show it. Storms and scenarios,
+//! which do, run with [`ApplyMode::Traced`](crate::ApplyMode::Traced) instead.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -44,12 +45,18 @@ impl SharedApplyCache {
         data
     }
 
-    /// Applies the entry to `state`, reusing another replica's result if there is one. `None` if the entry cannot be
-    /// decoded.
-    pub(crate) fn apply(&self, state: &mut Arc<ClusterState>, index: u64, payload: Payload) -> Option<Arc<Applied>> {
+    /// Applies the entry to `state`, reusing another replica's result if there is one. `None` if
+    /// the entry cannot be decoded.
+    pub(crate) fn apply(
+        &self,
+        state: &mut Arc<ClusterState>,
+        index: u64,
+        payload: Payload,
+    ) -> Option<Arc<Applied>> {
         let mut cache = self.lock();
         let steps = cache.transitions.entry(index).or_default();
-        let is_same = |step: &&Transition| Arc::ptr_eq(&step.before, state) && step.payload == payload;
+        let is_same =
+            |step: &&Transition| Arc::ptr_eq(&step.before, state) && step.payload == payload;
         if let Some(step) = steps.iter().find(is_same) {
             *state = Arc::clone(&step.after);
             return Some(Arc::clone(&step.applied));
@@ -61,25 +68,38 @@ impl SharedApplyCache {
             return Some(applied);
         }
         let before = std::mem::replace(state, Arc::new(after));
-        steps.push(Transition { before, payload, after: Arc::clone(state), applied: Arc::clone(&applied) });
+        steps.push(Transition {
+            before,
+            payload,
+            after: Arc::clone(state),
+            applied: Arc::clone(&applied),
+        });
         cache.transitions.remove_before(&index.saturating_sub(CACHED_ENTRIES));
         Some(applied)
     }
 
-    /// Decodes a snapshot once for all replicas, reusing an equal state that one of them reached by applying entries.
+    /// Decodes a snapshot once for all replicas, reusing an equal state that one of them reached by
+    /// applying entries.
     pub(crate) fn decode(
         &self,
         data: &Bytes,
         read: impl FnOnce() -> Option<ClusterState>,
     ) -> Option<Arc<ClusterState>> {
         let mut cache = self.lock();
-        if let Some((_, state)) =
-            cache.snapshot.as_ref().filter(|(last, _)| std::ptr::eq::<[u8]>(&**last, &**data) || last == data)
+        if let Some((_, state)) = cache
+            .snapshot
+            .as_ref()
+            .filter(|(last, _)| std::ptr::eq::<[u8]>(&**last, &**data) || last == data)
         {
             return Some(Arc::clone(state));
         }
         let state = read()?;
-        let equal = cache.transitions.get(&state.applied).into_iter().flatten().find(|step| *step.after == state);
+        let equal = cache
+            .transitions
+            .get(&state.applied)
+            .into_iter()
+            .flatten()
+            .find(|step| *step.after == state);
         let state = equal.map_or_else(|| Arc::new(state), |step| Arc::clone(&step.after));
         cache.snapshot = Some((data.clone(), Arc::clone(&state)));
         Some(state)

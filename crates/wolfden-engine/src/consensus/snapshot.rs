@@ -1,8 +1,8 @@
 //! Snapshots of the whole state: they replace a log prefix in a store and initialize new nodes.
 //!
-//! Serializing a large registry takes time and must not delay heartbeats. So the engine hands out the current state
-//! ([`Effect::Snapshot`]), which is free, and continues; the caller serializes it in the background and returns the
-//! bytes.
+//! Serializing a large registry takes time and must not delay heartbeats. So the engine hands out
+//! the current state ([`Effect::Snapshot`]), which is free, and continues; the caller serializes it
+//! in the background and returns the bytes.
 
 use bytes::Bytes;
 use wolfden_api::{Level, Witness};
@@ -24,7 +24,9 @@ pub(crate) struct Snapshots {
 impl Snapshots {
     /// Whether a snapshot is due and none is being serialized.
     pub(crate) fn is_due(&self, cx: &Context, replicas: &Replicas) -> bool {
-        !self.is_serializing && cx.has_state() && (replicas.own().snapshot_due() || witness_needs_snapshot(replicas))
+        !self.is_serializing
+            && cx.has_state()
+            && (replicas.own().snapshot_due() || witness_needs_snapshot(replicas))
     }
 
     pub(crate) fn request_if_due(&mut self, cx: &Context, replicas: &Replicas, out: &mut Outbox) {
@@ -50,19 +52,29 @@ impl Snapshots {
             .map(HostedWitness::replica_mut)
             .filter(|witness| witness.snapshot_due() && index <= witness.applied())
             .map(|witness| witness.take_snapshot(index, data.clone()));
-        let own_result = replicas.own().snapshot_due().then(|| replicas.own_mut().take_snapshot(index, data));
+        let own_result =
+            replicas.own().snapshot_due().then(|| replicas.own_mut().take_snapshot(index, data));
         for error in witness_result.into_iter().chain(own_result).filter_map(Result::err) {
             // `SnapshotIndex` means that a newer snapshot has arrived from the leader meanwhile.
             if !matches!(error, ReplicaRefusal::SnapshotIndex { .. }) {
-                out.log(cx, Level::Debug, Component::Gum, format!("No snapshot was taken: {error}"));
+                out.log(
+                    cx,
+                    Level::Debug,
+                    Component::Gum,
+                    format!("No snapshot was taken: {error}"),
+                );
             }
         }
     }
 }
 
-/// A disk witness's log is compacted with this node's state, once the witness has applied at least as much.
+/// A disk witness's log is compacted with this node's state, once the witness has applied at least
+/// as much.
 fn witness_needs_snapshot(replicas: &Replicas) -> bool {
-    let hosted = replicas.witness().filter(|witness| witness.kind() == Witness::Disk).map(HostedWitness::replica);
+    let hosted = replicas
+        .witness()
+        .filter(|witness| witness.kind() == Witness::Disk)
+        .map(HostedWitness::replica);
     let applied = replicas.own().applied();
     hosted.is_some_and(|witness| {
         witness.snapshot_due() && applied <= witness.applied() && applied > witness.snapshot().index

@@ -1,12 +1,12 @@
 //! How the leader adjusts votes to the rules of [`quorum`](crate::quorum), one voter at a time.
 //!
-//! The set of voters of the log *is* the set of votes in force. Each step the leader works out the target from the
-//! configured votes, the membership and the witness, and proposes one change: a newcomer becomes a learner, a learner
-//! that has caught up gets its vote, a vote is revoked, a store that is gone is removed. While quorum is forced, only
-//! the node that forced it votes.
+//! The set of voters of the log *is* the set of votes in force. Each step the leader works out the
+//! target from the configured votes, the membership and the witness, and proposes one change: a
+//! newcomer becomes a learner, a learner that has caught up gets its vote, a vote is revoked, a
+//! store that is gone is removed. While quorum is forced, only the node that forced it votes.
 //!
-//! A vote moves only when a majority of the voters after the change has just responded. The membership is not enough for
-//! that: a node that crashed counts as up for a whole detection time.
+//! A vote moves only when a majority of the voters after the change has just responded. The
+//! membership is not enough for that: a node that crashed counts as up for a whole detection time.
 
 use clusreg::VecSet;
 use wolfden_api::NodeId;
@@ -46,7 +46,8 @@ impl VoterChanges {
         let Contact { cx, replicas, .. } = contact;
         let leading = replicas.leading()?;
         let (current, leader) = (leading.voters(), leading.id());
-        // This runs at every step and nearly always finds nothing to change, so that result is cached.
+        // This runs at every step and nearly always finds nothing to change, so that result is
+        // cached.
         let state = (leading.applied(), cx.state().applied, leader);
         let inputs = VoterInputs { state, is_hosted: contact.witness_host().is_some(), health };
         if self.settled_inputs == Some(inputs) {
@@ -57,7 +58,8 @@ impl VoterChanges {
             matches!(change, VoterChange::Promote(_)) || current.voters.contains(&change.subject())
         };
         let moving = change.filter(|change| moves_a_vote(*change));
-        let since = self.vote_change.filter(|(wanted, _)| Some(*wanted) == moving).map(|(_, since)| since);
+        let since =
+            self.vote_change.filter(|(wanted, _)| Some(*wanted) == moving).map(|(_, since)| since);
         self.vote_change = moving.map(|change| (change, since.unwrap_or(state.0)));
         let must_wait = moving.is_some()
             && (is_cluster_stopping(cx.state())
@@ -69,8 +71,8 @@ impl VoterChanges {
         change.filter(|_| !must_wait)
     }
 
-    /// Has a majority of the voters after the wanted change stored the log as it was when that became due, and responded
-    /// within half a detection time?
+    /// Has a majority of the voters after the wanted change stored the log as it was when that
+    /// became due, and responded within half a detection time?
     fn has_majority_after_vote_change(&self, contact: Contact<'_>) -> bool {
         let Contact { cx, replicas, .. } = contact;
         let Some(((change, since), leading)) = self.vote_change.zip(replicas.leading()) else {
@@ -79,24 +81,33 @@ impl VoterChanges {
         let Ok(Voters { voters, .. }) = change.apply_to(leading.voters()) else { return false };
         let has_responded = |voter: &&VoterId| {
             leading.matched(**voter).is_some_and(|matched| matched >= since)
-                && contact.voter_acked(**voter).is_some_and(|at| cx.now().since(at).0 < cx.detection_time().0 / 2)
+                && contact
+                    .voter_acked(**voter)
+                    .is_some_and(|at| cx.now().since(at).0 < cx.detection_time().0 / 2)
         };
         voters.iter().filter(has_responded).count() > voters.len() / 2
     }
 }
 
-/// A cluster that stops keeps its votes: any majority of them can start it again. A node that joins still gets the log.
+/// A cluster that stops keeps its votes: any majority of them can start it again. A node that joins
+/// still gets the log.
 fn is_cluster_stopping(state: &ClusterState) -> bool {
     let is_staying = |node: &Node| node.state == NodeState::Up && !node.leaving;
     state.shutdown.stopping || !state.nodes.values().any(is_staying)
 }
 
-fn next_voter_change(state: &ClusterState, current: &Voters, inputs: VoterInputs) -> Option<VoterChange> {
+fn next_voter_change(
+    state: &ClusterState,
+    current: &Voters,
+    inputs: VoterInputs,
+) -> Option<VoterChange> {
     let witness = state.quorum.witness.as_ref();
     let is_hosted = inputs.is_hosted;
-    let is_assigned =
-        |id: &VoterId| state.nodes.values().any(|n| n.voter == *id) || witness.is_some_and(|w| w.voter == *id);
-    // Stores that belong to no node or witness: a learner is removed at once, a voter as an ordinary step below.
+    let is_assigned = |id: &VoterId| {
+        state.nodes.values().any(|n| n.voter == *id) || witness.is_some_and(|w| w.voter == *id)
+    };
+    // Stores that belong to no node or witness: a learner is removed at once, a voter as an
+    // ordinary step below.
     if let Some(orphan) = current.learners.iter().find(|v| !is_assigned(v)) {
         return Some(VoterChange::Remove(*orphan));
     }
@@ -105,7 +116,9 @@ fn next_voter_change(state: &ClusterState, current: &Voters, inputs: VoterInputs
     if let Some(node) = state.nodes.values().find(needs_adding) {
         return Some(VoterChange::AddLearner(node.voter));
     }
-    if let Some(witness) = witness.filter(|w| is_hosted && !w.is_leaving && !current.contains(w.voter)) {
+    if let Some(witness) =
+        witness.filter(|w| is_hosted && !w.is_leaving && !current.contains(w.voter))
+    {
         return Some(VoterChange::AddLearner(witness.voter));
     }
     let has_vote = witness.is_some_and(|w| current.voters.contains(&w.voter));
@@ -116,7 +129,8 @@ fn next_voter_change(state: &ClusterState, current: &Voters, inputs: VoterInputs
         WitnessHealth::Lost => false,
     };
     let up = state.present_nodes();
-    let orphans: Vec<VoterId> = current.voters.iter().filter(|v| !is_assigned(v)).copied().collect();
+    let orphans: Vec<VoterId> =
+        current.voters.iter().filter(|v| !is_assigned(v)).copied().collect();
     let current_votes = votes_of(state, current);
     let wanted = target_votes(state, &current_votes, &up, healthy);
     // A node that is stopping still takes part in the change.
@@ -125,10 +139,13 @@ fn next_voter_change(state: &ClusterState, current: &Voters, inputs: VoterInputs
     running.extend(state.nodes.values().filter(is_stopping).map(|node| node.id));
     let change = match next_change(&current_votes, &wanted, &running, healthy) {
         // Among running nodes, one that is stopping loses its vote first.
-        Some(Change::Take(Voter::Node(id))) if up.contains(&id) => next_change(&current_votes, &wanted, &up, healthy),
+        Some(Change::Take(Voter::Node(id))) if up.contains(&id) => {
+            next_change(&current_votes, &wanted, &up, healthy)
+        }
         change => change,
     };
-    // An orphaned voter is absent, or soon will be, so remove it first, unless it is the only voter.
+    // An orphaned voter is absent, or soon will be, so remove it first, unless it is the only
+    // voter.
     if let Some(orphan) = orphans.first().filter(|_| current.voters.len() > 1) {
         return Some(VoterChange::Remove(*orphan));
     }
@@ -145,8 +162,8 @@ fn voter_id(state: &ClusterState, voter: Voter) -> Option<VoterId> {
     }
 }
 
-/// The votes that a voter set represents. Every voter has a vote in force, even if it is not configured to have one and
-/// must lose it.
+/// The votes that a voter set represents. Every voter has a vote in force, even if it is not
+/// configured to have one and must lose it.
 fn votes_of(state: &ClusterState, current: &Voters) -> Votes {
     let mut votes = state.votes();
     for (id, vote) in &mut votes.nodes {
@@ -160,11 +177,17 @@ fn votes_of(state: &ClusterState, current: &Voters) -> Votes {
 }
 
 /// The votes that should be in force.
-fn target_votes(state: &ClusterState, current: &Votes, up: &VecSet<NodeId>, healthy: bool) -> Votes {
+fn target_votes(
+    state: &ClusterState,
+    current: &Votes,
+    up: &VecSet<NodeId>,
+    healthy: bool,
+) -> Votes {
     let configured = state.votes();
     let mut wanted = current.clone();
     for (id, vote) in &mut wanted.nodes {
-        vote.weight = configured.nodes.get(id).is_some_and(|v| v.weight) && !state.is_being_evicted(*id);
+        vote.weight =
+            configured.nodes.get(id).is_some_and(|v| v.weight) && !state.is_being_evicted(*id);
     }
     if let Some(node) = state.quorum.forced_by {
         for (id, vote) in &mut wanted.nodes {
@@ -180,7 +203,8 @@ fn target_votes(state: &ClusterState, current: &Votes, up: &VecSet<NodeId>, heal
     }
     match state.quorum.model {
         Model::DiskOnly => {
-            // The disk becomes the only voter once it has a copy of the log. Until then the votes stay unchanged.
+            // The disk becomes the only voter once it has a copy of the log. Until then the votes
+            // stay unchanged.
             let can_vote = healthy || current.witness_has_vote();
             if can_vote {
                 for vote in wanted.nodes.values_mut() {
@@ -207,8 +231,8 @@ fn target_votes(state: &ClusterState, current: &Votes, up: &VecSet<NodeId>, heal
     }
 }
 
-/// The votes while a witness is being replaced or removed: those of the nodes alone. `None` if no node that is up could
-/// vote.
+/// The votes while a witness is being replaced or removed: those of the nodes alone. `None` if no
+/// node that is up could vote.
 fn node_only_votes(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>) -> Option<Votes> {
     let has_weight = |n: &Node| n.config.weight == 1 && !n.evicting;
     let has_weights = state.nodes.values().any(has_weight);

@@ -22,7 +22,12 @@ impl Default for DirtySet {
 
 impl DirtySet {
     fn empty() -> DirtySet {
-        DirtySet { all: false, groups: Vec::new(), resources: Vec::new(), single_resources: Vec::new() }
+        DirtySet {
+            all: false,
+            groups: Vec::new(),
+            resources: Vec::new(),
+            single_resources: Vec::new(),
+        }
     }
 
     /// Marks the groups that a log entry touched; `None` marks everything.
@@ -47,11 +52,14 @@ impl DirtySet {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        !self.all && self.groups.is_empty() && self.resources.is_empty() && self.single_resources.is_empty()
+        !self.all
+            && self.groups.is_empty()
+            && self.resources.is_empty()
+            && self.single_resources.is_empty()
     }
 
-    /// Drains the set into sorted resource ids; `None` means all resources. Groups are expanded into their resources,
-    /// and a deleted resource or group makes everything dirty.
+    /// Drains the set into sorted resource ids; `None` means all resources. Groups are expanded
+    /// into their resources, and a deleted resource or group makes everything dirty.
     pub(crate) fn take(&mut self, state: &ClusterState) -> Option<Vec<Guid>> {
         let DirtySet { all, mut groups, resources, single_resources: mut dirty } =
             std::mem::replace(self, DirtySet::empty());
@@ -63,7 +71,9 @@ impl DirtySet {
             }
         }
         // With many dirty resources a full scan is faster than lookups by id.
-        if is_all || dirty.len() > state.resources.len() / 2 || dirty.iter().any(|id| !state.resources.contains_key(id))
+        if is_all
+            || dirty.len() > state.resources.len() / 2
+            || dirty.iter().any(|id| !state.resources.contains_key(id))
         {
             return None;
         }

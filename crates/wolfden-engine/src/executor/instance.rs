@@ -69,8 +69,15 @@ impl Target<'_> {
         if self.is_recovering {
             Arc::make_mut(&mut spec).flags |= RECOVER_MONITOR_STATE;
         }
-        let (resource, entry, arguments) = (self.resource, EntryPoint::Open(spec), Arguments::default());
-        Effect::Call { resource: resource.id, monitor: self.monitor, generation: resource.generation, entry, arguments }
+        let (resource, entry, arguments) =
+            (self.resource, EntryPoint::Open(spec), Arguments::default());
+        Effect::Call {
+            resource: resource.id,
+            monitor: self.monitor,
+            generation: resource.generation,
+            entry,
+            arguments,
+        }
     }
 }
 
@@ -104,8 +111,13 @@ impl Instance {
     }
 
     /// The change of its activity since the last call, if any.
-    pub(super) fn take_change(&mut self, resource: Guid, failure: Option<Cause>) -> Option<ActivityChange> {
-        let activity = if self.is_active || self.is_terminating { self.phase } else { Activity::Stopped };
+    pub(super) fn take_change(
+        &mut self,
+        resource: Guid,
+        failure: Option<Cause>,
+    ) -> Option<ActivityChange> {
+        let activity =
+            if self.is_active || self.is_terminating { self.phase } else { Activity::Stopped };
         let has_changed = std::mem::replace(&mut self.reported, activity) != activity;
         has_changed.then_some(ActivityChange { resource, activity, failure })
     }
@@ -120,24 +132,33 @@ impl Instance {
     pub(super) fn library_error(&self) -> Option<&String> {
         match &self.open {
             OpenState::Failed { code, message } if is_library_error(*code) => Some(message),
-            OpenState::Failed { .. } | OpenState::Opening | OpenState::Open | OpenState::Closing => None,
+            OpenState::Failed { .. }
+            | OpenState::Opening
+            | OpenState::Open
+            | OpenState::Closing => None,
         }
     }
 
-    /// The report that corrects what the state says about the library on this node, once for each Open.
-    pub(super) fn take_library_report(&mut self, resource: &Resource, node: NodeId) -> Option<Command> {
+    /// The report that corrects what the state says about the library on this node, once for each
+    /// Open.
+    pub(super) fn take_library_report(
+        &mut self,
+        resource: &Resource,
+        node: NodeId,
+    ) -> Option<Command> {
         if matches!(self.open, OpenState::Opening | OpenState::Closing) {
             return None;
         }
         let error = self.library_error().cloned();
         if resource.library_errors.get(&node) == error.as_ref() {
-            // An error that the state forgets is found again by the next Open. One that reaches the state late has to be
-            // withdrawn, because no Open follows one that has succeeded.
+            // An error that the state forgets is found again by the next Open. One that reaches the
+            // state late has to be withdrawn, because no Open follows one that has succeeded.
             self.has_reported_library = error.is_some();
             return None;
         }
         let is_due = !std::mem::replace(&mut self.has_reported_library, true);
-        is_due.then_some(Command::Node(NodeCommand::LibraryChecked { resource: resource.id, error }))
+        is_due
+            .then_some(Command::Node(NodeCommand::LibraryChecked { resource: resource.id, error }))
     }
 
     /// Whether the resource's monitor or spec has changed since it was opened.
@@ -168,8 +189,8 @@ impl Instance {
         }
     }
 
-    /// Issues the missing calls to an instance that runs nothing. One whose Open failed is discarded when its monitor or
-    /// its spec has changed.
+    /// Issues the missing calls to an instance that runs nothing. One whose Open failed is
+    /// discarded when its monitor or its spec has changed.
     pub(super) fn reconcile_idle(
         &mut self,
         target: Target<'_>,
@@ -178,7 +199,8 @@ impl Instance {
     ) -> Retention {
         let Target { resource, spec, monitor, .. } = target;
         let is_new = self.has_new_call(target);
-        // The library is notified of a new name (SET_NAME, reference 01.8), so the instance need not be reopened.
+        // The library is notified of a new name (SET_NAME, reference 01.8), so the instance need
+        // not be reopened.
         if self.spec.name != spec.name {
             spec.name.clone_into(&mut Arc::make_mut(&mut self.spec).name);
         }
@@ -186,7 +208,8 @@ impl Instance {
         match &self.open {
             OpenState::Opening | OpenState::Closing => {}
             OpenState::Open if is_stale && !target.must_stay_open => {
-                // The monitor or the spec has changed: close the instance; it is reopened afterwards.
+                // The monitor or the spec has changed: close the instance; it is reopened
+                // afterwards.
                 self.open = OpenState::Closing;
                 let generation = self.generation;
                 out.push(self.call(resource.id, generation, EntryPoint::Close));
@@ -202,7 +225,8 @@ impl Instance {
                 out.push(target.open());
             }
             OpenState::Failed { code, message } if is_new => {
-                let status = Status::Failed(Cause::NotOpen { code: *code, message: message.clone() });
+                let status =
+                    Status::Failed(Cause::NotOpen { code: *code, message: message.clone() });
                 self.generation = resource.generation;
                 reports.push(super::report(resource.id, resource.generation, status));
             }
@@ -212,12 +236,15 @@ impl Instance {
         Retention::Keep
     }
 
-    /// Handles a new call for an open, inactive instance. Returns the report if the call needs no monitor.
+    /// Handles a new call for an open, inactive instance. Returns the report if the call needs no
+    /// monitor.
     fn call_idle(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<Command> {
         let Target { resource, has_providers, .. } = target;
         let status = match resource.state {
             // A provider has stopped here; the state will decide again once that report is applied.
-            ResourceState::OnlineCallIssued | ResourceState::OnlinePending if !has_providers => return None,
+            ResourceState::OnlineCallIssued | ResourceState::OnlinePending if !has_providers => {
+                return None;
+            }
             ResourceState::OnlineCallIssued | ResourceState::OnlinePending => {
                 self.is_active = true;
                 self.phase = Activity::Starting;
@@ -225,10 +252,17 @@ impl Instance {
                 if target.is_recovering {
                     arguments.flags |= RECOVER_MONITOR_STATE;
                 }
-                out.push(self.call_with(resource.id, resource.generation, EntryPoint::Online, arguments));
+                out.push(self.call_with(
+                    resource.id,
+                    resource.generation,
+                    EntryPoint::Online,
+                    arguments,
+                ));
                 None
             }
-            ResourceState::OfflineCallIssued | ResourceState::OfflinePending => Some(Status::Offline),
+            ResourceState::OfflineCallIssued | ResourceState::OfflinePending => {
+                Some(Status::Offline)
+            }
             ResourceState::Terminating => Some(Status::Terminated),
             ResourceState::Offline
             | ResourceState::WaitingToComeOnline
@@ -245,7 +279,13 @@ impl Instance {
         self.call_with(id, generation, entry, Arguments::default())
     }
 
-    fn call_with(&self, id: Guid, generation: u64, entry: EntryPoint, arguments: Arguments) -> Effect {
+    fn call_with(
+        &self,
+        id: Guid,
+        generation: u64,
+        entry: EntryPoint,
+        arguments: Arguments,
+    ) -> Effect {
         Effect::Call { resource: id, monitor: self.monitor, generation, entry, arguments }
     }
 
@@ -263,22 +303,31 @@ impl Instance {
     fn call_active(&mut self, target: Target<'_>, out: &mut Outbox) {
         let resource = target.resource;
         match resource.state {
-            ResourceState::OfflineCallIssued | ResourceState::OfflinePending if !self.is_terminating => {
+            ResourceState::OfflineCallIssued | ResourceState::OfflinePending
+                if !self.is_terminating =>
+            {
                 self.generation = resource.generation;
                 self.begin_stopping();
                 let arguments = target.state.offline_arguments(resource);
-                out.push(self.call_with(resource.id, resource.generation, EntryPoint::Offline, arguments));
+                out.push(self.call_with(
+                    resource.id,
+                    resource.generation,
+                    EntryPoint::Offline,
+                    arguments,
+                ));
             }
             ResourceState::Terminating => {
-                // Adopt the generation even if this node is already terminating the resource: the result then counts
-                // for the call in the cluster state.
+                // Adopt the generation even if this node is already terminating the resource: the
+                // result then counts for the call in the cluster state.
                 self.generation = resource.generation;
                 self.is_terminating = false;
                 self.begin_stopping();
                 out.push(self.call(resource.id, resource.generation, EntryPoint::Terminate));
             }
             // An Online while the previous run is still active: terminate that first.
-            ResourceState::OnlineCallIssued | ResourceState::OnlinePending => self.terminate(resource.id, out),
+            ResourceState::OnlineCallIssued | ResourceState::OnlinePending => {
+                self.terminate(resource.id, out)
+            }
             ResourceState::OfflineCallIssued
             | ResourceState::OfflinePending
             | ResourceState::Offline

@@ -1,11 +1,12 @@
 //! The executor: reconciles this node with the replicated state.
 //!
-//! It compares the state with the local instances and issues the missing calls. It makes no decisions: every node
-//! determined the same due calls when it applied the entry. It adds only local knowledge: whether an instance is open,
-//! which monitor hosts it, which call is running, and whether the lease allows it.
+//! It compares the state with the local instances and issues the missing calls. It makes no
+//! decisions: every node determined the same due calls when it applied the entry. It adds only
+//! local knowledge: whether an instance is open, which monitor hosts it, which call is running, and
+//! whether the lease allows it.
 //!
-//! An instance is *active* from the moment a call is issued that may start something until a final report of that call.
-//! An active instance that the state does not require is terminated.
+//! An instance is *active* from the moment a call is issued that may start something until a final
+//! report of that call. An active instance that the state does not require is terminated.
 
 mod dirty_set;
 mod instance;
@@ -46,16 +47,18 @@ enum OpenState {
     Closing,
 }
 
-/// Backoff before reopening an instance whose monitor was lost, unless a call needs it. Doubled each time, up to
-/// [`MAX_REOPEN_DELAY`], so that a library that crashes in Open does not keep killing its monitor.
+/// Backoff before reopening an instance whose monitor was lost, unless a call needs it. Doubled
+/// each time, up to [`MAX_REOPEN_DELAY`], so that a library that crashes in Open does not keep
+/// killing its monitor.
 pub(crate) const REOPEN_DELAY: Millis = Millis(1_000);
 /// The longest such delay.
 pub(crate) const MAX_REOPEN_DELAY: Millis = Millis(60_000);
 /// How often a node that cannot load the library of a resource tries to open it again.
 const LIBRARY_RETRY_DELAY: Millis = Millis(3_000);
 
-/// How long a pending state must last before it is reported. Most resources start and stop within milliseconds, and a log
-/// entry for "Online Pending" would cost every node a write and be stale before anyone read it.
+/// How long a pending state must last before it is reported. Most resources start and stop within
+/// milliseconds, and a log entry for "Online Pending" would cost every node a write and be stale
+/// before anyone read it.
 const PENDING_REPORT_DELAY: Millis = Millis(50);
 
 /// The local instances.
@@ -64,13 +67,14 @@ pub(crate) struct Executor {
     instances: VecMap<Guid, Box<Instance>>,
     /// The instances that may be running; usually a small subset.
     running: VecSet<Guid>,
-    /// Instances that were lost with their monitor or lack their library: the earliest time to reopen, and the backoff
-    /// that led to it.
+    /// Instances that were lost with their monitor or lack their library: the earliest time to
+    /// reopen, and the backoff that led to it.
     reopen_backoff: VecMap<Guid, (Time, Millis)>,
-    /// The generation of the last completed call of each resource without an instance. That call is not repeated: its
-    /// result is being proposed.
+    /// The generation of the last completed call of each resource without an instance. That call is
+    /// not repeated: its result is being proposed.
     last_completed: VecMap<Guid, u64>,
-    /// The resources that were running when their monitor ended. Their next Open and Online here are told so.
+    /// The resources that were running when their monitor ended. Their next Open and Online here
+    /// are told so.
     recovering: VecSet<Guid>,
     /// Resources with a deferred pending report, and when each report is due.
     pending: VecDeque<(Time, Guid)>,
@@ -100,11 +104,15 @@ pub(crate) struct RunPermit {
 }
 
 impl RunPermit {
-    /// Whether a running resource may continue although nothing may be started: during grace, or while its group runs
-    /// in isolation.
+    /// Whether a running resource may continue although nothing may be started: during grace, or
+    /// while its group runs in isolation.
     pub(crate) fn may_keep_running(&self, state: &ClusterState, resource: Guid) -> bool {
-        let group =
-            || state.groups.get(&state.resources.get(&resource)?.group).filter(|group| group.owner == self.node);
+        let group = || {
+            state
+                .groups
+                .get(&state.resources.get(&resource)?.group)
+                .filter(|group| group.owner == self.node)
+        };
         if self.is_in_grace {
             return self.is_member && group().is_some();
         }
@@ -115,18 +123,28 @@ impl RunPermit {
 
 impl Executor {
     /// Issues every call that is missing. Returns reports to propose.
-    pub(crate) fn reconcile(&mut self, state: &ClusterState, permit: RunPermit, out: &mut Outbox) -> Vec<Command> {
+    pub(crate) fn reconcile(
+        &mut self,
+        state: &ClusterState,
+        permit: RunPermit,
+        out: &mut Outbox,
+    ) -> Vec<Command> {
         let mut reports = Vec::new();
-        let previous = self.last_permit.replace((permit.is_member, permit.may_run, permit.must_open));
+        let previous =
+            self.last_permit.replace((permit.is_member, permit.may_run, permit.must_open));
         if previous != self.last_permit || self.is_running_without_lease(&permit) {
             self.dirty.mark_all();
         }
         if self.is_settled() {
             return reports;
         }
-        // Apart from a lease lapse, only an expired backoff makes a resource dirty without an event.
-        let backoff_elapsed =
-            self.reopen_backoff.iter().filter(|(_, (until, _))| *until <= permit.now).map(|(id, _)| *id);
+        // Apart from a lease lapse, only an expired backoff makes a resource dirty without an
+        // event.
+        let backoff_elapsed = self
+            .reopen_backoff
+            .iter()
+            .filter(|(_, (until, _))| *until <= permit.now)
+            .map(|(id, _)| *id);
         backoff_elapsed.for_each(|id| self.dirty.mark_with_group(id));
         let Some(dirty) = self.dirty.take(state) else {
             self.reconcile_all(state, permit, out, &mut reports);
@@ -140,7 +158,13 @@ impl Executor {
         reports
     }
 
-    fn reconcile_all(&mut self, state: &ClusterState, permit: RunPermit, out: &mut Outbox, reports: &mut Vec<Command>) {
+    fn reconcile_all(
+        &mut self,
+        state: &ClusterState,
+        permit: RunPermit,
+        out: &mut Outbox,
+        reports: &mut Vec<Command>,
+    ) {
         let effect_count = out.effects().len();
         let is_deleted = |id: &Guid| !state.resources.contains_key(id);
         let unwanted: Vec<Guid> = self.instances.keys().copied().filter(is_deleted).collect();
@@ -160,7 +184,8 @@ impl Executor {
         }
     }
 
-    /// Reconciles one resource. Returns true if it must be examined again at once, which is never so after an Open.
+    /// Reconciles one resource. Returns true if it must be examined again at once, which is never
+    /// so after an Open.
     fn reconcile_resource(
         &mut self,
         state: &ClusterState,
@@ -173,8 +198,10 @@ impl Executor {
         let group = state.groups.get(&resource.group);
         self.reconcile_instance(state, resource, group, permit, out, reports);
         self.check_drain_veto(resource, group, permit, out, reports);
-        let has_called =
-            !matches!(out.effects()[effect_count..], [] | [Effect::Call { entry: EntryPoint::Open(_), .. }]);
+        let has_called = !matches!(
+            out.effects()[effect_count..],
+            [] | [Effect::Call { entry: EntryPoint::Open(_), .. }]
+        );
         if has_called {
             self.update_running_set(resource.id, None);
         }
@@ -187,8 +214,16 @@ impl Executor {
     }
 
     /// See [`Engine::adopt_online_resources`](crate::Engine::adopt_online_resources).
-    pub(crate) fn adopt_online_resources(&mut self, state: &ClusterState, node: NodeId) -> Option<Vec<Guid>> {
-        let owned = state.groups.values().filter(|group| group.owner == node).flat_map(|group| &group.resources);
+    pub(crate) fn adopt_online_resources(
+        &mut self,
+        state: &ClusterState,
+        node: NodeId,
+    ) -> Option<Vec<Guid>> {
+        let owned = state
+            .groups
+            .values()
+            .filter(|group| group.owner == node)
+            .flat_map(|group| &group.resources);
         let is_online = |id: &Guid| {
             let current = state.resources.get(id).map(|resource| resource.state);
             matches!(current, Some(ResourceState::Online | ResourceState::WaitingToGoOffline))
@@ -245,11 +280,16 @@ impl Executor {
             return self.retire_instance(resource.id, out);
         };
         // The owner of a group need not be a possible owner of each of its offline resources.
-        let is_barred = !is_possible && has_call && resource.state == ResourceState::OnlineCallIssued;
+        let is_barred =
+            !is_possible && has_call && resource.state == ResourceState::OnlineCallIssued;
         if is_barred && self.is_new_call(resource) {
             self.last_completed.insert(resource.id, resource.generation);
             let reason = "this node is not one of its possible owners";
-            reports.push(call_failure_report(resource, win32::ERROR_NODE_CANT_HOST_RESOURCE, reason));
+            reports.push(call_failure_report(
+                resource,
+                win32::ERROR_NODE_CANT_HOST_RESOURCE,
+                reason,
+            ));
         }
         if is_barred || !is_possible && !is_local {
             return self.retire_instance(resource.id, out);
@@ -258,9 +298,19 @@ impl Executor {
         if !is_owner {
             self.recovering.remove(&resource.id);
         }
-        let (monitor, is_recovering) = (state.monitor_in(resource, group), self.recovering.contains(&resource.id));
+        let (monitor, is_recovering) =
+            (state.monitor_in(resource, group), self.recovering.contains(&resource.id));
         let must_stay_open = permit.must_open == Some(resource.id);
-        let target = Target { state, resource, spec, monitor, has_call, has_providers, is_recovering, must_stay_open };
+        let target = Target {
+            state,
+            resource,
+            spec,
+            monitor,
+            has_call,
+            has_providers,
+            is_recovering,
+            must_stay_open,
+        };
         if !has_call && self.is_library_retry_due(resource.id, permit.now) {
             self.remove_instance(resource.id);
         }
@@ -272,10 +322,14 @@ impl Executor {
         if permit.is_member {
             reports.extend(instance.take_library_report(resource, permit.node));
         }
-        if instance.is_active && !instance.is_terminating && permit.may_keep_running(state, resource.id) {
+        if instance.is_active
+            && !instance.is_terminating
+            && permit.may_keep_running(state, resource.id)
+        {
             return;
         }
-        let must_terminate = !is_local || !permit.may_run || (!resource.state.is_active() && instance.is_active);
+        let must_terminate =
+            !is_local || !permit.may_run || (!resource.state.is_active() && instance.is_active);
         if must_terminate {
             instance.terminate(resource.id, out);
             if !is_local || !permit.may_run {
@@ -295,11 +349,21 @@ impl Executor {
             && self.instances.get(&id).is_some_and(|instance| instance.library_error().is_some())
     }
 
-    /// Opens a resource that has no instance here, if a call needs it, or if it should be open and no backoff is running.
-    fn open_instance(&mut self, target: Target<'_>, is_awaited: bool, permit: RunPermit, out: &mut Outbox) {
+    /// Opens a resource that has no instance here, if a call needs it, or if it should be open and
+    /// no backoff is running.
+    fn open_instance(
+        &mut self,
+        target: Target<'_>,
+        is_awaited: bool,
+        permit: RunPermit,
+        out: &mut Outbox,
+    ) {
         let Target { resource, spec, monitor, has_call, .. } = target;
-        let is_backing_off = self.reopen_backoff.get(&resource.id).is_some_and(|(until, _)| permit.now < *until);
-        if has_call || ((permit.is_member || permit.must_open == Some(resource.id)) && !is_backing_off) {
+        let is_backing_off =
+            self.reopen_backoff.get(&resource.id).is_some_and(|(until, _)| permit.now < *until);
+        if has_call
+            || ((permit.is_member || permit.must_open == Some(resource.id)) && !is_backing_off)
+        {
             out.push(target.open());
             let previous = resource.generation.saturating_sub(1);
             let completed = self.last_completed.get(&resource.id).copied().unwrap_or(previous);
@@ -313,7 +377,8 @@ impl Executor {
         }
     }
 
-    /// Asks the resource whether it vetoes the drain of this node. A resource that cannot be opened does not veto.
+    /// Asks the resource whether it vetoes the drain of this node. A resource that cannot be opened
+    /// does not veto.
     fn check_drain_veto(
         &mut self,
         resource: &Resource,
@@ -324,7 +389,9 @@ impl Executor {
     ) {
         let Some(group) = group.filter(|candidate| candidate.owner == permit.node) else { return };
         let check = group.drain.as_ref().filter(|check| check.waiting.contains(&resource.id));
-        let (Some(check), Some(instance)) = (check, self.instances.get_mut(&resource.id)) else { return };
+        let (Some(check), Some(instance)) = (check, self.instances.get_mut(&resource.id)) else {
+            return;
+        };
         if instance.drain.0 >= check.round {
             return;
         }
@@ -343,8 +410,11 @@ impl Executor {
 
     /// Whether each dependency set has a provider that is active on this node.
     fn has_providers(&self, resource: &Resource) -> bool {
-        let is_active =
-            |id: &Guid| self.instances.get(id).is_some_and(|instance| instance.is_active && !instance.is_terminating);
+        let is_active = |id: &Guid| {
+            self.instances
+                .get(id)
+                .is_some_and(|instance| instance.is_active && !instance.is_terminating)
+        };
         resource.config.dependencies.sets().iter().all(|set| set.iter().any(is_active))
     }
 
@@ -385,9 +455,12 @@ impl Executor {
         Some(instance)
     }
 
-    /// Adds the instance to `running` or removes it, according to its flags. `failure`: what it has just reported.
+    /// Adds the instance to `running` or removes it, according to its flags. `failure`: what it has
+    /// just reported.
     fn update_running_set(&mut self, id: Guid, failure: Option<Cause>) {
-        self.changes.extend(self.instances.get_mut(&id).and_then(|instance| instance.take_change(id, failure)));
+        self.changes.extend(
+            self.instances.get_mut(&id).and_then(|instance| instance.take_change(id, failure)),
+        );
         match self.instances.get_mut(&id) {
             Some(instance) if instance.is_active || instance.is_terminating => {
                 self.running.insert(id);
@@ -400,7 +473,13 @@ impl Executor {
     }
 
     /// Handles a status report from a monitor. Returns the command to propose, if any.
-    pub(crate) fn on_status(&mut self, id: Guid, generation: u64, status: Status, now: Time) -> Option<Command> {
+    pub(crate) fn on_status(
+        &mut self,
+        id: Guid,
+        generation: u64,
+        status: Status,
+        now: Time,
+    ) -> Option<Command> {
         if status == Status::Opened {
             return self.apply_status(id, generation, status, now);
         }
@@ -411,7 +490,13 @@ impl Executor {
         command
     }
 
-    fn apply_status(&mut self, id: Guid, generation: u64, status: Status, now: Time) -> Option<Command> {
+    fn apply_status(
+        &mut self,
+        id: Guid,
+        generation: u64,
+        status: Status,
+        now: Time,
+    ) -> Option<Command> {
         let instance = self.instances.get_mut(&id)?;
         match &status {
             Status::Opened => {
@@ -428,7 +513,8 @@ impl Executor {
                 instance.is_active = false;
                 instance.has_reported_library = false;
                 if instance.library_error().is_some() {
-                    self.reopen_backoff.insert(id, (now + LIBRARY_RETRY_DELAY, LIBRARY_RETRY_DELAY));
+                    self.reopen_backoff
+                        .insert(id, (now + LIBRARY_RETRY_DELAY, LIBRARY_RETRY_DELAY));
                 } else {
                     self.reopen_backoff.remove(&id);
                 }
@@ -453,10 +539,13 @@ impl Executor {
             Status::Terminated if instance.is_terminating => {
                 instance.is_terminating = false;
                 instance.is_active = false;
-                // Terminated by this node's own decision. Reported in case the state has requested it too.
+                // Terminated by this node's own decision. Reported in case the state has requested
+                // it too.
                 return Some(report(id, generation, Status::Terminated));
             }
-            Status::Offline | Status::Failed(_) | Status::Terminated if generation == instance.generation => {
+            Status::Offline | Status::Failed(_) | Status::Terminated
+                if generation == instance.generation =>
+            {
                 instance.is_active = false;
                 instance.is_terminating = false;
             }
@@ -493,7 +582,8 @@ impl Executor {
         while let Some((_, id)) = self.pending.front().copied().filter(|(due, _)| *due <= now) {
             self.pending.pop_front();
             let instance = self.instances.get_mut(&id);
-            let report = instance.and_then(|i| i.pending_report.take().filter(|_| i.is_active && !i.is_terminating));
+            let report = instance
+                .and_then(|i| i.pending_report.take().filter(|_| i.is_active && !i.is_terminating));
             reports.extend(report.map(|report| *report));
         }
         reports
@@ -513,7 +603,12 @@ impl Executor {
     pub(crate) fn on_monitor_lost(&mut self, cx: &Context, loss: &MonitorLoss) -> Vec<Command> {
         self.dirty.mark_all();
         let cause = loss.cause(cx);
-        let lost: Vec<Guid> = self.instances.keys().copied().filter(|id| self.was_in_lost_monitor(*id, loss)).collect();
+        let lost: Vec<Guid> = self
+            .instances
+            .keys()
+            .copied()
+            .filter(|id| self.was_in_lost_monitor(*id, loss))
+            .collect();
         let mut reports = Vec::new();
         for id in cx.state().in_call_order(lost) {
             let Some(instance) = self.remove_instance(id) else { continue };
@@ -530,10 +625,13 @@ impl Executor {
                 let delay = Millis(last.0 * 2).clamp(REOPEN_DELAY, MAX_REOPEN_DELAY);
                 self.reopen_backoff.insert(id, (cx.now() + delay, delay));
             }
-            // Also fail a call that was waiting for Open, or the instance would be reopened forever.
-            let waiting_call =
-                instance.opened_for.filter(|call| instance.open == OpenState::Opening && *call > instance.generation);
-            let call = waiting_call.or((instance.is_active || instance.is_terminating).then_some(instance.generation));
+            // Also fail a call that was waiting for Open, or the instance would be reopened
+            // forever.
+            let waiting_call = instance
+                .opened_for
+                .filter(|call| instance.open == OpenState::Opening && *call > instance.generation);
+            let call = waiting_call
+                .or((instance.is_active || instance.is_terminating).then_some(instance.generation));
             if let Some(call) = call {
                 self.last_completed.insert(id, call);
                 reports.push(report(id, call, Status::Failed(cause.clone())));
@@ -546,8 +644,15 @@ impl Executor {
         reports
     }
 
-    /// Calls Arbitrate on the quorum resource for this round, once it is open here and need not terminate first.
-    pub(crate) fn arbitrate(&mut self, state: &ClusterState, id: Guid, round: u64, may_run: bool) -> ArbitrateAttempt {
+    /// Calls Arbitrate on the quorum resource for this round, once it is open here and need not
+    /// terminate first.
+    pub(crate) fn arbitrate(
+        &mut self,
+        state: &ClusterState,
+        id: Guid,
+        round: u64,
+        may_run: bool,
+    ) -> ArbitrateAttempt {
         self.dirty.mark_all();
         let Some(instance) = self.instances.get_mut(&id) else { return ArbitrateAttempt::Wait };
         let must_terminate = instance.is_terminating || (instance.is_active && !may_run);
@@ -557,24 +662,35 @@ impl Executor {
         });
         match &instance.open {
             // Reopen it now. Closing it after Arbitrate would give up the device.
-            OpenState::Open if is_stale && !instance.is_active && !must_terminate && instance.round < round => {
+            OpenState::Open
+                if is_stale && !instance.is_active && !must_terminate && instance.round < round =>
+            {
                 instance.open = OpenState::Closing;
-                ArbitrateAttempt::Call(Box::new(instance.call(id, instance.generation, EntryPoint::Close)))
+                ArbitrateAttempt::Call(Box::new(instance.call(
+                    id,
+                    instance.generation,
+                    EntryPoint::Close,
+                )))
             }
             OpenState::Open if !must_terminate && instance.round < round => {
                 instance.round = round;
                 ArbitrateAttempt::Call(Box::new(instance.call(id, round, EntryPoint::Arbitrate)))
             }
             OpenState::Open | OpenState::Opening | OpenState::Closing => ArbitrateAttempt::Wait,
-            OpenState::Failed { code, message } => ArbitrateAttempt::Failed { code: *code, message: message.clone() },
+            OpenState::Failed { code, message } => {
+                ArbitrateAttempt::Failed { code: *code, message: message.clone() }
+            }
         }
     }
 
-    /// Calls Release on the quorum resource. `None` if it is not open, or is online here and so keeps its device.
+    /// Calls Release on the quorum resource. `None` if it is not open, or is online here and so
+    /// keeps its device.
     pub(crate) fn release(&mut self, id: Guid, round: u64) -> Option<Effect> {
         self.dirty.mark_all();
-        let instance =
-            self.instances.get(&id).filter(|candidate| candidate.open == OpenState::Open && !candidate.is_active)?;
+        let instance = self
+            .instances
+            .get(&id)
+            .filter(|candidate| candidate.open == OpenState::Open && !candidate.is_active)?;
         Some(instance.call(id, round, EntryPoint::Release))
     }
 
@@ -595,7 +711,11 @@ impl Executor {
     }
 
     /// The running resources that may continue without a lease.
-    pub(crate) fn resources_kept_running(&self, state: &ClusterState, permit: &RunPermit) -> Vec<Guid> {
+    pub(crate) fn resources_kept_running(
+        &self,
+        state: &ClusterState,
+        permit: &RunPermit,
+    ) -> Vec<Guid> {
         let running = self
             .running
             .iter()

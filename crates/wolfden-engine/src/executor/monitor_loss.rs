@@ -1,4 +1,5 @@
-//! The loss of a Resource Monitor: everything in it has ended; the culprit is named and gets a monitor of its own.
+//! The loss of a Resource Monitor: everything in it has ended; the culprit is named and gets a
+//! monitor of its own.
 
 use wolfden_api::call::{Cause, MonitorKey};
 use wolfden_api::codes::events::{RCM_DEADLOCK_OR_CRASH_DETECTED, RCM_EVENT_RESMON_DIED};
@@ -49,7 +50,8 @@ impl MonitorLoss {
         }
     }
 
-    /// Logs events 1230 and 1146, and proposes a separate monitor for the culprit. Fencing does neither.
+    /// Logs events 1230 and 1146, and proposes a separate monitor for the culprit. Fencing does
+    /// neither.
     pub(crate) fn report(&self, cx: &Context, requests: &mut PendingRequests, out: &mut Outbox) {
         let ExitReason::Failed { culprit, has_crashed, text } = &self.reason else { return };
         if let Some((id, call)) = culprit.as_ref().filter(|_| cx.has_state()) {
@@ -57,10 +59,11 @@ impl MonitorLoss {
             let name = state.resource_name(*id);
             let failure = if *has_crashed { "crashed" } else { "timed out" };
             let (type_name, dll_name) = state.type_and_dll_name(*id);
-            let is_separate = state.resources.get(id).is_none_or(|candidate| candidate.config.separate_monitor);
-            out.notice(
-                cx.event_notice::<RCM_DEADLOCK_OR_CRASH_DETECTED>(&[&name, &type_name, &dll_name, call, failure]),
-            );
+            let is_separate =
+                state.resources.get(id).is_none_or(|candidate| candidate.config.separate_monitor);
+            out.notice(cx.event_notice::<RCM_DEADLOCK_OR_CRASH_DETECTED>(&[
+                &name, &type_name, &dll_name, call, failure,
+            ]));
             if !is_separate {
                 // The culprit gets a monitor of its own from now on (reference 1.7).
                 let values = vec![("SeparateMonitor".to_owned(), Some(Value::dword(1)))];

@@ -1,20 +1,22 @@
-//! Keeps the membership fully connected (reference 7.3). The leader has no part in deciding who stays.
+//! Keeps the membership fully connected (reference 7.3). The leader has no part in deciding who
+//! stays.
 //!
-//! 1. Link states are flooded with the heartbeats: each node reports the peers it has lost, and relays the link states
-//!    of the nodes that the receiver cannot reach.
-//! 2. When a link is lost between two living nodes and the graph has stopped changing, every node computes the same
-//!    [`surviving_set`]. The wait matters: nodes miss a dying node at different times, which looks like lost links.
-//! 3. Only link states pass between that set and the *pruned* nodes. Elections, leases, fencing and arbitration do the rest.
-//!    To them it is a loss of messages, so it needs no safety argument.
+//! 1. Link states are flooded with the heartbeats: each node reports the peers it has lost, and
+//!    relays the link states of the nodes that the receiver cannot reach.
+//! 2. When a link is lost between two living nodes and the graph has stopped changing, every node
+//!    computes the same [`surviving_set`]. The wait matters: nodes miss a dying node at different
+//!    times, which looks like lost links.
+//! 3. Only link states pass between that set and the *pruned* nodes. Elections, leases, fencing and
+//!    arbitration do the rest. To them it is a loss of messages, so it needs no safety argument.
 //! 4. A node that is not a member cannot join while it has lost a member.
-//! 5. A pruned node reports when it has stopped everything, and is then fenced without delay. This is the one safety rule
-//!    here: see [`Connectivity::has_self_fenced`].
+//! 5. A pruned node reports when it has stopped everything, and is then fenced without delay. This
+//!    is the one safety rule here: see [`Connectivity::has_self_fenced`].
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 use wolfden_api::codes::events::{
-    CLUSSVC_TCP_RECONNECT_CONNECTION_REESTABLISHED, EVENT_NODE_DOWN, SERVICE_NETFT_ROUTE_INITIAL_FAILURE,
-    TM_EVENT_CLUSTER_NETWORK_PARTITIONED,
+    CLUSSVC_TCP_RECONNECT_CONNECTION_REESTABLISHED, EVENT_NODE_DOWN,
+    SERVICE_NETFT_ROUTE_INITIAL_FAILURE, TM_EVENT_CLUSTER_NETWORK_PARTITIONED,
 };
 use wolfden_api::{Millis, NodeId, Time};
 
@@ -53,7 +55,8 @@ struct LinkState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkStates {
     states: Vec<LinkState>,
-    /// The newest membership view that the sender knows, with its log index. A pruned node does not get the log.
+    /// The newest membership view that the sender knows, with its log index. A pruned node does not
+    /// get the log.
     view: (u64, MembershipView),
 }
 
@@ -105,12 +108,16 @@ impl Connectivity {
         self.last_requests.insert(node, index);
     }
 
-    /// Has this incarnation of `node` reported that it runs nothing, and has none of its requests been applied since?
-    /// It starts nothing until such a request is applied, so it can be fenced at once.
+    /// Has this incarnation of `node` reported that it runs nothing, and has none of its requests
+    /// been applied since? It starts nothing until such a request is applied, so it can be fenced
+    /// at once.
     pub(crate) fn has_self_fenced(&self, node: NodeId, incarnation: u64) -> bool {
-        let last_request = self.last_requests.get(&node).copied().unwrap_or(0).max(self.snapshot_index);
+        let last_request =
+            self.last_requests.get(&node).copied().unwrap_or(0).max(self.snapshot_index);
         let state = self.states.get(&node).filter(|(state, _)| state.version.0 == incarnation);
-        state.is_some_and(|(state, _)| state.self_fenced_at.is_some_and(|applied| applied >= last_request))
+        state.is_some_and(|(state, _)| {
+            state.self_fenced_at.is_some_and(|applied| applied >= last_request)
+        })
     }
 
     pub(crate) fn has_logged_down(&self, node: NodeId) -> bool {
@@ -126,7 +133,8 @@ impl Connectivity {
         for node in (view.1.members - self.view.1.members).iter() {
             self.joined_at.insert(node, now);
         }
-        let is_due = std::mem::replace(&mut self.view, view).1 != view.1 && !self.graph.lost_links.is_empty();
+        let is_due = std::mem::replace(&mut self.view, view).1 != view.1
+            && !self.graph.lost_links.is_empty();
         if is_due {
             // `Time(0)` forces an evaluation at once: the graph itself has already settled.
             self.changing.get_or_insert((Time(0), now));
@@ -137,26 +145,34 @@ impl Connectivity {
     /// Evaluates the graph once it has settled.
     fn prune(&mut self, now: Time, settle: Millis, limit: Millis) {
         let view = self.view.1;
-        let has_settled = |(first, last): (Time, Time)| now.since(last) >= settle || now.since(first) >= limit;
+        let has_settled =
+            |(first, last): (Time, Time)| now.since(last) >= settle || now.since(first) >= limit;
         if self.graph.lost_links.is_empty() {
             (self.pruned, self.blocked, self.changing) = (NodeSet::EMPTY, NodeSet::EMPTY, None);
         } else if self.changing.is_some_and(has_settled) {
             let pruned = self.graph.alive - surviving_set(&self.graph, view);
             (self.pruned, self.blocked, self.changing) = (pruned, NodeSet::EMPTY, None);
         } else if self.changing.is_some() {
-            let links = self.graph.lost_links.iter().map(|(a, b)| NodeSet::single(*a) | NodeSet::single(*b));
-            let ends =
-                links.filter(|link| link.intersects(view.members)).fold(NodeSet::EMPTY, |union, link| union | link);
+            let links = self
+                .graph
+                .lost_links
+                .iter()
+                .map(|(a, b)| NodeSet::single(*a) | NodeSet::single(*b));
+            let ends = links
+                .filter(|link| link.intersects(view.members))
+                .fold(NodeSet::EMPTY, |union, link| union | link);
             self.blocked = ends - view.members;
         }
     }
 
-    /// The link states for a heartbeat: this node's own, and those that the receiver does not get directly.
+    /// The link states for a heartbeat: this node's own, and those that the receiver does not get
+    /// directly.
     pub(super) fn link_states(&self, cx: &Context, own: OwnStatus, to: NodeId) -> LinkStates {
         let receiver = self.states.get(&to).filter(|_| self.graph.alive.contains(to));
         let wanted = receiver.map_or(NodeSet::ALL, |(state, _)| state.suspected) & self.graph.alive;
         let relayed = wanted.iter().filter_map(|node| self.states.get(&node));
-        let relayed = relayed.map(|(state, created_at)| LinkState { age: cx.now().since(*created_at), ..*state });
+        let relayed = relayed
+            .map(|(state, created_at)| LinkState { age: cx.now().since(*created_at), ..*state });
         // A node without a cluster state does not know its peers.
         let own_state = cx.has_state().then(|| self.own_link_state(cx, own));
         LinkStates { states: relayed.chain(own_state).collect(), view: self.view }
@@ -175,8 +191,15 @@ impl Connectivity {
         }
     }
 
-    /// Records the link states from a peer. Returns whether [`Connectivity::update`] is due at once.
-    pub(super) fn receive(&mut self, cx: &Context, from: NodeId, received: &LinkStates, out: &mut Outbox) -> bool {
+    /// Records the link states from a peer. Returns whether [`Connectivity::update`] is due at
+    /// once.
+    pub(super) fn receive(
+        &mut self,
+        cx: &Context,
+        from: NodeId,
+        received: &LinkStates,
+        out: &mut Outbox,
+    ) -> bool {
         let local = cx.node();
         self.last_heard.insert(from, cx.now());
         let mut has_changed = self.suspected.contains(from);
@@ -186,12 +209,13 @@ impl Connectivity {
         for state in received.states.iter().filter(|state| state.node != local) {
             if self.states.get(&state.node).is_none_or(|(old, _)| old.version < state.version) {
                 let old = self.states.insert(state.node, (*state, cx.now() - state.age));
-                has_changed |=
-                    old.is_none_or(|(old, _)| old.lost != state.lost) || !self.graph.alive.contains(state.node);
+                has_changed |= old.is_none_or(|(old, _)| old.lost != state.lost)
+                    || !self.graph.alive.contains(state.node);
             }
         }
         // A node that was added while this one was away would never get a heartbeat from it.
-        let has_lost_this_node = |state: &LinkState| state.node == from && state.lost.contains(local);
+        let has_lost_this_node =
+            |state: &LinkState| state.node == from && state.lost.contains(local);
         if received.states.iter().any(has_lost_this_node) && !cx.state().nodes.contains_key(&from) {
             out.reply_with_heartbeat(from);
         }
@@ -204,13 +228,14 @@ impl Connectivity {
         let known_since = self.last_heard.get(&node).copied().unwrap_or(cx.now());
         let heard_at = relayed.max(peers.last_heard(node)).unwrap_or(known_since);
         let timeout = self.timeout_of(cx, node);
-        // A node that has just joined may so far have talked only to the previous leader. If it was silent here at that
-        // time, its timeout starts with the join.
+        // A node that has just joined may so far have talked only to the previous leader. If it was
+        // silent here at that time, its timeout starts with the join.
         let was_silent = |joined_at: &Time| heard_at + Millis(timeout.0 / 2) <= *joined_at;
         self.join_time(cx, node).filter(was_silent).unwrap_or(heard_at) + timeout
     }
 
-    /// When this node learned that `node` had joined. The view follows the state only at the next tick.
+    /// When this node learned that `node` had joined. The view follows the state only at the next
+    /// tick.
     fn join_time(&self, cx: &Context, node: NodeId) -> Option<Time> {
         let state = cx.state();
         let is_new = !self.view.1.members.contains(node)
@@ -219,7 +244,8 @@ impl Connectivity {
         if is_new { Some(cx.now()) } else { self.joined_at.get(&node).copied() }
     }
 
-    /// The node timeout between `node` and this one, or the shorter one of a living neighbour that has lost it.
+    /// The node timeout between `node` and this one, or the shorter one of a living neighbour that
+    /// has lost it.
     fn timeout_of(&self, cx: &Context, node: NodeId) -> Millis {
         let state = cx.state();
         let mut timeout = state.heartbeats_between(cx.node(), node).node_timeout();
@@ -233,8 +259,8 @@ impl Connectivity {
         timeout
     }
 
-    /// Whether a link between two members may be about to be lost. Votes are frozen then, because pruning uses the
-    /// earlier votes.
+    /// Whether a link between two members may be about to be lost. Votes are frozen then, because
+    /// pruning uses the earlier votes.
     pub(crate) fn is_link_suspected(&self, cx: &Context) -> bool {
         let staying = (self.graph.alive & self.view.1.members) - self.pruned;
         let others = self.states.values().map(|(state, _)| (state.node, state.suspected));
@@ -262,7 +288,13 @@ impl Connectivity {
     }
 
     /// Rebuilds the graph, prunes once it has settled, and floods what has changed.
-    pub(super) fn update(&mut self, cx: &Context, own: OwnStatus, is_leader: bool, out: &mut Outbox) {
+    pub(super) fn update(
+        &mut self,
+        cx: &Context,
+        own: OwnStatus,
+        is_leader: bool,
+        out: &mut Outbox,
+    ) {
         let (state, local, now) = (cx.state(), cx.node(), cx.now());
         if state.nodes.len() < 2 {
             return;
@@ -285,21 +317,26 @@ impl Connectivity {
         self.is_dirty |= self.suspected != suspected;
         (self.lost, self.suspected) = (lost, suspected);
         self.logged_down = self.logged_down & (suspected | self.pruned);
-        let settle =
-            Millis(if cx.sabotage().prune_at_once { 0 } else { state.heartbeat_delay().0 * SETTLE_HEARTBEATS });
+        let settle = Millis(if cx.sabotage().prune_at_once {
+            0
+        } else {
+            state.heartbeat_delay().0 * SETTLE_HEARTBEATS
+        });
 
         let (graph, is_self_fenced, was_pruned) =
             (self.current_graph(cx, own), self.is_self_fenced(cx, own), self.is_pruned(local));
-        let (limit, tick) = (Millis(cx.detection_time().0 * SETTLE_LIMIT_DETECTIONS), cx.tick_length());
-        self.is_dirty |= std::mem::replace(&mut self.was_self_fenced, is_self_fenced) != is_self_fenced;
+        let (limit, tick) =
+            (Millis(cx.detection_time().0 * SETTLE_LIMIT_DETECTIONS), cx.tick_length());
+        self.is_dirty |=
+            std::mem::replace(&mut self.was_self_fenced, is_self_fenced) != is_self_fenced;
         if graph != self.graph {
             self.is_dirty |= graph.lost_links != self.graph.lost_links;
             self.changing = Some((self.changing.map_or(now, |(first, _)| first), now));
             self.graph = graph;
         }
         self.prune(now, settle, limit);
-        // Changes are flooded at once, so that a reconnected node need not wait, but at most once per tick: in a large
-        // cluster every heartbeat changes something.
+        // Changes are flooded at once, so that a reconnected node need not wait, but at most once
+        // per tick: in a large cluster every heartbeat changes something.
         if self.is_dirty && now.since(self.flooded_at) >= tick {
             (self.is_dirty, self.flooded_at) = (false, now);
             out.heartbeat_now(cx, is_leader);
@@ -310,10 +347,12 @@ impl Connectivity {
     }
 
     fn current_graph(&self, cx: &Context, own: OwnStatus) -> ConnectivityGraph {
-        // Expire by age only: a node that has lost its store sends heartbeats, but nothing that replaces its old link
-        // state.
-        let current =
-            self.states.values().filter(|(state, created_at)| cx.now() < *created_at + self.timeout_of(cx, state.node));
+        // Expire by age only: a node that has lost its store sends heartbeats, but nothing that
+        // replaces its old link state.
+        let current = self
+            .states
+            .values()
+            .filter(|(state, created_at)| cx.now() < *created_at + self.timeout_of(cx, state.node));
         let states = current.map(|(state, _)| *state).chain([self.own_link_state(cx, own)]);
         let mut graph = ConnectivityGraph::default();
         let mut with_losses = Vec::new();
@@ -327,7 +366,9 @@ impl Connectivity {
             }
         }
         for (node, lost) in with_losses {
-            graph.lost_links.extend((lost & graph.alive).iter().map(|other| (node.min(other), node.max(other))));
+            graph.lost_links.extend(
+                (lost & graph.alive).iter().map(|other| (node.min(other), node.max(other))),
+            );
         }
         graph.lost_links.sort_unstable();
         graph.lost_links.dedup();
@@ -338,25 +379,44 @@ impl Connectivity {
         let (state, local) = (cx.state(), cx.node());
         let name = |node: &NodeId| format!("'{}'", state.node_name(*node));
         let links = &self.graph.lost_links;
-        let Some((a, b)) = links.iter().find(|(a, b)| *a == local || *b == local).or(links.first()) else { return };
-        let network = state.primary_interface(local).map(|(_, network)| network).unwrap_or_default();
+        let Some((a, b)) = links.iter().find(|(a, b)| *a == local || *b == local).or(links.first())
+        else {
+            return;
+        };
+        let network =
+            state.primary_interface(local).map(|(_, network)| network).unwrap_or_default();
         let detail = format!("{} and {} cannot reach each other", name(a), name(b));
         let mut notice = match self.view.1.members.contains(local) && cx.is_member() {
             true => cx.event_notice::<TM_EVENT_CLUSTER_NETWORK_PARTITIONED>(&[&network, &detail]),
-            false => cx.event_notice::<SERVICE_NETFT_ROUTE_INITIAL_FAILURE>(&[&state.node_name(local), &detail]),
+            false => cx.event_notice::<SERVICE_NETFT_ROUTE_INITIAL_FAILURE>(&[
+                &state.node_name(local),
+                &detail,
+            ]),
         };
         notice.subject = Some(Subject::Node(state.node_name(local)));
-        let staying: Vec<String> = (self.graph.alive - self.pruned).iter().map(|node| name(&node)).collect();
+        let staying: Vec<String> =
+            (self.graph.alive - self.pruned).iter().map(|node| name(&node)).collect();
         notice.reasons = vec![match staying.is_empty() {
-            true => "members must all reach each other, and no such set of nodes has quorum".to_owned(),
-            false => format!("members must all reach each other; the cluster continues with {}", staying.join(", ")),
+            true => {
+                "members must all reach each other, and no such set of nodes has quorum".to_owned()
+            }
+            false => format!(
+                "members must all reach each other; the cluster continues with {}",
+                staying.join(", ")
+            ),
         }];
         out.notice(notice);
     }
 
-    /// Without quorum nothing is committed, so each member logs its lost peers itself (event 1135): at the node
-    /// timeout, or just before it if `is_stopping`.
-    pub(super) fn log_lost_members(&mut self, cx: &Context, peers: &Peers, is_stopping: bool, out: &mut Outbox) {
+    /// Without quorum nothing is committed, so each member logs its lost peers itself (event 1135):
+    /// at the node timeout, or just before it if `is_stopping`.
+    pub(super) fn log_lost_members(
+        &mut self,
+        cx: &Context,
+        peers: &Peers,
+        is_stopping: bool,
+        out: &mut Outbox,
+    ) {
         let (state, local) = (cx.state(), cx.node());
         if !cx.is_member() {
             return;
@@ -365,7 +425,8 @@ impl Connectivity {
             true => self.suspected.contains(id),
             false => self.is_pruned(id) || self.node_deadline(cx, peers, id) <= cx.now(),
         };
-        let members = state.nodes.values().filter(|node| node.id != local && node.state == NodeState::Up);
+        let members =
+            state.nodes.values().filter(|node| node.id != local && node.state == NodeState::Up);
         let lost: NodeSet = members.map(|node| node.id).filter(|id| is_lost(*id)).collect();
         for node in (lost - self.logged_down).iter() {
             let mut notice = cx.event_notice::<EVENT_NODE_DOWN>(&[&cx.state().node_name(node)]);
@@ -377,7 +438,13 @@ impl Connectivity {
 }
 
 /// Logs event 1592 if this heartbeat ends a silence that nearly had its sender removed.
-pub(super) fn log_reconnection(cx: &Context, peers: &Peers, from: NodeId, incarnation: u64, out: &mut Outbox) {
+pub(super) fn log_reconnection(
+    cx: &Context,
+    peers: &Peers,
+    from: NodeId,
+    incarnation: u64,
+    out: &mut Outbox,
+) {
     let silence = peers.last_heard(from).map_or(Millis(0), |last_heard| cx.now().since(last_heard));
     let is_member = |node: &Node| node.state == NodeState::Up && node.incarnation == incarnation;
     if silence.0 < cx.detection_time().0 / 2
@@ -397,9 +464,23 @@ pub(super) fn log_reconnection(cx: &Context, peers: &Peers, from: NodeId, incarn
 fn membership_view(state: &ClusterState) -> MembershipView {
     let voters = &state.quorum.voters.voters;
     MembershipView {
-        members: state.nodes.values().filter(|node| node.state == NodeState::Up).map(|node| node.id).collect(),
-        voters: state.nodes.values().filter(|node| voters.contains(&node.voter)).map(|node| node.id).collect(),
-        witness_has_vote: state.quorum.witness.as_ref().is_some_and(|witness| voters.contains(&witness.voter)),
+        members: state
+            .nodes
+            .values()
+            .filter(|node| node.state == NodeState::Up)
+            .map(|node| node.id)
+            .collect(),
+        voters: state
+            .nodes
+            .values()
+            .filter(|node| voters.contains(&node.voter))
+            .map(|node| node.id)
+            .collect(),
+        witness_has_vote: state
+            .quorum
+            .witness
+            .as_ref()
+            .is_some_and(|witness| voters.contains(&witness.voter)),
         witness_owner: state.quorum_owner().into_iter().collect(),
     }
 }

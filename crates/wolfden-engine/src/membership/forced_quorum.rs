@@ -1,12 +1,13 @@
 //! Force quorum and prevent quorum (reference 7.6, docs/internals/witness.md).
 //!
-//! A node started with force quorum begins a new *lineage*: its store is authoritative, and it raises a number that
-//! every message carries. A node that receives a lower number rejects the message and replies with its own. One that
-//! receives a higher number has been superseded (event 5396): it terminates everything, sets its store aside, and
-//! rejoins with an empty one. Without the number, restarted old stores could form a second majority.
+//! A node started with force quorum begins a new *lineage*: its store is authoritative, and it
+//! raises a number that every message carries. A node that receives a lower number rejects the
+//! message and replies with its own. One that receives a higher number has been superseded (event
+//! 5396): it terminates everything, sets its store aside, and rejoins with an empty one. Without
+//! the number, restarted old stores could form a second majority.
 //!
-//! A node started with prevent quorum can join a cluster but not form one: it neither votes nor leads until it is a
-//! member.
+//! A node started with prevent quorum can join a cluster but not form one: it neither votes nor
+//! leads until it is a member.
 
 use wolfden_api::NodeId;
 use wolfden_api::codes::events::{CS_EVENT_INCONSISTENCY_HALT, TWO_PARTITIONS_HAVE_QUORUM};
@@ -45,7 +46,11 @@ struct Rejoining {
 
 impl LineageStatus {
     pub(super) fn new(config: &EngineConfig) -> LineageStatus {
-        LineageStatus { rejoining: None, is_quorum_prevented: config.prevent_quorum, force_quorum_request: None }
+        LineageStatus {
+            rejoining: None,
+            is_quorum_prevented: config.prevent_quorum,
+            force_quorum_request: None,
+        }
     }
 
     pub(crate) fn is_rejoining(&self) -> bool {
@@ -57,21 +62,35 @@ impl LineageStatus {
     }
 
     /// Starts rejoining because `via` belongs to a newer lineage.
-    pub(super) fn on_superseded(&mut self, cx: &Context, via: NodeId, lineage: Lineage, out: &mut Outbox) {
+    pub(super) fn on_superseded(
+        &mut self,
+        cx: &Context,
+        via: NodeId,
+        lineage: Lineage,
+        out: &mut Outbox,
+    ) {
         if self.rejoining.is_none() {
             self.rejoining = Some(Rejoining { lineage, via, is_driver_notified: false });
             let (name, own_lineage) = (cx.state().node_name(via), cx.config().lineage);
-            let detail = format!("'{name}' belongs to lineage {lineage}, this node to {own_lineage}");
+            let detail =
+                format!("'{name}' belongs to lineage {lineage}, this node to {own_lineage}");
             out.notice(cx.event_notice::<TWO_PARTITIONS_HAVE_QUORUM>(&[&detail]));
         }
     }
 
-    /// Starts rejoining because `via` has seen this store at a later position. Returns false if it has begun already.
-    pub(super) fn on_rollback_detected(&mut self, cx: &Context, via: NodeId, out: &mut Outbox) -> bool {
+    /// Starts rejoining because `via` has seen this store at a later position. Returns false if it
+    /// has begun already.
+    pub(super) fn on_rollback_detected(
+        &mut self,
+        cx: &Context,
+        via: NodeId,
+        out: &mut Outbox,
+    ) -> bool {
         if self.rejoining.is_some() {
             return false;
         }
-        self.rejoining = Some(Rejoining { lineage: cx.config().lineage, via, is_driver_notified: false });
+        self.rejoining =
+            Some(Rejoining { lineage: cx.config().lineage, via, is_driver_notified: false });
         let name = cx.state().node_name(via);
         let error = format!("'{name}' has seen it at a later log position");
         out.notice(cx.event_notice::<CS_EVENT_INCONSISTENCY_HALT>(&[&error]));
@@ -103,7 +122,8 @@ impl LineageStatus {
             self.is_quorum_prevented = false;
             replicas.own_mut().set_may_lead(true);
         }
-        let is_in_flight = self.force_quorum_request.is_some_and(|sequence| requests.is_pending(sequence));
+        let is_in_flight =
+            self.force_quorum_request.is_some_and(|sequence| requests.is_pending(sequence));
         if cx.config().forced
             && !is_in_flight
             && replicas.is_leader()
@@ -111,14 +131,20 @@ impl LineageStatus {
         {
             let (node, incarnation, lineage) = (cx.node(), cx.incarnation(), cx.config().lineage);
             self.force_quorum_request =
-                Some(requests.add(Command::Node(NodeCommand::QuorumForced { node, incarnation, lineage })));
+                Some(requests.add(Command::Node(NodeCommand::QuorumForced {
+                    node,
+                    incarnation,
+                    lineage,
+                })));
         }
     }
 
     /// Whether prevent quorum blocks this message: the node neither votes nor accepts leadership.
     pub(crate) fn is_blocked_by_prevent_quorum(&self, message: &RaftMessage) -> bool {
-        let is_vote =
-            matches!(message.kind, MessageKind::RequestVote | MessageKind::RequestPreVote | MessageKind::TimeoutNow);
+        let is_vote = matches!(
+            message.kind,
+            MessageKind::RequestVote | MessageKind::RequestPreVote | MessageKind::TimeoutNow
+        );
         self.is_quorum_prevented && is_vote
     }
 }

@@ -1,22 +1,26 @@
-//! Grace: a node whose lease is not renewed keeps what it runs for as long as a majority of the voters grants that.
+//! Grace: a node whose lease is not renewed keeps what it runs for as long as a majority of the
+//! voters grants that.
 //!
-//! A lease comes from a leader, and there is none until an arbitration is won. Grace needs no leader. Three rules make it
-//! safe; docs/internals/membership.md has the argument, and `crates/wolfden-sim/tests/quorum/fencing_model_check.rs` checks it exhaustively.
+//! A lease comes from a leader, and there is none until an arbitration is won. Grace needs no
+//! leader. Three rules make it safe; docs/internals/membership.md has the argument, and
+//! `crates/wolfden-sim/tests/quorum/fencing_model_check.rs` checks it exhaustively.
 //!
-//! - **G1.** A node keeps its resources, and starts none, for one grace timeout after a majority granted it grace. A node
-//!   grants by echoing a heartbeat. The witness grants by storing a *grace request* on the quorum device. Grace only
-//!   extends a time that is still running.
-//! - **G2.** Every voter reports when it last granted to whom; the host of the witness reads the requests with each
-//!   ownership check. A node is fenced only when a majority reports, more than a grace timeout later, that it has not
-//!   granted since.
-//! - **G3.** No vote changes until every node that may run something has applied the previous change, and no node is
-//!   fenced by a time before it did. So those two majorities intersect.
+//! - **G1.** A node keeps its resources, and starts none, for one grace timeout after a majority
+//!   granted it grace. A node grants by echoing a heartbeat. The witness grants by storing a *grace
+//!   request* on the quorum device. Grace only extends a time that is still running.
+//! - **G2.** Every voter reports when it last granted to whom; the host of the witness reads the
+//!   requests with each ownership check. A node is fenced only when a majority reports, more than a
+//!   grace timeout later, that it has not granted since.
+//! - **G3.** No vote changes until every node that may run something has applied the previous
+//!   change, and no node is fenced by a time before it did. So those two majorities intersect.
 //!
-//! The host of the witness writes a *host heartbeat* on the device before each ownership check. It serves two purposes:
+//! The host of the witness writes a *host heartbeat* on the device before each ownership check. It
+//! serves two purposes:
 //!
-//! - **G4.** Nodes that are cut off from the host request grace only while the host heartbeat is stale, so a live host
-//!   never waits for a rival.
-//! - **G5.** The last one tells the next host until when its predecessor can have counted on the witness.
+//! - **G4.** Nodes that are cut off from the host request grace only while the host heartbeat is
+//!   stale, so a live host never waits for a rival.
+//! - **G5.** The last one tells the next host until when its predecessor can have counted on the
+//!   witness.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
@@ -37,7 +41,8 @@ use crate::state::{Node, NodeState, WitnessState};
 const MAX_GRACE: Millis = Millis::seconds(90);
 /// Polls of the quorum device within one detection time.
 const POLLS_PER_DETECTION: u64 = 8;
-/// A host heartbeat is stale when it is older than the detection time divided by this: two ownership checks.
+/// A host heartbeat is stale when it is older than the detection time divided by this: two
+/// ownership checks.
 const HOST_TIMEOUT_DIVISOR: u64 = 4;
 /// A span that was measured on another node's clock is lengthened by itself divided by this.
 const DRIFT_DIVISOR: u64 = 16;
@@ -49,15 +54,16 @@ pub struct DeviceRecord {
     pub incarnation: u64,
     /// The writer's monotonic time before it wrote.
     pub stamp: Time,
-    /// Of a host heartbeat: the host has had no majority lately, even with the witness. Others need not defer to it.
+    /// Of a host heartbeat: the host has had no majority lately, even with the witness. Others need
+    /// not defer to it.
     pub lacks_majority: bool,
 }
 
 /// What a poll has read from the quorum device.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceRecords {
-    /// Of the highest epoch that has one. `None` too if the device has no store of the witness's voter: then it may not be
-    /// the device that the other nodes see.
+    /// Of the highest epoch that has one. `None` too if the device has no store of the witness's
+    /// voter: then it may not be the device that the other nodes see.
     pub host_heartbeat: Option<DeviceRecord>,
     /// The newest of each incarnation.
     pub grace_requests: Vec<DeviceRecord>,
@@ -74,7 +80,8 @@ pub(crate) struct PollResult {
 /// The part of a [`Heartbeat`] that concerns grace.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GraceHeartbeat {
-    /// The grace timeout by the sender's settings. The receiver uses the shorter of this and its own.
+    /// The grace timeout by the sender's settings. The receiver uses the shorter of this and its
+    /// own.
     pub timeout: Millis,
     /// The sender asks for grace.
     pub is_request: bool,
@@ -88,7 +95,8 @@ pub struct GraceHeartbeat {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GrantAges {
     pub nodes: Vec<(NodeId, Millis)>,
-    /// A lower bound for all other nodes. A service does not know what its previous incarnation granted.
+    /// A lower bound for all other nodes. A service does not know what its previous incarnation
+    /// granted.
     pub others: Millis,
 }
 
@@ -118,7 +126,11 @@ impl GrantTimes {
     /// Grants older than `horizon` are not listed.
     fn ages(&self, now: Time, horizon: Millis) -> GrantAges {
         let others = now.since(self.others).min(horizon);
-        let nodes = self.nodes.iter().map(|(node, at)| (*node, now.since(*at))).filter(|(_, age)| *age < others);
+        let nodes = self
+            .nodes
+            .iter()
+            .map(|(node, at)| (*node, now.since(*at)))
+            .filter(|(_, age)| *age < others);
         GrantAges { nodes: nodes.collect(), others }
     }
 }
@@ -141,12 +153,14 @@ pub(crate) struct Grace {
     requesters: VecSet<NodeId>,
     /// The grace requests last read from the device.
     device_requests: Vec<DeviceRecord>,
-    /// The nodes for which a warning was logged that they are in grace although quorum was forced here.
+    /// The nodes for which a warning was logged that they are in grace although quorum was forced
+    /// here.
     warned_nodes: VecSet<NodeId>,
     own_grants: GrantTimes,
     device_grants: GrantTimes,
     reported_grants: VecMap<VoterId, GrantTimes>,
-    /// When each node was last seen to have applied more of the log. Earlier grace may be based on older votes.
+    /// When each node was last seen to have applied more of the log. Earlier grace may be based on
+    /// older votes.
     progressed_at: VecMap<NodeId, Time>,
     /// The log index of the last change of the votes, or a later one.
     vote_change_index: u64,
@@ -154,7 +168,10 @@ pub(crate) struct Grace {
 
 impl Grace {
     pub(super) fn new(started: Time) -> Grace {
-        Grace { own_grants: GrantTimes { others: started, ..GrantTimes::default() }, ..Grace::default() }
+        Grace {
+            own_grants: GrantTimes { others: started, ..GrantTimes::default() },
+            ..Grace::default()
+        }
     }
 
     pub(crate) fn may_use_witness(&self) -> bool {
@@ -182,14 +199,17 @@ impl Grace {
 
 // ---- the node that needs grace ----
 
-/// Throughout, `is_eligible` means that this node has resources to keep running and no reason to give them up.
+/// Throughout, `is_eligible` means that this node has resources to keep running and no reason to
+/// give them up.
 impl Grace {
-    /// Until when resources may keep running here, by lease or by grace. `None`: there never was a lease.
+    /// Until when resources may keep running here, by lease or by grace. `None`: there never was a
+    /// lease.
     pub(crate) fn runs_until(&self, contact: Contact<'_>) -> Option<Time> {
         contact.lease().max(self.until)
     }
 
-    /// Less than half a detection time is left. Heartbeats then go out with every tick, since a cut may end at any moment.
+    /// Less than half a detection time is left. Heartbeats then go out with every tick, since a cut
+    /// may end at any moment.
     pub(super) fn is_expiring(&self, contact: Contact<'_>, is_eligible: bool) -> bool {
         let cx = contact.cx;
         let soon = cx.now() + Millis(cx.detection_time().0 / 2);
@@ -202,13 +222,19 @@ impl Grace {
     }
 
     /// Reads the quorum device, and writes a grace request to it, when that is due.
-    pub(super) fn poll_witness(&mut self, contact: Contact<'_>, is_eligible: bool, out: &mut Outbox) {
+    pub(super) fn poll_witness(
+        &mut self,
+        contact: Contact<'_>,
+        is_eligible: bool,
+        out: &mut Outbox,
+    ) {
         let Contact { cx, replicas, .. } = contact;
         let needed = needed_witness(contact).map(|witness| (witness.resource, witness.voter));
         self.is_device_unreachable &= needed.is_some();
         let needed = needed.filter(|_| wants_grace(contact, is_eligible));
         self.may_use_witness &= needed.is_some();
-        let forced = || witness_of_forced_quorum(cx).map(|witness| (witness.resource, witness.voter));
+        let forced =
+            || witness_of_forced_quorum(cx).map(|witness| (witness.resource, witness.voter));
         let Some((resource, voter)) = needed.or_else(forced) else { return };
 
         let detection = cx.detection_time().0;
@@ -230,12 +256,14 @@ impl Grace {
         }
     }
 
-    /// Would a grant of the witness complete a majority? A request that does not would only delay the fencing of this node.
+    /// Would a grant of the witness complete a majority? A request that does not would only delay
+    /// the fencing of this node.
     fn has_majority_with(&self, contact: Contact<'_>, witness: VoterId) -> bool {
         let Contact { cx, replicas, .. } = contact;
         let min_expiry = cx.now() + cx.grace_timeout() - Millis(cx.detection_time().0 / 2);
         let has_granted = |voter: &&VoterId| {
-            [witness, cx.voter()].contains(voter) || self.received.get(voter).is_some_and(|expiry| *expiry > min_expiry)
+            [witness, cx.voter()].contains(voter)
+                || self.received.get(voter).is_some_and(|expiry| *expiry > min_expiry)
         };
         let voters = &replicas.own().voters().voters;
         voters.iter().filter(has_granted).count() > voters.len() / 2
@@ -255,7 +283,9 @@ impl Grace {
         if let Some(records) = &records {
             self.record_grace_requests(cx, peers, &records.grace_requests, out);
         }
-        if needed_witness(contact).is_none_or(|witness| (witness.resource, witness.voter) != (resource, voter)) {
+        if needed_witness(contact)
+            .is_none_or(|witness| (witness.resource, witness.voter) != (resource, voter))
+        {
             return;
         }
         let Some((heartbeat, requests)) =
@@ -267,10 +297,14 @@ impl Grace {
         let written = self.host_heartbeat_time(cx, peers, heartbeat);
         self.host_heartbeat = Some((heartbeat, written));
         let is_stale = stamp.since(written).0 >= cx.detection_time().0 / HOST_TIMEOUT_DIVISOR;
-        let is_in_this_partition = heartbeat.node == cx.node() || self.has_recent_grant_of(cx, heartbeat.node);
+        let is_in_this_partition =
+            heartbeat.node == cx.node() || self.has_recent_grant_of(cx, heartbeat.node);
         self.may_use_witness = is_stale || heartbeat.lacks_majority || is_in_this_partition;
         let own_request = (cx.node(), cx.incarnation(), stamp);
-        if requests.iter().any(|request| (request.node, request.incarnation, request.stamp) == own_request) {
+        if requests
+            .iter()
+            .any(|request| (request.node, request.incarnation, request.stamp) == own_request)
+        {
             self.receive_grant(contact, is_eligible, voter, stamp + cx.grace_timeout());
         }
     }
@@ -279,27 +313,45 @@ impl Grace {
     fn has_recent_grant_of(&self, cx: &Context, node: NodeId) -> bool {
         let expiry = cx.state().nodes.get(&node).and_then(|node| self.received.get(&node.voter));
         expiry.is_some_and(|expiry| {
-            *expiry + Millis(cx.detection_time().0 / HOST_TIMEOUT_DIVISOR) > cx.now() + cx.grace_timeout()
+            *expiry + Millis(cx.detection_time().0 / HOST_TIMEOUT_DIVISOR)
+                > cx.now() + cx.grace_timeout()
         })
     }
 
     /// The latest local time at which a host heartbeat can have been written.
-    pub(crate) fn host_heartbeat_time(&self, cx: &Context, peers: &Peers, heartbeat: DeviceRecord) -> Time {
+    pub(crate) fn host_heartbeat_time(
+        &self,
+        cx: &Context,
+        peers: &Peers,
+        heartbeat: DeviceRecord,
+    ) -> Time {
         let cached = self.host_heartbeat.filter(|(cached, _)| *cached == heartbeat);
         cached.map_or_else(|| latest_write_time(cx, peers, heartbeat), |(_, at)| at)
     }
 
     /// Records a grant, and extends grace if a majority has granted it (G1).
-    fn receive_grant(&mut self, contact: Contact<'_>, is_eligible: bool, voter: VoterId, expiry: Time) {
+    fn receive_grant(
+        &mut self,
+        contact: Contact<'_>,
+        is_eligible: bool,
+        voter: VoterId,
+        expiry: Time,
+    ) {
         let Contact { cx, replicas, .. } = contact;
         let latest = self.received.entry(voter).or_insert(expiry);
         *latest = expiry.max(*latest);
-        if !wants_grace(contact, is_eligible) || self.runs_until(contact).is_none_or(|until| until <= cx.now()) {
+        if !wants_grace(contact, is_eligible)
+            || self.runs_until(contact).is_none_or(|until| until <= cx.now())
+        {
             return;
         }
         let voters = &replicas.own().voters().voters;
         let own_expiry = voters.contains(&cx.voter()).then(|| cx.now() + cx.grace_timeout());
-        let expiries = voters.iter().filter_map(|voter| self.received.get(voter).copied()).chain(own_expiry).collect();
+        let expiries = voters
+            .iter()
+            .filter_map(|voter| self.received.get(voter).copied())
+            .chain(own_expiry)
+            .collect();
         let granted = match cx.sabotage().grace_without_majority {
             true => Some(expiry),
             false => majority_acknowledged(expiries, voters.len()),
@@ -313,14 +365,24 @@ impl Grace {
 
 impl Grace {
     /// The grace part of a heartbeat to `to`. Grace is granted to any node that requests it.
-    pub(super) fn heartbeat(&mut self, cx: &Context, peers: &Peers, to: NodeId, is_request: bool) -> GraceHeartbeat {
+    pub(super) fn heartbeat(
+        &mut self,
+        cx: &Context,
+        peers: &Peers,
+        to: NodeId,
+        is_request: bool,
+    ) -> GraceHeartbeat {
         // The echoed stamp lies before the arrival of the heartbeat that carried it.
         let granted = peers.last_heard(to).filter(|_| self.requesters.contains(&to));
         if let Some(received_at) = granted {
             self.own_grants.record(to, received_at);
         }
         GraceHeartbeat {
-            timeout: if cx.sabotage().grant_without_length { Millis(u32::MAX.into()) } else { cx.grace_timeout() },
+            timeout: if cx.sabotage().grant_without_length {
+                Millis(u32::MAX.into())
+            } else {
+                cx.grace_timeout()
+            },
             is_request,
             is_grant: granted.is_some(),
             grants: self.own_grants.ages(cx.now(), report_horizon(cx)),
@@ -350,9 +412,16 @@ impl Grace {
         if let Some(witness) = &heartbeat.witness {
             self.reported_grants.entry(witness.voter).or_default().merge(&witness.grants, cx.now());
         }
-        let echo = heartbeat.echo.filter(|(incarnation, sent)| *incarnation == cx.incarnation() && *sent <= cx.now());
+        let echo = heartbeat
+            .echo
+            .filter(|(incarnation, sent)| *incarnation == cx.incarnation() && *sent <= cx.now());
         if let Some((_, sent)) = echo.filter(|_| heartbeat.grace.is_grant && voter != cx.voter()) {
-            self.receive_grant(contact, is_eligible, voter, sent + cx.grace_timeout().min(heartbeat.grace.timeout));
+            self.receive_grant(
+                contact,
+                is_eligible,
+                voter,
+                sent + cx.grace_timeout().min(heartbeat.grace.timeout),
+            );
         }
     }
 
@@ -367,11 +436,16 @@ impl Grace {
         let previous = std::mem::replace(&mut self.device_requests, requests.to_vec());
         for request in requests.iter().filter(|request| !previous.contains(request)) {
             self.device_grants.record(request.node, latest_write_time(cx, peers, *request));
-            let is_renewed = request.node != cx.node() && previous.iter().any(|old| old.node == request.node);
-            if is_renewed && witness_of_forced_quorum(cx).is_some() && self.warned_nodes.insert(request.node) {
+            let is_renewed =
+                request.node != cx.node() && previous.iter().any(|old| old.node == request.node);
+            if is_renewed
+                && witness_of_forced_quorum(cx).is_some()
+                && self.warned_nodes.insert(request.node)
+            {
                 let text = format!(
-                    "Quorum was forced here, but node '{}' is alive: it writes to the witness and keeps its groups running. They \
-                     start here when it has stopped them. Stop its Cluster service now, or it may form a second cluster.",
+                    "Quorum was forced here, but node '{}' is alive: it writes to the witness and \
+                     keeps its groups running. They start here when it has stopped them. Stop its \
+                     Cluster service now, or it may form a second cluster.",
                     cx.state().node_name(request.node)
                 );
                 out.log(cx, Level::Warning, Component::Quorum, text);
@@ -385,9 +459,11 @@ impl Grace {
 impl Grace {
     fn last_grant_by(&self, contact: Contact<'_>, voter: VoterId, node: NodeId) -> Option<Time> {
         let Contact { cx, replicas, .. } = contact;
-        let is_witness = cx.state().quorum.witness.as_ref().is_some_and(|witness| witness.voter == voter);
+        let is_witness =
+            cx.state().quorum.witness.as_ref().is_some_and(|witness| witness.voter == voter);
         let sabotage = cx.sabotage();
-        if is_witness && sabotage.ignore_device_grants || !is_witness && sabotage.ignore_node_grants {
+        if is_witness && sabotage.ignore_device_grants || !is_witness && sabotage.ignore_node_grants
+        {
             return Some(Time(0));
         }
         if voter == cx.voter() {
@@ -399,37 +475,57 @@ impl Grace {
         self.reported_grants.get(&voter).map(|grants| grants.last_grant(node))
     }
 
-    /// G2: the latest time from which a lease or grace of `node` can count, given the latest such time for leases
-    /// alone. `None` until a majority has reported, after that grace would have ended, that it has granted no more.
-    pub(crate) fn last_proof(&self, contact: Contact<'_>, node: NodeId, last_lease_proof: Time) -> Option<Time> {
+    /// G2: the latest time from which a lease or grace of `node` can count, given the latest such
+    /// time for leases alone. `None` until a majority has reported, after that grace would have
+    /// ended, that it has granted no more.
+    pub(crate) fn last_proof(
+        &self,
+        contact: Contact<'_>,
+        node: NodeId,
+        last_lease_proof: Time,
+    ) -> Option<Time> {
         let Contact { cx, replicas, .. } = contact;
-        // After force quorum the witness has no vote here, but it still has a vote in the view of `node`.
+        // After force quorum the witness has no vote here, but it still has a vote in the view of
+        // `node`.
         let is_forced = cx.config().forced && !cx.sabotage().ignore_device_grants;
         let requested = is_forced.then(|| self.device_grants.last_grant(node));
-        let earliest = last_lease_proof.max(requested.max(self.progressed_at.get(&node).copied()).unwrap_or_default());
+        let earliest = last_lease_proof
+            .max(requested.max(self.progressed_at.get(&node).copied()).unwrap_or_default());
         let voters = &replicas.leading()?.voters().voters;
         let report = |voter: &VoterId| {
-            Some((self.last_grant_by(contact, *voter, node)?.max(earliest), contact.voter_acked(*voter)?))
+            Some((
+                self.last_grant_by(contact, *voter, node)?.max(earliest),
+                contact.voter_acked(*voter)?,
+            ))
         };
         let reports: Vec<(Time, Time)> = voters.iter().filter_map(report).collect();
-        // Half of the fence margin allows for clock drift; within the other half the reports arrive.
+        // Half of the fence margin allows for clock drift; within the other half the reports
+        // arrive.
         let timeout = cx.state().longest_grace_timeout();
         let expiry = Millis(timeout.0.midpoint(fence_length(timeout).0));
         let confirms = |proof: Time, (granted, reported_at): (Time, Time)| {
             granted <= proof && (reported_at >= proof + expiry || cx.sabotage().trust_old_reports)
         };
-        let is_confirmed =
-            |proof: &Time| reports.iter().filter(|report| confirms(*proof, **report)).count() > voters.len() / 2;
+        let is_confirmed = |proof: &Time| {
+            reports.iter().filter(|report| confirms(*proof, **report)).count() > voters.len() / 2
+        };
         reports.iter().map(|(granted, _)| *granted).filter(is_confirmed).min()
     }
 
-    /// G3: whether the last vote change has been applied everywhere, so that the next may be proposed.
-    pub(crate) fn is_vote_change_applied(&self, contact: Contact<'_>, positions: &PeerPositions) -> bool {
+    /// G3: whether the last vote change has been applied everywhere, so that the next may be
+    /// proposed.
+    pub(crate) fn is_vote_change_applied(
+        &self,
+        contact: Contact<'_>,
+        positions: &PeerPositions,
+    ) -> bool {
         let Contact { cx, replicas, .. } = contact;
         // A witness that leads applies a change before the voter of its host does.
-        let is_applied_here =
-            replicas.leading().is_none_or(|leading| leading.voters().voters == replicas.own().voters().voters);
-        cx.sabotage().votes_run_ahead || is_applied_here && positions.all_have_applied(cx, self.vote_change_index)
+        let is_applied_here = replicas
+            .leading()
+            .is_none_or(|leading| leading.voters().voters == replicas.own().voters().voters);
+        cx.sabotage().votes_run_ahead
+            || is_applied_here && positions.all_have_applied(cx, self.vote_change_index)
     }
 }
 
@@ -441,17 +537,23 @@ fn wants_grace(contact: Contact<'_>, is_eligible: bool) -> bool {
 fn needed_witness(contact: Contact<'_>) -> Option<&WitnessState> {
     let Contact { cx, replicas, .. } = contact;
     let witness = cx.state().quorum.witness.as_ref()?;
-    (replicas.own().voters().voters.contains(&witness.voter) && contact.is_lease_older_than(2)).then_some(witness)
+    (replicas.own().voters().voters.contains(&witness.voter) && contact.is_lease_older_than(2))
+        .then_some(witness)
 }
 
 /// The witness, if quorum was forced here and a node of the previous lineage may still be in grace.
 fn witness_of_forced_quorum(cx: &Context) -> Option<&WitnessState> {
-    let is_unfenced = |node: &Node| node.id != cx.node() && node.state == NodeState::Down && !node.fenced;
-    cx.state().quorum.witness.as_ref().filter(|_| cx.config().forced && cx.state().nodes.values().any(is_unfenced))
+    let is_unfenced =
+        |node: &Node| node.id != cx.node() && node.state == NodeState::Down && !node.fenced;
+    cx.state()
+        .quorum
+        .witness
+        .as_ref()
+        .filter(|_| cx.config().forced && cx.state().nodes.values().any(is_unfenced))
 }
 
-/// The latest local time at which a record that was just read can have been written. The writer's last network
-/// heartbeat relates its clock to this node's.
+/// The latest local time at which a record that was just read can have been written. The writer's
+/// last network heartbeat relates its clock to this node's.
 fn latest_write_time(cx: &Context, peers: &Peers, record: DeviceRecord) -> Time {
     if record.node == cx.node() {
         let is_this_incarnation = record.incarnation == cx.incarnation();
@@ -460,7 +562,8 @@ fn latest_write_time(cx: &Context, peers: &Peers, record: DeviceRecord) -> Time 
     let Some((incarnation, sent, received_at)) = peers.last_heartbeat(record.node) else {
         return cx.now();
     };
-    let is_member = cx.state().nodes.get(&record.node).is_some_and(|n| n.incarnation == record.incarnation);
+    let is_member =
+        cx.state().nodes.get(&record.node).is_some_and(|n| n.incarnation == record.incarnation);
     if record.incarnation == incarnation {
         let span = record.stamp.since(sent).min(cx.now().since(received_at)).0;
         (received_at + Millis(span + span.div_ceil(DRIFT_DIVISOR))).min(cx.now())

@@ -1,8 +1,9 @@
 //! A service that hangs (reference 07.2): `ClusSvcHangTimeout` and `HangRecoveryAction`.
 //!
-//! On a real node a driver watches the service and acts if it stops responding. Wolfden's watchdog only stops resources, so the
-//! service detects a hang when it resumes, from the time since its last step. The actions are the same: nothing (0),
-//! log (1), or exit (all others). Its supervisor restarts it.
+//! On a real node a driver watches the service and acts if it stops responding. Wolfden's watchdog
+//! only stops resources, so the service detects a hang when it resumes, from the time since its
+//! last step. The actions are the same: nothing (0), log (1), or exit (all others). Its supervisor
+//! restarts it.
 
 use wolfden_api::Millis;
 use wolfden_api::codes::events::OPERATION_EXCEEDED_TIMEOUT;
@@ -11,12 +12,13 @@ use crate::event::Effect;
 use crate::membership::lease::Contact;
 use crate::outbox::Outbox;
 
-/// HangRecoveryAction values: do nothing, log an event. Higher values end the service, each with a different dump.
+/// HangRecoveryAction values: do nothing, log an event. Higher values end the service, each with a
+/// different dump.
 const ACTION_NONE: u32 = 0;
 const ACTION_LOG: u32 = 1;
 
-/// Applies HangRecoveryAction if the time since the last step exceeds ClusSvcHangTimeout. Returns whether the service
-/// has to stop.
+/// Applies HangRecoveryAction if the time since the last step exceeds ClusSvcHangTimeout. Returns
+/// whether the service has to stop.
 pub(crate) fn detect_hang(contact: Contact<'_>, elapsed: Millis, out: &mut Outbox) -> bool {
     let cx = contact.cx;
     let config = &cx.state().config;
@@ -30,10 +32,14 @@ pub(crate) fn detect_hang(contact: Contact<'_>, elapsed: Millis, out: &mut Outbo
         &(elapsed.0 / 1000).to_string(),
         if must_exit { "ends now" } else { "goes on" },
     ]);
-    notice.reasons = vec![format!("ClusSvcHangTimeout is {} s, HangRecoveryAction is {action}", limit.0 / 1000)];
+    notice.reasons =
+        vec![format!("ClusSvcHangTimeout is {} s, HangRecoveryAction is {action}", limit.0 / 1000)];
     out.notice(notice);
     if must_exit {
-        out.push(Effect::Fatal(format!("it was unresponsive for {} s (HangRecoveryAction)", elapsed.0 / 1000)));
+        out.push(Effect::Fatal(format!(
+            "it was unresponsive for {} s (HangRecoveryAction)",
+            elapsed.0 / 1000
+        )));
     }
     must_exit
 }

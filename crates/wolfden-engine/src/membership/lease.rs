@@ -1,8 +1,9 @@
 //! What heartbeats prove: contact with a majority, leases, and earlier leaders' last contact.
 //!
-//! This applies the per-node heartbeat arithmetic of `peers` to the voter set. A voter is a node or the witness.
-//! The witness acknowledges through its host's heartbeats, as of the host's last successful ownership check. So a host
-//! that has lost the device gains no lease from it, even if unaware of the loss (docs/internals/witness.md R5).
+//! This applies the per-node heartbeat arithmetic of `peers` to the voter set. A voter is a node or
+//! the witness. The witness acknowledges through its host's heartbeats, as of the host's last
+//! successful ownership check. So a host that has lost the device gains no lease from it, even if
+//! unaware of the loss (docs/internals/witness.md R5).
 
 use clusreg::VecSet;
 use wolfden_api::{Millis, NodeId, Time};
@@ -15,14 +16,14 @@ use crate::membership::peers::Peers;
 use crate::replica::{Replica, VoterId};
 use crate::witness::hosted_voter::HostedWitness;
 
-/// T2 exceeds the grace timeout by this percentage, and by at least [`FENCE_MARGIN_MIN`], to allow for resource termination and clock
-/// drift.
+/// T2 exceeds the grace timeout by this percentage, and by at least [`FENCE_MARGIN_MIN`], to allow
+/// for resource termination and clock drift.
 pub const FENCE_MARGIN_PERCENT: u64 = 10;
 /// The minimum difference between the grace timeout and T2.
 pub const FENCE_MARGIN_MIN: Millis = Millis(200);
 
-/// The witness is lost when it has not acknowledged for this many detection times. A move of the quorum resource takes
-/// less.
+/// The witness is lost when it has not acknowledged for this many detection times. A move of the
+/// quorum resource takes less.
 const WITNESS_TIMEOUT_DETECTIONS: u64 = 2;
 
 /// A lease that has used up its length divided by this has missed a renewal.
@@ -34,14 +35,16 @@ pub fn lease_length(detection: Millis) -> Millis {
     detection
 }
 
-/// T2: how long after a node's last possible proof of majority contact its groups are started elsewhere.
+/// T2: how long after a node's last possible proof of majority contact its groups are started
+/// elsewhere.
 #[must_use]
 pub fn fence_length(grace_timeout: Millis) -> Millis {
     let margin = Millis(grace_timeout.0 * FENCE_MARGIN_PERCENT / 100).max(FENCE_MARGIN_MIN);
     Millis(grace_timeout.0 + margin.0)
 }
 
-/// How long a resource may take to terminate when grace has run out, before its monitor is killed: half of the fence margin.
+/// How long a resource may take to terminate when grace has run out, before its monitor is killed:
+/// half of the fence margin.
 #[must_use]
 pub fn terminate_grace(grace_timeout: Millis) -> Millis {
     Millis((fence_length(grace_timeout).0 - grace_timeout.0) / 2)
@@ -54,16 +57,16 @@ pub fn majority_acknowledged(mut acks: Vec<Time>, voters: usize) -> Option<Time>
     acks.into_iter().nth_back(voters / 2)
 }
 
-/// The latest time at which a majority could have acknowledged an earlier leader. `None` until a majority of `voters`
-/// voters has reported.
+/// The latest time at which a majority could have acknowledged an earlier leader. `None` until a
+/// majority of `voters` voters has reported.
 #[must_use]
 pub fn majority_past_ack(mut acks: Vec<Time>, voters: usize) -> Option<Time> {
     acks.sort_unstable();
     acks.get(voters / 2).copied()
 }
 
-/// This node's contact with the voters: who leads, who is reachable, and whether there is a lease. It only reads the
-/// parts that know, so its answers are never out of date.
+/// This node's contact with the voters: who leads, who is reachable, and whether there is a lease.
+/// It only reads the parts that know, so its answers are never out of date.
 #[derive(Clone, Copy)]
 pub(crate) struct Contact<'a> {
     pub(crate) cx: &'a Context,
@@ -110,7 +113,9 @@ impl<'a> Contact<'a> {
     pub(crate) fn is_quorate_at(self, now: Time) -> bool {
         let is_valid = |until: Option<Time>| until.is_some_and(|until| now < until);
         // Check the cached leases first; the leader's lease has to be computed.
-        is_valid(self.peers.earned_until()) || is_valid(self.peers.granted_until()) || is_valid(self.leader_lease())
+        is_valid(self.peers.earned_until())
+            || is_valid(self.peers.granted_until())
+            || is_valid(self.leader_lease())
     }
 
     /// There is neither a lease nor a known leader.
@@ -128,10 +133,13 @@ impl<'a> Contact<'a> {
 
     /// Has the lease gone without renewal for this many eighths of its length?
     pub(super) fn is_lease_older_than(self, eighths: u64) -> bool {
-        self.lease().is_none_or(|until| until < self.cx.now() + Millis(self.cx.detection_time().0 * (8 - eighths) / 8))
+        self.lease().is_none_or(|until| {
+            until < self.cx.now() + Millis(self.cx.detection_time().0 * (8 - eighths) / 8)
+        })
     }
 
-    /// For the host heartbeat on the quorum device: the lease has not been renewed for longer than an election takes.
+    /// For the host heartbeat on the quorum device: the lease has not been renewed for longer than
+    /// an election takes.
     pub(crate) fn lacks_majority(self) -> bool {
         self.is_lease_older_than(3)
     }
@@ -154,15 +162,19 @@ impl<'a> Contact<'a> {
         self.node_of(self.replicas.own().leader()?)
     }
 
-    /// This node leads and has applied an entry of its term. Only then is its state current, with the heartbeat settings by
-    /// which leases are measured. When it leads through the witness, its own replica may be far behind what is committed.
+    /// This node leads and has applied an entry of its term. Only then is its state current, with
+    /// the heartbeat settings by which leases are measured. When it leads through the witness, its
+    /// own replica may be far behind what is committed.
     pub(crate) fn may_grant_leases(self) -> bool {
-        let Some((first, leading)) = self.term_start_index.zip(self.replicas.leading()) else { return false };
-        leading.committed() >= first && (self.cx.state().applied >= first || self.cx.sabotage().lease_before_apply)
+        let Some((first, leading)) = self.term_start_index.zip(self.replicas.leading()) else {
+            return false;
+        };
+        leading.committed() >= first
+            && (self.cx.state().applied >= first || self.cx.sabotage().lease_before_apply)
     }
 
-    /// The latest time at which a majority acknowledged this leader. `None` unless it leads and has applied an entry of
-    /// its term.
+    /// The latest time at which a majority acknowledged this leader. `None` unless it leads and has
+    /// applied an entry of its term.
     pub(super) fn majority_contact(self) -> Option<Time> {
         let voters = &self.replicas.leading().filter(|_| self.may_grant_leases())?.voters().voters;
         let mut acks = Vec::with_capacity(voters.len());
@@ -182,12 +194,13 @@ impl<'a> Contact<'a> {
         node.map_or_else(|| self.peers.witness_acked(voter), |node| self.peers.acked(node))
     }
 
-    /// The local time after which no earlier leader can have had contact with a majority; `None` until a majority has
-    /// reported.
+    /// The local time after which no earlier leader can have had contact with a majority; `None`
+    /// until a majority has reported.
     ///
-    /// The leader keeps the first result, from the voters at its start: an earlier leader cannot learn of this
-    /// leader's voter changes without being deposed. Contact with the voters from before the last change that
-    /// *preceded* this leadership counts as having lasted until this node saw that change.
+    /// The leader keeps the first result, from the voters at its start: an earlier leader cannot
+    /// learn of this leader's voter changes without being deposed. Contact with the voters from
+    /// before the last change that *preceded* this leadership counts as having lasted until this
+    /// node saw that change.
     pub(crate) fn previous_leader_contact(self) -> Option<Time> {
         let voters = &self.replicas.leading().filter(|_| self.may_grant_leases())?.voters().voters;
         let acks = voters.iter().filter_map(|voter| self.voter_past_ack(*voter)).collect();
@@ -199,17 +212,24 @@ impl<'a> Contact<'a> {
             return Some(self.peers.past_ack());
         }
         if let Some(hosted) = self.replicas.witness_with_voter(voter) {
-            let previous_host_ack = if self.cx.sabotage().forget_takeover { Time(0) } else { hosted.previous_ack() };
+            let previous_host_ack =
+                if self.cx.sabotage().forget_takeover { Time(0) } else { hosted.previous_ack() };
             return Some(self.peers.past_ack().max(previous_host_ack));
         }
         let node = self.cx.node_with_voter(voter);
-        node.map_or_else(|| self.peers.witness_past_ack(voter), |node| self.peers.peer_past_ack(node))
+        node.map_or_else(
+            || self.peers.witness_past_ack(voter),
+            |node| self.peers.peer_past_ack(node),
+        )
     }
 
-    /// Whether the log received from the witness shows that this node was evicted while it was down.
+    /// Whether the log received from the witness shows that this node was evicted while it was
+    /// down.
     pub(crate) fn log_shows_eviction(self) -> bool {
         let is_current = |(first, leading): &(u64, &Replica)| leading.applied() >= *first;
-        let Some((_, leading)) = self.term_start_index.zip(self.replicas.leading()).filter(is_current) else {
+        let Some((_, leading)) =
+            self.term_start_index.zip(self.replicas.leading()).filter(is_current)
+        else {
             return false;
         };
         !leading.voters().contains(self.cx.voter())
@@ -244,7 +264,8 @@ impl<'a> Contact<'a> {
     pub(crate) fn is_reachable(self, id: NodeId) -> bool {
         let is_recent = |at: Time| self.cx.now().since(at) < self.cx.detection_time();
         id == self.cx.node()
-            || self.peers.last_heard(id).is_some_and(is_recent) && !self.connectivity.is_ignored(self.cx, id)
+            || self.peers.last_heard(id).is_some_and(is_recent)
+                && !self.connectivity.is_ignored(self.cx, id)
     }
 
     /// This node and the reachable nodes that would vote in an election.
@@ -259,23 +280,40 @@ impl<'a> Contact<'a> {
         if let Some(hosted) = self.replicas.witness() {
             return Some((self.cx.node(), hosted.epoch()));
         }
-        let remote = self.peers.witness().filter(|remote| !self.connectivity.is_ignored(self.cx, remote.host))?;
-        (self.cx.now().since(remote.last_heard) < self.cx.detection_time()).then_some((remote.host, remote.epoch))
+        let remote = self
+            .peers
+            .witness()
+            .filter(|remote| !self.connectivity.is_ignored(self.cx, remote.host))?;
+        (self.cx.now().since(remote.last_heard) < self.cx.detection_time())
+            .then_some((remote.host, remote.epoch))
     }
 
-    /// The witness's health as the leader sees it. After an election or a move of the witness it is `Unknown` for a
-    /// while before it counts as lost. `lost_at`: when this node last stopped hosting it.
-    pub(crate) fn witness_health(self, leading_since: Time, lost_at: Option<Time>) -> WitnessHealth {
+    /// The witness's health as the leader sees it. After an election or a move of the witness it is
+    /// `Unknown` for a while before it counts as lost. `lost_at`: when this node last stopped
+    /// hosting it.
+    pub(crate) fn witness_health(
+        self,
+        leading_since: Time,
+        lost_at: Option<Time>,
+    ) -> WitnessHealth {
         let Some(witness) = &self.cx.state().quorum.witness else { return WitnessHealth::Lost };
         let timeout = Millis(self.cx.detection_time().0 * WITNESS_TIMEOUT_DETECTIONS);
         let is_recent = |at: Time| self.cx.now().since(at) < timeout;
         if self.voter_acked(witness.voter).is_some_and(is_recent) {
             return WitnessHealth::Healthy;
         }
-        let hosted_since = self.replicas.witness_with_voter(witness.voter).map(HostedWitness::since);
-        let last_heard =
-            self.peers.witness().filter(|remote| remote.voter == witness.voter).map(|remote| remote.last_heard);
-        if [hosted_since, Some(leading_since), last_heard, lost_at].into_iter().flatten().any(is_recent) {
+        let hosted_since =
+            self.replicas.witness_with_voter(witness.voter).map(HostedWitness::since);
+        let last_heard = self
+            .peers
+            .witness()
+            .filter(|remote| remote.voter == witness.voter)
+            .map(|remote| remote.last_heard);
+        if [hosted_since, Some(leading_since), last_heard, lost_at]
+            .into_iter()
+            .flatten()
+            .any(is_recent)
+        {
             WitnessHealth::Unknown
         } else {
             WitnessHealth::Lost

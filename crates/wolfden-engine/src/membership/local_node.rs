@@ -1,9 +1,10 @@
 //! A node's status in the cluster: does it hold a lease, is it a member, is it leaving?
 //!
-//! When the lease expires, the node starts nothing more. When grace ends too (`grace_period`), it terminates everything
-//! and raises event 1177. On recovery it first reports what it did ([`NodeCommand::ResourcesLost`], or a fresh
-//! [`NodeCommand::NodeStarted`] when it was declared down meanwhile), waits until that is part of the state, and only
-//! then starts anything again. So the state never shows a terminated resource as running, and nothing is started twice.
+//! When the lease expires, the node starts nothing more. When grace ends too (`grace_period`), it
+//! terminates everything and raises event 1177. On recovery it first reports what it did
+//! ([`NodeCommand::ResourcesLost`], or a fresh [`NodeCommand::NodeStarted`] when it was declared
+//! down meanwhile), waits until that is part of the state, and only then starts anything again. So
+//! the state never shows a terminated resource as running, and nothing is started twice.
 
 use wolfden_api::call::MonitorKey;
 use wolfden_api::codes::events::{
@@ -28,9 +29,11 @@ pub(crate) struct LocalMembership {
     has_lease: bool,
     /// The state includes everything that was committed when the lease was regained.
     has_caught_up: bool,
-    /// Resources were terminated because the lease was lost, and the state does not record that yet.
+    /// Resources were terminated because the lease was lost, and the state does not record that
+    /// yet.
     has_lapsed: bool,
-    /// The lease has ended and grace has not, or the lease is back and the state is not current yet.
+    /// The lease has ended and grace has not, or the lease is back and the state is not current
+    /// yet.
     is_in_grace: bool,
     /// When the lease ended, if it has not been regained.
     lapsed_at: Option<Time>,
@@ -96,9 +99,11 @@ impl LocalMembership {
         self.may_run() || self.is_in_grace
     }
 
-    /// Whether it may use shared volumes. The others count it as fenced as soon as they apply its `NodeLeft`.
+    /// Whether it may use shared volumes. The others count it as fenced as soon as they apply its
+    /// `NodeLeft`.
     pub(crate) fn may_use_volumes(&self) -> bool {
-        self.keeps_running() && matches!(self.leaving, ShutdownPhase::Running | ShutdownPhase::Draining)
+        self.keeps_running()
+            && matches!(self.leaving, ShutdownPhase::Running | ShutdownPhase::Draining)
     }
 
     /// Whether a report has yet to be proposed before anything may start.
@@ -136,9 +141,14 @@ impl LocalMembership {
 
     /// When a monitor's lease expires.
     ///
-    /// A new lease of the node does not renew a period of isolation until the node has rejoined: if the service froze or
-    /// crashed before that, the others would still be counting the old period.
-    pub(crate) fn monitor_lease(&self, cx: &Context, monitor: MonitorKey, runs_until: Option<Time>) -> Option<Time> {
+    /// A new lease of the node does not renew a period of isolation until the node has rejoined: if
+    /// the service froze or crashed before that, the others would still be counting the old period.
+    pub(crate) fn monitor_lease(
+        &self,
+        cx: &Context,
+        monitor: MonitorKey,
+        runs_until: Option<Time>,
+    ) -> Option<Time> {
         let period = isolation_period(cx, monitor);
         let isolated_since = self.lapsed_at().filter(|_| period.0 > 0);
         Some(isolated_since.or(runs_until)? + period)
@@ -161,13 +171,14 @@ impl LocalMembership {
     pub(super) fn stay_in_grace(&mut self, cx: &Context, out: &mut Outbox) {
         self.has_caught_up = false;
         if !std::mem::replace(&mut self.is_in_grace, true) {
-            let text =
-                "This node has no contact with a majority. Its resources keep running for now; nothing is started.";
+            let text = "This node has no contact with a majority. Its resources keep running for \
+                now; nothing is started.";
             out.log(cx, Level::Warning, Component::Quorum, text);
         }
     }
 
-    /// Logs event 1177 and terminates what may not run in isolation. `runs_until`: the end of lease and grace.
+    /// Logs event 1177 and terminates what may not run in isolation. `runs_until`: the end of lease
+    /// and grace.
     pub(super) fn lose_lease(
         &mut self,
         contact: Contact<'_>,
@@ -216,7 +227,8 @@ impl LocalMembership {
     pub(super) fn catch_up(&mut self, cx: &Context, required_index: u64, out: &mut Outbox) {
         self.has_caught_up = cx.state().applied >= required_index;
         if self.has_caught_up && std::mem::take(&mut self.is_in_grace) {
-            let text = "This node is in contact with a majority again. Its resources were not interrupted.";
+            let text = "This node is in contact with a majority again. Its resources were not \
+                interrupted.";
             out.log(cx, Level::Information, Component::Quorum, text);
         }
     }
@@ -256,7 +268,8 @@ impl LocalMembership {
         let (votes, partition) = (state.votes(), contact.electors());
         let needed = quorum::votes_needed(&votes);
         let available = partition.iter().filter(|id| votes.has_vote(**id)).count();
-        let voters: Vec<String> = replicas.own().voters().voters.iter().map(|voter| state.voter_name(*voter)).collect();
+        let voters: Vec<String> =
+            replicas.own().voters().voters.iter().map(|voter| state.voter_name(*voter)).collect();
         let mut notice = cx.event_notice::<NM_EVENT_CLUSTER_FAILED_TO_FORM>(&[
             &needed.to_string(),
             &available.to_string(),
@@ -269,7 +282,8 @@ impl LocalMembership {
         out.notice(notice);
     }
 
-    /// Proposes the report that this incarnation has started, has returned, or has lost its resources.
+    /// Proposes the report that this incarnation has started, has returned, or has lost its
+    /// resources.
     pub(super) fn report_status(
         &mut self,
         contact: Contact<'_>,
@@ -279,8 +293,11 @@ impl LocalMembership {
     ) {
         let cx = contact.cx;
         self.report_request.take_if(|sequence| !requests.is_pending(*sequence));
-        // A node that leaves alone reports with NodeLeft. A shutdown of the whole cluster waits for the lost resources.
-        let is_awaited = self.leaving == ShutdownPhase::Draining && cx.is_member() && cx.state().shutdown.stopping;
+        // A node that leaves alone reports with NodeLeft. A shutdown of the whole cluster waits for
+        // the lost resources.
+        let is_awaited = self.leaving == ShutdownPhase::Draining
+            && cx.is_member()
+            && cx.state().shutdown.stopping;
         if !self.has_lease
             || !self.has_caught_up
             || self.report_request.is_some()
@@ -323,18 +340,27 @@ impl LocalMembership {
         if std::mem::replace(&mut self.logged_quarantine, true) {
             return;
         }
-        let leader_name = contact.leader().map(|leader| cx.state().node_name(leader)).unwrap_or_default();
+        let leader_name =
+            contact.leader().map(|leader| cx.state().node_name(leader)).unwrap_or_default();
         let until = cx.state().describe_quarantine_remaining(cx.node());
         out.notice(cx.event_notice::<EVENT_LOCAL_NODE_QUARANTINED>(&[&leader_name, &until]));
     }
 
-    /// Stops everything on this quarantined node, and then reports that, so that its groups can move.
-    fn self_fence(&mut self, cx: &Context, executor: &mut Executor, requests: &mut PendingRequests, out: &mut Outbox) {
+    /// Stops everything on this quarantined node, and then reports that, so that its groups can
+    /// move.
+    fn self_fence(
+        &mut self,
+        cx: &Context,
+        executor: &mut Executor,
+        requests: &mut PendingRequests,
+        out: &mut Outbox,
+    ) {
         let node = cx.node();
         if executor.is_active() {
             executor.terminate_all(out);
         } else if let Some(down_at) = cx.state().unfenced_outage_index(node) {
-            self.report_request = Some(requests.add(Command::Node(NodeCommand::NodeSelfFenced { node, down_at })));
+            self.report_request =
+                Some(requests.add(Command::Node(NodeCommand::NodeSelfFenced { node, down_at })));
         }
     }
 
@@ -348,9 +374,11 @@ impl LocalMembership {
     pub(super) fn report_utc_offset(&mut self, cx: &Context, requests: &mut PendingRequests) {
         self.utc_offset_request.take_if(|sequence| !requests.is_pending(*sequence));
         let (node, minutes) = (cx.node(), self.utc_offset_minutes);
-        let is_outdated = cx.state().nodes.get(&node).is_some_and(|member| member.utc_offset_minutes != minutes);
+        let is_outdated =
+            cx.state().nodes.get(&node).is_some_and(|member| member.utc_offset_minutes != minutes);
         if is_outdated && self.may_run() && self.utc_offset_request.is_none() {
-            self.utc_offset_request = Some(requests.add(Command::Node(NodeCommand::SetUtcOffset { node, minutes })));
+            self.utc_offset_request =
+                Some(requests.add(Command::Node(NodeCommand::SetUtcOffset { node, minutes })));
         }
     }
 
@@ -387,17 +415,25 @@ impl LocalMembership {
         let cx = contact.cx;
         let (node, incarnation) = (cx.node(), cx.incarnation());
         // A node that was away reads the log to its end first: the shutdown may be long over.
-        let is_current = |member: &Node| self.has_caught_up || member.state != NodeState::Down || !member.fenced;
-        let is_marked_leaving =
-            |member: &Node| member.incarnation == incarnation && member.leaving && is_current(member);
-        if self.leaving == ShutdownPhase::Running && cx.state().nodes.get(&node).is_some_and(is_marked_leaving) {
+        let is_current =
+            |member: &Node| self.has_caught_up || member.state != NodeState::Down || !member.fenced;
+        let is_marked_leaving = |member: &Node| {
+            member.incarnation == incarnation && member.leaving && is_current(member)
+        };
+        if self.leaving == ShutdownPhase::Running
+            && cx.state().nodes.get(&node).is_some_and(is_marked_leaving)
+        {
             // The cluster stops as a whole.
             self.leaving = ShutdownPhase::Draining;
         }
         let has_finished = match self.leaving {
             ShutdownPhase::Running | ShutdownPhase::Done => false,
             // The others may have admitted this node already, and be giving it a vote.
-            ShutdownPhase::Draining if self.has_lease && !cx.is_member() && self.report_request.is_some() => false,
+            ShutdownPhase::Draining
+                if self.has_lease && !cx.is_member() && self.report_request.is_some() =>
+            {
+                false
+            }
             ShutdownPhase::Draining if !self.has_lease || !cx.is_member() => {
                 // No cluster to report to: terminate everything locally.
                 executor.terminate_all(out);
@@ -406,7 +442,8 @@ impl LocalMembership {
             ShutdownPhase::Draining if !self.is_drained(cx, executor) => false,
             ShutdownPhase::Draining => self.leave(contact, requests),
             ShutdownPhase::Reporting(_) if !self.has_lease => true,
-            // A vote that the leader granted before it knew of the shutdown may have arrived in the meantime.
+            // A vote that the leader granted before it knew of the shutdown may have arrived in the
+            // meantime.
             ShutdownPhase::Reporting(sequence) => {
                 !requests.is_pending(sequence) && !self.is_waiting_for_vote_removal(contact)
             }
@@ -422,50 +459,63 @@ impl LocalMembership {
         let (state, node) = (cx.state(), cx.node());
         let is_leaving = state.nodes.get(&node).is_some_and(|member| member.leaving);
         // Resources terminated by a lease lapse are not waited for: NodeLeft covers them.
-        let is_local = |resource: &Resource| state.groups.get(&resource.group).is_some_and(|group| group.owner == node);
+        let is_local = |resource: &Resource| {
+            state.groups.get(&resource.group).is_some_and(|group| group.owner == node)
+        };
         let owns_active = !self.has_lapsed
-            && state.resources.values().any(|resource| resource.state.is_active() && is_local(resource));
+            && state
+                .resources
+                .values()
+                .any(|resource| resource.state.is_active() && is_local(resource));
         is_leaving && !state.shutdown.stopping && !owns_active && !executor.is_active()
     }
 
-    /// Proposes `NodeLeft` once this node's vote is dealt with. Returns true if the service may end without that.
+    /// Proposes `NodeLeft` once this node's vote is dealt with. Returns true if the service may end
+    /// without that.
     fn leave(&mut self, contact: Contact<'_>, requests: &mut PendingRequests) -> bool {
         if self.is_waiting_for_vote_removal(contact) {
             return false;
         }
         if is_evicted_with_vote(contact) {
-            // This node still has its vote, so its eviction completes only if the other nodes have quorum without it
-            // and declare it down.
+            // This node still has its vote, so its eviction completes only if the other nodes have
+            // quorum without it and declare it down.
             return true;
         }
         let (node, incarnation) = (contact.cx.node(), contact.cx.incarnation());
-        self.leaving =
-            ShutdownPhase::Reporting(requests.add(Command::Node(NodeCommand::NodeLeft { node, incarnation })));
+        self.leaving = ShutdownPhase::Reporting(
+            requests.add(Command::Node(NodeCommand::NodeLeft { node, incarnation })),
+        );
         false
     }
 
-    /// Whether to keep waiting for this node's vote to be removed while it can still take part (reference 7.5). The
-    /// wait is bounded: a vote that cannot be removed is lost with the node, as in a crash.
+    /// Whether to keep waiting for this node's vote to be removed while it can still take part
+    /// (reference 7.5). The wait is bounded: a vote that cannot be removed is lost with the node,
+    /// as in a crash.
     fn is_waiting_for_vote_removal(&mut self, contact: Contact<'_>) -> bool {
         let Contact { cx, replicas, .. } = contact;
-        let until = *self.vote_removal_deadline.get_or_insert(cx.now() + Millis(cx.detection_time().0 * 2));
+        let until =
+            *self.vote_removal_deadline.get_or_insert(cx.now() + Millis(cx.detection_time().0 * 2));
         if is_evicted_with_vote(contact) {
             return cx.now() < until;
         }
         let has_peers = cx.state().up_nodes().iter().any(|node| *node != cx.node());
         let has_vote = replicas.own().voters().voters.contains(&cx.voter());
         let is_sole = !cx.state().config.dynamic_quorum || !has_peers;
-        // If this node is one of the last three voters, it keeps its vote. The other nodes then need the witness, so
-        // one of them has to host the witness.
+        // If this node is one of the last three voters, it keeps its vote. The other nodes then
+        // need the witness, so one of them has to host the witness.
         let (state, votes) = (cx.state(), cx.state().votes());
-        let keeps_vote = is_sole || quorum::rebalance(&votes, &state.up_nodes(), true).has_vote(cx.node());
+        let keeps_vote =
+            is_sole || quorum::rebalance(&votes, &state.up_nodes(), true).has_vote(cx.node());
         if !(has_peers && votes.witness_has_vote() && keeps_vote) {
             return has_vote && !is_sole && cx.now() < until;
         }
-        let recorded_host = state.quorum.witness.as_ref().and_then(|witness| witness.host).map(|host| host.node);
-        let is_transferred =
-            contact.witness_host().is_some_and(|(host, _)| host != cx.node() && Some(host) == recorded_host);
-        // After a lease lapse, this node's groups (including the quorum resource's) move only once the node has left.
+        let recorded_host =
+            state.quorum.witness.as_ref().and_then(|witness| witness.host).map(|host| host.node);
+        let is_transferred = contact
+            .witness_host()
+            .is_some_and(|(host, _)| host != cx.node() && Some(host) == recorded_host);
+        // After a lease lapse, this node's groups (including the quorum resource's) move only once
+        // the node has left.
         !is_transferred && !self.has_lapsed && cx.now() < until
     }
 }
@@ -473,8 +523,14 @@ impl LocalMembership {
 /// For how long a monitor's resource may run on an isolated node; 0 for most.
 pub(crate) fn isolation_period(cx: &Context, monitor: MonitorKey) -> Millis {
     let MonitorKey::Separate(resource) = monitor else { return Millis(0) };
-    let group = cx.state().resources.get(&resource).and_then(|resource| cx.state().groups.get(&resource.group));
-    group.filter(|group| group.owner == cx.node()).map_or(Millis(0), |group| cx.state().resilience_period(group))
+    let group = cx
+        .state()
+        .resources
+        .get(&resource)
+        .and_then(|resource| cx.state().groups.get(&resource.group));
+    group
+        .filter(|group| group.owner == cx.node())
+        .map_or(Millis(0), |group| cx.state().resilience_period(group))
 }
 
 /// `NodeStarted`, after `ClusterStarts` if this node is the first to run.
@@ -486,16 +542,22 @@ fn start_report(contact: Contact<'_>) -> Command {
     if is_any_member_reachable(contact) {
         return started;
     }
-    let cluster_starts = Command::Node(NodeCommand::ClusterStarts { node, seen_index: state.applied });
+    let cluster_starts =
+        Command::Node(NodeCommand::ClusterStarts { node, seen_index: state.applied });
     Command::batch(vec![cluster_starts, started])
 }
 
-/// Whether any reachable incarnation is a member in the state. If none is, the cluster is starting from scratch.
+/// Whether any reachable incarnation is a member in the state. If none is, the cluster is starting
+/// from scratch.
 fn is_any_member_reachable(contact: Contact<'_>) -> bool {
     let Contact { cx, peers, .. } = contact;
     let others = contact.reachable();
     let is_alive = |node: &Node| peers.peer_incarnation(node.id) == Some(node.incarnation);
-    let members = cx.state().nodes.values().filter(|node| node.id != cx.node() && node.state == NodeState::Up);
+    let members = cx
+        .state()
+        .nodes
+        .values()
+        .filter(|node| node.id != cx.node() && node.state == NodeState::Up);
     members.into_iter().any(|node| others.contains(&node.id) && is_alive(node))
 }
 

@@ -1,29 +1,36 @@
-//! Membership: which nodes are reachable, hold a lease or may be declared down, and when their groups may move.
+//! Membership: which nodes are reachable, hold a lease or may be declared down, and when their
+//! groups may move.
 //!
-//! Every node sends every other a heartbeat each SameSubnetDelay. The leader sends its own with the log's heartbeats,
-//! far more often, and gets an immediate response. So all leases are nearly fresh when the leader dies, leaving time
-//! for an election. The leader declares a node down once it has been silent for the *detection* time, SameSubnetDelay
-//! times SameSubnetThreshold (reference 7.2).
+//! Every node sends every other a heartbeat each SameSubnetDelay. The leader sends its own with the
+//! log's heartbeats, far more often, and gets an immediate response. So all leases are nearly fresh
+//! when the leader dies, leaving time for an election. The leader declares a node down once it has
+//! been silent for the *detection* time, SameSubnetDelay times SameSubnetThreshold (reference 7.2).
 //!
-//! A node may start resources only while it holds a **lease**: proof that a majority of voters followed its leader at
-//! most T1 ago. Their groups start elsewhere `T2 > T1` after the last moment such a proof could have been issued. So a
-//! group never runs twice, whatever the network does, provided clocks run at about the same rate:
+//! A node may start resources only while it holds a **lease**: proof that a majority of voters
+//! followed its leader at most T1 ago. Their groups start elsewhere `T2 > T1` after the last moment
+//! such a proof could have been issued. So a group never runs twice, whatever the network does,
+//! provided clocks run at about the same rate:
 //!
-//! 1. A heartbeat carries its sender's timestamp. The response echoes it, so every interval is measured on one clock.
-//! 2. A response from a node that follows the leader, in the leader's term, is an *acknowledgement*. The leader's
-//!    **contact** is its latest timestamp that a majority (itself included) has acknowledged. Its own lease ends at
-//!    contact + T1.
-//! 3. The leader sends each node the age that its contact had when that node was last heard. The node's lease ends at
-//!    (its echoed timestamp) - age + T1. That timestamp precedes the hearing, so this lease never outlasts the leader's.
-//!    T1 is the shorter of the leader's and the node's: a node that was away may have missed that it was shortened.
-//! 4. A new leader cannot know what its predecessor granted, but nothing was granted after a majority stopped
-//!    acknowledging it. So each node also reports the age of the last heartbeat it acknowledged from an earlier leader.
-//!    The newest among a majority is the latest possible past contact.
-//! 5. A lease alone does not make the state current. A node whose lease lapsed may have been declared down in entries
-//!    it has not seen. So a grant carries the leader's commit index, and after a lapse nothing starts until that index
-//!    is applied. The leader takes and grants no lease until it has applied an entry of its own term.
-//! 6. A silent node therefore has no lease after max(past contact, last heard) + T1. Its resources may go on a little longer,
-//!    or for as long as a majority grants that (`grace_period`). The leader waits for T2 after the last such grant.
+//! 1. A heartbeat carries its sender's timestamp. The response echoes it, so every interval is
+//!    measured on one clock.
+//! 2. A response from a node that follows the leader, in the leader's term, is an
+//!    *acknowledgement*. The leader's **contact** is its latest timestamp that a majority (itself
+//!    included) has acknowledged. Its own lease ends at contact + T1.
+//! 3. The leader sends each node the age that its contact had when that node was last heard. The
+//!    node's lease ends at (its echoed timestamp) - age + T1. That timestamp precedes the hearing,
+//!    so this lease never outlasts the leader's. T1 is the shorter of the leader's and the node's:
+//!    a node that was away may have missed that it was shortened.
+//! 4. A new leader cannot know what its predecessor granted, but nothing was granted after a
+//!    majority stopped acknowledging it. So each node also reports the age of the last heartbeat it
+//!    acknowledged from an earlier leader. The newest among a majority is the latest possible past
+//!    contact.
+//! 5. A lease alone does not make the state current. A node whose lease lapsed may have been
+//!    declared down in entries it has not seen. So a grant carries the leader's commit index, and
+//!    after a lapse nothing starts until that index is applied. The leader takes and grants no
+//!    lease until it has applied an entry of its own term.
+//! 6. A silent node therefore has no lease after max(past contact, last heard) + T1. Its resources
+//!    may go on a little longer, or for as long as a majority grants that (`grace_period`). The
+//!    leader waits for T2 after the last such grant.
 
 pub(crate) mod connectivity;
 pub(crate) mod forced_quorum;
@@ -43,8 +50,8 @@ use self::forced_quorum::LineageStatus;
 use self::grace_period::{DeviceRecord, Grace, PollResult};
 use self::lease::Contact;
 pub use self::lease::{
-    FENCE_MARGIN_MIN, FENCE_MARGIN_PERCENT, fence_length, lease_length, majority_acknowledged, majority_past_ack,
-    terminate_grace,
+    FENCE_MARGIN_MIN, FENCE_MARGIN_PERCENT, fence_length, lease_length, majority_acknowledged,
+    majority_past_ack, terminate_grace,
 };
 use self::local_node::LocalMembership;
 use self::network_links::Links;
@@ -64,8 +71,8 @@ use crate::state::LostLink;
 use crate::witness::arbiter::Arbiter;
 use crate::witness::hosted_voter::HostedWitness;
 
-/// The parts of membership, and the order in which they see a message, a heartbeat and a change of the lease. The rest
-/// of the engine may read each part, and changes them only through here.
+/// The parts of membership, and the order in which they see a message, a heartbeat and a change of
+/// the lease. The rest of the engine may read each part, and changes them only through here.
 #[derive(Debug)]
 pub(crate) struct Membership {
     peers: Peers,
@@ -77,17 +84,19 @@ pub(crate) struct Membership {
     positions: PeerPositions,
     /// The store's log position when this incarnation started.
     start_position: LogPosition,
-    /// The newest contact from which this node, as the leader, has granted a lease. It outlives the leadership: the next
-    /// leader must learn of it (rule 4 in the module documentation).
+    /// The newest contact from which this node, as the leader, has granted a lease. It outlives the
+    /// leadership: the next leader must learn of it (rule 4 in the module documentation).
     granted_contact: Time,
-    /// A heartbeat, a witness check or a voter change has occurred since the earned lease was computed.
+    /// A heartbeat, a witness check or a voter change has occurred since the earned lease was
+    /// computed.
     lease_needs_update: bool,
 }
 
 /// What becomes of a message from another engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Admission {
-    /// Its bodies are to be handled, but not a heartbeat that has already arrived on another network.
+    /// Its bodies are to be handled, but not a heartbeat that has already arrived on another
+    /// network.
     Accepted {
         has_duplicate_heartbeat: bool,
     },
@@ -170,7 +179,14 @@ impl Membership {
     // ---- messages ----
 
     /// Appends `body` to this step's message to that node.
-    pub(crate) fn send(&self, cx: &Context, replicas: &Replicas, to: NodeId, body: PeerBody, out: &mut Outbox) {
+    pub(crate) fn send(
+        &self,
+        cx: &Context,
+        replicas: &Replicas,
+        to: NodeId,
+        body: PeerBody,
+        out: &mut Outbox,
+    ) {
         out.send(to, body, |bodies| self.new_message(cx, replicas, to, bodies));
     }
 
@@ -183,8 +199,12 @@ impl Membership {
         bodies: Vec<PeerBody>,
     ) -> PeerMessage {
         let (incarnation, voter) = (cx.incarnation(), cx.voter());
-        let sender =
-            Sender { incarnation, voter, start_position: self.start_position, position: replicas.own().log_position() };
+        let sender = Sender {
+            incarnation,
+            voter,
+            start_position: self.start_position,
+            position: replicas.own().log_position(),
+        };
         PeerMessage {
             lineage: cx.config().lineage,
             sender,
@@ -193,7 +213,8 @@ impl Membership {
         }
     }
 
-    /// Checks a message's lineage and its sender's store, takes its link states, and drops it if one end is pruned.
+    /// Checks a message's lineage and its sender's store, takes its link states, and drops it if
+    /// one end is pruned.
     pub(crate) fn admit(
         &mut self,
         cx: &Context,
@@ -228,12 +249,13 @@ impl Membership {
         if self.connectivity.is_ignored(cx, from) {
             return Admission::Dropped;
         }
-        let has_duplicate_heartbeat = self.links.track_heartbeat_network(cx, &self.local, from, message);
+        let has_duplicate_heartbeat =
+            self.links.track_heartbeat_network(cx, &self.local, from, message);
         Admission::Accepted { has_duplicate_heartbeat }
     }
 
-    /// Whether the message is of this node's lineage. An older lineage gets an empty reply that carries this one; a
-    /// newer lineage makes this node rejoin.
+    /// Whether the message is of this node's lineage. An older lineage gets an empty reply that
+    /// carries this one; a newer lineage makes this node rejoin.
     fn check_lineage(
         &mut self,
         cx: &Context,
@@ -249,7 +271,10 @@ impl Membership {
         if message.lineage > own_lineage {
             self.lineage.on_superseded(cx, from, message.lineage, out);
         } else if !message.bodies.is_empty() {
-            out.push(Effect::Send { to: from, message: self.new_message(cx, replicas, from, Vec::new()) });
+            out.push(Effect::Send {
+                to: from,
+                message: self.new_message(cx, replicas, from, Vec::new()),
+            });
         }
         false
     }
@@ -269,19 +294,29 @@ impl Membership {
             self.grace.record_progress(from, cx.now());
         }
         if !is_trusted {
-            self.send(cx, replicas, from, PeerBody::RolledBack { incarnation: sender.incarnation }, out);
+            self.send(
+                cx,
+                replicas,
+                from,
+                PeerBody::RolledBack { incarnation: sender.incarnation },
+                out,
+            );
         }
         is_trusted
     }
 
-    pub(crate) fn take_positions_write(&mut self, cx: &Context, replicas: &Replicas) -> Option<Write> {
+    pub(crate) fn take_positions_write(
+        &mut self,
+        cx: &Context,
+        replicas: &Replicas,
+    ) -> Option<Write> {
         self.positions.take_write(cx, replicas)
     }
 
     // ---- heartbeats ----
 
-    /// Sends this step's heartbeats. They come last in their messages, because they count in the term in which they are
-    /// sent.
+    /// Sends this step's heartbeats. They come last in their messages, because they count in the
+    /// term in which they are sent.
     ///
     /// The leader requests replies: its majority contact, and so every lease, is derived from them.
     pub(crate) fn send_heartbeats(
@@ -302,11 +337,14 @@ impl Membership {
             contact: contact.majority_contact(),
             leader: contact.leader(),
             is_lease_old: contact.is_lease_old(),
-            requests_grace: self.grace.is_requested(contact, self.is_eligible_for_grace(cx, arbiter)),
+            requests_grace: self
+                .grace
+                .is_requested(contact, self.is_eligible_for_grace(cx, arbiter)),
             own: self.own_status(cx, executor),
         };
         self.granted_contact = self.granted_contact.max(round.contact.unwrap_or_default());
-        let is_broadcast_to = |node: &NodeId| to_all && *node != cx.node() && cx.state().nodes.contains_key(node);
+        let is_broadcast_to =
+            |node: &NodeId| to_all && *node != cx.node() && cx.state().nodes.contains_key(node);
         for to in reply_to.into_iter().filter(|to| !is_broadcast_to(to)) {
             self.send_heartbeat(cx, consensus.replicas(), round, to, false, out);
         }
@@ -331,8 +369,8 @@ impl Membership {
         if is_to_leader {
             self.peers.record_ack(to);
         }
-        // After a short partition or freeze the next renewal may come too late, so request one. The leader's reply
-        // requests nothing.
+        // After a short partition or freeze the next renewal may come too late, so request one. The
+        // leader's reply requests nothing.
         let wants_reply = wants_reply || is_to_leader && round.is_lease_old;
         let committed = replicas.leading().unwrap_or(replicas.own()).committed();
         let witness = replicas.witness().map(|hosted| self.witness_heartbeat(cx, hosted));
@@ -340,15 +378,23 @@ impl Membership {
         if !missed.is_empty() {
             self.send(cx, replicas, to, PeerBody::Missed(missed), out);
         }
-        let heartbeat = self.peers.heartbeat(to, cx.now(), wants_reply, round.contact, committed, witness);
+        let heartbeat =
+            self.peers.heartbeat(to, cx.now(), wants_reply, round.contact, committed, witness);
         let lease_length = if cx.sabotage().grant_without_length {
             Millis(u32::MAX.into())
         } else {
             lease_length(cx.detection_time())
         };
         let grace = self.grace.heartbeat(cx, &self.peers, to, round.requests_grace);
-        self.send(cx, replicas, to, PeerBody::LinkStates(self.connectivity.link_states(cx, round.own, to)), out);
-        let heartbeat = Heartbeat { clock: cx.clock(), lease_length, is_ack: is_to_leader, grace, ..heartbeat };
+        self.send(
+            cx,
+            replicas,
+            to,
+            PeerBody::LinkStates(self.connectivity.link_states(cx, round.own, to)),
+            out,
+        );
+        let heartbeat =
+            Heartbeat { clock: cx.clock(), lease_length, is_ack: is_to_leader, grace, ..heartbeat };
         self.send(cx, replicas, to, PeerBody::Heartbeat(heartbeat), out);
     }
 
@@ -378,10 +424,17 @@ impl Membership {
             connectivity::log_reconnection(cx, &self.peers, from, heartbeat.incarnation, out);
         }
         let contact = Contact::new(cx, consensus, &self.peers, &self.connectivity);
-        self.grace.on_heartbeat(contact, self.is_eligible_for_grace(cx, arbiter), from, voter, heartbeat);
+        self.grace.on_heartbeat(
+            contact,
+            self.is_eligible_for_grace(cx, arbiter),
+            from,
+            voter,
+            heartbeat,
+        );
         let leader = contact.leader();
         // A node that is joining does not know the cluster's heartbeat settings yet.
-        let max_lease = if cx.has_state() { lease_length(cx.detection_time()) } else { heartbeat.lease_length };
+        let max_lease =
+            if cx.has_state() { lease_length(cx.detection_time()) } else { heartbeat.lease_length };
         self.lease_needs_update = true;
         if let Some(proof) = self.peers.on_heartbeat(from, heartbeat, leader, max_lease, cx.now()) {
             self.grace.extend_after_lease(proof, cx.grace_timeout().min(heartbeat.grace.timeout));
@@ -391,7 +444,8 @@ impl Membership {
         }
     }
 
-    /// Updates the term in which this node acknowledges: that of the voter through which it leads, else its own.
+    /// Updates the term in which this node acknowledges: that of the voter through which it leads,
+    /// else its own.
     pub(crate) fn enter_term(&mut self, consensus: &Consensus) {
         let term = consensus.replicas().term();
         let was_leader = consensus.led_term().is_some_and(|led_term| led_term < term);
@@ -416,7 +470,10 @@ impl Membership {
     pub(crate) fn refresh_earned_lease(&mut self, cx: &Context, consensus: &Consensus) {
         // With several voters, majority contact advances only through acknowledgements.
         if std::mem::take(&mut self.lease_needs_update)
-            || consensus.replicas().leading().is_some_and(|leading| leading.voters().voters.len() == 1)
+            || consensus
+                .replicas()
+                .leading()
+                .is_some_and(|leading| leading.voters().voters.len() == 1)
         {
             self.renew_earned_lease(cx, consensus);
         }
@@ -428,8 +485,8 @@ impl Membership {
         self.grace.extend_after_lease(contact, cx.grace_timeout());
     }
 
-    /// Reacts to changes of the lease and of membership: enters or leaves grace, joins, or shuts down. Returns true once,
-    /// when a shutdown has finished.
+    /// Reacts to changes of the lease and of membership: enters or leaves grace, joins, or shuts
+    /// down. Returns true once, when a shutdown has finished.
     pub(crate) fn update_local(
         &mut self,
         cx: &Context,
@@ -446,14 +503,22 @@ impl Membership {
     }
 
     /// Returns whether this node has a lease that it may use.
-    fn track_lease(&mut self, cx: &Context, consensus: &Consensus, executor: &mut Executor, out: &mut Outbox) -> bool {
+    fn track_lease(
+        &mut self,
+        cx: &Context,
+        consensus: &Consensus,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) -> bool {
         self.local.forget_past_lapse();
         let contact = self.contact(cx, consensus);
         let is_pruned = self.connectivity.is_pruned(cx.node());
         let is_eligible = !self.lineage.is_rejoining() && !is_pruned;
         let had_lease = self.local.has_lease();
-        let has_lease = is_eligible && (contact.is_quorate() || cx.sabotage().ignore_lease && had_lease);
-        let has_grace = || is_eligible && self.grace.runs_until(contact).is_some_and(|until| cx.now() < until);
+        let has_lease =
+            is_eligible && (contact.is_quorate() || cx.sabotage().ignore_lease && had_lease);
+        let has_grace =
+            || is_eligible && self.grace.runs_until(contact).is_some_and(|until| cx.now() < until);
         if !has_lease && self.local.keeps_running() && has_grace() {
             self.local.stay_in_grace(cx, out);
             self.connectivity.log_lost_members(cx, &self.peers, false, out);
@@ -467,7 +532,8 @@ impl Membership {
             let contact = Contact::new(cx, consensus, &self.peers, &self.connectivity);
             self.local.lose_lease(contact, self.grace.runs_until(contact), executor, out);
         } else if !had_lease && has_lease {
-            // A leader can lose its majority later in this very step, after it has started resources.
+            // A leader can lose its majority later in this very step, after it has started
+            // resources.
             self.renew_earned_lease(cx, consensus);
             self.local.gain_lease(cx, out);
         }
@@ -492,7 +558,12 @@ impl Membership {
         self.local.stop_cluster(requests);
     }
 
-    pub(crate) fn update_lineage(&mut self, cx: &Context, replicas: &mut Replicas, requests: &mut PendingRequests) {
+    pub(crate) fn update_lineage(
+        &mut self,
+        cx: &Context,
+        replicas: &mut Replicas,
+        requests: &mut PendingRequests,
+    ) {
         self.lineage.update(cx, self.local.may_run(), replicas, requests);
     }
 
@@ -509,11 +580,22 @@ impl Membership {
             && !self.is_unplugged(cx)
     }
 
-    pub(crate) fn is_grace_expiring(&self, cx: &Context, consensus: &Consensus, arbiter: &Arbiter) -> bool {
+    pub(crate) fn is_grace_expiring(
+        &self,
+        cx: &Context,
+        consensus: &Consensus,
+        arbiter: &Arbiter,
+    ) -> bool {
         self.grace.is_expiring(self.contact(cx, consensus), self.is_eligible_for_grace(cx, arbiter))
     }
 
-    pub(crate) fn poll_witness(&mut self, cx: &Context, consensus: &Consensus, arbiter: &Arbiter, out: &mut Outbox) {
+    pub(crate) fn poll_witness(
+        &mut self,
+        cx: &Context,
+        consensus: &Consensus,
+        arbiter: &Arbiter,
+        out: &mut Outbox,
+    ) {
         let contact = Contact::new(cx, consensus, &self.peers, &self.connectivity);
         self.grace.poll_witness(contact, self.is_eligible_for_grace(cx, arbiter), out);
     }
@@ -530,8 +612,14 @@ impl Membership {
         self.grace.on_witness_polled(contact, self.is_eligible_for_grace(cx, arbiter), poll, out);
     }
 
-    /// An ownership check of the hosted witness has succeeded, and has read these requests from the device.
-    pub(crate) fn on_witness_checked(&mut self, cx: &Context, grace_requests: &[DeviceRecord], out: &mut Outbox) {
+    /// An ownership check of the hosted witness has succeeded, and has read these requests from the
+    /// device.
+    pub(crate) fn on_witness_checked(
+        &mut self,
+        cx: &Context,
+        grace_requests: &[DeviceRecord],
+        out: &mut Outbox,
+    ) {
         self.lease_needs_update = true;
         self.grace.record_grace_requests(cx, &self.peers, grace_requests, out);
     }
@@ -562,7 +650,12 @@ impl Membership {
         self.links.report_media(cx, &self.local, requests);
     }
 
-    pub(crate) fn on_media_sense(&mut self, cx: &Context, disconnected: VecSet<Guid>, out: &mut Outbox) {
+    pub(crate) fn on_media_sense(
+        &mut self,
+        cx: &Context,
+        disconnected: VecSet<Guid>,
+        out: &mut Outbox,
+    ) {
         self.links.on_media_sense(cx, disconnected, out);
     }
 

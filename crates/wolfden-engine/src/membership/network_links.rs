@@ -1,24 +1,31 @@
-//! Links to other nodes in a cluster with several networks: which one a message takes, and which are lost.
+//! Links to other nodes in a cluster with several networks: which one a message takes, and which
+//! are lost.
 //!
-//! 1. Heartbeats and replica control traffic, including short log entries, use every network the nodes use. So neither
-//!    a lease nor a leader is lost while one network works.
-//! 2. Everything else uses the first working link. A link works while both ends receive on it the heartbeats they
-//!    receive on others; each node's heartbeats list the peers missing on each network.
-//! 3. A link is lost if it is silent for the detection time while the node is reachable elsewhere. The leader learns of
-//!    all such losses and records them in the state (`state::nodes::network_health`).
-//! 4. A node whose state may be out of date also uses the network on which it has just heard the other one: that may have been
-//!    enabled while it was away.
-//! 5. A node sees at once that one of its own cables is disconnected. It avoids that network, and reports it.
+//! 1. Heartbeats and replica control traffic, including short log entries, use every network the
+//!    nodes use. So neither a lease nor a leader is lost while one network works.
+//! 2. Everything else uses the first working link. A link works while both ends receive on it the
+//!    heartbeats they receive on others; each node's heartbeats list the peers missing on each
+//!    network.
+//! 3. A link is lost if it is silent for the detection time while the node is reachable elsewhere.
+//!    The leader learns of all such losses and records them in the state
+//!    (`state::nodes::network_health`).
+//! 4. A node whose state may be out of date also uses the network on which it has just heard the
+//!    other one: that may have been enabled while it was away.
+//! 5. A node sees at once that one of its own cables is disconnected. It avoids that network, and
+//!    reports it.
 //!
-//! A link follows a [`Route`], which may cross subnets. A message names the receiver's end of it, so each node knows its
-//! links by its own networks.
+//! A link follows a [`Route`], which may cross subnets. A message names the receiver's end of it,
+//! so each node knows its links by its own networks.
 //!
-//! A node without any cable can serve no client, so it leaves the witness to the others and asks for no grace. If its own vote
-//! is enough for quorum, its addresses fail. This is all that applies with a single network.
+//! A node without any cable can serve no client, so it leaves the witness to the others and asks
+//! for no grace. If its own vote is enough for quorum, its addresses fail. This is all that applies
+//! with a single network.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
-use wolfden_api::codes::events::{SERVICE_NETWORK_CONNECTIVITY_LOST, TM_EVENT_CLUSTER_NETINTERFACE_FAILED};
+use wolfden_api::codes::events::{
+    SERVICE_NETWORK_CONNECTIVITY_LOST, TM_EVENT_CLUSTER_NETINTERFACE_FAILED,
+};
 use wolfden_api::{Guid, Level, Millis, NodeId, Time};
 
 use crate::Component;
@@ -30,13 +37,15 @@ use crate::membership::local_node::LocalMembership;
 use crate::outbox::Outbox;
 use crate::state::{Command, LostLink, Network, NodeCommand, NodeState, Route};
 
-/// A network is avoided once heartbeats have arrived on others, but not on it, for this many replica ticks.
+/// A network is avoided once heartbeats have arrived on others, but not on it, for this many
+/// replica ticks.
 const LINK_TIMEOUT_TICKS: u64 = 4;
 
 /// Every node reports its silent links within this many heartbeats.
 const REPORT_HEARTBEATS: u64 = 2;
 
-/// A node that is heard on other networks but has gone silent on this one, which is a network of the node that reports.
+/// A node that is heard on other networks but has gone silent on this one, which is a network of
+/// the node that reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SilentLink {
     pub node: NodeId,
@@ -50,14 +59,15 @@ pub(super) struct Links {
     peers: VecMap<NodeId, PeerLinks>,
     /// The silent links that each peer last reported.
     reported_silent: VecMap<NodeId, Vec<SilentLink>>,
-    /// Lost links that the leader has detected but not yet recorded in the state, and since when that set is unchanged.
-    /// It outlives a leadership.
+    /// Lost links that the leader has detected but not yet recorded in the state, and since when
+    /// that set is unchanged. It outlives a leadership.
     candidate_lost: Option<(VecSet<LostLink>, Time)>,
     /// This incarnation has reported its addresses.
     has_reported_interfaces: bool,
     /// The networks on which this node's cable is disconnected.
     disconnected: VecSet<Guid>,
-    /// The sequence number of the request that last reported disconnected cables, and which it named.
+    /// The sequence number of the request that last reported disconnected cables, and which it
+    /// named.
     media_report: Option<(u64, VecSet<Guid>)>,
 }
 
@@ -91,13 +101,23 @@ impl Links {
             let arrived = self.peers.get(&to).and_then(|peer| peer.arrived.get(&network.id));
             arrived.is_some_and(|at| cx.now().since(*at) < cx.detection_time())
         };
-        let is_used =
-            move |route: &Route<'_>| route.local.is_internal() || may_be_stale && is_used_by_peer(route.local);
-        cx.state().routes(local, to).filter(move |_| networks.len() > 1 && to != local).filter(is_used)
+        let is_used = move |route: &Route<'_>| {
+            route.local.is_internal() || may_be_stale && is_used_by_peer(route.local)
+        };
+        cx.state()
+            .routes(local, to)
+            .filter(move |_| networks.len() > 1 && to != local)
+            .filter(is_used)
     }
 
-    /// The receiver's network that a message goes to; `None`: it goes to the address by which the node is known.
-    pub(super) fn select_network(&self, cx: &Context, membership: &LocalMembership, to: NodeId) -> Option<Guid> {
+    /// The receiver's network that a message goes to; `None`: it goes to the address by which the
+    /// node is known.
+    pub(super) fn select_network(
+        &self,
+        cx: &Context,
+        membership: &LocalMembership,
+        to: NodeId,
+    ) -> Option<Guid> {
         if cx.state().config.networks.len() < 2 {
             return None;
         }
@@ -115,12 +135,18 @@ impl Links {
 
     /// How long a node's heartbeats have arrived on other networks but not on this one.
     fn silence(&self, node: NodeId, network: Guid) -> Millis {
-        let silence = |peer: &PeerLinks| Some(peer.last_heartbeat.as_ref()?.1.since(*peer.silent_since.get(&network)?));
+        let silence = |peer: &PeerLinks| {
+            Some(peer.last_heartbeat.as_ref()?.1.since(*peer.silent_since.get(&network)?))
+        };
         self.peers.get(&node).and_then(silence).unwrap_or_default()
     }
 
     /// The links on which this node has stopped receiving heartbeats.
-    pub(super) fn silent_links(&self, cx: &Context, membership: &LocalMembership) -> Vec<SilentLink> {
+    pub(super) fn silent_links(
+        &self,
+        cx: &Context,
+        membership: &LocalMembership,
+    ) -> Vec<SilentLink> {
         let links_to = |node: &NodeId| {
             let node = *node;
             self.routes(cx, membership, node).map(move |route| SilentLink {
@@ -129,11 +155,15 @@ impl Links {
                 span: self.silence(node, route.local.id),
             })
         };
-        self.peers.keys().flat_map(links_to).filter(|missed| missed.span >= link_timeout(cx)).collect()
+        self.peers
+            .keys()
+            .flat_map(links_to)
+            .filter(|missed| missed.span >= link_timeout(cx))
+            .collect()
     }
 
-    /// Records the network on which a message's heartbeat arrived. Returns true if the same heartbeat has already
-    /// arrived on another network.
+    /// Records the network on which a message's heartbeat arrived. Returns true if the same
+    /// heartbeat has already arrived on another network.
     pub(super) fn track_heartbeat_network(
         &mut self,
         cx: &Context,
@@ -141,17 +171,21 @@ impl Links {
         from: NodeId,
         message: &PeerMessage,
     ) -> bool {
-        let heartbeat = message
-            .bodies
-            .iter()
-            .find_map(|body| if let PeerBody::Heartbeat(heartbeat) = body { Some(heartbeat) } else { None });
-        let Some((network, heartbeat)) = message.network.zip(heartbeat).filter(|_| from != cx.node()) else {
+        let heartbeat = message.bodies.iter().find_map(|body| {
+            if let PeerBody::Heartbeat(heartbeat) = body { Some(heartbeat) } else { None }
+        });
+        let Some((network, heartbeat)) =
+            message.network.zip(heartbeat).filter(|_| from != cx.node())
+        else {
             return false;
         };
-        let missed =
-            message.bodies.iter().find_map(|body| if let PeerBody::Missed(links) = body { Some(links) } else { None });
+        let missed = message
+            .bodies
+            .iter()
+            .find_map(|body| if let PeerBody::Missed(links) = body { Some(links) } else { None });
         self.reported_silent.insert(from, missed.cloned().unwrap_or_default());
-        let networks: Vec<Guid> = self.routes(cx, membership, from).map(|route| route.local.id).collect();
+        let networks: Vec<Guid> =
+            self.routes(cx, membership, from).map(|route| route.local.id).collect();
         let (now, detection) = (cx.now(), cx.detection_time());
         let peer = self.peers.entry(from).or_default();
         let is_duplicate = peer.last_heartbeat.as_ref().is_some_and(|(last, _)| last == heartbeat);
@@ -171,7 +205,12 @@ impl Links {
     }
 
     /// Copies this step's liveness traffic to every other route.
-    pub(super) fn copy_to_all_networks(&self, cx: &Context, membership: &LocalMembership, out: &mut Outbox) {
+    pub(super) fn copy_to_all_networks(
+        &self,
+        cx: &Context,
+        membership: &LocalMembership,
+        out: &mut Outbox,
+    ) {
         if cx.state().config.networks.len() < 2 {
             return;
         }
@@ -183,7 +222,12 @@ impl Links {
             }
             let networks = self.routes(cx, membership, *to).map(|route| route.remote);
             for network in networks.filter(|network| message.network != Some(network.id)) {
-                let bodies = message.bodies.iter().filter(|body| body.is_liveness_traffic()).cloned().collect();
+                let bodies = message
+                    .bodies
+                    .iter()
+                    .filter(|body| body.is_liveness_traffic())
+                    .cloned()
+                    .collect();
                 copies.push(Effect::Send {
                     to: *to,
                     message: PeerMessage { network: Some(network.id), bodies, ..*message },
@@ -217,11 +261,14 @@ impl Links {
 
     /// Whether all cables of this node are disconnected.
     pub(super) fn is_unplugged(&self, cx: &Context) -> bool {
-        let mut networks = cx.state().config.networks.iter().filter(|network| network.has_node(cx.node()));
-        !self.disconnected.is_empty() && networks.all(|network| self.disconnected.contains(&network.id))
+        let mut networks =
+            cx.state().config.networks.iter().filter(|network| network.has_node(cx.node()));
+        !self.disconnected.is_empty()
+            && networks.all(|network| self.disconnected.contains(&network.id))
     }
 
-    /// Logs the failed interfaces and event 1554, which an unplugged node cannot report to the cluster.
+    /// Logs the failed interfaces and event 1554, which an unplugged node cannot report to the
+    /// cluster.
     pub(super) fn log_lost_connectivity(cx: &Context, out: &mut Outbox) {
         let node = cx.state().node_name(cx.node());
         for network in &cx.state().config.networks {
@@ -240,21 +287,38 @@ impl Links {
     }
 
     /// Takes the networks on which this node's cable is disconnected now, and logs each change.
-    pub(super) fn on_media_sense(&mut self, cx: &Context, disconnected: VecSet<Guid>, out: &mut Outbox) {
+    pub(super) fn on_media_sense(
+        &mut self,
+        cx: &Context,
+        disconnected: VecSet<Guid>,
+        out: &mut Outbox,
+    ) {
         for network in &cx.state().config.networks {
-            let (level, status) = match (self.disconnected.contains(&network.id), disconnected.contains(&network.id)) {
-                (false, true) => (Level::Warning, "disconnected"),
-                (true, false) => (Level::Information, "connected again"),
-                (false, false) | (true, true) => continue,
-            };
-            out.log(cx, level, Component::Node, format!("The cable to network '{}' is {status}.", network.name));
+            let (level, status) =
+                match (self.disconnected.contains(&network.id), disconnected.contains(&network.id))
+                {
+                    (false, true) => (Level::Warning, "disconnected"),
+                    (true, false) => (Level::Information, "connected again"),
+                    (false, false) | (true, true) => continue,
+                };
+            out.log(
+                cx,
+                level,
+                Component::Node,
+                format!("The cable to network '{}' is {status}.", network.name),
+            );
         }
         self.disconnected = disconnected;
     }
 
-    /// Proposes this node's disconnected cables while the state has others. A report that has become wrong before it was
-    /// applied is withdrawn.
-    pub(super) fn report_media(&mut self, cx: &Context, membership: &LocalMembership, requests: &mut PendingRequests) {
+    /// Proposes this node's disconnected cables while the state has others. A report that has
+    /// become wrong before it was applied is withdrawn.
+    pub(super) fn report_media(
+        &mut self,
+        cx: &Context,
+        membership: &LocalMembership,
+        requests: &mut PendingRequests,
+    ) {
         if let Some((sequence, reported)) = &self.media_report {
             if requests.is_pending(*sequence) && *reported == self.disconnected {
                 return;
@@ -263,21 +327,31 @@ impl Links {
             self.media_report = None;
         }
         let (node, state) = (cx.node(), cx.state());
-        let recorded = state.disconnected.iter().filter(|(other, _)| *other == node).map(|(_, network)| network);
-        // With no network left, only a leader's report could be applied later, and nothing may depend on who leads.
+        let recorded = state
+            .disconnected
+            .iter()
+            .filter(|(other, _)| *other == node)
+            .map(|(_, network)| network);
+        // With no network left, only a leader's report could be applied later, and nothing may
+        // depend on who leads.
         let is_usable = |network: &Network| {
-            network.is_internal() && network.has_node(node) && !self.disconnected.contains(&network.id)
+            network.is_internal()
+                && network.has_node(node)
+                && !self.disconnected.contains(&network.id)
         };
-        let is_alone = || state.nodes.values().all(|other| other.id == node || other.state != NodeState::Up);
-        let can_report = || membership.may_run() && (state.config.networks.iter().any(is_usable) || is_alone());
+        let is_alone =
+            || state.nodes.values().all(|other| other.id == node || other.state != NodeState::Up);
+        let can_report =
+            || membership.may_run() && (state.config.networks.iter().any(is_usable) || is_alone());
         if !recorded.eq(self.disconnected.iter()) && can_report() {
-            let command = NodeCommand::MediaChanged { node, disconnected: self.disconnected.clone() };
+            let command =
+                NodeCommand::MediaChanged { node, disconnected: self.disconnected.clone() };
             self.media_report = Some((requests.add(command.into()), self.disconnected.clone()));
         }
     }
 
-    /// The lost links, if they differ from the state. Waits until every node has had time to report, because only all
-    /// reports together show whose interface has failed.
+    /// The lost links, if they differ from the state. Waits until every node has had time to
+    /// report, because only all reports together show whose interface has failed.
     pub(super) fn changed_lost_links(
         &mut self,
         cx: &Context,
@@ -289,28 +363,40 @@ impl Links {
             return None;
         }
         let wait = Millis(cx.state().heartbeat_delay().0 * REPORT_HEARTBEATS);
-        let since =
-            self.candidate_lost.take().filter(|(candidate, _)| *candidate == lost).map_or(cx.now(), |(_, since)| since);
+        let since = self
+            .candidate_lost
+            .take()
+            .filter(|(candidate, _)| *candidate == lost)
+            .map_or(cx.now(), |(_, since)| since);
         self.candidate_lost = Some((lost.clone(), since));
         (cx.now().since(since) >= wait).then_some(lost)
     }
 
-    /// The lost links by all reports. Links of nodes that have not reported yet keep their recorded state.
+    /// The lost links by all reports. Links of nodes that have not reported yet keep their recorded
+    /// state.
     fn lost_links(&self, cx: &Context, membership: &LocalMembership) -> VecSet<LostLink> {
         let state = cx.state();
         let (local, detection) = (cx.node(), cx.detection_time());
         if state.config.networks.len() < 2 {
             return VecSet::new();
         }
-        let is_up = |id: NodeId| state.nodes.get(&id).is_some_and(|node| node.state == NodeState::Up);
+        let is_up =
+            |id: NodeId| state.nodes.get(&id).is_some_and(|node| node.state == NodeState::Up);
         let has_reported = |id: NodeId| id == local || self.reported_silent.contains_key(&id);
         let own_links = self.silent_links(cx, membership);
-        let reported =
-            self.reported_silent.iter().flat_map(|(node, missed)| missed.iter().map(|missed| (*node, missed)));
+        let reported = self
+            .reported_silent
+            .iter()
+            .flat_map(|(node, missed)| missed.iter().map(|missed| (*node, missed)));
         let reports = reported.chain(own_links.iter().map(|missed| (local, missed)));
         let lost = reports.filter(|(_, missed)| missed.span >= detection);
-        let lost = lost.map(|(node, missed)| (node.min(missed.node), node.max(missed.node), missed.network));
-        let previous = state.lost_links.iter().copied().filter(|(a, b, _)| !has_reported(*a) || !has_reported(*b));
+        let lost = lost
+            .map(|(node, missed)| (node.min(missed.node), node.max(missed.node), missed.network));
+        let previous = state
+            .lost_links
+            .iter()
+            .copied()
+            .filter(|(a, b, _)| !has_reported(*a) || !has_reported(*b));
         lost.chain(previous).filter(|(a, b, _)| is_up(*a) && is_up(*b)).collect()
     }
 }

@@ -1,4 +1,5 @@
-//! Heartbeats, and what this node has learned from those of each peer. The rules are numbered in the parent module.
+//! Heartbeats, and what this node has learned from those of each peer. The rules are numbered in
+//! the parent module.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
@@ -20,18 +21,21 @@ pub struct Heartbeat {
     pub clock: Time,
     /// The sender's term.
     pub term: u64,
-    /// The `sent` of the last heartbeat from the receiver, and the incarnation that sent it, since an earlier
-    /// incarnation may have used a different clock.
+    /// The `sent` of the last heartbeat from the receiver, and the incarnation that sent it, since
+    /// an earlier incarnation may have used a different clock.
     pub echo: Option<(u64, Time)>,
-    /// From a leader: how much older its contact with a majority is than the arrival of the heartbeat that it echoes.
+    /// From a leader: how much older its contact with a majority is than the arrival of the
+    /// heartbeat that it echoes.
     pub contact_age: Option<Millis>,
     /// T1 by the sender's settings: a lease that it grants is no longer.
     pub lease_length: Millis,
-    /// The sender follows the receiver, and will report this heartbeat in `past_ack_age`. Only then is it an acknowledgement.
+    /// The sender follows the receiver, and will report this heartbeat in `past_ack_age`. Only then
+    /// is it an acknowledgement.
     pub is_ack: bool,
     /// From a leader: everything up to this log index is committed.
     pub committed: u64,
-    /// The age of the newest heartbeat that the sender acknowledged to a leader of a term before `term`.
+    /// The age of the newest heartbeat that the sender acknowledged to a leader of a term before
+    /// `term`.
     pub past_ack_age: Millis,
     /// The witness, when the sender hosts it.
     pub witness: Option<WitnessHeartbeat>,
@@ -79,7 +83,8 @@ struct Peer {
     clock: Time,
     /// The latest local time that it acknowledged in the current term.
     acked: Option<Time>,
-    /// The latest local time at which it can have acknowledged an earlier leader; known once it is in the current term.
+    /// The latest local time at which it can have acknowledged an earlier leader; known once it is
+    /// in the current term.
     past_ack: Option<Time>,
 }
 
@@ -96,9 +101,11 @@ pub(crate) struct Peers {
     own_past_ack: Time,
     /// Granted by the leader.
     granted_until: Option<Time>,
-    /// The longest lease that this node earned as the leader. It holds although the voters change or another leads.
+    /// The longest lease that this node earned as the leader. It holds although the voters change
+    /// or another leads.
     earned_until: Option<Time>,
-    /// When this node last saw the voter set change. Earlier leader contact was with the previous voters.
+    /// When this node last saw the voter set change. Earlier leader contact was with the previous
+    /// voters.
     voters_changed: Time,
     /// The commit index that came with the last grant.
     granted_index: u64,
@@ -124,8 +131,8 @@ impl Peers {
         }
     }
 
-    /// Enters a term; acknowledgements from earlier terms no longer count. `was_leader`: this node was the leader, and
-    /// `granted` is the newest contact from which it granted a lease.
+    /// Enters a term; acknowledgements from earlier terms no longer count. `was_leader`: this node
+    /// was the leader, and `granted` is the newest contact from which it granted a lease.
     pub(super) fn enter_term(&mut self, term: u64, was_leader: bool, granted: Time) {
         if term <= self.term {
             return;
@@ -147,8 +154,8 @@ impl Peers {
         }
     }
 
-    /// Builds the heartbeat for `to`. `contact` is this node's majority contact if it leads. As returned, the heartbeat
-    /// acknowledges nothing and grants a lease of length 0.
+    /// Builds the heartbeat for `to`. `contact` is this node's majority contact if it leads. As
+    /// returned, the heartbeat acknowledges nothing and grants a lease of length 0.
     pub(super) fn heartbeat(
         &self,
         to: NodeId,
@@ -175,8 +182,8 @@ impl Peers {
         }
     }
 
-    /// Handles a heartbeat. `leader` is the leader known to this node in its current term. If the heartbeat grants a
-    /// lease, returns the local time from which that counts.
+    /// Handles a heartbeat. `leader` is the leader known to this node in its current term. If the
+    /// heartbeat grants a lease, returns the local time from which that counts.
     pub(super) fn on_heartbeat(
         &mut self,
         from: NodeId,
@@ -197,7 +204,8 @@ impl Peers {
             .echo
             .filter(|(incarnation, sent)| *incarnation == self.incarnation && *sent <= now)
             .map(|(_, sent)| sent);
-        // A node that has given up on its leader still answers in the same term, but keeps no record of that.
+        // A node that has given up on its leader still answers in the same term, but keeps no
+        // record of that.
         let acked = echo.filter(|_| heartbeat.is_ack);
         if heartbeat.term == self.term {
             peer.past_ack = Some(now - heartbeat.past_ack_age);
@@ -207,21 +215,22 @@ impl Peers {
         // After a cut the grant can arrive before the replica knows who leads.
         let is_leader = leader == Some(from) || heartbeat.term >= self.term;
         let (age, echo) = heartbeat.contact_age.zip(echo).filter(|_| is_leader)?;
-        self.granted_until = self.granted_until.max(Some(echo + max_lease.min(heartbeat.lease_length) - age));
+        self.granted_until =
+            self.granted_until.max(Some(echo + max_lease.min(heartbeat.lease_length) - age));
         self.granted_index = self.granted_index.max(heartbeat.committed);
         (age.0 <= echo.0).then(|| echo - age)
     }
 
-    /// Records an acknowledgement sent to the current term's leader. It covers that leader's last heartbeat, so it
-    /// proves nothing later than that heartbeat's arrival.
+    /// Records an acknowledgement sent to the current term's leader. It covers that leader's last
+    /// heartbeat, so it proves nothing later than that heartbeat's arrival.
     pub(super) fn record_ack(&mut self, leader: NodeId) {
         if let Some(received_at) = self.last_heard(leader) {
             self.own_ack = Some((self.term, received_at));
         }
     }
 
-    /// This node led in `term`, and granted leases from contact up to `granted`. It may stay in that term: a leader that
-    /// finds no majority steps down without a new one.
+    /// This node led in `term`, and granted leases from contact up to `granted`. It may stay in
+    /// that term: a leader that finds no majority steps down without a new one.
     pub(super) fn on_step_down(&mut self, term: u64, granted: Time) {
         if term < self.term {
             self.own_past_ack = self.own_past_ack.max(granted);
@@ -230,16 +239,24 @@ impl Peers {
         }
     }
 
-    /// Updates the witness's location from a heartbeat: the highest epoch wins, and a host that stops reporting it no
-    /// longer hosts it.
-    fn update_witness(&mut self, from: NodeId, heartbeat: &Heartbeat, echo: Option<Time>, now: Time) {
+    /// Updates the witness's location from a heartbeat: the highest epoch wins, and a host that
+    /// stops reporting it no longer hosts it.
+    fn update_witness(
+        &mut self,
+        from: NodeId,
+        heartbeat: &Heartbeat,
+        echo: Option<Time>,
+        now: Time,
+    ) {
         let Some(report) = &heartbeat.witness else {
             if self.witness.is_some_and(|witness| witness.host == from) {
                 self.witness = None;
             }
             return;
         };
-        let previous = self.witness.filter(|witness| witness.voter == report.voter && witness.epoch >= report.epoch);
+        let previous = self
+            .witness
+            .filter(|witness| witness.voter == report.voter && witness.epoch >= report.epoch);
         if previous.is_some_and(|witness| witness.epoch > report.epoch || witness.host != from) {
             return;
         }
@@ -271,7 +288,8 @@ impl Peers {
         self.witness.filter(|witness| witness.voter == voter)?.acked
     }
 
-    /// The latest local time at which this remote witness could have acknowledged an earlier leader.
+    /// The latest local time at which this remote witness could have acknowledged an earlier
+    /// leader.
     pub(super) fn witness_past_ack(&self, voter: VoterId) -> Option<Time> {
         self.witness.filter(|witness| witness.voter == voter)?.past_ack
     }
@@ -281,8 +299,8 @@ impl Peers {
         self.peers.get(&node)?.acked
     }
 
-    /// The latest local time at which another node could have acknowledged an earlier leader; `None` until it reports
-    /// in the current term.
+    /// The latest local time at which another node could have acknowledged an earlier leader;
+    /// `None` until it reports in the current term.
     pub(super) fn peer_past_ack(&self, node: NodeId) -> Option<Time> {
         self.peers.get(&node)?.past_ack
     }
@@ -328,7 +346,9 @@ impl Peers {
 
     /// The incarnation, send time and local arrival time of a node's last heartbeat.
     pub(super) fn last_heartbeat(&self, node: NodeId) -> Option<(u64, Time, Time)> {
-        self.peers.get(&node).and_then(|peer| Some((peer.incarnation, peer.stamp?, peer.last_heard?)))
+        self.peers
+            .get(&node)
+            .and_then(|peer| Some((peer.incarnation, peer.stamp?, peer.last_heard?)))
     }
 
     /// The estimated current wall-clock times of nodes heard within `recent`.
@@ -375,7 +395,10 @@ mod tests {
     fn reply_counts_as_ack_only_from_a_follower() {
         for (is_ack, expected) in [(true, Some(Time(2_000))), (false, None)] {
             let (mut leader, follower) = connected_pair();
-            let reply = Heartbeat { is_ack, ..follower.heartbeat(NodeId(1), Time(2_001), false, None, 0, None) };
+            let reply = Heartbeat {
+                is_ack,
+                ..follower.heartbeat(NodeId(1), Time(2_001), false, None, 0, None)
+            };
             leader.on_heartbeat(NodeId(2), &reply, Some(NodeId(1)), Millis(1_000), Time(2_002));
             assert_eq!(leader.acked(NodeId(2)), expected);
         }
@@ -387,7 +410,13 @@ mod tests {
             let (mut follower, leader) = connected_pair();
             let grant = leader.heartbeat(NodeId(1), Time(2_001), false, Some(Time(2_001)), 0, None);
             let grant = Heartbeat { lease_length: Millis(leader_ms), ..grant };
-            follower.on_heartbeat(NodeId(2), &grant, Some(NodeId(2)), Millis(follower_ms), Time(2_002));
+            follower.on_heartbeat(
+                NodeId(2),
+                &grant,
+                Some(NodeId(2)),
+                Millis(follower_ms),
+                Time(2_002),
+            );
             assert_eq!(follower.granted_until(), Some(Time(3_000)));
         }
     }

@@ -1,16 +1,17 @@
 //! Detection of rolled-back stores.
 //!
-//! A majority is meaningful only if stores retain their acknowledged entries and their votes. A store that was rolled
-//! back, by a restore or by a disk that lost writes, could help form a majority that never saw an acknowledged entry.
-//! So nodes track each other's stores:
+//! A majority is meaningful only if stores retain their acknowledged entries and their votes. A
+//! store that was rolled back, by a restore or by a disk that lost writes, could help form a
+//! majority that never saw an acknowledged entry. So nodes track each other's stores:
 //!
-//! 1. Each message identifies the sender's incarnation and store, and gives the store's position both when the
-//!    incarnation started and now. Committed, durable entries and promised terms are never lost.
+//! 1. Each message identifies the sender's incarnation and store, and gives the store's position
+//!    both when the incarnation started and now. Committed, durable entries and promised terms are
+//!    never lost.
 //! 2. Every node persists this for every other node, piggybacked on other writes.
-//! 3. An incarnation that starts behind an earlier one is not trusted: its messages are ignored and it is notified. It
-//!    terminates everything and rejoins with an empty store and a new voter id.
-//! 4. A leader also knows what a follower recently acknowledged. raft-rs assumes that the follower still has those
-//!    entries, and would wait for it forever.
+//! 3. An incarnation that starts behind an earlier one is not trusted: its messages are ignored and
+//!    it is notified. It terminates everything and rejoins with an empty store and a new voter id.
+//! 4. A leader also knows what a follower recently acknowledged. raft-rs assumes that the follower
+//!    still has those entries, and would wait for it forever.
 //!
 //! Nodes that all start at once need not wait: an intact store is trusted from its first message.
 
@@ -60,9 +61,14 @@ impl PeerPositions {
         self.stores.get(&voter).map_or(0, |peer| peer.position.index)
     }
 
-    /// Checks the sender's start position against the recorded one, and records its current position. `acknowledged`
-    /// returns the position that the store has acknowledged to the leader, which may exceed what it reported.
-    fn check_sender(&mut self, sender: Sender, acknowledged: impl FnOnce() -> LogPosition) -> SenderVerdict {
+    /// Checks the sender's start position against the recorded one, and records its current
+    /// position. `acknowledged` returns the position that the store has acknowledged to the leader,
+    /// which may exceed what it reported.
+    fn check_sender(
+        &mut self,
+        sender: Sender,
+        acknowledged: impl FnOnce() -> LogPosition,
+    ) -> SenderVerdict {
         let previous = self.stores.get(&sender.voter).copied().unwrap_or_default();
         if sender.incarnation < previous.incarnation {
             return SenderVerdict::Superseded;
@@ -73,8 +79,10 @@ impl PeerPositions {
                 return SenderVerdict::RolledBack { recorded };
             }
         }
-        let updated =
-            PeerRecord { incarnation: sender.incarnation, position: previous.position.field_max(sender.position) };
+        let updated = PeerRecord {
+            incarnation: sender.incarnation,
+            position: previous.position.field_max(sender.position),
+        };
         if updated != previous {
             self.stores.insert(sender.voter, updated);
             self.is_dirty = true;
@@ -82,7 +90,8 @@ impl PeerPositions {
         SenderVerdict::Trusted
     }
 
-    /// Whether to accept the messages of this sender. Logs a rolled-back store once per incarnation.
+    /// Whether to accept the messages of this sender. Logs a rolled-back store once per
+    /// incarnation.
     pub(super) fn is_sender_trusted(
         &mut self,
         cx: &Context,
@@ -91,10 +100,15 @@ impl PeerPositions {
         sender: Sender,
         out: &mut Outbox,
     ) -> bool {
-        let leading = replicas.leading().map(|leading| (leading.term(), leading.matched(sender.voter).unwrap_or(0)));
+        let leading = replicas
+            .leading()
+            .map(|leading| (leading.term(), leading.matched(sender.voter).unwrap_or(0)));
         // Entries acknowledged in an earlier term may have been replaced since.
-        let acknowledged = leading.filter(|(term, matched)| *matched > 0 && sender.start_position.term <= *term);
-        let acknowledged = || acknowledged.map_or(LogPosition::default(), |(term, index)| LogPosition { term, index });
+        let acknowledged =
+            leading.filter(|(term, matched)| *matched > 0 && sender.start_position.term <= *term);
+        let acknowledged = || {
+            acknowledged.map_or(LogPosition::default(), |(term, index)| LogPosition { term, index })
+        };
         let verdict = self.check_sender(sender, acknowledged);
         if verdict == SenderVerdict::Trusted || cx.sabotage().trust_rolled_back_stores {
             return true;
@@ -105,16 +119,21 @@ impl PeerPositions {
             self.last_warned_incarnation = sender.incarnation;
             let name = cx.state().node_name(from);
             let text = format!(
-                "The store of node '{name}' was rolled back to an earlier state: it had entry {} in term {}, and comes with \
-                 entry {} in term {}. Its messages are ignored until it has joined again.",
-                recorded.index, recorded.term, sender.start_position.index, sender.start_position.term
+                "The store of node '{name}' was rolled back to an earlier state: it had entry {} \
+                 in term {}, and comes with entry {} in term {}. Its messages are ignored until it \
+                 has joined again.",
+                recorded.index,
+                recorded.term,
+                sender.start_position.index,
+                sender.start_position.term
             );
             out.log(cx, Level::Warning, Component::Node, text);
         }
         false
     }
 
-    /// The write that persists the peer positions, if one is due. It is added to a batch that is written anyway.
+    /// The write that persists the peer positions, if one is due. It is added to a batch that is
+    /// written anyway.
     pub(super) fn take_write(&mut self, cx: &Context, replicas: &Replicas) -> Option<Write> {
         if !self.is_dirty || !cx.has_state() || cx.now().since(self.written_at) < WRITE_INTERVAL {
             return None;
@@ -130,8 +149,11 @@ impl PeerPositions {
 
     /// Has every other node that may be running something applied this log entry?
     pub(crate) fn all_have_applied(&self, cx: &Context, index: u64) -> bool {
-        let may_run = |node: &&Node| node.state == NodeState::Up || node.state == NodeState::Down && !node.fenced;
-        let mut others = cx.state().nodes.values().filter(|node| node.id != cx.node()).filter(may_run);
+        let may_run = |node: &&Node| {
+            node.state == NodeState::Up || node.state == NodeState::Down && !node.fenced
+        };
+        let mut others =
+            cx.state().nodes.values().filter(|node| node.id != cx.node()).filter(may_run);
         others.all(|node| self.applied(node.voter) >= index)
     }
 }
@@ -152,7 +174,8 @@ mod tests {
     fn incarnation_starting_behind_recorded_position_is_rejected() {
         let mut positions = PeerPositions::default();
         let mut check = |incarnation, start, current, acknowledged, expected| {
-            let verdict = positions.check_sender(sender(incarnation, start, current), || acknowledged);
+            let verdict =
+                positions.check_sender(sender(incarnation, start, current), || acknowledged);
             assert_eq!(verdict, expected, "incarnation {incarnation} from {start:?}");
         };
         let none = LogPosition::default();
@@ -162,8 +185,20 @@ mod tests {
         check(6, position(2, 20), position(2, 20), none, SenderVerdict::Trusted);
         check(5, position(1, 10), position(2, 30), none, SenderVerdict::Superseded);
         // Restored from a backup: the store lacks entries, or the term in which it voted.
-        check(7, position(2, 19), position(2, 19), none, SenderVerdict::RolledBack { recorded: position(2, 20) });
-        check(7, position(1, 25), position(1, 25), none, SenderVerdict::RolledBack { recorded: position(2, 20) });
+        check(
+            7,
+            position(2, 19),
+            position(2, 19),
+            none,
+            SenderVerdict::RolledBack { recorded: position(2, 20) },
+        );
+        check(
+            7,
+            position(1, 25),
+            position(1, 25),
+            none,
+            SenderVerdict::RolledBack { recorded: position(2, 20) },
+        );
         // The store acknowledged more to the leader than it reported.
         check(
             7,

@@ -1,4 +1,5 @@
-//! Notices: the engine's messages for the cluster log and the event history. The engine does not log; it returns these.
+//! Notices: the engine's messages for the cluster log and the event history. The engine does not
+//! log; it returns these.
 
 mod messages;
 
@@ -14,15 +15,16 @@ use crate::state::{MoveKind, ResourceState};
 /// One sentence with names, for the cluster log and the event history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
-    /// Its log position. A replicated notice has the same content and position on every node; a local one has no
-    /// position.
+    /// Its log position. A replicated notice has the same content and position on every node; a
+    /// local one has no position.
     pub position: Option<NoticePosition>,
     /// Cluster time for a replicated notice, the node's own time for a local one.
     pub at: Time,
     pub level: Level,
     /// The reporting component, as in cluster.log.
     pub component: Component,
-    /// The event id of the FailoverClustering source when the real service would write one (data/events.csv).
+    /// The event id of the FailoverClustering source when the real service would write one
+    /// (data/events.csv).
     pub event: Option<u32>,
     /// The insertion parameters of that event; [`Notice::named_parameters`] says which is which.
     pub parameters: Vec<String>,
@@ -34,7 +36,8 @@ pub struct Notice {
     pub reasons: Vec<String>,
     /// Its step in quorum device arbitration or in the witness's lifecycle.
     pub step: Option<ArbitrationStep>,
-    /// The state change that the notice reports, if any. Consumers see every transition here without parsing the text.
+    /// The state change that the notice reports, if any. Consumers see every transition here
+    /// without parsing the text.
     pub change: Option<Change>,
 }
 
@@ -89,13 +92,15 @@ pub enum ArbitrationStep {
     Needed,
     /// Arbitrate of the quorum resource was called on this node.
     Challenge,
-    /// The resource's own report while it arbitrates or defends: a wait, a broken reservation, a defence.
+    /// The resource's own report while it arbitrates or defends: a wait, a broken reservation, a
+    /// defence.
     Said,
     /// Arbitrate returned 0: this node owns the device.
     Won,
     /// Arbitrate was refused, failed, or took longer than QuorumArbitrationTimeMax.
     Lost,
-    /// The ownership epoch was raised and the witness's store copied: whoever hosted it before is fenced.
+    /// The ownership epoch was raised and the witness's store copied: whoever hosted it before is
+    /// fenced.
     TakenOver,
     /// The witness's store cannot be opened, or is not the one that voted.
     Refused,
@@ -155,7 +160,8 @@ impl Notice {
         }
     }
 
-    /// A local FailoverClustering event. Its level, component and subject come from the message table.
+    /// A local FailoverClustering event. Its level, component and subject come from the message
+    /// table.
     ///
     /// ```
     /// use wolfden_api::codes::events::EVENT_NODE_DOWN;
@@ -180,14 +186,26 @@ impl Notice {
     fn from_message(at: Time, message: &Message, parameters: &[&str]) -> Notice {
         let parameters: Vec<String> = parameters.iter().copied().map(str::to_owned).collect();
         let plain = Notice::new(at, message.level, message.component, String::new());
-        Notice { event: Some(message.id), subject: message.subject(&parameters), parameters, ..plain }
+        Notice {
+            event: Some(message.id),
+            subject: message.subject(&parameters),
+            parameters,
+            ..plain
+        }
     }
 
     /// What happened, as a sentence.
     #[must_use]
     pub fn text(&self) -> Cow<'_, str> {
-        let Some(id) = self.event.filter(|_| self.message.is_empty()) else { return Cow::Borrowed(&self.message) };
-        let unknown = || format!("Event {id}, which this version cannot describe: {}", self.parameters.join("; "));
+        let Some(id) = self.event.filter(|_| self.message.is_empty()) else {
+            return Cow::Borrowed(&self.message);
+        };
+        let unknown = || {
+            format!(
+                "Event {id}, which this version cannot describe: {}",
+                self.parameters.join("; ")
+            )
+        };
         Cow::Owned(self.event_text().unwrap_or_else(unknown))
     }
 
@@ -196,7 +214,8 @@ impl Notice {
         self.event.into_iter().flat_map(messages::parameter_names).zip(&self.parameters)
     }
 
-    /// Whether the parameters match the event. A mismatch is not fatal; the simulator checks for it.
+    /// Whether the parameters match the event. A mismatch is not fatal; the simulator checks for
+    /// it.
     #[must_use]
     pub fn is_well_formed(&self) -> bool {
         let has_text = !self.message.is_empty() || self.event_text().is_some();

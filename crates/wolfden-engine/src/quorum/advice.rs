@@ -1,7 +1,9 @@
-//! Ranks the quorum configurations that a cluster could have by what they survive, for `cluster validate`.
+//! Ranks the quorum configurations that a cluster could have by what they survive, for
+//! `cluster validate`.
 //!
-//! A candidate has no witness, or a disk or a file share at one of the nodes' sites or apart from them; and the present
-//! weights, a vote for every node, or any number of votes at each site. A cloud witness counts as a file share apart.
+//! A candidate has no witness, or a disk or a file share at one of the nodes' sites or apart from
+//! them; and the present weights, a vote for every node, or any number of votes at each site. A
+//! cloud witness counts as a file share apart.
 
 use std::cmp::Ordering;
 
@@ -13,7 +15,8 @@ use super::layout::Layout;
 use super::model::Model;
 use super::survival_table::{SiteFailureKind, count_failures};
 
-/// With more sites than this, no single one is tried as the witness's place or as the one without votes.
+/// With more sites than this, no single one is tried as the witness's place or as the one without
+/// votes.
 const MAX_SITES: usize = 6;
 /// The most combinations of votes per site that are all tried: enough for two sites of 8 nodes.
 const MAX_VOTE_COMBINATIONS: usize = 81;
@@ -60,8 +63,9 @@ pub struct Advice {
     pub recommendation: Vec<String>,
 }
 
-/// Tries the candidates on a cluster. Among those that survive alike, one with a witness comes first (Microsoft, "Configure
-/// and manage quorum"), then the one with the fewest changes, then a file share if there are sites and a disk if not.
+/// Tries the candidates on a cluster. Among those that survive alike, one with a witness comes
+/// first (Microsoft, "Configure and manage quorum"), then the one with the fewest changes, then a
+/// file share if there are sites and a disk if not.
 ///
 /// # Errors
 /// The current configuration is invalid.
@@ -69,15 +73,22 @@ pub fn advise(current: &Layout) -> Result<Advice, VotesError> {
     let present = score(current.clone(), true)?;
     let mut candidates = vec![present.clone()];
     // An alternative that leaves no node with a vote is none.
-    candidates.extend(alternatives(current).into_iter().filter_map(|layout| score(layout, false).ok()));
+    candidates
+        .extend(alternatives(current).into_iter().filter_map(|layout| score(layout, false).ok()));
     let wants_witness = current.nodes.len() > 1 && current.dynamic_quorum;
     let usual = if current.sites().is_empty() { Witness::Disk } else { Witness::FileShare };
     let preference = |layout: &Layout| {
         let witness = layout.model.witness();
         (wants_witness && witness.is_none(), changes(current, layout).len(), witness != Some(usual))
     };
-    candidates.sort_by(|a, b| b.compare_survival(a).then_with(|| preference(&a.layout).cmp(&preference(&b.layout))));
-    Ok(Advice { warnings: warnings(&present), recommendation: recommendation(&present, &candidates[0]), candidates })
+    candidates.sort_by(|a, b| {
+        b.compare_survival(a).then_with(|| preference(&a.layout).cmp(&preference(&b.layout)))
+    });
+    Ok(Advice {
+        warnings: warnings(&present),
+        recommendation: recommendation(&present, &candidates[0]),
+        candidates,
+    })
 }
 
 impl Score {
@@ -87,7 +98,8 @@ impl Score {
 
     /// Compares the shares of fatal cases; the smaller share is the greater score.
     fn compare(self, other: Score) -> Ordering {
-        let fatal = |of: Score, to: Score| u64::from(of.cases - of.survived) * u64::from(to.cases.max(1));
+        let fatal =
+            |of: Score, to: Score| u64::from(of.cases - of.survived) * u64::from(to.cases.max(1));
         fatal(other, self).cmp(&fatal(self, other))
     }
 }
@@ -112,8 +124,16 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
     for (in_turn, at_once) in table.one_by_one.iter().zip(&table.at_once) {
         if at_once.nodes_lost + u32::from(at_once.witness_lost) == 1 {
             single.add(at_once.survived, at_once.cases);
-            let name = |voter| if at_once.witness_lost { "the witness".to_owned() } else { layout.voter_name(voter) };
-            fatal.extend(at_once.fatal.iter().flatten().map(|voter| format!("losing {}", name(*voter))));
+            let name = |voter| {
+                if at_once.witness_lost {
+                    "the witness".to_owned()
+                } else {
+                    layout.voter_name(voter)
+                }
+            };
+            fatal.extend(
+                at_once.fatal.iter().flatten().map(|voter| format!("losing {}", name(*voter))),
+            );
         } else {
             two_in_turn.add(in_turn.survived, in_turn.orders);
             two_at_once.add(at_once.survived, at_once.cases);
@@ -123,7 +143,9 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
     for failure in &table.sites {
         sites.add(u32::from(!failure.survivors.is_empty()), 1);
         if failure.survivors.is_empty() {
-            if failure.kind == SiteFailureKind::Lost && shared_site(&layout).is_some_and(|site| *site == failure.site) {
+            if failure.kind == SiteFailureKind::Lost
+                && shared_site(&layout).is_some_and(|site| *site == failure.site)
+            {
                 witness_site_loss = Some(fatal.len());
             }
             fatal.push(match failure.kind {
@@ -132,7 +154,16 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
             });
         }
     }
-    Ok(Candidate { layout, is_current, single, sites, two_in_turn, two_at_once, fatal, witness_site_loss })
+    Ok(Candidate {
+        layout,
+        is_current,
+        single,
+        sites,
+        two_in_turn,
+        two_at_once,
+        fatal,
+        witness_site_loss,
+    })
 }
 
 /// Every candidate but the current configuration.
@@ -145,14 +176,22 @@ fn alternatives(current: &Layout) -> Vec<Layout> {
     for model in [Model::NodeAndFileShareMajority, Model::NodeAndDiskMajority] {
         witnesses.extend(places.iter().map(|place| (model, place.clone())));
     }
-    let mut weights: Vec<Vec<bool>> =
-        vec![current.nodes.iter().map(|node| node.has_weight).collect(), vec![true; current.nodes.len()]];
-    weights.extend(votes_per_site(current, &sites).iter().map(|votes| weights_for(current, &sites, votes)));
+    let mut weights: Vec<Vec<bool>> = vec![
+        current.nodes.iter().map(|node| node.has_weight).collect(),
+        vec![true; current.nodes.len()],
+    ];
+    weights.extend(
+        votes_per_site(current, &sites).iter().map(|votes| weights_for(current, &sites, votes)),
+    );
     let mut layouts: Vec<Layout> = Vec::new();
     for weights in &weights {
         for (model, witness_site) in witnesses.iter().cloned() {
             let mut layout = Layout { model, witness_site, ..current.clone() };
-            layout.nodes.iter_mut().zip(weights).for_each(|(node, weight)| node.has_weight = *weight);
+            layout
+                .nodes
+                .iter_mut()
+                .zip(weights)
+                .for_each(|(node, weight)| node.has_weight = *weight);
             if !changes(current, &layout).is_empty() && !layouts.contains(&layout) {
                 layouts.push(layout);
             }
@@ -163,13 +202,16 @@ fn alternatives(current: &Layout) -> Vec<Layout> {
 
 /// The numbers of votes to try, each with one number per site.
 fn votes_per_site(layout: &Layout, sites: &[&str]) -> Vec<Vec<usize>> {
-    let sizes: Vec<usize> =
-        sites.iter().map(|site| layout.nodes.iter().filter(|node| node.is_at(site)).count()).collect();
+    let sizes: Vec<usize> = sites
+        .iter()
+        .map(|site| layout.nodes.iter().filter(|node| node.is_at(site)).count())
+        .collect();
     if sizes.iter().map(|size| size + 1).product::<usize>() <= MAX_VOTE_COMBINATIONS {
         let mut combinations = vec![Vec::new()];
         for size in sizes {
-            let extend =
-                |votes: &Vec<usize>| (0..=size).rev().map(|count| [votes, &[count][..]].concat()).collect::<Vec<_>>();
+            let extend = |votes: &Vec<usize>| {
+                (0..=size).rev().map(|count| [votes, &[count][..]].concat()).collect::<Vec<_>>()
+            };
             combinations = combinations.iter().flat_map(extend).collect();
         }
         return combinations;
@@ -185,11 +227,13 @@ fn votes_per_site(layout: &Layout, sites: &[&str]) -> Vec<Vec<usize>> {
     combinations
 }
 
-/// Whether each node votes if the sites have these numbers of votes. Nodes that vote now are preferred.
+/// Whether each node votes if the sites have these numbers of votes. Nodes that vote now are
+/// preferred.
 fn weights_for(layout: &Layout, sites: &[&str], votes: &[usize]) -> Vec<bool> {
     let mut weights = vec![true; layout.nodes.len()];
     for (site, count) in sites.iter().zip(votes) {
-        let mut nodes: Vec<usize> = (0..weights.len()).filter(|index| layout.nodes[*index].is_at(site)).collect();
+        let mut nodes: Vec<usize> =
+            (0..weights.len()).filter(|index| layout.nodes[*index].is_at(site)).collect();
         nodes.sort_by_key(|index| !layout.nodes[*index].has_weight);
         for index in &nodes[*count..] {
             weights[*index] = false;
@@ -215,15 +259,28 @@ fn changes(from: &Layout, to: &Layout) -> Vec<String> {
     if from.model != to.model {
         changes.push(match to.model.witness() {
             None => "Remove the witness: cluster quorum set --node-majority".to_owned(),
-            Some(Witness::Disk) => format!("Use a disk witness{place}: cluster quorum set --disk-witness RESOURCE"),
-            Some(_) => format!("Use a file share witness{place}: cluster quorum set --file-share-witness RESOURCE"),
+            Some(Witness::Disk) => {
+                format!("Use a disk witness{place}: cluster quorum set --disk-witness RESOURCE")
+            }
+            Some(_) => format!(
+                "Use a file share witness{place}: cluster quorum set --file-share-witness RESOURCE"
+            ),
         });
     } else if shared_site(from) != shared_site(to) {
         changes.push(format!("Put the witness{place}."));
     }
-    for (_, node) in from.nodes.iter().zip(&to.nodes).filter(|(before, after)| before.has_weight != after.has_weight) {
-        let (verb, name) = (if node.has_weight { "Give a vote to" } else { "Remove the vote from" }, &node.name);
-        changes.push(format!("{verb} {name}: cluster node properties {name} NodeWeight={}", u8::from(node.has_weight)));
+    for (_, node) in from
+        .nodes
+        .iter()
+        .zip(&to.nodes)
+        .filter(|(before, after)| before.has_weight != after.has_weight)
+    {
+        let (verb, name) =
+            (if node.has_weight { "Give a vote to" } else { "Remove the vote from" }, &node.name);
+        changes.push(format!(
+            "{verb} {name}: cluster node properties {name} NodeWeight={}",
+            u8::from(node.has_weight)
+        ));
     }
     changes
 }
@@ -239,13 +296,15 @@ fn warnings(current: &Candidate) -> Vec<String> {
     let mut warnings: Vec<String> = current.fatal.iter().enumerate().map(sentence).collect();
     if layout.nodes.len() > 1 && !layout.dynamic_quorum && layout.model.has_node_votes() {
         warnings.push(
-            "Dynamic quorum is off, so votes are not adjusted after failures. To turn it on, run: cluster \
-                 properties DynamicQuorum=1"
+            "Dynamic quorum is off, so votes are not adjusted after failures. To turn it on, run: \
+             cluster properties DynamicQuorum=1"
                 .into(),
         );
     }
     if layout.nodes.len() > 1 && layout.dynamic_quorum && layout.model == Model::NodeMajority {
-        warnings.push("There is no witness, so only one of the last two nodes can keep running alone.".into());
+        warnings.push(
+            "There is no witness, so only one of the last two nodes can keep running alone.".into(),
+        );
     }
     warnings
 }
@@ -253,9 +312,13 @@ fn warnings(current: &Candidate) -> Vec<String> {
 fn recommendation(current: &Candidate, best: &Candidate) -> Vec<String> {
     let mut sentences = changes(&current.layout, &best.layout);
     sentences.push(match (best.is_current, best.fatal.is_empty()) {
-        _ if best.layout.nodes.len() == 1 => "A single-node cluster has no other node to fail over to.".to_owned(),
+        _ if best.layout.nodes.len() == 1 => {
+            "A single-node cluster has no other node to fail over to.".to_owned()
+        }
         (true, true) => "Keep the configuration: it has no single point of failure.".to_owned(),
-        (true, false) => "Keep the configuration: no alternative survives more failures.".to_owned(),
+        (true, false) => {
+            "Keep the configuration: no alternative survives more failures.".to_owned()
+        }
         (false, true) => "The cluster then has no single point of failure.".to_owned(),
         (false, false) => format!("Even then, {} stops the cluster.", best.fatal.join(", or ")),
     });

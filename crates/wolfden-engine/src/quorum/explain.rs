@@ -1,7 +1,8 @@
-//! Explains the votes in prose: who has one or why not, how many are needed, and what the next failure would do.
+//! Explains the votes in prose: who has one or why not, how many are needed, and what the next
+//! failure would do.
 //!
-//! The text comes from running each failure through the rules, never from separate heuristics, so it matches what the
-//! cluster would do.
+//! The text comes from running each failure through the rules, never from separate heuristics, so
+//! it matches what the cluster would do.
 
 use clusreg::{VecMap, VecSet};
 use wolfden_api::NodeId;
@@ -10,11 +11,12 @@ use super::model::{Voter, Votes};
 use super::rules::{QuorumStatus, WitnessAccess, quorum_status, rebalance, votes_needed};
 use crate::wording::{join_list, pluralize};
 
-/// Explains the votes for `cluster quorum show` and the dashboard: who has one, how many are needed and present, the
-/// effect of each single failure, and how many simultaneous failures are tolerated.
+/// Explains the votes for `cluster quorum show` and the dashboard: who has one, how many are needed
+/// and present, the effect of each single failure, and how many simultaneous failures are
+/// tolerated.
 ///
-/// `up` lists the nodes in the queried partition, `witness_healthy` is whether it can use the witness, and `name`
-/// returns a node's display name.
+/// `up` lists the nodes in the queried partition, `witness_healthy` is whether it can use the
+/// witness, and `name` returns a node's display name.
 #[must_use]
 pub fn explain(
     votes: &Votes,
@@ -28,13 +30,16 @@ pub fn explain(
         sentences.extend(explainer.describe_failures());
         sentences.push(explainer.describe_margin());
         if !votes.dynamic_quorum {
-            sentences.push("Dynamic quorum is off, so votes are not adjusted when nodes fail.".to_owned());
+            sentences.push(
+                "Dynamic quorum is off, so votes are not adjusted when nodes fail.".to_owned(),
+            );
         }
     }
     sentences
 }
 
-/// Like [`explain`], without what further failures would do: that presumes links and storage paths that work.
+/// Like [`explain`], without what further failures would do: that presumes links and storage paths
+/// that work.
 #[must_use]
 pub fn explain_present(
     votes: &Votes,
@@ -49,8 +54,9 @@ pub fn explain_present(
     sentences
 }
 
-/// Who has a vote and how many are needed, for a node that has no quorum. It gives no verdict: the votes may have changed
-/// without this node, so that those which it hears add up to a majority that does not exist.
+/// Who has a vote and how many are needed, for a node that has no quorum. It gives no verdict: the
+/// votes may have changed without this node, so that those which it hears add up to a majority that
+/// does not exist.
 #[must_use]
 pub fn explain_last_known(votes: &Votes, name: &dyn Fn(NodeId) -> String) -> Vec<String> {
     let explainer = Explainer { votes, up: &VecSet::new(), witness_healthy: false, name };
@@ -71,23 +77,34 @@ impl Explainer<'_> {
     fn describe_voters(&self) -> String {
         let voters = self.votes.voters();
         let total = self.votes.total();
-        format!("{} counted: {}.", pluralize(total, "vote is", "votes are"), self.join_names(voters, "and"))
+        format!(
+            "{} counted: {}.",
+            pluralize(total, "vote is", "votes are"),
+            self.join_names(voters, "and")
+        )
     }
 
     /// Who has no vote, with the reason.
     fn describe_non_voters(&self) -> Option<String> {
-        let nodes = self.votes.nodes.iter().filter(|(id, _)| !self.votes.has_vote(**id)).map(|(id, node)| {
-            let reason = match (node.weight, self.up.contains(id)) {
-                (false, _) if !self.votes.model().has_node_votes() => "only the disk has a vote",
-                (false, _) => "NodeWeight 0",
-                (true, false) => "not up",
-                (true, true) => "vote removed to keep the total odd",
-            };
-            format!("{} ({reason})", (self.name)(*id))
-        });
+        let nodes = self.votes.nodes.iter().filter(|(id, _)| !self.votes.has_vote(**id)).map(
+            |(id, node)| {
+                let reason = match (node.weight, self.up.contains(id)) {
+                    (false, _) if !self.votes.model().has_node_votes() => {
+                        "only the disk has a vote"
+                    }
+                    (false, _) => "NodeWeight 0",
+                    (true, false) => "not up",
+                    (true, true) => "vote removed to keep the total odd",
+                };
+                format!("{} ({reason})", (self.name)(*id))
+            },
+        );
         let witness = self.votes.witness.filter(|vote| !vote.dynamic).map(|vote| {
-            let reason =
-                if self.witness_healthy { "not needed, because the number of node votes is odd" } else { "not usable" };
+            let reason = if self.witness_healthy {
+                "not needed, because the number of node votes is odd"
+            } else {
+                "not usable"
+            };
             format!("the {} ({reason})", vote.kind)
         });
         let entries: Vec<String> = nodes.chain(witness).collect();
@@ -96,20 +113,32 @@ impl Explainer<'_> {
 
     fn describe_status(&self) -> String {
         let (total, needed) = (self.votes.total(), votes_needed(self.votes));
-        let head =
-            format!("Quorum requires {needed} of {total} (more than half). Votes present: {}.", self.votes_present());
+        let head = format!(
+            "Quorum requires {needed} of {total} (more than half). Votes present: {}.",
+            self.votes_present()
+        );
         let tail = match quorum_status(self.votes, self.up, self.access()) {
             QuorumStatus::Quorate => " Quorum is kept.",
             QuorumStatus::NeedsWitness => " Quorum is kept as long as the witness is owned here.",
-            QuorumStatus::Lost => " Quorum is lost: every resource here is terminated (event 1177).",
+            QuorumStatus::Lost => {
+                " Quorum is lost: every resource here is terminated (event 1177)."
+            }
         };
         head + tail
     }
 
     /// One sentence for each set of voters whose failure has the same outcome.
     fn describe_failures(&self) -> Vec<String> {
-        let nodes = self.up.iter().filter(|id| self.votes.nodes.contains_key(id)).map(|id| Voter::Node(*id));
-        let witness = self.votes.witness.filter(|_| self.witness_healthy).map(|vote| Voter::Witness(vote.kind));
+        let nodes = self
+            .up
+            .iter()
+            .filter(|id| self.votes.nodes.contains_key(id))
+            .map(|id| Voter::Node(*id));
+        let witness = self
+            .votes
+            .witness
+            .filter(|_| self.witness_healthy)
+            .map(|vote| Voter::Witness(vote.kind));
         let mut by_outcome: VecMap<Option<(usize, usize)>, VecSet<Voter>> = VecMap::new();
         for voter in nodes.chain(witness) {
             by_outcome.entry(self.votes_after_failure(voter)).or_default().insert(voter);
@@ -121,8 +150,8 @@ impl Explainer<'_> {
                 Some((total, needed)) => {
                     let remaining = pluralize(total, "vote is", "votes are");
                     format!(
-                        "If {names} fails next, the cluster keeps running. After that, {remaining} counted and \
-                         {needed} needed."
+                        "If {names} fails next, the cluster keeps running. After that, {remaining} \
+                         counted and {needed} needed."
                     )
                 }
             }

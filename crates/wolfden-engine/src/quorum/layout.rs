@@ -1,4 +1,5 @@
-//! Everything that decides which failures a cluster survives: the model, the weights, and where the voters stand.
+//! Everything that decides which failures a cluster survives: the model, the weights, and where the
+//! voters stand.
 
 use serde::Serialize;
 use wolfden_api::{NodeId, names};
@@ -37,12 +38,25 @@ impl Layout {
     /// Nodes with equal weights and without sites, called `node 1` and so on.
     #[must_use]
     pub fn uniform(nodes: u32, model: Model, dynamic_quorum: bool) -> Layout {
-        let node = |id| LayoutNode { id: NodeId(id), name: format!("node {id}"), has_weight: true, site: None };
+        let node = |id| LayoutNode {
+            id: NodeId(id),
+            name: format!("node {id}"),
+            has_weight: true,
+            site: None,
+        };
         let nodes = (1..=nodes).map(node).collect();
-        Layout { model, nodes, witness_site: None, dynamic_quorum, lower_priority: None, preferred_site: None }
+        Layout {
+            model,
+            nodes,
+            witness_site: None,
+            dynamic_quorum,
+            lower_priority: None,
+            preferred_site: None,
+        }
     }
 
-    /// The configuration of a cluster, with the sites that FaultDomainId names. No state says where the witness stands.
+    /// The configuration of a cluster, with the sites that FaultDomainId names. No state says where
+    /// the witness stands.
     #[must_use]
     pub fn of(state: &ClusterState, witness_site: Option<&str>) -> Layout {
         let nodes = state.nodes.values().map(|node| LayoutNode {
@@ -54,14 +68,18 @@ impl Layout {
         Layout {
             model: state.quorum.model,
             nodes: nodes.collect(),
-            witness_site: witness_site.filter(|_| state.quorum.witness.is_some()).map(str::to_owned),
+            witness_site: witness_site
+                .filter(|_| state.quorum.witness.is_some())
+                .map(str::to_owned),
             dynamic_quorum: state.config.dynamic_quorum,
             lower_priority: state.config.lower_priority.filter(|id| state.nodes.contains_key(id)),
-            preferred_site: Some(state.config.preferred_site.clone()).filter(|site| !site.is_empty()),
+            preferred_site: Some(state.config.preferred_site.clone())
+                .filter(|site| !site.is_empty()),
         }
     }
 
-    /// The sites that have nodes, in the order of their first nodes. Empty if all nodes are at the same one.
+    /// The sites that have nodes, in the order of their first nodes. Empty if all nodes are at the
+    /// same one.
     #[must_use]
     pub fn sites(&self) -> Vec<&str> {
         let mut sites: Vec<&str> = Vec::new();

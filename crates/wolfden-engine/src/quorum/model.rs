@@ -1,8 +1,9 @@
 //! The quorum models, and the last agreed votes.
 //!
-//! A model says who may vote at all: the nodes, the nodes and a witness, or a disk alone. [`Votes`] says who does vote
-//! now. The two differ as soon as votes follow the membership (dynamic quorum): a node has the vote that an
-//! administrator gave it (`NodeWeight`), and it is in force only while the cluster lets it count (`DynamicWeight`).
+//! A model says who may vote at all: the nodes, the nodes and a witness, or a disk alone. [`Votes`]
+//! says who does vote now. The two differ as soon as votes follow the membership (dynamic quorum):
+//! a node has the vote that an administrator gave it (`NodeWeight`), and it is in force only while
+//! the cluster lets it count (`DynamicWeight`).
 
 use std::fmt;
 use std::str::FromStr;
@@ -36,13 +37,20 @@ pub enum Model {
 
 /// An unknown model name.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("'{0}' is not a quorum model; use NodeMajority, NodeAndDiskMajority, NodeAndFileShareMajority or DiskOnly")]
+#[error(
+    "'{0}' is not a quorum model; use NodeMajority, NodeAndDiskMajority, NodeAndFileShareMajority \
+     or DiskOnly"
+)]
 pub struct UnknownModelError(pub String);
 
 impl Model {
     /// Every quorum model.
-    pub const ALL: [Model; 4] =
-        [Model::NodeMajority, Model::NodeAndDiskMajority, Model::NodeAndFileShareMajority, Model::DiskOnly];
+    pub const ALL: [Model; 4] = [
+        Model::NodeMajority,
+        Model::NodeAndDiskMajority,
+        Model::NodeAndFileShareMajority,
+        Model::DiskOnly,
+    ];
 
     /// The name that Get-ClusterQuorum shows.
     #[must_use]
@@ -69,13 +77,16 @@ impl Model {
     #[must_use]
     pub fn has_node_votes(self) -> bool {
         match self {
-            Model::NodeMajority | Model::NodeAndDiskMajority | Model::NodeAndFileShareMajority => true,
+            Model::NodeMajority | Model::NodeAndDiskMajority | Model::NodeAndFileShareMajority => {
+                true
+            }
             Model::DiskOnly => false,
         }
     }
 
-    /// The special size that encodes the model in SetClusterQuorumResource and GetClusterQuorumResource. Disk and file
-    /// share use the same; the quorum resource's type distinguishes them.
+    /// The special size that encodes the model in SetClusterQuorumResource and
+    /// GetClusterQuorumResource. Disk and file share use the same; the quorum resource's type
+    /// distinguishes them.
     #[must_use]
     pub fn size(self) -> u32 {
         match self {
@@ -85,15 +96,17 @@ impl Model {
         }
     }
 
-    /// The model that SetClusterQuorumResource requests with this size and kind of quorum resource. `None` if the size
-    /// is not special (it is a log size in bytes, and the model is unchanged), or if a file share would be the sole
-    /// voter, which only a disk can be.
+    /// The model that SetClusterQuorumResource requests with this size and kind of quorum resource.
+    /// `None` if the size is not special (it is a log size in bytes, and the model is unchanged),
+    /// or if a file share would be the sole voter, which only a disk can be.
     #[must_use]
     pub fn from_size(size: u32, witness: Witness) -> Option<Model> {
         match (size, witness) {
             (NODE_MAJORITY_SIZE, _) => Some(Model::NodeMajority),
             (HYBRID_SIZE, Witness::Disk) => Some(Model::NodeAndDiskMajority),
-            (HYBRID_SIZE, Witness::FileShare | Witness::Cloud) => Some(Model::NodeAndFileShareMajority),
+            (HYBRID_SIZE, Witness::FileShare | Witness::Cloud) => {
+                Some(Model::NodeAndFileShareMajority)
+            }
             (LEGACY_SIZE, Witness::Disk) => Some(Model::DiskOnly),
             (_, Witness::Disk | Witness::FileShare | Witness::Cloud) => None,
         }
@@ -120,7 +133,8 @@ impl FromStr for Model {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Voter {
     Node(NodeId),
-    /// The witness. Its kind is part of its identity: a share that replaces a disk is a different voter.
+    /// The witness. Its kind is part of its identity: a share that replaces a disk is a different
+    /// voter.
     Witness(Witness),
 }
 
@@ -159,7 +173,8 @@ pub struct Votes {
     pub witness: Option<WitnessVote>,
     /// `DynamicQuorum`: votes follow the membership.
     pub dynamic_quorum: bool,
-    /// `LowerQuorumPriorityNodeID`: the node that gives up its vote first when one has to; `None` is 0 in the registry.
+    /// `LowerQuorumPriorityNodeID`: the node that gives up its vote first when one has to; `None`
+    /// is 0 in the registry.
     pub lower_priority: Option<NodeId>,
 }
 
@@ -169,15 +184,18 @@ pub enum VotesError {
     #[error("a cluster needs at least one node")]
     NoNode,
     /// No voters, or only the witness in a node-based model.
-    #[error("no node has a vote (NodeWeight 1), but {0} requires a voting node; give a node a vote, or use DiskOnly")]
+    #[error(
+        "no node has a vote (NodeWeight 1), but {0} requires a voting node; give a node a vote, or \
+         use DiskOnly"
+    )]
     NoNodeVote(Model),
     #[error("{0} nodes exceed the limit of {max} per cluster; use fewer nodes", max = limits::NODES)]
     TooManyNodes(usize),
 }
 
 impl Votes {
-    /// A model's configuration with all votes in force, as without dynamic quorum. `weights` is each node's
-    /// `NodeWeight`. Call [`rebalance`](super::rebalance) next.
+    /// A model's configuration with all votes in force, as without dynamic quorum. `weights` is
+    /// each node's `NodeWeight`. Call [`rebalance`](super::rebalance) next.
     ///
     /// # Errors
     /// [`VotesError`] gives the reason.
@@ -198,7 +216,10 @@ impl Votes {
         }
         let vote = |weight: bool| NodeVote { weight, dynamic: weight };
         Ok(Votes {
-            nodes: weights.iter().map(|(id, weight)| (*id, vote(*weight && model.has_node_votes()))).collect(),
+            nodes: weights
+                .iter()
+                .map(|(id, weight)| (*id, vote(*weight && model.has_node_votes())))
+                .collect(),
             witness: model.witness().map(|kind| WitnessVote { kind, dynamic: true }),
             dynamic_quorum,
             lower_priority,
@@ -224,10 +245,12 @@ impl Votes {
         nodes.chain(witness).collect()
     }
 
-    /// How many votes are counted: the sum of NodeWeight and DynamicWeight of each node, and WitnessDynamicWeight.
+    /// How many votes are counted: the sum of NodeWeight and DynamicWeight of each node, and
+    /// WitnessDynamicWeight.
     #[must_use]
     pub fn total(&self) -> usize {
-        self.nodes.keys().filter(|id| self.has_vote(**id)).count() + usize::from(self.witness_has_vote())
+        self.nodes.keys().filter(|id| self.has_vote(**id)).count()
+            + usize::from(self.witness_has_vote())
     }
 
     /// True when the vote of this node is in force.

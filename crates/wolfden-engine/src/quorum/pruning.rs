@@ -5,8 +5,8 @@ use std::ops::{BitAnd, BitOr, Sub};
 use serde::{Deserialize, Serialize};
 use wolfden_api::NodeId;
 
-/// The search for the largest fully connected set is exponential at worst. It is cut off after this many steps, the same on
-/// every node, and the best set so far is taken.
+/// The search for the largest fully connected set is exponential at worst. It is cut off after this
+/// many steps, the same on every node, and the best set so far is taken.
 const MAX_STEPS: u32 = 20_000;
 
 /// A set of the node ids 1 to 64.
@@ -102,17 +102,25 @@ pub struct MembershipView {
 
 /// The fully connected set that survives; empty if none has quorum.
 ///
-/// Among the sets with quorum, prefers one that does not depend on an unreachable witness, then the one with the most
-/// members, the most nodes, the owner of the witness, the lowest ids. Microsoft documents that members must all hear
-/// each other; that the largest set stays is inferred.
+/// Among the sets with quorum, prefers one that does not depend on an unreachable witness, then the
+/// one with the most members, the most nodes, the owner of the witness, the lowest ids. Microsoft
+/// documents that members must all hear each other; that the largest set stays is inferred.
 #[must_use]
 pub fn surviving_set(graph: &ConnectivityGraph, view: MembershipView) -> NodeSet {
     let total = view.voters.len() + u32::from(view.witness_has_vote);
-    let has_quorum = |set: NodeSet, witness: bool| 2 * ((set & view.voters).len() + u32::from(witness)) > total;
+    let has_quorum =
+        |set: NodeSet, witness: bool| 2 * ((set & view.voters).len() + u32::from(witness)) > total;
     // No subset ranks above its superset, which is what bounds the search.
     let rank = |set: NodeSet| {
-        let is_viable = has_quorum(set, view.witness_has_vote && !(set - graph.without_witness).is_empty());
-        (is_viable, (set & view.members).len(), set.len(), set & view.witness_owner, set.0.reverse_bits())
+        let is_viable =
+            has_quorum(set, view.witness_has_vote && !(set - graph.without_witness).is_empty());
+        (
+            is_viable,
+            (set & view.members).len(),
+            set.len(),
+            set & view.witness_owner,
+            set.0.reverse_bits(),
+        )
     };
     let mut unreachable = [NodeSet::EMPTY; 64];
     let slot = |node: NodeId| node.0.wrapping_sub(1) as usize % 64;
@@ -125,9 +133,12 @@ pub fn surviving_set(graph: &ConnectivityGraph, view: MembershipView) -> NodeSet
         if !has_quorum(set, view.witness_has_vote) || rank(set) <= rank(best) {
             continue;
         }
-        let conflicts =
-            set.iter().map(|node| (node, unreachable[slot(node)] & set)).filter(|(_, lost)| !lost.is_empty());
-        // Branch: drop either the worst connected node (tried first) or all nodes that it cannot reach.
+        let conflicts = set
+            .iter()
+            .map(|node| (node, unreachable[slot(node)] & set))
+            .filter(|(_, lost)| !lost.is_empty());
+        // Branch: drop either the worst connected node (tried first) or all nodes that it cannot
+        // reach.
         match conflicts.max_by_key(|(_, lost)| lost.len()) {
             Some((node, lost)) => stack.extend([set - lost, set - NodeSet::single(node)]),
             None => best = set,
@@ -153,8 +164,11 @@ mod tests {
     ) {
         let all = nodes(1..=count);
         let lost_links = lost.iter().map(|(a, b)| (NodeId(*a), NodeId(*b))).collect();
-        let graph =
-            ConnectivityGraph { alive: all, lost_links, without_witness: nodes(without_witness.iter().copied()) };
+        let graph = ConnectivityGraph {
+            alive: all,
+            lost_links,
+            without_witness: nodes(without_witness.iter().copied()),
+        };
         let view = MembershipView {
             members: all,
             voters: all,

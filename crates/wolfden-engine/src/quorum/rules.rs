@@ -1,8 +1,10 @@
-//! The rules: how many votes are needed, who keeps quorum, and how votes move when the membership does.
+//! The rules: how many votes are needed, who keeps quorum, and how votes move when the membership
+//! does.
 //!
-//! With dynamic quorum the cluster removes a departed node's vote and restores it on return, and it keeps the number of
-//! votes odd, so that every split into two leaves one side with more than half. That is how a cluster can shrink to its
-//! last node, one failure at a time. It does not help when half or more of the votes are lost at once.
+//! With dynamic quorum the cluster removes a departed node's vote and restores it on return, and it
+//! keeps the number of votes odd, so that every split into two leaves one side with more than half.
+//! That is how a cluster can shrink to its last node, one failure at a time. It does not help when
+//! half or more of the votes are lost at once.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -35,18 +37,22 @@ pub enum QuorumStatus {
     Lost,
 }
 
-/// How many votes keep quorum: strictly more than half of those in force (reference 7.5). With no vote in force that is
-/// one, which nobody has.
+/// How many votes keep quorum: strictly more than half of those in force (reference 7.5). With no
+/// vote in force that is one, which nobody has.
 #[must_use]
 pub fn votes_needed(votes: &Votes) -> usize {
     votes.total() / 2 + 1
 }
 
-/// The quorum status of the partition of mutually `reachable` nodes. Every node evaluates this after each loss of
-/// contact, using the last agreed votes. Unknown node ids are ignored; a partition with no nodes is `Lost`, whatever it
-/// owns.
+/// The quorum status of the partition of mutually `reachable` nodes. Every node evaluates this
+/// after each loss of contact, using the last agreed votes. Unknown node ids are ignored; a
+/// partition with no nodes is `Lost`, whatever it owns.
 #[must_use]
-pub fn quorum_status(votes: &Votes, reachable: &VecSet<NodeId>, witness: WitnessAccess) -> QuorumStatus {
+pub fn quorum_status(
+    votes: &Votes,
+    reachable: &VecSet<NodeId>,
+    witness: WitnessAccess,
+) -> QuorumStatus {
     if !reachable.iter().any(|id| votes.nodes.contains_key(id)) {
         return QuorumStatus::Lost;
     }
@@ -59,23 +65,28 @@ pub fn quorum_status(votes: &Votes, reachable: &VecSet<NodeId>, witness: Witness
     match witness {
         WitnessAccess::Owned if with_witness >= needed => QuorumStatus::Quorate,
         WitnessAccess::Reachable if with_witness >= needed => QuorumStatus::NeedsWitness,
-        WitnessAccess::Owned | WitnessAccess::Reachable | WitnessAccess::Unreachable => QuorumStatus::Lost,
+        WitnessAccess::Owned | WitnessAccess::Reachable | WitnessAccess::Unreachable => {
+            QuorumStatus::Lost
+        }
     }
 }
 
-/// The target votes for the membership `up`, after a membership change or after the witness is lost or returns.
-/// `witness_healthy`: this partition can use the witness.
+/// The target votes for the membership `up`, after a membership change or after the witness is lost
+/// or returns. `witness_healthy`: this partition can use the witness.
 ///
-/// Only a partition with quorum may adopt them. Nothing changes if it has no voting node: the last vote is never
-/// removed, and in a node-based model the witness never votes alone.
+/// Only a partition with quorum may adopt them. Nothing changes if it has no voting node: the last
+/// vote is never removed, and in a node-based model the witness never votes alone.
 ///
 /// The rules of reference 7.5, with dynamic quorum:
 /// - A node votes when it may (`NodeWeight`) and is up.
-/// - With a witness there are never fewer than three votes: the witness and absent nodes keep theirs.
-/// - An even number of nodes and a healthy witness: the witness votes too. An odd number: it does not.
+/// - With a witness there are never fewer than three votes: the witness and absent nodes keep
+///   theirs.
+/// - An even number of nodes and a healthy witness: the witness votes too. An odd number: it does
+///   not.
 /// - An even number and no healthy witness: one of them gives up its vote. It is the one that
-///   `LowerQuorumPriorityNodeID` names, if it is among them, and otherwise the one with the lowest id. No rule is
-///   published, but that is what real clusters of two nodes did (docs/reference/conformance.md).
+///   `LowerQuorumPriorityNodeID` names, if it is among them, and otherwise the one with the lowest
+///   id. No rule is published, but that is what real clusters of two nodes did
+///   (docs/reference/conformance.md).
 ///
 /// Without dynamic quorum every configured vote is counted, always.
 #[must_use]
@@ -108,15 +119,16 @@ pub fn rebalance(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> V
     next
 }
 
-/// Three votes, for fewer than three `voting` nodes and a witness (Microsoft, "Behavior of Dynamic Witness on Windows Server
-/// 2012 R2 Failover Clustering"). Absent voters keep their votes, lowest ids first, but none is given one. `None`: the rule
-/// does not apply, or three votes cannot be had.
+/// Three votes, for fewer than three `voting` nodes and a witness (Microsoft, "Behavior of Dynamic
+/// Witness on Windows Server 2012 R2 Failover Clustering"). Absent voters keep their votes, lowest
+/// ids first, but none is given one. `None`: the rule does not apply, or three votes cannot be had.
 fn minimum_votes(votes: &Votes, voting: &VecSet<NodeId>, witness_healthy: bool) -> Option<Votes> {
     let mut next = votes.clone();
     let witness = next.witness.as_mut().filter(|_| voting.len() < MIN_VOTES_WITH_WITNESS)?;
     witness.dynamic |= witness_healthy;
     let missing = MIN_VOTES_WITH_WITNESS - voting.len() - usize::from(witness.dynamic);
-    let absent = votes.nodes.keys().copied().filter(|id| votes.has_vote(*id) && !voting.contains(id));
+    let absent =
+        votes.nodes.keys().copied().filter(|id| votes.has_vote(*id) && !voting.contains(id));
     let retained: VecSet<NodeId> = absent.take(missing).collect();
     for (id, node) in &mut next.nodes {
         node.dynamic = voting.contains(id) || retained.contains(id);
@@ -124,9 +136,9 @@ fn minimum_votes(votes: &Votes, voting: &VecSet<NodeId>, witness_healthy: bool) 
     (retained.len() == missing).then_some(next)
 }
 
-/// The votes to agree on before `leaver` stops gracefully, as if it had already left. Its vote is removed while it can
-/// still agree; if it held the only vote of two nodes, the other gets it (reference 7.5). If no other node can vote,
-/// nothing changes and the cluster stops with it.
+/// The votes to agree on before `leaver` stops gracefully, as if it had already left. Its vote is
+/// removed while it can still agree; if it held the only vote of two nodes, the other gets it
+/// (reference 7.5). If no other node can vote, nothing changes and the cluster stops with it.
 #[must_use]
 pub fn leave(votes: &Votes, up: &VecSet<NodeId>, leaver: NodeId, witness_healthy: bool) -> Votes {
     let remaining: VecSet<NodeId> = up.iter().copied().filter(|id| *id != leaver).collect();
@@ -142,20 +154,27 @@ pub enum Change {
     Take(Voter),
 }
 
-/// The next step from `from` towards `to`; `None` when both have the same votes in force, so `to` can be adopted whole.
-/// `up` and `witness_healthy` give the voters available to agree.
+/// The next step from `from` towards `to`; `None` when both have the same votes in force, so `to`
+/// can be adopted whole. `up` and `witness_healthy` give the voters available to agree.
 ///
-/// Voters change one at a time so that every old majority overlaps every new one: the majorities of n and n + 1 votes
-/// add up to n + 2. The order lets the voters present complete the change. Define the margin as votes present minus
-/// votes absent; a majority is present while it is above 0. Removing an absent vote or granting a present one raises it
-/// by one; the other two changes lower it by one. Increases come first, so the margin never falls below both its
-/// initial and final values. Where the witness is to vote, grants also come before a removal that would leave fewer than
-/// three votes.
+/// Voters change one at a time so that every old majority overlaps every new one: the majorities of
+/// n and n + 1 votes add up to n + 2. The order lets the voters present complete the change. Define
+/// the margin as votes present minus votes absent; a majority is present while it is above 0.
+/// Removing an absent vote or granting a present one raises it by one; the other two changes lower
+/// it by one. Increases come first, so the margin never falls below both its initial and final
+/// values. Where the witness is to vote, grants also come before a removal that would leave fewer
+/// than three votes.
 ///
-/// There is one exception: a witness has to lose its vote before another kind of witness can get one. To replace it when
-/// the margin is 1 and it is present itself, wait until another voter is back.
+/// There is one exception: a witness has to lose its vote before another kind of witness can get
+/// one. To replace it when the margin is 1 and it is present itself, wait until another voter is
+/// back.
 #[must_use]
-pub fn next_change(from: &Votes, to: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> Option<Change> {
+pub fn next_change(
+    from: &Votes,
+    to: &Votes,
+    up: &VecSet<NodeId>,
+    witness_healthy: bool,
+) -> Option<Change> {
     let (before, after) = (from.voters(), to.voters());
     let is_present = |voter: &Voter| match voter {
         Voter::Node(id) => up.contains(id),
@@ -163,7 +182,9 @@ pub fn next_change(from: &Votes, to: &Votes, up: &VecSet<NodeId>, witness_health
     };
     let is_replaced = |voter: &Voter| match voter {
         Voter::Node(_) => false,
-        Voter::Witness(kind) => to.witness_has_vote() && to.witness.is_some_and(|w| w.kind != *kind),
+        Voter::Witness(kind) => {
+            to.witness_has_vote() && to.witness.is_some_and(|w| w.kind != *kind)
+        }
     };
     let removed = || before.difference(&after).copied();
     let granted = || after.difference(&before).copied();
@@ -185,8 +206,8 @@ pub fn next_change(from: &Votes, to: &Votes, up: &VecSet<NodeId>, witness_health
 }
 
 impl Votes {
-    /// The configuration after a change. Granting a vote also grants eligibility; removing one leaves eligibility
-    /// intact. A witness that is granted a vote becomes the witness.
+    /// The configuration after a change. Granting a vote also grants eligibility; removing one
+    /// leaves eligibility intact. A witness that is granted a vote becomes the witness.
     #[must_use]
     pub fn after(&self, change: Change) -> Votes {
         let mut next = self.clone();
@@ -199,7 +220,9 @@ impl Votes {
                     node.dynamic = false;
                 }
             }
-            Change::Give(Voter::Witness(kind)) => next.witness = Some(WitnessVote { kind, dynamic: true }),
+            Change::Give(Voter::Witness(kind)) => {
+                next.witness = Some(WitnessVote { kind, dynamic: true })
+            }
             Change::Take(Voter::Witness(kind)) => {
                 if let Some(witness) = next.witness.as_mut().filter(|w| w.kind == kind) {
                     witness.dynamic = false;

@@ -1,8 +1,9 @@
 //! Enumerates the failures of a cluster, for `cluster validate --details`.
 //!
 //! These cases are explored from a healthy cluster: voters fail in sequence, with votes adjusted in
-//! between; several fail at once; the network splits the nodes in two; a site fails. Nothing recovers in the meantime. The survivors
-//! get the witness unless it has failed, since arbitration is uncontested.
+//! between; several fail at once; the network splits the nodes in two; a site fails. Nothing
+//! recovers in the meantime. The survivors get the witness unless it has failed, since arbitration
+//! is uncontested.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
@@ -14,10 +15,11 @@ use super::rules::{QuorumStatus, WitnessAccess, quorum_status, rebalance};
 
 /// The largest cluster: as many nodes as one can have.
 pub const MAX_NODES: u32 = crate::state::limits::NODES as u32;
-/// Up to this many nodes, all failures are tried: 7 nodes and a witness fail in some 100,000 orders, and each further
-/// node multiplies that by about ten.
+/// Up to this many nodes, all failures are tried: 7 nodes and a witness fail in some 100,000
+/// orders, and each further node multiplies that by about ten.
 const MAX_NODES_FOR_ALL_ORDERS: usize = 7;
-/// Up to this many nodes every split is tried, and the failure of up to four voters; beyond it, that of two.
+/// Up to this many nodes every split is tried, and the failure of up to four voters; beyond it,
+/// that of two.
 const MAX_NODES_FOR_SPLITS: usize = 12;
 
 /// All sequences of a given number of voter failures, with votes rebalanced after each.
@@ -100,7 +102,8 @@ pub struct SurvivalTable {
     pub model: Model,
     /// The votes of the whole cluster, before anything fails.
     pub start: Votes,
-    /// By number of nodes that fail, first without and then with the witness. One node at least is left.
+    /// By number of nodes that fail, first without and then with the witness. One node at least is
+    /// left.
     pub one_by_one: Vec<SequentialFailures>,
     /// In the same order.
     pub at_once: Vec<SimultaneousFailures>,
@@ -110,8 +113,9 @@ pub struct SurvivalTable {
     pub sites: Vec<SiteFailure>,
 }
 
-/// Tries every combination of failures, and counts those that the cluster survives. With more than 7 nodes, at most
-/// four voters fail. With more than 12 nodes, at most two fail, and splits are not tried.
+/// Tries every combination of failures, and counts those that the cluster survives. With more than
+/// 7 nodes, at most four voters fail. With more than 12 nodes, at most two fail, and splits are not
+/// tried.
 ///
 /// # Errors
 /// The layout has no valid votes.
@@ -120,7 +124,8 @@ pub fn explore_layout(layout: &Layout) -> Result<SurvivalTable, VotesError> {
     if nodes > MAX_NODES_FOR_SPLITS {
         return count_failures(layout, 2);
     }
-    let table = count_failures(layout, if nodes <= MAX_NODES_FOR_ALL_ORDERS { MAX_NODES } else { 4 })?;
+    let table =
+        count_failures(layout, if nodes <= MAX_NODES_FOR_ALL_ORDERS { MAX_NODES } else { 4 })?;
     Ok(SurvivalTable { splits: splits(&RunningCluster::healthy(layout)?), ..table })
 }
 
@@ -149,9 +154,15 @@ struct RunningCluster<'a> {
 
 impl<'a> RunningCluster<'a> {
     fn healthy(layout: &'a Layout) -> Result<RunningCluster<'a>, VotesError> {
-        let weights: VecMap<NodeId, bool> = layout.nodes.iter().map(|node| (node.id, node.has_weight)).collect();
+        let weights: VecMap<NodeId, bool> =
+            layout.nodes.iter().map(|node| (node.id, node.has_weight)).collect();
         let votes = Votes::new(layout.model, &weights, layout.dynamic_quorum, None)?;
-        Ok(RunningCluster::rebalanced(layout, votes, weights.keys().copied().collect(), layout.model.witness()))
+        Ok(RunningCluster::rebalanced(
+            layout,
+            votes,
+            weights.keys().copied().collect(),
+            layout.model.witness(),
+        ))
     }
 
     /// The cluster once its votes have followed the membership.
@@ -162,7 +173,10 @@ impl<'a> RunningCluster<'a> {
         witness: Option<Witness>,
     ) -> RunningCluster<'a> {
         let outside_preferred = layout.preferred_site.as_deref().and_then(|preferred| {
-            layout.nodes.iter().find(|node| up.contains(&node.id) && node.site.is_some() && !node.is_at(preferred))
+            layout
+                .nodes
+                .iter()
+                .find(|node| up.contains(&node.id) && node.site.is_some() && !node.is_at(preferred))
         });
         votes.lower_priority = layout.lower_priority.or(outside_preferred.map(|node| node.id));
         RunningCluster { layout, votes: rebalance(&votes, &up, witness.is_some()), up, witness }
@@ -170,9 +184,11 @@ impl<'a> RunningCluster<'a> {
 
     /// The cluster after these voters fail simultaneously; `None` if it loses quorum.
     fn after_failure(&self, lost: &[Voter]) -> Option<RunningCluster<'a>> {
-        let up: VecSet<NodeId> = self.up.iter().copied().filter(|id| !lost.contains(&Voter::Node(*id))).collect();
+        let up: VecSet<NodeId> =
+            self.up.iter().copied().filter(|id| !lost.contains(&Voter::Node(*id))).collect();
         let witness = self.witness.filter(|kind| !lost.contains(&Voter::Witness(*kind)));
-        let access = if witness.is_some() { WitnessAccess::Reachable } else { WitnessAccess::Unreachable };
+        let access =
+            if witness.is_some() { WitnessAccess::Reachable } else { WitnessAccess::Unreachable };
         match quorum_status(&self.votes, &up, access) {
             QuorumStatus::Lost => None,
             QuorumStatus::Quorate | QuorumStatus::NeedsWitness => {
@@ -212,8 +228,16 @@ fn sequential_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<Seque
     let nodes = u32::try_from(healthy.up.len()).expect("at most MAX_NODES");
     let empty = |(witness_lost, nodes_lost): (bool, u32)| {
         // The nodes in any order, and the witness before, between or after them.
-        let orders = (nodes - nodes_lost + 1..=nodes).product::<u32>() * if witness_lost { nodes_lost + 1 } else { 1 };
-        SequentialFailures { nodes_lost, witness_lost, orders, reached: 0, survived: 0, fatal: Vec::new() }
+        let orders = (nodes - nodes_lost + 1..=nodes).product::<u32>()
+            * if witness_lost { nodes_lost + 1 } else { 1 };
+        SequentialFailures {
+            nodes_lost,
+            witness_lost,
+            orders,
+            reached: 0,
+            survived: 0,
+            fatal: Vec::new(),
+        }
     };
     let mut table: VecMap<(bool, u32), SequentialFailures> =
         row_keys(healthy, max_lost).into_iter().map(|key| (key, empty(key))).collect();
@@ -282,25 +306,38 @@ fn splits(healthy: &RunningCluster<'_>) -> Vec<Split> {
         }
         for witness in &witness_sides {
             let keeps = |side: Side, nodes: &VecSet<NodeId>| {
-                let access = if *witness == Some(side) { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
+                let access = if *witness == Some(side) {
+                    WitnessAccess::Owned
+                } else {
+                    WitnessAccess::Unreachable
+                };
                 quorum_status(&healthy.votes, nodes, access) == QuorumStatus::Quorate
             };
             let survivor = match (keeps(Side::Left, &left), keeps(Side::Right, &right)) {
                 (true, true) => {
-                    panic!("both sides of a split keep quorum: {left:?} and {right:?} of {:?}", healthy.votes)
+                    panic!(
+                        "both sides of a split keep quorum: {left:?} and {right:?} of {:?}",
+                        healthy.votes
+                    )
                 }
                 (true, false) => Some(Side::Left),
                 (false, true) => Some(Side::Right),
                 (false, false) => None,
             };
-            splits.push(Split { left: left.clone(), right: right.clone(), witness: *witness, survivor });
+            splits.push(Split {
+                left: left.clone(),
+                right: right.clone(),
+                witness: *witness,
+                survivor,
+            });
         }
     }
     splits.sort_by_key(|split| split.left.len());
     splits
 }
 
-/// Each site with nodes loses its power, and is cut off. The witness counts for the side on which it stands.
+/// Each site with nodes loses its power, and is cut off. The witness counts for the side on which
+/// it stands.
 fn site_failures(healthy: &RunningCluster<'_>) -> Vec<SiteFailure> {
     let layout = healthy.layout;
     let mut failures = Vec::new();
@@ -309,7 +346,8 @@ fn site_failures(healthy: &RunningCluster<'_>) -> Vec<SiteFailure> {
             let side = layout.nodes.iter().filter(|node| node.is_at(site) == is_inside);
             let side: VecSet<NodeId> = side.map(|node| node.id).collect();
             let has_witness = layout.has_witness_at(site) == is_inside;
-            let access = if has_witness { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
+            let access =
+                if has_witness { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
             (quorum_status(&healthy.votes, &side, access) == QuorumStatus::Quorate).then_some(side)
         };
         let outcomes = [

@@ -8,34 +8,40 @@ use super::raft_conversions::RaftError;
 use super::stored_state::StoredStateError;
 use super::voters::{MAX_MEMBERS, VoterId};
 
-/// How many applied entries below its snapshot a replica keeps in memory, so that a slow follower gets entries and not
-/// the whole state.
+/// How many applied entries below its snapshot a replica keeps in memory, so that a slow follower
+/// gets entries and not the whole state.
 pub const DEFAULT_TAIL_ENTRIES: u32 = 512;
 /// After how many applied entries [`super::Replica::snapshot_due`] asks for a new snapshot.
 pub const DEFAULT_SNAPSHOT_ENTRIES: u32 = 4096;
 /// The longest time-out that is accepted, in ticks.
 pub const MAX_TICKS: u32 = 1_000_000;
 
-/// The settings of one replica. All replicas of a cluster share `seed`, `election_ticks` and `heartbeat_ticks`.
+/// The settings of one replica. All replicas of a cluster share `seed`, `election_ticks` and
+/// `heartbeat_ticks`.
 ///
-/// Times are in ticks. The driver sets the tick length by how often it calls [`super::Replica::tick`].
+/// Times are in ticks. The driver sets the tick length by how often it calls
+/// [`super::Replica::tick`].
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaConfig {
     /// The id of this replica's store.
     pub id: VoterId,
-    /// With the term, determines who campaigns first when no leader was lost. Nothing else is random.
+    /// With the term, determines who campaigns first when no leader was lost. Nothing else is
+    /// random.
     pub seed: u64,
-    /// The lease: how long a follower waits for a silent leader, a leader continues without a majority (up to twice
-    /// this), and a leadership transfer may take. More than `heartbeat_ticks`.
+    /// The lease: how long a follower waits for a silent leader, a leader continues without a
+    /// majority (up to twice this), and a leadership transfer may take. More than
+    /// `heartbeat_ticks`.
     pub election_ticks: u32,
-    /// The delay between successive voters' campaigns (`election_timeout.rs`); longer than an election. At least 1.
+    /// The delay between successive voters' campaigns (`election_timeout.rs`); longer than an
+    /// election. At least 1.
     pub turn_ticks: u32,
     /// The interval between a leader's heartbeats.
     pub heartbeat_ticks: u32,
-    /// This replica's extra delay before campaigning. 0 for a node; `election_ticks` for the witness, which campaigns
-    /// last (docs/internals/raft.md rule 3).
+    /// This replica's extra delay before campaigning. 0 for a node; `election_ticks` for the
+    /// witness, which campaigns last (docs/internals/raft.md rule 3).
     pub extra_election_ticks: u32,
-    /// False for a vote-only replica, like a file share witness: it never campaigns or accepts leadership.
+    /// False for a vote-only replica, like a file share witness: it never campaigns or accepts
+    /// leadership.
     pub may_lead: bool,
     /// How long a leader waits for a snapshot to be acknowledged before resending it. At least 1.
     pub snapshot_ticks: u32,
@@ -91,12 +97,16 @@ pub enum ReplicaError {
     #[error(transparent)]
     Store(#[from] StoredStateError),
     /// raft-rs refused what the checks above let through.
-    #[error("the replication engine refused to start on this store: {0}; rebuild the store from its peers")]
+    #[error(
+        "the replication engine refused to start on this store: {0}; rebuild the store from its \
+         peers"
+    )]
     Raft(RaftError),
 }
 
 impl ReplicaConfig {
-    /// The usual settings for a node: 50 ms heartbeats and the first election after 170 ms, at 10 ms a tick.
+    /// The usual settings for a node: 50 ms heartbeats and the first election after 170 ms, at 10
+    /// ms a tick.
     pub fn node(id: VoterId, seed: u64) -> ReplicaConfig {
         ReplicaConfig {
             id,
@@ -113,8 +123,8 @@ impl ReplicaConfig {
         }
     }
 
-    /// The usual settings for the witness: it waits one lease longer. `may_lead` is true for a disk, which holds a full
-    /// copy, and false for a file share.
+    /// The usual settings for the witness: it waits one lease longer. `may_lead` is true for a
+    /// disk, which holds a full copy, and false for a file share.
     pub fn witness(id: VoterId, seed: u64, may_lead: bool) -> ReplicaConfig {
         let node = ReplicaConfig::node(id, seed);
         ReplicaConfig { extra_election_ticks: node.election_ticks, may_lead, ..node }
@@ -127,14 +137,24 @@ impl ReplicaConfig {
     pub fn validate(&self) -> Result<(), ReplicaError> {
         let rules = [
             ("id", self.id.0, self.id.0 != 0, "above 0"),
-            ("heartbeat_ticks", self.heartbeat_ticks.into(), self.heartbeat_ticks >= 1, "at least 1"),
+            (
+                "heartbeat_ticks",
+                self.heartbeat_ticks.into(),
+                self.heartbeat_ticks >= 1,
+                "at least 1",
+            ),
             (
                 "election_ticks",
                 self.election_ticks.into(),
                 self.election_ticks > self.heartbeat_ticks && self.election_ticks <= MAX_TICKS,
                 "above heartbeat_ticks and at most 1000000",
             ),
-            ("turn_ticks", self.turn_ticks.into(), (1..=MAX_TICKS).contains(&self.turn_ticks), "from 1 to 1000000"),
+            (
+                "turn_ticks",
+                self.turn_ticks.into(),
+                (1..=MAX_TICKS).contains(&self.turn_ticks),
+                "from 1 to 1000000",
+            ),
             (
                 "extra_election_ticks",
                 self.extra_election_ticks.into(),
@@ -147,23 +167,32 @@ impl ReplicaConfig {
                 (1..=MAX_TICKS).contains(&self.snapshot_ticks),
                 "from 1 to 1000000",
             ),
-            ("snapshot_entries", self.snapshot_entries.into(), self.snapshot_entries >= 1, "at least 1"),
+            (
+                "snapshot_entries",
+                self.snapshot_entries.into(),
+                self.snapshot_entries >= 1,
+                "at least 1",
+            ),
         ];
         match rules.into_iter().find(|(_, _, is_valid, _)| !is_valid) {
-            Some((setting, value, _, requirement)) => Err(ReplicaError::Setting { setting, value, requirement }),
+            Some((setting, value, _, requirement)) => {
+                Err(ReplicaError::Setting { setting, value, requirement })
+            }
             None => Ok(()),
         }
     }
 
-    /// The shortest election timeout, in ticks. Two above the leader lease, because other voters' leases may have
-    /// started a tick later and they do not vote until those end.
+    /// The shortest election timeout, in ticks. Two above the leader lease, because other voters'
+    /// leases may have started a tick later and they do not vote until those end.
     pub(super) fn min_election_timeout(&self) -> usize {
         self.election_ticks as usize + 2 + self.extra_election_ticks as usize
     }
 
     /// An exclusive upper bound for all election timeouts, in ticks.
     pub(super) fn max_election_timeout(&self) -> usize {
-        self.min_election_timeout() + ((self.turn_ticks as usize) << MAX_DOUBLINGS) * MAX_MEMBERS + 1
+        self.min_election_timeout()
+            + ((self.turn_ticks as usize) << MAX_DOUBLINGS) * MAX_MEMBERS
+            + 1
     }
 }
 

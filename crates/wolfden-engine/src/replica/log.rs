@@ -1,14 +1,17 @@
 //! The log as raft-rs reads it: in memory, always current with the last write issued.
 //!
-//! It is the store's content plus a tail of older entries that the store has already compacted, so that a slightly
-//! lagging follower gets entries rather than a snapshot. raft-rs owns it and reaches it through its `Storage` trait.
+//! It is the store's content plus a tail of older entries that the store has already compacted, so
+//! that a slightly lagging follower gets entries rather than a snapshot. raft-rs owns it and
+//! reaches it through its `Storage` trait.
 
 use std::collections::VecDeque;
 
 use raft::eraftpb::{self, Entry};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 
-use super::raft_conversions::{entry_to_raft, hard_state_to_raft, snapshot_to_raft, voters_to_raft};
+use super::raft_conversions::{
+    entry_to_raft, hard_state_to_raft, snapshot_to_raft, voters_to_raft,
+};
 use super::stored_state::{HardState, Position, RaftSnapshot, StoredState};
 use super::voters::VoterId;
 
@@ -64,11 +67,13 @@ impl Log {
         self.entries.clear();
     }
 
-    /// Replaces the snapshot with a local one and drops the entries it covers, except the last `tail`.
+    /// Replaces the snapshot with a local one and drops the entries it covers, except the last
+    /// `tail`.
     pub(super) fn compact(&mut self, snapshot: RaftSnapshot, tail: u64) {
         let new_floor = snapshot.index.saturating_sub(tail).max(self.floor.index);
         while self.floor.index < new_floor {
-            let dropped = self.entries.pop_front().expect("an applied entry above the floor is in the log");
+            let dropped =
+                self.entries.pop_front().expect("an applied entry above the floor is in the log");
             self.floor = Position { index: dropped.index, term: dropped.term };
         }
         self.snapshot = snapshot;
@@ -86,7 +91,10 @@ impl Log {
 
 impl Storage for Log {
     fn initial_state(&self) -> raft::Result<RaftState> {
-        Ok(RaftState::new(hard_state_to_raft(self.initial_hard_state), voters_to_raft(&self.snapshot.voters)))
+        Ok(RaftState::new(
+            hard_state_to_raft(self.initial_hard_state),
+            voters_to_raft(&self.snapshot.voters),
+        ))
     }
 
     fn entries(
@@ -103,7 +111,8 @@ impl Storage for Log {
             return Err(StorageError::Unavailable.into());
         }
         let offset = |index: u64| (index - self.floor.index - 1) as usize;
-        let mut entries: Vec<Entry> = self.entries.range(offset(low)..offset(high.max(low))).cloned().collect();
+        let mut entries: Vec<Entry> =
+            self.entries.range(offset(low)..offset(high.max(low))).cloned().collect();
         raft::util::limit_size(&mut entries, max_size.into());
         Ok(entries)
     }
@@ -124,8 +133,8 @@ impl Storage for Log {
         Ok(self.last())
     }
 
-    /// Returns the snapshot only for receivers that it lists as members: others would ignore it for ever (docs/internals/raft.md
-    /// rule 7).
+    /// Returns the snapshot only for receivers that it lists as members: others would ignore it for
+    /// ever (docs/internals/raft.md rule 7).
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<eraftpb::Snapshot> {
         let is_member = self.snapshot.voters.contains(VoterId(to)) || self.snapshot_for_anyone;
         if !is_member || self.snapshot.index == 0 || self.snapshot.index < request_index {

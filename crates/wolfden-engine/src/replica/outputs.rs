@@ -1,4 +1,5 @@
-//! A replica's outputs: actions for the caller ([`ReplicaOutput`]) and refused requests ([`ReplicaRefusal`]).
+//! A replica's outputs: actions for the caller ([`ReplicaOutput`]) and refused requests
+//! ([`ReplicaRefusal`]).
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -9,7 +10,8 @@ use super::stored_state::{RaftSnapshot, Write};
 use super::voters::{VoterChangeError, VoterId, Voters};
 use super::wire::RaftMessage;
 
-/// The largest proposal, in bytes. Many commands go into one proposal, so this bounds a group commit.
+/// The largest proposal, in bytes. Many commands go into one proposal, so this bounds a group
+/// commit.
 pub const MAX_PROPOSAL_BYTES: usize = 4 << 20;
 /// How many bytes of proposals may wait for their majority before new ones are refused.
 pub const MAX_UNCOMMITTED_BYTES: usize = 64 << 20;
@@ -27,8 +29,8 @@ pub const PROMOTE_LAG_ENTRIES: u64 = 64;
 /// An action for the caller, to be carried out in the order emitted.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug)]
 pub enum ReplicaOutput {
-    /// Make this batch durable, atomically and after all earlier ones, then call `persisted(n)`. The replica holds back
-    /// output that depends on it, so other output can be handled at once.
+    /// Make this batch durable, atomically and after all earlier ones, then call `persisted(n)`.
+    /// The replica holds back output that depends on it, so other output can be handled at once.
     Persist {
         /// 1, 2, 3, ... since the start of this replica.
         n: u64,
@@ -40,7 +42,8 @@ pub enum ReplicaOutput {
         to: VoterId,
         message: RaftMessage,
     },
-    /// An entry is committed and durable here: apply it. Each index comes once per start, without gaps.
+    /// An entry is committed and durable here: apply it. Each index comes once per start, without
+    /// gaps.
     Committed {
         index: u64,
         /// The term it was proposed in.
@@ -48,8 +51,8 @@ pub enum ReplicaOutput {
         /// What to apply.
         payload: Payload,
     },
-    /// Replace the state machine by this state. Comes first after a start on a store that is not empty, and whenever a
-    /// leader's snapshot has been installed and is durable.
+    /// Replace the state machine by this state. Comes first after a start on a store that is not
+    /// empty, and whenever a leader's snapshot has been installed and is durable.
     Restored(RaftSnapshot),
     /// The leader known to this replica has changed.
     Role {
@@ -112,7 +115,9 @@ pub enum ReplicaRefusal {
         limit: usize,
     },
     /// The commit or disk backlog is full.
-    #[error("too many proposals wait for a majority or for the disk; ask again when some are committed")]
+    #[error(
+        "too many proposals wait for a majority or for the disk; ask again when some are committed"
+    )]
     Full,
     #[error("{MAX_WAITING_READS} reads wait already; ask again in a moment")]
     TooManyReads,
@@ -141,7 +146,10 @@ pub enum ReplicaRefusal {
     #[error("{0} is not a voter and cannot lead")]
     NotVoter(VoterId),
     /// The snapshot is older than the one there is, or ahead of what is applied.
-    #[error("a snapshot at {index} does not lie above {newest} and up to {applied}; take one of the applied state")]
+    #[error(
+        "a snapshot at {index} does not lie above {newest} and up to {applied}; take one of the \
+         applied state"
+    )]
     SnapshotIndex {
         /// What was offered.
         index: u64,

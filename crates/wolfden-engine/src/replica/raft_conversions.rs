@@ -1,7 +1,8 @@
 //! Converts our entries, snapshots and errors to and from raft-rs types.
 //!
-//! A change of the voters travels as our own bytes in `Entry.context`; raft-rs's protobuf form of it is built only
-//! where this replica proposes it, so no protobuf that came from outside is ever parsed.
+//! A change of the voters travels as our own bytes in `Entry.context`; raft-rs's protobuf form of
+//! it is built only where this replica proposes it, so no protobuf that came from outside is ever
+//! parsed.
 
 use raft::eraftpb::{self, ConfChangeType, EntryType};
 
@@ -36,7 +37,9 @@ pub(super) fn entry_from_raft(raw: eraftpb::Entry) -> LogEntry {
     let body = match raw.get_entry_type() {
         EntryType::EntryNormal if raw.data.is_empty() => EntryBody::Empty,
         EntryType::EntryNormal => EntryBody::Data(raw.data),
-        EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => EntryBody::Change(change_from_bytes(&raw.context)),
+        EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => {
+            EntryBody::Change(change_from_bytes(&raw.context))
+        }
     };
     LogEntry { index: raw.index, term: raw.term, body }
 }
@@ -46,13 +49,16 @@ pub(super) fn change_bytes(change: VoterChange) -> Vec<u8> {
 }
 
 fn change_from_bytes(bytes: &[u8]) -> VoterChange {
-    postcard::from_bytes(bytes).expect("only change_bytes writes the context of a change, and only in this process")
+    postcard::from_bytes(bytes)
+        .expect("only change_bytes writes the context of a change, and only in this process")
 }
 
 /// The change as raft-rs applies it. One step each, so never joint.
 pub(super) fn change_to_raft(change: VoterChange) -> eraftpb::ConfChangeV2 {
     let (id, kind) = match change {
-        VoterChange::AddLearner(id) | VoterChange::Demote(id) => (id, ConfChangeType::AddLearnerNode),
+        VoterChange::AddLearner(id) | VoterChange::Demote(id) => {
+            (id, ConfChangeType::AddLearnerNode)
+        }
         VoterChange::Promote(id) => (id, ConfChangeType::AddNode),
         VoterChange::Remove(id) => (id, ConfChangeType::RemoveNode),
     };
@@ -90,11 +96,21 @@ pub(super) fn snapshot_to_raft(snapshot: RaftSnapshot) -> eraftpb::Snapshot {
 pub(super) fn snapshot_from_raft(mut raw: eraftpb::Snapshot) -> RaftSnapshot {
     let data = std::mem::take(&mut raw.data);
     let meta = raw.get_metadata();
-    RaftSnapshot { index: meta.index, term: meta.term, voters: voters_from_raft(meta.get_conf_state()), data }
+    RaftSnapshot {
+        index: meta.index,
+        term: meta.term,
+        voters: voters_from_raft(meta.get_conf_state()),
+        data,
+    }
 }
 
 pub(super) fn hard_state_to_raft(hard_state: HardState) -> eraftpb::HardState {
-    eraftpb::HardState { term: hard_state.term, vote: hard_state.vote, commit: hard_state.commit, ..Default::default() }
+    eraftpb::HardState {
+        term: hard_state.term,
+        vote: hard_state.vote,
+        commit: hard_state.commit,
+        ..Default::default()
+    }
 }
 
 pub(super) fn hard_state_from_raft(raw: &eraftpb::HardState) -> HardState {

@@ -1,12 +1,16 @@
 //! The replica: its state, startup, inputs (ticks, messages, durable writes) and queries.
 //!
-//! The rest is in `ready.rs` (turning raft-rs's readies into outputs) and `requests.rs` (proposals, reads, changes).
+//! The rest is in `ready.rs` (turning raft-rs's readies into outputs) and `requests.rs` (proposals,
+//! reads, changes).
 
 use std::fmt;
 
 use clusreg::{VecMap, VecSet};
 use raft::eraftpb::{Message, MessageType};
-use raft::{Config, GetEntriesContext, ProgressState, RawNode, ReadOnlyOption, SnapshotStatus, StateRole, Storage};
+use raft::{
+    Config, GetEntriesContext, ProgressState, RawNode, ReadOnlyOption, SnapshotStatus, StateRole,
+    Storage,
+};
 
 use super::config::{ReplicaConfig, ReplicaError};
 use super::election_timeout::{self, LastLeader};
@@ -20,14 +24,15 @@ use super::wire::{MAX_MESSAGE_BYTES, MessageError, MessageKind, RaftMessage};
 
 /// How many messages with entries may be under way to one follower.
 const MAX_INFLIGHT_MESSAGES: usize = 64;
-/// How many bytes of committed entries raft-rs hands out at a time; the drain goes on until all are out.
+/// How many bytes of committed entries raft-rs hands out at a time; the drain goes on until all are
+/// out.
 const MAX_COMMITTED_BYTES: u64 = 16 << 20;
 
-/// One replica of the log; see the module docs. Created by [`Replica::start`], then driven by calls, each followed by
-/// [`Replica::drain`].
+/// One replica of the log; see the module docs. Created by [`Replica::start`], then driven by
+/// calls, each followed by [`Replica::drain`].
 ///
-/// No call panics on input that passed the checks; should raft-rs find a contradiction that they let through, the
-/// driver's `catch_unwind` stops the service with an error.
+/// No call panics on input that passed the checks; should raft-rs find a contradiction that they
+/// let through, the driver's `catch_unwind` stops the service with an error.
 pub struct Replica {
     pub(super) config: ReplicaConfig,
     pub(super) raw: RawNode<Log>,
@@ -48,7 +53,8 @@ pub struct Replica {
     pub(super) log_write: u64,
     /// The newest term and vote that were handed out for writing.
     pub(super) written_term_vote: (u64, u64),
-    /// An unwritten hard state that differs only in its commit index, and the tick since when it has been deferred.
+    /// An unwritten hard state that differs only in its commit index, and the tick since when it
+    /// has been deferred.
     pub(super) deferred_commit: Option<(u64, HardState)>,
     /// A leader's snapshot on its way to the disk, and its batch.
     pub(super) installing: Option<(u64, RaftSnapshot)>,
@@ -73,7 +79,8 @@ pub struct Replica {
     last_leader: LastLeader,
     /// In ticks.
     election_timeout: usize,
-    /// The term and leader for which the timeout was computed; `None` after the voters have changed.
+    /// The term and leader for which the timeout was computed; `None` after the voters have
+    /// changed.
     pub(super) election_timeout_key: Option<(u64, u64)>,
     /// `None` once the election has a winner, or the term or the voters have changed.
     pub(super) candidacy: Option<Candidacy>,
@@ -105,8 +112,9 @@ impl fmt::Debug for Replica {
 impl Replica {
     /// Builds a replica from its store. It always starts as a follower with no leader.
     ///
-    /// The first [`Replica::drain`] emits [`ReplicaOutput::Restored`] with the store's snapshot (unless empty), then the
-    /// committed entries after it. The state machine is built from these alone.
+    /// The first [`Replica::drain`] emits [`ReplicaOutput::Restored`] with the store's snapshot
+    /// (unless empty), then the committed entries after it. The state machine is built from these
+    /// alone.
     ///
     /// # Errors
     /// An invalid setting or a damaged store; both name the fault.
@@ -120,7 +128,8 @@ impl Replica {
             id: config.id.0,
             election_tick: config.election_ticks as usize,
             heartbeat_tick: config.heartbeat_ticks as usize,
-            // docs/internals/raft.md rule 8: the changes after the snapshot are applied to its voters again.
+            // docs/internals/raft.md rule 8: the changes after the snapshot are applied to its
+            // voters again.
             applied: snapshot.index,
             max_size_per_msg: MAX_MESSAGE_BYTES as u64,
             max_inflight_msgs: MAX_INFLIGHT_MESSAGES,
@@ -138,7 +147,8 @@ impl Replica {
         };
         let log = Log::new(stored, config.sabotage.snapshot_for_anyone);
         let logger = slog::Logger::root(slog::Discard, slog::o!());
-        let raw = RawNode::new(&raft_config, log, &logger).map_err(|error| ReplicaError::Raft(error.into()))?;
+        let raw = RawNode::new(&raft_config, log, &logger)
+            .map_err(|error| ReplicaError::Raft(error.into()))?;
         let mut replica = Replica {
             config,
             raw,
@@ -185,7 +195,8 @@ impl Replica {
         self.resign(true);
         self.report_lost_snapshots();
         self.flush_deferred_commit();
-        // An election cannot end before this replica's vote has been sent, so its timeout does not start until then.
+        // An election cannot end before this replica's vote has been sent, so its timeout does not
+        // start until then.
         if self.is_flushing_vote() {
             return false;
         }
@@ -202,10 +213,13 @@ impl Replica {
         has_output && self.raw.raft.state == StateRole::Leader
     }
 
-    /// How many upcoming ticks change nothing, until the leader's next heartbeat is sent or overdue.
+    /// How many upcoming ticks change nothing, until the leader's next heartbeat is sent or
+    /// overdue.
     pub fn idle_ticks(&self) -> u64 {
         let raft = &self.raw.raft;
-        if !matches!(raft.state, StateRole::Follower | StateRole::Leader) || raft.leader_id == 0 || self.is_installing()
+        if !matches!(raft.state, StateRole::Follower | StateRole::Leader)
+            || raft.leader_id == 0
+            || self.is_installing()
         {
             return 0;
         }
@@ -213,10 +227,16 @@ impl Replica {
             let until_heartbeat = raft.heartbeat_timeout().saturating_sub(raft.heartbeat_elapsed());
             let until_quorum_check = raft.election_timeout().saturating_sub(raft.election_elapsed);
             let is_quiet = self.is_leader() && self.deferred_commit.is_none();
-            return if is_quiet { until_heartbeat.min(until_quorum_check).saturating_sub(1) as u64 } else { 0 };
+            return if is_quiet {
+                until_heartbeat.min(until_quorum_check).saturating_sub(1) as u64
+            } else {
+                0
+            };
         }
-        let until_election = raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1) as u64;
-        let until_commit_flush = self.deferred_commit.map(|(since, _)| since + u64::from(self.config.election_ticks));
+        let until_election =
+            raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1) as u64;
+        let until_commit_flush =
+            self.deferred_commit.map(|(since, _)| since + u64::from(self.config.election_ticks));
         until_commit_flush
             .map_or(until_election, |at| until_election.min(at.saturating_sub(self.ticks)))
             .saturating_sub(1)
@@ -225,7 +245,8 @@ impl Replica {
     /// Handles a message. It may arrive late, twice or out of order.
     ///
     /// # Errors
-    /// [`MessageError`] gives the reason. Nothing has changed and the sender will retry, so a driver only counts these.
+    /// [`MessageError`] gives the reason. Nothing has changed and the sender will retry, so a
+    /// driver only counts these.
     pub fn receive(&mut self, message: RaftMessage) -> Result<(), MessageError> {
         message.check(self.config.id)?;
         if self.is_installing() {
@@ -233,7 +254,8 @@ impl Replica {
         }
         self.check_against_log(&message)?;
         if message.kind == MessageKind::RequestPreVote && self.is_flushing_vote() {
-            // The response would be sent together with the vote, and depose the candidate that the vote elects.
+            // The response would be sent together with the vote, and depose the candidate that the
+            // vote elects.
             return Ok(());
         }
         self.track_candidacy();
@@ -259,9 +281,11 @@ impl Replica {
         }
     }
 
-    /// Counts a voter in the leader's next quorum check, because it is known to be in `term` (docs/internals/raft.md, "Slow disks").
+    /// Counts a voter in the leader's next quorum check, because it is known to be in `term`
+    /// (docs/internals/raft.md, "Slow disks").
     ///
-    /// That check only makes a leader without a majority step down. Commits, reads and leases need their own responses.
+    /// That check only makes a leader without a majority step down. Commits, reads and leases need
+    /// their own responses.
     pub fn mark_active(&mut self, voter: VoterId, term: u64) {
         let raft = &mut self.raw.raft;
         if raft.state == StateRole::Leader
@@ -274,33 +298,44 @@ impl Replica {
 
     /// Whether this replica takes part in an election, and its term or vote is not durable yet.
     fn is_flushing_vote(&self) -> bool {
-        self.raw.raft.leader_id == 0 && self.vote_write > self.durable && !self.config.sabotage.impatient_elections
+        self.raw.raft.leader_id == 0
+            && self.vote_write > self.durable
+            && !self.config.sabotage.impatient_elections
     }
 
-    /// Begins a candidacy when raft-rs has become a candidate, and ends one that can no longer be won.
+    /// Begins a candidacy when raft-rs has become a candidate, and ends one that can no longer be
+    /// won.
     fn track_candidacy(&mut self) {
         let raft = &self.raw.raft;
         self.candidacy.take_if(|candidacy| candidacy.term != raft.term || raft.leader_id != 0);
         if raft.state == StateRole::Candidate && self.candidacy.is_none() {
-            self.candidacy = Some(Candidacy { term: raft.term, votes: VecSet::from([self.config.id]) });
+            self.candidacy =
+                Some(Candidacy { term: raft.term, votes: VecSet::from([self.config.id]) });
         }
     }
 
-    /// Counts a vote for this replica, even if it arrives after the election timeout (docs/internals/raft.md, "Slow disks").
+    /// Counts a vote for this replica, even if it arrives after the election timeout
+    /// (docs/internals/raft.md, "Slow disks").
     ///
-    /// A voter flushes its vote before sending it, which can take longer than any timeout. By then raft-rs has begun a
-    /// pre-vote and would ignore the vote. A pre-vote changes neither term, vote nor log, so returning from it is the same
-    /// as having had a longer timeout.
+    /// A voter flushes its vote before sending it, which can take longer than any timeout. By then
+    /// raft-rs has begun a pre-vote and would ignore the vote. A pre-vote changes neither term,
+    /// vote nor log, so returning from it is the same as having had a longer timeout.
     fn count_vote(&mut self, message: &RaftMessage) {
         let Some(candidacy) = &mut self.candidacy else { return };
-        if message.kind != MessageKind::RequestVoteResponse || message.reject || message.term != candidacy.term {
+        if message.kind != MessageKind::RequestVoteResponse
+            || message.reject
+            || message.term != candidacy.term
+        {
             return;
         }
         candidacy.votes.insert(message.from);
 
         let raft = &mut self.raw.raft;
         let has_won = self.voters.has_majority(&candidacy.votes);
-        if has_won && raft.state == StateRole::PreCandidate && !self.config.sabotage.impatient_elections {
+        if has_won
+            && raft.state == StateRole::PreCandidate
+            && !self.config.sabotage.impatient_elections
+        {
             assert_eq!(raft.vote, self.config.id.0, "a candidate has voted for itself");
             raft.state = StateRole::Candidate;
             raft.mut_prs().reset_votes();
@@ -310,13 +345,21 @@ impl Replica {
         }
     }
 
-    /// Drops the second acknowledgement that raft-rs sends when it learns that an entry is committed; these are a
-    /// quarter of all messages. If the first was lost, the leader probes after its next heartbeat; that does not move
-    /// the commit index, so it is acknowledged.
+    /// Drops the second acknowledgement that raft-rs sends when it learns that an entry is
+    /// committed; these are a quarter of all messages. If the first was lost, the leader probes
+    /// after its next heartbeat; that does not move the commit index, so it is acknowledged.
     fn drop_duplicate_ack(&mut self, committed_before: u64) {
-        let is_ack = |message: &&Message| message.get_msg_type() == MessageType::MsgAppendResponse && !message.reject;
-        let Some(position) = self.raw.raft.msgs.last().filter(is_ack).map(|ack| (ack.term, ack.index)) else { return };
-        if std::mem::replace(&mut self.acknowledged, position) == position && self.committed() > committed_before {
+        let is_ack = |message: &&Message| {
+            message.get_msg_type() == MessageType::MsgAppendResponse && !message.reject
+        };
+        let Some(position) =
+            self.raw.raft.msgs.last().filter(is_ack).map(|ack| (ack.term, ack.index))
+        else {
+            return;
+        };
+        if std::mem::replace(&mut self.acknowledged, position) == position
+            && self.committed() > committed_before
+        {
             self.raw.raft.msgs.pop();
         }
     }
@@ -331,8 +374,8 @@ impl Replica {
         self.set_election_timeout();
     }
 
-    /// Campaigns now rather than at the next timeout, if allowed. Safe to repeat: no term rises unless a majority would
-    /// agree.
+    /// Campaigns now rather than at the next timeout, if allowed. Safe to repeat: no term rises
+    /// unless a majority would agree.
     pub fn campaign(&mut self) {
         if self.may_campaign() && !self.is_installing() {
             // raft-rs refuses nothing here; it ignores the call on a leader.
@@ -341,9 +384,9 @@ impl Replica {
         }
     }
 
-    /// Campaigns although this replica is a learner, because its log may hold entries that no voter able to lead has. Raft's
-    /// safety rests on who votes, not on who campaigns. The winner serves no requests: it replicates its log and
-    /// resigns (rule 2).
+    /// Campaigns although this replica is a learner, because its log may hold entries that no voter
+    /// able to lead has. Raft's safety rests on who votes, not on who campaigns. The winner serves
+    /// no requests: it replicates its log and resigns (rule 2).
     pub fn campaign_as_learner(&mut self) {
         let is_learner = self.voters.learners.contains(&self.config.id);
         if is_learner && self.config.may_lead && self.is_log_durable() && !self.is_installing() {
@@ -352,8 +395,9 @@ impl Replica {
         }
     }
 
-    /// Names the voter that stores the terms and indexes of entries without their data. It is sent only entries that are
-    /// durable here: if one were lost with this leader, that voter would refuse its vote to everybody, for good.
+    /// Names the voter that stores the terms and indexes of entries without their data. It is sent
+    /// only entries that are durable here: if one were lost with this leader, that voter would
+    /// refuse its vote to everybody, for good.
     pub fn set_metadata_voter(&mut self, voter: Option<VoterId>) {
         self.metadata_voter = voter;
     }
@@ -400,7 +444,8 @@ impl Replica {
         self.applied
     }
 
-    /// The durable term and commit index of its store. A term that is still being written does not count.
+    /// The durable term and commit index of its store. A term that is still being written does not
+    /// count.
     pub fn log_position(&self) -> LogPosition {
         let term = if self.vote_write <= self.durable { self.written_term_vote.0 } else { 0 };
         LogPosition { term, index: self.applied }
@@ -416,16 +461,23 @@ impl Replica {
         self.raw.store().term(index).ok()
     }
 
-    /// The entries after `index` that have been handed out for writing. Empty if a snapshot has replaced the first of them.
+    /// The entries after `index` that have been handed out for writing. Empty if a snapshot has
+    /// replaced the first of them.
     pub(crate) fn entries_after(&self, index: u64) -> Vec<LogEntry> {
         if index >= self.last_index() {
             return Vec::new();
         }
-        let entries = self.raw.store().entries(index + 1, self.last_index() + 1, None, GetEntriesContext::empty(false));
+        let entries = self.raw.store().entries(
+            index + 1,
+            self.last_index() + 1,
+            None,
+            GetEntriesContext::empty(false),
+        );
         entries.unwrap_or_default().into_iter().map(entry_from_raft).collect()
     }
 
-    /// The term and index of the last entry, by which logs are compared: the greater one is the newer log.
+    /// The term and index of the last entry, by which logs are compared: the greater one is the
+    /// newer log.
     pub fn last_term_and_index(&self) -> (u64, u64) {
         (self.raw.raft.raft_log.last_term(), self.last_index())
     }
@@ -435,8 +487,8 @@ impl Replica {
         self.config.may_lead = may_lead;
     }
 
-    /// Leader: a majority was heard within the last `election_ticks`. Follower: a leader is known and was heard within
-    /// the election timeout.
+    /// Leader: a majority was heard within the last `election_ticks`. Follower: a leader is known
+    /// and was heard within the election timeout.
     pub fn quorum_active(&self) -> bool {
         if !self.is_leader() {
             return self.leader().is_some();
@@ -469,9 +521,11 @@ impl Replica {
         self.unpersisted() > 0
     }
 
-    /// True while a leader's snapshot is being persisted. Messages are rejected and ticks ignored (rule 4).
+    /// True while a leader's snapshot is being persisted. Messages are rejected and ticks ignored
+    /// (rule 4).
     pub fn is_installing(&self) -> bool {
-        let in_progress = self.installing.is_some() || self.raw.raft.raft_log.unstable_snapshot().is_some();
+        let in_progress =
+            self.installing.is_some() || self.raw.raft.raft_log.unstable_snapshot().is_some();
         in_progress && !self.config.sabotage.step_during_install
     }
 
@@ -485,8 +539,8 @@ impl Replica {
         self.voters.voters.contains(&self.config.id)
     }
 
-    /// True when the present term and vote are durable. A sole voter leads before they are, even before they were
-    /// handed out.
+    /// True when the present term and vote are durable. A sole voter leads before they are, even
+    /// before they were handed out.
     fn is_vote_durable(&self) -> bool {
         let raft = &self.raw.raft;
         self.written_term_vote == (raft.term, raft.vote) && self.vote_write <= self.durable
@@ -505,8 +559,8 @@ impl Replica {
             && (self.is_log_durable() || self.config.sabotage.campaign_before_durable)
     }
 
-    /// Called when the election timeout expires but this replica may not campaign. It forgets its leader, so that it
-    /// can vote for others, and campaigns as soon as it may.
+    /// Called when the election timeout expires but this replica may not campaign. It forgets its
+    /// leader, so that it can vote for others, and campaigns as soon as it may.
     fn forget_leader(&mut self) {
         let raft = &mut self.raw.raft;
         if raft.leader_id != 0 || raft.state != StateRole::Follower {
@@ -516,8 +570,9 @@ impl Replica {
         raft.election_elapsed = self.election_timeout - 1;
     }
 
-    /// docs/internals/raft.md rule 2: raft-rs keeps leading after losing its vote. Transfers leadership to the most up-to-date
-    /// voter, and steps down after `election_ticks` in any case. Called at every tick and after every voter change.
+    /// docs/internals/raft.md rule 2: raft-rs keeps leading after losing its vote. Transfers
+    /// leadership to the most up-to-date voter, and steps down after `election_ticks` in any case.
+    /// Called at every tick and after every voter change.
     pub(super) fn resign(&mut self, ticked: bool) {
         let is_leader = self.raw.raft.state == StateRole::Leader;
         if !is_leader || self.has_vote() || self.config.sabotage.serve_as_non_voter {
@@ -533,7 +588,11 @@ impl Replica {
             return;
         }
         self.resigning = Some(waited);
-        let best = self.voters.voters.iter().max_by_key(|id| (self.matched(**id), std::cmp::Reverse(**id)));
+        let best = self
+            .voters
+            .voters
+            .iter()
+            .max_by_key(|id| (self.matched(**id), std::cmp::Reverse(**id)));
         if let Some(best) = best.copied()
             && self.raw.raft.lead_transferee.is_none()
         {
@@ -541,7 +600,8 @@ impl Replica {
         }
     }
 
-    /// docs/internals/raft.md rule 6: reports unacknowledged snapshots as failed, or raft-rs would never resend them.
+    /// docs/internals/raft.md rule 6: reports unacknowledged snapshots as failed, or raft-rs would
+    /// never resend them.
     fn report_lost_snapshots(&mut self) {
         let is_leader = self.raw.raft.state == StateRole::Leader;
         if !is_leader && self.snapshot_waits.is_empty() {
@@ -566,8 +626,9 @@ impl Replica {
         }
     }
 
-    /// Overrides raft-rs's random election timeout with a deterministic one that depends on the last leader
-    /// (`election_timeout.rs`). Must run after every call into raft-rs (docs/internals/raft.md section 4).
+    /// Overrides raft-rs's random election timeout with a deterministic one that depends on the
+    /// last leader (`election_timeout.rs`). Must run after every call into raft-rs
+    /// (docs/internals/raft.md section 4).
     pub(super) fn set_election_timeout(&mut self) {
         let current = (self.raw.raft.term, self.raw.raft.leader_id);
         if self.election_timeout_key != Some(current) {
@@ -575,8 +636,12 @@ impl Replica {
             if leader != 0 {
                 self.last_leader = LastLeader { term, leader: Some(VoterId(leader)) };
             }
-            self.election_timeout =
-                election_timeout::election_timeout(&self.config, &self.voters.voters, self.last_leader, term);
+            self.election_timeout = election_timeout::election_timeout(
+                &self.config,
+                &self.voters.voters,
+                self.last_leader,
+                term,
+            );
             self.election_timeout_key = Some(current);
         }
         self.raw.raft.set_randomized_election_timeout(self.election_timeout);
@@ -596,11 +661,15 @@ impl Replica {
                 Err(MessageError::BeyondLog { index: message.index, last })
             }
             MessageKind::Snapshot => {
-                let snapshot =
-                    message.snapshot.as_ref().expect("RaftMessage::check requires a snapshot in this kind of message");
+                let snapshot = message
+                    .snapshot
+                    .as_ref()
+                    .expect("RaftMessage::check requires a snapshot in this kind of message");
                 let committed_term = log.term(log.committed).unwrap_or(0);
-                let conflicts_at_commit = snapshot.index == log.committed && snapshot.term != committed_term;
-                let conflicts_above_commit = snapshot.index > log.committed && snapshot.term < committed_term;
+                let conflicts_at_commit =
+                    snapshot.index == log.committed && snapshot.term != committed_term;
+                let conflicts_above_commit =
+                    snapshot.index > log.committed && snapshot.term < committed_term;
                 if conflicts_at_commit || conflicts_above_commit {
                     Err(MessageError::ConflictsWithCommitted { index: log.committed })
                 } else {

@@ -1,7 +1,8 @@
 //! Linearizable reads, in rounds.
 //!
-//! One round confirms leadership with a majority for all queued reads, then the next may start. So the
-//! number of messages does not grow with the number of reads, and reads cost no disk writes (docs/internals/raft.md rule 5).
+//! One round confirms leadership with a majority for all queued reads, then the next may start. So
+//! the number of messages does not grow with the number of reads, and reads cost no disk writes
+//! (docs/internals/raft.md rule 5).
 
 use clusreg::{VecMap, VecSet};
 
@@ -49,7 +50,8 @@ impl Reads {
         self.last_round.to_le_bytes().to_vec()
     }
 
-    /// Records that a majority has confirmed the round with this context at `index`. Older rounds are ignored.
+    /// Records that a majority has confirmed the round with this context at `index`. Older rounds
+    /// are ignored.
     pub(super) fn confirm(&mut self, bytes: &[u8], index: u64) {
         match self.round.take() {
             Some((number, _, contexts)) if number.to_le_bytes() == bytes => {
@@ -63,16 +65,18 @@ impl Reads {
     pub(super) fn take_ready(&mut self, applied: u64) -> Vec<(u64, u64)> {
         let later = self.confirmed.split_off(&(applied + 1));
         let ready = std::mem::replace(&mut self.confirmed, later);
-        let ready: Vec<_> =
-            ready.into_iter().flat_map(|(index, contexts)| contexts.into_iter().map(move |c| (c, index))).collect();
+        let ready: Vec<_> = ready
+            .into_iter()
+            .flat_map(|(index, contexts)| contexts.into_iter().map(move |c| (c, index)))
+            .collect();
         for (context, _) in &ready {
             self.waiting.remove(context);
         }
         ready
     }
 
-    /// Takes the reads that raft-rs has dropped: those of a round from another term than `leader_term`, and all
-    /// unconfirmed ones if this replica does not lead.
+    /// Takes the reads that raft-rs has dropped: those of a round from another term than
+    /// `leader_term`, and all unconfirmed ones if this replica does not lead.
     pub(super) fn take_lost(&mut self, leader_term: Option<u64>) -> Vec<u64> {
         let mut lost = match self.round.take() {
             Some((_, term, contexts)) if Some(term) != leader_term => contexts,

@@ -1,10 +1,11 @@
-//! Turns raft-rs readies into outputs: what goes at once, what waits for the disk, and in what order.
+//! Turns raft-rs readies into outputs: what goes at once, what waits for the disk, and in what
+//! order.
 //!
-//! raft-rs hands out its work in numbered *readies*. Each ready that writes becomes one batch, `Persist { n }`; each
-//! that does not is attached to the previous batch. Three things wait for a batch: the messages of a follower or
-//! candidate (they promise what the batch holds), the messages of a leader whose term or vote is not durable yet, and
-//! the new state of an installed snapshot. A heartbeat response promises nothing about the log, so it waits only for the
-//! term and vote.
+//! raft-rs hands out its work in numbered *readies*. Each ready that writes becomes one batch,
+//! `Persist { n }`; each that does not is attached to the previous batch. Three things wait for a
+//! batch: the messages of a follower or candidate (they promise what the batch holds), the messages
+//! of a leader whose term or vote is not durable yet, and the new state of an installed snapshot. A
+//! heartbeat response promises nothing about the log, so it waits only for the term and vote.
 
 use raft::eraftpb::{Entry, Message};
 use raft::{Ready, StateRole};
@@ -67,7 +68,8 @@ impl Replica {
         if wrote {
             self.out.push(ReplicaOutput::Persist { n: self.issued, writes });
         }
-        let follower_barrier = if self.config.sabotage.ack_before_persist { 0 } else { self.issued };
+        let follower_barrier =
+            if self.config.sabotage.ack_before_persist { 0 } else { self.issued };
         self.send(persisted_messages, follower_barrier);
         self.apply(committed);
         for state in read_states {
@@ -77,11 +79,12 @@ impl Replica {
         }
     }
 
-    /// Builds one batch per ready, hard state first, so that a batch never holds entries of a term that is not durable,
-    /// nor entries that follow a commit which is not on disk (rule 9). Numbers the batch and updates the in-memory log.
+    /// Builds one batch per ready, hard state first, so that a batch never holds entries of a term
+    /// that is not durable, nor entries that follow a commit which is not on disk (rule 9). Numbers
+    /// the batch and updates the in-memory log.
     ///
-    /// A change of only the commit index is deferred to the next batch, so that a proposal costs one write. Losing it
-    /// is harmless, because the order is kept.
+    /// A change of only the commit index is deferred to the next batch, so that a proposal costs
+    /// one write. Losing it is harmless, because the order is kept.
     fn collect_writes(&mut self, ready: &Ready) -> Vec<Write> {
         let mut writes = Vec::new();
         let next = self.issued + 1;
@@ -109,7 +112,9 @@ impl Replica {
         if !ready.entries().is_empty() {
             self.raw.mut_store().append(ready.entries());
             self.log_write = next;
-            writes.push(Write::Entries(ready.entries().iter().cloned().map(entry_from_raft).collect()));
+            writes.push(Write::Entries(
+                ready.entries().iter().cloned().map(entry_from_raft).collect(),
+            ));
         }
         self.issued = next;
         writes
@@ -120,11 +125,13 @@ impl Replica {
         self.deferred_commit.take().map(|(_, hard_state)| Write::HardState(hard_state))
     }
 
-    /// Writes the deferred commit index once the log has been idle for `election_ticks`, so that a node that restarts
-    /// alone shows almost everything it knew.
+    /// Writes the deferred commit index once the log has been idle for `election_ticks`, so that a
+    /// node that restarts alone shows almost everything it knew.
     pub(super) fn flush_deferred_commit(&mut self) {
         let is_overdue = |since: u64| self.ticks - since >= u64::from(self.config.election_ticks);
-        if self.deferred_commit.is_some_and(|(since, _)| is_overdue(since)) && !self.is_waiting_for_disk() {
+        if self.deferred_commit.is_some_and(|(since, _)| is_overdue(since))
+            && !self.is_waiting_for_disk()
+        {
             let writes = self.take_deferred_commit().into_iter().collect();
             self.issued += 1;
             self.out.push(ReplicaOutput::Persist { n: self.issued, writes });
@@ -133,15 +140,16 @@ impl Replica {
 
     /// docs/internals/raft.md rule 1: the batch that a leader's messages wait for, or 0.
     ///
-    /// raft-rs lets a leader send before its entries are durable, which is safe, and before its *term* is durable,
-    /// which is not: a sole voter becomes leader inside `campaign()`, and after a crash it would lead the same term
-    /// again.
+    /// raft-rs lets a leader send before its entries are durable, which is safe, and before its
+    /// *term* is durable, which is not: a sole voter becomes leader inside `campaign()`, and after
+    /// a crash it would lead the same term again.
     fn leader_message_barrier(&self) -> u64 {
         if self.config.sabotage.send_before_durable { 0 } else { self.vote_write }
     }
 
-    /// Emits the messages if `batch` is durable, else defers them. They are sorted by receiver, because raft-rs's order
-    /// is that of a hash map. If the disk is stuck, messages beyond the limit are dropped.
+    /// Emits the messages if `batch` is durable, else defers them. They are sorted by receiver,
+    /// because raft-rs's order is that of a hash map. If the disk is stuck, messages beyond the
+    /// limit are dropped.
     fn send(&mut self, mut messages: Vec<Message>, batch: u64) {
         if messages.is_empty() {
             return;
@@ -152,11 +160,15 @@ impl Replica {
         }
         self.out.reserve(messages.len() + 1);
         for message in messages.into_iter().filter_map(RaftMessage::from_raft) {
-            let waits_for_log = self.metadata_voter == Some(message.to) && !message.entries.is_empty();
+            let waits_for_log =
+                self.metadata_voter == Some(message.to) && !message.entries.is_empty();
             let batch = if waits_for_log {
                 batch.max(self.log_write)
-            } else if message.kind == MessageKind::HeartbeatResponse && !self.config.sabotage.heartbeats_wait_for_log {
-                // Otherwise a slow flush would make the leader believe that it has lost its majority.
+            } else if message.kind == MessageKind::HeartbeatResponse
+                && !self.config.sabotage.heartbeats_wait_for_log
+            {
+                // Otherwise a slow flush would make the leader believe that it has lost its
+                // majority.
                 batch.min(self.vote_write)
             } else {
                 batch
@@ -169,7 +181,8 @@ impl Replica {
         }
     }
 
-    /// Handles a durable batch: notifies raft-rs, finishes a snapshot installation, and releases deferred messages.
+    /// Handles a durable batch: notifies raft-rs, finishes a snapshot installation, and releases
+    /// deferred messages.
     pub(super) fn on_batch_durable(&mut self, n: u64) {
         let done = self.ready_numbers.partition_point(|(batch, _)| *batch <= n);
         if let Some((_, number)) = self.ready_numbers.drain(..done).next_back() {
@@ -180,7 +193,8 @@ impl Replica {
             waiting => self.installing = waiting,
         }
         let released = self.deferred_messages.extract_if(.., |(batch, _)| *batch <= n);
-        self.out.extend(released.map(|(_, message)| ReplicaOutput::Send { to: message.to, message }));
+        self.out
+            .extend(released.map(|(_, message)| ReplicaOutput::Send { to: message.to, message }));
     }
 
     /// docs/internals/raft.md rule 4: only now may raft-rs count the snapshot as applied.
@@ -206,7 +220,11 @@ impl Replica {
                 EntryBody::Data(data) => Payload::Data(data),
                 EntryBody::Change(change) => Payload::Voters(self.apply_change(change)),
             };
-            self.out.push(ReplicaOutput::Committed { index: entry.index, term: entry.term, payload });
+            self.out.push(ReplicaOutput::Committed {
+                index: entry.index,
+                term: entry.term,
+                payload,
+            });
         }
         self.raw.advance_apply_to(last);
         self.resign(false);

@@ -1,11 +1,12 @@
-//! Requests to a replica: proposals, reads, voter changes, leadership transfer, snapshots. Each is validated first,
-//! because raft-rs silently ignores much of what it cannot do.
+//! Requests to a replica: proposals, reads, voter changes, leadership transfer, snapshots. Each is
+//! validated first, because raft-rs silently ignores much of what it cannot do.
 
 use bytes::Bytes;
 use raft::ProgressState;
 
 use super::outputs::{
-    MAX_PROPOSAL_BYTES, MAX_SNAPSHOT_BYTES, MAX_UNPERSISTED, PROMOTE_LAG_ENTRIES, ReplicaOutput, ReplicaRefusal,
+    MAX_PROPOSAL_BYTES, MAX_SNAPSHOT_BYTES, MAX_UNPERSISTED, PROMOTE_LAG_ENTRIES, ReplicaOutput,
+    ReplicaRefusal,
 };
 use super::raft_conversions::{change_bytes, change_to_raft};
 use super::raft_node::Replica;
@@ -13,11 +14,11 @@ use super::stored_state::{Position, RaftSnapshot, Write};
 use super::voters::{VoterChange, VoterId};
 
 impl Replica {
-    /// Appends one entry with `data`. Leader only. The caller gathers many commands into one proposal while
-    /// [`Replica::can_take_proposals`] is false, so that they share one write.
+    /// Appends one entry with `data`. Leader only. The caller gathers many commands into one
+    /// proposal while [`Replica::can_take_proposals`] is false, so that they share one write.
     ///
-    /// The proposal is committed when an entry with the returned index **and** term is emitted. Another term at that
-    /// index means that it was lost with its leader.
+    /// The proposal is committed when an entry with the returned index **and** term is emitted.
+    /// Another term at that index means that it was lost with its leader.
     ///
     /// # Errors
     /// [`ReplicaRefusal`]; nothing was appended.
@@ -42,17 +43,17 @@ impl Replica {
         }
     }
 
-    /// True when a proposal would be written at once: this replica leads, and no batch or leadership transfer is in
-    /// progress.
+    /// True when a proposal would be written at once: this replica leads, and no batch or
+    /// leadership transfer is in progress.
     pub fn can_take_proposals(&self) -> bool {
         !self.is_waiting_for_disk() && self.check_leading().is_ok()
     }
 
-    /// Appends a voter change. Leader only, one at a time. It takes effect with `Payload::Voters`; a later leader may
-    /// drop it.
+    /// Appends a voter change. Leader only, one at a time. It takes effect with `Payload::Voters`;
+    /// a later leader may drop it.
     ///
-    /// Keep a removed replica running until the others have a known leader: they may still need its vote if they missed
-    /// the change.
+    /// Keep a removed replica running until the others have a known leader: they may still need its
+    /// vote if they missed the change.
     ///
     /// # Errors
     /// [`ReplicaRefusal`]; nothing was appended.
@@ -85,8 +86,9 @@ impl Replica {
         }
     }
 
-    /// Asks for a linearizable read. The answer is [`ReplicaOutput::ReadReady`] or [`ReplicaOutput::ReadLost`] with the same `context`; while
-    /// no majority answers, it waits until leadership is lost (two leases at most).
+    /// Asks for a linearizable read. The answer is [`ReplicaOutput::ReadReady`] or
+    /// [`ReplicaOutput::ReadLost`] with the same `context`; while no majority answers, it waits
+    /// until leadership is lost (two leases at most).
     ///
     /// # Errors
     /// [`ReplicaRefusal`]; no answer will come.
@@ -100,8 +102,8 @@ impl Replica {
         self.reads.enqueue(context)
     }
 
-    /// Transfers leadership to `to`. Proposals are refused meanwhile. Aborted after `election_ticks` if `to` does not
-    /// take over.
+    /// Transfers leadership to `to`. Proposals are refused meanwhile. Aborted after
+    /// `election_ticks` if `to` does not take over.
     ///
     /// # Errors
     /// [`ReplicaRefusal`] when this replica does not lead or `to` cannot.
@@ -117,12 +119,16 @@ impl Replica {
         Ok(())
     }
 
-    /// Stores the state at `index` as the new snapshot and compacts the log below it. `data` is the state after
-    /// applying exactly the entries up to `index`, which may trail the applied index.
+    /// Stores the state at `index` as the new snapshot and compacts the log below it. `data` is the
+    /// state after applying exactly the entries up to `index`, which may trail the applied index.
     ///
     /// # Errors
     /// [`ReplicaRefusal`]; the old snapshot stays.
-    pub fn take_snapshot(&mut self, index: u64, data: impl Into<Bytes>) -> Result<(), ReplicaRefusal> {
+    pub fn take_snapshot(
+        &mut self,
+        index: u64,
+        data: impl Into<Bytes>,
+    ) -> Result<(), ReplicaRefusal> {
         let data = data.into();
         if self.installing.is_some() || self.is_installing() {
             return Err(ReplicaRefusal::Installing);
@@ -134,22 +140,28 @@ impl Replica {
         if data.len() > MAX_SNAPSHOT_BYTES {
             return Err(ReplicaRefusal::TooLarge { size: data.len(), limit: MAX_SNAPSHOT_BYTES });
         }
-        let term = self.raw.store().term_at(index).expect("an applied index above the snapshot is in the log");
-        let (_, voters) = self.history.range(..=index).next_back().expect("the history begins at the snapshot");
+        let term = self
+            .raw
+            .store()
+            .term_at(index)
+            .expect("an applied index above the snapshot is in the log");
+        let (_, voters) =
+            self.history.range(..=index).next_back().expect("the history begins at the snapshot");
         let voters = voters.clone();
         self.history = self.history.split_off(&index);
         self.history.insert(index, voters.clone());
         let snapshot = RaftSnapshot { index, term, voters, data };
         self.raw.mut_store().compact(snapshot.clone(), self.config.tail_entries.into());
         self.update_has_new_member();
-        let writes = self.take_deferred_commit().into_iter().chain([Write::Compact(snapshot)]).collect();
+        let writes =
+            self.take_deferred_commit().into_iter().chain([Write::Compact(snapshot)]).collect();
         self.issued += 1;
         self.out.push(ReplicaOutput::Persist { n: self.issued, writes });
         Ok(())
     }
 
-    /// True when the caller should take a snapshot: the log has grown by `snapshot_entries`, or a new member is not
-    /// named in the newest snapshot and so cannot start from it (rule 7).
+    /// True when the caller should take a snapshot: the log has grown by `snapshot_entries`, or a
+    /// new member is not named in the newest snapshot and so cannot start from it (rule 7).
     pub fn snapshot_due(&self) -> bool {
         let newest = self.snapshot();
         let grown = self.applied - newest.index.min(self.applied);
@@ -159,7 +171,8 @@ impl Replica {
     /// Recomputes whether a member is missing from the newest snapshot.
     pub(super) fn update_has_new_member(&mut self) {
         let named = &self.snapshot().voters;
-        self.has_new_member = self.voters.voters.iter().chain(&self.voters.learners).any(|id| !named.contains(*id));
+        self.has_new_member =
+            self.voters.voters.iter().chain(&self.voters.learners).any(|id| !named.contains(*id));
     }
 
     fn check_leading(&self) -> Result<(), ReplicaRefusal> {
@@ -177,9 +190,15 @@ impl Replica {
         let last = self.last_index();
         let progress = self.raw.raft.prs().get(id.0);
         let matched = progress.map_or(0, |progress| progress.matched);
-        let is_receiving_snapshot = progress.is_some_and(|progress| progress.state == ProgressState::Snapshot);
-        let is_silent = self.silent_for(id).is_none_or(|ticks| ticks > self.config.election_ticks.into());
-        if is_receiving_snapshot || is_silent || matched == 0 || matched + PROMOTE_LAG_ENTRIES < last {
+        let is_receiving_snapshot =
+            progress.is_some_and(|progress| progress.state == ProgressState::Snapshot);
+        let is_silent =
+            self.silent_for(id).is_none_or(|ticks| ticks > self.config.election_ticks.into());
+        if is_receiving_snapshot
+            || is_silent
+            || matched == 0
+            || matched + PROMOTE_LAG_ENTRIES < last
+        {
             return Err(ReplicaRefusal::LearnerBehind { id, matched, last });
         }
         Ok(())

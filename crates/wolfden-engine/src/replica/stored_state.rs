@@ -1,8 +1,9 @@
 //! What a replica keeps on its disk, as plain data, and what each write does to it.
 //!
-//! The replica never touches a disk. It says `Persist { n, writes }`, the driver makes the batch durable, and after a
-//! restart the driver hands back one [`StoredState`]. [`StoredState::write`] is the reference for what a store has to do: a real
-//! store may lay the bytes out as it likes, as long as reading them back gives the same `StoredState`.
+//! The replica never touches a disk. It says `Persist { n, writes }`, the driver makes the batch
+//! durable, and after a restart the driver hands back one [`StoredState`]. [`StoredState::write`]
+//! is the reference for what a store has to do: a real store may lay the bytes out as it likes, as
+//! long as reading them back gives the same `StoredState`.
 
 use bytes::Bytes;
 use clusreg::VecMap;
@@ -11,11 +12,14 @@ use thiserror::Error;
 
 use super::voters::{VoterChange, VoterId, Voters, VotersError};
 
-/// The highest index and term accepted from outside. Far above anything a cluster reaches, far below overflow.
+/// The highest index and term accepted from outside. Far above anything a cluster reaches, far
+/// below overflow.
 pub const MAX_POSITION: u64 = 1 << 62;
 
 /// The index and term of a log entry.
-#[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(
+    Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default,
+)]
 pub struct Position {
     /// 1 is a cluster's first entry; 0 means "before everything".
     pub index: u64,
@@ -23,7 +27,8 @@ pub struct Position {
     pub term: u64,
 }
 
-/// Raft's persistent state of one voter: it never goes back to an earlier term and never votes twice in one.
+/// Raft's persistent state of one voter: it never goes back to an earlier term and never votes
+/// twice in one.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct HardState {
     /// The newest term this voter has heard of.
@@ -34,8 +39,8 @@ pub struct HardState {
     pub commit: u64,
 }
 
-/// A store's high-water marks: its durable term, and its last committed, durable entry. They decrease only if the store
-/// is rolled back.
+/// A store's high-water marks: its durable term, and its last committed, durable entry. They
+/// decrease only if the store is rolled back.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct LogPosition {
     pub term: u64,
@@ -88,7 +93,8 @@ pub struct LogEntry {
 
 /// The replicated state as of one applied index, with the voters that were in force there.
 ///
-/// The voters live here and nowhere else: at a restart later changes are applied again from the log (docs/internals/raft.md rule 8).
+/// The voters live here and nowhere else: at a restart later changes are applied again from the log
+/// (docs/internals/raft.md rule 8).
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct RaftSnapshot {
     /// The last entry that is contained.
@@ -101,18 +107,20 @@ pub struct RaftSnapshot {
     pub data: Bytes,
 }
 
-/// One change of a store. The writes of one `Persist` are one atomic batch, and batches become durable in order.
+/// One change of a store. The writes of one `Persist` are one atomic batch, and batches become
+/// durable in order.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Write {
     /// Replaces the hard state.
     HardState(HardState),
-    /// Never empty, without gaps. Removes every entry from `entries[0].index` on, then appends these.
+    /// Never empty, without gaps. Removes every entry from `entries[0].index` on, then appends
+    /// these.
     Entries(Vec<LogEntry>),
-    /// An installed leader's snapshot. It replaces the snapshot **and the whole log**, above and below its index,
-    /// because the log did not match it.
+    /// An installed leader's snapshot. It replaces the snapshot **and the whole log**, above and
+    /// below its index, because the log did not match it.
     Snapshot(RaftSnapshot),
-    /// The replica's own snapshot at an applied index: it replaces the snapshot, entries up to and including its index
-    /// go, and **every entry above stays**.
+    /// The replica's own snapshot at an applied index: it replaces the snapshot, entries up to and
+    /// including its index go, and **every entry above stays**.
     Compact(RaftSnapshot),
     /// Replaces the records of other stores.
     PeerRecords(VecMap<VoterId, PeerRecord>),
@@ -130,11 +138,15 @@ pub struct StoredState {
     pub peer_records: VecMap<VoterId, PeerRecord>,
 }
 
-/// Why a store cannot be used. None of these can come from the writes of a replica: the store was damaged or mixed up.
+/// Why a store cannot be used. None of these can come from the writes of a replica: the store was
+/// damaged or mixed up.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum StoredStateError {
     /// An entry's index does not match its position in the list.
-    #[error("log entry {expected} is missing, entry {found} is in its place; rebuild this store from its peers")]
+    #[error(
+        "log entry {expected} is missing, entry {found} is in its place; rebuild this store from \
+         its peers"
+    )]
     Gap {
         /// The expected index.
         expected: u64,
@@ -142,10 +154,16 @@ pub enum StoredStateError {
         found: u64,
     },
     /// Terms never fall from one entry to the next.
-    #[error("log entry {index} has term {term}, less than the entry before it; rebuild this store from its peers")]
+    #[error(
+        "log entry {index} has term {term}, less than the entry before it; rebuild this store from \
+         its peers"
+    )]
     TermDecreases { index: u64, term: u64 },
     /// The hard state is older than the log, so promises have been lost.
-    #[error("the store remembers term {hard} but its log reaches term {log}; rebuild it from its peers under a new id")]
+    #[error(
+        "the store remembers term {hard} but its log reaches term {log}; rebuild it from its peers \
+         under a new id"
+    )]
     StaleHardState {
         /// The term of the hard state.
         hard: u64,
@@ -153,7 +171,10 @@ pub enum StoredStateError {
         log: u64,
     },
     /// Committed entries are missing.
-    #[error("entry {commit} is committed but the log ends at {last}; rebuild this store from its peers under a new id")]
+    #[error(
+        "entry {commit} is committed but the log ends at {last}; rebuild this store from its peers \
+         under a new id"
+    )]
     CommitBeyondLog {
         /// The committed index.
         commit: u64,
@@ -171,10 +192,14 @@ pub enum StoredStateError {
     #[error("index or term {0} is out of range; rebuild this store from its peers")]
     OutOfRange(u64),
     /// Forcing quorum on an empty store would make an empty cluster out of nothing.
-    #[error("the store is empty and holds no cluster state; force quorum on a node that was a member")]
+    #[error(
+        "the store is empty and holds no cluster state; force quorum on a node that was a member"
+    )]
     Empty,
     /// An entry's or snapshot's payload is unreadable.
-    #[error("the data of entry {0} cannot be read; it was written by another version, or is damaged")]
+    #[error(
+        "the data of entry {0} cannot be read; it was written by another version, or is damaged"
+    )]
     Unreadable(u64),
     /// Id 0 means "nobody".
     #[error("id 0 is not a voter; take an id above 0")]
@@ -182,8 +207,8 @@ pub enum StoredStateError {
 }
 
 impl StoredState {
-    /// A new cluster's initial store: `data` is the state at index 1 and term 1. All initial voters and learners start
-    /// from identical stores.
+    /// A new cluster's initial store: `data` is the state at index 1 and term 1. All initial voters
+    /// and learners start from identical stores.
     pub fn bootstrap(voters: Voters, data: Vec<u8>) -> StoredState {
         StoredState {
             hard_state: HardState { term: 1, vote: 0, commit: 1 },
@@ -192,7 +217,8 @@ impl StoredState {
         }
     }
 
-    /// A new member's store. It belongs to no cluster until a leader that knows its id sends a snapshot.
+    /// A new member's store. It belongs to no cluster until a leader that knows its id sends a
+    /// snapshot.
     pub fn empty() -> StoredState {
         StoredState::default()
     }
@@ -209,17 +235,20 @@ impl StoredState {
 
     /// The reference implementation of a store: applies one batch, in order.
     ///
-    /// Entries at or below the snapshot are ignored rather than stored twice; a replica does not write them.
+    /// Entries at or below the snapshot are ignored rather than stored twice; a replica does not
+    /// write them.
     pub fn write(&mut self, batch: &[Write]) {
         for write in batch {
             match write {
                 Write::HardState(hard) => self.hard_state = *hard,
                 Write::Entries(entries) => {
                     if let Some(first) = entries.first() {
-                        self.entries.truncate(self.entries.partition_point(|old| old.index < first.index));
+                        self.entries
+                            .truncate(self.entries.partition_point(|old| old.index < first.index));
                     }
                     let floor = self.snapshot.index;
-                    self.entries.extend(entries.iter().filter(|entry| entry.index > floor).cloned());
+                    self.entries
+                        .extend(entries.iter().filter(|entry| entry.index > floor).cloned());
                 }
                 Write::Snapshot(snapshot) => {
                     self.snapshot = snapshot.clone();
@@ -240,7 +269,8 @@ impl StoredState {
     /// The first fault found. The store is not touched.
     pub fn check(&self) -> Result<(), StoredStateError> {
         let snapshot = &self.snapshot;
-        for number in [snapshot.index, snapshot.term, self.hard_state.term, self.hard_state.commit] {
+        for number in [snapshot.index, snapshot.term, self.hard_state.term, self.hard_state.commit]
+        {
             if number > MAX_POSITION {
                 return Err(StoredStateError::OutOfRange(number));
             }
@@ -255,31 +285,46 @@ impl StoredState {
                 return Err(StoredStateError::OutOfRange(entry.index.max(entry.term)));
             }
             if entry.index != previous.index + 1 {
-                return Err(StoredStateError::Gap { expected: previous.index + 1, found: entry.index });
+                return Err(StoredStateError::Gap {
+                    expected: previous.index + 1,
+                    found: entry.index,
+                });
             }
             if entry.term < previous.term || entry.term == 0 {
-                return Err(StoredStateError::TermDecreases { index: entry.index, term: entry.term });
+                return Err(StoredStateError::TermDecreases {
+                    index: entry.index,
+                    term: entry.term,
+                });
             }
             previous = Position { index: entry.index, term: entry.term };
         }
         if self.hard_state.term < previous.term {
-            return Err(StoredStateError::StaleHardState { hard: self.hard_state.term, log: previous.term });
+            return Err(StoredStateError::StaleHardState {
+                hard: self.hard_state.term,
+                log: previous.term,
+            });
         }
         if self.hard_state.commit > previous.index {
-            return Err(StoredStateError::CommitBeyondLog { commit: self.hard_state.commit, last: previous.index });
+            return Err(StoredStateError::CommitBeyondLog {
+                commit: self.hard_state.commit,
+                last: previous.index,
+            });
         }
         Ok(())
     }
 
-    /// Force quorum: turns the store of one survivor into a cluster of its own (docs/internals/raft.md section 6).
+    /// Force quorum: turns the store of one survivor into a cluster of its own
+    /// (docs/internals/raft.md section 6).
     ///
-    /// Called on the closed store of the node started with `/fq`. The log's tail is kept, because it may hold
-    /// acknowledged writes; voter changes in it become empty entries, because they refer to former members. The caller
-    /// must also raise the lineage number, or the old stores could form a second majority, and must give every
-    /// returning node a new id and an empty store.
+    /// Called on the closed store of the node started with `/fq`. The log's tail is kept, because
+    /// it may hold acknowledged writes; voter changes in it become empty entries, because they
+    /// refer to former members. The caller must also raise the lineage number, or the old stores
+    /// could form a second majority, and must give every returning node a new id and an empty
+    /// store.
     ///
     /// # Errors
-    /// [`StoredStateError::Empty`] on a store that never belonged to a cluster, or what [`StoredState::check`] finds.
+    /// [`StoredStateError::Empty`] on a store that never belonged to a cluster, or what
+    /// [`StoredState::check`] finds.
     pub fn force_sole_voter(&mut self, voter: VoterId) -> Result<(), StoredStateError> {
         if self.snapshot.index == 0 {
             return Err(StoredStateError::Empty);

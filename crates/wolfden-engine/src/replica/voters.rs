@@ -1,9 +1,9 @@
 //! Who replicates: voters count for a majority, learners only follow.
 //!
-//! A voter is not a node but one *store*: a disk that was wiped or replaced is a new voter with a new id, because it
-//! has forgotten what it voted for. The quorum witness is a voter like any other. Sets change one step at a time, by
-//! entries of the log itself, and a change holds from the moment it is applied (docs/internals/raft.md section 4,
-//! docs/internals/witness.md).
+//! A voter is not a node but one *store*: a disk that was wiped or replaced is a new voter with a
+//! new id, because it has forgotten what it voted for. The quorum witness is a voter like any
+//! other. Sets change one step at a time, by entries of the log itself, and a change holds from the
+//! moment it is applied (docs/internals/raft.md section 4, docs/internals/witness.md).
 
 use std::fmt;
 
@@ -11,12 +11,15 @@ use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// The most voters and learners in a set: 64 nodes, as many stores joining or leaving, and witnesses.
+/// The most voters and learners in a set: 64 nodes, as many stores joining or leaving, and
+/// witnesses.
 pub const MAX_MEMBERS: usize = 130;
 
-/// The identity of one store during its lifetime. Never 0; never used again after a store was wiped.
+/// The identity of one store during its lifetime. Never 0; never used again after a store was
+/// wiped.
 ///
-/// The engine hands out new ids (for example from a counter in the replicated state), the replica only compares them.
+/// The engine hands out new ids (for example from a counter in the replicated state), the replica
+/// only compares them.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct VoterId(pub u64);
 
@@ -103,8 +106,8 @@ impl Voters {
     }
 }
 
-/// One change to the voter set. At most one vote is added or removed per step, so every old majority overlaps every new
-/// one.
+/// One change to the voter set. At most one vote is added or removed per step, so every old
+/// majority overlaps every new one.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, Hash, Debug)]
 pub enum VoterChange {
     /// A new store joins without a vote and receives a snapshot.
@@ -195,27 +198,67 @@ impl VoterChange {
 mod tests {
     use super::*;
 
-    fn assert_change(set: (&[u64], &[u64]), change: VoterChange, expected: Result<(&[u64], &[u64]), VoterChangeError>) {
+    fn assert_change(
+        set: (&[u64], &[u64]),
+        change: VoterChange,
+        expected: Result<(&[u64], &[u64]), VoterChangeError>,
+    ) {
         let actual = change.apply_to(&Voters::new(set.0, set.1));
-        assert_eq!(actual, expected.map(|(voters, learners)| Voters::new(voters, learners)), "{change:?} on {set:?}");
+        assert_eq!(
+            actual,
+            expected.map(|(voters, learners)| Voters::new(voters, learners)),
+            "{change:?} on {set:?}"
+        );
     }
 
     #[test]
     fn voter_changes_apply_or_return_the_reason() {
         let v = VoterId;
         assert_change((&[1], &[]), VoterChange::AddLearner(v(2)), Ok((&[1], &[2])));
-        assert_change((&[1], &[2]), VoterChange::AddLearner(v(2)), Err(VoterChangeError::AlreadyMember(v(2))));
-        assert_change((&[1], &[]), VoterChange::AddLearner(v(1)), Err(VoterChangeError::AlreadyMember(v(1))));
-        assert_change((&[1], &[]), VoterChange::AddLearner(v(0)), Err(VoterChangeError::Set(VotersError::IdZero)));
+        assert_change(
+            (&[1], &[2]),
+            VoterChange::AddLearner(v(2)),
+            Err(VoterChangeError::AlreadyMember(v(2))),
+        );
+        assert_change(
+            (&[1], &[]),
+            VoterChange::AddLearner(v(1)),
+            Err(VoterChangeError::AlreadyMember(v(1))),
+        );
+        assert_change(
+            (&[1], &[]),
+            VoterChange::AddLearner(v(0)),
+            Err(VoterChangeError::Set(VotersError::IdZero)),
+        );
         assert_change((&[1], &[2]), VoterChange::Promote(v(2)), Ok((&[1, 2], &[])));
-        assert_change((&[1, 2], &[]), VoterChange::Promote(v(2)), Err(VoterChangeError::NotLearner(v(2))));
+        assert_change(
+            (&[1, 2], &[]),
+            VoterChange::Promote(v(2)),
+            Err(VoterChangeError::NotLearner(v(2))),
+        );
         assert_change((&[1, 2], &[]), VoterChange::Demote(v(1)), Ok((&[2], &[1])));
-        assert_change((&[2], &[1]), VoterChange::Demote(v(1)), Err(VoterChangeError::NotVoter(v(1))));
-        assert_change((&[2], &[1]), VoterChange::Demote(v(2)), Err(VoterChangeError::LastVoter(v(2))));
+        assert_change(
+            (&[2], &[1]),
+            VoterChange::Demote(v(1)),
+            Err(VoterChangeError::NotVoter(v(1))),
+        );
+        assert_change(
+            (&[2], &[1]),
+            VoterChange::Demote(v(2)),
+            Err(VoterChangeError::LastVoter(v(2))),
+        );
         assert_change((&[1, 2], &[3]), VoterChange::Remove(v(3)), Ok((&[1, 2], &[])));
         assert_change((&[1, 2], &[3]), VoterChange::Remove(v(1)), Ok((&[2], &[3])));
-        assert_change((&[1], &[3]), VoterChange::Remove(v(1)), Err(VoterChangeError::LastVoter(v(1))));
-        assert_change((&[1], &[3]), VoterChange::Remove(v(9)), Err(VoterChangeError::NotMember(v(9))));
+        assert_change(
+            (&[1], &[3]),
+            VoterChange::Remove(v(1)),
+            Err(VoterChangeError::LastVoter(v(1))),
+        );
+        assert_change(
+            (&[1], &[3]),
+            VoterChange::Remove(v(9)),
+            Err(VoterChangeError::NotMember(v(9))),
+        );
     }
 
     #[test]

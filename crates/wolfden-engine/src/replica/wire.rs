@@ -1,26 +1,31 @@
 //! Messages between replicas, and their validation.
 //!
-//! raft-rs trusts its peers: a message that contradicts the log makes it panic. So the replica accepts only messages in
-//! our own format (no protobuf from outside is ever parsed), only of the ten kinds that peers exchange, and only with
-//! numbers that a correct peer could have sent (docs/internals/raft.md section 4, "Wire").
+//! raft-rs trusts its peers: a message that contradicts the log makes it panic. So the replica
+//! accepts only messages in our own format (no protobuf from outside is ever parsed), only of the
+//! ten kinds that peers exchange, and only with numbers that a correct peer could have sent
+//! (docs/internals/raft.md section 4, "Wire").
 
 use raft::eraftpb::{self, MessageType};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::outputs::{MAX_PROPOSAL_BYTES, MAX_SNAPSHOT_BYTES};
-use super::raft_conversions::{RaftError, entry_from_raft, entry_to_raft, snapshot_from_raft, snapshot_to_raft};
+use super::raft_conversions::{
+    RaftError, entry_from_raft, entry_to_raft, snapshot_from_raft, snapshot_to_raft,
+};
 use super::stored_state::{EntryBody, LogEntry, MAX_POSITION, Position, RaftSnapshot};
 use super::voters::{VoterId, VotersError};
 
-/// The most entries in one message. A message is filled up to [`MAX_MESSAGE_BYTES`], and no entry is below 4 bytes.
+/// The most entries in one message. A message is filled up to [`MAX_MESSAGE_BYTES`], and no entry
+/// is below 4 bytes.
 pub const MAX_ENTRIES_PER_MESSAGE: usize = MAX_MESSAGE_BYTES / 4;
 /// The most entry bytes that a leader puts in one message (a single larger entry is still sent).
 pub const MAX_MESSAGE_BYTES: usize = 1 << 20;
 /// The longest `context`: a leadership transfer marker or a read round number.
 pub const MAX_CONTEXT_BYTES: usize = 32;
 
-/// The message kinds sent between replicas. All others in raft-rs are local and never accepted from outside.
+/// The message kinds sent between replicas. All others in raft-rs are local and never accepted from
+/// outside.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum MessageKind {
     /// Leader to follower: entries, and how far the log is committed.
@@ -51,10 +56,11 @@ pub struct RaftMessage {
     pub from: VoterId,
     /// The sender's term (for a pre-vote, the proposed term). Never 0.
     pub term: u64,
-    /// Append, votes: the term of the entry at `index`. Rejected appends: the term at `reject_hint`.
+    /// Append, votes: the term of the entry at `index`. Rejected appends: the term at
+    /// `reject_hint`.
     pub log_term: u64,
-    /// Append: the entry before `entries`. Votes: the candidate's last entry. Responses: what is acknowledged or
-    /// rejected.
+    /// Append: the entry before `entries`. Votes: the candidate's last entry. Responses: what is
+    /// acknowledged or rejected.
     pub index: u64,
     /// Append: what follows `index`, without gaps.
     pub entries: Vec<LogEntry>,
@@ -100,7 +106,8 @@ pub enum MessageError {
     Voters(#[from] VotersError),
     /// It refers to entries beyond this log.
     #[error(
-        "the message speaks of entry {index}, the log ends at {last}; the sender mistakes this replica for another"
+        "the message speaks of entry {index}, the log ends at {last}; the sender mistakes this \
+         replica for another"
     )]
     BeyondLog {
         index: u64,
@@ -108,7 +115,9 @@ pub enum MessageError {
         last: u64,
     },
     /// It contradicts what is committed here. Two clusters have met, or a store was damaged.
-    #[error("entry {index} is committed here with another term; the sender belongs to another history")]
+    #[error(
+        "entry {index} is committed here with another term; the sender belongs to another history"
+    )]
     ConflictsWithCommitted { index: u64 },
     /// Sent by a non-member.
     #[error("{0} is not a member and has nothing to answer")]
@@ -144,7 +153,8 @@ impl RaftMessage {
         }
     }
 
-    /// Checks what can be checked without knowing the receiver's log. Every message from outside goes through here.
+    /// Checks what can be checked without knowing the receiver's log. Every message from outside
+    /// goes through here.
     ///
     /// # Errors
     /// The first fault found.
@@ -163,7 +173,8 @@ impl RaftMessage {
         if self.snapshot.is_some() != (self.kind == MessageKind::Snapshot) {
             return malformed("a snapshot that should not be there, or without one");
         }
-        if self.reject && self.kind == MessageKind::AppendResponse && self.reject_hint > self.index {
+        if self.reject && self.kind == MessageKind::AppendResponse && self.reject_hint > self.index
+        {
             return malformed("a hint above what it rejects");
         }
         // raft-rs takes term 0 for "any entry that is not there" and would append behind a gap.
@@ -172,7 +183,9 @@ impl RaftMessage {
         }
         self.check_entries()?;
         match &self.snapshot {
-            Some(snapshot) if snapshot.index == 0 || snapshot.term == 0 || snapshot.term > self.term => {
+            Some(snapshot)
+                if snapshot.index == 0 || snapshot.term == 0 || snapshot.term > self.term =>
+            {
                 malformed("a snapshot of an impossible index or term")
             }
             Some(snapshot) => Ok(snapshot.voters.check()?),
@@ -192,7 +205,8 @@ impl RaftMessage {
             ("reject_hint", self.reject_hint),
             ("snapshot", snapshot.map_or(0, |snapshot| snapshot.index)),
         ];
-        if let Some((field, value)) = positions.into_iter().find(|(_, value)| *value > MAX_POSITION) {
+        if let Some((field, value)) = positions.into_iter().find(|(_, value)| *value > MAX_POSITION)
+        {
             return out_of_range(field, value);
         }
         if self.term == 0 {
@@ -225,7 +239,10 @@ impl RaftMessage {
                     return malformed("an entry with empty data");
                 }
                 EntryBody::Data(data) if data.len() > MAX_PROPOSAL_BYTES => {
-                    return Err(MessageError::OutOfRange { field: "entry", value: data.len() as u64 });
+                    return Err(MessageError::OutOfRange {
+                        field: "entry",
+                        value: data.len() as u64,
+                    });
                 }
                 EntryBody::Change(change) if change.subject().0 == 0 => {
                     return malformed("a change about id 0");
@@ -258,11 +275,13 @@ impl RaftMessage {
         message
     }
 
-    /// Converts from the raft-rs type. `None` for a local message type, which raft-rs never emits here.
+    /// Converts from the raft-rs type. `None` for a local message type, which raft-rs never emits
+    /// here.
     pub(super) fn from_raft(mut message: eraftpb::Message) -> Option<RaftMessage> {
         let kind = kind_from_raft(message.get_msg_type())?;
         let entries = message.take_entries().into_iter().map(entry_from_raft).collect();
-        let snapshot = (kind == MessageKind::Snapshot).then(|| snapshot_from_raft(message.take_snapshot()));
+        let snapshot =
+            (kind == MessageKind::Snapshot).then(|| snapshot_from_raft(message.take_snapshot()));
         Some(RaftMessage {
             kind,
             to: VoterId(message.to),

@@ -28,11 +28,13 @@ pub struct Applied {
     pub(crate) affects_only_owners: bool,
     /// What each command changed, in order.
     pub updates: Vec<Arc<Update>>,
-    /// The messages of panics: each is a bug, and its command was refused with `ERROR_INTERNAL_ERROR`.
+    /// The messages of panics: each is a bug, and its command was refused with
+    /// `ERROR_INTERNAL_ERROR`.
     pub panics: Vec<String>,
 }
 
-/// Whether the command changes only the groups that it marks as touched. True of the most frequent commands.
+/// Whether the command changes only the groups that it marks as touched. True of the most frequent
+/// commands.
 fn is_group_local(command: &Command) -> bool {
     matches!(
         command,
@@ -59,13 +61,20 @@ fn is_moved((old, new): &(Option<&Group>, Option<&Group>)) -> bool {
 fn is_reconfigured((old, new): &(Option<&Resource>, Option<&Resource>)) -> bool {
     old.zip(*new).is_none_or(|(old, new)| {
         !Arc::ptr_eq(&old.config, &new.config)
-            || (old.group, &old.spec, &old.library_errors) != (new.group, &new.spec, &new.library_errors)
+            || (old.group, &old.spec, &old.library_errors)
+                != (new.group, &new.spec, &new.library_errors)
     })
 }
 
 impl ClusterState {
-    /// Applies one entry of any kind. `None` if it cannot be decoded, because a newer version wrote it.
-    pub(crate) fn apply_payload(&mut self, index: u64, payload: &Payload, with_updates: bool) -> Option<Applied> {
+    /// Applies one entry of any kind. `None` if it cannot be decoded, because a newer version wrote
+    /// it.
+    pub(crate) fn apply_payload(
+        &mut self,
+        index: u64,
+        payload: &Payload,
+        with_updates: bool,
+    ) -> Option<Applied> {
         Some(match payload {
             Payload::Empty => {
                 self.applied = self.applied.max(index);
@@ -75,8 +84,9 @@ impl ClusterState {
                 let before = self.clone_without_outcomes();
                 let (notices, panics) = self.apply_voters(index, voters);
                 let touched = self.touched_since(&before);
-                let update =
-                    with_updates.then(|| Arc::new(Update::new(before, self.clone_without_outcomes(), &notices)));
+                let update = with_updates.then(|| {
+                    Arc::new(Update::new(before, self.clone_without_outcomes(), &notices))
+                });
                 let notices = notices.into_iter().map(Arc::new).collect();
                 Applied {
                     outcomes: Vec::new(),
@@ -106,7 +116,8 @@ impl ClusterState {
         self.apply_entry(index, batch, true)
     }
 
-    /// Like `apply`, but without [`Applied::updates`], which cost a copy of whatever each command touches.
+    /// Like `apply`, but without [`Applied::updates`], which cost a copy of whatever each command
+    /// touches.
     ///
     /// # Panics
     /// As [`ClusterState::apply`].
@@ -121,10 +132,11 @@ impl ClusterState {
         with_updates: bool,
         attempt: &mut ApplyAttempt,
     ) -> Applied {
-        // Frequent commands mark the groups they touch; for the others, the states before and after are compared.
-        // Any command may complete the removal of a shared volume, which deletes its group.
-        let is_local =
-            self.volume_groups.is_empty() && batch.proposals.iter().all(|proposal| is_group_local(&proposal.command));
+        // Frequent commands mark the groups they touch; for the others, the states before and after
+        // are compared. Any command may complete the removal of a shared volume, which deletes its
+        // group.
+        let is_local = self.volume_groups.is_empty()
+            && batch.proposals.iter().all(|proposal| is_group_local(&proposal.command));
         let before = (!is_local).then(|| self.clone_without_outcomes());
         let corrected = self.advance_time(batch.at);
         let mut effects = Effects::new(self.applied, self.at);
@@ -132,15 +144,23 @@ impl ClusterState {
             ClusterState::log_time_correction(ahead, &mut effects);
         }
         let mut outcomes = Vec::with_capacity(batch.proposals.len());
-        let (mut last, mut updates) = (with_updates.then(|| self.clone_without_outcomes()), Vec::new());
+        let (mut last, mut updates) =
+            (with_updates.then(|| self.clone_without_outcomes()), Vec::new());
         for (position, proposal) in batch.proposals.iter().enumerate() {
             let notice_count = effects.notices.len();
             attempt.current = Some(position);
-            outcomes.push((proposal.id, self.apply_once(proposal, attempt.refused.contains(&position), &mut effects)));
+            outcomes.push((
+                proposal.id,
+                self.apply_once(proposal, attempt.refused.contains(&position), &mut effects),
+            ));
             attempt.current = None;
             if let Some(last) = &mut last {
                 let before = std::mem::replace(last, self.clone_without_outcomes());
-                updates.push(Arc::new(Update::new(before, Arc::clone(last), &effects.notices[notice_count..])));
+                updates.push(Arc::new(Update::new(
+                    before,
+                    Arc::clone(last),
+                    &effects.notices[notice_count..],
+                )));
             }
         }
         self.recent_notices.record(&effects.notices);
@@ -166,11 +186,13 @@ impl ClusterState {
         copy
     }
 
-    /// The groups that differ from `before`; `None` if a setting that affects all groups has changed.
+    /// The groups that differ from `before`; `None` if a setting that affects all groups has
+    /// changed.
     fn touched_since(&self, before: &ClusterState) -> Option<VecSet<Guid>> {
         // What decides the monitor of a resource, beside its group and type.
         let rules = |state: &ClusterState| {
-            let quorum = (state.quorum.witness.as_ref().map(|w| w.resource), state.quorum.successor);
+            let quorum =
+                (state.quorum.witness.as_ref().map(|w| w.resource), state.quorum.successor);
             (quorum, state.config.isolates_silent_nodes, state.config.resiliency_default)
         };
         if rules(self) != rules(before) || self.types != before.types {
@@ -223,12 +245,19 @@ impl ClusterState {
     }
 
     /// Handles the outcome of a resource call, or a spontaneous state change.
-    pub(super) fn on_resource_report(&mut self, id: Guid, generation: u64, status: Status, effects: &mut Effects) {
+    pub(super) fn on_resource_report(
+        &mut self,
+        id: Guid,
+        generation: u64,
+        status: Status,
+        effects: &mut Effects,
+    ) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         if resource.generation != generation {
             let name = resource.config.name.clone();
             let text = format!(
-                "A report of '{name}' for call {generation} came late and is ignored; call {} is the present one.",
+                "A report of '{name}' for call {generation} came late and is ignored; call {} is \
+                 the present one.",
                 resource.generation
             );
             effects.log_resource(Level::Debug, &name, text);
@@ -236,8 +265,10 @@ impl ClusterState {
         }
         let name = resource.config.name.clone();
         let state = resource.state;
-        let is_starting = matches!(state, ResourceState::OnlineCallIssued | ResourceState::OnlinePending);
-        let is_stopping = matches!(state, ResourceState::OfflineCallIssued | ResourceState::OfflinePending);
+        let is_starting =
+            matches!(state, ResourceState::OnlineCallIssued | ResourceState::OnlinePending);
+        let is_stopping =
+            matches!(state, ResourceState::OfflineCallIssued | ResourceState::OfflinePending);
         match status {
             Status::OnlinePending { checkpoint } if is_starting => {
                 resource.checkpoint = checkpoint;
@@ -257,26 +288,33 @@ impl ClusterState {
             Status::OfflineDeclined { reason, message } if is_stopping => {
                 self.on_offline_declined(id, reason, &message, effects);
             }
-            Status::Terminated if state == ResourceState::Terminating => match resource.failing.take() {
-                Some(cause) => self.on_resource_failed(id, cause, effects),
-                None => self.transition(id, ResourceState::Offline, effects),
-            },
-            // An isolated node reported the resource as running, but its isolation period ended before that was
-            // applied.
+            Status::Terminated if state == ResourceState::Terminating => {
+                match resource.failing.take() {
+                    Some(cause) => self.on_resource_failed(id, cause, effects),
+                    None => self.transition(id, ResourceState::Offline, effects),
+                }
+            }
+            // An isolated node reported the resource as running, but its isolation period ended
+            // before that was applied.
             Status::Failed(Cause::LeaseLost) | Status::Terminated if state.is_active() => {
                 self.mark_resource_lost(id, effects);
                 self.move_stranded_groups_off_paused_nodes(effects);
             }
-            Status::Failed(Cause::NotOpen { code, message }) if state.is_active() && is_library_error(code) => {
+            Status::Failed(Cause::NotOpen { code, message })
+                if state.is_active() && is_library_error(code) =>
+            {
                 self.on_library_missing_for_call(id, code, message, effects);
             }
-            Status::Failed(cause) if state.is_active() => self.on_resource_failed(id, cause, effects),
+            Status::Failed(cause) if state.is_active() => {
+                self.on_resource_failed(id, cause, effects)
+            }
             Status::OpenFailed { code, message } if state.is_active() => {
                 self.on_resource_failed(id, Cause::NotOpen { code, message }, effects);
             }
             other => {
                 let text = format!(
-                    "'{name}' is {} and reported {other:?}; the report does not fit that state and is ignored.",
+                    "'{name}' is {} and reported {other:?}; the report does not fit that state and \
+                     is ignored.",
                     state.name()
                 );
                 effects.log_resource(Level::Debug, &name, text);

@@ -1,10 +1,10 @@
 //! How the state and the entries of the log are serialized.
 //!
-//! The encoding is postcard, which identifies fields and variants by position. Any change to these types therefore
-//! needs a new format version (CONTRIBUTING.md, "Format versions").
+//! The encoding is postcard, which identifies fields and variants by position. Any change to these
+//! types therefore needs a new format version (CONTRIBUTING.md, "Format versions").
 //!
-//! Typed configuration and indexes are rebuilt from the registry when a state is read, so a new field of those needs no
-//! new format: it is marked `serde(skip)`.
+//! Typed configuration and indexes are rebuilt from the registry when a state is read, so a new
+//! field of those needs no new format: it is marked `serde(skip)`.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

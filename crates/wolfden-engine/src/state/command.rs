@@ -1,7 +1,8 @@
 //! Commands: everything that can change what the nodes agree on.
 //!
-//! A command is proposed by some node's engine, ordered by the leader, and applied by every node in the same order.
-//! What it means is decided when it is applied, by the same code on the same state, so every node decides alike.
+//! A command is proposed by some node's engine, ordered by the leader, and applied by every node in
+//! the same order. What it means is decided when it is applied, by the same code on the same state,
+//! so every node decides alike.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -24,7 +25,8 @@ pub struct Proposal {
     pub command: Command,
 }
 
-/// What one entry of the replicated log carries: many proposals, stamped once with the leader's idea of cluster time.
+/// What one entry of the replicated log carries: many proposals, stamped once with the leader's
+/// idea of cluster time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LogBatch {
     /// Cluster time; never less than that of an earlier entry.
@@ -47,27 +49,34 @@ pub enum Command {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum NodeCommand {
     // ---- joining and leaving ----
-    /// A new node, or a known one that comes with an empty store: gives it an id and a voter id. Only for a node that
-    /// is known to be what it says; others come with [`NodeCommand::JoinNode`].
+    /// A new node, or a known one that comes with an empty store: gives it an id and a voter id.
+    /// Only for a node that is known to be what it says; others come with
+    /// [`NodeCommand::JoinNode`].
     AddNode { name: String, address: String },
-    /// A cold start: the starting node found no live member after applying everything up to `seen_index`.
+    /// A cold start: the starting node found no live member after applying everything up to
+    /// `seen_index`.
     ClusterStarts { node: NodeId, seen_index: u64 },
     /// The service of a node is up, with nothing of its earlier incarnation left running.
     NodeStarted { node: NodeId, incarnation: u64, address: String, version: String },
-    /// The service of a node is going to stop. `drain`: its groups move away first (DrainOnShutdown).
+    /// The service of a node is going to stop. `drain`: its groups move away first
+    /// (DrainOnShutdown).
     NodeLeaving { node: NodeId, incarnation: u64, drain: bool },
     /// The service of a node stops now; nothing of it runs any more.
     NodeLeft { node: NodeId, incarnation: u64 },
     // ---- lost nodes ----
     /// Nobody has heard that incarnation for the node timeout, or it was pruned.
     NodeDown { node: NodeId, incarnation: u64, removal: Removal },
-    /// The fence delay since the node went down at log index `down_at` has elapsed: that incarnation runs nothing.
+    /// The fence delay since the node went down at log index `down_at` has elapsed: that
+    /// incarnation runs nothing.
     NodeFenced { node: NodeId, incarnation: u64, down_at: u64 },
-    /// A quarantined node, down since log index `down_at`, reports that it runs nothing, not even isolated groups.
+    /// A quarantined node, down since log index `down_at`, reports that it runs nothing, not even
+    /// isolated groups.
     NodeSelfFenced { node: NodeId, down_at: u64 },
-    /// That incarnation of the node lost the quorate leader, terminated all its resources, and is back.
+    /// That incarnation of the node lost the quorate leader, terminated all its resources, and is
+    /// back.
     ResourcesLost { node: NodeId, incarnation: u64 },
-    /// That incarnation of the node had no lease for a while, and is back with these resources still running.
+    /// That incarnation of the node had no lease for a while, and is back with these resources
+    /// still running.
     NodeReturned { node: NodeId, incarnation: u64, running: Vec<Guid> },
     // ---- networks ----
     /// The node has these addresses, each on a network of its own: `127.1.0.1/16`.
@@ -92,9 +101,11 @@ pub enum NodeCommand {
     DrainAnswered { resource: Guid, round: u64, code: u32 },
     /// SetResourceLockedMode of the library on the owner node. `None`: unlocked.
     LockResource { resource: Guid, reason: Option<u32> },
-    /// SignalFailure of the library on the owner node: the application inside a resource has failed, with this code of its own.
+    /// SignalFailure of the library on the owner node: the application inside a resource has
+    /// failed, with this code of its own.
     EmbeddedFailure { resource: Guid, code: u32 },
-    /// The proposer has tried to open a resource. `error`: why it cannot load the library; `None`: now it can.
+    /// The proposer has tried to open a resource. `error`: why it cannot load the library; `None`:
+    /// now it can.
     LibraryChecked { resource: Guid, error: Option<String> },
     // ---- time ----
     /// Cluster time has reached a deadline.

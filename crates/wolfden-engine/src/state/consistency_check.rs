@@ -1,5 +1,5 @@
-//! Consistency checks of a whole state. The simulator runs them after every log entry; the service does not, because
-//! they read the whole configuration.
+//! Consistency checks of a whole state. The simulator runs them after every log entry; the service
+//! does not, because they read the whole configuration.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -11,7 +11,8 @@ use wolfden_api::{Guid, NodeId, names};
 
 use super::model::cluster_state::{ClusterState, Group, Resource};
 
-/// A contradiction within a [`ClusterState`]. It is always a bug in the engine: no input may cause one.
+/// A contradiction within a [`ClusterState`]. It is always a bug in the engine: no input may cause
+/// one.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Inconsistency {
     #[error("resource {resource} and group {group} disagree on whether it belongs there")]
@@ -55,8 +56,8 @@ impl fmt::Display for CachedItem {
 }
 
 impl ClusterState {
-    /// Verifies references between objects, and that everything cached from the registry equals a rebuild. Takes time
-    /// linear in the size of the configuration.
+    /// Verifies references between objects, and that everything cached from the registry equals a
+    /// rebuild. Takes time linear in the size of the configuration.
     ///
     /// # Errors
     /// The first contradiction found.
@@ -65,9 +66,9 @@ impl ClusterState {
         self.check_against_registry()
     }
 
-    /// Same result as [`ClusterState::check`], provided that `earlier` has passed it. The caches are rebuilt only if they
-    /// or the registry have changed since then. Changes in the top-level key `data_key`, from which the engine must
-    /// read nothing, do not count.
+    /// Same result as [`ClusterState::check`], provided that `earlier` has passed it. The caches
+    /// are rebuilt only if they or the registry have changed since then. Changes in the top-level
+    /// key `data_key`, from which the engine must read nothing, do not count.
     ///
     /// # Errors
     /// The first contradiction found.
@@ -77,14 +78,17 @@ impl ClusterState {
             let (Difference::Put { path } | Difference::Removed { path }) = difference;
             path.split('\\').next() == Some(data_key)
         };
-        if self.has_derived_data_of(earlier) && earlier.hive.diff(&self.hive).iter().all(is_in_data_key) {
+        if self.has_derived_data_of(earlier)
+            && earlier.hive.diff(&self.hive).iter().all(is_in_data_key)
+        {
             return Ok(());
         }
         self.check_against_registry()
     }
 
-    /// Same result as `self == other`, provided that the two `earlier` states are equal. It is much faster if they are
-    /// recent versions of `self` and `other`, because the parts that neither has changed are skipped.
+    /// Same result as `self == other`, provided that the two `earlier` states are equal. It is much
+    /// faster if they are recent versions of `self` and `other`, because the parts that neither has
+    /// changed are skipped.
     #[must_use]
     pub fn eq_since(&self, other: &ClusterState, earlier: [&ClusterState; 2]) -> bool {
         // All fields are named, so that a new one cannot be forgotten.
@@ -121,9 +125,11 @@ impl ClusterState {
             && groups.eq_since(&other.groups, earlier.map(|state| &state.groups))
             && resources.eq_since(&other.resources, earlier.map(|state| &state.resources))
             && types.eq_since(&other.types, earlier.map(|state| &state.types))
-            && recent_notices.eq_since(&other.recent_notices, earlier.map(|state| &state.recent_notices))
+            && recent_notices
+                .eq_since(&other.recent_notices, earlier.map(|state| &state.recent_notices))
             && group_names.eq_since(&other.group_names, earlier.map(|state| &state.group_names))
-            && resource_names.eq_since(&other.resource_names, earlier.map(|state| &state.resource_names))
+            && resource_names
+                .eq_since(&other.resource_names, earlier.map(|state| &state.resource_names))
             && *config == other.config
             && *at == other.at
             && *applied == other.applied
@@ -147,7 +153,9 @@ impl ClusterState {
     fn check_references(&self) -> Result<(), Inconsistency> {
         self.groups.values().try_for_each(|group| self.check_group(group))?;
         self.resources.values().try_for_each(|resource| self.check_resource(resource))?;
-        if let Some(witness) = self.quorum.witness.as_ref().filter(|w| !self.resources.contains_key(&w.resource)) {
+        if let Some(witness) =
+            self.quorum.witness.as_ref().filter(|w| !self.resources.contains_key(&w.resource))
+        {
             return Err(Inconsistency::UnknownQuorumResource(witness.resource));
         }
         Ok(())
@@ -162,24 +170,46 @@ impl ClusterState {
     }
 
     fn check_group(&self, group: &Group) -> Result<(), Inconsistency> {
-        let is_foreign = |id: &&Guid| self.resources.get(*id).is_none_or(|resource| resource.group != group.id);
+        let is_foreign =
+            |id: &&Guid| self.resources.get(*id).is_none_or(|resource| resource.group != group.id);
         if let Some(resource) = group.resources.iter().find(is_foreign) {
             return Err(Inconsistency::GroupMembership { resource: *resource, group: group.id });
         }
         self.check_nodes(group.id, "the owner", [&group.owner])?;
-        self.check_nodes(group.id, "the destination", group.moving.iter().map(|moving| &moving.to))?;
+        self.check_nodes(
+            group.id,
+            "the destination",
+            group.moving.iter().map(|moving| &moving.to),
+        )?;
         self.check_nodes(group.id, "a preferred owner", &group.config.preferred_owners)
     }
 
     fn check_resource(&self, resource: &Resource) -> Result<(), Inconsistency> {
-        if self.groups.get(&resource.group).is_none_or(|group| !group.resources.contains(&resource.id)) {
-            return Err(Inconsistency::GroupMembership { resource: resource.id, group: resource.group });
+        if self
+            .groups
+            .get(&resource.group)
+            .is_none_or(|group| !group.resources.contains(&resource.id))
+        {
+            return Err(Inconsistency::GroupMembership {
+                resource: resource.id,
+                group: resource.group,
+            });
         }
-        if let Some(provider) = resource.config.dependencies.providers().find(|id| !self.resources.contains_key(id)) {
+        if let Some(provider) =
+            resource.config.dependencies.providers().find(|id| !self.resources.contains_key(id))
+        {
             return Err(Inconsistency::UnknownProvider { dependent: resource.id, provider });
         }
-        self.check_nodes(resource.id, "a node without the library", resource.library_errors.keys())?;
-        self.check_nodes(resource.id, "a possible owner", resource.config.possible_owners.iter().flatten())
+        self.check_nodes(
+            resource.id,
+            "a node without the library",
+            resource.library_errors.keys(),
+        )?;
+        self.check_nodes(
+            resource.id,
+            "a possible owner",
+            resource.config.possible_owners.iter().flatten(),
+        )
     }
 
     fn check_nodes<'a>(
@@ -195,7 +225,11 @@ impl ClusterState {
     }
 
     /// The subkeys of a kind's folder are exactly its objects.
-    fn check_keys(&self, kind: Kind, ids: impl Iterator<Item = impl ToString>) -> Result<(), Inconsistency> {
+    fn check_keys(
+        &self,
+        kind: Kind,
+        ids: impl Iterator<Item = impl ToString>,
+    ) -> Result<(), Inconsistency> {
         let folder = folder(kind);
         let subkeys = self.hive.key(folder).into_iter().flat_map(|key| key.subkeys());
         let keys: BTreeSet<String> = subkeys.map(|key| names::fold(key.name())).collect();
@@ -206,7 +240,8 @@ impl ClusterState {
         }
     }
 
-    /// A node that restarts from a snapshot rebuilds the caches, so a stale cache would make nodes decide differently.
+    /// A node that restarts from a snapshot rebuilds the caches, so a stale cache would make nodes
+    /// decide differently.
     fn check_caches(&self) -> Result<(), Inconsistency> {
         let mut rebuilt = self.clone();
         rebuilt.rebuild_derived_data();
@@ -234,5 +269,8 @@ fn first_difference<'a, K: Ord, V: PartialEq>(
     left: &'a clusreg::SharedMap<K, V>,
     right: &clusreg::SharedMap<K, V>,
 ) -> Option<&'a K> {
-    left.iter().zip(right.values()).find(|((_, left), right)| left != right).map(|((key, _), _)| key)
+    left.iter()
+        .zip(right.values())
+        .find(|((_, left), right)| left != right)
+        .map(|((key, _), _)| key)
 }

@@ -1,8 +1,9 @@
 //! What one command changed, as data: for notification ports and for resource libraries.
 //!
-//! Each command yields an [`Update`], even if several share a log entry, so a change that the next command reverts is
-//! still reported. The before and after states share everything unchanged, and only the rest is compared. A node
-//! restored from a snapshot gets one update for everything it missed.
+//! Each command yields an [`Update`], even if several share a log entry, so a change that the next
+//! command reverts is still reported. The before and after states share everything unchanged, and
+//! only the rest is compared. A node restored from a snapshot gets one update for everything it
+//! missed.
 
 use std::sync::Arc;
 
@@ -80,7 +81,11 @@ type Deltas = Vec<(Object, Delta)>;
 
 impl Update {
     /// `notices` are those logged between the two states.
-    pub(crate) fn new(before: Arc<ClusterState>, after: Arc<ClusterState>, notices: &[Notice]) -> Update {
+    pub(crate) fn new(
+        before: Arc<ClusterState>,
+        after: Arc<ClusterState>,
+        notices: &[Notice],
+    ) -> Update {
         let transition = |notice: &Notice| {
             let Some(Change::Resource { resource, to, .. }) = notice.change else { return None };
             Some((resource, to))
@@ -88,7 +93,8 @@ impl Update {
         Update { before, after, transitions: notices.iter().filter_map(transition).collect() }
     }
 
-    /// Every change: new objects first, then states in the order in which they were entered, deleted objects last.
+    /// Every change: new objects first, then states in the order in which they were entered,
+    /// deleted objects last.
     #[must_use]
     pub fn deltas(&self) -> Vec<(Object, Delta)> {
         let (mut added, mut changed, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
@@ -98,7 +104,8 @@ impl Update {
             let (Difference::Put { path } | Difference::Removed { path }) = &difference;
             let Some((object, delta)) = classify_key(path) else { continue };
             let is_own_key = delta == Delta::Properties;
-            let differs = || !self.before.hive.values(path).diff(self.after.hive.values(path)).is_empty();
+            let differs =
+                || !self.before.hive.values(path).diff(self.after.hive.values(path)).is_empty();
             match (self.before.name_of(&object).is_ok(), self.after.name_of(&object).is_ok()) {
                 (true, true) if differs() => changed.push((object, delta)),
                 (false, true) if is_own_key => added.push((object, Delta::Added)),
@@ -121,32 +128,41 @@ impl Update {
                 deltas.push((Object::Group(id), Delta::GroupState(state)));
             }
         };
-        let initial_state =
-            |id: &Guid| before.resources.get(id).map_or(ResourceState::Offline, |resource| resource.state);
+        let initial_state = |id: &Guid| {
+            before.resources.get(id).map_or(ResourceState::Offline, |resource| resource.state)
+        };
         // A snapshot has no transitions, only their results.
-        let final_states =
-            before.resources.diff(&after.resources).into_iter().filter_map(|(_, new)| new.map(|r| (r.id, r.state)));
+        let final_states = before
+            .resources
+            .diff(&after.resources)
+            .into_iter()
+            .filter_map(|(_, new)| new.map(|r| (r.id, r.state)));
         for (id, to) in self.transitions.iter().copied().chain(final_states) {
             let from = resources.insert(id, to).unwrap_or_else(|| initial_state(&id));
-            let group = [after, before]
-                .into_iter()
-                .find_map(|state| Some((state, state.groups.get(&state.resources.get(&id)?.group)?)));
+            let group = [after, before].into_iter().find_map(|state| {
+                Some((state, state.groups.get(&state.resources.get(&id)?.group)?))
+            });
             let Some((state, group)) = group.filter(|_| from != to) else { continue };
             deltas.push((Object::Resource(id), Delta::ResourceState(from, to)));
             if !self.transitions.is_empty() {
-                let current = |id: &Guid| resources.get(id).copied().unwrap_or_else(|| initial_state(id));
-                let members = state.with_top_level(group.id).map(|(r, is_top_level)| (current(&r.id), is_top_level));
+                let current =
+                    |id: &Guid| resources.get(id).copied().unwrap_or_else(|| initial_state(id));
+                let members = state
+                    .with_top_level(group.id)
+                    .map(|(r, is_top_level)| (current(&r.id), is_top_level));
                 enter_group(group.id, GroupState::from_resources(members), deltas);
             } else {
                 enter_group(group.id, after.group_state(group.id), deltas);
             }
         }
-        let changed = before.groups.diff(&after.groups).into_iter().filter_map(|(_, new)| Some(new?.id));
+        let changed =
+            before.groups.diff(&after.groups).into_iter().filter_map(|(_, new)| Some(new?.id));
         // Dependencies decide which resources are top-level.
-        let with_new_dependencies = before.resources.diff(&after.resources).into_iter().filter_map(|(old, new)| {
-            let (old, new) = old.zip(new)?;
-            (old.config.dependencies != new.config.dependencies).then_some(new.group)
-        });
+        let with_new_dependencies =
+            before.resources.diff(&after.resources).into_iter().filter_map(|(old, new)| {
+                let (old, new) = old.zip(new)?;
+                (old.config.dependencies != new.config.dependencies).then_some(new.group)
+            });
         for group in changed.chain(with_new_dependencies) {
             enter_group(group, after.group_state(group), deltas);
         }
@@ -157,10 +173,14 @@ impl Update {
         let (before, after) = (&*self.before, &*self.after);
         let mut push = |object: Object, candidates: &[(Delta, bool)]| {
             deltas.extend(
-                candidates.iter().filter(|(_, has_changed)| *has_changed).map(|(delta, _)| (object.clone(), *delta)),
+                candidates
+                    .iter()
+                    .filter(|(_, has_changed)| *has_changed)
+                    .map(|(delta, _)| (object.clone(), *delta)),
             );
         };
-        let mut links = before.lost_links != after.lost_links || before.disconnected != after.disconnected;
+        let mut links =
+            before.lost_links != after.lost_links || before.disconnected != after.disconnected;
         for pair in before.nodes.diff(&after.nodes) {
             let (Some(old), Some(new)) = pair else { continue };
             links |= old.state != new.state;
@@ -190,8 +210,12 @@ impl Update {
             push(Object::Resource(new.id), &candidates);
         }
         if let Some(raised) = &after.type_notification {
-            let is_new = before.type_notification.as_ref().is_none_or(|old| old.number != raised.number);
-            push(Object::ResourceType(raised.type_name.clone()), &[(Delta::TypeNotification, is_new)]);
+            let is_new =
+                before.type_notification.as_ref().is_none_or(|old| old.number != raised.number);
+            push(
+                Object::ResourceType(raised.type_name.clone()),
+                &[(Delta::TypeNotification, is_new)],
+            );
         }
         let level = |state: &ClusterState| state.hive.dword("", "ClusterFunctionalLevel");
         let (old, new) = (level(before), level(after));
@@ -199,7 +223,9 @@ impl Update {
             (Delta::Renamed, before.config.name != after.config.name),
             (
                 Delta::Links,
-                links || !Arc::ptr_eq(&before.config, &after.config) && before.config.networks != after.config.networks,
+                links
+                    || !Arc::ptr_eq(&before.config, &after.config)
+                        && before.config.networks != after.config.networks,
             ),
             (Delta::Level(new > old), old != new),
         ];
@@ -213,12 +239,19 @@ fn classify_key(path: &str) -> Option<(Object, Delta)> {
     let mut names = path.splitn(3, '\\');
     let (top, id, subpath) = (names.next()?, names.next(), names.next());
     let Some(id) = id else {
-        let cluster_keys =
-            [("", Delta::Properties), ("Parameters", Delta::PrivateProperties), ("Quorum", Delta::Quorum)];
-        return cluster_keys.into_iter().find(|(name, _)| same(top, name)).map(|(_, delta)| (Object::Cluster, delta));
+        let cluster_keys = [
+            ("", Delta::Properties),
+            ("Parameters", Delta::PrivateProperties),
+            ("Quorum", Delta::Quorum),
+        ];
+        return cluster_keys
+            .into_iter()
+            .find(|(name, _)| same(top, name))
+            .map(|(_, delta)| (Object::Cluster, delta));
     };
     let kind = KINDS.into_iter().find(|kind| same(top, folder(*kind)))?;
-    let delta =
-        subpath.map_or(Some(Delta::Properties), |name| same(name, "Parameters").then_some(Delta::PrivateProperties));
+    let delta = subpath.map_or(Some(Delta::Properties), |name| {
+        same(name, "Parameters").then_some(Delta::PrivateProperties)
+    });
     Object::from_id(kind, id).zip(delta)
 }

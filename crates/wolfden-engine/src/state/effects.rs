@@ -1,11 +1,13 @@
-//! What one entry of the log did besides changing the state: the notices it made and the groups it touched.
+//! What one entry of the log did besides changing the state: the notices it made and the groups it
+//! touched.
 
 use clusreg::VecSet;
 use wolfden_api::{Guid, Level, Time};
 
 use crate::{Component, Notice, NoticePosition, Subject};
 
-/// The time and index of the entry being applied, and the notices and touched groups collected so far.
+/// The time and index of the entry being applied, and the notices and touched groups collected so
+/// far.
 #[derive(Clone, Debug)]
 pub(super) struct Effects {
     pub(super) at: Time,
@@ -15,7 +17,8 @@ pub(super) struct Effects {
     pub(super) touched: VecSet<Guid>,
     /// Groups that were touched and have been reconciled since.
     pub(super) settled: VecSet<Guid>,
-    /// A resource has stopped, or capacity settings have changed, so waiting groups may be able to start.
+    /// A resource has stopped, or capacity settings have changed, so waiting groups may be able to
+    /// start.
     pub(super) freed_capacity: bool,
 }
 
@@ -53,18 +56,31 @@ impl Effects {
 
     fn add(&mut self, notice: Notice) -> &mut Notice {
         let number = u32::try_from(self.notices.len()).unwrap_or(u32::MAX);
-        self.notices.push(Notice { position: Some(NoticePosition { index: self.index, number }), ..notice });
+        self.notices.push(Notice {
+            position: Some(NoticePosition { index: self.index, number }),
+            ..notice
+        });
         let last = self.notices.len() - 1;
         &mut self.notices[last]
     }
 
     /// Adds a notice about a resource.
-    pub(super) fn log_resource(&mut self, level: Level, name: &str, text: impl Into<String>) -> &mut Notice {
+    pub(super) fn log_resource(
+        &mut self,
+        level: Level,
+        name: &str,
+        text: impl Into<String>,
+    ) -> &mut Notice {
         self.log(level, Component::Rcm, Some(Subject::Resource(name.to_owned())), text)
     }
 
     /// Adds a notice about a group.
-    pub(super) fn log_group(&mut self, level: Level, name: &str, text: impl Into<String>) -> &mut Notice {
+    pub(super) fn log_group(
+        &mut self,
+        level: Level,
+        name: &str,
+        text: impl Into<String>,
+    ) -> &mut Notice {
         self.log(level, Component::Rcm, Some(Subject::Group(name.to_owned())), text)
     }
 

@@ -1,4 +1,5 @@
-//! Which rule carries out each command. The names in an operation are resolved here, against the state that it changes.
+//! Which rule carries out each command. The names in an operation are resolved here, against the
+//! state that it changes.
 
 use wolfden_api::codes::win32;
 use wolfden_api::{NodeId, NodeRef, Operation, Refusal};
@@ -22,7 +23,9 @@ impl ClusterState {
             Command::Node(command) => self.execute_node_command(proposer, command, effects),
             // The output is that of the last command.
             Command::Batch(commands) => self.atomically(effects, |state, effects| {
-                commands.iter().try_fold(CommandOutput::Done, |_, command| state.execute(proposer, command, effects))
+                commands.iter().try_fold(CommandOutput::Done, |_, command| {
+                    state.execute(proposer, command, effects)
+                })
             }),
         }
     }
@@ -37,10 +40,16 @@ impl ClusterState {
         match operation {
             Operation::StopCluster => Ok(self.stop_cluster(effects)),
             Operation::UpdateLevel => self.update_level(),
-            Operation::SetQuorum { resource: None, kind: _, size, path } => self.set_quorum(None, *size, path, effects),
+            Operation::SetQuorum { resource: None, kind: _, size, path } => {
+                self.set_quorum(None, *size, path, effects)
+            }
             Operation::SetQuorum { resource: Some(resource), kind, size, path } => {
-                let unknown_kind =
-                    || Refusal::new(win32::ERROR_INVALID_PARAMETER, "The witness type was not specified.");
+                let unknown_kind = || {
+                    Refusal::new(
+                        win32::ERROR_INVALID_PARAMETER,
+                        "The witness type was not specified.",
+                    )
+                };
                 let witness = (self.resolve_resource(resource)?, kind.ok_or_else(unknown_kind)?);
                 self.set_quorum(Some(witness), *size, path, effects)
             }
@@ -49,47 +58,77 @@ impl ClusterState {
                 self.set_network_priorities(&networks.collect::<Result<Vec<_>, _>>()?, effects)
             }
 
-            Operation::PauseNode { node, drain, target } => {
-                self.pause_node(self.resolve_node(node)?, *drain, self.resolve_target(target.as_ref())?, effects)
+            Operation::PauseNode { node, drain, target } => self.pause_node(
+                self.resolve_node(node)?,
+                *drain,
+                self.resolve_target(target.as_ref())?,
+                effects,
+            ),
+            Operation::ResumeNode { node, failback } => {
+                self.resume_node(self.resolve_node(node)?, *failback, effects)
             }
-            Operation::ResumeNode { node, failback } => self.resume_node(self.resolve_node(node)?, *failback, effects),
             Operation::EvictNode { node } => self.evict_node(self.resolve_node(node)?, effects),
-            Operation::ClearQuarantine { node } => self.clear_quarantine(self.resolve_node(node)?, effects),
+            Operation::ClearQuarantine { node } => {
+                self.clear_quarantine(self.resolve_node(node)?, effects)
+            }
 
             // The proposer becomes the owner, and its request may arrive after its eviction.
-            Operation::CreateGroup { .. } if !self.nodes.contains_key(&proposer) => Err(Refusal::new(
-                win32::ERROR_CLUSTER_NODE_NOT_MEMBER,
-                "This node has been evicted. Create the group on another node.",
-            )),
-            Operation::CreateGroup { id, name, group_type } => {
-                self.create_group(*id, name, group_type.unwrap_or(ORDINARY_GROUP), proposer, effects)
+            Operation::CreateGroup { .. } if !self.nodes.contains_key(&proposer) => {
+                Err(Refusal::new(
+                    win32::ERROR_CLUSTER_NODE_NOT_MEMBER,
+                    "This node has been evicted. Create the group on another node.",
+                ))
             }
-            Operation::DeleteGroup { group, force } => self.delete_group(self.resolve_group(group)?, *force, effects),
+            Operation::CreateGroup { id, name, group_type } => self.create_group(
+                *id,
+                name,
+                group_type.unwrap_or(ORDINARY_GROUP),
+                proposer,
+                effects,
+            ),
+            Operation::DeleteGroup { group, force } => {
+                self.delete_group(self.resolve_group(group)?, *force, effects)
+            }
             Operation::SetPreferredOwners { group, nodes } => {
                 let group = self.resolve_group(group)?;
-                let nodes = nodes.iter().map(|node| self.resolve_node(node)).collect::<Result<Vec<_>, _>>()?;
+                let nodes = nodes
+                    .iter()
+                    .map(|node| self.resolve_node(node))
+                    .collect::<Result<Vec<_>, _>>()?;
                 self.set_preferred_owners(group, &nodes, effects)
             }
             Operation::OnlineGroup { group, node, options } => {
-                let (group, node) = (self.resolve_group(group)?, self.resolve_target(node.as_ref())?);
+                let (group, node) =
+                    (self.resolve_group(group)?, self.resolve_target(node.as_ref())?);
                 if !options.ignore_locks {
                     self.check_online_group_locks(group, node, effects)?;
                 }
-                self.with_options(Scope::Group(group), options, |state| state.online_group(group, node, effects))
+                self.with_options(Scope::Group(group), options, |state| {
+                    state.online_group(group, node, effects)
+                })
             }
             Operation::OfflineGroup { group, options } => {
                 let group = self.resolve_group(group)?;
                 if !options.ignore_locks {
                     self.check_group_locks(group, effects)?;
                 }
-                self.with_options(Scope::Group(group), options, |state| state.offline_group(group, effects))
+                self.with_options(Scope::Group(group), options, |state| {
+                    state.offline_group(group, effects)
+                })
             }
-            Operation::MoveGroup { group, to, options } => {
-                self.request_move(self.resolve_group(group)?, self.resolve_target(to.as_ref())?, options, effects)
+            Operation::MoveGroup { group, to, options } => self.request_move(
+                self.resolve_group(group)?,
+                self.resolve_target(to.as_ref())?,
+                options,
+                effects,
+            ),
+            Operation::CancelMove { group } => {
+                self.cancel_move(self.resolve_group(group)?, effects)
             }
-            Operation::CancelMove { group } => self.cancel_move(self.resolve_group(group)?, effects),
 
-            Operation::CreateSet { set, name, settings } => self.create_set(set, name, settings, effects),
+            Operation::CreateSet { set, name, settings } => {
+                self.create_set(set, name, settings, effects)
+            }
             Operation::DeleteSet { set } => self.delete_set(set, effects),
             Operation::AddToSet { set, group, domains } => {
                 self.add_to_set(set, self.resolve_group(group)?, *domains, effects)
@@ -97,14 +136,21 @@ impl ClusterState {
             Operation::RemoveFromSet { set, group } => {
                 self.remove_from_set(set.as_ref(), self.resolve_group(group)?, effects)
             }
-            Operation::MoveToSet { set, group } => self.move_to_set(set, self.resolve_group(group)?, effects),
-            Operation::SetProviders { dependent, change } => self.set_providers(dependent, change, effects),
+            Operation::MoveToSet { set, group } => {
+                self.move_to_set(set, self.resolve_group(group)?, effects)
+            }
+            Operation::SetProviders { dependent, change } => {
+                self.set_providers(dependent, change, effects)
+            }
 
             Operation::CreateResource { id, group, name, type_name, separate_monitor } => {
-                let (group, type_name) = (self.resolve_group(group)?, self.resolve_type(type_name)?);
+                let (group, type_name) =
+                    (self.resolve_group(group)?, self.resolve_type(type_name)?);
                 self.create_resource(*id, group, name, &type_name, *separate_monitor, effects)
             }
-            Operation::DeleteResource { resource } => self.delete_resource(self.resolve_resource(resource)?, effects),
+            Operation::DeleteResource { resource } => {
+                self.delete_resource(self.resolve_resource(resource)?, effects)
+            }
             Operation::OnlineResource { resource, options } => {
                 let resource = self.resolve_resource(resource)?;
                 if !options.ignore_locks {
@@ -123,9 +169,12 @@ impl ClusterState {
                     state.offline_resource(resource, *force, options, effects)
                 })
             }
-            Operation::FailResource { resource } => self.fail_resource(self.resolve_resource(resource)?, effects),
+            Operation::FailResource { resource } => {
+                self.fail_resource(self.resolve_resource(resource)?, effects)
+            }
             Operation::ChangeResourceGroup { resource, group } => {
-                let (resource, group) = (self.resolve_resource(resource)?, self.resolve_group(group)?);
+                let (resource, group) =
+                    (self.resolve_resource(resource)?, self.resolve_group(group)?);
                 self.check_group_locks(self.resource(resource)?.group, effects)?;
                 self.check_group_locks(group, effects)?;
                 if self.group(group)?.is_shared_volume() {
@@ -136,22 +185,32 @@ impl ClusterState {
             Operation::ShareDisk { resource, volume } => {
                 self.share_disk(self.resolve_resource(resource)?, volume.as_deref(), effects)
             }
-            Operation::UnshareDisk { resource } => self.unshare_disk(self.resolve_resource(resource)?, effects),
-            Operation::AddDependency { dependent, provider } => {
-                self.add_dependency(self.resolve_resource(dependent)?, self.resolve_resource(provider)?, effects)
+            Operation::UnshareDisk { resource } => {
+                self.unshare_disk(self.resolve_resource(resource)?, effects)
             }
-            Operation::RemoveDependency { dependent, provider } => {
-                self.remove_dependency(self.resolve_resource(dependent)?, self.resolve_resource(provider)?, effects)
-            }
+            Operation::AddDependency { dependent, provider } => self.add_dependency(
+                self.resolve_resource(dependent)?,
+                self.resolve_resource(provider)?,
+                effects,
+            ),
+            Operation::RemoveDependency { dependent, provider } => self.remove_dependency(
+                self.resolve_resource(dependent)?,
+                self.resolve_resource(provider)?,
+                effects,
+            ),
             Operation::SetDependencies { dependent, expression } => {
                 self.set_dependencies(self.resolve_resource(dependent)?, expression, effects)
             }
-            Operation::AddPossibleOwner { resource, node } => {
-                self.add_possible_owner(self.resolve_resource(resource)?, self.resolve_node(node)?, effects)
-            }
-            Operation::RemovePossibleOwner { resource, node } => {
-                self.remove_possible_owner(self.resolve_resource(resource)?, self.resolve_node(node)?, effects)
-            }
+            Operation::AddPossibleOwner { resource, node } => self.add_possible_owner(
+                self.resolve_resource(resource)?,
+                self.resolve_node(node)?,
+                effects,
+            ),
+            Operation::RemovePossibleOwner { resource, node } => self.remove_possible_owner(
+                self.resolve_resource(resource)?,
+                self.resolve_node(node)?,
+                effects,
+            ),
             Operation::AddCheckpoint { resource, key, content } => {
                 self.add_checkpoint(self.resolve_resource(resource)?, key, content, effects)
             }
@@ -160,16 +219,29 @@ impl ClusterState {
             }
 
             Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms } => {
-                self.create_type(name, display_name, dll_name, *looks_alive_ms, *is_alive_ms, effects)
+                self.create_type(
+                    name,
+                    display_name,
+                    dll_name,
+                    *looks_alive_ms,
+                    *is_alive_ms,
+                    effects,
+                )
             }
             Operation::DeleteType { name } => self.delete_type(&self.resolve_type(name)?, effects),
 
             Operation::Rename { object, name } => self.rename(object, name, effects),
-            Operation::SetProperties { object, values } => self.set_properties(object, values, effects),
-            Operation::SetPrivate { object, values } => self.set_private_properties(object, values, effects),
+            Operation::SetProperties { object, values } => {
+                self.set_properties(object, values, effects)
+            }
+            Operation::SetPrivate { object, values } => {
+                self.set_private_properties(object, values, effects)
+            }
 
             Operation::Registry { batch } => self.apply_registry_batch(batch, effects),
-            Operation::DeleteRegistryValue { key, name } => self.delete_registry_value(key, name, effects),
+            Operation::DeleteRegistryValue { key, name } => {
+                self.delete_registry_value(key, name, effects)
+            }
             Operation::Import { text, exact } => self.import(text, *exact, effects),
         }
     }
@@ -182,30 +254,46 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         match command {
             NodeCommand::AddNode { name, address } => self.add_node(name, address, effects),
-            NodeCommand::JoinNode { name, address, claim } => self.join_node(name, address, *claim, effects),
-            NodeCommand::ClusterStarts { node, seen_index: seen } => Ok(self.on_cluster_start(*node, *seen, effects)),
+            NodeCommand::JoinNode { name, address, claim } => {
+                self.join_node(name, address, *claim, effects)
+            }
+            NodeCommand::ClusterStarts { node, seen_index: seen } => {
+                Ok(self.on_cluster_start(*node, *seen, effects))
+            }
             NodeCommand::NodeStarted { node, incarnation, address, version } => {
                 self.on_node_started(*node, *incarnation, address, version, effects)
             }
             NodeCommand::NodeLeaving { node, incarnation, drain } => {
                 self.on_node_leaving(*node, *incarnation, *drain, effects)
             }
-            NodeCommand::NodeLeft { node, incarnation } => self.on_node_left(*node, *incarnation, effects),
+            NodeCommand::NodeLeft { node, incarnation } => {
+                self.on_node_left(*node, *incarnation, effects)
+            }
             NodeCommand::NodeDown { node, incarnation, removal } => {
                 self.on_node_down(*node, *incarnation, *removal, effects)
             }
             NodeCommand::NodeFenced { node, incarnation, down_at } => {
                 self.on_node_fenced(*node, *incarnation, *down_at, effects)
             }
-            NodeCommand::NodeSelfFenced { node, down_at } => self.on_node_self_fenced(*node, *down_at, effects),
-            NodeCommand::ResourcesLost { node, incarnation } => self.on_resources_lost(*node, *incarnation, effects),
+            NodeCommand::NodeSelfFenced { node, down_at } => {
+                self.on_node_self_fenced(*node, *down_at, effects)
+            }
+            NodeCommand::ResourcesLost { node, incarnation } => {
+                self.on_resources_lost(*node, *incarnation, effects)
+            }
             NodeCommand::NodeReturned { node, incarnation, running } => {
                 self.on_node_returned(*node, *incarnation, running, effects)
             }
-            NodeCommand::SetInterfaces { node, addresses } => self.set_interfaces(*node, addresses, effects),
-            NodeCommand::SetDiskConnectivity { node, is_connected } => self.set_disk_connectivity(*node, *is_connected),
+            NodeCommand::SetInterfaces { node, addresses } => {
+                self.set_interfaces(*node, addresses, effects)
+            }
+            NodeCommand::SetDiskConnectivity { node, is_connected } => {
+                self.set_disk_connectivity(*node, *is_connected)
+            }
             NodeCommand::LinksChanged { lost } => Ok(self.on_links_changed(lost, effects)),
-            NodeCommand::MediaChanged { node, disconnected } => self.on_media_changed(*node, disconnected, effects),
+            NodeCommand::MediaChanged { node, disconnected } => {
+                self.on_media_changed(*node, disconnected, effects)
+            }
             NodeCommand::WitnessHosted { node, incarnation, voter, epoch } => {
                 self.on_witness_hosted(*node, *incarnation, *voter, *epoch, effects)
             }
@@ -225,7 +313,9 @@ impl ClusterState {
                 self.on_drain_check_response(*resource, *round, *code, effects);
                 Ok(CommandOutput::Done)
             }
-            NodeCommand::LockResource { resource, reason } => self.lock_resource(*resource, *reason, proposer, effects),
+            NodeCommand::LockResource { resource, reason } => {
+                self.lock_resource(*resource, *reason, proposer, effects)
+            }
             NodeCommand::EmbeddedFailure { resource, code } => {
                 self.on_embedded_failure(*resource, *code, proposer, effects)
             }

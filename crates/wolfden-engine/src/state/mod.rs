@@ -1,7 +1,7 @@
 //! The replicated state machine: what the nodes agree on.
 //!
-//! `ClusterState::apply` takes one entry of the replicated log and produces the next state, the same on every node. All
-//! policy lives here: restart, failover, placement, failback, drain.
+//! `ClusterState::apply` takes one entry of the replicated log and produces the next state, the
+//! same on every node. All policy lives here: restart, failover, placement, failback, drain.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -20,8 +20,9 @@
 //! | `panic_containment` | a command that panics is refused |
 //! | `consistency_check` | consistency checks of a whole state |
 //!
-//! A call to a resource is part of the state: `ResourceState::OnlineCallIssued` with generation 7 means that the
-//! owner's engine must make call 7 and report its outcome. If a message is lost, the instruction is still in the state.
+//! A call to a resource is part of the state: `ResourceState::OnlineCallIssued` with generation 7
+//! means that the owner's engine must make call 7 and report its outcome. If a message is lost, the
+//! instruction is still in the state.
 
 mod admin;
 pub(crate) mod apply;
@@ -51,20 +52,24 @@ pub use command::{Command, CommandOutput, LogBatch, NodeCommand, Proposal, Remov
 pub use consistency_check::{CachedItem, Inconsistency};
 pub use deltas::{Delta, Update};
 pub use model::cluster_state::{
-    ClusterState, DrainCheck, DrainStatus, Group, Move, MoveKind, Node, NodeState, Resource, ResourceState,
-    ResourceType, TypeNotification,
+    ClusterState, DrainCheck, DrainStatus, Group, Move, MoveKind, Node, NodeState, Resource,
+    ResourceState, ResourceType, TypeNotification,
 };
 pub use model::group_state::GroupState;
 pub use model::object_lookup::kind_label_and_code;
 pub use nodes::cluster_shutdown::ShutdownState;
 pub use nodes::heartbeat_settings::{HeartbeatSettings, HeartbeatSpan};
-pub use nodes::network::{FIRST_NETWORK, Interface, Network, NetworkSpec, ParseSubnetError, Route, Subnet};
+pub use nodes::network::{
+    FIRST_NETWORK, Interface, Network, NetworkSpec, ParseSubnetError, Route, Subnet,
+};
 pub use nodes::network_health::{InterfaceState, LostLink, NetworkState};
 pub use nodes::quorum::{Quorum, WitnessHost, WitnessState};
 pub use nodes::replacement::{JoinClaim, WAIT_SECONDS_FACT};
 pub use policy::affinity::RULE_TYPES;
 pub use policy::fault_domains::parse_fault_domain;
-pub use properties::typed_config::{ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig};
+pub use properties::typed_config::{
+    ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig,
+};
 pub use recent_notices::RecentNotices;
 pub use shared_volumes::{REDIRECTED_ACCESS, SharedVolume, VolumeState};
 pub(crate) use timers::Timers;

@@ -1,8 +1,8 @@
 //! Contains a panic in the state machine to the command that caused it.
 //!
-//! Applying an entry is deterministic, so an uncaught panic would end every node, and again at each start: the entry is
-//! in their journals. Instead the entry is rolled back and applied again with that command refused. Every node hits the
-//! same panic, and so refuses the same command.
+//! Applying an entry is deterministic, so an uncaught panic would end every node, and again at each
+//! start: the entry is in their journals. Instead the entry is rolled back and applied again with
+//! that command refused. Every node hits the same panic, and so refuses the same command.
 //!
 //! A panic is still a bug. It is reported in [`Applied::panics`], and tests and storms fail on it.
 
@@ -19,7 +19,8 @@ use super::model::cluster_state::ClusterState;
 use crate::replica::Voters;
 use crate::{Component, Notice};
 
-/// The progress of applying an entry, and which of its proposals are refused without being executed.
+/// The progress of applying an entry, and which of its proposals are refused without being
+/// executed.
 #[derive(Default)]
 pub(super) struct ApplyAttempt {
     /// Positions in [`LogBatch::proposals`].
@@ -33,12 +34,19 @@ struct PanicMessage(String);
 
 impl ClusterState {
     /// Applies an entry, refusing each proposal that panics.
-    pub(super) fn apply_entry(&mut self, index: u64, batch: &LogBatch, with_updates: bool) -> Applied {
+    pub(super) fn apply_entry(
+        &mut self,
+        index: u64,
+        batch: &LogBatch,
+        with_updates: bool,
+    ) -> Applied {
         assert!(index > self.applied, "entry {index} was applied before (now at {})", self.applied);
         self.applied = index;
         let (mut attempt, mut panics) = (ApplyAttempt::default(), Vec::new());
         let applied = loop {
-            match self.catch_and_roll_back(|state| state.apply_proposals(batch, with_updates, &mut attempt)) {
+            match self.catch_and_roll_back(|state| {
+                state.apply_proposals(batch, with_updates, &mut attempt)
+            }) {
                 Ok(applied) => break applied,
                 Err(PanicMessage(message)) => panics.push(message),
             }
@@ -50,9 +58,13 @@ impl ClusterState {
         Applied { panics, ..applied }
     }
 
-    /// Applies a change of the voters, with its notices and the panic, if any. The change itself cannot be refused, only what
-    /// follows from it for the witness.
-    pub(super) fn apply_voters(&mut self, index: u64, voters: &Voters) -> (Vec<Notice>, Vec<String>) {
+    /// Applies a change of the voters, with its notices and the panic, if any. The change itself
+    /// cannot be refused, only what follows from it for the witness.
+    pub(super) fn apply_voters(
+        &mut self,
+        index: u64,
+        voters: &Voters,
+    ) -> (Vec<Notice>, Vec<String>) {
         match self.catch_and_roll_back(|state| state.on_voters_changed(index, voters)) {
             Ok(notices) => (notices, Vec::new()),
             Err(PanicMessage(message)) => {
@@ -63,30 +75,45 @@ impl ClusterState {
     }
 
     /// Runs a change. If it panics, the state is as before.
-    fn catch_and_roll_back<T>(&mut self, change: impl FnOnce(&mut ClusterState) -> T) -> Result<T, PanicMessage> {
+    fn catch_and_roll_back<T>(
+        &mut self,
+        change: impl FnOnce(&mut ClusterState) -> T,
+    ) -> Result<T, PanicMessage> {
         let before = self.clone();
         catch_unwind(AssertUnwindSafe(|| change(self))).map_err(|payload| {
             *self = before;
             let text = payload.downcast_ref::<&str>().map(|text| (*text).to_owned());
-            PanicMessage(text.or_else(|| payload.downcast_ref::<String>().cloned()).unwrap_or_default())
+            PanicMessage(
+                text.or_else(|| payload.downcast_ref::<String>().cloned()).unwrap_or_default(),
+            )
         })
     }
 
     /// Refuses every proposal, and does nothing else: not even time passes.
     fn refuse_entry(&mut self, batch: &LogBatch) -> Applied {
         let mut effects = Effects::new(self.applied, self.at);
-        let outcomes =
-            batch.proposals.iter().map(|proposal| (proposal.id, self.apply_once(proposal, true, &mut effects)));
+        let outcomes = batch
+            .proposals
+            .iter()
+            .map(|proposal| (proposal.id, self.apply_once(proposal, true, &mut effects)));
         let outcomes = outcomes.collect();
-        Applied { outcomes, notices: effects.notices.into_iter().map(Into::into).collect(), ..Applied::default() }
+        Applied {
+            outcomes,
+            notices: effects.notices.into_iter().map(Into::into).collect(),
+            ..Applied::default()
+        }
     }
 }
 
-/// The outcome of a command that panicked. It is replicated, so it cannot quote the panic, whose text depends on the build.
-pub(super) fn refuse_panicked(command: &Command, effects: &mut Effects) -> Result<CommandOutput, Refusal> {
+/// The outcome of a command that panicked. It is replicated, so it cannot quote the panic, whose
+/// text depends on the build.
+pub(super) fn refuse_panicked(
+    command: &Command,
+    effects: &mut Effects,
+) -> Result<CommandOutput, Refusal> {
     let text = format!(
-        "{} was refused because of a bug in Wolfden, and nothing was changed. The cluster log of every node has the \
-         details, at entry {}; please report them.",
+        "{} was refused because of a bug in Wolfden, and nothing was changed. The cluster log of \
+         every node has the details, at entry {}; please report them.",
         command.name(),
         effects.index
     );

@@ -1,7 +1,8 @@
-//! Recent notices. They are part of the state, so a node has them even after joining or after a full cluster restart.
-//! They also survive force quorum.
+//! Recent notices. They are part of the state, so a node has them even after joining or after a
+//! full cluster restart. They also survive force quorum.
 //!
-//! Each notice is kept in serialized form, which is cheap and lets a later version skip those it cannot read.
+//! Each notice is kept in serialized form, which is cheap and lets a later version skip those it
+//! cannot read.
 
 use bytes::Bytes;
 use clusreg::SharedMap;
@@ -32,11 +33,16 @@ impl PartialEq for RecentNotices {
     }
 }
 
-fn to_list<S: Serializer>(notices: &SharedMap<u64, Bytes>, serializer: S) -> Result<S::Ok, S::Error> {
+fn to_list<S: Serializer>(
+    notices: &SharedMap<u64, Bytes>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     notices.values().collect::<Vec<_>>().serialize(serializer)
 }
 
-fn from_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<SharedMap<u64, Bytes>, D::Error> {
+fn from_list<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<SharedMap<u64, Bytes>, D::Error> {
     Ok((0..).zip(Vec::deserialize(deserializer)?).collect())
 }
 
@@ -48,10 +54,14 @@ impl RecentNotices {
         // Encode newest first: of a very long list, the oldest would be dropped at once.
         let mut buffer = [0; MAX_NOTICE_BYTES];
         let encode = |notice: &Notice| {
-            Some((notice.position, Bytes::copy_from_slice(postcard::to_slice(notice, &mut buffer).ok()?)))
+            Some((
+                notice.position,
+                Bytes::copy_from_slice(postcard::to_slice(notice, &mut buffer).ok()?),
+            ))
         };
         let newest_first = notices.iter().rev().filter(|notice| notice.level > Level::Debug);
-        for (position, bytes) in newest_first.filter_map(encode).take(MAX_NOTICES).collect::<Vec<_>>().into_iter().rev()
+        for (position, bytes) in
+            newest_first.filter_map(encode).take(MAX_NOTICES).collect::<Vec<_>>().into_iter().rev()
         {
             let number = self.notices.last().map_or(0, |(last, _)| last + 1);
             self.notices.insert(number, bytes);
@@ -66,7 +76,9 @@ impl RecentNotices {
     pub(super) fn eq_since(&self, other: &RecentNotices, earlier: [&RecentNotices; 2]) -> bool {
         let earlier = earlier.map(|recent| &recent.notices);
         self.last == other.last
-            && self.notices.eq_since_by(&other.notices, earlier, |(_, left), (_, right), _| left == right)
+            && self
+                .notices
+                .eq_since_by(&other.notices, earlier, |(_, left), (_, right), _| left == right)
     }
 
     /// The position of the newest notice.
@@ -98,12 +110,17 @@ mod tests {
             effects.log_group(Level::Debug, "Web", "debug notices are not retained");
             recent.record(&effects.notices);
         }
-        let indexes: Vec<u64> = recent.notices().filter_map(|notice| Some(notice.position?.index)).collect();
+        let indexes: Vec<u64> =
+            recent.notices().filter_map(|notice| Some(notice.position?.index)).collect();
         assert_eq!(indexes, (6..=last).collect::<Vec<_>>());
         assert_eq!(recent.last(), Some(NoticePosition { index: last, number: 0 }));
         let mut effects = Effects::new(last + 1, Time(1));
         effects.log_group(Level::Error, "Web", "x".repeat(MAX_NOTICE_BYTES));
         recent.record(&effects.notices);
-        assert_eq!(recent.last().map(|position| position.index), Some(last), "an oversized notice is dropped");
+        assert_eq!(
+            recent.last().map(|position| position.index),
+            Some(last),
+            "an oversized notice is dropped"
+        );
     }
 }

@@ -1,8 +1,9 @@
 //! Cluster Shared Volumes (MS-CMRP 3.1.1.4; docs/guides/shared-volumes.md).
 //!
-//! A shared volume is a disk in a special group. The group has the volume's name, and its owner is the coordinator, so
-//! failover and drain need no rules of their own. What a node may do with the volume is a function of the state
-//! ([`ClusterState::volume_state`]), and the volume's events are the changes of that function.
+//! A shared volume is a disk in a special group. The group has the volume's name, and its owner is
+//! the coordinator, so failover and drain need no rules of their own. What a node may do with the
+//! volume is a function of the state ([`ClusterState::volume_state`]), and the volume's events are
+//! the changes of that function.
 
 use wolfden_api::codes::{events, win32};
 use wolfden_api::object::Object;
@@ -11,7 +12,9 @@ use wolfden_api::{GroupRef, Guid, Level, NodeId, Operation, Refusal, ResourceRef
 
 use super::command::CommandOutput;
 use super::effects::Effects;
-use super::model::cluster_state::{ClusterState, Group, MoveKind, NodeState, Resource, ResourceState};
+use super::model::cluster_state::{
+    ClusterState, Group, MoveKind, NodeState, Resource, ResourceState,
+};
 use super::policy::placement::choose_node;
 
 /// The private property of a volume's group that turns redirected access on.
@@ -45,7 +48,8 @@ pub enum VolumeState {
 
 impl VolumeState {
     /// The names of Get-ClusterSharedVolumeState, by number.
-    pub const NAMES: [&str; 5] = ["Unavailable", "Paused", "Direct", "FileSystemRedirected", "BlockRedirected"];
+    pub const NAMES: [&str; 5] =
+        ["Unavailable", "Paused", "Direct", "FileSystemRedirected", "BlockRedirected"];
 
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -86,10 +90,14 @@ impl ClusterState {
     #[must_use]
     pub fn shared_volume(&self, group: Guid) -> Option<SharedVolume<'_>> {
         let group = self.groups.get(&group).filter(|group| group.is_shared_volume())?;
-        Some(SharedVolume { group, disk: self.resources_of(group.id).find(|resource| is_disk(resource))? })
+        Some(SharedVolume {
+            group,
+            disk: self.resources_of(group.id).find(|resource| is_disk(resource))?,
+        })
     }
 
-    /// Whether a node reaches the disks, as it has last reported. Nodes report only while there are shared volumes.
+    /// Whether a node reaches the disks, as it has last reported. Nodes report only while there are
+    /// shared volumes.
     #[must_use]
     pub fn has_disk_connectivity(&self, node: NodeId) -> bool {
         self.nodes.get(&node).is_none_or(|node| node.has_disk_connectivity)
@@ -98,7 +106,8 @@ impl ClusterState {
     /// Whether an administrator has turned redirected access on.
     #[must_use]
     pub fn is_redirected(&self, volume: SharedVolume<'_>) -> bool {
-        let value = self.hive.value(&Object::Group(volume.group.id).parameters_key(), REDIRECTED_ACCESS);
+        let value =
+            self.hive.value(&Object::Group(volume.group.id).parameters_key(), REDIRECTED_ACCESS);
         value.and_then(parse_switch) == Some(true)
     }
 
@@ -106,10 +115,14 @@ impl ClusterState {
     #[must_use]
     pub fn volume_state(&self, volume: SharedVolume<'_>, node: NodeId) -> VolumeState {
         let SharedVolume { group, disk } = volume;
-        if self.nodes.get(&node).is_none_or(|node| node.state != NodeState::Up) || disk.config.in_maintenance {
+        if self.nodes.get(&node).is_none_or(|node| node.state != NodeState::Up)
+            || disk.config.in_maintenance
+        {
             return VolumeState::Unavailable;
         }
-        if disk.state == ResourceState::Online && self.owner_is_up(group.id) && self.has_disk_connectivity(group.owner)
+        if disk.state == ResourceState::Online
+            && self.owner_is_up(group.id)
+            && self.has_disk_connectivity(group.owner)
         {
             return match (self.is_redirected(volume), self.has_disk_connectivity(node)) {
                 (true, _) => VolumeState::FileSystemRedirected,
@@ -118,8 +131,10 @@ impl ClusterState {
             };
         }
         // The roles of a cluster that is stopping need the volume to close their files.
-        let is_stopping = self.shutdown.stopping || self.nodes.get(&group.owner).is_some_and(|owner| owner.leaving);
-        let is_between_coordinators = group.moving.is_some() || !self.owner_is_up(group.id) || is_stopping;
+        let is_stopping = self.shutdown.stopping
+            || self.nodes.get(&group.owner).is_some_and(|owner| owner.leaving);
+        let is_between_coordinators =
+            group.moving.is_some() || !self.owner_is_up(group.id) || is_stopping;
         if self.is_wanted(disk) && (is_between_coordinators || !disk.state.is_stopped()) {
             VolumeState::Paused
         } else {
@@ -133,7 +148,10 @@ impl ClusterState {
     }
 
     fn coordinator_candidates(&self) -> Vec<NodeId> {
-        let active = self.nodes.values().filter(|node| node.state == NodeState::Up && !node.paused && !node.leaving);
+        let active = self
+            .nodes
+            .values()
+            .filter(|node| node.state == NodeState::Up && !node.paused && !node.leaving);
         active.map(|node| node.id).filter(|node| self.has_disk_connectivity(*node)).collect()
     }
 }
@@ -152,26 +170,35 @@ impl ClusterState {
             return Ok(());
         }
         let of_group = |group: &GroupRef| self.shared_volume(self.resolve_group(group).ok()?);
-        let of_disk =
-            |disk: &ResourceRef| self.shared_volume(self.resources.get(&self.resolve_resource(disk).ok()?)?.group);
+        let of_disk = |disk: &ResourceRef| {
+            self.shared_volume(self.resources.get(&self.resolve_resource(disk).ok()?)?.group)
+        };
         let (volume, code, advice) = match operation {
-            Operation::OnlineGroup { group, .. } | Operation::OfflineGroup { group, .. } => {
-                (of_group(group), win32::ERROR_SPECIAL_GROUP, "Bring the disk resource online or offline instead")
-            }
-            Operation::SetPreferredOwners { group, .. } => {
-                (of_group(group), win32::ERROR_SPECIAL_GROUP, "It has no preferred owners; move it instead")
-            }
-            Operation::CreateResource { group, .. } => {
-                (of_group(group), win32::ERROR_CLUSTER_USE_SHARED_VOLUMES_API, "Create the resource in a role instead")
-            }
+            Operation::OnlineGroup { group, .. } | Operation::OfflineGroup { group, .. } => (
+                of_group(group),
+                win32::ERROR_SPECIAL_GROUP,
+                "Bring the disk resource online or offline instead",
+            ),
+            Operation::SetPreferredOwners { group, .. } => (
+                of_group(group),
+                win32::ERROR_SPECIAL_GROUP,
+                "It has no preferred owners; move it instead",
+            ),
+            Operation::CreateResource { group, .. } => (
+                of_group(group),
+                win32::ERROR_CLUSTER_USE_SHARED_VOLUMES_API,
+                "Create the resource in a role instead",
+            ),
             Operation::ChangeResourceGroup { resource, group } => (
                 of_disk(resource).or_else(|| of_group(group)),
                 win32::ERROR_CLUSTER_USE_SHARED_VOLUMES_API,
                 "Roles use it by its path; `cluster disk unshare` makes it an ordinary disk",
             ),
-            Operation::SetQuorum { resource: Some(resource), .. } => {
-                (of_disk(resource), win32::ERROR_NOT_QUORUM_CAPABLE, "Choose another disk as the witness")
-            }
+            Operation::SetQuorum { resource: Some(resource), .. } => (
+                of_disk(resource),
+                win32::ERROR_NOT_QUORUM_CAPABLE,
+                "Choose another disk as the witness",
+            ),
             Operation::SetPrivate { object: Object::Group(group), values } => {
                 return self.check_redirection(*group, values);
             }
@@ -180,14 +207,22 @@ impl ClusterState {
         let Some(SharedVolume { group, disk }) = volume else { return Ok(()) };
         Err(Refusal::new(
             code,
-            format!("'{}' is the shared volume '{}'. {advice}.", disk.config.name, group.config.name),
+            format!(
+                "'{}' is the shared volume '{}'. {advice}.",
+                disk.config.name, group.config.name
+            ),
         ))
     }
 
     /// MS-CMRP 3.1.4.3.1.52 and .53.
-    fn check_redirection(&self, group: Guid, values: &[(String, Option<Value>)]) -> Result<(), Refusal> {
+    fn check_redirection(
+        &self,
+        group: Guid,
+        values: &[(String, Option<Value>)],
+    ) -> Result<(), Refusal> {
         let switch = values.iter().find(|(name, _)| names::same(name, REDIRECTED_ACCESS));
-        let Some((SharedVolume { disk, .. }, (_, value))) = self.shared_volume(group).zip(switch) else {
+        let Some((SharedVolume { disk, .. }, (_, value))) = self.shared_volume(group).zip(switch)
+        else {
             return Ok(());
         };
         let (code, reason) = if value.as_ref().is_some_and(|value| parse_switch(value).is_none()) {
@@ -199,7 +234,10 @@ impl ClusterState {
         } else {
             return Ok(());
         };
-        Err(Refusal::new(code, format!("Redirected access to '{}' cannot be changed: {reason}.", disk.config.name)))
+        Err(Refusal::new(
+            code,
+            format!("Redirected access to '{}' cannot be changed: {reason}.", disk.config.name),
+        ))
     }
 
     /// AddResourceToClusterSharedVolumes. The default name is the first free `VolumeN`.
@@ -211,7 +249,9 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.check_can_be_shared(self.resource(id)?)?;
         let mut default_names = (1..=u32::MAX).map(|number| format!("Volume{number}"));
-        let name = name.map(str::to_owned).or_else(|| default_names.find(|name| self.find_group(name).is_none()));
+        let name = name
+            .map(str::to_owned)
+            .or_else(|| default_names.find(|name| self.find_group(name).is_none()));
         let group = Guid(id.0 ^ GROUP_ID_MASK);
         let owner = self.group(self.resource(id)?.group)?.owner;
         self.atomically(effects, |state, effects| {
@@ -220,7 +260,8 @@ impl ClusterState {
         })
     }
 
-    /// The same for a volume whose empty group exists already, as it does while a configuration is applied.
+    /// The same for a volume whose empty group exists already, as it does while a configuration is
+    /// applied.
     pub(super) fn share_disk_in(
         &mut self,
         id: Guid,
@@ -234,11 +275,13 @@ impl ClusterState {
         })
     }
 
-    /// MS-CMRP 3.1.4.2.122 and .164. A folder has no file system of its own, so ERROR_DISK_NOT_CSV_CAPABLE cannot arise.
+    /// MS-CMRP 3.1.4.2.122 and .164. A folder has no file system of its own, so
+    /// ERROR_DISK_NOT_CSV_CAPABLE cannot arise.
     fn check_can_be_shared(&self, disk: &Resource) -> Result<(), Refusal> {
         let group = self.group(disk.group)?;
-        let depends_on_disk =
-            |other: &Resource| other.config.dependencies.providers().any(|provider| provider == disk.id);
+        let depends_on_disk = |other: &Resource| {
+            other.config.dependencies.providers().any(|provider| provider == disk.id)
+        };
         let (code, reason) = if !is_disk(disk) {
             (win32::ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, "it is not a Physical Disk")
         } else if group.is_shared_volume() {
@@ -248,7 +291,10 @@ impl ClusterState {
         } else if !group.is_available_storage() {
             (win32::ERROR_RESOURCE_NOT_IN_AVAILABLE_STORAGE, "move it to Available Storage first")
         } else if self.hive.dword("", "EnableSharedVolumes") == Some(0) {
-            (win32::ERROR_CLUSTER_INVALID_REQUEST, "set the cluster's EnableSharedVolumes to 1 first")
+            (
+                win32::ERROR_CLUSTER_INVALID_REQUEST,
+                "set the cluster's EnableSharedVolumes to 1 first",
+            )
         } else if disk.config.in_maintenance {
             (win32::ERROR_CLUSTER_INVALID_REQUEST, "turn maintenance mode off first")
         } else if disk.config.dependencies.providers().next().is_some() {
@@ -263,8 +309,13 @@ impl ClusterState {
             .with_fact("Resource", name))
     }
 
-    /// RemoveResourceFromClusterSharedVolumes. The disk stays online, so it may first have to move to another node.
-    pub(super) fn unshare_disk(&mut self, id: Guid, effects: &mut Effects) -> Result<CommandOutput, Refusal> {
+    /// RemoveResourceFromClusterSharedVolumes. The disk stays online, so it may first have to move
+    /// to another node.
+    pub(super) fn unshare_disk(
+        &mut self,
+        id: Guid,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
         let disk = self.resource(id)?;
         let group = disk.group;
         if self.shared_volume(group).is_none() {
@@ -301,10 +352,12 @@ impl ClusterState {
         })
     }
 
-    /// Gives a group without resources to the node of a disk, so that the disk can join it without going offline.
+    /// Gives a group without resources to the node of a disk, so that the disk can join it without
+    /// going offline.
     fn bring_empty_group_to(&mut self, group: Guid, disk: Guid) -> Result<(), Refusal> {
         let owner = self.group(self.resource(disk)?.group)?.owner;
-        if let Some(group) = self.groups.get_mut(&group).filter(|group| group.resources.is_empty()) {
+        if let Some(group) = self.groups.get_mut(&group).filter(|group| group.resources.is_empty())
+        {
             group.owner = owner;
         }
         Ok(())
@@ -312,10 +365,19 @@ impl ClusterState {
 
     fn available_storage(&self) -> Result<&Group, Refusal> {
         let group = self.groups.values().find(|group| group.is_available_storage());
-        group.ok_or_else(|| Refusal::new(win32::ERROR_GROUP_NOT_FOUND, "The cluster has no Available Storage group."))
+        group.ok_or_else(|| {
+            Refusal::new(
+                win32::ERROR_GROUP_NOT_FOUND,
+                "The cluster has no Available Storage group.",
+            )
+        })
     }
 
-    pub(super) fn set_disk_connectivity(&mut self, node: NodeId, is_connected: bool) -> Result<CommandOutput, Refusal> {
+    pub(super) fn set_disk_connectivity(
+        &mut self,
+        node: NodeId,
+        is_connected: bool,
+    ) -> Result<CommandOutput, Refusal> {
         self.node(node)?;
         if let Some(node) = self.nodes.get_mut(&node) {
             node.has_disk_connectivity = is_connected;
@@ -332,9 +394,17 @@ impl ClusterState {
         }
         let mut states = Vec::new();
         for volume in self.shared_volumes() {
-            states.extend(self.nodes.keys().map(|node| (volume.group.id, *node, self.volume_state(volume, *node))));
+            states.extend(
+                self.nodes
+                    .keys()
+                    .map(|node| (volume.group.id, *node, self.volume_state(volume, *node))),
+            );
         }
-        VolumesBefore { count: self.shared_volumes().count(), candidates: self.coordinator_candidates(), states }
+        VolumesBefore {
+            count: self.shared_volumes().count(),
+            candidates: self.coordinator_candidates(),
+            states,
+        }
     }
 
     pub(super) fn reconcile_volumes(&mut self, before: &VolumesBefore, effects: &mut Effects) {
@@ -342,8 +412,8 @@ impl ClusterState {
             return;
         }
         // Balancing after every command would undo an administrator's move at once.
-        let has_changed =
-            self.shared_volumes().count() > before.count || self.coordinator_candidates() != before.candidates;
+        let has_changed = self.shared_volumes().count() > before.count
+            || self.coordinator_candidates() != before.candidates;
         let balances = has_changed && self.hive.dword("", "CsvBalancer") != Some(0);
         for group in self.in_placement_order(self.volume_groups.iter().copied()) {
             self.finish_unsharing(group, effects);
@@ -363,17 +433,28 @@ impl ClusterState {
         let name = disk.config.name.clone();
         if let Err(refusal) = self.return_to_available_storage(disk.id, id, effects) {
             self.set_unsharing(id, false);
-            effects.log_resource(Level::Warning, &name, format!("'{name}' stays a shared volume. {}", refusal.message));
+            effects.log_resource(
+                Level::Warning,
+                &name,
+                format!("'{name}' stays a shared volume. {}", refusal.message),
+            );
         }
     }
 
-    /// Moves a volume away from a node that cannot reach its disk or, if `balances`, coordinates more than its share.
+    /// Moves a volume away from a node that cannot reach its disk or, if `balances`, coordinates
+    /// more than its share.
     fn move_coordinator(&mut self, id: Guid, balances: bool, effects: &mut Effects) {
         let Some(SharedVolume { group, disk }) = self.shared_volume(id) else { return };
         let is_connected = self.has_disk_connectivity(group.owner);
-        let is_in_service =
-            self.is_wanted(disk) && !disk.config.in_maintenance && !group.deleting && !self.shutdown.stopping;
-        if (is_connected && !balances) || !is_in_service || group.moving.is_some() || !self.owner_is_up(id) {
+        let is_in_service = self.is_wanted(disk)
+            && !disk.config.in_maintenance
+            && !group.deleting
+            && !self.shutdown.stopping;
+        if (is_connected && !balances)
+            || !is_in_service
+            || group.moving.is_some()
+            || !self.owner_is_up(id)
+        {
             return;
         }
         let decision = choose_node(self, group, MoveKind::Manual);
@@ -388,33 +469,55 @@ impl ClusterState {
             return;
         };
         // A handover is not a failover, so FailoverThreshold neither counts nor prevents it.
-        self.begin_move(id, target, MoveKind::Manual, [vec![reason], decision.reasons()].concat(), effects);
+        self.begin_move(
+            id,
+            target,
+            MoveKind::Manual,
+            [vec![reason], decision.reasons()].concat(),
+            effects,
+        );
     }
 
-    fn log_volume_change(&self, id: Guid, node: NodeId, before: VolumeState, effects: &mut Effects) {
+    fn log_volume_change(
+        &self,
+        id: Guid,
+        node: NodeId,
+        before: VolumeState,
+        effects: &mut Effects,
+    ) {
         let Some(volume @ SharedVolume { group, disk }) = self.shared_volume(id) else { return };
         let state = self.volume_state(volume, node);
-        let Some(member) = self.nodes.get(&node).filter(|member| member.state == NodeState::Up && state != before)
+        let Some(member) =
+            self.nodes.get(&node).filter(|member| member.state == NodeState::Up && state != before)
         else {
             return;
         };
         let (name, resource, node) = (&group.config.name, &disk.config.name, &member.config.name);
-        let has_disk_failed =
-            !self.has_disk_connectivity(group.owner) || disk.failing.is_some() || disk.last_cause.is_some();
+        let has_disk_failed = !self.has_disk_connectivity(group.owner)
+            || disk.failing.is_some()
+            || disk.last_cause.is_some();
         match state {
             VolumeState::Paused if before != VolumeState::Unavailable && !self.owner_is_up(id) => {
                 let reason = "STATUS_CONNECTION_DISCONNECTED(c000020c)";
-                effects.log_event::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(&[name, resource, reason, node]);
+                effects.log_event::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(&[
+                    name, resource, reason, node,
+                ]);
             }
             VolumeState::Paused if before != VolumeState::Unavailable && has_disk_failed => {
                 let reason = "STATUS_NO_SUCH_DEVICE(c000000e)";
-                effects.log_event::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(&[name, resource, reason, node]);
+                effects.log_event::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(&[
+                    name, resource, reason, node,
+                ]);
             }
             VolumeState::BlockRedirected => {
-                effects.log_event::<{ events::DCM_VOLUME_NO_DIRECT_IO_DUE_TO_FAILURE }>(&[name, resource, node]);
+                effects.log_event::<{ events::DCM_VOLUME_NO_DIRECT_IO_DUE_TO_FAILURE }>(&[
+                    name, resource, node,
+                ]);
             }
             VolumeState::Unavailable if self.is_wanted(disk) && !disk.config.in_maintenance => {
-                effects.log_event::<{ events::DCM_VOLUME_NO_ACCESS }>(&[name, resource, "(1460)", node]);
+                effects.log_event::<{ events::DCM_VOLUME_NO_ACCESS }>(&[
+                    name, resource, "(1460)", node,
+                ]);
             }
             // An administrator has asked for the change, or the volume has recovered.
             VolumeState::Unavailable

@@ -1,9 +1,10 @@
 //! Correcting cluster time after a leader whose clock was far ahead (see `consensus::clock`).
 //!
-//! All timestamps and deadlines in the state are in cluster time. When an entry's stamp shows that cluster time was
-//! wrong, they are all shifted by the difference, so a half-elapsed delay stays half elapsed. A forward jump is
-//! indistinguishable from downtime, so time simply advances and the deadlines it passes become due. Each object is
-//! destructured exhaustively, so that a new field cannot be missed.
+//! All timestamps and deadlines in the state are in cluster time. When an entry's stamp shows that
+//! cluster time was wrong, they are all shifted by the difference, so a half-elapsed delay stays
+//! half elapsed. A forward jump is indistinguishable from downtime, so time simply advances and the
+//! deadlines it passes become due. Each object is destructured exhaustively, so that a new field
+//! cannot be missed.
 
 use wolfden_api::{Level, Millis, Time};
 
@@ -17,8 +18,8 @@ use super::policy::memory_capacity::Capacity;
 use crate::notice::Component;
 
 impl ClusterState {
-    /// Advances cluster time to an entry's timestamp. If that is a backward correction, shifts all stored times and
-    /// returns its size.
+    /// Advances cluster time to an entry's timestamp. If that is a backward correction, shifts all
+    /// stored times and returns its size.
     pub(super) fn advance_time(&mut self, stamp: Time) -> Option<Millis> {
         let ahead = self.at.since(stamp);
         if ahead <= MAX_CLOCK_SKEW {
@@ -35,13 +36,18 @@ impl ClusterState {
         for resource in self.resources.values_mut() {
             correct_resource(resource, ahead);
         }
-        if let Some(WitnessHost { since, .. }) = self.quorum.witness.as_mut().and_then(|w| w.host.as_mut()) {
+        if let Some(WitnessHost { since, .. }) =
+            self.quorum.witness.as_mut().and_then(|w| w.host.as_mut())
+        {
             *since = *since - ahead;
         }
-        let ColdStart { wait_until, last_start: _, kept_offline: _, waiting: _, started: _ } = &mut self.cold_start;
+        let ColdStart { wait_until, last_start: _, kept_offline: _, waiting: _, started: _ } =
+            &mut self.cold_start;
         let Capacity { balance_at, preempted: _ } = &mut self.capacity;
         for at in
-            [wait_until, balance_at, &mut self.shutdown.wait_until, &mut self.last_eviction_at].into_iter().flatten()
+            [wait_until, balance_at, &mut self.shutdown.wait_until, &mut self.last_eviction_at]
+                .into_iter()
+                .flatten()
         {
             *at = *at - ahead;
         }
@@ -50,8 +56,10 @@ impl ClusterState {
 
     /// Logs a correction, to explain why later events have earlier times.
     pub(super) fn log_time_correction(ahead: Millis, effects: &mut Effects) {
-        let text =
-            format!("Cluster time was {} s ahead of the clocks of the nodes and has been corrected.", ahead.0 / 1000);
+        let text = format!(
+            "Cluster time was {} s ahead of the clocks of the nodes and has been corrected.",
+            ahead.0 / 1000
+        );
         effects.log(Level::Warning, Component::Cs, None, text).reasons =
             vec!["a node whose clock was wrong has led the cluster".to_owned()];
     }
@@ -81,7 +89,11 @@ fn correct_node(node: &mut Node, ahead: Millis) {
         program_version: _,
         utc_offset_minutes: _,
     } = node;
-    departures.iter_mut().chain(leaving_until).chain(isolated_since).for_each(|at| *at = *at - ahead);
+    departures
+        .iter_mut()
+        .chain(leaving_until)
+        .chain(isolated_since)
+        .for_each(|at| *at = *at - ahead);
     if let Some(until) = quarantined_until.as_mut().filter(|until| **until != UNTIL_CLEARED) {
         *until = *until - ahead;
     }

@@ -1,5 +1,5 @@
-//! The earliest time at which the state changes by itself. The leader asks after every log entry, so the timers of
-//! resources and groups are tracked through what the entry changed.
+//! The earliest time at which the state changes by itself. The leader asks after every log entry,
+//! so the timers of resources and groups are tracked through what the entry changed.
 
 use clusreg::{SharedMap, VecMap};
 use wolfden_api::{Guid, Time};
@@ -27,10 +27,12 @@ impl Timers {
         if self.applied.replace(state.applied) == Some(state.applied) {
             return;
         }
-        let resources =
-            self.resources.refresh(&state.resources, |r| (r.id, [r.restart_at.or(r.offline_retry_at), r.retry_at]));
+        let resources = self.resources.refresh(&state.resources, |r| {
+            (r.id, [r.restart_at.or(r.offline_retry_at), r.retry_at])
+        });
         let groups = self.groups.refresh(&state.groups, |g| (g.id, [g.start_at, g.failback_at]));
-        self.next = [resources, groups, state.next_node_or_cluster_deadline()].into_iter().flatten().min();
+        self.next =
+            [resources, groups, state.next_node_or_cluster_deadline()].into_iter().flatten().min();
     }
 
     /// The earliest deadline. Falls back to a full scan if `state` is not the one last refreshed.
@@ -40,7 +42,11 @@ impl Timers {
 }
 
 impl<T> TimerIndex<T> {
-    fn refresh(&mut self, objects: &SharedMap<Guid, T>, timers: fn(&T) -> (Guid, [Option<Time>; 2])) -> Option<Time> {
+    fn refresh(
+        &mut self,
+        objects: &SharedMap<Guid, T>,
+        timers: fn(&T) -> (Guid, [Option<Time>; 2]),
+    ) -> Option<Time> {
         for (old, new) in self.last_objects.diff(objects) {
             if let Some((id, _)) = old.map(timers) {
                 self.due.remove(&id);
@@ -71,7 +77,8 @@ impl ClusterState {
         timers.next
     }
 
-    /// Whether a timer delays the start of a group: GroupStartDelay, or the wait for its providers or for a node.
+    /// Whether a timer delays the start of a group: GroupStartDelay, or the wait for its providers
+    /// or for a node.
     #[must_use]
     pub fn has_delayed_start(&self) -> bool {
         self.shutdown.wait_until.is_some()
@@ -81,9 +88,12 @@ impl ClusterState {
     }
 
     fn next_node_or_cluster_deadline(&self) -> Option<Time> {
-        let nodes =
-            self.nodes.values().flat_map(|n| [n.quarantined_until.filter(|t| *t != UNTIL_CLEARED), n.leaving_until]);
-        let cluster = [self.shutdown.wait_until, self.cold_start.wait_until, self.capacity.balance_at];
+        let nodes = self
+            .nodes
+            .values()
+            .flat_map(|n| [n.quarantined_until.filter(|t| *t != UNTIL_CLEARED), n.leaving_until]);
+        let cluster =
+            [self.shutdown.wait_until, self.cold_start.wait_until, self.capacity.balance_at];
         let deadlines = nodes.chain(cluster).flatten();
         deadlines.chain(self.group_order_deadlines()).chain(self.isolation_deadlines()).min()
     }

@@ -1,17 +1,18 @@
-//! The arbiter: when this node contends for the quorum device, and what it does on winning or losing (reference 7.4,
-//! 7.5).
+//! The arbiter: when this node contends for the quorum device, and what it does on winning or
+//! losing (reference 7.4, 7.5).
 //!
-//! It is level-triggered like everything else: each step asks whether this node *should* host the witness, and takes
-//! the next step towards that or away from it.
+//! It is level-triggered like everything else: each step asks whether this node *should* host the
+//! witness, and takes the next step towards that or away from it.
 //!
-//! 1. While there is quorum, the owner of the quorum resource hosts the witness, once the resource is online there.
-//! 2. If a partition lacks only the witness's vote, one of its nodes arbitrates: the owner of the quorum resource if
-//!    present, otherwise the lowest id. It first waits one detection time, to learn which nodes are reachable and to
-//!    let a quorate partition admit it.
-//! 3. The quorum resource's `Arbitrate` decides. If it returns 0, the driver raises the ownership epoch and copies the
-//!    store, and the witness votes here.
-//! 4. Hosting ends at once on `QUORUM_RESOURCE_LOST`, on a failed ownership check, or when the vote would not help.
-//!    `Release` is called on a device that this node owns but does not need.
+//! 1. While there is quorum, the owner of the quorum resource hosts the witness, once the resource
+//!    is online there.
+//! 2. If a partition lacks only the witness's vote, one of its nodes arbitrates: the owner of the
+//!    quorum resource if present, otherwise the lowest id. It first waits one detection time, to
+//!    learn which nodes are reachable and to let a quorate partition admit it.
+//! 3. The quorum resource's `Arbitrate` decides. If it returns 0, the driver raises the ownership
+//!    epoch and copies the store, and the witness votes here.
+//! 4. Hosting ends at once on `QUORUM_RESOURCE_LOST`, on a failed ownership check, or when the vote
+//!    would not help. `Release` is called on a device that this node owns but does not need.
 
 use wolfden_api::call::Status;
 use wolfden_api::codes::events::{
@@ -33,21 +34,25 @@ use crate::outbox::Outbox;
 use crate::replica::{Replica, StoredState, VoterId};
 use crate::state::{Command, NodeCommand};
 use crate::witness::hosted_voter::HostedWitness;
-use crate::witness::hosting_decision::{HostingInputs, WitnessIntent, is_witness_needed, quorum_depends_on_witness};
+use crate::witness::hosting_decision::{
+    HostingInputs, WitnessIntent, is_witness_needed, quorum_depends_on_witness,
+};
 use crate::{ArbitrationStep, Component, MembershipPhase, Subject};
 
 /// Backoff after a lost arbitration without quorum, in detection times.
 const NO_QUORUM_BACKOFF_DETECTIONS: u64 = 2;
 /// Arbitration attempts per detection time during grace, while no node uses the witness.
 const ATTEMPTS_PER_DETECTION: u64 = 8;
-/// How long the witness is hosted without reaching quorum before it is released, in detection times.
+/// How long the witness is hosted without reaching quorum before it is released, in detection
+/// times.
 const HOSTING_TIMEOUT_DETECTIONS: u64 = 4;
-/// Backoff after that timeout, in detection times, doubled each time so that another node can take the witness.
+/// Backoff after that timeout, in detection times, doubled each time so that another node can take
+/// the witness.
 const HOSTING_BACKOFF_DETECTIONS: u64 = 4;
 /// Maximum number of doublings of that backoff.
 const MAX_BACKOFF_DOUBLINGS: u32 = 4;
-/// The first backoff after the quorum resource's owner loses an arbitration; doubled each time, up to
-/// WitnessRestartInterval.
+/// The first backoff after the quorum resource's owner loses an arbitration; doubled each time, up
+/// to WitnessRestartInterval.
 const INITIAL_BACKOFF: Millis = Millis::seconds(5);
 
 /// The arbiter of one node.
@@ -88,7 +93,8 @@ enum Phase {
     Arbitrating { resource: Guid, since: Time },
     /// The driver is taking over the witness's store.
     TakingOver { voter: VoterId },
-    /// The witness votes here. Its replica is among the node's `Replicas` in this phase, and in no other.
+    /// The witness votes here. Its replica is among the node's `Replicas` in this phase, and in no
+    /// other.
     Hosting,
 }
 
@@ -121,12 +127,23 @@ impl Environment<'_> {
         self.out.heartbeat_now(self.cx, self.consensus.is_leader());
     }
 
-    fn log_step(&mut self, level: Level, step: ArbitrationStep, text: String, reasons: Vec<String>) {
+    fn log_step(
+        &mut self,
+        level: Level,
+        step: ArbitrationStep,
+        text: String,
+        reasons: Vec<String>,
+    ) {
         let cx = self.cx;
         let mut notice = cx.notice(level, Component::Quorum, text);
         notice.step = Some(step);
         notice.reasons = reasons;
-        let name = cx.state().quorum.witness.as_ref().map(|witness| cx.state().resource_name(witness.resource));
+        let name = cx
+            .state()
+            .quorum
+            .witness
+            .as_ref()
+            .map(|witness| cx.state().resource_name(witness.resource));
         notice.subject = name.map(Subject::Resource);
         self.out.notice(notice);
     }
@@ -146,7 +163,8 @@ impl Arbiter {
         self.lost_at
     }
 
-    /// The quorum resource, if it must stay open on this node even though another node owns its group.
+    /// The quorum resource, if it must stay open on this node even though another node owns its
+    /// group.
     pub(crate) fn resource_to_keep_open(&self) -> Option<Guid> {
         match &self.phase {
             Phase::Arbitrating { resource, .. } => Some(*resource),
@@ -154,7 +172,8 @@ impl Arbiter {
         }
     }
 
-    /// Whether hosting the witness here has timed out without quorum, and there has been no quorum since.
+    /// Whether hosting the witness here has timed out without quorum, and there has been no quorum
+    /// since.
     pub(crate) fn has_hosted_without_quorum(&self) -> bool {
         self.hosting_timeouts > 0
     }
@@ -195,15 +214,25 @@ impl Arbiter {
         }
         self.handle_quorum_resource_change(env);
         let was_needed = self.needed_since.is_some();
-        self.needed_since = is_witness_needed(env.contact()).then(|| self.needed_since.unwrap_or(cx.now()));
-        if !was_needed && self.needed_since.is_some() && self.hosting_timeouts == 0 && !cx.sabotage().keep_backoff {
-            // Back-off up to WitnessRestartInterval is for a witness that quorum does not depend on.
+        self.needed_since =
+            is_witness_needed(env.contact()).then(|| self.needed_since.unwrap_or(cx.now()));
+        if !was_needed
+            && self.needed_since.is_some()
+            && self.hosting_timeouts == 0
+            && !cx.sabotage().keep_backoff
+        {
+            // Back-off up to WitnessRestartInterval is for a witness that quorum does not depend
+            // on.
             let latest = cx.now() + Millis(cx.detection_time().0 * NO_QUORUM_BACKOFF_DETECTIONS);
             self.backoff_until.take_if(|until| *until > latest);
         }
         self.is_evicted |= env.hosted().is_some() && env.contact().log_shows_eviction();
-        let inputs =
-            HostingInputs { arbiter: self, contact: env.contact(), membership: env.membership, executor: env.executor };
+        let inputs = HostingInputs {
+            arbiter: self,
+            contact: env.contact(),
+            membership: env.membership,
+            executor: env.executor,
+        };
         match inputs.intent() {
             WitnessIntent::Host(reason) => self.start_arbitration(env, reason),
             // Owning the device without using it would block other nodes.
@@ -218,7 +247,8 @@ impl Arbiter {
         self.report_witness_host(env);
     }
 
-    /// Abandons arbitration or hosting if the quorum resource or the witness voter has been replaced.
+    /// Abandons arbitration or hosting if the quorum resource or the witness voter has been
+    /// replaced.
     fn handle_quorum_resource_change(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
         let (resource, voter) = match &cx.state().quorum.witness {
@@ -254,7 +284,8 @@ impl Arbiter {
         }
         if !env.contact().is_quorate() && !self.logged_witness_needed {
             self.logged_witness_needed = true;
-            let text = "Only the witness's vote is missing for a majority (one off quorum).".to_owned();
+            let text =
+                "Only the witness's vote is missing for a majority (one off quorum).".to_owned();
             env.log_step(Level::Warning, ArbitrationStep::Needed, text, reasons.clone());
         }
         let name = cx.state().resource_name(witness.resource);
@@ -276,8 +307,8 @@ impl Arbiter {
         let Phase::Arbitrating { resource, .. } = &self.phase else { return };
         let (resource, round) = (*resource, self.round);
         if self.owned == Some(resource) {
-            // This node won the device earlier and never released it: only the witness's store has yet to be taken
-            // over.
+            // This node won the device earlier and never released it: only the witness's store has
+            // yet to be taken over.
             return self.on_arbitrated(env, resource, round, win32::ERROR_SUCCESS);
         }
         let may_run = env.membership.local().keeps_running();
@@ -286,8 +317,10 @@ impl Arbiter {
             ArbitrateAttempt::Call(call) => env.out.push(*call),
             ArbitrateAttempt::Failed { code, message } => {
                 let name = cx.state().resource_name(resource);
-                let text =
-                    format!("Arbitration {round} for '{name}' was lost: it cannot be opened ({code}: {message}).");
+                let text = format!(
+                    "Arbitration {round} for '{name}' was lost: it cannot be opened ({code}: \
+                     {message})."
+                );
                 self.on_arbitration_failed(env, text, None);
             }
         }
@@ -307,7 +340,12 @@ impl Arbiter {
             Status::Released { code: win32::ERROR_SUCCESS } => {}
             Status::Released { code } => {
                 let name = cx.state().resource_name(resource);
-                env.out.log(cx, Level::Debug, Component::Quorum, format!("Release of '{name}' returned {code}."));
+                env.out.log(
+                    cx,
+                    Level::Debug,
+                    Component::Quorum,
+                    format!("Release of '{name}' returned {code}."),
+                );
             }
             Status::Opened
             | Status::OpenFailed { .. }
@@ -342,14 +380,18 @@ impl Arbiter {
             let is_forming = env.membership.local().phase(cx) == MembershipPhase::Starting;
             if is_forming && self.attempts == 1 && code == win32::ERROR_NOT_READY {
                 let node = cx.state().node_name(cx.node());
-                env.out
-                    .notice(cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[&node, "the device cannot be reached"]));
+                env.out.notice(cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[
+                    &node,
+                    "the device cannot be reached",
+                ]));
             }
-            let text = format!("Arbitration {round} for '{name}' was lost: Arbitrate returned {code}.");
+            let text =
+                format!("Arbitration {round} for '{name}' was lost: Arbitrate returned {code}.");
             return self.on_arbitration_failed(env, text, describe_arbitrate_error(code));
         }
         let Some(witness) = cx.state().quorum.witness.clone() else { return };
-        let text = format!("Arbitration {round} for '{name}' was won; the witness's store is taken over.");
+        let text =
+            format!("Arbitration {round} for '{name}' was won; the witness's store is taken over.");
         env.log_step(Level::Information, ArbitrationStep::Won, text, Vec::new());
         self.phase = Phase::TakingOver { voter: witness.voter };
         let may_create = !env.replica().voters().voters.contains(&witness.voter);
@@ -367,14 +409,22 @@ impl Arbiter {
         let cx = env.cx;
         let voter = match &self.phase {
             Phase::TakingOver { voter } if round == self.round => *voter,
-            Phase::TakingOver { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting => return,
+            Phase::TakingOver { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting => {
+                return;
+            }
         };
-        let Some(kind) = cx.state().quorum.witness.as_ref().map(|witness| witness.kind) else { return };
+        let Some(kind) = cx.state().quorum.witness.as_ref().map(|witness| witness.kind) else {
+            return;
+        };
         let (grace, peers) = (env.membership.grace(), env.membership.peers());
-        let previous_ack = previous.map_or(cx.now(), |heartbeat| grace.host_heartbeat_time(cx, peers, heartbeat));
+        let previous_ack =
+            previous.map_or(cx.now(), |heartbeat| grace.host_heartbeat_time(cx, peers, heartbeat));
         match HostedWitness::start(cx, voter, kind, epoch, stored, previous_ack) {
             Ok(hosted) => {
-                let text = format!("The witness's store was taken over, epoch {epoch}: its previous host is fenced.");
+                let text = format!(
+                    "The witness's store was taken over, epoch {epoch}: its previous host is \
+                     fenced."
+                );
                 env.log_step(Level::Information, ArbitrationStep::TakenOver, text, Vec::new());
                 let has_vote = env.replica().voters().voters.contains(&cx.voter());
                 let is_newer = hosted.has_newer_log_than(env.replica()) || !has_vote;
@@ -382,8 +432,8 @@ impl Arbiter {
                 env.consensus.replicas_mut().set_witness(Some(hosted));
                 self.attempts = 0;
                 if !env.contact().is_quorate() {
-                    // The replica with the newer log campaigns at once, since the other could not win. The witness also
-                    // campaigns if this node has no vote.
+                    // The replica with the newer log campaigns at once, since the other could not
+                    // win. The witness also campaigns if this node has no vote.
                     let replicas = env.consensus.replicas_mut();
                     match replicas.witness_mut() {
                         Some(hosted) if is_newer => hosted.replica_mut().campaign(),
@@ -400,23 +450,36 @@ impl Arbiter {
         }
     }
 
-    pub(crate) fn on_witness_refused(&mut self, env: &mut Environment<'_>, round: u64, missing: bool, text: &str) {
+    pub(crate) fn on_witness_refused(
+        &mut self,
+        env: &mut Environment<'_>,
+        round: u64,
+        missing: bool,
+        text: &str,
+    ) {
         let cx = env.cx;
         let voter = match &self.phase {
             Phase::TakingOver { voter } if round == self.round => *voter,
-            Phase::TakingOver { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting => return,
+            Phase::TakingOver { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting => {
+                return;
+            }
         };
         let mut notice = match env.contact().is_quorate() {
             true => cx.event_notice::<SERVICE_WITNESS_ATTACH_FAILED>(&[text]),
-            false => cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[&cx.state().node_name(cx.node()), text]),
+            false => cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[
+                &cx.state().node_name(cx.node()),
+                text,
+            ]),
         };
         notice.step = Some(ArbitrationStep::Refused);
         env.out.notice(notice);
         self.phase = Phase::Idle;
         self.back_off_arbitration(env);
         if missing && env.contact().is_quorate() {
-            // A voter that lost its store has lost its votes too, so it is replaced by a new voter id.
-            self.renew_request = Some(env.requests.add(Command::Node(NodeCommand::RenewWitness { voter })));
+            // A voter that lost its store has lost its votes too, so it is replaced by a new voter
+            // id.
+            self.renew_request =
+                Some(env.requests.add(Command::Node(NodeCommand::RenewWitness { voter })));
             self.backoff_until = None;
         }
         self.release(env);
@@ -425,8 +488,8 @@ impl Arbiter {
     pub(crate) fn on_witness_persisted(&mut self, env: &mut Environment<'_>, epoch: u64, n: u64) {
         if let Some(hosted) = env.consensus.replicas_mut().witness_in_epoch(epoch) {
             hosted.replica_mut().persisted(n);
-            // Reset the backoff only now: a durable write, unlike owning the device, proves that the witness can vote
-            // here.
+            // Reset the backoff only now: a durable write, unlike owning the device, proves that
+            // the witness can vote here.
             self.next_backoff = None;
         }
     }
@@ -461,9 +524,11 @@ impl Arbiter {
         // A share's own failure has the event that says why it was lost.
         let mut notice = match cx.state().quorum.witness.as_ref().map(|witness| witness.kind) {
             Some(Witness::Disk) => cx.event_notice::<RES_DISK_RESERVATION_LOST>(&[&name]),
-            Some(Witness::FileShare | Witness::Cloud) | None => {
-                cx.notice(Level::Error, Component::Quorum, format!("Ownership of quorum resource '{name}' was lost."))
-            }
+            Some(Witness::FileShare | Witness::Cloud) | None => cx.notice(
+                Level::Error,
+                Component::Quorum,
+                format!("Ownership of quorum resource '{name}' was lost."),
+            ),
         };
         notice.subject = Some(Subject::Resource(name));
         notice.step = Some(ArbitrationStep::Ended);
@@ -471,8 +536,9 @@ impl Arbiter {
         self.back_off_arbitration(env);
     }
 
-    /// A resource was terminated, closed or fenced. If it had won the quorum device, nothing defends the device any more,
-    /// so the witness stops voting here. That is no failure: this node may arbitrate again at once.
+    /// A resource was terminated, closed or fenced. If it had won the quorum device, nothing
+    /// defends the device any more, so the witness stops voting here. That is no failure: this node
+    /// may arbitrate again at once.
     pub(crate) fn on_instance_ended(&mut self, env: &mut Environment<'_>, resource: Guid) {
         if self.owned.take_if(|owned| *owned == resource).is_some() {
             self.relinquish(env, "the quorum resource has stopped here");
@@ -501,27 +567,37 @@ impl Arbiter {
         self.release(env);
     }
 
-    /// Becomes idle, drops the witness's replica if it is here, and returns the phase that has ended.
+    /// Becomes idle, drops the witness's replica if it is here, and returns the phase that has
+    /// ended.
     fn end_phase(&mut self, env: &mut Environment<'_>) -> Phase {
         env.consensus.replicas_mut().set_witness(None);
         std::mem::take(&mut self.phase)
     }
 
-    fn on_arbitration_failed(&mut self, env: &mut Environment<'_>, text: String, reason: Option<&str>) {
+    fn on_arbitration_failed(
+        &mut self,
+        env: &mut Environment<'_>,
+        text: String,
+        reason: Option<&str>,
+    ) {
         let cx = env.cx;
         let state = cx.state();
-        let mut notice = match state.quorum.witness.as_ref().filter(|witness| witness.kind != Witness::Disk) {
-            Some(share) => {
-                let key = format!("Resources\\{}\\Parameters", share.resource);
-                let path = state.hive.sz(&key, "SharePath").or_else(|| state.hive.sz(&key, "EndPointInfo"));
-                cx.event_notice::<RES_FSW_ARBITRATEFAILURE>(&[
-                    &state.resource_name(share.resource),
-                    &path.unwrap_or_default(),
-                    &text,
-                ])
-            }
-            None => cx.notice(Level::Warning, Component::Quorum, text),
-        };
+        let mut notice =
+            match state.quorum.witness.as_ref().filter(|witness| witness.kind != Witness::Disk) {
+                Some(share) => {
+                    let key = format!("Resources\\{}\\Parameters", share.resource);
+                    let path = state
+                        .hive
+                        .sz(&key, "SharePath")
+                        .or_else(|| state.hive.sz(&key, "EndPointInfo"));
+                    cx.event_notice::<RES_FSW_ARBITRATEFAILURE>(&[
+                        &state.resource_name(share.resource),
+                        &path.unwrap_or_default(),
+                        &text,
+                    ])
+                }
+                None => cx.notice(Level::Warning, Component::Quorum, text),
+            };
         notice.step = Some(ArbitrationStep::Lost);
         notice.reasons.extend(reason.map(str::to_owned));
         env.out.notice(notice);
@@ -575,7 +651,8 @@ impl Arbiter {
         }
     }
 
-    /// Calls Release on the quorum device if this node owns it. A resource that is online here keeps its device.
+    /// Calls Release on the quorum device if this node owns it. A resource that is online here
+    /// keeps its device.
     fn release(&mut self, env: &mut Environment<'_>) {
         if let Some(resource) = self.owned.take()
             && let Some(call) = env.executor.release(resource, self.round)
@@ -587,23 +664,31 @@ impl Arbiter {
     /// Calls Release to break off an Arbitrate that has not returned.
     fn force_release(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
-        let Some(resource) = cx.state().quorum.witness.as_ref().map(|witness| witness.resource) else { return };
+        let Some(resource) = cx.state().quorum.witness.as_ref().map(|witness| witness.resource)
+        else {
+            return;
+        };
         self.owned = None;
         if let Some(call) = env.executor.release(resource, self.round) {
             env.out.push(call);
         }
     }
 
-    /// Proposes `WitnessHosted` so that the replicated state records this node as the witness's host.
+    /// Proposes `WitnessHosted` so that the replicated state records this node as the witness's
+    /// host.
     fn report_witness_host(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
         let Some(hosted) = env.hosted() else { return self.report_witness_left(env) };
         let (epoch, voter) = (hosted.epoch(), hosted.replica().id());
-        let Some(witness) = cx.state().quorum.witness.as_ref().filter(|config| config.voter == voter) else { return };
+        let Some(witness) =
+            cx.state().quorum.witness.as_ref().filter(|config| config.voter == voter)
+        else {
+            return;
+        };
         let is_recorded = witness.host.is_some_and(|host| host.epoch >= epoch);
-        let is_proposed = self
-            .host_report
-            .is_some_and(|(reported_epoch, sequence)| reported_epoch == epoch && env.requests.is_pending(sequence));
+        let is_proposed = self.host_report.is_some_and(|(reported_epoch, sequence)| {
+            reported_epoch == epoch && env.requests.is_pending(sequence)
+        });
         let is_member = cx.is_member();
         if is_recorded || is_proposed || !is_member || !env.contact().is_quorate() {
             return;
@@ -617,21 +702,25 @@ impl Arbiter {
     fn report_witness_left(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
         let me = cx.node();
-        let host =
-            cx.state().quorum.witness.as_ref().and_then(|witness| witness.host).filter(|hosted| hosted.node == me);
+        let host = cx
+            .state()
+            .quorum
+            .witness
+            .as_ref()
+            .and_then(|witness| witness.host)
+            .filter(|hosted| hosted.node == me);
         let Some(host) = host.filter(|_| env.membership.local().may_run()) else { return };
-        if self
-            .host_report
-            .is_some_and(|(reported_epoch, sequence)| reported_epoch == host.epoch && env.requests.is_pending(sequence))
-        {
+        if self.host_report.is_some_and(|(reported_epoch, sequence)| {
+            reported_epoch == host.epoch && env.requests.is_pending(sequence)
+        }) {
             return;
         }
         let command = Command::Node(NodeCommand::WitnessLeft { node: me, epoch: host.epoch });
         self.host_report = Some((host.epoch, env.requests.add(command)));
     }
 
-    /// Releases the witness if hosting it has not produced quorum in time: its store names voters that are in another
-    /// partition, which should get it instead (event 1561).
+    /// Releases the witness if hosting it has not produced quorum in time: its store names voters
+    /// that are in another partition, which should get it instead (event 1561).
     fn check_hosting_timeout(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
         let Some(hosted) = env.hosted() else { return };
@@ -639,13 +728,19 @@ impl Arbiter {
         if env.contact().is_quorate() {
             return;
         }
-        if cx.now().since(hosted.since().max(env.contact().lease().unwrap_or(hosted.since()))) < timeout {
+        if cx.now().since(hosted.since().max(env.contact().lease().unwrap_or(hosted.since())))
+            < timeout
+        {
             return;
         }
-        self.relinquish(env, "there is no quorum with it; the newest configuration gives votes to others");
+        self.relinquish(
+            env,
+            "there is no quorum with it; the newest configuration gives votes to others",
+        );
         env.out.notice(cx.event_notice::<SERVICE_NONSTORAGE_WITNESS_BETTER_TAG>(&[]));
         self.hosting_timeouts = (self.hosting_timeouts + 1).min(MAX_BACKOFF_DOUBLINGS);
-        let backoff = Millis((cx.detection_time().0 * HOSTING_BACKOFF_DETECTIONS) << self.hosting_timeouts);
+        let backoff =
+            Millis((cx.detection_time().0 * HOSTING_BACKOFF_DETECTIONS) << self.hosting_timeouts);
         self.backoff_until = Some(cx.now() + backoff);
     }
 }

@@ -1,12 +1,12 @@
 //! The witness voter while this node hosts it.
 //!
-//! It is a replica like the node's own, with a store on the quorum device. Everything that it promises waits for the
-//! device: writes go out as [`Effect::WitnessPersist`], messages as [`Effect::WitnessSend`], and the driver checks the
-//! ownership after each flush and before each message (docs/internals/witness.md R2, R3). Messages to it from this node are
-//! delivered at once.
+//! It is a replica like the node's own, with a store on the quorum device. Everything that it
+//! promises waits for the device: writes go out as [`Effect::WitnessPersist`], messages as
+//! [`Effect::WitnessSend`], and the driver checks the ownership after each flush and before each
+//! message (docs/internals/witness.md R2, R3). Messages to it from this node are delivered at once.
 //!
-//! A disk witness keeps a full copy and can lead. A file share witness keeps its vote and positions and never leads:
-//! what it writes is stripped of all content here.
+//! A disk witness keeps a full copy and can lead. A file share witness keeps its vote and positions
+//! and never leads: what it writes is stripped of all content here.
 
 use std::collections::VecDeque;
 
@@ -21,8 +21,8 @@ use crate::event::Effect;
 use crate::membership::grace_period::DeviceRecord;
 use crate::outbox::Outbox;
 use crate::replica::{
-    EntryBody, LogEntry, RaftMessage, RaftSnapshot, Replica, ReplicaConfig, ReplicaError, ReplicaOutput, StoredState,
-    VoterId, Write,
+    EntryBody, LogEntry, RaftMessage, RaftSnapshot, Replica, ReplicaConfig, ReplicaError,
+    ReplicaOutput, StoredState, VoterId, Write,
 };
 
 /// Checks of the ownership within one detection time.
@@ -37,8 +37,8 @@ pub(crate) struct HostedWitness {
     replica: Replica,
     /// When it was taken over.
     since: Time,
-    /// The previous host cannot have counted on it after this: its last host heartbeat, or else the takeover
-    /// (`grace_period`, G5).
+    /// The previous host cannot have counted on it after this: its last host heartbeat, or else the
+    /// takeover (`grace_period`, G5).
     previous_ack: Time,
     /// The stamp of the newest check that succeeded.
     checked_at: Option<Time>,
@@ -130,7 +130,8 @@ impl HostedWitness {
         self.replica.last_term_and_index() > other.last_term_and_index()
     }
 
-    /// Delivers the queued messages, emits the replica's writes, and returns the rest of its output.
+    /// Delivers the queued messages, emits the replica's writes, and returns the rest of its
+    /// output.
     pub(crate) fn drain(&mut self, out: &mut Outbox) -> WitnessOutput {
         let (epoch, kind) = (self.epoch, self.kind);
         while let Some(message) = self.incoming.pop_front() {
@@ -142,17 +143,26 @@ impl HostedWitness {
         for output in self.replica.drain() {
             match output {
                 ReplicaOutput::Persist { n, writes } => {
-                    let writes =
-                        if kind == Witness::Disk { writes } else { writes.into_iter().map(strip_payload).collect() };
+                    let writes = if kind == Witness::Disk {
+                        writes
+                    } else {
+                        writes.into_iter().map(strip_payload).collect()
+                    };
                     out.push(Effect::WitnessPersist { epoch, n, writes });
                 }
                 ReplicaOutput::Send { to, message } => rest.messages.push((to, message)),
                 ReplicaOutput::Role { term, leader, is_leader } => {
                     let leader_name = leader.map_or("nobody".to_owned(), |l| l.to_string());
-                    let role = if is_leader { "leads".to_owned() } else { format!("follows {leader_name}") };
+                    let role = if is_leader {
+                        "leads".to_owned()
+                    } else {
+                        format!("follows {leader_name}")
+                    };
                     rest.log_lines.push(format!("The witness on this node {role}, term {term}."));
                 }
-                ReplicaOutput::ReadReady { context, index } => rest.reads.push((context, Some(index))),
+                ReplicaOutput::ReadReady { context, index } => {
+                    rest.reads.push((context, Some(index)))
+                }
                 ReplicaOutput::ReadLost { context } => rest.reads.push((context, None)),
                 // The node's own voter applies what is committed; the witness only keeps it.
                 ReplicaOutput::Committed { .. } | ReplicaOutput::Restored(_) => {}
@@ -161,14 +171,19 @@ impl HostedWitness {
         rest
     }
 
-    /// Compacts a file share witness's log with an empty snapshot. A disk witness uses the node's snapshots
-    /// (`consensus::snapshot`).
+    /// Compacts a file share witness's log with an empty snapshot. A disk witness uses the node's
+    /// snapshots (`consensus::snapshot`).
     pub(crate) fn compact_file_share_log(&mut self, cx: &Context, out: &mut Outbox) {
         if self.kind != Witness::Disk
             && self.replica.snapshot_due()
             && let Err(error) = self.replica.take_snapshot(self.replica.applied(), Bytes::new())
         {
-            out.log(cx, Level::Debug, Component::Quorum, format!("The witness took no snapshot: {error}"));
+            out.log(
+                cx,
+                Level::Debug,
+                Component::Quorum,
+                format!("The witness took no snapshot: {error}"),
+            );
         }
     }
 
@@ -181,14 +196,19 @@ impl HostedWitness {
         }
         let interval = Millis((cx.detection_time().0 / CHECKS_PER_DETECTION).max(1));
         // Readers need a check that starts after their request.
-        let for_readers = reads.needs_check_after().map(|since| since.max(requested_at) + Millis(1));
+        let for_readers =
+            reads.needs_check_after().map(|since| since.max(requested_at) + Millis(1));
         for_readers.unwrap_or(Time(u64::MAX)).min(requested_at + interval)
     }
 
     pub(crate) fn request_check(&mut self, cx: &Context, lacks_majority: bool, out: &mut Outbox) {
         self.check_requested_at = Some(cx.now());
-        let heartbeat =
-            DeviceRecord { node: cx.node(), incarnation: cx.incarnation(), stamp: cx.now(), lacks_majority };
+        let heartbeat = DeviceRecord {
+            node: cx.node(),
+            incarnation: cx.incarnation(),
+            stamp: cx.now(),
+            lacks_majority,
+        };
         out.push(Effect::WitnessCheck { epoch: self.epoch, heartbeat });
     }
 
@@ -202,7 +222,9 @@ fn strip_payload(write: Write) -> Write {
     let without_data = |snapshot: RaftSnapshot| RaftSnapshot { data: Bytes::new(), ..snapshot };
     match write {
         Write::HardState(hard_state) => Write::HardState(hard_state),
-        Write::Entries(entries) => Write::Entries(entries.into_iter().map(strip_entry_payload).collect()),
+        Write::Entries(entries) => {
+            Write::Entries(entries.into_iter().map(strip_entry_payload).collect())
+        }
         Write::Snapshot(snapshot) => Write::Snapshot(without_data(snapshot)),
         Write::Compact(snapshot) => Write::Compact(without_data(snapshot)),
         Write::PeerRecords(peers) => Write::PeerRecords(peers),

@@ -10,7 +10,8 @@ use crate::quorum::{QuorumStatus, WitnessAccess, quorum_status};
 use crate::state::{ClusterState, NodeState, ResourceState};
 use crate::witness::arbiter::Arbiter;
 
-/// Nodes other than the preferred candidate arbitrate after this many detection times without quorum.
+/// Nodes other than the preferred candidate arbitrate after this many detection times without
+/// quorum.
 const FALLBACK_DELAY_DETECTIONS: u64 = 4;
 /// Additional delay per rank among those nodes, in detection times.
 const FALLBACK_STAGGER_DETECTIONS: u64 = 2;
@@ -61,8 +62,9 @@ impl HostingInputs<'_> {
         self.intent_without_quorum(state)
     }
 
-    /// With quorum, the witness belongs to the owner of the quorum resource. If quorum depends on its vote, it stays
-    /// here until the next host has taken over: only the device is released, and the raised epoch ends hosting here.
+    /// With quorum, the witness belongs to the owner of the quorum resource. If quorum depends on
+    /// its vote, it stays here until the next host has taken over: only the device is released, and
+    /// the raised epoch ends hosting here.
     fn intent_with_quorum(&self, state: &ClusterState, resource: Guid) -> WitnessIntent {
         let cx = self.contact.cx;
         let Some(resource) = state.resources.get(&resource) else {
@@ -71,16 +73,22 @@ impl HostingInputs<'_> {
         let owner = state.quorum_owner();
         // While the arbiter is idle, `Relinquish` and `ReleaseDevice` are equivalent.
         let may_leave = || self.arbiter.is_busy() && !quorum_depends_on_witness(self.contact);
-        let leave = |reason| if may_leave() { WitnessIntent::Relinquish(reason) } else { WitnessIntent::ReleaseDevice };
+        let leave = |reason| {
+            if may_leave() {
+                WitnessIntent::Relinquish(reason)
+            } else {
+                WitnessIntent::ReleaseDevice
+            }
+        };
         if owner == Some(cx.node()) {
             let is_member = cx.is_member();
             return match resource.state {
                 ResourceState::Online if is_member && !self.membership.local().is_leaving() => {
                     match self.arbiter.is_busy() {
                         true => WitnessIntent::Keep,
-                        false => {
-                            WitnessIntent::Host(vec!["this node owns the quorum resource, which is online".to_owned()])
-                        }
+                        false => WitnessIntent::Host(vec![
+                            "this node owns the quorum resource, which is online".to_owned(),
+                        ]),
                     }
                 }
                 ResourceState::OfflineCallIssued
@@ -105,9 +113,11 @@ impl HostingInputs<'_> {
             };
         }
         // An owner that has fallen silent has no claim, whether or not it was declared down yet.
-        let is_up =
-            |node: NodeId| state.nodes.get(&node).is_some_and(|node| node.state == NodeState::Up && !node.leaving);
-        let is_claimed = || owner.is_some_and(|owner_id| is_up(owner_id) && self.contact.is_reachable(owner_id));
+        let is_up = |node: NodeId| {
+            state.nodes.get(&node).is_some_and(|node| node.state == NodeState::Up && !node.leaving)
+        };
+        let is_claimed =
+            || owner.is_some_and(|owner_id| is_up(owner_id) && self.contact.is_reachable(owner_id));
         let comes_online = matches!(
             resource.state,
             ResourceState::OnlineCallIssued | ResourceState::OnlinePending | ResourceState::Online
@@ -124,17 +134,27 @@ impl HostingInputs<'_> {
         let cx = self.contact.cx;
         let partition = self.contact.electors();
         let votes = state.votes_in_force();
-        let access =
-            if self.contact.replicas.witness().is_some() { WitnessAccess::Owned } else { WitnessAccess::Reachable };
+        let access = if self.contact.replicas.witness().is_some() {
+            WitnessAccess::Owned
+        } else {
+            WitnessAccess::Reachable
+        };
         match quorum_status(&votes, &partition, access) {
-            QuorumStatus::Quorate if self.is_blocking_quorum_device(state) => WitnessIntent::Host(vec![
-                "no leader was elected, so the votes may have changed; the quorum resource runs here".to_owned(),
-            ]),
+            QuorumStatus::Quorate if self.is_blocking_quorum_device(state) => {
+                WitnessIntent::Host(vec![
+                "no leader was elected, so the votes may have changed; the quorum resource runs \
+                 here".to_owned(),
+            ])
+            }
             QuorumStatus::Quorate => WitnessIntent::Keep,
-            QuorumStatus::Lost => WitnessIntent::Relinquish("its vote would not make a majority here"),
+            QuorumStatus::Lost => {
+                WitnessIntent::Relinquish("its vote would not make a majority here")
+            }
             QuorumStatus::NeedsWitness => {
-                let has_waited = cx.now().since(self.contact.peers.started()) >= cx.detection_time();
-                let is_elsewhere = self.contact.witness_host().is_some_and(|(host, _)| host != cx.node());
+                let has_waited =
+                    cx.now().since(self.contact.peers.started()) >= cx.detection_time();
+                let is_elsewhere =
+                    self.contact.witness_host().is_some_and(|(host, _)| host != cx.node());
                 if self.membership.lineage().is_quorum_prevented()
                     || is_elsewhere
                     || !has_waited
@@ -147,29 +167,37 @@ impl HostingInputs<'_> {
                 }
                 let total = votes.total();
                 WitnessIntent::Host(vec![
-                    format!("{} of {total} votes are available, and the witness's vote would make a majority", {
-                        partition.iter().filter(|node| votes.has_vote(**node)).count()
-                    }),
-                    "this node arbitrates for it: it owned the quorum resource, or has the lowest id here".to_owned(),
+                    format!(
+                        "{} of {total} votes are available, and the witness's vote would make a \
+                         majority",
+                        { partition.iter().filter(|node| votes.has_vote(**node)).count() }
+                    ),
+                    "this node arbitrates for it: it owned the quorum resource, or has the lowest \
+                     id here"
+                        .to_owned(),
                 ])
             }
         }
     }
 
-    /// Whether this node blocks others from the device: during grace the quorum resource keeps defending it, so if this
-    /// node missed a vote change that made the witness necessary, no other node can win it.
+    /// Whether this node blocks others from the device: during grace the quorum resource keeps
+    /// defending it, so if this node missed a vote change that made the witness necessary, no other
+    /// node can win it.
     fn is_blocking_quorum_device(&self, state: &ClusterState) -> bool {
         let cx = self.contact.cx;
         self.membership.local().is_in_grace()
             && self.contact.witness_host().is_none()
             && !self.is_leader_reachable()
-            && self.contact.lease().is_some_and(|until| cx.now().since(until) >= cx.detection_time())
+            && self
+                .contact
+                .lease()
+                .is_some_and(|until| cx.now().since(until) >= cx.detection_time())
             && self.executor.active().any(|resource| state.is_quorum_resource(resource))
     }
 
-    /// Whether this node should arbitrate. The candidate is the owner of the quorum resource if it is in this
-    /// partition, else the lowest id. Nodes with stale state may each defer to another, so after a delay the others try
-    /// too, one at a time.
+    /// Whether this node should arbitrate. The candidate is the owner of the quorum resource if it
+    /// is in this partition, else the lowest id. Nodes with stale state may each defer to another,
+    /// so after a delay the others try too, one at a time.
     fn is_arbitration_candidate(&self, state: &ClusterState, partition: &VecSet<NodeId>) -> bool {
         let cx = self.contact.cx;
         let owner = state.quorum_owner().filter(|owner_id| partition.contains(owner_id));
@@ -177,7 +205,10 @@ impl HostingInputs<'_> {
             return true;
         }
         let rank = partition.iter().take_while(|node| **node != cx.node()).count() as u64;
-        let delay = Millis(cx.detection_time().0 * (FALLBACK_DELAY_DETECTIONS + rank * FALLBACK_STAGGER_DETECTIONS));
+        let delay = Millis(
+            cx.detection_time().0
+                * (FALLBACK_DELAY_DETECTIONS + rank * FALLBACK_STAGGER_DETECTIONS),
+        );
         self.arbiter.needed_since().is_some_and(|since| cx.now().since(since) >= delay)
     }
 
@@ -192,8 +223,11 @@ pub(super) fn quorum_depends_on_witness(contact: Contact<'_>) -> bool {
     let state = cx.state();
     // A node that has left still counts as reachable for a while.
     let mut members = contact.reachable();
-    members.retain(|id| *id == cx.node() || state.nodes.get(id).is_some_and(|node| node.state != NodeState::Down));
-    quorum_status(&state.votes_in_force(), &members, WitnessAccess::Unreachable) != QuorumStatus::Quorate
+    members.retain(|id| {
+        *id == cx.node() || state.nodes.get(id).is_some_and(|node| node.state != NodeState::Down)
+    });
+    quorum_status(&state.votes_in_force(), &members, WitnessAccess::Unreachable)
+        != QuorumStatus::Quorate
 }
 
 /// Whether this partition lacks only the witness's vote.

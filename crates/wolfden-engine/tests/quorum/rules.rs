@@ -5,8 +5,9 @@ use expect_test::{Expect, expect};
 use proptest::prelude::*;
 use wolfden_api::{NodeId, Witness};
 use wolfden_engine::quorum::{
-    Change, LEGACY_SIZE, Model, NODE_MAJORITY_SIZE, QuorumStatus, Voter, Votes, VotesError, WitnessAccess, WitnessVote,
-    explain, leave, next_change, quorum_status, rebalance, votes_needed,
+    Change, LEGACY_SIZE, Model, NODE_MAJORITY_SIZE, QuorumStatus, Voter, Votes, VotesError,
+    WitnessAccess, WitnessVote, explain, leave, next_change, quorum_status, rebalance,
+    votes_needed,
 };
 
 use self::vote_notation::{configured_votes, format_votes, parse_ids, parse_votes};
@@ -14,13 +15,16 @@ use crate::quorum::vote_notation;
 
 const REFERENCE: &str = include_str!("../../../../docs/reference/windows/07-quorum-membership.md");
 
-use Model::{DiskOnly, NodeAndDiskMajority as Disk, NodeAndFileShareMajority as Share, NodeMajority as Nodes};
+use Model::{
+    DiskOnly, NodeAndDiskMajority as Disk, NodeAndFileShareMajority as Share, NodeMajority as Nodes,
+};
 
 #[test]
 fn model_sizes_match_the_reference() {
     let check = |constant: &str, models: &[Model]| {
         let after = REFERENCE.split(constant).nth(1).expect("the reference names the constant");
-        let digits: String = after.trim_start_matches([' ', '(']).chars().take_while(char::is_ascii_digit).collect();
+        let digits: String =
+            after.trim_start_matches([' ', '(']).chars().take_while(char::is_ascii_digit).collect();
         let size: u32 = digits.parse().expect("a size follows the constant");
         for model in models {
             assert_eq!(model.size(), size, "{model}");
@@ -32,8 +36,16 @@ fn model_sizes_match_the_reference() {
     check("CLUS_HYBRID_QUORUM", &[Disk, Share]);
     check("CLUS_LEGACY_QUORUM", &[DiskOnly]);
     assert_eq!(Model::from_size(NODE_MAJORITY_SIZE, Witness::FileShare), Some(Nodes));
-    assert_eq!(Model::from_size(LEGACY_SIZE, Witness::FileShare), None, "there is no share-only model");
-    assert_eq!(Model::from_size(4096, Witness::Disk), None, "any other size is that of a quorum log");
+    assert_eq!(
+        Model::from_size(LEGACY_SIZE, Witness::FileShare),
+        None,
+        "there is no share-only model"
+    );
+    assert_eq!(
+        Model::from_size(4096, Witness::Disk),
+        None,
+        "any other size is that of a quorum log"
+    );
 }
 
 #[test]
@@ -44,14 +56,23 @@ fn models_parse_from_their_names() {
         assert_eq!(configured_votes(model, 3, "", true, None).model(), model);
     }
     let unknown = "Majority".parse::<Model>().map_err(|e| e.to_string());
-    assert!(unknown.is_err_and(|text| text.contains("'Majority'") && text.contains("NodeAndDiskMajority")));
+    assert!(
+        unknown
+            .is_err_and(|text| text.contains("'Majority'") && text.contains("NodeAndDiskMajority"))
+    );
 }
 
 #[test]
 fn invalid_vote_configurations_are_refused() {
-    let weights = |list: &[(u32, bool)]| list.iter().map(|(id, w)| (NodeId(*id), *w)).collect::<VecMap<_, _>>();
+    let weights = |list: &[(u32, bool)]| {
+        list.iter().map(|(id, w)| (NodeId(*id), *w)).collect::<VecMap<_, _>>()
+    };
     let check = |model, list: &[(u32, bool)], expected: Option<VotesError>| {
-        assert_eq!(Votes::new(model, &weights(list), true, None).err(), expected, "{model} {list:?}");
+        assert_eq!(
+            Votes::new(model, &weights(list), true, None).err(),
+            expected,
+            "{model} {list:?}"
+        );
     };
     for model in Model::ALL {
         check(model, &[], Some(VotesError::NoNode));
@@ -69,7 +90,9 @@ fn invalid_vote_configurations_are_refused() {
 
 #[test]
 fn quorum_needs_more_than_half_of_the_votes() {
-    let check = |voters: &str, expected| assert_eq!(votes_needed(&parse_votes(Disk, 5, voters)), expected, "{voters}");
+    let check = |voters: &str, expected| {
+        assert_eq!(votes_needed(&parse_votes(Disk, 5, voters)), expected, "{voters}")
+    };
     check("", 1);
     check("W", 1);
     check("1", 1);
@@ -155,13 +178,22 @@ fn rebalance_follows_the_membership() {
     // Without dynamic quorum everything that is configured votes.
     check(&configured_votes(Nodes, 4, "3", false, None), "1", "1 2 4", "1 2 4");
     check(&configured_votes(Share, 4, "", false, None), "1 2 3", "1 2 3 4 W", "1 2 3 4 W");
-    check(&Votes { dynamic_quorum: false, ..parse_votes(Disk, 4, "2") }, "2", "1 2 3 4 W", "1 2 3 4 W");
+    check(
+        &Votes { dynamic_quorum: false, ..parse_votes(Disk, 4, "2") },
+        "2",
+        "1 2 3 4 W",
+        "1 2 3 4 W",
+    );
 }
 
 #[test]
 fn graceful_leave_gives_up_the_vote_first() {
     let check = |from: &Votes, up: &str, leaver, expected: &str| {
-        assert_eq!(format_votes(&leave(from, &parse_ids(up), NodeId(leaver), true)), expected, "{leaver} leaves {up}");
+        assert_eq!(
+            format_votes(&leave(from, &parse_ids(up), NodeId(leaver), true)),
+            expected,
+            "{leaver} leaves {up}"
+        );
     };
     // Of two nodes without a witness one votes; when it leaves, the other gets the vote.
     check(&parse_votes(Nodes, 2, "2"), "1 2", 2, "1");
@@ -198,12 +230,19 @@ fn change_path(from: &Votes, to: &Votes, up: &str, witness_healthy: bool) -> Str
 #[test]
 fn votes_change_one_at_a_time() {
     let check = |from: &Votes, to: &Votes, up: &str, healthy, expected: &str| {
-        assert_eq!(change_path(from, to, up, healthy), expected, "{} to {}", format_votes(from), format_votes(to));
+        assert_eq!(
+            change_path(from, to, up, healthy),
+            expected,
+            "{} to {}",
+            format_votes(from),
+            format_votes(to)
+        );
     };
     let n = |voters| parse_votes(Nodes, 4, voters);
     let d = |voters| parse_votes(Disk, 4, voters);
     check(&n("1 2 3"), &n("1 2 3"), "1 2 3", false, "");
-    // Absent voters lose their votes first: without node 1's vote, a majority of {2 3} would need node 3.
+    // Absent voters lose their votes first: without node 1's vote, a majority of {2 3} would need
+    // node 3.
     check(&n("1 2 3"), &n("2"), "1 2", false, "-3 -1");
     check(&n("2 3 4"), &n("1 2 3"), "1 2 3", false, "-4 +1");
     check(&n("2"), &n("1"), "1 2", false, "+1 -2");
@@ -213,10 +252,28 @@ fn votes_change_one_at_a_time() {
     check(&d("1 2 3"), &d("1 2 W"), "1 2", true, "+W -3");
     check(&n("1"), &n("1 2 3"), "1", false, "+2 +3");
     // To another model.
-    check(&n("1 2 3 4"), &configured_votes(DiskOnly, 4, "", true, None), "1 2 3 4", true, "+W -1 -2 -3 -4");
-    check(&configured_votes(DiskOnly, 4, "", true, None), &n("2 3 4"), "1 2 3 4", true, "+2 +3 +4 -W");
+    check(
+        &n("1 2 3 4"),
+        &configured_votes(DiskOnly, 4, "", true, None),
+        "1 2 3 4",
+        true,
+        "+W -1 -2 -3 -4",
+    );
+    check(
+        &configured_votes(DiskOnly, 4, "", true, None),
+        &n("2 3 4"),
+        "1 2 3 4",
+        true,
+        "+2 +3 +4 -W",
+    );
     check(&d("1 2 3 4 W"), &parse_votes(Share, 4, "1 2 3 4 W"), "1 2 3 4", true, "-W +S");
-    check(&configured_votes(DiskOnly, 2, "", true, None), &parse_votes(Share, 2, "1 2 W"), "1 2", true, "+1 +2 -W +S");
+    check(
+        &configured_votes(DiskOnly, 2, "", true, None),
+        &parse_votes(Share, 2, "1 2 W"),
+        "1 2",
+        true,
+        "+1 +2 -W +S",
+    );
     // A node is added, and one is evicted.
     check(&parse_votes(Nodes, 2, "1 2"), &n("1 2 3"), "1 2 3", false, "+3");
     check(&n("1 2 3"), &parse_votes(Nodes, 2, "2"), "1 2", false, "-3 -1");
@@ -239,11 +296,17 @@ fn change_affects_exactly_one_vote() {
     );
 }
 
-/// True when every majority of `before` and every majority of `after` have a member in common, by trying all.
+/// True when every majority of `before` and every majority of `after` have a member in common, by
+/// trying all.
 fn majorities_overlap(before: &VecSet<Voter>, after: &VecSet<Voter>) -> bool {
     let all: Vec<Voter> = (before | after).to_vec();
     let majorities = |voters: &VecSet<Voter>| -> Vec<u32> {
-        let mask: u32 = all.iter().enumerate().filter(|(_, v)| voters.contains(v)).map(|(index, _)| 1 << index).sum();
+        let mask: u32 = all
+            .iter()
+            .enumerate()
+            .filter(|(_, v)| voters.contains(v))
+            .map(|(index, _)| 1 << index)
+            .sum();
         (0..1_u32 << all.len())
             .filter(|set| (set & mask).count_ones() * 2 > mask.count_ones())
             .map(|s| s & mask)
@@ -291,7 +354,8 @@ proptest! {
             steps += 1;
         }
         if to.total() > 0 {
-            // Without quorum, or when the witness is the only voter, it cannot be replaced by another kind of witness.
+            // Without quorum, or when the witness is the only voter, it cannot be replaced by
+            // another kind of witness.
             let is_stuck = is_replaced && (from.total() == 1 || !keeps(&from));
             prop_assert!(is_stuck || at.voters() == to.voters());
             prop_assert!(is_stuck || steps == differing_voters(&from.voters(), &to.voters()));
@@ -315,7 +379,8 @@ proptest! {
 #[test]
 fn explain_describes_the_votes() {
     let check = |votes: &Votes, up: &str, healthy, expected: Expect| {
-        expected.assert_eq(&explain(votes, &parse_ids(up), healthy, &|id| format!("n{id}")).join("\n"));
+        expected
+            .assert_eq(&explain(votes, &parse_ids(up), healthy, &|id| format!("n{id}")).join("\n"));
     };
     check(
         &parse_votes(Nodes, 3, "1 2 3"),

@@ -1,9 +1,9 @@
-//! No split brain: in every state reachable by failures, splits, rejoins and single vote changes, no two disjoint
-//! partitions may both keep quorum.
+//! No split brain: in every state reachable by failures, splits, rejoins and single vote changes,
+//! no two disjoint partitions may both keep quorum.
 //!
-//! Each node and the witness remember the votes they last agreed on, so a returning node brings an old configuration. A
-//! partition acts on the newest one known to any member. A change need not reach everyone: any majority of the previous
-//! votes is enough.
+//! Each node and the witness remember the votes they last agreed on, so a returning node brings an
+//! old configuration. A partition acts on the newest one known to any member. A change need not
+//! reach everyone: any majority of the previous votes is enough.
 
 use clusreg::VecSet;
 use wolfden_api::NodeId;
@@ -13,7 +13,9 @@ use wolfden_engine::quorum::{
 
 use self::vote_notation::configured_votes;
 use crate::quorum::vote_notation;
-use Model::{DiskOnly, NodeAndDiskMajority as Disk, NodeAndFileShareMajority as Share, NodeMajority as Nodes};
+use Model::{
+    DiskOnly, NodeAndDiskMajority as Disk, NodeAndFileShareMajority as Share, NodeMajority as Nodes,
+};
 
 /// A member's view: the version of its votes, and the votes as a bit mask.
 type View = (u8, u8);
@@ -27,8 +29,8 @@ type State = (Views, u8);
 /// Which transitions the search explores.
 #[derive(Clone, Copy, PartialEq)]
 enum Coverage {
-    /// Like `AllLearn`, but lost members never rejoin. Whether the lost ones could have quorum together is still
-    /// checked in each state.
+    /// Like `AllLearn`, but lost members never rejoin. Whether the lost ones could have quorum
+    /// together is still checked in each state.
     NoRejoin,
     /// All members of the partition learn of a change; lost members can return at any time.
     AllLearn,
@@ -52,8 +54,10 @@ impl Rules {
         let nodes = u8::try_from(config.nodes.len()).expect("at most 7 nodes");
         let size = 1_u16 << (nodes + 1);
         let partition = |mask: u16| {
-            let up: VecSet<NodeId> =
-                (0..u32::from(nodes)).filter(|index| mask & (1 << index) != 0).map(|index| NodeId(index + 1)).collect();
+            let up: VecSet<NodeId> = (0..u32::from(nodes))
+                .filter(|index| mask & (1 << index) != 0)
+                .map(|index| NodeId(index + 1))
+                .collect();
             (up, config.witness.is_some() && mask & (1 << nodes) != 0)
         };
         let mut rules = Rules {
@@ -67,7 +71,8 @@ impl Rules {
             let votes = from_mask(config, votes);
             let keeps = |mask| {
                 let (up, witness) = partition(mask);
-                let access = if witness { WitnessAccess::Reachable } else { WitnessAccess::Unreachable };
+                let access =
+                    if witness { WitnessAccess::Reachable } else { WitnessAccess::Unreachable };
                 quorum_status(&votes, &up, access) != QuorumStatus::Lost
             };
             let next = |mask| {
@@ -112,8 +117,8 @@ fn to_mask(votes: &Votes) -> u8 {
     votes.voters().into_iter().map(bit).sum()
 }
 
-/// The votes for a mask. Bits of members that may not vote are ignored; `explore_states` asserts that no change sets
-/// them.
+/// The votes for a mask. Bits of members that may not vote are ignored; `explore_states` asserts
+/// that no change sets them.
 fn from_mask(config: &Votes, mask: u16) -> Votes {
     let mut votes = config.clone();
     for (index, node) in votes.nodes.values_mut().enumerate() {
@@ -127,7 +132,11 @@ fn from_mask(config: &Votes, mask: u16) -> Votes {
 
 /// The newest view among the members of a partition.
 fn newest_view(views: &Views, partition: u8) -> View {
-    let view = views.iter().enumerate().filter(|(index, _)| partition & (1 << index) != 0).map(|(_, view)| *view);
+    let view = views
+        .iter()
+        .enumerate()
+        .filter(|(index, _)| partition & (1 << index) != 0)
+        .map(|(_, view)| *view);
     view.max().expect("a partition is not empty")
 }
 
@@ -144,7 +153,10 @@ fn normalize(mut views: Views) -> Views {
 fn find_split_brain(rules: &Rules, views: &Views) -> Option<(u8, u8)> {
     let keeping: Vec<u8> = rules
         .partitions()
-        .filter(|partition| rules.keeps_quorum[usize::from(newest_view(views, *partition).1)][usize::from(*partition)])
+        .filter(|partition| {
+            rules.keeps_quorum[usize::from(newest_view(views, *partition).1)]
+                [usize::from(*partition)]
+        })
         .collect();
     keeping.iter().enumerate().find_map(|(index, one)| {
         keeping[index + 1..].iter().find(|other| one & *other == 0).map(|other| (*one, *other))
@@ -161,7 +173,12 @@ enum Violation {
 }
 
 /// Visits every reachable state and returns their number, or the first violation.
-fn explore_states(rules: &Rules, may_vote: u8, coverage: Coverage, dynamic: bool) -> Result<usize, Violation> {
+fn explore_states(
+    rules: &Rules,
+    may_vote: u8,
+    coverage: Coverage,
+    dynamic: bool,
+) -> Result<usize, Violation> {
     let members = usize::from(rules.nodes) + usize::from(rules.has_witness);
     let first: State = (vec![(0, rules.start); members], u8::MAX);
     let mut visited = VecSet::from([first.clone()]);
@@ -186,7 +203,11 @@ fn explore_states(rules: &Rules, may_vote: u8, coverage: Coverage, dynamic: bool
             }
             for after in steps {
                 if !rules.keeps_quorum[usize::from(*after)][usize::from(partition)] {
-                    return Err(Violation::QuorumLostByChange { partition, before: votes, after: *after });
+                    return Err(Violation::QuorumLostByChange {
+                        partition,
+                        before: votes,
+                        after: *after,
+                    });
                 }
             }
             let settled = steps.is_empty().then_some((age, votes));
@@ -194,14 +215,18 @@ fn explore_states(rules: &Rules, may_vote: u8, coverage: Coverage, dynamic: bool
                 for informed_members in informed_members(rules, partition, votes, coverage) {
                     let mut next = views.clone();
                     for (index, member) in next.iter_mut().enumerate() {
-                        // The witness keeps a copy only while it has a vote, before the step or after it.
+                        // The witness keeps a copy only while it has a vote, before the step or
+                        // after it.
                         let bit = 1 << index;
                         let stores = bit != rules.witness_bit() || (votes | view.1) & bit != 0;
                         if informed_members & bit != 0 && stores {
                             *member = view;
                         }
                     }
-                    let next = (normalize(next), if coverage == Coverage::NoRejoin { partition } else { allowed });
+                    let next = (
+                        normalize(next),
+                        if coverage == Coverage::NoRejoin { partition } else { allowed },
+                    );
                     if visited.insert(next.clone()) {
                         frontier.push(next);
                     }
@@ -218,7 +243,10 @@ fn informed_members(rules: &Rules, partition: u8, votes: u8, coverage: Coverage)
         Coverage::NoRejoin | Coverage::AllLearn => vec![partition],
         Coverage::AnyMajority => rules
             .partitions()
-            .filter(|subset| subset & !partition == 0 && rules.keeps_quorum[usize::from(votes)][usize::from(*subset)])
+            .filter(|subset| {
+                subset & !partition == 0
+                    && rules.keeps_quorum[usize::from(votes)][usize::from(*subset)]
+            })
             .collect(),
     }
 }
@@ -226,7 +254,8 @@ fn informed_members(rules: &Rules, partition: u8, votes: u8, coverage: Coverage)
 /// Asserts that at least `min_states` states are visited, and that none of them has a split brain.
 fn assert_no_split_brain(config: &Votes, coverage: Coverage, min_states: usize) {
     let rules = Rules::new(config, coverage);
-    let may_vote: u8 = config.nodes.iter().filter(|(_, n)| n.weight).map(|(id, _)| 1 << (id.0 - 1)).sum();
+    let may_vote: u8 =
+        config.nodes.iter().filter(|(_, n)| n.weight).map(|(id, _)| 1 << (id.0 - 1)).sum();
     let may_vote = may_vote | if rules.has_witness { rules.witness_bit() } else { 0 };
     match explore_states(&rules, may_vote, coverage, config.dynamic_quorum) {
         Ok(states) => assert!(states >= min_states, "only {states} states of {config:?}"),
@@ -239,7 +268,8 @@ fn no_split_brain_without_rejoins() {
     for nodes in 1..=5 {
         for model in Model::ALL {
             for dynamic in [true, false] {
-                // Even without vote changes there is one state for each partition that keeps quorum, at least one.
+                // Even without vote changes there is one state for each partition that keeps
+                // quorum, at least one.
                 assert_no_split_brain(
                     &configured_votes(model, nodes, "", dynamic, None),
                     Coverage::NoRejoin,
@@ -253,7 +283,11 @@ fn no_split_brain_without_rejoins() {
 #[test]
 fn no_split_brain_with_rejoins() {
     let check = |nodes, model, min_states| {
-        assert_no_split_brain(&configured_votes(model, nodes, "", true, None), Coverage::AllLearn, min_states)
+        assert_no_split_brain(
+            &configured_votes(model, nodes, "", true, None),
+            Coverage::AllLearn,
+            min_states,
+        )
     };
     // Two nodes have nothing to agree on: node 2 votes, or both and the witness, whatever happens.
     check(2, Nodes, 1);
@@ -270,8 +304,16 @@ fn no_split_brain_with_rejoins() {
 fn no_split_brain_when_only_a_majority_learns_of_a_change() {
     for nodes in 1..=3 {
         for model in [Nodes, Disk, Share, DiskOnly] {
-            assert_no_split_brain(&configured_votes(model, nodes, "", true, None), Coverage::AnyMajority, 1);
-            assert_no_split_brain(&configured_votes(model, nodes, "", true, Some(nodes)), Coverage::AnyMajority, 1);
+            assert_no_split_brain(
+                &configured_votes(model, nodes, "", true, None),
+                Coverage::AnyMajority,
+                1,
+            );
+            assert_no_split_brain(
+                &configured_votes(model, nodes, "", true, Some(nodes)),
+                Coverage::AnyMajority,
+                1,
+            );
         }
     }
 }
@@ -279,8 +321,16 @@ fn no_split_brain_when_only_a_majority_learns_of_a_change() {
 #[test]
 fn no_split_brain_with_zero_weight_nodes() {
     for model in Model::ALL {
-        assert_no_split_brain(&configured_votes(model, 3, "2", true, None), Coverage::AnyMajority, 1);
-        assert_no_split_brain(&configured_votes(model, 4, "1 3", true, Some(2)), Coverage::AllLearn, 1);
+        assert_no_split_brain(
+            &configured_votes(model, 3, "2", true, None),
+            Coverage::AnyMajority,
+            1,
+        );
+        assert_no_split_brain(
+            &configured_votes(model, 4, "1 3", true, Some(2)),
+            Coverage::AllLearn,
+            1,
+        );
     }
 }
 
@@ -296,8 +346,9 @@ fn search_detects_broken_rules() {
     let half_is_enough = violation_with(&|rules| {
         for (votes, parts) in rules.keeps_quorum.iter_mut().enumerate() {
             for (partition, keeps) in parts.iter_mut().enumerate() {
-                *keeps |=
-                    votes != 0 && (votes & partition).count_ones() * 2 >= votes.count_ones() && partition & 0b1111 != 0;
+                *keeps |= votes != 0
+                    && (votes & partition).count_ones() * 2 >= votes.count_ones()
+                    && partition & 0b1111 != 0;
             }
         }
     });

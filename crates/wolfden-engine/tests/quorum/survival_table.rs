@@ -1,16 +1,19 @@
-//! Which failures a cluster survives: the table of `explore_layout` against the published one (reference 7.5), and against an
-//! independent model with bit masks, written straight from the definitions.
+//! Which failures a cluster survives: the table of `explore_layout` against the published one
+//! (reference 7.5), and against an independent model with bit masks, written straight from the
+//! definitions.
 
 use clusreg::{VecMap, VecSet};
 use wolfden_api::NodeId;
 use wolfden_engine::quorum::{
-    Layout, Model, QuorumStatus, SequentialFailures, Side, SimultaneousFailures, SurvivalTable, Voter, WitnessAccess,
-    explore_layout, quorum_status, rebalance,
+    Layout, Model, QuorumStatus, SequentialFailures, Side, SimultaneousFailures, SurvivalTable,
+    Voter, WitnessAccess, explore_layout, quorum_status, rebalance,
 };
 
 use self::vote_notation::format_votes;
 use crate::quorum::vote_notation;
-use Model::{DiskOnly, NodeAndDiskMajority as Disk, NodeAndFileShareMajority as Share, NodeMajority as Nodes};
+use Model::{
+    DiskOnly, NodeAndDiskMajority as Disk, NodeAndFileShareMajority as Share, NodeMajority as Nodes,
+};
 
 const REFERENCE: &str = include_str!("../../../../docs/reference/windows/07-quorum-membership.md");
 
@@ -18,18 +21,30 @@ fn survival_table(nodes: u32, model: Model, dynamic: bool) -> SurvivalTable {
     explore_layout(&Layout::uniform(nodes, model, dynamic)).expect("the size is supported")
 }
 
-fn sequential_row(table: &SurvivalTable, nodes_lost: u32, witness_lost: bool) -> &SequentialFailures {
-    let actual = table.one_by_one.iter().find(|r| (r.nodes_lost, r.witness_lost) == (nodes_lost, witness_lost));
+fn sequential_row(
+    table: &SurvivalTable,
+    nodes_lost: u32,
+    witness_lost: bool,
+) -> &SequentialFailures {
+    let actual = table
+        .one_by_one
+        .iter()
+        .find(|r| (r.nodes_lost, r.witness_lost) == (nodes_lost, witness_lost));
     actual.expect("the table has this row")
 }
 
-fn simultaneous_row(table: &SurvivalTable, nodes_lost: u32, witness_lost: bool) -> &SimultaneousFailures {
-    let actual = table.at_once.iter().find(|r| (r.nodes_lost, r.witness_lost) == (nodes_lost, witness_lost));
+fn simultaneous_row(
+    table: &SurvivalTable,
+    nodes_lost: u32,
+    witness_lost: bool,
+) -> &SimultaneousFailures {
+    let actual =
+        table.at_once.iter().find(|r| (r.nodes_lost, r.witness_lost) == (nodes_lost, witness_lost));
     actual.expect("the table has this row")
 }
 
-/// Each case is a quote from the reference and, for nodes that fail one after another, the percentage of the cases so
-/// far in which the cluster survives the next failure.
+/// Each case is a quote from the reference and, for nodes that fail one after another, the
+/// percentage of the cases so far in which the cluster survives the next failure.
 #[test]
 fn sequential_failures_match_the_reference() {
     let check = |published: &str, nodes, models: &[Model], percents: &[u32]| {
@@ -59,7 +74,11 @@ fn simultaneous_failures_match_the_reference() {
         assert!(REFERENCE.contains(published), "the reference does not say '{published}'");
         let table = survival_table(nodes, model, true);
         let row = simultaneous_row(&table, lost, witness_lost);
-        assert_eq!((row.survived, row.cases), expected, "{nodes} {model}: {lost} nodes, witness {witness_lost}");
+        assert_eq!(
+            (row.survived, row.cases),
+            expected,
+            "{nodes} {model}: {lost} nodes, witness {witness_lost}"
+        );
     };
     check("Two nodes | One, in half", 2, Nodes, 1, false, (1, 2));
     check("Two nodes and a witness | One", 2, Disk, 1, false, (2, 2));
@@ -125,8 +144,15 @@ fn four_nodes_and_a_witness_survive_two_failures_and_then_a_third() {
     let votes = rebalance(&start, &two, true);
     for last in two {
         let one = VecSet::from([last]);
-        assert_eq!(quorum_status(&votes, &one, WitnessAccess::Reachable), QuorumStatus::NeedsWitness);
-        assert_eq!(format_votes(&rebalance(&votes, &one, true)), "2 3 W", "one node is left, with three votes");
+        assert_eq!(
+            quorum_status(&votes, &one, WitnessAccess::Reachable),
+            QuorumStatus::NeedsWitness
+        );
+        assert_eq!(
+            format_votes(&rebalance(&votes, &one, true)),
+            "2 3 W",
+            "one node is left, with three votes"
+        );
     }
 }
 
@@ -135,7 +161,8 @@ fn static_quorum_survives_only_a_minority_of_failures() {
     let check = |nodes, model, survived: &[u32]| {
         let table = survival_table(nodes, model, false);
         let percent = |r: &SequentialFailures| r.survived * 100 / r.orders;
-        let actual: Vec<u32> = (1..nodes).map(|lost| percent(sequential_row(&table, lost, false))).collect();
+        let actual: Vec<u32> =
+            (1..nodes).map(|lost| percent(sequential_row(&table, lost, false))).collect();
         assert_eq!(actual, survived, "{nodes} {model}");
     };
     check(2, Nodes, &[0]);
@@ -155,7 +182,10 @@ fn lowest_node_outside_the_preferred_site_gives_up_its_vote() {
         node.site = Some(site.to_owned());
     }
     layout.preferred_site = Some("A".to_owned());
-    assert_eq!(explore_layout(&layout).expect("valid votes").start.lower_priority, Some(layout.nodes[2].id));
+    assert_eq!(
+        explore_layout(&layout).expect("valid votes").start.lower_priority,
+        Some(layout.nodes[2].id)
+    );
 }
 
 #[test]
@@ -164,7 +194,8 @@ fn single_node_has_an_empty_table() {
     assert_eq!((alone.one_by_one.len(), alone.at_once.len(), alone.splits.len()), (0, 0, 0));
 }
 
-// The independent model. Bit 0 is node 1, the bit above the last node is the witness. It uses no engine code.
+// The independent model. Bit 0 is node 1, the bit above the last node is the witness. It uses no
+// engine code.
 
 #[derive(Clone, Copy)]
 struct MaskModel {
@@ -200,14 +231,23 @@ impl MaskModel {
         }
     }
 
-    /// The votes after a failure. With a witness and two nodes, the third vote is the witness's if it is alive; else
-    /// nothing changes.
+    /// The votes after a failure. With a witness and two nodes, the third vote is the witness's if
+    /// it is alive; else nothing changes.
     fn next_votes(self, before: u32, alive: u32) -> u32 {
         let nodes = alive & self.nodes;
-        if self.witness == 0 || self.disk_only || !self.dynamic || nodes.count_ones() > 2 || before.count_ones() < 3 {
+        if self.witness == 0
+            || self.disk_only
+            || !self.dynamic
+            || nodes.count_ones() > 2
+            || before.count_ones() < 3
+        {
             return self.votes(alive);
         }
-        if nodes.count_ones() == 2 && alive & self.witness != 0 { nodes | self.witness } else { before }
+        if nodes.count_ones() == 2 && alive & self.witness != 0 {
+            nodes | self.witness
+        } else {
+            before
+        }
     }
 
     fn has_quorum(self, votes: u32, alive: u32) -> bool {
@@ -270,7 +310,9 @@ fn compare_with_mask_model(count: u32, model: Model, dynamic: bool) {
         let key = masks.row_key(lost);
         let set = sets.entry(key).or_default();
         set.0 += 1;
-        set.1 += u32::from(masks.has_quorum(masks.votes(masks.all_members()), masks.all_members() & !lost));
+        set.1 += u32::from(
+            masks.has_quorum(masks.votes(masks.all_members()), masks.all_members() & !lost),
+        );
         for order in permutations(lost) {
             let stops_at = masks.fatal_index(&order);
             let counts = sequences.entry(key).or_default();
@@ -283,9 +325,13 @@ fn compare_with_mask_model(count: u32, model: Model, dynamic: bool) {
         }
     }
     let label = format!("{count} {model} dynamic {dynamic}");
-    let actual = table.one_by_one.iter().map(|r| ((r.nodes_lost, r.witness_lost), (r.orders, r.reached, r.survived)));
+    let actual = table
+        .one_by_one
+        .iter()
+        .map(|r| ((r.nodes_lost, r.witness_lost), (r.orders, r.reached, r.survived)));
     assert_eq!(actual.collect::<VecMap<_, _>>(), sequences, "{label}");
-    let actual = table.at_once.iter().map(|r| ((r.nodes_lost, r.witness_lost), (r.cases, r.survived)));
+    let actual =
+        table.at_once.iter().map(|r| ((r.nodes_lost, r.witness_lost), (r.cases, r.survived)));
     assert_eq!(actual.collect::<VecMap<_, _>>(), sets, "{label}");
     for row in &table.one_by_one {
         let expected = fatal_orders.remove(&(row.nodes_lost, row.witness_lost)).unwrap_or_default();
@@ -313,10 +359,15 @@ fn compare_splits(masks: MaskModel, table: &SurvivalTable, label: &str) {
     for left in (1..masks.nodes).step_by(2) {
         let right = masks.nodes & !left;
         let witness = masks.witness;
-        let witness_sides = [(None, 0, 0), (Some(Side::Left), witness, 0), (Some(Side::Right), 0, witness)];
-        for (witness_side, with_left, with_right) in witness_sides.into_iter().filter(|p| p.0.is_none() || witness != 0)
+        let witness_sides =
+            [(None, 0, 0), (Some(Side::Left), witness, 0), (Some(Side::Right), 0, witness)];
+        for (witness_side, with_left, with_right) in
+            witness_sides.into_iter().filter(|p| p.0.is_none() || witness != 0)
         {
-            let keeps = (masks.has_quorum(votes, left | with_left), masks.has_quorum(votes, right | with_right));
+            let keeps = (
+                masks.has_quorum(votes, left | with_left),
+                masks.has_quorum(votes, right | with_right),
+            );
             let survivor = match keeps {
                 (false, false) => None,
                 (true, false) => Some(Side::Left),
@@ -330,7 +381,11 @@ fn compare_splits(masks: MaskModel, table: &SurvivalTable, label: &str) {
     let mut actual = VecMap::new();
     for split in &table.splits {
         assert_eq!(mask(&split.left) ^ mask(&split.right), masks.nodes, "{label}");
-        assert_eq!(actual.insert((mask(&split.left), split.witness), split.survivor), None, "{label}: twice");
+        assert_eq!(
+            actual.insert((mask(&split.left), split.witness), split.survivor),
+            None,
+            "{label}: twice"
+        );
     }
     assert_eq!(actual, expected, "{label}");
 }

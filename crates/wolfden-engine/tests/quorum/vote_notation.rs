@@ -27,11 +27,14 @@ pub(crate) fn configured_votes(
     lower_priority_node: Option<u32>,
 ) -> Votes {
     let zero_weight = parse_ids(zero_weight);
-    let weights: VecMap<NodeId, bool> = (1..=nodes).map(NodeId).map(|id| (id, !zero_weight.contains(&id))).collect();
-    Votes::new(model, &weights, dynamic_quorum, lower_priority_node.map(NodeId)).expect("a valid configuration")
+    let weights: VecMap<NodeId, bool> =
+        (1..=nodes).map(NodeId).map(|id| (id, !zero_weight.contains(&id))).collect();
+    Votes::new(model, &weights, dynamic_quorum, lower_priority_node.map(NodeId))
+        .expect("a valid configuration")
 }
 
-/// Votes of nodes `1..=nodes` in which exactly the members named in `voters` vote; `W` is the witness.
+/// Votes of nodes `1..=nodes` in which exactly the members named in `voters` vote; `W` is the
+/// witness.
 pub(crate) fn parse_votes(model: Model, nodes: u32, voters: &str) -> Votes {
     let mut votes = configured_votes(model, nodes, "", true, None);
     let tokens: VecSet<&str> = voters.split_whitespace().collect();

@@ -1,11 +1,12 @@
-//! Untrusted input: messages through the filter, and corrupt stores. Nothing panics, and every refusal gives its
-//! reason.
+//! Untrusted input: messages through the filter, and corrupt stores. Nothing panics, and every
+//! refusal gives its reason.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use wolfden_engine::replica::{
-    EntryBody, HardState, LogEntry, MAX_POSITION, MessageError, MessageKind, RaftMessage, RaftSnapshot, Replica,
-    ReplicaConfig, ReplicaOutput, StoredState, StoredStateError, VoterChange, VoterId, Voters, VotersError, Write,
+    EntryBody, HardState, LogEntry, MAX_POSITION, MessageError, MessageKind, RaftMessage,
+    RaftSnapshot, Replica, ReplicaConfig, ReplicaOutput, StoredState, StoredStateError,
+    VoterChange, VoterId, Voters, VotersError, Write,
 };
 
 use crate::replica::virtual_network::Rng;
@@ -38,14 +39,16 @@ fn snapshot_at(index: u64, term: u64) -> RaftSnapshot {
     RaftSnapshot { index, term, voters: Voters::new(&[1, 2, 3], &[]), data: vec![1, 2, 3].into() }
 }
 
-/// A follower in a cluster of three voters, with entries 2 to 4 in term 2, of which 3 are committed.
+/// A follower in a cluster of three voters, with entries 2 to 4 in term 2, of which 3 are
+/// committed.
 fn follower() -> Replica {
     let mut stored = StoredState::bootstrap(Voters::new(&[1, 2, 3], &[]), Vec::new());
     stored.write(&[
         Write::HardState(HardState { term: 2, vote: 1, commit: 3 }),
         Write::Entries(vec![entry(2, 2), entry(3, 2), entry(4, 2)]),
     ]);
-    let mut replica = Replica::start(ReplicaConfig::node(B, 7), stored).expect("the store is valid");
+    let mut replica =
+        Replica::start(ReplicaConfig::node(B, 7), stored).expect("the store is valid");
     replica.drain();
     replica
 }
@@ -75,7 +78,11 @@ fn invalid_messages_are_rejected_with_a_reason() {
     check(K::AppendResponse, |m| m.reject_hint = u64::MAX, range);
     check(K::Heartbeat, |m| m.context = vec![0; 33], range);
     check(K::Heartbeat, |m| m.commit = 5, |r| *r == MessageError::BeyondLog { index: 5, last: 4 });
-    check(K::AppendResponse, |m| (m.term, m.index) = (2, 5), |r| *r == MessageError::BeyondLog { index: 5, last: 4 });
+    check(
+        K::AppendResponse,
+        |m| (m.term, m.index) = (2, 5),
+        |r| *r == MessageError::BeyondLog { index: 5, last: 4 },
+    );
     check(K::AppendResponse, |m| (m.reject, m.index, m.reject_hint) = (true, 3, 4), malformed);
     check(K::Heartbeat, |m| m.entries = vec![entry(1, 1)], malformed);
     check(K::Heartbeat, |m| m.snapshot = Some(snapshot_at(5, 2)), malformed);
@@ -93,11 +100,13 @@ fn invalid_messages_are_rejected_with_a_reason() {
         |m| m.snapshot = Some(snapshot_at(5, 1)),
         |r| *r == MessageError::ConflictsWithCommitted { index: 3 },
     );
-    let no_voters =
-        |m: &mut RaftMessage| m.snapshot = Some(RaftSnapshot { voters: Voters::new(&[], &[2]), ..snapshot_at(5, 2) });
+    let no_voters = |m: &mut RaftMessage| {
+        m.snapshot = Some(RaftSnapshot { voters: Voters::new(&[], &[2]), ..snapshot_at(5, 2) })
+    };
     check(K::Snapshot, no_voters, |r| *r == MessageError::Voters(VotersError::NoVoter));
-    let twice =
-        |m: &mut RaftMessage| m.snapshot = Some(RaftSnapshot { voters: Voters::new(&[2], &[2]), ..snapshot_at(5, 2) });
+    let twice = |m: &mut RaftMessage| {
+        m.snapshot = Some(RaftSnapshot { voters: Voters::new(&[2], &[2]), ..snapshot_at(5, 2) })
+    };
     check(K::Snapshot, twice, |r| *r == MessageError::Voters(VotersError::Duplicate(B)));
     check(K::Append, |m| append_at_4(m, vec![entry(6, 2)]), malformed);
     check(K::Append, |m| (m.index, m.log_term) = (9, 0), malformed);
@@ -128,7 +137,8 @@ fn append_at_4(message: &mut RaftMessage, entries: Vec<LogEntry>) {
     (message.index, message.log_term, message.entries) = (4, 2, entries);
 }
 
-/// A well-formed message with numbers near those of the replica, so that much of it passes the filter.
+/// A well-formed message with numbers near those of the replica, so that much of it passes the
+/// filter.
 fn random_message(rng: &mut Rng, replica: &Replica) -> RaftMessage {
     let kind = rng.pick(&KINDS).expect("there are kinds");
     let term = (replica.term() + rng.below(4)).saturating_sub(1 + rng.below(2)).max(1);
@@ -150,7 +160,11 @@ fn random_message(rng: &mut Rng, replica: &Replica) -> RaftMessage {
                     1 => EntryBody::Change(random_change(rng)),
                     _ => EntryBody::Data(vec![rng.below(256) as u8].into()),
                 };
-                message.entries.push(LogEntry { index: message.index + offset, term: term_now, body });
+                message.entries.push(LogEntry {
+                    index: message.index + offset,
+                    term: term_now,
+                    body,
+                });
             }
         }
         MessageKind::Snapshot => {
@@ -158,12 +172,19 @@ fn random_message(rng: &mut Rng, replica: &Replica) -> RaftMessage {
             message.snapshot = Some(RaftSnapshot {
                 index: near(rng, replica.committed() + 2),
                 term: rng.below(term + 1),
-                voters: Voters::new(if rng.chance_permille(800) { &[1, 2, 3] } else { &[1, 3] }, learners),
+                voters: Voters::new(
+                    if rng.chance_permille(800) { &[1, 2, 3] } else { &[1, 3] },
+                    learners,
+                ),
                 data: vec![1].into(),
             });
         }
         MessageKind::Heartbeat | MessageKind::HeartbeatResponse => {
-            message.context = if rng.chance_permille(500) { rng.below(4).to_le_bytes().to_vec() } else { Vec::new() };
+            message.context = if rng.chance_permille(500) {
+                rng.below(4).to_le_bytes().to_vec()
+            } else {
+                Vec::new()
+            };
         }
         MessageKind::RequestVote | MessageKind::RequestPreVote if rng.chance_permille(300) => {
             message.context = b"CampaignTransfer".to_vec();
@@ -254,7 +275,11 @@ fn random_messages_and_calls_do_not_panic() {
         let run = catch_unwind(AssertUnwindSafe(|| {
             let (mut count, mut led) = (0, false);
             // Every other run begins as sole voter, so that leaders are covered as well.
-            let voters = if seed % 2 == 0 { Voters::new(&[1, 2, 3], &[]) } else { Voters::new(&[2], &[1, 3]) };
+            let voters = if seed % 2 == 0 {
+                Voters::new(&[1, 2, 3], &[])
+            } else {
+                Voters::new(&[2], &[1, 3])
+            };
             let mut stored = StoredState::bootstrap(voters, Vec::new());
             let config = ReplicaConfig { tail_entries: 2, ..ReplicaConfig::node(B, seed) };
             let mut replica = Replica::start(config, stored.clone()).expect("the store is valid");
@@ -285,7 +310,12 @@ fn random_messages_and_calls_do_not_panic() {
     println!("{accepted} messages taken, {led} of 3000 runs led at some time");
     assert!(accepted > 10_000, "the filter lets {accepted} through, too few to prove anything");
     assert!(led > 1000, "only {led} of 3000 runs ever led");
-    assert!(panics.is_empty(), "{} of 3000 runs panic, the first: {:?}", panics.len(), panics.first());
+    assert!(
+        panics.is_empty(),
+        "{} of 3000 runs panic, the first: {:?}",
+        panics.len(),
+        panics.first()
+    );
 }
 
 #[test]
@@ -309,8 +339,14 @@ fn corrupt_stores_are_refused_with_a_reason() {
     check(|s| drop(s.entries.remove(0)), Err(StoredStateError::Gap { expected: 2, found: 3 }));
     check(|s| s.entries.swap(0, 1), Err(StoredStateError::Gap { expected: 2, found: 3 }));
     check(|s| s.entries[1].term = 1, Err(StoredStateError::TermDecreases { index: 3, term: 1 }));
-    check(|s| s.hard_state = HardState::default(), Err(StoredStateError::StaleHardState { hard: 0, log: 2 }));
-    check(|s| s.hard_state.commit = 4, Err(StoredStateError::CommitBeyondLog { commit: 4, last: 3 }));
+    check(
+        |s| s.hard_state = HardState::default(),
+        Err(StoredStateError::StaleHardState { hard: 0, log: 2 }),
+    );
+    check(
+        |s| s.hard_state.commit = 4,
+        Err(StoredStateError::CommitBeyondLog { commit: 4, last: 3 }),
+    );
     check(|s| s.entries.clear(), Err(StoredStateError::CommitBeyondLog { commit: 3, last: 1 }));
     check(|s| s.hard_state.term = u64::MAX, Err(StoredStateError::OutOfRange(u64::MAX)));
     let no_voters = StoredStateError::Voters { index: 1, fault: VotersError::NoVoter };
@@ -326,7 +362,8 @@ fn each_write_kind_updates_the_store_as_documented() {
         let mut stored = StoredState::bootstrap(Voters::new(&[1], &[]), Vec::new());
         stored.write(&[Write::Entries((2..=5).map(|index| entry(index, 2)).collect())]);
         stored.write(std::slice::from_ref(&write));
-        let actual: Vec<(u64, u64)> = stored.entries.iter().map(|entry| (entry.index, entry.term)).collect();
+        let actual: Vec<(u64, u64)> =
+            stored.entries.iter().map(|entry| (entry.index, entry.term)).collect();
         assert_eq!((stored.snapshot.index, &actual[..]), (snapshot, entries), "{write:?}");
     };
     check(Write::HardState(HardState::default()), 1, &[(2, 2), (3, 2), (4, 2), (5, 2)]);
@@ -343,7 +380,9 @@ fn messages_and_outputs_round_trip_through_postcard() {
     let mut replica = follower();
     let mut append = message(MessageKind::Append);
     append_at_4(&mut append, vec![entry(5, 2), LogEntry { body: EntryBody::Empty, ..entry(6, 3) }]);
-    append.entries.push(LogEntry { body: EntryBody::Change(VoterChange::Promote(A)), ..entry(7, 3) });
+    append
+        .entries
+        .push(LogEntry { body: EntryBody::Change(VoterChange::Promote(A)), ..entry(7, 3) });
     let mut snapshot = message(MessageKind::Snapshot);
     snapshot.snapshot = Some(snapshot_at(5, 2));
     for message in [append.clone(), snapshot] {

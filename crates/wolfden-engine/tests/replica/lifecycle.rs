@@ -1,9 +1,9 @@
-//! The life cycle of a cluster of replicas: elections, leadership transfer, new members, restarts, snapshots, reads,
-//! refused changes, and force quorum.
+//! The life cycle of a cluster of replicas: elections, leadership transfer, new members, restarts,
+//! snapshots, reads, refused changes, and force quorum.
 
 use wolfden_engine::replica::{
-    EntryBody, MAX_PROPOSAL_BYTES, Payload, Replica, ReplicaConfig, ReplicaOutput, ReplicaRefusal, StoredState,
-    StoredStateError, VoterChange, VoterId, Voters, Write,
+    EntryBody, MAX_PROPOSAL_BYTES, Payload, Replica, ReplicaConfig, ReplicaOutput, ReplicaRefusal,
+    StoredState, StoredStateError, VoterChange, VoterId, Voters, Write,
 };
 
 use crate::replica::virtual_network::VirtualNetwork;
@@ -36,8 +36,14 @@ fn make_leader(net: &mut VirtualNetwork, id: VoterId) {
     panic!("{id} does not become leader");
 }
 
-fn change_voters(net: &mut VirtualNetwork, leader: VoterId, change: VoterChange) -> Result<(), ReplicaRefusal> {
-    net.with_replica(leader, |replica| replica.change_voters(change)).expect("the host is up").map(|_| ())
+fn change_voters(
+    net: &mut VirtualNetwork,
+    leader: VoterId,
+    change: VoterChange,
+) -> Result<(), ReplicaRefusal> {
+    net.with_replica(leader, |replica| replica.change_voters(change))
+        .expect("the host is up")
+        .map(|_| ())
 }
 
 #[test]
@@ -96,7 +102,10 @@ fn isolated_leader_steps_down_and_fails_its_reads() {
     net.cuts.clear();
     let leader = net.elect();
     let op = net.propose(leader).expect("the host leads");
-    assert!(net.run_until(60, |net| net.hosts[&A].state == [op]), "A's uncommitted proposal was overwritten");
+    assert!(
+        net.run_until(60, |net| net.hosts[&A].state == [op]),
+        "A's uncommitted proposal was overwritten"
+    );
     net.assert_no_violation();
 }
 
@@ -121,8 +130,9 @@ fn learners_detect_a_dead_leader_but_never_campaign() {
 fn proposals_are_refused_during_a_leadership_transfer() {
     let mut net = new_network(&[1, 2, 3], &[4]);
     make_leader(&mut net, A);
-    let transfer =
-        |net: &mut VirtualNetwork, from, to| net.with_replica(from, |r| r.transfer(to)).expect("the host is up");
+    let transfer = |net: &mut VirtualNetwork, from, to| {
+        net.with_replica(from, |r| r.transfer(to)).expect("the host is up")
+    };
     assert_eq!(transfer(&mut net, A, VoterId(4)), Err(ReplicaRefusal::NotVoter(VoterId(4))));
     assert_eq!(transfer(&mut net, B, C), Err(ReplicaRefusal::NotLeader { leader: Some(A) }));
     net.isolate(B);
@@ -156,7 +166,10 @@ fn wiped_store_rejoins_under_a_new_id() {
     assert_eq!(change_voters(&mut net, A, VoterChange::AddLearner(fresh)), Ok(()));
     net.run(5);
     let early = change_voters(&mut net, A, VoterChange::Promote(fresh));
-    assert!(matches!(early, Err(ReplicaRefusal::LearnerBehind { matched: 0, .. })), "found {early:?}");
+    assert!(
+        matches!(early, Err(ReplicaRefusal::LearnerBehind { matched: 0, .. })),
+        "found {early:?}"
+    );
     assert!(net.replica(A).snapshot_due());
     net.snapshot(A);
     assert!(net.run_until(100, |net| has_caught_up(net, fresh)));
@@ -164,7 +177,8 @@ fn wiped_store_rejoins_under_a_new_id() {
     net.run(5);
     assert_eq!(net.replica(fresh).voters(), &Voters::new(&[1, 2, 20], &[]));
     assert_eq!(net.hosts[&fresh].state, net.hosts[&A].state);
-    // The new voter's vote counts: without B, it and A are a majority, even after the new voter restarts.
+    // The new voter's vote counts: without B, it and A are a majority, even after the new voter
+    // restarts.
     net.crash(B, 0);
     net.crash(fresh, 9);
     net.restart(fresh);
@@ -181,16 +195,26 @@ fn has_caught_up(net: &VirtualNetwork, id: VoterId) -> bool {
 fn invalid_voter_changes_are_refused() {
     let mut net = new_network(&[1, 2, 3], &[4]);
     make_leader(&mut net, A);
-    let refused =
-        |net: &mut VirtualNetwork, id, request| change_voters(net, id, request).expect_err("the change is invalid");
-    assert_eq!(refused(&mut net, B, VoterChange::Demote(C)), ReplicaRefusal::NotLeader { leader: Some(A) });
+    let refused = |net: &mut VirtualNetwork, id, request| {
+        change_voters(net, id, request).expect_err("the change is invalid")
+    };
+    assert_eq!(
+        refused(&mut net, B, VoterChange::Demote(C)),
+        ReplicaRefusal::NotLeader { leader: Some(A) }
+    );
     assert!(matches!(refused(&mut net, A, VoterChange::AddLearner(B)), ReplicaRefusal::Change(_)));
     assert!(matches!(refused(&mut net, A, VoterChange::Promote(B)), ReplicaRefusal::Change(_)));
-    assert!(matches!(refused(&mut net, A, VoterChange::Remove(VoterId(9))), ReplicaRefusal::Change(_)));
+    assert!(matches!(
+        refused(&mut net, A, VoterChange::Remove(VoterId(9))),
+        ReplicaRefusal::Change(_)
+    ));
     net.crash(VoterId(4), 0);
     net.run(40);
     let silent = refused(&mut net, A, VoterChange::Promote(VoterId(4)));
-    assert!(matches!(silent, ReplicaRefusal::LearnerBehind { .. }), "a dead learner gets no vote: {silent:?}");
+    assert!(
+        matches!(silent, ReplicaRefusal::LearnerBehind { .. }),
+        "a dead learner gets no vote: {silent:?}"
+    );
     net.drop_filter = |_| true;
     assert_eq!(change_voters(&mut net, A, VoterChange::Demote(C)), Ok(()));
     assert_eq!(refused(&mut net, A, VoterChange::Demote(B)), ReplicaRefusal::ChangePending);
@@ -205,9 +229,14 @@ fn invalid_voter_changes_are_refused() {
 #[test]
 fn invalid_requests_are_refused() {
     let mut net = new_network(&[1, 2, 3], &[]);
-    assert_eq!(net.with_replica(A, |a| a.read(1)), Some(Err(ReplicaRefusal::NotLeader { leader: None })));
+    assert_eq!(
+        net.with_replica(A, |a| a.read(1)),
+        Some(Err(ReplicaRefusal::NotLeader { leader: None }))
+    );
     make_leader(&mut net, A);
-    let propose = |net: &mut VirtualNetwork, data: Vec<u8>| net.with_replica(A, |a| a.propose(data)).expect("A is up");
+    let propose = |net: &mut VirtualNetwork, data: Vec<u8>| {
+        net.with_replica(A, |a| a.propose(data)).expect("A is up")
+    };
     assert_eq!(propose(&mut net, Vec::new()), Err(ReplicaRefusal::EmptyProposal));
     let (size, limit) = (MAX_PROPOSAL_BYTES + 1, MAX_PROPOSAL_BYTES);
     assert_eq!(propose(&mut net, vec![0; size]), Err(ReplicaRefusal::TooLarge { size, limit }));
@@ -216,8 +245,9 @@ fn invalid_requests_are_refused() {
     let replica = net.hosts.get_mut(&A).unwrap().replica.as_mut().expect("A is up");
     let full = (0..1000).find_map(|_| replica.propose(vec![1; limit]).err());
     assert_eq!(full, Some(ReplicaRefusal::Full));
-    let snapshot =
-        |net: &mut VirtualNetwork, index| net.with_replica(A, |a| a.take_snapshot(index, Vec::new())).expect("A is up");
+    let snapshot = |net: &mut VirtualNetwork, index| {
+        net.with_replica(A, |a| a.take_snapshot(index, Vec::new())).expect("A is up")
+    };
     for index in [0, 1, 1000] {
         let refused = snapshot(&mut net, index).expect_err("the index is not a new applied one");
         assert!(matches!(refused, ReplicaRefusal::SnapshotIndex { newest: 1, .. }), "{refused}");
@@ -225,7 +255,10 @@ fn invalid_requests_are_refused() {
     let replica = net.hosts.get_mut(&A).unwrap().replica.as_mut().expect("A is up");
     assert_eq!(replica.read(5), Ok(()));
     assert_eq!(replica.read(5), Err(ReplicaRefusal::DuplicateRead(5)));
-    assert_eq!((6..100_000).find_map(|context| replica.read(context).err()), Some(ReplicaRefusal::TooManyReads));
+    assert_eq!(
+        (6..100_000).find_map(|context| replica.read(context).err()),
+        Some(ReplicaRefusal::TooManyReads)
+    );
     assert!(ReplicaRefusal::TooManyReads.to_string().contains("16384"));
 }
 
@@ -250,11 +283,20 @@ fn restart_replays_the_log_from_the_snapshot() {
     let mut replica = Replica::start(node_config(A), disk.clone()).expect("the store is valid");
     let outputs = replica.drain();
     assert!(matches!(&outputs[0], ReplicaOutput::Restored(snapshot) if *snapshot == disk.snapshot));
-    let replayed =
-        outputs.iter().filter(|out| matches!(out, ReplicaOutput::Committed { payload: Payload::Data(_), .. }));
+    let replayed = outputs
+        .iter()
+        .filter(|out| matches!(out, ReplicaOutput::Committed { payload: Payload::Data(_), .. }));
     assert_eq!(replayed.count(), state.len() - disk.snapshot.data.len() / 8);
-    assert!(!outputs.iter().any(|out| matches!(out, ReplicaOutput::Persist { .. } | ReplicaOutput::Send { .. })));
-    assert_eq!((replica.term(), replica.is_leader()), (term, false), "it was leader and is follower now");
+    assert!(
+        !outputs
+            .iter()
+            .any(|out| matches!(out, ReplicaOutput::Persist { .. } | ReplicaOutput::Send { .. }))
+    );
+    assert_eq!(
+        (replica.term(), replica.is_leader()),
+        (term, false),
+        "it was leader and is follower now"
+    );
     net.restart(A);
     assert_eq!(net.hosts[&A].state, state);
     net.assert_no_violation();
@@ -293,10 +335,16 @@ fn snapshot_index_may_be_below_the_applied_index() {
     net.run(2);
     net.propose(A).expect("A leads");
     net.run(2);
-    net.with_replica(A, |a| a.take_snapshot(index, op.to_le_bytes().to_vec())).unwrap().expect("the index is applied");
+    net.with_replica(A, |a| a.take_snapshot(index, op.to_le_bytes().to_vec()))
+        .unwrap()
+        .expect("the index is applied");
     let disk = &net.hosts[&A].disk;
     assert_eq!((disk.snapshot.index, disk.entries.len()), (index, 2));
-    assert_eq!(disk.snapshot.voters, Voters::new(&[1, 2, 3], &[]), "the voters at the snapshot index");
+    assert_eq!(
+        disk.snapshot.voters,
+        Voters::new(&[1, 2, 3], &[]),
+        "the voters at the snapshot index"
+    );
     net.crash(A, 0);
     net.restart(A);
     net.run(60);
@@ -322,9 +370,15 @@ fn force_quorum_keeps_acknowledged_writes() {
     }
     let mut disk = net.hosts[&A].disk.clone();
     let (term, last) = (disk.hard_state.term, disk.last_index());
-    assert!(matches!(disk.entries.last().expect("the log is not empty").body, EntryBody::Change(_)));
+    assert!(matches!(
+        disk.entries.last().expect("the log is not empty").body,
+        EntryBody::Change(_)
+    ));
     disk.force_sole_voter(A).expect("A was a member");
-    assert_eq!((disk.hard_state.term, disk.hard_state.vote, disk.last_index()), (term + 1, 0, last));
+    assert_eq!(
+        (disk.hard_state.term, disk.hard_state.vote, disk.last_index()),
+        (term + 1, 0, last)
+    );
     assert_eq!(disk.entries.last().expect("the entry is kept").body, EntryBody::Empty);
     let mut forced = VirtualNetwork::new(11, &Voters::default(), node_config);
     forced.add(node_config(A), disk);

@@ -1,5 +1,6 @@
-//! Hundreds of seeded storms: no two leaders in a term, one history, nothing acknowledged is lost, no stale read, and
-//! everything settles when the faults end. Then the same with one rule disabled at a time: the storms must detect it.
+//! Hundreds of seeded storms: no two leaders in a term, one history, nothing acknowledged is lost,
+//! no stale read, and everything settles when the faults end. Then the same with one rule disabled
+//! at a time: the storms must detect it.
 
 use wolfden_engine::replica::Sabotage;
 
@@ -26,17 +27,26 @@ fn run_storms(from: u64, to: u64, sabotage: Sabotage) -> Vec<Result<storm::Summa
 
 #[test]
 fn invariants_hold_in_every_storm() {
-    let first = std::env::var("WOLFDEN_FIRST_SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(0);
+    let first =
+        std::env::var("WOLFDEN_FIRST_SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(0);
     let results = run_storms(first, first + seed_count(), Sabotage::default());
-    let violations: Vec<&Violation> = results.iter().filter_map(|result| result.as_ref().err()).collect();
-    assert!(violations.is_empty(), "{} of {} seeds failed:\n{}", violations.len(), results.len(), violations[0].detail);
+    let violations: Vec<&Violation> =
+        results.iter().filter_map(|result| result.as_ref().err()).collect();
+    assert!(
+        violations.is_empty(),
+        "{} of {} seeds failed:\n{}",
+        violations.len(),
+        results.len(),
+        violations[0].detail
+    );
     let total = |field: fn(&storm::Summary) -> u64| {
         results.iter().filter_map(|result| result.as_ref().ok()).map(field).sum::<u64>()
     };
     let per_seed = |field: fn(&storm::Summary) -> u64| total(field) / seed_count();
     let worst = results.iter().filter_map(|r| r.as_ref().ok()).map(|s| s.settled_after).max();
     println!(
-        "{} seeds, trace {:016x}: committed {}, reads {}, terms {}, installs {}, crashes {}, changes {}, settled after at most {worst:?}",
+        "{} seeds, trace {:016x}: committed {}, reads {}, terms {}, installs {}, crashes {}, \
+         changes {}, settled after at most {worst:?}",
         seed_count(),
         results.iter().flatten().fold(0u64, |all, s| all.rotate_left(1) ^ s.trace),
         total(|s| s.committed),
@@ -70,26 +80,39 @@ const MAX_SEARCH_SEEDS: u64 = 12_000;
 
 /// Asserts that some seed fails with one of the `expected` violations.
 ///
-/// This tests the storms. The rules themselves have directed tests in `safety_rules` and in the simulator.
+/// This tests the storms. The rules themselves have directed tests in `safety_rules` and in the
+/// simulator.
 fn assert_detected(rule: &str, sabotage: Sabotage, expected: &[ViolationKind]) {
     let is_expected = |violation: &Violation| expected.contains(&violation.kind);
     let mut seeds = 0..MAX_SEARCH_SEEDS;
-    let found =
-        seeds.find_map(|seed| storm::run(seed, sabotage).err().filter(is_expected).map(|violation| (seed, violation)));
+    let found = seeds.find_map(|seed| {
+        storm::run(seed, sabotage).err().filter(is_expected).map(|violation| (seed, violation))
+    });
     println!("{rule} disabled: {found:?}");
-    assert!(found.is_some(), "{rule} is disabled, and none of {MAX_SEARCH_SEEDS} storms detects that");
+    assert!(
+        found.is_some(),
+        "{rule} is disabled, and none of {MAX_SEARCH_SEEDS} storms detects that"
+    );
 }
 
 #[test]
 fn sending_before_the_term_is_durable_is_detected() {
     let sabotage = Sabotage { send_before_durable: true, ..Sabotage::default() };
-    assert_detected("sending only in a durable term", sabotage, &[ViolationKind::TwoLeaders, ViolationKind::Diverged]);
+    assert_detected(
+        "sending only in a durable term",
+        sabotage,
+        &[ViolationKind::TwoLeaders, ViolationKind::Diverged],
+    );
 }
 
 #[test]
 fn leading_without_a_vote_is_detected() {
     let sabotage = Sabotage { serve_as_non_voter: true, ..Sabotage::default() };
-    assert_detected("resigning without a vote", sabotage, &[ViolationKind::StaleRead, ViolationKind::NotSettled]);
+    assert_detected(
+        "resigning without a vote",
+        sabotage,
+        &[ViolationKind::StaleRead, ViolationKind::NotSettled],
+    );
 }
 
 #[test]

@@ -1,8 +1,9 @@
 //! The nine rules of docs/internals/raft.md (and one more), each in a test of its own.
 
 use wolfden_engine::replica::{
-    EntryBody, LogEntry, MAX_HELD_MESSAGES, MAX_UNPERSISTED, MessageError, MessageKind, Payload, RaftMessage, Replica,
-    ReplicaConfig, ReplicaOutput, ReplicaRefusal, Sabotage, StoredState, VoterChange, VoterId, Voters, Write,
+    EntryBody, LogEntry, MAX_HELD_MESSAGES, MAX_UNPERSISTED, MessageError, MessageKind, Payload,
+    RaftMessage, Replica, ReplicaConfig, ReplicaOutput, ReplicaRefusal, Sabotage, StoredState,
+    VoterChange, VoterId, Voters, Write,
 };
 
 use crate::replica::virtual_network::VirtualNetwork;
@@ -50,7 +51,8 @@ fn kinds_sent(outputs: &[ReplicaOutput]) -> Vec<MessageKind> {
 fn campaign_as_sole_voter(sabotage: Sabotage) -> (Replica, Vec<ReplicaOutput>) {
     let voters = Voters::new(&[W.0], &[A.0]);
     let config = ReplicaConfig { sabotage, ..node_config(W) };
-    let mut replica = Replica::start(config, StoredState::bootstrap(voters, Vec::new())).expect("the store is valid");
+    let mut replica = Replica::start(config, StoredState::bootstrap(voters, Vec::new()))
+        .expect("the store is valid");
     replica.drain();
     replica.campaign();
     let outputs = replica.drain();
@@ -69,7 +71,8 @@ fn rule_1_sole_voter_sends_nothing_until_its_term_is_durable() {
     assert!(kinds_sent(&outputs).contains(&MessageKind::Append));
     assert!(replica.is_leader() && replica.can_take_proposals());
 
-    let (replica, outputs) = campaign_as_sole_voter(Sabotage { send_before_durable: true, ..Sabotage::default() });
+    let (replica, outputs) =
+        campaign_as_sole_voter(Sabotage { send_before_durable: true, ..Sabotage::default() });
     assert!(replica.is_leader());
     assert_eq!(kinds_sent(&outputs), [MessageKind::Append], "the sabotage disables the rule");
 }
@@ -95,11 +98,15 @@ fn rule_2_leader_cannot_demote_or_remove_itself() {
     let mut net = new_network(&[1, 2], &[]);
     make_leader(&mut net, A);
     for change in [VoterChange::Demote(A), VoterChange::Remove(A)] {
-        assert_eq!(net.with_replica(A, |a| a.change_voters(change)), Some(Err(ReplicaRefusal::Leader(A))));
+        assert_eq!(
+            net.with_replica(A, |a| a.change_voters(change)),
+            Some(Err(ReplicaRefusal::Leader(A)))
+        );
     }
 }
 
-/// The former leader's demotion of B is committed by B itself, as leader: B resigns, and meanwhile serves nothing.
+/// The former leader's demotion of B is committed by B itself, as leader: B resigns, and meanwhile
+/// serves nothing.
 fn net_with_demoted_leader(change: VoterChange) -> VirtualNetwork {
     let mut net = new_network(&[1, 2, 3], &[]);
     make_leader(&mut net, A);
@@ -129,7 +136,8 @@ fn rule_2_a_demoted_leader_serves_nothing_and_resigns() {
     assert_eq!(net.replica(B).leader(), None, "B still leads in raft-rs, but does not report it");
     assert!(!net.read(B));
     assert_eq!(net.propose(B), None);
-    // The demoted leader's leadership transfer is dropped; after a lease it steps down and C is elected.
+    // The demoted leader's leadership transfer is dropped; after a lease it steps down and C is
+    // elected.
     net.restart(A);
     assert!(net.run_until(120, |net| net.leaders().iter().any(|id| *id != B)));
     assert!(net.replica(B).term() > term);
@@ -152,11 +160,15 @@ fn rule_2_a_removed_leader_steps_down_at_once() {
 #[test]
 fn rule_2_disabled_allows_stale_reads() {
     let sabotage = Sabotage { serve_as_non_voter: true, ..Sabotage::default() };
-    let mut net =
-        VirtualNetwork::new(7, &Voters::new(&[1, 2], &[]), |id| ReplicaConfig { sabotage, ..node_config(id) });
+    let mut net = VirtualNetwork::new(7, &Voters::new(&[1, 2], &[]), |id| ReplicaConfig {
+        sabotage,
+        ..node_config(id)
+    });
     make_leader(&mut net, A);
     net.run(10);
-    net.with_replica(A, |a| a.change_voters(VoterChange::Demote(A))).unwrap().expect("the sabotage allows it");
+    net.with_replica(A, |a| a.change_voters(VoterChange::Demote(A)))
+        .unwrap()
+        .expect("the sabotage allows it");
     net.run(5);
     net.cut(A, B);
     wait_until_leader(&mut net, B);
@@ -164,7 +176,10 @@ fn rule_2_disabled_allows_stale_reads() {
     net.run(2);
     assert!(net.leaders().contains(&A), "A still says it leads");
     net.read(A);
-    assert_eq!(net.checker.violation.map(|violation| violation.kind), Some(ViolationKind::StaleRead));
+    assert_eq!(
+        net.checker.violation.map(|violation| violation.kind),
+        Some(ViolationKind::StaleRead)
+    );
 }
 
 fn wait_until_leader(net: &mut VirtualNetwork, id: VoterId) {
@@ -202,7 +217,9 @@ fn voter_that_may_not_lead_votes_but_never_campaigns() {
     let leader = net.elect();
     let op = net.propose(leader).expect("the host leads");
     net.run(5);
-    net.with_replica(leader, |l| l.transfer(W)).unwrap().expect("the leader does not know that W may not lead");
+    net.with_replica(leader, |l| l.transfer(W))
+        .unwrap()
+        .expect("the leader does not know that W may not lead");
     net.run(40);
     assert_ne!(net.leaders(), [W]);
     net.crash(leader, 0);
@@ -226,10 +243,15 @@ fn start_stuck_snapshot_install(net: &mut VirtualNetwork) -> VoterId {
         net.propose(A);
         net.tick();
     }
-    net.with_replica(A, |a| a.change_voters(VoterChange::AddLearner(learner))).unwrap().expect("A leads");
+    net.with_replica(A, |a| a.change_voters(VoterChange::AddLearner(learner)))
+        .unwrap()
+        .expect("A leads");
     net.run(30);
     net.hosts.get_mut(&learner).unwrap().disk_stuck = true;
-    assert!(net.replica(A).snapshot_due(), "rule 7: the newest snapshot does not name the newcomer");
+    assert!(
+        net.replica(A).snapshot_due(),
+        "rule 7: the newest snapshot does not name the newcomer"
+    );
     net.snapshot(A);
     assert!(!net.replica(A).snapshot_due());
     assert!(net.run_until(200, |net| net.replica(learner).is_installing()));
@@ -242,8 +264,14 @@ fn rule_4_nothing_is_stepped_while_a_snapshot_is_installed() {
     let learner = start_stuck_snapshot_install(&mut net);
     let mut heartbeat = RaftMessage::new(MessageKind::Heartbeat, A, learner, net.replica(A).term());
     heartbeat.commit = 1;
-    assert_eq!(net.with_replica(learner, |n| n.receive(heartbeat.clone())), Some(Err(MessageError::Installing)));
-    assert_eq!(net.with_replica(learner, |n| n.take_snapshot(1, Vec::new())), Some(Err(ReplicaRefusal::Installing)));
+    assert_eq!(
+        net.with_replica(learner, |n| n.receive(heartbeat.clone())),
+        Some(Err(MessageError::Installing))
+    );
+    assert_eq!(
+        net.with_replica(learner, |n| n.take_snapshot(1, Vec::new())),
+        Some(Err(ReplicaRefusal::Installing))
+    );
     assert_eq!(net.hosts[&learner].state, [], "the state is not replaced before it is durable");
     net.run(100);
     assert_eq!(net.replica(learner).applied(), 0);
@@ -276,7 +304,9 @@ fn stuck_disk_keeps_memory_bounded() {
     let stored = StoredState::bootstrap(Voters::new(&[1, 2, 3], &[]), Vec::new());
     let mut replica = Replica::start(node_config(B), stored).expect("the store is valid");
     for _ in 0..MAX_HELD_MESSAGES + 500 {
-        replica.receive(RaftMessage::new(MessageKind::Heartbeat, A, B, 2)).expect("the message is valid");
+        replica
+            .receive(RaftMessage::new(MessageKind::Heartbeat, A, B, 2))
+            .expect("the message is valid");
         assert_eq!(kinds_sent(&replica.drain()), []);
     }
     replica.persisted(1);
@@ -315,13 +345,18 @@ fn rule_5_reads_cost_no_writes_and_stay_ordered() {
     for id in [A, B, C] {
         assert_eq!(net.replica(id).unpersisted(), 0, "{id} wrote something for a read");
     }
-    // With one write pending everywhere, reads are still confirmed, by heartbeats, and no further write is added.
+    // With one write pending everywhere, reads are still confirmed, by heartbeats, and no further
+    // write is added.
     net.propose(A).expect("A leads");
     for _ in 0..10 {
         net.read(A);
         net.run(1);
     }
-    assert_eq!(net.hosts[&A].completed_reads.len(), 210, "heartbeat responses do not wait for the log");
+    assert_eq!(
+        net.hosts[&A].completed_reads.len(),
+        210,
+        "heartbeat responses do not wait for the log"
+    );
     for id in [A, B, C] {
         assert!(net.replica(id).unpersisted() <= 2, "{id}: {}", net.replica(id).unpersisted());
         net.hosts.get_mut(&id).unwrap().disk_stuck = false;
@@ -370,24 +405,29 @@ fn rule_7_snapshot_is_sent_only_to_its_members() {
         net.snapshot(A);
         net.add(node_config(learner), StoredState::empty());
         net.cut(A, learner);
-        net.with_replica(A, |a| a.change_voters(VoterChange::AddLearner(learner))).unwrap().expect("A leads");
+        net.with_replica(A, |a| a.change_voters(VoterChange::AddLearner(learner)))
+            .unwrap()
+            .expect("A leads");
         net.run(2);
         net.cuts.clear();
         // Count the snapshots that A sends in response to the learner.
         let mut sent = 0;
         for _ in 0..20 {
-            let mut response = RaftMessage::new(MessageKind::HeartbeatResponse, learner, A, net.replica(A).term());
+            let mut response =
+                RaftMessage::new(MessageKind::HeartbeatResponse, learner, A, net.replica(A).term());
             response.commit = 0;
             let outputs = {
                 let a = net.hosts.get_mut(&A).unwrap().replica.as_mut().unwrap();
                 a.receive(response).expect("the response is valid");
-                let mut reject = RaftMessage::new(MessageKind::AppendResponse, learner, A, a.term());
+                let mut reject =
+                    RaftMessage::new(MessageKind::AppendResponse, learner, A, a.term());
                 reject.reject = true;
                 reject.index = a.last_index() - 1;
                 let _ = a.receive(reject);
                 a.drain()
             };
-            sent += kinds_sent(&outputs).iter().filter(|kind| **kind == MessageKind::Snapshot).count();
+            sent +=
+                kinds_sent(&outputs).iter().filter(|kind| **kind == MessageKind::Snapshot).count();
         }
         sent
     };
@@ -408,7 +448,11 @@ fn rule_8_a_restart_applies_changes_again_from_the_snapshot() {
     // Long enough for a quiet log to have its commit index written.
     net.run(25);
     let disk = net.hosts[&B].disk.clone();
-    assert_eq!(disk.snapshot.voters, Voters::new(&[1, 2, 3], &[]), "the store knows only the first set");
+    assert_eq!(
+        disk.snapshot.voters,
+        Voters::new(&[1, 2, 3], &[]),
+        "the store knows only the first set"
+    );
     net.crash(B, 0);
     net.restart(B);
     assert_eq!(net.replica(B).voters(), &Voters::new(&[1, 2], &[]));
@@ -441,7 +485,10 @@ fn rule_9_entries_are_never_persisted_before_their_term() {
     }
     assert_eq!((stored.hard_state.term, stored.hard_state.commit, stored.last_index()), (5, 2, 2));
     assert_eq!(kinds_sent(&outputs), [], "the response waits for the disk");
-    assert!(!outputs.iter().any(|out| matches!(out, ReplicaOutput::Committed { .. })), "and so does applying");
+    assert!(
+        !outputs.iter().any(|out| matches!(out, ReplicaOutput::Committed { .. })),
+        "and so does applying"
+    );
     replica.persisted(batches.len() as u64);
     let outputs = replica.drain();
     assert_eq!(kinds_sent(&outputs), [MessageKind::AppendResponse]);
@@ -449,11 +496,13 @@ fn rule_9_entries_are_never_persisted_before_their_term() {
     assert!(outputs.contains(&committed));
 }
 
-/// B becomes sole voter by an applied change while later entries are still on their way to its disk.
+/// B becomes sole voter by an applied change while later entries are still on their way to its
+/// disk.
 fn sole_voter_with_a_slow_disk(sabotage: Sabotage) -> Replica {
     let voters = Voters::new(&[A.0, B.0], &[]);
     let config = ReplicaConfig { sabotage, ..node_config(B) };
-    let mut replica = Replica::start(config, StoredState::bootstrap(voters, Vec::new())).expect("the store is valid");
+    let mut replica = Replica::start(config, StoredState::bootstrap(voters, Vec::new()))
+        .expect("the store is valid");
     let entry = |index, body| LogEntry { index, term: 2, body };
     let mut append = RaftMessage::new(MessageKind::Append, A, B, 2);
     (append.index, append.log_term, append.commit) = (1, 1, 2);

@@ -1,6 +1,6 @@
-//! A small virtual network for replica tests: hosts with disks, links, and a checker that detects invariant violations.
-//! Each tick delivers due messages, completes pending disk writes, and advances time on every host. [`Rng`] is the only
-//! source of randomness, so a seed replays.
+//! A small virtual network for replica tests: hosts with disks, links, and a checker that detects
+//! invariant violations. Each tick delivers due messages, completes pending disk writes, and
+//! advances time on every host. [`Rng`] is the only source of randomness, so a seed replays.
 
 pub(crate) mod invariant_checker;
 pub(crate) mod storm;
@@ -9,7 +9,8 @@ use std::collections::VecDeque;
 
 use clusreg::{VecMap, VecSet};
 use wolfden_engine::replica::{
-    Payload, RaftMessage, Replica, ReplicaConfig, ReplicaOutput, StoredState, VoterId, Voters, Write,
+    Payload, RaftMessage, Replica, ReplicaConfig, ReplicaOutput, StoredState, VoterId, Voters,
+    Write,
 };
 
 use self::invariant_checker::ViolationKind;
@@ -85,7 +86,11 @@ pub(crate) struct VirtualNetwork {
 
 impl VirtualNetwork {
     /// Hosts with equal first stores for every member of `voters`.
-    pub(crate) fn new(seed: u64, voters: &Voters, settings: impl Fn(VoterId) -> ReplicaConfig) -> VirtualNetwork {
+    pub(crate) fn new(
+        seed: u64,
+        voters: &Voters,
+        settings: impl Fn(VoterId) -> ReplicaConfig,
+    ) -> VirtualNetwork {
         let mut net = VirtualNetwork {
             now: 0,
             rng: Rng::new(seed),
@@ -157,7 +162,11 @@ impl VirtualNetwork {
     }
 
     /// Calls the replica of a host that is up, then handles its outputs.
-    pub(crate) fn with_replica<T>(&mut self, id: VoterId, call: impl FnOnce(&mut Replica) -> T) -> Option<T> {
+    pub(crate) fn with_replica<T>(
+        &mut self,
+        id: VoterId,
+        call: impl FnOnce(&mut Replica) -> T,
+    ) -> Option<T> {
         let result = call(self.hosts.get_mut(&id)?.replica.as_mut()?);
         self.drain_outputs(id);
         Some(result)
@@ -187,7 +196,8 @@ impl VirtualNetwork {
     /// Proposes the next operation; returns its number if it was accepted.
     pub(crate) fn propose(&mut self, id: VoterId) -> Option<u64> {
         let op = self.next_op;
-        let accepted = self.with_replica(id, |replica| replica.propose(op.to_le_bytes().to_vec()))?.is_ok();
+        let accepted =
+            self.with_replica(id, |replica| replica.propose(op.to_le_bytes().to_vec()))?.is_ok();
         self.next_op += u64::from(accepted);
         accepted.then_some(op)
     }
@@ -259,7 +269,10 @@ impl VirtualNetwork {
 
     /// Ticks until there is a leader; panics if there is none.
     pub(crate) fn elect(&mut self) -> VoterId {
-        assert!(self.run_until(400, |net| !net.leaders().is_empty()), "nobody leads after 400 ticks");
+        assert!(
+            self.run_until(400, |net| !net.leaders().is_empty()),
+            "nobody leads after 400 ticks"
+        );
         *self.leaders().last().expect("there is a leader")
     }
 
@@ -269,7 +282,9 @@ impl VirtualNetwork {
     }
 
     fn deliver(&mut self) {
-        while let Some(entry) = self.in_flight.first_entry().filter(|entry| entry.key().0 <= self.now) {
+        while let Some(entry) =
+            self.in_flight.first_entry().filter(|entry| entry.key().0 <= self.now)
+        {
             let message = entry.remove();
             if !self.cuts.contains(&(message.from, message.to)) {
                 self.inject(message);
@@ -337,9 +352,11 @@ impl VirtualNetwork {
                 self.send(message);
             }
             ReplicaOutput::Committed { index, term, payload } => {
-                self.checker.require(index == host.applied + 1, ViolationKind::SkippedEntry, || {
-                    format!("{id} skipped from {} to {index}", host.applied)
-                });
+                self.checker.require(
+                    index == host.applied + 1,
+                    ViolationKind::SkippedEntry,
+                    || format!("{id} skipped from {} to {index}", host.applied),
+                );
                 host.applied = index;
                 if let Payload::Data(data) = &payload {
                     host.state.push(decode_op(data));

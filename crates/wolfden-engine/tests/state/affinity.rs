@@ -22,7 +22,11 @@ fn cluster_with_rule(rule_type: u32, b_on: u32) -> (TestCluster, Guid, Guid) {
         cluster.apply(Operation::SetProperties { object: Object::Node(NodeId(node)), values });
     }
     let (a, b) = (cluster.create_online_group(0x10, "A"), cluster.create_online_group(0x20, "B"));
-    cluster.apply(Operation::MoveGroup { group: b.into(), to: Some(NodeId(b_on).into()), options: Default::default() });
+    cluster.apply(Operation::MoveGroup {
+        group: b.into(),
+        to: Some(NodeId(b_on).into()),
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     let set = Object::AffinityRule("Rule".to_owned());
     cluster.apply(Operation::CreateSet {
@@ -38,7 +42,8 @@ fn cluster_with_rule(rule_type: u32, b_on: u32) -> (TestCluster, Guid, Guid) {
 
 #[test]
 fn affinity_rules_decide_placement() {
-    // The type of the rule, where B is, and where A goes from n1. Without a rule it stays at its site, which is n3.
+    // The type of the rule, where B is, and where A goes from n1. Without a rule it stays at its
+    // site, which is n3.
     for (rule_type, b_on, expected) in [
         (NO_RULE, 2, "Online on n3"),
         // In one fault domain with B, and on one node with it.
@@ -50,7 +55,11 @@ fn affinity_rules_decide_placement() {
         (DIFFERENT_NODE, 3, "Online on n2"),
     ] {
         let (mut cluster, a, _) = cluster_with_rule(rule_type, b_on);
-        cluster.apply(Operation::MoveGroup { group: a.into(), to: None, options: Default::default() });
+        cluster.apply(Operation::MoveGroup {
+            group: a.into(),
+            to: None,
+            options: Default::default(),
+        });
         cluster.complete_all_calls();
         assert_eq!(cluster.group_summary(a), expected, "rule type {rule_type}, B on n{b_on}");
     }
@@ -59,7 +68,11 @@ fn affinity_rules_decide_placement() {
 #[test]
 fn same_node_groups_move_together() {
     let (mut cluster, a, b) = cluster_with_rule(SAME_NODE, 2);
-    cluster.apply(Operation::MoveGroup { group: a.into(), to: Some(NodeId(3).into()), options: Default::default() });
+    cluster.apply(Operation::MoveGroup {
+        group: a.into(),
+        to: Some(NodeId(3).into()),
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     assert_eq!(
         (cluster.group_summary(a), cluster.group_summary(b)),
@@ -71,13 +84,23 @@ fn same_node_groups_move_together() {
 fn enforced_anti_affinity_refuses_a_conflicting_move() {
     let (mut cluster, a, b) = cluster_with_rule(DIFFERENT_NODE, 2);
     cluster.set_properties(&Object::Cluster, &[("ClusterEnforcedAntiAffinity", 1)]);
-    let conflicting_move =
-        Operation::MoveGroup { group: a.into(), to: Some(NodeId(2).into()), options: Default::default() };
-    assert_eq!(cluster.try_apply(conflicting_move).map_err(|r| r.code), Err(win32::ERROR_NODE_CANT_HOST_RESOURCE));
+    let conflicting_move = Operation::MoveGroup {
+        group: a.into(),
+        to: Some(NodeId(2).into()),
+        options: Default::default(),
+    };
+    assert_eq!(
+        cluster.try_apply(conflicting_move).map_err(|r| r.code),
+        Err(win32::ERROR_NODE_CANT_HOST_RESOURCE)
+    );
     // A disabled rule has no effect.
     let batch = Batch::at("AffinityRules\\Rule").set_value("Enabled", Value::dword(0));
     cluster.apply(Operation::Registry { batch });
-    cluster.apply(Operation::MoveGroup { group: a.into(), to: Some(NodeId(2).into()), options: Default::default() });
+    cluster.apply(Operation::MoveGroup {
+        group: a.into(),
+        to: Some(NodeId(2).into()),
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     assert_eq!(
         (cluster.group_summary(a), cluster.group_summary(b)),
@@ -89,10 +112,18 @@ fn enforced_anti_affinity_refuses_a_conflicting_move() {
 fn availability_set_spreads_its_groups() {
     let mut cluster = TestCluster::new(1, &["n1", "n2", "n3"]);
     let (a, b) = (cluster.create_online_group(0x10, "A"), cluster.create_online_group(0x20, "B"));
-    cluster.apply(Operation::MoveGroup { group: b.into(), to: Some(NodeId(2).into()), options: Default::default() });
+    cluster.apply(Operation::MoveGroup {
+        group: b.into(),
+        to: Some(NodeId(2).into()),
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     let set = Object::GroupSet(Guid(0x99));
-    cluster.apply(Operation::CreateSet { set: set.clone(), name: "Set".to_owned(), settings: Vec::new() });
+    cluster.apply(Operation::CreateSet {
+        set: set.clone(),
+        name: "Set".to_owned(),
+        settings: Vec::new(),
+    });
     cluster.apply(Operation::AddToSet { set: set.clone(), group: a.into(), domains: Some((0, 0)) });
     cluster.apply(Operation::AddToSet { set, group: b.into(), domains: None });
     cluster.set_properties(&Object::Group(b), &[("FaultDomain", 0), ("UpdateDomain", 1)]);

@@ -1,4 +1,5 @@
-//! The options of a request on their way to the libraries, and what libraries tell in return (reference 01.3, 01.4, 2.7).
+//! The options of a request on their way to the libraries, and what libraries tell in return
+//! (reference 01.3, 01.4, 2.7).
 
 use wolfden_api::call::{Arguments, Cause, Decline, Status, StatusDetails};
 use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
@@ -34,18 +35,23 @@ fn offline_arguments(cluster: &TestCluster, resource: Guid) -> Arguments {
 
 #[test]
 fn group_that_fails_on_the_destination_returns_if_it_was_asked_to() {
-    for (flags, expected) in [(RETURN_TO_SOURCE_NODE_ON_ERROR, "Online on n1"), (0, "Online on n2")] {
+    for (flags, expected) in [(RETURN_TO_SOURCE_NODE_ON_ERROR, "Online on n1"), (0, "Online on n2")]
+    {
         let mut cluster = cluster();
         let other = cluster.create_resource(12, GROUP, "other", "Generic Application");
         cluster.apply(move_to(2, flags, b"list"));
         cluster.complete_calls(GROUP);
-        cluster.apply(Operation::OnlineResource { resource: other.into(), options: ChangeOptions::default() });
+        cluster.apply(Operation::OnlineResource {
+            resource: other.into(),
+            options: ChangeOptions::default(),
+        });
         let generation = cluster.state.resources[&other].generation;
         cluster.apply(NodeCommand::Report { resource: other, generation, status: Status::Online });
         cluster.fail_resource(APP, Cause::Reported { code: 5 });
         if flags != 0 {
             // RETURNING_TO_SOURCE_NODE_BECAUSE_OF_ERROR.
-            let returning = Arguments { flags: 8, destination: Some("n1".into()), input: Vec::new() };
+            let returning =
+                Arguments { flags: 8, destination: Some("n1".into()), input: Vec::new() };
             assert_eq!(offline_arguments(&cluster, other), returning);
         }
         cluster.complete_all_calls();
@@ -61,7 +67,10 @@ fn failure_after_a_completed_move_is_an_ordinary_one() {
     cluster.complete_all_calls();
     cluster.fail_resource(APP, Cause::IsAlive);
     cluster.complete_all_calls();
-    assert_eq!(cluster.state.online_arguments(&cluster.state.resources[&APP]), Arguments::default());
+    assert_eq!(
+        cluster.state.online_arguments(&cluster.state.resources[&APP]),
+        Arguments::default()
+    );
     cluster.advance(Millis(10_000));
     assert_eq!(cluster.group_summary(GROUP), "Online on n2");
 }

@@ -1,4 +1,5 @@
-//! `ClusterState::check` finds each kind of corruption. That it accepts good states is shown by every other test.
+//! `ClusterState::check` finds each kind of corruption. That it accepts good states is shown by
+//! every other test.
 
 use std::sync::Arc;
 
@@ -27,7 +28,10 @@ fn inconsistency_after(corrupt: impl FnOnce(&mut ClusterState)) -> Inconsistency
             separate_monitor: false,
         });
     }
-    cluster.apply(Operation::AddDependency { dependent: APPLICATION.into(), provider: ADDRESS.into() });
+    cluster.apply(Operation::AddDependency {
+        dependent: APPLICATION.into(),
+        provider: ADDRESS.into(),
+    });
     let earlier = cluster.state.clone();
     corrupt(&mut cluster.state);
     // The shortcuts that the simulator takes must notice it too.
@@ -44,7 +48,9 @@ fn write_hive(state: &mut ClusterState, batch: &Batch) {
 fn a_resource_and_its_group_must_agree() {
     let expected = Inconsistency::GroupMembership { resource: ADDRESS, group: GROUP };
     assert_eq!(
-        inconsistency_after(|state| assert!(state.groups.get_mut(&GROUP).unwrap().resources.remove(&ADDRESS))),
+        inconsistency_after(|state| assert!(
+            state.groups.get_mut(&GROUP).unwrap().resources.remove(&ADDRESS)
+        )),
         expected
     );
     assert_eq!(inconsistency_after(|state| drop(state.resources.remove(&ADDRESS))), expected);
@@ -52,8 +58,12 @@ fn a_resource_and_its_group_must_agree() {
 
 #[test]
 fn an_owner_must_be_a_node() {
-    let actual = inconsistency_after(|state| state.groups.get_mut(&GROUP).unwrap().owner = NodeId(9));
-    assert_eq!(actual, Inconsistency::UnknownNode { object: GROUP, field: "the owner", node: NodeId(9) });
+    let actual =
+        inconsistency_after(|state| state.groups.get_mut(&GROUP).unwrap().owner = NodeId(9));
+    assert_eq!(
+        actual,
+        Inconsistency::UnknownNode { object: GROUP, field: "the owner", node: NodeId(9) }
+    );
 }
 
 #[test]
@@ -62,14 +72,23 @@ fn a_provider_must_exist() {
         state.resources.remove(&ADDRESS);
         state.groups.get_mut(&GROUP).unwrap().resources.remove(&ADDRESS);
     });
-    assert_eq!(actual, Inconsistency::UnknownProvider { dependent: APPLICATION, provider: ADDRESS });
+    assert_eq!(
+        actual,
+        Inconsistency::UnknownProvider { dependent: APPLICATION, provider: ADDRESS }
+    );
 }
 
 #[test]
 fn objects_and_registry_keys_must_match() {
     let expected = |id: &str| Inconsistency::RegistryKey { folder: "Nodes", id: id.to_owned() };
-    assert_eq!(inconsistency_after(|state| write_hive(state, &Batch::at("").delete_tree("Nodes\\2"))), expected("2"));
-    assert_eq!(inconsistency_after(|state| write_hive(state, &Batch::at("").create_key("Nodes\\3"))), expected("3"));
+    assert_eq!(
+        inconsistency_after(|state| write_hive(state, &Batch::at("").delete_tree("Nodes\\2"))),
+        expected("2")
+    );
+    assert_eq!(
+        inconsistency_after(|state| write_hive(state, &Batch::at("").create_key("Nodes\\3"))),
+        expected("3")
+    );
 }
 
 #[test]
@@ -80,8 +99,9 @@ fn typed_configuration_must_equal_the_registry() {
         (format!("Groups\\{GROUP}"), "Priority", CachedItem::GroupConfig(GROUP)),
         (format!("Resources\\{ADDRESS}"), "RestartAction", CachedItem::ResourceConfig(ADDRESS)),
     ] {
-        let actual =
-            inconsistency_after(|state| write_hive(state, &Batch::at(key.as_str()).set_value(name, Value::dword(0))));
+        let actual = inconsistency_after(|state| {
+            write_hive(state, &Batch::at(key.as_str()).set_value(name, Value::dword(0)))
+        });
         assert_eq!(actual, Inconsistency::StaleCache(stale));
     }
 }
@@ -106,7 +126,10 @@ fn a_cache_must_not_change_without_the_registry() {
 #[test]
 fn the_name_index_must_equal_a_rebuild() {
     let actual = inconsistency_after(|state| {
-        write_hive(state, &Batch::at(format!("Groups\\{GROUP}")).set_value("Name", Value::sz("Mail")));
+        write_hive(
+            state,
+            &Batch::at(format!("Groups\\{GROUP}")).set_value("Name", Value::sz("Mail")),
+        );
         Arc::make_mut(&mut state.groups.get_mut(&GROUP).unwrap().config).name = "Mail".into();
     });
     assert_eq!(actual, Inconsistency::StaleCache(CachedItem::Index));
@@ -120,7 +143,10 @@ fn evicted_node_cannot_create_a_group() {
     cluster.fence_node(1);
     cluster.complete_all_calls();
     cluster.apply(Operation::EvictNode { node: NodeId(1).into() });
-    let refused =
-        cluster.try_apply(Operation::CreateGroup { id: Guid(0x10), name: "Web".to_owned(), group_type: None });
+    let refused = cluster.try_apply(Operation::CreateGroup {
+        id: Guid(0x10),
+        name: "Web".to_owned(),
+        group_type: None,
+    });
     assert_eq!(refused.map_err(|refusal| refusal.code), Err(win32::ERROR_CLUSTER_NODE_NOT_MEMBER));
 }

@@ -24,7 +24,8 @@ fn cluster_with_group_set() -> (TestCluster, [Guid; 2], Guid) {
         cluster.create_resource(id + 1, group, &format!("{name} app"), "Generic Application");
         group
     };
-    let (first, second, dependent) = (group(0x10, "First"), group(0x20, "Second"), group(0x30, "Last"));
+    let (first, second, dependent) =
+        (group(0x10, "First"), group(0x20, "Second"), group(0x30, "Last"));
     cluster.apply(Operation::CreateSet { set: SET, name: "Set".to_owned(), settings: Vec::new() });
     for group in [first, second] {
         cluster.apply(Operation::AddToSet { set: SET, group: group.into(), domains: None });
@@ -34,14 +35,19 @@ fn cluster_with_group_set() -> (TestCluster, [Guid; 2], Guid) {
     (cluster, [first, second], dependent)
 }
 
-/// After how many seconds the dependent group starts. The groups of the set begin at once and are online after 5 and 8 s.
+/// After how many seconds the dependent group starts. The groups of the set begin at once and are
+/// online after 5 and 8 s.
 fn dependent_start_delay_s(settings: &[(&str, u32)]) -> Option<u64> {
     let (mut cluster, providers, dependent) = cluster_with_group_set();
     if !settings.is_empty() {
         cluster.set_properties(&SET, settings);
     }
     let start = |cluster: &mut TestCluster, group: Guid| {
-        cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() })
+        cluster.apply(Operation::OnlineGroup {
+            group: group.into(),
+            node: None,
+            options: Default::default(),
+        })
     };
     providers.iter().for_each(|group| drop(start(&mut cluster, *group)));
     start(&mut cluster, dependent);
@@ -66,7 +72,8 @@ fn set_properties_decide_when_dependents_start() {
         // The dependent group starts StartupDelay after all groups of the set have begun to start.
         (&[][..], Some(20)),
         (&[("StartupDelay", 3)], Some(3)),
-        // The delay counts from when all groups of the set are online, or from when the first one is.
+        // The delay counts from when all groups of the set are online, or from when the first one
+        // is.
         (&[("StartupDelay", 3), ("StartupSetting", 2)], Some(11)),
         (&[("StartupDelay", 3), ("StartupSetting", 2), ("StartupCount", 1)], Some(8)),
         // If ReadyDelay is set, the groups of the set must also be ready.
@@ -84,11 +91,19 @@ fn dependent_starts_after_group_dependency_timeout() {
     for (timeout, expected) in [(600, false), (30, true)] {
         let (mut cluster, _, dependent) = cluster_with_group_set();
         cluster.set_properties(&Object::Cluster, &[("GroupDependencyTimeout", timeout)]);
-        cluster.apply(Operation::OnlineGroup { group: dependent.into(), node: None, options: Default::default() });
+        cluster.apply(Operation::OnlineGroup {
+            group: dependent.into(),
+            node: None,
+            options: Default::default(),
+        });
         cluster.advance(seconds(29));
         assert_eq!(cluster.group_summary(dependent), "Pending on n1");
         cluster.advance(seconds(2));
-        assert_eq!(cluster.group_summary(dependent) == "Online on n1", expected, "GroupDependencyTimeout {timeout}");
+        assert_eq!(
+            cluster.group_summary(dependent) == "Online on n1",
+            expected,
+            "GroupDependencyTimeout {timeout}"
+        );
     }
 }
 
@@ -97,16 +112,28 @@ fn groups_of_other_sets_wait_for_a_global_set() {
     for (is_global, expected) in [(0, "Online on n1"), (1, "Pending on n1")] {
         let (mut cluster, [first, _], _) = cluster_with_group_set();
         let other = Object::GroupSet(Guid(0x98));
-        cluster.apply(Operation::CreateSet { set: other.clone(), name: "Other".to_owned(), settings: Vec::new() });
+        cluster.apply(Operation::CreateSet {
+            set: other.clone(),
+            name: "Other".to_owned(),
+            settings: Vec::new(),
+        });
         let group = cluster.create_group(0x40, "Fourth");
         cluster.create_resource(0x41, group, "Fourth app", "Generic Application");
         cluster.apply(Operation::AddToSet { set: other, group: group.into(), domains: None });
         cluster.set_properties(&SET, &[("IsGlobal", is_global)]);
-        cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+        cluster.apply(Operation::OnlineGroup {
+            group: group.into(),
+            node: None,
+            options: Default::default(),
+        });
         cluster.complete_all_calls();
         assert_eq!(cluster.group_summary(group), expected, "IsGlobal {is_global}");
         // The groups in the set do not wait for their own set.
-        cluster.apply(Operation::OnlineGroup { group: first.into(), node: None, options: Default::default() });
+        cluster.apply(Operation::OnlineGroup {
+            group: first.into(),
+            node: None,
+            options: Default::default(),
+        });
         cluster.complete_all_calls();
         assert_eq!(cluster.group_summary(first), "Online on n1");
     }
@@ -118,7 +145,11 @@ fn set_status_follows_its_groups() {
     let status = |cluster: &TestCluster| property_number(cluster, &SET, "StatusInformation");
     assert_eq!(status(&cluster), 0);
     for group in providers {
-        cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+        cluster.apply(Operation::OnlineGroup {
+            group: group.into(),
+            node: None,
+            options: Default::default(),
+        });
     }
     assert_eq!(status(&cluster), PENDING);
     cluster.complete_all_calls();

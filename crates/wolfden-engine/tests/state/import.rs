@@ -1,5 +1,5 @@
-//! Importing `.reg` text: a backup brings back what was deleted, another cluster's export comes as a copy, and nothing
-//! that is imported changes which cluster this is, or its votes.
+//! Importing `.reg` text: a backup brings back what was deleted, another cluster's export comes as
+//! a copy, and nothing that is imported changes which cluster this is, or its votes.
 
 use clusreg::reg_text;
 use proptest::prelude::*;
@@ -8,7 +8,9 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, NodeId, Operation, Refusal, Witness};
 use wolfden_engine::quorum::HYBRID_SIZE;
-use wolfden_engine::state::{ClusterState, CommandOutput, ImportOutcome, ImportReport, NodeCommand, ResourceState};
+use wolfden_engine::state::{
+    ClusterState, CommandOutput, ImportOutcome, ImportReport, NodeCommand, ResourceState,
+};
 
 use crate::state::test_cluster::{NOON, TestCluster};
 
@@ -39,14 +41,18 @@ fn applied_rows(imported: &ImportReport) -> Vec<(ImportOutcome, String)> {
         .collect()
 }
 
-/// Three groups, one of them online: two resources, one that depends on the other, with private properties and owners.
+/// Three groups, one of them online: two resources, one that depends on the other, with private
+/// properties and owners.
 fn sample_cluster(number: u128, nodes: &[&str]) -> TestCluster {
     let mut cluster = TestCluster::new(number, nodes);
     let web = cluster.create_group(0x10, "Web");
     let ip = cluster.create_resource(0x11, web, "Web IP", "IP Address");
     let site = cluster.create_resource(0x12, web, "Web Site", "Generic Application");
     cluster.apply(Operation::AddDependency { dependent: site.into(), provider: ip.into() });
-    cluster.apply(Operation::SetPreferredOwners { group: web.into(), nodes: vec![NodeId(2).into(), NodeId(1).into()] });
+    cluster.apply(Operation::SetPreferredOwners {
+        group: web.into(),
+        nodes: vec![NodeId(2).into(), NodeId(1).into()],
+    });
     cluster.apply(Operation::RemovePossibleOwner { resource: site.into(), node: NodeId(3).into() });
     let priority = vec![("Priority".to_owned(), Some(Value::dword(3_000)))];
     cluster.apply(Operation::SetProperties { object: Object::Group(web), values: priority });
@@ -60,7 +66,11 @@ fn sample_cluster(number: u128, nodes: &[&str]) -> TestCluster {
     cluster.apply(Operation::Registry { batch: parameters });
     cluster.create_group(0x20, "Mail");
     cluster.create_group(0x30, "Files");
-    cluster.apply(Operation::OnlineGroup { group: web.into(), node: None, options: Default::default() });
+    cluster.apply(Operation::OnlineGroup {
+        group: web.into(),
+        node: None,
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     cluster
 }
@@ -81,7 +91,11 @@ fn affinity_rules_are_imported() {
 fn importing_a_backup_restores_deleted_objects_without_restarts() {
     let mut cluster = sample_cluster(1, &["n1", "n2", "n3"]);
     let (backup, before) = (export(&cluster), cluster.state.clone());
-    assert_eq!(import(&mut cluster, &backup, false), Ok(ImportReport::default()), "nothing differs");
+    assert_eq!(
+        import(&mut cluster, &backup, false),
+        Ok(ImportReport::default()),
+        "nothing differs"
+    );
 
     cluster.apply(Operation::DeleteGroup { group: Guid(0x10).into(), force: true });
     cluster.complete_all_calls();
@@ -90,8 +104,13 @@ fn importing_a_backup_restores_deleted_objects_without_restarts() {
     assert!(cluster.state.resources.is_empty() && cluster.state.groups.len() == 3);
 
     let imported = import(&mut cluster, &backup, false).expect("the backup is accepted");
-    let expected =
-        ["resource type 'Physical Disk'", "group 'Web'", "group 'Mail'", "resource 'Web IP'", "resource 'Web Site'"];
+    let expected = [
+        "resource type 'Physical Disk'",
+        "group 'Web'",
+        "group 'Mail'",
+        "resource 'Web IP'",
+        "resource 'Web Site'",
+    ];
     assert_eq!(
         applied_rows(&imported),
         expected.map(|object| (ImportOutcome::Created, object.to_owned())),
@@ -113,7 +132,8 @@ fn importing_a_backup_restores_deleted_objects_without_restarts() {
     assert_eq!(export(&cluster), backup, "the registry is as it was");
 
     // Import again while everything runs: there is nothing to do, and nothing happens.
-    let generations = |state: &ClusterState| state.resources.values().map(|r| r.generation).collect::<Vec<_>>();
+    let generations =
+        |state: &ClusterState| state.resources.values().map(|r| r.generation).collect::<Vec<_>>();
     let before = generations(&cluster.state);
     assert_eq!(import(&mut cluster, &backup, false), Ok(ImportReport::default()));
     assert_eq!(generations(&cluster.state), before);
@@ -131,18 +151,30 @@ fn exact_import_restores_an_older_registry() {
         .create_key("Own")
         .set_value("Kept", Value::dword(1));
     cluster.apply(Operation::Registry { batch: later });
-    let changed = vec![("Description".to_owned(), Some(Value::sz("later"))), ("Priority".to_owned(), None)];
+    let changed =
+        vec![("Description".to_owned(), Some(Value::sz("later"))), ("Priority".to_owned(), None)];
     cluster.apply(Operation::SetProperties { object: Object::Group(Guid(0x10)), values: changed });
-    cluster.apply(Operation::Rename { object: Object::Group(Guid(0x30)), name: "Archive".to_owned() });
-    cluster.apply(Operation::RemoveDependency { dependent: Guid(0x12).into(), provider: Guid(0x11).into() });
+    cluster
+        .apply(Operation::Rename { object: Object::Group(Guid(0x30)), name: "Archive".to_owned() });
+    cluster.apply(Operation::RemoveDependency {
+        dependent: Guid(0x12).into(),
+        provider: Guid(0x11).into(),
+    });
     cluster.create_group(0x40, "New");
 
     let imported = import(&mut cluster, &backup, true).expect("the backup is accepted");
     assert_eq!(imported.created, 0, "{imported:?}");
     cluster.apply(Operation::DeleteGroup { group: Guid(0x40).into(), force: false });
     cluster.apply(Operation::Registry { batch: Batch::at("").delete_tree("Own") });
-    assert_eq!(export(&cluster), backup, "only the new group and the unknown key were left to delete");
-    assert_eq!(cluster.state.resources[&Guid(0x12)].config.dependencies.providers().collect::<Vec<_>>(), [Guid(0x11)]);
+    assert_eq!(
+        export(&cluster),
+        backup,
+        "only the new group and the unknown key were left to delete"
+    );
+    assert_eq!(
+        cluster.state.resources[&Guid(0x12)].config.dependencies.providers().collect::<Vec<_>>(),
+        [Guid(0x11)]
+    );
 }
 
 #[test]
@@ -152,10 +184,17 @@ fn export_of_another_cluster_is_imported_as_a_copy() {
     let existing = target.create_group(0x99, "mail");
     let before = target.state.clone();
     let imported = import(&mut target, &export(&source), false).expect("the export is accepted");
-    let created: Vec<String> = applied_rows(&imported).into_iter().map(|(_, object)| object).collect();
-    assert_eq!(created, ["group 'Web'", "group 'Files'", "resource 'Web IP'", "resource 'Web Site'", "key 'Shop'"]);
+    let created: Vec<String> =
+        applied_rows(&imported).into_iter().map(|(_, object)| object).collect();
+    assert_eq!(
+        created,
+        ["group 'Web'", "group 'Files'", "resource 'Web IP'", "resource 'Web Site'", "key 'Shop'"]
+    );
     let is_skipped = |object: &str| {
-        imported.rows.iter().any(|row| row.outcome == ImportOutcome::LeftOut && row.item.to_string() == object)
+        imported
+            .rows
+            .iter()
+            .any(|row| row.outcome == ImportOutcome::LeftOut && row.item.to_string() == object)
     };
     assert!(
         is_skipped("group 'Cluster Group'") && is_skipped("node 'n3'") && is_skipped("the cluster"),
@@ -173,7 +212,11 @@ fn export_of_another_cluster_is_imported_as_a_copy() {
     let site = &target.state.resources[&Guid(0x12)];
     assert_eq!(site.config.possible_owners, Some(vec![NodeId(2), NodeId(1)]));
     assert_eq!(
-        target.state.hive.sz(&format!("Resources\\{}\\Parameters", Guid(0x11)), "Address").as_deref(),
+        target
+            .state
+            .hive
+            .sz(&format!("Resources\\{}\\Parameters", Guid(0x11)), "Address")
+            .as_deref(),
         Some("127.0.0.9")
     );
     target.complete_all_calls();
@@ -182,7 +225,8 @@ fn export_of_another_cluster_is_imported_as_a_copy() {
         "resources that were online in the source come online"
     );
     // A second time nothing is left to do.
-    let second = import(&mut target, &export(&source), false).expect("a repeated import is accepted");
+    let second =
+        import(&mut target, &export(&source), false).expect("a repeated import is accepted");
     assert_eq!((second.created, second.changed), (0, 0), "{second:?}");
 }
 
@@ -206,18 +250,25 @@ fn ids_are_translated_in_keys_and_values() {
 #[test]
 fn exact_import_of_one_key_leaves_its_parents_alone() {
     let mut cluster = sample_cluster(1, &["n1", "n2", "n3"]);
-    let own = Batch::at(format!("Groups\\{}", Guid(0x10))).create_key("Own").set_value("x", Value::dword(1));
+    let own = Batch::at(format!("Groups\\{}", Guid(0x10)))
+        .create_key("Own")
+        .set_value("x", Value::dword(1));
     cluster.apply(Operation::Registry { batch: own });
     let before = cluster.state.groups.clone();
-    let text = format!("{REG_HEADER}[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\{}\\Own]\r\n\"y\"=dword:2\r\n", Guid(0x10));
+    let text = format!(
+        "{REG_HEADER}[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\{}\\Own]\r\n\"y\"=dword:2\r\n",
+        Guid(0x10)
+    );
     let imported = import(&mut cluster, &text, true).expect("the import is accepted");
     assert_eq!((imported.created, imported.changed, imported.skipped), (0, 1, 0), "{imported:?}");
     assert_eq!(cluster.state.groups, before);
-    let own = cluster.state.hive.key(&format!("Groups\\{}\\Own", Guid(0x10))).expect("the key exists");
+    let own =
+        cluster.state.hive.key(&format!("Groups\\{}\\Own", Guid(0x10))).expect("the key exists");
     assert_eq!(own.values().map(|(name, _)| name).collect::<Vec<_>>(), ["y"]);
 }
 
-/// Asserts that what no import may change is unchanged: nodes, votes, the cluster's identity and the witness.
+/// Asserts that what no import may change is unchanged: nodes, votes, the cluster's identity and
+/// the witness.
 fn assert_same_cluster(before: &ClusterState, after: &ClusterState) {
     let nodes = |state: &ClusterState| {
         let identity = |n: &wolfden_engine::state::Node| {
@@ -231,12 +282,19 @@ fn assert_same_cluster(before: &ClusterState, after: &ClusterState) {
     assert_eq!(before.quorum, after.quorum);
     assert_eq!(before.votes(), after.votes());
     assert_eq!(before.next_voter, after.next_voter);
-    let identity = |state: &ClusterState| (state.config.name.clone(), state.config.id, state.config.detection_time());
+    let identity = |state: &ClusterState| {
+        (state.config.name.clone(), state.config.id, state.config.detection_time())
+    };
     assert_eq!(identity(before), identity(after));
     let witness = |state: &ClusterState| {
         let resource = state.quorum_resource();
-        let parameters = resource.map(|r| reg_text::export(&state.hive, &format!("Resources\\{}", r.id)));
-        (resource.map(|r| (r.config.clone(), r.state)), parameters, reg_text::export(&state.hive, "Quorum"))
+        let parameters =
+            resource.map(|r| reg_text::export(&state.hive, &format!("Resources\\{}", r.id)));
+        (
+            resource.map(|r| (r.config.clone(), r.state)),
+            parameters,
+            reg_text::export(&state.hive, "Quorum"),
+        )
     };
     assert_eq!(witness(before), witness(after));
 }
@@ -245,8 +303,9 @@ fn assert_same_cluster(before: &ClusterState, after: &ClusterState) {
 fn cluster_with_witness() -> TestCluster {
     let mut cluster = sample_cluster(1, &["n1", "n2", "n3"]);
     let disk = cluster.create_resource(0x31, Guid(0x30), "Disk", "Physical Disk");
-    let parameters =
-        Batch::at(format!("Resources\\{disk}")).create_key("Parameters").set_value("DiskPath", Value::sz("/x"));
+    let parameters = Batch::at(format!("Resources\\{disk}"))
+        .create_key("Parameters")
+        .set_value("DiskPath", Value::sz("/x"));
     cluster.apply(Operation::Registry { batch: parameters });
     cluster.apply(Operation::OnlineResource { resource: disk.into(), options: Default::default() });
     cluster.complete_all_calls();
@@ -278,9 +337,15 @@ fn group_being_deleted_cannot_gain_a_resource_or_hold_the_witness() {
     cluster.create_resource(application.0, Guid(0x10), "Spare", "Generic Application");
     cluster.apply(Operation::OnlineResource { resource: disk.into(), options: Default::default() });
     cluster.complete_all_calls();
-    assert_eq!(cluster.apply(Operation::DeleteGroup { group: group.into(), force: true }), CommandOutput::Pending);
+    assert_eq!(
+        cluster.apply(Operation::DeleteGroup { group: group.into(), force: true }),
+        CommandOutput::Pending
+    );
     let refusal = cluster
-        .try_apply(Operation::ChangeResourceGroup { resource: application.into(), group: group.into() })
+        .try_apply(Operation::ChangeResourceGroup {
+            resource: application.into(),
+            group: group.into(),
+        })
         .expect_err("the command is refused");
     assert_eq!(refusal.code, win32::ERROR_GROUP_NOT_AVAILABLE);
     let witness = Operation::SetQuorum {
@@ -291,7 +356,10 @@ fn group_being_deleted_cannot_gain_a_resource_or_hold_the_witness() {
     };
     assert!(cluster.try_apply(witness).is_err());
     cluster.complete_all_calls();
-    assert!(!cluster.state.groups.contains_key(&group) && cluster.state.resources.contains_key(&application));
+    assert!(
+        !cluster.state.groups.contains_key(&group)
+            && cluster.state.resources.contains_key(&application)
+    );
 }
 
 #[test]
@@ -300,7 +368,9 @@ fn object_key_cannot_be_created_without_its_object() {
     let before = cluster.state.hive.clone();
     let unknown = format!("Resources\\{}\\Parameters", Guid(0x99));
     for path in ["Groups\\1", "nodes\\9", "ResourceTypes\\None", &unknown] {
-        let refusal = cluster.try_apply(Operation::Registry { batch: Batch::at("").create_key(path) }).expect_err(path);
+        let refusal = cluster
+            .try_apply(Operation::Registry { batch: Batch::at("").create_key(path) })
+            .expect_err(path);
         assert_eq!(refusal.code, win32::ERROR_ACCESS_DENIED, "{refusal}");
     }
     let text = format!("{REG_HEADER}[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\1]\r\n");
@@ -325,10 +395,18 @@ fn invalid_import_is_refused_atomically() {
     check(&mut cluster, format!("[-{root}\\Nodes]"), win32::ERROR_ACCESS_DENIED);
     let cycle = format!("[{root}\\Resources\\{ip}]\r\n\"DependencyExpression\"=\"([{site}])\"");
     check(&mut cluster, cycle, win32::ERROR_CIRCULAR_DEPENDENCY);
-    cluster.apply(Operation::OnlineGroup { group: web.into(), node: None, options: Default::default() });
+    cluster.apply(Operation::OnlineGroup {
+        group: web.into(),
+        node: None,
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     cluster.apply(Operation::DeleteGroup { group: web.into(), force: true });
-    check(&mut cluster, format!("[{root}\\Groups\\{web}]\r\n\"Name\"=\"Web\""), win32::ERROR_GROUP_NOT_AVAILABLE);
+    check(
+        &mut cluster,
+        format!("[{root}\\Groups\\{web}]\r\n\"Name\"=\"Web\""),
+        win32::ERROR_GROUP_NOT_AVAILABLE,
+    );
 }
 
 #[test]
@@ -337,13 +415,17 @@ fn partial_import_acts_as_a_registry_write() {
     let before = cluster.state.clone();
     let root = "HKEY_LOCAL_MACHINE\\Cluster";
     let text = format!(
-        "{REG_HEADER}[{root}\\Own\\Key]\r\n@=\"x\"\r\n\"n\"=dword:5\r\n[{root}\\Groups\\{}]\r\n\"Priority\"=dword:{:x}\r\n\"Description\"=\"the shop\"\r\n",
+        "{REG_HEADER}[{root}\\Own\\Key]\r\n@=\"x\"\r\n\"n\"=dword:5\r\n[{root}\\Groups\\{}]\r\n\
+         \"Priority\"=dword:{:x}\r\n\"Description\"=\"the shop\"\r\n",
         Guid(0x10),
         1_000
     );
     let imported = import(&mut cluster, &text, false).expect("the import is accepted");
-    let rows: Vec<String> =
-        imported.rows.iter().map(|row| format!("{} {}: {}", row.outcome.as_str(), row.item, row.detail)).collect();
+    let rows: Vec<String> = imported
+        .rows
+        .iter()
+        .map(|row| format!("{} {}: {}", row.outcome.as_str(), row.item, row.detail))
+        .collect();
     assert_eq!(
         rows,
         [
@@ -377,11 +459,24 @@ fn one_id_for_two_objects_is_refused() {
 
 /// Random `.reg` lines, as in a hand-edited or malicious file.
 fn reg_lines() -> impl Strategy<Value = Vec<String>> {
-    let ids = [0x10, 0x11, 0x12, 0x20, 0x30, 0x31, 0x99, (1 << 64) + 1, (1 << 64) + 2, (2 << 64) + 1];
+    let ids =
+        [0x10, 0x11, 0x12, 0x20, 0x30, 0x31, 0x99, (1 << 64) + 1, (1 << 64) + 2, (2 << 64) + 1];
     let ids = prop::sample::select(ids.map(|id| Guid(id).to_string()).to_vec());
-    let tops =
-        ["Groups", "Resources", "Nodes", "Quorum", "Networks", "NetworkInterfaces", "GroupSets", "ResourceTypes", "x"];
-    let key = (prop::sample::select(tops.to_vec()), prop_oneof![ids.clone(), "[1-4]", Just("Parameters".to_owned())]);
+    let tops = [
+        "Groups",
+        "Resources",
+        "Nodes",
+        "Quorum",
+        "Networks",
+        "NetworkInterfaces",
+        "GroupSets",
+        "ResourceTypes",
+        "x",
+    ];
+    let key = (
+        prop::sample::select(tops.to_vec()),
+        prop_oneof![ids.clone(), "[1-4]", Just("Parameters".to_owned())],
+    );
     let key = prop_oneof![
         Just(String::new()),
         prop::sample::select(tops.to_vec()).prop_map(|top| format!("\\{top}")),
@@ -442,7 +537,8 @@ proptest! {
         if !is_done {
             prop_assert_eq!(&cluster.state.hive, &before.hive);
         }
-        // Whatever is in the registry now, the cluster must keep working: group, node and quorum commands do not panic.
+        // Whatever is in the registry now, the cluster must keep working: group, node and quorum
+        // commands do not panic.
         cluster.complete_all_calls();
         for group in cluster.state.groups.keys().copied().collect::<Vec<_>>() {
             let _ = cluster.try_apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });

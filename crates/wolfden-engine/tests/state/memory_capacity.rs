@@ -21,7 +21,13 @@ fn cluster_with_memory(memory_mb: &[u32]) -> TestCluster {
 }
 
 /// Creates an offline group with this memory need and priority.
-fn create_sized_group(cluster: &mut TestCluster, id: u128, name: &str, memory_mb: u32, priority: u32) -> Guid {
+fn create_sized_group(
+    cluster: &mut TestCluster,
+    id: u128,
+    name: &str,
+    memory_mb: u32,
+    priority: u32,
+) -> Guid {
     let group = cluster.create_group(id, name);
     let app = cluster.create_resource(id + 1, group, &format!("{name} app"), "Generic Application");
     cluster.set_private(&Object::Resource(app), &[("StartMemory", memory_mb)]);
@@ -30,7 +36,11 @@ fn create_sized_group(cluster: &mut TestCluster, id: u128, name: &str, memory_mb
 }
 
 fn bring_online(cluster: &mut TestCluster, group: Guid) {
-    cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+    cluster.apply(Operation::OnlineGroup {
+        group: group.into(),
+        node: None,
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
 }
 
@@ -40,16 +50,29 @@ fn group_moves_to_a_node_with_enough_memory() {
     let big = create_sized_group(&mut cluster, 0x10, "Big", 2_048, 2_000);
     bring_online(&mut cluster, big);
     // Without the memory check, n2 would be chosen.
-    cluster.apply(Operation::MoveGroup { group: big.into(), to: None, options: Default::default() });
+    cluster.apply(Operation::MoveGroup {
+        group: big.into(),
+        to: None,
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     assert_eq!(cluster.group_summary(big), "Online on n3");
-    let move_to_n2 =
-        Operation::MoveGroup { group: big.into(), to: Some(NodeId(2).into()), options: Default::default() };
-    assert_eq!(cluster.try_apply(move_to_n2).map_err(|r| r.code), Err(win32::ERROR_NODE_CANT_HOST_RESOURCE));
+    let move_to_n2 = Operation::MoveGroup {
+        group: big.into(),
+        to: Some(NodeId(2).into()),
+        options: Default::default(),
+    };
+    assert_eq!(
+        cluster.try_apply(move_to_n2).map_err(|r| r.code),
+        Err(win32::ERROR_NODE_CANT_HOST_RESOURCE)
+    );
     // Memory reserved for the node itself is not available to groups.
     cluster.set_properties(&Object::Cluster, &[("RootMemoryReserved", 3_000)]);
-    let move_to_n1 =
-        Operation::MoveGroup { group: big.into(), to: Some(NodeId(1).into()), options: Default::default() };
+    let move_to_n1 = Operation::MoveGroup {
+        group: big.into(),
+        to: Some(NodeId(1).into()),
+        options: Default::default(),
+    };
     assert!(cluster.try_apply(move_to_n1.clone()).is_err(), "1096 MB are left on n1");
     const DONT_USE_MEMORY: u32 = 4;
     cluster.set_properties(&Object::Cluster, &[("PlacementOptions", DONT_USE_MEMORY)]);
@@ -72,12 +95,17 @@ fn higher_priority_group_preempts_a_lower_one() {
     // The preempted group comes back when there is capacity again.
     cluster.apply(Operation::OfflineGroup { group: high.into(), options: Default::default() });
     cluster.complete_all_calls();
-    assert_eq!((cluster.group_summary(low), cluster.state.group_status(low)), ("Online on n1".to_owned(), 0));
+    assert_eq!(
+        (cluster.group_summary(low), cluster.state.group_status(low)),
+        ("Online on n1".to_owned(), 0)
+    );
 }
 
 #[test]
 fn preemption_respects_the_priority_thresholds() {
-    for (property, value) in [("MinimumPreemptorPriority", 3_001), ("MinimumNeverPreemptPriority", 1_000)] {
+    for (property, value) in
+        [("MinimumPreemptorPriority", 3_001), ("MinimumNeverPreemptPriority", 1_000)]
+    {
         let mut cluster = cluster_with_memory(&[4_096]);
         cluster.set_properties(&Object::Cluster, &[(property, value)]);
         let low = create_sized_group(&mut cluster, 0x10, "Low", 3_000, 1_000);
@@ -95,13 +123,19 @@ fn preemption_respects_the_priority_thresholds() {
 #[test]
 fn balancer_moves_groups_off_an_overloaded_node() {
     const HALF_HOUR: Millis = Millis(1_800_000);
-    // AutoBalancerMode and Level, PlacementOptions of the small group, and that group's node half an hour later. Three
-    // groups of n1 take 75 % of its memory.
-    for (mode, level, placement, expected) in
-        [(2, 1, 0, "Online on n1"), (2, 2, 0, "Online on n2"), (1, 2, 0, "Online on n1"), (2, 2, 1, "Online on n1")]
-    {
+    // AutoBalancerMode and Level, PlacementOptions of the small group, and that group's node half
+    // an hour later. Three groups of n1 take 75 % of its memory.
+    for (mode, level, placement, expected) in [
+        (2, 1, 0, "Online on n1"),
+        (2, 2, 0, "Online on n2"),
+        (1, 2, 0, "Online on n1"),
+        (2, 2, 1, "Online on n1"),
+    ] {
         let mut cluster = cluster_with_memory(&[8_000, 8_000]);
-        cluster.set_properties(&Object::Cluster, &[("AutoBalancerMode", mode), ("AutoBalancerLevel", level)]);
+        cluster.set_properties(
+            &Object::Cluster,
+            &[("AutoBalancerMode", mode), ("AutoBalancerLevel", level)],
+        );
         let small = create_sized_group(&mut cluster, 0x10, "Small", 1_000, 2_000);
         cluster.set_properties(&Object::Group(small), &[("PlacementOptions", placement)]);
         bring_online(&mut cluster, small);
@@ -110,7 +144,11 @@ fn balancer_moves_groups_off_an_overloaded_node() {
             bring_online(&mut cluster, other);
         }
         cluster.advance(HALF_HOUR);
-        assert_eq!(cluster.group_summary(small), expected, "mode {mode}, level {level}, placement {placement}");
+        assert_eq!(
+            cluster.group_summary(small),
+            expected,
+            "mode {mode}, level {level}, placement {placement}"
+        );
     }
 }
 

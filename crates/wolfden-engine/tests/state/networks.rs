@@ -20,7 +20,11 @@ fn two_network_cluster() -> TestCluster {
 
 fn network_order(cluster: &TestCluster) -> String {
     let networks = cluster.state.networks_by_priority();
-    networks.iter().map(|(_, name)| name.trim_start_matches("Cluster Network ")).collect::<Vec<_>>().join(" ")
+    networks
+        .iter()
+        .map(|(_, name)| name.trim_start_matches("Cluster Network "))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 #[test]
@@ -31,22 +35,48 @@ fn each_subnet_is_a_network() {
     for (index, network) in (1..).zip(&networks) {
         assert_eq!(network.name, format!("Cluster Network {index}"));
         let subnet = network.subnet.expect("the nodes have reported their addresses");
-        assert_eq!((subnet.address(), subnet.mask()), (format!("127.{index}.0.0"), "255.255.0.0".to_owned()));
-        let addresses: Vec<&str> = network.interfaces.values().map(|interface| interface.address.as_str()).collect();
+        assert_eq!(
+            (subnet.address(), subnet.mask()),
+            (format!("127.{index}.0.0"), "255.255.0.0".to_owned())
+        );
+        let addresses: Vec<&str> =
+            network.interfaces.values().map(|interface| interface.address.as_str()).collect();
         assert_eq!(addresses, [1, 2, 3].map(|node| format!("127.{index}.0.{node}")));
     }
     let before = cluster.state.hive.clone();
-    for invalid in [vec!["127.1.0.9"], vec!["127.1.0.9/0"], vec!["n1/16"], vec!["127.1.0.9/16", "127.1.0.8/16"]] {
+    for invalid in [
+        vec!["127.1.0.9"],
+        vec!["127.1.0.9/0"],
+        vec!["n1/16"],
+        vec!["127.1.0.9/16", "127.1.0.8/16"],
+    ] {
         let addresses = invalid.iter().map(|text| (*text).to_owned()).collect();
         let refused = cluster.try_apply(NodeCommand::SetInterfaces { node: NodeId(1), addresses });
-        assert_eq!(refused.map_err(|refusal| refusal.code), Err(win32::ERROR_INVALID_PARAMETER), "{invalid:?}");
+        assert_eq!(
+            refused.map_err(|refusal| refusal.code),
+            Err(win32::ERROR_INVALID_PARAMETER),
+            "{invalid:?}"
+        );
     }
     assert_eq!(cluster.state.hive, before);
     cluster.apply(Operation::EvictNode { node: NodeId(3).into() });
-    cluster.apply(NodeCommand::NodeDown { node: NodeId(3), incarnation: 7, removal: Removal::default() });
-    cluster.apply(NodeCommand::NodeFenced { node: NodeId(3), incarnation: 7, down_at: cluster.state.applied });
-    let interface_counts =
-        cluster.state.config.networks.iter().map(|network| network.interfaces.len()).collect::<Vec<_>>();
+    cluster.apply(NodeCommand::NodeDown {
+        node: NodeId(3),
+        incarnation: 7,
+        removal: Removal::default(),
+    });
+    cluster.apply(NodeCommand::NodeFenced {
+        node: NodeId(3),
+        incarnation: 7,
+        down_at: cluster.state.applied,
+    });
+    let interface_counts = cluster
+        .state
+        .config
+        .networks
+        .iter()
+        .map(|network| network.interfaces.len())
+        .collect::<Vec<_>>();
     assert_eq!(interface_counts, [2, 2], "an evicted node leaves none");
 }
 
@@ -74,12 +104,18 @@ fn network_and_interface_states_follow_lost_links() {
         let mut cluster = two_network_cluster();
         let second = cluster.state.config.networks[1].id;
         let links = lost.iter().map(|(a, b)| (NodeId(*a), NodeId(*b), second));
-        cluster.apply(NodeCommand::LinksChanged { lost: links.collect::<clusreg::VecSet<LostLink>>() });
+        cluster.apply(NodeCommand::LinksChanged {
+            lost: links.collect::<clusreg::VecSet<LostLink>>(),
+        });
         let state = &cluster.state;
         let [first, second] = [0, 1].map(|index| &state.config.networks[index]);
         assert_eq!(state.network_state(first).as_str(), "Up", "nothing is lost there");
         let states = [1, 2, 3].map(|node| state.interface_state(second, NodeId(node)).as_str());
-        assert_eq!((state.network_state(second).as_str(), states), (network, interfaces), "lost: {lost:?}");
+        assert_eq!(
+            (state.network_state(second).as_str(), states),
+            (network, interfaces),
+            "lost: {lost:?}"
+        );
     };
     check(&[], "Up", ["Up", "Up", "Up"]);
     check(&[(1, 2)], "Partitioned", ["Unreachable", "Unreachable", "Up"]);
@@ -108,9 +144,17 @@ fn ip_address_fails_over_when_its_interface_fails() {
         cluster.complete_all_calls();
     };
     set_lost_links(&mut cluster, 0, &[(1, 2), (2, 3)]);
-    assert_eq!(cluster.group_summary(group), "Online on n2", "the interface of another network has failed");
+    assert_eq!(
+        cluster.group_summary(group),
+        "Online on n2",
+        "the interface of another network has failed"
+    );
     set_lost_links(&mut cluster, 1, &[(1, 2)]);
-    assert_eq!(cluster.group_summary(group), "Online on n2", "one lost link does not identify a failed interface");
+    assert_eq!(
+        cluster.group_summary(group),
+        "Online on n2",
+        "one lost link does not identify a failed interface"
+    );
     cluster.notices.clear();
     set_lost_links(&mut cluster, 1, &[(1, 2), (2, 3)]);
     assert_eq!(cluster.group_summary(group), "Online on n3");
@@ -119,7 +163,11 @@ fn ip_address_fails_over_when_its_interface_fails() {
         .iter()
         .find(|notice| notice.event == Some(events::RCM_RESOURCE_FAILURE))
         .expect("the failure is logged");
-    assert!(failure.text().contains("its interface 'n2 - Ethernet 2' has failed"), "{}", failure.text());
+    assert!(
+        failure.text().contains("its interface 'n2 - Ethernet 2' has failed"),
+        "{}",
+        failure.text()
+    );
     let refused = cluster.try_apply(Operation::MoveGroup {
         group: group.into(),
         to: Some(NodeId(2).into()),
@@ -153,7 +201,11 @@ fn ip_address_fails_over_from_a_node_without_its_network() {
     let address = cluster.create_resource(95, group, "Web IP", "IP Address");
     let values = vec![("Address".to_owned(), Some(Value::sz("127.2.7.7")))];
     cluster.apply(Operation::SetPrivate { object: Object::Resource(address), values });
-    cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+    cluster.apply(Operation::OnlineGroup {
+        group: group.into(),
+        node: None,
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     // After n3 the node list begins again.
     assert_eq!(cluster.group_summary(group), "Online on n1");
@@ -162,26 +214,45 @@ fn ip_address_fails_over_from_a_node_without_its_network() {
         .iter()
         .find(|notice| notice.event == Some(events::RCM_RESOURCE_FAILURE))
         .expect("the failure is logged");
-    assert!(failure.text().contains("'n3' has no interface on 'Cluster Network 2'"), "{}", failure.text());
+    assert!(
+        failure.text().contains("'n3' has no interface on 'Cluster Network 2'"),
+        "{}",
+        failure.text()
+    );
 }
 
 #[test]
 fn nodes_in_different_subnets_have_cross_subnet_routes() {
     let mut cluster = TestCluster::new(1, &["n1", "n2", "n3"]);
     for (node, networks) in [(1, &[1, 2][..]), (2, &[1]), (3, &[3])] {
-        let addresses = networks.iter().map(|network| format!("127.{network}.0.{node}/16")).collect();
+        let addresses =
+            networks.iter().map(|network| format!("127.{network}.0.{node}/16")).collect();
         cluster.apply(NodeCommand::SetInterfaces { node: NodeId(node), addresses });
     }
-    let second = cluster.state.config.networks.iter().find(|network| network.name.ends_with('2')).expect("reported").id;
+    let second = cluster
+        .state
+        .config
+        .networks
+        .iter()
+        .find(|network| network.name.ends_with('2'))
+        .expect("reported")
+        .id;
     cluster.set_properties(&Object::Network(second), &[("Role", 1)]);
     let routes = |from, to| -> Vec<String> {
         let routes = cluster.state.routes(NodeId(from), NodeId(to));
         routes
-            .map(|route| format!("{} to {}", route.local.name, route.remote.name).replace("Cluster Network ", ""))
+            .map(|route| {
+                format!("{} to {}", route.local.name, route.remote.name)
+                    .replace("Cluster Network ", "")
+            })
             .collect()
     };
     assert_eq!(routes(1, 2), ["1 to 1"]);
-    assert_eq!(routes(1, 3), ["1 to 3"], "n3 has left the first network, and has none for the cluster alone");
+    assert_eq!(
+        routes(1, 3),
+        ["1 to 3"],
+        "n3 has left the first network, and has none for the cluster alone"
+    );
     assert_eq!(routes(3, 2), ["3 to 1"]);
 }
 
@@ -195,7 +266,11 @@ fn disconnected_cables_fail_their_interfaces() {
         cluster.apply(NodeCommand::MediaChanged { node: NodeId(node), disconnected });
         let (state, second) = (&cluster.state, &cluster.state.config.networks[1]);
         let states = [1, 2, 3].map(|node| state.interface_state(second, NodeId(node)).as_str());
-        assert_eq!((state.network_state(second).as_str(), states), (network, interfaces), "node {node}");
+        assert_eq!(
+            (state.network_state(second).as_str(), states),
+            (network, interfaces),
+            "node {node}"
+        );
     };
     check(1, true, "Up", ["Failed", "Up", "Up"]);
     check(2, true, "Up", ["Failed", "Failed", "Up"]);

@@ -42,7 +42,8 @@ fn names_are_case_insensitive_in_every_alphabet() {
     };
     submit(create_type("Straße")).expect("the name is free");
     assert_eq!(submit(create_type("STRAßE")), Err(win32::ERROR_OBJECT_ALREADY_EXISTS));
-    submit(create_type("STRASSE")).expect("ß has no capital of one letter, so this is another name");
+    submit(create_type("STRASSE"))
+        .expect("ß has no capital of one letter, so this is another name");
     assert_eq!(cluster.state.find_group("äNNE").map(|group| group.id), Some(group));
 }
 
@@ -95,9 +96,12 @@ fn dot_names_are_refused_by_every_command() {
                 looks_alive_ms: 5_000,
                 is_alive_ms: 60_000,
             },
-            Operation::Registry { batch: Batch::at(format!("Groups\\{group}")).set_value("Name", Value::sz(name)) },
             Operation::Registry {
-                batch: Batch::at(format!("Resources\\{resource}")).set_value("Name", Value::sz(name)),
+                batch: Batch::at(format!("Groups\\{group}")).set_value("Name", Value::sz(name)),
+            },
+            Operation::Registry {
+                batch: Batch::at(format!("Resources\\{resource}"))
+                    .set_value("Name", Value::sz(name)),
             },
         ];
         let add_node = NodeCommand::AddNode { name: text(), address: "127.0.0.1:1".to_owned() };
@@ -107,7 +111,9 @@ fn dot_names_are_refused_by_every_command() {
         }
     }
     // Application keys may have such names.
-    cluster.apply(Operation::Registry { batch: Batch::at("").create_key("Keep\\..").set_value(".", Value::dword(1)) });
+    cluster.apply(Operation::Registry {
+        batch: Batch::at("").create_key("Keep\\..").set_value(".", Value::dword(1)),
+    });
     assert_eq!(cluster.state.hive.dword("keep\\..", "."), Some(1));
     // Another object's name cannot be taken through the registry either.
     cluster.create_group(0x30, "Mail");
@@ -119,8 +125,8 @@ fn dot_names_are_refused_by_every_command() {
     assert_eq!(cluster.state.groups[&group].config.name, "Web");
 }
 
-/// What a client sends may be larger than a value can be, or fill the registry. Every node applies it, so a panic would
-/// stop them all.
+/// What a client sends may be larger than a value can be, or fill the registry. Every node applies
+/// it, so a panic would stop them all.
 #[test]
 fn values_that_do_not_fit_into_the_registry_are_refused() {
     let mut cluster = TestCluster::new(1, &["n1"]);
@@ -147,7 +153,10 @@ fn values_that_do_not_fit_into_the_registry_are_refused() {
         },
     ];
     for command in too_long {
-        assert_eq!(cluster.try_apply(command).map_err(|refusal| refusal.code), Err(win32::ERROR_INVALID_PARAMETER));
+        assert_eq!(
+            cluster.try_apply(command).map_err(|refusal| refusal.code),
+            Err(win32::ERROR_INVALID_PARAMETER)
+        );
     }
     // After clients have filled it, the registry still has capacity for what the engine writes.
     let megabyte = Value::binary(vec![0; 1 << 20]);
@@ -156,9 +165,14 @@ fn values_that_do_not_fit_into_the_registry_are_refused() {
         cluster.try_apply(Operation::Registry { batch }).err()
     });
     assert_eq!(full.map(|refusal| refusal.code), Some(win32::ERROR_NOT_ENOUGH_MEMORY));
-    cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+    cluster.apply(Operation::OnlineGroup {
+        group: group.into(),
+        node: None,
+        options: Default::default(),
+    });
     cluster.apply(Operation::OfflineGroup { group: group.into(), options: Default::default() });
-    cluster.apply(NodeCommand::AddNode { name: "n2".to_owned(), address: "127.0.0.1:2".to_owned() });
+    cluster
+        .apply(NodeCommand::AddNode { name: "n2".to_owned(), address: "127.0.0.1:2".to_owned() });
     cluster.apply(Operation::Registry { batch: Batch::at("").delete_tree("Full") });
     cluster.create_group(0x20, "Mail");
 }

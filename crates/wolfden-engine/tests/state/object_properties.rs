@@ -38,8 +38,15 @@ fn every_object_keeps_its_description() {
     let described = |object: &&Object| properties::find(object.kind(), "Description").is_some();
     let described: Vec<&Object> = objects.iter().filter(described).collect();
     let kinds: Vec<Kind> = described.iter().map(|object| object.kind()).collect();
-    let expected =
-        [Kind::Cluster, Kind::Node, Kind::Group, Kind::Resource, Kind::ResourceType, Kind::Network, Kind::NetInterface];
+    let expected = [
+        Kind::Cluster,
+        Kind::Node,
+        Kind::Group,
+        Kind::Resource,
+        Kind::ResourceType,
+        Kind::Network,
+        Kind::NetInterface,
+    ];
     assert_eq!(kinds, expected);
     for object in &described {
         let text = Value::sz(&format!("{object:?}"));
@@ -47,7 +54,10 @@ fn every_object_keeps_its_description() {
         cluster.apply(Operation::SetProperties { object: (*object).clone(), values });
     }
     for object in described {
-        assert_eq!(property_value(&cluster, object, "Description").as_sz(), Some(format!("{object:?}")));
+        assert_eq!(
+            property_value(&cluster, object, "Description").as_sz(),
+            Some(format!("{object:?}"))
+        );
     }
 }
 
@@ -59,10 +69,14 @@ fn every_object_is_found_by_name_after_a_rename() {
         let kind = object.kind();
         let old = cluster.state.name_of(object).expect("it has a name");
         let name = format!("New {kind:?}");
-        let renamed = cluster.try_apply(Operation::Rename { object: object.clone(), name: name.clone() });
+        let renamed =
+            cluster.try_apply(Operation::Rename { object: object.clone(), name: name.clone() });
         let current_name = match kind {
             Kind::Node | Kind::ResourceType => {
-                assert_eq!(renamed.map_err(|refusal| refusal.code), Err(win32::ERROR_CALL_NOT_IMPLEMENTED));
+                assert_eq!(
+                    renamed.map_err(|refusal| refusal.code),
+                    Err(win32::ERROR_CALL_NOT_IMPLEMENTED)
+                );
                 old
             }
             _ => {
@@ -85,7 +99,12 @@ fn node_with_zero_weight_never_votes() {
     let up = cluster.state.up_nodes();
     let votes = |cluster: &TestCluster| {
         let votes = rebalance(&cluster.state.votes(), &up, false);
-        votes.nodes.iter().filter(|(_, vote)| vote.weight && vote.dynamic).map(|(id, _)| id.0).collect::<Vec<_>>()
+        votes
+            .nodes
+            .iter()
+            .filter(|(_, vote)| vote.weight && vote.dynamic)
+            .map(|(id, _)| id.0)
+            .collect::<Vec<_>>()
     };
     assert_eq!(votes(&cluster), [1, 2, 3]);
     for (node, expected) in [(3, vec![2]), (2, vec![1])] {
@@ -103,7 +122,10 @@ fn group_type_is_the_one_given_at_creation() {
             name: format!("Group {id}"),
             group_type: Some(group_type),
         });
-        assert_eq!(property_number(&cluster, &Object::Group(Guid(id)), "GroupType"), u64::from(group_type));
+        assert_eq!(
+            property_number(&cluster, &Object::Group(Guid(id)), "GroupType"),
+            u64::from(group_type)
+        );
     }
 }
 
@@ -112,7 +134,13 @@ fn resources_use_the_dll_of_their_type() {
     let (mut cluster, _) = cluster_with_all_kinds();
     let (name, dll_name) = ("Own".to_owned(), "own.so".to_owned());
     let (looks_alive_ms, is_alive_ms) = (5_000, 60_000);
-    cluster.apply(Operation::CreateType { name, display_name: String::new(), dll_name, looks_alive_ms, is_alive_ms });
+    cluster.apply(Operation::CreateType {
+        name,
+        display_name: String::new(),
+        dll_name,
+        looks_alive_ms,
+        is_alive_ms,
+    });
     let resource = cluster.create_resource(0x12, Guid(0x10), "App of its own", "Own");
     let spec = cluster.state.resources[&resource].spec.as_ref().expect("its type is known");
     assert_eq!(spec.resource_type.dll_name, "own.so");

@@ -6,7 +6,9 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Level, NodeId, Operation, ProviderChange, Refusal};
 use wolfden_engine::RequestId;
-use wolfden_engine::state::{ClusterState, Command, CommandOutput, LogBatch, NodeCommand, Proposal};
+use wolfden_engine::state::{
+    ClusterState, Command, CommandOutput, LogBatch, NodeCommand, Proposal,
+};
 
 use super::test_cluster::{NOON, TestCluster};
 
@@ -25,7 +27,10 @@ fn cluster_with_two_groups() -> TestCluster {
 fn deleting_a_checkpoint_removes_its_subkeys() {
     let mut cluster = cluster_with_two_groups();
     let (path, key) = (format!("Checkpoints\\{APPLICATION}\\00000001"), "Software\\App".to_owned());
-    let batch = Batch::at("").create_key(&path).set_value("Key", Value::sz(&key)).create_key(format!("{path}\\Notes"));
+    let batch = Batch::at("")
+        .create_key(&path)
+        .set_value("Key", Value::sz(&key))
+        .create_key(format!("{path}\\Notes"));
     cluster.apply(Operation::Registry { batch });
     cluster.apply(Operation::DeleteCheckpoint { resource: APPLICATION.into(), key });
     assert!(!cluster.state.hive.has_key(&path));
@@ -37,17 +42,26 @@ fn full_registry_refuses_growth_but_still_fails_over() {
     let (mut bytes, mut number) = (limits::MAX_VALUE_BYTES / 2, 0);
     while bytes > 0 {
         number += 1;
-        let batch = Batch::at("").create_key("Filler").set_value(number.to_string(), Value::binary(vec![0; bytes]));
+        let batch = Batch::at("")
+            .create_key("Filler")
+            .set_value(number.to_string(), Value::binary(vec![0; bytes]));
         if cluster.try_apply(Operation::Registry { batch }).is_err() {
             bytes /= 2;
         }
     }
     let operations = [
-        Operation::SetProviders { dependent: Object::Group(WEB), change: ProviderChange::Add(Object::Group(MAIL)) },
-        Operation::SetPreferredOwners { group: WEB.into(), nodes: vec![NodeId(1).into(), NodeId(2).into()] },
+        Operation::SetProviders {
+            dependent: Object::Group(WEB),
+            change: ProviderChange::Add(Object::Group(MAIL)),
+        },
+        Operation::SetPreferredOwners {
+            group: WEB.into(),
+            nodes: vec![NodeId(1).into(), NodeId(2).into()],
+        },
         Operation::RemovePossibleOwner { resource: APPLICATION.into(), node: NodeId(2).into() },
     ];
-    let add_node = NodeCommand::AddNode { name: "n3".to_owned(), address: "127.0.0.1:3".to_owned() };
+    let add_node =
+        NodeCommand::AddNode { name: "n3".to_owned(), address: "127.0.0.1:3".to_owned() };
     for command in operations.map(Command::Client).into_iter().chain([add_node.into()]) {
         assert_eq!(
             cluster.try_apply(command.clone()).map_err(|r| r.code),
@@ -77,14 +91,16 @@ fn clients_cannot_write_structural_registry_values() {
         Batch::at("").create_key("nodes\\7\\Parameters"),
         Batch::at("").delete_tree("NetworkInterfaces"),
     ] {
-        let refusal =
-            cluster.try_apply(Operation::Registry { batch: batch.clone() }).expect_err("the command is refused");
+        let refusal = cluster
+            .try_apply(Operation::Registry { batch: batch.clone() })
+            .expect_err("the command is refused");
         assert_eq!(refusal.code, win32::ERROR_ACCESS_DENIED, "{batch:?}: {refusal}");
     }
     cluster.apply(Operation::Registry {
         batch: set(format!("{resource}\\Parameters"), "PossibleOwners", Value::dword(1)),
     });
-    cluster.apply(Operation::Registry { batch: set(resource, "RestartThreshold", Value::dword(5)) });
+    cluster
+        .apply(Operation::Registry { batch: set(resource, "RestartThreshold", Value::dword(5)) });
 }
 
 #[test]
@@ -100,25 +116,47 @@ fn panicking_command_is_refused_and_the_rest_of_its_entry_is_applied() {
         };
         LogBatch { at: NOON, proposals: commands.into_iter().map(propose).collect() }
     };
-    let rename = (1, Command::Client(Operation::Rename { object: Object::Group(MAIL), name: "Post".to_owned() }));
-    let create = Operation::CreateGroup { id: Guid(0x30), name: "Half".to_owned(), group_type: None };
-    let fatal =
-        (2, Command::batch(vec![create, Operation::OfflineGroup { group: WEB.into(), options: Default::default() }]));
-    let offline = (3, Command::Client(Operation::OfflineGroup { group: MAIL.into(), options: Default::default() }));
+    let rename = (
+        1,
+        Command::Client(Operation::Rename { object: Object::Group(MAIL), name: "Post".to_owned() }),
+    );
+    let create =
+        Operation::CreateGroup { id: Guid(0x30), name: "Half".to_owned(), group_type: None };
+    let fatal = (
+        2,
+        Command::batch(vec![
+            create,
+            Operation::OfflineGroup { group: WEB.into(), options: Default::default() },
+        ]),
+    );
+    let offline = (
+        3,
+        Command::Client(Operation::OfflineGroup {
+            group: MAIL.into(),
+            options: Default::default(),
+        }),
+    );
 
     let mut expected = state.clone();
     expected.apply(state.applied + 1, &entry(vec![rename.clone(), offline.clone()]));
     let applied = state.apply(state.applied + 1, &entry(vec![rename, fatal.clone(), offline]));
 
     let codes = |outcomes: &[(RequestId, Result<CommandOutput, Refusal>)]| -> Vec<Option<u32>> {
-        outcomes.iter().map(|(_, outcome)| outcome.as_ref().err().map(|refusal| refusal.code)).collect()
+        outcomes
+            .iter()
+            .map(|(_, outcome)| outcome.as_ref().err().map(|refusal| refusal.code))
+            .collect()
     };
     assert_eq!(codes(&applied.outcomes), [None, Some(win32::ERROR_INTERNAL_ERROR), None]);
     assert_eq!(applied.panics.len(), 1);
     assert_eq!(applied.notices.iter().filter(|notice| notice.level == Level::Critical).count(), 1);
-    let content = |state: &ClusterState| (state.hive.clone(), state.groups.clone(), state.resources.clone());
+    let content =
+        |state: &ClusterState| (state.hive.clone(), state.groups.clone(), state.resources.clone());
     assert_eq!(content(&state), content(&expected), "as if the command had not been given");
 
     let resent = state.apply(state.applied + 1, &entry(vec![fatal]));
-    assert_eq!((codes(&resent.outcomes), resent.panics), (vec![Some(win32::ERROR_INTERNAL_ERROR)], Vec::new()));
+    assert_eq!(
+        (codes(&resent.outcomes), resent.panics),
+        (vec![Some(win32::ERROR_INTERNAL_ERROR)], Vec::new())
+    );
 }

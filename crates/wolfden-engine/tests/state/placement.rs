@@ -1,4 +1,5 @@
-//! The rules of placement that scenarios cannot express: what nodes report about libraries, locks, and the flags of a drain.
+//! The rules of placement that scenarios cannot express: what nodes report about libraries, locks,
+//! and the flags of a drain.
 
 use wolfden_api::call::Cause;
 use wolfden_api::codes::{events, win32};
@@ -12,7 +13,8 @@ const WEB: Guid = Guid(0x10);
 const APP: Guid = Guid(0x11);
 const TYPE: &str = "Generic Application";
 
-/// Web runs on n2. The commands of a test cluster come from n1, so that is the node which reports on its library.
+/// Web runs on n2. The commands of a test cluster come from n1, so that is the node which reports
+/// on its library.
 fn cluster_with_web_on_n2() -> TestCluster {
     let mut cluster = TestCluster::new(1, &["n1", "n2"]);
     cluster.create_online_group(WEB.0, "Web");
@@ -22,7 +24,11 @@ fn cluster_with_web_on_n2() -> TestCluster {
 }
 
 fn move_web_to(node: u32) -> Operation {
-    Operation::MoveGroup { group: WEB.into(), to: Some(NodeId(node).into()), options: Default::default() }
+    Operation::MoveGroup {
+        group: WEB.into(),
+        to: Some(NodeId(node).into()),
+        options: Default::default(),
+    }
 }
 
 fn report_library(cluster: &mut TestCluster, resource: Guid, error: Option<&str>) {
@@ -50,10 +56,15 @@ fn library_that_is_found_missing_during_a_move_is_no_failure() {
     cluster.apply(move_web_to(1));
     cluster.complete_calls(WEB);
     assert_eq!(cluster.group_summary(WEB), "Pending on n1");
-    cluster.fail_resource(APP, Cause::NotOpen { code: win32::ERROR_MOD_NOT_FOUND, message: "it is not there".into() });
+    cluster.fail_resource(
+        APP,
+        Cause::NotOpen { code: win32::ERROR_MOD_NOT_FOUND, message: "it is not there".into() },
+    );
     cluster.complete_all_calls();
     assert_eq!(cluster.group_summary(WEB), "Online on n2");
-    assert!(cluster.notices.iter().all(|notice| notice.event != Some(events::RCM_RESOURCE_FAILURE)));
+    assert!(
+        cluster.notices.iter().all(|notice| notice.event != Some(events::RCM_RESOURCE_FAILURE))
+    );
 }
 
 // MS-CMRP 3.1.4.2.24 and 3.1.4.2.103.
@@ -61,9 +72,13 @@ fn library_that_is_found_missing_during_a_move_is_no_failure() {
 fn node_without_the_library_of_a_type_is_not_added_as_a_possible_owner() {
     let mut cluster = cluster_with_web_on_n2();
     let other = cluster.create_resource(0x12, WEB, "Other", TYPE);
-    cluster.apply(Operation::RemovePossibleOwner { resource: other.into(), node: NodeId(1).into() });
+    cluster
+        .apply(Operation::RemovePossibleOwner { resource: other.into(), node: NodeId(1).into() });
     report_library(&mut cluster, APP, Some("it is not there"));
-    assert_eq!([1, 2].map(|node| cluster.state.lacks_type_library(TYPE, NodeId(node))), [true, false]);
+    assert_eq!(
+        [1, 2].map(|node| cluster.state.lacks_type_library(TYPE, NodeId(node))),
+        [true, false]
+    );
     let add = Operation::AddPossibleOwner { resource: other.into(), node: NodeId(1).into() };
     let refusal = cluster.try_apply(add.clone()).map_err(|refusal| refusal.code);
     assert_eq!(refusal, Err(win32::ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED));
@@ -71,7 +86,8 @@ fn node_without_the_library_of_a_type_is_not_added_as_a_possible_owner() {
     cluster.apply(add);
 }
 
-// MS-CMRP 3.1.4.2.125: without CLUSAPI_NODE_PAUSE_REMAIN_ON_PAUSED_NODE_ON_MOVE_ERROR the group moves anyway.
+// MS-CMRP 3.1.4.2.125: without CLUSAPI_NODE_PAUSE_REMAIN_ON_PAUSED_NODE_ON_MOVE_ERROR the group
+// moves anyway.
 #[test]
 fn flags_of_a_drain_decide_whether_a_locked_group_moves() {
     const REMAIN_ON_MOVE_ERROR: u32 = 1;
@@ -86,7 +102,11 @@ fn flags_of_a_drain_decide_whether_a_locked_group_moves() {
         let mode = DrainMode::from_flags(drain, flags);
         cluster.apply(Operation::PauseNode { node: NodeId(1).into(), drain: mode, target: None });
         cluster.complete_all_calls();
-        assert_eq!((cluster.group_summary(WEB).as_str(), cluster.state.nodes[&NodeId(1)].drain), expected, "{mode:?}");
+        assert_eq!(
+            (cluster.group_summary(WEB).as_str(), cluster.state.nodes[&NodeId(1)].drain),
+            expected,
+            "{mode:?}"
+        );
     }
 }
 

@@ -18,7 +18,10 @@ fn shorter_grace_timeout_applies_only_after_the_leader_confirms_it() {
     let mut cluster = TestCluster::new(1, &["n1", "n2"]);
     // With 1 s between heartbeats: threshold - 1 s, two heartbeats, and a twentieth.
     let set = |cluster: &mut TestCluster, threshold| {
-        cluster.set_properties(&Object::Cluster, &[("SameSubnetDelay", 1_000), ("SameSubnetThreshold", threshold)]);
+        cluster.set_properties(
+            &Object::Cluster,
+            &[("SameSubnetDelay", 1_000), ("SameSubnetThreshold", threshold)],
+        );
         cluster.advance(Millis::seconds(3_600));
         cluster.state.longest_grace_timeout().0
     };
@@ -27,13 +30,21 @@ fn shorter_grace_timeout_applies_only_after_the_leader_confirms_it() {
     let index = cluster.state.expirable_timeouts_index().expect("it was shortened");
     assert_eq!(set(&mut cluster, 10), 43_000, "the longest of several counts");
     cluster.apply(NodeCommand::ExpirePreviousTimeouts { index });
-    assert_eq!(cluster.state.longest_grace_timeout().0, 43_000, "the leader had not seen the second change");
+    assert_eq!(
+        cluster.state.longest_grace_timeout().0,
+        43_000,
+        "the leader had not seen the second change"
+    );
     expire_previous_timeouts(&mut cluster);
-    assert_eq!((cluster.state.longest_grace_timeout().0, cluster.state.expirable_timeouts_index()), (11_500, None));
+    assert_eq!(
+        (cluster.state.longest_grace_timeout().0, cluster.state.expirable_timeouts_index()),
+        (11_500, None)
+    );
 }
 
-/// ResiliencyPeriod of a group on n2 is shortened from 60 s to 5 s. n2 goes down, and the group must leave it exactly
-/// `after` that. The old period stays in force until every node has applied the change, which `all_nodes_applied` says.
+/// ResiliencyPeriod of a group on n2 is shortened from 60 s to 5 s. n2 goes down, and the group
+/// must leave it exactly `after` that. The old period stays in force until every node has applied
+/// the change, which `all_nodes_applied` says.
 fn assert_fails_over_after(all_nodes_applied: bool, after: Millis) {
     let mut cluster = TestCluster::new(1, &["n1", "n2"]);
     let group = cluster.create_online_group(0x10, "Web");
@@ -68,7 +79,8 @@ fn isolation_uses_the_period_that_the_node_may_still_have() {
 #[test]
 fn a_running_resource_takes_its_resiliency_period_to_its_new_group() {
     let mut cluster = TestCluster::new(1, &["n1", "n2"]);
-    let (vm, web) = (cluster.create_online_group(0x10, "Vm"), cluster.create_online_group(0x20, "Web"));
+    let (vm, web) =
+        (cluster.create_online_group(0x10, "Vm"), cluster.create_online_group(0x20, "Web"));
     for group in [vm, web] {
         cluster.apply(Operation::MoveGroup {
             group: group.into(),
@@ -78,7 +90,8 @@ fn a_running_resource_takes_its_resiliency_period_to_its_new_group() {
         cluster.complete_all_calls();
     }
     cluster.set_properties(&Object::Group(vm), &[("ResiliencyPeriod", 60)]);
-    cluster.apply(Operation::ChangeResourceGroup { resource: Guid(0x11).into(), group: web.into() });
+    cluster
+        .apply(Operation::ChangeResourceGroup { resource: Guid(0x11).into(), group: web.into() });
     cluster.fence_node(2);
     cluster.advance(Millis(59_999));
     assert_eq!(cluster.group_summary(web), "Online on n2");
@@ -91,9 +104,19 @@ fn resilient_resource_cannot_join_a_core_group_or_become_the_witness() {
     let mut cluster = TestCluster::new(1, &["n1"]);
     let vm = cluster.create_online_group(0x10, "Vm");
     cluster.set_properties(&Object::Group(vm), &[("ResiliencyPeriod", 60)]);
-    let core = cluster.state.groups.values().find(|group| group.is_core()).expect("every cluster has a core group").id;
-    let to_core = Operation::ChangeResourceGroup { resource: Guid(0x11).into(), group: core.into() };
-    assert_eq!(cluster.try_apply(to_core.clone()).map_err(|refusal| refusal.code), Err(win32::ERROR_RESOURCE_ONLINE));
+    let core = cluster
+        .state
+        .groups
+        .values()
+        .find(|group| group.is_core())
+        .expect("every cluster has a core group")
+        .id;
+    let to_core =
+        Operation::ChangeResourceGroup { resource: Guid(0x11).into(), group: core.into() };
+    assert_eq!(
+        cluster.try_apply(to_core.clone()).map_err(|refusal| refusal.code),
+        Err(win32::ERROR_RESOURCE_ONLINE)
+    );
     let as_witness = Operation::SetQuorum {
         resource: Some(Guid(0x11).into()),
         kind: Some(Witness::FileShare),

@@ -15,15 +15,23 @@ use crate::state::test_cluster::TestCluster;
 
 /// The value of a property as clients see it: computed, or else stored.
 pub(crate) fn property_value(cluster: &TestCluster, object: &Object, name: &str) -> Value {
-    let property = properties::find(object.kind(), name).unwrap_or_else(|| panic!("no property {name}"));
+    let property =
+        properties::find(object.kind(), name).unwrap_or_else(|| panic!("no property {name}"));
     let state = &cluster.state;
     let stored = || properties::read(&state.hive, property, &object.key());
-    state.computed_property(object, property).or_else(stored).unwrap_or_else(|| panic!("{name} has no value"))
+    state
+        .computed_property(object, property)
+        .or_else(stored)
+        .unwrap_or_else(|| panic!("{name} has no value"))
 }
 
 pub(crate) fn property_number(cluster: &TestCluster, object: &Object, name: &str) -> u64 {
     let value = property_value(cluster, object, name);
-    value.as_dword().map(u64::from).or_else(|| value.as_qword()).unwrap_or_else(|| panic!("{name} is no number"))
+    value
+        .as_dword()
+        .map(u64::from)
+        .or_else(|| value.as_qword())
+        .unwrap_or_else(|| panic!("{name} is no number"))
 }
 
 #[test]
@@ -49,10 +57,16 @@ fn version_and_hardware_properties_have_values() {
     );
     assert_eq!(property_value(&cluster, &node, "CSDVersion").as_sz().as_deref(), Some(""));
     for name in ["Manufacturer", "Model", "SerialNumber", "UniqueID"] {
-        assert!(property_value(&cluster, &node, name).as_sz().is_some_and(|text| !text.is_empty()), "{name}");
+        assert!(
+            property_value(&cluster, &node, name).as_sz().is_some_and(|text| !text.is_empty()),
+            "{name}"
+        );
     }
     let other = Object::Node(NodeId(2));
-    assert_ne!(property_value(&cluster, &node, "UniqueID"), property_value(&cluster, &other, "UniqueID"));
+    assert_ne!(
+        property_value(&cluster, &node, "UniqueID"),
+        property_value(&cluster, &other, "UniqueID")
+    );
     assert_eq!(property_number(&cluster, &other, "IsPrimary"), 0);
 }
 
@@ -71,7 +85,8 @@ fn drain_properties_follow_the_drain() {
     let web = cluster.create_online_group(0x10, "Web");
     let node = Object::Node(NodeId(1));
     let status = |cluster: &TestCluster| {
-        ["NodeDrainStatus", "StatusInformation", "NodeDrainTarget"].map(|name| property_number(cluster, &node, name))
+        ["NodeDrainStatus", "StatusInformation", "NodeDrainTarget"]
+            .map(|name| property_number(cluster, &node, name))
     };
     cluster.apply(Operation::PauseNode {
         node: NodeId(1).into(),
@@ -80,13 +95,27 @@ fn drain_properties_follow_the_drain() {
     });
     assert_eq!(status(&cluster), [1, 4, 3]);
     cluster.complete_all_calls();
-    assert_eq!((status(&cluster), cluster.group_summary(web)), ([2, 8, 3], "Online on n3".to_owned()));
+    assert_eq!(
+        (status(&cluster), cluster.group_summary(web)),
+        ([2, 8, 3], "Online on n3".to_owned())
+    );
     cluster.apply(Operation::ResumeNode { node: NodeId(1).into(), failback: Failback::None });
     assert_eq!(status(&cluster), [0, 0, u64::from(u32::MAX)]);
     // With no possible owner to move to, the drain fails.
-    cluster.apply(Operation::RemovePossibleOwner { resource: Guid(0x11).into(), node: NodeId(1).into() });
-    cluster.apply(Operation::PauseNode { node: NodeId(2).into(), drain: DrainMode::None, target: None });
-    cluster.apply(Operation::PauseNode { node: NodeId(3).into(), drain: DrainMode::Normal, target: None });
+    cluster.apply(Operation::RemovePossibleOwner {
+        resource: Guid(0x11).into(),
+        node: NodeId(1).into(),
+    });
+    cluster.apply(Operation::PauseNode {
+        node: NodeId(2).into(),
+        drain: DrainMode::None,
+        target: None,
+    });
+    cluster.apply(Operation::PauseNode {
+        node: NodeId(3).into(),
+        drain: DrainMode::Normal,
+        target: None,
+    });
     let name = "NodeDrainStatus";
     assert_eq!(property_number(&cluster, &Object::Node(NodeId(3)), name), 3);
 }
@@ -106,7 +135,11 @@ fn last_operation_status_code_follows_failures() {
     ] {
         cluster.fail_resource(app, cause.clone());
         assert_eq!(property_number(&cluster, &object, name), u64::from(expected), "{cause}");
-        cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+        cluster.apply(Operation::OnlineGroup {
+            group: group.into(),
+            node: None,
+            options: Default::default(),
+        });
         cluster.complete_all_calls();
         assert_eq!(property_number(&cluster, &object, name), 0);
     }
@@ -134,7 +167,8 @@ fn maintenance_mode_disables_health_polls() {
     let mut cluster = TestCluster::new(1, &["n1", "n2"]);
     let group = cluster.create_online_group(0x10, "Web");
     let polls = |cluster: &TestCluster| {
-        let timing = cluster.state.resources[&Guid(0x11)].spec.as_ref().expect("its type is known").timing;
+        let timing =
+            cluster.state.resources[&Guid(0x11)].spec.as_ref().expect("its type is known").timing;
         (timing.looks_alive, timing.is_alive)
     };
     let default = (Millis(5_000), Millis(60_000));
@@ -142,8 +176,13 @@ fn maintenance_mode_disables_health_polls() {
     cluster.set_private(&Object::Resource(Guid(0x11)), &[("MaintenanceMode", 1)]);
     let never = Millis(u64::from(u32::MAX));
     assert_eq!(polls(&cluster), (never, never));
-    // MS-CMRP 3.1.4.3.1.43: a move ends the mode in protocol version 2 only; in version 3 an administrator does.
-    cluster.apply(Operation::MoveGroup { group: group.into(), to: None, options: Default::default() });
+    // MS-CMRP 3.1.4.3.1.43: a move ends the mode in protocol version 2 only; in version 3 an
+    // administrator does.
+    cluster.apply(Operation::MoveGroup {
+        group: group.into(),
+        to: None,
+        options: Default::default(),
+    });
     cluster.complete_all_calls();
     assert_eq!(polls(&cluster), (never, never));
     cluster.set_private(&Object::Resource(Guid(0x11)), &[("MaintenanceMode", 0)]);
@@ -171,7 +210,10 @@ fn default_owner_is_the_last_explicit_move_target() {
 
 #[test]
 fn add_evict_delay_blocks_joins_after_an_eviction() {
-    let join = |name: &str| NodeCommand::AddNode { name: name.to_owned(), address: "127.0.0.1:9".to_owned() };
+    let join = |name: &str| NodeCommand::AddNode {
+        name: name.to_owned(),
+        address: "127.0.0.1:9".to_owned(),
+    };
     for (delay, expected) in [(None, None), (Some(30), Some(win32::ERROR_CLUSTER_NODE_NOT_READY))] {
         let mut cluster = TestCluster::new(1, &["n1", "n2"]);
         if let Some(delay) = delay {
@@ -199,8 +241,8 @@ fn shutdown_timeout_terminates_resources() {
         cluster.apply(NodeCommand::NodeLeaving { node: NodeId(1), incarnation: 7, drain: true });
         cluster.now = cluster.now + Millis(60_000);
         cluster.apply(NodeCommand::Tick { at: cluster.now });
-        let is_terminated =
-            cluster.state.resources[&Guid(0x11)].state == wolfden_engine::state::ResourceState::Terminating;
+        let is_terminated = cluster.state.resources[&Guid(0x11)].state
+            == wolfden_engine::state::ResourceState::Terminating;
         assert_eq!(is_terminated, expected, "ShutdownTimeoutInMinutes {minutes}");
     }
 }
@@ -220,13 +262,16 @@ fn detection_time_grows_across_subnets_and_sites() {
     assert_eq!(cluster.state.config.detection_time(), Millis(2_000));
     // n2 is on another network.
     let interfaces = cluster.state.objects(Kind::NetInterface);
-    let of_n2 =
-        interfaces.iter().find(|(object, _)| cluster.state.hive.sz(&object.key(), "Node").as_deref() == Some("2"));
+    let of_n2 = interfaces
+        .iter()
+        .find(|(object, _)| cluster.state.hive.sz(&object.key(), "Node").as_deref() == Some("2"));
     let key = of_n2.expect("n2 has an interface").0.key();
     let other = Value::sz(&Guid(0x77).to_string());
     cluster.apply(Operation::Registry { batch: Batch::at(key).set_value("Network", other) });
     assert_eq!(cluster.state.config.detection_time(), Millis(5_000));
-    for (node, site, expected) in [(1, "Oslo", 5_000), (2, "oslo/Rack 1", 5_000), (2, "Bergen", 20_000)] {
+    for (node, site, expected) in
+        [(1, "Oslo", 5_000), (2, "oslo/Rack 1", 5_000), (2, "Bergen", 20_000)]
+    {
         let values = vec![("FaultDomainId".to_owned(), Some(Value::sz(site)))];
         cluster.apply(Operation::SetProperties { object: Object::Node(NodeId(node)), values });
         assert_eq!(cluster.state.config.detection_time(), Millis(expected), "n{node} at {site}");
@@ -239,7 +284,9 @@ fn detection_time_grows_across_subnets_and_sites() {
 fn quorum_properties_follow_the_votes() {
     let mut cluster = TestCluster::new(1, &["n1", "n2", "n3", "n4"]);
     let node = |id| Object::Node(NodeId(id));
-    let weights = |cluster: &TestCluster| [1, 2].map(|id| property_number(cluster, &node(id), "DynamicWeight"));
+    let weights = |cluster: &TestCluster| {
+        [1, 2].map(|id| property_number(cluster, &node(id), "DynamicWeight"))
+    };
     // Initially only the first node votes.
     assert_eq!(weights(&cluster), [1, 0]);
     let disk = cluster.create_resource(0x31, Guid((1 << 64) + 1), "Disk", "Physical Disk");
@@ -256,22 +303,31 @@ fn quorum_properties_follow_the_votes() {
     let witness = cluster.state.quorum.witness.as_ref().expect("a witness is configured").voter;
     let voters = Voters::new(&[1, 2, witness.0], &[]);
     let _ = cluster.state.on_voters_changed(cluster.state.applied + 1, &voters);
-    assert_eq!((weights(&cluster), property_number(&cluster, &Object::Cluster, "WitnessDynamicWeight")), ([1, 1], 1));
+    assert_eq!(
+        (weights(&cluster), property_number(&cluster, &Object::Cluster, "WitnessDynamicWeight")),
+        ([1, 1], 1)
+    );
     // Of four nodes without a witness all but one should vote, and which one can be configured.
     let up = cluster.state.up_nodes();
     let votes = |cluster: &TestCluster| rebalance(&cluster.state.votes(), &up, false).nodes;
-    let node_without_vote =
-        |cluster: &TestCluster| votes(cluster).iter().find(|(_, vote)| !vote.dynamic).map(|(id, _)| id.0);
+    let node_without_vote = |cluster: &TestCluster| {
+        votes(cluster).iter().find(|(_, vote)| !vote.dynamic).map(|(id, _)| id.0)
+    };
     assert_eq!(node_without_vote(&cluster), Some(1));
     cluster.set_properties(&Object::Cluster, &[("LowerQuorumPriorityNodeID", 3)]);
     assert_eq!(node_without_vote(&cluster), Some(3));
     cluster.set_properties(&Object::Cluster, &[("DynamicQuorum", 0)]);
     assert_eq!(node_without_vote(&cluster), None);
-    // Quorum is forced on n1: the other nodes have to join its cluster, and must not form their own.
+    // Quorum is forced on n1: the other nodes have to join its cluster, and must not form their
+    // own.
     let lineage = Lineage { number: 1, tie_breaker: 7 };
     cluster.fence_node(2);
     cluster.apply(NodeCommand::QuorumForced { node: NodeId(1), incarnation: 7, lineage });
-    let forced = [(Object::Cluster, "FixQuorum"), (node(1), "NeedsPreventQuorum"), (node(2), "NeedsPreventQuorum")];
+    let forced = [
+        (Object::Cluster, "FixQuorum"),
+        (node(1), "NeedsPreventQuorum"),
+        (node(2), "NeedsPreventQuorum"),
+    ];
     assert_eq!(forced.map(|(object, name)| property_number(&cluster, &object, name)), [1, 0, 1]);
 }
 
@@ -279,8 +335,13 @@ fn quorum_properties_follow_the_votes() {
 fn flapping_node_is_quarantined_for_quarantine_duration() {
     const QUARANTINED: u64 = 2;
     let mut cluster = TestCluster::new(1, &["n1", "n2", "n3", "n4"]);
-    cluster.set_properties(&Object::Cluster, &[("QuarantineThreshold", 2), ("QuarantineDuration", 60)]);
-    let status = |cluster: &TestCluster| property_number(cluster, &Object::Node(NodeId(4)), "StatusInformation");
+    cluster.set_properties(
+        &Object::Cluster,
+        &[("QuarantineThreshold", 2), ("QuarantineDuration", 60)],
+    );
+    let status = |cluster: &TestCluster| {
+        property_number(cluster, &Object::Node(NodeId(4)), "StatusInformation")
+    };
     cluster.fence_node(4);
     assert_eq!(status(&cluster), 0);
     cluster.start_node(4, None);
@@ -297,13 +358,17 @@ fn flapping_node_is_quarantined_for_quarantine_duration() {
 fn resource_timing_overrides_that_of_its_type() {
     let mut cluster = TestCluster::new(1, &["n1"]);
     cluster.create_online_group(0x10, "Web");
-    let objects = [Object::ResourceType("Generic Application".to_owned()), Object::Resource(Guid(0x11))];
+    let objects =
+        [Object::ResourceType("Generic Application".to_owned()), Object::Resource(Guid(0x11))];
     for (object, ms) in objects.iter().zip([200_000, 400_000]) {
-        let names = ["LooksAlivePollInterval", "IsAlivePollInterval", "PendingTimeout", "DeadlockTimeout"];
+        let names =
+            ["LooksAlivePollInterval", "IsAlivePollInterval", "PendingTimeout", "DeadlockTimeout"];
         let values = [ms + 1, ms + 2, ms + 3, ms + 4];
         cluster.set_properties(object, &names.into_iter().zip(values).collect::<Vec<_>>());
-        let timing = cluster.state.resources[&Guid(0x11)].spec.as_ref().expect("its type is known").timing;
-        let found = [timing.looks_alive, timing.is_alive, timing.pending_timeout, timing.deadlock_timeout];
+        let timing =
+            cluster.state.resources[&Guid(0x11)].spec.as_ref().expect("its type is known").timing;
+        let found =
+            [timing.looks_alive, timing.is_alive, timing.pending_timeout, timing.deadlock_timeout];
         assert_eq!(found, values.map(|value| Millis(value.into())), "{object:?}");
     }
 }
@@ -319,7 +384,11 @@ fn default_network_describes_the_loopback_interface() {
         (&interface, "Address", "127.0.0.1"),
         (&interface, "Adapter", "Loopback"),
     ] {
-        assert_eq!(property_value(&cluster, object, name).as_sz().as_deref(), Some(expected), "{name}");
+        assert_eq!(
+            property_value(&cluster, object, name).as_sz().as_deref(),
+            Some(expected),
+            "{name}"
+        );
     }
     assert_eq!(property_value(&cluster, &interface, "AdapterId").as_sz(), Some(interface.id()));
     for (object, name, expected) in [
@@ -330,9 +399,15 @@ fn default_network_describes_the_loopback_interface() {
         (&interface, "IPv4Addresses", &["127.0.0.1"]),
         (&interface, "IPv6Addresses", &[]),
     ] {
-        assert_eq!(property_value(&cluster, object, name).as_multi_sz().unwrap_or_default(), expected, "{name}");
+        assert_eq!(
+            property_value(&cluster, object, name).as_multi_sz().unwrap_or_default(),
+            expected,
+            "{name}"
+        );
     }
-    for (object, name) in [(&network, "RdmaCapable"), (&network, "RssCapable"), (&interface, "DhcpEnabled")] {
+    for (object, name) in
+        [(&network, "RdmaCapable"), (&network, "RssCapable"), (&interface, "DhcpEnabled")]
+    {
         assert_eq!(property_number(&cluster, object, name), 0, "{name}");
     }
 }
@@ -340,8 +415,11 @@ fn default_network_describes_the_loopback_interface() {
 #[test]
 fn new_network_gets_the_default_network_role() {
     let role = |properties: &[(&str, u32)]| {
-        let properties = properties.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect();
-        let state = wolfden_engine::state::FormSpec { properties, ..TestCluster::form_spec(1, "n1") }.initial_state();
+        let properties =
+            properties.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect();
+        let state =
+            wolfden_engine::state::FormSpec { properties, ..TestCluster::form_spec(1, "n1") }
+                .initial_state();
         let (network, _) = state.objects(Kind::Network).remove(0);
         state.hive.dword(&network.key(), "Role")
     };
@@ -352,14 +430,15 @@ fn new_network_gets_the_default_network_role() {
 fn an_interface_names_its_node_and_its_network() {
     let cluster = TestCluster::new(1, &["n1"]);
     let (interface, _) = cluster.state.objects(Kind::NetInterface).remove(0);
-    let names = ["Node", "Network"].map(|name| property_value(&cluster, &interface, name).as_sz().unwrap_or_default());
+    let names = ["Node", "Network"]
+        .map(|name| property_value(&cluster, &interface, name).as_sz().unwrap_or_default());
     assert_eq!(names, ["n1", "Cluster Network 1"]);
 }
 
 #[test]
 fn embedded_failure_follows_embedded_failure_action() {
-    // EmbeddedFailureAction, whether event 1250 is logged, the status of resource and group, and whether the resource
-    // is restarted.
+    // EmbeddedFailureAction, whether event 1250 is logged, the status of resource and group, and
+    // whether the resource is restarted.
     for (action, is_logged, status, restarts) in
         [(0, false, [0, 0], false), (1, true, [2, 0x20], false), (2, true, [0, 0], true)]
     {
@@ -369,11 +448,17 @@ fn embedded_failure_follows_embedded_failure_action() {
         cluster.set_properties(&Object::Resource(guest), &[("EmbeddedFailureAction", action)]);
         cluster.apply(NodeCommand::EmbeddedFailure { resource: guest, code: 7 });
         assert_eq!(
-            cluster.notices.iter().any(|notice| notice.event == Some(events::RCM_RESOURCE_EMBEDDED_FAILURE)),
+            cluster
+                .notices
+                .iter()
+                .any(|notice| notice.event == Some(events::RCM_RESOURCE_EMBEDDED_FAILURE)),
             is_logged,
             "action {action}"
         );
-        assert_eq!([cluster.state.resource_status(guest), cluster.state.group_status(group)], status);
+        assert_eq!(
+            [cluster.state.resource_status(guest), cluster.state.group_status(group)],
+            status
+        );
         cluster.complete_all_calls();
         cluster.advance(Millis(1_000));
         assert_eq!(cluster.state.resources[&guest].failures.len(), usize::from(restarts));

@@ -16,8 +16,17 @@ const OTHER_HOST: &str = "10.0.0.9:3343";
 const COPY: JoinClaim = JoinClaim::Returning { voter: None };
 
 /// The number that the machine gets, or the code of the refusal.
-fn join(cluster: &mut TestCluster, name: &str, address: &str, claim: JoinClaim) -> Result<u32, u32> {
-    match cluster.try_apply(NodeCommand::JoinNode { name: name.into(), address: address.into(), claim }) {
+fn join(
+    cluster: &mut TestCluster,
+    name: &str,
+    address: &str,
+    claim: JoinClaim,
+) -> Result<u32, u32> {
+    match cluster.try_apply(NodeCommand::JoinNode {
+        name: name.into(),
+        address: address.into(),
+        claim,
+    }) {
         Ok(CommandOutput::Node { node, .. }) => Ok(node.0),
         Ok(other) => panic!("{other:?}"),
         Err(refusal) => Err(refusal.code),
@@ -56,14 +65,19 @@ fn place_of_a_dead_member_goes_only_to_its_machine_or_its_named_replacement() {
     ] {
         let (mut cluster, _) = cluster();
         cluster.fence_node(2);
-        assert_eq!(join(&mut cluster, name, address, claim), expected, "{name} at {address}: {claim:?}");
+        assert_eq!(
+            join(&mut cluster, name, address, claim),
+            expected,
+            "{name} at {address}: {claim:?}"
+        );
     }
 }
 
 #[test]
 fn join_whose_answer_was_lost_is_repeated_only_from_the_same_address() {
     let (mut cluster, _) = cluster();
-    let results = [OTHER_HOST, OTHER_HOST, "10.0.0.8:3343"].map(|at| join(&mut cluster, "n3", at, JoinClaim::New));
+    let results = [OTHER_HOST, OTHER_HOST, "10.0.0.8:3343"]
+        .map(|at| join(&mut cluster, "n3", at, JoinClaim::New));
     assert_eq!(results, [Ok(3), Ok(3), Err(ERROR_CLUSTER_NODE_ALREADY_MEMBER)]);
 }
 
@@ -73,16 +87,32 @@ fn member_is_replaced_only_once_it_is_certain_to_run_nothing() {
         let (mut cluster, _) = cluster();
         let group = cluster.create_online_group(0x10, "Web");
         let to = Some(NodeId(2).into());
-        cluster.apply(Operation::MoveGroup { group: group.into(), to, options: Default::default() });
+        cluster.apply(Operation::MoveGroup {
+            group: group.into(),
+            to,
+            options: Default::default(),
+        });
         cluster.complete_all_calls();
         cluster.set_properties(&Object::Group(group), &[("ResiliencyPeriod", 60)]);
         assert_eq!(join(&mut cluster, "n2", address, claim), Err(ERROR_CLUSTER_NODE_EXISTS));
 
-        cluster.apply(NodeCommand::NodeDown { node: NodeId(2), incarnation: 99, removal: Removal::default() });
-        assert_eq!(join(&mut cluster, "n2", address, claim), Err(ERROR_CLUSTER_NODE_NOT_READY), "not fenced");
+        cluster.apply(NodeCommand::NodeDown {
+            node: NodeId(2),
+            incarnation: 99,
+            removal: Removal::default(),
+        });
+        assert_eq!(
+            join(&mut cluster, "n2", address, claim),
+            Err(ERROR_CLUSTER_NODE_NOT_READY),
+            "not fenced"
+        );
         cluster.fence_node(2);
         cluster.advance(Millis(59_000));
-        assert_eq!(join(&mut cluster, "n2", address, claim), Err(ERROR_CLUSTER_NODE_NOT_READY), "isolated");
+        assert_eq!(
+            join(&mut cluster, "n2", address, claim),
+            Err(ERROR_CLUSTER_NODE_NOT_READY),
+            "isolated"
+        );
         cluster.advance(Millis(1_000));
         assert_eq!(join(&mut cluster, "n2", address, claim), Ok(2));
     }

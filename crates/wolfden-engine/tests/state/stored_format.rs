@@ -12,9 +12,14 @@ const WEB: Guid = Guid(0x10);
 fn sample_state() -> ClusterState {
     let mut cluster = TestCluster::new(1, &["n1", "n2", "n3"]);
     cluster.create_online_group(WEB.0, "Web");
-    cluster.apply(Operation::SetPreferredOwners { group: WEB.into(), nodes: vec![NodeId(2).into()] });
+    cluster
+        .apply(Operation::SetPreferredOwners { group: WEB.into(), nodes: vec![NodeId(2).into()] });
     cluster.set_properties(&Object::Group(WEB), &[("LockedFromMoving", 1)]);
-    cluster.apply(Operation::PauseNode { node: NodeId(3).into(), drain: DrainMode::None, target: None });
+    cluster.apply(Operation::PauseNode {
+        node: NodeId(3).into(),
+        drain: DrainMode::None,
+        target: None,
+    });
     let cold_start_index = cluster.state.applied;
     cluster.fence_node(2);
     cluster.start_node(1, Some(cold_start_index));
@@ -27,5 +32,8 @@ fn current_format_round_trips() {
     assert!(state.cold_start.waiting.contains(&WEB), "it waits for n2");
     let bytes = state.to_bytes();
     assert_eq!(ClusterState::from_bytes(&bytes).expect("the state round-trips"), state);
-    assert!(ClusterState::from_bytes(&bytes[..bytes.len() - 1]).is_err(), "a truncated state is refused");
+    assert!(
+        ClusterState::from_bytes(&bytes[..bytes.len() - 1]).is_err(),
+        "a truncated state is refused"
+    );
 }

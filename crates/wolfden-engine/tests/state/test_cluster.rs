@@ -7,7 +7,8 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
 use wolfden_api::{Guid, Millis, NodeId, Operation, Refusal, Time};
 use wolfden_engine::state::{
-    ClusterState, Command, CommandOutput, FormSpec, FormType, LogBatch, NodeCommand, Proposal, Removal, ResourceState,
+    ClusterState, Command, CommandOutput, FormSpec, FormType, LogBatch, NodeCommand, Proposal,
+    Removal, ResourceState,
 };
 use wolfden_engine::{Notice, RequestId};
 
@@ -57,21 +58,33 @@ impl TestCluster {
         let mut cluster = TestCluster { state, notices: Vec::new(), now: NOON, requests: 0 };
         for (id, name) in (1..).zip(nodes) {
             if id > 1 {
-                cluster.apply(NodeCommand::AddNode { name: text(name), address: node_address(number, id) });
+                cluster.apply(NodeCommand::AddNode {
+                    name: text(name),
+                    address: node_address(number, id),
+                });
             }
             let address = node_address(number, id);
-            cluster.apply(NodeCommand::NodeStarted { node: NodeId(id), incarnation: 7, address, version: text("1") });
+            cluster.apply(NodeCommand::NodeStarted {
+                node: NodeId(id),
+                incarnation: 7,
+                address,
+                version: text("1"),
+            });
         }
         cluster
     }
 
     /// Applies a command as one log entry, checks the state, and returns the outcome.
-    pub(crate) fn try_apply(&mut self, command: impl Into<Command>) -> Result<CommandOutput, Refusal> {
+    pub(crate) fn try_apply(
+        &mut self,
+        command: impl Into<Command>,
+    ) -> Result<CommandOutput, Refusal> {
         let command = command.into();
         self.requests += 1;
         let id = RequestId { node: NodeId(1), incarnation: 7, sequence: self.requests };
         let proposals = vec![Proposal { id, done_below: self.requests, command: command.clone() }];
-        let applied = self.state.apply(self.state.applied + 1, &LogBatch { at: self.now, proposals });
+        let applied =
+            self.state.apply(self.state.applied + 1, &LogBatch { at: self.now, proposals });
         assert_eq!(applied.panics, [""; 0], "{command:?}");
         assert_eq!(self.state.check(), Ok(()), "after {command:?}");
         self.notices.extend(applied.notices.into_iter().map(Arc::unwrap_or_clone));
@@ -97,7 +110,9 @@ impl TestCluster {
 
     /// Reports success for every pending resource call, until none is left.
     pub(crate) fn complete_all_calls(&mut self) {
-        let group = |state: &ClusterState| state.resources.values().find(|r| r.state.has_call()).map(|r| r.group);
+        let group = |state: &ClusterState| {
+            state.resources.values().find(|r| r.state.has_call()).map(|r| r.group)
+        };
         while let Some(group) = group(&self.state) {
             self.complete_calls(group);
         }
@@ -105,7 +120,9 @@ impl TestCluster {
 
     /// Reports success for the calls that are pending now in one group.
     pub(crate) fn complete_calls(&mut self, group: Guid) {
-        use ResourceState::{OfflineCallIssued, OfflinePending, OnlineCallIssued, OnlinePending, Terminating};
+        use ResourceState::{
+            OfflineCallIssued, OfflinePending, OnlineCallIssued, OnlinePending, Terminating,
+        };
         let calls = self.state.resources_of(group).filter(|r| r.state.has_call());
         let calls: Vec<_> = calls.map(|r| (r.id, r.generation, r.state)).collect();
         for (resource, generation, state) in calls {
@@ -130,21 +147,31 @@ impl TestCluster {
     pub(crate) fn create_online_group(&mut self, id: u128, name: &str) -> Guid {
         let group = self.create_group(id, name);
         self.create_resource(id + 1, group, &format!("{name} app"), "Generic Application");
-        self.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+        self.apply(Operation::OnlineGroup {
+            group: group.into(),
+            node: None,
+            options: Default::default(),
+        });
         self.complete_all_calls();
         group
     }
 
     /// Sets DWORD common properties.
     pub(crate) fn set_properties(&mut self, object: &Object, values: &[(&str, u32)]) {
-        let values = values.iter().map(|(name, value)| ((*name).to_owned(), Some(Value::dword(*value)))).collect();
+        let values = values
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), Some(Value::dword(*value))))
+            .collect();
         self.apply(Operation::SetProperties { object: object.clone(), values });
         self.complete_all_calls();
     }
 
     /// Sets DWORD private properties.
     pub(crate) fn set_private(&mut self, object: &Object, values: &[(&str, u32)]) {
-        let values = values.iter().map(|(name, value)| ((*name).to_owned(), Some(Value::dword(*value)))).collect();
+        let values = values
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), Some(Value::dword(*value))))
+            .collect();
         self.apply(Operation::SetPrivate { object: object.clone(), values });
         self.complete_all_calls();
     }
@@ -158,17 +185,27 @@ impl TestCluster {
         self.complete_all_calls();
     }
 
-    /// Starts a node's service. With `cold_start_index`, as a cold start: no node was a member when that index was
-    /// applied.
+    /// Starts a node's service. With `cold_start_index`, as a cold start: no node was a member when
+    /// that index was applied.
     pub(crate) fn start_node(&mut self, node: u32, cold_start_index: Option<u64>) {
         let node = NodeId(node);
-        let (incarnation, address) =
-            (self.state.nodes[&node].incarnation + 1, self.state.nodes[&node].config.address.clone());
+        let (incarnation, address) = (
+            self.state.nodes[&node].incarnation + 1,
+            self.state.nodes[&node].config.address.clone(),
+        );
         let mut commands: Vec<NodeCommand> = cold_start_index
-            .map(|cold_start_index| NodeCommand::ClusterStarts { node, seen_index: cold_start_index })
+            .map(|cold_start_index| NodeCommand::ClusterStarts {
+                node,
+                seen_index: cold_start_index,
+            })
             .into_iter()
             .collect();
-        commands.push(NodeCommand::NodeStarted { node, incarnation, address, version: "1".to_owned() });
+        commands.push(NodeCommand::NodeStarted {
+            node,
+            incarnation,
+            address,
+            version: "1".to_owned(),
+        });
         self.apply(Command::batch(commands));
         self.complete_all_calls();
     }
@@ -183,11 +220,21 @@ impl TestCluster {
     }
 
     pub(crate) fn create_group(&mut self, id: u128, name: &str) -> Guid {
-        self.apply(Operation::CreateGroup { id: Guid(id), name: name.to_owned(), group_type: None });
+        self.apply(Operation::CreateGroup {
+            id: Guid(id),
+            name: name.to_owned(),
+            group_type: None,
+        });
         Guid(id)
     }
 
-    pub(crate) fn create_resource(&mut self, id: u128, group: Guid, name: &str, type_name: &str) -> Guid {
+    pub(crate) fn create_resource(
+        &mut self,
+        id: u128,
+        group: Guid,
+        name: &str,
+        type_name: &str,
+    ) -> Guid {
         let (name, type_name) = (name.to_owned(), type_name.to_owned());
         self.apply(Operation::CreateResource {
             id: Guid(id),

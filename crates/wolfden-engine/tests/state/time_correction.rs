@@ -19,7 +19,11 @@ fn delays_keep_their_length_when_cluster_time_is_corrected() {
     cluster.apply(Operation::SetProperties { object: Object::Resource(resource), values: delay });
     // A leader whose clock is years ahead.
     cluster.now = NOON + YEAR;
-    cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+    cluster.apply(Operation::OnlineGroup {
+        group: group.into(),
+        node: None,
+        options: Default::default(),
+    });
     let report = |cluster: &mut TestCluster, status| {
         let generation = cluster.state.resources[&resource].generation;
         cluster.apply(NodeCommand::Report { resource, generation, status });
@@ -34,7 +38,12 @@ fn delays_keep_their_length_when_cluster_time_is_corrected() {
             removal: Removal::default(),
         });
         let (address, version) = ("127.0.0.1:4".to_owned(), "1".to_owned());
-        let _ = cluster.try_apply(NodeCommand::NodeStarted { node: NodeId(4), incarnation, address, version });
+        let _ = cluster.try_apply(NodeCommand::NodeStarted {
+            node: NodeId(4),
+            incarnation,
+            address,
+            version,
+        });
     }
     let delays = |cluster: &TestCluster| {
         let resource = &cluster.state.resources[&Guid(0x11)];
@@ -60,7 +69,10 @@ fn delays_keep_their_length_when_cluster_time_is_corrected() {
     cluster.apply(Operation::Registry { batch: Batch::at("").create_key("After") });
     assert_eq!((cluster.state.at, delays(&cluster)), (cluster.now, before));
     let texts: Vec<&str> = cluster.notices.iter().map(|notice| notice.message.as_str()).collect();
-    assert_eq!(texts, ["Cluster time was 31535996 s ahead of the clocks of the nodes and has been corrected."]);
+    assert_eq!(
+        texts,
+        ["Cluster time was 31535996 s ahead of the clocks of the nodes and has been corrected."]
+    );
     let written = cluster.state.hive.key("After").expect("the key exists").last_write().unix_ms();
     assert_eq!(Time(written), cluster.now);
 

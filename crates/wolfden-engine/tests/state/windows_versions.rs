@@ -1,4 +1,5 @@
-//! Defaults and properties by version of Windows. The sources are those of docs/reference/properties.md.
+//! Defaults and properties by version of Windows. The sources are those of
+//! docs/reference/properties.md.
 
 use wolfden_api::WindowsVersion::{self, Server2012R2, Server2016, Server2019, Server2022};
 use wolfden_api::codes::win32;
@@ -17,7 +18,8 @@ const VIRTUAL_MACHINE: u32 = 111;
 fn cluster_of(version: WindowsVersion) -> TestCluster {
     let mut cluster = TestCluster::new(1, &["n1", "n2"]);
     cluster.create_online_group(0x10, "Web");
-    let batch = Batch::at("").set_value("ClusterFunctionalLevel", Value::dword(version.functional_level()));
+    let batch =
+        Batch::at("").set_value("ClusterFunctionalLevel", Value::dword(version.functional_level()));
     cluster.apply(Operation::Registry { batch });
     cluster
 }
@@ -32,20 +34,31 @@ fn each_version_has_its_defaults_and_its_build() {
     ] {
         let cluster = cluster_of(version);
         let config = &cluster.state.resources[&APP].config;
-        assert_eq!(cluster.state.config.detection_time(), Millis::seconds(detection_s), "{version}");
+        assert_eq!(
+            cluster.state.config.detection_time(),
+            Millis::seconds(detection_s),
+            "{version}"
+        );
         assert_eq!(config.restart_threshold, 1, "{version}");
         assert_eq!(config.restart_period, Millis::seconds(restart_period_s), "{version}");
         assert_eq!(config.retry_period, Some(Millis::seconds(retry_period_s)), "{version}");
-        assert_eq!(property_number(&cluster, &Object::Node(NodeId(1)), "BuildNumber"), build, "{version}");
+        assert_eq!(
+            property_number(&cluster, &Object::Node(NodeId(1)), "BuildNumber"),
+            build,
+            "{version}"
+        );
     }
 }
 
 #[test]
 fn a_property_of_a_later_version_is_refused_and_nothing_changes() {
     let mut cluster = cluster_of(Server2012R2);
-    let values =
-        ["ClusterLogLevel", "QuarantineThreshold"].map(|name| (name.to_owned(), Some(Value::dword(2)))).to_vec();
-    let refusal = cluster.try_apply(Operation::SetProperties { object: Object::Cluster, values }).expect_err("refused");
+    let values = ["ClusterLogLevel", "QuarantineThreshold"]
+        .map(|name| (name.to_owned(), Some(Value::dword(2))))
+        .to_vec();
+    let refusal = cluster
+        .try_apply(Operation::SetProperties { object: Object::Cluster, values })
+        .expect_err("refused");
     assert_eq!(refusal.code, win32::ERROR_INVALID_PARAMETER);
     assert!(refusal.message.contains("it was introduced in Windows Server 2016"), "{refusal}");
     assert_eq!(cluster.state.hive.value("", "ClusterLogLevel"), None);
@@ -54,28 +67,56 @@ fn a_property_of_a_later_version_is_refused_and_nothing_changes() {
 #[test]
 fn what_the_captured_cluster_had_can_be_set() {
     let mut cluster = cluster_of(Server2022);
-    let numbers = [("ClusterLogSize", 1_536), ("SecurityLevel", 2), ("ClusSvcHangTimeout", 135), ("DynamicQuorum", 0)];
+    let numbers = [
+        ("ClusterLogSize", 1_536),
+        ("SecurityLevel", 2),
+        ("ClusSvcHangTimeout", 135),
+        ("DynamicQuorum", 0),
+    ];
     cluster.set_properties(&Object::Cluster, &numbers);
     let values = vec![("S2DCacheBehavior".to_owned(), Some(Value::qword(88)))];
     cluster.apply(Operation::SetProperties { object: Object::Cluster, values });
-    assert_eq!(cluster.state.hive.dword("", "DynamicQuorumEnabled"), Some(0), "the cmdlets' name stands for it");
+    assert_eq!(
+        cluster.state.hive.dword("", "DynamicQuorumEnabled"),
+        Some(0),
+        "the cmdlets' name stands for it"
+    );
 }
 
 #[test]
 fn all_bits_set_means_as_the_cluster_the_group_or_the_type() {
     let mut cluster = cluster_of(Server2022);
     let machine = Guid(0x20);
-    cluster.apply(Operation::CreateGroup { id: machine, name: "Vm".to_owned(), group_type: Some(VIRTUAL_MACHINE) });
+    cluster.apply(Operation::CreateGroup {
+        id: machine,
+        name: "Vm".to_owned(),
+        group_type: Some(VIRTUAL_MACHINE),
+    });
     for (period, expected_s) in [(30, 30), (u32::MAX, 240), (0, 0)] {
         cluster.set_properties(&Object::Group(machine), &[("ResiliencyPeriod", period)]);
         let state = &cluster.state;
-        assert_eq!(state.resilience_period(&state.groups[&machine]), Millis::seconds(expected_s), "{period}");
+        assert_eq!(
+            state.resilience_period(&state.groups[&machine]),
+            Millis::seconds(expected_s),
+            "{period}"
+        );
     }
-    let names =
-        ["PersistentState", "PendingTimeout", "DeadlockTimeout", "LooksAlivePollInterval", "IsAlivePollInterval"];
+    let names = [
+        "PersistentState",
+        "PendingTimeout",
+        "DeadlockTimeout",
+        "LooksAlivePollInterval",
+        "IsAlivePollInterval",
+    ];
     cluster.set_properties(&Object::Resource(APP), &names.map(|name| (name, u32::MAX)));
-    assert_eq!(property_number(&cluster, &Object::Resource(APP), "PersistentState"), 1, "its group is online");
-    let timing = &cluster.state.resources[&APP].spec.as_ref().expect("its type is registered").timing;
-    let times = [timing.pending_timeout, timing.deadlock_timeout, timing.looks_alive, timing.is_alive];
+    assert_eq!(
+        property_number(&cluster, &Object::Resource(APP), "PersistentState"),
+        1,
+        "its group is online"
+    );
+    let timing =
+        &cluster.state.resources[&APP].spec.as_ref().expect("its type is registered").timing;
+    let times =
+        [timing.pending_timeout, timing.deadlock_timeout, timing.looks_alive, timing.is_alive];
     assert_eq!(times, [180, 300, 5, 60].map(Millis::seconds));
 }

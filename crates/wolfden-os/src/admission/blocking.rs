@@ -15,15 +15,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The one client that [`accept_one`] waits for.
 const EXPECTED_CLIENT: Pool = Pool { clients: "the expected client", connections: 1 };
 
-/// An admitted connection. Until [`Connection::assign`], reading and writing fail once it is evicted or its time is up.
+/// An admitted connection. Until [`Connection::assign`], reading and writing fail once it is
+/// evicted or its time is up.
 pub struct Connection {
     stream: Arc<TcpStream>,
     permit: Permit,
 }
 
 impl Connection {
-    /// Moves it to `pool`, because its client has authenticated. It has no timeouts from then on, until the caller
-    /// sets some on the stream.
+    /// Moves it to `pool`, because its client has authenticated. It has no timeouts from then on,
+    /// until the caller sets some on the stream.
     ///
     /// # Errors
     /// [`Refused`].
@@ -40,7 +41,8 @@ impl Connection {
         &self.stream
     }
 
-    /// Timeouts of a socket count for each call, so a client could stay forever by sending a byte at a time.
+    /// Timeouts of a socket count for each call, so a client could stay forever by sending a byte
+    /// at a time.
     fn limit_to_time_left(&self) -> io::Result<()> {
         match self.permit.time_left() {
             None => Ok(()),
@@ -73,8 +75,8 @@ impl Write for &Connection {
     }
 }
 
-/// Accepts connections for as long as the process lives, and calls `serve` for each on a thread of its own. All
-/// threads have this `name`.
+/// Accepts connections for as long as the process lives, and calls `serve` for each on a thread of
+/// its own. All threads have this `name`.
 ///
 /// # Errors
 /// The accepting thread cannot be started.
@@ -97,11 +99,12 @@ pub fn serve(
     thread::Builder::new().name(name.into()).spawn(accept_forever).map(drop)
 }
 
-/// Waits for the one client of a listener, such as a program that was just started, whoever else connects. Returns its
-/// stream, which has no timeouts, and what `authenticate` has returned for it. All other connections are closed.
+/// Waits for the one client of a listener, such as a program that was just started, whoever else
+/// connects. Returns its stream, which has no timeouts, and what `authenticate` has returned for
+/// it. All other connections are closed.
 ///
-/// `keep_waiting` is called every few milliseconds, with whether a connection is still being authenticated. If it
-/// returns false, the result is `None`.
+/// `keep_waiting` is called every few milliseconds, with whether a connection is still being
+/// authenticated. If it returns false, the result is `None`.
 ///
 /// # Errors
 /// The socket cannot be configured.
@@ -116,7 +119,9 @@ pub fn accept_one<T: Send + 'static>(
     let client = loop {
         let (sender, authenticate) = (sender.clone(), Arc::clone(&authenticate));
         let accepted = accept(listener, &admission, "handshake", move |connection| {
-            if let Some(greeting) = authenticate(&connection).filter(|_| connection.assign(EXPECTED_CLIENT).is_ok()) {
+            if let Some(greeting) =
+                authenticate(&connection).filter(|_| connection.assign(EXPECTED_CLIENT).is_ok())
+            {
                 // The caller may have given up.
                 let _ = sender.send((connection, greeting));
             }
@@ -126,7 +131,9 @@ pub fn accept_one<T: Send + 'static>(
             break Some(client);
         }
         // In this order, because a connection moves from the first to the second.
-        let is_pending = accepted.is_ok() || admission.count(None) > 0 || admission.count(Some(EXPECTED_CLIENT)) > 0;
+        let is_pending = accepted.is_ok()
+            || admission.count(None) > 0
+            || admission.count(Some(EXPECTED_CLIENT)) > 0;
         if !keep_waiting(is_pending) {
             break authenticated.try_recv().ok();
         }
@@ -150,7 +157,10 @@ fn accept(
     let stream = Arc::new(stream);
     let to_close = Arc::clone(&stream);
     let permit = admission.admit(Some(peer.ip()), move || drop(to_close.shutdown(Shutdown::Both)));
-    thread::Builder::new().name(name.into()).spawn(move || serve(Connection { stream, permit })).map(drop)
+    thread::Builder::new()
+        .name(name.into())
+        .spawn(move || serve(Connection { stream, permit }))
+        .map(drop)
 }
 
 #[cfg(test)]
@@ -171,29 +181,45 @@ mod tests {
         let address = listener.local_addr().expect("bound");
         let clients = thread::spawn(move || {
             let connect = || TcpStream::connect(address).expect("connects");
-            let others: Vec<TcpStream> = (0..Limits::DEFAULT.connections + 10).map(|_| connect()).collect();
+            let others: Vec<TcpStream> =
+                (0..Limits::DEFAULT.connections + 10).map(|_| connect()).collect();
             connect().write_all(b"x").expect("sent");
             let mut expected = connect();
             expected.write_all(b"!?").expect("sent");
             (others, expected)
         });
-        let accepted = accept_one(&listener, |connection| read_byte(connection).filter(|byte| *byte == b'!'), |_| true);
+        let accepted = accept_one(
+            &listener,
+            |connection| read_byte(connection).filter(|byte| *byte == b'!'),
+            |_| true,
+        );
         let (mut stream, greeting) = accepted.expect("configured").expect("a client");
         let (mut others, _expected) = clients.join().expect("no panic");
         let mut next = [0];
         stream.read_exact(&mut next).expect("the rest is still there");
         assert_eq!((greeting, next, stream.read_timeout().ok()), (b'!', [b'?'], Some(None)));
         assert!(others.iter_mut().all(|other| other.read(&mut next).is_ok_and(|count| count == 0)));
-        assert!(accept_one(&listener, read_byte, |is_pending| is_pending).expect("configured").is_none());
+        assert!(
+            accept_one(&listener, read_byte, |is_pending| is_pending)
+                .expect("configured")
+                .is_none()
+        );
     }
 
     #[test]
     fn client_that_keeps_sending_without_authenticating_runs_out_of_time() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let mut client = TcpStream::connect(listener.local_addr().expect("bound")).expect("connects");
-        let admission = Admission::new(Limits { connections: 1, timeout: Duration::from_millis(100) });
-        accept(&listener, &admission, "test", |connection| while read_byte(&connection).is_some() {})
-            .expect("accepted");
+        let mut client =
+            TcpStream::connect(listener.local_addr().expect("bound")).expect("connects");
+        let admission =
+            Admission::new(Limits { connections: 1, timeout: Duration::from_millis(100) });
+        accept(
+            &listener,
+            &admission,
+            "test",
+            |connection| while read_byte(&connection).is_some() {},
+        )
+        .expect("accepted");
         assert!(
             wolfden_test_wait::holds_within(TIMEOUT, || client.write_all(b"x").is_err()),
             "the connection stays open"

@@ -1,9 +1,10 @@
 //! A control group (cgroup v2) for each monitor, where the system lets this user make one.
 //!
-//! Descendants always stay in the control group, so all of a monitor's processes can be found, even a daemon that has
-//! closed its files, left its session, cleared its environment and lost its parents. Root may make groups nearly
-//! everywhere, other users where their session manager has delegated a subtree; in a container the tree is often
-//! read-only. Without one, they are found by [`process_info`](crate::process_info) alone.
+//! Descendants always stay in the control group, so all of a monitor's processes can be found, even
+//! a daemon that has closed its files, left its session, cleared its environment and lost its
+//! parents. Root may make groups nearly everywhere, other users where their session manager has
+//! delegated a subtree; in a container the tree is often read-only. Without one, they are found by
+//! [`process_info`](crate::process_info) alone.
 
 use std::fs;
 use std::io;
@@ -33,7 +34,10 @@ pub fn processes(group: &Path) -> Vec<i32> {
 
 /// The group of a process, if [`create`] has made it below the group of this process.
 pub fn of_process(pid: i32) -> Option<PathBuf> {
-    let group = find_group(&super::read_proc("self/mountinfo")?, &super::read_proc(&format!("{pid}/cgroup"))?)?;
+    let group = find_group(
+        &super::read_proc("self/mountinfo")?,
+        &super::read_proc(&format!("{pid}/cgroup"))?,
+    )?;
     (is_ours(&group) && group.parent()? == own_group()?).then_some(group)
 }
 
@@ -52,7 +56,10 @@ fn is_ours(group: &Path) -> bool {
 
 fn child_groups(group: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(group).into_iter().flatten().flatten();
-    entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())).map(|entry| entry.path()).collect()
+    entries
+        .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
+        .map(|entry| entry.path())
+        .collect()
 }
 
 /// The folder of the group that this process is in.
@@ -68,7 +75,10 @@ fn find_group(mounts: &str, groups: &str) -> Option<PathBuf> {
         let (mount, fs_type) = line.split_once(" - ")?;
         let mut fields = mount.split(' ').skip(3);
         let (root, mount_point) = (fields.next()?, fields.next()?);
-        let relative = Path::new(own_path).strip_prefix(root).ok().filter(|_| fs_type.starts_with("cgroup2 "))?;
+        let relative = Path::new(own_path)
+            .strip_prefix(root)
+            .ok()
+            .filter(|_| fs_type.starts_with("cgroup2 "))?;
         Some(Path::new(mount_point).join(relative))
     })
 }
@@ -81,10 +91,15 @@ mod tests {
     fn own_cgroup_is_resolved_against_its_mount_point() {
         let check = |root: &str, groups: &str, expected: Option<&str>| {
             let mounts = format!(
-                "24 1 0:22 / /proc rw - proc proc rw\n30 1 0:26 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu\n\
+                "24 1 0:22 / /proc rw - proc proc rw\n\
+                 30 1 0:26 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu\n\
                  31 1 0:27 {root} /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n"
             );
-            assert_eq!(find_group(&mounts, groups).as_deref(), expected.map(Path::new), "{root} {groups}");
+            assert_eq!(
+                find_group(&mounts, groups).as_deref(),
+                expected.map(Path::new),
+                "{root} {groups}"
+            );
         };
         check("/", "1:cpu:/x\n0::/user.slice/a.scope\n", Some("/sys/fs/cgroup/user.slice/a.scope"));
         check("/", "0::/\n", Some("/sys/fs/cgroup/"));

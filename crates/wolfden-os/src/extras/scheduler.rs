@@ -2,7 +2,8 @@
 
 use super::{proc_path, read_proc};
 
-/// Whether the calling thread is known to be the only one on this computer that is running or waiting for a CPU.
+/// Whether the calling thread is known to be the only one on this computer that is running or
+/// waiting for a CPU.
 #[cfg(unix)]
 #[must_use]
 pub fn is_only_runnable_thread() -> bool {
@@ -11,7 +12,8 @@ pub fn is_only_runnable_thread() -> bool {
     use std::sync::LazyLock;
 
     // The file is read many times a second, and opening it costs more than reading it.
-    static LOAD_AVERAGE: LazyLock<Option<File>> = LazyLock::new(|| File::open(proc_path("loadavg")?).ok());
+    static LOAD_AVERAGE: LazyLock<Option<File>> =
+        LazyLock::new(|| File::open(proc_path("loadavg")?).ok());
     let Some(file) = LOAD_AVERAGE.as_ref() else { return false };
     let mut line = [0; 128];
     let length = file.read_at(&mut line, 0).unwrap_or(0);
@@ -19,7 +21,8 @@ pub fn is_only_runnable_thread() -> bool {
     String::from_utf8_lossy(&line[..length]).contains(" 1/")
 }
 
-/// The CPU time of a process's main thread in milliseconds, if that thread is running or waiting for a CPU.
+/// The CPU time of a process's main thread in milliseconds, if that thread is running or waiting
+/// for a CPU.
 #[must_use]
 pub fn cpu_ms_if_runnable(pid: i32) -> Option<u64> {
     let stat = read_proc(&format!("{pid}/task/{pid}/stat"))?;

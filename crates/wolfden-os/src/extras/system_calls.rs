@@ -9,7 +9,8 @@ use std::time::Duration;
 #[cfg(target_os = "linux")]
 use super::are_enabled;
 
-/// Makes this process a subreaper, so that its orphaned descendants become its children. Returns whether that worked.
+/// Makes this process a subreaper, so that its orphaned descendants become its children. Returns
+/// whether that worked.
 pub fn adopt_orphans() -> bool {
     #[cfg(target_os = "linux")]
     if are_enabled() {
@@ -29,13 +30,14 @@ pub fn exit_notifier(pid: i32) -> Option<OwnedFd> {
     None
 }
 
-/// Runs `work`. If this is process 1 of a container, it meanwhile reaps the orphans that the system hands to it. Call it
-/// from the main thread.
+/// Runs `work`. If this is process 1 of a container, it meanwhile reaps the orphans that the system
+/// hands to it. Call it from the main thread.
 pub fn with_orphan_reaper<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     #[cfg(target_os = "linux")]
     if are_enabled() && std::process::id() == 1 {
         use rustix::process::{WaitOptions, wait};
-        // __WNOTHREAD of wait(2). Orphans become children of the main thread, so the worker keeps its own children.
+        // __WNOTHREAD of wait(2). Orphans become children of the main thread, so the worker keeps
+        // its own children.
         const THIS_THREAD_ONLY: WaitOptions = WaitOptions::from_bits_retain(0x2000_0000);
         const REAP_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -60,7 +62,8 @@ pub fn wake_when_parent_exits() -> io::Result<()> {
     Ok(())
 }
 
-/// Gives this process and its future children their own host name. Nothing changes without root, or if the name is invalid.
+/// Gives this process and its future children their own host name. Nothing changes without root, or
+/// if the name is invalid.
 pub fn set_private_hostname(name: &OsStr) {
     #[cfg(target_os = "linux")]
     #[expect(deprecated, reason = "only sharing fewer files would be unsafe")]
@@ -69,12 +72,14 @@ pub fn set_private_hostname(name: &OsStr) {
     }
 }
 
-/// Turns off address space randomization for the programs that the calling thread starts. Containers may refuse this.
+/// Turns off address space randomization for the programs that the calling thread starts.
+/// Containers may refuse this.
 pub fn disable_address_randomization() {
     #[cfg(target_os = "linux")]
     if are_enabled() {
         use nix::sys::personality::{self, Persona};
-        let _ = personality::get().and_then(|persona| personality::set(persona | Persona::ADDR_NO_RANDOMIZE));
+        let _ = personality::get()
+            .and_then(|persona| personality::set(persona | Persona::ADDR_NO_RANDOMIZE));
     }
 }
 
@@ -90,13 +95,17 @@ pub fn set_pipe_size(pipe: impl AsFd, bytes: usize) {
 pub fn set_tcp_user_timeout(socket: impl AsFd, timeout: Duration) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     if are_enabled() {
-        rustix::net::sockopt::set_tcp_user_timeout(socket, u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX))?;
+        rustix::net::sockopt::set_tcp_user_timeout(
+            socket,
+            u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
+        )?;
     }
     Ok(())
 }
 
-/// Keeps this thread, and the threads that it starts, on one of the cores that it may use. Does nothing if a quota allows
-/// the process fewer cores than it may choose from, because the first few could be the busiest.
+/// Keeps this thread, and the threads that it starts, on one of the cores that it may use. Does
+/// nothing if a quota allows the process fewer cores than it may choose from, because the first few
+/// could be the busiest.
 pub fn pin_to_core(index: usize) {
     #[cfg(target_os = "linux")]
     if are_enabled() {

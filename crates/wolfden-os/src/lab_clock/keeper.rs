@@ -17,8 +17,9 @@ use crate::extras::scheduler;
 const TICK_MS: u64 = 25;
 /// The same while nothing else on the computer needs a CPU.
 const IDLE_TICK_MS: u64 = 50;
-/// How far ahead it puts the horizon, and so the most that a stall counts. Together with the tick that it takes to notice a
-/// starved process, this is less than the 100 ms that a watchdog has for fencing a lab's node.
+/// How far ahead it puts the horizon, and so the most that a stall counts. Together with the tick
+/// that it takes to notice a starved process, this is less than the 100 ms that a watchdog has for
+/// fencing a lab's node.
 const LEAD_MS: u64 = 60;
 /// How long a process may hold the clock without sleeping in between.
 const MAX_HOLD_MS: u64 = 10_000;
@@ -26,7 +27,8 @@ const MAX_HOLD_MS: u64 = 10_000;
 const LISTING_INTERVAL_MS: u64 = 500;
 /// How often a standby keeper checks that the clock is kept.
 const STANDBY_INTERVAL: Duration = Duration::from_millis(250);
-/// A standby keeper takes over after this many checks without a tick. It counts checks because a stall delays them too.
+/// A standby keeper takes over after this many checks without a tick. It counts checks because a
+/// stall delays them too.
 const STANDBY_CHECKS: u32 = 3;
 
 impl ClockState {
@@ -34,7 +36,10 @@ impl ClockState {
     fn tick(self, system_ms: u64, limit_ms: u64) -> ClockState {
         let lab_ms = self.time_at(system_ms);
         let horizon_ms = (lab_ms + LEAD_MS).min(self.horizon_ms.saturating_add(limit_ms));
-        debug_assert!(horizon_ms >= self.horizon_ms, "readers rely on a horizon that they have cached");
+        debug_assert!(
+            horizon_ms >= self.horizon_ms,
+            "readers rely on a horizon that they have cached"
+        );
         ClockState { lab_ms, system_ms, horizon_ms }
     }
 
@@ -55,7 +60,8 @@ pub struct ClockKeeper {
 impl ClockKeeper {
     /// Creates a clock. It is kept in memory on Linux, and in the file `fallback_path` elsewhere.
     ///
-    /// `list_processes` returns the processes that hold the clock while their main thread waits for a CPU (Linux only).
+    /// `list_processes` returns the processes that hold the clock while their main thread waits for
+    /// a CPU (Linux only).
     ///
     /// # Errors
     /// When the file or the thread cannot be created.
@@ -80,7 +86,9 @@ impl ClockKeeper {
                 let is_idle = scheduler::is_only_runnable_thread();
                 if !is_idle && system_ms() >= next_listing_ms {
                     let listed = list_processes().into_iter();
-                    processes = listed.map(|pid| (pid, processes.remove(&pid).unwrap_or_default())).collect();
+                    processes = listed
+                        .map(|pid| (pid, processes.remove(&pid).unwrap_or_default()))
+                        .collect();
                     next_listing_ms = system_ms() + LISTING_INTERVAL_MS;
                 }
                 let limits = processes.iter_mut().filter_map(|(pid, demand)| {
@@ -107,7 +115,8 @@ impl ClockKeeper {
     }
 }
 
-/// Keeps the clock running whenever no other keeper does, as when the lab's own process is suspended or killed.
+/// Keeps the clock running whenever no other keeper does, as when the lab's own process is
+/// suspended or killed.
 ///
 /// # Errors
 /// Returns only when the clock's file cannot be opened.
@@ -116,10 +125,15 @@ pub fn run_standby_keeper(clock: &LabClock) -> io::Result<std::convert::Infallib
     let mut last_seen = ClockState::default();
     let mut missed_checks = 0;
     loop {
-        thread::sleep(if missed_checks < STANDBY_CHECKS { STANDBY_INTERVAL } else { Pace::Busy.interval() });
+        thread::sleep(if missed_checks < STANDBY_CHECKS {
+            STANDBY_INTERVAL
+        } else {
+            Pace::Busy.interval()
+        });
         let state = ClockState::read(&file).unwrap_or(last_seen);
         if state.lab_ms < last_seen.lab_ms {
-            // A keeper that was suspended in the middle of a tick has written an old state. If this fails, it is retried.
+            // A keeper that was suspended in the middle of a tick has written an old state. If this
+            // fails, it is retried.
             let _ = last_seen.tick(system_ms(), u64::MAX).write(&file);
         } else if state != last_seen {
             last_seen = state;
@@ -154,11 +168,13 @@ impl Pace {
         }
     }
 
-    /// Adapts to the computer's load. Returns how far the horizon may move in this tick, or `None` for no limit.
+    /// Adapts to the computer's load. Returns how far the horizon may move in this tick, or `None`
+    /// for no limit.
     fn sample(&mut self, is_idle: bool) -> Option<u64> {
         let was_idle = *self == Pace::Idle;
         *self = if is_idle { Pace::Idle } else { Pace::Busy };
-        // A process may have been starved for all of the long interval, which must cost it no more than a short one.
+        // A process may have been starved for all of the long interval, which must cost it no more
+        // than a short one.
         (was_idle && !is_idle).then_some(TICK_MS)
     }
 }
@@ -175,8 +191,9 @@ struct CpuDemand {
 impl CpuDemand {
     /// Returns how far the clock may advance for this thread's sake, or `None` for no limit.
     ///
-    /// While the thread stays runnable, the clock advances by the CPU time that the thread gets. So time spent waiting for
-    /// a CPU is left out, but time spent in an endless loop, asleep or stopped is not.
+    /// While the thread stays runnable, the clock advances by the CPU time that the thread gets. So
+    /// time spent waiting for a CPU is left out, but time spent in an endless loop, asleep or
+    /// stopped is not.
     fn sample(&mut self, system_ms: u64, cpu_ms_if_runnable: Option<u64>) -> Option<u64> {
         let Some(previous_ms) = std::mem::replace(&mut self.cpu_ms, cpu_ms_if_runnable) else {
             self.runnable_since_ms = system_ms;
@@ -219,7 +236,8 @@ fn create_file(path: &Path) -> io::Result<File> {
 mod tests {
     use super::*;
 
-    const START: ClockState = ClockState { lab_ms: 1_000, system_ms: 0, horizon_ms: 1_000 + LEAD_MS };
+    const START: ClockState =
+        ClockState { lab_ms: 1_000, system_ms: 0, horizon_ms: 1_000 + LEAD_MS };
 
     #[test]
     fn clock_keeps_real_time_while_the_keeper_ticks() {
@@ -233,7 +251,8 @@ mod tests {
         assert_eq!(START.tick(30_000, u64::MAX).time_at(30_010), 1_070);
     }
 
-    /// The lab time that passes in `real_ms`, while `cpu_ms` describes the computer's only other thread at each real time.
+    /// The lab time that passes in `real_ms`, while `cpu_ms` describes the computer's only other
+    /// thread at each real time.
     fn lab_time_after(real_ms: u64, cpu_ms: impl Fn(u64) -> Option<u64>) -> u64 {
         let mut demand = CpuDemand::default();
         let mut pace = Pace::Busy;
@@ -257,7 +276,10 @@ mod tests {
     fn thread_that_is_starved_after_an_idle_period_loses_no_more_time() {
         for starved_from in 1_000..1_100 {
             let lab_ms = lab_time_after(5_000, |now| (now > starved_from).then_some(7));
-            assert!(lab_ms <= starved_from + TICK_MS + LEAD_MS, "starved from {starved_from} until {lab_ms}");
+            assert!(
+                lab_ms <= starved_from + TICK_MS + LEAD_MS,
+                "starved from {starved_from} until {lab_ms}"
+            );
         }
     }
 
@@ -285,6 +307,7 @@ mod tests {
 
         let standby = std::sync::Arc::clone(&clock);
         thread::spawn(move || run_standby_keeper(&standby));
-        assert!(wolfden_test_wait::holds_within(Duration::from_secs(25), || clock.now_ms() > dropped_at + 5 * LEAD_MS));
+        assert!(wolfden_test_wait::holds_within(Duration::from_secs(25), || clock.now_ms()
+            > dropped_at + 5 * LEAD_MS));
     }
 }

@@ -15,7 +15,8 @@ pub(super) fn status(pid: i32) -> Option<Status> {
     const PF_SIGNALED: u64 = 0x400;
     const SIGKILL_BIT: u64 = 1 << 8;
 
-    // The program name in parentheses may contain anything, even half a UTF-8 character. Field 3 follows it.
+    // The program name in parentheses may contain anything, even half a UTF-8 character. Field 3
+    // follows it.
     let bytes = fs::read(format!("/proc/{pid}/stat")).ok()?;
     let text = String::from_utf8_lossy(&bytes);
     let fields: Vec<&str> = text.rsplit_once(')')?.1.split_ascii_whitespace().collect();
@@ -56,7 +57,12 @@ pub(super) fn open_files(pid: i32) -> Vec<OpenFile> {
         let descriptor = entry.file_name().to_str()?.parse().ok()?;
         Some(OpenFile { path: fs::read_link(entry.path()).ok()?, pid, descriptor })
     };
-    fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten().filter_map(read).collect()
+    fs::read_dir(format!("/proc/{pid}/fd"))
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(read)
+        .collect()
 }
 
 pub(super) fn position(pid: i32, descriptor: i32) -> Option<u64> {

@@ -1,6 +1,7 @@
 //! The process table of macOS, from libproc (`<sys/proc_info.h>`) and sysctl(3).
 //!
-//! No crate covers this: `sysinfo` does not list open files, and `libproc` does not read environments.
+//! No crate covers this: `sysinfo` does not list open files, and `libproc` does not read
+//! environments.
 #![allow(unsafe_code)]
 
 use std::ffi::{OsString, c_int};
@@ -32,7 +33,8 @@ pub(super) fn all_pids() -> Vec<i32> {
     let count = unsafe { libc::proc_listallpids(null_mut(), 0) };
     let mut pids = vec![0_i32; length(count) + SPARE_ENTRIES];
     // SAFETY: the size is that of the buffer.
-    let count = unsafe { libc::proc_listallpids(pids.as_mut_ptr().cast(), byte_size(pids.as_slice())) };
+    let count =
+        unsafe { libc::proc_listallpids(pids.as_mut_ptr().cast(), byte_size(pids.as_slice())) };
     pids.truncate(length(count));
     pids
 }
@@ -58,7 +60,8 @@ pub(super) fn command_line(pid: i32) -> Vec<u8> {
     StartupStrings::read(pid).unwrap_or_default().arguments
 }
 
-/// The variables, each followed by a NUL. System Integrity Protection hides those of some of Apple's programs.
+/// The variables, each followed by a NUL. System Integrity Protection hides those of some of
+/// Apple's programs.
 pub(super) fn environment(pid: i32) -> Vec<u8> {
     StartupStrings::read(pid).unwrap_or_default().environment
 }
@@ -74,15 +77,22 @@ pub(super) fn open_files(pid: i32) -> Vec<OpenFile> {
 
     // SAFETY: without a buffer, the function only returns the size.
     let bytes = unsafe { libc::proc_pidinfo(pid, libc::PROC_PIDLISTFDS, 0, null_mut(), 0) };
-    let mut entries =
-        vec![libc::proc_fdinfo { proc_fd: 0, proc_fdtype: 0 }; length(bytes) / ENTRY_BYTES + SPARE_ENTRIES];
+    let mut entries = vec![
+        libc::proc_fdinfo { proc_fd: 0, proc_fdtype: 0 };
+        length(bytes) / ENTRY_BYTES + SPARE_ENTRIES
+    ];
     let size = byte_size(entries.as_slice());
     // SAFETY: the size is that of the buffer.
-    let bytes = unsafe { libc::proc_pidinfo(pid, libc::PROC_PIDLISTFDS, 0, entries.as_mut_ptr().cast(), size) };
+    let bytes = unsafe {
+        libc::proc_pidinfo(pid, libc::PROC_PIDLISTFDS, 0, entries.as_mut_ptr().cast(), size)
+    };
     entries.truncate(length(bytes) / ENTRY_BYTES);
 
-    let read = |descriptor| Some(OpenFile { path: path_of(&descriptor_info(pid, descriptor)?.vnode), pid, descriptor });
-    let files = entries.iter().filter(|entry| entry.proc_fdtype.cast_signed() == libc::PROX_FDTYPE_VNODE);
+    let read = |descriptor| {
+        Some(OpenFile { path: path_of(&descriptor_info(pid, descriptor)?.vnode), pid, descriptor })
+    };
+    let files =
+        entries.iter().filter(|entry| entry.proc_fdtype.cast_signed() == libc::PROX_FDTYPE_VNODE);
     files.filter_map(|entry| read(entry.proc_fd)).collect()
 }
 
@@ -99,21 +109,32 @@ struct StartupStrings {
 
 impl StartupStrings {
     fn read(pid: i32) -> Option<StartupStrings> {
-        // `kern.argmax` since macOS 11. With a buffer that is too small, the system would return only the end.
+        // `kern.argmax` since macOS 11. With a buffer that is too small, the system would return
+        // only the end.
         const MAX_BYTES: usize = 1024 * 1024;
 
         let mut name = [libc::CTL_KERN, libc::KERN_PROCARGS2, pid];
         let mut buffer = vec![0_u8; MAX_BYTES];
         let mut size = buffer.len();
         // SAFETY: the name has three elements, and the size is that of the buffer.
-        if unsafe { libc::sysctl(name.as_mut_ptr(), 3, buffer.as_mut_ptr().cast(), &mut size, null_mut(), 0) } != 0 {
+        if unsafe {
+            libc::sysctl(name.as_mut_ptr(), 3, buffer.as_mut_ptr().cast(), &mut size, null_mut(), 0)
+        } != 0
+        {
             return None;
         }
 
-        // The layout is: the number of arguments, the program's path, padding, the arguments, the variables.
+        // The layout is: the number of arguments, the program's path, padding, the arguments, the
+        // variables.
         let (count, rest) = buffer.get(..size)?.split_first_chunk()?;
-        let mut strings = rest.split_inclusive(|byte| *byte == 0).skip(1).skip_while(|string| *string == b"\0");
-        let arguments = strings.by_ref().take(length(c_int::from_ne_bytes(*count))).flatten().copied().collect();
+        let mut strings =
+            rest.split_inclusive(|byte| *byte == 0).skip(1).skip_while(|string| *string == b"\0");
+        let arguments = strings
+            .by_ref()
+            .take(length(c_int::from_ne_bytes(*count)))
+            .flatten()
+            .copied()
+            .collect();
         Some(StartupStrings { arguments, environment: strings.flatten().copied().collect() })
     }
 }
@@ -124,7 +145,10 @@ unsafe fn pid_info<T>(pid: i32, flavor: c_int) -> Option<T> {
     let mut info = MaybeUninit::<T>::zeroed();
     let size = byte_size(&info);
     // SAFETY: the size is that of the buffer, and the caller promises that any content is valid.
-    unsafe { (libc::proc_pidinfo(pid, flavor, 0, info.as_mut_ptr().cast(), size) == size).then(|| info.assume_init()) }
+    unsafe {
+        (libc::proc_pidinfo(pid, flavor, 0, info.as_mut_ptr().cast(), size) == size)
+            .then(|| info.assume_init())
+    }
 }
 
 fn descriptor_info(pid: i32, descriptor: i32) -> Option<DescriptorInfo> {
@@ -132,7 +156,13 @@ fn descriptor_info(pid: i32, descriptor: i32) -> Option<DescriptorInfo> {
     let size = byte_size(&info);
     // SAFETY: the size is that of the buffer, and the struct has only integers.
     unsafe {
-        let written = libc::proc_pidfdinfo(pid, descriptor, PROC_PIDFDVNODEPATHINFO, info.as_mut_ptr().cast(), size);
+        let written = libc::proc_pidfdinfo(
+            pid,
+            descriptor,
+            PROC_PIDFDVNODEPATHINFO,
+            info.as_mut_ptr().cast(),
+            size,
+        );
         (written == size).then(|| info.assume_init())
     }
 }

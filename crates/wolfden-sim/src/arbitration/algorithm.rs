@@ -1,4 +1,5 @@
-//! The type under test, and the two ways to run its code: in virtual time, and in real Resource Monitors.
+//! The type under test, and the two ways to run its code: in virtual time, and in real Resource
+//! Monitors.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use wolfden_api::simulation::{Command, Entry, Message, Report, VERSION};
 pub type Exchange = Arc<dyn Fn(&str) -> String + Send + Sync>;
 
 /// Prepares the monitors and a new device for one run in real time, given the private properties.
-pub type StartMonitors = Arc<dyn Fn(&BTreeMap<String, String>) -> Result<Box<dyn Monitors>, Error> + Send + Sync>;
+pub type StartMonitors =
+    Arc<dyn Fn(&BTreeMap<String, String>) -> Result<Box<dyn Monitors>, Error> + Send + Sync>;
 
 /// One real Resource Monitor for each node of a run. Dropping this kills them all.
 pub trait Monitors {
@@ -25,7 +27,8 @@ pub trait Monitors {
     /// Calls an entry point without waiting for it.
     fn call(&mut self, node: u32, entry: Entry);
 
-    /// Holds the library before or after one of its file or socket calls; 1 is the next. Replaces an earlier request.
+    /// Holds the library before or after one of its file or socket calls; 1 is the next. Replaces
+    /// an earlier request.
     fn hold_at_call(&mut self, node: u32, call: u32, is_after: bool);
 
     /// Stops or continues the whole monitor. Continuing also ends a hold.
@@ -34,8 +37,8 @@ pub trait Monitors {
     /// Kills a node's monitor, as a power failure would.
     fn kill(&mut self, node: u32);
 
-    /// Waits for an event, and returns its time and its node; `None` once `until_ms` is reached. Times are milliseconds
-    /// since the run began, and advance only during this call.
+    /// Waits for an event, and returns its time and its node; `None` once `until_ms` is reached.
+    /// Times are milliseconds since the run began, and advance only during this call.
     fn next_event(&mut self, until_ms: u64) -> Option<(u64, u32, MonitorEvent)>;
 }
 
@@ -60,7 +63,8 @@ pub enum MonitorEvent {
     Crashed(String),
 }
 
-/// Finds the algorithm of a scenario's `witness` line, given the name of the type and the library, if the line has one.
+/// Finds the algorithm of a scenario's `witness` line, given the name of the type and the library,
+/// if the line has one.
 pub type Loader = Arc<dyn Fn(&str, Option<&str>) -> Result<Algorithm, Error> + Send + Sync>;
 
 /// Why an algorithm cannot be tested. Each text says what to do.
@@ -70,8 +74,8 @@ pub enum Error {
     #[error("{0}")]
     Library(String),
     #[error(
-        "only a native library built with resapi can run in virtual time. For C, C++ and Windows DLLs, use \
-         `cluster arbitration test --real` or `cluster scenario run --real`"
+        "only a native library built with resapi can run in virtual time. For C, C++ and Windows \
+         DLLs, use `cluster arbitration test --real` or `cluster scenario run --real`"
     )]
     NotSimulated,
     #[error("the library was built with another version of resapi; build it again with this one")]
@@ -87,7 +91,10 @@ pub enum Error {
     Refused(String),
     #[error("the type escapes virtual time: {0}")]
     Escaped(String),
-    #[error("a violation did not happen again in a replay. Does the type use std::time, random numbers or a static?")]
+    #[error(
+        "a violation did not happen again in a replay. Does the type use std::time, random numbers \
+         or a static?"
+    )]
     NotRepeatable,
     #[error("only the simulator can do this; run it without --real")]
     SimulatedOnly,
@@ -105,7 +112,8 @@ pub(super) enum Host {
 pub struct Algorithm {
     pub(super) host: Host,
     pub type_name: String,
-    /// As in a lab, a type of the storage class is a disk witness, and any other is a file share witness.
+    /// As in a lab, a type of the storage class is a disk witness, and any other is a file share
+    /// witness.
     pub witness_kind: Witness,
     /// The file, as a scenario names it; `None` for a type that is linked in.
     pub library: Option<String>,
@@ -118,7 +126,11 @@ impl Algorithm {
     ///
     /// # Errors
     /// If there is no such type, or it is not quorum-capable.
-    pub fn new(exchange: Exchange, type_name: Option<&str>, library: Option<String>) -> Result<Algorithm, Error> {
+    pub fn new(
+        exchange: Exchange,
+        type_name: Option<&str>,
+        library: Option<String>,
+    ) -> Result<Algorithm, Error> {
         let algorithm = Algorithm {
             host: Host::Simulated(exchange),
             type_name: String::new(),
@@ -137,10 +149,16 @@ impl Algorithm {
             }
         }
         match capable.as_slice() {
-            [(name, kind)] => Ok(Algorithm { type_name: name.clone(), witness_kind: *kind, ..algorithm }),
-            [] if named.is_empty() => Err(Error::NoSuchType { name: type_name.unwrap_or_default().to_owned(), types }),
+            [(name, kind)] => {
+                Ok(Algorithm { type_name: name.clone(), witness_kind: *kind, ..algorithm })
+            }
+            [] if named.is_empty() => {
+                Err(Error::NoSuchType { name: type_name.unwrap_or_default().to_owned(), types })
+            }
             [] => Err(Error::NotQuorumCapable(named)),
-            several => Err(Error::SeveralTypes(several.iter().map(|(name, _)| format!("'{name}'")).collect())),
+            several => Err(Error::SeveralTypes(
+                several.iter().map(|(name, _)| format!("'{name}'")).collect(),
+            )),
         }
     }
 
@@ -176,10 +194,13 @@ impl Algorithm {
         Vec::<Report>::decode(&reply).ok_or(Error::OtherVersion)
     }
 
-    /// The line of a scenario that makes it the witness `Q`. `mode` is empty, or words with a space before them.
+    /// The line of a scenario that makes it the witness `Q`. `mode` is empty, or words with a space
+    /// before them.
     pub(super) fn witness_line(&self, mode: &str) -> String {
-        let library = self.library.as_ref().map(|file| format!(" library \"{file}\"")).unwrap_or_default();
-        let values: Vec<String> = self.properties.iter().map(|(name, value)| format!(" {name} \"{value}\"")).collect();
+        let library =
+            self.library.as_ref().map(|file| format!(" library \"{file}\"")).unwrap_or_default();
+        let values: Vec<String> =
+            self.properties.iter().map(|(name, value)| format!(" {name} \"{value}\"")).collect();
         let set = if values.is_empty() { "" } else { " set" };
         format!("witness Q type \"{}\"{library}{mode}{set}{}", self.type_name, values.concat())
     }
@@ -187,7 +208,8 @@ impl Algorithm {
 
 impl PartialEq for Algorithm {
     fn eq(&self, other: &Algorithm) -> bool {
-        (&self.type_name, &self.library, &self.properties) == (&other.type_name, &other.library, &other.properties)
+        (&self.type_name, &self.library, &self.properties)
+            == (&other.type_name, &other.library, &other.properties)
     }
 }
 

@@ -1,5 +1,5 @@
-//! First runs without faults. They measure the algorithm's own times, to which the faults are then scaled, and show
-//! whether its code stays in virtual time.
+//! First runs without faults. They measure the algorithm's own times, to which the faults are then
+//! scaled, and show whether its code stays in virtual time.
 
 use serde::Serialize;
 
@@ -12,7 +12,8 @@ const MIN_SCALE_MS: u64 = 100;
 /// A longer sleep is taken to mean "for ever".
 const MAX_SLEEP_MS: u64 = 30_000;
 
-/// In real time the calls are not counted, and an algorithm is assumed to decide within this many file or socket calls.
+/// In real time the calls are not counted, and an algorithm is assumed to decide within this many
+/// file or socket calls.
 const REAL_TAKEOVER_CALLS: u32 = 6;
 const MIN_REAL_SCALE_MS: u64 = 500;
 
@@ -40,14 +41,20 @@ impl Algorithm {
         let alone = Schedule::new(2).at(0, 1, Action::Challenge);
         let first_win_ms = self.run_watched(&alone)?.0.first_win(1).unwrap_or(0);
         let death_ms = first_win_ms + MIN_SCALE_MS;
-        let takeover = alone.clone().at(death_ms, 1, Action::Kill).at(death_ms, 2, Action::Challenge);
+        let takeover =
+            alone.clone().at(death_ms, 1, Action::Kill).at(death_ms, 2, Action::Challenge);
         let (outcome, longest_sleep_ms) = self.run_watched(&takeover)?;
         let takeover_ms = outcome.first_win(2).map(|won_ms| won_ms - death_ms);
-        let scale_ms = takeover_ms.unwrap_or(0).max(longest_sleep_ms.min(MAX_SLEEP_MS)).max(MIN_SCALE_MS);
-        let takeover_calls = outcome.calls.iter().rfind(|call| call.node == 2).map_or(1, |call| call.number);
+        let scale_ms =
+            takeover_ms.unwrap_or(0).max(longest_sleep_ms.min(MAX_SLEEP_MS)).max(MIN_SCALE_MS);
+        let takeover_calls =
+            outcome.calls.iter().rfind(|call| call.node == 2).map_or(1, |call| call.number);
         let release_ms = death_ms + 2 * scale_ms;
-        let defence =
-            alone.at(death_ms, 2, Action::Call(Entry::Arbitrate)).at(release_ms, 1, Action::Call(Entry::Release));
+        let defence = alone.at(death_ms, 2, Action::Call(Entry::Arbitrate)).at(
+            release_ms,
+            1,
+            Action::Call(Entry::Release),
+        );
         self.run_watched(&defence.until(release_ms + MIN_SCALE_MS))?;
         Ok(Calibration { first_win_ms, takeover_ms, scale_ms, takeover_calls })
     }
@@ -58,11 +65,14 @@ impl Algorithm {
         testbed.apply(1, Action::Call(Entry::Arbitrate));
         let alone = testbed.finish()?;
         let Some(first_win_ms) = alone.first_win(1) else {
-            let lines =
-                alone.log.iter().map(LogLine::to_string).chain(alone.violations.into_iter().map(|found| found.text));
+            let lines = alone
+                .log
+                .iter()
+                .map(LogLine::to_string)
+                .chain(alone.violations.into_iter().map(|found| found.text));
             return Err(Error::Library(format!(
-                "Arbitrate fails on an unowned device. Give the type the properties that it needs, as in --set \
-                 'Path={{dir}}/lock'\n{}",
+                "Arbitrate fails on an unowned device. Give the type the properties that it needs, \
+                 as in --set 'Path={{dir}}/lock'\n{}",
                 lines.collect::<Vec<_>>().join("\n")
             )));
         };
@@ -74,12 +84,17 @@ impl Algorithm {
         Ok(Calibration { first_win_ms, takeover_ms, scale_ms, takeover_calls: REAL_TAKEOVER_CALLS })
     }
 
-    /// Runs a schedule at least twice, and fails if the runs differ or wait in real time. Also returns the longest sleep.
+    /// Runs a schedule at least twice, and fails if the runs differ or wait in real time. Also
+    /// returns the longest sleep.
     pub(super) fn run_watched(&self, schedule: &Schedule) -> Result<(Outcome, u64), Error> {
         let run = || {
             let mut testbed = Testbed::new(self.clone(), schedule.time_max_ms, Detail::Watched);
             let outcome = testbed.run(schedule)?;
-            Ok::<_, Error>((outcome, testbed.longest_sleep_ms, std::mem::take(&mut testbed.blocked)))
+            Ok::<_, Error>((
+                outcome,
+                testbed.longest_sleep_ms,
+                std::mem::take(&mut testbed.blocked),
+            ))
         };
         let (outcome, longest_sleep_ms, mut blocked) = run()?;
         for _ in 1..BLOCKED_RUNS {
@@ -91,8 +106,9 @@ impl Algorithm {
             }
         }
         Err(Error::Escaped(
-            "it waits in real time, as in std::thread::sleep or for a file or a socket. Wait with Context::clock, and \
-             keep what the nodes share on Context::device. To test it as it is, pass --real."
+            "it waits in real time, as in std::thread::sleep or for a file or a socket. Wait with \
+             Context::clock, and keep what the nodes share on Context::device. To test it as it \
+             is, pass --real."
                 .to_owned(),
         ))
     }
@@ -100,12 +116,16 @@ impl Algorithm {
 
 /// Fails if two runs of one schedule have different logs.
 fn check_same(first: &[LogLine], second: &[LogLine]) -> Result<(), Error> {
-    let Some(index) = (0..first.len().max(second.len())).find(|index| first.get(*index) != second.get(*index)) else {
+    let Some(index) =
+        (0..first.len().max(second.len())).find(|index| first.get(*index) != second.get(*index))
+    else {
         return Ok(());
     };
-    let [first, second] = [first, second].map(|log| log.get(index).map_or("  nothing".to_owned(), LogLine::to_string));
+    let [first, second] = [first, second]
+        .map(|log| log.get(index).map_or("  nothing".to_owned(), LogLine::to_string));
     Err(Error::Escaped(format!(
-        "two runs of one schedule differ. Does it read std::time, use random numbers, or keep something in a static or a \
-         file? Use Context::clock, Device::initiator and the device.\nThe first run:\n{first}\nThe second:\n{second}"
+        "two runs of one schedule differ. Does it read std::time, use random numbers, or keep \
+         something in a static or a file? Use Context::clock, Device::initiator and the device.\n\
+         The first run:\n{first}\nThe second:\n{second}"
     )))
 }

@@ -1,7 +1,8 @@
 //! What a flawed algorithm would do to data.
 //!
-//! A cluster survives any Arbitrate, because it fences its witness by epochs (docs/internals/witness.md). Here that check is
-//! switched off, in a cluster of two nodes whose link is cut.
+//! A cluster survives any Arbitrate, because it fences its witness by epochs
+//! (docs/internals/witness.md). Here that check is switched off, in a cluster of two nodes whose
+//! link is cut.
 
 use serde::Serialize;
 
@@ -12,7 +13,8 @@ use crate::scenario::{self, SimRunner, run_script};
 
 /// How many scenarios are tried.
 pub const CONSEQUENCE_RUNS: u64 = 60;
-/// Up to this scale an algorithm is tried with the heartbeats of a lab, and beyond it with those of Windows.
+/// Up to this scale an algorithm is tried with the heartbeats of a lab, and beyond it with those of
+/// Windows.
 const MAX_LAB_SCALE_MS: u64 = 3_000;
 /// Enough to miss a node, fence it and start its group, with either timing.
 const LAB_FAILOVER_MS: u64 = 10_000;
@@ -42,8 +44,9 @@ struct Damage {
 }
 
 impl Algorithm {
-    /// Looks for a scenario in which a group runs twice, or else for one with other damage. `None` if
-    /// [`CONSEQUENCE_RUNS`] of them show none, as when an overlap is always over before the cluster acts on it.
+    /// Looks for a scenario in which a group runs twice, or else for one with other damage. `None`
+    /// if [`CONSEQUENCE_RUNS`] of them show none, as when an overlap is always over before the
+    /// cluster acts on it.
     ///
     /// # Errors
     /// If the type cannot be opened, or escapes virtual time.
@@ -71,11 +74,21 @@ impl Algorithm {
         Ok(found)
     }
 
-    /// The link is cut while both nodes run, or before both start. Clocks drift as in the finding, and a node may stall.
-    fn random_scenario(&self, calibration: Calibration, finding: &Finding, seed: u64, mode: &str) -> String {
+    /// The link is cut while both nodes run, or before both start. Clocks drift as in the finding,
+    /// and a node may stall.
+    fn random_scenario(
+        &self,
+        calibration: Calibration,
+        finding: &Finding,
+        seed: u64,
+        mode: &str,
+    ) -> String {
         let (mut rng, scale_ms) = (Rng::new(seed).fork(), calibration.scale_ms);
-        let (timing, failover_ms) =
-            if scale_ms <= MAX_LAB_SCALE_MS { ("lab", LAB_FAILOVER_MS) } else { ("real", REAL_FAILOVER_MS) };
+        let (timing, failover_ms) = if scale_ms <= MAX_LAB_SCALE_MS {
+            ("lab", LAB_FAILOVER_MS)
+        } else {
+            ("real", REAL_FAILOVER_MS)
+        };
         let mut lines = vec![
             format!("# What '{}' does to a cluster that trusts its Arbitrate.", self.type_name),
             format!("nodes 2 seed {seed} timing {timing}"),
@@ -83,11 +96,20 @@ impl Algorithm {
             self.witness_line(mode),
             "online Data\nbegin".to_owned(),
         ];
-        let drifts = finding.schedule.steps.iter().filter(|step| matches!(step.action, Action::Drift { .. }));
+        let drifts = finding
+            .schedule
+            .steps
+            .iter()
+            .filter(|step| matches!(step.action, Action::Drift { .. }));
         lines.extend(
-            drifts.filter(|step| step.node <= 2).map(|step| step.action.scenario_line(&format!("n{}", step.node))),
+            drifts
+                .filter(|step| step.node <= 2)
+                .map(|step| step.action.scenario_line(&format!("n{}", step.node))),
         );
-        lines.push(if seed.is_multiple_of(2) { "kill n1 n2\ncut n1 n2\nstart n1 n2" } else { "cut n1 n2" }.to_owned());
+        lines.push(
+            if seed.is_multiple_of(2) { "kill n1 n2\ncut n1 n2\nstart n1 n2" } else { "cut n1 n2" }
+                .to_owned(),
+        );
         if seed > 2 {
             let call = random_u32(
                 &mut rng,
@@ -108,16 +130,30 @@ impl Algorithm {
     fn run_scenario(&self, text: &str) -> Damage {
         let mut runner = SimRunner::default();
         if let Ok(mut script) = scenario::parse(text) {
-            script.custom_witness_mut().into_iter().for_each(|witness| witness.algorithm = Some(self.clone()));
+            script
+                .custom_witness_mut()
+                .into_iter()
+                .for_each(|witness| witness.algorithm = Some(self.clone()));
             // Its failures are read below, as invariants.
             run_script(&script, &mut runner);
         }
-        let all: Vec<&str> = runner.broken_invariants().iter().map(|violation| violation.invariant).collect();
-        let own = [Invariant::OneOwner, Invariant::OwnerKeeps, Invariant::DeviceIsWon, Invariant::NoPanic]
-            .map(Invariant::name);
-        let cluster = all.iter().filter(|name| !own.contains(name)).map(|name| (*name).to_owned()).collect();
+        let all: Vec<&str> =
+            runner.broken_invariants().iter().map(|violation| violation.invariant).collect();
+        let own = [
+            Invariant::OneOwner,
+            Invariant::OwnerKeeps,
+            Invariant::DeviceIsWon,
+            Invariant::NoPanic,
+        ]
+        .map(Invariant::name);
+        let cluster =
+            all.iter().filter(|name| !own.contains(name)).map(|name| (*name).to_owned()).collect();
         let groups = runner.world_ref().map(|world| world.outages().groups).unwrap_or_default();
-        let two_hosts_ms = groups.iter().filter(|group| group.name == "Data").map(|group| group.two_owners_ms).sum();
+        let two_hosts_ms = groups
+            .iter()
+            .filter(|group| group.name == "Data")
+            .map(|group| group.two_owners_ms)
+            .sum();
         Damage { all, cluster, two_hosts_ms }
     }
 }

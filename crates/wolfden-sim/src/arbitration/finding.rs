@@ -7,7 +7,9 @@ use serde::Serialize;
 use super::schedule::format_time;
 use super::sequence::{EventKind, Sequence};
 use super::shrink::Counterexample;
-use super::{Algorithm, Calibration, DEFAULT_TIME_MAX_MS, Error, LogLine, Outcome, Schedule, Violation};
+use super::{
+    Algorithm, Calibration, DEFAULT_TIME_MAX_MS, Error, LogLine, Outcome, Schedule, Violation,
+};
 
 /// The log shows at most this many lines before the violation.
 const MAX_SHOWN_LINES: usize = 60;
@@ -32,9 +34,15 @@ pub struct Finding {
 }
 
 impl Algorithm {
-    pub(super) fn finding(&self, found: Counterexample, seed: u64, calibration: Calibration) -> Result<Finding, Error> {
+    pub(super) fn finding(
+        &self,
+        found: Counterexample,
+        seed: u64,
+        calibration: Calibration,
+    ) -> Result<Finding, Error> {
         let Counterexample { mut schedule, mut outcome } = found;
-        // Long enough to see an overlap end, and for the scenario to outlast a change that only delays the violation.
+        // Long enough to see an overlap end, and for the scenario to outlast a change that only
+        // delays the violation.
         schedule.until_ms += 2 * calibration.scale_ms;
         if !self.is_real() {
             outcome = self.run_watched(&schedule)?.0;
@@ -53,7 +61,8 @@ impl Algorithm {
         })
     }
 
-    /// The text of a scenario file that runs a schedule with this algorithm's library and properties.
+    /// The text of a scenario file that runs a schedule with this algorithm's library and
+    /// properties.
     fn scenario(&self, schedule: &Schedule, violation: &Violation) -> String {
         let invariant = violation.invariant;
         let mode = match schedule.time_max_ms {
@@ -62,8 +71,16 @@ impl Algorithm {
         };
         let option = if self.is_real() { " --real" } else { "" };
         let mut lines = vec![
-            format!("# Regression test: '{}' violated {} ({}).", self.type_name, invariant.name(), invariant.symptom()),
-            format!("# Run it with `cluster scenario run{option} FILE`. It fails if any invariant is violated."),
+            format!(
+                "# Regression test: '{}' violated {} ({}).",
+                self.type_name,
+                invariant.name(),
+                invariant.symptom()
+            ),
+            format!(
+                "# Run it with `cluster scenario run{option} FILE`. It fails if any invariant is \
+                 violated."
+            ),
             format!("nodes {}", schedule.nodes),
             self.witness_line(&mode),
             "begin".to_owned(),
@@ -103,7 +120,10 @@ fn describe(outcome: &Outcome, violation: &Violation) -> Vec<String> {
     }
     let excess = lines.len().saturating_sub(MAX_SHOWN_LINES);
     if excess > 0 {
-        lines.splice(..excess, [format!("{:>9}  (replay the scenario to see the earlier lines)", "")]);
+        lines.splice(
+            ..excess,
+            [format!("{:>9}  (replay the scenario to see the earlier lines)", "")],
+        );
     }
     let length = match violation.overlap_ms {
         0 => String::new(),
@@ -114,12 +134,17 @@ fn describe(outcome: &Outcome, violation: &Violation) -> Vec<String> {
     lines
 }
 
-/// Marks polls and renewals, except for the first and the last of each series and those that race with another node.
+/// Marks polls and renewals, except for the first and the last of each series and those that race
+/// with another node.
 fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
     let is_in_race = |index: usize| {
         let line = &log[index];
         let is_near = |other: &&LogLine| other.at_ms.abs_diff(line.at_ms) <= RACE_MS;
-        let mut near = log[..index].iter().rev().take_while(is_near).chain(log[index..].iter().take_while(is_near));
+        let mut near = log[..index]
+            .iter()
+            .rev()
+            .take_while(is_near)
+            .chain(log[index..].iter().take_while(is_near));
         near.any(|other| other.node != line.node && other.kind == EventKind::Write)
     };
     let mut is_repeated = vec![false; log.len()];
@@ -130,7 +155,8 @@ fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
             series.retain(|(node, _, _), _| *node != line.node);
             continue;
         }
-        let calls = series.entry((line.node, &line.location, line.text.split(' ').next())).or_default();
+        let calls =
+            series.entry((line.node, &line.location, line.text.split(' ').next())).or_default();
         if let [_first, .., previous] = calls[..] {
             is_repeated[previous] = !is_in_race(previous);
         }

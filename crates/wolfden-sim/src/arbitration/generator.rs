@@ -1,28 +1,36 @@
-//! Turns a seed into a schedule: a free sequence of waits and operations, chosen while the algorithm runs.
+//! Turns a seed into a schedule: a free sequence of waits and operations, chosen while the
+//! algorithm runs.
 //!
-//! Each seed enables a random subset of the operations, the call faults and the ways to wait. A run without crashes, for
-//! example, reaches states that crashes would keep resetting. This is swarm testing (Groce et al., ISSTA 2012).
+//! Each seed enables a random subset of the operations, the call faults and the ways to wait. A run
+//! without crashes, for example, reaches states that crashes would keep resetting. This is swarm
+//! testing (Groce et al., ISSTA 2012).
 //!
-//! The generator knows no flaws and has no plots. To find a flaw that it misses, add an operation or widen a distribution.
+//! The generator knows no flaws and has no plots. To find a flaw that it misses, add an operation
+//! or widen a distribution.
 
 use super::testbed::Testbed;
-use super::{Action, Calibration, CallFault, Calls, Entry, Error, Options, Outcome, Schedule, Step};
+use super::{
+    Action, Calibration, CallFault, Calls, Entry, Error, Options, Outcome, Schedule, Step,
+};
 use crate::rng::Rng;
 
 /// Unless it is given, the longest fault lasts this many times the algorithm's scale.
 const PAUSE_SCALES: u64 = 3;
-/// How many of 1000 runs have how many operations. Long runs fill the device and overflow small counters.
+/// How many of 1000 runs have how many operations. Long runs fill the device and overflow small
+/// counters.
 const LIFETIMES: [(u64, u64); 4] = [(400, 6), (570, 16), (28, 80), (2, 1_500)];
 /// The number of operations in a run in real time.
 const REAL_LIFETIME: u64 = 6;
-/// How many of 1000 runs have one long period in which nothing happens, and its greatest length in scales.
+/// How many of 1000 runs have one long period in which nothing happens, and its greatest length in
+/// scales.
 const IDLE_PERMILLE: u64 = 20;
 const MAX_IDLE_SCALES: u64 = 400;
 /// The most consecutive calls that one fault affects.
 const MAX_FAULTY_CALLS: u32 = 100;
 /// A few round trips to the device.
 const MOMENT_MS: u64 = 6;
-/// The uptimes at which signed and unsigned 32-bit counts of microseconds and milliseconds overflow.
+/// The uptimes at which signed and unsigned 32-bit counts of microseconds and milliseconds
+/// overflow.
 const CLOCK_OVERFLOWS_MS: [u64; 4] = [(1 << 31) / 1_000, (1 << 32) / 1_000, 1 << 31, 1 << 32];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,8 +65,8 @@ const OPERATIONS: [(u64, Operation); 14] = [
     (8, Operation::DisturbCalls),
 ];
 
-/// How the time between two operations is chosen. Blind waits almost never hit a window of 2 ms, so most of these end
-/// next to something that the algorithm does.
+/// How the time between two operations is chosen. Blind waits almost never hit a window of 2 ms, so
+/// most of these end next to something that the algorithm does.
 #[derive(Clone, Copy)]
 enum Wait {
     Moment,
@@ -71,8 +79,13 @@ enum Wait {
     AfterChange,
 }
 
-const WAITS: [(u64, Wait); 5] =
-    [(2, Wait::Moment), (2, Wait::Random), (2, Wait::AfterRequest), (2, Wait::BeforeTimer), (3, Wait::AfterChange)];
+const WAITS: [(u64, Wait); 5] = [
+    (2, Wait::Moment),
+    (2, Wait::Random),
+    (2, Wait::AfterRequest),
+    (2, Wait::BeforeTimer),
+    (3, Wait::AfterChange),
+];
 
 pub(super) struct Generator {
     testbed: Testbed,
@@ -84,14 +97,21 @@ pub(super) struct Generator {
     operations: Vec<(u64, Operation)>,
     call_faults: Vec<(u64, CallFault)>,
     waits: Vec<(u64, Wait)>,
-    /// How often a node arbitrates right after an operation, as the nodes of a cluster do after a fault.
+    /// How often a node arbitrates right after an operation, as the nodes of a cluster do after a
+    /// fault.
     reaction_permille: u64,
-    /// A node that has lost the device stays out of those reactions until Release, so its stale state lives long.
+    /// A node that has lost the device stays out of those reactions until Release, so its stale
+    /// state lives long.
     spares_former_owners: bool,
 }
 
 impl Generator {
-    pub(super) fn new(testbed: Testbed, calibration: Calibration, options: &Options, seed: u64) -> Generator {
+    pub(super) fn new(
+        testbed: Testbed,
+        calibration: Calibration,
+        options: &Options,
+        seed: u64,
+    ) -> Generator {
         let mut rng = Rng::new(seed).fork();
         let is_real = testbed.is_real();
         let max_pause_ms = options.max_pause_ms.unwrap_or(PAUSE_SCALES * calibration.scale_ms);
@@ -99,17 +119,21 @@ impl Generator {
         let mut operations = OPERATIONS.to_vec();
         let mut call_faults = CallFault::ALL.map(|fault| (1, fault)).to_vec();
         if max_pause_ms == 0 {
-            operations.retain(|(_, operation)| !matches!(operation, Operation::Pause | Operation::DisturbCalls));
+            operations.retain(|(_, operation)| {
+                !matches!(operation, Operation::Pause | Operation::DisturbCalls)
+            });
         }
         if is_real {
-            let simulated_only = [Operation::Cut, Operation::Drift, Operation::Call(Entry::IsAlive)];
+            let simulated_only =
+                [Operation::Cut, Operation::Drift, Operation::Call(Entry::IsAlive)];
             operations.retain(|(_, operation)| !simulated_only.contains(operation));
             call_faults.retain(|(_, fault)| fault.is_pause());
         }
         let mut operations = random_subset(&mut rng, &operations);
         // Without challengers no invariant can be violated.
         operations.push((6, Operation::Challenge));
-        // Real time allows few runs, and only a pause at a call hits the microseconds between two of them.
+        // Real time allows few runs, and only a pause at a call hits the microseconds between two
+        // of them.
         if is_real && max_pause_ms > 0 {
             operations.push((16, Operation::DisturbCalls));
         }
@@ -120,7 +144,11 @@ impl Generator {
             schedule: Schedule { time_max_ms: options.time_max_ms, ..Schedule::new(nodes) },
             calibration,
             max_pause_ms,
-            drift_ppm: if is_real { 0 } else { i32::try_from(options.drift_ppm).unwrap_or(i32::MAX) },
+            drift_ppm: if is_real {
+                0
+            } else {
+                i32::try_from(options.drift_ppm).unwrap_or(i32::MAX)
+            },
             operations,
             call_faults: random_subset(&mut rng, &call_faults),
             waits: random_subset(&mut rng, &WAITS),
@@ -130,8 +158,8 @@ impl Generator {
         }
     }
 
-    /// Runs until the lifetime is over or an invariant is violated. In virtual time, running the schedule again has the
-    /// same outcome.
+    /// Runs until the lifetime is over or an invariant is violated. In virtual time, running the
+    /// schedule again has the same outcome.
     pub(super) fn run(mut self) -> Result<(Schedule, Outcome), Error> {
         let scale_ms = self.calibration.scale_ms;
         let is_real = self.testbed.is_real();
@@ -142,7 +170,8 @@ impl Generator {
             }
         }
 
-        let lifetime = if is_real { REAL_LIFETIME } else { pick_weighted(&mut self.rng, &LIFETIMES) };
+        let lifetime =
+            if is_real { REAL_LIFETIME } else { pick_weighted(&mut self.rng, &LIFETIMES) };
         let has_idle_period = !is_real && self.rng.chance_permille(IDLE_PERMILLE);
         let idle_index = self.rng.between(1, lifetime - 1);
         for index in 0..lifetime {
@@ -185,7 +214,8 @@ impl Generator {
         if !self.testbed.believes(node) {
             self.perform(Operation::Challenge, node);
         }
-        self.testbed.run_while(self.calibration.scale_ms + MOMENT_MS, |testbed| !testbed.is_any_stalled());
+        self.testbed
+            .run_while(self.calibration.scale_ms + MOMENT_MS, |testbed| !testbed.is_any_stalled());
     }
 
     /// Lets the last faults take effect, and then checks that the device can still be won.
@@ -228,7 +258,8 @@ impl Generator {
         }
     }
 
-    /// How likely a node is to be chosen for an operation. Most of what matters happens to the owner.
+    /// How likely a node is to be chosen for an operation. Most of what matters happens to the
+    /// owner.
     fn weight(&self, operation: Operation, node: u32) -> u64 {
         let testbed = &self.testbed;
         let has_effect = match operation {
@@ -266,13 +297,15 @@ impl Generator {
                 Action::Start
             }
             Operation::Reboot => Action::Reboot { uptime_ms: self.random_uptime_ms() },
-            Operation::Pause => Action::Pause { ms: random_length(&mut self.rng, self.max_pause_ms) },
+            Operation::Pause => {
+                Action::Pause { ms: random_length(&mut self.rng, self.max_pause_ms) }
+            }
             Operation::Resume => Action::Resume,
             Operation::Cut => Action::Cut,
             Operation::Restore => Action::Restore,
-            Operation::Drift => {
-                Action::Drift { ppm: if self.rng.chance_permille(500) { self.drift_ppm } else { -self.drift_ppm } }
-            }
+            Operation::Drift => Action::Drift {
+                ppm: if self.rng.chance_permille(500) { self.drift_ppm } else { -self.drift_ppm },
+            },
             Operation::DisturbCalls => self.random_call_fault(),
         };
         self.add(node, action);
@@ -281,7 +314,9 @@ impl Generator {
     fn random_uptime_ms(&mut self) -> u64 {
         let soon_ms = self.rng.between(0, 4 * self.calibration.scale_ms);
         match self.rng.pick(&CLOCK_OVERFLOWS_MS) {
-            Some(overflow_ms) if self.rng.chance_permille(700) => overflow_ms.saturating_sub(soon_ms),
+            Some(overflow_ms) if self.rng.chance_permille(700) => {
+                overflow_ms.saturating_sub(soon_ms)
+            }
             _ => 0,
         }
     }
@@ -326,8 +361,12 @@ impl Generator {
                 testbed.run_while(limit_ms, |testbed| testbed.arrivals < target);
             }
             Wait::BeforeTimer if !testbed.is_real() => {
-                let until_timer_ms = self.rng.pick(&testbed.timers()).map_or(0, |at_ms| at_ms - testbed.now_ms());
-                testbed.run_while(until_timer_ms.saturating_sub(moment_ms).clamp(1, limit_ms), |_| true);
+                let until_timer_ms =
+                    self.rng.pick(&testbed.timers()).map_or(0, |at_ms| at_ms - testbed.now_ms());
+                testbed
+                    .run_while(until_timer_ms.saturating_sub(moment_ms).clamp(1, limit_ms), |_| {
+                        true
+                    });
             }
             Wait::Random | Wait::AfterRequest | Wait::BeforeTimer => {
                 testbed.run_while(random_length(&mut self.rng, limit_ms), |_| true);
@@ -374,6 +413,10 @@ pub(super) fn random_u32(rng: &mut Rng, low: u32, high: u32) -> u32 {
 
 /// From 1 to `max_ms`. Most are uniform; for the others, each order of magnitude is equally likely.
 pub(super) fn random_length(rng: &mut Rng, max_ms: u64) -> u64 {
-    let limit = if rng.chance_permille(600) { max_ms } else { max_ms >> rng.between(0, max_ms.ilog2().into()) };
+    let limit = if rng.chance_permille(600) {
+        max_ms
+    } else {
+        max_ms >> rng.between(0, max_ms.ilog2().into())
+    };
     rng.between(1, limit)
 }

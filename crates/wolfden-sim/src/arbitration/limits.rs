@@ -1,17 +1,21 @@
-//! How long a takeover lasts, and the longest pause and the greatest drift that an algorithm survives.
+//! How long a takeover lasts, and the longest pause and the greatest drift that an algorithm
+//! survives.
 //!
-//! The limits depend on when the fault meets the owner's defence, and on when the challenger begins. The worst case is
-//! reported, rounded down.
+//! The limits depend on when the fault meets the owner's defence, and on when the challenger
+//! begins. The worst case is reported, rounded down.
 
 use serde::Serialize;
 
 use super::testbed::{Detail, Testbed};
-use super::{Action, Algorithm, Calibration, CallFault, Calls, DeviceCall, Error, Outcome, Schedule};
+use super::{
+    Action, Algorithm, Calibration, CallFault, Calls, DeviceCall, Error, Outcome, Schedule,
+};
 
 /// The greatest drift that is tried, and that a schedule should have: 50 %.
 pub const MAX_DRIFT_PPM: u32 = 500_000;
 const DRIFT_STEP_PPM: u64 = 100;
-/// Device calls delay a challenger by about this much, which would hide some drift that a faster device exposes.
+/// Device calls delay a challenger by about this much, which would hide some drift that a faster
+/// device exposes.
 const CALL_TIME_MS: u64 = 20;
 /// The longest pause that is tried, as a multiple of the algorithm's scale.
 const MAX_PAUSE_SCALES: u64 = 8;
@@ -25,10 +29,11 @@ const TAKEOVER_SAMPLES: u64 = 31;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Limits {
-    /// After a pause of this length the owner still has the device, whenever another node challenges it.
+    /// After a pause of this length the owner still has the device, whenever another node
+    /// challenges it.
     pub longest_pause_ms: Option<u64>,
-    /// With the owner's clock this much slow and the challenger's this much fast, no invariant is violated, whether or
-    /// not the owner is cut off from the device. In parts per million.
+    /// With the owner's clock this much slow and the challenger's this much fast, no invariant is
+    /// violated, whether or not the owner is cut off from the device. In parts per million.
     pub greatest_drift_ppm: Option<u32>,
 }
 
@@ -56,23 +61,37 @@ impl Algorithm {
     pub fn limits(&self) -> Result<Limits, Error> {
         let calibration = self.calibrate()?;
         let steps = bisect(u64::from(MAX_DRIFT_PPM) / DRIFT_STEP_PPM, |steps| {
-            self.survives_drift(calibration, i32::try_from(steps * DRIFT_STEP_PPM).unwrap_or(i32::MAX))
+            self.survives_drift(
+                calibration,
+                i32::try_from(steps * DRIFT_STEP_PPM).unwrap_or(i32::MAX),
+            )
         })?;
         // Both clocks drift, so each accounts for half of the time.
         let margin_ppm = 1_000_000 * CALL_TIME_MS / 2 / calibration.scale_ms;
-        let drift_ppm = steps.map(|steps| round_down((steps * DRIFT_STEP_PPM).saturating_sub(margin_ppm)));
+        let drift_ppm =
+            steps.map(|steps| round_down((steps * DRIFT_STEP_PPM).saturating_sub(margin_ppm)));
         Ok(Limits {
-            longest_pause_ms: self.longest_pause(calibration)?.map(|ms| round_down(ms.saturating_sub(CALL_TIME_MS))),
+            longest_pause_ms: self
+                .longest_pause(calibration)?
+                .map(|ms| round_down(ms.saturating_sub(CALL_TIME_MS))),
             greatest_drift_ppm: drift_ppm.map(|ppm| u32::try_from(ppm).unwrap_or(MAX_DRIFT_PPM)),
         })
     }
 
-    pub(super) fn measure_takeover(&self, calibration: Calibration) -> Result<Option<Takeover>, Error> {
+    pub(super) fn measure_takeover(
+        &self,
+        calibration: Calibration,
+    ) -> Result<Option<Takeover>, Error> {
         let Some(first_ms) = calibration.takeover_ms else { return Ok(None) };
         let mut times = vec![first_ms];
         for sample in (0..TAKEOVER_SAMPLES).filter(|_| !self.is_real()) {
-            let death_ms = calibration.first_win_ms + calibration.scale_ms * sample / TAKEOVER_SAMPLES;
-            let outcome = self.probe(&owned().at(death_ms, 1, Action::Kill).at(death_ms, 2, Action::Challenge))?;
+            let death_ms =
+                calibration.first_win_ms + calibration.scale_ms * sample / TAKEOVER_SAMPLES;
+            let outcome = self.probe(&owned().at(death_ms, 1, Action::Kill).at(
+                death_ms,
+                2,
+                Action::Challenge,
+            ))?;
             times.extend(outcome.first_win(2).map(|won_ms| won_ms - death_ms));
         }
         times.sort_unstable();
@@ -86,37 +105,51 @@ impl Algorithm {
             for fault in [None, Some(CallFault::PauseBefore), Some(CallFault::PauseAfter)] {
                 let survives = |ms: u64| {
                     let paused = match fault {
-                        Some(fault) => owned().at(0, 1, Action::AtCall { calls: Calls::nth(call.number), fault, ms }),
+                        Some(fault) => owned().at(
+                            0,
+                            1,
+                            Action::AtCall { calls: Calls::nth(call.number), fault, ms },
+                        ),
                         None => owned().at(call.made_ms.saturating_sub(1), 1, Action::Pause { ms }),
                     };
                     let resumes_ms = call.made_ms + ms;
                     let paused = paused.until(resumes_ms + calibration.scale_ms);
                     for begin_ms in challenge_times(previous_ms, resumes_ms, &leads) {
-                        let outcome = self.probe(&paused.clone().at(begin_ms, 2, Action::Challenge))?;
+                        let outcome =
+                            self.probe(&paused.clone().at(begin_ms, 2, Action::Challenge))?;
                         if !outcome.losses.is_empty() || outcome.first_win(2).is_some() {
                             return Ok(false);
                         }
                     }
                     Ok(true)
                 };
-                longest_ms =
-                    bisect(longest_ms.unwrap_or(MAX_PAUSE_SCALES * calibration.scale_ms), survives)?.or(longest_ms);
+                longest_ms = bisect(
+                    longest_ms.unwrap_or(MAX_PAUSE_SCALES * calibration.scale_ms),
+                    survives,
+                )?
+                .or(longest_ms);
             }
         }
         Ok(longest_ms)
     }
 
     fn survives_drift(&self, calibration: Calibration, ppm: i32) -> Result<bool, Error> {
-        let drifting = Schedule::new(2).at(0, 1, Action::Drift { ppm: -ppm }).at(0, 2, Action::Drift { ppm });
+        let drifting =
+            Schedule::new(2).at(0, 1, Action::Drift { ppm: -ppm }).at(0, 2, Action::Drift { ppm });
         let owned = drifting.at(0, 1, Action::Challenge);
         let leads = self.challenger_leads(&owned, calibration)?;
         for Defence { previous_ms, call } in self.defences(&owned, calibration)? {
             let connected = owned.clone().until(previous_ms + 3 * calibration.scale_ms);
             let cut = connected.clone().at(previous_ms, 1, Action::Cut);
-            let gives_up_ms = self.probe(&cut)?.losses.first().map_or(cut.until_ms, |(_, at_ms)| *at_ms);
+            let gives_up_ms =
+                self.probe(&cut)?.losses.first().map_or(cut.until_ms, |(_, at_ms)| *at_ms);
             for (schedule, deadline_ms) in [(cut, gives_up_ms), (connected, call.made_ms)] {
                 for begin_ms in challenge_times(previous_ms, deadline_ms, &leads) {
-                    if !self.probe(&schedule.clone().at(begin_ms, 2, Action::Challenge))?.violations.is_empty() {
+                    if !self
+                        .probe(&schedule.clone().at(begin_ms, 2, Action::Challenge))?
+                        .violations
+                        .is_empty()
+                    {
                         return Ok(false);
                     }
                 }
@@ -134,21 +167,37 @@ impl Algorithm {
         let mut defences: Vec<_> =
             pairs.map(|pair| Defence { previous_ms: pair[0].arrives_ms, call: pair[1] }).collect();
         if defences.is_empty() {
-            let call = DeviceCall { node: 1, number: u32::MAX, made_ms: won_ms + 1, arrives_ms: won_ms + 1 };
+            let call = DeviceCall {
+                node: 1,
+                number: u32::MAX,
+                made_ms: won_ms + 1,
+                arrives_ms: won_ms + 1,
+            };
             defences.push(Defence { previous_ms: won_ms, call });
         }
         Ok(defences)
     }
 
-    /// How long after its start a challenger makes the calls that may decide, for an owner that has just died and for
-    /// one that died long ago.
-    fn challenger_leads(&self, owned: &Schedule, calibration: Calibration) -> Result<Vec<u64>, Error> {
+    /// How long after its start a challenger makes the calls that may decide, for an owner that has
+    /// just died and for one that died long ago.
+    fn challenger_leads(
+        &self,
+        owned: &Schedule,
+        calibration: Calibration,
+    ) -> Result<Vec<u64>, Error> {
         let death_ms = 2 * calibration.first_win_ms + CALL_TIME_MS;
         let mut leads = Vec::new();
         for begin_ms in [death_ms, death_ms + 2 * calibration.scale_ms] {
-            let outcome =
-                self.probe(&owned.clone().at(death_ms, 1, Action::Kill).at(begin_ms, 2, Action::Challenge))?;
-            let all = outcome.calls.iter().filter(|call| call.node == 2).map(|call| call.arrives_ms - begin_ms);
+            let outcome = self.probe(&owned.clone().at(death_ms, 1, Action::Kill).at(
+                begin_ms,
+                2,
+                Action::Challenge,
+            ))?;
+            let all = outcome
+                .calls
+                .iter()
+                .filter(|call| call.node == 2)
+                .map(|call| call.arrives_ms - begin_ms);
             leads.extend(all.clone().take(OUTER_CALLS).chain(all.rev().take(OUTER_CALLS)));
         }
         Ok(leads)
@@ -163,11 +212,13 @@ fn owned() -> Schedule {
     Schedule::new(2).at(0, 1, Action::Challenge)
 }
 
-/// The most dangerous times for a challenger to begin: right after the owner's last call, and so that one of its own
-/// calls is answered just before the deadline.
+/// The most dangerous times for a challenger to begin: right after the owner's last call, and so
+/// that one of its own calls is answered just before the deadline.
 fn challenge_times(previous_ms: u64, deadline_ms: u64, leads: &[u64]) -> Vec<u64> {
-    let mut times: Vec<u64> =
-        leads.iter().map(|lead_ms| deadline_ms.saturating_sub(lead_ms + 2).max(previous_ms)).collect();
+    let mut times: Vec<u64> = leads
+        .iter()
+        .map(|lead_ms| deadline_ms.saturating_sub(lead_ms + 2).max(previous_ms))
+        .collect();
     times.push(previous_ms);
     times.sort_unstable();
     times.dedup();

@@ -1,8 +1,9 @@
 //! Tests a custom arbitration algorithm (docs/reference/arbitration-test.md).
 //!
-//! The algorithm is a quorum-capable resource type, and its code runs outside this crate. A type made with `resapi` runs in
-//! virtual time behind an [`Exchange`]; any type runs in real time behind [`Monitors`]. Both use the same generator and the
-//! same checker. No engine takes part, unless the type is the witness of a simulated cluster.
+//! The algorithm is a quorum-capable resource type, and its code runs outside this crate. A type
+//! made with `resapi` runs in virtual time behind an [`Exchange`]; any type runs in real time
+//! behind [`Monitors`]. Both use the same generator and the same checker. No engine takes part,
+//! unless the type is the witness of a simulated cluster.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -31,13 +32,15 @@ pub(crate) mod testbed;
 
 pub use wolfden_api::simulation::Entry;
 
-pub use self::algorithm::{Algorithm, Error, Exchange, Loader, MonitorEvent, Monitors, StartMonitors};
+pub use self::algorithm::{
+    Algorithm, Error, Exchange, Loader, MonitorEvent, Monitors, StartMonitors,
+};
 pub use self::calibration::Calibration;
 pub use self::consequence::{CONSEQUENCE_RUNS, Consequence};
 pub use self::finding::Finding;
 pub use self::limits::{Limits, MAX_DRIFT_PPM, Takeover};
 pub use self::schedule::{
-    Action, Attempt, CallFault, Calls, DEFAULT_TIME_MAX_MS, DeviceCall, Invariant, LogLine, Outcome, Schedule, Step,
-    Violation, parse_drift,
+    Action, Attempt, CallFault, Calls, DEFAULT_TIME_MAX_MS, DeviceCall, Invariant, LogLine,
+    Outcome, Schedule, Step, Violation, parse_drift,
 };
 pub use self::search::{Coverage, Options, SeedResult, TestReport};

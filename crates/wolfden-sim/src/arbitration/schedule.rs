@@ -37,10 +37,11 @@ pub struct Step {
 /// What can happen to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Calls an entry point, if a cluster could do so now: Online on the owner or while nobody uses the device, and
-    /// Offline and IsAlive while the resource is online.
+    /// Calls an entry point, if a cluster could do so now: Online on the owner or while nobody uses
+    /// the device, and Offline and IsAlive while the resource is online.
     Call(Entry),
-    /// Calls Arbitrate, and again about a second after each failure, until it wins or a healthy node owns the device.
+    /// Calls Arbitrate, and again about a second after each failure, until it wins or a healthy
+    /// node owns the device.
     Challenge,
     /// It loses its power. Its requests on their way are lost, and its lock ends.
     Kill,
@@ -62,7 +63,8 @@ pub enum Action {
     AtCall { calls: Calls, fault: CallFault, ms: u64 },
 }
 
-/// Consecutive device calls of a node. In real time, the library's file and socket calls count instead.
+/// Consecutive device calls of a node. In real time, the library's file and socket calls count
+/// instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Calls {
     /// 1 is the next call.
@@ -92,7 +94,8 @@ pub enum CallFault {
     DelayAnswer,
     /// The request is carried out, and the call fails with a timeout.
     LoseAnswer,
-    /// The request is not carried out, and the call fails with a timeout. The connection is reset, which ends its lock.
+    /// The request is not carried out, and the call fails with a timeout. The connection is reset,
+    /// which ends its lock.
     LoseRequest,
     /// The same, but the call fails with ERROR_NOT_READY.
     RejectRequest,
@@ -119,16 +122,18 @@ impl CallFault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Invariant {
-    /// No two nodes own the device. A node owns it from Arbitrate's success until it is told to give the device up,
-    /// reports its loss, or dies.
+    /// No two nodes own the device. A node owns it from Arbitrate's success until it is told to
+    /// give the device up, reports its loss, or dies.
     ///
-    /// A node cannot report anything while it is paused or waits for a slow device call. So it is excused during such a
-    /// stall, and for ten device calls or 20 ms (500 ms in real time) afterwards. A node that wins while another has had
-    /// the device throughout its Arbitrate is never excused.
+    /// A node cannot report anything while it is paused or waits for a slow device call. So it is
+    /// excused during such a stall, and for ten device calls or 20 ms (500 ms in real time)
+    /// afterwards. A node that wins while another has had the device throughout its Arbitrate is
+    /// never excused.
     OneOwner,
     /// An owner that has had no fault since its Arbitrate began does not lose the device.
     OwnerKeeps,
-    /// A device without an owner is won within QuorumArbitrationTimeMax, if a node without faults keeps trying.
+    /// A device without an owner is won within QuorumArbitrationTimeMax, if a node without faults
+    /// keeps trying.
     DeviceIsWon,
     /// The type's code does not panic or crash.
     NoPanic,
@@ -142,7 +147,8 @@ pub struct Violation {
     pub at_ms: u64,
     /// What was observed.
     pub text: String,
-    /// For how long there were two owners, at most until the schedule ended; 0 for other invariants.
+    /// For how long there were two owners, at most until the schedule ended; 0 for other
+    /// invariants.
     pub overlap_ms: u64,
 }
 
@@ -197,7 +203,8 @@ pub struct Outcome {
     pub losses: Vec<(u32, u64)>,
     /// The longest time for which there were two owners, of which one was excused.
     pub longest_stale_ms: u64,
-    /// How often each entry point was called and each kind of fault took effect, by a name for people.
+    /// How often each entry point was called and each kind of fault took effect, by a name for
+    /// people.
     pub counts: BTreeMap<&'static str, u64>,
     pub ended_ms: u64,
     pub calls: Vec<DeviceCall>,
@@ -214,7 +221,10 @@ impl Schedule {
     /// Adds a step, after the others of that time.
     #[must_use]
     pub fn at(mut self, at_ms: u64, node: u32, action: Action) -> Schedule {
-        self.steps.insert(self.steps.partition_point(|step| step.at_ms <= at_ms), Step { at_ms, node, action });
+        self.steps.insert(
+            self.steps.partition_point(|step| step.at_ms <= at_ms),
+            Step { at_ms, node, action },
+        );
         self
     }
 
@@ -238,7 +248,10 @@ impl Algorithm {
 impl Outcome {
     /// When Arbitrate first succeeded on a node.
     pub(super) fn first_win(&self, node: u32) -> Option<u64> {
-        self.arbitrations.iter().find(|attempt| attempt.code == 0 && attempt.node == node).map(|won| won.ended_ms)
+        self.arbitrations
+            .iter()
+            .find(|attempt| attempt.code == 0 && attempt.node == node)
+            .map(|won| won.ended_ms)
     }
 }
 
@@ -260,15 +273,25 @@ impl Action {
             Action::Pause { ms } => format!("stall {node} for {ms}ms"),
             Action::Resume => format!("thaw {node}"),
             Action::AtCall { calls: Calls { first, count, is_writes_only }, fault, ms } => {
-                let calls = if count > 1 { format!("{first} to {}", first + (count - 1)) } else { first.to_string() };
+                let calls = if count > 1 {
+                    format!("{first} to {}", first + (count - 1))
+                } else {
+                    first.to_string()
+                };
                 let line = match fault {
-                    CallFault::PauseBefore => format!("stall {node} for {ms}ms before call {calls}"),
+                    CallFault::PauseBefore => {
+                        format!("stall {node} for {ms}ms before call {calls}")
+                    }
                     CallFault::PauseAfter => format!("stall {node} for {ms}ms after call {calls}"),
                     CallFault::DelayRequest => format!("delay request {calls} of {node} by {ms}ms"),
                     CallFault::DelayAnswer => format!("delay answer {calls} of {node} by {ms}ms"),
                     CallFault::LoseAnswer => format!("lose answer {calls} of {node} after {ms}ms"),
-                    CallFault::LoseRequest => format!("lose request {calls} of {node} after {ms}ms"),
-                    CallFault::RejectRequest => format!("reject request {calls} of {node} after {ms}ms"),
+                    CallFault::LoseRequest => {
+                        format!("lose request {calls} of {node} after {ms}ms")
+                    }
+                    CallFault::RejectRequest => {
+                        format!("reject request {calls} of {node} after {ms}ms")
+                    }
                 };
                 if is_writes_only { line + " writes only" } else { line }
             }
@@ -279,8 +302,14 @@ impl Action {
     pub(super) fn is_possible_in_real_time(self) -> bool {
         match self {
             Action::Call(entry) => entry != Entry::IsAlive,
-            Action::Challenge | Action::Kill | Action::Start | Action::Pause { .. } | Action::Resume => true,
-            Action::AtCall { calls, fault, .. } => fault.is_pause() && calls == Calls::nth(calls.first),
+            Action::Challenge
+            | Action::Kill
+            | Action::Start
+            | Action::Pause { .. }
+            | Action::Resume => true,
+            Action::AtCall { calls, fault, .. } => {
+                fault.is_pause() && calls == Calls::nth(calls.first)
+            }
             Action::Reboot { .. } | Action::Cut | Action::Restore | Action::Drift { .. } => false,
         }
     }
@@ -324,7 +353,9 @@ pub(super) fn format_time(ms: u64) -> String {
 /// Reads a drift such as `+500ppm` or `-7.5%`, in parts per million.
 #[must_use]
 pub fn parse_drift(text: &str) -> Option<i32> {
-    let Some(percent) = text.strip_suffix('%') else { return text.strip_suffix("ppm")?.parse().ok() };
+    let Some(percent) = text.strip_suffix('%') else {
+        return text.strip_suffix("ppm")?.parse().ok();
+    };
     let ppm = (percent.parse::<f64>().ok()? * 10_000.0).round();
     (ppm.abs() <= f64::from(i32::MAX)).then_some(ppm as i32)
 }

@@ -8,10 +8,14 @@ use serde::Serialize;
 use super::generator::Generator;
 use super::shrink::Counterexample;
 use super::testbed::{Detail, Testbed};
-use super::{Algorithm, Calibration, DEFAULT_TIME_MAX_MS, Error, Finding, Invariant, Outcome, Schedule, Takeover};
+use super::{
+    Algorithm, Calibration, DEFAULT_TIME_MAX_MS, Error, Finding, Invariant, Outcome, Schedule,
+    Takeover,
+};
 use crate::machine::MAX_DRIFT;
 
-/// Shrinking finds only a local minimum. So up to this many counterexamples are shrunk, from this many consecutive seeds.
+/// Shrinking finds only a local minimum. So up to this many counterexamples are shrunk, from this
+/// many consecutive seeds.
 const SHRUNK_COUNTEREXAMPLES: usize = 4;
 const SEEDS_FOR_SHRINKING: usize = 200;
 /// How often a violation in real time gets the chance to happen again.
@@ -24,7 +28,8 @@ pub struct Options {
     pub seeds: Range<u64>,
     /// The most nodes in a run; at least 2.
     pub nodes: u32,
-    /// The longest pause, delay and timeout. `None`: three times [`Calibration::scale_ms`]. `Some(0)`: there are none.
+    /// The longest pause, delay and timeout. `None`: three times [`Calibration::scale_ms`].
+    /// `Some(0)`: there are none.
     pub max_pause_ms: Option<u64>,
     /// How much a clock may be fast or slow, in parts per million.
     pub drift_ppm: u32,
@@ -68,7 +73,8 @@ pub struct TestReport {
     /// How many runs ended with a violation of each invariant, by its name; absent if none did.
     pub broken: BTreeMap<&'static str, usize>,
     pub finding: Option<Finding>,
-    /// In real time: the seeds whose violation did not happen again in a replay. A busy computer can cause that.
+    /// In real time: the seeds whose violation did not happen again in a replay. A busy computer
+    /// can cause that.
     pub unconfirmed: Vec<u64>,
     pub coverage: Coverage,
     /// `None` if the device of a dead owner is never won.
@@ -111,14 +117,21 @@ impl Algorithm {
     ///
     /// # Errors
     /// If the type cannot be opened, or escapes virtual time.
-    pub fn run_seed(&self, calibration: Calibration, options: &Options, seed: u64) -> Result<SeedResult, Error> {
+    pub fn run_seed(
+        &self,
+        calibration: Calibration,
+        options: &Options,
+        seed: u64,
+    ) -> Result<SeedResult, Error> {
         let (schedule, outcome) = self.generate(calibration, options, seed, Detail::Verdict)?;
         let mut broken = outcome.violations.first().map(|violation| violation.invariant);
         let mut counterexample = None;
         if self.is_real() && broken.is_some() {
-            let mut replays = (0..REAL_REPLAYS).map(|_| self.reproduce(schedule.clone(), calibration));
+            let mut replays =
+                (0..REAL_REPLAYS).map(|_| self.reproduce(schedule.clone(), calibration));
             counterexample = replays.find_map(Result::transpose).transpose()?.map(Box::new);
-            broken = counterexample.as_ref().map(|counterexample| counterexample.violation().invariant);
+            broken =
+                counterexample.as_ref().map(|counterexample| counterexample.violation().invariant);
         }
         Ok(SeedResult {
             seed,
@@ -134,7 +147,8 @@ impl Algorithm {
         })
     }
 
-    /// The report of such runs, in any order. Those after the first violation count only with [`Options::keeps_going`].
+    /// The report of such runs, in any order. Those after the first violation count only with
+    /// [`Options::keeps_going`].
     ///
     /// # Errors
     /// If the violation cannot be repeated, because the type escapes virtual time.
@@ -145,7 +159,8 @@ impl Algorithm {
         mut results: Vec<SeedResult>,
     ) -> Result<TestReport, Error> {
         results.sort_by_key(|result| result.seed);
-        let mut report = TestReport { takeover: self.measure_takeover(calibration)?, ..TestReport::default() };
+        let mut report =
+            TestReport { takeover: self.measure_takeover(calibration)?, ..TestReport::default() };
         for result in results {
             report.runs += 1;
             report.coverage.add(&result.coverage);
@@ -157,8 +172,12 @@ impl Algorithm {
             *report.broken.entry(invariant.name()).or_default() += 1;
             if report.finding.is_none() {
                 let (seed, smallest) = match result.counterexample {
-                    Some(counterexample) => (result.seed, self.shrink(*counterexample, calibration)?),
-                    None => self.smallest_counterexample(calibration, options, result.seed, invariant)?,
+                    Some(counterexample) => {
+                        (result.seed, self.shrink(*counterexample, calibration)?)
+                    }
+                    None => {
+                        self.smallest_counterexample(calibration, options, result.seed, invariant)?
+                    }
                 };
                 report.finding = Some(self.finding(smallest, seed, calibration)?);
             }
@@ -169,7 +188,8 @@ impl Algorithm {
         Ok(report)
     }
 
-    /// Shrinks the first few violations of an invariant from `first_seed` on. Returns the smallest, and its seed.
+    /// Shrinks the first few violations of an invariant from `first_seed` on. Returns the smallest,
+    /// and its seed.
     fn smallest_counterexample(
         &self,
         calibration: Calibration,
@@ -180,15 +200,19 @@ impl Algorithm {
         let mut shrunk = Vec::new();
         for seed in (first_seed..options.seeds.end).take(SEEDS_FOR_SHRINKING) {
             let (schedule, outcome) = self.generate(calibration, options, seed, Detail::Verdict)?;
-            if outcome.violations.first().is_some_and(|violation| violation.invariant == invariant) {
-                let counterexample = self.reproduce(schedule, calibration)?.ok_or(Error::NotRepeatable)?;
+            if outcome.violations.first().is_some_and(|violation| violation.invariant == invariant)
+            {
+                let counterexample =
+                    self.reproduce(schedule, calibration)?.ok_or(Error::NotRepeatable)?;
                 shrunk.push((seed, self.shrink(counterexample, calibration)?));
             }
             if shrunk.len() == SHRUNK_COUNTEREXAMPLES {
                 break;
             }
         }
-        let smallest = shrunk.into_iter().min_by_key(|(_, found)| (found.schedule.nodes, found.schedule.steps.len()));
+        let smallest = shrunk
+            .into_iter()
+            .min_by_key(|(_, found)| (found.schedule.nodes, found.schedule.steps.len()));
         smallest.ok_or(Error::NotRepeatable)
     }
 
@@ -199,7 +223,13 @@ impl Algorithm {
         seed: u64,
         detail: Detail,
     ) -> Result<(Schedule, Outcome), Error> {
-        Generator::new(Testbed::new(self.clone(), options.time_max_ms, detail), calibration, options, seed).run()
+        Generator::new(
+            Testbed::new(self.clone(), options.time_max_ms, detail),
+            calibration,
+            options,
+            seed,
+        )
+        .run()
     }
 }
 

@@ -1,7 +1,8 @@
-//! An arbitration as a sequence diagram: a lane for each node and for the device, and the calls between them.
+//! An arbitration as a sequence diagram: a lane for each node and for the device, and the calls
+//! between them.
 //!
-//! A [`Sequence`] is made from [`Event`]s, which a schedule, a simulated cluster and a live one all give. The dashboard only
-//! draws it. Times are milliseconds on the clock of the events.
+//! A [`Sequence`] is made from [`Event`]s, which a schedule, a simulated cluster and a live one all
+//! give. The dashboard only draws it. Times are milliseconds on the clock of the events.
 
 use std::ops::RangeInclusive;
 
@@ -30,7 +31,8 @@ pub struct Event {
     pub details: Vec<String>,
     /// What the device holds from now on, if that has changed; empty for nothing.
     pub content: Option<String>,
-    /// `FILE:LINE` of the device call that this is, or that it follows; only a library's calls have one.
+    /// `FILE:LINE` of the device call that this is, or that it follows; only a library's calls have
+    /// one.
     pub location: Option<String>,
 }
 
@@ -72,7 +74,8 @@ pub enum EventKind {
     Violation,
 }
 
-/// The diagram of a stretch of time. All its parts are in the order of their times, and lie within it.
+/// The diagram of a stretch of time. All its parts are in the order of their times, and lie within
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -97,7 +100,8 @@ pub struct Lane {
     pub node: String,
     /// Only those of `Paused` and `Cut` overlap others.
     pub spans: Vec<Span>,
-    /// Those before it challenged a holder that had fallen silent. Only a simulated cluster knows them.
+    /// Those before it challenged a holder that had fallen silent. Only a simulated cluster knows
+    /// them.
     pub heartbeats: Vec<Heartbeat>,
 }
 
@@ -158,7 +162,8 @@ pub struct Owners {
     pub nodes: Vec<String>,
     /// There may be others.
     pub is_uncertain: bool,
-    /// There are several, and an invariant was broken meanwhile. A node that was held up breaks none.
+    /// There are several, and an invariant was broken meanwhile. A node that was held up breaks
+    /// none.
     pub is_violation: bool,
 }
 
@@ -243,8 +248,8 @@ impl EventKind {
 }
 
 impl Sequence {
-    /// The diagram of `window`. `events` are in the order of their times; those before the window say how it begins.
-    /// `is_start_known`: nobody owned the device before the first of them.
+    /// The diagram of `window`. `events` are in the order of their times; those before the window
+    /// say how it begins. `is_start_known`: nobody owned the device before the first of them.
     #[must_use]
     pub fn new(events: &[Event], window: RangeInclusive<u64>, is_start_known: bool) -> Sequence {
         let (from, to) = window.into_inner();
@@ -255,18 +260,33 @@ impl Sequence {
                 nodes.push(&event.node);
             }
         }
-        let mut lanes: Vec<Lane> = nodes.into_iter().map(|node| lane(events, node, from, to)).collect();
-        let takes_part = |span: &Span| matches!(span.state, LaneState::Waiting | LaneState::Owner | LaneState::Unknown);
+        let mut lanes: Vec<Lane> =
+            nodes.into_iter().map(|node| lane(events, node, from, to)).collect();
+        let takes_part = |span: &Span| {
+            matches!(span.state, LaneState::Waiting | LaneState::Owner | LaneState::Unknown)
+        };
         lanes.retain(|lane| lane.spans.iter().any(takes_part));
         let is_shown = |event: &&Event| {
-            let has_lane = event.node.is_empty() || lanes.iter().any(|lane| lane.node == event.node);
+            let has_lane =
+                event.node.is_empty() || lanes.iter().any(|lane| lane.node == event.node);
             event.at_ms >= from && has_lane && !event.kind.is_heartbeat()
         };
         let shown: Vec<&Event> = events.iter().filter(is_shown).collect();
-        let first_owner = events.iter().find(|event| matches!(event.kind, EventKind::Won | EventKind::Owns));
-        let known_from = if is_start_known { 0 } else { first_owner.map_or(u64::MAX, |event| event.at_ms) };
-        let (owners, calls) = (owners(&lanes, &shown, from..=to, known_from), calls(&lanes, &shown));
-        Sequence { from, to, device: contents(events, from, to), owners, calls, steps: steps(&lanes, &shown), lanes }
+        let first_owner =
+            events.iter().find(|event| matches!(event.kind, EventKind::Won | EventKind::Owns));
+        let known_from =
+            if is_start_known { 0 } else { first_owner.map_or(u64::MAX, |event| event.at_ms) };
+        let (owners, calls) =
+            (owners(&lanes, &shown, from..=to, known_from), calls(&lanes, &shown));
+        Sequence {
+            from,
+            to,
+            device: contents(events, from, to),
+            owners,
+            calls,
+            steps: steps(&lanes, &shown),
+            lanes,
+        }
     }
 }
 
@@ -274,23 +294,32 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
     let mut spans: Vec<Span> = Vec::new();
     // A span that has not ended has `u64::MAX` as its end.
     let end = |spans: &mut [Span], at: u64, states: &[LaneState]| {
-        spans.iter_mut().filter(|span| span.to > at && states.contains(&span.state)).for_each(|span| span.to = at);
+        spans
+            .iter_mut()
+            .filter(|span| span.to > at && states.contains(&span.state))
+            .for_each(|span| span.to = at);
     };
     let beliefs = [LaneState::Waiting, LaneState::Owner, LaneState::Unknown, LaneState::Down];
     for event in events.iter().filter(|event| event.node == node) {
         let at = event.at_ms;
-        let is_in = |state: LaneState| spans.iter().any(|span| span.state == state && span.to == u64::MAX);
+        let is_in =
+            |state: LaneState| spans.iter().any(|span| span.state == state && span.to == u64::MAX);
         let (ended, next): (&[LaneState], Option<LaneState>) = match event.kind {
-            EventKind::Arbitrate | EventKind::Won | EventKind::Owns if is_in(LaneState::Owner) => continue,
+            EventKind::Arbitrate | EventKind::Won | EventKind::Owns if is_in(LaneState::Owner) => {
+                continue;
+            }
             EventKind::Stopped if is_in(LaneState::Down) => continue,
             EventKind::Arbitrate => (&beliefs, Some(LaneState::Waiting)),
             EventKind::Won | EventKind::Owns => (&beliefs, Some(LaneState::Owner)),
             EventKind::Failed => (&[LaneState::Waiting], None),
-            EventKind::Lost | EventKind::Released => (&[LaneState::Owner, LaneState::Unknown], None),
-            EventKind::Unknown => (&beliefs, Some(LaneState::Unknown)),
-            EventKind::Stopped => {
-                (&[LaneState::Waiting, LaneState::Owner, LaneState::Unknown, LaneState::Paused], Some(LaneState::Down))
+            EventKind::Lost | EventKind::Released => {
+                (&[LaneState::Owner, LaneState::Unknown], None)
             }
+            EventKind::Unknown => (&beliefs, Some(LaneState::Unknown)),
+            EventKind::Stopped => (
+                &[LaneState::Waiting, LaneState::Owner, LaneState::Unknown, LaneState::Paused],
+                Some(LaneState::Down),
+            ),
             EventKind::Started => (&[LaneState::Down, LaneState::Paused], None),
             EventKind::Paused(_) => (&[], Some(LaneState::Paused)),
             EventKind::Cut => (&[LaneState::Cut], Some(LaneState::Cut)),
@@ -304,11 +333,17 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
             | EventKind::MissedHeartbeat => continue,
         };
         end(&mut spans, at, ended);
-        let until = if let EventKind::Paused(Some(ms)) = event.kind { at.saturating_add(ms) } else { u64::MAX };
+        let until = if let EventKind::Paused(Some(ms)) = event.kind {
+            at.saturating_add(ms)
+        } else {
+            u64::MAX
+        };
         spans.extend(next.map(|state| Span { from: at, to: until, state }));
     }
     let clipped = spans.into_iter().filter(|span| span.to >= from);
-    let spans = clipped.map(|span| Span { from: span.from.max(from), to: span.to.min(to), ..span }).collect();
+    let spans = clipped
+        .map(|span| Span { from: span.from.max(from), to: span.to.min(to), ..span })
+        .collect();
     let heartbeats = (events.iter())
         .filter(|event| event.node == node && event.kind.is_heartbeat() && event.at_ms >= from)
         .map(|event| Heartbeat {
@@ -320,7 +355,8 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
 }
 
 fn contents(events: &[Event], from: u64, to: u64) -> Vec<Content> {
-    let changes: Vec<(&Event, &String)> = events.iter().filter_map(|e| Some((e, e.content.as_ref()?))).collect();
+    let changes: Vec<(&Event, &String)> =
+        events.iter().filter_map(|e| Some((e, e.content.as_ref()?))).collect();
     let ends = changes.iter().skip(1).map(|(event, _)| event.at_ms).chain([to]);
     let held = changes.iter().zip(ends).filter(|((_, text), end)| !text.is_empty() && *end > from);
     held.map(|((event, text), end)| Content {
@@ -332,7 +368,12 @@ fn contents(events: &[Event], from: u64, to: u64) -> Vec<Content> {
     .collect()
 }
 
-fn owners(lanes: &[Lane], events: &[&Event], window: RangeInclusive<u64>, known_from: u64) -> Vec<Owners> {
+fn owners(
+    lanes: &[Lane],
+    events: &[&Event],
+    window: RangeInclusive<u64>,
+    known_from: u64,
+) -> Vec<Owners> {
     let edges = lanes.iter().flat_map(|lane| &lane.spans).flat_map(|span| [span.from, span.to]);
     let mut times: Vec<u64> = edges.chain([*window.start(), *window.end()]).collect();
     times.sort_unstable();
@@ -344,12 +385,15 @@ fn owners(lanes: &[Lane], events: &[&Event], window: RangeInclusive<u64>, known_
         let is_uncertain = from < known_from || in_state(LaneState::Unknown).next().is_some();
         match owners.last_mut() {
             Some(last) if last.nodes == nodes && last.is_uncertain == is_uncertain => last.to = to,
-            Some(_) | None => owners.push(Owners { from, to, nodes, is_uncertain, is_violation: false }),
+            Some(_) | None => {
+                owners.push(Owners { from, to, nodes, is_uncertain, is_violation: false })
+            }
         }
     }
     for span in owners.iter_mut().filter(|span| span.nodes.len() > 1) {
         let times = span.from..=span.to;
-        span.is_violation = events.iter().any(|e| e.kind == EventKind::Violation && times.contains(&e.at_ms));
+        span.is_violation =
+            events.iter().any(|e| e.kind == EventKind::Violation && times.contains(&e.at_ms));
     }
     owners
 }
@@ -357,9 +401,14 @@ fn owners(lanes: &[Lane], events: &[&Event], window: RangeInclusive<u64>, known_
 impl Lane {
     /// A sentence on those that were due at these times, if there are any.
     fn missed_heartbeats(&self, times: RangeInclusive<u64>) -> Option<String> {
-        let missed: Vec<&Heartbeat> = self.heartbeats.iter().filter(|h| h.is_missed && times.contains(&h.at)).collect();
+        let missed: Vec<&Heartbeat> =
+            self.heartbeats.iter().filter(|h| h.is_missed && times.contains(&h.at)).collect();
         let plural = if missed.len() == 1 { "" } else { "s" };
-        Some(format!("It has missed {} heartbeat{plural} of {}.", missed.len(), missed.first()?.sender))
+        Some(format!(
+            "It has missed {} heartbeat{plural} of {}.",
+            missed.len(),
+            missed.first()?.sender
+        ))
     }
 
     fn is_in(&self, state: LaneState, at: u64) -> bool {
@@ -370,11 +419,19 @@ impl Lane {
 fn calls(lanes: &[Lane], events: &[&Event]) -> Vec<Call> {
     let mut calls = Vec::new();
     for lane in lanes {
-        let own: Vec<&Event> =
-            events.iter().copied().filter(|event| event.node == lane.node && event.kind != EventKind::Log).collect();
-        for (index, event) in own.iter().enumerate().filter(|(_, event)| event.kind.is_device_call()) {
-            let (before, after) = (index.checked_sub(1).map(|before| own[before]), own.get(index + 1).copied());
-            let is_poll = [before, after].iter().all(|other| other.is_some_and(|other| other.text == event.text));
+        let own: Vec<&Event> = events
+            .iter()
+            .copied()
+            .filter(|event| event.node == lane.node && event.kind != EventKind::Log)
+            .collect();
+        for (index, event) in
+            own.iter().enumerate().filter(|(_, event)| event.kind.is_device_call())
+        {
+            let (before, after) =
+                (index.checked_sub(1).map(|before| own[before]), own.get(index + 1).copied());
+            let is_poll = [before, after]
+                .iter()
+                .all(|other| other.is_some_and(|other| other.text == event.text));
             let is_defence = lane.is_in(LaneState::Owner, event.at_ms)
                 && after.is_none_or(|next| !matches!(next.kind, EventKind::Lost | EventKind::Won));
             calls.push(Call {
@@ -395,21 +452,29 @@ fn steps(lanes: &[Lane], events: &[&Event]) -> Vec<NumberedStep> {
     let step = |(index, event): (usize, &&Event)| {
         let label = event.kind.label(&event.node)?;
         let mut details = event.details.clone();
-        if matches!(event.kind, EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Paused(Some(_))) {
+        if matches!(
+            event.kind,
+            EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Paused(Some(_))
+        ) {
             let own = events[..index].iter().rev().filter(|other| other.node == event.node);
-            let mut since: Vec<String> =
-                own.take_while(|other| other.kind.label("").is_none()).map(|other| other.text.clone()).collect();
+            let mut since: Vec<String> = own
+                .take_while(|other| other.kind.label("").is_none())
+                .map(|other| other.text.clone())
+                .collect();
             since.retain(|text| !text.is_empty());
             since.dedup();
             details.extend(since.into_iter().take(MAX_DETAILS).rev());
         }
-        let own_calls = |other: &&&Event| other.node == event.node && other.kind == EventKind::Arbitrate;
+        let own_calls =
+            |other: &&&Event| other.node == event.node && other.kind == EventKind::Arbitrate;
         if event.kind == EventKind::Arbitrate {
-            let since = events[..index].iter().rfind(own_calls).map_or(0, |previous| previous.at_ms + 1);
+            let since =
+                events[..index].iter().rfind(own_calls).map_or(0, |previous| previous.at_ms + 1);
             let lane = lanes.iter().find(|lane| lane.node == event.node);
             details.extend(lane.and_then(|lane| lane.missed_heartbeats(since..=event.at_ms)));
         }
-        let (node, text, location) = (event.node.clone(), event.text.clone(), event.location.clone());
+        let (node, text, location) =
+            (event.node.clone(), event.text.clone(), event.location.clone());
         let is_violation = event.kind == EventKind::Violation;
         Some(NumberedStep { at: event.at_ms, node, label, text, details, is_violation, location })
     };
@@ -421,9 +486,18 @@ impl Algorithm {
     ///
     /// # Errors
     /// If the type cannot be opened, or escapes virtual time.
-    pub fn seed_sequence(&self, calibration: Calibration, options: &Options, seed: u64) -> Result<Sequence, Error> {
+    pub fn seed_sequence(
+        &self,
+        calibration: Calibration,
+        options: &Options,
+        seed: u64,
+    ) -> Result<Sequence, Error> {
         let (_, outcome) = self.generate(calibration, options, seed, Detail::Log)?;
-        let last_step = outcome.log.iter().rfind(|line| line.kind.label("").is_some()).map_or(0, |line| line.at_ms);
+        let last_step = outcome
+            .log
+            .iter()
+            .rfind(|line| line.kind.label("").is_some())
+            .map_or(0, |line| line.at_ms);
 
         Ok(outcome.sequence(outcome.ended_ms.min(last_step + calibration.scale_ms / 2)))
     }

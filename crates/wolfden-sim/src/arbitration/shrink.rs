@@ -1,4 +1,5 @@
-//! Minimizes a counterexample: the fewest nodes and steps, then the earliest times and the shortest faults.
+//! Minimizes a counterexample: the fewest nodes and steps, then the earliest times and the shortest
+//! faults.
 
 use super::testbed::{Detail, Testbed};
 use super::{Action, Algorithm, Calibration, Entry, Error, Outcome, Schedule, Violation};
@@ -34,7 +35,11 @@ impl Algorithm {
     }
 
     /// The result is a counterexample only if its outcome has a violation.
-    fn run_to_violation(&self, mut schedule: Schedule, calibration: Calibration) -> Result<Counterexample, Error> {
+    fn run_to_violation(
+        &self,
+        mut schedule: Schedule,
+        calibration: Calibration,
+    ) -> Result<Counterexample, Error> {
         let mut testbed = Testbed::new(self.clone(), schedule.time_max_ms, Detail::Verdict);
         testbed.open_all(schedule.nodes);
         let mut taken = 0;
@@ -61,7 +66,11 @@ impl Algorithm {
         Ok(Counterexample { schedule, outcome })
     }
 
-    pub(super) fn shrink(&self, best: Counterexample, calibration: Calibration) -> Result<Counterexample, Error> {
+    pub(super) fn shrink(
+        &self,
+        best: Counterexample,
+        calibration: Calibration,
+    ) -> Result<Counterexample, Error> {
         let budget = if self.is_real() { REAL_BUDGET_MS } else { SIMULATED_BUDGET };
         let mut shrinker = Shrinker { algorithm: self, calibration, best, budget };
         shrinker.remove_nodes()?;
@@ -134,7 +143,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Removes two steps that undo each other, such as a cut and its repair. Returns whether there were any.
+    /// Removes two steps that undo each other, such as a cut and its repair. Returns whether there
+    /// were any.
     fn remove_pair(&mut self) -> Result<bool, Error> {
         if self.len() > MAX_STEPS_FOR_PAIRS || self.algorithm.is_real() {
             return Ok(false);
@@ -170,19 +180,25 @@ impl Shrinker<'_> {
             }
         };
         match step.action {
-            Action::Challenge => drop(self.try_change(|schedule| set(schedule, Action::Call(Entry::Arbitrate)))?),
+            Action::Challenge => {
+                drop(self.try_change(|schedule| set(schedule, Action::Call(Entry::Arbitrate)))?)
+            }
             Action::Reboot { .. } => {
                 if !self.try_change(|schedule| set(schedule, Action::Kill))? {
                     self.try_change(|schedule| set(schedule, Action::Reboot { uptime_ms: 0 }))?;
                 }
             }
-            Action::Pause { ms } => drop(self.minimize(1, ms, |schedule, ms| set(schedule, Action::Pause { ms }))?),
+            Action::Pause { ms } => {
+                drop(self.minimize(1, ms, |schedule, ms| set(schedule, Action::Pause { ms }))?)
+            }
             Action::AtCall { calls, fault, ms } => {
                 let with = |count: u64, ms: u64| {
                     let count = u32::try_from(count).unwrap_or(calls.count);
                     Action::AtCall { calls: super::Calls { count, ..calls }, fault, ms }
                 };
-                let count = self.minimize(1, calls.count.into(), |schedule, count| set(schedule, with(count, ms)))?;
+                let count = self.minimize(1, calls.count.into(), |schedule, count| {
+                    set(schedule, with(count, ms))
+                })?;
                 self.minimize(1, ms, |schedule, ms| set(schedule, with(count, ms)))?;
             }
             Action::Call(_)
@@ -215,7 +231,10 @@ impl Shrinker<'_> {
         for used in [by_appearance, by_number] {
             let renumber = |schedule: &mut Schedule| {
                 for step in &mut schedule.steps {
-                    step.node = (1..).zip(&used).find(|(_, old)| **old == step.node).map_or(1, |(new, _)| new);
+                    step.node = (1..)
+                        .zip(&used)
+                        .find(|(_, old)| **old == step.node)
+                        .map_or(1, |(new, _)| new);
                 }
                 schedule.nodes = schedule.steps.iter().map(|step| step.node).max().unwrap_or(1);
             };
@@ -227,7 +246,12 @@ impl Shrinker<'_> {
     }
 
     /// Bisects for a small value from `low` to `high`, which is the present one, and returns it.
-    fn minimize(&mut self, mut low: u64, mut high: u64, set: impl Fn(&mut Schedule, u64)) -> Result<u64, Error> {
+    fn minimize(
+        &mut self,
+        mut low: u64,
+        mut high: u64,
+        set: impl Fn(&mut Schedule, u64),
+    ) -> Result<u64, Error> {
         let mut value = low;
         while low < high {
             if self.try_change(|schedule| set(schedule, value))? {
@@ -258,10 +282,16 @@ impl Shrinker<'_> {
         }
         let run = self.algorithm.run_to_violation(schedule, self.calibration)?;
         let simulated_work = (run.outcome.calls.len() + run.schedule.steps.len()) as u64;
-        self.budget =
-            self.budget.saturating_sub(if self.algorithm.is_real() { run.outcome.ended_ms } else { simulated_work });
-        let is_kept =
-            run.outcome.violations.first().is_some_and(|first| first.invariant == self.best.violation().invariant);
+        self.budget = self.budget.saturating_sub(if self.algorithm.is_real() {
+            run.outcome.ended_ms
+        } else {
+            simulated_work
+        });
+        let is_kept = run
+            .outcome
+            .violations
+            .first()
+            .is_some_and(|first| first.invariant == self.best.violation().invariant);
         if is_kept {
             self.best = run;
         }

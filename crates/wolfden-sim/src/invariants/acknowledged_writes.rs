@@ -1,5 +1,6 @@
-//! `acknowledged_is_kept`: an acknowledged change is never lost, and every later linearizable read sees it, on any
-//! node. Forced quorum is the one exception: it may lose what other nodes acknowledged.
+//! `acknowledged_is_kept`: an acknowledged change is never lost, and every later linearizable read
+//! sees it, on any node. Forced quorum is the one exception: it may lose what other nodes
+//! acknowledged.
 
 use clusreg::VecMap;
 use wolfden_engine::Lineage;
@@ -11,8 +12,8 @@ use crate::world::{Observation, World};
 /// The top-level hive key that scenario clients write to. Storm clients write to its subkeys.
 pub const KEY: &str = "Storm";
 
-/// The key and name under which a storm's client writes this numbered value. Values are spread over keys, because
-/// changing one with thousands is slow.
+/// The key and name under which a storm's client writes this numbered value. Values are spread over
+/// keys, because changing one with thousands is slow.
 #[must_use]
 pub fn value_location(number: u64) -> (String, String) {
     let (outer, inner) = (number / 1_024, number / 32);
@@ -57,7 +58,8 @@ impl AcknowledgedWrites {
 
     pub(super) fn check_replies(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         if self.force_count != cx.world.force_count {
-            // A new lineage: what the previous one acknowledged may be lost, so it is no longer checked.
+            // A new lineage: what the previous one acknowledged may be lost, so it is no longer
+            // checked.
             self.force_count = cx.world.force_count;
             self.lineage = cx.world.machines.values().map(|m| m.lineage).max().unwrap_or_default();
             self.acknowledged.clear();
@@ -69,18 +71,23 @@ impl AcknowledgedWrites {
                 Observation::Read { node, ticket, is_current } => (node, ticket, *is_current),
                 Observation::Notice { .. } | Observation::Action(_) => continue,
             };
-            let is_current_lineage = cx.world.machines.get(node).is_some_and(|m| m.lineage == self.lineage);
+            let is_current_lineage =
+                cx.world.machines.get(node).is_some_and(|m| m.lineage == self.lineage);
             let name = self.pending.remove(ticket);
             let writes_before_read = self.pending_reads.remove(ticket);
             if !is_success || !is_current_lineage {
                 continue;
             }
             self.acknowledged.extend(name);
-            let (Some(count), Some(state)) = (writes_before_read, cx.world.state_of(*node)) else { continue };
+            let (Some(count), Some(state)) = (writes_before_read, cx.world.state_of(*node)) else {
+                continue;
+            };
             // Only the most recent writes are likely to be missing.
             let recent = self.acknowledged.iter().take(count).rev().take(32);
             if let Some(lost) = recent.into_iter().find(|name| !has_value(state, name)) {
-                let message = format!("a read at node {node} does not see '{lost}', which was acknowledged before it");
+                let message = format!(
+                    "a read at node {node} does not see '{lost}', which was acknowledged before it"
+                );
                 return Err(Violation::new("acknowledged_is_kept", message));
             }
         }
@@ -88,11 +95,13 @@ impl AcknowledgedWrites {
     }
 
     pub(super) fn check(&self, world: &World) -> Result<(), Violation> {
-        let mut states: Vec<_> = world.machines.keys().filter_map(|id| Some((id, world.state_of(*id)?))).collect();
+        let mut states: Vec<_> =
+            world.machines.keys().filter_map(|id| Some((id, world.state_of(*id)?))).collect();
         states.dedup_by_key(|(_, state)| std::ptr::from_ref(*state));
         for (id, state) in states {
             if let Some(lost) = self.acknowledged.iter().find(|name| !has_value(state, name)) {
-                let message = format!("the write of '{lost}' was acknowledged and is not on node {id}");
+                let message =
+                    format!("the write of '{lost}' was acknowledged and is not on node {id}");
                 return Err(Violation::new("acknowledged_is_kept", message));
             }
         }

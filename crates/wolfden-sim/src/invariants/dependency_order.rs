@@ -1,5 +1,5 @@
-//! `dependency_order`: a resource is brought online only when a provider of each of its sets is online on that node,
-//! and taken offline only when nothing that needs it runs there any more.
+//! `dependency_order`: a resource is brought online only when a provider of each of its sets is
+//! online on that node, and taken offline only when nothing that needs it runs there any more.
 
 use super::{CheckContext, Violation};
 use crate::world::invariant_facts::Fact;
@@ -10,8 +10,14 @@ pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
         let Some(other) = call.blocking_resource else { continue };
         let (resource, node) = (call.resource, call.node);
         let message = match call.is_online {
-            true => format!("{resource} comes online on node {node} and its provider {other} is not online there"),
-            false => format!("{resource} goes offline on node {node} and {other}, which needs it, still runs there"),
+            true => format!(
+                "{resource} comes online on node {node} and its provider {other} is not online \
+                 there"
+            ),
+            false => format!(
+                "{resource} goes offline on node {node} and {other}, which needs it, still runs \
+                 there"
+            ),
         };
         return Err(Violation::new("dependency_order", message));
     }

@@ -1,5 +1,5 @@
-//! `owner_durable`: ownership that a node acted on is durable. Nodes act for a group in log order: each acts on a later
-//! entry than the previous node did, despite any crashes in between.
+//! `owner_durable`: ownership that a node acted on is durable. Nodes act for a group in log order:
+//! each acts on a later entry than the previous node did, despite any crashes in between.
 
 use clusreg::VecMap;
 use wolfden_api::{Guid, NodeId};
@@ -26,7 +26,8 @@ impl DurableOwnership {
             let last = self.last_online_call.entry((call.lineage, group)).or_insert((index, node));
             if last.1 != node && index <= last.0 {
                 let message = format!(
-                    "node {node} acts for group {group} at entry {index}, node {} did so at entry {} before",
+                    "node {node} acts for group {group} at entry {index}, node {} did so at entry \
+                     {} before",
                     last.1, last.0
                 );
                 return Err(Violation::new("owner_durable", message));

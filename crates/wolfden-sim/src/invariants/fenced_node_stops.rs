@@ -1,6 +1,6 @@
-//! `fenced_has_stopped`: an incarnation that the cluster has fenced is not in grace and runs nothing, apart from
-//! resources that may keep running in isolation. `one_host` detects the same only if the group starts elsewhere in
-//! time.
+//! `fenced_has_stopped`: an incarnation that the cluster has fenced is not in grace and runs
+//! nothing, apart from resources that may keep running in isolation. `one_host` detects the same
+//! only if the group starts elsewhere in time.
 
 use wolfden_engine::state::NodeState;
 
@@ -8,20 +8,28 @@ use super::{CheckContext, Violation};
 
 pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
     let world = cx.world;
-    for (observer, state) in
-        cx.changed_machines().filter_map(|machine| Some((machine, machine.engine.as_ref()?.state())))
+    for (observer, state) in cx
+        .changed_machines()
+        .filter_map(|machine| Some((machine, machine.engine.as_ref()?.state())))
     {
-        for node in state.nodes.values().filter(|node| node.state == NodeState::Down && node.fenced) {
+        for node in state.nodes.values().filter(|node| node.state == NodeState::Down && node.fenced)
+        {
             let Some(machine) = world.machines.get(&node.id) else { continue };
-            let is_fenced_incarnation = machine.incarnation == node.incarnation && machine.lineage == observer.lineage;
+            let is_fenced_incarnation =
+                machine.incarnation == node.incarnation && machine.lineage == observer.lineage;
             // A node whose state is newer than the observer's may have rejoined.
-            let Some(engine) =
-                machine.engine.as_ref().filter(|own| is_fenced_incarnation && own.state().applied <= state.applied)
+            let Some(engine) = machine
+                .engine
+                .as_ref()
+                .filter(|own| is_fenced_incarnation && own.state().applied <= state.applied)
             else {
                 continue;
             };
-            let is_member =
-                engine.state().nodes.get(&node.id).is_some_and(|own| own.state == NodeState::Up && !own.leaving);
+            let is_member = engine
+                .state()
+                .nodes
+                .get(&node.id)
+                .is_some_and(|own| own.state == NodeState::Up && !own.leaving);
             if is_member && engine.is_in_grace(machine.clock(world.now)) {
                 return Err(Violation::new(
                     "fenced_has_stopped",
@@ -29,8 +37,14 @@ pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
                 ));
             }
             let group = |id| state.groups.get(&state.resources.get(id)?.group);
-            let mut running = machine.instances.iter().filter(|(_, instance)| instance.is_running).map(|(id, _)| id);
-            if let Some(id) = running.find(|id| group(*id).is_some_and(|group| !state.is_unmonitored(group))) {
+            let mut running = machine
+                .instances
+                .iter()
+                .filter(|(_, instance)| instance.is_running)
+                .map(|(id, _)| id);
+            if let Some(id) =
+                running.find(|id| group(*id).is_some_and(|group| !state.is_unmonitored(group)))
+            {
                 return Err(Violation::new(
                     "fenced_has_stopped",
                     format!("node {} is fenced and still runs {id}", node.id),

@@ -1,8 +1,10 @@
-//! The one exception to `one_host`: quorum was forced, and the forced side had no way to wait for the other one.
+//! The one exception to `one_host`: quorum was forced, and the forced side had no way to wait for
+//! the other one.
 //!
-//! That is so if the other side still has quorum, or if the forced side cannot reach the quorum device, where the
-//! other one asks for grace. In every other case a forced side waits, and `one_host` holds. It always holds within a
-//! side. Only scenarios make the exception: storms force quorum as an administrator should.
+//! That is so if the other side still has quorum, or if the forced side cannot reach the quorum
+//! device, where the other one asks for grace. In every other case a forced side waits, and
+//! `one_host` holds. It always holds within a side. Only scenarios make the exception: storms force
+//! quorum as an administrator should.
 
 use clusreg::{VecMap, VecSet};
 use wolfden_api::Time;
@@ -26,10 +28,17 @@ impl ForcedSides {
         if world.force_count == 0 {
             return;
         }
-        let newest = world.machines.values().map(|machine| machine.lineage).max().unwrap_or_default();
-        let forced = || world.machines.values().filter(|machine| machine.lineage == newest && machine.engine.is_some());
-        let misses_device =
-            forced().any(|machine| world.devices().keys().any(|device| !world.can_reach_device(machine.id, *device)));
+        let newest =
+            world.machines.values().map(|machine| machine.lineage).max().unwrap_or_default();
+        let forced = || {
+            world
+                .machines
+                .values()
+                .filter(|machine| machine.lineage == newest && machine.engine.is_some())
+        };
+        let misses_device = forced().any(|machine| {
+            world.devices().keys().any(|device| !world.can_reach_device(machine.id, *device))
+        });
         for machine in world.machines.values().filter(|machine| machine.lineage < newest) {
             if misses_device || machine.holds_lease(world.now) {
                 self.independent.insert(machine.lineage);
@@ -56,9 +65,12 @@ impl ForcedSides {
 fn split_groups(world: &World) -> SplitGroups {
     let mut hosts: SplitGroups = VecMap::new();
     for machine in world.machines.values() {
-        let Some(state) = world.state_of(machine.id).or_else(|| world.newest_state()) else { continue };
+        let Some(state) = world.state_of(machine.id).or_else(|| world.newest_state()) else {
+            continue;
+        };
         let running = machine.instances.iter().filter(|(_, instance)| instance.is_running);
-        for group in running.filter_map(|(id, _)| state.groups.get(&state.resources.get(id)?.group)) {
+        for group in running.filter_map(|(id, _)| state.groups.get(&state.resources.get(id)?.group))
+        {
             let names = hosts.entry(group.config.name.clone()).or_default();
             if !names.contains(&machine.name) {
                 names.push(machine.name.clone());

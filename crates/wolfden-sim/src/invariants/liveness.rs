@@ -1,14 +1,18 @@
-//! `heals`: within a minute after the faults have ended, everything that should be online runs again where it should.
+//! `heals`: within a minute after the faults have ended, everything that should be online runs
+//! again where it should.
 
 use std::fmt::Write as _;
 
 use wolfden_api::{Millis, Time};
 use wolfden_engine::state::limits::MAX_CLOCK_SKEW;
-use wolfden_engine::state::{ClusterState, Group, GroupState, Node, NodeState, Resource, ResourceState};
+use wolfden_engine::state::{
+    ClusterState, Group, GroupState, Node, NodeState, Resource, ResourceState,
+};
 
 use crate::world::World;
 
-/// A call that hangs has certainly ended within the liveness phase if its PendingTimeout is at most this.
+/// A call that hangs has certainly ended within the liveness phase if its PendingTimeout is at most
+/// this.
 const SHORT_PENDING_TIMEOUT: Millis = Millis(10_000);
 
 /// Describes what has not settled; empty if everything has.
@@ -16,23 +20,31 @@ const SHORT_PENDING_TIMEOUT: Millis = Millis(10_000);
 pub fn unsettled(world: &World) -> String {
     let mut problems = describe_unsettled_nodes(world);
     let Some(newest) = world.newest_state() else { return problems };
-    newest.groups.values().for_each(|group| check_group_settled(world, newest, group, &mut problems));
-    for resource in newest.resources.values().filter(|resource| is_waiting_to_start(newest, resource)) {
+    newest
+        .groups
+        .values()
+        .for_each(|group| check_group_settled(world, newest, group, &mut problems));
+    for resource in
+        newest.resources.values().filter(|resource| is_waiting_to_start(newest, resource))
+    {
         let _ = write!(problems, "{} is {}; ", resource.config.name, resource.state.name());
     }
     problems
 }
 
-/// What must settle whatever an administrator has configured. Resources may wait to be started, since delays, dependencies
-/// between groups and affinity rules can make them wait for ever. A call with a long PendingTimeout may go on.
+/// What must settle whatever an administrator has configured. Resources may wait to be started,
+/// since delays, dependencies between groups and affinity rules can make them wait for ever. A call
+/// with a long PendingTimeout may go on.
 #[must_use]
 pub fn unsettled_under_any_policy(world: &World) -> String {
     let mut problems = describe_unsettled_nodes(world);
     let Some(newest) = world.newest_state() else { return problems };
     let may_hang = |resource: &Resource| {
-        resource.state.has_call() && resource.config.pending_timeout.is_none_or(|limit| limit > SHORT_PENDING_TIMEOUT)
+        resource.state.has_call()
+            && resource.config.pending_timeout.is_none_or(|limit| limit > SHORT_PENDING_TIMEOUT)
     };
-    let groups = newest.groups.values().filter(|group| !newest.resources_of(group.id).any(may_hang));
+    let groups =
+        newest.groups.values().filter(|group| !newest.resources_of(group.id).any(may_hang));
     groups.for_each(|group| check_group_settled(world, newest, group, &mut problems));
     problems
 }
@@ -40,13 +52,18 @@ pub fn unsettled_under_any_policy(world: &World) -> String {
 fn describe_unsettled_nodes(world: &World) -> String {
     let mut problems = String::new();
     let Some(newest) = world.newest_state() else { return "no node has a state".to_owned() };
-    for machine in world.machines.values().filter(|machine| newest.nodes.contains_key(&machine.id)) {
+    for machine in world.machines.values().filter(|machine| newest.nodes.contains_key(&machine.id))
+    {
         let Some(state) = world.state_of(machine.id) else {
             let _ = write!(problems, "node {} has no state; ", machine.id);
             continue;
         };
         if state.applied != newest.applied {
-            let _ = write!(problems, "node {} is behind ({} of {}); ", machine.id, state.applied, newest.applied);
+            let _ = write!(
+                problems,
+                "node {} is behind ({} of {}); ",
+                machine.id, state.applied, newest.applied
+            );
         }
         let is_quorate = machine.holds_lease(world.now);
         if !is_quorate {
@@ -56,8 +73,14 @@ fn describe_unsettled_nodes(world: &World) -> String {
     let mut clocks: Vec<Time> = world.machines.values().map(|m| m.clock(world.now)).collect();
     clocks.sort_unstable();
     // Of two median clocks, the leader may use the later one.
-    if let Some(median) = clocks.get(clocks.len() / 2).filter(|median| newest.at.since(**median) > MAX_CLOCK_SKEW) {
-        let _ = write!(problems, "cluster time is {} ms ahead of the clocks; ", newest.at.since(*median).0);
+    if let Some(median) =
+        clocks.get(clocks.len() / 2).filter(|median| newest.at.since(**median) > MAX_CLOCK_SKEW)
+    {
+        let _ = write!(
+            problems,
+            "cluster time is {} ms ahead of the clocks; ",
+            newest.at.since(*median).0
+        );
     }
     for node in newest.nodes.values().filter(|n| n.state != NodeState::Up) {
         let _ = write!(problems, "node {} is {:?}; ", node.id, node.state);
@@ -65,7 +88,8 @@ fn describe_unsettled_nodes(world: &World) -> String {
     problems
 }
 
-/// Appends to `problems` unless no move or call is in progress and exactly the resources shown as online run.
+/// Appends to `problems` unless no move or call is in progress and exactly the resources shown as
+/// online run.
 fn check_group_settled(world: &World, newest: &ClusterState, group: &Group, problems: &mut String) {
     if group.moving.is_some() {
         let _ = write!(problems, "group {} is moving; ", group.config.name);
@@ -75,10 +99,17 @@ fn check_group_settled(world: &World, newest: &ClusterState, group: &Group, prob
         if resource.state.has_call() || resource.state == ResourceState::WaitingToGoOffline {
             let _ = write!(problems, "{name} is {}; ", resource.state.name());
         }
-        let host = world.machines.values().find(|m| m.instances.get(&resource.id).is_some_and(|i| i.is_running));
+        let host = world
+            .machines
+            .values()
+            .find(|m| m.instances.get(&resource.id).is_some_and(|i| i.is_running));
         let host = host.map(|m| m.id);
         if host != (resource.state == ResourceState::Online).then_some(group.owner) {
-            let _ = write!(problems, "{name} is shown as {} but runs on {host:?}; ", resource.state.name());
+            let _ = write!(
+                problems,
+                "{name} is shown as {} but runs on {host:?}; ",
+                resource.state.name()
+            );
         }
     }
 }
@@ -88,11 +119,17 @@ fn is_waiting_to_start(newest: &ClusterState, resource: &Resource) -> bool {
     let group = newest.groups.get(&resource.group);
     let on_paused = group.and_then(|g| newest.nodes.get(&g.owner)).is_some_and(|n| n.paused);
     let group_failed = group.is_some_and(|g| newest.group_state(g.id) == GroupState::Failed);
-    let is_online = |id| newest.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
+    let is_online =
+        |id| newest.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
     // A group stays offline while each node is paused or no possible owner (MS-CMRP 3.1.4.2.25).
-    let is_host = |node: &Node| !node.paused && newest.resource_excluding_node(resource.group, node.id).is_none();
+    let is_host = |node: &Node| {
+        !node.paused && newest.resource_excluding_node(resource.group, node.id).is_none()
+    };
     let has_host = newest.nodes.values().any(is_host);
-    let can_start = has_host && !on_paused && !group_failed && resource.config.dependencies.providers().all(is_online);
+    let can_start = has_host
+        && !on_paused
+        && !group_failed
+        && resource.config.dependencies.providers().all(is_online);
     resource.state == ResourceState::DelayRestartingResource
         || resource.state == ResourceState::WaitingToComeOnline && !on_paused
         || newest.is_wanted(resource)

@@ -1,9 +1,11 @@
-//! `majority_keeps`: when one node dies or stops, no role on the surviving side is interrupted. None of its
-//! nodes loses quorum (event 1177), whether it has to elect a leader or to arbitrate for the witness.
+//! `majority_keeps`: when one node dies or stops, no role on the surviving side is interrupted.
+//! None of its nodes loses quorum (event 1177), whether it has to elect a leader or to arbitrate
+//! for the witness.
 //!
-//! This is not guaranteed under concurrent faults: cut, lossy or slow links, frozen services, disks too slow for three
-//! writes within a lease, or a second crash. So it is checked only in storms without these. Slow disks alone, without a crash, must
-//! not cost a node its quorum either, unless quorum depends on a witness.
+//! This is not guaranteed under concurrent faults: cut, lossy or slow links, frozen services, disks
+//! too slow for three writes within a lease, or a second crash. So it is checked only in storms
+//! without these. Slow disks alone, without a crash, must not cost a node its quorum either, unless
+//! quorum depends on a witness.
 
 use std::collections::VecDeque;
 
@@ -39,7 +41,9 @@ impl MajorityKeepsQuorum {
         let world = cx.world;
         self.record_faults(world);
         let lost = cx.observations.iter().find_map(|observation| match observation {
-            Observation::Notice { node, notice } if notice.event == Some(QUORUM_LOST) => Some(*node),
+            Observation::Notice { node, notice } if notice.event == Some(QUORUM_LOST) => {
+                Some(*node)
+            }
             Observation::Notice { .. }
             | Observation::Reply { .. }
             | Observation::Read { .. }
@@ -48,16 +52,23 @@ impl MajorityKeepsQuorum {
         let Some(node) = lost else { return Ok(()) };
         // A node that was still joining, or is itself stopping, is not on the surviving side.
         let is_member = |record: &Node| {
-            record.state == NodeState::Up && !record.leaving && record.incarnation == world.machines[&node].incarnation
+            record.state == NodeState::Up
+                && !record.leaving
+                && record.incarnation == world.machines[&node].incarnation
         };
         if !world.state_of(node).and_then(|state| state.nodes.get(&node)).is_some_and(is_member) {
             return Ok(());
         }
-        let detection = world.state_of(node).map_or(Millis(0), |state| state.config.detection_time());
+        let detection =
+            world.state_of(node).map_or(Millis(0), |state| state.config.detection_time());
         let is_recent = |at: &Time| world.now.since(*at).0 < detection.0 * RECENT_DETECTION_TIMES;
-        let recent: Vec<&(Time, NodeId)> = self.deaths.iter().filter(|(at, _)| is_recent(at)).collect();
+        let recent: Vec<&(Time, NodeId)> =
+            self.deaths.iter().filter(|(at, _)| is_recent(at)).collect();
         if world.is_slowness_the_only_fault {
-            return Err(Violation::new("majority_keeps", format!("node {node} lost its lease because of slow disks")));
+            return Err(Violation::new(
+                "majority_keeps",
+                format!("node {node} lost its lease because of slow disks"),
+            ));
         }
         if self.last_other_fault.as_ref().is_some_and(is_recent)
             || recent.len() > 1
@@ -69,7 +80,10 @@ impl MajorityKeepsQuorum {
             Some((at, dead)) => format!("{} ms after node {dead} died", world.now.since(*at).0),
             None => "although nobody had died".to_owned(),
         };
-        Err(Violation::new("majority_keeps", format!("node {node} lost its lease {reason}; a majority was healthy")))
+        Err(Violation::new(
+            "majority_keeps",
+            format!("node {node} lost its lease {reason}; a majority was healthy"),
+        ))
     }
 
     /// Records the faults present at this moment.
@@ -87,7 +101,8 @@ impl MajorityKeepsQuorum {
         if !is_healthy || self.responsive.is_empty() {
             self.last_other_fault = Some(world.now);
         }
-        let incarnations = || world.machines.values().filter(|m| m.is_responsive()).map(|m| (m.id, m.incarnation));
+        let incarnations =
+            || world.machines.values().filter(|m| m.is_responsive()).map(|m| (m.id, m.incarnation));
         if self.responsive.iter().copied().eq(incarnations()) {
             return;
         }
@@ -103,15 +118,20 @@ impl MajorityKeepsQuorum {
         }
     }
 
-    /// Whether the responsive members and the witness have a majority of the votes, in each member's view.
+    /// Whether the responsive members and the witness have a majority of the votes, in each
+    /// member's view.
     fn is_majority(&self, world: &World) -> bool {
         self.responsive.iter().filter_map(|(id, _)| world.state_of(*id)).all(|state| {
             // A node that is still joining does not count, as on Windows.
-            let has_joined =
-                |node: &&Node| node.state == NodeState::Up && self.responsive.contains(&(node.id, node.incarnation));
-            let voters: VecSet<_> = state.nodes.values().filter(has_joined).map(|node| node.voter).collect();
+            let has_joined = |node: &&Node| {
+                node.state == NodeState::Up
+                    && self.responsive.contains(&(node.id, node.incarnation))
+            };
+            let voters: VecSet<_> =
+                state.nodes.values().filter(has_joined).map(|node| node.voter).collect();
             let votes = &state.quorum.voters.voters;
-            let witness = state.quorum.witness.as_ref().is_some_and(|witness| votes.contains(&witness.voter));
+            let witness =
+                state.quorum.witness.as_ref().is_some_and(|witness| votes.contains(&witness.voter));
             2 * (votes.intersection(&voters).count() + usize::from(witness)) > votes.len()
         })
     }

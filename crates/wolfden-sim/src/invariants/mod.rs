@@ -54,7 +54,9 @@ pub struct CheckContext<'a> {
 impl<'a> CheckContext<'a> {
     /// The machines whose engine or store may have changed.
     fn changed_machines(self) -> impl Iterator<Item = &'a Machine> {
-        self.stepped.into_iter().chain(self.world.machines.values().take_while(move |_| self.stepped.is_none()))
+        self.stepped
+            .into_iter()
+            .chain(self.world.machines.values().take_while(move |_| self.stepped.is_none()))
     }
 }
 
@@ -104,12 +106,17 @@ impl Invariants {
     }
 
     fn check_step(&mut self, world: &World) -> Result<(), Violation> {
-        let observations = &world.observations
-            [self.observations_checked.saturating_sub(world.observations_taken).min(world.observations.len())..];
-        let facts = &world.facts[self.facts_checked.saturating_sub(world.facts_taken).min(world.facts.len())..];
+        let observations = &world.observations[self
+            .observations_checked
+            .saturating_sub(world.observations_taken)
+            .min(world.observations.len())..];
+        let facts = &world.facts
+            [self.facts_checked.saturating_sub(world.facts_taken).min(world.facts.len())..];
         let is_unchanged = self.steps == world.steps && observations.is_empty() && facts.is_empty();
         let is_one_step = self.steps + 1 == world.steps
-            && !observations.iter().any(|observation| matches!(observation, Observation::Action(_)));
+            && !observations
+                .iter()
+                .any(|observation| matches!(observation, Observation::Action(_)));
         self.observations_checked = world.observations_taken + world.observations.len();
         self.facts_checked = world.facts_taken + world.facts.len();
         self.steps = world.steps;
@@ -127,7 +134,10 @@ impl Invariants {
         };
         no_panic::check(cx)?;
         shared_volumes::check(cx)?;
-        self.single_host.check(cx, self.forced_sides.as_ref().map_or(&[][..], |sides| &sides.independent[..]))?;
+        self.single_host.check(
+            cx,
+            self.forced_sides.as_ref().map_or(&[][..], |sides| &sides.independent[..]),
+        )?;
         fenced_node_stops::check(cx)?;
         self.same_state.check(cx)?;
         changes_notified::check(cx)?;

@@ -1,6 +1,6 @@
-//! `only_forward`: these never decrease: a node's applied index and cluster time (corrections aside) within one
-//! incarnation; a store's term, commit index and confirmed promises within its lifetime; a resource's generation; and
-//! the ownership epoch of a device that was not wiped.
+//! `only_forward`: these never decrease: a node's applied index and cluster time (corrections
+//! aside) within one incarnation; a store's term, commit index and confirmed promises within its
+//! lifetime; a resource's generation; and the ownership epoch of a device that was not wiped.
 
 use clusreg::{SharedMap, VecMap};
 use wolfden_api::{Guid, NodeId, Time};
@@ -40,7 +40,11 @@ impl Monotonicity {
             let current = (device.wipe_count, device.epoch.map_or(0, |e| e.number));
             let before = self.epochs.insert(*id, current).unwrap_or_default();
             if current < before {
-                return Err(regression("the ownership epoch of the quorum device", &before.1, &current.1));
+                return Err(regression(
+                    "the ownership epoch of the quorum device",
+                    &before.1,
+                    &current.1,
+                ));
             }
         }
         Ok(())
@@ -54,8 +58,12 @@ impl Monotonicity {
         let hard = machine.stored.hard_state;
         let last = machine.stored.snapshot.index;
         let current = [hard.term, hard.commit, last];
-        let before = self.stores.entry((machine.voter, machine.lineage, machine.restore_count)).or_insert(current);
-        let names = ["the term of the store", "the commit index of the store", "the snapshot of the store"];
+        let before = self
+            .stores
+            .entry((machine.voter, machine.lineage, machine.restore_count))
+            .or_insert(current);
+        let names =
+            ["the term of the store", "the commit index of the store", "the snapshot of the store"];
         for (name, (current, before)) in names.iter().zip(current.iter().zip(before.iter())) {
             if current < before {
                 return Err(regression(&format!("{name} of node {}", machine.id), before, current));
@@ -70,10 +78,17 @@ impl Monotonicity {
         let id = machine.id;
         let marks = self.nodes.entry(id).or_default();
         if machine.incarnation < marks.incarnation {
-            return Err(regression(&format!("the incarnation of node {id}"), &marks.incarnation, &machine.incarnation));
+            return Err(regression(
+                &format!("the incarnation of node {id}"),
+                &marks.incarnation,
+                &machine.incarnation,
+            ));
         }
         if marks.incarnation != machine.incarnation {
-            *marks = IncarnationMarks { incarnation: machine.incarnation, ..IncarnationMarks::default() };
+            *marks = IncarnationMarks {
+                incarnation: machine.incarnation,
+                ..IncarnationMarks::default()
+            };
             if engine.term() < machine.confirmed.0 {
                 return Err(regression(
                     &format!("the term promised by node {id}"),
@@ -87,12 +102,20 @@ impl Monotonicity {
             return Ok(());
         }
         if state.applied < marks.applied {
-            return Err(regression(&format!("the applied index of node {id}"), &marks.applied, &state.applied));
+            return Err(regression(
+                &format!("the applied index of node {id}"),
+                &marks.applied,
+                &state.applied,
+            ));
         }
         marks.applied = state.applied;
         // A larger step back is a correction of a wrong clock.
         if state.at < marks.at && marks.at.since(state.at) <= MAX_CLOCK_SKEW {
-            return Err(regression(&format!("cluster time on node {id}"), &marks.at.0, &state.at.0));
+            return Err(regression(
+                &format!("cluster time on node {id}"),
+                &marks.at.0,
+                &state.at.0,
+            ));
         }
         marks.at = state.at;
         for pair in marks.resources.diff(&state.resources) {

@@ -1,8 +1,10 @@
-//! `pending_bounded`: no call is pending for longer than PendingTimeout and DeadlockTimeout together, as long as its
-//! node is responsive and has quorum. Externally hosted resources may stay pending as long as they report progress.
-//! A call that waits behind a hung health check has not begun; the DeadlockTimeout of that check bounds the wait.
+//! `pending_bounded`: no call is pending for longer than PendingTimeout and DeadlockTimeout
+//! together, as long as its node is responsive and has quorum. Externally hosted resources may stay
+//! pending as long as they report progress. A call that waits behind a hung health check has not
+//! begun; the DeadlockTimeout of that check bounds the wait.
 //!
-//! A node that is cut off holds its lease for up to one more grace timeout, in which it cannot commit the result of a call.
+//! A node that is cut off holds its lease for up to one more grace timeout, in which it cannot
+//! commit the result of a call.
 
 use clusreg::VecMap;
 use wolfden_api::{Guid, Millis, NodeId, Time};
@@ -32,27 +34,40 @@ impl PendingBounded {
         self.next_check = world.now + CHECK_INTERVAL;
         let before = std::mem::take(&mut self.since);
         for machine in world.machines.values() {
-            let engine = machine.engine.as_ref().filter(|e| machine.is_responsive() && e.has_state());
+            let engine =
+                machine.engine.as_ref().filter(|e| machine.is_responsive() && e.has_state());
             let engine = engine.filter(|e| e.is_quorate(machine.clock(world.now)));
             let state = engine.map(wolfden_engine::Engine::state);
-            let is_up =
-                |n: &wolfden_engine::state::Node| n.state == NodeState::Up && n.incarnation == machine.incarnation;
-            let Some(state) = state.filter(|s| s.nodes.get(&machine.id).is_some_and(is_up)) else { continue };
+            let is_up = |n: &wolfden_engine::state::Node| {
+                n.state == NodeState::Up && n.incarnation == machine.incarnation
+            };
+            let Some(state) = state.filter(|s| s.nodes.get(&machine.id).is_some_and(is_up)) else {
+                continue;
+            };
             let owned = state.groups.values().filter(|group| group.owner == machine.id);
             for resource in owned.flat_map(|group| state.resources_of(group.id)) {
-                let is_blocked = || machine.instances.get(&resource.id).is_some_and(Instance::is_hung);
-                if !resource.state.has_call() || world.hosted.contains(&resource.id) || is_blocked() {
+                let is_blocked =
+                    || machine.instances.get(&resource.id).is_some_and(Instance::is_hung);
+                if !resource.state.has_call() || world.hosted.contains(&resource.id) || is_blocked()
+                {
                     continue;
                 }
                 let key = (machine.id, resource.id);
-                let previous = before.get(&key).filter(|(generation, _)| *generation == resource.generation);
+                let previous =
+                    before.get(&key).filter(|(generation, _)| *generation == resource.generation);
                 let since = previous.map_or(world.now, |(_, since)| *since);
                 self.since.insert(key, (resource.generation, since));
-                let resource_type = || state.types.get(&wolfden_api::names::fold(&resource.config.type_name));
-                let limit =
-                    resource.config.pending_timeout.or_else(|| resource_type().map(|t| t.config.pending_timeout));
+                let resource_type =
+                    || state.types.get(&wolfden_api::names::fold(&resource.config.type_name));
+                let limit = resource
+                    .config
+                    .pending_timeout
+                    .or_else(|| resource_type().map(|t| t.config.pending_timeout));
                 let limit = Millis(
-                    limit.unwrap_or_default().0 + DEADLOCK_TIMEOUT.0 + SLACK.0 + state.longest_grace_timeout().0,
+                    limit.unwrap_or_default().0
+                        + DEADLOCK_TIMEOUT.0
+                        + SLACK.0
+                        + state.longest_grace_timeout().0,
                 );
                 let waited = world.now.since(since);
                 if waited > limit {

@@ -1,5 +1,5 @@
-//! `refusal_changes_nothing`: a refused write never appears on any node, however late. The client may retry without
-//! checking first.
+//! `refusal_changes_nothing`: a refused write never appears on any node, however late. The client
+//! may retry without checking first.
 
 use clusreg::{VecMap, VecSet};
 use wolfden_api::RequestError;
@@ -24,7 +24,9 @@ impl RefusalChangesNothing {
     pub(super) fn check_replies(&mut self, cx: CheckContext<'_>) {
         for observation in cx.observations {
             let Observation::Reply { ticket, result, .. } = observation else { continue };
-            if let (Some(name), Err(RequestError::Refused(_))) = (self.pending.remove(ticket), result) {
+            if let (Some(name), Err(RequestError::Refused(_))) =
+                (self.pending.remove(ticket), result)
+            {
                 self.refused.insert(name);
             }
         }

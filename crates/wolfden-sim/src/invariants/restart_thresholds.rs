@@ -1,6 +1,7 @@
-//! `threshold_kept`: within RestartPeriod a resource is restarted no more often than RestartThreshold says, and within
-//! FailoverPeriod a group fails over no more often than FailoverThreshold says. Counted in world time from the
-//! cluster's notices, until an intervention or a move resets the resource's history.
+//! `threshold_kept`: within RestartPeriod a resource is restarted no more often than
+//! RestartThreshold says, and within FailoverPeriod a group fails over no more often than
+//! FailoverThreshold says. Counted in world time from the cluster's notices, until an intervention
+//! or a move resets the resource's history.
 
 use std::collections::VecDeque;
 
@@ -12,14 +13,16 @@ use wolfden_engine::{Change, Engine, Lineage, NoticePosition, Subject};
 use super::{CheckContext, Violation};
 use crate::world::Observation;
 
-/// With skewed clocks, cluster time may be this far ahead of world time, and jump back when the leader changes.
+/// With skewed clocks, cluster time may be this far ahead of world time, and jump back when the
+/// leader changes.
 const MAX_CLOCK_SKEW: Millis = Millis(6_000);
 
-/// Failures younger than RestartPeriod divided by this have not expired, even with clocks that run fast.
+/// Failures younger than RestartPeriod divided by this have not expired, even with clocks that run
+/// fast.
 const RECENT_PERIOD_DIVISOR: u64 = 4;
 
-/// Remembers restarts and failovers by name, per lineage: a forced quorum may start from a state that knows fewer of
-/// them, while the old lineage continues elsewhere.
+/// Remembers restarts and failovers by name, per lineage: a forced quorum may start from a state
+/// that knows fewer of them, while the old lineage continues elsewhere.
 #[derive(Debug, Default)]
 pub struct RestartThresholds {
     restarts: VecMap<(Lineage, String), VecDeque<Time>>,
@@ -36,35 +39,51 @@ impl RestartThresholds {
         self.sync_resets(cx);
         for observation in cx.observations {
             let Observation::Notice { node, notice } = observation else { continue };
-            let (Some(position), Some(subject)) = (notice.position, &notice.subject) else { continue };
-            let Some((lineage, replay_end)) = cx.world.machines.get(node).map(|m| (m.lineage, m.replay_end)) else {
+            let (Some(position), Some(subject)) = (notice.position, &notice.subject) else {
                 continue;
             };
-            if position.index <= replay_end || self.last_position.get(&lineage).is_some_and(|last| position <= *last) {
+            let Some((lineage, replay_end)) =
+                cx.world.machines.get(node).map(|m| (m.lineage, m.replay_end))
+            else {
+                continue;
+            };
+            if position.index <= replay_end
+                || self.last_position.get(&lineage).is_some_and(|last| position <= *last)
+            {
                 continue;
             }
             self.last_position.insert(lineage, position);
-            // A forced cluster continues from the time of its old log, and later jumps to the present. Failures age by
-            // that jump.
+            // A forced cluster continues from the time of its old log, and later jumps to the
+            // present. Failures age by that jump.
             let before = self.times.insert(lineage, (notice.at, cx.world.now));
-            let has_jumped =
-                |(at, now): (Time, Time)| notice.at.since(at).0 > cx.world.now.since(now).0 + MAX_CLOCK_SKEW.0;
+            let has_jumped = |(at, now): (Time, Time)| {
+                notice.at.since(at).0 > cx.world.now.since(now).0 + MAX_CLOCK_SKEW.0
+            };
             if lineage != Lineage::default() && before.is_some_and(has_jumped) {
                 self.restarts.retain(|(key_lineage, _), _| *key_lineage != lineage);
             }
             let Some(state) = cx.world.state_of(*node) else { continue };
-            // Without quorum, an entry is committed long after the failure that it records. And cluster time, by which
-            // failures age, stays behind while a node is isolated and then catches up (`consensus::clock`, rule 4).
-            let failed_at =
-                if cx.world.sabotage.failures_dated_by_commit { cx.world.now } else { cx.world.now.min(notice.at) };
+            // Without quorum, an entry is committed long after the failure that it records. And
+            // cluster time, by which failures age, stays behind while a node is isolated and then
+            // catches up (`consensus::clock`, rule 4).
+            let failed_at = if cx.world.sabotage.failures_dated_by_commit {
+                cx.world.now
+            } else {
+                cx.world.now.min(notice.at)
+            };
             match subject {
                 Subject::Resource(name) if notice.change == Some(Change::RestartScheduled) => {
                     self.record_restart(lineage, name, state, failed_at)?;
                 }
-                Subject::Group(name) if notice.change == Some(Change::MoveStarted(MoveKind::Failure)) => {
+                Subject::Group(name)
+                    if notice.change == Some(Change::MoveStarted(MoveKind::Failure)) =>
+                {
                     self.record_failover(lineage, name, state, failed_at)?;
                 }
-                Subject::Resource(_) | Subject::Group(_) | Subject::Node(_) | Subject::ResourceType(_) => {}
+                Subject::Resource(_)
+                | Subject::Group(_)
+                | Subject::Node(_)
+                | Subject::ResourceType(_) => {}
             }
         }
         Ok(())
@@ -83,8 +102,11 @@ impl RestartThresholds {
         let times = self.restarts.entry((lineage, name.to_owned())).or_default();
         push_in_window(times, now, period);
         if times.len() > threshold && period.0 > 0 {
-            let message =
-                format!("'{name}' was restarted {} times within {} ms, threshold {threshold}", times.len(), period.0);
+            let message = format!(
+                "'{name}' was restarted {} times within {} ms, threshold {threshold}",
+                times.len(),
+                period.0
+            );
             return Err(Violation::new("threshold_kept", message));
         }
         Ok(())
@@ -99,7 +121,8 @@ impl RestartThresholds {
     ) -> Result<(), Violation> {
         let Some(group) = state.find_group(name) else { return Ok(()) };
         let others = u32::try_from(state.nodes.len().saturating_sub(1)).unwrap_or(u32::MAX);
-        let threshold = usize::try_from(group.config.failover_threshold.unwrap_or(others)).unwrap_or(usize::MAX);
+        let threshold = usize::try_from(group.config.failover_threshold.unwrap_or(others))
+            .unwrap_or(usize::MAX);
         let period = Millis(group.config.failover_period.0.saturating_sub(MAX_CLOCK_SKEW.0));
         let times = self.failovers.entry((lineage, name.to_owned())).or_default();
         push_in_window(times, now, period);
@@ -114,26 +137,29 @@ impl RestartThresholds {
         Ok(())
     }
 
-    /// Clears the restarts of resources whose failure history the cluster has reset. One step may both reset the
-    /// history and add new failures, so a reset is also assumed when all earlier failures are gone before they could
-    /// expire.
+    /// Clears the restarts of resources whose failure history the cluster has reset. One step may
+    /// both reset the history and add new failures, so a reset is also assumed when all earlier
+    /// failures are gone before they could expire.
     fn sync_resets(&mut self, cx: CheckContext<'_>) {
         for machine in cx.changed_machines() {
-            let Some(state) = machine.engine.as_ref().filter(|e| e.has_state()).map(Engine::state) else { continue };
+            let Some(state) = machine.engine.as_ref().filter(|e| e.has_state()).map(Engine::state)
+            else {
+                continue;
+            };
             let (applied, previous) = self.last_applied.entry(machine.id.0).or_default();
             if std::mem::replace(applied, state.applied) == state.applied {
                 continue;
             }
             let previous = std::mem::replace(previous, state.resources.clone());
-            let counted = self
-                .restarts
-                .iter_mut()
-                .filter(|((key_lineage, _), times)| *key_lineage == machine.lineage && !times.is_empty());
+            let counted = self.restarts.iter_mut().filter(|((key_lineage, _), times)| {
+                *key_lineage == machine.lineage && !times.is_empty()
+            });
             for ((_, name), times) in counted {
                 let Some(resource) = state.find_resource(name) else { continue };
                 let previous = previous.get(&resource.id).map(|previous| &previous.failures);
-                let is_reset =
-                    previous.is_some_and(|previous| previous.iter().all(|at| !resource.failures.contains(at)));
+                let is_reset = previous.is_some_and(|previous| {
+                    previous.iter().all(|at| !resource.failures.contains(at))
+                });
                 let recent = Millis(resource.config.restart_period.0 / RECENT_PERIOD_DIVISOR);
                 let is_recent = times.back().is_some_and(|last| cx.world.now.since(*last) < recent);
                 if resource.failures.is_empty() || (is_reset && is_recent) {

@@ -1,9 +1,10 @@
-//! `same_state`: after the same log entry, all nodes of a lineage have the same state and have emitted the same
-//! replicated notices.
+//! `same_state`: after the same log entry, all nodes of a lineage have the same state and have
+//! emitted the same replicated notices.
 //!
 //! `valid_state`: that state passes [`ClusterState::check`].
 //!
-//! With [`ApplyMode::Shared`](wolfden_engine::ApplyMode::Shared), states are compared only once everything has settled.
+//! With [`ApplyMode::Shared`](wolfden_engine::ApplyMode::Shared), states are compared only once
+//! everything has settled.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -26,7 +27,8 @@ const MAX_STATES: usize = 2 * wolfden_engine::replica::DEFAULT_SNAPSHOT_ENTRIES 
 pub struct SameState {
     notices: VecMap<(Lineage, NoticePosition), Arc<Notice>>,
     states: BTreeMap<(Lineage, u64), (NodeId, Arc<ClusterState>)>,
-    /// Each node's last state, and the equal state that it was compared with. Only what has changed since is checked.
+    /// Each node's last state, and the equal state that it was compared with. Only what has changed
+    /// since is checked.
     verified: VecMap<NodeId, [Arc<ClusterState>; 2]>,
 }
 
@@ -41,7 +43,8 @@ impl SameState {
             let Observation::Notice { node, notice } = observation else { continue };
             let Some(position) = notice.position else { continue };
             let lineage = cx.world.machines.get(node).map(|m| m.lineage).unwrap_or_default();
-            let first = self.notices.entry((lineage, position)).or_insert_with(|| Arc::clone(notice));
+            let first =
+                self.notices.entry((lineage, position)).or_insert_with(|| Arc::clone(notice));
             if first != notice {
                 let message = format!(
                     "node {node} emits {:?} at {position:?}, another emitted {:?}",
@@ -54,8 +57,14 @@ impl SameState {
         Ok(())
     }
 
-    /// The first state at an index is validated, and every later one must equal it, caches included.
-    fn check_state(&mut self, node: NodeId, lineage: Lineage, state: &Arc<ClusterState>) -> Result<(), Violation> {
+    /// The first state at an index is validated, and every later one must equal it, caches
+    /// included.
+    fn check_state(
+        &mut self,
+        node: NodeId,
+        lineage: Lineage,
+        state: &Arc<ClusterState>,
+    ) -> Result<(), Violation> {
         let index = state.applied;
         let verified = self.verified.get(&node);
         let expected = match self.states.entry((lineage, index)) {
@@ -65,7 +74,10 @@ impl SameState {
                     None => state.check(),
                 };
                 validity.map_err(|error| {
-                    Violation::new("valid_state", format!("node {node}, after entry {index}: {error}"))
+                    Violation::new(
+                        "valid_state",
+                        format!("node {node}, after entry {index}: {error}"),
+                    )
                 })?;
                 entry.insert((node, Arc::clone(state)));
                 Arc::clone(state)
@@ -73,11 +85,15 @@ impl SameState {
             Entry::Occupied(entry) => {
                 let (first, expected) = entry.get();
                 let is_same = match verified {
-                    Some([earlier, earlier_expected]) => state.eq_since(expected, [earlier, earlier_expected]),
+                    Some([earlier, earlier_expected]) => {
+                        state.eq_since(expected, [earlier, earlier_expected])
+                    }
                     None => state == expected,
                 };
                 if !is_same {
-                    let message = format!("after entry {index}, node {node} has another state than node {first} had");
+                    let message = format!(
+                        "after entry {index}, node {node} has another state than node {first} had"
+                    );
                     return Err(Violation::new("same_state", message));
                 }
                 Arc::clone(expected)
@@ -91,7 +107,8 @@ impl SameState {
     }
 
     pub(super) fn check_settled(&self, world: &World) -> Result<(), Violation> {
-        let states: Vec<_> = world.machines.keys().filter_map(|id| world.state_of(*id).map(|s| (*id, s))).collect();
+        let states: Vec<_> =
+            world.machines.keys().filter_map(|id| world.state_of(*id).map(|s| (*id, s))).collect();
         for pair in states.windows(2) {
             if !std::ptr::eq(pair[0].1, pair[1].1) && pair[0].1 != pair[1].1 {
                 let message = format!(

@@ -1,5 +1,5 @@
-//! `one_host`: no resource runs on two machines, and no two resources of a group run on different machines.
-//! [`forced_sides`](super::forced_sides) has the exception.
+//! `one_host`: no resource runs on two machines, and no two resources of a group run on different
+//! machines. [`forced_sides`](super::forced_sides) has the exception.
 
 use clusreg::{SharedMap, VecMap};
 use wolfden_api::{Guid, Millis, NodeId, Time};
@@ -9,8 +9,9 @@ use wolfden_engine::state::Resource;
 use super::{CheckContext, Violation};
 use crate::world::invariant_facts::Fact;
 
-/// With more resources and [`Replicas::Shared`](crate::world::Replicas::Shared), a step checks only the groups in which
-/// it has called something, and all groups are checked every [`FULL_CHECK_INTERVAL`].
+/// With more resources and [`Replicas::Shared`](crate::world::Replicas::Shared), a step checks only
+/// the groups in which it has called something, and all groups are checked every
+/// [`FULL_CHECK_INTERVAL`].
 const MAX_RESOURCES_FOR_FULL_CHECK: usize = 100;
 const FULL_CHECK_INTERVAL: Millis = Millis(200);
 
@@ -21,37 +22,59 @@ pub struct SingleHost {
     next_full_check: Time,
     /// There were more than [`MAX_RESOURCES_FOR_FULL_CHECK`] resources at the last check.
     is_large: bool,
-    /// The resources of the newest state so far, with its log position. The services that run now may all have older ones.
+    /// The resources of the newest state so far, with its log position. The services that run now
+    /// may all have older ones.
     newest: ((Lineage, u64), SharedMap<Guid, Resource>),
 }
 
 impl SingleHost {
     /// Each of the `independent` lineages is checked apart from all others.
-    pub(super) fn check(&mut self, cx: CheckContext<'_>, independent: &[Lineage]) -> Result<(), Violation> {
+    pub(super) fn check(
+        &mut self,
+        cx: CheckContext<'_>,
+        independent: &[Lineage],
+    ) -> Result<(), Violation> {
         let world = cx.world;
         let newest_state = world.newest_state();
-        if let Some(state) = newest_state.filter(|state| (state.quorum.lineage, state.applied) > self.newest.0) {
+        if let Some(state) =
+            newest_state.filter(|state| (state.quorum.lineage, state.applied) > self.newest.0)
+        {
             self.newest = ((state.quorum.lineage, state.applied), state.resources.clone());
         }
         let is_call = |fact: &Fact| matches!(fact, Fact::Called(_));
-        let can_wait = self.is_large && world.now < self.next_full_check && !cx.facts.iter().any(is_call);
+        let can_wait =
+            self.is_large && world.now < self.next_full_check && !cx.facts.iter().any(is_call);
         if self.checked_version == world.running_version || can_wait {
             return Ok(());
         }
         let mut hosts: VecMap<(Guid, Option<Lineage>), NodeId> = VecMap::new();
         self.is_large = world.shares_state()
-            && newest_state.is_some_and(|state| state.resources.len() > MAX_RESOURCES_FOR_FULL_CHECK);
-        let called = newest_state.filter(|_| self.is_large && world.now < self.next_full_check).map(|state| {
-            let group =
-                |fact: &Fact| if let Fact::Called(called) = fact { state.groups.get(&called.group) } else { None };
-            cx.facts.iter().filter_map(group).flat_map(|group| &group.resources).collect::<Vec<_>>()
-        });
+            && newest_state
+                .is_some_and(|state| state.resources.len() > MAX_RESOURCES_FOR_FULL_CHECK);
+        let called = newest_state
+            .filter(|_| self.is_large && world.now < self.next_full_check)
+            .map(|state| {
+                let group = |fact: &Fact| {
+                    if let Fact::Called(called) = fact {
+                        state.groups.get(&called.group)
+                    } else {
+                        None
+                    }
+                };
+                cx.facts
+                    .iter()
+                    .filter_map(group)
+                    .flat_map(|group| &group.resources)
+                    .collect::<Vec<_>>()
+            });
         if called.is_none() {
-            (self.checked_version, self.next_full_check) = (world.running_version, world.now + FULL_CHECK_INTERVAL);
+            (self.checked_version, self.next_full_check) =
+                (world.running_version, world.now + FULL_CHECK_INTERVAL);
         }
         for machine in world.machines.values() {
             let side = independent.contains(&machine.lineage).then_some(machine.lineage);
-            let selected = called.iter().flatten().filter_map(|id| Some((*id, machine.instances.get(*id)?)));
+            let selected =
+                called.iter().flatten().filter_map(|id| Some((*id, machine.instances.get(*id)?)));
             let all = machine.instances.iter().take_while(|_| called.is_none());
             for id in selected.chain(all).filter(|(_, i)| i.is_running).map(|(id, _)| *id) {
                 // Resources of one group share a host; a deleted resource counts as its own group.
@@ -59,8 +82,10 @@ impl SingleHost {
                 if let Some(other) = hosts.insert((group, side), machine.id)
                     && other != machine.id
                 {
-                    let message =
-                        format!("group {group} runs on node {other} and node {} at {}", machine.id, world.now.0);
+                    let message = format!(
+                        "group {group} runs on node {other} and node {} at {}",
+                        machine.id, world.now.0
+                    );
                     return Err(Violation::new("one_host", message));
                 }
             }

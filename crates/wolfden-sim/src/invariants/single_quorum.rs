@@ -1,5 +1,5 @@
-//! `one_quorum`: never two quorate sides, unless quorum was forced. Within one lineage no log index is committed with
-//! two different entries, and no two nodes lead in the same term.
+//! `one_quorum`: never two quorate sides, unless quorum was forced. Within one lineage no log index
+//! is committed with two different entries, and no two nodes lead in the same term.
 
 use clusreg::VecMap;
 use wolfden_engine::Lineage;
@@ -32,7 +32,8 @@ impl SingleQuorum {
                     recorded.1 = recorded.1.or(digest);
                     if recorded.0 != term || (digest.is_some() && recorded.1 != digest) {
                         let message = format!(
-                            "entry {index} is committed on node {node} with term {term} and was committed with term {}{}",
+                            "entry {index} is committed on node {node} with term {term} and was \
+                             committed with term {}{}",
                             recorded.0,
                             if recorded.0 == term { " and other contents" } else { "" }
                         );
@@ -42,7 +43,8 @@ impl SingleQuorum {
                 Fact::BecameLeader { voter, lineage, term } => {
                     let leader = *self.leaders.entry((lineage, term)).or_insert(voter);
                     if leader != voter {
-                        let message = format!("{voter} leads in term {term}, in which {leader} led");
+                        let message =
+                            format!("{voter} leads in term {term}, in which {leader} led");
                         return Err(Violation::new("one_quorum", message));
                     }
                 }

@@ -1,5 +1,5 @@
-//! `one_reply`: a client gets exactly one reply to each request, as long as the service that received it keeps
-//! running.
+//! `one_reply`: a client gets exactly one reply to each request, as long as the service that
+//! received it keeps running.
 
 use clusreg::{VecMap, VecSet};
 use wolfden_api::{Millis, NodeId, Time};
@@ -28,10 +28,17 @@ impl SingleReply {
             }
         }
         for observation in cx.observations {
-            let (Observation::Reply { ticket, .. } | Observation::Read { ticket, .. }) = observation else { continue };
+            let (Observation::Reply { ticket, .. } | Observation::Read { ticket, .. }) =
+                observation
+            else {
+                continue;
+            };
             self.waiting.remove(ticket);
             if !self.answered.insert(*ticket) {
-                return Err(Violation::new("one_reply", format!("request {ticket} was answered twice")));
+                return Err(Violation::new(
+                    "one_reply",
+                    format!("request {ticket} was answered twice"),
+                ));
             }
         }
         if cx.world.now < self.next_check {
@@ -44,14 +51,20 @@ impl SingleReply {
     pub(super) fn check_settled(&mut self, world: &World) -> Result<(), Violation> {
         // A service that has ended owes no replies.
         self.waiting.retain(|_, (node, incarnation, _)| {
-            world.machines.get(node).is_some_and(|m| m.incarnation == *incarnation && m.engine.is_some())
+            world
+                .machines
+                .get(node)
+                .is_some_and(|m| m.incarnation == *incarnation && m.engine.is_some())
         });
         for (ticket, (node, _, submitted_at)) in &self.waiting {
-            let Some(machine) = world.machines.get(node).filter(|m| m.is_responsive()) else { continue };
+            let Some(machine) = world.machines.get(node).filter(|m| m.is_responsive()) else {
+                continue;
+            };
             let since = (*submitted_at).max(machine.thawed_at);
             if world.now.since(since) > Millis(CLIENT_TIMEOUT.0 + SLACK.0) {
                 let waited = world.now.since(since).0;
-                let message = format!("request {ticket} to node {node} has no answer after {waited} ms");
+                let message =
+                    format!("request {ticket} to node {node} has no answer after {waited} ms");
                 return Err(Violation::new("one_reply", message));
             }
         }

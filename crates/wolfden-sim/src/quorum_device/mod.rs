@@ -1,8 +1,10 @@
-//! A quorum device: a disk or a share that every machine can reach, as long as its storage path is not cut.
+//! A quorum device: a disk or a share that every machine can reach, as long as its storage path is
+//! not cut.
 //!
-//! It holds, each updated atomically: the reservation [`Reservation`], the witness's ownership [`Epoch`], host heartbeats and grace
-//! requests, and the witness's stores, one per lineage, voter id and epoch. The reservation rules are in [`wolfden_api::reservation`]; the world
-//! decides how and when a machine uses the device.
+//! It holds, each updated atomically: the reservation [`Reservation`], the witness's ownership
+//! [`Epoch`], host heartbeats and grace requests, and the witness's stores, one per lineage, voter
+//! id and epoch. The reservation rules are in [`wolfden_api::reservation`]; the world decides how
+//! and when a machine uses the device.
 
 use clusreg::VecMap;
 use wolfden_api::call::Cause;
@@ -25,7 +27,8 @@ pub const DISK_TYPE: &str = "Simulated Disk";
 pub const SHARE_TYPE: &str = "Simulated Share";
 /// Name of the Cloud Witness type. Views recognize a cloud witness by it.
 pub const CLOUD_TYPE: &str = Witness::CLOUD_TYPE;
-/// Stores retained per voter: the owner's, the previous owner's, and those left by interrupted takeovers.
+/// Stores retained per voter: the owner's, the previous owner's, and those left by interrupted
+/// takeovers.
 const MAX_STORES: usize = 4;
 
 /// The pair in the ownership file (docs/internals/witness.md).
@@ -50,8 +53,8 @@ pub struct Device {
     pub record_serial: u64,
     /// Who hosts the witness.
     pub epoch: Option<Epoch>,
-    /// The witness's complete stores by epoch, excluding copies in progress. Also keyed by lineage, because two
-    /// lineages forced at the same time assign the same id to different voters.
+    /// The witness's complete stores by epoch, excluding copies in progress. Also keyed by lineage,
+    /// because two lineages forced at the same time assign the same id to different voters.
     pub stores: VecMap<(Lineage, VoterId), VecMap<u64, StoredState>>,
     /// The latest heartbeat of each of the newest epochs.
     pub host_heartbeats: VecMap<u64, DeviceRecord>,
@@ -89,15 +92,17 @@ impl Device {
         }
     }
 
-    /// An empty device for a resource of a cluster, with the timing that its private properties give. Without those it has
-    /// a lab's if the heartbeats are a lab's, and otherwise that of Windows.
+    /// An empty device for a resource of a cluster, with the timing that its private properties
+    /// give. Without those it has a lab's if the heartbeats are a lab's, and otherwise that of
+    /// Windows.
     #[must_use]
     pub fn for_resource(state: &ClusterState, resource: Guid, kind: Witness) -> Device {
         let is_lab = state.config.same_subnet.delay.to_u32() == LAB_HEARTBEAT_DELAY_MS;
         Device::new(kind, Device::configured_timing(state, resource, kind, is_lab))
     }
 
-    /// The timing that a resource's private properties give; without those a lab's or that of Windows.
+    /// The timing that a resource's private properties give; without those a lab's or that of
+    /// Windows.
     pub(crate) fn configured_timing(
         state: &ClusterState,
         resource: Guid,
@@ -105,8 +110,11 @@ impl Device {
         is_lab: bool,
     ) -> ArbitrationTiming {
         let path = Object::Resource(resource).parameters_key();
-        let number = |name: &str| state.hive.dword(&path, name).map(u64::from).filter(|number| *number > 0);
-        let span_ms = |in_ms: &str, in_seconds: &str| number(in_ms).or_else(|| Some(number(in_seconds)? * 1_000));
+        let number =
+            |name: &str| state.hive.dword(&path, name).map(u64::from).filter(|number| *number > 0);
+        let span_ms = |in_ms: &str, in_seconds: &str| {
+            number(in_ms).or_else(|| Some(number(in_seconds)? * 1_000))
+        };
         let (configured, lab, real) = match kind {
             Witness::Disk => (
                 span_ms("ArbitrationIntervalMs", "DiskArbInterval").map(ArbitrationTiming::disk),
@@ -126,8 +134,9 @@ impl Device {
     #[must_use]
     pub fn kind_of(type_name: &str) -> Option<Witness> {
         // Called for every instance of every node; comparing lengths first is cheaper.
-        let is_type =
-            |candidate: &str| candidate.len() == type_name.len() && wolfden_api::names::same(type_name, candidate);
+        let is_type = |candidate: &str| {
+            candidate.len() == type_name.len() && wolfden_api::names::same(type_name, candidate)
+        };
         if is_type(DISK_TYPE) {
             Some(Witness::Disk)
         } else if is_type(SHARE_TYPE) {
@@ -168,7 +177,11 @@ impl Device {
 
     /// The newest complete store of a voter that is older than this epoch.
     #[must_use]
-    pub fn newest_store(&self, voter: (Lineage, VoterId), before: u64) -> Option<(u64, &StoredState)> {
+    pub fn newest_store(
+        &self,
+        voter: (Lineage, VoterId),
+        before: u64,
+    ) -> Option<(u64, &StoredState)> {
         self.stores.get(&voter)?.range(..before).next_back().map(|(epoch, stored)| (*epoch, stored))
     }
 
@@ -183,18 +196,26 @@ impl Device {
 }
 
 impl Device {
-    /// Adds to a failure the event that the built-in type logs for it. `cause` is that of a failed Online or of a lost device.
+    /// Adds to a failure the event that the built-in type logs for it. `cause` is that of a failed
+    /// Online or of a lost device.
     pub(crate) fn explain(&self, cause: Cause, text: &str) -> Cause {
         let (problem, event) = match (self.kind, cause.code()) {
-            (Witness::Cloud, Some(ERROR_NOT_READY)) => {
-                ("the cloud witness cannot be reached", events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE)
+            (Witness::Cloud, Some(ERROR_NOT_READY)) => (
+                "the cloud witness cannot be reached",
+                events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE,
+            ),
+            (Witness::FileShare, None) => {
+                ("the file share witness was lost", events::RES_FSW_ALIVEFAILURE)
             }
-            (Witness::FileShare, None) => ("the file share witness was lost", events::RES_FSW_ALIVEFAILURE),
             (Witness::FileShare, Some(_)) => {
                 ("the file share witness failed to arbitrate", events::RES_FSW_ARBITRATEFAILURE)
             }
-            (Witness::Disk, None) => ("ownership of the disk was lost", events::RES_DISK_RESERVATION_LOST),
-            (Witness::Disk, Some(ERROR_NOT_READY)) => ("the disk was not found", events::RES_DISK_MISSING),
+            (Witness::Disk, None) => {
+                ("ownership of the disk was lost", events::RES_DISK_RESERVATION_LOST)
+            }
+            (Witness::Disk, Some(ERROR_NOT_READY)) => {
+                ("the disk was not found", events::RES_DISK_MISSING)
+            }
             (Witness::Disk, Some(_)) | (Witness::Cloud, _) => return cause,
         };
         Cause::Explained {

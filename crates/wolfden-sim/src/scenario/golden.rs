@@ -13,7 +13,8 @@ pub fn split(text: &str) -> (&str, Option<Vec<&str>>) {
     let mut offset = 0;
     for line in text.split_inclusive('\n') {
         if line.trim_end() == SEPARATOR {
-            let log = text[offset + line.len()..].lines().map(str::trim_end).filter(|l| !l.is_empty());
+            let log =
+                text[offset + line.len()..].lines().map(str::trim_end).filter(|l| !l.is_empty());
             return (&text[..offset], Some(log.collect()));
         }
         offset += line.len();
@@ -21,12 +22,14 @@ pub fn split(text: &str) -> (&str, Option<Vec<&str>>) {
     (text, None)
 }
 
-/// Whether the description names a source, as `# source: ADDRESS`. Such a scenario is judged by what the source says, so
-/// no log of the program's own is ever written into it.
+/// Whether the description names a source, as `# source: ADDRESS`. Such a scenario is judged by
+/// what the source says, so no log of the program's own is ever written into it.
 #[must_use]
 pub fn names_a_source(text: &str) -> bool {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-    lines.map_while(|line| line.strip_prefix('#')).any(|comment| comment.trim_start().starts_with("source:"))
+    lines
+        .map_while(|line| line.strip_prefix('#'))
+        .any(|comment| comment.trim_start().starts_with("source:"))
 }
 
 /// The whole file with this log in place of the old one.
@@ -41,8 +44,8 @@ pub fn with_log(text: &str, log: &[String]) -> String {
     new
 }
 
-/// A diff of `actual` against `expected`: `-` expected, `+` actual, with a few lines of context. `None` if they are
-/// equal.
+/// A diff of `actual` against `expected`: `-` expected, `+` actual, with a few lines of context.
+/// `None` if they are equal.
 #[must_use]
 pub fn diff(expected: &[&str], actual: &[String]) -> Option<String> {
     if expected.len() == actual.len() && expected.iter().zip(actual).all(|(e, p)| e == p) {
@@ -51,7 +54,9 @@ pub fn diff(expected: &[&str], actual: &[String]) -> Option<String> {
     let lines = diff_lines(expected, actual);
     let is_near = |index: usize| {
         let from = index.saturating_sub(CONTEXT_LINES);
-        lines[from..(index + CONTEXT_LINES + 1).min(lines.len())].iter().any(|(mark, _)| *mark != ' ')
+        lines[from..(index + CONTEXT_LINES + 1).min(lines.len())]
+            .iter()
+            .any(|(mark, _)| *mark != ' ')
     };
     let mut text = String::new();
     let mut is_gap = false;

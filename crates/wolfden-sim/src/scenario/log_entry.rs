@@ -1,8 +1,8 @@
 //! Log entries: timestamped actions, responses and notices.
 //!
-//! A runner collects entries in a [`Transcript`](super::Transcript); they are printed as lines and listed in reports.
-//! The lines have one fixed layout: a time in seconds since `begin`, then `> action`, `< response`, or component, event
-//! and message; reasons are indented below.
+//! A runner collects entries in a [`Transcript`](super::Transcript); they are printed as lines and
+//! listed in reports. The lines have one fixed layout: a time in seconds since `begin`, then
+//! `> action`, `< response`, or component, event and message; reasons are indented below.
 
 use wolfden_engine::{ArbitrationStep, Change, Notice, Subject};
 

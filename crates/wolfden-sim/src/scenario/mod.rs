@@ -1,8 +1,8 @@
 //! Scenarios: documentation that runs.
 //!
-//! A scenario file describes a cluster, what happens to it, and what is expected. Its human-readable log follows a
-//! `---` line. [`run`] runs the scenario in the simulated world, checks every expectation and all
-//! [`invariants`](crate::invariants), and compares the log.
+//! A scenario file describes a cluster, what happens to it, and what is expected. Its
+//! human-readable log follows a `---` line. [`run`] runs the scenario in the simulated world,
+//! checks every expectation and all [`invariants`](crate::invariants), and compares the log.
 //!
 //! ```text
 //! # The owner of a group dies; another node takes it over.
@@ -40,8 +40,8 @@ mod tokens;
 mod transcript;
 
 pub use parse::{
-    DEFAULT_UNTIL_TIMEOUT, Keyword, MAX_SCRIPT_LINES, MAX_SCRIPT_NODES, Names, complete, keywords, parse, parse_line,
-    parse_steps, syntax_lines,
+    DEFAULT_UNTIL_TIMEOUT, Keyword, MAX_SCRIPT_LINES, MAX_SCRIPT_NODES, Names, complete, keywords,
+    parse, parse_line, parse_steps, syntax_lines,
 };
 pub use runner::{Runner, run_script};
 pub use sim_runner::error::{Mismatch, SimError, describe_votes, describe_witness};
@@ -128,7 +128,8 @@ pub struct Report {
     pub log: Vec<String>,
     /// The failures; empty if it passed. If there is a `diff`, the last one reports it.
     pub failures: Vec<Failure>,
-    /// The diff against the expected log, `-` expected, `+` actual. `None` if they are equal or were not compared.
+    /// The diff against the expected log, `-` expected, `+` actual. `None` if they are equal or
+    /// were not compared.
     pub diff: Option<String>,
 }
 
@@ -136,7 +137,8 @@ pub struct Report {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct RunHistory {
-    /// When `begin` was reached, by the clock of the history. That of a lab begins earlier, with the setup.
+    /// When `begin` was reached, by the clock of the history. That of a lab begins earlier, with
+    /// the setup.
     pub began: u64,
     pub history: History,
 }
@@ -146,7 +148,15 @@ impl Report {
     #[must_use]
     pub fn unreadable(failures: Vec<Failure>) -> Report {
         let (entries, log) = (Vec::new(), Vec::new());
-        Report { verdict: Verdict::Unreadable, history: None, sequence: None, entries, log, failures, diff: None }
+        Report {
+            verdict: Verdict::Unreadable,
+            history: None,
+            sequence: None,
+            entries,
+            log,
+            failures,
+            diff: None,
+        }
     }
 
     /// The report of a scenario that `runner` has run. Its log is compared separately.
@@ -155,7 +165,15 @@ impl Report {
         let entries = runner.entries().to_vec();
         let log = entries.iter().flat_map(Entry::lines).collect();
         let verdict = if failures.is_empty() { Verdict::Passed } else { Verdict::Failed };
-        Report { verdict, history: runner.run_history(), sequence: None, entries, log, failures, diff: None }
+        Report {
+            verdict,
+            history: runner.run_history(),
+            sequence: None,
+            entries,
+            log,
+            failures,
+            diff: None,
+        }
     }
 }
 
@@ -165,26 +183,35 @@ impl Report {
 /// The parse errors.
 pub fn parse_file(text: &str) -> Result<Script, Vec<Failure>> {
     if text.len() > MAX_SCENARIO_BYTES {
-        return Err(vec![Failure::at(1, format!("a scenario file can have at most {MAX_SCENARIO_BYTES} bytes"))]);
+        return Err(vec![Failure::at(
+            1,
+            format!("a scenario file can have at most {MAX_SCENARIO_BYTES} bytes"),
+        )]);
     }
     parse(golden::split(text).0)
 }
 
-/// Scenarios with more nodes or resources run with [`Replicas::Shared`]: checking every node's whole state after each
-/// entry takes time proportional to nodes x resources x entries.
+/// Scenarios with more nodes or resources run with [`Replicas::Shared`]: checking every node's
+/// whole state after each entry takes time proportional to nodes x resources x entries.
 const MAX_INDEPENDENT_NODES: u32 = 16;
 const MAX_INDEPENDENT_RESOURCES: usize = 200;
 
 fn replicas_for(script: &Script) -> Replicas {
     let kinds = || script.steps.iter().map(|step| &step.kind);
-    let resources = kinds().filter(|kind| matches!(kind, StepKind::Setup(Setup::Resource { .. }))).count();
+    let resources =
+        kinds().filter(|kind| matches!(kind, StepKind::Setup(Setup::Resource { .. }))).count();
     let has_many_nodes = kinds()
         .any(|kind| matches!(kind, StepKind::Setup(Setup::Nodes { count, .. }) if *count > MAX_INDEPENDENT_NODES));
-    if has_many_nodes || resources > MAX_INDEPENDENT_RESOURCES { Replicas::Shared } else { Replicas::Independent }
+    if has_many_nodes || resources > MAX_INDEPENDENT_RESOURCES {
+        Replicas::Shared
+    } else {
+        Replicas::Independent
+    }
 }
 
-/// Runs the text of a scenario file in the simulated world and compares the log, if the file has one. The same text
-/// gives the same report on every machine. Called by the tests and by `cluster scenario run`.
+/// Runs the text of a scenario file in the simulated world and compares the log, if the file has
+/// one. The same text gives the same report on every machine. Called by the tests and by
+/// `cluster scenario run`.
 #[must_use]
 pub fn run(text: &str) -> Report {
     run_with(text, None, |script| SimRunner::new(replicas_for(script)))
@@ -209,7 +236,11 @@ pub fn run_with_history(text: &str, loader: Option<Loader>) -> Report {
 
 /// Like [`run`], on a runner that is made for the parsed script.
 #[must_use]
-pub fn run_with<R: Runner>(text: &str, loader: Option<Loader>, new_runner: impl FnOnce(&Script) -> R) -> Report {
+pub fn run_with<R: Runner>(
+    text: &str,
+    loader: Option<Loader>,
+    new_runner: impl FnOnce(&Script) -> R,
+) -> Report {
     let mut script = match parse_file(text) {
         Ok(script) => script,
         Err(failures) => return Report::unreadable(failures),

@@ -1,7 +1,8 @@
 //! The scenario parser: one pass, one table of verbs.
 //!
-//! A line is a verb and its arguments, or a resource name and its behaviour from now on. [`VERBS`] lists every verb
-//! with its syntax. An error gives the line, column and syntax; for an unknown word it suggests a similar one.
+//! A line is a verb and its arguments, or a resource name and its behaviour from now on. [`VERBS`]
+//! lists every verb with its syntax. An error gives the line, column and syntax; for an unknown
+//! word it suggests a similar one.
 
 mod actions;
 mod arbitration;
@@ -43,7 +44,8 @@ enum VerbParser {
     Operation,
     /// By this function, which gets the tokens after the verb.
     Custom(fn(&mut Tokens, &mut SymbolTable) -> ParseResult),
-    /// By this function, which records what the line says of the whole cluster. The line is no step.
+    /// By this function, which records what the line says of the whole cluster. The line is no
+    /// step.
     Declaration(fn(&mut Tokens, &mut SymbolTable) -> Result<(), SyntaxError>),
 }
 
@@ -65,14 +67,20 @@ struct Verb {
     parser: VerbParser,
 }
 
-const fn verb(keyword: &'static str, syntax: &'static str, section: Section, parser: VerbParser) -> Verb {
+const fn verb(
+    keyword: &'static str,
+    syntax: &'static str,
+    section: Section,
+    parser: VerbParser,
+) -> Verb {
     Verb { keyword, syntax, section, parser }
 }
 
 const VERBS: &[Verb] = &[
     verb(
         "nodes",
-        "nodes COUNT [networks COUNT] [subnets NODE... [| NODE...]...] [seed NUMBER] [clock HH:MM] [windows VERSION] [timing real|lab]",
+        "nodes COUNT [networks COUNT] [subnets NODE... [| NODE...]...] [seed NUMBER] [clock HH:MM] \
+         [windows VERSION] [timing real|lab]",
         Section::Before,
         VerbParser::Custom(setup::parse_nodes),
     ),
@@ -82,7 +90,12 @@ const VERBS: &[Verb] = &[
         Section::Before,
         VerbParser::Declaration(setup::parse_windows),
     ),
-    verb("timing", "timing real|lab", Section::Before, VerbParser::Declaration(setup::parse_timing)),
+    verb(
+        "timing",
+        "timing real|lab",
+        Section::Before,
+        VerbParser::Declaration(setup::parse_timing),
+    ),
     verb(
         "group",
         "group NAME on NODE [preferred NODE...] [set PROPERTY VALUE...]",
@@ -91,7 +104,8 @@ const VERBS: &[Verb] = &[
     ),
     verb(
         "resource",
-        "resource NAME [of TYPE] in GROUP [depends [NAME] and ([NAME] or [NAME])...] [possible NODE...] [set PROPERTY VALUE...]",
+        "resource NAME [of TYPE] in GROUP [depends [NAME] and ([NAME] or [NAME])...] [possible \
+         NODE...] [set PROPERTY VALUE...]",
         Section::Before,
         VerbParser::Custom(setup::parse_resource),
     ),
@@ -102,12 +116,28 @@ const VERBS: &[Verb] = &[
         Section::Anywhere,
         VerbParser::Custom(sites::parse_link),
     ),
-    verb("disk", "disk NAME [interval SPAN] [at site SITE]", Section::Before, VerbParser::Custom(setup::parse_disk)),
-    verb("share", "share NAME [delay SPAN] [at site SITE]", Section::Before, VerbParser::Custom(setup::parse_share)),
-    verb("cloud", "cloud NAME [delay SPAN] [at site SITE]", Section::Before, VerbParser::Custom(setup::parse_cloud)),
+    verb(
+        "disk",
+        "disk NAME [interval SPAN] [at site SITE]",
+        Section::Before,
+        VerbParser::Custom(setup::parse_disk),
+    ),
+    verb(
+        "share",
+        "share NAME [delay SPAN] [at site SITE]",
+        Section::Before,
+        VerbParser::Custom(setup::parse_share),
+    ),
+    verb(
+        "cloud",
+        "cloud NAME [delay SPAN] [at site SITE]",
+        Section::Before,
+        VerbParser::Custom(setup::parse_cloud),
+    ),
     verb(
         "witness",
-        "witness NAME type TYPE [library FILE] [trusted | by hand] [within SPAN] [set PROPERTY VALUE...] [at site SITE]",
+        "witness NAME type TYPE [library FILE] [trusted | by hand] [within SPAN] [set PROPERTY \
+         VALUE...] [at site SITE]",
         Section::Before,
         VerbParser::Custom(arbitration::parse_witness),
     ),
@@ -135,22 +165,48 @@ const VERBS: &[Verb] = &[
         Section::Anywhere,
         VerbParser::Operation,
     ),
-    verb("pause", "pause NODE [drain [force] [to NODE]] [from NODE]", Section::Anywhere, VerbParser::Operation),
-    verb("drain", "drain NODE [force] [to NODE] [from NODE]", Section::Anywhere, VerbParser::Operation),
-    verb("resume", "resume NODE [failback | policy] [from NODE]", Section::Anywhere, VerbParser::Operation),
+    verb(
+        "pause",
+        "pause NODE [drain [force] [to NODE]] [from NODE]",
+        Section::Anywhere,
+        VerbParser::Operation,
+    ),
+    verb(
+        "drain",
+        "drain NODE [force] [to NODE] [from NODE]",
+        Section::Anywhere,
+        VerbParser::Operation,
+    ),
+    verb(
+        "resume",
+        "resume NODE [failback | policy] [from NODE]",
+        Section::Anywhere,
+        VerbParser::Operation,
+    ),
     verb("evict", "evict NODE [from NODE]", Section::Anywhere, VerbParser::Operation),
-    verb("set", "set [private] PROPERTY VALUE... [of NAME] [from NODE]", Section::Anywhere, VerbParser::Operation),
-    verb("depend", "depend GROUP on GROUP... [from NODE]", Section::Anywhere, VerbParser::Operation),
+    verb(
+        "set",
+        "set [private] PROPERTY VALUE... [of NAME] [from NODE]",
+        Section::Anywhere,
+        VerbParser::Operation,
+    ),
+    verb(
+        "depend",
+        "depend GROUP on GROUP... [from NODE]",
+        Section::Anywhere,
+        VerbParser::Operation,
+    ),
     verb(
         "rule",
-        "rule NAME SameNode|SameFaultDomain|DifferentNode|DifferentFaultDomain GROUP... [from NODE]",
+        "rule NAME SameNode|SameFaultDomain|DifferentNode|DifferentFaultDomain GROUP... [from \
+         NODE]",
         Section::Anywhere,
         VerbParser::Operation,
     ),
     verb(
         "quorum",
-        "quorum node majority | quorum node and disk NAME | quorum node and share|cloud NAME | quorum disk only NAME; \
-         each [from NODE]",
+        "quorum node majority | quorum node and disk NAME | quorum node and share|cloud NAME | \
+         quorum disk only NAME; each [from NODE]",
         Section::Anywhere,
         VerbParser::Operation,
     ),
@@ -172,7 +228,8 @@ const VERBS: &[Verb] = &[
     ),
     verb(
         "kill",
-        "kill NODE... | kill site SITE | kill service of NODE... | kill monitor of RESOURCE | kill monitor on NODE [core]",
+        "kill NODE... | kill site SITE | kill service of NODE... | kill monitor of RESOURCE | kill \
+         monitor on NODE [core]",
         Section::Anywhere,
         VerbParser::Custom(actions::parse_kill),
     ),
@@ -186,10 +243,22 @@ const VERBS: &[Verb] = &[
         "thaw",
         "thaw NODE...",
         Section::Anywhere,
-        VerbParser::Custom(|tokens, symbols| actions::parse_service_fault(tokens, symbols, ServiceFault::Thaw)),
+        VerbParser::Custom(|tokens, symbols| {
+            actions::parse_service_fault(tokens, symbols, ServiceFault::Thaw)
+        }),
     ),
-    verb("start", "start NODE... | start site SITE", Section::Anywhere, VerbParser::Custom(actions::parse_start)),
-    verb("stop", "stop NODE... | stop cluster [from NODE]", Section::Anywhere, VerbParser::Custom(actions::parse_stop)),
+    verb(
+        "start",
+        "start NODE... | start site SITE",
+        Section::Anywhere,
+        VerbParser::Custom(actions::parse_start),
+    ),
+    verb(
+        "stop",
+        "stop NODE... | stop cluster [from NODE]",
+        Section::Anywhere,
+        VerbParser::Custom(actions::parse_stop),
+    ),
     verb("force", "force NODE", Section::Anywhere, VerbParser::Custom(actions::parse_force)),
     verb(
         "prevent",
@@ -201,14 +270,16 @@ const VERBS: &[Verb] = &[
     ),
     verb(
         "cut",
-        "cut NODE NODE | cut NODE to NODE | cut site SITE [SITE] | cut witness | cut storage of NODE... | cut network NETWORK [of NODE | NODE NODE]",
+        "cut NODE NODE | cut NODE to NODE | cut site SITE [SITE] | cut witness | cut storage of \
+         NODE... | cut network NETWORK [of NODE | NODE NODE]",
         Section::Anywhere,
         VerbParser::Custom(|tokens, symbols| actions::parse_cut(tokens, symbols, true)),
     ),
     verb(
         "restore",
-        "restore NODE NODE | restore NODE to NODE | restore site SITE [SITE] | restore all | restore witness | restore storage [of NODE...] | \
-         restore network NETWORK [of NODE | NODE NODE]",
+        "restore NODE NODE | restore NODE to NODE | restore site SITE [SITE] | restore all | \
+         restore witness | restore storage [of NODE...] | restore network NETWORK [of NODE | NODE \
+         NODE]",
         Section::Anywhere,
         VerbParser::Custom(|tokens, symbols| actions::parse_cut(tokens, symbols, false)),
     ),
@@ -243,10 +314,25 @@ const VERBS: &[Verb] = &[
         VerbParser::Custom(actions::parse_store_fault),
     ),
     verb("heal", "heal", Section::Anywhere, VerbParser::Custom(actions::parse_heal)),
-    verb("zone", "zone +HH:MM|-HH:MM [of NODE...]", Section::Anywhere, VerbParser::Custom(actions::parse_zone)),
-    verb("arbitrate", "arbitrate NODE [until won]", Section::After, VerbParser::Custom(arbitration::parse_arbitrate)),
+    verb(
+        "zone",
+        "zone +HH:MM|-HH:MM [of NODE...]",
+        Section::Anywhere,
+        VerbParser::Custom(actions::parse_zone),
+    ),
+    verb(
+        "arbitrate",
+        "arbitrate NODE [until won]",
+        Section::After,
+        VerbParser::Custom(arbitration::parse_arbitrate),
+    ),
     verb("release", "release NODE", Section::After, VerbParser::Custom(arbitration::parse_release)),
-    verb("drift", "drift NODE +7.5%|-500ppm", Section::Anywhere, VerbParser::Custom(arbitration::parse_drift)),
+    verb(
+        "drift",
+        "drift NODE +7.5%|-500ppm",
+        Section::Anywhere,
+        VerbParser::Custom(arbitration::parse_drift),
+    ),
     verb(
         "stall",
         "stall NODE for SPAN [before|after call COUNT [writes only]]",
@@ -277,31 +363,38 @@ const VERBS: &[Verb] = &[
         Section::After,
         VerbParser::Custom(arbitration::parse_call),
     ),
-    verb("reboot", "reboot NODE uptime SPAN", Section::After, VerbParser::Custom(arbitration::parse_reboot)),
+    verb(
+        "reboot",
+        "reboot NODE uptime SPAN",
+        Section::After,
+        VerbParser::Custom(arbitration::parse_reboot),
+    ),
     verb(
         "until",
-        "until settled | until NAME is STATE [on NODE] | until NODE runs RESOURCE | until NODE sees VOLUME STATE | until event ID [at NODE] | \
-         until step STEP [at NODE] | until votes NODE... [witness] | until witness on NODE | until witness nowhere | \
-         until quorum kept|lost at NODE | until network NETWORK [of NODE] STATE | \
-         until split brain [of GROUP] [above SPAN]; each [within SPAN]",
+        "until settled | until NAME is STATE [on NODE] | until NODE runs RESOURCE | until NODE \
+         sees VOLUME STATE | until event ID [at NODE] | until step STEP [at NODE] | until votes \
+         NODE... [witness] | until witness on NODE | until witness nowhere | until quorum \
+         kept|lost at NODE | until network NETWORK [of NODE] STATE | until split brain [of GROUP] \
+         [above SPAN]; each [within SPAN]",
         Section::Anywhere,
         VerbParser::Custom(conditions::parse_until),
     ),
     verb(
         "expect",
-        "expect [not] NAME STATE [on NODE] | expect [no] event ID [at NODE] [COUNT times] | \
-         expect [no] step STEP [at NODE] | expect NODE runs RESOURCE | expect NODE sees VOLUME STATE | expect NODE runs nothing | \
-         expect votes NODE... [witness] | expect witness on NODE | expect witness nowhere | \
-         expect quorum kept|lost at NODE | expect network NETWORK [of NODE] STATE | expect acknowledged | expect unanswered | expect refused [CODE] | \
-         expect outage of GROUP [below|above] SPAN | expect [no] file PATH | \
-         expect [no] split brain [of GROUP] [above|below SPAN] | \
-         expect refused CODE: REQUEST | expect broken INVARIANT",
+        "expect [not] NAME STATE [on NODE] | expect [no] event ID [at NODE] [COUNT times] | expect \
+         [no] step STEP [at NODE] | expect NODE runs RESOURCE | expect NODE sees VOLUME STATE | \
+         expect NODE runs nothing | expect votes NODE... [witness] | expect witness on NODE | \
+         expect witness nowhere | expect quorum kept|lost at NODE | expect network NETWORK [of \
+         NODE] STATE | expect acknowledged | expect unanswered | expect refused [CODE] | expect \
+         outage of GROUP [below|above] SPAN | expect [no] file PATH | expect [no] split brain [of \
+         GROUP] [above|below SPAN] | expect refused CODE: REQUEST | expect broken INVARIANT",
         Section::Anywhere,
         VerbParser::Custom(conditions::parse_expect),
     ),
 ];
 
-/// The syntax of every line, for command-line help. Upper-case words are placeholders for names and values.
+/// The syntax of every line, for command-line help. Upper-case words are placeholders for names and
+/// values.
 pub fn syntax_lines() -> impl Iterator<Item = &'static str> {
     keywords().map(|keyword| keyword.syntax)
 }
@@ -318,12 +411,16 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
     for (number, raw) in text.lines().enumerate() {
         let line = number + 1;
         if number >= MAX_SCRIPT_LINES {
-            failures.push(Failure::at(line, format!("a scenario can have at most {MAX_SCRIPT_LINES} lines")));
+            failures.push(Failure::at(
+                line,
+                format!("a scenario can have at most {MAX_SCRIPT_LINES} lines"),
+            ));
             break;
         }
         let code = strip_comment(raw);
         if code.is_empty() {
-            if let Some(comment) = raw.trim().strip_prefix('#').filter(|_| script.steps.is_empty()) {
+            if let Some(comment) = raw.trim().strip_prefix('#').filter(|_| script.steps.is_empty())
+            {
                 script.description.push(comment.strip_prefix(' ').unwrap_or(comment).to_owned());
             }
             continue;
@@ -335,7 +432,11 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
                     script.names = Names::of(&symbols);
                 }
                 script.steps.push(Step { line, text: code.trim_start().to_owned(), kind });
-                script.steps.extend(sequel.into_iter().map(|(text, kind)| Step { line, text, kind }));
+                script.steps.extend(sequel.into_iter().map(|(text, kind)| Step {
+                    line,
+                    text,
+                    kind,
+                }));
             }
             Err(error) => failures.push(error.at_line(line)),
         }
@@ -345,7 +446,8 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
     }
     if failures.is_empty() && !has_begun {
         let line = text.lines().count().max(1);
-        let text = "there is no 'begin'; write it where the setup ends and the scenario starts".to_owned();
+        let text =
+            "there is no 'begin'; write it where the setup ends and the scenario starts".to_owned();
         failures.push(Failure::at(line, text));
     }
     if failures.is_empty() { Ok(script) } else { Err(failures) }
@@ -377,7 +479,8 @@ impl Names {
         }
     }
 
-    /// Adds the name that a step gives to an object or a site, so that later lines can be parsed before it has run.
+    /// Adds the name that a step gives to an object or a site, so that later lines can be parsed
+    /// before it has run.
     pub fn learn(&mut self, step: &StepKind) {
         if let Some(site) = sites::assigned_site(step) {
             self.sites.add_site(&site);
@@ -431,8 +534,17 @@ pub fn parse_steps(line: &str, names: Names) -> Result<Vec<Step>, Failure> {
     let Names { nodes, groups, resources, devices, networks, sites } = names;
     let [nodes, groups, resources, networks] =
         [nodes, groups, resources, networks].map(|list| list.into_iter().collect());
-    let mut symbols = SymbolTable { nodes, groups, resources, devices, networks, sites, ..SymbolTable::default() };
-    let parsed = parse_step(strip_comment(line), &mut symbols, &mut true).map_err(|error| error.at_line(1))?;
+    let mut symbols = SymbolTable {
+        nodes,
+        groups,
+        resources,
+        devices,
+        networks,
+        sites,
+        ..SymbolTable::default()
+    };
+    let parsed = parse_step(strip_comment(line), &mut symbols, &mut true)
+        .map_err(|error| error.at_line(1))?;
     let parsed = parsed.expect("a declaration is refused after 'begin'");
     let steps = [(line.to_owned(), parsed.kind)].into_iter().chain(parsed.sequel);
     Ok(steps.map(|(text, kind)| Step { line: 1, text, kind }).collect())
@@ -459,7 +571,11 @@ fn parse_end(kind: StepKind, tokens: &mut Tokens) -> Result<ParsedLine, SyntaxEr
 }
 
 /// `None`: the line is a declaration.
-fn parse_step(line: &str, symbols: &mut SymbolTable, has_begun: &mut bool) -> Result<Option<ParsedLine>, ParseError> {
+fn parse_step(
+    line: &str,
+    symbols: &mut SymbolTable,
+    has_begun: &mut bool,
+) -> Result<Option<ParsedLine>, ParseError> {
     let mut tokens = Tokens::split(line)?;
     let result = parse_tokens(&mut tokens, symbols, has_begun);
     result.map_err(|kind| tokens.error(kind))
@@ -470,15 +586,26 @@ fn parse_tokens(
     symbols: &mut SymbolTable,
     has_begun: &mut bool,
 ) -> Result<Option<ParsedLine>, SyntaxError> {
-    let first = tokens.peek().map(str::to_ascii_lowercase).filter(|_| !actions::is_behaviour_line(tokens, symbols));
+    let first = tokens
+        .peek()
+        .map(str::to_ascii_lowercase)
+        .filter(|_| !actions::is_behaviour_line(tokens, symbols));
     let Some(verb) = first.and_then(|first| VERBS.iter().find(|v| v.keyword == first)) else {
-        return actions::parse_behaviour_line(tokens, symbols).and_then(|kind| parse_end(kind, tokens)).map(Some);
+        return actions::parse_behaviour_line(tokens, symbols)
+            .and_then(|kind| parse_end(kind, tokens))
+            .map(Some);
     };
     match verb.section {
         // As in `group move SQL`, whose first word also declares a group.
-        Section::Before if *has_begun && is_shell_noun_and_verb(tokens) => return Err(SyntaxError::MissingProgramName),
-        Section::Before if *has_begun => return Err(SyntaxError::OnlyBeforeBegin { verb: verb.keyword }),
-        Section::After if !*has_begun => return Err(SyntaxError::OnlyAfterBegin { verb: verb.keyword }),
+        Section::Before if *has_begun && is_shell_noun_and_verb(tokens) => {
+            return Err(SyntaxError::MissingProgramName);
+        }
+        Section::Before if *has_begun => {
+            return Err(SyntaxError::OnlyBeforeBegin { verb: verb.keyword });
+        }
+        Section::After if !*has_begun => {
+            return Err(SyntaxError::OnlyAfterBegin { verb: verb.keyword });
+        }
         Section::Before | Section::After | Section::Anywhere => {}
     }
     let is_declaration = matches!(verb.parser, VerbParser::Declaration(_));
@@ -496,7 +623,9 @@ fn parse_tokens(
         // Including the verb, because `expect refused` parses an operation too.
         VerbParser::Operation => actions::parse_operation(tokens, symbols)
             .map(|operation| Some(StepKind::Action(Action::Operation(operation)))),
-        VerbParser::Custom(parser) => tokens.expect_next("a verb").and_then(|_| parser(tokens, symbols)).map(Some),
+        VerbParser::Custom(parser) => {
+            tokens.expect_next("a verb").and_then(|_| parser(tokens, symbols)).map(Some)
+        }
         VerbParser::Declaration(parser) => {
             tokens.expect_next("a verb").and_then(|_| parser(tokens, symbols)).map(|()| None)
         }
@@ -506,7 +635,10 @@ fn parse_tokens(
             symbols.learn(&kind);
             // Whichever verb has declared a quorum device, its site may follow.
             let device = symbols.devices.get(device_count).map(|(name, _)| name.clone());
-            let place = device.map(|device| sites::parse_device_site(device, tokens, symbols)).transpose()?.flatten();
+            let place = device
+                .map(|device| sites::parse_device_site(device, tokens, symbols))
+                .transpose()?
+                .flatten();
             let mut line = parse_end(kind, tokens)?;
             line.sequel.extend(place);
             Ok(Some(line))
@@ -518,21 +650,27 @@ fn parse_tokens(
 
 fn is_shell_noun_and_verb(tokens: &Tokens) -> bool {
     let (Some(noun), Some(verb)) = (tokens.get(0), tokens.get(1)) else { return false };
-    admin_command::grammar().find_subcommand(noun).is_some_and(|noun| noun.find_subcommand(verb).is_some())
+    admin_command::grammar()
+        .find_subcommand(noun)
+        .is_some_and(|noun| noun.find_subcommand(verb).is_some())
 }
 
 /// The one among the many forms of `expect` that has the line's second word.
 fn matching_form(verb: &Verb, tokens: &Tokens) -> Option<&'static str> {
     let word = tokens.get(1).filter(|_| verb.keyword == "expect")?;
-    let has_word = |form: &&str| form.split(' ').skip(1).find(|part| !part.starts_with('[')) == Some(word);
+    let has_word =
+        |form: &&str| form.split(' ').skip(1).find(|part| !part.starts_with('[')) == Some(word);
     let mut forms = verb.syntax.split(" | ").filter(has_word);
     forms.next().filter(|_| forms.next().is_none())
 }
 
 /// The verbs of all operations, comma-separated.
 pub(super) fn operation_verbs() -> String {
-    let verbs: Vec<&str> =
-        VERBS.iter().filter(|v| matches!(v.parser, VerbParser::Operation)).map(|v| v.keyword).collect();
+    let verbs: Vec<&str> = VERBS
+        .iter()
+        .filter(|v| matches!(v.parser, VerbParser::Operation))
+        .map(|v| v.keyword)
+        .collect();
     format!("{}, fail ... on request", verbs.join(", "))
 }
 
@@ -548,10 +686,15 @@ pub(super) fn suggest_verb(word: &str, resources: &[String]) -> String {
         return suggestion;
     }
 
-    let candidates = VERBS.iter().map(|verb| verb.keyword).chain(resources.iter().map(String::as_str));
-    let scored = candidates.map(|candidate| (strsim::jaro(&word.to_lowercase(), &candidate.to_lowercase()), candidate));
+    let candidates =
+        VERBS.iter().map(|verb| verb.keyword).chain(resources.iter().map(String::as_str));
+    let scored = candidates.map(|candidate| {
+        (strsim::jaro(&word.to_lowercase(), &candidate.to_lowercase()), candidate)
+    });
     match scored.max_by(|a, b| a.0.total_cmp(&b.0)) {
-        Some((similarity, candidate)) if similarity >= MIN_SIMILARITY => format!("did you mean '{candidate}'?"),
+        Some((similarity, candidate)) if similarity >= MIN_SIMILARITY => {
+            format!("did you mean '{candidate}'?")
+        }
         Some(_) | None => "common keywords are kill, cut, drain, move and fail".to_owned(),
     }
 }
@@ -559,7 +702,9 @@ pub(super) fn suggest_verb(word: &str, resources: &[String]) -> String {
 /// Parses properties and their values, up to `of`, `from`, `at` or the end.
 fn property_values(tokens: &mut Tokens) -> Result<Vec<(String, String)>, SyntaxError> {
     let mut values = Vec::new();
-    while !tokens.is_at_end() && !tokens.peek().is_some_and(|w| w == "of" || w == "from" || w == "at") {
+    while !tokens.is_at_end()
+        && !tokens.peek().is_some_and(|w| w == "of" || w == "from" || w == "at")
+    {
         tokens.suggest(properties::TABLE.iter().map(|property| property.name));
         let name = tokens.expect_next("the name of a property")?;
         let value = tokens.expect_next(&format!("a value of '{name}'"))?;

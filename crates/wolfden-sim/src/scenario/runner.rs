@@ -11,8 +11,9 @@ use crate::fault::Fault;
 
 /// An environment that can run a script: the simulated world, or a lab of real processes.
 ///
-/// Methods are called in script order: setup and actions, `begin` once, then the rest. An error of `check` or `check_not`
-/// is reported and the scenario continues; any other ends it, because later steps would be meaningless.
+/// Methods are called in script order: setup and actions, `begin` once, then the rest. An error of
+/// `check` or `check_not` is reported and the scenario continues; any other ends it, because later
+/// steps would be meaningless.
 pub trait Runner {
     /// Why a step failed. The report shows it, formatted with `{:#}`, after the step's line.
     type Error: Display;
@@ -39,7 +40,11 @@ pub trait Runner {
     ///
     /// # Errors
     /// Inner: a refusal or an unknown outcome. Outer: a violated invariant.
-    fn execute(&mut self, operation: &AdminRequest, text: &str) -> Result<Result<(), RequestError>, Self::Error>;
+    fn execute(
+        &mut self,
+        operation: &AdminRequest,
+        text: &str,
+    ) -> Result<Result<(), RequestError>, Self::Error>;
 
     /// Injects a fault. `text` is the script line, for the log.
     ///
@@ -47,8 +52,8 @@ pub trait Runner {
     /// If the fault cannot be injected, such as a failure of a resource that is not running.
     fn inject_fault(&mut self, fault: &Fault, text: &str) -> Result<(), Self::Error>;
 
-    /// Writes at this node and waits for the response, which [`Condition::Write`] tests. `text` is the script line, for
-    /// the log.
+    /// Writes at this node and waits for the response, which [`Condition::Write`] tests. `text` is
+    /// the script line, for the log.
     ///
     /// # Errors
     /// On an invariant violation.
@@ -106,7 +111,10 @@ pub fn run_script(script: &Script, runner: &mut impl Runner) -> Vec<Failure> {
         }
     }
     if let Err(error) = runner.end() {
-        failures.push(Failure::at(script.steps.last().map_or(1, |step| step.line), format!("{error:#}")));
+        failures.push(Failure::at(
+            script.steps.last().map_or(1, |step| step.line),
+            format!("{error:#}"),
+        ));
     }
     failures
 }
@@ -128,7 +136,9 @@ enum StepError<E> {
 #[must_use]
 pub(super) fn describe_error(error: &RequestError) -> String {
     match error {
-        RequestError::Refused(refusal) => format!("was refused with {}: {}", refusal.code, refusal.message),
+        RequestError::Refused(refusal) => {
+            format!("was refused with {}: {}", refusal.code, refusal.message)
+        }
         RequestError::Unknown(reason) => format!("may or may not have been carried out: {reason}"),
     }
 }
@@ -141,11 +151,15 @@ fn run_step<R: Runner>(step: &Step, runner: &mut R) -> Result<(), StepError<R::E
         StepKind::Action(Action::Fault(fault)) => runner.inject_fault(fault, &step.text),
         StepKind::Action(Action::Write(node)) => runner.write(node, &step.text),
         StepKind::Action(Action::Operation(operation)) => {
-            return runner.execute(operation, &step.text).map_err(StepError::Runner)?.map_err(StepError::Request);
+            return runner
+                .execute(operation, &step.text)
+                .map_err(StepError::Runner)?
+                .map_err(StepError::Request);
         }
         StepKind::Refused { code, operation } => {
             // The log shows the operation without the `expect refused CODE:` before it.
-            let text = step.text.split_once(": ").map_or(step.text.as_str(), |(_, request)| request);
+            let text =
+                step.text.split_once(": ").map_or(step.text.as_str(), |(_, request)| request);
             return match runner.execute(operation, text).map_err(StepError::Runner)? {
                 Err(RequestError::Refused(refusal)) if refusal.code == *code => Ok(()),
                 Err(error) => Err(StepError::Request(error)),

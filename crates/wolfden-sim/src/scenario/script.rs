@@ -102,12 +102,13 @@ pub enum Setup {
     },
     /// A witness whose arbitration is an author's own code.
     CustomWitness(CustomWitness),
-    /// A quorum device: a resource in the Cluster Group that can be arbitrated for. It is online after this step.
+    /// A quorum device: a resource in the Cluster Group that can be arbitrated for. It is online
+    /// after this step.
     Device {
         name: String,
         kind: Witness,
-        /// For a disk, the owner's defence interval. For a share, how long a non-owner waits. `None`:
-        /// [`default_device_interval`].
+        /// For a disk, the owner's defence interval. For a share, how long a non-owner waits.
+        /// `None`: [`default_device_interval`].
         interval: Option<Millis>,
     },
 }
@@ -135,7 +136,10 @@ impl CustomWitness {
     /// If the type cannot be loaded, refuses its properties, or escapes virtual time.
     pub fn load(&mut self, loader: &Loader) -> Result<(), arbitration::Error> {
         let algorithm = loader(&self.type_name, self.library.as_deref())?;
-        let algorithm = self.values.iter().fold(algorithm, |algorithm, (name, value)| algorithm.set(name, value));
+        let algorithm = self
+            .values
+            .iter()
+            .fold(algorithm, |algorithm, (name, value)| algorithm.set(name, value));
         if !algorithm.is_real() {
             algorithm.calibrate()?;
         }
@@ -167,12 +171,15 @@ pub fn default_device_interval(kind: Witness, timing: Timing) -> Millis {
         (Witness::Disk, Timing::Lab) => Millis(ArbitrationTiming::DISK.interval_ms),
         (Witness::Disk, Timing::Real) => Millis(ArbitrationTiming::REAL_DISK.interval_ms),
         (Witness::FileShare | Witness::Cloud, Timing::Lab) => LAB_SHARE_DELAY,
-        (Witness::FileShare | Witness::Cloud, Timing::Real) => Millis(ArbitrationTiming::REAL_SHARE.min_wait_ms),
+        (Witness::FileShare | Witness::Cloud, Timing::Real) => {
+            Millis(ArbitrationTiming::REAL_SHARE.min_wait_ms)
+        }
     }
 }
 
-/// The seed of a scenario that names none. With it the nodes join, and the scenario begins, without a pause; every other
-/// seed draws pauses, so that faults meet heartbeats and arbitration at any point of their intervals.
+/// The seed of a scenario that names none. With it the nodes join, and the scenario begins, without
+/// a pause; every other seed draws pauses, so that faults meet heartbeats and arbitration at any
+/// point of their intervals.
 pub const DEFAULT_SEED: u64 = 1;
 
 impl Script {
@@ -188,7 +195,9 @@ impl Script {
     /// What its `witness` line declares.
     pub fn custom_witness_mut(&mut self) -> Option<&mut CustomWitness> {
         self.steps.iter_mut().find_map(|step| {
-            let StepKind::Setup(Setup::CustomWitness(witness)) = &mut step.kind else { return None };
+            let StepKind::Setup(Setup::CustomWitness(witness)) = &mut step.kind else {
+                return None;
+            };
             Some(witness)
         })
     }
@@ -206,7 +215,9 @@ impl Script {
     pub fn load_witness(&mut self, loader: &Loader) -> Result<(), Failure> {
         for step in &mut self.steps {
             if let StepKind::Setup(Setup::CustomWitness(witness)) = &mut step.kind {
-                witness.load(loader).map_err(|error| Failure::at(step.line, format!("{}: {error}", step.text)))?;
+                witness
+                    .load(loader)
+                    .map_err(|error| Failure::at(step.line, format!("{}: {error}", step.text)))?;
             }
         }
         Ok(())
@@ -261,7 +272,10 @@ pub struct AdminRequest {
 
 impl AdminRequest {
     /// A request whose commands do not wait.
-    pub fn new(commands: impl IntoIterator<Item = AdminCommand>, from: Option<String>) -> AdminRequest {
+    pub fn new(
+        commands: impl IntoIterator<Item = AdminCommand>,
+        from: Option<String>,
+    ) -> AdminRequest {
         AdminRequest { commands: commands.into_iter().map(CommandLine::from).collect(), from }
     }
 
@@ -298,7 +312,8 @@ impl WriteOutcome {
     /// Whether this is the expected result. A refusal without a code matches any.
     #[must_use]
     pub fn matches(self, expected: WriteOutcome) -> bool {
-        self == expected || matches!((self, expected), (WriteOutcome::Refused(_), WriteOutcome::Refused(None)))
+        self == expected
+            || matches!((self, expected), (WriteOutcome::Refused(_), WriteOutcome::Refused(None)))
     }
 }
 
@@ -365,11 +380,13 @@ pub enum Condition {
     },
     /// This invariant has been broken, and the run has gone on.
     Broken { invariant: String },
-    /// A file or a folder exists. The path has the placeholders of `wolfden-test`, which alone can check it.
+    /// A file or a folder exists. The path has the placeholders of `wolfden-test`, which alone can
+    /// check it.
     File { path: String },
     /// The result of the last client write.
     Write(WriteOutcome),
-    /// A resource actually runs in the monitors of a node, or nothing does, whatever the cluster state says.
+    /// A resource actually runs in the monitors of a node, or nothing does, whatever the cluster
+    /// state says.
     Runs {
         node: String,
         /// `None`: nothing runs.

@@ -25,7 +25,9 @@ use super::transcript::Transcript;
 
 use super::parse::Names;
 use super::runner::Runner;
-use super::script::{AdminRequest, Condition, DEFAULT_SEED, Moment, Setup, WriteOutcome, default_device_interval};
+use super::script::{
+    AdminRequest, Condition, DEFAULT_SEED, Moment, Setup, WriteOutcome, default_device_interval,
+};
 use crate::fault::{Fault, ServiceFault, SiteFault};
 use crate::invariants::{Invariants, Violation, acknowledged_writes};
 use crate::machine::Machine;
@@ -57,7 +59,8 @@ pub struct SimRunner {
     expected_violations: Vec<String>,
     /// Draws the pauses of the setup; `None` with [`DEFAULT_SEED`].
     phases: Option<Rng>,
-    /// The `link` lines before `begin`. Their packet loss starts at `begin`, so that it cannot disturb the setup.
+    /// The `link` lines before `begin`. Their packet loss starts at `begin`, so that it cannot
+    /// disturb the setup.
     initial_links: Vec<(String, String, LinkQuality)>,
     replies: Vec<(u64, Result<CommandOutput, RequestError>)>,
     writes: u32,
@@ -89,7 +92,9 @@ impl Runner for SimRunner {
             }
             Setup::Site { name, nodes } => self.create_site(name, nodes),
             Setup::DeviceSite { device, site } => self.place_device(device, site),
-            Setup::Group { name, on, preferred, values } => self.create_group(name, on, preferred, values),
+            Setup::Group { name, on, preferred, values } => {
+                self.create_group(name, on, preferred, values)
+            }
             Setup::Resource { name, type_name, group, depends, possible, values } => {
                 self.create_resource(name, type_name.as_deref(), group, depends, possible, values)
             }
@@ -128,7 +133,11 @@ impl Runner for SimRunner {
         self.run_until(until)
     }
 
-    fn execute(&mut self, operation: &AdminRequest, text: &str) -> Result<Result<(), RequestError>, SimError> {
+    fn execute(
+        &mut self,
+        operation: &AdminRequest,
+        text: &str,
+    ) -> Result<Result<(), RequestError>, SimError> {
         let now = self.world()?.now;
         self.record_action(now, text);
         let mut response = Ok(());
@@ -171,7 +180,9 @@ impl Runner for SimRunner {
     fn wait(&mut self, condition: &Condition, timeout: Millis) -> Result<(), SimError> {
         let limit = self.world()?.now + timeout;
         loop {
-            let Err(actual) = self.evaluate(condition) else { return self.check_settled_invariants(condition) };
+            let Err(actual) = self.evaluate(condition) else {
+                return self.check_settled_invariants(condition);
+            };
             if self.world()?.now >= limit {
                 return Err(SimError::Timeout { timeout, actual });
             }
@@ -192,7 +203,9 @@ impl Runner for SimRunner {
 
     fn check_not(&mut self, condition: &Condition) -> Result<(), SimError> {
         match self.evaluate(condition) {
-            Ok(()) => Err(SimError::UnexpectedlyMet(self.transcript.describe_unexpected(condition))),
+            Ok(()) => {
+                Err(SimError::UnexpectedlyMet(self.transcript.describe_unexpected(condition)))
+            }
             Err(unknown @ Mismatch::NoFiles) => Err(unknown.into()),
             Err(_) => Ok(()),
         }
@@ -201,11 +214,16 @@ impl Runner for SimRunner {
     fn write(&mut self, node: &str, text: &str) -> Result<(), SimError> {
         self.writes += 1;
         let name = format!("Write {}", self.writes);
-        let batch =
-            Batch::at("").create_key(acknowledged_writes::KEY).set_value(name.as_str(), Value::dword(self.writes));
+        let batch = Batch::at("")
+            .create_key(acknowledged_writes::KEY)
+            .set_value(name.as_str(), Value::dword(self.writes));
         let now = self.world()?.now;
         self.record_action(now, text);
-        let outcome = match self.submit_tracked(Operation::Registry { batch }.into(), Some(node), Some(name))? {
+        let outcome = match self.submit_tracked(
+            Operation::Registry { batch }.into(),
+            Some(node),
+            Some(name),
+        )? {
             Ok(_) => WriteOutcome::Acknowledged,
             Err(RequestError::Refused(refusal)) => WriteOutcome::Refused(Some(refusal.code)),
             Err(RequestError::Unknown(_)) => WriteOutcome::Unanswered,
@@ -237,7 +255,8 @@ impl SimRunner {
         SimRunner { replicas, ..SimRunner::default() }
     }
 
-    /// Gives new groups and resources random ids instead of consecutive ones. This must not change any decision.
+    /// Gives new groups and resources random ids instead of consecutive ones. This must not change
+    /// any decision.
     #[must_use]
     pub fn with_random_guids(self, seed: u64) -> SimRunner {
         SimRunner { guid_seed: Some(seed), ..self }
@@ -250,8 +269,8 @@ impl SimRunner {
         SimRunner { sabotage, ..SimRunner::default() }
     }
 
-    /// A runner that is at `begin` in the settled copy of a cluster. The invariants need the whole history of a cluster, so
-    /// they are not checked.
+    /// A runner that is at `begin` in the settled copy of a cluster. The invariants need the whole
+    /// history of a cluster, so they are not checked.
     #[must_use]
     pub fn from_copy(mut world: World) -> SimRunner {
         world.measure_outages();
@@ -266,7 +285,8 @@ impl SimRunner {
     /// Records the history from `begin` on, or from now if that is past.
     pub fn record_history(&mut self) {
         self.records_history = true;
-        if let Some(world) = self.world.as_mut().filter(|_| self.transcript.started_at().is_some()) {
+        if let Some(world) = self.world.as_mut().filter(|_| self.transcript.started_at().is_some())
+        {
             world.record_history();
         }
     }
@@ -311,7 +331,9 @@ impl SimRunner {
         let Some(world) = &self.world else { return Names::default() };
         let nodes = world.machines.values().map(|machine| machine.name.clone()).collect();
         let sites = sites::named_sites(world);
-        let Some(state) = world.newest_state() else { return Names { nodes, sites, ..Names::default() } };
+        let Some(state) = world.newest_state() else {
+            return Names { nodes, sites, ..Names::default() };
+        };
         let resources = || state.resources.values();
         Names {
             nodes,
@@ -319,7 +341,9 @@ impl SimRunner {
             groups: state.groups.values().map(|group| group.config.name.clone()).collect(),
             resources: resources().map(|resource| resource.config.name.clone()).collect(),
             devices: resources()
-                .filter_map(|resource| Some((resource.config.name.clone(), world.devices().get(&resource.id)?.kind)))
+                .filter_map(|resource| {
+                    Some((resource.config.name.clone(), world.devices().get(&resource.id)?.kind))
+                })
                 .collect(),
             networks: state.config.networks.iter().map(|network| network.name.clone()).collect(),
         }
@@ -334,11 +358,15 @@ impl SimRunner {
     ///
     /// # Errors
     /// The inner error is the refusal; the outer is a violated invariant.
-    pub fn request(&mut self, command: Operation) -> Result<Result<CommandOutput, RequestError>, SimError> {
+    pub fn request(
+        &mut self,
+        command: Operation,
+    ) -> Result<Result<CommandOutput, RequestError>, SimError> {
         self.submit(command.into(), None)
     }
 
-    /// Logs an action. The cluster does not count as settled until its effects have had time to show.
+    /// Logs an action. The cluster does not count as settled until its effects have had time to
+    /// show.
     pub fn record_action(&mut self, at: Time, text: &str) {
         if let Some(world) = &mut self.world {
             world.record_activity();
@@ -378,7 +406,13 @@ impl SimRunner {
         profile: Profile,
     ) -> Result<(), SimError> {
         self.timing = profile.effective_timing();
-        let mut world = World::form_with_networks(seed, self.sabotage, networks.clone(), self.replicas, profile);
+        let mut world = World::form_with_networks(
+            seed,
+            self.sabotage,
+            networks.clone(),
+            self.replicas,
+            profile,
+        );
         world.guid_source = self.guid_seed.map(Rng::new);
         if let Some(minutes) = clock {
             world.now = next_time_of_day(START, minutes);
@@ -397,15 +431,19 @@ impl SimRunner {
         Ok(())
     }
 
-    /// Pauses for a random part of the failure detection time, which is a multiple of every heartbeat interval.
+    /// Pauses for a random part of the failure detection time, which is a multiple of every
+    /// heartbeat interval.
     fn shift_phase(&mut self) -> Result<(), SimError> {
         let world = self.world.as_ref().ok_or(SimError::NotFormed)?;
-        let (Some(phases), Some(state)) = (&mut self.phases, world.newest_state()) else { return Ok(()) };
+        let (Some(phases), Some(state)) = (&mut self.phases, world.newest_state()) else {
+            return Ok(());
+        };
         let until = world.now + Millis(phases.between(1, state.config.detection_time().0));
         self.run_until(until)
     }
 
-    /// Waits until a node has reported its subnets, so that the networks are numbered as the layout has them.
+    /// Waits until a node has reported its subnets, so that the networks are numbered as the layout
+    /// has them.
     fn wait_for_interfaces(&mut self, node: u32, layout: &NetworkLayout) -> Result<(), SimError> {
         layout.networks_of(node).filter(|_| layout.has_subnets()).try_for_each(|network| {
             let (network, node) = (NetworkLayout::name(network), Some(format!("n{node}")));
@@ -426,9 +464,15 @@ impl SimRunner {
     ) -> Result<(), SimError> {
         let id = self.world()?.next_guid();
         // A new group is owned by the node that receives the request.
-        self.submit_setup(Operation::CreateGroup { id, name: name.to_owned(), group_type: None }, Some(on))?;
+        self.submit_setup(
+            Operation::CreateGroup { id, name: name.to_owned(), group_type: None },
+            Some(on),
+        )?;
         if !preferred.is_empty() {
-            let nodes = preferred.iter().map(|n| self.find_node(n).map(Into::into)).collect::<Result<_, _>>()?;
+            let nodes = preferred
+                .iter()
+                .map(|n| self.find_node(n).map(Into::into))
+                .collect::<Result<_, _>>()?;
             self.submit_setup(Operation::SetPreferredOwners { group: id.into(), nodes }, None)?;
         }
         self.set_properties(Object::Group(id), values)
@@ -453,7 +497,10 @@ impl SimRunner {
         }
         let (name, type_name) = (name.to_owned(), type_name.unwrap_or("Simulated").to_owned());
         let (group, type_name) = (group.into(), type_name.into());
-        self.submit_setup(Operation::CreateResource { id, group, name, type_name, separate_monitor: false }, None)?;
+        self.submit_setup(
+            Operation::CreateResource { id, group, name, type_name, separate_monitor: false },
+            None,
+        )?;
         if !depends.is_empty() {
             self.submit_setup(
                 Operation::SetDependencies { dependent: id.into(), expression: depends.to_owned() },
@@ -461,25 +508,36 @@ impl SimRunner {
             )?;
         }
         if !possible.is_empty() {
-            let possible_ids: Vec<NodeId> = possible.iter().map(|n| self.find_node(n)).collect::<Result<_, _>>()?;
+            let possible_ids: Vec<NodeId> =
+                possible.iter().map(|n| self.find_node(n)).collect::<Result<_, _>>()?;
             let all: Vec<NodeId> = self.world()?.machines.keys().copied().collect();
             for node in all.into_iter().filter(|n| !possible_ids.contains(n)) {
-                self.submit_setup(Operation::RemovePossibleOwner { resource: id.into(), node: node.into() }, None)?;
+                self.submit_setup(
+                    Operation::RemovePossibleOwner { resource: id.into(), node: node.into() },
+                    None,
+                )?;
             }
         }
         self.set_properties(Object::Resource(id), values)
     }
 
     /// Creates a quorum device and waits until it is online.
-    fn create_device(&mut self, name: &str, kind: Witness, interval: Option<Millis>) -> Result<(), SimError> {
+    fn create_device(
+        &mut self,
+        name: &str,
+        kind: Witness,
+        interval: Option<Millis>,
+    ) -> Result<(), SimError> {
         let span = interval.unwrap_or(default_device_interval(kind, self.timing));
         let (type_name, timing) = match kind {
             Witness::Disk => (DISK_TYPE, ArbitrationTiming::disk(span.0)),
             Witness::Cloud => (CLOUD_TYPE, ArbitrationTiming::share(span.0)),
             Witness::FileShare => (SHARE_TYPE, ArbitrationTiming::share(span.0)),
         };
-        // A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the simulator's own types.
-        if !self.world()?.current_state()?.types.contains_key(&wolfden_api::names::fold(type_name)) {
+        // A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the
+        // simulator's own types.
+        if !self.world()?.current_state()?.types.contains_key(&wolfden_api::names::fold(type_name))
+        {
             let register = Operation::CreateType {
                 name: type_name.to_owned(),
                 display_name: type_name.to_owned(),
@@ -502,12 +560,19 @@ impl SimRunner {
             separate_monitor: false,
         };
         self.submit_setup(create, None)?;
-        self.submit_setup(Operation::OnlineResource { resource: id.into(), options: Default::default() }, None)?;
+        self.submit_setup(
+            Operation::OnlineResource { resource: id.into(), options: Default::default() },
+            None,
+        )?;
         let online = Condition::State { name, state: "Online".to_owned(), on: None };
         self.wait(&online, SETUP_TIMEOUT)
     }
 
-    fn set_properties(&mut self, object: Object, values: &[(String, String)]) -> Result<(), SimError> {
+    fn set_properties(
+        &mut self,
+        object: Object,
+        values: &[(String, String)],
+    ) -> Result<(), SimError> {
         if values.is_empty() {
             return Ok(());
         }
@@ -533,7 +598,8 @@ impl SimRunner {
         self.submit_tracked(command, from, None)
     }
 
-    /// Like `submit`. `value_name`: the value that the command writes, which the invariants then track.
+    /// Like `submit`. `value_name`: the value that the command writes, which the invariants then
+    /// track.
     fn submit_tracked(
         &mut self,
         command: Command,
@@ -545,11 +611,15 @@ impl SimRunner {
             None => self.world()?.responsive_node(),
         };
         let Some(node) = node else {
-            return Ok(Err(RequestError::unknown("No node is running to handle the request.".to_owned())));
+            return Ok(Err(RequestError::unknown(
+                "No node is running to handle the request.".to_owned(),
+            )));
         };
         if !self.world()?.machines.get(&node).is_some_and(Machine::is_responsive) {
             let node_label = from.unwrap_or("The node");
-            return Ok(Err(RequestError::unknown(format!("{node_label} is not running, so it cannot respond."))));
+            return Ok(Err(RequestError::unknown(format!(
+                "{node_label} is not running, so it cannot respond."
+            ))));
         }
         let ticket = self.world()?.submit(node, command);
         if let Some(name) = value_name {
@@ -601,8 +671,8 @@ impl SimRunner {
         Ok(())
     }
 
-    /// Moves notices to the log and replies to `replies`. `timestamps` gives each observation's time; the rest get the
-    /// current time.
+    /// Moves notices to the log and replies to `replies`. `timestamps` gives each observation's
+    /// time; the rest get the current time.
     fn drain_observations(&mut self, timestamps: &[Time]) {
         let Some(world) = &mut self.world else { return };
         // The invariants must see the observations before they are taken.
@@ -625,15 +695,19 @@ impl SimRunner {
                 Observation::Action(_) | Observation::Read { .. } => {}
             }
         }
-        for (at, groups) in self.invariants.forced_sides.iter_mut().flat_map(|sides| sides.take_changes()) {
+        for (at, groups) in
+            self.invariants.forced_sides.iter_mut().flat_map(|sides| sides.take_changes())
+        {
             self.transcript.record_split_groups(at, &groups);
         }
     }
 
-    /// Once settled with every node connected and quorate, checks the invariants of a settled cluster.
+    /// Once settled with every node connected and quorate, checks the invariants of a settled
+    /// cluster.
     fn check_settled_invariants(&mut self, condition: &Condition) -> Result<(), SimError> {
         let Some(world) = &self.world else { return Ok(()) };
-        let is_healthy = world.is_fully_connected() && world.machines.values().all(|m| m.is_quorate(world.now));
+        let is_healthy =
+            world.is_fully_connected() && world.machines.values().all(|m| m.is_quorate(world.now));
         if *condition == Condition::Settled && is_healthy {
             self.invariants.check_settled(world).map_err(SimError::Violated)?;
         }

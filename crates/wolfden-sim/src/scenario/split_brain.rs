@@ -1,4 +1,5 @@
-//! Split brain: after a forced quorum a group runs on both sides (reference 7.6). Every runner logs and measures it here.
+//! Split brain: after a forced quorum a group runs on both sides (reference 7.6). Every runner logs
+//! and measures it here.
 
 use clusreg::VecMap;
 use wolfden_api::{Millis, Time};
@@ -29,7 +30,8 @@ pub struct SplitBrain {
 }
 
 impl SplitBrain {
-    /// Records which groups run on both sides from now on. Returns a log entry for each that begins or ceases to.
+    /// Records which groups run on both sides from now on. Returns a log entry for each that begins
+    /// or ceases to.
     pub fn update(&mut self, now: Time, groups: &SplitGroups) -> Vec<NoticeEntry> {
         let mut entries = Vec::new();
         self.since.retain(|group, since| {
@@ -37,8 +39,10 @@ impl SplitBrain {
             if is_over {
                 let length = now.since(*since);
                 self.past.entry(group.clone()).or_insert(Millis(0)).0 += length.0;
-                entries
-                    .push(entry(group, format!("Split brain is over: group '{group}' ran twice for {} ms.", length.0)));
+                entries.push(entry(
+                    group,
+                    format!("Split brain is over: group '{group}' ran twice for {} ms.", length.0),
+                ));
             }
             !is_over
         });
@@ -48,14 +52,17 @@ impl SplitBrain {
                 let nodes = nodes.join(" and ");
                 entries.push(entry(
                     group,
-                    format!("Split brain: group '{group}' runs on {nodes}, since quorum was forced."),
+                    format!(
+                        "Split brain: group '{group}' runs on {nodes}, since quorum was forced."
+                    ),
                 ));
             }
         }
         entries
     }
 
-    /// How long a group has run on both sides in all, or with `None` the longest of any group. `None`: never.
+    /// How long a group has run on both sides in all, or with `None` the longest of any group.
+    /// `None`: never.
     #[must_use]
     pub fn length(&self, now: Time, group: Option<&str>) -> Option<Millis> {
         let total = |name: &String| {
@@ -70,7 +77,12 @@ impl SplitBrain {
     ///
     /// # Errors
     /// What is true instead.
-    pub fn check(&self, now: Time, group: Option<&str>, limit: Option<Length>) -> Result<(), SplitBrainMismatch> {
+    pub fn check(
+        &self,
+        now: Time,
+        group: Option<&str>,
+        limit: Option<Length>,
+    ) -> Result<(), SplitBrainMismatch> {
         let length = self.length(now, group).ok_or(SplitBrainMismatch::Never)?;
         let holds = match limit {
             None => true,

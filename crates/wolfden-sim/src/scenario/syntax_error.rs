@@ -75,11 +75,16 @@ pub(super) enum SyntaxError {
     DurationOutOfRange { limit: Millis, found: Millis },
     #[error(transparent)]
     Layout(#[from] LayoutError),
-    #[error("a fault with 'for' or '--wait' needs a script; leave it out, and write the next step separately")]
+    #[error(
+        "a fault with 'for' or '--wait' needs a script; leave it out, and write the next step \
+         separately"
+    )]
     DurationOutsideScript,
     #[error("a property and its value are expected")]
     NoProperty,
-    #[error("expected an error code and a colon, such as '{code}:', before the operation, not '{found}'")]
+    #[error(
+        "expected an error code and a colon, such as '{code}:', before the operation, not '{found}'"
+    )]
     MissingColon { code: u32, found: String },
     #[error("'{node}' has no link to itself")]
     LinkToItself { node: String },
@@ -93,7 +98,9 @@ pub(super) enum SyntaxError {
     LinkQuality(#[from] wolfden_api::link::LinkQualityError),
     #[error("expected two sides separated by '|'")]
     OneSidedPartition,
-    #[error("'{device}' is a quorum device; cut its storage paths instead of setting its behaviour")]
+    #[error(
+        "'{device}' is a quorum device; cut its storage paths instead of setting its behaviour"
+    )]
     BehaviourOfDevice { device: String },
     /// An error in the arguments of a verb, with the verb's syntax.
     #[error("{error}. Write: {syntax}")]

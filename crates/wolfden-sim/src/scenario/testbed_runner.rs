@@ -1,4 +1,5 @@
-//! Runs a scenario whose witness is used `by hand`. It has no cluster: only nodes that contend for the device.
+//! Runs a scenario whose witness is used `by hand`. It has no cluster: only nodes that contend for
+//! the device.
 
 use wolfden_api::{Millis, RequestError};
 
@@ -37,20 +38,39 @@ impl TestbedRunner {
         testbed.run_until(until_ms);
         for line in &testbed.outcome.log[self.copied_lines..] {
             let text = match &line.location {
-                Some(location) if line.kind.is_device_call() => format!("n{} {}  [{location}]", line.node, line.text),
+                Some(location) if line.kind.is_device_call() => {
+                    format!("n{} {}  [{location}]", line.node, line.text)
+                }
                 Some(_) | None => format!("n{} {}", line.node, line.text),
             };
             let component = "RES".to_owned();
-            let notice =
-                NoticeEntry { component, event: None, source: None, subject: None, step: None, change: None, text };
-            self.entries.push(Entry { at_ms: line.at_ms, kind: EntryKind::Notice(notice), reasons: Vec::new() });
+            let notice = NoticeEntry {
+                component,
+                event: None,
+                source: None,
+                subject: None,
+                step: None,
+                change: None,
+                text,
+            };
+            self.entries.push(Entry {
+                at_ms: line.at_ms,
+                kind: EntryKind::Notice(notice),
+                reasons: Vec::new(),
+            });
         }
         self.copied_lines = testbed.outcome.log.len();
         testbed.error.clone().map_or(Ok(()), |error| Err(error.into()))
     }
 
     fn broken(&mut self) -> Result<Vec<String>, SimError> {
-        Ok(self.testbed()?.outcome.violations.iter().map(|violation| violation.invariant.name().to_owned()).collect())
+        Ok(self
+            .testbed()?
+            .outcome
+            .violations
+            .iter()
+            .map(|violation| violation.invariant.name().to_owned())
+            .collect())
     }
 }
 
@@ -60,10 +80,14 @@ impl Runner for TestbedRunner {
     fn setup(&mut self, step: &Setup) -> Result<(), SimError> {
         match step {
             Setup::Nodes { count, .. } => self.nodes = *count,
-            Setup::CustomWitness(_) if self.testbed.is_some() => return Err(SimError::SecondCustomWitness),
+            Setup::CustomWitness(_) if self.testbed.is_some() => {
+                return Err(SimError::SecondCustomWitness);
+            }
             Setup::CustomWitness(witness) => {
                 let algorithm = witness.algorithm.clone().ok_or(SimError::NoLoader)?;
-                self.testbed.insert(Testbed::new(algorithm, witness.time_max.0, Detail::Log)).open_all(self.nodes);
+                self.testbed
+                    .insert(Testbed::new(algorithm, witness.time_max.0, Detail::Log))
+                    .open_all(self.nodes);
                 self.run_until(0)?;
             }
             Setup::Site { .. }
@@ -82,7 +106,9 @@ impl Runner for TestbedRunner {
     fn advance(&mut self, to: Moment) -> Result<(), SimError> {
         let now_ms = self.testbed()?.now_ms();
         match to {
-            Moment::At(span) if span.0 < now_ms => Err(SimError::MomentHasPassed { elapsed: Millis(now_ms) }),
+            Moment::At(span) if span.0 < now_ms => {
+                Err(SimError::MomentHasPassed { elapsed: Millis(now_ms) })
+            }
             Moment::At(span) => self.run_until(span.0),
             Moment::After(span) => self.run_until(now_ms + span.0),
             Moment::Clock(_) => Err(SimError::NoCluster),
@@ -99,11 +125,17 @@ impl Runner for TestbedRunner {
             Fault::Service { kind: ServiceFault::Kill, nodes } => (&nodes[..], Action::Kill),
             Fault::Service { kind: ServiceFault::Start, nodes } => (&nodes[..], Action::Start),
             Fault::Service { kind: ServiceFault::Thaw, nodes } => (&nodes[..], Action::Resume),
-            Fault::Storage { nodes, cut } => (&nodes[..], if *cut { Action::Cut } else { Action::Restore }),
+            Fault::Storage { nodes, cut } => {
+                (&nodes[..], if *cut { Action::Cut } else { Action::Restore })
+            }
             _ => return Err(SimError::NoCluster),
         };
         let at_ms = self.testbed()?.now_ms();
-        self.entries.push(Entry { at_ms, kind: EntryKind::Action(text.to_owned()), reasons: Vec::new() });
+        self.entries.push(Entry {
+            at_ms,
+            kind: EntryKind::Action(text.to_owned()),
+            reasons: Vec::new(),
+        });
         for node in (1..=self.nodes).filter(|node| nodes.contains(&format!("n{node}"))) {
             self.testbed()?.apply(node, action);
         }
@@ -122,7 +154,11 @@ impl Runner for TestbedRunner {
         let Condition::Broken { invariant } = condition else { return Err(SimError::NoCluster) };
         self.expected.push(invariant.clone());
         let invariants = self.broken()?;
-        if invariants.contains(invariant) { Ok(()) } else { Err(Mismatch::Broken { invariants }.into()) }
+        if invariants.contains(invariant) {
+            Ok(())
+        } else {
+            Err(Mismatch::Broken { invariants }.into())
+        }
     }
 
     fn check_not(&mut self, condition: &Condition) -> Result<(), SimError> {

@@ -38,13 +38,23 @@ pub(super) struct SymbolTable {
 impl SymbolTable {
     /// The kind of the object that has this name. Where several have it, a group comes first.
     pub(super) fn kind_of(&self, name: &str) -> Kind {
-        let lists = [(&self.groups, Kind::Group), (&self.resources, Kind::Resource), (&self.nodes, Kind::Node)];
-        lists.iter().find(|(list, _)| list.find(name).is_some()).map_or(Kind::Network, |(_, kind)| *kind)
+        let lists = [
+            (&self.groups, Kind::Group),
+            (&self.resources, Kind::Resource),
+            (&self.nodes, Kind::Node),
+        ];
+        lists
+            .iter()
+            .find(|(list, _)| list.find(name).is_some())
+            .map_or(Kind::Network, |(_, kind)| *kind)
     }
 
     /// The names before the first line.
     pub(super) fn with_core_groups() -> SymbolTable {
-        SymbolTable { groups: CORE_GROUPS.into_iter().map(str::to_owned).collect(), ..SymbolTable::default() }
+        SymbolTable {
+            groups: CORE_GROUPS.into_iter().map(str::to_owned).collect(),
+            ..SymbolTable::default()
+        }
     }
 }
 
@@ -63,7 +73,8 @@ impl NameList {
 
     /// The name as it was first written.
     pub(super) fn find(&self, name: &str) -> Option<&String> {
-        wolfden_api::names::with_folded(name, |folded| self.by_folded.get(folded)).map(|index| &self.names[*index])
+        wolfden_api::names::with_folded(name, |folded| self.by_folded.get(folded))
+            .map(|index| &self.names[*index])
     }
 }
 
@@ -88,7 +99,8 @@ impl std::ops::Deref for NameList {
 pub(super) struct Tokens {
     tokens: Vec<Token>,
     position: usize,
-    /// The column of the token that was read last, from 1; `end_column` when the line ended too early.
+    /// The column of the token that was read last, from 1; `end_column` when the line ended too
+    /// early.
     error_column: usize,
     /// The column after the last token.
     end_column: usize,
@@ -96,7 +108,8 @@ pub(super) struct Tokens {
     completions: Option<Vec<String>>,
 }
 
-/// Strips a comment: `#` at the beginning or after whitespace, outside of quotation marks and brackets.
+/// Strips a comment: `#` at the beginning or after whitespace, outside of quotation marks and
+/// brackets.
 pub fn strip_comment(line: &str) -> &str {
     if is_shell_command(line) {
         let mut before_hashes = line.match_indices(" #").map(|(index, _)| &line[..index]);
@@ -120,9 +133,11 @@ pub fn strip_comment(line: &str) -> &str {
 #[must_use]
 pub fn quote_name(name: &str) -> String {
     /// The keywords that can appear in the place of a node's name.
-    const KEYWORDS: [&str; 10] =
-        ["all", "cluster", "monitor", "network", "of", "service", "site", "storage", "to", "witness"];
-    let is_plain = name.chars().all(|letter| letter.is_ascii_alphanumeric() || "_.-".contains(letter));
+    const KEYWORDS: [&str; 10] = [
+        "all", "cluster", "monitor", "network", "of", "service", "site", "storage", "to", "witness",
+    ];
+    let is_plain =
+        name.chars().all(|letter| letter.is_ascii_alphanumeric() || "_.-".contains(letter));
     let is_keyword = KEYWORDS.iter().any(|word| name.eq_ignore_ascii_case(word));
     if is_plain && !is_keyword && !name.is_empty() {
         name.to_owned()
@@ -131,29 +146,39 @@ pub fn quote_name(name: &str) -> String {
     }
 }
 
-/// Whether a line has a command of the program `cluster`. Such a line is quoted as in a POSIX shell, so that it can be pasted
-/// from a terminal or from the dashboard.
+/// Whether a line has a command of the program `cluster`. Such a line is quoted as in a POSIX
+/// shell, so that it can be pasted from a terminal or from the dashboard.
 fn is_shell_command(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().take(4).collect();
     matches!(words[..], ["cluster", ..] | ["expect", "refused", _, "cluster"])
 }
 
-/// The words of a line, without their quotation marks; `None` if a quotation mark or bracket is not closed.
+/// The words of a line, without their quotation marks; `None` if a quotation mark or bracket is not
+/// closed.
 pub fn split_words(line: &str) -> Option<Vec<String>> {
     Some(Tokens::split(line).ok()?.tokens.into_iter().map(|token| token.text).collect())
 }
 
 impl Tokens {
-    /// Splits a line at blanks; "quotation marks" and [brackets] keep a name together. Within quotation marks, two of
-    /// them stand for one.
+    /// Splits a line at blanks; "quotation marks" and [brackets] keep a name together. Within
+    /// quotation marks, two of them stand for one.
     pub(super) fn split(line: &str) -> Result<Tokens, ParseError> {
         if is_shell_command(line) {
-            let words = shlex::split(line).ok_or(ParseError { column: 1, kind: SyntaxError::UnclosedQuote })?;
-            let tokens = words.into_iter().map(|text| Token { text, quoted: false, column: 1 }).collect();
-            return Ok(Tokens { tokens, position: 0, error_column: 1, end_column: 1, completions: None });
+            let words = shlex::split(line)
+                .ok_or(ParseError { column: 1, kind: SyntaxError::UnclosedQuote })?;
+            let tokens =
+                words.into_iter().map(|text| Token { text, quoted: false, column: 1 }).collect();
+            return Ok(Tokens {
+                tokens,
+                position: 0,
+                error_column: 1,
+                end_column: 1,
+                completions: None,
+            });
         }
         let mut tokens: Vec<Token> = Vec::new();
-        let (mut text, mut quoted, mut in_quotes, mut in_bracket) = (String::new(), false, false, false);
+        let (mut text, mut quoted, mut in_quotes, mut in_bracket) =
+            (String::new(), false, false, false);
         let (mut start_column, mut open_column, mut end_column) = (1, 1, 1);
         for (index, c) in line.chars().chain([' ']).enumerate() {
             let column = index + 1;
@@ -171,7 +196,11 @@ impl Tokens {
                 }
                 c if c.is_whitespace() && !in_quotes && !in_bracket => {
                     if !text.is_empty() || quoted {
-                        tokens.push(Token { text: std::mem::take(&mut text), quoted, column: start_column });
+                        tokens.push(Token {
+                            text: std::mem::take(&mut text),
+                            quoted,
+                            column: start_column,
+                        });
                         quoted = false;
                         end_column = column;
                     }
@@ -186,12 +215,16 @@ impl Tokens {
             }
         }
         if in_quotes || in_bracket {
-            let kind = if in_quotes { SyntaxError::UnclosedQuote } else { SyntaxError::UnclosedBracket };
+            let kind =
+                if in_quotes { SyntaxError::UnclosedQuote } else { SyntaxError::UnclosedBracket };
             return Err(ParseError { column: open_column, kind });
         }
         if let Some(long) = tokens.iter().find(|w| w.text.len() > MAX_TOKEN_BYTES) {
             let start: String = long.text.chars().take(20).collect();
-            return Err(ParseError { column: long.column, kind: SyntaxError::TokenTooLong { start } });
+            return Err(ParseError {
+                column: long.column,
+                kind: SyntaxError::TokenTooLong { start },
+            });
         }
         let error_column = tokens.first().map_or(1, |w| w.column);
         Ok(Tokens { tokens, position: 0, error_column, end_column, completions: None })
@@ -215,8 +248,11 @@ impl Tokens {
     /// Notes that these words may come next, if this is the end of an unfinished line.
     pub(super) fn suggest<'a>(&mut self, words: impl IntoIterator<Item = &'a str>) {
         let is_after_last_token = self.position >= self.tokens.len();
-        let Some(completions) = self.completions.as_mut().filter(|_| is_after_last_token) else { return };
-        let quote = |word: &str| if word.contains(' ') { format!("\"{word}\"") } else { word.to_owned() };
+        let Some(completions) = self.completions.as_mut().filter(|_| is_after_last_token) else {
+            return;
+        };
+        let quote =
+            |word: &str| if word.contains(' ') { format!("\"{word}\"") } else { word.to_owned() };
         completions.extend(words.into_iter().map(quote));
     }
 
@@ -248,10 +284,14 @@ impl Tokens {
         let Some(token) = self.tokens.get(self.position) else {
             self.error_column = self.end_column;
             let expected = expected.to_owned();
-            return Err(match self.position.checked_sub(1).and_then(|before| self.tokens.get(before)) {
-                Some(before) => SyntaxError::MissingAfter { expected, after: before.text.clone() },
-                None => SyntaxError::Missing { expected },
-            });
+            return Err(
+                match self.position.checked_sub(1).and_then(|before| self.tokens.get(before)) {
+                    Some(before) => {
+                        SyntaxError::MissingAfter { expected, after: before.text.clone() }
+                    }
+                    None => SyntaxError::Missing { expected },
+                },
+            );
         };
         self.position += 1;
         self.error_column = token.column;
@@ -340,12 +380,19 @@ impl Tokens {
         self.defined_name("a resource", &[&symbols.resources])
     }
 
-    pub(super) fn group_or_resource(&mut self, symbols: &SymbolTable) -> Result<String, SyntaxError> {
+    pub(super) fn group_or_resource(
+        &mut self,
+        symbols: &SymbolTable,
+    ) -> Result<String, SyntaxError> {
         self.defined_name("a group or a resource", &[&symbols.groups, &symbols.resources])
     }
 
     /// Consumes a name that is in one of `lists`, and returns it as it was first written.
-    pub(super) fn defined_name(&mut self, expected: &str, lists: &[&NameList]) -> Result<String, SyntaxError> {
+    pub(super) fn defined_name(
+        &mut self,
+        expected: &str,
+        lists: &[&NameList],
+    ) -> Result<String, SyntaxError> {
         self.suggest(lists.iter().flat_map(|list| list.iter()).map(String::as_str));
         let name = self.expect_next(&format!("the name of {expected}"))?;
         lists.iter().find_map(|list| list.find(&name)).cloned().ok_or_else(|| {
@@ -359,8 +406,12 @@ impl Tokens {
         self.name_list("a node", &symbols.nodes)
     }
 
-    /// Consumes one or more node names that end the line. Any other word is reported as an unknown node.
-    pub(super) fn remaining_nodes(&mut self, symbols: &SymbolTable) -> Result<Vec<String>, SyntaxError> {
+    /// Consumes one or more node names that end the line. Any other word is reported as an unknown
+    /// node.
+    pub(super) fn remaining_nodes(
+        &mut self,
+        symbols: &SymbolTable,
+    ) -> Result<Vec<String>, SyntaxError> {
         let mut names = self.nodes(symbols)?;
         if self.peek_name().is_some() {
             names.extend(self.nodes(symbols)?);
@@ -384,7 +435,10 @@ impl Tokens {
 
     // ---- numbers, times ----
 
-    pub(super) fn number<T: std::str::FromStr>(&mut self, expected: &str) -> Result<T, SyntaxError> {
+    pub(super) fn number<T: std::str::FromStr>(
+        &mut self,
+        expected: &str,
+    ) -> Result<T, SyntaxError> {
         let token = self.expect_next(expected)?;
         token.parse().map_err(|_| SyntaxError::invalid_token(expected, &token))
     }
@@ -393,8 +447,9 @@ impl Tokens {
     pub(super) fn duration(&mut self) -> Result<Millis, SyntaxError> {
         let expected = "a time such as 500ms, 2s, 3min or 1h";
         let token = self.expect_next(expected)?;
-        parse_duration(&token)
-            .ok_or_else(|| SyntaxError::invalid_token(&format!("{expected}, not more than 48h,"), &token))
+        parse_duration(&token).ok_or_else(|| {
+            SyntaxError::invalid_token(&format!("{expected}, not more than 48h,"), &token)
+        })
     }
 
     pub(super) fn call(&mut self) -> Result<Call, SyntaxError> {
@@ -409,7 +464,11 @@ impl Tokens {
     }
 
     /// Consumes one of `choices`, ignoring case, and returns it as written in the list.
-    pub(super) fn one_of(&mut self, expected: &str, choices: &[&str]) -> Result<String, SyntaxError> {
+    pub(super) fn one_of(
+        &mut self,
+        expected: &str,
+        choices: &[&str],
+    ) -> Result<String, SyntaxError> {
         self.suggest(choices.iter().copied());
         let token = self.expect_next(expected)?;
         match choices.iter().find(|w| wolfden_api::names::same(w, &token)) {

@@ -1,7 +1,8 @@
 //! The log of a running scenario.
 //!
-//! It has an entry for each action, each notable response, and each notice at information level or above. Replicated
-//! notices appear once; local ones carry the node's name. Times are relative to `begin`.
+//! It has an entry for each action, each notable response, and each notice at information level or
+//! above. Replicated notices appear once; local ones carry the node's name. Times are relative to
+//! `begin`.
 
 use clusreg::VecSet;
 use wolfden_api::{DIGEST_BASIS, Level, RequestError, Time, digest, names};
@@ -17,8 +18,9 @@ use crate::world::settle::LastActivity;
 #[derive(Clone, Debug, Default)]
 pub struct Transcript {
     started_at: Option<Time>,
-    /// Positions of the replicated notices recorded so far; a node that restarts emits them again. Each has a digest of
-    /// its text, because after a forced quorum both sides use the same positions.
+    /// Positions of the replicated notices recorded so far; a node that restarts emits them again.
+    /// Each has a digest of its text, because after a forced quorum both sides use the same
+    /// positions.
     recorded: VecSet<(NoticePosition, u32)>,
     split_brain: SplitBrain,
     entries: Vec<Entry>,
@@ -48,7 +50,11 @@ impl Transcript {
     /// How often an event was reported since the start, optionally by or about one node.
     #[must_use]
     pub fn count_events(&self, event: u32, at: Option<&str>) -> usize {
-        self.notices().filter(|notice| notice.event == Some(event) && at.is_none_or(|node| notice.is_at(node))).count()
+        self.notices()
+            .filter(|notice| {
+                notice.event == Some(event) && at.is_none_or(|node| notice.is_at(node))
+            })
+            .count()
     }
 
     /// Explains the failure of `expect not CONDITION`. For an event, quotes its first occurrence.
@@ -61,7 +67,10 @@ impl Transcript {
                     && at.as_ref().is_none_or(|node| notice.is_at(node))
                 {
                     let (seconds, ms) = (entry.at_ms / 1000, entry.at_ms % 1000);
-                    return format!("event {id} was logged at {seconds}.{ms:03} s: {}", notice.text);
+                    return format!(
+                        "event {id} was logged at {seconds}.{ms:03} s: {}",
+                        notice.text
+                    );
                 }
             }
         }
@@ -70,16 +79,31 @@ impl Transcript {
 
     /// Like [`Transcript::count_events`], for an event that [`operational_log::is_derived`].
     #[must_use]
-    pub fn count_operational_events(&self, event: u32, at: Option<&str>, resources: &[CurrentResource]) -> usize {
-        let notices: Vec<_> = self.notices().map(|notice| (notice.subject.as_ref(), notice.change.as_ref())).collect();
+    pub fn count_operational_events(
+        &self,
+        event: u32,
+        at: Option<&str>,
+        resources: &[CurrentResource],
+    ) -> usize {
+        let notices: Vec<_> = self
+            .notices()
+            .map(|notice| (notice.subject.as_ref(), notice.change.as_ref()))
+            .collect();
         let events = operational_log::derive(resources, &notices).events;
-        events.iter().filter(|found| found.id == event && at.is_none_or(|node| names::same(node, found.node))).count()
+        events
+            .iter()
+            .filter(|found| {
+                found.id == event && at.is_none_or(|node| names::same(node, found.node))
+            })
+            .count()
     }
 
     /// How often a step of an arbitration was reported since the beginning.
     #[must_use]
     pub fn count_steps(&self, step: ArbitrationStep, at: Option<&str>) -> usize {
-        self.notices().filter(|notice| notice.step == Some(step) && at.is_none_or(|node| notice.is_at(node))).count()
+        self.notices()
+            .filter(|notice| notice.step == Some(step) && at.is_none_or(|node| notice.is_at(node)))
+            .count()
     }
 
     fn notices(&self) -> impl Iterator<Item = &NoticeEntry> {
@@ -103,7 +127,9 @@ impl Transcript {
     /// Records a refusal or an unknown outcome.
     pub fn record_error(&mut self, now: Time, error: &RequestError) {
         let text = match error {
-            RequestError::Refused(refusal) => format!("refused with {}: {}", refusal.code, refusal.message),
+            RequestError::Refused(refusal) => {
+                format!("refused with {}: {}", refusal.code, refusal.message)
+            }
             RequestError::Unknown(reason) => format!("unknown: {reason}"),
         };
         self.insert(now, EntryKind::Response { is_refusal: true, text }, Vec::new());
@@ -111,7 +137,11 @@ impl Transcript {
 
     /// Records any other response.
     pub fn record_response(&mut self, now: Time, text: &str) {
-        self.insert(now, EntryKind::Response { is_refusal: false, text: text.to_owned() }, Vec::new());
+        self.insert(
+            now,
+            EntryKind::Response { is_refusal: false, text: text.to_owned() },
+            Vec::new(),
+        );
     }
 
     /// Records a notice.
@@ -139,7 +169,8 @@ impl Transcript {
         &self.split_brain
     }
 
-    /// Records a possibly delayed notice. Entries stay in time order; notices from before `begin` are dropped.
+    /// Records a possibly delayed notice. Entries stay in time order; notices from before `begin`
+    /// are dropped.
     pub fn record_notice_entry(
         &mut self,
         at: Time,
@@ -147,9 +178,9 @@ impl Transcript {
         notice: NoticeEntry,
         reasons: Vec<String>,
     ) {
-        if position
-            .is_some_and(|position| !self.recorded.insert((position, digest(DIGEST_BASIS, notice.text.as_bytes()))))
-            || self.started_at.is_some_and(|start| at < start)
+        if position.is_some_and(|position| {
+            !self.recorded.insert((position, digest(DIGEST_BASIS, notice.text.as_bytes())))
+        }) || self.started_at.is_some_and(|start| at < start)
         {
             return;
         }

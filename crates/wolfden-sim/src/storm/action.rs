@@ -37,7 +37,9 @@ impl From<Fault> for Action {
 impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Action::Faults(faults) => f.write_str(&faults.iter().map(Fault::to_string).collect::<Vec<_>>().join("\n")),
+            Action::Faults(faults) => {
+                f.write_str(&faults.iter().map(Fault::to_string).collect::<Vec<_>>().join("\n"))
+            }
             Action::Client(node, command) => write!(f, "client of node {node}: {command:?}"),
             Action::Write(node, count) => write!(f, "clients of node {node} write {count} values"),
             Action::Read(node, count) => write!(f, "clients of node {node} read {count} times"),

@@ -1,5 +1,5 @@
-//! Generates random administrative commands: every kind of operation, every property, and writes into the registry keys
-//! of objects, with arguments that are mostly valid.
+//! Generates random administrative commands: every kind of operation, every property, and writes
+//! into the registry keys of objects, with arguments that are mostly valid.
 
 use wolfden_api::object::{Object, folder};
 use wolfden_api::registry::{Batch, Value};
@@ -95,7 +95,11 @@ impl CommandGenerator<'_> {
     }
 
     fn group_set_or_rule(&mut self) -> Object {
-        self.pick(&[Object::GroupSet(Guid(0x40)), Object::GroupSet(Guid(0x41)), Object::AffinityRule("Rule".into())])
+        self.pick(&[
+            Object::GroupSet(Guid(0x40)),
+            Object::GroupSet(Guid(0x41)),
+            Object::AffinityRule("Rule".into()),
+        ])
     }
 
     fn object(&mut self) -> Object {
@@ -127,7 +131,8 @@ impl CommandGenerator<'_> {
 
     fn value_name(&mut self, kind: Kind) -> String {
         let internal = self.pick(&ENGINE_VALUES);
-        let common = self.one_of(properties::for_kind(kind).map(|property| property.name), internal);
+        let common =
+            self.one_of(properties::for_kind(kind).map(|property| property.name), internal);
         if self.rng.chance_permille(200) { internal } else { common }.to_owned()
     }
 
@@ -136,14 +141,18 @@ impl CommandGenerator<'_> {
         let key = match self.rng.between(0, 7) {
             0 => folder(object.kind()).to_owned(),
             1 => object.parameters_key(),
-            2 => format!("Checkpoints\\{}\\00000001{}", self.resource(), self.pick(&["", "\\Notes"])),
+            2 => {
+                format!("Checkpoints\\{}\\00000001{}", self.resource(), self.pick(&["", "\\Notes"]))
+            }
             3 => "Quorum".to_owned(),
             _ => object.key(),
         };
         match self.rng.between(0, 5) {
             0 => Batch::at("").delete_tree(key),
             1 => Batch::at("").create_key(key).delete_value(self.value_name(object.kind())),
-            _ => Batch::at("").create_key(key).set_value(self.value_name(object.kind()), self.value()),
+            _ => Batch::at("")
+                .create_key(key)
+                .set_value(self.value_name(object.kind()), self.value()),
         }
     }
 
@@ -178,9 +187,10 @@ impl CommandGenerator<'_> {
                 domains: self.random_bool().then_some((1, 1)),
             },
             12 => Operation::RemoveFromSet { set: None, group: group.into() },
-            _ => {
-                Operation::SetProviders { dependent: self.object(), change: ProviderChange::Add(Object::Group(group)) }
-            }
+            _ => Operation::SetProviders {
+                dependent: self.object(),
+                change: ProviderChange::Add(Object::Group(group)),
+            },
         }
     }
 
@@ -188,7 +198,9 @@ impl CommandGenerator<'_> {
         let resource = self.resource();
         let operation = match self.rng.between(0, 14) {
             0 | 1 => {
-                let type_name = if self.rng.chance_permille(100) { SHARE_TYPE } else { self.pick(&TYPES) }.to_owned();
+                let type_name =
+                    if self.rng.chance_permille(100) { SHARE_TYPE } else { self.pick(&TYPES) }
+                        .to_owned();
                 let (id, group, name) = (self.new_id(), self.group(), self.name());
                 Operation::CreateResource {
                     id,
@@ -199,25 +211,50 @@ impl CommandGenerator<'_> {
                 }
             }
             2 => Operation::DeleteResource { resource: resource.into() },
-            3 | 4 => Operation::OnlineResource { resource: resource.into(), options: Default::default() },
+            3 | 4 => {
+                Operation::OnlineResource { resource: resource.into(), options: Default::default() }
+            }
             5 => Operation::OfflineResource {
                 resource: resource.into(),
                 force: self.random_bool(),
                 options: Default::default(),
             },
             6 => Operation::FailResource { resource: resource.into() },
-            7 => Operation::ChangeResourceGroup { resource: resource.into(), group: self.group().into() },
-            8 => Operation::AddDependency { dependent: resource.into(), provider: self.resource().into() },
-            9 => Operation::RemoveDependency { dependent: resource.into(), provider: self.resource().into() },
-            10 => Operation::AddPossibleOwner { resource: resource.into(), node: self.node().into() },
-            11 => Operation::RemovePossibleOwner { resource: resource.into(), node: self.node().into() },
+            7 => Operation::ChangeResourceGroup {
+                resource: resource.into(),
+                group: self.group().into(),
+            },
+            8 => Operation::AddDependency {
+                dependent: resource.into(),
+                provider: self.resource().into(),
+            },
+            9 => Operation::RemoveDependency {
+                dependent: resource.into(),
+                provider: self.resource().into(),
+            },
+            10 => {
+                Operation::AddPossibleOwner { resource: resource.into(), node: self.node().into() }
+            }
+            11 => Operation::RemovePossibleOwner {
+                resource: resource.into(),
+                node: self.node().into(),
+            },
             12 => Operation::AddCheckpoint {
                 resource: resource.into(),
                 key: CHECKPOINT_KEY.to_owned(),
                 content: String::new(),
             },
-            13 => Operation::DeleteCheckpoint { resource: resource.into(), key: CHECKPOINT_KEY.to_owned() },
-            _ => return NodeCommand::LockResource { resource, reason: self.random_bool().then_some(1) }.into(),
+            13 => Operation::DeleteCheckpoint {
+                resource: resource.into(),
+                key: CHECKPOINT_KEY.to_owned(),
+            },
+            _ => {
+                return NodeCommand::LockResource {
+                    resource,
+                    reason: self.random_bool().then_some(1),
+                }
+                .into();
+            }
         };
         operation.into()
     }
@@ -226,12 +263,23 @@ impl CommandGenerator<'_> {
         match self.rng.between(0, 12) {
             0 => {
                 let [name, display_name, dll_name] = ["Own", "Own", "own.dll"].map(str::to_owned);
-                Operation::CreateType { name, display_name, dll_name, looks_alive_ms: 5_000, is_alive_ms: 60_000 }
+                Operation::CreateType {
+                    name,
+                    display_name,
+                    dll_name,
+                    looks_alive_ms: 5_000,
+                    is_alive_ms: 60_000,
+                }
             }
             1 => Operation::DeleteType { name: self.pick(&TYPES).to_owned().into() },
             2 => Operation::PauseNode {
                 node: self.node().into(),
-                drain: self.pick(&[DrainMode::None, DrainMode::Normal, DrainMode::None, DrainMode::Forced]),
+                drain: self.pick(&[
+                    DrainMode::None,
+                    DrainMode::Normal,
+                    DrainMode::None,
+                    DrainMode::Forced,
+                ]),
                 target: self.random_bool().then(|| self.node().into()),
             },
             3 | 4 => Operation::ResumeNode {
@@ -240,13 +288,21 @@ impl CommandGenerator<'_> {
             },
             5 if self.rng.chance_permille(200) => Operation::EvictNode { node: self.node().into() },
             6 | 7 => {
-                let (kind, size) =
-                    (self.pick(&[Witness::Disk, Witness::FileShare]), self.pick(&[HYBRID_SIZE, LEGACY_SIZE]));
-                // A real client has checked with the DLL that the type can be a witness of this kind.
+                let (kind, size) = (
+                    self.pick(&[Witness::Disk, Witness::FileShare]),
+                    self.pick(&[HYBRID_SIZE, LEGACY_SIZE]),
+                );
+                // A real client has checked with the DLL that the type can be a witness of this
+                // kind.
                 let is_capable = |resource: &&wolfden_engine::state::Resource| {
                     crate::quorum_device::Device::kind_of(&resource.config.type_name) == Some(kind)
                 };
-                let capable = self.state.resources.values().filter(is_capable).map(|resource| Some(resource.id));
+                let capable = self
+                    .state
+                    .resources
+                    .values()
+                    .filter(is_capable)
+                    .map(|resource| Some(resource.id));
                 Operation::SetQuorum {
                     resource: self.one_of(capable, None).map(Into::into),
                     kind: Some(kind),

@@ -1,5 +1,5 @@
-//! A busy cluster of five nodes and a disk witness, for measuring simulator speed. Every invariant is checked, as in a
-//! storm, and there are no faults.
+//! A busy cluster of five nodes and a disk witness, for measuring simulator speed. Every invariant
+//! is checked, as in a storm, and there are no faults.
 
 use wolfden_api::NodeId;
 use wolfden_engine::quorum::Model;
@@ -15,8 +15,8 @@ pub const WRITES_PER_S: u64 = 200;
 /// Bursts of writes per virtual second.
 const BURSTS_PER_S: u64 = 50;
 
-/// Runs the benchmark for the given virtual seconds. Speed is `nodes x seconds` over the CPU time taken; cluster setup
-/// counts towards the CPU time but not the seconds.
+/// Runs the benchmark for the given virtual seconds. Speed is `nodes x seconds` over the CPU time
+/// taken; cluster setup counts towards the CPU time but not the seconds.
 #[must_use]
 pub fn run_benchmark(seed: u64, seconds: u64) -> Outcome {
     let fault_rates = FaultRates { max_delay_ms: 2, max_disk_ms: 3, ..FaultRates::NONE };

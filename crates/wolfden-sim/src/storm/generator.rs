@@ -9,14 +9,17 @@ use wolfden_engine::state::{Node, NodeState};
 use super::action::Action;
 use super::kind::Kind;
 use super::settings::Settings;
-use crate::fault::ServiceFault::{ForceQuorum, FreezeService, KillService, PreventQuorum, Start, Stop, Thaw};
+use crate::fault::ServiceFault::{
+    ForceQuorum, FreezeService, KillService, PreventQuorum, Start, Stop, Thaw,
+};
 use crate::fault::{Behaviour, Call, DeviceFault, Fault, NetworkPart, ServiceFault, StoreFault};
 use crate::rng::Rng;
 use crate::world::World;
 
 /// The longest delay between a quorum change and the fault that hits the quorum owner.
 const MAX_OWNER_FAULT_DELAY_MS: u64 = 400;
-/// In storms of the kind `reconfiguring`, the longest delay between a configuration change and the next fault.
+/// In storms of the kind `reconfiguring`, the longest delay between a configuration change and the
+/// next fault.
 const MAX_RECONFIGURE_FAULT_DELAY_MS: u64 = 20;
 /// A tick of engines in simulated clusters, ms: nodes that start whole ticks apart tick in step.
 const TICK_MS: u64 = 25;
@@ -78,11 +81,18 @@ impl ActionGenerator {
     }
 
     /// The next action; `None` when the random choice does not apply to this storm.
-    pub(super) fn next_action(&mut self, settings: &Settings, world: &World, targets: &Targets) -> Option<Action> {
+    pub(super) fn next_action(
+        &mut self,
+        settings: &Settings,
+        world: &World,
+        targets: &Targets,
+    ) -> Option<Action> {
         let mut action = self.choose_action(settings, world, targets)?;
-        // The loss of only the service is harder for the cluster, because its resources keep running, so that comes more often.
+        // The loss of only the service is harder for the cluster, because its resources keep
+        // running, so that comes more often.
         if let Action::Faults(faults) = &mut action
-            && let [Fault::Service { kind: kind @ (KillService | FreezeService), .. }] = faults.as_mut_slice()
+            && let [Fault::Service { kind: kind @ (KillService | FreezeService), .. }] =
+                faults.as_mut_slice()
             && self.machine_rng.chance_permille(250)
         {
             *kind = if *kind == KillService { ServiceFault::Kill } else { ServiceFault::Freeze };
@@ -90,7 +100,12 @@ impl ActionGenerator {
         Some(action)
     }
 
-    fn choose_action(&mut self, settings: &Settings, world: &World, targets: &Targets) -> Option<Action> {
+    fn choose_action(
+        &mut self,
+        settings: &Settings,
+        world: &World,
+        targets: &Targets,
+    ) -> Option<Action> {
         let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
         let node = self.rng.pick(&nodes).copied()?;
         let other = self.rng.pick(&nodes).copied()?;
@@ -111,7 +126,8 @@ impl ActionGenerator {
             }
             return Some(self.restart_or_kill(settings, world, node));
         }
-        if settings.kind == Kind::Administering && !self.fault_next && self.rng.chance_permille(600) {
+        if settings.kind == Kind::Administering && !self.fault_next && self.rng.chance_permille(600)
+        {
             self.fault_next = self.rng.chance_permille(100);
             return Some(Action::Client(
                 other,
@@ -123,19 +139,33 @@ impl ActionGenerator {
         }
         if std::mem::take(&mut self.fault_next) {
             return Some(match self.rng.between(0, 3) {
-                0 if node != other => {
-                    Fault::Link { a: name(world, node), b: name(world, other), one_way: false, cut: true }.into()
+                0 if node != other => Fault::Link {
+                    a: name(world, node),
+                    b: name(world, other),
+                    one_way: false,
+                    cut: true,
                 }
-                1 => Action::Client(other, self.random_reconfiguration(settings, node, group, targets).into()),
+                .into(),
+                1 => Action::Client(
+                    other,
+                    self.random_reconfiguration(settings, node, group, targets).into(),
+                ),
                 _ => node_fault(world, KillService, node),
             });
         }
         if settings.kind == Kind::Reconfiguring && self.rng.chance_permille(150) {
             self.fault_next = self.rng.chance_permille(600);
-            return Some(Action::Client(other, self.random_reconfiguration(settings, node, group, targets).into()));
+            return Some(Action::Client(
+                other,
+                self.random_reconfiguration(settings, node, group, targets).into(),
+            ));
         }
         if settings.backups && self.rng.chance_permille(BACKUPS_PER_MILLE) {
-            let fault = if self.rng.chance_permille(600) { StoreFault::BackUp } else { StoreFault::RollBack };
+            let fault = if self.rng.chance_permille(600) {
+                StoreFault::BackUp
+            } else {
+                StoreFault::RollBack
+            };
             return Some(Fault::Store { node: name(world, node), fault }.into());
         }
         let is_running = world.machines.get(&node).is_some_and(|m| m.engine.is_some());
@@ -143,7 +173,9 @@ impl ActionGenerator {
         let may_cut = settings.cuts && !self.has_forced && node != other;
         match self.rng.between(0, 119) {
             0..=9 if settings.kills && is_running => Some(node_fault(world, KillService, node)),
-            10..=24 if !is_running && self.has_forced => Some(node_fault(world, PreventQuorum, node)),
+            10..=24 if !is_running && self.has_forced => {
+                Some(node_fault(world, PreventQuorum, node))
+            }
             10..=24 if !is_running => Some(node_fault(world, Start, node)),
             25..=29 if settings.freezes => Some(node_fault(world, FreezeService, node)),
             30..=39 => Some(node_fault(world, Thaw, node)),
@@ -159,25 +191,38 @@ impl ActionGenerator {
             48..=56 if self.rng.chance_permille(300) => Some(Fault::RepairLinks.into()),
             48..=56 => restore_link(world, node, other),
             57..=61 if settings.failures => {
-                let behaviours = [Behaviour::Works].into_iter().chain(self.random_behaviours(settings));
-                let set =
-                    |behaviour| Fault::SetBehaviour { resource: resource_name.clone(), behaviour, nodes: Vec::new() };
+                let behaviours =
+                    [Behaviour::Works].into_iter().chain(self.random_behaviours(settings));
+                let set = |behaviour| Fault::SetBehaviour {
+                    resource: resource_name.clone(),
+                    behaviour,
+                    nodes: Vec::new(),
+                };
                 Some(Action::Faults(behaviours.map(set).collect()))
             }
             62..=66 if settings.failures => Some(Fault::Fail(resource_name).into()),
             67..=69 if settings.kills => Some(node_fault(world, Stop, node)),
-            70..=79 => Some(Action::Client(other, self.random_command(group, resource, node).into())),
+            70..=79 => {
+                Some(Action::Client(other, self.random_command(group, resource, node).into()))
+            }
             80..=84 if settings.storage_faults || settings.wipes => {
                 targets.device.map(|_| self.random_storage_fault(settings, world, node))
             }
             85..=87 if settings.disk_faults => Some(self.random_disk_fault(world, node)),
             88..=90 if settings.quorum_changes => {
                 self.owner_fault_next = true;
-                Some(Action::Client(other, self.random_quorum_change(settings, node, targets).into()))
+                Some(Action::Client(
+                    other,
+                    self.random_quorum_change(settings, node, targets).into(),
+                ))
             }
-            91..=93 if settings.false_reports => {
-                Some(Fault::KillNodeMonitor { node: name(world, node), is_core: self.rng.chance_permille(300) }.into())
-            }
+            91..=93 if settings.false_reports => Some(
+                Fault::KillNodeMonitor {
+                    node: name(world, node),
+                    is_core: self.rng.chance_permille(300),
+                }
+                .into(),
+            ),
             94..=97 if settings.forced_quorum && may_force_quorum(world) => {
                 self.has_forced = true;
                 let node = name(world, node);
@@ -197,7 +242,8 @@ impl ActionGenerator {
         }
     }
 
-    /// Runs episodes: everything is repaired and settles; then the network splits and the host of the witness stalls.
+    /// Runs episodes: everything is repaired and settles; then the network splits and the host of
+    /// the witness stalls.
     fn next_split_action(
         &mut self,
         settings: &Settings,
@@ -211,58 +257,93 @@ impl ActionGenerator {
         if self.faults_left == 0 {
             let up = world.newest_state()?.up_nodes();
             self.is_burst = false;
-            return Some(match (world.machines.values().find(|m| !m.is_responsive()), world.storage_cuts().first()) {
-                _ if !world.cuts().is_empty() => Fault::RepairLinks.into(),
-                (Some(machine), _) if machine.frozen => node_fault(world, Thaw, machine.id),
-                (Some(machine), _) => node_fault(world, Start, machine.id),
-                (None, Some(cut)) => cut_storage(world, *cut, false),
-                (None, None) if host.is_none() || up.len() < world.machines.len() => Action::Write(node, 1),
-                (None, None) => {
-                    (self.faults_left, self.is_burst) = (self.rng.between(4, 16), true);
-                    Action::Client(
-                        other,
-                        Operation::MoveGroup {
-                            group: group.into(),
-                            to: Some(node.into()),
-                            options: Default::default(),
-                        }
-                        .into(),
-                    )
-                }
-            });
+            return Some(
+                match (
+                    world.machines.values().find(|m| !m.is_responsive()),
+                    world.storage_cuts().first(),
+                ) {
+                    _ if !world.cuts().is_empty() => Fault::RepairLinks.into(),
+                    (Some(machine), _) if machine.frozen => node_fault(world, Thaw, machine.id),
+                    (Some(machine), _) => node_fault(world, Start, machine.id),
+                    (None, Some(cut)) => cut_storage(world, *cut, false),
+                    (None, None) if host.is_none() || up.len() < world.machines.len() => {
+                        Action::Write(node, 1)
+                    }
+                    (None, None) => {
+                        (self.faults_left, self.is_burst) = (self.rng.between(4, 16), true);
+                        Action::Client(
+                            other,
+                            Operation::MoveGroup {
+                                group: group.into(),
+                                to: Some(node.into()),
+                                options: Default::default(),
+                            }
+                            .into(),
+                        )
+                    }
+                },
+            );
         }
         self.faults_left -= 1;
         let host = host.unwrap_or(node);
-        let was_burst = std::mem::replace(&mut self.is_burst, world.cuts().is_empty() || self.rng.chance_permille(400));
+        let was_burst = std::mem::replace(
+            &mut self.is_burst,
+            world.cuts().is_empty() || self.rng.chance_permille(400),
+        );
         if world.cuts().is_empty() && was_burst {
             let side = self.rng.between(1, (1 << world.machines.len()) - 2);
-            let members = |bit| world.machines.values().filter(move |m| (side >> (m.id.0 - 1)) & 1 == bit);
-            let sides = [1, 0].map(|bit| members(bit).map(|machine| machine.name.clone()).collect()).to_vec();
+            let members =
+                |bit| world.machines.values().filter(move |m| (side >> (m.id.0 - 1)) & 1 == bit);
+            let sides = [1, 0]
+                .map(|bit| members(bit).map(|machine| machine.name.clone()).collect())
+                .to_vec();
             return Some(Fault::Partition { sides }.into());
         }
         Some(match self.rng.between(0, 15) {
             0 | 1 => node_fault(world, FreezeService, host),
-            2..=4 => node_fault(world, Thaw, world.machines.values().find(|m| m.frozen).map_or(node, |m| m.id)),
+            2..=4 => node_fault(
+                world,
+                Thaw,
+                world.machines.values().find(|m| m.frozen).map_or(node, |m| m.id),
+            ),
             5 | 6 => cut_storage(world, host, true),
-            7 | 8 => cut_storage(world, world.storage_cuts().first().copied().unwrap_or(node), false),
-            9 => node_fault(world, KillService, if self.rng.chance_permille(600) { host } else { node }),
-            10 => node_fault(world, Start, world.machines.values().find(|m| m.engine.is_none()).map_or(node, |m| m.id)),
+            7 | 8 => {
+                cut_storage(world, world.storage_cuts().first().copied().unwrap_or(node), false)
+            }
+            9 => node_fault(
+                world,
+                KillService,
+                if self.rng.chance_permille(600) { host } else { node },
+            ),
+            10 => node_fault(
+                world,
+                Start,
+                world.machines.values().find(|m| m.engine.is_none()).map_or(node, |m| m.id),
+            ),
             11 | 12 => restore_link(world, node, other)?,
             13 if targets.device.is_none() => return None,
-            13 => {
-                device_fault(DeviceFault::Slow(Millis(*self.rng.pick(&[0, 0, 80, 400, 900])? * settings.time_scale())))
-            }
+            13 => device_fault(DeviceFault::Slow(Millis(
+                *self.rng.pick(&[0, 0, 80, 400, 900])? * settings.time_scale(),
+            ))),
             14 => Action::Client(host, self.random_quorum_change(settings, node, targets).into()),
-            _ if settings.disk_faults => {
-                Action::Client(host, self.random_reconfiguration(settings, node, group, targets).into())
-            }
+            _ if settings.disk_faults => Action::Client(
+                host,
+                self.random_reconfiguration(settings, node, group, targets).into(),
+            ),
             _ => Action::Write(node, 2),
         })
     }
 
     /// Cuts links of one network at a time, then repairs them all together.
-    fn next_network_action(&mut self, settings: &Settings, world: &World, a: NodeId, b: NodeId) -> Option<Action> {
-        let networks = world.newest_state().map(|state| state.config.networks.as_slice()).unwrap_or_default();
+    fn next_network_action(
+        &mut self,
+        settings: &Settings,
+        world: &World,
+        a: NodeId,
+        b: NodeId,
+    ) -> Option<Action> {
+        let networks =
+            world.newest_state().map(|state| state.config.networks.as_slice()).unwrap_or_default();
         let network = match world.network_cuts().first() {
             None => {
                 let index = self.rng.between(0, u64::from(settings.networks.saturating_sub(1)));
@@ -283,7 +364,11 @@ impl ActionGenerator {
         if let Some(machine) = world.machines.values().find(|m| m.engine.is_none()) {
             return node_fault(world, Start, machine.id);
         }
-        let victim = world.machines.values().find(|m| prefers_leader && m.is_leader()).map_or(fallback, |m| m.id);
+        let victim = world
+            .machines
+            .values()
+            .find(|m| prefers_leader && m.is_leader())
+            .map_or(fallback, |m| m.id);
         let is_graceful = settings.kind == Kind::WitnessSurvival && self.rng.chance_permille(300);
         node_fault(world, if is_graceful { Stop } else { KillService }, victim)
     }
@@ -298,10 +383,16 @@ impl ActionGenerator {
     }
 
     /// A fault of the node that owns the quorum resource, or of the leader.
-    fn random_owner_fault(&mut self, settings: &Settings, world: &World, targets: &Targets) -> Option<Action> {
+    fn random_owner_fault(
+        &mut self,
+        settings: &Settings,
+        world: &World,
+        targets: &Targets,
+    ) -> Option<Action> {
         let owner = world.newest_state().and_then(|s| s.quorum_owner());
         let leader = world.machines.values().find(|m| m.is_leader()).map(|m| m.id);
-        let victim = if self.rng.chance_permille(700) { owner.or(leader) } else { leader.or(owner) }?;
+        let victim =
+            if self.rng.chance_permille(700) { owner.or(leader) } else { leader.or(owner) }?;
         Some(match self.rng.between(0, 4) {
             0 | 1 if settings.kills => node_fault(world, KillService, victim),
             2 if settings.freezes => node_fault(world, FreezeService, victim),
@@ -352,7 +443,12 @@ impl ActionGenerator {
     }
 
     /// A change of the quorum: the same device under another model, no device, or a node's weight.
-    fn random_quorum_change(&mut self, settings: &Settings, node: NodeId, targets: &Targets) -> Operation {
+    fn random_quorum_change(
+        &mut self,
+        settings: &Settings,
+        node: NodeId,
+        targets: &Targets,
+    ) -> Operation {
         let kind = settings.model.witness().unwrap_or(Witness::Disk);
         let (resource, size) = match self.rng.between(0, 3) {
             0 => (None, 0),
@@ -360,13 +456,20 @@ impl ActionGenerator {
             2 if settings.model != Model::DiskOnly => {
                 let values = vec![(
                     common::node::NODE_WEIGHT.to_owned(),
-                    Some(wolfden_api::registry::Value::dword(u32::from(self.rng.chance_permille(500)))),
+                    Some(wolfden_api::registry::Value::dword(u32::from(
+                        self.rng.chance_permille(500),
+                    ))),
                 )];
                 return Operation::SetProperties { object: Object::Node(node), values };
             }
             _ => (targets.device, HYBRID_SIZE),
         };
-        Operation::SetQuorum { resource: resource.map(Into::into), kind: Some(kind), size, path: String::new() }
+        Operation::SetQuorum {
+            resource: resource.map(Into::into),
+            kind: Some(kind),
+            size,
+            path: String::new(),
+        }
     }
 
     fn random_behaviours(&mut self, settings: &Settings) -> Vec<Behaviour> {
@@ -391,16 +494,28 @@ impl ActionGenerator {
 
     fn random_command(&mut self, group: Guid, resource: Guid, node: NodeId) -> Operation {
         match self.rng.between(0, 8) {
-            0 => Operation::MoveGroup { group: group.into(), to: Some(node.into()), options: Default::default() },
-            1 | 2 => Operation::MoveGroup { group: group.into(), to: None, options: Default::default() },
+            0 => Operation::MoveGroup {
+                group: group.into(),
+                to: Some(node.into()),
+                options: Default::default(),
+            },
+            1 | 2 => {
+                Operation::MoveGroup { group: group.into(), to: None, options: Default::default() }
+            }
             3 => Operation::OfflineGroup { group: group.into(), options: Default::default() },
-            4 => Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() },
+            4 => Operation::OnlineGroup {
+                group: group.into(),
+                node: None,
+                options: Default::default(),
+            },
             5 => Operation::OfflineResource {
                 resource: resource.into(),
                 force: self.rng.chance_permille(300),
                 options: Default::default(),
             },
-            6 => Operation::OnlineResource { resource: resource.into(), options: Default::default() },
+            6 => {
+                Operation::OnlineResource { resource: resource.into(), options: Default::default() }
+            }
             7 => Operation::PauseNode {
                 node: node.into(),
                 drain: DrainMode::from_switches(self.rng.chance_permille(500), false),
@@ -411,11 +526,13 @@ impl ActionGenerator {
     }
 }
 
-/// Quorum may be forced only if no node has it and no frozen node could resume with it. No resource may be running in
-/// isolation either: a forced node with an old log cannot know of it.
+/// Quorum may be forced only if no node has it and no frozen node could resume with it. No resource
+/// may be running in isolation either: a forced node with an old log cannot know of it.
 fn may_force_quorum(world: &World) -> bool {
     let is_active = |m: &crate::machine::Machine| {
-        m.engine.as_ref().is_some_and(|e| e.is_quorate(m.clock(world.now)) || e.is_in_grace(m.clock(world.now)))
+        m.engine
+            .as_ref()
+            .is_some_and(|e| e.is_quorate(m.clock(world.now)) || e.is_in_grace(m.clock(world.now)))
     };
     !world.machines.values().any(|m| is_active(m) || m.frozen || !m.isolated_until.is_empty())
 }

@@ -22,7 +22,8 @@ pub enum Kind {
     Partitions,
     /// Services that die all the time, on slow disks.
     Crashes,
-    /// Disk-only quorum on a slow disk, whose owner is frequently frozen, killed and cut off from it.
+    /// Disk-only quorum on a slow disk, whose owner is frequently frozen, killed and cut off from
+    /// it.
     DiskOnly,
     /// Nodes and a witness vote, and the quorum model changes while owners die.
     Takeover,
@@ -38,26 +39,29 @@ pub enum Kind {
     WrongClocks,
     /// The whole cluster is stopped repeatedly, while nodes start and die.
     ClusterStops,
-    /// One node after another dies and comes back, most often the leader. There are no other faults, and all nodes tick
-    /// in step.
+    /// One node after another dies and comes back, most often the leader. There are no other
+    /// faults, and all nodes tick in step.
     RollingCrashes,
     /// Nodes that return with a rolled-back store.
     Backups,
-    /// Two networks, one of which loses links while nodes die one by one. Survivors must be unaffected.
+    /// Two networks, one of which loses links while nodes die one by one. Survivors must be
+    /// unaffected.
     RedundantNetworks,
-    /// One to four nodes, most often two with a witness. Votes, heartbeat thresholds and resiliency periods are changed within
-    /// milliseconds of faults.
+    /// One to four nodes, most often two with a witness. Votes, heartbeat thresholds and resiliency
+    /// periods are changed within milliseconds of faults.
     Reconfiguring,
-    /// Like `RollingCrashes`, with two or four nodes and a witness whose vote is needed. Its host dies too, and nodes
-    /// stop cleanly.
+    /// Like `RollingCrashes`, with two or four nodes and a witness whose vote is needed. Its host
+    /// dies too, and nodes stop cleanly.
     WitnessSurvival,
-    /// Two or four nodes and a witness with slow arbitration. The network splits while the host of the witness stalls.
+    /// Two or four nodes and a witness with slow arbitration. The network splits while the host of
+    /// the witness stalls.
     SplitBrain,
-    /// Every kind of administrative operation, property change and write into the keys of objects, within milliseconds
-    /// of faults.
+    /// Every kind of administrative operation, property change and write into the keys of objects,
+    /// within milliseconds of faults.
     Administering,
-    /// Every flush on every node takes up to several seconds, and the cluster must settle without faster disks. With odd seeds
-    /// nodes also die; with even seeds there is no other fault, so no node may lose quorum.
+    /// Every flush on every node takes up to several seconds, and the cluster must settle without
+    /// faster disks. With odd seeds nodes also die; with even seeds there is no other fault, so no
+    /// node may lose quorum.
     SlowDisks,
     /// Any faults, in a cluster with a disk witness and two shared volumes.
     SharedVolumes,
@@ -66,7 +70,9 @@ pub enum Kind {
 /// An unknown kind name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links, reconfiguring, surviving, splitting, administering, flushing, volumes"
+    "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, \
+     takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links, \
+     reconfiguring, surviving, splitting, administering, flushing, volumes"
 )]
 pub struct UnknownKindError(pub String);
 
@@ -137,7 +143,8 @@ impl FromStr for Kind {
     type Err = UnknownKindError;
 
     fn from_str(text: &str) -> Result<Kind, UnknownKindError> {
-        let found = Kind::ALL.into_iter().find(|kind| wolfden_api::names::same(kind.as_str(), text));
+        let found =
+            Kind::ALL.into_iter().find(|kind| wolfden_api::names::same(kind.as_str(), text));
         found.ok_or_else(|| UnknownKindError(text.to_owned()))
     }
 }
@@ -164,7 +171,9 @@ impl Settings {
             Kind::ClusterStops => base.for_cluster_stops(),
             Kind::RollingCrashes => base.for_rolling_crashes(),
             Kind::Backups => base.for_backups(),
-            Kind::RedundantNetworks => Settings { networks: 2, action_interval_ms: 700, ..base.for_rolling_crashes() },
+            Kind::RedundantNetworks => {
+                Settings { networks: 2, action_interval_ms: 700, ..base.for_rolling_crashes() }
+            }
             Kind::Reconfiguring => base.for_reconfiguring(),
             Kind::WitnessSurvival => base.for_witness_survival(),
             Kind::SplitBrain => base.for_split_brain(),
@@ -185,13 +194,19 @@ impl Settings {
         }
     }
 
-    /// The generated model if it has both nodes and a witness as voters; otherwise node and file share majority.
+    /// The generated model if it has both nodes and a witness as voters; otherwise node and file
+    /// share majority.
     fn hybrid_model(self) -> Model {
-        if self.model == Model::NodeAndDiskMajority { self.model } else { Model::NodeAndFileShareMajority }
+        if self.model == Model::NodeAndDiskMajority {
+            self.model
+        } else {
+            Model::NodeAndFileShareMajority
+        }
     }
 
     fn for_slow_disks(self) -> Settings {
-        // A witness is checked after each of its flushes, so a lease that needs its vote cannot outlast a slow one.
+        // A witness is checked after each of its flushes, so a lease that needs its vote cannot
+        // outlast a slow one.
         let kills = !self.seed.is_multiple_of(2);
         let needs_witness = kills || self.nodes == 1 || self.model == Model::DiskOnly;
         let max_disk_ms = 1_000 * (1 + self.seed / 2 % 4);
@@ -262,7 +277,8 @@ impl Settings {
     }
 
     fn for_partitions(self) -> Settings {
-        let fault_rates = FaultRates { loss: 80, max_delay_ms: 60, max_disk_ms: 100, ..self.fault_rates };
+        let fault_rates =
+            FaultRates { loss: 80, max_delay_ms: 60, max_disk_ms: 100, ..self.fault_rates };
         Settings {
             nodes: 5,
             groups: 4,
@@ -279,7 +295,8 @@ impl Settings {
 
     fn for_crashes(self) -> Settings {
         let fault_rates = FaultRates { max_disk_ms: 100, ..self.fault_rates };
-        Settings { kills: true, cuts: true, action_interval_ms: 300, fault_rates, ..self }.with_node_majority()
+        Settings { kills: true, cuts: true, action_interval_ms: 300, fault_rates, ..self }
+            .with_node_majority()
     }
 
     fn for_disk_only(self) -> Settings {
@@ -330,20 +347,34 @@ impl Settings {
     }
 
     fn for_false_reports(self) -> Settings {
-        Settings { failures: true, false_reports: true, action_interval_ms: 300, ..self }.with_node_majority()
+        Settings { failures: true, false_reports: true, action_interval_ms: 300, ..self }
+            .with_node_majority()
     }
 
     fn for_read_heavy(self) -> Settings {
-        Settings { reads_per_mille: 950, freezes: true, cuts: true, action_interval_ms: 150, ..self }
+        Settings {
+            reads_per_mille: 950,
+            freezes: true,
+            cuts: true,
+            action_interval_ms: 150,
+            ..self
+        }
     }
 
     fn for_wrong_clocks(self) -> Settings {
         // No resource failures: a clock jump of years would expire every failover period.
-        Settings { kills: true, cuts: true, failures: false, action_interval_ms: 300, ..self }.with_node_majority()
+        Settings { kills: true, cuts: true, failures: false, action_interval_ms: 300, ..self }
+            .with_node_majority()
     }
 
     fn for_cluster_stops(self) -> Settings {
-        Settings { kills: true, forced_quorum: false, wipes: false, action_interval_ms: 400, ..self }
+        Settings {
+            kills: true,
+            forced_quorum: false,
+            wipes: false,
+            action_interval_ms: 400,
+            ..self
+        }
     }
 
     fn for_backups(self) -> Settings {
@@ -362,7 +393,14 @@ impl Settings {
     }
 
     fn for_forced_quorum(self) -> Settings {
-        Settings { kills: true, cuts: true, forced_quorum: true, wipes: false, action_interval_ms: 400, ..self }
+        Settings {
+            kills: true,
+            cuts: true,
+            forced_quorum: true,
+            wipes: false,
+            action_interval_ms: 400,
+            ..self
+        }
     }
 
     fn for_reconfiguring(self) -> Settings {
@@ -372,7 +410,11 @@ impl Settings {
             7 | 8 => 3,
             _ => 4,
         };
-        let model = if self.model == Model::NodeMajority { Model::NodeAndFileShareMajority } else { self.model };
+        let model = if self.model == Model::NodeMajority {
+            Model::NodeAndFileShareMajority
+        } else {
+            self.model
+        };
         Settings {
             nodes,
             model,
@@ -386,9 +428,11 @@ impl Settings {
         }
     }
 
-    /// Links and disks stay within the limits of `majority_keeps`; odd seeds are exactly at those limits.
+    /// Links and disks stay within the limits of `majority_keeps`; odd seeds are exactly at those
+    /// limits.
     fn for_rolling_crashes(self) -> Settings {
-        let (max_delay_ms, max_disk_ms) = if self.seed.is_multiple_of(2) { (1, 1) } else { (20, 50) };
+        let (max_delay_ms, max_disk_ms) =
+            if self.seed.is_multiple_of(2) { (1, 1) } else { (20, 50) };
         Settings {
             nodes: self.nodes.max(3),
             kills: true,

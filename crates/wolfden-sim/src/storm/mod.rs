@@ -1,7 +1,7 @@
 //! A storm: a safety phase with faults on, then a liveness phase with faults off.
 //!
-//! The safety phase's actions are generated and recorded as it runs. The list can be replayed with parts omitted, which
-//! is how [`shrink`] finds the actions needed to violate an invariant.
+//! The safety phase's actions are generated and recorded as it runs. The list can be replayed with
+//! parts omitted, which is how [`shrink`] finds the actions needed to violate an invariant.
 
 mod action;
 mod admin_commands;
@@ -80,19 +80,23 @@ pub struct Run {
     pub violated_at_ms: u64,
 }
 
-/// Everything must have settled this long after the faults ended, for each second of the detection time.
+/// Everything must have settled this long after the faults ended, for each second of the detection
+/// time.
 pub const SETTLE_LIMIT: Millis = Millis(60_000);
 /// The most resources in a group.
 pub const MAX_RESOURCES_PER_GROUP: u64 = 3;
-/// For every n-th seed, the first group keeps running while its node is isolated, for `RESILIENCY_S` seconds.
+/// For every n-th seed, the first group keeps running while its node is isolated, for
+/// `RESILIENCY_S` seconds.
 const ISOLATION_EVERY_NTH_SEED: u64 = 3;
 const RESILIENCY_S: u32 = 5;
-/// The id of the quorum device: the next one after those of the cluster and its core groups. The others follow it.
+/// The id of the quorum device: the next one after those of the cluster and its core groups. The
+/// others follow it.
 pub const FIRST_ID: Guid = crate::world::numbered_guid(4);
 const WITNESS: &str = "Witness";
 /// How long the device may take to come online and to get its vote, without faults.
 const QUORUM_SETUP_TIMEOUT_MS: u64 = 5_000;
-/// A wiped quorum device may have held the deciding vote: quorum is forced after this long, as an administrator would.
+/// A wiped quorum device may have held the deciding vote: quorum is forced after this long, as an
+/// administrator would.
 const FORCE_AFTER: Millis = Millis(20_000);
 const CLEAR_QUARANTINE_INTERVAL: Millis = Millis(2_000);
 
@@ -109,7 +113,11 @@ struct Storm {
 }
 
 /// Runs a storm. With `trace`, also returns all observations as text.
-pub fn run(settings: Settings, sabotage: impl Into<Sabotage>, trace: bool) -> (Outcome, Option<String>) {
+pub fn run(
+    settings: Settings,
+    sabotage: impl Into<Sabotage>,
+    trace: bool,
+) -> (Outcome, Option<String>) {
     let run = run_with_actions(settings, sabotage.into(), None, trace);
     (run.outcome, run.trace)
 }
@@ -127,8 +135,13 @@ pub fn build_cluster(settings: &Settings, replicas: Replicas) -> Result<World, V
     }
 }
 
-/// Runs a storm, and returns its world too. `prepare` gets that when the cluster is built, before the first fault.
-pub fn run_observed(settings: Settings, trace: bool, prepare: impl FnOnce(&mut World)) -> (Run, World) {
+/// Runs a storm, and returns its world too. `prepare` gets that when the cluster is built, before
+/// the first fault.
+pub fn run_observed(
+    settings: Settings,
+    trace: bool,
+    prepare: impl FnOnce(&mut World),
+) -> (Run, World) {
     let mut storm = Storm::new(&settings, Sabotage::default(), Replicas::Independent, trace);
     storm.build(&settings);
     prepare(&mut storm.world);
@@ -137,7 +150,12 @@ pub fn run_observed(settings: Settings, trace: bool, prepare: impl FnOnce(&mut W
 
 /// Runs a storm with these actions or, with `None`, actions generated from its seed.
 #[must_use]
-pub fn run_with_actions(settings: Settings, sabotage: Sabotage, actions: Option<&[TimedAction]>, trace: bool) -> Run {
+pub fn run_with_actions(
+    settings: Settings,
+    sabotage: Sabotage,
+    actions: Option<&[TimedAction]>,
+    trace: bool,
+) -> Run {
     let mut storm = Storm::new(&settings, sabotage, Replicas::Independent, trace);
     storm.build(&settings);
     play(storm, settings, actions).0
@@ -157,7 +175,8 @@ fn play(mut storm: Storm, settings: Settings, actions: Option<&[TimedAction]>) -
             }
         }
     }
-    let violated_at_ms = if storm.violation.is_some() { storm.world.now.since(storm.started_at).0 } else { 0 };
+    let violated_at_ms =
+        if storm.violation.is_some() { storm.world.now.since(storm.started_at).0 } else { 0 };
     if storm.violation.is_none() {
         settled_after_ms = storm.run_liveness_phase(&settings);
     }
@@ -208,7 +227,10 @@ impl Storm {
             self.run_for(1_000);
         }
         let device = self.world.next_guid();
-        assert_eq!(device, FIRST_ID, "the cluster and its two core groups take the first three ids");
+        assert_eq!(
+            device, FIRST_ID,
+            "the cluster and its two core groups take the first three ids"
+        );
         for g in 1..=settings.groups {
             self.build_group(g, settings, &mut rng);
         }
@@ -223,14 +245,20 @@ impl Storm {
         if settings.kind == Kind::SharedVolumes {
             VOLUME_DISKS.into_iter().for_each(|name| self.build_volume(name));
         }
-        let quarantine = (!settings.quarantines).then_some((common::cluster::QUARANTINE_THRESHOLD, 0));
+        let quarantine =
+            (!settings.quarantines).then_some((common::cluster::QUARANTINE_THRESHOLD, 0));
         let heartbeats = [
             (common::cluster::SAME_SUBNET_DELAY, settings.heartbeat_delay),
             (common::cluster::SAME_SUBNET_THRESHOLD, settings.heartbeat_threshold),
         ];
-        let values =
-            heartbeats.into_iter().chain(quarantine).map(|(name, value)| (name.to_owned(), Some(Value::dword(value))));
-        self.submit_setup(Operation::SetProperties { object: Object::Cluster, values: values.collect() });
+        let values = heartbeats
+            .into_iter()
+            .chain(quarantine)
+            .map(|(name, value)| (name.to_owned(), Some(Value::dword(value))));
+        self.submit_setup(Operation::SetProperties {
+            object: Object::Cluster,
+            values: values.collect(),
+        });
         if settings.rolling_crashes || settings.skew {
             self.restart_all(settings, &mut rng);
         }
@@ -243,7 +271,9 @@ impl Storm {
         self.world.remember_resources();
         if let Some(mut timing) = self.world.devices().get(&device).map(|device| device.timing) {
             let fault = DeviceFault::Slow(Millis(settings.witness_latency_ms));
-            if let Err(error) = self.world.inject(&Fault::Device { device: WITNESS.to_owned(), fault }) {
+            if let Err(error) =
+                self.world.inject(&Fault::Device { device: WITNESS.to_owned(), fault })
+            {
                 self.fail("heals", format!("before any fault was injected, {error}"));
             }
             if matches!(settings.kind, Kind::WitnessSurvival | Kind::SplitBrain) {
@@ -265,7 +295,9 @@ impl Storm {
         if settings.skew {
             for machine in self.world.machines.values_mut() {
                 machine.skew = i64::try_from(rng.between(0, 5_000)).unwrap_or(0);
-                machine.drift = i64::try_from(rng.between(0, 2 * MAX_DRIFT.unsigned_abs())).unwrap_or(0) - MAX_DRIFT;
+                machine.drift = i64::try_from(rng.between(0, 2 * MAX_DRIFT.unsigned_abs()))
+                    .unwrap_or(0)
+                    - MAX_DRIFT;
             }
         }
         ids.iter().for_each(|id| self.world.start(*id));
@@ -275,15 +307,23 @@ impl Storm {
     fn build_group(&mut self, number: u64, settings: &Settings, rng: &mut Rng) {
         let group = self.world.next_guid();
         self.targets.groups.push(group);
-        self.submit_setup(Operation::CreateGroup { id: group, name: format!("G{number}"), group_type: None });
+        self.submit_setup(Operation::CreateGroup {
+            id: group,
+            name: format!("G{number}"),
+            group_type: None,
+        });
         if number == 1 && settings.seed.is_multiple_of(ISOLATION_EVERY_NTH_SEED) {
             // It keeps running without a lease, and still must not run twice.
-            let values = vec![(common::group::RESILIENCY_PERIOD.to_owned(), Some(Value::dword(RESILIENCY_S)))];
+            let values = vec![(
+                common::group::RESILIENCY_PERIOD.to_owned(),
+                Some(Value::dword(RESILIENCY_S)),
+            )];
             self.submit_setup(Operation::SetProperties { object: Object::Group(group), values });
         }
         let mut previous = None;
         for index in 1..=MAX_RESOURCES_PER_GROUP {
-            // Ids do not depend on the number of resources, so that a list of actions fits a smaller cluster too.
+            // Ids do not depend on the number of resources, so that a list of actions fits a
+            // smaller cluster too.
             let id = self.world.next_guid();
             if index > settings.resources {
                 continue;
@@ -302,35 +342,60 @@ impl Storm {
             let values = [
                 (common::resource::PENDING_TIMEOUT, 1_000),
                 (common::resource::RESTART_THRESHOLD, 3),
-                (common::resource::RESTART_PERIOD, if rng.chance_permille(500) { 20_000 } else { 900_000 }),
+                (
+                    common::resource::RESTART_PERIOD,
+                    if rng.chance_permille(500) { 20_000 } else { 900_000 },
+                ),
                 (common::resource::RETRY_PERIOD_ON_FAILURE, 3_600_000),
             ];
-            let values = values.map(|(name, value)| (name.to_owned(), Some(Value::dword(value)))).to_vec();
+            let values =
+                values.map(|(name, value)| (name.to_owned(), Some(Value::dword(value)))).to_vec();
             self.submit_setup(Operation::SetProperties { object: Object::Resource(id), values });
             if settings.nodes > 2 && rng.chance_permille(100) {
                 let node = NodeId(u32::try_from(rng.between(2, settings.nodes)).unwrap_or(2));
-                self.submit_setup(Operation::RemovePossibleOwner { resource: id.into(), node: node.into() });
+                self.submit_setup(Operation::RemovePossibleOwner {
+                    resource: id.into(),
+                    node: node.into(),
+                });
             }
             if let Some(provider) = previous.replace(id) {
-                self.submit_setup(Operation::AddDependency { dependent: id.into(), provider: provider.into() });
+                self.submit_setup(Operation::AddDependency {
+                    dependent: id.into(),
+                    provider: provider.into(),
+                });
             }
         }
-        self.submit_setup(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+        self.submit_setup(Operation::OnlineGroup {
+            group: group.into(),
+            node: None,
+            options: Default::default(),
+        });
     }
 
     fn build_volume(&mut self, name: &str) {
         let id = self.world.next_guid();
         let group = wolfden_api::GroupRef::Name("Available Storage".to_owned());
         let (name, type_name) = (name.to_owned(), DISK_TYPE.to_owned().into());
-        self.submit_setup(Operation::CreateResource { id, group, name, type_name, separate_monitor: false });
-        self.submit_setup(Operation::OnlineResource { resource: id.into(), options: Default::default() });
+        self.submit_setup(Operation::CreateResource {
+            id,
+            group,
+            name,
+            type_name,
+            separate_monitor: false,
+        });
+        self.submit_setup(Operation::OnlineResource {
+            resource: id.into(),
+            options: Default::default(),
+        });
         self.run_for(2_000);
         self.submit_setup(Operation::ShareDisk { resource: id.into(), volume: None });
     }
 
     /// Creates a quorum device in the core group, brings it online and sets the quorum model.
     fn build_quorum(&mut self, id: Guid, kind: Witness, settings: &Settings) {
-        let Some(group) = self.world.newest_state().and_then(|s| s.find_group("Cluster Group")).map(|g| g.id) else {
+        let Some(group) =
+            self.world.newest_state().and_then(|s| s.find_group("Cluster Group")).map(|g| g.id)
+        else {
             return self.fail("heals", "there is no core group".to_owned());
         };
         let type_name = if kind == Witness::Disk { DISK_TYPE } else { SHARE_TYPE };
@@ -342,17 +407,23 @@ impl Storm {
             type_name: type_name.into(),
             separate_monitor: false,
         });
-        self.submit_setup(Operation::OnlineResource { resource: id.into(), options: Default::default() });
+        self.submit_setup(Operation::OnlineResource {
+            resource: id.into(),
+            options: Default::default(),
+        });
         let limit = self.world.now + Millis(QUORUM_SETUP_TIMEOUT_MS);
         let is_online = |world: &World| {
-            world.newest_state().is_some_and(|s| s.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online))
+            world.newest_state().is_some_and(|s| {
+                s.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online)
+            })
         };
         while self.violation.is_none() && !is_online(&self.world) {
             self.run_for(50);
             if self.world.now > limit {
                 return self.fail(
                     "heals",
-                    "the quorum resource does not come online before any fault was injected".to_owned(),
+                    "the quorum resource does not come online before any fault was injected"
+                        .to_owned(),
                 );
             }
         }
@@ -365,9 +436,13 @@ impl Storm {
         });
         self.targets.device = Some(id);
         self.run_for(QUORUM_SETUP_TIMEOUT_MS);
-        let is_hosted = self.world.newest_state().and_then(|s| s.quorum.witness.as_ref()?.host).is_some();
+        let is_hosted =
+            self.world.newest_state().and_then(|s| s.quorum.witness.as_ref()?.host).is_some();
         if !is_hosted {
-            self.fail("heals", "the witness votes nowhere before any fault was injected".to_owned());
+            self.fail(
+                "heals",
+                "the witness votes nowhere before any fault was injected".to_owned(),
+            );
         }
     }
 
@@ -376,7 +451,10 @@ impl Storm {
             return;
         }
         if let Err(refusal) = self.world.execute(command.clone()) {
-            self.fail("heals", format!("{command:?} was refused before any fault was injected: {refusal}"));
+            self.fail(
+                "heals",
+                format!("{command:?} was refused before any fault was injected: {refusal}"),
+            );
         }
         self.observe();
     }
@@ -387,7 +465,8 @@ impl Storm {
     fn run_for(&mut self, duration_ms: u64) {
         let until = self.world.now + Millis(duration_ms);
         while self.violation.is_none() && self.world.now < until {
-            let step_until = (self.world.now + Millis(1)).max(self.world.next_at().unwrap_or(until)).min(until);
+            let step_until =
+                (self.world.now + Millis(1)).max(self.world.next_at().unwrap_or(until)).min(until);
             self.world.run_until(step_until, |_| {});
             self.observe();
         }
@@ -418,7 +497,8 @@ impl Storm {
             self.run_for(delay_ms);
             if let Some(action) = generator.next_action(settings, &self.world, &self.targets) {
                 self.apply(&action);
-                performed.push(TimedAction { at_ms: self.world.now.since(self.started_at).0, action });
+                performed
+                    .push(TimedAction { at_ms: self.world.now.since(self.started_at).0, action });
             }
         }
     }
@@ -441,7 +521,8 @@ impl Storm {
         match action {
             Action::Faults(faults) => {
                 for fault in faults {
-                    // It may no longer apply: its resource is not running, or shrinking has removed its node.
+                    // It may no longer apply: its resource is not running, or shrinking has removed
+                    // its node.
                     let _ = self.world.inject(fault);
                     self.world.observations.push(Observation::Action(fault.to_string()));
                 }
@@ -481,7 +562,8 @@ impl Storm {
         let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
         for id in &ids {
             self.world.thaw(*id);
-            // A node started with prevent quorum waits for ever if no cluster forms: restart it normally.
+            // A node started with prevent quorum waits for ever if no cluster forms: restart it
+            // normally.
             let engine = self.world.machines.get(id).and_then(|m| m.engine.as_ref());
             if engine.is_some_and(|e| e.config().prevent_quorum) {
                 self.world.kill_service(*id);
@@ -495,8 +577,10 @@ impl Storm {
         let start = self.world.now;
         let mut clear_at = start;
         // What a majority has lost to restored backups is gone for good.
-        let has_restored_backup = self.world.machines.values().any(|machine| machine.restore_count > 0);
-        let mut may_force = has_restored_backup || self.world.devices().values().any(|device| device.wipe_count > 0);
+        let has_restored_backup =
+            self.world.machines.values().any(|machine| machine.restore_count > 0);
+        let mut may_force = has_restored_backup
+            || self.world.devices().values().any(|device| device.wipe_count > 0);
         let unsettled = if settings.kind == Kind::Administering {
             liveness::unsettled_under_any_policy
         } else {
@@ -505,9 +589,14 @@ impl Storm {
         // Settling takes a number of detection times and a number of flushes.
         let mut scale = settings.time_scale().max(self.world.fault_rates.max_disk_ms / 1_000);
         while self.violation.is_none() {
-            scale = scale.max(self.world.newest_state().map_or(0, |state| state.longest_grace_timeout().0 / 1_000));
+            scale = scale.max(
+                self.world
+                    .newest_state()
+                    .map_or(0, |state| state.longest_grace_timeout().0 / 1_000),
+            );
             self.run_for(200 * scale);
-            // A service that was stopped in an orderly way during the storm ends now at the latest; it starts again.
+            // A service that was stopped in an orderly way during the storm ends now at the latest;
+            // it starts again.
             for id in &ids {
                 self.world.start(*id);
             }
@@ -524,7 +613,11 @@ impl Storm {
                 // Vote changes may still have been in progress; then it has not settled yet.
                 if self.violation.is_none() && unsettled(&self.world).is_empty() {
                     // An evicted node no longer follows the log.
-                    let members = self.world.newest_state().map(|state| state.nodes.clone()).unwrap_or_default();
+                    let members = self
+                        .world
+                        .newest_state()
+                        .map(|state| state.nodes.clone())
+                        .unwrap_or_default();
                     self.world.machines.retain(|id, _| members.contains_key(id));
                     self.violation = self.invariants.check_settled(&self.world).err();
                     break;
@@ -532,7 +625,10 @@ impl Storm {
             }
             if self.world.now.since(start).0 > SETTLE_LIMIT.0 * scale {
                 let unsettled = unsettled(&self.world);
-                let message = format!("not settled {} ms after the faults ended: {unsettled}", SETTLE_LIMIT.0 * scale);
+                let message = format!(
+                    "not settled {} ms after the faults ended: {unsettled}",
+                    SETTLE_LIMIT.0 * scale
+                );
                 self.fail("heals", message);
             }
         }
@@ -542,8 +638,14 @@ impl Storm {
     /// If no node has quorum, forces it on the node with the newest log; the others join that node.
     fn force_quorum_on_newest(&mut self) {
         let is_quorate = |m: &Machine| m.holds_lease(self.world.now);
-        let newest = self.world.machines.values().max_by_key(|m| (m.lineage, raft_log::last_position(&m.stored)));
-        let Some(newest) = newest.filter(|_| !self.world.machines.values().any(is_quorate)).map(|m| m.id) else {
+        let newest = self
+            .world
+            .machines
+            .values()
+            .max_by_key(|m| (m.lineage, raft_log::last_position(&m.stored)));
+        let Some(newest) =
+            newest.filter(|_| !self.world.machines.values().any(is_quorate)).map(|m| m.id)
+        else {
             return;
         };
         let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();

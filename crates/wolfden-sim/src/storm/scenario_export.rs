@@ -1,14 +1,16 @@
-//! Exports a storm as a scenario file: the same objects, and the same actions at the same times. The restart and
-//! resiliency settings and the possible owners are not exported.
+//! Exports a storm as a scenario file: the same objects, and the same actions at the same times.
+//! The restart and resiliency settings and the possible owners are not exported.
 //!
-//! Anything the scenario language cannot express (fault rates, clocks, reads) becomes a comment. A scenario has
-//! different random delays, so only the storm itself, whose command is at the top, is sure to reproduce the violation.
+//! Anything the scenario language cannot express (fault rates, clocks, reads) becomes a comment. A
+//! scenario has different random delays, so only the storm itself, whose command is at the top, is
+//! sure to reproduce the violation.
 
 use std::fmt::Write as _;
 
 use clusreg::VecMap;
 use wolfden_api::{
-    ChangeOptions, DrainMode, Failback, GroupRef, Guid, NodeId, NodeRef, Operation, ResourceRef, Witness,
+    ChangeOptions, DrainMode, Failback, GroupRef, Guid, NodeId, NodeRef, Operation, ResourceRef,
+    Witness,
 };
 use wolfden_engine::quorum::{LEGACY_SIZE, Model};
 use wolfden_engine::state::Command;
@@ -48,14 +50,19 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
     }
     let _ = writeln!(
         text,
-        "# {} of {original_action_count} actions of the storm are left. It is replayed, and shrunk again, by",
+        "# {} of {original_action_count} actions of the storm are left. It is replayed, and shrunk \
+         again, by",
         actions.len()
     );
     let _ = writeln!(text, "#     {} --shrink", outcome.replay_command());
     for (name, value) in settings.to_pairs() {
         let _ = writeln!(text, "# {name} {value}");
     }
-    let networks = if settings.networks > 1 { format!(" networks {}", settings.networks) } else { String::new() };
+    let networks = if settings.networks > 1 {
+        format!(" networks {}", settings.networks)
+    } else {
+        String::new()
+    };
     let _ = writeln!(text, "\nnodes {}{networks} seed {}", settings.nodes, settings.seed);
     for g in 1..=settings.groups {
         let _ = writeln!(text, "group G{g} on n1");
@@ -74,7 +81,8 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
         for disk in super::VOLUME_DISKS {
             let _ = writeln!(
                 text,
-                "disk {disk}\ncluster resource move-group {disk} \"Available Storage\"\ncluster disk share {disk}"
+                "disk {disk}\ncluster resource move-group {disk} \"Available Storage\"\n\
+                 cluster disk share {disk}"
             );
         }
     }
@@ -106,7 +114,11 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
         }
         text.push('\n');
     }
-    let _ = writeln!(text, "at {}ms\n# faults off: everything has to settle", settings.duration_ms.max(last + 1));
+    let _ = writeln!(
+        text,
+        "at {}ms\n# faults off: everything has to settle",
+        settings.duration_ms.max(last + 1)
+    );
     let _ = writeln!(text, "heal\nuntil settled within {}s", 60 * settings.time_scale());
     text
 }
@@ -114,7 +126,8 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
 /// An action in the scenario language; `None` if it cannot be expressed.
 fn action_line(action: &Action, names: &VecMap<Guid, String>) -> Option<String> {
     match action {
-        // A storm does not mind that a resource cannot fail while it is not running, but a scenario would stop there.
+        // A storm does not mind that a resource cannot fail while it is not running, but a scenario
+        // would stop there.
         Action::Faults(faults) if matches!(faults[..], [Fault::Fail(_)]) => None,
         Action::Faults(_) => Some(action.to_string()),
         Action::Client(node, command) => request_line(node, command, names),
@@ -125,11 +138,15 @@ fn action_line(action: &Action, names: &VecMap<Guid, String>) -> Option<String> 
     }
 }
 
-/// A client's command as a scenario line; `None` if it cannot be expressed or storms do not generate it.
+/// A client's command as a scenario line; `None` if it cannot be expressed or storms do not
+/// generate it.
 fn request_line(node: &NodeId, command: &Command, names: &VecMap<Guid, String>) -> Option<String> {
     let Command::Client(operation) = command else { return None };
-    let group_name = |group: &GroupRef| if let GroupRef::Id(id) = group { names.get(id) } else { None };
-    let resource_name = |resource: &ResourceRef| if let ResourceRef::Id(id) = resource { names.get(id) } else { None };
+    let group_name =
+        |group: &GroupRef| if let GroupRef::Id(id) = group { names.get(id) } else { None };
+    let resource_name = |resource: &ResourceRef| {
+        if let ResourceRef::Id(id) = resource { names.get(id) } else { None }
+    };
     let node_clause = |word: &str, node: &Option<NodeRef>| match node {
         None => String::new(),
         Some(NodeRef::Id(id)) => format!(" {word} n{id}"),
@@ -145,7 +162,9 @@ fn request_line(node: &NodeId, command: &Command, names: &VecMap<Guid, String>) 
         Operation::OnlineGroup { group, node, options } if *options == ChangeOptions::default() => {
             format!("online {}{}", group_name(group)?, node_clause("on", node))
         }
-        Operation::OfflineResource { resource, force, options } if *options == ChangeOptions::default() => {
+        Operation::OfflineResource { resource, force, options }
+            if *options == ChangeOptions::default() =>
+        {
             format!("offline {}{}", resource_name(resource)?, if *force { " force" } else { "" })
         }
         Operation::OnlineResource { resource, options } if *options == ChangeOptions::default() => {
@@ -163,8 +182,12 @@ fn request_line(node: &NodeId, command: &Command, names: &VecMap<Guid, String>) 
         Operation::SetQuorum { kind: Some(Witness::Disk), size: LEGACY_SIZE, .. } => {
             "quorum disk only Witness".to_owned()
         }
-        Operation::SetQuorum { kind: Some(Witness::Disk), .. } => "quorum node and disk Witness".to_owned(),
-        Operation::SetQuorum { kind: Some(Witness::FileShare), .. } => "quorum node and share Witness".to_owned(),
+        Operation::SetQuorum { kind: Some(Witness::Disk), .. } => {
+            "quorum node and disk Witness".to_owned()
+        }
+        Operation::SetQuorum { kind: Some(Witness::FileShare), .. } => {
+            "quorum node and share Witness".to_owned()
+        }
         _ => return None,
     };
     Some(format!("{text} from n{node}"))

@@ -49,7 +49,8 @@ pub struct Settings {
     pub false_reports: bool,
     /// Clock skew and drift.
     pub skew: bool,
-    /// Storage paths that are cut, reservations that are lost, a quorum device that is slow or full.
+    /// Storage paths that are cut, reservations that are lost, a quorum device that is slow or
+    /// full.
     pub storage_faults: bool,
     /// A quorum device that is wiped.
     pub wipes: bool,
@@ -59,8 +60,8 @@ pub struct Settings {
     pub quorum_changes: bool,
     /// Quorum is forced when there is none.
     pub forced_quorum: bool,
-    /// The only fault is nodes dying and returning one by one. All start in the same millisecond, or whole ticks apart,
-    /// so they tick in step.
+    /// The only fault is nodes dying and returning one by one. All start in the same millisecond,
+    /// or whole ticks apart, so they tick in step.
     pub rolling_crashes: bool,
     /// Stores of nodes are backed up, and rolled back to an earlier state.
     pub backups: bool,
@@ -75,8 +76,9 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Generates the settings of a seed. Each seed turns on another subset of the faults. Weighted towards what has
-    /// been found to be dangerous: disk-only quorum, a slow witness, takeovers while voters change, many reads.
+    /// Generates the settings of a seed. Each seed turns on another subset of the faults. Weighted
+    /// towards what has been found to be dangerous: disk-only quorum, a slow witness, takeovers
+    /// while voters change, many reads.
     #[must_use]
     pub fn from_seed(seed: u64) -> Settings {
         let mut rng = Rng::new(seed ^ 0xA5A5);
@@ -88,7 +90,8 @@ impl Settings {
             65..=79 => Model::NodeAndFileShareMajority,
             _ => Model::NodeMajority,
         };
-        let nodes = *rng.pick(&[1, 2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 4, 4, 4, 5, 5, 6, 7]).unwrap_or(&2);
+        let nodes =
+            *rng.pick(&[1, 2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 4, 4, 4, 5, 5, 6, 7]).unwrap_or(&2);
         // The commonest real cluster is two nodes and a witness that votes beside them.
         let model = match rng.between(0, 3) {
             0 | 1 if nodes == 2 => Model::NodeAndFileShareMajority,
@@ -123,7 +126,11 @@ impl Settings {
             action_interval_ms: rng.between(200, 2_000),
             model,
             dynamic_quorum: rng.chance_permille(800),
-            witness_latency_ms: if has_witness && rng.chance_permille(400) { rng.between(2, 60) } else { 0 },
+            witness_latency_ms: if has_witness && rng.chance_permille(400) {
+                rng.between(2, 60)
+            } else {
+                0
+            },
             reads_per_mille: *rng.pick(&[0, 0, 300, 900]).unwrap_or(&0),
             kills: rng.chance_permille(600),
             freezes: rng.chance_permille(500),
@@ -146,7 +153,8 @@ impl Settings {
         }
     }
 
-    /// The detection time in whole seconds. The times of a storm are made for one second, and grow with this.
+    /// The detection time in whole seconds. The times of a storm are made for one second, and grow
+    /// with this.
     #[must_use]
     pub fn time_scale(&self) -> u64 {
         (u64::from(self.heartbeat_delay) * u64::from(self.heartbeat_threshold)).div_ceil(1_000)

@@ -1,8 +1,9 @@
 //! Finds a shorter storm that violates the same invariant.
 //!
-//! The storm is replayed with some safety-phase actions removed (delta debugging: halves, quarters, ... single
-//! actions), and those not needed for the violation stay out. The same goes for nodes, groups, resources and the fault
-//! rates. Each attempt is a separate run with the same seed, so the result always reproduces the violation.
+//! The storm is replayed with some safety-phase actions removed (delta debugging: halves, quarters,
+//! ... single actions), and those not needed for the violation stay out. The same goes for nodes,
+//! groups, resources and the fault rates. Each attempt is a separate run with the same seed, so the
+//! result always reproduces the violation.
 
 use super::{Outcome, Run, Settings, TimedAction, run_with_actions};
 use crate::sabotage::Sabotage;
@@ -34,18 +35,20 @@ struct Search<'a> {
     progress: &'a mut dyn FnMut(u32, usize),
 }
 
-/// Shrinks the storm with these settings. `None`: it violates no invariant. After each run, `progress` receives the run
-/// count and the actions remaining.
+/// Shrinks the storm with these settings. `None`: it violates no invariant. After each run,
+/// `progress` receives the run count and the actions remaining.
 pub fn shrink(
     settings: Settings,
     sabotage: Sabotage,
     max_runs: u32,
     progress: &mut dyn FnMut(u32, usize),
 ) -> Option<ShrunkStorm> {
-    let Run { outcome, actions, violated_at_ms, .. } = run_with_actions(settings, sabotage, None, false);
+    let Run { outcome, actions, violated_at_ms, .. } =
+        run_with_actions(settings, sabotage, None, false);
     let invariant = outcome.violation.as_ref()?.invariant;
     let original_action_count = actions.len();
-    let mut search = Search { sabotage, invariant, settings, actions, outcome, runs: 1, max_runs, progress };
+    let mut search =
+        Search { sabotage, invariant, settings, actions, outcome, runs: 1, max_runs, progress };
     if violated_at_ms > 0 && search.outcome.settled_after_ms == 0 {
         // Cut the storm off after the violation.
         search.try_settings(Settings { duration_ms: violated_at_ms + 1, ..settings });
@@ -74,10 +77,12 @@ impl Search<'_> {
         }
         self.runs += 1;
         let run = run_with_actions(settings, self.sabotage, Some(&actions), false);
-        let reproduces = run.outcome.violation.as_ref().is_some_and(|b| b.invariant == self.invariant);
+        let reproduces =
+            run.outcome.violation.as_ref().is_some_and(|b| b.invariant == self.invariant);
         if reproduces {
             // Actions after the violation are not needed.
-            let happened = |timed: &TimedAction| run.violated_at_ms == 0 || timed.at_ms <= run.violated_at_ms;
+            let happened =
+                |timed: &TimedAction| run.violated_at_ms == 0 || timed.at_ms <= run.violated_at_ms;
             self.actions = run.actions.into_iter().filter(happened).collect();
             self.settings = settings;
             self.outcome = run.outcome;
@@ -132,7 +137,10 @@ impl Search<'_> {
         }
         self.try_settings(Settings { fault_rates: FaultRates::NONE, ..self.settings });
         let rates = self.settings.fault_rates;
-        self.try_settings(Settings { fault_rates: FaultRates { loss: 0, duplication: 0, ..rates }, ..self.settings });
+        self.try_settings(Settings {
+            fault_rates: FaultRates { loss: 0, duplication: 0, ..rates },
+            ..self.settings
+        });
         self.try_settings(Settings { witness_latency_ms: 0, ..self.settings });
         self.try_settings(Settings { skew: false, ..self.settings });
         // The storm may end soon after its last action.

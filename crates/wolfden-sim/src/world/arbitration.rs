@@ -1,12 +1,14 @@
 //! How a machine's monitors arbitrate for, defend and release a quorum device.
 //!
-//! Arbitrate and Online both reserve the device; whichever comes second finds it already held. A loss is reported to
-//! the requester: to the service by QUORUM_RESOURCE_LOST, to the resource as a failure. All this runs in the monitor,
-//! so it continues while the service is frozen and ends with the monitor.
+//! Arbitrate and Online both reserve the device; whichever comes second finds it already held. A
+//! loss is reported to the requester: to the service by QUORUM_RESOURCE_LOST, to the resource as a
+//! failure. All this runs in the monitor, so it continues while the service is frozen and ends with
+//! the monitor.
 
 use wolfden_api::call::{Cause, EntryPoint, MonitorKey, Status};
 use wolfden_api::codes::win32::{
-    ERROR_NOT_READY, ERROR_OPERATION_ABORTED, ERROR_QUORUM_OWNER_ALIVE, ERROR_RESOURCE_NOT_AVAILABLE, ERROR_SUCCESS,
+    ERROR_NOT_READY, ERROR_OPERATION_ABORTED, ERROR_QUORUM_OWNER_ALIVE,
+    ERROR_RESOURCE_NOT_AVAILABLE, ERROR_SUCCESS,
 };
 use wolfden_api::reservation::{Challenge, ChallengeStep, Contender, DefenceTimer, Reservation};
 use wolfden_api::{Guid, Level, Millis, NodeId, Witness};
@@ -60,7 +62,8 @@ pub enum Requester {
 }
 
 impl World {
-    /// Whether this node knows the resource as a quorum device. Creates the simulated device on first use.
+    /// Whether this node knows the resource as a quorum device. Creates the simulated device on
+    /// first use.
     pub(super) fn ensure_device(&mut self, node: NodeId, resource: Guid) -> bool {
         if self.devices.contains_key(&resource) {
             return true;
@@ -76,8 +79,9 @@ impl World {
     /// Can this machine use the device at the moment? A file share is reached through the network.
     #[must_use]
     pub fn can_reach_device(&self, node: NodeId, resource: Guid) -> bool {
-        let is_usable =
-            |device: &Device| !device.is_broken && (device.kind == Witness::Disk || !self.is_unplugged(node));
+        let is_usable = |device: &Device| {
+            !device.is_broken && (device.kind == Witness::Disk || !self.is_unplugged(node))
+        };
         !self.storage_cuts.contains(&node)
             && self.sites.path_to_device(&node, &resource).is_some()
             && self.devices.get(&resource).is_some_and(is_usable)
@@ -92,8 +96,8 @@ impl World {
         Millis(device_ms + self.draw_device_delay(node, resource).0)
     }
 
-    /// Handles the device-specific part of an entry point. `online_ms`: the delay of the Online report, sent once the
-    /// device is won.
+    /// Handles the device-specific part of an entry point. `online_ms`: the delay of the Online
+    /// report, sent once the device is won.
     pub(super) fn call_quorum_device(
         &mut self,
         node: NodeId,
@@ -114,19 +118,42 @@ impl World {
             }
             EntryPoint::Release => {
                 self.release_device(node, resource);
-                self.report_after(node, resource, generation, 1, Status::Released { code: ERROR_SUCCESS });
+                self.report_after(
+                    node,
+                    resource,
+                    generation,
+                    1,
+                    Status::Released { code: ERROR_SUCCESS },
+                );
             }
             EntryPoint::Online => {
                 if let Some(online_ms) = online_ms {
-                    self.start_arbitration(node, resource, monitor, Requester::Online(generation, online_ms));
+                    self.start_arbitration(
+                        node,
+                        resource,
+                        monitor,
+                        Requester::Online(generation, online_ms),
+                    );
                 }
             }
-            EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Close => self.release_device(node, resource),
-            EntryPoint::Open(_) | EntryPoint::Configure(_) | EntryPoint::Cancel | EntryPoint::CheckDrain => {}
+            EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Close => {
+                self.release_device(node, resource)
+            }
+            EntryPoint::Open(_)
+            | EntryPoint::Configure(_)
+            | EntryPoint::Cancel
+            | EntryPoint::CheckDrain => {}
         }
     }
 
-    fn report_after(&mut self, node: NodeId, resource: Guid, generation: u64, delay: u64, status: Status) {
+    fn report_after(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        generation: u64,
+        delay: u64,
+        status: Status,
+    ) {
         let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
         let at = self.now + Millis(delay.max(1));
         let report = StatusReport { at, resource, generation, status, is_stray: false };
@@ -136,38 +163,68 @@ impl World {
     /// Emits a log line of the resource's DLL.
     fn log_resource(&mut self, node: NodeId, resource: Guid, text: &str) {
         let Some(machine) = self.machines.get(&node) else { return };
-        let name = self.state_of(node).map_or_else(|| resource.to_string(), |s| s.resource_name(resource));
-        let line = Notice::new(machine.clock(self.now), Level::Information, Component::Res, format!("{name}: {text}"));
-        let notice = Notice { subject: Some(Subject::Resource(name)), step: Some(ArbitrationStep::Said), ..line };
+        let name =
+            self.state_of(node).map_or_else(|| resource.to_string(), |s| s.resource_name(resource));
+        let line = Notice::new(
+            machine.clock(self.now),
+            Level::Information,
+            Component::Res,
+            format!("{name}: {text}"),
+        );
+        let notice = Notice {
+            subject: Some(Subject::Resource(name)),
+            step: Some(ArbitrationStep::Said),
+            ..line
+        };
         self.emit_notice(node, notice.into());
     }
 
-    fn start_arbitration(&mut self, node: NodeId, resource: Guid, monitor: MonitorKey, requester: Requester) {
+    fn start_arbitration(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        monitor: MonitorKey,
+        requester: Requester,
+    ) {
         self.arbitration_count += 1;
         let attempt = self.arbitration_count;
         let now = self.now;
         let Some(timing) = self.devices.get(&resource).map(|d| d.timing) else { return };
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let monotonic_ms = machine.monotonic_ms(now);
-        if let Some(reservation) =
-            machine.reservations.get_mut(&resource).filter(|d| !d.timer(timing).is_lost(monotonic_ms))
+        if let Some(reservation) = machine
+            .reservations
+            .get_mut(&resource)
+            .filter(|d| !d.timer(timing).is_lost(monotonic_ms))
         {
             reservation.is_arbitrated |= matches!(requester, Requester::Arbitrate(_));
             return self.on_arbitration_won(node, resource, &[requester]);
         }
         if let Some(arbitration) = machine.arbitrations.get_mut(&resource) {
             // A later round of arbitration replaces an earlier one.
-            arbitration.requesters.retain(|p| std::mem::discriminant(p) != std::mem::discriminant(&requester));
+            arbitration
+                .requesters
+                .retain(|p| std::mem::discriminant(p) != std::mem::discriminant(&requester));
             arbitration.requesters.push(requester);
             return;
         }
         let challenge = Challenge::new(Contender { node, key: machine.incarnation }, timing);
-        machine
-            .arbitrations
-            .insert(resource, Arbitration { attempt, monitor, challenge, proposed: None, requesters: vec![requester] });
+        machine.arbitrations.insert(
+            resource,
+            Arbitration {
+                attempt,
+                monitor,
+                challenge,
+                proposed: None,
+                requesters: vec![requester],
+            },
+        );
         let incarnation = machine.incarnation;
         let at = now + self.access_time(node, resource);
-        self.schedule(at, SimEvent::Arbitration { node, incarnation, resource, attempt, pending_write: None });
+        self.schedule(
+            at,
+            SimEvent::Arbitration { node, incarnation, resource, attempt, pending_write: None },
+        );
     }
 
     /// Polls the reservation record, or completes the write that the last poll decided on.
@@ -183,7 +240,9 @@ impl World {
         let Some(device) = self.devices.get_mut(&resource) else { return };
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let (incarnation, monotonic_ms) = (machine.incarnation, machine.monotonic_ms(now));
-        let Some(arbitration) = machine.arbitrations.get_mut(&resource).filter(|c| c.attempt == attempt) else {
+        let Some(arbitration) =
+            machine.arbitrations.get_mut(&resource).filter(|c| c.attempt == attempt)
+        else {
             return;
         };
         if !is_reachable {
@@ -198,18 +257,26 @@ impl World {
             );
         }
         if let Some((serial, write_started)) = pending_write
-            && let Some(proposed) = arbitration.proposed.take().filter(|_| serial == device.record_serial)
+            && let Some(proposed) =
+                arbitration.proposed.take().filter(|_| serial == device.record_serial)
         {
             let tenure = proposed.generation;
             (device.record, device.record_serial) = (proposed, serial + 1);
             let requesters = arbitration.requesters.clone();
             let is_arbitrated = requesters.iter().any(|p| matches!(p, Requester::Arbitrate(_)));
-            let reservation =
-                HeldReservation { monitor: arbitration.monitor, tenure, defended_ms: write_started, is_arbitrated };
+            let reservation = HeldReservation {
+                monitor: arbitration.monitor,
+                tenure,
+                defended_ms: write_started,
+                is_arbitrated,
+            };
             machine.arbitrations.remove(&resource);
             machine.reservations.insert(resource, reservation);
             let due = now + Millis(device.timing.interval_ms);
-            self.schedule(due, SimEvent::Defend { node, incarnation, resource, tenure, write_started: None });
+            self.schedule(
+                due,
+                SimEvent::Defend { node, incarnation, resource, tenure, write_started: None },
+            );
             self.record_write(node, resource, TAKES_RESERVATION);
             self.log_resource(node, resource, "the reservation is ours.");
             return self.on_arbitration_won(node, resource, &requesters);
@@ -217,18 +284,24 @@ impl World {
         // No write was pending, or another node wrote meanwhile: poll again.
         let was_watching = arbitration.challenge.is_watching();
         let (serial, wait_ms) = (device.record_serial, device.timing.challenge_wait_ms());
-        let other_holder = device.record.holder.as_ref().map(|h| h.node).filter(|holder| *holder != node);
+        let other_holder =
+            device.record.holder.as_ref().map(|h| h.node).filter(|holder| *holder != node);
         match arbitration.challenge.observe(monotonic_ms, &device.record) {
             ChallengeStep::Take(proposed) => {
                 arbitration.proposed = Some(proposed);
                 self.record_read(node, resource);
                 if let Some(holder) = other_holder {
-                    let text = format!("node {holder} did not defend for {wait_ms} ms; its reservation is broken.");
+                    let text = format!(
+                        "node {holder} did not defend for {wait_ms} ms; its reservation is broken."
+                    );
                     self.log_resource(node, resource, &text);
                 }
                 let at = now + self.access_time(node, resource);
                 let pending_write = Some((serial, monotonic_ms));
-                self.schedule(at, SimEvent::Arbitration { node, incarnation, resource, attempt, pending_write });
+                self.schedule(
+                    at,
+                    SimEvent::Arbitration { node, incarnation, resource, attempt, pending_write },
+                );
             }
             ChallengeStep::Wait(ms) => {
                 self.record_read(node, resource);
@@ -237,14 +310,29 @@ impl World {
                     self.log_resource(node, resource, &text);
                 }
                 let at = now + Millis(ms);
-                self.schedule(at, SimEvent::Arbitration { node, incarnation, resource, attempt, pending_write: None });
+                self.schedule(
+                    at,
+                    SimEvent::Arbitration {
+                        node,
+                        incarnation,
+                        resource,
+                        attempt,
+                        pending_write: None,
+                    },
+                );
             }
             ChallengeStep::Refused(holder) => {
                 let requesters = arbitration.requesters.clone();
                 machine.arbitrations.remove(&resource);
                 self.record_read(node, resource);
                 let text = format!("node {} defends it", holder.node);
-                self.on_arbitration_lost(node, resource, &requesters, ERROR_QUORUM_OWNER_ALIVE, &text);
+                self.on_arbitration_lost(
+                    node,
+                    resource,
+                    &requesters,
+                    ERROR_QUORUM_OWNER_ALIVE,
+                    &text,
+                );
             }
         }
     }
@@ -253,7 +341,13 @@ impl World {
         for requester in requesters {
             match *requester {
                 Requester::Arbitrate(round) => {
-                    self.report_after(node, resource, round, 1, Status::Arbitrated { code: ERROR_SUCCESS });
+                    self.report_after(
+                        node,
+                        resource,
+                        round,
+                        1,
+                        Status::Arbitrated { code: ERROR_SUCCESS },
+                    );
                 }
                 Requester::Online(generation, online_ms) => {
                     self.report_after(node, resource, generation, online_ms, Status::Online);
@@ -262,21 +356,45 @@ impl World {
         }
     }
 
-    fn on_arbitration_lost(&mut self, node: NodeId, resource: Guid, requesters: &[Requester], code: u32, text: &str) {
+    fn on_arbitration_lost(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        requesters: &[Requester],
+        code: u32,
+        text: &str,
+    ) {
         self.log_resource(node, resource, &format!("not ours: {text} ({code})."));
         for requester in requesters {
             match *requester {
-                Requester::Arbitrate(round) => self.report_after(node, resource, round, 1, Status::Arbitrated { code }),
+                Requester::Arbitrate(round) => {
+                    self.report_after(node, resource, round, 1, Status::Arbitrated { code })
+                }
                 Requester::Online(generation, _) => {
-                    let code = if code == ERROR_QUORUM_OWNER_ALIVE { ERROR_RESOURCE_NOT_AVAILABLE } else { code };
-                    let cause = Cause::CallFailed { call: "Online".to_owned(), code, message: text.to_owned() };
+                    let code = if code == ERROR_QUORUM_OWNER_ALIVE {
+                        ERROR_RESOURCE_NOT_AVAILABLE
+                    } else {
+                        code
+                    };
+                    let cause = Cause::CallFailed {
+                        call: "Online".to_owned(),
+                        code,
+                        message: text.to_owned(),
+                    };
                     self.report_device_failure(node, resource, generation, cause, text);
                 }
             }
         }
     }
 
-    fn report_device_failure(&mut self, node: NodeId, resource: Guid, generation: u64, cause: Cause, text: &str) {
+    fn report_device_failure(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        generation: u64,
+        cause: Cause,
+        text: &str,
+    ) {
         let cause = match self.devices.get(&resource) {
             Some(device) => device.explain(cause, text),
             None => cause,
@@ -285,34 +403,56 @@ impl World {
     }
 
     /// Starts a defence that is due, or completes its write.
-    pub(super) fn defend(&mut self, node: NodeId, resource: Guid, tenure: u64, write_started: Option<u64>) {
+    pub(super) fn defend(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        tenure: u64,
+        write_started: Option<u64>,
+    ) {
         let now = self.now;
         let is_reachable = self.can_reach_device(node, resource);
         let is_in_maintenance = !is_reachable
-            && self.state_of(node).and_then(|s| s.resources.get(&resource)).is_some_and(|r| r.config.in_maintenance);
+            && self
+                .state_of(node)
+                .and_then(|s| s.resources.get(&resource))
+                .is_some_and(|r| r.config.in_maintenance);
         let Some(device) = self.devices.get_mut(&resource) else { return };
         let timing = device.timing;
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let (incarnation, monotonic_ms) = (machine.incarnation, machine.monotonic_ms(now));
-        let Some(reservation) = machine.reservations.get_mut(&resource).filter(|d| d.tenure == tenure) else {
+        let Some(reservation) =
+            machine.reservations.get_mut(&resource).filter(|d| d.tenure == tenure)
+        else {
             return;
         };
         let Some(write_started) = write_started else {
             let at = now + self.access_time(node, resource);
             return self.schedule(
                 at,
-                SimEvent::Defend { node, incarnation, resource, tenure, write_started: Some(monotonic_ms) },
+                SimEvent::Defend {
+                    node,
+                    incarnation,
+                    resource,
+                    tenure,
+                    write_started: Some(monotonic_ms),
+                },
             );
         };
         if !is_reachable {
-            // Like the real type, a disk in maintenance mode outlasts its absence, unless it is the quorum resource.
-            let is_tolerated =
-                is_in_maintenance && device.kind == wolfden_api::Witness::Disk && !reservation.is_arbitrated;
+            // Like the real type, a disk in maintenance mode outlasts its absence, unless it is the
+            // quorum resource.
+            let is_tolerated = is_in_maintenance
+                && device.kind == wolfden_api::Witness::Disk
+                && !reservation.is_arbitrated;
             if reservation.timer(timing).is_lost(monotonic_ms) && !is_tolerated {
                 return self.lose_device(node, resource, "it could not be defended in time");
             }
             let at = now + Millis(reservation.timer(timing).retry_ms());
-            return self.schedule(at, SimEvent::Defend { node, incarnation, resource, tenure, write_started: None });
+            return self.schedule(
+                at,
+                SimEvent::Defend { node, incarnation, resource, tenure, write_started: None },
+            );
         }
         if device.record.defend(&Contender { node, key: incarnation }).is_err() {
             let text = match &device.record.holder {
@@ -324,30 +464,51 @@ impl World {
         }
         device.record_serial += 1;
         reservation.defended_ms = write_started;
-        let due = now + Millis(timing.interval_ms.saturating_sub(monotonic_ms.saturating_sub(write_started)).max(1));
+        let due = now
+            + Millis(
+                timing
+                    .interval_ms
+                    .saturating_sub(monotonic_ms.saturating_sub(write_started))
+                    .max(1),
+            );
         self.record_write(node, resource, "defends");
-        self.schedule(due, SimEvent::Defend { node, incarnation, resource, tenure, write_started: None });
+        self.schedule(
+            due,
+            SimEvent::Defend { node, incarnation, resource, tenure, write_started: None },
+        );
     }
 
     fn lose_device(&mut self, node: NodeId, resource: Guid, text: &str) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let incarnation = machine.incarnation;
         let Some(reservation) = machine.reservations.remove(&resource) else { return };
-        let runs = machine.instances.get(&resource).is_some_and(|i| i.is_running && i.call.is_none());
-        let generation = self.state_of(node).and_then(|s| s.resources.get(&resource)).map(|r| r.generation);
-        self.record_device_event(node, resource, EventKind::Lost, "reports that the device is lost", None);
+        let runs =
+            machine.instances.get(&resource).is_some_and(|i| i.is_running && i.call.is_none());
+        let generation =
+            self.state_of(node).and_then(|s| s.resources.get(&resource)).map(|r| r.generation);
+        self.record_device_event(
+            node,
+            resource,
+            EventKind::Lost,
+            "reports that the device is lost",
+            None,
+        );
         self.log_resource(node, resource, &format!("the reservation is lost: {text}."));
         // Notify the Cluster service first: it has to stop everything on this node.
         if reservation.is_arbitrated {
             let event = Event::QuorumResourceLost { resource };
-            self.schedule(self.now, SimEvent::Deliver { node, incarnation, event: Box::new(event) });
+            self.schedule(
+                self.now,
+                SimEvent::Deliver { node, incarnation, event: Box::new(event) },
+            );
         }
         if let Some(generation) = generation.filter(|_| runs) {
             self.report_device_failure(node, resource, generation, Cause::EventSignalled, text);
         }
     }
 
-    /// For Release, Offline and Terminate: releases the reservation and aborts any arbitration in progress.
+    /// For Release, Offline and Terminate: releases the reservation and aborts any arbitration in
+    /// progress.
     fn release_device(&mut self, node: NodeId, resource: Guid) {
         let is_reachable = self.can_reach_device(node, resource);
         let Some(machine) = self.machines.get_mut(&node) else { return };
@@ -368,19 +529,33 @@ impl World {
         }
     }
 
-    pub(super) fn abort_arbitration(&mut self, node: NodeId, resource: Guid, arbitration: Arbitration) {
+    pub(super) fn abort_arbitration(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        arbitration: Arbitration,
+    ) {
         for requester in arbitration.requesters {
             if let Requester::Arbitrate(round) = requester {
-                self.report_after(node, resource, round, 1, Status::Arbitrated { code: ERROR_OPERATION_ABORTED });
+                self.report_after(
+                    node,
+                    resource,
+                    round,
+                    1,
+                    Status::Arbitrated { code: ERROR_OPERATION_ABORTED },
+                );
             }
         }
     }
 
-    /// Removes what a monitor hosted. Its reservations stay on the device, but are no longer defended.
+    /// Removes what a monitor hosted. Its reservations stay on the device, but are no longer
+    /// defended.
     pub(super) fn on_monitor_exit(&mut self, node: NodeId, monitor: MonitorKey) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let hosted = machine.instances.iter().filter(|(_, instance)| instance.monitor == monitor);
-        let lost = hosted.filter(|(_, instance)| instance.is_running || instance.is_falsely_online).map(|(id, _)| *id);
+        let lost = hosted
+            .filter(|(_, instance)| instance.is_running || instance.is_falsely_online)
+            .map(|(id, _)| *id);
         machine.unreported_losses.extend(lost);
         machine.instances.retain(|_, instance| instance.monitor != monitor);
         machine.reservations.retain(|_, reservation| reservation.monitor != monitor);

@@ -1,7 +1,7 @@
 //! Which [`Behaviour`] a simulated resource has on which node.
 //!
-//! A resource has one behaviour for all nodes, whose failures are counted across them. A node that is singled out gets a
-//! copy of it, and counts by itself until the two are equal again.
+//! A resource has one behaviour for all nodes, whose failures are counted across them. A node that
+//! is singled out gets a copy of it, and counts by itself until the two are equal again.
 
 use wolfden_api::{Guid, NodeId};
 
@@ -10,7 +10,12 @@ use crate::machine::Behaviour;
 
 impl World {
     /// Changes the behaviour of a resource on these nodes; with none, on every node.
-    pub fn change_behaviour(&mut self, resource: Guid, nodes: &[NodeId], change: impl Fn(&mut Behaviour)) {
+    pub fn change_behaviour(
+        &mut self,
+        resource: Guid,
+        nodes: &[NodeId],
+        change: impl Fn(&mut Behaviour),
+    ) {
         let common = self.behaviours.entry(resource).or_insert(self.default_behaviour);
         if nodes.is_empty() {
             change(common);
@@ -31,7 +36,10 @@ impl World {
 
     pub(super) fn behaviour_on(&self, node: NodeId, resource: Guid) -> Behaviour {
         let on_node = self.node_behaviours.get(&(resource, node));
-        on_node.or_else(|| self.behaviours.get(&resource)).copied().unwrap_or(self.default_behaviour)
+        on_node
+            .or_else(|| self.behaviours.get(&resource))
+            .copied()
+            .unwrap_or(self.default_behaviour)
     }
 
     /// Stores what [`World::behaviour_on`] returned, after a call has counted a failure in it.

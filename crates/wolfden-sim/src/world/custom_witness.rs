@@ -1,7 +1,9 @@
-//! A custom witness: the world passes its entry points to a [`Testbed`], which runs the type's code.
+//! A custom witness: the world passes its entry points to a [`Testbed`], which runs the type's
+//! code.
 //!
-//! The type decides who hosts the witness. The witness's store is kept beside its device. LooksAlive
-//! and IsAlive are not called, and Offline and Terminate are reported without waiting for the code.
+//! The type decides who hosts the witness. The witness's store is kept beside its device.
+//! LooksAlive and IsAlive are not called, and Offline and Terminate are reported without waiting
+//! for the code.
 
 use clusreg::VecSet;
 use wolfden_api::call::{Cause, EntryPoint, Status};
@@ -33,7 +35,13 @@ pub(super) struct CustomWitness {
 
 impl World {
     /// Lets an algorithm run a resource that no node has opened yet.
-    pub(crate) fn add_custom_witness(&mut self, name: &str, resource: Guid, algorithm: Algorithm, time_max: Millis) {
+    pub(crate) fn add_custom_witness(
+        &mut self,
+        name: &str,
+        resource: Guid,
+        algorithm: Algorithm,
+        time_max: Millis,
+    ) {
         self.custom_witness = Some(Box::new(CustomWitness {
             testbed: Testbed::new(algorithm, time_max.0, Detail::Log),
             name: name.to_owned(),
@@ -47,9 +55,18 @@ impl World {
     }
 
     /// Lets an algorithm run the quorum resource of a copy, before any node starts.
-    pub(super) fn copy_custom_witness(&mut self, state: &ClusterState, algorithm: Option<&Algorithm>) {
+    pub(super) fn copy_custom_witness(
+        &mut self,
+        state: &ClusterState,
+        algorithm: Option<&Algorithm>,
+    ) {
         if let Some((resource, algorithm)) = state.quorum_resource().zip(algorithm) {
-            self.add_custom_witness(&resource.config.name, resource.id, algorithm.clone(), Millis(DEFAULT_TIME_MAX_MS));
+            self.add_custom_witness(
+                &resource.config.name,
+                resource.id,
+                algorithm.clone(),
+                Millis(DEFAULT_TIME_MAX_MS),
+            );
         }
     }
 
@@ -60,9 +77,15 @@ impl World {
     }
 
     /// The invariants that the custom witness has broken, or why it cannot run.
-    pub(crate) fn custom_witness_result(&self) -> Result<&[arbitration::Violation], &arbitration::Error> {
+    pub(crate) fn custom_witness_result(
+        &self,
+    ) -> Result<&[arbitration::Violation], &arbitration::Error> {
         let Some(witness) = &self.custom_witness else { return Ok(&[]) };
-        witness.testbed.error.as_ref().map_or(Ok(witness.testbed.outcome.violations.as_slice()), Err)
+        witness
+            .testbed
+            .error
+            .as_ref()
+            .map_or(Ok(witness.testbed.outcome.violations.as_slice()), Err)
     }
 
     pub(crate) fn apply_to_custom_witness(&mut self, node: NodeId, action: Action) {
@@ -78,13 +101,18 @@ impl World {
         generation: u64,
         entry: &EntryPoint,
     ) -> bool {
-        let Some(witness) = self.custom_witness.as_mut().filter(|witness| witness.resource == resource) else {
+        let Some(witness) =
+            self.custom_witness.as_mut().filter(|witness| witness.resource == resource)
+        else {
             return false;
         };
         witness.testbed.run_until(self.now.since(witness.origin).0);
         let entry = match entry {
             EntryPoint::Open(_) => {
-                witness.testbed.open(node.0, self.machines.get(&node).map_or("", |machine| machine.name.as_str()));
+                witness.testbed.open(
+                    node.0,
+                    self.machines.get(&node).map_or("", |machine| machine.name.as_str()),
+                );
                 witness.arbitrated.remove(&node);
                 return true;
             }
@@ -99,13 +127,17 @@ impl World {
             EntryPoint::Online => Entry::Online,
             EntryPoint::Offline => Entry::Offline,
             EntryPoint::Terminate => Entry::Terminate,
-            EntryPoint::Close | EntryPoint::Configure(_) | EntryPoint::Cancel | EntryPoint::CheckDrain => return true,
+            EntryPoint::Close
+            | EntryPoint::Configure(_)
+            | EntryPoint::Cancel
+            | EntryPoint::CheckDrain => return true,
         };
         witness.testbed.call(node.0, entry, generation);
         true
     }
 
-    /// The lease of a frozen service is over: its monitor terminates the resource, and reports the device as lost.
+    /// The lease of a frozen service is over: its monitor terminates the resource, and reports the
+    /// device as lost.
     pub(super) fn abandon_custom_witness(&mut self, node: NodeId) {
         let Some(witness) = self.custom_witness.as_mut() else { return };
         let resource = witness.resource;
@@ -117,7 +149,8 @@ impl World {
         }
     }
 
-    /// Brings the testbed up to the world's time and faults, and the world up to what the type has done.
+    /// Brings the testbed up to the world's time and faults, and the world up to what the type has
+    /// done.
     pub(crate) fn poll_custom_witness(&mut self) {
         let Some(mut witness) = self.custom_witness.take() else { return };
         witness.testbed.run_until(self.now.since(witness.origin).0);
@@ -129,7 +162,8 @@ impl World {
         for (node, notification) in std::mem::take(&mut witness.testbed.notifications) {
             self.notify_service(NodeId(node), witness.resource, notification);
         }
-        if let Some(at) = witness.testbed.next_at().map(|at| Time(witness.origin.0.saturating_add(at)))
+        if let Some(at) =
+            witness.testbed.next_at().map(|at| Time(witness.origin.0.saturating_add(at)))
             && witness.poll_at.is_none_or(|scheduled| at < scheduled || scheduled <= self.now)
         {
             witness.poll_at = Some(at);
@@ -174,17 +208,35 @@ impl World {
     fn notify_service(&mut self, node: NodeId, resource: Guid, notification: Notification) {
         let (generation, status) = match notification {
             Notification::Returned { ticket: 0, .. }
-            | Notification::Returned { entry: Entry::Offline | Entry::Terminate | Entry::IsAlive, .. } => return,
-            Notification::Returned { entry: Entry::Arbitrate, ticket, code } => (ticket, Status::Arbitrated { code }),
-            Notification::Returned { entry: Entry::Release, ticket, code } => (ticket, Status::Released { code }),
-            Notification::Returned { entry: Entry::Online, ticket, code: ERROR_SUCCESS } => (ticket, Status::Online),
+            | Notification::Returned {
+                entry: Entry::Offline | Entry::Terminate | Entry::IsAlive,
+                ..
+            } => return,
+            Notification::Returned { entry: Entry::Arbitrate, ticket, code } => {
+                (ticket, Status::Arbitrated { code })
+            }
+            Notification::Returned { entry: Entry::Release, ticket, code } => {
+                (ticket, Status::Released { code })
+            }
+            Notification::Returned { entry: Entry::Online, ticket, code: ERROR_SUCCESS } => {
+                (ticket, Status::Online)
+            }
             Notification::Returned { entry: Entry::Online, ticket, code } => {
                 let message = "the log of the witness says why".to_owned();
-                (ticket, Status::Failed(Cause::CallFailed { call: "Online".to_owned(), code, message }))
+                (
+                    ticket,
+                    Status::Failed(Cause::CallFailed { call: "Online".to_owned(), code, message }),
+                )
             }
-            Notification::QuorumLost => return self.deliver_hosted_event(node, Event::QuorumResourceLost { resource }),
+            Notification::QuorumLost => {
+                return self.deliver_hosted_event(node, Event::QuorumResourceLost { resource });
+            }
             Notification::ResourceFailed => {
-                let Some(record) = self.state_of(node).and_then(|state| state.resources.get(&resource)) else { return };
+                let Some(record) =
+                    self.state_of(node).and_then(|state| state.resources.get(&resource))
+                else {
+                    return;
+                };
                 (record.generation, Status::Failed(Cause::EventSignalled))
             }
         };

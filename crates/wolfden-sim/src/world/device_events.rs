@@ -1,5 +1,5 @@
-//! A record of the reads and writes at the built-in quorum device, and of the heartbeats that a challenger has missed, for
-//! the dashboard's sequence diagram.
+//! A record of the reads and writes at the built-in quorum device, and of the heartbeats that a
+//! challenger has missed, for the dashboard's sequence diagram.
 
 use std::collections::VecDeque;
 
@@ -18,7 +18,8 @@ const KEPT_HEARTBEATS: usize = 3;
 #[derive(Default)]
 pub(super) struct DeviceEvents {
     events: VecDeque<Event>,
-    /// When the latest heartbeats of a node with a reservation arrived, by sender and receiver; oldest first.
+    /// When the latest heartbeats of a node with a reservation arrived, by sender and receiver;
+    /// oldest first.
     heartbeats: VecMap<(NodeId, NodeId), Vec<u64>>,
 }
 
@@ -35,13 +36,23 @@ impl World {
     /// Starts the record, with the node that has the reservation now.
     pub fn record_device_events(&mut self) {
         self.device_events = Some(DeviceEvents::default());
-        let held = self.machines.values().flat_map(|machine| machine.reservations.keys().map(|id| (machine.id, *id)));
+        let held = self
+            .machines
+            .values()
+            .flat_map(|machine| machine.reservations.keys().map(|id| (machine.id, *id)));
         for (node, resource) in held.collect::<Vec<_>>() {
-            self.record_device_event(node, resource, EventKind::Owns, "", Some(self.reservation_text(resource)));
+            self.record_device_event(
+                node,
+                resource,
+                EventKind::Owns,
+                "",
+                Some(self.reservation_text(resource)),
+            );
         }
     }
 
-    /// The record, in world time. Heartbeats stand just before the challenge that follows them; the rest is in order.
+    /// The record, in world time. Heartbeats stand just before the challenge that follows them; the
+    /// rest is in order.
     pub fn device_events(&self) -> impl Iterator<Item = &Event> {
         self.device_events.iter().flat_map(|record| &record.events)
     }
@@ -71,7 +82,8 @@ impl World {
         }
     }
 
-    /// The holder's last heartbeats at this node, and those that were due since, up to the threshold. `None` if none was.
+    /// The holder's last heartbeats at this node, and those that were due since, up to the
+    /// threshold. `None` if none was.
     fn take_heartbeats(&mut self, node: NodeId, resource: Guid) -> Option<Vec<Event>> {
         let holder = self.devices.get(&resource)?.record.holder.as_ref()?.node;
         let arrived = self.device_events.as_mut()?.heartbeats.remove(&(holder, node))?;
@@ -79,7 +91,8 @@ impl World {
         let (name, sender) = (&self.machines.get(&node)?.name, &self.machines.get(&holder)?.name);
         let last = *arrived.last()?;
         let due = (1..=u64::from(settings.threshold)).map(|count| last + count * settings.delay.0);
-        let missed = due.take_while(|at| *at <= self.now.0).map(|at| (at, EventKind::MissedHeartbeat));
+        let missed =
+            due.take_while(|at| *at <= self.now.0).map(|at| (at, EventKind::MissedHeartbeat));
         let all = arrived.iter().map(|at| (*at, EventKind::Heartbeat)).chain(missed);
         let events: Vec<Event> = all.map(|(at, kind)| Event::new(at, name, kind, sender)).collect();
         (events.len() > arrived.len()).then_some(events)
@@ -88,7 +101,8 @@ impl World {
     pub(super) fn record_read(&mut self, node: NodeId, resource: Guid) {
         if self.device_events.is_some() {
             let content = self.reservation_text(resource);
-            let text = format!("reads: {}", if content.is_empty() { "free" } else { content.as_str() });
+            let text =
+                format!("reads: {}", if content.is_empty() { "free" } else { content.as_str() });
             self.record_device_event(node, resource, EventKind::Read, &text, None);
         }
     }
@@ -96,7 +110,13 @@ impl World {
     /// Called after the write.
     pub(super) fn record_write(&mut self, node: NodeId, resource: Guid, text: &str) {
         if self.device_events.is_some() {
-            self.record_device_event(node, resource, EventKind::Write, text, Some(self.reservation_text(resource)));
+            self.record_device_event(
+                node,
+                resource,
+                EventKind::Write,
+                text,
+                Some(self.reservation_text(resource)),
+            );
         }
     }
 
@@ -109,19 +129,24 @@ impl World {
         text: &str,
         content: Option<String>,
     ) {
-        if self.device_events.is_none() || !self.newest_state().is_some_and(|state| state.is_quorum_resource(resource))
+        if self.device_events.is_none()
+            || !self.newest_state().is_some_and(|state| state.is_quorum_resource(resource))
         {
             return;
         }
-        let (Some(record), Some(machine)) = (&mut self.device_events, self.machines.get(&node)) else { return };
+        let (Some(record), Some(machine)) = (&mut self.device_events, self.machines.get(&node))
+        else {
+            return;
+        };
         record.push(Event { content, ..Event::new(self.now.0, &machine.name, kind, text) });
     }
 
     /// The holder and the number of its defences; empty if there is none.
     fn reservation_text(&self, resource: Guid) -> String {
         let holder = self.devices.get(&resource).and_then(|device| device.record.holder.as_ref());
-        let text = holder
-            .and_then(|holder| Some(format!("{}, defence {}", self.machines.get(&holder.node)?.name, holder.defence)));
+        let text = holder.and_then(|holder| {
+            Some(format!("{}, defence {}", self.machines.get(&holder.node)?.name, holder.defence))
+        });
         text.unwrap_or_default()
     }
 }

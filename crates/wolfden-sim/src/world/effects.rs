@@ -23,8 +23,8 @@ pub const DEADLOCK_TIMEOUT: Millis = Millis(3_000);
 const DUPLICATE_DELAY_MS: u64 = 7;
 /// The machine whose copies are altered by a sabotage.
 const TAMPERED_NODE: NodeId = NodeId(2);
-/// The machine that applies entries before they are committed, as the service does. The others do not, so `same_state`
-/// compares both ways.
+/// The machine that applies entries before they are committed, as the service does. The others do
+/// not, so `same_state` compares both ways.
 const APPLY_AHEAD_NODE: NodeId = NodeId(1);
 
 impl World {
@@ -38,8 +38,11 @@ impl World {
         let event = if engine.state().shared_volumes().next().is_none() {
             event
         } else {
-            let is_out_of_reach = |volume: SharedVolume<'_>| self.sites.path_to_device(&id, &volume.disk.id).is_none();
-            let is_cut = self.storage_cuts.contains(&id) || engine.state().shared_volumes().any(is_out_of_reach);
+            let is_out_of_reach = |volume: SharedVolume<'_>| {
+                self.sites.path_to_device(&id, &volume.disk.id).is_none()
+            };
+            let is_cut = self.storage_cuts.contains(&id)
+                || engine.state().shared_volumes().any(is_out_of_reach);
             Event::Batch(vec![Event::StoragePath { is_cut }, event])
         };
         let effects = engine.step(now, event);
@@ -54,11 +57,15 @@ impl World {
         self.record_leader(id);
         self.record_step(id, &effects);
         for effect in effects {
-            let may_end_service = !matches!(effect, Effect::Notice(_) | Effect::Send { .. } | Effect::Call { .. });
+            let may_end_service =
+                !matches!(effect, Effect::Notice(_) | Effect::Send { .. } | Effect::Call { .. });
             self.execute_effect(id, effect);
             // The disk failed and the service is gone: drop its remaining effects.
             if may_end_service
-                && self.machines.get(&id).is_none_or(|m| m.engine.is_none() || m.incarnation != incarnation)
+                && self
+                    .machines
+                    .get(&id)
+                    .is_none_or(|m| m.engine.is_none() || m.incarnation != incarnation)
             {
                 break;
             }
@@ -76,11 +83,16 @@ impl World {
         }
     }
 
-    /// Kills the monitors whose resources have not terminated by their fence deadline, and schedules the next check.
+    /// Kills the monitors whose resources have not terminated by their fence deadline, and
+    /// schedules the next check.
     ///
-    /// The real watchdog also kills monitors whose Terminate has returned. A simulated Terminate leaves nothing behind.
+    /// The real watchdog also kills monitors whose Terminate has returned. A simulated Terminate
+    /// leaves nothing behind.
     pub(super) fn run_watchdog(&mut self, id: NodeId) {
-        let Some(machine) = self.machines.get_mut(&id).filter(|_| !self.sabotage.no_watchdog) else { return };
+        let Some(machine) = self.machines.get_mut(&id).filter(|_| !self.sabotage.no_watchdog)
+        else {
+            return;
+        };
         let Some(engine) = &machine.engine else { return };
         let mut overdue = Vec::new();
         let mut next_check: Option<Time> = None;
@@ -110,13 +122,18 @@ impl World {
                 self.call_resource(id, resource, monitor, generation, &entry, arguments);
             }
             Effect::KillMonitor { monitor, culprit } => {
-                // The process ends at once, with everything that it started; the service is notified a moment later.
+                // The process ends at once, with everything that it started; the service is
+                // notified a moment later.
                 self.kill_monitor(id, monitor, culprit);
             }
             Effect::Reply { ticket, result } => {
                 self.on_rejoin_reply(ticket, id, &result);
                 if !(self.sabotage.replies_lost && self.is_setup_done) {
-                    self.observations.push(Observation::Reply { node: id, ticket, result: result.clone() });
+                    self.observations.push(Observation::Reply {
+                        node: id,
+                        ticket,
+                        result: result.clone(),
+                    });
                 }
                 if self.sabotage.replies_twice {
                     self.observations.push(Observation::Reply { node: id, ticket, result });
@@ -126,7 +143,9 @@ impl World {
                 self.observations.push(Observation::Read { node: id, ticket, is_current })
             }
             Effect::Snapshot { index, state } => {
-                let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else { return };
+                let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else {
+                    return;
+                };
                 let data = state.to_bytes();
                 let event = Box::new(Event::SnapshotSerialized { index, data: data.into() });
                 self.schedule(self.now, SimEvent::Deliver { node: id, incarnation, event });
@@ -134,7 +153,9 @@ impl World {
             Effect::WitnessTake { round, resource, voter, may_create } => {
                 self.witness_take(id, round, resource, voter, may_create);
             }
-            Effect::WitnessPersist { epoch, n, writes } => self.witness_persist(id, epoch, n, writes),
+            Effect::WitnessPersist { epoch, n, writes } => {
+                self.witness_persist(id, epoch, n, writes)
+            }
             Effect::WitnessSend { epoch, to, message } => self.witness_send(id, epoch, to, message),
             Effect::WitnessCheck { epoch, heartbeat } => self.witness_check(id, epoch, heartbeat),
             Effect::WitnessPoll { resource, voter, stamp, requests_grace } => {
@@ -155,7 +176,9 @@ impl World {
                 }
                 self.facts.push(Fact::Updated { node: id, update, deltas });
             }
-            Effect::Panicked { index, message } => self.facts.push(Fact::Panicked { node: id, index, message }),
+            Effect::Panicked { index, message } => {
+                self.facts.push(Fact::Panicked { node: id, index, message })
+            }
             Effect::Applied(state) => {
                 let lineage = self.machines[&id].lineage;
                 self.facts.push(Fact::Applied { node: id, lineage, state });
@@ -181,19 +204,20 @@ impl World {
 
     /// Crashes a monitor process, if it hosts any resource.
     pub fn crash_monitor(&mut self, id: NodeId, monitor: MonitorKey) {
-        if self
-            .machines
-            .get(&id)
-            .is_some_and(|m| m.engine.is_some() && m.instances.values().any(|i| i.monitor == monitor))
-        {
+        if self.machines.get(&id).is_some_and(|m| {
+            m.engine.is_some() && m.instances.values().any(|i| i.monitor == monitor)
+        }) {
             self.kill_monitor(id, monitor, None);
         }
     }
 
     /// Kills the monitor that hosts a resource on its owner. False if it is not open there.
     pub fn kill_monitor_of(&mut self, resource: Guid) -> bool {
-        let owner = self.newest_state().and_then(|s| Some(s.groups.get(&s.resources.get(&resource)?.group)?.owner));
-        let monitor = owner.and_then(|id| Some(self.machines.get(&id)?.instances.get(&resource)?.monitor));
+        let owner = self
+            .newest_state()
+            .and_then(|s| Some(s.groups.get(&s.resources.get(&resource)?.group)?.owner));
+        let monitor =
+            owner.and_then(|id| Some(self.machines.get(&id)?.instances.get(&resource)?.monitor));
         let Some((id, monitor)) = owner.zip(monitor) else { return false };
         self.kill_monitor(id, monitor, None);
         true
@@ -201,34 +225,57 @@ impl World {
 
     /// Lets a resource crash its monitor in LooksAlive. False if it is not online anywhere.
     pub fn crash_resource(&mut self, resource: Guid) -> bool {
-        let host = self.machines.values().find(|m| m.instances.get(&resource).is_some_and(|i| i.is_online));
+        let host = self
+            .machines
+            .values()
+            .find(|m| m.instances.get(&resource).is_some_and(|i| i.is_online));
         let Some(machine) = host else { return false };
         let (id, monitor) = (machine.id, machine.instances[&resource].monitor);
-        let resources = machine.instances.iter().filter(|(_, i)| i.monitor == monitor).map(|(id, _)| *id).collect();
+        let resources = machine
+            .instances
+            .iter()
+            .filter(|(_, i)| i.monitor == monitor)
+            .map(|(id, _)| *id)
+            .collect();
         let culprit = Some((resource, HealthCheck::LooksAlive.entry_point().to_owned()));
         let text = "it crashed".to_owned();
-        self.end_monitor(id, monitor, Event::MonitorPartLost { monitor, resources, culprit, has_crashed: true, text });
+        self.end_monitor(
+            id,
+            monitor,
+            Event::MonitorPartLost { monitor, resources, culprit, has_crashed: true, text },
+        );
         true
     }
 
     fn kill_monitor(&mut self, id: NodeId, monitor: MonitorKey, culprit: Option<(Guid, String)>) {
-        self.end_monitor(id, monitor, Event::MonitorLost { monitor, culprit, text: "it was killed".to_owned() });
+        self.end_monitor(
+            id,
+            monitor,
+            Event::MonitorLost { monitor, culprit, text: "it was killed".to_owned() },
+        );
     }
 
-    /// Ends a monitor process with all its resources, and schedules `loss`, the notification of the service.
+    /// Ends a monitor process with all its resources, and schedules `loss`, the notification of the
+    /// service.
     fn end_monitor(&mut self, id: NodeId, monitor: MonitorKey, loss: Event) {
         self.running_version += 1;
         self.on_monitor_exit(id, monitor);
         let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else { return };
         let loss = Box::new(loss);
-        self.schedule(self.now + Millis(1), SimEvent::MonitorGone { node: id, incarnation, monitor, loss });
+        self.schedule(
+            self.now + Millis(1),
+            SimEvent::MonitorGone { node: id, incarnation, monitor, loss },
+        );
     }
 
     fn persist(&mut self, id: NodeId, n: u64, mut writes: Vec<Write>) {
-        let mut delay = Millis(self.rng.between(self.fault_rates.min_disk_ms, self.fault_rates.max_disk_ms));
+        let mut delay =
+            Millis(self.rng.between(self.fault_rates.min_disk_ms, self.fault_rates.max_disk_ms));
         let Some(machine) = self.machines.get_mut(&id) else { return };
         if machine.disk_fails {
-            self.observations.push(Observation::Action(format!("the disk of node {id} fails; its service ends")));
+            self.observations.push(Observation::Action(format!(
+                "the disk of node {id} fails; its service ends"
+            )));
             return self.end_abruptly(id, Process::Crashed);
         }
         if machine.extra_disk_latency_ms > 0 {
@@ -255,7 +302,9 @@ impl World {
             alter_snapshot(&mut message);
         }
         for message in std::iter::repeat_n(message, copies) {
-            let delay = Millis(self.rng.between(self.fault_rates.min_delay_ms, self.fault_rates.max_delay_ms));
+            let delay = Millis(
+                self.rng.between(self.fault_rates.min_delay_ms, self.fault_rates.max_delay_ms),
+            );
             if !self.rng.chance_permille(self.fault_rates.loss)
                 && let Some(distance) = self.draw_link_delay(from, to)
             {
@@ -277,8 +326,7 @@ impl World {
         self.record_call(caller, id, resource, entry);
         self.running_version += 1;
         let mut behaviour = self.behaviour_on(id, resource);
-        let is_non_device_open =
-            matches!(entry, EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none());
+        let is_non_device_open = matches!(entry, EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none());
         let is_device = if is_non_device_open {
             self.devices.contains_key(&resource)
         } else {
@@ -289,14 +337,27 @@ impl World {
         let incarnation = machine.incarnation;
         if *entry == EntryPoint::Terminate && sabotage.terminate_ignored {
             let at = self.now + Millis(2);
-            let report = StatusReport { at, resource, generation, status: Status::Terminated, is_stray: true };
+            let report = StatusReport {
+                at,
+                resource,
+                generation,
+                status: Status::Terminated,
+                is_stray: true,
+            };
             return self.schedule(at, SimEvent::Report { node: id, incarnation, report });
         }
         if self.hosted.contains(&resource) {
             // Only for bookkeeping: the real reports come from the external host.
             let _ = machine.call(resource, monitor, generation, entry, &mut Behaviour::default());
             let entry = entry.clone();
-            self.hosted_calls.push(HostedCall { node: id, resource, monitor, generation, entry, arguments });
+            self.hosted_calls.push(HostedCall {
+                node: id,
+                resource,
+                monitor,
+                generation,
+                entry,
+                arguments,
+            });
             return;
         }
         let mut reports = machine.call(resource, monitor, generation, entry, &mut behaviour);
@@ -317,7 +378,8 @@ impl World {
         }
         if sabotage.online_too_soon && *entry == EntryPoint::Online {
             let at = self.now + Millis(1);
-            let report = StatusReport { at, resource, generation, status: Status::Online, is_stray: true };
+            let report =
+                StatusReport { at, resource, generation, status: Status::Online, is_stray: true };
             self.schedule(at, SimEvent::Report { node: id, incarnation, report });
         }
         for (delay, status) in reports {
@@ -336,20 +398,25 @@ impl World {
         status: Status,
         behaviour: Behaviour,
     ) {
-        let is_final = !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. });
-        let is_call_result = is_final && matches!(status, Status::Online | Status::Offline | Status::Failed(_));
+        let is_final =
+            !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. });
+        let is_call_result =
+            is_final && matches!(status, Status::Online | Status::Offline | Status::Failed(_));
         let delay = if is_call_result { delay + behaviour.report_delay_ms } else { delay };
         let at = self.now + Millis(delay.max(1));
         if status == Status::Opened {
             return match self.queue.last_pushed_at(at) {
-                Some(SimEvent::Opened { node: queued_node, incarnation: queued_incarnation, calls })
-                    if (*queued_node, *queued_incarnation) == (node, incarnation) =>
-                {
+                Some(SimEvent::Opened {
+                    node: queued_node,
+                    incarnation: queued_incarnation,
+                    calls,
+                }) if (*queued_node, *queued_incarnation) == (node, incarnation) => {
                     calls.push((resource, generation));
                 }
-                _other => {
-                    self.schedule(at, SimEvent::Opened { node, incarnation, calls: vec![(resource, generation)] })
-                }
+                _other => self.schedule(
+                    at,
+                    SimEvent::Opened { node, incarnation, calls: vec![(resource, generation)] },
+                ),
             };
         }
         let report = StatusReport { at, resource, generation, status, is_stray: false };
@@ -367,15 +434,21 @@ impl World {
         if !self.sabotage.calls_misrouted || *entry != EntryPoint::Online {
             return caller;
         }
-        let possible = self.state_of(caller).and_then(|s| s.resources.get(&resource)?.config.possible_owners.clone());
+        let possible = self
+            .state_of(caller)
+            .and_then(|s| s.resources.get(&resource)?.config.possible_owners.clone());
         let Some(possible) = possible else { return caller };
-        let other = self.machines.values().find(|m| !possible.contains(&m.id) && m.instances.contains_key(&resource));
+        let other = self
+            .machines
+            .values()
+            .find(|m| !possible.contains(&m.id) && m.instances.contains_key(&resource));
         let any = || self.machines.values().find(|m| !possible.contains(&m.id));
         other.or_else(any).map_or(caller, |m| m.id)
     }
 }
 
-/// Removes the Online report and returns its delay: a quorum device has to win the arbitration first.
+/// Removes the Online report and returns its delay: a quorum device has to win the arbitration
+/// first.
 fn take_online(reports: &mut Vec<(u64, Status)>) -> Option<u64> {
     let index = reports.iter().position(|(_, status)| *status == Status::Online)?;
     Some(reports.remove(index).0)

@@ -26,8 +26,8 @@ pub(super) enum SimEvent {
         incarnation: u64,
         report: StatusReport,
     },
-    /// Consecutive Open reports, each a resource and a generation, batched because a starting node opens every
-    /// resource.
+    /// Consecutive Open reports, each a resource and a generation, batched because a starting node
+    /// opens every resource.
     Opened {
         node: NodeId,
         incarnation: u64,
@@ -70,8 +70,8 @@ pub(super) enum SimEvent {
         incarnation: u64,
         event: Box<Event>,
     },
-    /// A monitor polls the reservation of a quorum device or, with `pending_write` (expected serial, start time), takes
-    /// it.
+    /// A monitor polls the reservation of a quorum device or, with `pending_write` (expected
+    /// serial, start time), takes it.
     Arbitration {
         node: NodeId,
         incarnation: u64,
@@ -79,7 +79,8 @@ pub(super) enum SimEvent {
         attempt: u64,
         pending_write: Option<(u64, u64)>,
     },
-    /// A monitor defends a quorum device; with `write_started`, the write begun at that time reaches the device.
+    /// A monitor defends a quorum device; with `write_started`, the write begun at that time
+    /// reaches the device.
     Defend {
         node: NodeId,
         incarnation: u64,
@@ -118,7 +119,9 @@ impl World {
 
     pub(super) fn handle_event(&mut self, sim_event: SimEvent) {
         match sim_event {
-            SimEvent::HealthCheck { node, .. } | SimEvent::Arbitration { node, .. } | SimEvent::Defend { node, .. }
+            SimEvent::HealthCheck { node, .. }
+            | SimEvent::Arbitration { node, .. }
+            | SimEvent::Defend { node, .. }
                 if self.machines.get(&node).is_some_and(|machine| machine.is_suspended) =>
             {
                 self.schedule(self.now + FROZEN_RETRY_INTERVAL, sim_event);
@@ -130,33 +133,46 @@ impl World {
                 }
             }
             SimEvent::Durable { node, incarnation, n } => {
-                let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation) else {
+                let Some(machine) =
+                    self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation)
+                else {
                     return;
                 };
-                if machine.engine.is_none() || machine.pending_writes.front().is_none_or(|(first, _, _)| *first > n) {
+                if machine.engine.is_none()
+                    || machine.pending_writes.front().is_none_or(|(first, _, _)| *first > n)
+                {
                     return;
                 }
                 if machine.frozen {
                     // The write is durable; the process is notified when it is thawed.
-                    self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Durable { node, incarnation, n });
+                    self.schedule(
+                        self.now + FROZEN_RETRY_INTERVAL,
+                        SimEvent::Durable { node, incarnation, n },
+                    );
                     return;
                 }
                 self.on_durable(node, n);
             }
             SimEvent::Report { node, incarnation, report } => {
-                let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation) else {
+                let Some(machine) =
+                    self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation)
+                else {
                     return;
                 };
                 if machine.engine.is_none() {
                     return;
                 }
                 if machine.frozen {
-                    self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Report { node, incarnation, report });
+                    self.schedule(
+                        self.now + FROZEN_RETRY_INTERVAL,
+                        SimEvent::Report { node, incarnation, report },
+                    );
                     return;
                 }
                 self.running_version += 1;
                 // The sabotage's premature report leaves the resource as it is.
-                if report.is_stray && self.sabotage.online_too_soon || machine.apply_report(&report) {
+                if report.is_stray && self.sabotage.online_too_soon || machine.apply_report(&report)
+                {
                     if report.status == Status::Failed(wolfden_api::call::Cause::LeaseLost) {
                         machine.unreported_losses.remove(&report.resource);
                     }
@@ -168,14 +184,25 @@ impl World {
                 }
             }
             SimEvent::Opened { node, incarnation, calls } => {
-                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                let Some(machine) =
+                    self.machines.get(&node).filter(|m| m.incarnation == incarnation)
+                else {
+                    return;
+                };
                 if machine.frozen {
-                    return self
-                        .schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Opened { node, incarnation, calls });
+                    return self.schedule(
+                        self.now + FROZEN_RETRY_INTERVAL,
+                        SimEvent::Opened { node, incarnation, calls },
+                    );
                 }
-                let open = calls.into_iter().filter(|(resource, _)| machine.instances.contains_key(resource));
-                let events =
-                    open.map(|(resource, generation)| Event::Resource { resource, generation, status: Status::Opened });
+                let open = calls
+                    .into_iter()
+                    .filter(|(resource, _)| machine.instances.contains_key(resource));
+                let events = open.map(|(resource, generation)| Event::Resource {
+                    resource,
+                    generation,
+                    status: Status::Opened,
+                });
                 self.step(node, Event::Batch(events.collect()));
             }
             SimEvent::Wake { node, incarnation } => {
@@ -183,26 +210,40 @@ impl World {
                 if self.sabotage.timers_lost && self.is_setup_done {
                     return;
                 }
-                if is_due && self.machines.get(&node).is_some_and(|m| m.incarnation == incarnation && m.is_responsive())
+                if is_due
+                    && self
+                        .machines
+                        .get(&node)
+                        .is_some_and(|m| m.incarnation == incarnation && m.is_responsive())
                 {
                     self.wakeups.remove(&node);
                     self.step(node, Event::Tick);
                 }
             }
             SimEvent::Hung { node, incarnation, resource } => {
-                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
-                let Some(instance) = machine.instances.get(&resource).filter(|i| i.is_running && i.call.is_none())
+                let Some(machine) =
+                    self.machines.get(&node).filter(|m| m.incarnation == incarnation)
+                else {
+                    return;
+                };
+                let Some(instance) =
+                    machine.instances.get(&resource).filter(|i| i.is_running && i.call.is_none())
                 else {
                     return;
                 };
                 if machine.is_responsive() {
-                    let (monitor, culprit) = (instance.monitor, Some((resource, "Terminate".to_owned())));
+                    let (monitor, culprit) =
+                        (instance.monitor, Some((resource, "Terminate".to_owned())));
                     self.step(node, Event::MonitorHung { monitor, culprit });
                 }
             }
             SimEvent::HealthCheck { node, resource } => self.on_health_check_due(node, resource),
             SimEvent::MonitorGone { node, incarnation, monitor, loss } => {
-                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                let Some(machine) =
+                    self.machines.get(&node).filter(|m| m.incarnation == incarnation)
+                else {
+                    return;
+                };
                 if machine.frozen {
                     let sim_event = SimEvent::MonitorGone { node, incarnation, monitor, loss };
                     self.schedule(self.now + FROZEN_RETRY_INTERVAL, sim_event);
@@ -214,14 +255,27 @@ impl World {
             SimEvent::Watchdog { node } => self.run_watchdog(node),
             SimEvent::CheckOrphans { node, incarnation } => self.check_orphans(node, incarnation),
             SimEvent::Deliver { node, incarnation, event } => {
-                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                let Some(machine) =
+                    self.machines.get(&node).filter(|m| m.incarnation == incarnation)
+                else {
+                    return;
+                };
                 if machine.frozen {
-                    self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Deliver { node, incarnation, event });
+                    self.schedule(
+                        self.now + FROZEN_RETRY_INTERVAL,
+                        SimEvent::Deliver { node, incarnation, event },
+                    );
                 } else {
                     self.step(node, *event);
                 }
             }
-            SimEvent::Arbitration { node, incarnation, resource, attempt: number, pending_write } => {
+            SimEvent::Arbitration {
+                node,
+                incarnation,
+                resource,
+                attempt: number,
+                pending_write,
+            } => {
                 if self.is_current_incarnation(node, incarnation) {
                     self.step_arbitration(node, resource, number, pending_write);
                 }
@@ -247,12 +301,15 @@ impl World {
         self.machines.get(&node).is_some_and(|m| m.incarnation == incarnation)
     }
 
-    /// Marks the losses of this monitor as reported. Those of another monitor that ended at the same time are reported
-    /// later.
+    /// Marks the losses of this monitor as reported. Those of another monitor that ended at the
+    /// same time are reported later.
     fn clear_reported_losses(&mut self, node: NodeId, monitor: MonitorKey) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let Some(state) = machine.engine.as_ref().map(wolfden_engine::Engine::state) else { return };
-        let is_elsewhere = |id: &Guid| state.resources.get(id).is_some_and(|r| state.monitor_of(r) != monitor);
+        let Some(state) = machine.engine.as_ref().map(wolfden_engine::Engine::state) else {
+            return;
+        };
+        let is_elsewhere =
+            |id: &Guid| state.resources.get(id).is_some_and(|r| state.monitor_of(r) != monitor);
         machine.unreported_losses.retain(is_elsewhere);
     }
 
@@ -280,30 +337,47 @@ impl World {
     fn check_orphans(&mut self, node: NodeId, incarnation: u64) {
         let now = self.now;
         self.running_version += 1;
-        let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation) else { return };
+        let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation)
+        else {
+            return;
+        };
         if machine.engine.is_none() {
             machine.end_resources_unless_isolated(now);
             let next = machine.isolated_until.values().min().copied();
-            return next.into_iter().for_each(|at| self.schedule(at, SimEvent::CheckOrphans { node, incarnation }));
+            return next
+                .into_iter()
+                .for_each(|at| self.schedule(at, SimEvent::CheckOrphans { node, incarnation }));
         }
         if !machine.frozen {
             return;
         }
-        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map_or(now, |l| machine.to_world_time(l));
-        // A monitor whose lease has expired terminates its resources and stops defending. It reports when the service
-        // is thawed. The lease of an isolated resource's monitor may end before or after that of the node.
+        let lease = machine
+            .engine
+            .as_ref()
+            .and_then(Engine::runs_until)
+            .map_or(now, |l| machine.to_world_time(l));
+        // A monitor whose lease has expired terminates its resources and stops defending. It
+        // reports when the service is thawed. The lease of an isolated resource's monitor may end
+        // before or after that of the node.
         let isolated: VecMap<Guid, Time> = machine.isolation_deadlines().collect();
-        let expired =
-            machine.instances.iter().filter(|(id, i)| i.is_running && *isolated.get(id).unwrap_or(&lease) <= now);
-        let lost: Vec<(Guid, u64)> = expired.map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
+        let expired = machine
+            .instances
+            .iter()
+            .filter(|(id, i)| i.is_running && *isolated.get(id).unwrap_or(&lease) <= now);
+        let lost: Vec<(Guid, u64)> =
+            expired.map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
         let (reservations, arbitrations) = match lease <= now {
-            true => (std::mem::take(&mut machine.reservations), std::mem::take(&mut machine.arbitrations)),
+            true => (
+                std::mem::take(&mut machine.reservations),
+                std::mem::take(&mut machine.arbitrations),
+            ),
             false => Default::default(),
         };
         if lease <= now {
             self.abandon_custom_witness(node);
         }
-        let arbitrated: Vec<Guid> = reservations.iter().filter(|(_, d)| d.is_arbitrated).map(|(id, _)| *id).collect();
+        let arbitrated: Vec<Guid> =
+            reservations.iter().filter(|(_, d)| d.is_arbitrated).map(|(id, _)| *id).collect();
         for (resource, arbitration) in arbitrations {
             self.abort_arbitration(node, resource, arbitration);
         }
@@ -322,11 +396,17 @@ impl World {
             let generation = record.map_or(generation, |r| r.generation);
             let status = Status::Failed(wolfden_api::call::Cause::LeaseLost);
             let report = StatusReport { at: now, resource, generation, status, is_stray: false };
-            self.schedule(now + FROZEN_RETRY_INTERVAL, SimEvent::Report { node, incarnation, report });
+            self.schedule(
+                now + FROZEN_RETRY_INTERVAL,
+                SimEvent::Report { node, incarnation, report },
+            );
         }
         for resource in arbitrated {
             let event = Box::new(Event::QuorumResourceLost { resource });
-            self.schedule(now + FROZEN_RETRY_INTERVAL, SimEvent::Deliver { node, incarnation, event });
+            self.schedule(
+                now + FROZEN_RETRY_INTERVAL,
+                SimEvent::Deliver { node, incarnation, event },
+            );
         }
     }
 

@@ -1,4 +1,5 @@
-//! Resources that are not simulated: their calls go to an external host, which reports each outcome.
+//! Resources that are not simulated: their calls go to an external host, which reports each
+//! outcome.
 //!
 //! The world tracks where they run like any other resource, so every invariant covers them too.
 
@@ -12,8 +13,8 @@ use crate::machine::StatusReport;
 
 /// Runs resources outside the simulator.
 pub trait ExternalHost {
-    /// Called after every event. Executes [`World::take_hosted_calls`], reports with [`World::report_hosted_status`],
-    /// and returns the deadline for its next call.
+    /// Called after every event. Executes [`World::take_hosted_calls`], reports with
+    /// [`World::report_hosted_status`], and returns the deadline for its next call.
     fn poll(&mut self, world: &mut World) -> Option<Time>;
 }
 
@@ -46,13 +47,20 @@ impl World {
     }
 
     /// Reports a hosted resource's call result or spontaneous state change.
-    pub fn report_hosted_status(&mut self, node: NodeId, resource: Guid, generation: u64, status: Status) {
+    pub fn report_hosted_status(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        generation: u64,
+        status: Status,
+    ) {
         let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
         let report = StatusReport { at: self.now, resource, generation, status, is_stray: false };
         self.schedule(self.now, SimEvent::Report { node, incarnation, report });
     }
 
-    /// Notifies the node's service that a hosted resource exceeded DeadlockTimeout or lost its quorum device.
+    /// Notifies the node's service that a hosted resource exceeded DeadlockTimeout or lost its
+    /// quorum device.
     pub fn deliver_hosted_event(&mut self, node: NodeId, event: Event) {
         let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
         self.schedule(self.now, SimEvent::Deliver { node, incarnation, event: Box::new(event) });

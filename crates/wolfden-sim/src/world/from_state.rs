@@ -1,4 +1,5 @@
-//! A world that begins with a copy of a cluster's state: every node that was a member starts with the same store.
+//! A world that begins with a copy of a cluster's state: every node that was a member starts with
+//! the same store.
 
 use bytes::Bytes;
 use clusreg::{VecMap, VecSet};
@@ -14,17 +15,19 @@ use crate::machine::Behaviour;
 use crate::quorum_device::{ArbitrationTiming, Device};
 use crate::sabotage::Sabotage;
 
-/// Members of the copy start within this time. Started at once, they would tick in step and split the votes of
-/// elections.
+/// Members of the copy start within this time. Started at once, they would tick in step and split
+/// the votes of elections.
 const MAX_START_JITTER_MS: u64 = 100;
 
 impl World {
-    /// The members of the copy start one after the other; nodes that were down stay down. Resources are simulated, whatever their
-    /// types, and so is the quorum resource, with an empty reservation and a store of the witness that knows the state.
-    /// The nodes run as [`Replicas::Shared`](super::Replicas::Shared).
+    /// The members of the copy start one after the other; nodes that were down stay down. Resources
+    /// are simulated, whatever their types, and so is the quorum resource, with an empty
+    /// reservation and a store of the witness that knows the state. The nodes run as
+    /// [`Replicas::Shared`](super::Replicas::Shared).
     #[must_use]
     pub fn from_state(seed: u64, state: &ClusterState) -> World {
-        // The cluster continues to run; this is not a cold start. The first node that starts resets the mark.
+        // The cluster continues to run; this is not a cold start. The first node that starts resets
+        // the mark.
         let mut running_state = state.clone();
         running_state.cold_start.last_start = u64::MAX;
         let mut world = World::with_stores(seed, &running_state);
@@ -38,7 +41,8 @@ impl World {
     /// The machines and the witness with this state in their stores. No service runs yet.
     pub(super) fn with_stores(seed: u64, state: &ClusterState) -> World {
         let apply_cache = SharedApplyCache::default();
-        let mut world = World::empty(seed, Sabotage::default(), ApplyMode::Shared(apply_cache.clone()));
+        let mut world =
+            World::empty(seed, Sabotage::default(), ApplyMode::Shared(apply_cache.clone()));
         world.now = START.max(Time(state.at.0 + 1));
         follow_configuration(&mut world.sites, state);
         let index = state.applied.max(1);
@@ -53,9 +57,13 @@ impl World {
             let mut device = Device::for_resource(state, witness.resource, witness.kind);
             let data = if witness.kind == Witness::Disk { data.clone() } else { Bytes::new() };
             let epoch = witness.host.map_or(1, |host| host.epoch);
-            device.stores.insert((state.quorum.lineage, witness.voter), VecMap::from([(epoch, stored(data, voters))]));
+            device.stores.insert(
+                (state.quorum.lineage, witness.voter),
+                VecMap::from([(epoch, stored(data, voters))]),
+            );
             for _ in 0..epoch {
-                // Raise the device's epoch to the one that the cluster has agreed on; no incarnation owns that epoch.
+                // Raise the device's epoch to the one that the cluster has agreed on; no
+                // incarnation owns that epoch.
                 device.raise_epoch(NodeId(0), 0);
             }
             world.devices.insert(witness.resource, device);
@@ -63,7 +71,12 @@ impl World {
         world.next_incarnation = 1 + state.nodes.values().map(|n| n.incarnation).max().unwrap_or(0);
         // Request ids must not collide with those that the copy remembers.
         for node in state.nodes.values() {
-            let mut machine = world.new_machine(node.id, &node.config.name, node.voter, stored(data.clone(), voters));
+            let mut machine = world.new_machine(
+                node.id,
+                &node.config.name,
+                node.voter,
+                stored(data.clone(), voters),
+            );
             machine.lineage = state.quorum.lineage;
             machine.utc_offset_minutes = node.utc_offset_minutes;
             world.machines.insert(node.id, machine);
@@ -74,8 +87,12 @@ impl World {
     /// `None`: no node runs, or code outside the simulator takes part.
     #[must_use]
     pub fn snapshot(&self) -> Option<Snapshot> {
-        let state = self.newest_state().filter(|_| self.host.is_none() && self.custom_witness.is_none())?;
-        let devices = self.devices.iter().map(|(id, device)| (*id, device.kind, device.timing, device.is_broken));
+        let state =
+            self.newest_state().filter(|_| self.host.is_none() && self.custom_witness.is_none())?;
+        let devices = self
+            .devices
+            .iter()
+            .map(|(id, device)| (*id, device.kind, device.timing, device.is_broken));
         let running = self.machines.values().filter(|machine| machine.engine.is_some());
         Some(Snapshot {
             state: state.clone(),
@@ -88,12 +105,15 @@ impl World {
             behaviours: self.behaviours.clone(),
             node_behaviours: self.node_behaviours.clone(),
             devices: devices.collect(),
-            resumed: self.is_resumed.then(|| running.map(|machine| (machine.id, machine.frozen)).collect()),
+            resumed: self
+                .is_resumed
+                .then(|| running.map(|machine| (machine.id, machine.frozen)).collect()),
         })
     }
 }
 
-/// What copies of a world are made from: its newest state, its sites, its cuts, and the times of its devices and resources.
+/// What copies of a world are made from: its newest state, its sites, its cuts, and the times of
+/// its devices and resources.
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     pub state: ClusterState,
@@ -107,21 +127,28 @@ pub struct Snapshot {
     node_behaviours: VecMap<(Guid, NodeId), Behaviour>,
     /// Each with whether it is broken.
     devices: Vec<(Guid, Witness, ArbitrationTiming, bool)>,
-    /// If the world continues a running cluster: the nodes whose services run, each with whether it is frozen.
+    /// If the world continues a running cluster: the nodes whose services run, each with whether it
+    /// is frozen.
     resumed: Option<Vec<(NodeId, bool)>>,
 }
 
 impl Snapshot {
-    /// A copy, as [`World::from_state`] makes it; or, of a world that continues a running cluster, one that does so too.
+    /// A copy, as [`World::from_state`] makes it; or, of a world that continues a running cluster,
+    /// one that does so too.
     #[must_use]
     pub fn world(&self, seed: u64) -> World {
         let (state, is_resumed) = (&self.state, self.resumed.is_some());
-        let mut copy = if is_resumed { World::for_resuming(seed, state) } else { World::from_state(seed, state) };
+        let mut copy = if is_resumed {
+            World::for_resuming(seed, state)
+        } else {
+            World::from_state(seed, state)
+        };
         copy.networks = self.networks.clone();
         copy.sites = self.sites.clone();
         (copy.cuts, copy.network_cuts) = (self.cuts.clone(), self.network_cuts.clone());
         (copy.unplugged, copy.storage_cuts) = (self.unplugged.clone(), self.storage_cuts.clone());
-        (copy.behaviours, copy.node_behaviours) = (self.behaviours.clone(), self.node_behaviours.clone());
+        (copy.behaviours, copy.node_behaviours) =
+            (self.behaviours.clone(), self.node_behaviours.clone());
         for (resource, kind, timing, is_broken) in self.devices.iter().copied() {
             let device = copy.devices.entry(resource).or_insert_with(|| Device::new(kind, timing));
             (device.timing, device.is_broken) = (timing, is_resumed && is_broken);

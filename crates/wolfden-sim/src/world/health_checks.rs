@@ -1,7 +1,9 @@
-//! LooksAlive and IsAlive of simulated resources (reference 01.3), and checks that hang (reference 01.7).
+//! LooksAlive and IsAlive of simulated resources (reference 01.3), and checks that hang (reference
+//! 01.7).
 //!
-//! A check that succeeds changes nothing, so checks are scheduled only for a resource that has a fault in one. They come
-//! when a Resource Monitor would make them: IsAlive at its interval from the moment of Online, LooksAlive in between.
+//! A check that succeeds changes nothing, so checks are scheduled only for a resource that has a
+//! fault in one. They come when a Resource Monitor would make them: IsAlive at its interval from
+//! the moment of Online, LooksAlive in between.
 
 use wolfden_api::call::Timing;
 use wolfden_api::{Guid, Millis, NodeId, Time};
@@ -56,21 +58,26 @@ pub enum CheckState {
 }
 
 impl World {
-    /// Schedules the next health check of a resource, if it is online on this node and a check has a fault there.
+    /// Schedules the next health check of a resource, if it is online on this node and a check has
+    /// a fault there.
     pub(super) fn schedule_health_check(&mut self, node: NodeId, resource: Guid) {
         let (behaviour, now) = (self.behaviour_on(node, resource), self.now);
         if [behaviour.looks_alive, behaviour.is_alive] == [CheckFault::default(); 2] {
             return;
         }
-        let Some(instance) = self.instance_mut(node, resource).filter(|i| i.is_online && !i.is_hung()) else { return };
+        let Some(instance) =
+            self.instance_mut(node, resource).filter(|i| i.is_online && !i.is_hung())
+        else {
+            return;
+        };
         let (check, elapsed) = next_check(instance.timing, now.since(instance.online_since));
         let at = instance.online_since + elapsed;
         instance.health_check = CheckState::Scheduled { check, at };
         self.schedule(at, SimEvent::HealthCheck { node, resource });
     }
 
-    /// Makes the check that is due, or reports one that has hung for DeadlockTimeout. An event that was scheduled for an
-    /// earlier instance or interval finds nothing due.
+    /// Makes the check that is due, or reports one that has hung for DeadlockTimeout. An event that
+    /// was scheduled for an earlier instance or interval finds nothing due.
     pub(super) fn on_health_check_due(&mut self, node: NodeId, resource: Guid) {
         let now = self.now;
         let Some(instance) = self.instance_mut(node, resource) else { return };
@@ -82,9 +89,13 @@ impl World {
                 }
             }
             CheckState::Hung { check, deadline } if deadline <= now => {
-                let (monitor, culprit) = (instance.monitor, Some((resource, check.entry_point().to_owned())));
+                let (monitor, culprit) =
+                    (instance.monitor, Some((resource, check.entry_point().to_owned())));
                 if self.machines[&node].frozen {
-                    self.schedule(now + FROZEN_RETRY_INTERVAL, SimEvent::HealthCheck { node, resource });
+                    self.schedule(
+                        now + FROZEN_RETRY_INTERVAL,
+                        SimEvent::HealthCheck { node, resource },
+                    );
                 } else {
                     self.step(node, Event::MonitorHung { monitor, culprit });
                 }
@@ -125,9 +136,11 @@ impl World {
     }
 }
 
-/// The first check after a resource has been online for `elapsed`, and how long it has been online by then.
+/// The first check after a resource has been online for `elapsed`, and how long it has been online
+/// by then.
 fn next_check(timing: Timing, elapsed: Millis) -> (HealthCheck, Millis) {
-    let [looks_alive_ms, is_alive_ms] = [timing.looks_alive, timing.is_alive].map(|interval| interval.0.max(1));
+    let [looks_alive_ms, is_alive_ms] =
+        [timing.looks_alive, timing.is_alive].map(|interval| interval.0.max(1));
     let since_is_alive = elapsed.0 % is_alive_ms;
     let next_is_alive = elapsed.0 - since_is_alive + is_alive_ms;
     let next_looks_alive = elapsed.0 - since_is_alive % looks_alive_ms + looks_alive_ms;

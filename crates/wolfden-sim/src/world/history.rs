@@ -1,6 +1,8 @@
-//! Records the history of a world as a lab records that of its nodes: from what each engine knows, and the injected faults.
+//! Records the history of a world as a lab records that of its nodes: from what each engine knows,
+//! and the injected faults.
 //!
-//! When a node's service is killed or frozen, this also records when its resources stop, which the engine cannot.
+//! When a node's service is killed or frozen, this also records when its resources stop, which the
+//! engine cannot.
 
 use std::cell::RefCell;
 use std::cmp::Reverse;
@@ -49,7 +51,8 @@ struct RawCuts {
 }
 
 impl World {
-    /// Starts the history with things as they are now. It changes nothing in the course of the simulation.
+    /// Starts the history with things as they are now. It changes nothing in the course of the
+    /// simulation.
     pub fn record_history(&mut self) {
         let mut recorder = HistoryRecorder::default();
         for machine in self.machines.values() {
@@ -67,10 +70,12 @@ impl World {
         recorder.observe_faults(self);
         // The lanes begin with the replicated state, so what comes before it is no incident.
         let mut machines: Vec<&Machine> = self.machines.values().collect();
-        machines
-            .sort_by_key(|machine| Reverse((machine.lineage, self.state_of(machine.id).map(|state| state.applied))));
+        machines.sort_by_key(|machine| {
+            Reverse((machine.lineage, self.state_of(machine.id).map(|state| state.applied)))
+        });
         machines.into_iter().for_each(|machine| recorder.observe_state(self.now, machine, &[]));
-        // This completes the starting point: what follows in the same millisecond has happened to it.
+        // This completes the starting point: what follows in the same millisecond has happened to
+        // it.
         recorder.add_cuts(self);
         self.history = Some(Box::new(RefCell::new(recorder)));
     }
@@ -86,8 +91,10 @@ impl World {
     #[must_use]
     pub fn resource_lanes(&self, role: &str) -> Vec<ResourceLane> {
         self.record_faults();
-        let lanes =
-            self.history.as_ref().map(|recorder| recorder.borrow_mut().builder.resource_lanes(role, self.now.0));
+        let lanes = self
+            .history
+            .as_ref()
+            .map(|recorder| recorder.borrow_mut().builder.resource_lanes(role, self.now.0));
         lanes.unwrap_or_default()
     }
 
@@ -95,11 +102,14 @@ impl World {
     #[must_use]
     pub fn history_records(&self) -> Vec<Record> {
         self.record_faults();
-        self.history.as_ref().map(|recorder| recorder.borrow().builder.records().cloned().collect()).unwrap_or_default()
+        self.history
+            .as_ref()
+            .map(|recorder| recorder.borrow().builder.records().cloned().collect())
+            .unwrap_or_default()
     }
 
-    /// Records what has been cut or restored, and the resources that have stopped without their service. Called before the
-    /// clock moves.
+    /// Records what has been cut or restored, and the resources that have stopped without their
+    /// service. Called before the clock moves.
     pub(super) fn record_faults(&self) {
         if let Some(recorder) = &self.history {
             recorder.borrow_mut().observe_faults(self);
@@ -108,7 +118,9 @@ impl World {
 
     /// Records a step of an engine, before its effects are executed.
     pub(super) fn record_step(&self, id: NodeId, effects: &[Effect]) {
-        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else { return };
+        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else {
+            return;
+        };
         let mut recorder = recorder.borrow_mut();
         recorder.observe_faults(self);
         recorder.observe_state(self.now, machine, effects);
@@ -117,7 +129,9 @@ impl World {
 
     /// Records that a service is about to start, or has been frozen, thawed or ended.
     pub(super) fn record_process(&self, id: NodeId, process: Process) {
-        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else { return };
+        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else {
+            return;
+        };
         let mut recorder = recorder.borrow_mut();
         recorder.observe_cuts(self);
         recorder.add_process(self, machine, process);
@@ -133,7 +147,8 @@ impl HistoryRecorder {
     fn add_process(&mut self, world: &World, machine: &Machine, process: Process) {
         let node = machine.name.clone();
         let has_failed = self.services.get(&node).is_some_and(|service| service.has_failed);
-        let state = if process == Process::Stopped && has_failed { Process::Crashed } else { process };
+        let state =
+            if process == Process::Stopped && has_failed { Process::Crashed } else { process };
         if state == Process::Running {
             self.orphans.remove(&node);
         } else if let Some(service) = self.services.get(&node) {
@@ -158,7 +173,9 @@ impl HistoryRecorder {
         service.observer.observe(at, machine.clock(at), engine, effects, &mut records);
         for record in records {
             match record.fact {
-                Fact::Resource { resource, activity: Activity::Stopped, .. } => _ = service.active.remove(&resource),
+                Fact::Resource { resource, activity: Activity::Stopped, .. } => {
+                    _ = service.active.remove(&resource)
+                }
                 Fact::Resource { resource, .. } => _ = service.active.insert(resource),
                 _ => {}
             }
@@ -182,14 +199,22 @@ impl HistoryRecorder {
         for (node, resources) in &mut self.orphans {
             let machine = world.machines.values().find(|machine| machine.name == *node);
             // The monitors of a dead service end within moments, and nobody is served meanwhile.
-            let is_kept =
-                |machine: &Machine, id: &Guid| machine.engine.is_some() || machine.isolated_until.contains_key(id);
+            let is_kept = |machine: &Machine, id: &Guid| {
+                machine.engine.is_some() || machine.isolated_until.contains_key(id)
+            };
             let runs = |id: &Guid| {
-                machine
-                    .is_some_and(|m| is_kept(m, id) && m.instances.get(id).is_some_and(|instance| instance.is_running))
+                machine.is_some_and(|m| {
+                    is_kept(m, id)
+                        && m.instances.get(id).is_some_and(|instance| instance.is_running)
+                })
             };
             for resource in resources.extract_if(.., |id| !runs(id)) {
-                let fact = Fact::Resource { node: node.clone(), resource, activity: Activity::Stopped, failure: None };
+                let fact = Fact::Resource {
+                    node: node.clone(),
+                    resource,
+                    activity: Activity::Stopped,
+                    failure: None,
+                };
                 self.builder.add(Record { at: world.now.0, fact });
             }
         }
@@ -198,7 +223,8 @@ impl HistoryRecorder {
 
     fn observe_cuts(&mut self, world: &World) {
         let down_sites = || world.sites.sites().iter().filter(|site| world.sites.is_down(site));
-        let broken_devices = || world.devices.iter().filter(|(_, device)| device.is_broken).map(|(id, _)| id);
+        let broken_devices =
+            || world.devices.iter().filter(|(_, device)| device.is_broken).map(|(id, _)| id);
         let RawCuts { links, network_links, cables, storage, sites, devices } = &self.cuts;
         if (links, network_links, cables, storage)
             == (&world.cuts, &world.network_cuts, &world.unplugged, &world.storage_cuts)
@@ -225,8 +251,11 @@ impl HistoryRecorder {
     fn add_cuts(&mut self, world: &World) {
         let name = |id: &NodeId| world.machines.get(id).map(|machine| machine.name.clone());
         let ends = |(from, to): (NodeId, NodeId)| name(&from).zip(name(&to)).filter(|_| from != to);
-        let partial =
-            world.network_cuts.iter().map(|(from, to, _)| (*from, *to)).filter(|link| !world.cuts.contains(link));
+        let partial = world
+            .network_cuts
+            .iter()
+            .map(|(from, to, _)| (*from, *to))
+            .filter(|link| !world.cuts.contains(link));
         let cuts = Cuts {
             links: world.cuts.iter().copied().filter_map(ends).collect(),
             partial_links: partial.filter_map(ends).collect(),

@@ -6,7 +6,9 @@ use wolfden_engine::Engine;
 use wolfden_engine::state::ClusterState;
 
 use super::World;
-use crate::fault::{Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault, Unhealed};
+use crate::fault::{
+    Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault, Unhealed,
+};
 use crate::machine;
 use crate::scenario::SimError;
 
@@ -14,7 +16,8 @@ impl World {
     /// Injects a fault, or undoes one. A fault that is already in force changes nothing.
     ///
     /// # Errors
-    /// If it names an object that does not exist, or cannot happen now, like the failure of a resource that is not running.
+    /// If it names an object that does not exist, or cannot happen now, like the failure of a
+    /// resource that is not running.
     pub fn inject(&mut self, fault: &Fault) -> Result<(), SimError> {
         match fault {
             Fault::Service { kind, nodes } => {
@@ -23,14 +26,17 @@ impl World {
                     self.inject_service_fault(*kind, name)?;
                 }
             }
-            Fault::Link { a, b, one_way: false, cut } => self.cut(self.find_node(a)?, self.find_node(b)?, *cut),
+            Fault::Link { a, b, one_way: false, cut } => {
+                self.cut(self.find_node(a)?, self.find_node(b)?, *cut)
+            }
             Fault::Link { a, b, one_way: true, cut } => {
                 let link = (self.find_node(a)?, self.find_node(b)?);
                 self.cut_one_way(link, *cut);
             }
             Fault::Network { network, part, cut } => {
                 let id = self.find_network(network)?;
-                let nodes: Vec<String> = self.machines.values().map(|machine| machine.name.clone()).collect();
+                let nodes: Vec<String> =
+                    self.machines.values().map(|machine| machine.name.clone()).collect();
                 for (a, b) in part.links(&nodes, *cut) {
                     self.cut_network_link(self.find_node(a)?, self.find_node(b)?, id, *cut);
                 }
@@ -41,7 +47,9 @@ impl World {
             Fault::Cables { node, cut } => self.cut_cables(self.find_node(node)?, None, *cut),
             Fault::Site { site, fault } => {
                 self.require_site(site)?;
-                if let SiteFault::Cut { other: Some(other), .. } | SiteFault::Distance { other, .. } = fault {
+                if let SiteFault::Cut { other: Some(other), .. }
+                | SiteFault::Distance { other, .. } = fault
+                {
                     self.require_site(other)?;
                 }
                 match fault {
@@ -51,14 +59,19 @@ impl World {
                         self.kill_site(site);
                     }
                     SiteFault::Cut { other, cut } => self.cut_site(site, other.as_deref(), *cut),
-                    SiteFault::Distance { other, quality } => self.sites.set_quality(site, other, *quality),
+                    SiteFault::Distance { other, quality } => {
+                        self.sites.set_quality(site, other, *quality)
+                    }
                 }
             }
             Fault::RepairLinks => self.repair_links(),
             Fault::Partition { sides } => {
                 let side_of = |name: &String| sides.iter().position(|side| side.contains(name));
-                let sides: Vec<_> =
-                    self.machines.values().map(|machine| (machine.id, side_of(&machine.name))).collect();
+                let sides: Vec<_> = self
+                    .machines
+                    .values()
+                    .map(|machine| (machine.id, side_of(&machine.name)))
+                    .collect();
                 self.sites.repair_links();
                 self.network_cuts.clear();
                 for (a, side_a) in &sides {
@@ -74,11 +87,15 @@ impl World {
             }
             Fault::Witness { cut } => {
                 let witness = self.current_state()?.quorum_resource().map(|resource| resource.id);
-                witness.and_then(|id| self.devices.get_mut(&id)).ok_or(SimError::NoWitness)?.is_broken = *cut;
+                witness
+                    .and_then(|id| self.devices.get_mut(&id))
+                    .ok_or(SimError::NoWitness)?
+                    .is_broken = *cut;
             }
             Fault::Device { device: name, fault } => {
                 let id = self.find_resource(name)?;
-                let device = self.devices.get_mut(&id).ok_or_else(|| not_found("quorum device", name))?;
+                let device =
+                    self.devices.get_mut(&id).ok_or_else(|| not_found("quorum device", name))?;
                 match *fault {
                     DeviceFault::Broken(is_broken) => device.is_broken = is_broken,
                     DeviceFault::Full(is_full) => device.is_full = is_full,
@@ -103,11 +120,15 @@ impl World {
                     self.set_utc_offset(self.find_node(name)?, *utc_offset_minutes);
                 }
             }
-            Fault::CustomWitness { .. } if !self.has_custom_witness() => return Err(SimError::NoCustomWitness),
+            Fault::CustomWitness { .. } if !self.has_custom_witness() => {
+                return Err(SimError::NoCustomWitness);
+            }
             Fault::CustomWitness { action: crate::arbitration::Action::Reboot { .. }, .. } => {
                 return Err(SimError::NotByHand);
             }
-            Fault::CustomWitness { node, action } => self.apply_to_custom_witness(self.find_node(node)?, *action),
+            Fault::CustomWitness { node, action } => {
+                self.apply_to_custom_witness(self.find_node(node)?, *action)
+            }
             Fault::Fail(name) => {
                 if !self.fail_resource(self.find_resource(name)?) {
                     return Err(SimError::ResourceNotRunning { resource: name.clone() });
@@ -121,7 +142,9 @@ impl World {
                 self.change_behaviour(resource, &[], |behaviour| behaviour.fail_online = u32::MAX);
                 self.fail_resource(resource);
             }
-            Fault::EntryPoint { resource, .. } => return Err(SimError::NoEntryPoints { resource: resource.clone() }),
+            Fault::EntryPoint { resource, .. } => {
+                return Err(SimError::NoEntryPoints { resource: resource.clone() });
+            }
             Fault::Crash(name) => {
                 if !self.crash_resource(self.find_resource(name)?) {
                     return Err(SimError::ResourceNotRunning { resource: name.clone() });
@@ -133,13 +156,19 @@ impl World {
                 }
             }
             Fault::KillNodeMonitor { node, is_core } => {
-                self.crash_monitor(self.find_node(node)?, if *is_core { MonitorKey::Core } else { MonitorKey::Shared });
+                self.crash_monitor(
+                    self.find_node(node)?,
+                    if *is_core { MonitorKey::Core } else { MonitorKey::Shared },
+                );
             }
             Fault::SetBehaviour { resource, behaviour, nodes } => {
                 let resource = self.find_resource(resource)?;
-                let nodes: Vec<NodeId> = nodes.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
+                let nodes: Vec<NodeId> =
+                    nodes.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
                 let default = self.default_behaviour;
-                self.change_behaviour(resource, &nodes, |current| apply_behaviour(current, *behaviour, default));
+                self.change_behaviour(resource, &nodes, |current| {
+                    apply_behaviour(current, *behaviour, default)
+                });
             }
         }
         Ok(())
@@ -155,14 +184,18 @@ impl World {
             ServiceFault::Thaw => self.thaw(node),
             ServiceFault::Start => self.start(node),
             ServiceFault::Stop => self.stop(node),
-            // On Windows, a service without quorum has exited. Here it keeps running, so it is replaced, as in a lab.
+            // On Windows, a service without quorum has exited. Here it keeps running, so it is
+            // replaced, as in a lab.
             ServiceFault::ForceQuorum
-                if self.machines[&node].is_responsive() && !self.machines[&node].is_quorate(self.now) =>
+                if self.machines[&node].is_responsive()
+                    && !self.machines[&node].is_quorate(self.now) =>
             {
                 self.kill(node);
                 self.start_with_force_quorum(node);
             }
-            ServiceFault::ForceQuorum | ServiceFault::PreventQuorum if self.machines[&node].engine.is_some() => {
+            ServiceFault::ForceQuorum | ServiceFault::PreventQuorum
+                if self.machines[&node].engine.is_some() =>
+            {
                 return Err(SimError::ServiceRunning { node: name.to_owned() });
             }
             ServiceFault::ForceQuorum => self.start_with_force_quorum(node),
@@ -177,13 +210,16 @@ impl World {
             self.sites.set_down(&site, false);
         }
 
-        let is_evicted = |id: &NodeId| self.quorate_state().is_some_and(|state| !state.nodes.contains_key(id));
-        let members: Vec<NodeId> = self.machines.keys().copied().filter(|id| !is_evicted(id)).collect();
+        let is_evicted =
+            |id: &NodeId| self.quorate_state().is_some_and(|state| !state.nodes.contains_key(id));
+        let members: Vec<NodeId> =
+            self.machines.keys().copied().filter(|id| !is_evicted(id)).collect();
         for id in members {
             self.thaw(id);
             self.start(id);
             if let Some(machine) = self.machines.get_mut(&id) {
-                machine.restarts_after_stop = machine.engine.as_ref().is_some_and(Engine::is_leaving);
+                machine.restarts_after_stop =
+                    machine.engine.as_ref().is_some_and(Engine::is_leaving);
             }
         }
     }
@@ -191,7 +227,8 @@ impl World {
     /// What [`Fault::Heal`] leaves to the administrator. Without quorum, that is not known yet.
     pub(crate) fn unhealed(&self) -> Unhealed {
         let Some(state) = self.quorate_state() else { return Unhealed::default() };
-        let failed = state.resources.values().filter(|resource| resource.state.client_name() == "Failed");
+        let failed =
+            state.resources.values().filter(|resource| resource.state.client_name() == "Failed");
         let quarantined = state.nodes.values().filter(|node| node.quarantined_until.is_some());
         Unhealed {
             failed_resources: failed.map(|resource| resource.config.name.clone()).collect(),
@@ -225,23 +262,36 @@ impl World {
     }
 
     fn find_network(&self, name: &str) -> Result<Guid, SimError> {
-        let found = self.current_state()?.config.networks.iter().find(|network| names::same(&network.name, name));
+        let found = self
+            .current_state()?
+            .config
+            .networks
+            .iter()
+            .find(|network| names::same(&network.name, name));
         found.map(|network| network.id).ok_or_else(|| not_found("network", name))
     }
 
     pub(crate) fn find_resource(&self, name: &str) -> Result<Guid, SimError> {
-        let current = self.current_state().ok().and_then(|state| Some(state.find_resource(name)?.id));
-        current.or_else(|| self.resource_ids.get(name).copied()).ok_or_else(|| not_found("resource", name))
+        let current =
+            self.current_state().ok().and_then(|state| Some(state.find_resource(name)?.id));
+        current
+            .or_else(|| self.resource_ids.get(name).copied())
+            .ok_or_else(|| not_found("resource", name))
     }
 
     /// The inverse of [`World::find_resource`].
     pub(super) fn resource_name(&self, id: Guid) -> String {
-        let current = self.current_state().ok().and_then(|state| Some(&state.resources.get(&id)?.config.name));
-        let remembered = || self.resource_ids.iter().find(|(_, known)| **known == id).map(|(name, _)| name);
+        let current = self
+            .current_state()
+            .ok()
+            .and_then(|state| Some(&state.resources.get(&id)?.config.name));
+        let remembered =
+            || self.resource_ids.iter().find(|(_, known)| **known == id).map(|(name, _)| name);
         current.or_else(remembered).cloned().unwrap_or_else(|| id.to_string())
     }
 
-    /// Keeps the names of the resources, so that faults can still name them when no node is running.
+    /// Keeps the names of the resources, so that faults can still name them when no node is
+    /// running.
     pub fn remember_resources(&mut self) {
         let mut ids = std::mem::take(&mut self.resource_ids);
         let resources = self.newest_state().into_iter().flat_map(|state| state.resources.values());
@@ -254,7 +304,11 @@ fn not_found(noun: &'static str, name: &str) -> SimError {
     SimError::NotFound { noun, name: name.to_owned() }
 }
 
-fn apply_behaviour(current: &mut machine::Behaviour, behaviour: Behaviour, default: machine::Behaviour) {
+fn apply_behaviour(
+    current: &mut machine::Behaviour,
+    behaviour: Behaviour,
+    default: machine::Behaviour,
+) {
     match behaviour {
         Behaviour::Fails(Call::Online, times) => current.fail_online = times,
         Behaviour::Fails(Call::Offline, times) => current.fail_offline = times,

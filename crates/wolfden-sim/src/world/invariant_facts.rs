@@ -1,7 +1,8 @@
 //! Facts for the invariants, recorded at the moment of each action.
 //!
-//! An invariant sees the world only between steps, so the world records what it would otherwise have to guess: what a
-//! node knew when it issued a call, and which entries became durable as committed.
+//! An invariant sees the world only between steps, so the world records what it would otherwise
+//! have to guess: what a node knew when it issued a call, and which entries became durable as
+//! committed.
 
 use std::sync::Arc;
 
@@ -63,7 +64,8 @@ pub struct ResourceCall {
     pub is_quorate: bool,
     /// The machine is a possible owner.
     pub is_possible_owner: bool,
-    /// Online: a provider from a dependency set that has none online there. Offline: a dependent that still runs there.
+    /// Online: a provider from a dependency set that has none online there. Offline: a dependent
+    /// that still runs there.
     pub blocking_resource: Option<Guid>,
     /// The entry of the log that the node had applied last.
     pub applied: u64,
@@ -72,7 +74,13 @@ pub struct ResourceCall {
 
 impl World {
     /// Records a call of Online or Offline.
-    pub(super) fn record_call(&mut self, caller_id: NodeId, node: NodeId, resource: Guid, entry: &EntryPoint) {
+    pub(super) fn record_call(
+        &mut self,
+        caller_id: NodeId,
+        node: NodeId,
+        resource: Guid,
+        entry: &EntryPoint,
+    ) {
         let is_online = match entry {
             EntryPoint::Online => true,
             EntryPoint::Offline => false,
@@ -85,7 +93,10 @@ impl World {
             | EntryPoint::Cancel
             | EntryPoint::CheckDrain => return,
         };
-        let (Some(caller), Some(host)) = (self.machines.get(&caller_id), self.machines.get(&node)) else { return };
+        let (Some(caller), Some(host)) = (self.machines.get(&caller_id), self.machines.get(&node))
+        else {
+            return;
+        };
         let Some(engine) = &caller.engine else { return };
         let state = engine.state();
         let Some(record) = state.resources.get(&resource) else { return };
@@ -95,7 +106,11 @@ impl World {
             group: record.group,
             is_online,
             is_quorate: engine.is_quorate(caller.clock(self.now)),
-            is_possible_owner: record.config.possible_owners.as_ref().is_none_or(|list| list.contains(&node)),
+            is_possible_owner: record
+                .config
+                .possible_owners
+                .as_ref()
+                .is_none_or(|list| list.contains(&node)),
             blocking_resource: if is_online {
                 missing_provider(state, resource, host)
             } else {
@@ -136,7 +151,8 @@ impl World {
 fn missing_provider(state: &ClusterState, resource: Guid, host: &Machine) -> Option<Guid> {
     // A provider whose failure has not been reported yet still counts as online.
     let is_online = |id: &Guid| {
-        let is_known_online = state.resources.get(id).is_some_and(|r| r.state == ResourceState::Online);
+        let is_known_online =
+            state.resources.get(id).is_some_and(|r| r.state == ResourceState::Online);
         host.unreported_losses.contains(id)
             || (host.unreported_failures.contains(id) && is_known_online)
             || host.instances.get(id).is_some_and(|i| i.is_online)
@@ -149,11 +165,14 @@ fn missing_provider(state: &ClusterState, resource: Guid, host: &Machine) -> Opt
 fn running_dependent(state: &ClusterState, resource: Guid, host: &Machine) -> Option<Guid> {
     let is_online = |id: &Guid| host.instances.get(id).is_some_and(|i| i.is_online);
     let needs = |sets: &[Vec<Guid>]| {
-        sets.iter()
-            .any(|set| set.contains(&resource) && !set.iter().any(|other| *other != resource && is_online(other)))
+        sets.iter().any(|set| {
+            set.contains(&resource)
+                && !set.iter().any(|other| *other != resource && is_online(other))
+        })
     };
     let runs = |id: &Guid| host.instances.get(id).is_some_and(|i| i.is_running);
-    let mut dependents =
-        state.resources_of(state.resources.get(&resource)?.group).filter(|r| needs(r.config.dependencies.sets()));
+    let mut dependents = state
+        .resources_of(state.resources.get(&resource)?.group)
+        .filter(|r| needs(r.config.dependencies.sets()));
     dependents.find(|r| runs(&r.id)).map(|r| r.id)
 }

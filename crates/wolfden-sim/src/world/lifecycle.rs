@@ -28,7 +28,13 @@ enum StartMode {
 }
 
 impl World {
-    pub(super) fn new_machine(&self, id: NodeId, name: &str, voter: VoterId, stored: StoredState) -> Machine {
+    pub(super) fn new_machine(
+        &self,
+        id: NodeId,
+        name: &str,
+        voter: VoterId,
+        stored: StoredState,
+    ) -> Machine {
         let drift = if self.sabotage.clocks_run_fast { FAST_CLOCK_DRIFT_PPM } else { 0 };
         Machine { drift, ..Machine::new(id, name, voter, stored) }
     }
@@ -48,16 +54,20 @@ impl World {
         self.start_with(id, StartMode::PreventQuorum);
     }
 
-    /// Starts a machine's service with force quorum: its store becomes authoritative, in a new lineage. If the store
-    /// never belonged to a cluster, it cannot be forced and the service does not start.
+    /// Starts a machine's service with force quorum: its store becomes authoritative, in a new
+    /// lineage. If the store never belonged to a cluster, it cannot be forced and the service does
+    /// not start.
     pub fn start_with_force_quorum(&mut self, id: NodeId) {
         let draw = self.device_rng.next_u64();
-        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else { return };
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else {
+            return;
+        };
         machine.end_resources();
         let mut stored = machine.stored.clone();
         match stored.force_sole_voter(machine.voter) {
             Ok(()) => {
-                // Raise the lineage first: a forced store that kept its old lineage would form a second majority.
+                // Raise the lineage first: a forced store that kept its old lineage would form a
+                // second majority.
                 machine.lineage = Lineage { number: machine.lineage.number + 1, tie_breaker: draw };
                 machine.rejoining = None;
                 machine.stored = stored;
@@ -65,17 +75,22 @@ impl World {
                 self.force_count += 1;
                 self.start_with(id, StartMode::ForceQuorum);
             }
-            Err(error) => {
-                self.observations.push(Observation::Action(format!("quorum cannot be forced on node {id}: {error}")))
-            }
+            Err(error) => self.observations.push(Observation::Action(format!(
+                "quorum cannot be forced on node {id}: {error}"
+            ))),
         }
     }
 
     fn start_with(&mut self, id: NodeId, mode: StartMode) {
-        let (incarnation, seed, sabotage) = (self.next_incarnation, self.seed, self.sabotage.engine);
+        let (incarnation, seed, sabotage) =
+            (self.next_incarnation, self.seed, self.sabotage.engine);
         let networks = self.networks.networks_of(id.0).filter(|_| self.networks.has_several());
         let interfaces = networks.map(|network| format!("10.{network}.0.{id}/16")).collect();
-        if self.machines.get(&id).is_none_or(|machine| machine.engine.is_some() || machine.rejoining.is_some()) {
+        if self
+            .machines
+            .get(&id)
+            .is_none_or(|machine| machine.engine.is_some() || machine.rejoining.is_some())
+        {
             return;
         }
         self.record_process(id, Process::Running);
@@ -86,7 +101,9 @@ impl World {
         machine.end_service();
         machine.incarnation = incarnation;
         if self.wrong_clocks {
-            machine.skew = *Rng::new(seed ^ incarnation).pick(&[0, 1_000, TEN_YEARS_MS, -TEN_YEARS_MS]).unwrap_or(&0);
+            machine.skew = *Rng::new(seed ^ incarnation)
+                .pick(&[0, 1_000, TEN_YEARS_MS, -TEN_YEARS_MS])
+                .unwrap_or(&0);
         }
         machine.replay_end = machine.stored.last_index();
         machine.stopped = false;
@@ -104,7 +121,8 @@ impl World {
             sabotage,
         };
         let now = machine.clock(self.now);
-        let engine = Engine::with_apply_mode(self.apply_mode.clone(), config, machine.stored.clone(), now);
+        let engine =
+            Engine::with_apply_mode(self.apply_mode.clone(), config, machine.stored.clone(), now);
         machine.engine = Some(engine.expect("a store that the engine wrote is valid"));
         let minutes = machine.utc_offset_minutes;
         self.step(id, self.media_sense(id));
@@ -118,7 +136,11 @@ impl World {
         let incarnation = machine.incarnation;
         self.schedule(
             self.now,
-            SimEvent::Deliver { node: id, incarnation, event: Box::new(Event::UtcOffset { minutes }) },
+            SimEvent::Deliver {
+                node: id,
+                incarnation,
+                event: Box::new(Event::UtcOffset { minutes }),
+            },
         );
     }
 
@@ -136,8 +158,8 @@ impl World {
         self.running_version += 1;
     }
 
-    /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at the latest. Resources
-    /// with a ResiliencyPeriod keep running until it is over.
+    /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at
+    /// the latest. Resources with a ResiliencyPeriod keep running until it is over.
     pub fn kill_service(&mut self, id: NodeId) {
         self.end_abruptly(id, Process::ServiceKilled);
     }
@@ -149,7 +171,8 @@ impl World {
         let now = self.now;
         let rolls_back = self.sabotage.store_rolls_back;
         let Some(machine) = self.machines.get_mut(&id) else { return };
-        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
+        let lease =
+            machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
         if machine.engine.is_some() {
             machine.isolated_until = machine.isolation_deadlines().collect();
         }
@@ -164,9 +187,12 @@ impl World {
         self.record_process(id, end);
     }
 
-    /// Suspends a machine's service, monitors and resources. Its watchdog still fences them when the lease expires.
+    /// Suspends a machine's service, monitors and resources. Its watchdog still fences them when
+    /// the lease expires.
     pub fn freeze(&mut self, id: NodeId) {
-        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_some()) else { return };
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_some()) else {
+            return;
+        };
         machine.is_suspended = true;
         self.running_version += 1;
         if machine.frozen {
@@ -178,10 +204,13 @@ impl World {
 
     /// SIGSTOP of the service: its resources keep running until the monitors' lease ends.
     pub fn freeze_service(&mut self, id: NodeId) {
-        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.is_responsive()) else { return };
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.is_responsive()) else {
+            return;
+        };
         machine.frozen = true;
         let process = if machine.is_suspended { Process::Frozen } else { Process::ServiceFrozen };
-        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
+        let lease =
+            machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
         let incarnation = machine.incarnation;
         let ends = machine.isolation_deadlines().map(|(_, end)| end).chain(lease);
         let end = ends.min().unwrap_or(self.now).max(self.now);
@@ -217,13 +246,17 @@ impl World {
         }
     }
 
-    /// Transfers the raft leadership to this node. False if that does not succeed within a second, as for a node
-    /// without a vote.
+    /// Transfers the raft leadership to this node. False if that does not succeed within a second,
+    /// as for a node without a vote.
     pub fn elect(&mut self, id: NodeId) -> bool {
-        let leader = self.machines.values_mut().find(|machine| machine.is_leader()).filter(|machine| machine.id != id);
-        if let Some(from) =
-            leader.and_then(|machine| machine.engine.as_mut()?.transfer_leadership(id).then_some(machine.id))
-        {
+        let leader = self
+            .machines
+            .values_mut()
+            .find(|machine| machine.is_leader())
+            .filter(|machine| machine.id != id);
+        if let Some(from) = leader.and_then(|machine| {
+            machine.engine.as_mut()?.transfer_leadership(id).then_some(machine.id)
+        }) {
             self.step(from, Event::Tick);
         }
         self.run_until(self.now + Millis(1_000), |_| {});
@@ -235,18 +268,24 @@ impl World {
     /// Backs up a machine's store as it currently is on disk.
     pub fn back_up(&mut self, id: NodeId) {
         if let Some(machine) = self.machines.get_mut(&id).filter(|m| m.rejoining.is_none()) {
-            machine.backup = Some(Box::new((machine.voter, machine.lineage, machine.stored.clone())));
+            machine.backup =
+                Some(Box::new((machine.voter, machine.lineage, machine.stored.clone())));
         }
     }
 
     /// Stops a machine's service, restores its store from the backup, and restarts it.
     ///
-    /// A real service detects that its files were replaced and rejoins at once. Here it does so only when the other
-    /// nodes would not notice, so their records must catch all other cases.
+    /// A real service detects that its files were replaced and rejoins at once. Here it does so
+    /// only when the other nodes would not notice, so their records must catch all other cases.
     pub fn restore_backup(&mut self, id: NodeId) {
-        let Some(machine) = self.machines.get(&id).filter(|m| m.rejoining.is_none()) else { return };
+        let Some(machine) = self.machines.get(&id).filter(|m| m.rejoining.is_none()) else {
+            return;
+        };
         let (voter, lineage) = (machine.voter, machine.lineage);
-        let Some((backup_voter, backup_lineage, stored)) = machine.backup.as_deref().cloned() else { return };
+        let Some((backup_voter, backup_lineage, stored)) = machine.backup.as_deref().cloned()
+        else {
+            return;
+        };
         if machine.stored.log_position() == stored.log_position() || backup_lineage != lineage {
             return;
         }
@@ -258,7 +297,8 @@ impl World {
         if self.machines.values().any(|other| other.is_rolled_back || other.rejoining.is_some()) {
             return;
         }
-        let is_detectable = backup_voter == voter && self.machines.values().all(|m| m.id == id || detects_rollback(m));
+        let is_detectable = backup_voter == voter
+            && self.machines.values().all(|m| m.id == id || detects_rollback(m));
         self.kill_service(id);
         let Some(machine) = self.machines.get_mut(&id) else { return };
         machine.restore_count += 1;
@@ -275,8 +315,8 @@ impl World {
 
     // ---- rejoining ----
 
-    /// `Effect::Rejoin`: the store belongs to a lineage that forced quorum has superseded. The service ends, the store
-    /// is discarded, and the node joins with an empty one.
+    /// `Effect::Rejoin`: the store belongs to a lineage that forced quorum has superseded. The
+    /// service ends, the store is discarded, and the node joins with an empty one.
     pub(super) fn rejoin(&mut self, id: NodeId, lineage: Lineage, via: NodeId) {
         self.notify_observer(ObservationPoint::Step);
         self.rejoin_count += 1;
@@ -297,24 +337,38 @@ impl World {
     /// Sends a join request to a reachable node of the new lineage, and schedules the next attempt.
     pub(super) fn rejoin_step(&mut self, id: NodeId, attempt: u64) {
         let Some(machine) = self.machines.get(&id) else { return };
-        let Some(Rejoining { lineage, via, pending_request, .. }) = machine.rejoining.filter(|r| r.attempt == attempt)
+        let Some(Rejoining { lineage, via, pending_request, .. }) =
+            machine.rejoining.filter(|r| r.attempt == attempt)
         else {
             return;
         };
         let name = machine.name.clone();
         let is_waiting = pending_request.is_some_and(|(_, contact, incarnation, at)| {
-            let is_running =
-                self.machines.get(&contact).is_some_and(|m| m.incarnation == incarnation && m.engine.is_some());
+            let is_running = self
+                .machines
+                .get(&contact)
+                .is_some_and(|m| m.incarnation == incarnation && m.engine.is_some());
             is_running && self.now.since(at) < REJOIN_TIMEOUT
         });
         let is_reachable = |other: NodeId| self.is_connected(id, other);
-        let is_candidate = |m: &&Machine| m.id != id && m.is_responsive() && m.lineage >= lineage && is_reachable(m.id);
-        let contact = self.machines.values().filter(is_candidate).max_by_key(|m| (m.lineage, m.id == via, m.id));
+        let is_candidate = |m: &&Machine| {
+            m.id != id && m.is_responsive() && m.lineage >= lineage && is_reachable(m.id)
+        };
+        let contact = self
+            .machines
+            .values()
+            .filter(is_candidate)
+            .max_by_key(|m| (m.lineage, m.id == via, m.id));
         let may_ask = !is_waiting || self.sabotage.rejoins_twice;
-        if let Some((contact, incarnation)) = contact.filter(|_| may_ask).map(|m| (m.id, m.incarnation)) {
+        if let Some((contact, incarnation)) =
+            contact.filter(|_| may_ask).map(|m| (m.id, m.incarnation))
+        {
             let ticket = self.next_ticket;
             let pending_request = Some((ticket, contact, incarnation, self.now));
-            if !is_waiting && let Some(rejoining) = self.machines.get_mut(&id).and_then(|m| m.rejoining.as_mut()) {
+            if !is_waiting
+                && let Some(rejoining) =
+                    self.machines.get_mut(&id).and_then(|m| m.rejoining.as_mut())
+            {
                 rejoining.pending_request = pending_request;
             }
             let command = NodeCommand::AddNode { name: name.clone(), address: name };
@@ -331,8 +385,9 @@ impl World {
         contact: NodeId,
         result: &Result<CommandOutput, RequestError>,
     ) {
-        let is_requester =
-            |m: &&Machine| m.rejoining.is_some_and(|r| r.pending_request.is_some_and(|(t, ..)| t == ticket));
+        let is_requester = |m: &&Machine| {
+            m.rejoining.is_some_and(|r| r.pending_request.is_some_and(|(t, ..)| t == ticket))
+        };
         let Some(id) = self.machines.values().find(is_requester).map(|m| m.id) else { return };
         let lineage = self.machines.get(&contact).map(|m| m.lineage);
         let (Ok(CommandOutput::Node { node, voter }), Some(lineage)) = (result, lineage) else {

@@ -1,7 +1,8 @@
 //! The links between machines and their cables: what is cut, and whether a message gets through.
 //!
-//! Nobody is told of a cut link; only heartbeats reveal it. A machine sees at once that its own cable is pulled. Which
-//! machine is on which network is taken from the cluster's state, so that it also holds for a copy of another cluster.
+//! Nobody is told of a cut link; only heartbeats reveal it. A machine sees at once that its own
+//! cable is pulled. Which machine is on which network is taken from the cluster's state, so that it
+//! also holds for a copy of another cluster.
 
 use clusreg::VecSet;
 use wolfden_api::{Guid, NodeId};
@@ -28,7 +29,8 @@ impl World {
         }
     }
 
-    /// Cuts or repairs a link of one network, both ways. That includes a cross-subnet route with one end there.
+    /// Cuts or repairs a link of one network, both ways. That includes a cross-subnet route with
+    /// one end there.
     pub fn cut_network_link(&mut self, a: NodeId, b: NodeId, network: Guid, cut: bool) {
         for link in [(a, b, network), (b, a, network)] {
             if cut {
@@ -39,18 +41,22 @@ impl World {
         }
     }
 
-    /// Pulls or plugs in a machine's cable on one network, or all of its cables. Cables that it lacks are ignored.
+    /// Pulls or plugs in a machine's cable on one network, or all of its cables. Cables that it
+    /// lacks are ignored.
     pub fn cut_cables(&mut self, node: NodeId, network: Option<Guid>, cut: bool) {
         let is_meant = |id: &Guid| network.is_none_or(|network| network == *id);
         let count = self.unplugged.len();
         if cut {
-            let cables: Vec<_> = self.networks_of(node).filter(is_meant).map(|network| (node, network)).collect();
+            let cables: Vec<_> =
+                self.networks_of(node).filter(is_meant).map(|network| (node, network)).collect();
             self.unplugged.extend(cables);
         } else {
             self.unplugged.retain(|(other, network)| *other != node || !is_meant(network));
         }
         self.running_version += 1;
-        if self.unplugged.len() != count && self.machines.get(&node).is_some_and(Machine::is_responsive) {
+        if self.unplugged.len() != count
+            && self.machines.get(&node).is_some_and(Machine::is_responsive)
+        {
             self.step(node, self.media_sense(node));
         }
     }
@@ -82,7 +88,9 @@ impl World {
     pub fn is_cut_off_from_clients(&self, node: NodeId) -> bool {
         let is_pulled = |network| self.unplugged.contains(&(node, network));
         !self.unplugged.is_empty()
-            && self.newest_state().is_some_and(|state| state.is_cut_off_from_clients(node, is_pulled))
+            && self
+                .newest_state()
+                .is_some_and(|state| state.is_cut_off_from_clients(node, is_pulled))
     }
 
     /// Whether all cables of a machine are pulled.
@@ -91,7 +99,8 @@ impl World {
             && self.networks_of(node).all(|network| self.unplugged.contains(&(node, network)))
     }
 
-    /// Whether a message gets through to the receiver's interface on this network; `None` means the first route.
+    /// Whether a message gets through to the receiver's interface on this network; `None` means the
+    /// first route.
     pub(super) fn can_deliver(&self, from: NodeId, to: NodeId, network: Option<Guid>) -> bool {
         if self.cuts.contains(&(from, to)) {
             return false;
@@ -99,14 +108,23 @@ impl World {
         if from == to || self.network_cuts.is_empty() && self.unplugged.is_empty() {
             return true;
         }
-        let route = self.routes(from, to).find(|route| network.is_none_or(|network| network == route.remote.id));
+        let route = self
+            .routes(from, to)
+            .find(|route| network.is_none_or(|network| network == route.remote.id));
         let ends = match route {
             Some(route) => [(from, Some(route.local.id)), (to, Some(route.remote.id))],
-            None => [(from, self.networks_of(from).next()), (to, network.or_else(|| self.networks_of(to).next()))],
+            None => [
+                (from, self.networks_of(from).next()),
+                (to, network.or_else(|| self.networks_of(to).next())),
+            ],
         };
-        let is_broken =
-            |end, network| self.unplugged.contains(&(end, network)) || self.network_cuts.contains(&(from, to, network));
-        !ends.into_iter().any(|(end, network)| network.is_some_and(|network| is_broken(end, network)))
+        let is_broken = |end, network| {
+            self.unplugged.contains(&(end, network))
+                || self.network_cuts.contains(&(from, to, network))
+        };
+        !ends
+            .into_iter()
+            .any(|(end, network)| network.is_some_and(|network| is_broken(end, network)))
     }
 
     /// The id of the cluster's network at this index.
@@ -119,7 +137,8 @@ impl World {
     #[must_use]
     pub fn is_connected(&self, a: NodeId, b: NodeId) -> bool {
         let works = |at_a, at_b| self.can_deliver(a, b, at_b) && self.can_deliver(b, a, at_a);
-        works(None, None) || self.routes(a, b).any(|route| works(Some(route.local.id), Some(route.remote.id)))
+        works(None, None)
+            || self.routes(a, b).any(|route| works(Some(route.local.id), Some(route.remote.id)))
     }
 
     /// Whether all machines can exchange messages.

@@ -1,7 +1,8 @@
 //! A world that continues a running cluster, under the conditions that are in force there.
 //!
-//! The members go on in the incarnations that the state knows, and take over what is online. Had they restarted, failure
-//! counts would be reset, groups would fail back and paused nodes would lose theirs.
+//! The members go on in the incarnations that the state knows, and take over what is online. Had
+//! they restarted, failure counts would be reset, groups would fail back and paused nodes would
+//! lose theirs.
 
 use wolfden_api::call::EntryPoint;
 use wolfden_api::{Guid, Millis, NodeId, Witness, names};
@@ -16,8 +17,11 @@ use crate::machine::Behaviour;
 use crate::quorum_device::{CLOUD_TYPE, Device};
 
 /// The built-in types that reserve a device before they are online.
-const DEVICE_TYPES: [(&str, Witness); 3] =
-    [("Physical Disk", Witness::Disk), ("File Share Witness", Witness::FileShare), (CLOUD_TYPE, Witness::Cloud)];
+const DEVICE_TYPES: [(&str, Witness); 3] = [
+    ("Physical Disk", Witness::Disk),
+    ("File Share Witness", Witness::FileShare),
+    (CLOUD_TYPE, Witness::Cloud),
+];
 /// The most time between the starts of two members, which would otherwise tick in step.
 const MAX_START_GAP_MS: u64 = 100;
 /// How long the members may take to get their leases.
@@ -25,8 +29,8 @@ const LEASE_TIMEOUT: Millis = Millis(90_000);
 const POLL_INTERVAL_MS: u64 = 10;
 
 impl World {
-    /// A copy of a cluster that has settled. The seed also selects among the measured times. `witness` is the code of
-    /// its quorum resource, if that is of a custom type.
+    /// A copy of a cluster that has settled. The seed also selects among the measured times.
+    /// `witness` is the code of its quorum resource, if that is of a custom type.
     pub fn from_conditions(
         seed: u64,
         state: &ClusterState,
@@ -38,10 +42,15 @@ impl World {
                 let mut world = World::from_state(seed, state);
                 world.copy_custom_witness(state, witness);
                 world.add_devices(state, conditions);
-                state.resources.values().for_each(|resource| world.set_call_times(resource, conditions));
+                state
+                    .resources
+                    .values()
+                    .for_each(|resource| world.set_call_times(resource, conditions));
                 world
             }
-            ConditionSource::Nodes | ConditionSource::Lab => World::resume(seed, state, conditions, witness),
+            ConditionSource::Nodes | ConditionSource::Lab => {
+                World::resume(seed, state, conditions, witness)
+            }
         };
         // A cluster that keeps changing is copied as it is at the time limit.
         let _ = world.settle();
@@ -52,7 +61,8 @@ impl World {
         world
     }
 
-    /// Waits for a random time, so that a fault meets heartbeats and arbitration at any point of their intervals.
+    /// Waits for a random time, so that a fault meets heartbeats and arbitration at any point of
+    /// their intervals.
     pub fn shift_phase(&mut self) {
         let detection_ms = self.newest_state().map_or(1, |state| state.config.detection_time().0);
         let pause_ms = self.rng.between(1, detection_ms);
@@ -69,7 +79,12 @@ impl World {
         World { is_resumed: true, ..World::with_stores(seed, &resumed) }
     }
 
-    fn resume(seed: u64, state: &ClusterState, conditions: &Conditions, witness: Option<&Algorithm>) -> World {
+    fn resume(
+        seed: u64,
+        state: &ClusterState,
+        conditions: &Conditions,
+        witness: Option<&Algorithm>,
+    ) -> World {
         let mut world = World::for_resuming(seed, state);
         world.now = world.now.max(wolfden_api::Time(conditions.time));
         world.copy_custom_witness(state, witness);
@@ -77,18 +92,25 @@ impl World {
         for resource in state.resources.values() {
             world.set_call_times(resource, conditions);
             for node in resource.library_errors.keys() {
-                world.change_behaviour(resource.id, &[*node], |behaviour| behaviour.fail_open = true);
+                world.change_behaviour(resource.id, &[*node], |behaviour| {
+                    behaviour.fail_open = true
+                });
             }
         }
-        // Without quorum the state is that from before the last faults, so these come once it has been taken over.
+        // Without quorum the state is that from before the last faults, so these come once it has
+        // been taken over.
         if !conditions.lacks_quorum {
             world.break_paths(state, conditions);
             for (id, device) in world.devices.iter_mut() {
-                let Some(held) = state.resources.get(id).filter(|held| held.state == ResourceState::Online) else {
+                let Some(held) =
+                    state.resources.get(id).filter(|held| held.state == ResourceState::Online)
+                else {
                     continue;
                 };
                 device.is_broken = false;
-                world.storage_cuts.retain(|node| state.groups.get(&held.group).is_none_or(|g| g.owner != *node));
+                world
+                    .storage_cuts
+                    .retain(|node| state.groups.get(&held.group).is_none_or(|g| g.owner != *node));
             }
         }
         world.resume_members(state);
@@ -117,10 +139,12 @@ impl World {
 
     /// Starts the members, and waits until each has taken over its resources.
     pub(super) fn resume_members(&mut self, state: &ClusterState) {
-        let mut members: Vec<_> = state.nodes.values().filter(|node| node.state == NodeState::Up).collect();
+        let mut members: Vec<_> =
+            state.nodes.values().filter(|node| node.state == NodeState::Up).collect();
         // The holder of the witness is first to ask for it.
         members.sort_by_key(|node| Some(node.id) != state.quorum_owner());
-        let (next_incarnation, max_gap_ms) = (self.next_incarnation, MAX_START_GAP_MS / members.len().max(1) as u64);
+        let (next_incarnation, max_gap_ms) =
+            (self.next_incarnation, MAX_START_GAP_MS / members.len().max(1) as u64);
         for node in &members {
             self.next_incarnation = node.incarnation;
             self.start(node.id);
@@ -135,14 +159,19 @@ impl World {
         }
     }
 
-    /// Lets what the state shows as online on this node run there. False while the node is not ready for that.
+    /// Lets what the state shows as online on this node run there. False while the node is not
+    /// ready for that.
     fn adopt_online_resources(&mut self, node: NodeId) -> bool {
         let Some(machine) = self.machines.get_mut(&node) else { return true };
-        let Some(resources) = machine.engine.as_mut().and_then(Engine::adopt_online_resources) else { return false };
+        let Some(resources) = machine.engine.as_mut().and_then(Engine::adopt_online_resources)
+        else {
+            return false;
+        };
         let mut devices = Vec::new();
         for id in resources {
             let Some(instance) = machine.instances.get_mut(&id) else { continue };
-            (instance.is_running, instance.is_online, instance.online_since) = (true, true, self.now);
+            (instance.is_running, instance.is_online, instance.online_since) =
+                (true, true, self.now);
             devices.extend(self.devices.contains_key(&id).then_some((id, instance.monitor)));
         }
         for (id, monitor) in devices {
@@ -153,8 +182,13 @@ impl World {
         true
     }
 
-    /// In a copy of a running cluster, gives a resource the device that its type would reserve, with its configured timing.
-    pub(crate) fn configure_device(&mut self, state: &ClusterState, resource: &Resource) -> Option<&mut Device> {
+    /// In a copy of a running cluster, gives a resource the device that its type would reserve,
+    /// with its configured timing.
+    pub(crate) fn configure_device(
+        &mut self,
+        state: &ClusterState,
+        resource: &Resource,
+    ) -> Option<&mut Device> {
         let kind = device_kind(resource).filter(|_| self.is_resumed)?;
         let timing = Device::configured_timing(state, resource.id, kind, false);
         let device = self.devices.entry(resource.id).or_insert_with(|| Device::new(kind, timing));
@@ -186,14 +220,19 @@ impl World {
         for link in &conditions.cut_links {
             let Some((from, to)) = id_of(&link.from).zip(id_of(&link.to)) else { continue };
             match link.network {
-                Some(number) => self.network_cuts.extend(lab_network(state, number).map(|network| (from, to, network))),
+                Some(number) => self
+                    .network_cuts
+                    .extend(lab_network(state, number).map(|network| (from, to, network))),
                 None => self.cuts.extend([(from, to)]),
             }
         }
         let cables = conditions.unplugged.iter();
-        self.unplugged.extend(cables.filter_map(|(node, number)| id_of(node).zip(lab_network(state, *number))));
+        self.unplugged.extend(
+            cables.filter_map(|(node, number)| id_of(node).zip(lab_network(state, *number))),
+        );
         if conditions.source == ConditionSource::Nodes {
-            let both_ways = |&(a, b, network): &(NodeId, NodeId, Guid)| [(a, b, network), (b, a, network)];
+            let both_ways =
+                |&(a, b, network): &(NodeId, NodeId, Guid)| [(a, b, network), (b, a, network)];
             self.network_cuts.extend(state.lost_links.iter().flat_map(both_ways));
             self.unplugged.extend(state.disconnected.iter().copied());
         }
@@ -215,22 +254,31 @@ impl World {
         let device = self.devices.get(&resource.id).filter(|_| !measured.is_estimate);
         let wait_ms = device.map_or(0, |device| device.timing.challenge_wait_ms());
         let default = self.default_behaviour;
-        let online_ms = pick(&measured.online_ms).map_or(default.online_ms, |ms| ms.checked_sub(wait_ms).unwrap_or(ms));
+        let online_ms = pick(&measured.online_ms)
+            .map_or(default.online_ms, |ms| ms.checked_sub(wait_ms).unwrap_or(ms));
         let offline_ms = pick(&measured.offline_ms).unwrap_or(default.offline_ms);
-        self.behaviours.entry(resource.id).or_insert(Behaviour { online_ms, offline_ms, ..default });
+        self.behaviours.entry(resource.id).or_insert(Behaviour {
+            online_ms,
+            offline_ms,
+            ..default
+        });
     }
 }
 
 /// The kind of device that a resource reserves before it is online.
 pub fn device_kind(resource: &Resource) -> Option<Witness> {
-    DEVICE_TYPES.iter().find(|(name, _)| names::same(name, &resource.config.type_name)).map(|(_, kind)| *kind)
+    DEVICE_TYPES
+        .iter()
+        .find(|(name, _)| names::same(name, &resource.config.type_name))
+        .map(|(_, kind)| *kind)
 }
 
 /// The quorum resource, if its type is not built in.
 #[must_use]
 pub fn custom_witness(state: &ClusterState) -> Option<&Resource> {
     let resource = state.quorum_resource().filter(|_| state.quorum.witness.is_some())?;
-    let is_built_in = device_kind(resource).is_some() || Device::kind_of(&resource.config.type_name).is_some();
+    let is_built_in =
+        device_kind(resource).is_some() || Device::kind_of(&resource.config.type_name).is_some();
     (!is_built_in).then_some(resource)
 }
 
@@ -243,9 +291,11 @@ pub fn is_out_of_order(state: &ClusterState, resource: &Resource, conditions: &C
         && !conditions.is_witness_reachable
 }
 
-/// Changes a behaviour as an injected fault changes a library. False if simulated resources have no such fault.
+/// Changes a behaviour as an injected fault changes a library. False if simulated resources have no
+/// such fault.
 pub fn apply_fault(behaviour: &mut Behaviour, fault: &EntryPointFault) -> bool {
-    let (times, delay_ms) = (if fault.once { 1 } else { u32::MAX }, u64::from(fault.delay_ms.unwrap_or(0)));
+    let (times, delay_ms) =
+        (if fault.once { 1 } else { u32::MAX }, u64::from(fault.delay_ms.unwrap_or(0)));
     match (fault.entry_point.as_str(), fault.fault) {
         ("Open", FaultKind::Fail) => behaviour.fail_open = true,
         ("Online", FaultKind::Fail) => behaviour.fail_online = times,
@@ -269,9 +319,12 @@ fn node_ids(state: &ClusterState, names: &[String]) -> Vec<NodeId> {
     names.iter().filter_map(|name| state.find_node(name)).map(|node| node.id).collect()
 }
 
-/// The network that a lab numbers so: it has the addresses 127.NUMBER.0.0, unless it is the only one.
+/// The network that a lab numbers so: it has the addresses 127.NUMBER.0.0, unless it is the only
+/// one.
 fn lab_network(state: &ClusterState, number: u8) -> Option<Guid> {
     let (networks, address) = (&state.config.networks, format!("127.{number}.0.1"));
-    let is_meant = |network: &&Network| networks.len() == 1 || network.subnet.is_some_and(|net| net.contains(&address));
+    let is_meant = |network: &&Network| {
+        networks.len() == 1 || network.subnet.is_some_and(|net| net.contains(&address))
+    };
     networks.iter().find(is_meant).map(|network| network.id)
 }

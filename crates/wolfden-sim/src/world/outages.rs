@@ -1,9 +1,11 @@
-//! Downtime: the time in which a client could not use a group. Scenarios, forecasts, validation and studies all use this measure.
+//! Downtime: the time in which a client could not use a group. Scenarios, forecasts, validation and
+//! studies all use this measure.
 //!
-//! It is taken from what runs on the machines, not from the cluster's state, which keeps showing a dead node's groups as
-//! online until that node is missed. A group is available while its top-level resources are online and not stopping, on a
-//! machine that is not frozen and has a client network. Top-level resources that were offline beside an online one when the
-//! measurement began do not count.
+//! It is taken from what runs on the machines, not from the cluster's state, which keeps showing a
+//! dead node's groups as online until that node is missed. A group is available while its top-level
+//! resources are online and not stopping, on a machine that is not frozen and has a client network.
+//! Top-level resources that were offline beside an online one when the measurement began do not
+//! count.
 
 use clusreg::VecSet;
 use serde::Serialize;
@@ -21,7 +23,8 @@ use crate::scenario::CORE_GROUPS;
 pub struct Outages {
     /// The length of the measurement.
     pub duration_ms: u64,
-    /// How often the cluster removed a node from its membership although the node's service was running, and no link was cut.
+    /// How often the cluster removed a node from its membership although the node's service was
+    /// running, and no link was cut.
     pub false_removals: u64,
     /// How often it removed a running node while a link was cut.
     pub partition_removals: u64,
@@ -81,7 +84,11 @@ impl World {
     /// Starts to measure outages, from zero, for the groups that the cluster has now.
     pub fn measure_outages(&mut self) {
         let mut groups: Vec<MeasuredGroup> = self.newest_state().map_or_else(Vec::new, |state| {
-            state.groups.values().filter_map(|group| MeasuredGroup::new(self, state, group)).collect()
+            state
+                .groups
+                .values()
+                .filter_map(|group| MeasuredGroup::new(self, state, group))
+                .collect()
         });
         groups.sort_by(|a, b| a.outage.name.cmp(&b.outage.name));
         self.outage_meter = Some(OutageMeter {
@@ -124,7 +131,8 @@ impl World {
         meter.false_removals = 0;
         meter.partition_removals = 0;
         for MeasuredGroup { current_ms, outage, .. } in &mut meter.groups {
-            (*current_ms, outage.total_ms, outage.longest_ms, outage.count, outage.two_owners_ms) = (0, 0, 0, 0, 0);
+            (*current_ms, outage.total_ms, outage.longest_ms, outage.count, outage.two_owners_ms) =
+                (0, 0, 0, 0, 0);
         }
         self.outage_meter = Some(meter);
     }
@@ -146,7 +154,8 @@ impl World {
         }
     }
 
-    /// Counts a notice if it reports the removal of a node whose service has been running all along.
+    /// Counts a notice if it reports the removal of a node whose service has been running all
+    /// along.
     pub(super) fn count_false_removal(&mut self, notice: &Notice) {
         let (Some(Change::Member(false)), Some(Subject::Node(name)), Some(position)) =
             (&notice.change, &notice.subject, notice.position)
@@ -155,7 +164,9 @@ impl World {
         };
         let removed = self.newest_state().and_then(|state| state.find_node(name));
         let is_running = removed.is_some_and(|node| {
-            self.machines.get(&node.id).is_some_and(|m| m.is_responsive() && m.incarnation == node.incarnation)
+            self.machines
+                .get(&node.id)
+                .is_some_and(|m| m.is_responsive() && m.incarnation == node.incarnation)
         });
         let is_connected = self.is_fully_connected();
         if let Some(meter) = &mut self.outage_meter
@@ -201,17 +212,21 @@ impl OutageMeter {
 impl MeasuredGroup {
     /// `None`: the group has no resources.
     fn new(world: &World, state: &ClusterState, group: &Group) -> Option<MeasuredGroup> {
-        let mut resources: Vec<Guid> = state.top_level_resources(group.id).map(|resource| resource.id).collect();
+        let mut resources: Vec<Guid> =
+            state.top_level_resources(group.id).map(|resource| resource.id).collect();
         if resources.is_empty() {
             return None;
         }
-        let is_online_somewhere = |id: &Guid| world.machines.values().any(|machine| is_online(machine, id));
+        let is_online_somewhere =
+            |id: &Guid| world.machines.values().any(|machine| is_online(machine, id));
         let was_online = resources.iter().any(is_online_somewhere);
         if was_online {
             resources.retain(is_online_somewhere);
         }
-        let outage = GroupOutage { name: group.config.name.clone(), was_online, ..GroupOutage::default() };
-        let mut measured = MeasuredGroup { resources, has_two_owners: false, current_ms: 0, outage };
+        let outage =
+            GroupOutage { name: group.config.name.clone(), was_online, ..GroupOutage::default() };
+        let mut measured =
+            MeasuredGroup { resources, has_two_owners: false, current_ms: 0, outage };
         measured.observe(world);
         Some(measured)
     }
@@ -220,9 +235,14 @@ impl MeasuredGroup {
         let mut owners = 0;
         self.outage.node = None;
         for machine in world.machines.values() {
-            if self.resources.iter().any(|id| machine.instances.get(id).is_some_and(|instance| instance.is_running)) {
+            if self
+                .resources
+                .iter()
+                .any(|id| machine.instances.get(id).is_some_and(|instance| instance.is_running))
+            {
                 owners += 1;
-                let is_reachable = !machine.is_suspended && !world.is_cut_off_from_clients(machine.id);
+                let is_reachable =
+                    !machine.is_suspended && !world.is_cut_off_from_clients(machine.id);
                 if is_reachable && self.resources.iter().all(|id| is_online(machine, id)) {
                     self.outage.node = Some(machine.name.clone());
                 }

@@ -1,7 +1,8 @@
 //! When a run has finished. Scenarios, forecasts, validation and studies all use this rule.
 //!
-//! A world has settled when nothing is [`Pending`]. These timers are deliberately not awaited, because they can be hours away:
-//! the retry of a failed resource, a failback window, quarantine, load balancing and the next health check.
+//! A world has settled when nothing is [`Pending`]. These timers are deliberately not awaited,
+//! because they can be hours away: the retry of a failed resource, a failback window, quarantine,
+//! load balancing and the next health check.
 
 use std::fmt;
 
@@ -18,10 +19,11 @@ use crate::machine::Machine;
 pub const SETTLE_TIMEOUT: Millis = Millis(600_000);
 /// A fault that only heartbeats reveal has been noticed after this many failure detection times.
 const QUIET_DETECTIONS: u64 = 2;
-/// The losing side of a partition arbitrates forever. After this many losses in a row, further attempts are ignored.
+/// The losing side of a partition arbitrates forever. After this many losses in a row, further
+/// attempts are ignored.
 const MAX_COUNTED_LOSSES: u32 = 3;
-/// Nodes with enough votes may still never form a cluster, for example if their stores are older than the witness. The
-/// simulator waits this long for them.
+/// Nodes with enough votes may still never form a cluster, for example if their stores are older
+/// than the witness. The simulator waits this long for them.
 const QUORUM_TIMEOUT: Millis = Millis(90_000);
 const POLL_INTERVAL: Millis = Millis(25);
 
@@ -42,7 +44,8 @@ pub enum Pending {
     DelayedStart,
     /// A timeout was lowered, and leases of the old length may still be running.
     PreviousTimeouts,
-    /// Something happened only this long ago, so the nodes may not have noticed all of its consequences.
+    /// Something happened only this long ago, so the nodes may not have noticed all of its
+    /// consequences.
     Detection(Millis),
 }
 
@@ -52,8 +55,12 @@ impl fmt::Display for Pending {
             Pending::Node { name, activity } => write!(f, "{name} {activity}"),
             Pending::Quorum => f.write_str("there are enough votes, but no quorum yet"),
             Pending::Group(name) => write!(f, "group '{name}' is still being moved or deleted"),
-            Pending::Isolation(name) => write!(f, "group '{name}' is still waiting for its ResiliencyPeriod to end"),
-            Pending::Resource { name, state } => write!(f, "'{name}' is still {}", state.client_name()),
+            Pending::Isolation(name) => {
+                write!(f, "group '{name}' is still waiting for its ResiliencyPeriod to end")
+            }
+            Pending::Resource { name, state } => {
+                write!(f, "'{name}' is still {}", state.client_name())
+            }
             Pending::DelayedStart => f.write_str("a group is still waiting to start"),
             Pending::PreviousTimeouts => f.write_str("a lowered timeout has not taken effect yet"),
             Pending::Detection(quiet) => write!(f, "the last change was only {} ms ago", quiet.0),
@@ -67,7 +74,8 @@ pub(crate) struct LastActivity {
     pub(crate) at: Time,
     /// The arbitrations that were lost since anything else happened.
     lost_arbitrations: u32,
-    /// The newest replicated notice of each lineage. Every node reports it, and again when it replays its log.
+    /// The newest replicated notice of each lineage. Every node reports it, and again when it
+    /// replays its log.
     positions: VecMap<Lineage, NoticePosition>,
 }
 
@@ -154,7 +162,8 @@ impl World {
         (quiet < self.quiet_time()).then_some(Pending::Detection(quiet))
     }
 
-    /// The newest state among the nodes that have quorum, on the forced side if there are two; `None` if no node has.
+    /// The newest state among the nodes that have quorum, on the forced side if there are two;
+    /// `None` if no node has.
     #[must_use]
     pub fn quorate_state(&self) -> Option<&ClusterState> {
         let quorate = self.machines.values().filter(|m| m.is_quorate(self.now));
@@ -162,7 +171,10 @@ impl World {
     }
 
     fn quiet_time(&self) -> Millis {
-        Millis(self.newest_state().map_or(0, |state| state.config.detection_time().0) * QUIET_DETECTIONS)
+        Millis(
+            self.newest_state().map_or(0, |state| state.config.detection_time().0)
+                * QUIET_DETECTIONS,
+        )
     }
 }
 
@@ -173,9 +185,14 @@ fn pending_in_state(state: &ClusterState) -> Option<Pending> {
         }
     }
     if let Some(resource) = state.resources.values().find(|resource| is_changing(resource)) {
-        return Some(Pending::Resource { name: resource.config.name.clone(), state: resource.state });
+        return Some(Pending::Resource {
+            name: resource.config.name.clone(),
+            state: resource.state,
+        });
     }
-    if let Some(group) = state.groups.values().find(|group| group.moving.is_some() || group.deleting) {
+    if let Some(group) =
+        state.groups.values().find(|group| group.moving.is_some() || group.deleting)
+    {
         return Some(Pending::Group(group.config.name.clone()));
     }
     if state.has_delayed_start() {
@@ -184,42 +201,65 @@ fn pending_in_state(state: &ClusterState) -> Option<Pending> {
     state.expirable_timeouts_index().map(|_| Pending::PreviousTimeouts)
 }
 
-fn pending_monitor_activity(world: &World, machine: &Machine, has_quorum: bool) -> Option<&'static str> {
+fn pending_monitor_activity(
+    world: &World,
+    machine: &Machine,
+    has_quorum: bool,
+) -> Option<&'static str> {
     if machine.incarnation == 0 && world.newest_state().is_none() && world.next_at().is_some() {
         return Some("has not started yet");
     }
-    if !machine.is_quorate(world.now) && machine.instances.values().any(|instance| instance.is_running) {
+    if !machine.is_quorate(world.now)
+        && machine.instances.values().any(|instance| instance.is_running)
+    {
         return Some("still runs resources without quorum");
     }
     let state = world.state_of(machine.id).filter(|_| machine.is_responsive())?;
-    if !has_quorum && !machine.arbitrations.is_empty() && world.last_activity.lost_arbitrations < MAX_COUNTED_LOSSES {
+    if !has_quorum
+        && !machine.arbitrations.is_empty()
+        && world.last_activity.lost_arbitrations < MAX_COUNTED_LOSSES
+    {
         return Some("is still arbitrating");
     }
     let mut devices = machine.reservations.keys().filter_map(|id| state.resources.get(id));
-    let will_fail = |device: &Resource| !device.config.in_maintenance && !world.can_reach_device(machine.id, device.id);
+    let will_fail = |device: &Resource| {
+        !device.config.in_maintenance && !world.can_reach_device(machine.id, device.id)
+    };
     devices.any(will_fail).then_some("has not noticed yet that a device is unreachable")
 }
 
-/// Whether the responsive nodes together have enough votes, by the newest state that any of them has.
+/// Whether the responsive nodes together have enough votes, by the newest state that any of them
+/// has.
 fn can_be_quorate(world: &World) -> bool {
     let responsive = || world.machines.values().filter(|m| m.is_responsive());
     let reachable: VecSet<NodeId> = responsive().map(|m| m.id).collect();
     let states = responsive().filter_map(|m| world.state_of(m.id));
-    let Some(votes) = states.max_by_key(|s| s.applied).map(ClusterState::votes) else { return false };
+    let Some(votes) = states.max_by_key(|s| s.applied).map(ClusterState::votes) else {
+        return false;
+    };
     let device = world.newest_state().and_then(|s| s.quorum_resource()).map(|r| r.id);
-    let access = match device.is_some_and(|device| reachable.iter().any(|node| world.can_reach_device(*node, device))) {
+    let access = match device
+        .is_some_and(|device| reachable.iter().any(|node| world.can_reach_device(*node, device)))
+    {
         true => WitnessAccess::Owned,
         false => WitnessAccess::Unreachable,
     };
-    world.is_fully_connected() && quorum::quorum_status(&votes, &reachable, access) == QuorumStatus::Quorate
+    world.is_fully_connected()
+        && quorum::quorum_status(&votes, &reachable, access) == QuorumStatus::Quorate
 }
 
-fn pending_node_activity(world: &World, state: &ClusterState, machine: &Machine) -> Option<&'static str> {
+fn pending_node_activity(
+    world: &World,
+    state: &ClusterState,
+    machine: &Machine,
+) -> Option<&'static str> {
     let quorate = machine.is_quorate(world.now);
     if quorate && machine.lineage < state.quorum.lineage {
         // The other side of a split brain goes on by itself until it hears of the forced one.
         let is_heard = |other: &Machine| {
-            other.lineage > machine.lineage && other.is_responsive() && world.is_connected(machine.id, other.id)
+            other.lineage > machine.lineage
+                && other.is_responsive()
+                && world.is_connected(machine.id, other.id)
         };
         return world.machines.values().any(is_heard).then_some("has not given way yet");
     }
@@ -228,7 +268,11 @@ fn pending_node_activity(world: &World, state: &ClusterState, machine: &Machine)
     }
     let node = state.nodes.get(&machine.id)?;
     let is_cut = || world.machines.keys().any(|other| !world.is_connected(machine.id, *other));
-    let can_join = || machine.is_responsive() && machine.engine.as_ref().is_some_and(Engine::has_state) && !is_cut();
+    let can_join = || {
+        machine.is_responsive()
+            && machine.engine.as_ref().is_some_and(Engine::has_state)
+            && !is_cut()
+    };
     let activity = match node.state {
         NodeState::Up if node.leaving => "is leaving",
         NodeState::Up if !quorate => "does not answer and is not down yet",

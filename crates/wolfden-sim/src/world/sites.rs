@@ -1,6 +1,7 @@
 //! Sites: distance on the links and on the paths to quorum devices, and the faults of a whole site.
 //!
-//! Distance draws from a generator of its own, and only where it is set, so it changes no other random number.
+//! Distance draws from a generator of its own, and only where it is set, so it changes no other
+//! random number.
 
 use wolfden_api::{Guid, Millis, NodeId};
 use wolfden_engine::state::ClusterState;
@@ -14,11 +15,15 @@ pub type Sites = Topology<NodeId, Guid>;
 
 /// Puts each node at the site that its `FaultDomainId` names, if this state is the newest so far.
 pub(super) fn follow_configuration(sites: &mut Sites, state: &ClusterState) {
-    sites.follow(StateVersion::of(state), state.nodes.keys().filter_map(|id| Some((*id, state.site(*id)?))));
+    sites.follow(
+        StateVersion::of(state),
+        state.nodes.keys().filter_map(|id| Some((*id, state.site(*id)?))),
+    );
 }
 
 impl World {
-    /// The parser accepts every site that a script has named, even if the change was refused or the nodes have left.
+    /// The parser accepts every site that a script has named, even if the change was refused or the
+    /// nodes have left.
     pub(super) fn require_site(&self, name: &str) -> Result<(), SimError> {
         match self.sites.find_site(name) {
             Some(_) => Ok(()),
@@ -26,7 +31,8 @@ impl World {
         }
     }
 
-    /// A site loses its power: its machines end with all that they run, and its devices do not answer.
+    /// A site loses its power: its machines end with all that they run, and its devices do not
+    /// answer.
     pub fn kill_site(&mut self, site: &str) {
         self.sites.set_down(site, true);
         for node in self.sites.nodes_at(site) {
@@ -40,7 +46,8 @@ impl World {
         self.sites.nodes_at(site).into_iter().for_each(|node| self.start(node));
     }
 
-    /// Cuts or repairs the link between two sites, or with `None` all links of a site, with the paths to devices.
+    /// Cuts or repairs the link between two sites, or with `None` all links of a site, with the
+    /// paths to devices.
     pub fn cut_site(&mut self, site: &str, other: Option<&str>, cut: bool) {
         let all: Vec<NodeId> = self.machines.keys().copied().collect();
         for (a, b) in self.sites.set_cut(site, other, cut, &all) {
@@ -50,7 +57,10 @@ impl World {
 
     /// What distance adds to the time of a message; `None`: it is lost on the way.
     pub(super) fn draw_link_delay(&mut self, from: NodeId, to: NodeId) -> Option<Millis> {
-        self.sites.quality_between(&from, &to).draw_delay_ms(&mut || self.distance_rng.next_u64()).map(Millis)
+        self.sites
+            .quality_between(&from, &to)
+            .draw_delay_ms(&mut || self.distance_rng.next_u64())
+            .map(Millis)
     }
 
     /// Whether distance delays this machine's accesses to a device.

@@ -1,9 +1,10 @@
-//! The service's side of a quorum device: the witness's store, with rules R1, R2, R3 and R6 of docs/internals/witness.md.
+//! The service's side of a quorum device: the witness's store, with rules R1, R2, R3 and R6 of
+//! docs/internals/witness.md.
 //!
-//! As in the service, pending work is batched: everything is written with one flush, ownership is re-read, and only
-//! then is anything sent. Both operations take time. A frozen service does none of this, but writes it already issued
-//! still reach the device. If the ownership file names another epoch or is unreadable, the instance stops at once and
-//! nothing is acknowledged.
+//! As in the service, pending work is batched: everything is written with one flush, ownership is
+//! re-read, and only then is anything sent. Both operations take time. A frozen service does none
+//! of this, but writes it already issued still reach the device. If the ownership file names
+//! another epoch or is unreadable, the instance stops at once and nothing is acknowledged.
 
 use std::collections::VecDeque;
 
@@ -99,7 +100,14 @@ impl Task {
 
 impl World {
     /// `Effect::WitnessTake`.
-    pub(super) fn witness_take(&mut self, node: NodeId, round: u64, device: Guid, voter: VoterId, may_create: bool) {
+    pub(super) fn witness_take(
+        &mut self,
+        node: NodeId,
+        round: u64,
+        device: Guid,
+        voter: VoterId,
+        may_create: bool,
+    ) {
         self.ensure_device(node, device);
         self.hosted_witness_count += 1;
         let witness = HostedWitness {
@@ -125,7 +133,13 @@ impl World {
     }
 
     /// `Effect::WitnessSend`.
-    pub(super) fn witness_send(&mut self, node: NodeId, epoch: u64, to: NodeId, message: PeerMessage) {
+    pub(super) fn witness_send(
+        &mut self,
+        node: NodeId,
+        epoch: u64,
+        to: NodeId,
+        message: PeerMessage,
+    ) {
         self.enqueue_witness_task(node, epoch, Task::Send { to, message: Box::new(message) });
     }
 
@@ -164,10 +178,16 @@ impl World {
             let has_store = device.stores.contains_key(&(lineage, voter));
             if requests_grace && has_store {
                 let latest = device.grace_requests.entry(node).or_insert(request);
-                *latest = std::cmp::max_by_key(*latest, request, |record| (record.incarnation, record.stamp));
+                *latest = std::cmp::max_by_key(*latest, request, |record| {
+                    (record.incarnation, record.stamp)
+                });
             }
-            let host_heartbeat = device.host_heartbeats.values().next_back().copied().filter(|_| has_store);
-            DeviceRecords { host_heartbeat, grace_requests: device.grace_requests.values().copied().collect() }
+            let host_heartbeat =
+                device.host_heartbeats.values().next_back().copied().filter(|_| has_store);
+            DeviceRecords {
+                host_heartbeat,
+                grace_requests: device.grace_requests.values().copied().collect(),
+            }
         });
         let event = Box::new(Event::WitnessPolled { resource, voter, stamp, records });
         let at = self.now + self.access_time(node, resource);
@@ -182,8 +202,10 @@ impl World {
         // A write in flight is not cancelled: the writer thread learns of the end afterwards.
         let in_flight = witness.batch.filter(|batch| witness.is_busy && !batch.is_written);
         if let Some(batch) = in_flight.filter(|_| self.can_reach_device(node, witness.device)) {
-            let stores = self.devices.get_mut(&witness.device).filter(|d| !d.is_full).map(|d| &mut d.stores);
-            let stored = stores.and_then(|s| s.get_mut(&(lineage, witness.voter))?.get_mut(&witness.store_epoch));
+            let stores =
+                self.devices.get_mut(&witness.device).filter(|d| !d.is_full).map(|d| &mut d.stores);
+            let stored = stores
+                .and_then(|s| s.get_mut(&(lineage, witness.voter))?.get_mut(&witness.store_epoch));
             if let Some(stored) = stored {
                 write_all(stored, &batch.tasks);
             }
@@ -192,7 +214,9 @@ impl World {
 
     fn enqueue_witness_task(&mut self, node: NodeId, epoch: u64, task: Task) {
         let witness = self.machines.get_mut(&node).and_then(|m| m.hosted_witness.as_mut());
-        let Some(witness) = witness.filter(|h| h.epoch.is_some_and(|e| e.number == epoch)) else { return };
+        let Some(witness) = witness.filter(|h| h.epoch.is_some_and(|e| e.number == epoch)) else {
+            return;
+        };
         witness.queue.push_back(task);
         self.start_next_witness_task(node);
     }
@@ -202,8 +226,13 @@ impl World {
         loop {
             let Some(machine) = self.machines.get_mut(&node) else { return };
             let incarnation = machine.incarnation;
-            let Some(witness) = machine.hosted_witness.as_mut().filter(|h| !h.is_busy) else { return };
-            let is_take = matches!(witness.queue.front(), Some(Task::RaiseEpoch { .. } | Task::CopyStore { .. }));
+            let Some(witness) = machine.hosted_witness.as_mut().filter(|h| !h.is_busy) else {
+                return;
+            };
+            let is_take = matches!(
+                witness.queue.front(),
+                Some(Task::RaiseEpoch { .. } | Task::CopyStore { .. })
+            );
             let is_copy = matches!(
                 witness.queue.front(),
                 Some(Task::CopyStore { .. } | Task::RaiseEpoch { copied: Some(_), .. })
@@ -217,7 +246,8 @@ impl World {
                 if let Some((heartbeat, epoch)) = heartbeat {
                     // The host heartbeat is written first; the ownership is read some time later.
                     let is_reachable = self.can_reach_device(node, device);
-                    let Some(device) = self.devices.get_mut(&device).filter(|_| is_reachable) else {
+                    let Some(device) = self.devices.get_mut(&device).filter(|_| is_reachable)
+                    else {
                         return self.lose_witness(node, "the quorum device cannot be reached");
                     };
                     device.host_heartbeats.insert(epoch.number, heartbeat);
@@ -231,19 +261,24 @@ impl World {
             let (device, number, batch) = (witness.device, witness.number, witness.batch.as_ref());
             let is_flush = batch.is_some_and(|b| !b.is_written);
             let has_flush = batch.is_some_and(|b| b.tasks.iter().any(Task::is_flush));
-            let is_slow =
-                self.devices.get(&device).is_some_and(|d| d.max_latency_ms > 0) || self.is_device_distant(node, device);
+            let is_slow = self.devices.get(&device).is_some_and(|d| d.max_latency_ms > 0)
+                || self.is_device_distant(node, device);
             if !is_take && !has_flush && !is_slow {
                 self.run_witness_task(node);
                 continue;
             }
             let mut wait = self.access_time(node, device);
             if is_copy {
-                wait = Millis(wait.0 + (1..COPY_ACCESSES).map(|_| self.access_time(node, device).0).sum::<u64>());
+                wait = Millis(
+                    wait.0
+                        + (1..COPY_ACCESSES).map(|_| self.access_time(node, device).0).sum::<u64>(),
+                );
             }
             if is_flush {
-                wait = wait
-                    .max(Millis(self.device_rng.between(self.fault_rates.min_disk_ms, self.fault_rates.max_disk_ms)));
+                wait = wait.max(Millis(
+                    self.device_rng
+                        .between(self.fault_rates.min_disk_ms, self.fault_rates.max_disk_ms),
+                ));
             }
             if let Some(witness) = self.hosted_witness_mut(node) {
                 witness.is_busy = true;
@@ -256,12 +291,18 @@ impl World {
     pub(super) fn finish_witness_task(&mut self, node: NodeId, number: u64) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let (is_responsive, incarnation) = (machine.is_responsive(), machine.incarnation);
-        let Some(witness) = machine.hosted_witness.as_mut().filter(|h| h.number == number) else { return };
-        // While the service is frozen, a flush is either already with the device, or is written after the thaw.
-        // Everything else needs the process.
-        let is_with_device = witness.batch.as_ref().is_some_and(|b| !b.is_written) && witness.number.is_multiple_of(2);
+        let Some(witness) = machine.hosted_witness.as_mut().filter(|h| h.number == number) else {
+            return;
+        };
+        // While the service is frozen, a flush is either already with the device, or is written
+        // after the thaw. Everything else needs the process.
+        let is_with_device = witness.batch.as_ref().is_some_and(|b| !b.is_written)
+            && witness.number.is_multiple_of(2);
         if !is_responsive && !is_with_device {
-            return self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Witness { node, incarnation, number });
+            return self.schedule(
+                self.now + FROZEN_RETRY_INTERVAL,
+                SimEvent::Witness { node, incarnation, number },
+            );
         }
         witness.is_busy = false;
         self.run_witness_task(node);
@@ -289,26 +330,37 @@ impl World {
         let device = self.devices.get_mut(&id).filter(|_| is_reachable);
         match (task, device) {
             (Task::RaiseEpoch { round, .. } | Task::CopyStore { round, .. }, None) => {
-                self.refuse_witness_takeover(node, round, false, "the quorum device cannot be reached".to_owned());
+                self.refuse_witness_takeover(
+                    node,
+                    round,
+                    false,
+                    "the quorum device cannot be reached".to_owned(),
+                );
             }
-            (Task::RaiseEpoch { round, may_create, copied: None }, Some(device)) if sabotage.witness_copies_first => {
-                let copied = Some(device.newest_store(voter, u64::MAX).map(|(_, stored)| stored.clone()));
+            (Task::RaiseEpoch { round, may_create, copied: None }, Some(device))
+                if sabotage.witness_copies_first =>
+            {
+                let copied =
+                    Some(device.newest_store(voter, u64::MAX).map(|(_, stored)| stored.clone()));
                 if let Some(witness) = self.hosted_witness_mut(node) {
                     witness.queue.push_front(Task::RaiseEpoch { round, may_create, copied });
                 }
             }
             (Task::RaiseEpoch { round, may_create, copied }, Some(device)) => {
                 let number = device.raise_epoch(node, incarnation);
-                // The copy starts now; writes that a previous host still has in flight are not in it.
-                let copied =
-                    copied.or_else(|| Some(device.newest_store(voter, number).map(|(_, stored)| stored.clone())));
+                // The copy starts now; writes that a previous host still has in flight are not in
+                // it.
+                let copied = copied.or_else(|| {
+                    Some(device.newest_store(voter, number).map(|(_, stored)| stored.clone()))
+                });
                 if let Some(witness) = self.hosted_witness_mut(node) {
                     witness.epoch = Some(Epoch { number, node, incarnation });
                     witness.queue.push_front(Task::CopyStore { round, may_create, copied });
                 }
             }
             (Task::CopyStore { round, may_create, copied }, Some(device)) => {
-                let Some(Epoch { number, .. }) = epoch.filter(|epoch| device.is_owned(*epoch)) else {
+                let Some(Epoch { number, .. }) = epoch.filter(|epoch| device.is_owned(*epoch))
+                else {
                     let text = "another node has taken the quorum device meanwhile";
                     return self.refuse_witness_takeover(node, round, false, text.to_owned());
                 };
@@ -331,7 +383,12 @@ impl World {
                 }
                 self.deliver_event(
                     node,
-                    Event::WitnessTaken { round, epoch: number, stored: Box::new(stored), previous_heartbeat },
+                    Event::WitnessTaken {
+                        round,
+                        epoch: number,
+                        stored: Box::new(stored),
+                        previous_heartbeat,
+                    },
                 );
             }
             (Task::Flush { .. } | Task::Send { .. } | Task::Check { .. }, _) => {
@@ -345,8 +402,12 @@ impl World {
         let Some(machine) = self.machines.get(&node) else { return };
         let lineage = machine.lineage;
         let Some(witness) = machine.hosted_witness.as_ref() else { return };
-        let (id, voter, key, recorded_commit) =
-            (witness.device, (lineage, witness.voter), witness.store_epoch, witness.recorded_commit);
+        let (id, voter, key, recorded_commit) = (
+            witness.device,
+            (lineage, witness.voter),
+            witness.store_epoch,
+            witness.recorded_commit,
+        );
         let is_reachable = self.can_reach_device(node, id);
         let Some(device) = self.devices.get_mut(&id).filter(|_| is_reachable) else {
             return self.lose_witness(node, "the quorum device cannot be reached");
@@ -356,13 +417,19 @@ impl World {
         let has_data = device.kind == wolfden_api::Witness::Disk;
         let stored = device.stores.get_mut(&voter).and_then(|stores| stores.get_mut(&key));
         let Some(stored) = stored.filter(|_| !is_full) else {
-            let text = if is_full { "the quorum device is full" } else { "the store is gone from the device" };
+            let text = if is_full {
+                "the quorum device is full"
+            } else {
+                "the store is gone from the device"
+            };
             return self.lose_witness(node, text);
         };
         write_all(stored, &tasks);
         let commit = stored.hard_state.commit;
-        let entries = (recorded_commit + 1..=commit).filter_map(|index| raft_log::entry(stored, index));
-        let entries: Vec<_> = entries.map(|e| (e.index, e.term, has_data.then(|| raft_log::digest(e)))).collect();
+        let entries =
+            (recorded_commit + 1..=commit).filter_map(|index| raft_log::entry(stored, index));
+        let entries: Vec<_> =
+            entries.map(|e| (e.index, e.term, has_data.then(|| raft_log::digest(e)))).collect();
         for (index, term, digest) in entries {
             self.facts.push(Fact::Committed { node, lineage, index, term, digest });
         }
@@ -372,7 +439,8 @@ impl World {
         }
     }
 
-    /// Re-reads the ownership, then sends the acknowledgements and messages that waited for it (R2 and R3 of docs/internals/witness.md).
+    /// Re-reads the ownership, then sends the acknowledgements and messages that waited for it (R2
+    /// and R3 of docs/internals/witness.md).
     fn complete_witness_batch(&mut self, node: NodeId, tasks: Vec<Task>) {
         let sabotage = self.sabotage;
         let Some(witness) = self.hosted_witness_mut(node) else { return };
@@ -389,8 +457,12 @@ impl World {
         let requests: Vec<DeviceRecord> = device.grace_requests.values().copied().collect();
         for task in tasks {
             match task {
-                Task::RaiseEpoch { .. } | Task::CopyStore { .. } => unreachable!("takeover tasks are never batched"),
-                Task::Flush { n, .. } => self.deliver_event(node, Event::WitnessPersisted { epoch, n }),
+                Task::RaiseEpoch { .. } | Task::CopyStore { .. } => {
+                    unreachable!("takeover tasks are never batched")
+                }
+                Task::Flush { n, .. } => {
+                    self.deliver_event(node, Event::WitnessPersisted { epoch, n })
+                }
                 Task::Send { to, message } if to == node => {
                     self.deliver_event(node, Event::Peer { from: node, message: *message });
                 }
@@ -398,7 +470,11 @@ impl World {
                 Task::Check { heartbeat } => {
                     self.deliver_event(
                         node,
-                        Event::WitnessChecked { epoch, stamp: heartbeat.stamp, grace_requests: requests.clone() },
+                        Event::WitnessChecked {
+                            epoch,
+                            stamp: heartbeat.stamp,
+                            grace_requests: requests.clone(),
+                        },
                     );
                 }
             }
@@ -410,9 +486,13 @@ impl World {
         self.deliver_event(node, Event::WitnessRefused { round, missing, text });
     }
 
-    /// Ends the hosted witness at once and drops its queued tasks (R6 of docs/internals/witness.md).
+    /// Ends the hosted witness at once and drops its queued tasks (R6 of
+    /// docs/internals/witness.md).
     fn lose_witness(&mut self, node: NodeId, text: &str) {
-        let Some(witness) = self.machines.get_mut(&node).and_then(|m| m.hosted_witness.take()) else { return };
+        let Some(witness) = self.machines.get_mut(&node).and_then(|m| m.hosted_witness.take())
+        else {
+            return;
+        };
         let epoch = witness.epoch.map_or(0, |e| e.number);
         self.deliver_event(node, Event::WitnessLost { epoch, text: text.to_owned() });
     }
@@ -423,7 +503,9 @@ impl World {
 
     /// Delivers an event to this machine's engine, once the current step has ended.
     fn deliver_event(&mut self, node: NodeId, event: Event) {
-        let Some(incarnation) = self.machines.get(&node).map(|m: &Machine| m.incarnation) else { return };
+        let Some(incarnation) = self.machines.get(&node).map(|m: &Machine| m.incarnation) else {
+            return;
+        };
         self.schedule(self.now, SimEvent::Deliver { node, incarnation, event: Box::new(event) });
     }
 }

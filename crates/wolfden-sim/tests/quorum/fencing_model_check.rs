@@ -1,11 +1,14 @@
-//! An exhaustive check of the rules of leases, grace and fencing (docs/internals/membership.md), on a model of them.
+//! An exhaustive check of the rules of leases, grace and fencing (docs/internals/membership.md), on
+//! a model of them.
 //!
-//! One node, the *subject*, runs resources and is cut off in every possible way. The other voters, of which the last is the
-//! witness, acknowledge its leader, grant it grace, elect another leader, report, and change the votes one at a time. Any
-//! message may be lost or take any time. The witness behaves like a node here: a request on the device is its grant, and an
-//! ownership check its report. Time passes in ticks, at the same rate for all.
+//! One node, the *subject*, runs resources and is cut off in every possible way. The other voters,
+//! of which the last is the witness, acknowledge its leader, grant it grace, elect another leader,
+//! report, and change the votes one at a time. Any message may be lost or take any time. The
+//! witness behaves like a node here: a request on the device is its grant, and an ownership check
+//! its report. Time passes in ticks, at the same rate for all.
 //!
-//! The storms test the engine; this tests the protocol, including interleavings that no storm has generated.
+//! The storms test the engine; this tests the protocol, including interleavings that no storm has
+//! generated.
 
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
@@ -50,7 +53,8 @@ struct State {
     /// Before the election: the voters that have left the old leader's term.
     left_term: u8,
     is_elected: bool,
-    /// How long ago each voter last granted grace or acknowledged the old leader. Grants in flight are no newer.
+    /// How long ago each voter last granted grace or acknowledged the old leader. Grants in flight
+    /// are no newer.
     grant_ages: [u8; 5],
     /// The age of the time t of G2, and the voters that have granted after it.
     proof_age: u8,
@@ -128,16 +132,21 @@ impl Model for FencingModel {
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
         let others = 1..self.voters;
         let smallest_majorities = (0..1 << self.voters).filter(|set: &u8| {
-            set & !state.subject_votes == 0 && set.count_ones() == state.subject_votes.count_ones() / 2 + 1
+            set & !state.subject_votes == 0
+                && set.count_ones() == state.subject_votes.count_ones() / 2 + 1
         });
         actions.push(Action::Tick);
         actions.extend(others.clone().map(Action::Grant));
         match self.omitted {
-            OmittedRule::Majority => actions.extend(others.clone().map(|voter| Action::Extend(1 << voter))),
+            OmittedRule::Majority => {
+                actions.extend(others.clone().map(|voter| Action::Extend(1 << voter)))
+            }
             _ => actions.extend(smallest_majorities.clone().map(Action::Extend)),
         }
         if !state.is_elected {
-            actions.extend(smallest_majorities.filter(|set| set & state.left_term == 0).map(Action::OldLease));
+            actions.extend(
+                smallest_majorities.filter(|set| set & state.left_term == 0).map(Action::OldLease),
+            );
             actions.extend(others.map(Action::LeaveTerm));
             actions.extend(is_majority(state.left_term, state.votes).then_some(Action::Elect));
         } else if !state.is_fenced {
@@ -155,7 +164,8 @@ impl Model for FencingModel {
             Action::Tick => {
                 next.remaining_ticks = next.remaining_ticks.saturating_sub(1);
                 next.grant_ages = next.grant_ages.map(|age| (age + 1).min(TIMEOUT));
-                next.proof_age = if next.is_elected { (next.proof_age + 1).min(EXPIRED) } else { 0 };
+                next.proof_age =
+                    if next.is_elected { (next.proof_age + 1).min(EXPIRED) } else { 0 };
             }
             Action::OldLease(set) => {
                 self.members(set).for_each(|voter| next.grant(voter));
@@ -168,15 +178,21 @@ impl Model for FencingModel {
                 next.remaining_ticks = TIMEOUT;
             }
             Action::Grant(voter) => next.grant(voter),
-            Action::Extend(set) if state.remaining_ticks > 0 || self.omitted == OmittedRule::Continuity => {
-                let oldest = self.members(set).map(|voter| state.grant_ages[voter]).max().unwrap_or(0);
+            Action::Extend(set)
+                if state.remaining_ticks > 0 || self.omitted == OmittedRule::Continuity =>
+            {
+                let oldest =
+                    self.members(set).map(|voter| state.grant_ages[voter]).max().unwrap_or(0);
                 next.remaining_ticks = next.remaining_ticks.max(TIMEOUT - oldest);
             }
             Action::ChooseProof => next.choose_proof(),
-            Action::Report(voter) if state.proof_age == EXPIRED || self.omitted == OmittedRule::Freshness => {
+            Action::Report(voter)
+                if state.proof_age == EXPIRED || self.omitted == OmittedRule::Freshness =>
+            {
                 next.confirmed |= (1 << voter) & !state.granted_since;
             }
-            // The leader keeps a vote of its own, and changes none without a majority of the others.
+            // The leader keeps a vote of its own, and changes none without a majority of the
+            // others.
             Action::ChangeVote(voter) => {
                 next.votes ^= 1 << voter;
                 if !is_majority(!SUBJECT, next.votes) {
@@ -190,7 +206,8 @@ impl Model for FencingModel {
                 }
             }
             Action::Fence => {
-                let is_confirmed = is_majority(state.confirmed, state.votes) || self.omitted == OmittedRule::Reports;
+                let is_confirmed = is_majority(state.confirmed, state.votes)
+                    || self.omitted == OmittedRule::Reports;
                 next.is_fenced = is_confirmed && state.proof_age == EXPIRED;
             }
             Action::Extend(_) | Action::Report(_) => return None,
@@ -200,7 +217,9 @@ impl Model for FencingModel {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(SAFETY_PROPERTY, |_, state: &State| !state.is_fenced || state.remaining_ticks == 0),
+            Property::always(SAFETY_PROPERTY, |_, state: &State| {
+                !state.is_fenced || state.remaining_ticks == 0
+            }),
             Property::sometimes("the subject is fenced", |_, state: &State| state.is_fenced),
             Property::sometimes("grace outlasts a lease", |_, state: &State| {
                 state.remaining_ticks > 0 && state.proof_age == EXPIRED
@@ -212,7 +231,10 @@ impl Model for FencingModel {
 #[test]
 fn fenced_node_has_stopped_with_two_to_four_nodes_and_a_witness() {
     for nodes in 2..=4 {
-        let checker = FencingModel { voters: nodes + 1, omitted: OmittedRule::Nothing }.checker().spawn_bfs().join();
+        let checker = FencingModel { voters: nodes + 1, omitted: OmittedRule::Nothing }
+            .checker()
+            .spawn_bfs()
+            .join();
         println!("{nodes} nodes: {} states", checker.unique_state_count());
         checker.assert_properties();
     }
@@ -223,9 +245,14 @@ fn omitting_any_rule_violates_safety() {
     use OmittedRule::{Continuity, Freshness, Majority, ProofAfterLearning, Reports, VotesKnown};
     for omitted in [Majority, Continuity, Reports, Freshness, VotesKnown, ProofAfterLearning] {
         for nodes in 2..=4 {
-            let checker =
-                FencingModel { voters: nodes + 1, omitted }.checker().finish_when(HasDiscoveries::AnyFailures);
-            let violation = checker.spawn_bfs().join().discovery(SAFETY_PROPERTY).map(stateright::Path::into_actions);
+            let checker = FencingModel { voters: nodes + 1, omitted }
+                .checker()
+                .finish_when(HasDiscoveries::AnyFailures);
+            let violation = checker
+                .spawn_bfs()
+                .join()
+                .discovery(SAFETY_PROPERTY)
+                .map(stateright::Path::into_actions);
             println!("{nodes} nodes without {omitted:?}: {violation:?}");
             assert!(violation.is_some(), "{nodes} nodes are safe without {omitted:?}");
         }

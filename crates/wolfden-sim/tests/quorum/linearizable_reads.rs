@@ -23,8 +23,9 @@ fn witness_host(world: &World) -> Option<NodeId> {
     Some(world.newest_state()?.quorum.witness.as_ref()?.host?.node)
 }
 
-/// With disk-only quorum, freezes the witness host until another node has taken the disk and committed a change. Then
-/// thaws it within its lease and reads at once. Returns whether the read is confirmed as current.
+/// With disk-only quorum, freezes the witness host until another node has taken the disk and
+/// committed a change. Then thaws it within its lease and reads at once. Returns whether the read
+/// is confirmed as current.
 fn thawed_host_confirms_stale_read(sabotage: EngineSabotage) -> bool {
     let settings = Settings {
         nodes: 3,
@@ -35,16 +36,21 @@ fn thawed_host_confirms_stale_read(sabotage: EngineSabotage) -> bool {
         skew: false,
         ..Settings::new(3, Kind::DiskOnly)
     };
-    let mut world = storm::build_cluster(&settings, Replicas::Independent).expect("setup has no faults");
+    let mut world =
+        storm::build_cluster(&settings, Replicas::Independent).expect("setup has no faults");
     // A lease of 30 s.
     let threshold = wolfden_api::registry::Value::dword(120);
     let values = vec![("SameSubnetThreshold".to_owned(), Some(threshold))];
-    world.execute(Operation::SetProperties { object: Object::Cluster, values }).expect("a value in range");
+    world
+        .execute(Operation::SetProperties { object: Object::Cluster, values })
+        .expect("a value in range");
     world.sabotage = Sabotage::from(sabotage);
     let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
     nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
-    run_until(&mut world, "recovery", |w| witness_host(w).is_some() && liveness::unsettled(w).is_empty());
+    run_until(&mut world, "recovery", |w| {
+        witness_host(w).is_some() && liveness::unsettled(w).is_empty()
+    });
 
     let old = witness_host(&world).expect("hosted");
     nodes.iter().filter(|node| **node != old).for_each(|node| world.cut(old, *node, true));
@@ -83,10 +89,18 @@ fn stale_read_is_confirmed_without_the_ownership_check() {
 #[test]
 fn request_to_an_isolated_node_times_out_within_20_seconds() {
     for (seconds, expected) in [(5, 5), (60, 20)] {
-        let settings =
-            Settings { nodes: 3, fault_rates: FaultRates::NONE, skew: false, ..Settings::new(3, Kind::RollingCrashes) };
-        let mut world = storm::build_cluster(&settings, Replicas::Independent).expect("setup has no faults");
-        let values = vec![("RequestReplyTimeout".to_owned(), Some(wolfden_api::registry::Value::dword(seconds)))];
+        let settings = Settings {
+            nodes: 3,
+            fault_rates: FaultRates::NONE,
+            skew: false,
+            ..Settings::new(3, Kind::RollingCrashes)
+        };
+        let mut world =
+            storm::build_cluster(&settings, Replicas::Independent).expect("setup has no faults");
+        let values = vec![(
+            "RequestReplyTimeout".to_owned(),
+            Some(wolfden_api::registry::Value::dword(seconds)),
+        )];
         let change = Operation::SetProperties { object: Object::Cluster, values };
         world.execute(change.clone()).expect("a value in range");
         [2, 3].into_iter().for_each(|other| world.cut(NodeId(1), NodeId(other), true));

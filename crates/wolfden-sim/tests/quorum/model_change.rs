@@ -1,4 +1,5 @@
-//! An interrupted quorum change: the outgoing witness stays in place and votes until its vote is removed.
+//! An interrupted quorum change: the outgoing witness stays in place and votes until its vote is
+//! removed.
 
 use wolfden_api::{Guid, Millis, NodeId, Operation, Witness};
 use wolfden_engine::quorum::{HYBRID_SIZE, Model};
@@ -44,7 +45,8 @@ fn change_quorum_and_crash_all(world: &mut World, command: Operation, target: Mo
     nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
     run_until(world, "recovery", |w| {
-        w.newest_state().is_some_and(|s| quorum_model(s) == target) && liveness::unsettled(w).is_empty()
+        w.newest_state().is_some_and(|s| quorum_model(s) == target)
+            && liveness::unsettled(w).is_empty()
     });
 }
 
@@ -56,7 +58,8 @@ fn witness_is_removed(world: &World) -> bool {
 fn change_from_disk_only_to_node_majority_survives_a_full_crash() {
     for seed in 1..20 {
         let mut world = disk_only_world(seed);
-        let command = Operation::SetQuorum { resource: None, kind: None, size: 0, path: String::new() };
+        let command =
+            Operation::SetQuorum { resource: None, kind: None, size: 0, path: String::new() };
         change_quorum_and_crash_all(&mut world, command, Model::NodeMajority);
         run_until(&mut world, "three nodes vote", witness_is_removed);
     }
@@ -67,7 +70,11 @@ fn replacing_the_disk_only_witness_survives_a_full_crash() {
     for seed in 1..20 {
         let mut world = disk_only_world(seed);
         let second = world.next_guid();
-        let group = world.newest_state().and_then(|s| s.resources.get(&FIRST_ID)).expect("the first disk").group;
+        let group = world
+            .newest_state()
+            .and_then(|s| s.resources.get(&FIRST_ID))
+            .expect("the first disk")
+            .group;
         let create = Operation::CreateResource {
             id: second,
             group: group.into(),
@@ -77,7 +84,10 @@ fn replacing_the_disk_only_witness_survives_a_full_crash() {
         };
         world.execute(create).expect("created");
         world
-            .execute(Operation::OnlineResource { resource: second.into(), options: Default::default() })
+            .execute(Operation::OnlineResource {
+                resource: second.into(),
+                options: Default::default(),
+            })
             .expect("accepted");
         run_until(&mut world, "the second disk", |w| liveness::unsettled(w).is_empty());
         let command = Operation::SetQuorum {
@@ -99,7 +109,8 @@ fn replacing_the_disk_only_witness_survives_a_full_crash() {
 #[test]
 fn former_witness_on_another_node_does_not_violate_single_host() {
     let report = wolfden_sim::scenario::run(
-        "nodes 3\ndisk Q\ndisk P\nquorum node and disk Q\nbegin\nkill n3\nafter 3s\nquorum node and disk P\nafter 1s\n\
+        "nodes 3\ndisk Q\ndisk P\nquorum node and disk Q\nbegin\nkill n3\nafter 3s\n\
+         quorum node and disk P\nafter 1s\n\
          move \"Cluster Group\" to n2\nafter 2s\nkill n1 n2\nstart n3\nafter 1s\n",
     );
     assert_eq!(report.failures, []);

@@ -1,4 +1,5 @@
-//! Each node dies at each millisecond of a change of votes. Once all run again, the cluster must form.
+//! Each node dies at each millisecond of a change of votes. Once all run again, the cluster must
+//! form.
 
 use std::collections::BTreeSet;
 
@@ -6,8 +7,8 @@ use wolfden_engine::Change;
 use wolfden_sim::scenario;
 use wolfden_sim::scenario::log_entry::{Entry, EntryKind, NoticeEntry};
 
-/// A vote changes by one log entry, which takes 3 ms from its proposal to its commit on a quiet network. The sweep covers this
-/// many milliseconds before and after each commit.
+/// A vote changes by one log entry, which takes 3 ms from its proposal to its commit on a quiet
+/// network. The sweep covers this many milliseconds before and after each commit.
 const WINDOW_MS: u64 = 6;
 
 /// Script lines that change the votes, and the node that is down after them.
@@ -37,29 +38,44 @@ fn kill_times_ms(script: &str) -> BTreeSet<u64> {
     let report = scenario::run(&format!("{script}\nuntil settled\n"));
     assert!(report.failures.is_empty(), "{script}\n{:?}", report.failures);
     let is_action = |entry: &Entry| matches!(entry.kind, EntryKind::Action(_));
-    let is_vote =
-        |entry: &&Entry| matches!(entry.kind, EntryKind::Notice(NoticeEntry { change: Some(Change::Vote { .. }), .. }));
+    let is_vote = |entry: &&Entry| {
+        matches!(
+            entry.kind,
+            EntryKind::Notice(NoticeEntry { change: Some(Change::Vote { .. }), .. })
+        )
+    };
     let last_action = report.entries.iter().rposition(is_action).expect("the log has the actions");
     let start_ms = report.entries[last_action].at_ms;
     let commits = report.entries[last_action..].iter().filter(is_vote).map(|entry| entry.at_ms);
-    commits.flat_map(|at| (at - start_ms).saturating_sub(WINDOW_MS)..=at - start_ms + WINDOW_MS).collect()
+    commits
+        .flat_map(|at| (at - start_ms).saturating_sub(WINDOW_MS)..=at - start_ms + WINDOW_MS)
+        .collect()
 }
 
 fn assert_recovers_from_every_crash(nodes: usize, witness: Option<&str>) {
-    let quorum = witness.map(|kind| format!("{kind} W\nquorum node and {kind} W\n")).unwrap_or_default();
+    let quorum =
+        witness.map(|kind| format!("{kind} W\nquorum node and {kind} W\n")).unwrap_or_default();
     let mut failures = Vec::new();
     for (change, down) in vote_changes(nodes, witness) {
         let script = format!("nodes {nodes}\n{quorum}begin\n{change}");
         let kill_times = kill_times_ms(&script);
         assert!(!kill_times.is_empty(), "no vote changes:\n{script}");
-        for victim in (1..=nodes).map(|n| format!("n{n}")).filter(|victim| Some(victim) != down.as_ref()) {
+        for victim in
+            (1..=nodes).map(|n| format!("n{n}")).filter(|victim| Some(victim) != down.as_ref())
+        {
             for ms in &kill_times {
                 let script = format!(
-                    "{script}\nafter {ms}ms\nkill {victim}\nafter 8s\nstart {victim} {}\nuntil settled within 60s\n\
+                    "{script}\nafter {ms}ms\nkill {victim}\nafter 8s\nstart {victim} {}\n\
+                     until settled within 60s\n\
                      write at {victim}\nexpect acknowledged\n",
                     down.as_deref().unwrap_or_default()
                 );
-                failures.extend(scenario::run(&script).failures.first().map(|failure| format!("{script}{failure}\n")));
+                failures.extend(
+                    scenario::run(&script)
+                        .failures
+                        .first()
+                        .map(|failure| format!("{script}{failure}\n")),
+                );
             }
         }
     }
@@ -102,8 +118,10 @@ fn two_nodes_recover_from_a_crash_during_a_rejoin() {
     for (witness, victim) in [("share", "n1"), ("share", "n2"), ("disk", "n1"), ("disk", "n2")] {
         for ms in 0..30 {
             let script = format!(
-                "nodes 2\n{witness} W\nquorum node and {witness} W\nbegin\nkill n2\nafter 952ms\nstart n2\nafter {ms}ms\n\
-                 kill {victim}\nafter 8s\nstart {victim}\nuntil settled within 60s\nwrite at {victim}\nexpect acknowledged\n"
+                "nodes 2\n{witness} W\nquorum node and {witness} W\nbegin\nkill n2\nafter 952ms\n\
+                 start n2\nafter {ms}ms\n\
+                 kill {victim}\nafter 8s\nstart {victim}\nuntil settled within 60s\n\
+                 write at {victim}\nexpect acknowledged\n"
             );
             let failures = scenario::run(&script).failures;
             assert!(failures.is_empty(), "{script}{failures:?}");

@@ -23,13 +23,19 @@ fn cluster_with_a_full_disk() -> World {
         skew: false,
         ..Settings::new(1, Kind::Takeover)
     };
-    let mut world = storm::build_cluster(&settings, Replicas::Independent).expect("setup has no faults");
+    let mut world =
+        storm::build_cluster(&settings, Replicas::Independent).expect("setup has no faults");
     // Slow heartbeats keep half an hour of virtual time cheap to simulate.
-    let values = [("WitnessRestartInterval", 5), ("SameSubnetDelay", 2_000), ("SameSubnetThreshold", 20)];
+    let values =
+        [("WitnessRestartInterval", 5), ("SameSubnetDelay", 2_000), ("SameSubnetThreshold", 20)];
     let values = values.map(|(name, value)| (name.to_owned(), Some(Value::dword(value)))).to_vec();
-    world.execute(Operation::SetProperties { object: Object::Cluster, values }).expect("a good value");
+    world
+        .execute(Operation::SetProperties { object: Object::Cluster, values })
+        .expect("a good value");
     // The disk is reachable, but has no space for the witness's store.
-    world.inject(&Fault::Device { device: "Witness".to_owned(), fault: DeviceFault::Full(true) }).expect("the disk");
+    world
+        .inject(&Fault::Device { device: "Witness".to_owned(), fault: DeviceFault::Full(true) })
+        .expect("the disk");
     world
 }
 
@@ -58,11 +64,15 @@ fn backoff_ends_when_the_witness_is_needed() {
         assert!(world.now < limit && world.advance(), "no arbitration");
     }
     world.run_until(world.now + Millis(30_000), |_| {});
-    world.inject(&Fault::Device { device: "Witness".to_owned(), fault: DeviceFault::Full(false) }).expect("the disk");
+    world
+        .inject(&Fault::Device { device: "Witness".to_owned(), fault: DeviceFault::Full(false) })
+        .expect("the disk");
     world.kill_service(NodeId(2));
     world.run_until(world.now + Millis(60_000), |_| {});
     let survivor = &world.machines[&NodeId(1)];
-    assert!(survivor.engine.as_ref().is_some_and(|engine| engine.is_quorate(survivor.clock(world.now))));
+    assert!(
+        survivor.engine.as_ref().is_some_and(|engine| engine.is_quorate(survivor.clock(world.now)))
+    );
 }
 
 fn is_challenge(observation: &Observation) -> bool {

@@ -1,4 +1,5 @@
-//! `wolfden-test`: runs scenarios with the resource types of a library, in a cluster in virtual time.
+//! `wolfden-test`: runs scenarios with the resource types of a library, in a cluster in virtual
+//! time.
 #![forbid(unsafe_code)]
 
 use std::fmt::Display;
@@ -25,7 +26,8 @@ struct Options {
     /// Log this forbidden call instead of failing the scenario; may be repeated
     #[arg(long = "allow-call", value_name = "FUNCTION")]
     allowed_calls: Vec<String>,
-    /// Run each scenario this many times, following each run with a storm of random faults. Seeds start at 1
+    /// Run each scenario this many times, following each run with a storm of random faults. Seeds
+    /// start at 1
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     storms: Option<u64>,
     /// Follow each scenario with the storm generated from this seed
@@ -39,16 +41,16 @@ struct Options {
     scenarios: Vec<PathBuf>,
 }
 
-const EXIT_CODES: &str =
-    "Exit codes: 0 if every scenario passed, 1 if any failed, 2 if the command line or a file is invalid.";
+const EXIT_CODES: &str = "Exit codes: 0 if every scenario passed, 1 if any failed, 2 if the \
+    command line or a file is invalid.";
 
 fn main() -> ExitCode {
     let options = Options::parse();
-    let libraries: Vec<Library> = match options.types.iter().map(|name| Library::load(name, &options.library)).collect()
-    {
-        Ok(libraries) => libraries,
-        Err(error) => return file_error(&error),
-    };
+    let libraries: Vec<Library> =
+        match options.types.iter().map(|name| Library::load(name, &options.library)).collect() {
+            Ok(libraries) => libraries,
+            Err(error) => return file_error(&error),
+        };
     let mut code = ExitCode::SUCCESS;
     for file in &options.scenarios {
         let text = match std::fs::read_to_string(file) {
@@ -65,12 +67,26 @@ fn main() -> ExitCode {
 }
 
 /// Runs a scenario, and prints the outcome. Returns whether it has passed.
-fn run_file(options: &Options, libraries: &[Library], file: &Path, text: &str, storm_seed: Option<u64>) -> bool {
+fn run_file(
+    options: &Options,
+    libraries: &[Library],
+    file: &Path,
+    text: &str,
+    storm_seed: Option<u64>,
+) -> bool {
     let started_at = Instant::now();
     let real_time_limit = Duration::from_millis(options.real_time_limit_ms);
     let allowed_calls = options.allowed_calls.clone();
-    let report = scenario::run_with(text, libraries, &scenario::Options { real_time_limit, allowed_calls, storm_seed });
-    let name = format!("{}{}", file.display(), storm_seed.map(|seed| format!(" --seed {seed}")).unwrap_or_default());
+    let report = scenario::run_with(
+        text,
+        libraries,
+        &scenario::Options { real_time_limit, allowed_calls, storm_seed },
+    );
+    let name = format!(
+        "{}{}",
+        file.display(),
+        storm_seed.map(|seed| format!(" --seed {seed}")).unwrap_or_default()
+    );
     let has_passed = report.verdict == Verdict::Passed;
     if has_passed {
         println!("ok      {name} ({} ms)", started_at.elapsed().as_millis());

@@ -1,6 +1,10 @@
-//! How a test program becomes a monitor: it is started again with [`MONITOR_VARIABLE`] set, and an initialiser that the
-//! system runs before `main` takes over. So no test runs twice, and any test harness will do.
-#![allow(unsafe_code, reason = "the loader calls us, and a function is named to another process by its address")]
+//! How a test program becomes a monitor: it is started again with [`MONITOR_VARIABLE`] set, and an
+//! initialiser that the system runs before `main` takes over. So no test runs twice, and any test
+//! harness will do.
+#![allow(
+    unsafe_code,
+    reason = "the loader calls us, and a function is named to another process by its address"
+)]
 
 use std::ffi::c_int;
 use std::fs::File;
@@ -31,10 +35,11 @@ extern "C" fn become_monitor_if_asked() {
     if std::env::var_os(MONITOR_VARIABLE).is_none() {
         return;
     }
-    let connection = std::io::stdin().as_fd().try_clone_to_owned().expect("the test passes its connection");
+    let connection =
+        std::io::stdin().as_fd().try_clone_to_owned().expect("the test passes its connection");
     let nothing = File::open("/dev/null").expect("every system has it");
-    // SAFETY: before `main` there is one thread, so nobody reads the environment or standard input meanwhile. SIGPIPE is
-    // ignored as in every Rust program.
+    // SAFETY: before `main` there is one thread, so nobody reads the environment or standard input
+    // meanwhile. SIGPIPE is ignored as in every Rust program.
     unsafe {
         std::env::remove_var(MONITOR_VARIABLE);
         dup2(nothing.as_raw_fd(), 0);
@@ -43,7 +48,8 @@ extern "C" fn become_monitor_if_asked() {
     super::server::serve(UnixStream::from(connection));
 }
 
-/// A function of this program that makes a [`Library`], as its distance from a static: the same in every process.
+/// A function of this program that makes a [`Library`], as its distance from a static: the same in
+/// every process.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Constructor(usize);
 
@@ -53,7 +59,8 @@ impl Constructor {
     }
 
     pub(super) fn call(self) -> Library {
-        // SAFETY: `new` took the distance from a function of this type in the same executable, which is loaded as a whole.
+        // SAFETY: `new` took the distance from a function of this type in the same executable,
+        // which is loaded as a whole.
         unsafe { std::mem::transmute::<usize, fn() -> Library>(origin().wrapping_add(self.0))() }
     }
 }

@@ -1,7 +1,8 @@
 //! The process in which one resource runs on one node, as the test sees it.
 //!
-//! Only a process can lose its power: killing it calls nothing, yet ends its threads, sockets, locks and children. It
-//! also gives each node statics and a Startup of its own. The process is the test program itself, started again.
+//! Only a process can lose its power: killing it calls nothing, yet ends its threads, sockets,
+//! locks and children. It also gives each node statics and a Startup of its own. The process is the
+//! test program itself, started again.
 //!
 //! | file | what it holds |
 //! |---|---|
@@ -51,9 +52,13 @@ pub(crate) struct MonitorProcess {
 }
 
 impl MonitorProcess {
-    /// Starts a monitor, whose first turn opens the resource. Its reports go to `reports` with `serial`; `None` follows
-    /// the last.
-    pub(crate) fn open(setup: Setup, serial: u64, reports: Sender<(u64, Option<Report>)>) -> MonitorProcess {
+    /// Starts a monitor, whose first turn opens the resource. Its reports go to `reports` with
+    /// `serial`; `None` follows the last.
+    pub(crate) fn open(
+        setup: Setup,
+        serial: u64,
+        reports: Sender<(u64, Option<Report>)>,
+    ) -> MonitorProcess {
         let temp_variables = NodePaths::new(&setup.shared_dir, &setup.node).temp_variables();
         let mut variables = vec![
             ("WOLFDEN_NODE", Path::new(&setup.node)),
@@ -63,7 +68,8 @@ impl MonitorProcess {
         variables.extend(temp_variables.iter().map(|(name, folder)| (*name, folder.as_path())));
         let mut process = MonitorProcess::start(&variables);
         process.send(&Request::Open(Box::new(setup)));
-        let mut reader = BufReader::new(process.connection.try_clone().expect("a test needs free descriptors"));
+        let mut reader =
+            BufReader::new(process.connection.try_clone().expect("a test needs free descriptors"));
         std::thread::spawn(move || {
             while let Ok(Some(report)) = FRAMES.read(&mut reader) {
                 // Fails only when the cluster is gone.
@@ -84,11 +90,14 @@ impl MonitorProcess {
         let own_path = own_path.or_else(wolfden_os::extras::running_executable);
         let mut command = Command::new(own_path.expect("a test program has a file"));
         command.envs(variables.iter().copied()).env(entry::MONITOR_VARIABLE, "1");
-        // With this value `libclusapi` looks for no cluster, and so finds no lab that happens to run.
+        // With this value `libclusapi` looks for no cluster, and so finds no lab that happens to
+        // run.
         command.env("CLUSTER_ENDPOINT", "none").env(process_tree::MARK_VARIABLE, &mark);
         let child = command.stdin(OwnedFd::from(other_end)).process_group(0).spawn();
         MonitorProcess {
-            child: child.expect("a test program must be able to start itself, as the monitor of a resource"),
+            child: child.expect(
+                "a test program must be able to start itself, as the monitor of a resource",
+            ),
             connection,
             mark: Some(mark),
             inputs: Vec::new(),
@@ -126,7 +135,8 @@ impl MonitorProcess {
 
     /// Whether the process has ended. It is not reaped, so its number stays its own.
     pub(crate) fn has_ended(&self) -> bool {
-        wolfden_os::process_info::start_time(Pid::from_child(&self.child).as_raw_nonzero().get()).is_none()
+        wolfden_os::process_info::start_time(Pid::from_child(&self.child).as_raw_nonzero().get())
+            .is_none()
     }
 
     /// Lets the process end by itself within `timeout`.
@@ -158,7 +168,8 @@ impl Drop for MonitorProcess {
     }
 }
 
-/// Loads a library and starts a type of it, in a process that ends afterwards. The error says why that failed.
+/// Loads a library and starts a type of it, in a process that ends afterwards. The error says why
+/// that failed.
 pub(crate) fn check_library(type_name: &str, file: &Path) -> Result<(), String> {
     let mut process = MonitorProcess::start(&[]);
     process.send(&Request::Check { type_name: type_name.to_owned(), file: file.to_owned() });
@@ -166,7 +177,9 @@ pub(crate) fn check_library(type_name: &str, file: &Path) -> Result<(), String> 
     let _ = process.connection.set_read_timeout(Some(CHECK_TIMEOUT));
     match FRAMES.read(&process.connection) {
         Ok(Some(Report::Checked(result))) => result,
-        Ok(_) => Err(format!("{} ended its process in Startup ({})", file.display(), process.kill())),
+        Ok(_) => {
+            Err(format!("{} ended its process in Startup ({})", file.display(), process.kill()))
+        }
         Err(error) => Err(format!("Startup of {} did not return ({error})", file.display())),
     }
 }

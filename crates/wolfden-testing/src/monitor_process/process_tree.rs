@@ -1,6 +1,7 @@
 //! Ends a monitor and every process that its resource has started, at once.
 //!
-//! They are found by process group, by ancestry and by a variable that they inherit, so a daemon is too.
+//! They are found by process group, by ancestry and by a variable that they inherit, so a daemon is
+//! too.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +16,8 @@ pub(super) const MARK_VARIABLE: &str = "WOLFDEN_TEST_PROCESS_TREE";
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Kills the monitor, which leads a process group and has not been reaped, and waits until the others are gone.
+/// Kills the monitor, which leads a process group and has not been reaped, and waits until the
+/// others are gone.
 pub(super) fn kill(monitor: Pid, mark: &str) {
     let mut victims = processes(monitor, mark).kill();
     let started_at = Instant::now();

@@ -1,7 +1,8 @@
 //! The messages between a test and the process of one monitor.
 //!
-//! The test sends [`Request::Open`], and then gives the monitor turns. A turn is a [`Request::Run`], which is answered
-//! by any number of events and one [`Report::Idle`]. Between turns the monitor sends nothing but one [`Report::HasWork`].
+//! The test sends [`Request::Open`], and then gives the monitor turns. A turn is a
+//! [`Request::Run`], which is answered by any number of events and one [`Report::Idle`]. Between
+//! turns the monitor sends nothing but one [`Report::HasWork`].
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,7 +24,8 @@ pub(crate) enum Request {
         file: PathBuf,
     },
     Open(Box<Setup>),
-    /// Handle the inputs at this virtual time, in milliseconds, and run until no code needs real time.
+    /// Handle the inputs at this virtual time, in milliseconds, and run until no code needs real
+    /// time.
     Run {
         now: u64,
         inputs: Vec<Input>,
@@ -77,5 +79,6 @@ pub(crate) enum Report {
 
 /// The name of an entry point that has come as text.
 pub(crate) fn entry_name(name: &str) -> &'static str {
-    resapi_sys_mock::call_guard::forbidden_calls::EntryPoint::from_name(name).map_or("unknown", |entry| entry.name())
+    resapi_sys_mock::call_guard::forbidden_calls::EntryPoint::from_name(name)
+        .map_or("unknown", |entry| entry.name())
 }

@@ -36,7 +36,10 @@ pub(super) fn serve(connection: UnixStream) -> ! {
         Ok(Request::Open(setup)) => Server::new(connection, signal, &setup).run(&requests),
         Ok(Request::Check { type_name, file }) => {
             let result = virtual_monitor::Library::load(&type_name, &file);
-            let _ = FRAMES.write(&connection, &Report::Checked(result.map(drop).map_err(|error| error.to_string())));
+            let _ = FRAMES.write(
+                &connection,
+                &Report::Checked(result.map(drop).map_err(|error| error.to_string())),
+            );
         }
         Ok(Request::Run { .. } | Request::Exit) | Err(_) => {}
     }
@@ -46,7 +49,8 @@ pub(super) fn serve(connection: UnixStream) -> ! {
 /// Reads on a thread of its own, which also notices a test that was killed while the library hangs.
 fn read_requests(connection: &UnixStream, signal: &Arc<ActivitySignal>) -> Receiver<Request> {
     let (sender, requests) = channel();
-    let mut reader = BufReader::new(connection.try_clone().expect("a new process has descriptors to spare"));
+    let mut reader =
+        BufReader::new(connection.try_clone().expect("a new process has descriptors to spare"));
     let signal = Arc::clone(signal);
     std::thread::spawn(move || {
         while let Ok(Some(request)) = FRAMES.read(&mut reader) {
@@ -62,14 +66,23 @@ impl Server {
     fn new(connection: UnixStream, signal: Arc<ActivitySignal>, setup: &Setup) -> Server {
         let library = match &setup.library.source {
             Source::Linked(constructor) => constructor.call(),
-            Source::File(file) => virtual_monitor::Library::from_file(setup.library.type_name(), file),
+            Source::File(file) => {
+                virtual_monitor::Library::from_file(setup.library.type_name(), file)
+            }
         };
         let options = Options {
             real_time_limit: setup.real_time_limit,
             uses_virtual_clock: setup.uses_virtual_clock,
             local_registry: Some(LocalRegistry::for_node(&setup.node_dir)),
         };
-        let monitor = VirtualMonitor::open(&signal, &library, options, setup.resource, setup.generation, &setup.spec);
+        let monitor = VirtualMonitor::open(
+            &signal,
+            &library,
+            options,
+            setup.resource,
+            setup.generation,
+            &setup.spec,
+        );
         monitor.own_all_threads();
         Server { connection, signal, monitor, now: None, next_deadline: None, is_turn_due: true }
     }
@@ -85,7 +98,9 @@ impl Server {
     }
 
     fn wait(&mut self) {
-        if !self.is_turn_due && (self.monitor.has_work() || self.monitor.next_deadline() != self.next_deadline) {
+        if !self.is_turn_due
+            && (self.monitor.has_work() || self.monitor.next_deadline() != self.next_deadline)
+        {
             self.is_turn_due = true;
             self.send(&Report::HasWork);
         }
@@ -93,14 +108,17 @@ impl Server {
     }
 
     fn run_turn(&mut self, now: u64, inputs: Vec<Input>) {
-        // The inputs must see the present time, yet come before whatever is due now. Nothing is due earlier.
+        // The inputs must see the present time, yet come before whatever is due now. Nothing is due
+        // earlier.
         if self.now.replace(now).is_some_and(|last| last + 1 < now) && !inputs.is_empty() {
             let _ = self.monitor.advance_to(now - 1);
         }
         for input in inputs {
             match input {
                 Input::Message(message) => self.monitor.receive(*message),
-                Input::SetFault { entry, fault } => self.monitor.set_fault(entry_name(&entry), fault),
+                Input::SetFault { entry, fault } => {
+                    self.monitor.set_fault(entry_name(&entry), fault)
+                }
                 Input::LoseLease => self.monitor.lose_lease(),
                 Input::ShutDown => self.monitor.shut_down(),
             }

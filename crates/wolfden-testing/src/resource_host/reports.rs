@@ -1,6 +1,8 @@
 //! What the monitors report, handled as the Cluster service of their node would.
 
-use resmon::protocol::{Finding, FromMonitor, LogComponent, RegistryCall, RegistryResponse, RequestId, ToMonitor};
+use resmon::protocol::{
+    Finding, FromMonitor, LogComponent, RegistryCall, RegistryResponse, RequestId, ToMonitor,
+};
 use wolfden_api::call::Status;
 use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS, RPC_S_SERVER_UNAVAILABLE};
 use wolfden_api::{Level, NodeId, Refusal, names};
@@ -19,7 +21,11 @@ impl ResourceHost {
     /// Handles a report of the process with this serial number; `None` is its end.
     pub(super) fn handle_report(&mut self, world: &mut World, serial: u64, report: Option<Report>) {
         // What a process has said before it was killed no longer counts.
-        let Some((&key, hosted)) = self.hosted.iter_mut().find(|(_, hosted)| hosted.serial == serial) else { return };
+        let Some((&key, hosted)) =
+            self.hosted.iter_mut().find(|(_, hosted)| hosted.serial == serial)
+        else {
+            return;
+        };
         match report {
             None => self.on_crash(world, key),
             Some(Report::Called(entry)) => self.on_called(world, key, entry_name(&entry)),
@@ -35,7 +41,8 @@ impl ResourceHost {
 
     fn on_crash(&mut self, world: &mut World, key: Key) {
         let Some(mut hosted) = self.remove(key) else { return };
-        let (resource, node, status) = (hosted.spec.name.clone(), node_name(world, key.0), hosted.process.kill());
+        let (resource, node, status) =
+            (hosted.spec.name.clone(), node_name(world, key.0), hosted.process.kill());
         let error = StepError::Crashed { resource, node, status };
         self.log(world, key.0, Level::Error, LogComponent::Rhs, error.to_string());
         self.errors.push(error);
@@ -70,7 +77,9 @@ impl ResourceHost {
             self.on_registry_call(world, key, request, call);
         } else if let FromMonitor::ControlResponse { request, code, output, .. } = message {
             match self.pending_queries.remove(&request) {
-                Some((asker, request)) => self.respond(asker, request, cluster_queries::control_response(code, output)),
+                Some((asker, request)) => {
+                    self.respond(asker, request, cluster_queries::control_response(code, output))
+                }
                 None => drop(self.control_responses.insert(request, (code, output))),
             }
         } else if let FromMonitor::Finding(finding) = message {
@@ -104,15 +113,21 @@ impl ResourceHost {
     fn log_message(&mut self, world: &World, key: Key, message: &FromMonitor) {
         let name = &self.hosted[&key].spec.name;
         let (level, component, text) = match message {
-            FromMonitor::Log { level, component, resource, text } => {
-                (*level, *component, resource.map_or_else(|| text.clone(), |_| format!("<{name}>: {text}")))
-            }
-            FromMonitor::Status { status: Status::OpenFailed { code, message }, .. } => {
-                (Level::Information, LogComponent::Rhs, log_text::open_failed(key.1, *code, message))
-            }
-            FromMonitor::Deadlocked { call, dll_name, waited_ms, .. } => {
-                (Level::Error, LogComponent::Rhs, log_text::deadlock(call, name, dll_name, *waited_ms))
-            }
+            FromMonitor::Log { level, component, resource, text } => (
+                *level,
+                *component,
+                resource.map_or_else(|| text.clone(), |_| format!("<{name}>: {text}")),
+            ),
+            FromMonitor::Status { status: Status::OpenFailed { code, message }, .. } => (
+                Level::Information,
+                LogComponent::Rhs,
+                log_text::open_failed(key.1, *code, message),
+            ),
+            FromMonitor::Deadlocked { call, dll_name, waited_ms, .. } => (
+                Level::Error,
+                LogComponent::Rhs,
+                log_text::deadlock(call, name, dll_name, *waited_ms),
+            ),
             FromMonitor::Slow { call, took_ms, .. } => {
                 (Level::Warning, LogComponent::Rhs, log_text::slow_call(call, name, *took_ms))
             }
@@ -121,27 +136,51 @@ impl ResourceHost {
         self.log(world, key.0, level, component, text);
     }
 
-    fn log(&mut self, world: &World, node: NodeId, level: Level, component: LogComponent, text: String) {
+    fn log(
+        &mut self,
+        world: &World,
+        node: NodeId,
+        level: Level,
+        component: LogComponent,
+        text: String,
+    ) {
         if level >= Level::Information {
-            self.log_lines.push(LogLine { at: world.now, node: node_name(world, node), component, text });
+            self.log_lines.push(LogLine {
+                at: world.now,
+                node: node_name(world, node),
+                component,
+                text,
+            });
         }
     }
 
     /// Answers a read at once; a write goes through the cluster.
-    fn on_registry_call(&mut self, world: &mut World, key: Key, request: RequestId, call: RegistryCall) {
-        if let Some(action) = world.state_of(key.0).and_then(|state| cluster_queries::evaluate(state, key.0, &call)) {
+    fn on_registry_call(
+        &mut self,
+        world: &mut World,
+        key: Key,
+        request: RequestId,
+        call: RegistryCall,
+    ) {
+        if let Some(action) =
+            world.state_of(key.0).and_then(|state| cluster_queries::evaluate(state, key.0, &call))
+        {
             return self.on_query(world, key, request, action);
         }
-        let response = match world.state_of(key.0).map(|state| registry_calls::evaluate(&state.hive, call)) {
-            None => Err(Refusal::new(RPC_S_SERVER_UNAVAILABLE, "the Cluster service of this node is gone")),
-            Some(RegistryAction::Respond(response)) => response,
-            Some(RegistryAction::Write { command, created }) => {
-                let ticket = world.submit(key.0, command);
-                self.pending_writes.push(PendingWrite { ticket, key, request, created });
-                // A refusal may come at once.
-                return self.complete_writes(world);
-            }
-        };
+        let response =
+            match world.state_of(key.0).map(|state| registry_calls::evaluate(&state.hive, call)) {
+                None => Err(Refusal::new(
+                    RPC_S_SERVER_UNAVAILABLE,
+                    "the Cluster service of this node is gone",
+                )),
+                Some(RegistryAction::Respond(response)) => response,
+                Some(RegistryAction::Write { command, created }) => {
+                    let ticket = world.submit(key.0, command);
+                    self.pending_writes.push(PendingWrite { ticket, key, request, created });
+                    // A refusal may come at once.
+                    return self.complete_writes(world);
+                }
+            };
         self.respond(key, request, response);
         if let Some(hosted) = self.hosted.get_mut(&key) {
             hosted.process.has_work = true;
@@ -157,8 +196,12 @@ impl ResourceHost {
                     self.pending_queries.insert(sent, (key, request));
                     return;
                 }
-                let provider = world.state_of(key.0).and_then(|state| self.disks.mock_provider(state, resource, key.0));
-                match provider.map_or(Err(ERROR_INVALID_FUNCTION), |provider| provider.control(code)) {
+                let provider = world
+                    .state_of(key.0)
+                    .and_then(|state| self.disks.mock_provider(state, resource, key.0));
+                match provider
+                    .map_or(Err(ERROR_INVALID_FUNCTION), |provider| provider.control(code))
+                {
                     Ok(output) => cluster_queries::control_response(ERROR_SUCCESS, output),
                     Err(code) => cluster_queries::control_response(code, Vec::new()),
                 }
@@ -171,14 +214,22 @@ impl ResourceHost {
     pub(super) fn complete_writes(&mut self, world: &World) {
         for observation in &world.observations {
             let Observation::Reply { ticket, result, .. } = observation else { continue };
-            if let Some(index) = self.pending_writes.iter().position(|write| write.ticket == *ticket) {
-                let PendingWrite { key, request, created, .. } = self.pending_writes.swap_remove(index);
+            if let Some(index) =
+                self.pending_writes.iter().position(|write| write.ticket == *ticket)
+            {
+                let PendingWrite { key, request, created, .. } =
+                    self.pending_writes.swap_remove(index);
                 self.respond(key, request, registry_calls::write_response(result.clone(), created));
             }
         }
     }
 
-    fn respond(&mut self, key: Key, request: RequestId, response: Result<RegistryResponse, Refusal>) {
+    fn respond(
+        &mut self,
+        key: Key,
+        request: RequestId,
+        response: Result<RegistryResponse, Refusal>,
+    ) {
         if let Some(hosted) = self.hosted.get_mut(&key) {
             hosted.process.push_message(ToMonitor::RegistryResponse { request, response });
         }

@@ -48,9 +48,13 @@ fn invalid(text: String) -> Refusal {
 
 fn parse(arg: &str) -> Result<Assignment<'_>> {
     let (name, text) = arg.split_once('=').ok_or_else(|| {
-        invalid(format!("'{arg}' is not an assignment. Use NAME=VALUE to set a property or NAME= to reset it."))
+        invalid(format!(
+            "'{arg}' is not an assignment. Use NAME=VALUE to set a property or NAME= to reset it."
+        ))
     })?;
-    let typed = name.rsplit_once(':').and_then(|(name, kind)| Some((name, clusreg::parse_value_type(kind).ok()?)));
+    let typed = name
+        .rsplit_once(':')
+        .and_then(|(name, kind)| Some((name, clusreg::parse_value_type(kind).ok()?)));
     let (name, kind) = typed.map_or((name, None), |(name, kind)| (name, Some(kind)));
     if name.is_empty() {
         return Err(invalid(format!("'{arg}' has no name before the equals sign.")));
@@ -58,8 +62,8 @@ fn parse(arg: &str) -> Result<Assignment<'_>> {
     Ok(Assignment { name, kind, text })
 }
 
-/// Parses assignments to the common properties of a kind of object, converting each value to the property's declared
-/// type.
+/// Parses assignments to the common properties of a kind of object, converting each value to the
+/// property's declared type.
 ///
 /// # Errors
 /// An argument is malformed or repeated.
@@ -71,8 +75,8 @@ pub fn parse_common(kind: Kind, args: &[String]) -> Result<JsonProperties> {
     })
 }
 
-/// Parses assignments to private properties. Only the resource library knows their types, so a value without an
-/// explicit type is sent as text and converted by the cluster.
+/// Parses assignments to private properties. Only the resource library knows their types, so a
+/// value without an explicit type is sent as text and converted by the cluster.
 ///
 /// # Errors
 /// An argument is malformed or repeated.
@@ -83,11 +87,15 @@ pub fn parse_private(args: &[String]) -> Result<JsonProperties> {
     })
 }
 
-fn parse_all(args: &[String], convert_value: impl Fn(&Assignment<'_>) -> Result<Json>) -> Result<JsonProperties> {
+fn parse_all(
+    args: &[String],
+    convert_value: impl Fn(&Assignment<'_>) -> Result<Json>,
+) -> Result<JsonProperties> {
     let mut members = JsonProperties::new();
     for arg in args {
         let assignment = parse(arg)?;
-        let value = if assignment.text.is_empty() { Json::Null } else { convert_value(&assignment)? };
+        let value =
+            if assignment.text.is_empty() { Json::Null } else { convert_value(&assignment)? };
         if members.insert(assignment.name.to_owned(), value).is_some() {
             return Err(invalid(format!("'{}' is set twice.", assignment.name)));
         }
@@ -97,7 +105,9 @@ fn parse_all(args: &[String], convert_value: impl Fn(&Assignment<'_>) -> Result<
 
 fn convert(assignment: &Assignment<'_>, kind: ValueType) -> Result<Json> {
     parse_value(kind, assignment.text)
-        .map_err(|e| invalid(format!("'{}': {e}.", assignment.name)).with_fact("Property", assignment.name))
+        .map_err(|e| {
+            invalid(format!("'{}': {e}.", assignment.name)).with_fact("Property", assignment.name)
+        })
         .map(|value| to_json(&value))
 }
 
@@ -110,14 +120,15 @@ pub fn set_common(object: Object, args: &[String]) -> Result<Operation> {
     let mut values = Vec::new();
     for (name, text) in to_pairs(args) {
         let property = properties::check(object.kind(), &name, None)?;
-        let value = (!text.is_empty()).then(|| from_json_lenient(property.name, property.kind, &json[&name]));
+        let value = (!text.is_empty())
+            .then(|| from_json_lenient(property.name, property.kind, &json[&name]));
         values.push((property.name.to_owned(), value.transpose()?));
     }
     Ok(Operation::SetProperties { object, values })
 }
 
-/// The operation that sets private properties without asking a library. `table` gives their types; one that it lacks
-/// keeps its stored type, or is a number or text.
+/// The operation that sets private properties without asking a library. `table` gives their types;
+/// one that it lacks keeps its stored type, or is a number or text.
 pub(super) fn set_private(
     state: &ClusterState,
     object: Object,
@@ -168,7 +179,8 @@ mod tests {
         check("AntiAffinityClassNames=a, b", json!({ "AntiAffinityClassNames": ["a", "b"] }));
         check("Priority:REG_SZ=3", json!({ "Priority": "3" }));
         check("Unknown=7", json!({ "Unknown": "7" }));
-        let private = |arg: &str| parse_private(&to_strings(&[arg])).ok().map(|values| json!(values));
+        let private =
+            |arg: &str| parse_private(&to_strings(&[arg])).ok().map(|values| json!(values));
         assert_eq!(private("Port=80"), Some(json!({ "Port": "80" })));
         assert_eq!(private("Port:DWORD=80"), Some(json!({ "Port": 80 })));
         assert_eq!(private("Path=c:\\x:y"), Some(json!({ "Path": "c:\\x:y" })));

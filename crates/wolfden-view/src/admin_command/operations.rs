@@ -3,25 +3,26 @@
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{
-    ChangeOptions, DrainMode, GroupRef, Guid, NetworkRef, NodeRef, Operation, ProviderChange, Refusal, ResourceRef,
-    TypeRef,
+    ChangeOptions, DrainMode, GroupRef, Guid, NetworkRef, NodeRef, Operation, ProviderChange,
+    Refusal, ResourceRef, TypeRef,
 };
 use wolfden_engine::state::ClusterState;
 
 use super::AdminCommand;
 use super::assignments::{set_common, set_private};
 use super::verbs::{
-    AffinityRuleChange, Assign, CallableEntryPoint, DependencyVerb, DiskChange, GroupChange, GroupSetChange, Named,
-    NetworkChange, NodeChange, ObjectChange, ResourceChange, TypeChange,
+    AffinityRuleChange, Assign, CallableEntryPoint, DependencyVerb, DiskChange, GroupChange,
+    GroupSetChange, Named, NetworkChange, NodeChange, ObjectChange, ResourceChange, TypeChange,
 };
 use crate::lookup;
 use crate::role::FieldView;
 
 impl AdminCommand {
-    /// The operations that carry out the command, to be committed together. `new_id` is for the object that it creates,
-    /// and `table` gives the types of private properties.
+    /// The operations that carry out the command, to be committed together. `new_id` is for the
+    /// object that it creates, and `table` gives the types of private properties.
     ///
-    /// Empty for a fault, and for a command that only starts or stops a service. Those act on machines.
+    /// Empty for a fault, and for a command that only starts or stops a service. Those act on
+    /// machines.
     ///
     /// # Errors
     /// There is no such object, or a value does not fit its property.
@@ -45,7 +46,9 @@ impl AdminCommand {
             Self::GroupSet(change) => of_group_set(change, state, new_id)?,
             Self::AffinityRule(change) => of_affinity_rule(change, state)?,
             Self::Network(NetworkChange::Priority { networks }) => {
-                Operation::SetNetworkPriorities { networks: networks.into_iter().map(NetworkRef::Name).collect() }
+                Operation::SetNetworkPriorities {
+                    networks: networks.into_iter().map(NetworkRef::Name).collect(),
+                }
             }
             Self::Disk(DiskChange::Share { resource, volume }) => {
                 Operation::ShareDisk { resource: ResourceRef::Name(resource), volume }
@@ -79,9 +82,13 @@ fn of_node(change: NodeChange) -> Option<Operation> {
         NodeChange::Drain { name, force, target } => {
             return of_node(NodeChange::Pause { name, drain: true, force, target });
         }
-        NodeChange::Resume { name, failback } => Operation::ResumeNode { node: node(name), failback: failback.into() },
+        NodeChange::Resume { name, failback } => {
+            Operation::ResumeNode { node: node(name), failback: failback.into() }
+        }
         NodeChange::Evict(Named { name }) => Operation::EvictNode { node: node(name) },
-        NodeChange::Start(start) if start.clear_quarantine => Operation::ClearQuarantine { node: node(start.name) },
+        NodeChange::Start(start) if start.clear_quarantine => {
+            Operation::ClearQuarantine { node: node(start.name) }
+        }
         NodeChange::Start(_) | NodeChange::Stop(_) => return None,
     })
 }
@@ -90,7 +97,9 @@ fn of_group(change: GroupChange, new_id: Guid) -> Operation {
     let group = GroupRef::Name;
     let options = ChangeOptions::ignoring_locks;
     match change {
-        GroupChange::Create { name, group_type } => Operation::CreateGroup { id: new_id, name, group_type },
+        GroupChange::Create { name, group_type } => {
+            Operation::CreateGroup { id: new_id, name, group_type }
+        }
         GroupChange::Delete { name, force } => Operation::DeleteGroup { group: group(name), force },
         GroupChange::Online { name, node, ignore_locked } => Operation::OnlineGroup {
             group: group(name),
@@ -106,9 +115,10 @@ fn of_group(change: GroupChange, new_id: Guid) -> Operation {
             options: options(ignore_locked),
         },
         GroupChange::Cancel(Named { name }) => Operation::CancelMove { group: group(name) },
-        GroupChange::Owners { name, nodes, clear: _ } => {
-            Operation::SetPreferredOwners { group: group(name), nodes: nodes.into_iter().map(NodeRef::Name).collect() }
-        }
+        GroupChange::Owners { name, nodes, clear: _ } => Operation::SetPreferredOwners {
+            group: group(name),
+            nodes: nodes.into_iter().map(NodeRef::Name).collect(),
+        },
     }
 }
 
@@ -120,11 +130,23 @@ fn of_resource(
 ) -> Result<Vec<Operation>, Refusal> {
     let resource = ResourceRef::Name;
     let operation = match change {
-        ResourceChange::Create { name, group, resource_type, parameters, properties, separate_monitor } => {
+        ResourceChange::Create {
+            name,
+            group,
+            resource_type,
+            parameters,
+            properties,
+            separate_monitor,
+        } => {
             let group = GroupRef::Name(group);
             let type_name = TypeRef::Name(resource_type);
-            let mut operations =
-                vec![Operation::CreateResource { id: new_id, group, name, type_name, separate_monitor }];
+            let mut operations = vec![Operation::CreateResource {
+                id: new_id,
+                group,
+                name,
+                type_name,
+                separate_monitor,
+            }];
             if !properties.is_empty() {
                 operations.push(set_common(Object::Resource(new_id), &properties)?);
             }
@@ -133,28 +155,36 @@ fn of_resource(
             }
             return Ok(operations);
         }
-        ResourceChange::Delete(Named { name }) => Operation::DeleteResource { resource: resource(name) },
+        ResourceChange::Delete(Named { name }) => {
+            Operation::DeleteResource { resource: resource(name) }
+        }
         ResourceChange::Online { name, ignore_locked } => Operation::OnlineResource {
             resource: resource(name),
             options: ChangeOptions::ignoring_locks(ignore_locked),
         },
         ResourceChange::Offline { name, force, temporary, ignore_locked } => {
-            let options =
-                ChangeOptions { keep_persistent_state: temporary, ..ChangeOptions::ignoring_locks(ignore_locked) };
+            let options = ChangeOptions {
+                keep_persistent_state: temporary,
+                ..ChangeOptions::ignoring_locks(ignore_locked)
+            };
             Operation::OfflineResource { resource: resource(name), force, options }
         }
-        ResourceChange::Fail(Named { name }) => Operation::FailResource { resource: resource(name) },
-        // `CommandLine::preparation` takes the resource offline first.
-        ResourceChange::Restart(Named { name }) => {
-            Operation::OnlineResource { resource: resource(name), options: ChangeOptions::default() }
+        ResourceChange::Fail(Named { name }) => {
+            Operation::FailResource { resource: resource(name) }
         }
+        // `CommandLine::preparation` takes the resource offline first.
+        ResourceChange::Restart(Named { name }) => Operation::OnlineResource {
+            resource: resource(name),
+            options: ChangeOptions::default(),
+        },
         ResourceChange::Call { name, entry_point } => {
             return Ok(of_call(resource(name), entry_point).into_iter().collect());
         }
         ResourceChange::Fault(_) => return Ok(Vec::new()),
-        ResourceChange::Depend { name, expression } => {
-            Operation::SetDependencies { dependent: resource(name), expression: expression.unwrap_or_default() }
-        }
+        ResourceChange::Depend { name, expression } => Operation::SetDependencies {
+            dependent: resource(name),
+            expression: expression.unwrap_or_default(),
+        },
         ResourceChange::AddDependency { name, provider } => {
             Operation::AddDependency { dependent: resource(name), provider: resource(provider) }
         }
@@ -167,9 +197,10 @@ fn of_resource(
         ResourceChange::RemoveOwner { name, node } => {
             Operation::RemovePossibleOwner { resource: resource(name), node: NodeRef::Name(node) }
         }
-        ResourceChange::MoveGroup { name, group } => {
-            Operation::ChangeResourceGroup { resource: resource(name), group: GroupRef::Name(group) }
-        }
+        ResourceChange::MoveGroup { name, group } => Operation::ChangeResourceGroup {
+            resource: resource(name),
+            group: GroupRef::Name(group),
+        },
     };
     Ok(vec![operation])
 }
@@ -179,13 +210,23 @@ fn of_call(resource: ResourceRef, entry_point: CallableEntryPoint) -> Option<Ope
     let options = ChangeOptions { keep_persistent_state: true, ..ChangeOptions::default() };
     match entry_point {
         CallableEntryPoint::LooksAlive | CallableEntryPoint::IsAlive => None,
-        CallableEntryPoint::Online => Some(Operation::OnlineResource { resource, options: ChangeOptions::default() }),
-        CallableEntryPoint::Offline => Some(Operation::OfflineResource { resource, force: false, options }),
-        CallableEntryPoint::Terminate => Some(Operation::OfflineResource { resource, force: true, options }),
+        CallableEntryPoint::Online => {
+            Some(Operation::OnlineResource { resource, options: ChangeOptions::default() })
+        }
+        CallableEntryPoint::Offline => {
+            Some(Operation::OfflineResource { resource, force: false, options })
+        }
+        CallableEntryPoint::Terminate => {
+            Some(Operation::OfflineResource { resource, force: true, options })
+        }
     }
 }
 
-fn of_group_set(change: GroupSetChange, state: &ClusterState, new_id: Guid) -> Result<Operation, Refusal> {
+fn of_group_set(
+    change: GroupSetChange,
+    state: &ClusterState,
+    new_id: Guid,
+) -> Result<Operation, Refusal> {
     let set = |name: &str| state.find_object(Kind::GroupSet, name);
     Ok(match change {
         GroupSetChange::Create { name } => {
@@ -201,10 +242,15 @@ fn of_group_set(change: GroupSetChange, state: &ClusterState, new_id: Guid) -> R
     })
 }
 
-fn of_affinity_rule(change: AffinityRuleChange, state: &ClusterState) -> Result<Operation, Refusal> {
+fn of_affinity_rule(
+    change: AffinityRuleChange,
+    state: &ClusterState,
+) -> Result<Operation, Refusal> {
     let rule = |name: &str| state.find_object(Kind::AffinityRule, name);
     Ok(match change {
-        AffinityRuleChange::Create { name, rule_type } => Operation::create_affinity_rule(name, rule_type as u32),
+        AffinityRuleChange::Create { name, rule_type } => {
+            Operation::create_affinity_rule(name, rule_type as u32)
+        }
         AffinityRuleChange::Delete(Named { name }) => Operation::DeleteSet { set: rule(&name)? },
         AffinityRuleChange::Add { name, group } => {
             Operation::AddToSet { set: rule(&name)?, group: GroupRef::Name(group), domains: None }
@@ -215,9 +261,15 @@ fn of_affinity_rule(change: AffinityRuleChange, state: &ClusterState) -> Result<
     })
 }
 
-fn of_dependency(kind: Kind, verb: DependencyVerb, state: &ClusterState) -> Result<Operation, Refusal> {
+fn of_dependency(
+    kind: Kind,
+    verb: DependencyVerb,
+    state: &ClusterState,
+) -> Result<Operation, Refusal> {
     let (name, change) = match verb {
-        DependencyVerb::Depend { name, expression } => (name, ProviderChange::All(expression.unwrap_or_default())),
+        DependencyVerb::Depend { name, expression } => {
+            (name, ProviderChange::All(expression.unwrap_or_default()))
+        }
         DependencyVerb::AddDependency { name, provider } => {
             (name, ProviderChange::Add(lookup::provider(state, &provider)?))
         }

@@ -8,9 +8,9 @@ use wolfden_api::rpc::Kind;
 
 use super::assignments::is_query;
 use super::verbs::{
-    AffinityRuleChange, Assign, Assignments, CallableEntryPoint, DependencyVerb, DiskChange, GroupChange,
-    GroupSetChange, InjectFault, LabChange, NetworkChange, NodeChange, ObjectChange, ResourceChange, SetQuorum,
-    TypeChange,
+    AffinityRuleChange, Assign, Assignments, CallableEntryPoint, DependencyVerb, DiskChange,
+    GroupChange, GroupSetChange, InjectFault, LabChange, NetworkChange, NodeChange, ObjectChange,
+    ResourceChange, SetQuorum, TypeChange,
 };
 use super::{AdminCommand, CommandLine};
 
@@ -22,7 +22,8 @@ const LOCAL: &str = "it uses files or programs on your computer";
 const LIBRARY: &str = "it needs a real resource library";
 const LAB: &str = "it changes the lab's hardware or folders";
 
-/// Why the other commands of the program `cluster` run only in a shell. A single word is a noun, or a verb of any noun.
+/// Why the other commands of the program `cluster` run only in a shell. A single word is a noun, or
+/// a verb of any noun.
 const SHELL_ONLY: &[(&str, &[&str])] = &[
     (
         QUERY,
@@ -87,7 +88,10 @@ pub enum CommandError {
     /// A mistake, with the message that a shell shows.
     #[error("{0}")]
     Usage(String),
-    #[error("'cluster {command}' cannot be simulated or run from the dashboard, because {reason}; run it in a shell")]
+    #[error(
+        "'cluster {command}' cannot be simulated or run from the dashboard, because {reason}; run \
+         it in a shell"
+    )]
     ShellOnly { command: String, reason: &'static str },
 }
 
@@ -98,7 +102,12 @@ impl From<CommandError> for Refusal {
 }
 
 #[derive(Parser)]
-#[command(name = "cluster", no_binary_name = true, disable_help_subcommand = true, disable_help_flag = true)]
+#[command(
+    name = "cluster",
+    no_binary_name = true,
+    disable_help_subcommand = true,
+    disable_help_flag = true
+)]
 struct Line {
     #[command(subcommand)]
     noun: Noun,
@@ -169,18 +178,24 @@ impl CommandLine {
     /// # Errors
     /// [`CommandError`].
     pub fn parse(words: &[String]) -> Result<CommandLine, CommandError> {
-        let Line { noun, wait } = Line::try_parse_from(words).map_err(|error| explain(&error, words))?;
+        let Line { noun, wait } =
+            Line::try_parse_from(words).map_err(|error| explain(&error, words))?;
         let command = noun.into_command();
 
         if let Some(reason) = why_shell_only(&command) {
             // The options are left out, because they may include an access key.
-            let command: Vec<&str> =
-                words.iter().map(String::as_str).take_while(|word| !word.starts_with('-')).collect();
+            let command: Vec<&str> = words
+                .iter()
+                .map(String::as_str)
+                .take_while(|word| !word.starts_with('-'))
+                .collect();
             return Err(CommandError::ShellOnly { command: command.join(" "), reason });
         }
         let checked = match &command {
             AdminCommand::SetQuorum(options) => options.check(),
-            AdminCommand::Resource(ResourceChange::Fault(options)) => options.to_request().map(drop),
+            AdminCommand::Resource(ResourceChange::Fault(options)) => {
+                options.to_request().map(drop)
+            }
             _ => Ok(()),
         };
         checked.map_err(|usage| CommandError::Usage(usage.to_owned()))?;
@@ -205,17 +220,24 @@ pub fn parse_wait_seconds(text: &str) -> Result<u32, &'static str> {
     text.parse().map_err(|_| "expected a number of seconds, or done")
 }
 
-/// A question such as "did you mean `cluster node drain`?", if the words have a verb with the wrong noun or without one.
+/// A question such as "did you mean `cluster node drain`?", if the words have a verb with the wrong
+/// noun or without one.
 #[must_use]
 pub fn suggest_other_noun(grammar: &clap::Command, words: &[String]) -> Option<String> {
     const MAX_SUGGESTIONS: usize = 3;
     let verb = match grammar.find_subcommand(words.first()?) {
-        Some(noun) => words.get(1).filter(|verb| noun.has_subcommands() && noun.find_subcommand(verb).is_none())?,
+        Some(noun) => words
+            .get(1)
+            .filter(|verb| noun.has_subcommands() && noun.find_subcommand(verb).is_none())?,
         None => words.first()?,
     };
-    let nouns = grammar.get_subcommands().filter(|noun| !noun.is_hide_set() && noun.find_subcommand(verb).is_some());
-    let commands: Vec<String> =
-        nouns.take(MAX_SUGGESTIONS).map(|noun| format!("`cluster {} {verb}`", noun.get_name())).collect();
+    let nouns = grammar
+        .get_subcommands()
+        .filter(|noun| !noun.is_hide_set() && noun.find_subcommand(verb).is_some());
+    let commands: Vec<String> = nouns
+        .take(MAX_SUGGESTIONS)
+        .map(|noun| format!("`cluster {} {verb}`", noun.get_name()))
+        .collect();
     (!commands.is_empty()).then(|| format!("did you mean {}?", commands.join(" or ")))
 }
 
@@ -229,14 +251,20 @@ impl Noun {
             Noun::Resource(verb) => verb.into_command(Kind::Resource, AdminCommand::Resource),
             Noun::Restype(verb) => verb.into_command(Kind::ResourceType, AdminCommand::Restype),
             Noun::GroupSet(verb) => verb.into_command(Kind::GroupSet, AdminCommand::GroupSet),
-            Noun::AffinityRule(verb) => verb.into_command(Kind::AffinityRule, AdminCommand::AffinityRule),
+            Noun::AffinityRule(verb) => {
+                verb.into_command(Kind::AffinityRule, AdminCommand::AffinityRule)
+            }
             Noun::Network(verb) => verb.into_command(Kind::Network, AdminCommand::Network),
             Noun::Interface(change) => AdminCommand::Object(Kind::NetInterface, change),
             Noun::Disk(change) => AdminCommand::Disk(change),
             Noun::Quorum(QuorumVerb::Set(options)) => AdminCommand::SetQuorum(options),
             Noun::Lab(change) => AdminCommand::Lab(change),
-            Noun::Properties(Assignments { values }) => of_cluster(ObjectChange::Properties(Assign { name, values })),
-            Noun::Params(Assignments { values }) => of_cluster(ObjectChange::Params(Assign { name, values })),
+            Noun::Properties(Assignments { values }) => {
+                of_cluster(ObjectChange::Properties(Assign { name, values }))
+            }
+            Noun::Params(Assignments { values }) => {
+                of_cluster(ObjectChange::Params(Assign { name, values }))
+            }
             Noun::Rename { new_name } => of_cluster(ObjectChange::Rename { name, new_name }),
             Noun::Start => AdminCommand::StartCluster,
             Noun::Stop => AdminCommand::StopCluster,
@@ -267,18 +295,31 @@ impl<T: Subcommand> DependentVerb<T> {
 fn why_shell_only(command: &AdminCommand) -> Option<&'static str> {
     use CallableEntryPoint::{IsAlive, LooksAlive};
     match command {
-        AdminCommand::Object(_, ObjectChange::Properties(assign) | ObjectChange::Params(assign))
-            if is_query(&assign.values) =>
+        AdminCommand::Object(
+            _,
+            ObjectChange::Properties(assign) | ObjectChange::Params(assign),
+        ) if is_query(&assign.values) => Some(QUERY),
+        AdminCommand::Group(GroupChange::Owners { nodes, clear: false, .. })
+            if nodes.is_empty() =>
         {
             Some(QUERY)
         }
-        AdminCommand::Group(GroupChange::Owners { nodes, clear: false, .. }) if nodes.is_empty() => Some(QUERY),
-        AdminCommand::Network(NetworkChange::Priority { networks }) if networks.is_empty() => Some(QUERY),
+        AdminCommand::Network(NetworkChange::Priority { networks }) if networks.is_empty() => {
+            Some(QUERY)
+        }
         AdminCommand::Dependency(_, DependencyVerb::Depend { expression: None, .. })
         | AdminCommand::Resource(ResourceChange::Depend { expression: None, .. })
-        | AdminCommand::Resource(ResourceChange::Fault(InjectFault { fault: None, clear: false, .. })) => Some(QUERY),
-        AdminCommand::Resource(ResourceChange::Call { entry_point: LooksAlive | IsAlive, .. }) => Some(LIBRARY),
-        AdminCommand::SetQuorum(options) if options.cloud_witness => Some("--cloud-witness needs a storage account"),
+        | AdminCommand::Resource(ResourceChange::Fault(InjectFault {
+            fault: None,
+            clear: false,
+            ..
+        })) => Some(QUERY),
+        AdminCommand::Resource(ResourceChange::Call {
+            entry_point: LooksAlive | IsAlive, ..
+        }) => Some(LIBRARY),
+        AdminCommand::SetQuorum(options) if options.cloud_witness => {
+            Some("--cloud-witness needs a storage account")
+        }
         AdminCommand::Node(NodeChange::Start(start)) if start.folder.dir.is_some() => {
             Some("--dir names a folder on your computer")
         }
@@ -304,14 +345,22 @@ fn explain(error: &clap::Error, words: &[String]) -> CommandError {
         }
     }
     if error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
-        let command = words.first().and_then(|noun| grammar.find_subcommand(noun)).unwrap_or(&grammar);
+        let command =
+            words.first().and_then(|noun| grammar.find_subcommand(noun)).unwrap_or(&grammar);
         let names: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).collect();
-        return CommandError::Usage(format!("the command is incomplete; add one of: {}", names.join(", ")));
+        return CommandError::Usage(format!(
+            "the command is incomplete; add one of: {}",
+            names.join(", ")
+        ));
     }
 
     let text = error.to_string();
-    let paragraphs = text.trim_start_matches("error: ").split("\n\n").take_while(|text| !text.starts_with("Usage:"));
-    let sentences: Vec<String> = paragraphs.map(|text| text.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+    let paragraphs = text
+        .trim_start_matches("error: ")
+        .split("\n\n")
+        .take_while(|text| !text.starts_with("Usage:"));
+    let sentences: Vec<String> =
+        paragraphs.map(|text| text.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
     CommandError::Usage(sentences.join("; "))
 }
 
@@ -321,7 +370,8 @@ fn find_shell_only(grammar: &clap::Command, words: &[String]) -> Option<CommandE
         Some(noun) => (format!("{} {}", noun.get_name(), words.get(1)?), words.get(1)?),
         None => (first.clone(), first),
     };
-    let is_listed = |names: &[&str]| names.iter().any(|name| *name == command || name == unknown_word);
+    let is_listed =
+        |names: &[&str]| names.iter().any(|name| *name == command || name == unknown_word);
     let (reason, _) = SHELL_ONLY.iter().find(|(_, names)| is_listed(names))?;
     Some(CommandError::ShellOnly { command, reason })
 }

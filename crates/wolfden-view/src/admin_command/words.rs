@@ -4,8 +4,9 @@ use clap::ValueEnum;
 use wolfden_api::rpc::Kind;
 
 use super::verbs::{
-    AffinityRuleChange, Assign, DependencyVerb, DiskChange, GroupChange, GroupSetChange, InjectFault, LabChange, Named,
-    NetworkChange, NodeChange, ObjectChange, ResourceChange, SetQuorum, TypeChange,
+    AffinityRuleChange, Assign, DependencyVerb, DiskChange, GroupChange, GroupSetChange,
+    InjectFault, LabChange, Named, NetworkChange, NodeChange, ObjectChange, ResourceChange,
+    SetQuorum, TypeChange,
 };
 use super::{AdminCommand, CommandLine, DEFAULT_WAIT_S};
 
@@ -13,9 +14,11 @@ impl CommandLine {
     /// The command for a POSIX shell or a scenario.
     #[must_use]
     pub fn line(&self) -> String {
-        // `shlex` would also quote every NAME=VALUE, and would refuse a NUL instead of showing the command.
+        // `shlex` would also quote every NAME=VALUE, and would refuse a NUL instead of showing the
+        // command.
         let quote = |word: String| {
-            let has_no_special = word.chars().all(|c| c.is_ascii_alphanumeric() || "_.:/@%+,=-".contains(c));
+            let has_no_special =
+                word.chars().all(|c| c.is_ascii_alphanumeric() || "_.:/@%+,=-".contains(c));
             if has_no_special && !word.is_empty() && !word.starts_with('=') {
                 word
             } else if word.contains(['"', '\\', '$', '`', '!']) {
@@ -32,7 +35,9 @@ impl CommandLine {
     pub fn words(&self) -> Vec<String> {
         let Words { verb, arguments, options } = match self.wait {
             Some(DEFAULT_WAIT_S) => self.command.words().flag("--wait", true),
-            seconds => self.command.words().option("--wait", seconds.map(|seconds| seconds.to_string())),
+            seconds => {
+                self.command.words().option("--wait", seconds.map(|seconds| seconds.to_string()))
+            }
         };
         if arguments.iter().any(|argument| argument.starts_with('-')) {
             [verb, options, vec!["--".to_owned()], arguments].concat()
@@ -61,22 +66,34 @@ impl AdminCommand {
                 GroupSetChange::Create { name } => on("group-set create", name),
                 GroupSetChange::Delete(Named { name }) => on("group-set delete", name),
                 GroupSetChange::Add { name, group } => on("group-set add", name).args([group]),
-                GroupSetChange::Remove { name, group } => on("group-set remove", name).args([group]),
+                GroupSetChange::Remove { name, group } => {
+                    on("group-set remove", name).args([group])
+                }
             },
             Self::AffinityRule(change) => match change {
                 AffinityRuleChange::Create { name, rule_type } => {
                     on("affinity-rule create", name).option("--type", value_name(rule_type))
                 }
                 AffinityRuleChange::Delete(Named { name }) => on("affinity-rule delete", name),
-                AffinityRuleChange::Add { name, group } => on("affinity-rule add", name).args([group]),
-                AffinityRuleChange::Remove { name, group } => on("affinity-rule remove", name).args([group]),
+                AffinityRuleChange::Add { name, group } => {
+                    on("affinity-rule add", name).args([group])
+                }
+                AffinityRuleChange::Remove { name, group } => {
+                    on("affinity-rule remove", name).args([group])
+                }
             },
-            Self::Network(NetworkChange::Priority { networks }) => Words::new("network priority").args(networks),
-            Self::Disk(DiskChange::Share { resource, volume }) => on("disk share", resource).args(volume),
+            Self::Network(NetworkChange::Priority { networks }) => {
+                Words::new("network priority").args(networks)
+            }
+            Self::Disk(DiskChange::Share { resource, volume }) => {
+                on("disk share", resource).args(volume)
+            }
             Self::Disk(DiskChange::Unshare { resource }) => on("disk unshare", resource),
             Self::Lab(change) => of_lab(change),
             Self::Dependency(kind, verb) => match verb {
-                DependencyVerb::Depend { name, expression } => on_object(*kind, "depend", name).args(expression),
+                DependencyVerb::Depend { name, expression } => {
+                    on_object(*kind, "depend", name).args(expression)
+                }
                 DependencyVerb::AddDependency { name, provider } => {
                     on_object(*kind, "add-dependency", name).args([provider])
                 }
@@ -85,9 +102,15 @@ impl AdminCommand {
                 }
             },
             Self::Object(kind, change) => match change {
-                ObjectChange::Rename { name, new_name } => on_object(*kind, "rename", name).args([new_name]),
-                ObjectChange::Properties(Assign { name, values }) => on_object(*kind, "properties", name).args(values),
-                ObjectChange::Params(Assign { name, values }) => on_object(*kind, "params", name).args(values),
+                ObjectChange::Rename { name, new_name } => {
+                    on_object(*kind, "rename", name).args([new_name])
+                }
+                ObjectChange::Properties(Assign { name, values }) => {
+                    on_object(*kind, "properties", name).args(values)
+                }
+                ObjectChange::Params(Assign { name, values }) => {
+                    on_object(*kind, "params", name).args(values)
+                }
             },
         }
     }
@@ -107,13 +130,16 @@ fn of_quorum(options: &SetQuorum) -> Words {
 
 fn of_node(change: &NodeChange) -> Words {
     match change {
-        NodeChange::Pause { name, drain, force, target } => {
-            on("node pause", name).flag("--drain", *drain).flag("--force", *force).option("--target", target)
-        }
+        NodeChange::Pause { name, drain, force, target } => on("node pause", name)
+            .flag("--drain", *drain)
+            .flag("--force", *force)
+            .option("--target", target),
         NodeChange::Drain { name, force, target } => {
             on("node drain", name).flag("--force", *force).option("--target", target)
         }
-        NodeChange::Resume { name, failback } => on("node resume", name).option("--failback", value_name(failback)),
+        NodeChange::Resume { name, failback } => {
+            on("node resume", name).option("--failback", value_name(failback))
+        }
         NodeChange::Start(start) => on("node start", &start.name)
             .flag("--force-quorum", start.force_quorum)
             .flag("--prevent-quorum", start.prevent_quorum)
@@ -135,49 +161,73 @@ fn of_group(change: &GroupChange) -> Words {
         GroupChange::Offline { name, ignore_locked } => {
             on("group offline", name).flag("--ignore-locked", *ignore_locked)
         }
-        GroupChange::Move { name, to, node, ignore_locked } => {
-            on("group move", name).args(to).option("--node", node).flag("--ignore-locked", *ignore_locked)
-        }
+        GroupChange::Move { name, to, node, ignore_locked } => on("group move", name)
+            .args(to)
+            .option("--node", node)
+            .flag("--ignore-locked", *ignore_locked),
         GroupChange::Cancel(Named { name }) => on("group cancel", name),
-        GroupChange::Owners { name, nodes, clear } => on("group owners", name).args(nodes).flag("--clear", *clear),
+        GroupChange::Owners { name, nodes, clear } => {
+            on("group owners", name).args(nodes).flag("--clear", *clear)
+        }
     }
 }
 
 fn of_resource(change: &ResourceChange) -> Words {
     match change {
-        ResourceChange::Create { name, group, resource_type, parameters, properties, separate_monitor } => {
-            on("resource create", name)
-                .option("--group", [group])
-                .option("--type", [resource_type])
-                .option("--param", parameters)
-                .option("--property", properties)
-                .flag("--separate-monitor", *separate_monitor)
-        }
+        ResourceChange::Create {
+            name,
+            group,
+            resource_type,
+            parameters,
+            properties,
+            separate_monitor,
+        } => on("resource create", name)
+            .option("--group", [group])
+            .option("--type", [resource_type])
+            .option("--param", parameters)
+            .option("--property", properties)
+            .flag("--separate-monitor", *separate_monitor),
         ResourceChange::Delete(Named { name }) => on("resource delete", name),
         ResourceChange::Online { name, ignore_locked } => {
             on("resource online", name).flag("--ignore-locked", *ignore_locked)
         }
-        ResourceChange::Offline { name, force, temporary, ignore_locked } => on("resource offline", name)
-            .flag("--force", *force)
-            .flag("--temporary", *temporary)
-            .flag("--ignore-locked", *ignore_locked),
+        ResourceChange::Offline { name, force, temporary, ignore_locked } => {
+            on("resource offline", name)
+                .flag("--force", *force)
+                .flag("--temporary", *temporary)
+                .flag("--ignore-locked", *ignore_locked)
+        }
         ResourceChange::Fail(Named { name }) => on("resource fail", name),
         ResourceChange::Restart(Named { name }) => on("resource restart", name),
-        ResourceChange::Call { name, entry_point } => on("resource call", name).args(&value_name(entry_point)),
-        ResourceChange::Fault(InjectFault { name, entry_point, fault, value, once, node, clear }) => {
-            on("resource fault", name)
-                .args(entry_point)
-                .args(&fault.as_ref().and_then(value_name))
-                .args(value)
-                .flag("--once", *once)
-                .option("--node", node)
-                .flag("--clear", *clear)
+        ResourceChange::Call { name, entry_point } => {
+            on("resource call", name).args(&value_name(entry_point))
         }
+        ResourceChange::Fault(InjectFault {
+            name,
+            entry_point,
+            fault,
+            value,
+            once,
+            node,
+            clear,
+        }) => on("resource fault", name)
+            .args(entry_point)
+            .args(&fault.as_ref().and_then(value_name))
+            .args(value)
+            .flag("--once", *once)
+            .option("--node", node)
+            .flag("--clear", *clear),
         ResourceChange::Depend { name, expression } => on("resource depend", name).args(expression),
-        ResourceChange::AddDependency { name, provider } => on("resource add-dependency", name).args([provider]),
-        ResourceChange::RemoveDependency { name, provider } => on("resource remove-dependency", name).args([provider]),
+        ResourceChange::AddDependency { name, provider } => {
+            on("resource add-dependency", name).args([provider])
+        }
+        ResourceChange::RemoveDependency { name, provider } => {
+            on("resource remove-dependency", name).args([provider])
+        }
         ResourceChange::AddOwner { name, node } => on("resource add-owner", name).args([node]),
-        ResourceChange::RemoveOwner { name, node } => on("resource remove-owner", name).args([node]),
+        ResourceChange::RemoveOwner { name, node } => {
+            on("resource remove-owner", name).args([node])
+        }
         ResourceChange::MoveGroup { name, group } => on("resource move-group", name).args([group]),
     }
 }
@@ -219,7 +269,11 @@ struct Words {
 
 impl Words {
     fn new(verb: &str) -> Words {
-        Words { verb: verb.split(' ').map(str::to_owned).collect(), arguments: Vec::new(), options: Vec::new() }
+        Words {
+            verb: verb.split(' ').map(str::to_owned).collect(),
+            arguments: Vec::new(),
+            options: Vec::new(),
+        }
     }
 
     fn args<'a>(mut self, arguments: impl IntoIterator<Item = &'a String>) -> Words {

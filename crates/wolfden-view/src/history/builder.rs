@@ -10,16 +10,19 @@ use super::fold::HistoryState;
 use super::output::{History, ResourceLane};
 use super::record::{Fact, NodeRecords, Process, Record, RecordCursor, Replicated, Role, Version};
 
-/// How many records are kept, by [`Record::weight`]. Beyond that the oldest are folded for good, and a record that
-/// is older still counts as of then.
+/// How many records are kept, by [`Record::weight`]. Beyond that the oldest are folded for good,
+/// and a record that is older still counts as of then.
 const MAX_RECORDS: usize = 30_000;
-/// A record that is at most this much older than the newest one costs little: only the records since then are folded again.
+/// A record that is at most this much older than the newest one costs little: only the records
+/// since then are folded again.
 const USUAL_DELAY_MS: u64 = 3_000;
-/// A node's clock is corrected if it differs by more than this. Less cannot be told from a slow answer.
+/// A node's clock is corrected if it differs by more than this. Less cannot be told from a slow
+/// answer.
 const MAX_CLOCK_ERROR_MS: u64 = 5_000;
 /// A lab asks a node for its last records at most this long before it ends it.
 const LAST_ANSWER_MS: u64 = 250;
-/// A heartbeat that precedes the end of its sender by at most this much was simply the last one before that end.
+/// A heartbeat that precedes the end of its sender by at most this much was simply the last one
+/// before that end.
 const LAST_HEARTBEAT_MS: u64 = 2_000;
 
 /// Orders records: by time, then by arrival.
@@ -39,7 +42,8 @@ pub struct HistoryBuilder {
     /// Has all that were there at the last request. `None`: likewise.
     current: Option<Progress>,
     sources: BTreeMap<String, Source>,
-    /// Where each version of a role, or with `None` of the membership, stands. Every node records it, and the first counts.
+    /// Where each version of a role, or with `None` of the membership, stands. Every node records
+    /// it, and the first counts.
     versions: BTreeMap<(Version, Option<Guid>), Position>,
 }
 
@@ -65,16 +69,25 @@ struct Source {
 impl HistoryBuilder {
     /// Adds a record.
     pub fn add(&mut self, record: Record) {
-        // What a node has recorded since its last answer ends with it, or stays out of reach until it is thawed.
+        // What a node has recorded since its last answer ends with it, or stays out of reach until
+        // it is thawed.
         if let Fact::Process { node, state } = &record.fact
             && *state != Process::Running
-            && self.sources.get(node).and_then(|source| source.until).is_some_and(|at| at + LAST_ANSWER_MS <= record.at)
+            && self
+                .sources
+                .get(node)
+                .and_then(|source| source.until)
+                .is_some_and(|at| at + LAST_ANSWER_MS <= record.at)
         {
             self.add_no_answer(node);
         }
         let key = match &record.fact {
-            Fact::Replicated { version, object: Replicated::Role(role) } => Some((*version, Some(role.id))),
-            Fact::Replicated { version, object: Replicated::Membership(_) } => Some((*version, None)),
+            Fact::Replicated { version, object: Replicated::Role(role) } => {
+                Some((*version, Some(role.id)))
+            }
+            Fact::Replicated { version, object: Replicated::Membership(_) } => {
+                Some((*version, None))
+            }
             _others => None,
         };
         if let Some(known) = key.and_then(|key| self.versions.get(&key).copied()) {
@@ -101,16 +114,17 @@ impl HistoryBuilder {
         self.sources.get(node).map(|source| source.cursor).unwrap_or_default()
     }
 
-    /// Adds a node's answer to [`HistoryBuilder::cursor`], which has arrived at `now`. An answer that a later one has overtaken
-    /// is ignored.
+    /// Adds a node's answer to [`HistoryBuilder::cursor`], which has arrived at `now`. An answer
+    /// that a later one has overtaken is ignored.
     pub fn add_node_records(&mut self, answer: NodeRecords, now: u64) {
         let NodeRecords { node, now: node_now, next, mut records } = answer;
         let mut source = self.sources.get(&node).cloned().unwrap_or_default();
         if source.cursor.incarnation == next.incarnation && source.until.is_some() {
             let Some(new) = next.count.checked_sub(source.cursor.count) else { return };
             // Two requests with the same cursor get the same records.
-            let is_whole =
-                |records: &[Record]| records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. }));
+            let is_whole = |records: &[Record]| {
+                records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. }))
+            };
             let known = records.len().saturating_sub(usize::try_from(new).unwrap_or(usize::MAX));
             if !is_whole(&records) || records.len() as u64 == next.count || new == 0 {
                 records.drain(..known);
@@ -118,14 +132,17 @@ impl HistoryBuilder {
         } else {
             source.lag_ms = None;
         }
-        if records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. })) && source.until.is_some() {
+        if records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. }))
+            && source.until.is_some()
+        {
             // What the node recorded between its last answer and this beginning is lost.
             self.end_records(&node, &mut source);
             source.end = None;
         } else if let Some(end) = source.end.take() {
             self.remove(end);
         }
-        let lag_ms = now.wrapping_sub(node_now).cast_signed().min(source.lag_ms.unwrap_or(i64::MAX));
+        let lag_ms =
+            now.wrapping_sub(node_now).cast_signed().min(source.lag_ms.unwrap_or(i64::MAX));
         let correction = if lag_ms.unsigned_abs() > MAX_CLOCK_ERROR_MS { lag_ms } else { 0 };
         (source.cursor, source.lag_ms) = (next, Some(lag_ms));
         source.until = Some(node_now.saturating_add_signed(correction));
@@ -133,7 +150,9 @@ impl HistoryBuilder {
         for record in records {
             let mut at = record.at.saturating_add_signed(correction);
             if let Fact::LastHeard { node } = &record.fact {
-                at = self.halted_at(node, at, LAST_HEARTBEAT_MS).unwrap_or_else(|| self.silent_from(node, at));
+                at = self
+                    .halted_at(node, at, LAST_HEARTBEAT_MS)
+                    .unwrap_or_else(|| self.silent_from(node, at));
             }
             self.add(Record { at, ..record });
         }
@@ -156,24 +175,30 @@ impl HistoryBuilder {
         self.fold().resource_lanes(role, now)
     }
 
-    /// When a lab has seen a node end or has frozen it, if that was less than `within_ms` after `from`.
+    /// When a lab has seen a node end or has frozen it, if that was less than `within_ms` after
+    /// `from`.
     fn halted_at(&self, node: &str, from: u64, within_ms: u64) -> Option<u64> {
         let is_halt = |record: &&Record| matches!(&record.fact, Fact::Process { node: name, state } if name == node && *state != Process::Running);
         let following = self.records.range((from, 0)..(from.saturating_add(within_ms), 0));
         following.map(|(_, record)| record).find(is_halt).map(|record| record.at)
     }
 
-    /// When the silence of a node began, given the time of its last heartbeat. A resource that came online there
-    /// afterwards is a later sign of life, because only its owner can report that.
+    /// When the silence of a node began, given the time of its last heartbeat. A resource that came
+    /// online there afterwards is a later sign of life, because only its owner can report that.
     fn silent_from(&self, node: &str, last_heartbeat: u64) -> u64 {
-        let online_count =
-            |role: &Role| role.resources.iter().filter(|resource| resource.activity == Some(Activity::Online)).count();
+        let online_count = |role: &Role| {
+            role.resources
+                .iter()
+                .filter(|resource| resource.activity == Some(Activity::Online))
+                .count()
+        };
         let recent = self.roles_before((last_heartbeat.saturating_add(LAST_HEARTBEAT_MS), 0));
         let recent = recent.take_while(|(position, _)| position.0 >= last_heartbeat);
         for (position, role) in recent.filter(|(_, role)| role.owner.as_deref() == Some(node)) {
             let previous = self.roles_before(position).find(|(_, earlier)| earlier.id == role.id);
             if previous.is_some_and(|(_, earlier)| online_count(earlier) < online_count(role)) {
-                // Records with the same time are folded together, and the role would never count as online.
+                // Records with the same time are folded together, and the role would never count as
+                // online.
                 return position.0 + 1;
             }
         }
@@ -193,7 +218,8 @@ impl HistoryBuilder {
             let until = source.until.unwrap_or_else(|| self.newest());
             // An answer just before a kill or a freeze covers the time up to it.
             let at = self.halted_at(node, until, LAST_ANSWER_MS).unwrap_or(until);
-            source.end = Some(self.insert(Record { at, fact: Fact::RecordsEnd { node: node.to_owned() } }));
+            source.end =
+                Some(self.insert(Record { at, fact: Fact::RecordsEnd { node: node.to_owned() } }));
         }
     }
 
@@ -255,7 +281,8 @@ impl HistoryBuilder {
 impl Progress {
     /// Folds the records before a time.
     fn advance(&mut self, records: &BTreeMap<Position, Record>, until: u64) {
-        for (position, record) in records.range((Excluded(self.last), Unbounded)).take_while(|((at, _), _)| *at < until)
+        for (position, record) in
+            records.range((Excluded(self.last), Unbounded)).take_while(|((at, _), _)| *at < until)
         {
             self.fold.apply(record);
             self.last = *position;

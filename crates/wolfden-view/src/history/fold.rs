@@ -1,4 +1,5 @@
-//! The fold: applies records in the order of their times, and after each instant updates lanes, incidents and headline.
+//! The fold: applies records in the order of their times, and after each instant updates lanes,
+//! incidents and headline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +10,8 @@ use super::headline::HeadlineContent;
 use super::incidents::{ActiveCut, Incidents, Item, NodeDelay, StepKind};
 use super::nodes::{NodeTrack, Votes};
 use super::output::{
-    CutSpan, Headline, History, NodeLane, NodeSpan, QuorumSpan, ResourceLane, RoleStatus, WitnessSpan, WitnessStatus,
+    CutSpan, Headline, History, NodeLane, NodeSpan, QuorumSpan, ResourceLane, RoleStatus,
+    WitnessSpan, WitnessStatus,
 };
 use super::record::{Cuts, Fact, Membership, Record, Replicated, Role, Version};
 use super::roles::{RoleCounts, RoleTrack};
@@ -32,7 +34,8 @@ pub(super) struct HistoryState {
     pub(super) lineage: Lineage,
     /// The one that was shown at the last update of the nodes.
     pub(super) lineage_of_nodes: Lineage,
-    /// Until then the nodes replay their logs, so what changes in the replicated state has happened earlier.
+    /// Until then the nodes replay their logs, so what changes in the replicated state has happened
+    /// earlier.
     pub(super) has_had_quorum: bool,
     pub(super) nodes: BTreeMap<String, NodeTrack>,
     pub(super) roles: BTreeMap<Guid, RoleTrack>,
@@ -73,7 +76,8 @@ impl AgreedState {
 
     /// False if a newer record is known.
     fn set_role(&mut self, id: Guid, index: u64, role: Option<Role>) -> bool {
-        let is_new = self.roles.get(&id).map_or(index >= self.complete_at, |(known, _)| index > *known);
+        let is_new =
+            self.roles.get(&id).map_or(index >= self.complete_at, |(known, _)| index > *known);
         if is_new {
             self.roles.insert(id, (index, role));
         }
@@ -81,7 +85,8 @@ impl AgreedState {
     }
 
     fn forget_deleted_roles(&mut self) {
-        let deleted = || self.roles.values().filter(|(_, role)| role.is_none()).map(|(index, _)| *index);
+        let deleted =
+            || self.roles.values().filter(|(_, role)| role.is_none()).map(|(index, _)| *index);
         if deleted().count() > MAX_DELETED_ROLES
             && let Some(oldest) = deleted().min()
         {
@@ -111,7 +116,9 @@ impl HistoryState {
             Fact::Process { node, state } => self.on_process(node, *state),
             Fact::NodeDeleted { node } => self.on_node_deleted(node),
             Fact::Cuts(cuts) => self.on_cuts(cuts),
-            Fact::Stalled { length_ms } => self.incidents.add_stall(record.at.saturating_sub(*length_ms), record.at),
+            Fact::Stalled { length_ms } => {
+                self.incidents.add_stall(record.at.saturating_sub(*length_ms), record.at)
+            }
             Fact::Delayed { node, delay, length_ms } => {
                 self.incidents.add_delay(NodeDelay {
                     node: node.clone(),
@@ -168,9 +175,8 @@ impl HistoryState {
                 changed = state.role_ids().filter(|id| !ids.contains(id)).collect();
                 changed.retain(|id| state.set_role(*id, index, None));
             }
-            Replicated::Role(role) => {
-                changed.extend(state.set_role(role.id, index, Some(role.clone())).then_some(role.id))
-            }
+            Replicated::Role(role) => changed
+                .extend(state.set_role(role.id, index, Some(role.clone())).then_some(role.id)),
             Replicated::RoleDeleted(id) => {
                 changed.extend(state.set_role(*id, index, None).then_some(*id));
                 state.forget_deleted_roles();
@@ -189,22 +195,29 @@ impl HistoryState {
     }
 
     fn forget_deleted_lanes(&mut self) {
-        let deleted = || self.roles.iter().filter(|(_, track)| track.status() == Some(RoleStatus::Deleted));
+        let deleted =
+            || self.roles.iter().filter(|(_, track)| track.status() == Some(RoleStatus::Deleted));
         if deleted().count() > MAX_DELETED_ROLES
-            && let Some(oldest) = deleted().min_by_key(|(_, track)| track.changed_at).map(|(id, _)| *id)
+            && let Some(oldest) =
+                deleted().min_by_key(|(_, track)| track.changed_at).map(|(id, _)| *id)
         {
             self.roles.remove(&oldest);
         }
     }
 
     fn choose_lineage(&mut self) {
-        let is_known = |lineage: &Lineage| self.states.get(lineage).is_some_and(|state| state.membership.is_some());
-        let quorate = self.nodes.values().filter_map(NodeTrack::quorate_lineage).filter(is_known).max();
-        let chosen =
-            quorate.or(Some(self.lineage).filter(is_known)).or_else(|| self.states.keys().copied().rfind(is_known));
+        let is_known = |lineage: &Lineage| {
+            self.states.get(lineage).is_some_and(|state| state.membership.is_some())
+        };
+        let quorate =
+            self.nodes.values().filter_map(NodeTrack::quorate_lineage).filter(is_known).max();
+        let chosen = quorate
+            .or(Some(self.lineage).filter(is_known))
+            .or_else(|| self.states.keys().copied().rfind(is_known));
         if let Some(lineage) = chosen.filter(|lineage| *lineage != self.lineage) {
             self.lineage = lineage;
-            let ids: BTreeSet<Guid> = self.states[&lineage].role_ids().chain(self.roles.keys().copied()).collect();
+            let ids: BTreeSet<Guid> =
+                self.states[&lineage].role_ids().chain(self.roles.keys().copied()).collect();
             ids.into_iter().for_each(|id| self.on_role_record(id, true));
         }
     }
@@ -218,7 +231,11 @@ impl HistoryState {
             return;
         }
         if !restored.is_empty() {
-            let of_fault = self.incidents.active_cuts.iter().rfind(|cut| cut.cuts.without(&restored) != cut.cuts);
+            let of_fault = self
+                .incidents
+                .active_cuts
+                .iter()
+                .rfind(|cut| cut.cuts.without(&restored) != cut.cuts);
             let number = self.incidents.for_repair(self.now, of_fault.map(|cut| cut.incident));
             self.incidents.add(
                 number,
@@ -245,11 +262,17 @@ impl HistoryState {
         let node_lane = |(name, track): (&String, &NodeTrack)| NodeLane {
             id: track.id,
             name: name.clone(),
-            spans: track.spans.iter(to).map(|(from, to, state)| NodeSpan { from, to, state: *state }).collect(),
+            spans: track
+                .spans
+                .iter(to)
+                .map(|(from, to, state)| NodeSpan { from, to, state: *state })
+                .collect(),
         };
-        let mut nodes: Vec<NodeLane> = self.nodes.iter().map(node_lane).filter(|lane| !lane.spans.is_empty()).collect();
+        let mut nodes: Vec<NodeLane> =
+            self.nodes.iter().map(node_lane).filter(|lane| !lane.spans.is_empty()).collect();
         nodes.sort_by(|a, b| sort_key(&a.name).cmp(&sort_key(&b.name)));
-        let mut roles: Vec<_> = self.roles.iter().filter_map(|(id, track)| track.lane(*id, to)).collect();
+        let mut roles: Vec<_> =
+            self.roles.iter().filter_map(|(id, track)| track.lane(*id, to)).collect();
         roles.sort_by(|a, b| a.name.cmp(&b.name));
         let quorum = self.votes.iter(to).map(|(from, to, votes)| QuorumSpan {
             from,
@@ -270,12 +293,19 @@ impl HistoryState {
         };
         let has_witness = witness().any(|span| span.state != WitnessStatus::Absent);
         let cuts = self.cuts.iter(to).filter(|(_, _, cuts)| !cuts.is_empty());
-        let cuts =
-            cuts.map(|(from, to, cuts)| CutSpan { from, to, text: cuts.describe(CutStatus::InForce).to_string() });
-        let mut headlines: Vec<Headline> = self.headlines.iter(to).map(|(from, _, content)| content.at(from)).collect();
+        let cuts = cuts.map(|(from, to, cuts)| CutSpan {
+            from,
+            to,
+            text: cuts.describe(CutStatus::InForce).to_string(),
+        });
+        let mut headlines: Vec<Headline> =
+            self.headlines.iter(to).map(|(from, _, content)| content.at(from)).collect();
         headlines.extend(self.headline_about_missing_answers().map(|content| content.at(to)));
-        let not_answering =
-            self.nodes.iter().filter(|(_, track)| track.is_not_answering()).map(|(name, _)| name.clone());
+        let not_answering = self
+            .nodes
+            .iter()
+            .filter(|(_, track)| track.is_not_answering())
+            .map(|(name, _)| name.clone());
         History {
             from: self.from.unwrap_or(to),
             to,
@@ -291,8 +321,13 @@ impl HistoryState {
     }
 
     pub(super) fn resource_lanes(&self, role: &str, now: u64) -> Vec<ResourceLane> {
-        let is_meant =
-            |track: &&RoleTrack| names::same(&track.name, role) && track.status() != Some(RoleStatus::Deleted);
-        self.roles.values().find(is_meant).map(|track| track.resource_lanes(now.max(self.now))).unwrap_or_default()
+        let is_meant = |track: &&RoleTrack| {
+            names::same(&track.name, role) && track.status() != Some(RoleStatus::Deleted)
+        };
+        self.roles
+            .values()
+            .find(is_meant)
+            .map(|track| track.resource_lanes(now.max(self.now)))
+            .unwrap_or_default()
     }
 }

@@ -6,7 +6,9 @@ use wolfden_api::Guid;
 
 use super::fold::HistoryState;
 use super::nodes::{Evidence, NodeTrack, Votes};
-use super::output::{Headline, HeadlineSeverity, NodeStatus, QuorumStatus, RoleStatus, Text, WitnessStatus};
+use super::output::{
+    Headline, HeadlineSeverity, NodeStatus, QuorumStatus, RoleStatus, Text, WitnessStatus,
+};
 use super::record::Process;
 use super::roles::RoleTrack;
 use super::sentences::{describe_length, describe_missing_votes};
@@ -26,7 +28,12 @@ impl HeadlineContent {
     }
 
     pub(super) fn at(&self, from: u64) -> Headline {
-        Headline { from, severity: self.severity, title: self.title.clone(), text: self.text.clone() }
+        Headline {
+            from,
+            severity: self.severity,
+            title: self.title.clone(),
+            text: self.text.clone(),
+        }
     }
 }
 
@@ -50,7 +57,11 @@ impl HistoryState {
                 self.headline_in_grace(node_problems, role_problems)
             }
             votes => {
-                let problems = node_problems.into_iter().chain(role_problems).map(|(sentence, _)| sentence).collect();
+                let problems = node_problems
+                    .into_iter()
+                    .chain(role_problems)
+                    .map(|(sentence, _)| sentence)
+                    .collect();
                 self.headline_without_quorum(votes, problems)
             }
         }
@@ -58,26 +69,41 @@ impl HistoryState {
 
     /// A node that does not answer now may have ended a moment ago, before anybody missed it.
     pub(super) fn headline_about_missing_answers(&self) -> Option<HeadlineContent> {
-        let is_presumed = |node: &NodeTrack| node.is_not_answering() && node.evidence == Evidence::ReplicatedState;
+        let is_presumed = |node: &NodeTrack| {
+            node.is_not_answering() && node.evidence == Evidence::ReplicatedState
+        };
         let presumed = self.node_names(is_presumed);
         let last = self.headlines.last().filter(|_| !presumed.is_empty())?;
-        let sentence = text!("{} {} not responding.", nodes(&presumed), plural(presumed.len(), "is", "are"));
+        let sentence =
+            text!("{} {} not responding.", nodes(&presumed), plural(presumed.len(), "is", "are"));
         let source = text!("Roles are shown in their last known state.");
         Some(match last.severity {
             _ if self.nodes.values().all(|node| node.current_report().is_none()) => {
-                HeadlineContent::new(HeadlineSeverity::Unknown, vec![text!("No node is responding.")], vec![source])
+                HeadlineContent::new(
+                    HeadlineSeverity::Unknown,
+                    vec![text!("No node is responding.")],
+                    vec![source],
+                )
             }
-            HeadlineSeverity::Well => HeadlineContent::new(HeadlineSeverity::Warning, vec![sentence], vec![source]),
+            HeadlineSeverity::Well => {
+                HeadlineContent::new(HeadlineSeverity::Warning, vec![sentence], vec![source])
+            }
             HeadlineSeverity::Warning
             | HeadlineSeverity::Alarm
             | HeadlineSeverity::QuorumLost
-            | HeadlineSeverity::Unknown => {
-                HeadlineContent { text: join(vec![last.text.clone(), sentence, source]), ..last.clone() }
-            }
+            | HeadlineSeverity::Unknown => HeadlineContent {
+                text: join(vec![last.text.clone(), sentence, source]),
+                ..last.clone()
+            },
         })
     }
 
-    fn headline_with_quorum(&self, votes: &Votes, of_nodes: Vec<Problem>, of_roles: Vec<Problem>) -> HeadlineContent {
+    fn headline_with_quorum(
+        &self,
+        votes: &Votes,
+        of_nodes: Vec<Problem>,
+        of_roles: Vec<Problem>,
+    ) -> HeadlineContent {
         let mut general = self.quorum_problems(votes);
         general.extend(of_nodes);
         general.extend(self.link_problems());
@@ -88,7 +114,10 @@ impl HistoryState {
         };
         // The title has the worst about the cluster and the worst about its roles.
         general.sort_by_key(|(_, is_alarm)| !is_alarm);
-        let recovery = general.first().filter(|_| of_roles.is_empty()).and_then(|(first, _)| self.recovery(first));
+        let recovery = general
+            .first()
+            .filter(|_| of_roles.is_empty())
+            .and_then(|(first, _)| self.recovery(first));
         let mut general = general.into_iter().map(|(sentence, _)| sentence);
         let mut of_roles = of_roles.into_iter().map(|(sentence, _)| sentence);
         let is_short = votes.present.len() < votes.needed();
@@ -99,8 +128,10 @@ impl HistoryState {
             (Some(first), None) => [first].into_iter().chain(recovered.or(all_run)).collect(),
             (first, second) => first.into_iter().chain(second).collect(),
         };
-        let mut sentences: Vec<Text> = length.clone().into_iter().chain(general).chain(of_roles).collect();
-        sentences.extend(self.describe_paused_owners().or_else(|| self.describe_roles_without_host()));
+        let mut sentences: Vec<Text> =
+            length.clone().into_iter().chain(general).chain(of_roles).collect();
+        sentences
+            .extend(self.describe_paused_owners().or_else(|| self.describe_roles_without_host()));
         sentences.extend(self.describe_unknown_nodes());
         sentences.push(self.describe_counts());
         sentences.extend(describe_spare_votes(votes));
@@ -110,15 +141,23 @@ impl HistoryState {
         HeadlineContent::new(severity, title, sentences)
     }
 
-    fn headline_without_quorum(&self, votes: Option<&Votes>, mut problems: Vec<Text>) -> HeadlineContent {
-        let may_run = self.serving_count() + self.count(RoleStatus::Unknown) + self.count(RoleStatus::Starting) > 0;
+    fn headline_without_quorum(
+        &self,
+        votes: Option<&Votes>,
+        mut problems: Vec<Text>,
+    ) -> HeadlineContent {
+        let may_run = self.serving_count()
+            + self.count(RoleStatus::Unknown)
+            + self.count(RoleStatus::Starting)
+            > 0;
         let cuts = self.link_problems().into_iter().map(|(sentence, _)| sentence);
         let missing_votes = votes.map(describe_missing_votes).unwrap_or_default();
         match votes.map(|votes| votes.status) {
             Some(QuorumStatus::Lost) => {
-                let is_forming =
-                    self.incidents.of_quorum.is_none() && self.nodes.values().all(|node| node.incident.is_none());
-                let is_stopped = self.nodes.values().all(|node| node.process == Some(Process::Stopped));
+                let is_forming = self.incidents.of_quorum.is_none()
+                    && self.nodes.values().all(|node| node.incident.is_none());
+                let is_stopped =
+                    self.nodes.values().all(|node| node.process == Some(Process::Stopped));
                 let mut title = vec![text!(match (is_forming, is_stopped) {
                     (true, _) => "There is no quorum.",
                     (false, true) => "The cluster is stopped.",
@@ -128,11 +167,20 @@ impl HistoryState {
                     title.push(text!("No roles are running."));
                     problems.truncate(self.node_problems().len());
                 }
-                let sentences =
-                    [missing_votes].into_iter().chain(problems).chain(cuts).chain(self.describe_unknown_nodes());
+                let sentences = [missing_votes]
+                    .into_iter()
+                    .chain(problems)
+                    .chain(cuts)
+                    .chain(self.describe_unknown_nodes());
                 HeadlineContent::new(HeadlineSeverity::QuorumLost, title, sentences.collect())
             }
-            Some(QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::InGrace | QuorumStatus::Unknown) | None => {
+            Some(
+                QuorumStatus::Kept
+                | QuorumStatus::Forced
+                | QuorumStatus::InGrace
+                | QuorumStatus::Unknown,
+            )
+            | None => {
                 let silent = self.nodes_that_are(NodeStatus::Unknown);
                 let title = text!("The state of the cluster is unknown.");
                 let may = text!("*{} may have quorum,* or be down.", nodes(&silent));
@@ -144,14 +192,18 @@ impl HistoryState {
 
     /// Most losses of a node bring a short election, so the title stays with what has happened.
     fn headline_in_grace(&self, of_nodes: Vec<Problem>, of_roles: Vec<Problem>) -> HeadlineContent {
-        let mut general = of_nodes.into_iter().chain(self.link_problems()).map(|(sentence, _)| sentence);
+        let mut general =
+            of_nodes.into_iter().chain(self.link_problems()).map(|(sentence, _)| sentence);
         let mut rest = of_roles.into_iter().map(|(sentence, _)| sentence).collect::<Vec<_>>();
         rest.insert(rest.len().min(1), text!("Quorum is in doubt."));
         let title = general.next().into_iter().chain([rest.remove(0)]).collect();
         let in_grace = self.nodes_that_are(NodeStatus::InGrace);
         let keep = plural(in_grace.len(), "keeps its", "keep their");
-        let explanation =
-            text!("*{} {} roles running* for now, but nothing can start without a majority.", nodes(&in_grace), keep);
+        let explanation = text!(
+            "*{} {} roles running* for now, but nothing can start without a majority.",
+            nodes(&in_grace),
+            keep
+        );
         let sentences = rest.into_iter().chain([explanation]).chain(general).collect();
         HeadlineContent::new(HeadlineSeverity::Alarm, title, sentences)
     }
@@ -177,7 +229,12 @@ impl HistoryState {
             (NodeStatus::Unknown, "is unreachable", "are unreachable", true),
             (NodeStatus::NoQuorum, "has no quorum", "have no quorum", true),
             (NodeStatus::Quarantined, "is quarantined", "are quarantined", true),
-            (NodeStatus::InGrace, "has no contact with a majority", "have no contact with a majority", false),
+            (
+                NodeStatus::InGrace,
+                "has no contact with a majority",
+                "have no contact with a majority",
+                false,
+            ),
             (NodeStatus::Joining, "has not joined yet", "have not joined yet", false),
             (NodeStatus::Leaving, "is leaving the cluster", "are leaving the cluster", false),
             (NodeStatus::Paused, "is paused", "are paused", false),
@@ -185,18 +242,24 @@ impl HistoryState {
         let problem = |(status, one, many, is_alarm)| {
             let names = self.nodes_that_are(status);
             let is_told = !names.is_empty() && implied != Some(status);
-            is_told.then(|| (text!("{} {}.", nodes(&names), plural(names.len(), one, many)), is_alarm))
+            is_told
+                .then(|| (text!("{} {}.", nodes(&names), plural(names.len(), one, many)), is_alarm))
         };
         let mut problems: Vec<Problem> = kinds.into_iter().filter_map(problem).collect();
-        let undrained =
-            self.node_names(|node| node.is_up() && node.member.as_ref().is_some_and(|m| m.has_drain_failed));
+        let undrained = self.node_names(|node| {
+            node.is_up() && node.member.as_ref().is_some_and(|m| m.has_drain_failed)
+        });
         if !undrained.is_empty() {
             problems.insert(0, (text!("{} could not be drained.", nodes(&undrained)), false));
         }
         let leaving = self.node_names(|node| node.is_up() && node.is_unhealthy());
         if !leaving.is_empty() {
             problems.push((
-                text!("{} {} leaving the cluster.", nodes(&leaving), plural(leaving.len(), "is", "are")),
+                text!(
+                    "{} {} leaving the cluster.",
+                    nodes(&leaving),
+                    plural(leaving.len(), "is", "are")
+                ),
                 false,
             ));
         }
@@ -204,12 +267,14 @@ impl HistoryState {
     }
 
     fn quorum_problems(&self, votes: &Votes) -> Vec<Problem> {
-        let lineages: BTreeSet<_> = self.nodes.values().filter_map(NodeTrack::quorate_lineage).collect();
+        let lineages: BTreeSet<_> =
+            self.nodes.values().filter_map(NodeTrack::quorate_lineage).collect();
         let mut problems = Vec::new();
         if lineages.len() > 1 {
             problems.push((text!("Quorum was forced, and another side has quorum too."), true));
         } else if votes.status == QuorumStatus::Forced {
-            let forced = self.node_names(|node| node.current_report().is_some_and(|report| report.is_forced));
+            let forced = self
+                .node_names(|node| node.current_report().is_some_and(|report| report.is_forced));
             let sentence = if forced.is_empty() {
                 text!("Quorum is forced.")
             } else {
@@ -225,13 +290,19 @@ impl HistoryState {
         let mut sentences = Vec::new();
         let is_up = |name: &&String| self.nodes.get(*name).is_some_and(NodeTrack::is_up);
         let up = self.nodes.iter().filter(|(_, node)| node.is_up() && node.process.is_none());
-        let mut unheard =
-            up.filter_map(|(name, node)| Some((name, node.current_report()?.unheard.iter().find(is_up)?)));
-        let networks = self.membership().map_or(&[][..], |membership| &membership.impaired_networks);
+        let mut unheard = up.filter_map(|(name, node)| {
+            Some((name, node.current_report()?.unheard.iter().find(is_up)?))
+        });
+        let networks =
+            self.membership().map_or(&[][..], |membership| &membership.impaired_networks);
         if let Some(cuts) = self.cuts.last().filter(|cuts| !cuts.is_empty()) {
             sentences.push(text!("{}.", cuts.describe(CutStatus::InForce)));
         } else if let Some((deaf, other)) = unheard.next() {
-            sentences.push(text!("{} is not receiving heartbeats from {}.", node(deaf), node(other)));
+            sentences.push(text!(
+                "{} is not receiving heartbeats from {}.",
+                node(deaf),
+                node(other)
+            ));
         } else if !networks.is_empty() {
             let names = list(networks.iter().map(|name| Text::from(name.as_str())).collect());
             sentences.push(text!("Not all nodes are connected on {}.", names));
@@ -243,14 +314,20 @@ impl HistoryState {
     }
 
     fn describe_paused_owners(&self) -> Option<Text> {
-        let mut owners = self.with_status(RoleStatus::Away).filter_map(|id| self.roles.get(id)?.node());
-        let is_paused = |name: &String| self.nodes.get(name).and_then(NodeTrack::status) == Some(NodeStatus::Paused);
-        owners.any(is_paused).then(|| text!("*A paused node does not start roles until it is resumed.*"))
+        let mut owners =
+            self.with_status(RoleStatus::Away).filter_map(|id| self.roles.get(id)?.node());
+        let is_paused = |name: &String| {
+            self.nodes.get(name).and_then(NodeTrack::status) == Some(NodeStatus::Paused)
+        };
+        owners
+            .any(is_paused)
+            .then(|| text!("*A paused node does not start roles until it is resumed.*"))
     }
 
     fn describe_roles_without_host(&self) -> Option<Text> {
-        let ids =
-            self.with_status(RoleStatus::Away).filter(|id| self.roles.get(*id).is_some_and(RoleTrack::has_no_host));
+        let ids = self
+            .with_status(RoleStatus::Away)
+            .filter(|id| self.roles.get(*id).is_some_and(RoleTrack::has_no_host));
         self.about(ids, "*No node can host {}.*", "*No node can host {}.*")
     }
 
@@ -275,7 +352,12 @@ impl HistoryState {
     }
 
     /// A sentence about some roles, if there are any.
-    fn about<'a>(&self, ids: impl Iterator<Item = &'a Guid>, one: &'static str, many: &'static str) -> Option<Text> {
+    fn about<'a>(
+        &self,
+        ids: impl Iterator<Item = &'a Guid>,
+        one: &'static str,
+        many: &'static str,
+    ) -> Option<Text> {
         let mut ids: Vec<&Guid> = ids.collect();
         if ids.len() > super::text::MAX_NAMES {
             return Some(text!(many, format!("{} roles", ids.len())));
@@ -285,25 +367,35 @@ impl HistoryState {
         tracks.sort_by_key(|track| &track.name);
         let last = tracks.first()?.spans.last()?;
         let places = nodes(last.node.iter().chain(&last.also_on));
-        Some(text!(plural(tracks.len(), one, many), roles(tracks.iter().map(|track| &track.name)), places))
+        Some(text!(
+            plural(tracks.len(), one, many),
+            roles(tracks.iter().map(|track| &track.name)),
+            places
+        ))
     }
 
-    /// The roles that serve on a node whose service is dead or frozen, as they can until their lease ends.
+    /// The roles that serve on a node whose service is dead or frozen, as they can until their
+    /// lease ends.
     fn orphaned_roles(&self) -> impl Iterator<Item = &Guid> {
-        let lost = self.node_names(|node| matches!(node.status(), Some(NodeStatus::Down | NodeStatus::Frozen)));
+        let lost = self.node_names(|node| {
+            matches!(node.status(), Some(NodeStatus::Down | NodeStatus::Frozen))
+        });
         let candidates = (!lost.is_empty()).then_some(&self.roles).into_iter().flatten();
         let is_orphaned = move |(_, track): &(&Guid, &RoleTrack)| {
-            track.status().is_some_and(RoleStatus::is_serving) && track.node().is_some_and(|node| lost.contains(&node))
+            track.status().is_some_and(RoleStatus::is_serving)
+                && track.node().is_some_and(|node| lost.contains(&node))
         };
         candidates.filter(is_orphaned).map(|(id, _)| id)
     }
 
     fn role_problems(&self) -> Vec<Problem> {
         let has_outage = |id: &&Guid| self.counts.with_outage.contains(id);
-        let (away, starting) = (|| self.with_status(RoleStatus::Away), || self.with_status(RoleStatus::Starting));
+        let (away, starting) =
+            (|| self.with_status(RoleStatus::Away), || self.with_status(RoleStatus::Starting));
         let stopping = || self.with_status(RoleStatus::Stopping);
         let unavailable = || away().chain(starting()).chain(stopping()).filter(has_outage);
-        // The roles of one failover recover one by one. A summary keeps the title from changing for each of them.
+        // The roles of one failover recover one by one. A summary keeps the title from changing for
+        // each of them.
         let is_one_of_several = |id: &Guid| {
             let incident = self
                 .roles
@@ -311,17 +403,29 @@ impl HistoryState {
                 .and_then(RoleTrack::open_outage)
                 .and_then(|outage| self.incidents.get(outage.incident));
             incident.is_some_and(|incident| {
-                incident.away.keys().chain(incident.ended.keys()).any(|name| *name != self.roles[id].name)
+                incident
+                    .away
+                    .keys()
+                    .chain(incident.ended.keys())
+                    .any(|name| *name != self.roles[id].name)
             })
         };
         let alarms = [
-            self.about(self.counts.running_twice.iter(), "{} is running on both {}.", "{} are running twice."),
+            self.about(
+                self.counts.running_twice.iter(),
+                "{} is running on both {}.",
+                "{} are running twice.",
+            ),
             self.about(self.with_status(RoleStatus::Failed), "{} has failed.", "{} have failed."),
             unavailable().any(is_one_of_several).then(|| text!("Not all roles are online.")),
             self.about(unavailable(), "{} is unavailable.", "{} are unavailable."),
             self.about(starting().filter(has_outage), "{} is starting on {}.", "{} are starting."),
             self.about(stopping().filter(has_outage), "{} is stopping on {}.", "{} are stopping."),
-            self.about(self.with_status(RoleStatus::Unreachable), "{} is unreachable on {}.", "{} are unreachable."),
+            self.about(
+                self.with_status(RoleStatus::Unreachable),
+                "{} is unreachable on {}.",
+                "{} are unreachable.",
+            ),
             self.about(
                 self.with_status(RoleStatus::Unknown),
                 "The state of {} is unknown.",
@@ -339,23 +443,48 @@ impl HistoryState {
                 "A resource of {} has failed.",
                 "Resources of {} have failed.",
             ),
-            self.about(stopping().filter(|id| !has_outage(id)), "{} is stopping on {}.", "{} are stopping."),
-            self.about(starting().filter(|id| !has_outage(id)), "{} is starting on {}.", "{} are starting."),
-            self.about(away().filter(|id| !has_outage(id)), "{} is waiting to start.", "{} are waiting to start."),
-            self.about(self.with_status(RoleStatus::Partial), "{} is partly online.", "{} are partly online."),
+            self.about(
+                stopping().filter(|id| !has_outage(id)),
+                "{} is stopping on {}.",
+                "{} are stopping.",
+            ),
+            self.about(
+                starting().filter(|id| !has_outage(id)),
+                "{} is starting on {}.",
+                "{} are starting.",
+            ),
+            self.about(
+                away().filter(|id| !has_outage(id)),
+                "{} is waiting to start.",
+                "{} are waiting to start.",
+            ),
+            self.about(
+                self.with_status(RoleStatus::Partial),
+                "{} is partly online.",
+                "{} are partly online.",
+            ),
         ];
         let alarms = alarms.into_iter().flatten().map(|sentence| (sentence, true));
         alarms.chain(warnings.into_iter().flatten().map(|sentence| (sentence, false))).collect()
     }
 
-    /// If the last outage came from a node that is still in trouble: that its roles are back, and how long that took.
-    /// That follows `problem` in the title, so it is left out if that is about another fault.
+    /// If the last outage came from a node that is still in trouble: that its roles are back, and
+    /// how long that took. That follows `problem` in the title, so it is left out if that is about
+    /// another fault.
     fn recovery(&self, problem: &Text) -> Option<(Text, Text)> {
-        let (last_name, last) = self.counts.last_outage.as_ref().filter(|(_, outage)| outage.to_node.is_some())?;
+        let (last_name, last) =
+            self.counts.last_outage.as_ref().filter(|(_, outage)| outage.to_node.is_some())?;
         let is_cause = |node: &NodeTrack| node.incident == Some(last.incident);
-        self.nodes.values().find(|node| is_cause(node) && node.status() != Some(NodeStatus::Evicted))?;
-        let named =
-            || problem.0.iter().filter(|part| part.names.is_some()).filter_map(|part| self.nodes.get(&part.text));
+        self.nodes
+            .values()
+            .find(|node| is_cause(node) && node.status() != Some(NodeStatus::Evicted))?;
+        let named = || {
+            problem
+                .0
+                .iter()
+                .filter(|part| part.names.is_some())
+                .filter_map(|part| self.nodes.get(&part.text))
+        };
         if named().any(NodeTrack::is_unhealthy) && !named().any(is_cause) {
             return None;
         }
@@ -365,7 +494,10 @@ impl HistoryState {
             track.status().is_some_and(RoleStatus::is_serving)
                 && (ended.len() > 1 || track.node() == last.to_node.as_ref())
         };
-        let back = self.roles.values().filter(|track| ended.contains_key(&track.name) && is_still_there(track));
+        let back = self
+            .roles
+            .values()
+            .filter(|track| ended.contains_key(&track.name) && is_still_there(track));
         (back.count() == ended.len()).then(|| match (ended.len(), &last.to_node) {
             (1, Some(to)) => (
                 text!("{} is back on {}.", role(last_name), node(to)),
@@ -396,7 +528,8 @@ impl HistoryState {
             RoleStatus::Failed,
             RoleStatus::Unknown,
         ];
-        let total = online + offline + others.into_iter().map(|status| self.count(status)).sum::<usize>();
+        let total =
+            online + offline + others.into_iter().map(|status| self.count(status)).sum::<usize>();
         let extent = if self.count(RoleStatus::Partial) > 0 { ", at least in part" } else { "" };
         let counts = match total {
             0 => return text!("No role has a resource yet."),
@@ -412,7 +545,8 @@ impl HistoryState {
     }
 }
 
-/// Votes alone do not tell which faults a cluster survives, so this says only when none is to spare.
+/// Votes alone do not tell which faults a cluster survives, so this says only when none is to
+/// spare.
 fn describe_spare_votes(votes: &Votes) -> Option<Text> {
     let (present, needed) = (votes.present.len(), votes.needed());
     let share = format!("{present} of {}", votes.total);

@@ -1,7 +1,7 @@
 //! Incidents: which steps belong together.
 //!
-//! What follows from a cause goes to the incident of the node or the role that it concerns, however late it comes. Time decides
-//! only whether two *causes* are told as one incident.
+//! What follows from a cause goes to the incident of the node or the role that it concerns, however
+//! late it comes. Time decides only whether two *causes* are told as one incident.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,11 +13,13 @@ use super::record::{Cuts, Delay};
 const MAX_INCIDENTS: usize = 100;
 /// How many steps of one are. Beyond that, those in the middle go.
 const MAX_STEPS: usize = 40;
-/// A cause joins the one before it if that was at most this long ago and nothing has followed from it yet.
+/// A cause joins the one before it if that was at most this long ago and nothing has followed from
+/// it yet.
 const SAME_INCIDENT_MS: u64 = 3_000;
 /// Causes of one kind that lie this close together are told in one sentence.
 const SAME_STEP_MS: u64 = 200;
-/// A repair joins the one before it if that was at most this long ago, and no fault lies between them.
+/// A repair joins the one before it if that was at most this long ago, and no fault lies between
+/// them.
 const SAME_REPAIR_MS: u64 = 30_000;
 /// Of this many objects of a step, the reasons are kept.
 pub(super) const MAX_EXPLAINED: usize = 3;
@@ -56,7 +58,8 @@ pub(super) struct NodeDelay {
 }
 
 impl NodeDelay {
-    /// Becomes the cause of `item` if that has no known cause, concerns this node, and happened at about this time.
+    /// Becomes the cause of `item` if that has no known cause, concerns this node, and happened at
+    /// about this time.
     fn explain(&self, kind: StepKind, at: u64, item: &mut Item) {
         let is_about_node = match kind {
             StepKind::Silent => item.name == self.node && self.delay == Delay::LateWakeUp,
@@ -70,7 +73,10 @@ impl NodeDelay {
         let is_near = (from..=self.until + SAME_INCIDENT_MS).contains(&at);
         // A slow flush does not delay heartbeats, so a late wake-up is the likelier cause.
         let weight = |delay: &NodeDelay| (delay.delay == Delay::LateWakeUp, delay.length_ms);
-        if is_about_node && is_near && item.delay.as_deref().is_none_or(|known| weight(known) < weight(self)) {
+        if is_about_node
+            && is_near
+            && item.delay.as_deref().is_none_or(|known| weight(known) < weight(self))
+        {
             item.delay = Some(Box::new(self.clone()));
         }
     }
@@ -110,8 +116,9 @@ pub(super) struct Item {
     pub(super) node: String,
     /// What ran on a node; the role of a resource.
     pub(super) roles: Vec<String>,
-    /// Why a resource failed, or a role or a service stopped; for how long a node was not heard; the fenced node that a role was taken from; the second
-    /// node of a role that runs twice; for how long a role was offline.
+    /// Why a resource failed, or a role or a service stopped; for how long a node was not heard;
+    /// the fenced node that a role was taken from; the second node of a role that runs twice; for
+    /// how long a role was offline.
     pub(super) detail: String,
     /// `node` is a preferred owner.
     pub(super) is_preferred: bool,
@@ -213,7 +220,9 @@ impl StepKind {
             | Self::StoppedByPolicy
             | Self::Interrupted
             | Self::Forced => IncidentPhase::Cause,
-            Self::Isolated | Self::Removed | Self::LeftOut | Self::QuorumLost => IncidentPhase::Detection,
+            Self::Isolated | Self::Removed | Self::LeftOut | Self::QuorumLost => {
+                IncidentPhase::Detection
+            }
             Self::WitnessWon
             | Self::Assigned
             | Self::StartedAgain
@@ -221,10 +230,14 @@ impl StepKind {
             | Self::DrainFailed
             | Self::Evicted
             | Self::RanTwice => IncidentPhase::Decision,
-            Self::Started | Self::Thawed | Self::Discarded | Self::Resumed | Self::Restored => IncidentPhase::Repair,
-            Self::Joined | Self::QuorumBack | Self::Back | Self::BroughtOnline | Self::TakenOffline => {
-                IncidentPhase::Recovery
+            Self::Started | Self::Thawed | Self::Discarded | Self::Resumed | Self::Restored => {
+                IncidentPhase::Repair
             }
+            Self::Joined
+            | Self::QuorumBack
+            | Self::Back
+            | Self::BroughtOnline
+            | Self::TakenOffline => IncidentPhase::Recovery,
         }
     }
 
@@ -243,9 +256,12 @@ impl StepKind {
             Self::MoveAsked | Self::FailingBack => IncidentKind::Moved,
             Self::StoppedByPolicy => IncidentKind::Policy,
             Self::Forced => IncidentKind::Forced,
-            Self::Started | Self::Thawed | Self::Discarded | Self::Resumed | Self::Restored | Self::Joined => {
-                IncidentKind::Repaired
-            }
+            Self::Started
+            | Self::Thawed
+            | Self::Discarded
+            | Self::Resumed
+            | Self::Restored
+            | Self::Joined => IncidentKind::Repaired,
             Self::LostContact
             | Self::Interrupted
             | Self::Isolated
@@ -281,15 +297,18 @@ impl Incidents {
 
     /// Whether the last thing that an incident tells about a node is that it was thawed.
     pub(super) fn ends_with_thaw(&self, number: u64, node: &str) -> bool {
-        let is_about =
-            |step: &&Step| step.kind != StepKind::ShutDown && step.items.iter().any(|item| item.name == node);
+        let is_about = |step: &&Step| {
+            step.kind != StepKind::ShutDown && step.items.iter().any(|item| item.name == node)
+        };
         let last = self.get(number).and_then(|draft| draft.steps.iter().rfind(is_about));
         last.is_some_and(|step| step.kind == StepKind::Thawed)
     }
 
     /// Whether the last step of an incident is a kill, from which nothing has followed yet.
     pub(super) fn ends_with_kill(&self, number: u64) -> bool {
-        self.get(number).and_then(|draft| draft.steps.last()).is_some_and(|step| step.kind == StepKind::Killed)
+        self.get(number)
+            .and_then(|draft| draft.steps.last())
+            .is_some_and(|step| step.kind == StepKind::Killed)
     }
 
     fn is_open(&self, draft: &Draft) -> bool {
@@ -306,7 +325,8 @@ impl Incidents {
         number
     }
 
-    /// Whether this is the latest incident, its last cause has come just now, and nothing has followed yet.
+    /// Whether this is the latest incident, its last cause has come just now, and nothing has
+    /// followed yet.
     pub(super) fn is_fresh(&self, number: u64, now: u64) -> bool {
         self.list.back().is_some_and(|draft| {
             draft.number == number
@@ -318,10 +338,15 @@ impl Incidents {
     /// Adds a cause, and returns the number of its incident.
     pub(super) fn add_cause(&mut self, now: u64, kind: StepKind, item: Item) -> u64 {
         // Moves, requests to go offline and faults are kept apart.
-        let class =
-            |kind| (matches!(kind, StepKind::MoveAsked | StepKind::FailingBack), kind == StepKind::OfflineAsked);
+        let class = |kind| {
+            (
+                matches!(kind, StepKind::MoveAsked | StepKind::FailingBack),
+                kind == StepKind::OfflineAsked,
+            )
+        };
         let is_alike = |step: &Step| class(step.kind) == class(kind);
-        let is_fresh = |draft: &&Draft| self.is_fresh(draft.number, now) && draft.steps.iter().all(is_alike);
+        let is_fresh =
+            |draft: &&Draft| self.is_fresh(draft.number, now) && draft.steps.iter().all(is_alike);
         let fresh = self.list.back().filter(is_fresh).map(|draft| draft.number);
         let repair = self.recent_repair(now).filter(|_| kind == StepKind::FailingBack);
         let number = self.of_quorum.or(fresh).or(repair).unwrap_or_else(|| self.begin());
@@ -329,7 +354,8 @@ impl Incidents {
         number
     }
 
-    /// Adds a delay. A node reports one only when it is over, so the steps that it explains may be there already.
+    /// Adds a delay. A node reports one only when it is over, so the steps that it explains may be
+    /// there already.
     pub(super) fn add_delay(&mut self, delay: NodeDelay) {
         for step in self.list.iter_mut().flat_map(|draft| &mut draft.steps) {
             for item in &mut step.items {
@@ -343,16 +369,21 @@ impl Incidents {
     /// Adds a stall of the lab's computer to the incidents whose outages it has lengthened.
     pub(super) fn add_stall(&mut self, from: u64, until: u64) {
         for draft in &mut self.list {
-            let ended = draft.ended.values().map(|outage| (outage.from, outage.to.unwrap_or(until)));
+            let ended =
+                draft.ended.values().map(|outage| (outage.from, outage.to.unwrap_or(until)));
             let outages = ended.chain(draft.away.values().map(|since| (*since, until)));
-            let overlaps = outages.map(|(start, end)| end.min(until).saturating_sub(start.max(from)));
+            let overlaps =
+                outages.map(|(start, end)| end.min(until).saturating_sub(start.max(from)));
             draft.stalled_ms += overlaps.max().unwrap_or(0);
         }
     }
 
-    /// Adds a forced quorum. It takes the place of the start of that node in the incident `of_node`.
+    /// Adds a forced quorum. It takes the place of the start of that node in the incident
+    /// `of_node`.
     pub(super) fn add_forced(&mut self, now: u64, node: &str, of_node: Option<u64>) -> u64 {
-        let is_start = |step: &Step| step.kind == StepKind::Started && step.items.iter().all(|item| item.name == node);
+        let is_start = |step: &Step| {
+            step.kind == StepKind::Started && step.items.iter().all(|item| item.name == node)
+        };
         if let Some(draft) = of_node.and_then(|number| self.get_mut(number))
             && let Some(step) = draft.steps.last_mut().filter(|step| is_start(step))
         {
@@ -362,38 +393,58 @@ impl Incidents {
         self.add_cause(now, StepKind::Forced, Item::named(node))
     }
 
-    /// The incident for a repair of the fault of incident `of_fault`. Repairs that come together are told together, and with the
-    /// outage that they may end.
+    /// The incident for a repair of the fault of incident `of_fault`. Repairs that come together
+    /// are told together, and with the outage that they may end.
     pub(super) fn for_repair(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
-        let together = self.last_repair.filter(|(at, _)| now <= at + SAME_INCIDENT_MS).map(|(_, number)| number);
+        let together = self
+            .last_repair
+            .filter(|(at, _)| now <= at + SAME_INCIDENT_MS)
+            .map(|(_, number)| number);
         let own = of_fault.and_then(|number| self.get(number));
-        let open = own.into_iter().chain(self.list.back()).find(|draft| self.is_open(draft)).map(|draft| draft.number);
+        let open = own
+            .into_iter()
+            .chain(self.list.back())
+            .find(|draft| self.is_open(draft))
+            .map(|draft| draft.number);
         self.of_quorum.or(together).unwrap_or_else(|| self.for_recovery(now, open))
     }
 
-    /// The incident for the end of a problem that began with incident `of_fault`: that one while it lasts.
+    /// The incident for the end of a problem that began with incident `of_fault`: that one while it
+    /// lasts.
     pub(super) fn for_recovery(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
-        let open = of_fault.filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
-        // Without a repair, it follows from the fault that is being dealt with, as when a node joins because its rival has died.
+        let open =
+            of_fault.filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
+        // Without a repair, it follows from the fault that is being dealt with, as when a node
+        // joins because its rival has died.
         let latest = self.list.back().filter(|draft| self.is_open(draft)).map(|draft| draft.number);
-        self.of_quorum.or(open).or_else(|| self.recent_repair(now)).or(latest).unwrap_or_else(|| self.begin())
+        self.of_quorum
+            .or(open)
+            .or_else(|| self.recent_repair(now))
+            .or(latest)
+            .unwrap_or_else(|| self.begin())
     }
 
     /// The latest incident, if it has had a repair just now.
     pub(super) fn just_repaired(&self, now: u64) -> Option<u64> {
-        let is_recent = |step: &Step| step.kind.phase() == IncidentPhase::Repair && now <= step.at + SAME_INCIDENT_MS;
+        let is_recent = |step: &Step| {
+            step.kind.phase() == IncidentPhase::Repair && now <= step.at + SAME_INCIDENT_MS
+        };
         self.list.back().filter(|draft| draft.steps.iter().any(is_recent)).map(|draft| draft.number)
     }
 
     fn recent_repair(&self, now: u64) -> Option<u64> {
         let draft = self.list.back()?;
-        let last = draft.steps.iter().rfind(|step| step.kind.is_action() || step.kind == StepKind::Joined)?;
-        let is_repair =
-            last.kind.phase() != IncidentPhase::Cause || matches!(last.kind, StepKind::Forced | StepKind::FailingBack);
+        let last = draft
+            .steps
+            .iter()
+            .rfind(|step| step.kind.is_action() || step.kind == StepKind::Joined)?;
+        let is_repair = last.kind.phase() != IncidentPhase::Cause
+            || matches!(last.kind, StepKind::Forced | StepKind::FailingBack);
         (is_repair && now <= last.at + SAME_REPAIR_MS).then_some(draft.number)
     }
 
-    /// Adds to an incident, if it is still kept. What is alike, close in time and follows the same action is told in one step.
+    /// Adds to an incident, if it is still kept. What is alike, close in time and follows the same
+    /// action is told in one step.
     pub(super) fn add(&mut self, number: u64, now: u64, kind: StepKind, mut item: Item) {
         for delay in &self.recent_delays {
             delay.explain(kind, now, &mut item);
@@ -409,7 +460,8 @@ impl Incidents {
             steps.last_mut().filter(|step| step.kind == kind && now <= step.at + SAME_STEP_MS)
         } else {
             let is_other = |step: &&mut Step| {
-                now <= step.at + SAME_INCIDENT_MS && step.items.iter().all(|known| known.name != item.name)
+                now <= step.at + SAME_INCIDENT_MS
+                    && step.items.iter().all(|known| known.name != item.name)
             };
             steps
                 .iter_mut()
@@ -424,7 +476,9 @@ impl Incidents {
             }
             // Within one instant, records come in no particular order.
             let is_later = |step: &Step| {
-                step.at == now && step.kind == StepKind::Assigned && kind.phase() == IncidentPhase::Detection
+                step.at == now
+                    && step.kind == StepKind::Assigned
+                    && kind.phase() == IncidentPhase::Detection
             };
             let index = steps.iter().position(is_later).unwrap_or(steps.len());
             return steps.insert(index, Step { at: now, kind, items: vec![item] });

@@ -1,4 +1,5 @@
-//! The lanes of the nodes, the votes and the witness, and the steps of incidents that their changes make.
+//! The lanes of the nodes, the votes and the witness, and the steps of incidents that their changes
+//! make.
 
 use std::collections::BTreeSet;
 
@@ -105,7 +106,10 @@ impl NodeTrack {
     }
 
     pub(super) fn is_ended(&self) -> bool {
-        matches!(self.process, Some(Process::Killed | Process::ServiceKilled | Process::Crashed | Process::Stopped))
+        matches!(
+            self.process,
+            Some(Process::Killed | Process::ServiceKilled | Process::Crashed | Process::Stopped)
+        )
     }
 
     fn is_frozen(&self) -> bool {
@@ -119,13 +123,16 @@ impl NodeTrack {
 
     /// Its report, if that is up to date.
     pub(super) fn current_report(&self) -> Option<&NodeReport> {
-        self.report.as_ref().filter(|_| self.coverage == Coverage::Complete && !self.is_ended() && !self.is_frozen())
+        self.report.as_ref().filter(|_| {
+            self.coverage == Coverage::Complete && !self.is_ended() && !self.is_frozen()
+        })
     }
 
     /// The lineage in which it holds a lease.
     pub(super) fn quorate_lineage(&self) -> Option<Lineage> {
-        let has_lease =
-            |report: &&NodeReport| matches!(report.phase, MembershipPhase::Member | MembershipPhase::Joining);
+        let has_lease = |report: &&NodeReport| {
+            matches!(report.phase, MembershipPhase::Member | MembershipPhase::Joining)
+        };
         self.current_report().filter(has_lease).map(|report| report.lineage)
     }
 
@@ -140,7 +147,8 @@ impl NodeTrack {
         self.is_missed = true;
     }
 
-    /// `is_vouched_for`: the nodes that report give no reason to doubt what the replicated state says about this one.
+    /// `is_vouched_for`: the nodes that report give no reason to doubt what the replicated state
+    /// says about this one.
     fn assess(&self, is_vouched_for: bool, lineage: Lineage) -> (NodeStatus, Evidence) {
         let member = self.member.as_ref();
         let up = if self.is_paused() { NodeStatus::Paused } else { NodeStatus::Up };
@@ -148,7 +156,9 @@ impl NodeTrack {
         // What it is if it runs and is no member.
         let joining = match () {
             () if is_quarantined => NodeStatus::Quarantined,
-            () if self.current_report().is_some_and(|report| report.is_leaving) => NodeStatus::Leaving,
+            () if self.current_report().is_some_and(|report| report.is_leaving) => {
+                NodeStatus::Leaving
+            }
             () => NodeStatus::Joining,
         };
         let phase = self.phase();
@@ -166,15 +176,20 @@ impl NodeTrack {
                 // It has a lease before it learns that the others have removed it.
                 Some(MembershipPhase::Member) if is_removed => (joining, Evidence::OwnRecords),
                 Some(MembershipPhase::Member) => (up, Evidence::OwnRecords),
-                Some(MembershipPhase::Starting | MembershipPhase::Joining) | None => (joining, Evidence::OwnRecords),
+                Some(MembershipPhase::Starting | MembershipPhase::Joining) | None => {
+                    (joining, Evidence::OwnRecords)
+                }
                 Some(MembershipPhase::InGrace) => (NodeStatus::InGrace, Evidence::OwnRecords),
                 Some(MembershipPhase::NoQuorum) => (NodeStatus::NoQuorum, Evidence::OwnRecords),
             },
-            (Some(Process::Running) | None, Coverage::None) if phase == Some(MembershipPhase::NoQuorum) => {
+            (Some(Process::Running) | None, Coverage::None)
+                if phase == Some(MembershipPhase::NoQuorum) =>
+            {
                 (NodeStatus::NoQuorum, Evidence::NothingRuns)
             }
             (Some(Process::Running) | None, Coverage::None | Coverage::Ended) => {
-                let is_credible = is_vouched_for && !self.is_missed && phase != Some(MembershipPhase::NoQuorum);
+                let is_credible =
+                    is_vouched_for && !self.is_missed && phase != Some(MembershipPhase::NoQuorum);
                 match member.map(|member| member.state) {
                     Some(MemberState::Up) if is_credible => (up, Evidence::ReplicatedState),
                     Some(MemberState::Up | MemberState::Removed | MemberState::Fenced) => {
@@ -200,9 +215,11 @@ struct NodeChange {
 }
 
 impl NodeChange {
-    /// Whether a flag of the node was set before and is now; `None` if no administrator can have changed it.
+    /// Whether a flag of the node was set before and is now; `None` if no administrator can have
+    /// changed it.
     fn flag(&self, node: &NodeTrack, is_set: impl Fn(&Member) -> bool) -> Option<(bool, bool)> {
-        let (before, after) = self.member_before.as_ref().zip(node.member.as_ref()).filter(|_| !self.is_state_old)?;
+        let (before, after) =
+            self.member_before.as_ref().zip(node.member.as_ref()).filter(|_| !self.is_state_old)?;
         Some((is_set(before), is_set(after)))
     }
 }
@@ -220,7 +237,8 @@ impl HistoryState {
 
     pub(super) fn on_node_deleted(&mut self, name: &str) {
         let node = self.node(name);
-        (node.process, node.coverage, node.report, node.is_leaving) = (None, Coverage::None, None, false);
+        (node.process, node.coverage, node.report, node.is_leaving) =
+            (None, Coverage::None, None, false);
         // It was evicted before the history began.
         if !node.was_member {
             self.nodes.remove(name);
@@ -229,7 +247,9 @@ impl HistoryState {
 
     pub(super) fn on_report(&mut self, name: &str, report: &NodeReport) {
         let before = self.node(name).report.replace(report.clone());
-        if before.as_ref().is_some_and(|before| before.is_cut_off_from_clients) != report.is_cut_off_from_clients {
+        if before.as_ref().is_some_and(|before| before.is_cut_off_from_clients)
+            != report.is_cut_off_from_clients
+        {
             self.mark_roles_on(&BTreeSet::from([name.to_owned()]));
         }
         for heard in before.iter().flat_map(|before| before.unheard.difference(&report.unheard)) {
@@ -238,10 +258,13 @@ impl HistoryState {
     }
 
     pub(super) fn on_process(&mut self, name: &str, process: Process) {
-        let (now, grace_ms) = (self.now, self.membership().map_or(0, |membership| membership.grace_ms));
+        let (now, grace_ms) =
+            (self.now, self.membership().map_or(0, |membership| membership.grace_ms));
         let node = self.node(name);
-        let is_started = node.is_ended() || node.process.is_none() && node.coverage == Coverage::None;
-        // A lab sees the exit of a node that it has killed, and cannot freeze one that does not run.
+        let is_started =
+            node.is_ended() || node.process.is_none() && node.coverage == Coverage::None;
+        // A lab sees the exit of a node that it has killed, and cannot freeze one that does not
+        // run.
         if node.is_ended() && process != Process::Running {
             return;
         }
@@ -252,9 +275,12 @@ impl HistoryState {
             self.forget_activities(name, |_| true);
         } else if process == Process::Running && is_thawed {
             // Its last report is from before the freeze, and it takes a moment to make a new one.
-            let is_lease_over = grace_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > grace_ms);
-            if let Some(report) =
-                node.report.as_mut().filter(|report| is_lease_over && report.phase != MembershipPhase::Starting)
+            let is_lease_over =
+                grace_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > grace_ms);
+            if let Some(report) = node
+                .report
+                .as_mut()
+                .filter(|report| is_lease_over && report.phase != MembershipPhase::Starting)
             {
                 (report.phase, report.holds_witness) = (MembershipPhase::NoQuorum, false);
             }
@@ -265,18 +291,24 @@ impl HistoryState {
     pub(super) fn update_nodes(&mut self) {
         let Some(membership) = self.membership().cloned() else { return };
         self.from.get_or_insert(self.now);
-        let is_state_old =
-            std::mem::replace(&mut self.lineage_of_nodes, self.lineage) != self.lineage || !self.has_had_quorum;
+        let is_state_old = std::mem::replace(&mut self.lineage_of_nodes, self.lineage)
+            != self.lineage
+            || !self.has_had_quorum;
         for member in &membership.nodes {
             let node = self.nodes.entry(member.name.clone()).or_default();
             node.was_member = true;
             node.id = member.id;
         }
-        let reports: Vec<&NodeReport> = self.nodes.values().filter_map(NodeTrack::current_report).collect();
+        let reports: Vec<&NodeReport> =
+            self.nodes.values().filter_map(NodeTrack::current_report).collect();
         let vouches = |name: &String| {
-            let is_in_contact =
-                |report: &NodeReport| !matches!(report.phase, MembershipPhase::Starting | MembershipPhase::NoQuorum);
-            reports.is_empty() || reports.iter().any(|report| is_in_contact(report) && !report.unheard.contains(name))
+            let is_in_contact = |report: &NodeReport| {
+                !matches!(report.phase, MembershipPhase::Starting | MembershipPhase::NoQuorum)
+            };
+            reports.is_empty()
+                || reports
+                    .iter()
+                    .any(|report| is_in_contact(report) && !report.unheard.contains(name))
         };
         let vouched: Vec<bool> = self.nodes.keys().map(vouches).collect();
         let (mut changes, mut affected) = (Vec::new(), BTreeSet::new());
@@ -285,19 +317,30 @@ impl HistoryState {
             let member_before = std::mem::replace(&mut node.member, member);
             let state = |member: &Option<Member>| member.as_ref().map(|member| member.state);
             let has_new_state = state(&member_before) != state(&node.member);
-            node.is_missed &=
-                !(has_new_state && state(&node.member) == Some(MemberState::Up) && member_before.is_some());
+            node.is_missed &= !(has_new_state
+                && state(&node.member) == Some(MemberState::Up)
+                && member_before.is_some());
             // Without a lab nobody asks an evicted node any more, or sees it end.
             if member_before.is_some() && node.member.is_none() && node.process.is_none() {
                 node.on_records_end();
             }
             let (after, evidence) = node.assess(is_vouched_for, self.lineage);
-            let has_new_pause = member_before.as_ref().is_some_and(|member| member.is_paused) != node.is_paused();
-            if std::mem::replace(&mut node.evidence, evidence) != evidence || has_new_state || has_new_pause {
+            let has_new_pause =
+                member_before.as_ref().is_some_and(|member| member.is_paused) != node.is_paused();
+            if std::mem::replace(&mut node.evidence, evidence) != evidence
+                || has_new_state
+                || has_new_pause
+            {
                 affected.insert(name.clone());
             }
             if let Some(before) = node.status() {
-                changes.push(NodeChange { name: name.clone(), before, after, member_before, is_state_old });
+                changes.push(NodeChange {
+                    name: name.clone(),
+                    before,
+                    after,
+                    member_before,
+                    is_state_old,
+                });
             }
             node.spans.set(self.now, after);
         }
@@ -323,28 +366,37 @@ impl HistoryState {
         let is_shared = |(other, track): (&String, &NodeTrack)| {
             other != name && track.report.as_ref().map(|report| report.lineage) == forced_lineage
         };
-        let is_newly_forced =
-            forced_lineage.is_some() && forced_lineage != node.forced_lineage && !self.nodes.iter().any(is_shared);
+        let is_newly_forced = forced_lineage.is_some()
+            && forced_lineage != node.forced_lineage
+            && !self.nodes.iter().any(is_shared);
         let was_up = matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
         let is_starting = report.is_some_and(|report| report.phase == MembershipPhase::Starting);
         let pause = change.flag(node, |member| member.is_paused);
-        let is_discarded = node.process == Some(Process::Stopped) && !node.is_leaving && self.is_superseded(node);
+        let is_discarded =
+            node.process == Some(Process::Stopped) && !node.is_leaving && self.is_superseded(node);
         let fatal_error = report.and_then(|report| report.fatal_error.clone());
-        let is_unexplained = || self.latest_fault_in_force().or(self.incidents.just_repaired(self.now)).is_none();
+        let is_unexplained =
+            || self.latest_fault_in_force().or(self.incidents.just_repaired(self.now)).is_none();
         let has_shut_down = node.report.as_ref().is_some_and(|report| report.fatal_error.is_some());
         let cause = match (after, node.process) {
             (NodeStatus::Evicted, _) => None,
-            _ if is_leaving && !node.is_leaving && fatal_error.is_some() => Some(StepKind::ShutDown),
+            _ if is_leaving && !node.is_leaving && fatal_error.is_some() => {
+                Some(StepKind::ShutDown)
+            }
             _ if is_leaving && !node.is_leaving => Some(StepKind::Stopped),
             _ if pause == Some((false, true)) => Some(StepKind::Paused),
             _ if before == after || *before == NodeStatus::Evicted => None,
-            (NodeStatus::Down, Some(Process::Killed | Process::ServiceKilled)) => Some(StepKind::Killed),
+            (NodeStatus::Down, Some(Process::Killed | Process::ServiceKilled)) => {
+                Some(StepKind::Killed)
+            }
             (NodeStatus::Down, Some(Process::Crashed)) if !has_shut_down => Some(StepKind::Crashed),
             (NodeStatus::Down, _) if node.is_leaving || is_discarded => None,
             (NodeStatus::Down, Some(Process::Crashed)) => Some(StepKind::Crashed),
             (NodeStatus::Down, _) => Some(StepKind::Stopped),
             (NodeStatus::Frozen, _) => Some(StepKind::Frozen),
-            (NodeStatus::Unknown, process) if was_up && !node.is_leaving && (process.is_none() || is_unexplained()) => {
+            (NodeStatus::Unknown, process)
+                if was_up && !node.is_leaving && (process.is_none() || is_unexplained()) =>
+            {
                 Some(StepKind::Silent)
             }
             (NodeStatus::Joining, _) if was_up && is_starting => Some(StepKind::Restarted),
@@ -359,18 +411,25 @@ impl HistoryState {
             _ => None,
         };
         let detail = match node.process {
-            Some(Process::ServiceFrozen) if cause == Some(StepKind::Frozen) => "the Cluster service".to_owned(),
+            Some(Process::ServiceFrozen) if cause == Some(StepKind::Frozen) => {
+                "the Cluster service".to_owned()
+            }
             _ => fatal_error.filter(|_| cause == Some(StepKind::ShutDown)).unwrap_or_default(),
         };
         let mut incident = node.incident;
         if let Some(kind) = repair {
-            let lacks_quorum = self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
+            let lacks_quorum =
+                self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
             // To force quorum, a node is ended and started again.
-            let of_end = incident.filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
-            // A new service ends the roles that the killed one has left running. The kill is the cause of that outage.
+            let of_end = incident
+                .filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
+            // A new service ends the roles that the killed one has left running. The kill is the
+            // cause of that outage.
             let ends_roles = kind == StepKind::Started && !self.roles_up_on(name).is_empty();
-            let of_kill = incident.filter(|number| ends_roles && self.incidents.ends_with_kill(*number));
-            let number = of_end.or(of_kill).unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
+            let of_kill =
+                incident.filter(|number| ends_roles && self.incidents.ends_with_kill(*number));
+            let number =
+                of_end.or(of_kill).unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
             self.incidents.add(number, self.now, kind, Item::named(name));
             incident = Some(number);
         }
@@ -401,16 +460,23 @@ impl HistoryState {
         let NodeChange { name, before, after, member_before, .. } = change;
         let state = |member: &Option<Member>| member.as_ref().map(|member| member.state);
         let node = &self.nodes[name];
-        let is_leaving = node.is_leaving || node.member.as_ref().is_some_and(|member| member.is_leaving);
+        let is_leaving =
+            node.is_leaving || node.member.as_ref().is_some_and(|member| member.is_leaving);
         let has_left = is_leaving && !node.is_frozen();
         let is_removed = !has_left
             && state(member_before) == Some(MemberState::Up)
-            && matches!(state(&self.nodes[name].member), Some(MemberState::Removed | MemberState::Fenced));
+            && matches!(
+                state(&self.nodes[name].member),
+                Some(MemberState::Removed | MemberState::Fenced)
+            );
         let has_lost_quorum = *after == NodeStatus::NoQuorum && before != after;
         if has_lost_quorum || is_removed {
             let number = self.incident_of_node(name, *before);
             // A node that is thawed only finds out what has been told already.
-            if has_lost_quorum && self.incidents.of_quorum.is_none() && !self.incidents.ends_with_thaw(number, name) {
+            if has_lost_quorum
+                && self.incidents.of_quorum.is_none()
+                && !self.incidents.ends_with_thaw(number, name)
+            {
                 self.incidents.add(number, self.now, StepKind::Isolated, Item::named(name));
             }
             if is_removed {
@@ -429,7 +495,9 @@ impl HistoryState {
             let number = self.incidents.for_recovery(self.now, node.incident);
             self.incidents.add(number, self.now, StepKind::Joined, Item::named(name));
         }
-        if let Some(node) = self.nodes.get_mut(name).filter(|node| *after == NodeStatus::Up && !node.is_leaving) {
+        if let Some(node) =
+            self.nodes.get_mut(name).filter(|node| *after == NodeStatus::Up && !node.is_leaving)
+        {
             node.incident = None;
         }
     }
@@ -451,19 +519,27 @@ impl HistoryState {
         let Some(node) = self.nodes.get_mut(name) else { return };
         // A node that is up stops first.
         match node.incident.filter(|_| node.is_leaving) {
-            Some(number) => self.incidents.add(number, self.now, StepKind::Evicted, Item::named(name)),
-            None => node.incident = Some(self.incidents.add_cause(self.now, StepKind::Evicted, Item::named(name))),
+            Some(number) => {
+                self.incidents.add(number, self.now, StepKind::Evicted, Item::named(name))
+            }
+            None => {
+                node.incident =
+                    Some(self.incidents.add_cause(self.now, StepKind::Evicted, Item::named(name)))
+            }
         }
     }
 
-    /// The step for a node that is no member any more, if some side is known to have had the quorum to decide that.
+    /// The step for a node that is no member any more, if some side is known to have had the quorum
+    /// to decide that.
     fn add_removal(&mut self, number: u64, change: &NodeChange, membership: &Membership) {
         let name = change.name.as_str();
         let node = &self.nodes[name];
         let is_decided = match self.votes.last().map(|votes| votes.status) {
             Some(QuorumStatus::Unknown) => false,
             // A node applies a removal a moment before it reports its new lease.
-            Some(QuorumStatus::Lost) => self.nodes.values().any(|node| node.current_report().is_some()),
+            Some(QuorumStatus::Lost) => {
+                self.nodes.values().any(|node| node.current_report().is_some())
+            }
             Some(QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::InGrace) | None => true,
         };
         if !is_decided {
@@ -481,9 +557,11 @@ impl HistoryState {
         }
         // A node that is heard by some is removed because others do not hear it.
         let hears = |(other, node): (&String, &NodeTrack)| {
-            other != name && node.current_report().is_some_and(|report| !report.unheard.contains(name))
+            other != name
+                && node.current_report().is_some_and(|report| !report.unheard.contains(name))
         };
-        // Its last heartbeat came before its end. Neighbours may miss it sooner than the detection time says.
+        // Its last heartbeat came before its end. Neighbours may miss it sooner than the detection
+        // time says.
         let lost_ms = self.now - node.spans.changed_at().unwrap_or(self.now);
         let is_long_lost = matches!(node.status(), Some(NodeStatus::Down | NodeStatus::Frozen))
             && 3 * lost_ms >= 2 * membership.detection_ms;
@@ -491,27 +569,41 @@ impl HistoryState {
             && membership.detection_ms > 0
             && self.incidents.of_forcing != Some(number);
         // Nobody is removed while there is no quorum.
-        let bound = if is_long_lost && lost_ms > 2 * membership.detection_ms { "more than " } else { "" };
-        let detail =
-            if is_timed { format!("{bound}{}", format_duration(membership.detection_ms)) } else { String::new() };
+        let bound =
+            if is_long_lost && lost_ms > 2 * membership.detection_ms { "more than " } else { "" };
+        let detail = if is_timed {
+            format!("{bound}{}", format_duration(membership.detection_ms))
+        } else {
+            String::new()
+        };
         let reasons = if is_timed {
             membership.detection_rule.iter().cloned().collect()
         } else {
             self.explain_pruning(name, membership)
         };
-        self.incidents.add(number, self.now, StepKind::Removed, Item { detail, reasons, ..Item::named(name) });
+        self.incidents.add(
+            number,
+            self.now,
+            StepKind::Removed,
+            Item { detail, reasons, ..Item::named(name) },
+        );
     }
 
-    /// Why a node was removed although it still reaches some members. Empty if it reaches all or none of them.
+    /// Why a node was removed although it still reaches some members. Empty if it reaches all or
+    /// none of them.
     fn explain_pruning(&self, name: &str, membership: &Membership) -> Vec<String> {
         let report = |node: &str| self.nodes.get(node).and_then(NodeTrack::current_report);
-        let misses = |from: &str, to: &str| report(from).is_some_and(|report| report.unheard.contains(to));
+        let misses =
+            |from: &str, to: &str| report(from).is_some_and(|report| report.unheard.contains(to));
         let are_connected = |a: &str, b: &str| !misses(a, b) && !misses(b, a);
-        let members =
-            membership.nodes.iter().filter(|member| member.state == MemberState::Up && report(&member.name).is_some());
+        let members = membership
+            .nodes
+            .iter()
+            .filter(|member| member.state == MemberState::Up && report(&member.name).is_some());
         let (mut reached, lost): (Vec<&Member>, Vec<&Member>) =
             members.partition(|member| are_connected(name, &member.name));
-        // Leave out nodes on the same side of a complete partition, which are about to be removed too.
+        // Leave out nodes on the same side of a complete partition, which are about to be removed
+        // too.
         reached.retain(|member| lost.iter().all(|other| are_connected(&member.name, &other.name)));
         if report(name).is_none() || reached.is_empty() || lost.is_empty() {
             return Vec::new();
@@ -537,7 +629,8 @@ impl HistoryState {
         vec![problem, rule]
     }
 
-    /// The incident because of which a node has lost contact; a new one if no fault is known. `before`: its last status.
+    /// The incident because of which a node has lost contact; a new one if no fault is known.
+    /// `before`: its last status.
     pub(super) fn incident_of_node(&mut self, name: &str, before: NodeStatus) -> u64 {
         let node = &self.nodes[name];
         let is_own = node.is_ended()
@@ -545,11 +638,15 @@ impl HistoryState {
             || !matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
         let own = node.incident.filter(|_| is_own || node.status() == Some(NodeStatus::Unknown));
         let of_forcing = self.incidents.of_forcing.filter(|_| self.is_superseded(node));
-        let number = own.or(self.incidents.of_quorum).or_else(|| self.fault_that_isolates(name)).or(of_forcing);
+        let number = own
+            .or(self.incidents.of_quorum)
+            .or_else(|| self.fault_that_isolates(name))
+            .or(of_forcing);
         // A node notices the end of its lease only after it is thawed.
         let number = number.or_else(|| self.incidents.just_repaired(self.now));
-        let number =
-            number.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::LostContact, Item::named(name)));
+        let number = number.unwrap_or_else(|| {
+            self.incidents.add_cause(self.now, StepKind::LostContact, Item::named(name))
+        });
         if let Some(node) = self.nodes.get_mut(name) {
             node.incident = Some(number);
         }
@@ -558,23 +655,35 @@ impl HistoryState {
 
     /// Whether a forced quorum has superseded the store that a node last reported.
     fn is_superseded(&self, node: &NodeTrack) -> bool {
-        let newest = self.nodes.values().filter_map(|other| other.report.as_ref()).map(|report| report.lineage).max();
+        let newest = self
+            .nodes
+            .values()
+            .filter_map(|other| other.report.as_ref())
+            .map(|report| report.lineage)
+            .max();
         node.report.as_ref().is_some_and(|report| Some(report.lineage) < newest)
     }
 
-    /// The incident of the fault that has most likely cost a running node its contact with the cluster.
+    /// The incident of the fault that has most likely cost a running node its contact with the
+    /// cluster.
     pub(super) fn fault_that_isolates(&self, name: &str) -> Option<u64> {
-        let (detection_ms, grace_ms) = self.membership().map_or((0, 0), |known| (known.detection_ms, known.grace_ms));
+        let (detection_ms, grace_ms) =
+            self.membership().map_or((0, 0), |known| (known.detection_ms, known.grace_ms));
         let report = self.nodes.get(name).and_then(NodeTrack::current_report);
         let is_unplugged = report.is_some_and(|report| report.is_cut_off_from_clients);
         let is_own_link = |link: &(String, String)| {
-            (link.0 == name || link.1 == name) && self.is_running(&link.0) && self.is_running(&link.1)
+            (link.0 == name || link.1 == name)
+                && self.is_running(&link.0)
+                && self.is_running(&link.1)
         };
         let is_own = |cut: &&ActiveCut| {
-            cut.cuts.links.iter().any(is_own_link) || (is_unplugged && cut.cuts.cables.contains(name))
+            cut.cuts.links.iter().any(is_own_link)
+                || (is_unplugged && cut.cuts.cables.contains(name))
         };
-        // A cut takes the detection time to be noticed, and as long again to be resolved. The node has survived older ones.
-        let is_taking_effect = |cut: &&ActiveCut| self.now <= cut.since + 2 * detection_ms + grace_ms;
+        // A cut takes the detection time to be noticed, and as long again to be resolved. The node
+        // has survived older ones.
+        let is_taking_effect =
+            |cut: &&ActiveCut| self.now <= cut.since + 2 * detection_ms + grace_ms;
 
         let own = self.incidents.active_cuts.iter().filter(is_own).rfind(is_taking_effect);
         own.map(|cut| cut.incident).or_else(|| self.latest_fault_in_force())
@@ -582,9 +691,11 @@ impl HistoryState {
 
     /// The latest incident whose fault has not been repaired, and can affect membership or quorum.
     pub(super) fn latest_fault_in_force(&self) -> Option<u64> {
-        let is_faulty = |node: &&NodeTrack| node.is_unhealthy() && node.status() != Some(NodeStatus::Evicted);
+        let is_faulty =
+            |node: &&NodeTrack| node.is_unhealthy() && node.status() != Some(NodeStatus::Evicted);
         let of_nodes = self.nodes.values().filter(is_faulty).filter_map(|node| node.incident);
-        let cuts = self.incidents.active_cuts.iter().filter(|cut| self.can_affect_quorum(&cut.cuts));
+        let cuts =
+            self.incidents.active_cuts.iter().filter(|cut| self.can_affect_quorum(&cut.cuts));
         of_nodes.chain(cuts.map(|cut| cut.incident)).max()
     }
 
@@ -592,7 +703,8 @@ impl HistoryState {
         let mut links = cuts.links.iter().chain(&cuts.partial_links);
         let affects_network = links.any(|(from, to)| self.is_running(from) && self.is_running(to))
             || cuts.cables.iter().any(|node| self.is_running(node));
-        let affects_storage = !cuts.devices.is_empty() || cuts.storage.iter().any(|node| self.is_running(node));
+        let affects_storage =
+            !cuts.devices.is_empty() || cuts.storage.iter().any(|node| self.is_running(node));
         let has_witness = self.membership().is_some_and(|membership| membership.witness.is_some());
         affects_network || (affects_storage && has_witness) || !cuts.sites.is_empty()
     }
@@ -607,7 +719,9 @@ impl HistoryState {
         let witness = self.assess_witness(membership);
         let votes = self.assess_votes(membership, &witness);
         let before = self.votes.last().map(|votes| votes.status);
-        let had_quorum = |status| matches!(status, QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::InGrace);
+        let had_quorum = |status| {
+            matches!(status, QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::InGrace)
+        };
         if let (WitnessStatus::Held, Some(host)) = &witness
             && self.witness.last().is_some_and(|last| *last != witness)
             && matches!(before, Some(QuorumStatus::InGrace | QuorumStatus::Lost))
@@ -617,8 +731,9 @@ impl HistoryState {
         }
         if votes.status == QuorumStatus::Lost && before.is_some_and(had_quorum) {
             let number = self.latest_fault_in_force();
-            let number =
-                number.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::LostContact, Item::default()));
+            let number = number.unwrap_or_else(|| {
+                self.incidents.add_cause(self.now, StepKind::LostContact, Item::default())
+            });
             self.incidents.add(
                 number,
                 self.now,
@@ -640,15 +755,21 @@ impl HistoryState {
 
     fn assess_witness(&self, membership: &Membership) -> (WitnessStatus, Option<String>) {
         let Some(witness) = &membership.witness else { return (WitnessStatus::Absent, None) };
-        // A node that has lost the device believes for a moment that it holds it, so the latest claim counts.
-        let claims =
-            || self.nodes.iter().filter(|(_, node)| node.current_report().is_some_and(|report| report.holds_witness));
+        // A node that has lost the device believes for a moment that it holds it, so the latest
+        // claim counts.
+        let claims = || {
+            self.nodes.iter().filter(|(_, node)| {
+                node.current_report().is_some_and(|report| report.holds_witness)
+            })
+        };
         let is_agreed = |name: &String| witness.host.as_ref() == Some(name);
-        let rank = |(name, node): &(&String, &NodeTrack)| (node.quorate_lineage(), !is_agreed(name));
+        let rank =
+            |(name, node): &(&String, &NodeTrack)| (node.quorate_lineage(), !is_agreed(name));
         if let Some((name, _)) = claims().max_by_key(rank) {
             return (WitnessStatus::Held, Some(name.clone()));
         }
-        match witness.host.as_ref().and_then(|host| self.nodes.get(host)).map(|node| node.evidence) {
+        match witness.host.as_ref().and_then(|host| self.nodes.get(host)).map(|node| node.evidence)
+        {
             Some(Evidence::ReplicatedState) => (WitnessStatus::Held, witness.host.clone()),
             Some(Evidence::Missing) => (WitnessStatus::Unknown, witness.host.clone()),
             Some(Evidence::OwnRecords | Evidence::ServiceGone | Evidence::NothingRuns) | None => {
@@ -657,30 +778,49 @@ impl HistoryState {
         }
     }
 
-    fn assess_votes(&self, membership: &Membership, witness: &(WitnessStatus, Option<String>)) -> Votes {
+    fn assess_votes(
+        &self,
+        membership: &Membership,
+        witness: &(WitnessStatus, Option<String>),
+    ) -> Votes {
         let has_witness_vote = membership.witness.as_ref().is_some_and(|witness| witness.has_vote);
-        let voters = || membership.nodes.iter().filter(|member| member.has_vote).map(|member| &member.name);
+        let voters =
+            || membership.nodes.iter().filter(|member| member.has_vote).map(|member| &member.name);
         let total = voters().count() + usize::from(has_witness_vote) + membership.orphaned_votes;
         let votes_of = |is_on_side: &dyn Fn(&String, &NodeTrack) -> bool| {
-            let is_present = |name: &&String| self.nodes.get(*name).is_some_and(|node| is_on_side(name, node));
-            let holder =
-                witness.1.as_ref().filter(|_| has_witness_vote && witness.0 == WitnessStatus::Held).filter(is_present);
-            voters().filter(is_present).cloned().chain(holder.map(|_| WITNESS.to_owned())).collect::<Vec<_>>()
+            let is_present =
+                |name: &&String| self.nodes.get(*name).is_some_and(|node| is_on_side(name, node));
+            let holder = witness
+                .1
+                .as_ref()
+                .filter(|_| has_witness_vote && witness.0 == WitnessStatus::Held)
+                .filter(is_present);
+            voters()
+                .filter(is_present)
+                .cloned()
+                .chain(holder.map(|_| WITNESS.to_owned()))
+                .collect::<Vec<_>>()
         };
-        let names: Vec<String> = voters().cloned().chain(has_witness_vote.then(|| WITNESS.to_owned())).collect();
-        let has_lease =
-            |node: &NodeTrack| node.quorate_lineage().is_some() || node.evidence == Evidence::ReplicatedState;
+        let names: Vec<String> =
+            voters().cloned().chain(has_witness_vote.then(|| WITNESS.to_owned())).collect();
+        let has_lease = |node: &NodeTrack| {
+            node.quorate_lineage().is_some() || node.evidence == Evidence::ReplicatedState
+        };
         let is_in_grace = |node: &NodeTrack| node.status() == Some(NodeStatus::InGrace);
         if self.nodes.values().any(has_lease) {
             let is_forced = membership.nodes.iter().any(|member| member.is_superseded);
             let status = if is_forced { QuorumStatus::Forced } else { QuorumStatus::Kept };
-            let is_of_lineage =
-                |node: &NodeTrack| node.current_report().is_none_or(|report| report.lineage == self.lineage);
-            let present = votes_of(&|_, node| (has_lease(node) || is_in_grace(node)) && is_of_lineage(node));
+            let is_of_lineage = |node: &NodeTrack| {
+                node.current_report().is_none_or(|report| report.lineage == self.lineage)
+            };
+            let present =
+                votes_of(&|_, node| (has_lease(node) || is_in_grace(node)) && is_of_lineage(node));
             return Votes { status, total, voters: names, present };
         }
         let sides = self.nodes.values().filter_map(NodeTrack::current_report).map(|report| {
-            votes_of(&|name, node| !report.unheard.contains(name) && !node.is_ended() && !node.is_frozen())
+            votes_of(&|name, node| {
+                !report.unheard.contains(name) && !node.is_ended() && !node.is_frozen()
+            })
         });
         let mut votes = Votes {
             status: QuorumStatus::Lost,

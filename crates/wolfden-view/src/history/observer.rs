@@ -4,16 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use wolfden_api::call::Cause;
-use wolfden_api::codes::events::{RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE};
+use wolfden_api::codes::events::{
+    RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE,
+};
 use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::state::{
-    ClusterState, DrainStatus, Group, InterfaceState, Network, NetworkState, Node, NodeState, Resource, ResourceState,
+    ClusterState, DrainStatus, Group, InterfaceState, Network, NetworkState, Node, NodeState,
+    Resource, ResourceState,
 };
 use wolfden_engine::{Activity, Change, Effect, Engine, MembershipPhase, Notice, Subject};
 
 use super::record::{
-    Fact, FailureDecision, Member, MemberState, Membership, NodeReport, Record, Replicated, Role, RoleResource,
-    StopReason, Version, Witness,
+    Fact, FailureDecision, Member, MemberState, Membership, NodeReport, Record, Replicated, Role,
+    RoleResource, StopReason, Version, Witness,
 };
 use crate::lookup::node_name;
 
@@ -45,8 +48,8 @@ struct LocalStatus {
 }
 
 impl NodeObserver {
-    /// For the node with this name. `is_forced`: this start of its service has forced quorum. Its engine knows only that some
-    /// start has.
+    /// For the node with this name. `is_forced`: this start of its service has forced quorum. Its
+    /// engine knows only that some start has.
     #[must_use]
     pub fn new(node: &str, is_forced: bool) -> NodeObserver {
         NodeObserver {
@@ -59,10 +62,19 @@ impl NodeObserver {
         }
     }
 
-    /// Appends the records of the engine's last step, which was at `at` by the history's clock and at `now` by the engine's.
-    /// It must see every step, with its effects, from its first call on.
-    pub fn observe(&mut self, at: Time, now: Time, engine: &Engine, effects: &[Effect], records: &mut Vec<Record>) {
-        if let Some(Effect::Fatal(reason)) = effects.iter().find(|effect| matches!(effect, Effect::Fatal(_))) {
+    /// Appends the records of the engine's last step, which was at `at` by the history's clock and
+    /// at `now` by the engine's. It must see every step, with its effects, from its first call on.
+    pub fn observe(
+        &mut self,
+        at: Time,
+        now: Time,
+        engine: &Engine,
+        effects: &[Effect],
+        records: &mut Vec<Record>,
+    ) {
+        if let Some(Effect::Fatal(reason)) =
+            effects.iter().find(|effect| matches!(effect, Effect::Fatal(_)))
+        {
             self.fatal_error = Some(reason.clone());
         }
         let is_first = self.status.is_none();
@@ -75,12 +87,14 @@ impl NodeObserver {
             fact: Fact::Resource { node: self.node.clone(), resource, activity, failure },
         };
         if is_first {
-            records.extend(engine.activities().map(|(resource, activity)| record(resource, activity, None)));
+            records.extend(
+                engine.activities().map(|(resource, activity)| record(resource, activity, None)),
+            );
         } else {
             let changes = engine.activity_changes().iter();
-            records.extend(
-                changes.map(|change| record(change.resource, change.activity, describe(change.failure.as_ref()))),
-            );
+            records.extend(changes.map(|change| {
+                record(change.resource, change.activity, describe(change.failure.as_ref()))
+            }));
         }
     }
 
@@ -100,18 +114,24 @@ impl NodeObserver {
         let detection = state.config.detection_time();
         // A node that was frozen has heard nobody, which says nothing about the others.
         let has_listened = now.since(std::mem::replace(&mut self.listened_at, now)) < detection;
-        let is_unheard = |id: &NodeId| engine.last_heard(*id).is_none_or(|heard| now.since(heard) >= detection);
+        let is_unheard =
+            |id: &NodeId| engine.last_heard(*id).is_none_or(|heard| now.since(heard) >= detection);
         let unheard: Vec<NodeId> = state.nodes.keys().copied().filter(is_unheard).collect();
         // After a freeze its last report is in doubt, so it is repeated.
         if is_same && has_listened && unheard == self.unheard {
             return;
         }
         // A new node may have the id of an evicted one, whose last heartbeat is not its own.
-        let has_joined = |id: &NodeId| state.nodes.get(id).is_some_and(|node| node.state != NodeState::Joining);
-        for id in unheard.iter().filter(|id| has_listened && has_joined(id) && !self.unheard.contains(id)) {
+        let has_joined =
+            |id: &NodeId| state.nodes.get(id).is_some_and(|node| node.state != NodeState::Joining);
+        for id in
+            unheard.iter().filter(|id| has_listened && has_joined(id) && !self.unheard.contains(id))
+        {
             let Some(heard) = engine.last_heard(*id) else { continue };
-            records
-                .push(Record { at: (at - now.since(heard)).0, fact: Fact::LastHeard { node: node_name(state, *id) } });
+            records.push(Record {
+                at: (at - now.since(heard)).0,
+                fact: Fact::LastHeard { node: node_name(state, *id) },
+            });
         }
         let report = NodeReport {
             phase: status.phase,
@@ -138,23 +158,35 @@ pub struct StateObserver {
 }
 
 impl StateObserver {
-    /// Appends the records of what has changed, if the engine's state is newer than the last one seen. `effects` are those of
-    /// its last step, which was at `at`.
-    pub fn observe(&mut self, at: Time, engine: &Engine, effects: &[Effect], records: &mut Vec<Record>) {
+    /// Appends the records of what has changed, if the engine's state is newer than the last one
+    /// seen. `effects` are those of its last step, which was at `at`.
+    pub fn observe(
+        &mut self,
+        at: Time,
+        engine: &Engine,
+        effects: &[Effect],
+        records: &mut Vec<Record>,
+    ) {
         let state = engine.state();
-        if !engine.has_state() || self.state.as_ref().is_some_and(|seen| seen.applied >= state.applied) {
+        if !engine.has_state()
+            || self.state.as_ref().is_some_and(|seen| seen.applied >= state.applied)
+        {
             return;
         }
         let before = self.state.replace(engine.snapshot());
         let before = before.as_deref();
         let lineage = engine.config().lineage;
         let mut push = |index, object| {
-            records.push(Record { at: at.0, fact: Fact::Replicated { version: Version { lineage, index }, object } });
+            records.push(Record {
+                at: at.0,
+                fact: Fact::Replicated { version: Version { lineage, index }, object },
+            });
         };
         if before.is_none() {
             push(state.applied, Replicated::Roles(state.groups.keys().copied().collect()));
         }
-        // Another node may have recorded a state in between, which this one has to supersede even if it looks unchanged here.
+        // Another node may have recorded a state in between, which this one has to supersede even
+        // if it looks unchanged here.
         let has_skipped = before.is_none_or(|before| before.applied + 1 < state.applied);
         if before.is_none_or(|before| has_membership_changed(before, state)) {
             let up = state.nodes.values().filter(|node| node.state == NodeState::Up);
@@ -184,10 +216,14 @@ impl StateObserver {
             for notice in decisions.get(role.name.as_str()).into_iter().flatten() {
                 role.reasons.extend(notice.reasons.iter().take(MAX_REASONS).cloned());
                 if let Some(Change::MoveStarted(kind)) = notice.change {
-                    last_move = Some((kind, notice.position.map_or(state.applied, |position| position.index)));
+                    last_move = Some((
+                        kind,
+                        notice.position.map_or(state.applied, |position| position.index),
+                    ));
                 }
             }
-            // A node that catches up applies moves that are long over. Under their own index they are known to be old.
+            // A node that catches up applies moves that are long over. Under their own index they
+            // are known to be old.
             match last_move.filter(|(kind, _)| role.moving != Some(*kind)) {
                 Some((kind, index)) if index < state.applied => {
                     push(index, Replicated::Role(Role { moving: Some(kind), ..role.clone() }));
@@ -220,12 +256,15 @@ fn failure_decision(role: &Role, notices: &[&Notice]) -> Option<FailureDecision>
     for notice in notices {
         let is_restart = notice.change == Some(Change::RestartScheduled);
         let is_relevant = match &notice.subject {
-            Some(Subject::Resource(name)) => {
-                role.resources.iter().any(|resource| resource.name == *name && (is_restart || resource.is_left_failed))
-            }
+            Some(Subject::Resource(name)) => role
+                .resources
+                .iter()
+                .any(|resource| resource.name == *name && (is_restart || resource.is_left_failed)),
             Some(Subject::Group(name)) => {
-                matches!(notice.event, Some(RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE | RCM_GROUP_TERMINAL_FAILURE))
-                    && *name == role.name
+                matches!(
+                    notice.event,
+                    Some(RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE | RCM_GROUP_TERMINAL_FAILURE)
+                ) && *name == role.name
             }
             Some(Subject::Node(_) | Subject::ResourceType(_)) | None => false,
         };
@@ -244,11 +283,14 @@ fn failure_decision(role: &Role, notices: &[&Notice]) -> Option<FailureDecision>
 
 /// The notices that give reasons for something other than a move.
 fn policy_notices(effects: &[Effect]) -> Vec<&Notice> {
-    let notices = effects
-        .iter()
-        .filter_map(|effect| if let Effect::Notice(notice) = effect { Some(notice.as_ref()) } else { None });
+    let notices = effects.iter().filter_map(|effect| {
+        if let Effect::Notice(notice) = effect { Some(notice.as_ref()) } else { None }
+    });
     notices
-        .filter(|notice| !notice.reasons.is_empty() && matches!(notice.change, None | Some(Change::RestartScheduled)))
+        .filter(|notice| {
+            !notice.reasons.is_empty()
+                && matches!(notice.change, None | Some(Change::RestartScheduled))
+        })
         .collect()
 }
 
@@ -267,10 +309,13 @@ fn has_config_changed(before: &ClusterState, after: &ClusterState) -> bool {
 fn changed_groups(before: Option<&ClusterState>, after: &ClusterState) -> BTreeSet<Guid> {
     let Some(before) = before else { return after.groups.keys().copied().collect() };
     let mut changed = BTreeSet::new();
-    for (old, new) in before.groups.diff(&after.groups).into_iter().filter(|(old, new)| old != new) {
+    for (old, new) in before.groups.diff(&after.groups).into_iter().filter(|(old, new)| old != new)
+    {
         changed.extend(old.or(new).map(|group| group.id));
     }
-    for (old, new) in before.resources.diff(&after.resources).into_iter().filter(|(old, new)| old != new) {
+    for (old, new) in
+        before.resources.diff(&after.resources).into_iter().filter(|(old, new)| old != new)
+    {
         changed.extend(old.into_iter().chain(new).map(|resource| resource.group));
     }
     if has_config_changed(before, after) {
@@ -302,7 +347,8 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         has_vote: voters.contains(&node.voter),
     };
     let is_impaired = |network: &&Network| {
-        let has_failed = |node: &NodeId| state.interface_state(network, *node) == InterfaceState::Failed;
+        let has_failed =
+            |node: &NodeId| state.interface_state(network, *node) == InterfaceState::Failed;
         matches!(state.network_state(network), NetworkState::Partitioned | NetworkState::Down)
             || network.interfaces.keys().any(has_failed)
     };
@@ -321,20 +367,28 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         detection_ms: state.config.detection_time().0,
         detection_rule: Some(state.config.heartbeats().describe()),
         grace_ms: state.config.heartbeats().grace_timeout().0,
-        impaired_networks: networks.filter(is_impaired).map(|network| network.name.clone()).collect(),
+        impaired_networks: networks
+            .filter(is_impaired)
+            .map(|network| network.name.clone())
+            .collect(),
     }
 }
 
 fn role(state: &ClusterState, group: &Group) -> Role {
     let resource = |(resource, is_top_level): (&Resource, bool)| {
-        let has_failed = matches!(resource.state, ResourceState::Failed | ResourceState::DelayRestartingResource);
+        let has_failed = matches!(
+            resource.state,
+            ResourceState::Failed | ResourceState::DelayRestartingResource
+        );
         RoleResource {
             id: resource.id,
             name: resource.config.name.clone(),
             is_top_level,
             is_wanted: state.is_wanted(resource) && !group.deleting,
             activity: Some(activity(resource.state)),
-            failure: describe(resource.failing.as_ref().or(resource.last_cause.as_ref().filter(|_| has_failed))),
+            failure: describe(
+                resource.failing.as_ref().or(resource.last_cause.as_ref().filter(|_| has_failed)),
+            ),
             is_left_failed: resource.state == ResourceState::Failed && group.moving.is_none(),
         }
     };
@@ -353,16 +407,22 @@ fn role(state: &ClusterState, group: &Group) -> Role {
 }
 
 fn stop_reason(state: &ClusterState, group: &Group) -> Option<StopReason> {
-    if let Some(preemptor) = state.capacity.preempted.get(&group.id).and_then(|id| state.groups.get(id)) {
+    if let Some(preemptor) =
+        state.capacity.preempted.get(&group.id).and_then(|id| state.groups.get(id))
+    {
         return Some(StopReason::Preempted { by: preemptor.config.name.clone() });
     }
     if group.awaits_host {
         return Some(StopReason::NoHost);
     }
-    let is_wanted = |id: &Guid| state.resources.get(id).is_some_and(|provider| state.is_wanted(provider));
-    let is_running = |resource: &&Resource| activity(resource.state) != Activity::Stopped && state.is_wanted(resource);
+    let is_wanted =
+        |id: &Guid| state.resources.get(id).is_some_and(|provider| state.is_wanted(provider));
+    let is_running = |resource: &&Resource| {
+        activity(resource.state) != Activity::Stopped && state.is_wanted(resource)
+    };
     state.resources_of(group.id).filter(is_running).find_map(|resource| {
-        let set = resource.config.dependencies.sets().iter().find(|set| !set.iter().any(is_wanted))?;
+        let set =
+            resource.config.dependencies.sets().iter().find(|set| !set.iter().any(is_wanted))?;
         let mut providers: Vec<String> = set.iter().map(|id| state.resource_name(*id)).collect();
         providers.sort();
         Some(StopReason::NoProvider { dependent: resource.config.name.clone(), providers })

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 /// What ran where and when, what went wrong, and what to say about it.
 ///
-/// The spans of a lane are contiguous, oldest first, and the last one ends at `To`. Before its first span an object did not
-/// exist, or nothing is kept of it. Only the first and the last span of a lane can have no length.
+/// The spans of a lane are contiguous, oldest first, and the last one ends at `To`. Before its
+/// first span an object did not exist, or nothing is kept of it. Only the first and the last span
+/// of a lane can have no length.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -23,7 +24,8 @@ pub struct History {
     pub quorum: Vec<QuorumSpan>,
     /// Empty if there never was a witness.
     pub witness: Vec<WitnessSpan>,
-    /// The times during which a lab or the simulator had cut something, oldest first. Not contiguous.
+    /// The times during which a lab or the simulator had cut something, oldest first. Not
+    /// contiguous.
     pub cuts: Vec<CutSpan>,
     /// Oldest first.
     pub incidents: Vec<Incident>,
@@ -44,7 +46,9 @@ impl History {
     #[must_use]
     pub fn role(&self, name: &str) -> Option<&RoleLane> {
         let named = self.roles.iter().filter(|lane| wolfden_api::names::same(&lane.name, name));
-        named.max_by_key(|lane| lane.spans.last().map(|span| (span.state != RoleStatus::Deleted, span.from)))
+        named.max_by_key(|lane| {
+            lane.spans.last().map(|span| (span.state != RoleStatus::Deleted, span.from))
+        })
     }
 
     /// The lane of the node with this name.
@@ -129,7 +133,8 @@ pub struct RoleSpan {
     pub also_on: Vec<String>,
 }
 
-/// What a role or a resource does. A role is judged by its *top-level* resources, on which no other depends.
+/// What a role or a resource does. A role is judged by its *top-level* resources, on which no other
+/// depends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum RoleStatus {
@@ -179,8 +184,9 @@ pub struct ResourceLane {
     pub spans: Vec<RoleSpan>,
 }
 
-/// The time from when a role stopped serving, although it should serve, until it served again or was taken offline.
-/// Stopping, starting and running without a client network count. A role's first start does not.
+/// The time from when a role stopped serving, although it should serve, until it served again or
+/// was taken offline. Stopping, starting and running without a client network count. A role's first
+/// start does not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -188,7 +194,8 @@ pub struct Outage {
     pub from: u64,
     /// Null while it lasts.
     pub to: Option<u64>,
-    /// If false, the role's state was unknown for a part of the time, so it was away for at most this long.
+    /// If false, the role's state was unknown for a part of the time, so it was away for at most
+    /// this long.
     pub is_exact: bool,
     /// Where it served before.
     pub from_node: String,
@@ -217,9 +224,11 @@ pub struct QuorumSpan {
     /// How many votes count, the witness's included. 0: not known.
     pub votes: usize,
     pub needed: usize,
-    /// Who has these votes. A node without quorum may know only an older set. The witness is `witness`.
+    /// Who has these votes. A node without quorum may know only an older set. The witness is
+    /// `witness`.
     pub voters: Vec<String>,
-    /// The voters that are with the side that has quorum or, if none has, the most votes. The witness is `witness`.
+    /// The voters that are with the side that has quorum or, if none has, the most votes. The
+    /// witness is `witness`.
     pub present: Vec<String>,
 }
 
@@ -231,7 +240,8 @@ pub enum QuorumStatus {
     Kept,
     /// The same, because quorum was forced, and nodes that were away then have not joined yet.
     Forced,
-    /// No node has, but some keep their roles running while they elect a leader or arbitrate for the witness.
+    /// No node has, but some keep their roles running while they elect a leader or arbitrate for
+    /// the witness.
     InGrace,
     /// No node has.
     Lost,
@@ -310,7 +320,8 @@ pub struct Incident {
 pub struct IncidentCause {
     pub at: u64,
     pub kind: IncidentKind,
-    /// The nodes that it hit; for a cut, the ends of the links and the nodes whose cables or storage paths were cut.
+    /// The nodes that it hit; for a cut, the ends of the links and the nodes whose cables or
+    /// storage paths were cut.
     pub nodes: Vec<String>,
     /// The roles that failed or were moved.
     pub roles: Vec<String>,
@@ -361,7 +372,8 @@ pub struct IncidentStep {
     /// A few words for a time axis, such as `n1 killed`.
     pub label: String,
     pub text: Text,
-    /// The deciding reasons: a property with its value, a rule, or the slowest resource. One clause each.
+    /// The deciding reasons: a property with its value, a rule, or the slowest resource. One clause
+    /// each.
     pub reasons: Vec<String>,
     /// For a decision: what the cluster considered, one sentence each.
     pub why: Vec<String>,

@@ -1,5 +1,6 @@
-//! Records: what a history is made from. Each states how one object *is* from its time on, so a later record of the same
-//! object replaces an earlier one, and the latest record of each object is a complete starting point.
+//! Records: what a history is made from. Each states how one object *is* from its time on, so a
+//! later record of the same object replaces an earlier one, and the latest record of each object is
+//! a complete starting point.
 
 use std::collections::BTreeSet;
 
@@ -20,11 +21,14 @@ pub struct Record {
 }
 
 impl Record {
-    /// Its size in memory, in units of a plain record. The record of a role lists all of the role's resources.
+    /// Its size in memory, in units of a plain record. The record of a role lists all of the role's
+    /// resources.
     pub(super) fn weight(&self) -> usize {
         const RESOURCES_PER_UNIT: usize = 4;
         match &self.fact {
-            Fact::Replicated { object: Replicated::Role(role), .. } => 1 + role.resources.len() / RESOURCES_PER_UNIT,
+            Fact::Replicated { object: Replicated::Role(role), .. } => {
+                1 + role.resources.len() / RESOURCES_PER_UNIT
+            }
             _plain => 1,
         }
     }
@@ -34,8 +38,9 @@ impl Record {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all_fields = "PascalCase")]
 pub enum Fact {
-    /// From a node: its own records begin. Whatever it reported before is void, and nothing runs there unless a record says so.
-    /// Without such records, a node is taken to run what the replicated state says, for as long as it is a member.
+    /// From a node: its own records begin. Whatever it reported before is void, and nothing runs
+    /// there unless a record says so. Without such records, a node is taken to run what the
+    /// replicated state says, for as long as it is a member.
     RecordsBegin { node: String },
     /// From whoever gathers records: those of this node end here, for the time being.
     RecordsEnd { node: String },
@@ -43,7 +48,8 @@ pub enum Fact {
     Node { node: String, report: NodeReport },
     /// From a node, about a resource on it. `failure` says why it has stopped, if it failed.
     Resource { node: String, resource: Guid, activity: Activity, failure: Option<String> },
-    /// From a node: this is the last time that it heard `node` before it missed it. It is recorded only then.
+    /// From a node: this is the last time that it heard `node` before it missed it. It is recorded
+    /// only then.
     LastHeard { node: String },
     /// From any node or log: a part of the replicated state.
     Replicated { version: Version, object: Replicated },
@@ -55,7 +61,8 @@ pub enum Fact {
     Cuts(Cuts),
     /// From a node: it was held up for this long, until the time of the record.
     Delayed { node: String, delay: Delay, length_ms: u64 },
-    /// From a lab: its computer was paused or overloaded for this long, until about the time of the record.
+    /// From a lab: its computer was paused or overloaded for this long, until about the time of the
+    /// record.
     Stalled { length_ms: u64 },
 }
 
@@ -89,7 +96,8 @@ pub struct NodeReport {
     pub unheard: BTreeSet<String>,
 }
 
-/// Orders the states of a cluster: of two records of one object, the one with the greater index holds, whichever came first.
+/// Orders the states of a cluster: of two records of one object, the one with the greater index
+/// holds, whichever came first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Version {
@@ -122,9 +130,11 @@ pub struct Membership {
     pub detection_ms: u64,
     /// The properties that determine `detection_ms`, with their values.
     pub detection_rule: Option<String>,
-    /// How long a node keeps its roles running without contact with a majority; 0 if that is not known.
+    /// How long a node keeps its roles running without contact with a majority; 0 if that is not
+    /// known.
     pub grace_ms: u64,
-    /// The names of the networks that are partitioned or down, or on which an interface has failed, if there are several.
+    /// The names of the networks that are partitioned or down, or on which an interface has failed,
+    /// if there are several.
     pub impaired_networks: Vec<String>,
 }
 
@@ -201,7 +211,8 @@ pub struct FailureDecision {
     pub reasons: Vec<String>,
 }
 
-/// Why the cluster stops a role that is wanted online, has not failed and does not move. Objects are given by name.
+/// Why the cluster stops a role that is wanted online, has not failed and does not move. Objects
+/// are given by name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all_fields = "PascalCase")]
 pub enum StopReason {
@@ -238,7 +249,8 @@ pub enum Process {
     Running,
     /// All were frozen, so nothing is served there.
     Frozen,
-    /// The service alone was frozen. Its resources run until a [`Fact::Resource`] from the same source says otherwise.
+    /// The service alone was frozen. Its resources run until a [`Fact::Resource`] from the same
+    /// source says otherwise.
     ServiceFrozen,
     /// They were killed on purpose.
     Killed,
@@ -277,12 +289,32 @@ impl From<&LabView> for Cuts {
         let ends = |link: &crate::lab::LinkView| (link.from.clone(), link.to.clone());
         Cuts {
             links: lab.links.iter().filter(|link| link.cut).map(ends).collect(),
-            partial_links: lab.links.iter().filter(|link| !link.cut && !link.cut_on.is_empty()).map(ends).collect(),
-            cables: lab.nodes.iter().filter(|node| !node.unplugged.is_empty()).map(|node| node.name.clone()).collect(),
-            storage: lab.nodes.iter().filter(|node| node.storage_cut).map(|node| node.name.clone()).collect(),
+            partial_links: lab
+                .links
+                .iter()
+                .filter(|link| !link.cut && !link.cut_on.is_empty())
+                .map(ends)
+                .collect(),
+            cables: lab
+                .nodes
+                .iter()
+                .filter(|node| !node.unplugged.is_empty())
+                .map(|node| node.name.clone())
+                .collect(),
+            storage: lab
+                .nodes
+                .iter()
+                .filter(|node| node.storage_cut)
+                .map(|node| node.name.clone())
+                .collect(),
             devices: lab.cut_devices.iter().cloned().collect(),
             limitations: lab.limitations.iter().cloned().collect(),
-            sites: lab.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect(),
+            sites: lab
+                .sites
+                .iter()
+                .filter(|site| site.down)
+                .map(|site| site.name.clone())
+                .collect(),
         }
     }
 }
@@ -302,7 +334,8 @@ pub struct NodeRecords {
     pub records: Vec<Record>,
 }
 
-/// A position in a node's records. The default stands before all of them. Its fields fit into a query string.
+/// A position in a node's records. The default stands before all of them. Its fields fit into a
+/// query string.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default)]

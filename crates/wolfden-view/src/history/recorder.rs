@@ -6,9 +6,12 @@ use wolfden_api::{Guid, Millis, Time};
 use wolfden_engine::{Activity, Effect, Engine};
 
 use super::observer::{NodeObserver, StateObserver};
-use super::record::{Delay, Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version};
+use super::record::{
+    Delay, Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version,
+};
 
-/// How many records a node keeps, by [`Record::weight`]. Of older ones it keeps the latest of each object.
+/// How many records a node keeps, by [`Record::weight`]. Of older ones it keeps the latest of each
+/// object.
 const MAX_RECORDS: usize = 10_000;
 
 /// The records of one incarnation of a node's service.
@@ -51,8 +54,8 @@ impl Recorder {
         }
     }
 
-    /// Records what the engine's last step has changed. Called after every step, with its effects. The step was at `at` by
-    /// the history's clock and at `now` by the engine's.
+    /// Records what the engine's last step has changed. Called after every step, with its effects.
+    /// The step was at `at` by the history's clock and at `now` by the engine's.
     pub fn observe(&mut self, at: Time, now: Time, engine: &Engine, effects: &[Effect]) {
         let mut records = Vec::new();
         self.replicated.observe(at, engine, effects, &mut records);
@@ -69,7 +72,8 @@ impl Recorder {
     pub(super) fn append(&mut self, records: Vec<Record>) {
         self.weight += records.iter().map(Record::weight).sum::<usize>();
         self.records.extend(records);
-        // The records of one step go together: a part of them is no state that the cluster ever had.
+        // The records of one step go together: a part of them is no state that the cluster ever
+        // had.
         while let Some(first) = self.records.front()
             && (self.weight > MAX_RECORDS || self.dropped.count > 0 && first.at <= self.dropped.at)
             && let Some(record) = self.records.pop_front()
@@ -79,15 +83,23 @@ impl Recorder {
         }
     }
 
-    /// The records from `cursor` on. If some of those are no longer kept, they begin anew with a whole state.
+    /// The records from `cursor` on. If some of those are no longer kept, they begin anew with a
+    /// whole state.
     #[must_use]
     pub fn records(&self, cursor: RecordCursor, now: Time) -> NodeRecords {
         let known = if cursor.incarnation == self.incarnation { cursor.count } else { 0 };
-        let mut records = if known < self.dropped.count { self.dropped.to_records(&self.node) } else { Vec::new() };
-        let skipped = usize::try_from(known.saturating_sub(self.dropped.count)).unwrap_or(usize::MAX);
+        let mut records = if known < self.dropped.count {
+            self.dropped.to_records(&self.node)
+        } else {
+            Vec::new()
+        };
+        let skipped =
+            usize::try_from(known.saturating_sub(self.dropped.count)).unwrap_or(usize::MAX);
         records.extend(self.records.iter().skip(skipped).cloned());
-        let next =
-            RecordCursor { incarnation: self.incarnation, count: self.dropped.count + self.records.len() as u64 };
+        let next = RecordCursor {
+            incarnation: self.incarnation,
+            count: self.dropped.count + self.records.len() as u64,
+        };
         NodeRecords { node: self.node.clone(), now: now.0, next, records }
     }
 }
@@ -98,8 +110,12 @@ impl CompactedState {
         self.at = self.at.max(record.at);
         match record.fact {
             report @ Fact::Node { .. } => self.report = Some(report),
-            Fact::Resource { resource, activity: Activity::Stopped, .. } => _ = self.resources.remove(&resource),
-            Fact::Resource { resource, activity, .. } => _ = self.resources.insert(resource, activity),
+            Fact::Resource { resource, activity: Activity::Stopped, .. } => {
+                _ = self.resources.remove(&resource)
+            }
+            Fact::Resource { resource, activity, .. } => {
+                _ = self.resources.insert(resource, activity)
+            }
             Fact::Replicated { version, object } => {
                 self.version = version;
                 match object {
@@ -132,7 +148,9 @@ impl CompactedState {
             activity: *activity,
             failure: None,
         });
-        let facts = replicated.chain([Fact::RecordsBegin { node: node.to_owned() }]).chain(self.report.clone());
+        let facts = replicated
+            .chain([Fact::RecordsBegin { node: node.to_owned() }])
+            .chain(self.report.clone());
         facts.chain(resources).map(|fact| Record { at: self.at, fact }).collect()
     }
 }
@@ -141,14 +159,19 @@ impl CompactedState {
 mod tests {
     use wolfden_engine::{Lineage, MembershipPhase};
 
-    use super::super::{HistoryBuilder, Member, NodeReport, NodeStatus, Process, RoleResource, RoleStatus};
+    use super::super::{
+        HistoryBuilder, Member, NodeReport, NodeStatus, Process, RoleResource, RoleStatus,
+    };
     use super::*;
 
     const START: u64 = 1_000_000;
     const APP: Guid = Guid(2);
 
     fn activity(at: u64, activity: Activity) -> Record {
-        Record { at, fact: Fact::Resource { node: "n1".to_owned(), resource: APP, activity, failure: None } }
+        Record {
+            at,
+            fact: Fact::Resource { node: "n1".to_owned(), resource: APP, activity, failure: None },
+        }
     }
 
     /// The recorder of n1, the only node, on which Web is online at [`START`].
@@ -185,7 +208,10 @@ mod tests {
             is_cut_off_from_clients: false,
             unheard: Default::default(),
         };
-        let replicated = |object| Fact::Replicated { version: Version { index: 1, ..Version::default() }, object };
+        let replicated = |object| Fact::Replicated {
+            version: Version { index: 1, ..Version::default() },
+            object,
+        };
         let facts = [
             replicated(Replicated::Membership(Membership { nodes, ..Membership::default() })),
             replicated(Replicated::Role(role)),
@@ -206,7 +232,10 @@ mod tests {
     fn repeated_answer_counts_once() {
         let (mut recorder, mut builder) = (recorder(), HistoryBuilder::default());
         ask(&mut builder, &recorder, START);
-        recorder.append(vec![activity(START + 100, Activity::Stopped), activity(START + 300, Activity::Online)]);
+        recorder.append(vec![
+            activity(START + 100, Activity::Stopped),
+            activity(START + 300, Activity::Online),
+        ]);
         let answer = recorder.records(builder.cursor("n1"), Time(START + 400));
         assert_eq!(answer.records.len(), 2);
         builder.add_node_records(answer.clone(), START + 400);
@@ -221,13 +250,17 @@ mod tests {
         let (mut recorder, mut builder) = (recorder(), HistoryBuilder::default());
         let end = START + 2 * MAX_RECORDS as u64;
         for at in (START + 1..end).step_by(2) {
-            recorder.append(vec![activity(at, Activity::Stopped), activity(at + 1, Activity::Online)]);
+            recorder
+                .append(vec![activity(at, Activity::Stopped), activity(at + 1, Activity::Online)]);
         }
         assert_eq!(recorder.records.len(), MAX_RECORDS);
         ask(&mut builder, &recorder, end);
         let history = builder.history(end);
         assert_eq!(history.from, end - MAX_RECORDS as u64);
-        assert_eq!(history.nodes[0].spans.iter().map(|span| span.state).collect::<Vec<_>>(), [NodeStatus::Up]);
+        assert_eq!(
+            history.nodes[0].spans.iter().map(|span| span.state).collect::<Vec<_>>(),
+            [NodeStatus::Up]
+        );
         assert_eq!(history.roles[0].spans.last().map(|span| span.state), Some(RoleStatus::Online));
     }
 
@@ -237,7 +270,9 @@ mod tests {
 
     #[test]
     fn what_a_lab_later_does_to_a_halted_node_does_not_change_the_past() {
-        for (halt, later) in [(Process::Killed, Process::Stopped), (Process::Frozen, Process::Killed)] {
+        for (halt, later) in
+            [(Process::Killed, Process::Stopped), (Process::Frozen, Process::Killed)]
+        {
             let mut builder = HistoryBuilder::default();
             ask(&mut builder, &recorder(), START + 1_000);
             builder.add(process(START + 1_020, halt));
@@ -245,7 +280,10 @@ mod tests {
             let history = builder.history(START + 15_000);
             let outage = &history.roles[0].outages[0];
             assert_eq!((outage.from, outage.is_exact), (START + 1_020, true), "{halt:?}");
-            assert!(history.incidents[0].steps[0].text.to_string().ends_with("It hosted Web."), "{history:?}");
+            assert!(
+                history.incidents[0].steps[0].text.to_string().ends_with("It hosted Web."),
+                "{history:?}"
+            );
         }
     }
 
@@ -265,7 +303,10 @@ mod tests {
         builder.add_no_answer("n1");
         let history = builder.history(START + 900);
         assert_eq!(history.not_answering, ["n1"]);
-        assert_eq!(history.headlines.last().map(|headline| headline.title.as_str()), Some("No node is responding."));
+        assert_eq!(
+            history.headlines.last().map(|headline| headline.title.as_str()),
+            Some("No node is responding.")
+        );
         ask(&mut builder, &recorder, START + 900);
         assert_eq!(builder.history(START + 900), before);
     }

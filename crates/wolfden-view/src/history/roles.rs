@@ -35,7 +35,8 @@ pub(super) struct RoleTrack {
     is_reassigned: bool,
     /// The incident that is stopping it, or has.
     incident: Option<u64>,
-    /// During an outage: the later incident that has moved it, and tells the further attempts to start it.
+    /// During an outage: the later incident that has moved it, and tells the further attempts to
+    /// start it.
     later_incident: Option<u64>,
     /// It was taken offline while it served, and does not serve again yet.
     offline: Option<OfflineRequest>,
@@ -47,7 +48,8 @@ pub(super) struct RoleTrack {
     stop_reason: Option<StopReason>,
 }
 
-/// As on Windows, a restart is two requests. They count as one if the role is offline for less than this in between.
+/// As on Windows, a restart is two requests. They count as one if the role is offline for less than
+/// this in between.
 const RESTART_GAP_MS: u64 = 1_000;
 
 #[derive(Clone, Debug)]
@@ -66,7 +68,8 @@ struct ResourceTrack {
     name: String,
     is_wanted: bool,
     spans: Spans<Placement>,
-    /// It has been online as a top-level resource and is still wanted, so the role does not serve without it.
+    /// It has been online as a top-level resource and is still wanted, so the role does not serve
+    /// without it.
     is_essential: bool,
     /// Its failure is in an incident. Both its node and the replicated state tell of it.
     is_failure_told: bool,
@@ -99,7 +102,10 @@ pub(super) struct RoleCounts {
 impl RoleCounts {
     fn rename_role(&mut self, old: &str, new: &str) {
         let of_outage = self.last_outage.iter_mut().map(|(name, _)| name);
-        for name in of_outage.chain(self.last_offline.iter_mut().map(|(name, _)| name)).filter(|name| *name == old) {
+        for name in of_outage
+            .chain(self.last_offline.iter_mut().map(|(name, _)| name))
+            .filter(|name| *name == old)
+        {
             new.clone_into(name);
         }
     }
@@ -134,12 +140,19 @@ impl RoleTrack {
 
     pub(super) fn lane(&self, id: Guid, now: u64) -> Option<RoleLane> {
         let (spans, outages) = (to_spans(&self.spans, now), self.outages.iter().cloned().collect());
-        self.status().map(|_| RoleLane { name: self.name.clone(), id: id.to_string(), spans, outages })
+        self.status().map(|_| RoleLane {
+            name: self.name.clone(),
+            id: id.to_string(),
+            spans,
+            outages,
+        })
     }
 
     pub(super) fn resource_lanes(&self, now: u64) -> Vec<ResourceLane> {
-        let lane =
-            |track: &ResourceTrack| ResourceLane { name: track.name.clone(), spans: to_spans(&track.spans, now) };
+        let lane = |track: &ResourceTrack| ResourceLane {
+            name: track.name.clone(),
+            spans: to_spans(&track.spans, now),
+        };
         let mut lanes: Vec<ResourceLane> = self.resources.values().map(lane).collect();
         lanes.sort_by(|a, b| a.name.cmp(&b.name));
         lanes
@@ -148,7 +161,9 @@ impl RoleTrack {
     /// Why the cluster stops it, as a clause; `None` if it does not.
     fn describe_stop_reason(&self) -> Option<String> {
         match &self.stop_reason {
-            Some(StopReason::Preempted { by }) => Some(format!("{by} has a higher priority and needs the memory")),
+            Some(StopReason::Preempted { by }) => {
+                Some(format!("{by} has a higher priority and needs the memory"))
+            }
             Some(StopReason::NoProvider { dependent, providers }) => {
                 let which = if providers.len() == 1 { "which" } else { "all of which" };
                 Some(format!(
@@ -163,14 +178,19 @@ impl RoleTrack {
 
     /// Takes the restart policy's reasons, if they explain a step of this kind.
     fn take_failure_reasons(&mut self, step: StepKind) -> Vec<String> {
-        self.failure_reasons.take_if(|(kind, _)| *kind == step).map(|(_, reasons)| reasons).unwrap_or_default()
+        self.failure_reasons
+            .take_if(|(kind, _)| *kind == step)
+            .map(|(_, reasons)| reasons)
+            .unwrap_or_default()
     }
 
     /// Names the resource that took longest to start or stop between two times.
     fn describe_slowest_resource(&self, since: u64, now: u64) -> Option<String> {
         let mut transitions = Vec::new();
         for resource in self.resources.values() {
-            for (from, to, placement) in resource.spans.iter(now).filter(|(from, ..)| *from >= since) {
+            for (from, to, placement) in
+                resource.spans.iter(now).filter(|(from, ..)| *from >= since)
+            {
                 if placement.status == RoleStatus::Starting {
                     transitions.push((to - from, &resource.name, "starting"));
                 } else if placement.status == RoleStatus::Stopping {
@@ -178,7 +198,8 @@ impl RoleTrack {
                 }
             }
         }
-        let (ms, name, activity) = transitions.into_iter().max().filter(|(ms, ..)| *ms >= MIN_SLOW_RESOURCE_MS)?;
+        let (ms, name, activity) =
+            transitions.into_iter().max().filter(|(ms, ..)| *ms >= MIN_SLOW_RESOURCE_MS)?;
         Some(format!(
             "the slowest resource in {} was {name}, which spent {} {activity}",
             self.name,
@@ -192,26 +213,40 @@ impl RoleTrack {
     }
 
     fn is_essential(&self, resource: &RoleResource) -> bool {
-        resource.is_wanted && self.resources.get(&resource.id).is_some_and(|track| track.is_essential)
+        resource.is_wanted
+            && self.resources.get(&resource.id).is_some_and(|track| track.is_essential)
     }
 
-    /// What the role does on a node where its resources do this; `None`: it neither serves nor starts there.
-    fn status_on(&self, role: &Role, node: &str, activities: &[Activity], is_paused: bool) -> Option<RoleStatus> {
+    /// What the role does on a node where its resources do this; `None`: it neither serves nor
+    /// starts there.
+    fn status_on(
+        &self,
+        role: &Role,
+        node: &str,
+        activities: &[Activity],
+        is_paused: bool,
+    ) -> Option<RoleStatus> {
         let all = || role.resources.iter().zip(activities.iter().copied());
         let counted = || all().filter(|(resource, _)| self.counts(resource));
         let is_up = |activity| matches!(activity, Activity::Online | Activity::Stopping);
-        let is_missing = all().any(|(resource, activity)| self.is_essential(resource) && !is_up(activity));
+        let is_missing =
+            all().any(|(resource, activity)| self.is_essential(resource) && !is_up(activity));
         if !is_missing && counted().any(|(_, activity)| is_up(activity)) {
             // The role keeps serving while a resource that is no longer wanted stops beside others.
             let is_stopping = counted().all(|(_, activity)| activity != Activity::Online)
-                || all().any(|(resource, activity)| self.is_essential(resource) && activity == Activity::Stopping);
+                || all().any(|(resource, activity)| {
+                    self.is_essential(resource) && activity == Activity::Stopping
+                });
             return Some(match () {
                 () if is_stopping => RoleStatus::Stopping,
-                () if counted().all(|(_, activity)| activity == Activity::Online) => RoleStatus::Online,
+                () if counted().all(|(_, activity)| activity == Activity::Online) => {
+                    RoleStatus::Online
+                }
                 () => RoleStatus::Partial,
             });
         }
-        // Between one resource's Online and the next one's, the nodes have to agree. A paused node starts only the witness.
+        // Between one resource's Online and the next one's, the nodes have to agree. A paused node
+        // starts only the witness.
         let goes_on = self.status() == Some(RoleStatus::Starting)
             && !is_paused
             && self.node().is_some_and(|last| last == node)
@@ -237,7 +272,8 @@ fn to_spans(spans: &Spans<Placement>, now: u64) -> Vec<RoleSpan> {
 /// What the records say about a role's resources.
 #[derive(Default)]
 struct RoleActivity {
-    /// For each node on which any is not stopped, the activities of all in order. The owner comes first.
+    /// For each node on which any is not stopped, the activities of all in order. The owner comes
+    /// first.
     nodes: Vec<(String, Vec<Activity>)>,
     /// A node on which they may run unseen.
     unseen_on: Option<String>,
@@ -254,8 +290,11 @@ impl RoleActivity {
         idle: RoleStatus,
         status_on: impl Fn(&str, &[Activity]) -> Option<RoleStatus>,
     ) -> Placement {
-        let mut found: Vec<(RoleStatus, &String)> =
-            self.nodes.iter().filter_map(|(node, activities)| Some((status_on(node, activities)?, node))).collect();
+        let mut found: Vec<(RoleStatus, &String)> = self
+            .nodes
+            .iter()
+            .filter_map(|(node, activities)| Some((status_on(node, activities)?, node)))
+            .collect();
         found.sort_by_key(|(status, _)| !status.is_serving());
         let mut up = found.iter().filter(|(status, _)| status.is_up());
         let (status, node) = match (up.next().or(found.first()), &self.unseen_on) {
@@ -263,15 +302,24 @@ impl RoleActivity {
             (None, Some(node)) => (RoleStatus::Unknown, Some(node)),
             (None, None) => (idle, role.owner.as_ref()),
         };
-        Placement { status, node: node.cloned(), also_on: up.map(|(_, node)| (*node).clone()).collect() }
+        Placement {
+            status,
+            node: node.cloned(),
+            also_on: up.map(|(_, node)| (*node).clone()).collect(),
+        }
     }
 }
 
 /// The status of resources that run nowhere.
-fn idle_status<'a>(is_wanted: bool, mut resources: impl Iterator<Item = &'a RoleResource>) -> RoleStatus {
+fn idle_status<'a>(
+    is_wanted: bool,
+    mut resources: impl Iterator<Item = &'a RoleResource>,
+) -> RoleStatus {
     match is_wanted {
         false => RoleStatus::Offline,
-        true if resources.any(|resource| resource.is_wanted && resource.is_left_failed) => RoleStatus::Failed,
+        true if resources.any(|resource| resource.is_wanted && resource.is_left_failed) => {
+            RoleStatus::Failed
+        }
         true => RoleStatus::Away,
     }
 }
@@ -281,14 +329,23 @@ impl HistoryState {
         self.states.get(&self.lineage)?.role(id)
     }
 
-    pub(super) fn on_activity(&mut self, node: &str, resource: Guid, activity: Activity, failure: Option<&str>) {
-        if self.nodes.get(node).is_none_or(|node| node.is_ended() && activity != Activity::Stopped) {
+    pub(super) fn on_activity(
+        &mut self,
+        node: &str,
+        resource: Guid,
+        activity: Activity,
+        failure: Option<&str>,
+    ) {
+        if self.nodes.get(node).is_none_or(|node| node.is_ended() && activity != Activity::Stopped)
+        {
             return;
         }
         let nodes = self.activities.entry(resource).or_default();
         let was_active = nodes.remove(node).is_some();
         // A thawed node stops what its lease has ended long ago.
-        if activity != Activity::Stopped && (was_active || activity != Activity::Stopping || self.from.is_none()) {
+        if activity != Activity::Stopped
+            && (was_active || activity != Activity::Stopping || self.from.is_none())
+        {
             nodes.insert(node.to_owned(), activity);
         } else if nodes.is_empty() {
             self.activities.remove(&resource);
@@ -296,7 +353,8 @@ impl HistoryState {
         let Some(role) = self.role_of.get(&resource).copied() else { return };
         self.dirty_roles.insert(role);
         if activity == Activity::Starting
-            && let Some(known) = self.roles.get_mut(&role).and_then(|track| track.resources.get_mut(&resource))
+            && let Some(known) =
+                self.roles.get_mut(&role).and_then(|track| track.resources.get_mut(&resource))
         {
             // A start may be over before the next update.
             known.is_failure_told = false;
@@ -316,67 +374,83 @@ impl HistoryState {
         });
     }
 
-    /// A node that is thawed reports only a moment later that its resources have ended with its lease.
+    /// A node that is thawed reports only a moment later that its resources have ended with its
+    /// lease.
     pub(super) fn forget_fenced_activities(&mut self, node: &str, is_lease_over: bool) {
         let role_of = |resource| self.agreed_role(*self.role_of.get(resource)?);
         let has_ended = |resource| {
-            role_of(resource)
-                .is_some_and(|role| is_lease_over && !role.may_run_isolated || !self.may_run_unseen(role, node))
+            role_of(resource).is_some_and(|role| {
+                is_lease_over && !role.may_run_isolated || !self.may_run_unseen(role, node)
+            })
         };
-        let ended: BTreeSet<Guid> = self.activities.keys().filter(|resource| has_ended(*resource)).copied().collect();
+        let ended: BTreeSet<Guid> =
+            self.activities.keys().filter(|resource| has_ended(*resource)).copied().collect();
         self.forget_activities(node, |resource| ended.contains(&resource));
     }
 
     /// Whether the cluster's rules let a role still run on a node that does not report.
     fn may_run_unseen(&self, role: &Role, name: &str) -> bool {
         let Some(node) = self.nodes.get(name) else { return false };
-        let is_fenced =
-            node.member.as_ref().is_none_or(|member| matches!(member.state, MemberState::Fenced | MemberState::Left));
-        let is_agreed_active = || role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
+        let is_fenced = node
+            .member
+            .as_ref()
+            .is_none_or(|member| matches!(member.state, MemberState::Fenced | MemberState::Left));
+        let is_agreed_active =
+            || role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
         // The fence of a forced quorum proves nothing about the other side.
-        let is_other_side =
-            node.process.is_some() && node.report.as_ref().is_some_and(|report| report.lineage != self.lineage);
+        let is_other_side = node.process.is_some()
+            && node.report.as_ref().is_some_and(|report| report.lineage != self.lineage);
         is_other_side
-            || role.owner.as_deref() == Some(name) && (!is_fenced || role.may_run_isolated && is_agreed_active())
+            || role.owner.as_deref() == Some(name)
+                && (!is_fenced || role.may_run_isolated && is_agreed_active())
     }
 
     pub(super) fn mark_roles_on(&mut self, nodes: &BTreeSet<String>) {
         if nodes.is_empty() {
             return;
         }
-        let is_owned = |track: &RoleTrack| track.owner.as_ref().is_some_and(|owner| nodes.contains(owner));
-        self.dirty_roles.extend(self.roles.iter().filter(|(_, track)| is_owned(track)).map(|(id, _)| *id));
-        let active = self.activities.iter().filter(|(_, on)| on.keys().any(|node| nodes.contains(node)));
+        let is_owned =
+            |track: &RoleTrack| track.owner.as_ref().is_some_and(|owner| nodes.contains(owner));
+        self.dirty_roles
+            .extend(self.roles.iter().filter(|(_, track)| is_owned(track)).map(|(id, _)| *id));
+        let active =
+            self.activities.iter().filter(|(_, on)| on.keys().any(|node| nodes.contains(node)));
         self.dirty_roles.extend(active.filter_map(|(resource, _)| self.role_of.get(resource)));
     }
 
-    /// The names of the roles that were up on a node at the last update, or when it was last heard of.
+    /// The names of the roles that were up on a node at the last update, or when it was last heard
+    /// of.
     pub(super) fn roles_up_on(&self, node: &str) -> Vec<String> {
         let serves = |track: &&RoleTrack| {
             let is_unseen = track.status() == Some(RoleStatus::Unknown)
                 && !track.is_outage_certain
                 && track.open_outage().is_some_and(|outage| outage.from_node == node);
-            (is_unseen || track.status().is_some_and(RoleStatus::is_up)) && track.node().is_some_and(|on| on == node)
+            (is_unseen || track.status().is_some_and(RoleStatus::is_up))
+                && track.node().is_some_and(|on| on == node)
         };
-        let mut names: Vec<String> = self.roles.values().filter(serves).map(|track| track.name.clone()).collect();
+        let mut names: Vec<String> =
+            self.roles.values().filter(serves).map(|track| track.name.clone()).collect();
         names.sort();
         names
     }
 
     /// Those of them that are not about to leave it.
     pub(super) fn roles_staying_on(&self, node: &str) -> Vec<String> {
-        let is_moving = |name: &String| self.roles.values().any(|track| track.name == *name && track.moving.is_some());
+        let is_moving = |name: &String| {
+            self.roles.values().any(|track| track.name == *name && track.moving.is_some())
+        };
         self.roles_up_on(node).into_iter().filter(|name| !is_moving(name)).collect()
     }
 
-    /// Takes in the role as the replicated state now has it. `is_state_old`: that state is being replayed or is of another lineage,
-    /// so the differences have not just happened.
+    /// Takes in the role as the replicated state now has it. `is_state_old`: that state is being
+    /// replayed or is of another lineage, so the differences have not just happened.
     pub(super) fn on_role_record(&mut self, id: Guid, is_state_old: bool) {
         self.dirty_roles.insert(id);
         let role = self.agreed_role(id).cloned();
         if let Some(track) = self.roles.get_mut(&id) {
-            let is_kept =
-                |resource: &Guid| role.iter().flat_map(|role| &role.resources).any(|kept| kept.id == *resource);
+            let is_kept = |resource: &Guid| {
+                role.iter().flat_map(|role| &role.resources).any(|kept| kept.id == *resource)
+            };
             for resource in track.resources.keys().filter(|resource| !is_kept(resource)) {
                 if self.role_of.get(resource) == Some(&id) {
                     self.role_of.remove(resource);
@@ -397,13 +471,15 @@ impl HistoryState {
             let known = track.resources.entry(resource.id).or_default();
             known.name.clone_from(&resource.name);
             known.is_essential &= resource.is_wanted;
-            has_offline_request |= std::mem::replace(&mut known.is_wanted, resource.is_wanted) && !resource.is_wanted;
+            has_offline_request |=
+                std::mem::replace(&mut known.is_wanted, resource.is_wanted) && !resource.is_wanted;
             if !std::mem::replace(&mut known.has_failure, resource.failure.is_some()) {
                 failures.extend(resource.failure.as_ref().map(|failure| (resource.id, failure)));
             }
         }
         if let Some(decision) = &role.failure_decision {
-            let step = if decision.is_restart { StepKind::StartedAgain } else { StepKind::LeftFailed };
+            let step =
+                if decision.is_restart { StepKind::StartedAgain } else { StepKind::LeftFailed };
             track.failure_reasons = Some((step, decision.reasons.clone()));
         }
         track.stop_reason = role.stop_reason.clone().or(track.stop_reason.take());
@@ -412,21 +488,29 @@ impl HistoryState {
         let Some(owner) = owner.filter(|_| track.status().is_some()) else { return };
         if is_state_old {
             let last = track.spans.last().filter(|last| last.status.is_up());
-            let runs_there = last
-                .is_some_and(|last| last.node.iter().chain(&last.also_on).any(|on| role.owner.as_ref() == Some(on)));
-            // It has run on the other side of a split brain all along. What failed on this side does not concern it there.
+            let runs_there = last.is_some_and(|last| {
+                last.node.iter().chain(&last.also_on).any(|on| role.owner.as_ref() == Some(on))
+            });
+            // It has run on the other side of a split brain all along. What failed on this side
+            // does not concern it there.
             if runs_there && role.owner.as_ref() != Some(&owner) {
                 track.incident = None;
                 track.resources.values_mut().for_each(|resource| resource.is_failure_told = false);
                 return;
             }
-            let new_owner = role.owner.as_ref().filter(|new| **new != owner).and_then(|new| self.nodes.get(new));
+            let new_owner = role
+                .owner
+                .as_ref()
+                .filter(|new| **new != owner)
+                .and_then(|new| self.nodes.get(new));
             if new_owner.and_then(NodeTrack::quorate_lineage) == Some(self.lineage) {
                 self.on_owner_changed(&role, &owner);
             }
             return;
         }
-        failures.into_iter().for_each(|(resource, failure)| self.add_failure(id, resource, &owner, failure));
+        failures
+            .into_iter()
+            .for_each(|(resource, failure)| self.add_failure(id, resource, &owner, failure));
         if has_offline_request {
             self.on_offline_request(&role);
         }
@@ -446,8 +530,11 @@ impl HistoryState {
         }
         // A node without a lease ends its resources, and how they take that is no further fault.
         let phase = self.nodes.get(node).and_then(NodeTrack::phase);
-        let is_stopping = failed.spans.last().is_some_and(|placement| placement.status == RoleStatus::Stopping);
-        if phase == Some(MembershipPhase::NoQuorum) || phase == Some(MembershipPhase::InGrace) && is_stopping {
+        let is_stopping =
+            failed.spans.last().is_some_and(|placement| placement.status == RoleStatus::Stopping);
+        if phase == Some(MembershipPhase::NoQuorum)
+            || phase == Some(MembershipPhase::InGrace) && is_stopping
+        {
             return;
         }
         let item = Item {
@@ -456,23 +543,38 @@ impl HistoryState {
             roles: vec![track.name.clone()],
             ..Item::named(&failed.name)
         };
-        let of_node = self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
-        let of_device = self.incidents.active_cuts.iter().find(|cut| cut.cuts.devices.contains(&item.name));
+        let of_node =
+            self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
+        let of_device =
+            self.incidents.active_cuts.iter().find(|cut| cut.cuts.devices.contains(&item.name));
         match track.current_incident().or(of_node).or(of_device.map(|cut| cut.incident)) {
-            Some(number) => self.incidents.add(*track.incident.insert(number), self.now, StepKind::Failed, item),
-            None => track.incident = Some(self.incidents.add_cause(self.now, StepKind::Failed, item)),
+            Some(number) => {
+                self.incidents.add(*track.incident.insert(number), self.now, StepKind::Failed, item)
+            }
+            None => {
+                track.incident = Some(self.incidents.add_cause(self.now, StepKind::Failed, item))
+            }
         }
     }
 
     /// A resource is no longer wanted online, and may have been the last one.
     fn on_offline_request(&mut self, role: &Role) {
         let Some(track) = self.roles.get_mut(&role.id) else { return };
-        if track.offline.is_some() || track.is_wanted(role) || !track.status().is_some_and(RoleStatus::is_serving) {
+        if track.offline.is_some()
+            || track.is_wanted(role)
+            || !track.status().is_some_and(RoleStatus::is_serving)
+        {
             return;
         }
-        let item = Item { node: track.node().cloned().unwrap_or_default(), ..Item::named(&role.name) };
+        let item =
+            Item { node: track.node().cloned().unwrap_or_default(), ..Item::named(&role.name) };
         let incident = self.incidents.add_cause(self.now, StepKind::OfflineAsked, item);
-        track.offline = Some(OfflineRequest { incident, stopped_at: None, offline_at: None, is_restart: false });
+        track.offline = Some(OfflineRequest {
+            incident,
+            stopped_at: None,
+            offline_at: None,
+            is_restart: false,
+        });
         self.counts.last_offline = None;
     }
 
@@ -495,52 +597,85 @@ impl HistoryState {
     fn on_owner_changed(&mut self, role: &Role, from: &str) {
         let Some(track) = self.roles.get_mut(&role.id) else { return };
         let mut why = std::mem::take(&mut track.reasons);
-        why.extend(role.reasons.iter().filter(|reason| !why.contains(reason)).cloned().collect::<Vec<_>>());
+        why.extend(
+            role.reasons.iter().filter(|reason| !why.contains(reason)).cloned().collect::<Vec<_>>(),
+        );
         let Some(number) = track.current_incident() else { return };
         track.is_reassigned = true;
-        let is_paused = role.owner.as_ref().and_then(|owner| self.nodes.get(owner)).is_some_and(NodeTrack::is_paused);
+        let is_paused = role
+            .owner
+            .as_ref()
+            .and_then(|owner| self.nodes.get(owner))
+            .is_some_and(NodeTrack::is_paused);
         let item = Item {
             node: role.owner.clone().unwrap_or_default(),
             is_preferred: role.is_owner_preferred,
             is_paused,
-            has_no_host: !is_paused && role.stop_reason == Some(StopReason::NoHost) && track.open_outage().is_some(),
+            has_no_host: !is_paused
+                && role.stop_reason == Some(StopReason::NoHost)
+                && track.open_outage().is_some(),
             why,
             ..Item::named(&role.name)
         };
         // A role that was away already may be moved because of a later fault or drain.
-        let of_node =
-            self.nodes.get(from).filter(|node| node.is_unhealthy() || node.is_paused()).and_then(|node| node.incident);
+        let of_node = self
+            .nodes
+            .get(from)
+            .filter(|node| node.is_unhealthy() || node.is_paused())
+            .and_then(|node| node.incident);
         let later = of_node.filter(|later| *later > number && track.open_outage().is_some());
         track.later_incident = later.or(track.later_incident);
         // Its Terminate may outlast the fence.
-        let is_still_there = track.status() == Some(RoleStatus::Stopping) && track.node().is_some_and(|on| on == from);
+        let is_still_there = track.status() == Some(RoleStatus::Stopping)
+            && track.node().is_some_and(|on| on == from);
+        let is_fenced = |member: &Member| {
+            member.name == from && member.state == MemberState::Fenced && !member.is_superseded
+        };
         let is_fenced =
-            |member: &Member| member.name == from && member.state == MemberState::Fenced && !member.is_superseded;
-        let is_fenced = self.membership().is_some_and(|membership| membership.nodes.iter().any(is_fenced));
+            self.membership().is_some_and(|membership| membership.nodes.iter().any(is_fenced));
         let detail = if is_fenced && !is_still_there { from.to_owned() } else { String::new() };
-        self.incidents.add(later.unwrap_or(number), self.now, StepKind::Assigned, Item { detail, ..item });
+        self.incidents.add(
+            later.unwrap_or(number),
+            self.now,
+            StepKind::Assigned,
+            Item { detail, ..item },
+        );
     }
 
     fn observe(&self, role: &Role) -> RoleActivity {
-        let reported = |resource: &RoleResource, node: &str| self.activities.get(&resource.id)?.get(node).copied();
-        let reporters =
-            role.resources.iter().filter_map(|resource| self.activities.get(&resource.id)).flat_map(BTreeMap::keys);
-        let others: BTreeSet<&String> = reporters.filter(|node| role.owner.as_ref() != Some(node)).collect();
-        let is_agreed_active = role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
-        let is_owner_paused =
-            role.owner.as_ref().and_then(|owner| self.nodes.get(owner)).is_some_and(NodeTrack::is_paused);
+        let reported = |resource: &RoleResource, node: &str| {
+            self.activities.get(&resource.id)?.get(node).copied()
+        };
+        let reporters = role
+            .resources
+            .iter()
+            .filter_map(|resource| self.activities.get(&resource.id))
+            .flat_map(BTreeMap::keys);
+        let others: BTreeSet<&String> =
+            reporters.filter(|node| role.owner.as_ref() != Some(node)).collect();
+        let is_agreed_active =
+            role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
+        let is_owner_paused = role
+            .owner
+            .as_ref()
+            .and_then(|owner| self.nodes.get(owner))
+            .is_some_and(NodeTrack::is_paused);
         let mut observed = RoleActivity { is_owner_paused, ..RoleActivity::default() };
         for name in role.owner.iter().chain(others) {
             let Some(node) = self.nodes.get(name) else { continue };
             if node.report.as_ref().is_some_and(|report| report.is_cut_off_from_clients) {
                 observed.unreachable.push(name.clone());
             }
-            let was_reported = role.resources.iter().any(|resource| reported(resource, name).is_some());
+            let was_reported =
+                role.resources.iter().any(|resource| reported(resource, name).is_some());
             let is_owner = role.owner.as_ref() == Some(name);
             let activities = |of: &dyn Fn(&RoleResource) -> Option<Activity>| {
                 (
                     name.clone(),
-                    role.resources.iter().map(|resource| of(resource).unwrap_or(Activity::Stopped)).collect(),
+                    role.resources
+                        .iter()
+                        .map(|resource| of(resource).unwrap_or(Activity::Stopped))
+                        .collect(),
                 )
             };
             let is_unseen = match node.evidence {
@@ -553,7 +688,9 @@ impl HistoryState {
                     role.resources.iter().any(|resource| resource.activity.is_none())
                 }
                 Evidence::Missing => is_agreed_active && self.may_run_unseen(role, name),
-                Evidence::ServiceGone => was_reported && role.may_run_isolated && self.may_run_unseen(role, name),
+                Evidence::ServiceGone => {
+                    was_reported && role.may_run_isolated && self.may_run_unseen(role, name)
+                }
                 Evidence::ReplicatedState | Evidence::NothingRuns => false,
             };
             if is_unseen {
@@ -566,15 +703,19 @@ impl HistoryState {
     pub(super) fn update_role(&mut self, id: Guid) {
         let Some(mut track) = self.roles.remove(&id) else { return };
         let role = self.agreed_role(id);
-        let has_failed_resource =
-            role.is_some_and(|role| role.resources.iter().any(|r| r.is_wanted && r.failure.is_some()));
+        let has_failed_resource = role
+            .is_some_and(|role| role.resources.iter().any(|r| r.is_wanted && r.failure.is_some()));
         let stop_reason = role.and_then(|role| role.stop_reason.clone());
         let is_wanted = role.is_some_and(|role| track.is_wanted(role));
         let placement = match role {
             Some(role) => place(&mut track, role, &self.observe(role), self.now),
             None => Placement { status: RoleStatus::Deleted, node: None, also_on: Vec::new() },
         };
-        set_member(&mut self.counts.with_failed_resource, id, has_failed_resource && placement.status.is_serving());
+        set_member(
+            &mut self.counts.with_failed_resource,
+            id,
+            has_failed_resource && placement.status.is_serving(),
+        );
         if let Some(before) = track.spans.last().filter(|before| **before != placement).cloned() {
             self.follow_outage(&mut track, &before, &placement, is_wanted);
             self.counts.by_status.entry(before.status).or_default().remove(&id);
@@ -583,16 +724,19 @@ impl HistoryState {
                 && before.also_on.is_empty()
             {
                 // It may begin only when one of the two is thawed or started.
-                let of_nodes = [node, other].into_iter().filter_map(|name| self.nodes.get(name)?.incident);
+                let of_nodes =
+                    [node, other].into_iter().filter_map(|name| self.nodes.get(name)?.incident);
                 let number = of_nodes.fold(number, u64::max);
-                let item = Item { node: node.clone(), detail: other.clone(), ..Item::named(&track.name) };
+                let item =
+                    Item { node: node.clone(), detail: other.clone(), ..Item::named(&track.name) };
                 self.incidents.add(number, self.now, StepKind::RanTwice, item);
             }
             track.changed_at = self.now;
         }
         self.follow_offline_request(id, &mut track, &placement);
         track.stop_reason = stop_reason;
-        let is_settled = matches!(placement.status, RoleStatus::Online | RoleStatus::Partial) && track.moving.is_none();
+        let is_settled = matches!(placement.status, RoleStatus::Online | RoleStatus::Partial)
+            && track.moving.is_none();
         if is_settled && track.resources.values().all(|resource| !resource.is_failure_told)
             || placement.status == RoleStatus::Offline
         {
@@ -613,7 +757,8 @@ impl HistoryState {
         let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
         if let Some(request) = &mut track.offline {
             if is_wanted {
-                request.is_restart |= request.offline_at.is_none_or(|at| self.now < at + RESTART_GAP_MS);
+                request.is_restart |=
+                    request.offline_at.is_none_or(|at| self.now < at + RESTART_GAP_MS);
             } else if placement.status == RoleStatus::Offline {
                 request.offline_at.get_or_insert(self.now);
             }
@@ -629,7 +774,8 @@ impl HistoryState {
         else {
             return;
         };
-        let (node, detail) = (placement.node.clone().unwrap_or_default(), format_duration(self.now - at));
+        let (node, detail) =
+            (placement.node.clone().unwrap_or_default(), format_duration(self.now - at));
         self.incidents.add(
             incident,
             self.now,
@@ -640,10 +786,20 @@ impl HistoryState {
     }
 
     /// Begins, continues or ends an outage.
-    fn follow_outage(&mut self, track: &mut RoleTrack, before: &Placement, after: &Placement, is_wanted: bool) {
+    fn follow_outage(
+        &mut self,
+        track: &mut RoleTrack,
+        before: &Placement,
+        after: &Placement,
+        is_wanted: bool,
+    ) {
         let is_out = match after.status {
-            RoleStatus::Starting | RoleStatus::Away | RoleStatus::Failed | RoleStatus::Unknown => true,
-            RoleStatus::Stopping | RoleStatus::Unreachable => is_wanted || track.open_outage().is_some(),
+            RoleStatus::Starting | RoleStatus::Away | RoleStatus::Failed | RoleStatus::Unknown => {
+                true
+            }
+            RoleStatus::Stopping | RoleStatus::Unreachable => {
+                is_wanted || track.open_outage().is_some()
+            }
             RoleStatus::Online
             | RoleStatus::Partial
             | RoleStatus::Offline
@@ -652,14 +808,20 @@ impl HistoryState {
         };
         let from_node = before.node.clone().unwrap_or_default();
         let is_drained = track.moving == Some(MoveKind::Drain);
-        let of_node =
-            self.nodes.get(&from_node).filter(|node| node.is_unhealthy() || is_drained).and_then(|node| node.incident);
+        let of_node = self
+            .nodes
+            .get(&from_node)
+            .filter(|node| node.is_unhealthy() || is_drained)
+            .and_then(|node| node.incident);
         if after.status == RoleStatus::Stopping {
             track.incident = track.incident.or(of_node);
         }
         if before.status.is_serving() && is_out {
-            let known = of_node.max(track.incident).or(track.offline.take().map(|request| request.incident));
-            let incident = known.unwrap_or_else(|| self.find_cause(track, &from_node, after.status));
+            let known = of_node
+                .max(track.incident)
+                .or(track.offline.take().map(|request| request.incident));
+            let incident =
+                known.unwrap_or_else(|| self.find_cause(track, &from_node, after.status));
             self.incidents.begin_outage(incident, &track.name, self.now);
             if track.outages.len() == MAX_OUTAGES {
                 track.outages.pop_front();
@@ -674,11 +836,17 @@ impl HistoryState {
             });
             track.is_outage_certain = false;
         }
-        let item = Item { node: after.node.clone().unwrap_or_default(), ..Item::named(&track.name) };
+        let item =
+            Item { node: after.node.clone().unwrap_or_default(), ..Item::named(&track.name) };
         let Some(outage) = track.outages.back_mut().filter(|outage| outage.to.is_none()) else {
             if let Some(number) = track.incident.filter(|_| after.status == RoleStatus::Failed) {
                 let reasons = track.take_failure_reasons(StepKind::LeftFailed);
-                self.incidents.add(number, self.now, StepKind::LeftFailed, Item { reasons, ..item });
+                self.incidents.add(
+                    number,
+                    self.now,
+                    StepKind::LeftFailed,
+                    Item { reasons, ..item },
+                );
             }
             return;
         };
@@ -688,16 +856,30 @@ impl HistoryState {
             track.is_outage_certain |= after.status != RoleStatus::Unknown;
             if after.status == RoleStatus::Failed {
                 let reasons = track.take_failure_reasons(StepKind::LeftFailed);
-                self.incidents.add(number, self.now, StepKind::LeftFailed, Item { reasons, ..item });
-            } else if after.status == RoleStatus::Starting && !std::mem::take(&mut track.is_reassigned) {
+                self.incidents.add(
+                    number,
+                    self.now,
+                    StepKind::LeftFailed,
+                    Item { reasons, ..item },
+                );
+            } else if after.status == RoleStatus::Starting
+                && !std::mem::take(&mut track.is_reassigned)
+            {
                 let reasons = track.take_failure_reasons(StepKind::StartedAgain);
-                self.incidents.add(number, self.now, StepKind::StartedAgain, Item { reasons, ..item });
+                self.incidents.add(
+                    number,
+                    self.now,
+                    StepKind::StartedAgain,
+                    Item { reasons, ..item },
+                );
             }
             return;
         }
-        (outage.to, outage.to_node) = (Some(self.now), after.node.clone().filter(|_| after.status.is_serving()));
+        (outage.to, outage.to_node) =
+            (Some(self.now), after.node.clone().filter(|_| after.status.is_serving()));
         (track.incident, track.later_incident, track.is_reassigned) = (None, None, false);
-        let may_have_served = !track.is_outage_certain && outage.to_node.as_ref() == Some(&outage.from_node);
+        let may_have_served =
+            !track.is_outage_certain && outage.to_node.as_ref() == Some(&outage.from_node);
         if outage.from == self.now || may_have_served {
             self.incidents.cancel_outage(outage.incident, &track.name);
             track.outages.pop_back();
@@ -707,11 +889,18 @@ impl HistoryState {
         let outage = outage.clone();
         let reasons = track.describe_slowest_resource(outage.from, self.now).into_iter().collect();
         let kind = if after.status.is_serving() { StepKind::Back } else { StepKind::TakenOffline };
-        self.incidents.add(outage.incident, self.now, kind, Item { outage: Some(outage.clone()), reasons, ..item });
-        (self.counts.last_outage, self.counts.last_offline) = (Some((track.name.clone(), outage)), None);
+        self.incidents.add(
+            outage.incident,
+            self.now,
+            kind,
+            Item { outage: Some(outage.clone()), reasons, ..item },
+        );
+        (self.counts.last_outage, self.counts.last_offline) =
+            (Some((track.name.clone(), outage)), None);
     }
 
-    /// The incident for an outage that begins although neither the role nor its node is in one. `after`: the role's new status.
+    /// The incident for an outage that begins although neither the role nor its node is in one.
+    /// `after`: the role's new status.
     fn find_cause(&mut self, track: &RoleTrack, node: &str, after: RoleStatus) -> u64 {
         let item = Item { node: node.to_owned(), ..Item::named(&track.name) };
         let status = self.nodes.get(node).and_then(NodeTrack::status);
@@ -722,16 +911,21 @@ impl HistoryState {
         if let Some(detail) = track.describe_stop_reason().filter(|_| !is_unhealthy) {
             let (kind, item) = (StepKind::StoppedByPolicy, Item { detail, ..item });
             let is_preemptor = |other: &&RoleTrack| matches!(&track.stop_reason, Some(StopReason::Preempted { by }) if *by == other.name);
-            let of_preemptor = self.roles.values().find(is_preemptor).and_then(RoleTrack::open_outage);
+            let of_preemptor =
+                self.roles.values().find(is_preemptor).and_then(RoleTrack::open_outage);
             let Some(number) = of_preemptor.map(|outage| outage.incident) else {
                 return self.incidents.add_cause(self.now, kind, item);
             };
             self.incidents.add(number, self.now, kind, item);
             return number;
         }
-        // What stops without being told to, and without a failure, has come to the end of its node's lease.
+        // What stops without being told to, and without a failure, has come to the end of its
+        // node's lease.
         let is_lease_over = after != RoleStatus::Stopping || is_unhealthy;
-        let known = self.fault_that_isolates(node).or(self.incidents.just_repaired(self.now)).filter(|_| is_lease_over);
+        let known = self
+            .fault_that_isolates(node)
+            .or(self.incidents.just_repaired(self.now))
+            .filter(|_| is_lease_over);
         known.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::Interrupted, item))
     }
 }
@@ -739,7 +933,11 @@ impl HistoryState {
 /// Updates the lanes of a role's resources, and returns what the role does.
 fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) -> Placement {
     if role.resources.is_empty() {
-        return Placement { status: RoleStatus::Empty, node: role.owner.clone(), also_on: Vec::new() };
+        return Placement {
+            status: RoleStatus::Empty,
+            node: role.owner.clone(),
+            also_on: Vec::new(),
+        };
     }
     for (index, resource) in role.resources.iter().enumerate() {
         let idle = idle_status(resource.is_wanted, [resource].into_iter());
@@ -750,17 +948,23 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
             Activity::Stopping => Some(RoleStatus::Stopping),
         });
         let Some(known) = track.resources.get_mut(&resource.id) else { continue };
-        // Where a history begins with a failure, as in the copy of a cluster, the resource is taken to have served before.
+        // Where a history begins with a failure, as in the copy of a cluster, the resource is taken
+        // to have served before.
         let has_served = placement.status == RoleStatus::Online
             || placement.status == RoleStatus::Failed && track.spans.last().is_none();
         known.is_essential |= resource.is_top_level && resource.is_wanted && has_served;
-        let is_starting_anew = placement.status == RoleStatus::Starting && known.spans.last() != Some(&placement);
+        let is_starting_anew =
+            placement.status == RoleStatus::Starting && known.spans.last() != Some(&placement);
         known.is_failure_told &= !is_starting_anew && resource.is_wanted;
         known.spans.set(now, placement);
     }
     let is_wanted = track.is_wanted(role);
     let is_owner_unknown = role.owner.is_none() && is_wanted;
-    let idle = if is_owner_unknown { RoleStatus::Unknown } else { idle_status(is_wanted, role.resources.iter()) };
+    let idle = if is_owner_unknown {
+        RoleStatus::Unknown
+    } else {
+        idle_status(is_wanted, role.resources.iter())
+    };
     observed.place(role, idle, |node, activities| {
         let status = track.status_on(role, node, activities, observed.is_owner_paused)?;
         let is_unreachable = observed.unreachable.iter().any(|name| name == node);

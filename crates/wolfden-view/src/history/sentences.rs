@@ -5,10 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::WITNESS;
 use super::incidents::{Draft, Item, Step, StepKind};
 use super::nodes::Votes;
-use super::output::{Incident, IncidentCause, IncidentPhase, IncidentStep, NamedKind, Outage, Text};
+use super::output::{
+    Incident, IncidentCause, IncidentPhase, IncidentStep, NamedKind, Outage, Text,
+};
 use super::record::{Cuts, Delay};
 use super::text::{
-    CutStatus, MAX_NAMES, format_duration, list, names_or_count, node, nodes, plural, role, roles, text,
+    CutStatus, MAX_NAMES, format_duration, list, names_or_count, node, nodes, plural, role, roles,
+    text,
 };
 
 impl Draft {
@@ -18,23 +21,32 @@ impl Draft {
         // The title has the causes up to the first consequence, one clause for each kind.
         let mut leading = vec![first.clone()];
         let is_leading = |step: &&Step| {
-            step.kind.is_action() && step.kind.phase() == first.kind.phase() && step.kind != StepKind::Discarded
+            step.kind.is_action()
+                && step.kind.phase() == first.kind.phase()
+                && step.kind != StepKind::Discarded
         };
         for step in self.steps[1..].iter().take_while(is_leading) {
             match leading.iter_mut().find(|known| known.kind == step.kind) {
                 Some(known) => {
-                    let is_new =
-                        |item: &&Item| item.cuts.is_some() || known.items.iter().all(|other| other.name != item.name);
-                    known.items.extend(step.items.iter().filter(is_new).cloned().collect::<Vec<_>>());
+                    let is_new = |item: &&Item| {
+                        item.cuts.is_some()
+                            || known.items.iter().all(|other| other.name != item.name)
+                    };
+                    known
+                        .items
+                        .extend(step.items.iter().filter(is_new).cloned().collect::<Vec<_>>());
                 }
                 None => leading.push(step.clone()),
             }
         }
         let moves = self.moves();
         let is_move = first.kind == StepKind::MoveAsked && !moves.is_empty();
-        let is_restarted =
-            |role: &Item| self.items(StepKind::BroughtOnline).any(|item| item.name == role.name && item.is_restart);
-        let is_restart = first.kind == StepKind::OfflineAsked && leading[0].items.iter().all(is_restarted);
+        let is_restarted = |role: &Item| {
+            self.items(StepKind::BroughtOnline)
+                .any(|item| item.name == role.name && item.is_restart)
+        };
+        let is_restart =
+            first.kind == StepKind::OfflineAsked && leading[0].items.iter().all(is_restarted);
         let title = if is_move {
             describe_moves(&moves)
         } else if is_restart {
@@ -42,11 +54,15 @@ impl Draft {
         } else {
             list(leading.iter().map(Step::clause).collect())
         };
-        let lengths =
-            self.ended.values().map(|outage| outage.length(now)).chain(self.away.values().map(|from| now - from));
+        let lengths = self
+            .ended
+            .values()
+            .map(|outage| outage.length(now))
+            .chain(self.away.values().map(|from| now - from));
         let causes = self.steps.iter().filter(|step| step.kind.phase() == IncidentPhase::Cause);
         let taken_offline = self.items(StepKind::OfflineAsked).map(|item| &item.name);
-        let affected: BTreeSet<&String> = self.away.keys().chain(self.ended.keys()).chain(taken_offline).collect();
+        let affected: BTreeSet<&String> =
+            self.away.keys().chain(self.ended.keys()).chain(taken_offline).collect();
         Some(Incident {
             number: self.number,
             from: first.at,
@@ -54,7 +70,12 @@ impl Draft {
             kind: first.kind.incident_kind(),
             title: title.capitalized().to_string(),
             summary: self.summary(&leading, if is_move { &[] } else { &moves }),
-            nodes: leading.iter().flat_map(Step::nodes).collect::<BTreeSet<_>>().into_iter().collect(),
+            nodes: leading
+                .iter()
+                .flat_map(Step::nodes)
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .collect(),
             roles: affected.into_iter().cloned().collect(),
             longest_outage_ms: lengths.max(),
             is_quorum_lost: self.is_quorum_lost,
@@ -69,7 +90,10 @@ impl Draft {
             && self.stalled_ms > 0
         {
             let length = format_duration(self.stalled_ms);
-            last.text.add(text!("The downtime includes {} in which the lab's computer was stalled.", length));
+            last.text.add(text!(
+                "The downtime includes {} in which the lab's computer was stalled.",
+                length
+            ));
         }
         steps
     }
@@ -79,11 +103,14 @@ impl Draft {
         self.steps.iter().filter(move |step| step.kind == kind).flat_map(|step| &step.items)
     }
 
-    /// The roles that were given to another node, each with the last such node, unless it ran there before.
+    /// The roles that were given to another node, each with the last such node, unless it ran there
+    /// before.
     fn moves(&self) -> Vec<&Item> {
-        let last: BTreeMap<&String, &Item> = self.items(StepKind::Assigned).map(|item| (&item.name, item)).collect();
-        let is_back_home =
-            |item: &&Item| self.ended.get(&item.name).is_some_and(|outage| outage.from_node == item.node);
+        let last: BTreeMap<&String, &Item> =
+            self.items(StepKind::Assigned).map(|item| (&item.name, item)).collect();
+        let is_back_home = |item: &&Item| {
+            self.ended.get(&item.name).is_some_and(|outage| outage.from_node == item.node)
+        };
         last.into_values().filter(|item| !is_back_home(item) && !item.has_no_host).collect()
     }
 
@@ -96,14 +123,18 @@ impl Draft {
                 && !moved.contains(name)
                 && !self.away.contains_key(*name)
         };
-        let restarted: Vec<&String> = self.ended.iter().filter(is_restarted).map(|(name, _)| name).collect();
+        let restarted: Vec<&String> =
+            self.ended.iter().filter(is_restarted).map(|(name, _)| name).collect();
         let is_waiting = |item: &&&Item| item.is_paused && self.away.contains_key(&item.name);
-        let waiting: Vec<&String> = moves.iter().filter(is_waiting).map(|item| &item.name).collect();
+        let waiting: Vec<&String> =
+            moves.iter().filter(is_waiting).map(|item| &item.name).collect();
         let has_no_host = |item: &&Item| item.has_no_host && self.away.contains_key(&item.name);
         let hostless: BTreeSet<&String> =
             self.items(StepKind::Assigned).filter(has_no_host).map(|item| &item.name).collect();
-        let failed: BTreeSet<&String> = self.items(StepKind::LeftFailed).map(|item| &item.name).collect();
-        let clause_of = |kind| self.steps.iter().skip(1).find(|step| step.kind == kind).map(Step::clause);
+        let failed: BTreeSet<&String> =
+            self.items(StepKind::LeftFailed).map(|item| &item.name).collect();
+        let clause_of =
+            |kind| self.steps.iter().skip(1).find(|step| step.kind == kind).map(Step::clause);
         let clauses = [
             clause_of(StepKind::DrainFailed),
             clause_of(StepKind::Evicted),
@@ -115,14 +146,22 @@ impl Draft {
                 .find(|step| step.kind == StepKind::RanTwice)
                 .map(|step| text!("{} ran twice", step.subject())),
             (!moves.is_empty()).then(|| describe_moves(moves)),
-            (!failed.is_empty())
-                .then(|| text!("{} {} left failed", roles(&failed), plural(failed.len(), "was", "were"))),
+            (!failed.is_empty()).then(|| {
+                text!("{} {} left failed", roles(&failed), plural(failed.len(), "was", "were"))
+            }),
             (!hostless.is_empty()).then(|| text!("no node could host {}", roles(&hostless))),
-            (!waiting.is_empty()).then(|| text!("{} cannot start on a paused node", roles(&waiting))),
-            (!restarted.is_empty())
-                .then(|| text!("{} {} restarted", roles(&restarted), plural(restarted.len(), "was", "were"))),
+            (!waiting.is_empty())
+                .then(|| text!("{} cannot start on a paused node", roles(&waiting))),
+            (!restarted.is_empty()).then(|| {
+                text!("{} {} restarted", roles(&restarted), plural(restarted.len(), "was", "were"))
+            }),
         ];
-        clauses.into_iter().flatten().map(|clause| clause.to_string()).collect::<Vec<_>>().join("; ")
+        clauses
+            .into_iter()
+            .flatten()
+            .map(|clause| clause.to_string())
+            .collect::<Vec<_>>()
+            .join("; ")
     }
 }
 
@@ -152,7 +191,11 @@ fn describe_moves(moves: &[&Item]) -> Text {
 
 /// `1.6 s`, or `at most 1.6 s`.
 pub(super) fn describe_length(outage: &Outage) -> String {
-    format!("{}{}", if outage.is_exact { "" } else { "at most " }, format_duration(outage.length(0)))
+    format!(
+        "{}{}",
+        if outage.is_exact { "" } else { "at most " },
+        format_duration(outage.length(0))
+    )
 }
 
 /// Why a side has no quorum, as a sentence.
@@ -163,14 +206,22 @@ pub(super) fn describe_missing_votes(votes: &Votes) -> Text {
     let needed_votes = format!("{needed} {} needed", plural(needed, "is", "are"));
     match voters.len() {
         _ if votes.total == 0 => Text::default(),
-        _ if present >= needed => text!("Enough votes are present, but the nodes have not agreed on a membership."),
+        _ if present >= needed => {
+            text!("Enough votes are present, but the nodes have not agreed on a membership.")
+        }
         0 => text!(
             "*{}* {} present; {}.",
             share,
             plural(present.max(usize::from(votes.total == 1)), "is", "are"),
             needed_votes
         ),
-        count => text!("{} {} *{}*; {}.", nodes(&voters), plural(count, "has", "have"), share, needed_votes),
+        count => text!(
+            "{} {} *{}*; {}.",
+            nodes(&voters),
+            plural(count, "has", "have"),
+            share,
+            needed_votes
+        ),
     }
 }
 
@@ -187,15 +238,18 @@ impl Step {
 
     /// What its items are named after.
     fn subject_kind(&self) -> NamedKind {
-        use StepKind::{Assigned, Back, FailingBack, Interrupted, LeftFailed, MoveAsked, StartedAgain, TakenOffline};
+        use StepKind::{
+            Assigned, Back, FailingBack, Interrupted, LeftFailed, MoveAsked, StartedAgain,
+            TakenOffline,
+        };
         match self.kind {
             StepKind::Failed => NamedKind::Resource,
-            StepKind::RanTwice | StepKind::StoppedByPolicy | StepKind::OfflineAsked | StepKind::BroughtOnline => {
-                NamedKind::Role
-            }
-            MoveAsked | FailingBack | Interrupted | Assigned | StartedAgain | LeftFailed | Back | TakenOffline => {
-                NamedKind::Role
-            }
+            StepKind::RanTwice
+            | StepKind::StoppedByPolicy
+            | StepKind::OfflineAsked
+            | StepKind::BroughtOnline => NamedKind::Role,
+            MoveAsked | FailingBack | Interrupted | Assigned | StartedAgain | LeftFailed | Back
+            | TakenOffline => NamedKind::Role,
             _of_nodes => NamedKind::Node,
         }
     }
@@ -214,7 +268,9 @@ impl Step {
         let mut names: BTreeSet<&String> = cuts.nodes();
         match self.subject_kind() {
             NamedKind::Node => names.extend(self.names()),
-            NamedKind::Role | NamedKind::Resource => names.extend(self.items.iter().map(|item| &item.node)),
+            NamedKind::Role | NamedKind::Resource => {
+                names.extend(self.items.iter().map(|item| &item.node))
+            }
         }
         names.into_iter().cloned().collect()
     }
@@ -226,7 +282,8 @@ impl Step {
             NamedKind::Role => (names, Vec::new()),
             NamedKind::Resource => (self.roles().into_iter().cloned().collect(), names),
         };
-        let is_storage = !cuts.storage.is_empty() && Cuts { storage: BTreeSet::new(), ..cuts }.is_empty();
+        let is_storage =
+            !cuts.storage.is_empty() && Cuts { storage: BTreeSet::new(), ..cuts }.is_empty();
         IncidentCause {
             at: self.at,
             kind: self.kind.incident_kind(),
@@ -283,7 +340,11 @@ impl Step {
             StepKind::Started => text!("{} {} started", subject, was),
             StepKind::Thawed => text!("{} {} thawed", subject, was),
             StepKind::Discarded => {
-                text!("{} discarded {} database to adopt the forced cluster's copy", subject, self.word("its", "their"))
+                text!(
+                    "{} discarded {} database to adopt the forced cluster's copy",
+                    subject,
+                    self.word("its", "their")
+                )
             }
             StepKind::Resumed => text!("{} {} resumed", subject, was),
             StepKind::Restored => self.cuts().describe(CutStatus::Restored),
@@ -295,14 +356,17 @@ impl Step {
     }
 
     fn label(&self) -> String {
-        let subject = if self.items.len() == 1 { format!("{} ", self.items[0].name) } else { String::new() };
+        let subject =
+            if self.items.len() == 1 { format!("{} ", self.items[0].name) } else { String::new() };
         let about = |words: &str| format!("{subject}{words}").trim_start().to_owned();
         match self.kind {
             StepKind::Killed => about("killed"),
             StepKind::Crashed => about("crashed"),
             StepKind::Restarted | StepKind::StartedAgain => about("restarts"),
             StepKind::Frozen => about("frozen"),
-            StepKind::Stopped | StepKind::StoppedByPolicy | StepKind::Interrupted => about("stopped"),
+            StepKind::Stopped | StepKind::StoppedByPolicy | StepKind::Interrupted => {
+                about("stopped")
+            }
             StepKind::ShutDown => about("shuts down"),
             StepKind::Silent => about("not responding"),
             StepKind::LostContact | StepKind::Isolated => about("lost contact"),
@@ -338,7 +402,8 @@ impl Step {
         let mut text = Text::default();
         self.by_place().iter().flat_map(Step::sentences).for_each(|sentence| text.add(sentence));
         let explain = |item: &Item| {
-            let subject = if self.items.len() > 1 { format!("{}: ", item.name) } else { String::new() };
+            let subject =
+                if self.items.len() > 1 { format!("{}: ", item.name) } else { String::new() };
             item.why.iter().map(|reason| format!("{subject}{reason}")).collect::<Vec<_>>()
         };
         let mut why: Vec<String> = self.items.iter().flat_map(explain).collect();
@@ -346,9 +411,17 @@ impl Step {
         if left_out > 0 && !why.is_empty() {
             why.push(format!("run `cluster events --reasons` to see {left_out} more"));
         }
-        let mut reasons: Vec<String> = self.items.iter().flat_map(|item| item.reasons.clone()).collect();
+        let mut reasons: Vec<String> =
+            self.items.iter().flat_map(|item| item.reasons.clone()).collect();
         reasons.dedup();
-        IncidentStep { at: self.at, phase: self.kind.phase(), label: self.label(), text, reasons, why }
+        IncidentStep {
+            at: self.at,
+            phase: self.kind.phase(),
+            label: self.label(),
+            text,
+            reasons,
+            why,
+        }
     }
 
     /// The sentence about the longest delay that explains this step, or `unknown` if there is none.
@@ -357,15 +430,20 @@ impl Step {
         let Some(longest) = delays.max_by_key(|delay| delay.length_ms) else { return unknown };
         let length = format_duration(longest.length_ms);
         match longest.delay {
-            Delay::LateWakeUp => text!("The Cluster service on {} was stalled for {}.", node(&longest.node), length),
-            Delay::SlowFlush => text!("The disk of {} took {} to flush a write.", node(&longest.node), length),
+            Delay::LateWakeUp => {
+                text!("The Cluster service on {} was stalled for {}.", node(&longest.node), length)
+            }
+            Delay::SlowFlush => {
+                text!("The disk of {} took {} to flush a write.", node(&longest.node), length)
+            }
         }
     }
 
-    /// Its parts, each with the objects of one place: two lists in a sentence would be read as pairs.
+    /// Its parts, each with the objects of one place: two lists in a sentence would be read as
+    /// pairs.
     fn by_place(&self) -> Vec<Step> {
-        let is_whole =
-            self.subject_kind() == NamedKind::Node || matches!(self.kind, StepKind::Assigned | StepKind::Back);
+        let is_whole = self.subject_kind() == NamedKind::Node
+            || matches!(self.kind, StepKind::Assigned | StepKind::Back);
         if is_whole || self.items.len() > MAX_NAMES {
             return vec![self.clone()];
         }
@@ -380,16 +458,24 @@ impl Step {
         let (clause, first, they) = (self.clause(), &self.items[0], self.word("It", "They"));
         let places = || nodes(self.nodes());
         let is_alike = self.items.iter().all(|item| item.detail == first.detail);
-        let reason = if is_alike { format!(": {}", first.detail.trim_end_matches('.')) } else { String::new() };
+        let reason = if is_alike {
+            format!(": {}", first.detail.trim_end_matches('.'))
+        } else {
+            String::new()
+        };
         let ran = if self.roles().is_empty() {
             text!("{} hosted no roles.", they)
         } else {
             text!("{} hosted {}.", they, roles(self.roles()))
         };
         match self.kind {
-            StepKind::Frozen if is_alike && !first.detail.is_empty() && !self.roles().is_empty() => {
-                let extent =
-                    text!("Only {} was suspended, so resources may run until its lease ends.", first.detail.as_str());
+            StepKind::Frozen
+                if is_alike && !first.detail.is_empty() && !self.roles().is_empty() =>
+            {
+                let extent = text!(
+                    "Only {} was suspended, so resources may run until its lease ends.",
+                    first.detail.as_str()
+                );
                 vec![text!("*{}.*", clause), ran, extent]
             }
             StepKind::Killed
@@ -407,19 +493,33 @@ impl Step {
                     self.delay_or(text!("{} may have crashed or been disconnected.", they)),
                 ]
             }
-            StepKind::LostContact => vec![text!("*{}.*", clause), self.delay_or(text!("The cause was not recorded."))],
+            StepKind::LostContact => {
+                vec![text!("*{}.*", clause), self.delay_or(text!("The cause was not recorded."))]
+            }
             StepKind::Interrupted => {
-                vec![text!("*{}* on {}.", clause, places()), self.delay_or(text!("The cause was not recorded."))]
+                vec![
+                    text!("*{}* on {}.", clause, places()),
+                    self.delay_or(text!("The cause was not recorded.")),
+                ]
             }
             StepKind::ShutDown => vec![text!("*{}*{}.", clause, reason)],
             StepKind::StoppedByPolicy => vec![text!("*{}* on {}{}.", clause, places(), reason)],
-            StepKind::Failed => vec![text!("*{}* in {}, on {}{}.", clause, roles(self.roles()), places(), reason)],
-            StepKind::MoveAsked | StepKind::FailingBack => vec![text!("*{}* from {}.", clause, places())],
+            StepKind::Failed => {
+                vec![text!("*{}* in {}, on {}{}.", clause, roles(self.roles()), places(), reason)]
+            }
+            StepKind::MoveAsked | StepKind::FailingBack => {
+                vec![text!("*{}* from {}.", clause, places())]
+            }
             StepKind::Forced => {
-                vec![text!("*{}.*", clause), text!("Its copy of the cluster database is now authoritative.")]
+                vec![
+                    text!("*{}.*", clause),
+                    text!("Its copy of the cluster database is now authoritative."),
+                ]
             }
             StepKind::LeftOut => vec![text!("The forced cluster *{}*.", clause)],
-            StepKind::Removed if first.detail.is_empty() => vec![text!("The remaining nodes *{}*.", clause)],
+            StepKind::Removed if first.detail.is_empty() => {
+                vec![text!("The remaining nodes *{}*.", clause)]
+            }
             StepKind::Removed => {
                 let (detail, them) = (first.detail.as_str(), self.word("it", "them"));
                 vec![text!(
@@ -429,20 +529,24 @@ impl Step {
                     them
                 )]
             }
-            StepKind::QuorumLost => {
-                [text!("*{}.*", clause)].into_iter().chain(first.votes.as_ref().map(describe_missing_votes)).collect()
-            }
+            StepKind::QuorumLost => [text!("*{}.*", clause)]
+                .into_iter()
+                .chain(first.votes.as_ref().map(describe_missing_votes))
+                .collect(),
             StepKind::WitnessWon => vec![text!("*{}* by arbitration.", clause)],
-            StepKind::Assigned => {
-                [self.describe_assignment(clause)].into_iter().chain(self.describe_obstacles()).collect()
-            }
+            StepKind::Assigned => [self.describe_assignment(clause)]
+                .into_iter()
+                .chain(self.describe_obstacles())
+                .collect(),
             StepKind::OfflineAsked => vec![text!("*{}* on {}.", clause, places())],
             StepKind::BroughtOnline => {
-                let length = is_alike.then(|| text!("{} had been offline for {}.", they, first.detail.as_str()));
+                let length = is_alike
+                    .then(|| text!("{} had been offline for {}.", they, first.detail.as_str()));
                 [text!("*{}* on {}.", clause, places())].into_iter().chain(length).collect()
             }
             StepKind::DrainFailed => {
-                let stayed = (!self.roles().is_empty()).then(|| text!("{} stayed there.", roles(self.roles())));
+                let stayed = (!self.roles().is_empty())
+                    .then(|| text!("{} stayed there.", roles(self.roles())));
                 [text!("*{}.*", clause)].into_iter().chain(stayed).collect()
             }
             StepKind::StartedAgain => vec![text!("*{}* on {}.", clause, places())],
@@ -450,12 +554,14 @@ impl Step {
                 vec![text!("*{}* on {}.", clause, places())]
             }
             StepKind::RanTwice => {
-                let both: BTreeSet<&String> = self.items.iter().flat_map(|item| [&item.node, &item.detail]).collect();
+                let both: BTreeSet<&String> =
+                    self.items.iter().flat_map(|item| [&item.node, &item.detail]).collect();
                 vec![text!("*{}*, on {}.", clause, nodes(both))]
             }
             StepKind::Back => self.describe_recovery(),
             StepKind::Cut => {
-                let limitations = self.cuts().limitations.into_iter().map(|sentence| text!("{}", sentence));
+                let limitations =
+                    self.cuts().limitations.into_iter().map(|sentence| text!("{}", sentence));
                 [text!("*{}.*", clause)].into_iter().chain(limitations).collect()
             }
             StepKind::Isolated
@@ -472,7 +578,11 @@ impl Step {
     }
 
     fn describe_assignment(&self, clause: Text) -> Text {
-        let preference = if self.items.len() == 1 && self.items[0].is_preferred { ", a preferred owner" } else { "" };
+        let preference = if self.items.len() == 1 && self.items[0].is_preferred {
+            ", a preferred owner"
+        } else {
+            ""
+        };
         if self.items.iter().any(|item| item.detail.is_empty()) {
             return text!("*{}*{}.", clause, preference);
         }
@@ -484,9 +594,11 @@ impl Step {
     fn describe_obstacles(&self) -> Vec<Text> {
         let paused: BTreeSet<&String> =
             self.items.iter().filter(|item| item.is_paused).map(|item| &item.node).collect();
-        let hostless: Vec<&String> = self.items.iter().filter(|item| item.has_no_host).map(|item| &item.name).collect();
+        let hostless: Vec<&String> =
+            self.items.iter().filter(|item| item.has_no_host).map(|item| &item.name).collect();
         let sentences = [
-            (!paused.is_empty()).then(|| text!("Roles cannot start on {} during the pause.", nodes(&paused))),
+            (!paused.is_empty())
+                .then(|| text!("Roles cannot start on {} during the pause.", nodes(&paused))),
             (!hostless.is_empty()).then(|| text!("No node can host {}.", roles(&hostless))),
         ];
         sentences.into_iter().flatten().collect()
@@ -496,17 +608,26 @@ impl Step {
         let outages: Vec<(&Item, &Outage)> =
             self.items.iter().filter_map(|item| Some((item, item.outage.as_ref()?))).collect();
         let sentence = |(index, (item, outage)): (usize, &(&Item, &Outage))| {
-            let template =
-                if index == 0 { "*{} was online again* on {} after {}." } else { "{} followed on {} after {}." };
+            let template = if index == 0 {
+                "*{} was online again* on {} after {}."
+            } else {
+                "{} followed on {} after {}."
+            };
             text!(template, role(&item.name), node(&item.node), describe_length(outage))
         };
-        let mut sentences: Vec<Text> = outages.iter().enumerate().take(MAX_NAMES).map(sentence).collect();
-        if let Some((_, longest)) = outages.iter().skip(1).max_by_key(|(_, outage)| outage.length(0))
+        let mut sentences: Vec<Text> =
+            outages.iter().enumerate().take(MAX_NAMES).map(sentence).collect();
+        if let Some((_, longest)) =
+            outages.iter().skip(1).max_by_key(|(_, outage)| outage.length(0))
             && outages.len() > MAX_NAMES
         {
             let count = (outages.len() - 1).to_string();
             sentences.truncate(1);
-            sentences.push(text!("{} more roles followed; the slowest took {}.", count, describe_length(longest)));
+            sentences.push(text!(
+                "{} more roles followed; the slowest took {}.",
+                count,
+                describe_length(longest)
+            ));
         }
         sentences
     }

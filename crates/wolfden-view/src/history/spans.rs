@@ -26,8 +26,8 @@ impl<T: PartialEq> Spans<T> {
         self.0.back().map(|(from, _)| *from)
     }
 
-    /// Sets the value from `at` on. One that has lasted no time is forgotten, unless it is the first: that tells what a fault
-    /// at the very beginning has hit.
+    /// Sets the value from `at` on. One that has lasted no time is forgotten, unless it is the
+    /// first: that tells what a fault at the very beginning has hit.
     pub(super) fn set(&mut self, at: u64, value: T) {
         if self.last() == Some(&value) {
             return;

@@ -6,8 +6,9 @@ use wolfden_api::Guid;
 use wolfden_engine::Lineage;
 
 use super::{
-    Activity, Fact, History, HistoryBuilder, Member, MemberState, Membership, MembershipPhase, NodeRecords, NodeReport,
-    NodeStatus, Process, QuorumStatus, Record, RecordCursor, Replicated, Role, RoleResource, RoleStatus, Version,
+    Activity, Fact, History, HistoryBuilder, Member, MemberState, Membership, MembershipPhase,
+    NodeRecords, NodeReport, NodeStatus, Process, QuorumStatus, Record, RecordCursor, Replicated,
+    Role, RoleResource, RoleStatus, Version,
 };
 
 const START: u64 = 1_000_000;
@@ -24,7 +25,10 @@ impl Lab {
             lab.process(0, node, Process::Running);
         }
         for node in NODES {
-            let own = [Fact::RecordsBegin { node: node.to_owned() }, report(node, MembershipPhase::Member, &[])];
+            let own = [
+                Fact::RecordsBegin { node: node.to_owned() },
+                report(node, MembershipPhase::Member, &[]),
+            ];
             let runs = (node == "n1").then(|| app(Activity::Online, None));
             lab.answer(node, 1, 0, own.into_iter().chain(runs).map(|fact| (0, fact)).collect());
         }
@@ -38,13 +42,19 @@ impl Lab {
 
     /// A node answers at `now` with its new records.
     fn answer(&mut self, node: &str, incarnation: u64, now: u64, facts: Vec<(u64, Fact)>) {
-        let known = Some(self.0.cursor(node)).filter(|cursor| cursor.incarnation == incarnation).unwrap_or_default();
+        let known = Some(self.0.cursor(node))
+            .filter(|cursor| cursor.incarnation == incarnation)
+            .unwrap_or_default();
         let next = RecordCursor { incarnation, count: known.count + facts.len() as u64 };
         let records = facts.into_iter().map(|(at, fact)| Record { at: START + at, fact }).collect();
-        self.0.add_node_records(NodeRecords { node: node.to_owned(), now: START + now, next, records }, START + now);
+        self.0.add_node_records(
+            NodeRecords { node: node.to_owned(), now: START + now, next, records },
+            START + now,
+        );
     }
 
-    /// n2 and n3 answer at `now` that they have last heard n1 at `heard_at`, and have removed it a second later.
+    /// n2 and n3 answer at `now` that they have last heard n1 at `heard_at`, and have removed it a
+    /// second later.
     fn remove_n1(&mut self, heard_at: u64, now: u64) {
         for node in ["n2", "n3"] {
             let facts = vec![
@@ -76,7 +86,12 @@ fn report(node: &str, phase: MembershipPhase, unheard: &[&str]) -> Fact {
 }
 
 fn app(activity: Activity, failure: Option<&str>) -> Fact {
-    Fact::Resource { node: "n1".to_owned(), resource: APP, activity, failure: failure.map(str::to_owned) }
+    Fact::Resource {
+        node: "n1".to_owned(),
+        resource: APP,
+        activity,
+        failure: failure.map(str::to_owned),
+    }
 }
 
 fn replicated(index: u64, object: Replicated) -> Fact {
@@ -88,8 +103,12 @@ fn membership(index: u64, of_n1: MemberState) -> Fact {
         let state = if name == "n1" { of_n1 } else { MemberState::Up };
         Member { name: name.to_owned(), state, has_vote: true, ..Member::default() }
     };
-    let membership =
-        Membership { nodes: NODES.map(member).into(), detection_ms: 1_000, grace_ms: 1_150, ..Membership::default() };
+    let membership = Membership {
+        nodes: NODES.map(member).into(),
+        detection_ms: 1_000,
+        grace_ms: 1_150,
+        ..Membership::default()
+    };
     replicated(index, Replicated::Membership(membership))
 }
 
@@ -123,12 +142,20 @@ fn titles(history: &History) -> Vec<&str> {
 }
 
 fn steps(history: &History) -> Vec<String> {
-    history.incidents.iter().flat_map(|incident| &incident.steps).map(|step| step.text.to_string()).collect()
+    history
+        .incidents
+        .iter()
+        .flat_map(|incident| &incident.steps)
+        .map(|step| step.text.to_string())
+        .collect()
 }
 
 #[test]
 fn end_without_last_records_is_reported_alike_before_and_after_the_restart() {
-    let ends = [(Process::Killed, "n1 was killed"), (Process::Crashed, "The Cluster service on n1 crashed")];
+    let ends = [
+        (Process::Killed, "n1 was killed"),
+        (Process::Crashed, "The Cluster service on n1 crashed"),
+    ];
     for (end, title) in ends {
         let mut lab = Lab::new();
         lab.process(5_000, "n1", end);
@@ -156,7 +183,9 @@ fn node_of_a_lab_that_hangs_by_itself_is_silent() {
 #[test]
 fn silence_begins_after_a_role_that_started_since_the_last_heartbeat() {
     let web_with = |index, activity| {
-        let Fact::Replicated { object: Replicated::Role(mut role), .. } = web() else { unreachable!("it is a role") };
+        let Fact::Replicated { object: Replicated::Role(mut role), .. } = web() else {
+            unreachable!("it is a role")
+        };
         role.resources[0].activity = Some(activity);
         replicated(index, Replicated::Role(role))
     };
@@ -177,9 +206,14 @@ fn silence_begins_after_a_role_that_started_since_the_last_heartbeat() {
     cluster.remove_n1(4_800, 7_000);
 
     let history = cluster.history();
-    let outages: Vec<u64> = history.roles[0].outages.iter().map(|outage| outage.from - START).collect();
+    let outages: Vec<u64> =
+        history.roles[0].outages.iter().map(|outage| outage.from - START).collect();
     assert_eq!(outages, [4_901]);
-    assert!(steps(&history).iter().any(|step| step.contains("It hosted Web")), "{:#?}", steps(&history));
+    assert!(
+        steps(&history).iter().any(|step| step.contains("It hosted Web")),
+        "{:#?}",
+        steps(&history)
+    );
 }
 
 #[test]
@@ -203,7 +237,10 @@ fn resource_that_hangs_when_the_lease_ends_is_no_further_fault() {
         assert_eq!(history.incidents[0].causes.len(), 1, "{:#?}", steps(&history));
         let lane = &history.roles[0];
         let spans: Vec<_> = lane.spans.iter().map(|span| (span.from - START, span.state)).collect();
-        assert_eq!(spans, [(0, RoleStatus::Online), (2_000, RoleStatus::Stopping), (3_500, RoleStatus::Away)]);
+        assert_eq!(
+            spans,
+            [(0, RoleStatus::Online), (2_000, RoleStatus::Stopping), (3_500, RoleStatus::Away)]
+        );
         assert_eq!((lane.outages[0].to, lane.outages[0].incident), (None, 1));
     }
 }
@@ -254,11 +291,18 @@ fn thawed_node_has_no_lease_from_before_its_freeze() {
         lab.process(1_000, node, Process::Frozen);
     }
     lab.process(9_000, "n1", Process::Running);
-    let facts =
-        vec![(9_050, report("n1", MembershipPhase::NoQuorum, &["n2", "n3"])), (9_050, app(Activity::Stopped, None))];
+    let facts = vec![
+        (9_050, report("n1", MembershipPhase::NoQuorum, &["n2", "n3"])),
+        (9_050, app(Activity::Stopped, None)),
+    ];
     lab.answer("n1", 1, 10_000, facts);
     let history = lab.history();
-    assert_eq!(steps(&history).last().map(String::as_str), Some("n1 was thawed."), "{:#?}", steps(&history));
+    assert_eq!(
+        steps(&history).last().map(String::as_str),
+        Some("n1 was thawed."),
+        "{:#?}",
+        steps(&history)
+    );
     assert_eq!(history.roles[0].outages.len(), 1);
 }
 
@@ -272,9 +316,15 @@ fn node_that_is_thawed_within_its_grace_still_runs_its_roles() {
         "n1",
         1,
         3_000,
-        vec![(2_121, report("n1", MembershipPhase::InGrace, &[])), (2_130, report("n1", MembershipPhase::Member, &[]))],
+        vec![
+            (2_121, report("n1", MembershipPhase::InGrace, &[])),
+            (2_130, report("n1", MembershipPhase::Member, &[])),
+        ],
     );
-    assert_eq!(lab.history().roles[0].spans.last().map(|span| span.state), Some(RoleStatus::Online));
+    assert_eq!(
+        lab.history().roles[0].spans.last().map(|span| span.state),
+        Some(RoleStatus::Online)
+    );
 }
 
 /// The membership in which n1 has this state, or is evicted.
@@ -302,9 +352,18 @@ fn node_that_joins_under_the_name_of_a_deleted_one_has_not_died() {
     ];
     lab.answer("n1", 2, 10_000, own);
     let history = lab.history();
-    assert_eq!(steps(&history)[2..], ["n1 was evicted.", "n1 rejoined the cluster."], "{:#?}", steps(&history));
+    assert_eq!(
+        steps(&history)[2..],
+        ["n1 was evicted.", "n1 rejoined the cluster."],
+        "{:#?}",
+        steps(&history)
+    );
     let states: Vec<NodeStatus> = history.nodes[0].spans.iter().map(|span| span.state).collect();
-    assert_eq!(states[2..], [NodeStatus::Evicted, NodeStatus::Joining, NodeStatus::Up], "{states:?}");
+    assert_eq!(
+        states[2..],
+        [NodeStatus::Evicted, NodeStatus::Joining, NodeStatus::Up],
+        "{states:?}"
+    );
 }
 
 #[test]
@@ -319,5 +378,8 @@ fn last_report_of_an_evicted_node_keeps_no_quorum() {
     add(1_000, membership_after_eviction(2, None));
     add(5_000, report("n2", MembershipPhase::NoQuorum, &["n3"]));
     add(5_000, report("n3", MembershipPhase::NoQuorum, &["n2"]));
-    assert_eq!(builder.history(START + 9_000).quorum.last().map(|span| span.state), Some(QuorumStatus::Lost));
+    assert_eq!(
+        builder.history(START + 9_000).quorum.last().map(|span| span.state),
+        Some(QuorumStatus::Lost)
+    );
 }

@@ -24,7 +24,8 @@ impl Text {
         for (index, stretch) in template.split('*').enumerate() {
             let strong = index % 2 == 1;
             for (index, words) in stretch.split("{}").enumerate() {
-                let argument = if index > 0 { arguments.next().unwrap_or_default() } else { Text::default() };
+                let argument =
+                    if index > 0 { arguments.next().unwrap_or_default() } else { Text::default() };
                 for part in argument.0.into_iter().chain(Text::from(words).0) {
                     text.push(TextPart { strong: strong || part.strong, ..part });
                 }
@@ -50,7 +51,9 @@ impl Text {
 
     fn push(&mut self, part: TextPart) {
         match self.0.last_mut() {
-            Some(last) if last.names.is_none() && part.names.is_none() && last.strong == part.strong => {
+            Some(last)
+                if last.names.is_none() && part.names.is_none() && last.strong == part.strong =>
+            {
                 last.text += &part.text
             }
             Some(_) | None => self.0.push(part),
@@ -60,7 +63,11 @@ impl Text {
 
 impl From<&str> for Text {
     fn from(words: &str) -> Text {
-        let part = (!words.is_empty()).then(|| TextPart { text: words.to_owned(), strong: false, names: None });
+        let part = (!words.is_empty()).then(|| TextPart {
+            text: words.to_owned(),
+            strong: false,
+            names: None,
+        });
         Text(part.into_iter().collect())
     }
 }
@@ -93,7 +100,11 @@ pub(super) fn roles<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> Text {
     names_or_count(NamedKind::Role, "roles", names)
 }
 
-pub(super) fn names_or_count<S: AsRef<str>>(kind: NamedKind, noun: &str, names: impl IntoIterator<Item = S>) -> Text {
+pub(super) fn names_or_count<S: AsRef<str>>(
+    kind: NamedKind,
+    noun: &str,
+    names: impl IntoIterator<Item = S>,
+) -> Text {
     let mut names: Vec<S> = names.into_iter().collect();
     if names.len() > MAX_NAMES {
         return format!("{} {noun}", names.len()).into();
@@ -167,30 +178,63 @@ impl Cuts {
 
     /// A clause such as `n1 is cut off from n2 and n3`.
     pub(super) fn describe(&self, tense: CutStatus) -> Text {
-        let be =
-            |count| if tense == CutStatus::InForce { plural(count, "is", "are") } else { plural(count, "was", "were") };
+        let be = |count| {
+            if tense == CutStatus::InForce {
+                plural(count, "is", "are")
+            } else {
+                plural(count, "was", "were")
+            }
+        };
         let word = |cut, restored| if tense == CutStatus::Restored { restored } else { cut };
         let mut clauses = Vec::new();
         for (links, suffix) in [(&self.links, ""), (&self.partial_links, " on some networks")] {
-            let pairs: BTreeSet<(&String, &String)> = links.iter().map(|(a, b)| (a.min(b), a.max(b))).collect();
+            let pairs: BTreeSet<(&String, &String)> =
+                links.iter().map(|(a, b)| (a.min(b), a.max(b))).collect();
             let (senders, receivers): (BTreeSet<&String>, BTreeSet<&String>) =
                 links.iter().map(|(from, to)| (from, to)).unzip();
             let (count, cut) = (pairs.len(), word("cut", "restored"));
-            clauses.push(match (links.first(), sides(&pairs).filter(|_| links.len() == 2 * count)) {
-                (None, _) => continue,
-                (Some(_), _) if links.len() == senders.len() * receivers.len() => {
-                    let (noun, from, to) = (plural(count, "link", "links"), nodes(&senders), nodes(&receivers));
-                    text!("the {} from {} to {} {} {}{}", noun, from, to, be(count), cut, suffix)
-                }
-                (Some((a, b)), _) if count == 1 => {
-                    text!("the link between {} and {} {} {}{}", node(a), node(b), be(1), cut, suffix)
-                }
-                (Some(_), Some((few, many))) => {
-                    let verb = word("cut off from", "reconnected to");
-                    text!("{} {} {} {}{}", nodes(&few), be(few.len()), verb, nodes(&many), suffix)
-                }
-                (Some(_), None) => text!("{} links {} {}{}", count.to_string(), be(count), cut, suffix),
-            });
+            clauses.push(
+                match (links.first(), sides(&pairs).filter(|_| links.len() == 2 * count)) {
+                    (None, _) => continue,
+                    (Some(_), _) if links.len() == senders.len() * receivers.len() => {
+                        let (noun, from, to) =
+                            (plural(count, "link", "links"), nodes(&senders), nodes(&receivers));
+                        text!(
+                            "the {} from {} to {} {} {}{}",
+                            noun,
+                            from,
+                            to,
+                            be(count),
+                            cut,
+                            suffix
+                        )
+                    }
+                    (Some((a, b)), _) if count == 1 => {
+                        text!(
+                            "the link between {} and {} {} {}{}",
+                            node(a),
+                            node(b),
+                            be(1),
+                            cut,
+                            suffix
+                        )
+                    }
+                    (Some(_), Some((few, many))) => {
+                        let verb = word("cut off from", "reconnected to");
+                        text!(
+                            "{} {} {} {}{}",
+                            nodes(&few),
+                            be(few.len()),
+                            verb,
+                            nodes(&many),
+                            suffix
+                        )
+                    }
+                    (Some(_), None) => {
+                        text!("{} links {} {}{}", count.to_string(), be(count), cut, suffix)
+                    }
+                },
+            );
         }
         let count = self.cables.len();
         if count > 0 {
@@ -221,13 +265,17 @@ impl Cuts {
 }
 
 /// The two sides, the smaller first, if the pairs are exactly those with one end on each.
-fn sides<'a>(pairs: &BTreeSet<(&'a String, &'a String)>) -> Option<(BTreeSet<&'a String>, BTreeSet<&'a String>)> {
+fn sides<'a>(
+    pairs: &BTreeSet<(&'a String, &'a String)>,
+) -> Option<(BTreeSet<&'a String>, BTreeSet<&'a String>)> {
     let mut others: BTreeMap<&String, BTreeSet<&String>> = BTreeMap::new();
     for (a, b) in pairs.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]) {
         others.entry(a).or_default().insert(b);
     }
     let right = others.values().next()?.clone();
     let left = others.get(right.first()?)?.clone();
-    let is_exact = others.iter().all(|(node, ends)| if left.contains(node) { *ends == right } else { *ends == left });
+    let is_exact = others
+        .iter()
+        .all(|(node, ends)| if left.contains(node) { *ends == right } else { *ends == left });
     is_exact.then_some(if left.len() <= right.len() { (left, right) } else { (right, left) })
 }

@@ -17,25 +17,24 @@ const UNSET: u64 = u32::MAX as u64;
 
 const YES_NO: &[(u32, &str)] = &[(0, "no"), (1, "yes")];
 
-/// A property's name, unit, named values, and help (docs/reference/properties.md). Forms have them in this order.
+/// A property's name, unit, named values, and help (docs/reference/properties.md). Forms have them
+/// in this order.
 type Row = (&'static str, Option<&'static str>, &'static [(u32, &'static str)], &'static str);
 
 #[rustfmt::skip]
 const GROUP_ROWS: &[Row] = &[
-    ("Priority", None, &[], "The order in which roles are placed and started: 3000 is high, 2000 medium and 1000 \
-         low. At 0, the role does not start automatically."),
+    ("Priority", None, &[], "The order in which roles are placed and started: 3000 is high, 2000 \
+        medium and 1000 low. At 0, the role does not start automatically."),
     ("FailoverThreshold", None, &[], "The maximum number of failovers within FailoverPeriod."),
     ("FailoverPeriod", Some("h"), &[], "The period in which failovers are counted."),
-    ("AutoFailbackType", None, &[(0, "Prevent failback"), (1, "Allow failback")], "Whether the role returns to a \
-         preferred owner when that node rejoins."),
+    ("AutoFailbackType", None, &[(0, "Prevent failback"), (1, "Allow failback")], "Whether the role returns to a preferred owner when that node rejoins."),
     ("FailbackWindowStart", Some("o'clock"), &[], "The hour at which the failback window opens."),
     ("FailbackWindowEnd", Some("o'clock"), &[], "The hour at which the failback window closes."),
     ("AntiAffinityClassNames", None, &[], "Groups that share a class are placed on different nodes where possible."),
     ("PreferredSite", None, &[], "The sites that placement tries first."),
-    ("GroupStartDelay", Some("ms"), &[], "How long the role waits before starting after its node comes up or after \
-         an automatic move."),
-    ("LockedFromMoving", None, YES_NO, "Prevents the role from being moved manually or by a drain, failback or the \
-         balancer."),
+    ("GroupStartDelay", Some("ms"), &[], "How long the role waits before starting after its node \
+        comes up or after an automatic move."),
+    ("LockedFromMoving", None, YES_NO, "Prevents the role from being moved manually or by a drain, failback or the balancer."),
     ("Description", None, &[], "A free-text description."),
 ];
 
@@ -45,15 +44,12 @@ const RESOURCE_ROWS: &[Row] = &[
     ("IsAlivePollInterval", Some("ms"), &[], "The time between two thorough health checks."),
     ("PendingTimeout", Some("ms"), &[], "How long the resource can remain pending without reporting progress."),
     ("DeadlockTimeout", Some("ms"), &[], "How long a library call can take before the Resource Monitor is terminated."),
-    ("RestartAction", None, &[(0, "do not restart"), (1, "restart"), (2, "restart, then fail over")], "The action \
-         to take when the resource fails."),
+    ("RestartAction", None, &[(0, "do not restart"), (1, "restart"), (2, "restart, then fail over")], "The action to take when the resource fails."),
     ("RestartDelay", Some("ms"), &[], "The time between a failure and the restart."),
     ("RestartThreshold", None, &[], "The maximum number of restarts within RestartPeriod."),
     ("RestartPeriod", Some("ms"), &[], "The period in which failures are counted."),
-    ("RetryPeriodOnFailure", Some("ms"), &[], "How long to wait before retrying a resource that was left in the \
-         Failed state."),
-    ("EmbeddedFailureAction", None, &[(0, "nothing"), (1, "log an event"), (2, "fail the resource")], "The action \
-         to take when an application inside the resource fails."),
+    ("RetryPeriodOnFailure", Some("ms"), &[], "How long to wait before retrying a resource that was left in the Failed state."),
+    ("EmbeddedFailureAction", None, &[(0, "nothing"), (1, "log an event"), (2, "fail the resource")], "The action to take when an application inside the resource fails."),
     ("SeparateMonitor", None, YES_NO, "Whether the resource runs in a separate Resource Monitor."),
     ("Description", None, &[], "A free-text description."),
 ];
@@ -67,24 +63,22 @@ const CLUSTER_ROWS: &[Row] = &[
     ("SameSubnetDelay", Some("ms"), &[], "The time between two heartbeats."),
     ("SameSubnetThreshold", Some("heartbeats"), &[], "The number of missed heartbeats before a node is declared down."),
     ("CrossSubnetDelay", Some("ms"), &[], "The time between two heartbeats, if the nodes do not all share a network."),
-    ("CrossSubnetThreshold", Some("heartbeats"), &[], "The number of missed heartbeats before a node on another \
-         subnet is declared down."),
+    ("CrossSubnetThreshold", Some("heartbeats"), &[], "The number of missed heartbeats before a node on another subnet is declared down."),
     ("CrossSiteDelay", Some("ms"), &[], "The time between two heartbeats, if there are several sites."),
-    ("CrossSiteThreshold", Some("heartbeats"), &[], "The number of missed heartbeats before a node at another site \
-         is declared down."),
+    ("CrossSiteThreshold", Some("heartbeats"), &[], "The number of missed heartbeats before a node at another site is declared down."),
     ("DynamicQuorumEnabled", None, YES_NO, "Whether votes are adjusted as nodes join and leave."),
     ("LowerQuorumPriorityNodeId", None, &[], "The id of the node that gives up its vote to break a tie; 0 is none."),
     ("QuorumArbitrationTimeMax", Some("s"), &[], "The time limit for quorum arbitration."),
     ("WitnessRestartInterval", Some("min"), &[], "The maximum delay before a failed witness is retried."),
-    ("QuarantineThreshold", None, &[], "How many times a node can leave within an hour before it is quarantined. 0 \
-         disables quarantine."),
+    ("QuarantineThreshold", None, &[], "How many times a node can leave within an hour before it \
+        is quarantined. 0 disables quarantine."),
     ("QuarantineDuration", Some("s"), &[], "How long a node stays in quarantine."),
     ("ResiliencyLevel", None, &[], "At level 2, an unresponsive node is isolated."),
-    ("ResiliencyDefaultPeriod", Some("s"), &[], "How long a virtual machine may run on an isolated node, unless \
-         its group overrides this value."),
+    ("ResiliencyDefaultPeriod", Some("s"), &[], "How long a virtual machine may run on an isolated \
+        node, unless its group overrides this value."),
     ("ClusSvcHangTimeout", Some("s"), &[], "How long the service may be unresponsive before HangRecoveryAction applies."),
-    ("HangRecoveryAction", None, &[], "The action to take when the service hangs: 0 does nothing, 1 logs an event, \
-         and higher values terminate the service."),
+    ("HangRecoveryAction", None, &[], "The action to take when the service hangs: 0 does nothing, \
+        1 logs an event, and higher values terminate the service."),
     ("ClusterGroupWaitDelay", Some("s"), &[], "How long a group waits for its preferred node when the cluster starts."),
     ("GroupDependencyTimeout", Some("s"), &[], "How long a group waits for the groups that it depends on."),
     ("IgnorePersistentStateOnStartup", None, YES_NO, "Whether groups stay offline when the cluster starts."),
@@ -96,15 +90,14 @@ const CLUSTER_ROWS: &[Row] = &[
     ("MinimumNeverPreemptPriority", None, &[], "Groups of at least this priority are never preempted."),
     ("PlacementOptions", None, &[], "Flags: whether placement considers memory, and counts offline virtual machines."),
     ("RootMemoryReserved", Some("MB"), &[], "The memory of each node that groups cannot use."),
-    ("AutoBalancerMode", None, &[], "When the balancer runs: never (0), when a node comes up (1), or also every 30 \
-         minutes (higher values)."),
-    ("AutoBalancerLevel", None, &[(1, "80 %"), (2, "70 %"), (3, "60 %")], "The node load above which the balancer \
-         moves a group."),
+    ("AutoBalancerMode", None, &[], "When the balancer runs: never (0), when a node comes up (1), \
+        or also every 30 minutes (higher values)."),
+    ("AutoBalancerLevel", None, &[(1, "80 %"), (2, "70 %"), (3, "60 %")], "The node load above which the balancer moves a group."),
     ("AddEvictDelay", Some("s"), &[], "If set, how long to wait after an eviction before a node can be added."),
     ("RequestReplyTimeout", Some("s"), &[], "How long a request waits for the cluster's answer."),
     ("DefaultNetworkRole", None, NETWORK_ROLES, "The Role of a network that the cluster creates."),
-    ("ClusterLogLevel", None, &[], "If set, the cluster log level: 1 logs errors, 2 adds warnings, 3 adds \
-         information, and 4 or higher logs everything."),
+    ("ClusterLogLevel", None, &[], "If set, the cluster log level: 1 logs errors, 2 adds warnings, \
+        3 adds information, and 4 or higher logs everything."),
     ("ClusterLogSize", Some("MB"), &[], "If set, the size limit of the cluster log."),
     ("LogResourceControls", None, YES_NO, "Whether the control codes that clients send are written to the cluster log."),
 ];
@@ -116,18 +109,15 @@ const NODE_ROWS: &[Row] = &[
     ("FaultDomainId", None, &[], "The node's site, rack and chassis, which affect placement, votes and heartbeats."),
     ("IsPrimary", None, YES_NO, "Whether the node owns the core group."),
     ("NeedsPreventQuorum", None, YES_NO, "Whether quorum was forced while the node was unavailable."),
-    ("NodeDrainStatus", None, &[(0, "not begun"), (1, "in progress"), (2, "completed"), (3, "failed")], "The \
-         progress of the node's drain."),
+    ("NodeDrainStatus", None, &[(0, "not begun"), (1, "in progress"), (2, "completed"), (3, "failed")], "The progress of the node's drain."),
 ];
 
 #[rustfmt::skip]
 const TYPE_ROWS: &[Row] = &[
-    ("LooksAlivePollInterval", Some("ms"), &[], "The default interval between quick health checks for resources of \
-         this type."),
-    ("IsAlivePollInterval", Some("ms"), &[], "The default interval between thorough health checks for resources of \
-         this type."),
-    ("PendingTimeout", Some("ms"), &[], "How long resources of this type can remain pending without reporting \
-         progress, by default."),
+    ("LooksAlivePollInterval", Some("ms"), &[], "The default interval between quick health checks for resources of this type."),
+    ("IsAlivePollInterval", Some("ms"), &[], "The default interval between thorough health checks for resources of this type."),
+    ("PendingTimeout", Some("ms"), &[], "How long resources of this type can remain pending \
+        without reporting progress, by default."),
     ("DeadlockTimeout", Some("ms"), &[], "The default time limit for library calls for resources of this type."),
 ];
 
@@ -152,10 +142,15 @@ fn rows(kind: Kind) -> &'static [Row] {
 
 /// The unit, the help and the named values of a common property, as far as they are known.
 pub(crate) fn explain(property: &Property) -> (Option<String>, Option<String>, Vec<ChoiceView>) {
-    let Some((_, unit, choices, help)) = rows(property.object).iter().find(|row| row.0 == property.name) else {
+    let Some((_, unit, choices, help)) =
+        rows(property.object).iter().find(|row| row.0 == property.name)
+    else {
         return (None, None, Vec::new());
     };
-    let choice = |(number, name): &(u32, &str)| ChoiceView { name: (*name).to_owned(), value: (*number).into() };
+    let choice = |(number, name): &(u32, &str)| ChoiceView {
+        name: (*name).to_owned(),
+        value: (*number).into(),
+    };
     (unit.map(str::to_owned), Some((*help).to_owned()), choices.iter().map(choice).collect())
 }
 
@@ -165,9 +160,10 @@ pub fn group_fields(state: &ClusterState) -> Vec<FieldView> {
     let mut fields = fields(state, Kind::Group);
     for field in &mut fields {
         let (default, note) = match field.name.as_str() {
-            "FailoverThreshold" => {
-                (Some(state.nodes.len().saturating_sub(1).to_string()), "the number of nodes minus one")
-            }
+            "FailoverThreshold" => (
+                Some(state.nodes.len().saturating_sub(1).to_string()),
+                "the number of nodes minus one",
+            ),
             "FailbackWindowStart" | "FailbackWindowEnd" => (None, "any time"),
             "ResiliencyPeriod" => (None, "the cluster default"),
             _ => continue,
@@ -189,19 +185,24 @@ pub fn resource_fields(state: &ClusterState, resource_type: &ResourceType) -> Ve
             "DeadlockTimeout" => config.deadlock_timeout,
             _ => continue,
         };
-        (field.default, field.default_note) = (Some(inherited.0.to_string()), Some("from the type".to_owned()));
+        (field.default, field.default_note) =
+            (Some(inherited.0.to_string()), Some("from the type".to_owned()));
     }
     fields
 }
 
 fn editable(state: &ClusterState, kind: Kind) -> Vec<&'static Property> {
     let listed = properties::listed(state.config.windows, kind);
-    listed.filter(|property| !property.read_only && !NOT_IN_FORMS.contains(&property.name)).collect()
+    listed
+        .filter(|property| !property.read_only && !NOT_IN_FORMS.contains(&property.name))
+        .collect()
 }
 
 fn fields(state: &ClusterState, kind: Kind) -> Vec<FieldView> {
     let mut editable = editable(state, kind);
-    editable.sort_by_key(|property| rows(kind).iter().position(|row| row.0 == property.name).unwrap_or(usize::MAX));
+    editable.sort_by_key(|property| {
+        rows(kind).iter().position(|row| row.0 == property.name).unwrap_or(usize::MAX)
+    });
     let field = |property: &Property| {
         let (unit, help, choices) = explain(property);
         let is_number = property.kind == ValueType::DWORD || property.kind == ValueType::QWORD;
@@ -222,11 +223,13 @@ fn fields(state: &ClusterState, kind: Kind) -> Vec<FieldView> {
     editable.into_iter().map(field).collect()
 }
 
-/// The values of an object's fields that are stored under `key`, without those that stand for "not set".
+/// The values of an object's fields that are stored under `key`, without those that stand for "not
+/// set".
 pub(super) fn stored(state: &ClusterState, kind: Kind, key: &str) -> TextValues {
     let entry = |property: &Property| {
         let value = state.hive.value(key, property.name)?;
-        let has_unset_value = property.has_unset_value || property.default_in(state.config.windows) == Some(UNSET);
+        let has_unset_value =
+            property.has_unset_value || property.default_in(state.config.windows) == Some(UNSET);
         let is_unset = has_unset_value && value.as_dword() == Some(u32::MAX);
         (!is_unset).then(|| (property.name.to_owned(), value_text(value)))
     };
@@ -239,9 +242,17 @@ mod tests {
 
     #[test]
     fn each_row_is_of_a_property_and_names_all_its_values_or_none() {
-        for kind in [Kind::Cluster, Kind::Node, Kind::Group, Kind::Resource, Kind::ResourceType, Kind::Network] {
+        for kind in [
+            Kind::Cluster,
+            Kind::Node,
+            Kind::Group,
+            Kind::Resource,
+            Kind::ResourceType,
+            Kind::Network,
+        ] {
             for (name, _, choices, _) in rows(kind) {
-                let property = properties::find(kind, name).unwrap_or_else(|| panic!("{kind:?} has no {name}"));
+                let property = properties::find(kind, name)
+                    .unwrap_or_else(|| panic!("{kind:?} has no {name}"));
                 assert_eq!(property.name, *name);
                 let named = choices.iter().map(|(value, _)| u64::from(*value));
                 let range = property.min.unwrap_or(0)..=property.max.unwrap_or(0);

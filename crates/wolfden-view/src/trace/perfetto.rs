@@ -16,8 +16,12 @@ impl TraceView {
         let monitors: BTreeSet<_> = self.records.iter().map(monitor_of).collect();
         let mut events = Vec::new();
         for (monitor, pid) in monitors.into_iter().zip(1_u32..) {
-            let name = monitor.map_or("cluster".to_owned(), |(node, process)| format!("{node}, monitor {process}"));
-            events.push(json!({ "ph": "M", "name": "process_name", "pid": pid, "args": { "name": name } }));
+            let name = monitor.map_or("cluster".to_owned(), |(node, process)| {
+                format!("{node}, monitor {process}")
+            });
+            events.push(
+                json!({ "ph": "M", "name": "process_name", "pid": pid, "args": { "name": name } }),
+            );
             let records = self.records.iter().filter(|record| monitor_of(record) == monitor);
             events.extend(records.map(|record| trace_event(record, pid)));
         }

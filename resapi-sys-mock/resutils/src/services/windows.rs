@@ -1,6 +1,7 @@
 //! Service control manager access for the parent module.
 //!
-//! Wine still reports a service as running after its process is killed, so the process is checked too.
+//! Wine still reports a service as running after its process is killed, so the process is checked
+//! too.
 
 use core::ffi::c_void;
 use std::ptr;
@@ -9,13 +10,15 @@ use std::time::{Duration, Instant};
 use resapi_sys_mock::abi::SC_HANDLE;
 use resapi_sys_mock::wide;
 use windows_sys::Win32::Foundation::{CloseHandle, HANDLE, WAIT_TIMEOUT};
-use windows_sys::Win32::System::Registry::{HKEY_LOCAL_MACHINE, REG_MULTI_SZ, RegDeleteKeyValueW, RegSetKeyValueW};
+use windows_sys::Win32::System::Registry::{
+    HKEY_LOCAL_MACHINE, REG_MULTI_SZ, RegDeleteKeyValueW, RegSetKeyValueW,
+};
 use windows_sys::Win32::System::Services::{
-    ChangeServiceConfig2W, ChangeServiceConfigW, CloseServiceHandle, ControlService, OpenSCManagerW, OpenServiceW,
-    QueryServiceStatusEx, SC_MANAGER_CONNECT, SC_STATUS_PROCESS_INFO, SERVICE_ALL_ACCESS,
-    SERVICE_CONFIG_FAILURE_ACTIONS, SERVICE_CONTROL_STOP, SERVICE_DEMAND_START, SERVICE_FAILURE_ACTIONSW,
-    SERVICE_NO_CHANGE, SERVICE_RUNNING, SERVICE_START_PENDING, SERVICE_STATUS, SERVICE_STATUS_PROCESS, SERVICE_STOPPED,
-    StartServiceW,
+    ChangeServiceConfig2W, ChangeServiceConfigW, CloseServiceHandle, ControlService,
+    OpenSCManagerW, OpenServiceW, QueryServiceStatusEx, SC_MANAGER_CONNECT, SC_STATUS_PROCESS_INFO,
+    SERVICE_ALL_ACCESS, SERVICE_CONFIG_FAILURE_ACTIONS, SERVICE_CONTROL_STOP, SERVICE_DEMAND_START,
+    SERVICE_FAILURE_ACTIONSW, SERVICE_NO_CHANGE, SERVICE_RUNNING, SERVICE_START_PENDING,
+    SERVICE_STATUS, SERVICE_STATUS_PROCESS, SERVICE_STOPPED, StartServiceW,
 };
 use windows_sys::Win32::System::Threading::{
     OpenProcess, PROCESS_SYNCHRONIZE, PROCESS_TERMINATE, TerminateProcess, WaitForSingleObject,
@@ -80,7 +83,11 @@ pub(super) fn open_in(manager: SC_HANDLE, name: &str, access: u32) -> Result<Ser
     let name = wide::to_units(name);
     // SAFETY: the name is NUL-terminated; the handle is checked by the call.
     let service = unsafe { OpenServiceW(manager.cast(), name.as_ptr(), access) };
-    if service.is_null() { Err(last_error()) } else { Ok(Service::Owned(OwnedService(ScHandle(service.cast())))) }
+    if service.is_null() {
+        Err(last_error())
+    } else {
+        Ok(Service::Owned(OwnedService(ScHandle(service.cast()))))
+    }
 }
 
 /// Wraps a handle owned by the caller. The Win32 calls reject an invalid one.
@@ -129,7 +136,8 @@ impl Service {
                 return Ok(());
             }
             if !is_stop_sent {
-                // SAFETY: plain numbers, for which zero is a value; ours, as the handle is or the caller's.
+                // SAFETY: plain numbers, for which zero is a value; ours, as the handle is or the
+                // caller's.
                 let succeeded = unsafe {
                     let mut service_status: SERVICE_STATUS = std::mem::zeroed();
                     ControlService(self.handle(), SERVICE_CONTROL_STOP, &mut service_status)
@@ -138,7 +146,8 @@ impl Service {
                     0 => is_stop_sent = true,
                     ERROR_SERVICE_NOT_ACTIVE => return Ok(()),
                     // A service that is still starting does not accept controls yet.
-                    ERROR_SERVICE_CANNOT_ACCEPT_CTRL if status.dwCurrentState == SERVICE_START_PENDING => {}
+                    ERROR_SERVICE_CANNOT_ACCEPT_CTRL
+                        if status.dwCurrentState == SERVICE_START_PENDING => {}
                     code => return Err(code),
                 }
             }
@@ -156,7 +165,8 @@ impl Service {
         if is_up && is_process_alive(&status) { Ok(()) } else { Err(ERROR_RESOURCE_NOT_ONLINE) }
     }
 
-    /// Sets the start type to manual and clears the failure actions, because the cluster handles both.
+    /// Sets the start type to manual and clears the failure actions, because the cluster handles
+    /// both.
     pub(super) fn set_manual_start(&self) -> Result<(), u32> {
         let (no_change, none) = (SERVICE_NO_CHANGE, ptr::null());
         // SAFETY: a handle of ours; NULL leaves a setting as it is.
@@ -179,13 +189,18 @@ impl Service {
         if changed == 0 {
             return Err(last_error());
         }
-        // SAFETY: zero is a value of each field: no actions. A pointer that is not NULL beside the count 0 deletes them.
+        // SAFETY: zero is a value of each field: no actions. A pointer that is not NULL beside the
+        // count 0 deletes them.
         unsafe {
             let mut actions: SERVICE_FAILURE_ACTIONSW = std::mem::zeroed();
             let mut no_actions = std::mem::zeroed();
             actions.lpsaActions = &mut no_actions;
             // Ignore errors: a service that cannot have failure actions has none.
-            ChangeServiceConfig2W(self.handle(), SERVICE_CONFIG_FAILURE_ACTIONS, (&raw const actions).cast());
+            ChangeServiceConfig2W(
+                self.handle(),
+                SERVICE_CONFIG_FAILURE_ACTIONS,
+                (&raw const actions).cast(),
+            );
         }
         Ok(())
     }
@@ -259,7 +274,8 @@ pub(super) fn terminate_process(pid: u32) -> Result<(), u32> {
 
 /// Writes the environment of a service, which its manager reads when it is started.
 pub(super) fn set_environment(service: &str, lines: &[String]) -> Result<(), u32> {
-    let (key, name) = (wide::to_units(&format!(r"{SERVICES_KEY}\{service}")), wide::to_units("Environment"));
+    let (key, name) =
+        (wide::to_units(&format!(r"{SERVICES_KEY}\{service}")), wide::to_units("Environment"));
     let bytes = wide::encode_multi_sz(lines.iter().map(String::as_str));
     let size = u32::try_from(bytes.len()).map_err(|_| ERROR_INVALID_PARAMETER)?;
     // SAFETY: both texts are NUL-terminated; the buffer has the stated size.
@@ -272,7 +288,8 @@ pub(super) fn set_environment(service: &str, lines: &[String]) -> Result<(), u32
 
 /// Removes a service's environment. Succeeds if there is none.
 pub(super) fn remove_environment(service: &str) -> Result<(), u32> {
-    let (key, name) = (wide::to_units(&format!(r"{SERVICES_KEY}\{service}")), wide::to_units("Environment"));
+    let (key, name) =
+        (wide::to_units(&format!(r"{SERVICES_KEY}\{service}")), wide::to_units("Environment"));
     // SAFETY: both texts are NUL-terminated.
     match unsafe { RegDeleteKeyValueW(HKEY_LOCAL_MACHINE, key.as_ptr(), name.as_ptr()) } {
         0 | ERROR_FILE_NOT_FOUND => Ok(()),

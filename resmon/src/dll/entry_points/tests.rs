@@ -1,7 +1,8 @@
 //! Tests of valid and invalid function tables, without loading a library.
 
 use resapi_sys_mock::abi::{
-    BOOL, CLRES_FUNCTION_TABLE_0, CLRES_V1_FUNCTIONS, CLRES_V2_FUNCTIONS, CLRES_V3_FUNCTIONS, LPCWSTR,
+    BOOL, CLRES_FUNCTION_TABLE_0, CLRES_V1_FUNCTIONS, CLRES_V2_FUNCTIONS, CLRES_V3_FUNCTIONS,
+    LPCWSTR,
 };
 use wolfden_api::codes::win32::ERROR_IO_PENDING;
 
@@ -34,7 +35,10 @@ extern "system" fn alive(_resid: RESID) -> BOOL {
     -1
 }
 
-extern "system" fn arbitrate(_resid: RESID, _lost: resapi_sys_mock::abi::PQUORUM_RESOURCE_LOST) -> u32 {
+extern "system" fn arbitrate(
+    _resid: RESID,
+    _lost: resapi_sys_mock::abi::PQUORUM_RESOURCE_LOST,
+) -> u32 {
     0
 }
 
@@ -42,7 +46,8 @@ extern "system" fn release(_resid: RESID) -> u32 {
     7
 }
 
-/// Returns as many bytes as the control code's value; code 1 claims one byte more than the buffer holds.
+/// Returns as many bytes as the control code's value; code 1 claims one byte more than the buffer
+/// holds.
 extern "system" fn control(
     _resid: RESID,
     code: u32,
@@ -96,7 +101,11 @@ fn v1_functions() -> CLRES_V1_FUNCTIONS {
     }
 }
 
-fn load_table(table: &CLRES_FUNCTION_TABLE, min: u32, max: u32) -> Result<LoadedType, FunctionTableError> {
+fn load_table(
+    table: &CLRES_FUNCTION_TABLE,
+    min: u32,
+    max: u32,
+) -> Result<LoadedType, FunctionTableError> {
     // SAFETY: tables of this test, alive during the call, with functions of this file.
     unsafe { LoadedType::from_table("T", "t.so".into(), table, min, max) }
 }
@@ -105,7 +114,9 @@ fn load_table(table: &CLRES_FUNCTION_TABLE, min: u32, max: u32) -> Result<Loaded
 fn check_table(table: &CLRES_FUNCTION_TABLE, max: u32, expected: Result<(), &str>) {
     match (load_table(table, CLRES_VERSION_V1_00, max), expected) {
         (Ok(_), Ok(())) => {}
-        (Err(error), Err(fragment)) => assert!(error.to_string().contains(fragment), "{error} should say {fragment}"),
+        (Err(error), Err(fragment)) => {
+            assert!(error.to_string().contains(fragment), "{error} should say {fragment}")
+        }
         (Ok(_), Err(fragment)) => panic!("accepted, but should say {fragment}"),
         (Err(error), Ok(())) => panic!("{error}"),
     }
@@ -120,13 +131,32 @@ fn invalid_function_tables_are_rejected() {
         CLRES_VERSION_V1_00,
         Err("version 0x200"),
     );
-    check_table(&CLRES_FUNCTION_TABLE { Version: 0x99, ..good }, CLRES_VERSION_V4_00, Err("version 0x99"));
-    check_table(&CLRES_FUNCTION_TABLE { Version: 0x150, ..good }, CLRES_VERSION_V4_00, Err("does not exist"));
-    check_table(&CLRES_FUNCTION_TABLE { TableSize: 80, ..good }, CLRES_VERSION_V1_00, Err("80 bytes"));
+    check_table(
+        &CLRES_FUNCTION_TABLE { Version: 0x99, ..good },
+        CLRES_VERSION_V4_00,
+        Err("version 0x99"),
+    );
+    check_table(
+        &CLRES_FUNCTION_TABLE { Version: 0x150, ..good },
+        CLRES_VERSION_V4_00,
+        Err("does not exist"),
+    );
+    check_table(
+        &CLRES_FUNCTION_TABLE { TableSize: 80, ..good },
+        CLRES_VERSION_V1_00,
+        Err("80 bytes"),
+    );
     check_table(&CLRES_FUNCTION_TABLE { TableSize: 120, ..good }, CLRES_VERSION_V1_00, Ok(()));
     // SAFETY: NULL is what this test is about.
-    let null =
-        unsafe { LoadedType::from_table("T", "t.so".into(), ptr::null(), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00) };
+    let null = unsafe {
+        LoadedType::from_table(
+            "T",
+            "t.so".into(),
+            ptr::null(),
+            CLRES_VERSION_V1_00,
+            CLRES_VERSION_V1_00,
+        )
+    };
     assert_eq!(null.err(), Some(FunctionTableError::Null));
     let table_with = |change: fn(&mut CLRES_V1_FUNCTIONS)| {
         let mut functions = v1_functions();
@@ -150,13 +180,20 @@ fn invalid_function_tables_are_rejected() {
 
 #[test]
 fn every_v1_entry_point_is_called() {
-    let loaded_type = load_table(&CLRES_FUNCTION_TABLE::v1(v1_functions()), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00)
-        .expect("a good table");
+    let loaded_type = load_table(
+        &CLRES_FUNCTION_TABLE::v1(v1_functions()),
+        CLRES_VERSION_V1_00,
+        CLRES_VERSION_V1_00,
+    )
+    .expect("a good table");
     let resid = loaded_type.open("name", 8, 16, 0).expect("a handle that is not zero");
     assert_eq!(loaded_type.open("name", 8, 0, 0).expect_err("NULL"), ERROR_GEN_FAILURE);
     assert_eq!(loaded_type.online(&resid, &Arguments::default()), (ERROR_IO_PENDING, 0));
     assert_eq!(loaded_type.offline(&resid, &Arguments::default()), RESID_VALUE as u32);
-    assert!(loaded_type.looks_alive(&resid) && loaded_type.is_alive(&resid), "any number but zero is TRUE");
+    assert!(
+        loaded_type.looks_alive(&resid) && loaded_type.is_alive(&resid),
+        "any number but zero is TRUE"
+    );
     assert_eq!(
         (loaded_type.arbitrate(&resid), loaded_type.release(&resid)),
         (ERROR_NOT_QUORUM_CAPABLE, ERROR_NOT_QUORUM_CAPABLE)
@@ -165,17 +202,23 @@ fn every_v1_entry_point_is_called() {
     assert_eq!(loaded_type.type_control(5, &[]), (ERROR_INVALID_FUNCTION, Vec::new()));
     loaded_type.terminate(&resid);
     loaded_type.close(&resid);
-    let quorum = CLRES_V1_FUNCTIONS { Arbitrate: Some(arbitrate), Release: Some(release), ..v1_functions() };
+    let quorum =
+        CLRES_V1_FUNCTIONS { Arbitrate: Some(arbitrate), Release: Some(release), ..v1_functions() };
     let loaded_type =
-        load_table(&CLRES_FUNCTION_TABLE::v1(quorum), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00).expect("a good table");
+        load_table(&CLRES_FUNCTION_TABLE::v1(quorum), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00)
+            .expect("a good table");
     assert!(loaded_type.is_quorum_capable());
     assert_eq!((loaded_type.arbitrate(&resid), loaded_type.release(&resid)), (0, 7));
 }
 
 #[test]
 fn control_buffer_grows_on_demand_and_oversized_length_is_rejected() {
-    let loaded_type = load_table(&CLRES_FUNCTION_TABLE::v1(v1_functions()), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00)
-        .expect("a good table");
+    let loaded_type = load_table(
+        &CLRES_FUNCTION_TABLE::v1(v1_functions()),
+        CLRES_VERSION_V1_00,
+        CLRES_VERSION_V1_00,
+    )
+    .expect("a good table");
     let resid = loaded_type.open("name", 8, 16, 0).expect("a handle that is not zero");
     let call_control = |code: u32| {
         let (result, output) = loaded_type.control(&resid, code, &[1, 2, 3]);
@@ -190,12 +233,30 @@ fn control_buffer_grows_on_demand_and_oversized_length_is_rejected() {
 
 #[test]
 fn v2_and_v3_tables_use_their_own_entry_points() {
-    let v2 = CLRES_V2_FUNCTIONS { Open: Some(open_v2), Close: Some(noop), ..CLRES_V2_FUNCTIONS::default() };
+    let v2 = CLRES_V2_FUNCTIONS {
+        Open: Some(open_v2),
+        Close: Some(noop),
+        ..CLRES_V2_FUNCTIONS::default()
+    };
     check_table(&CLRES_FUNCTION_TABLE::v2(v2), CLRES_VERSION_V4_00, Err("NULL for Online"));
-    extern "system" fn online_v2(_r: RESID, _e: *mut HANDLE, flags: u32, _b: *mut u8, size: u32, _x: u32) -> u32 {
+    extern "system" fn online_v2(
+        _r: RESID,
+        _e: *mut HANDLE,
+        flags: u32,
+        _b: *mut u8,
+        size: u32,
+        _x: u32,
+    ) -> u32 {
         flags + size
     }
-    extern "system" fn offline_v2(_r: RESID, node: LPCWSTR, _f: u32, _b: *mut u8, _s: u32, _x: u32) -> u32 {
+    extern "system" fn offline_v2(
+        _r: RESID,
+        node: LPCWSTR,
+        _f: u32,
+        _b: *mut u8,
+        _s: u32,
+        _x: u32,
+    ) -> u32 {
         u32::from(!node.is_null())
     }
     let v3 = CLRES_V3_FUNCTIONS {
@@ -214,13 +275,21 @@ fn v2_and_v3_tables_use_their_own_entry_points() {
         Version: CLRES_VERSION_V3_00,
         Anonymous: CLRES_FUNCTION_TABLE_0 { V3Functions: v3 },
     };
-    let loaded_type = load_table(&table, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00).expect("a good table");
+    let loaded_type =
+        load_table(&table, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00).expect("a good table");
     let resid = loaded_type.open("name", 8, 16, 0).expect("a handle that is not zero");
     assert_eq!(
-        (loaded_type.online(&resid, &Arguments::default()).0, loaded_type.offline(&resid, &Arguments::default())),
+        (
+            loaded_type.online(&resid, &Arguments::default()).0,
+            loaded_type.offline(&resid, &Arguments::default())
+        ),
         (0, 0)
     );
-    assert_eq!(loaded_type.control(&resid, 42, &[]), (42, Vec::new()), "the answer came from another thread");
+    assert_eq!(
+        loaded_type.control(&resid, 42, &[]),
+        (42, Vec::new()),
+        "the answer came from another thread"
+    );
     assert_eq!(loaded_type.type_control(42, &[]), (ERROR_INVALID_FUNCTION, Vec::new()));
     // SAFETY: a plain function that takes numbers.
     assert_eq!(unsafe { end_control_call(i64::MAX, 0) }, ERROR_INVALID_PARAMETER);
@@ -228,9 +297,11 @@ fn v2_and_v3_tables_use_their_own_entry_points() {
 
 #[test]
 fn table_without_control_functions_handles_no_control_code() {
-    let functions = CLRES_V1_FUNCTIONS { ResourceControl: None, ResourceTypeControl: None, ..v1_functions() };
-    let loaded_type = load_table(&CLRES_FUNCTION_TABLE::v1(functions), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00)
-        .expect("both may be NULL");
+    let functions =
+        CLRES_V1_FUNCTIONS { ResourceControl: None, ResourceTypeControl: None, ..v1_functions() };
+    let loaded_type =
+        load_table(&CLRES_FUNCTION_TABLE::v1(functions), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00)
+            .expect("both may be NULL");
     let resid = loaded_type.open("name", 8, 16, 0).expect("a handle that is not zero");
     assert_eq!(loaded_type.control(&resid, 5, &[]), (ERROR_INVALID_FUNCTION, Vec::new()));
 }

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use object::LittleEndian as LE;
 use object::pe;
-use object::read::pe::{ImageNtHeaders, ImageOptionalHeader, ImageThunkData, ImportThunkList, PeFile64};
+use object::read::pe::{
+    ImageNtHeaders, ImageOptionalHeader, ImageThunkData, ImportThunkList, PeFile64,
+};
 use wolfden_api::codes::win32;
 
 use super::DllError;
@@ -18,7 +20,8 @@ const MAX_IMPORTS: usize = 65_536;
 /// The maximum number of delay-loaded DLLs; far more than any real DLL has.
 const MAX_DELAYED: usize = 4_096;
 
-/// The attribute of a delayed import whose addresses are relative to the image, as those of all compilers are since 2003.
+/// The attribute of a delayed import whose addresses are relative to the image, as those of all
+/// compilers are since 2003.
 const RVA_BASED: u32 = 1;
 
 /// Where the DOS header holds the offset of the PE signature (`e_lfanew`).
@@ -27,7 +30,9 @@ const PE_OFFSET_FIELD: usize = 0x3c;
 /// What a file is, instead of a usable DLL. The message completes the sentence "FILE is ...".
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ImageError {
-    #[error("a Linux library, not a Windows DLL; register it under a name that does not end in .dll")]
+    #[error(
+        "a Linux library, not a Windows DLL; register it under a name that does not end in .dll"
+    )]
     Elf,
     #[error("not a Windows DLL")]
     NoDosHeader,
@@ -44,8 +49,8 @@ pub(crate) enum ImageError {
     #[error("truncated: it ends inside its headers. Copy it again")]
     TruncatedHeaders,
     #[error(
-        "not a resource DLL: it exports neither Startup nor StartupEx. In C++ declare Startup extern \"C\", or name \
-         it in a .def file; in Rust, name the types in resapi::export!"
+        "not a resource DLL: it exports neither Startup nor StartupEx. In C++ declare Startup \
+         extern \"C\", or name it in a .def file; in Rust, name the types in resapi::export!"
     )]
     NoStartupExport,
     #[error("damaged (more than {MAX_IMPORTS} imports): copy it again")]
@@ -57,7 +62,11 @@ pub(crate) enum ImageError {
 impl ImageError {
     /// The Win32 code with which loading the file would fail.
     pub(super) fn code(&self) -> u32 {
-        if *self == ImageError::NoStartupExport { win32::ERROR_PROC_NOT_FOUND } else { win32::ERROR_BAD_EXE_FORMAT }
+        if *self == ImageError::NoStartupExport {
+            win32::ERROR_PROC_NOT_FOUND
+        } else {
+            win32::ERROR_BAD_EXE_FORMAT
+        }
     }
 }
 
@@ -108,7 +117,9 @@ pub(super) fn parse(bytes: &[u8]) -> Result<PeFile64<'_>, ImageError> {
 }
 
 pub(super) fn read_exports<'a>(file: &PeFile64<'a>) -> Result<Vec<Export<'a>>, ImageError> {
-    let Some(table) = file.export_table().map_err(ImageError::Corrupt)? else { return Ok(Vec::new()) };
+    let Some(table) = file.export_table().map_err(ImageError::Corrupt)? else {
+        return Ok(Vec::new());
+    };
     let exports = table.exports().map_err(ImageError::Corrupt)?;
     Ok(exports.into_iter().map(|export| (export.name, export.ordinal)).collect())
 }
@@ -120,7 +131,8 @@ pub(super) fn resource_dll_imports(bytes: &[u8]) -> Result<Vec<Import>, ImageErr
     if header.file_header().characteristics.get(LE) & pe::IMAGE_FILE_DLL == 0 {
         return Err(ImageError::Executable);
     }
-    let entry = usize::from(u8::try_from(pe::IMAGE_DIRECTORY_ENTRY_COM_DESCRIPTOR).unwrap_or(u8::MAX));
+    let entry =
+        usize::from(u8::try_from(pe::IMAGE_DIRECTORY_ENTRY_COM_DESCRIPTOR).unwrap_or(u8::MAX));
     if file.data_directories().get(entry).is_some_and(|directory| directory.size.get(LE) > 0) {
         return Err(ImageError::DotNetAssembly);
     }
@@ -148,12 +160,15 @@ pub(super) fn read_imports(file: &PeFile64<'_>) -> Result<Vec<Import>, ImageErro
         let mut descriptors = table.descriptors().map_err(ImageError::Corrupt)?;
         while let Some(descriptor) = descriptors.next().map_err(ImageError::Corrupt)? {
             let name = table.name(descriptor.name.get(LE)).map_err(ImageError::Corrupt)?;
-            // Some linkers omit the import lookup table; the address table has the same content until the image is
-            // loaded.
+            // Some linkers omit the import lookup table; the address table has the same content
+            // until the image is loaded.
             let lookup_table = descriptor.original_first_thunk.get(LE);
-            let thunks_rva = if lookup_table == 0 { descriptor.first_thunk.get(LE) } else { lookup_table };
+            let thunks_rva =
+                if lookup_table == 0 { descriptor.first_thunk.get(LE) } else { lookup_table };
             let thunks = table.thunks(thunks_rva).map_err(ImageError::Corrupt)?;
-            let functions = read_thunks(thunks, &mut count, |address| table.hint_name(address).map(|(_, name)| name))?;
+            let functions = read_thunks(thunks, &mut count, |address| {
+                table.hint_name(address).map(|(_, name)| name)
+            })?;
             imports.push(Import { dll: String::from_utf8_lossy(name).into_owned(), functions });
         }
     }
@@ -206,13 +221,22 @@ fn read_thunks<'a>(
 /// For which processor an image is, read from its first headers alone.
 fn read_machine(bytes: &[u8]) -> Result<u16, ImageError> {
     if !bytes.starts_with(b"MZ") {
-        return Err(if bytes.starts_with(b"\x7fELF") { ImageError::Elf } else { ImageError::NoDosHeader });
+        return Err(if bytes.starts_with(b"\x7fELF") {
+            ImageError::Elf
+        } else {
+            ImageError::NoDosHeader
+        });
     }
-    let dword_at = |at: usize| bytes.get(at..at.checked_add(4)?).and_then(|four| <[u8; 4]>::try_from(four).ok());
-    let pe_offset = dword_at(PE_OFFSET_FIELD).map(|pe_offset| u32::from_le_bytes(pe_offset) as usize);
+    let dword_at = |at: usize| {
+        bytes.get(at..at.checked_add(4)?).and_then(|four| <[u8; 4]>::try_from(four).ok())
+    };
+    let pe_offset =
+        dword_at(PE_OFFSET_FIELD).map(|pe_offset| u32::from_le_bytes(pe_offset) as usize);
     let found = pe_offset.and_then(|pe_offset| {
         let signature = dword_at(pe_offset)?;
-        let machine = bytes.get(pe_offset + 4..pe_offset + 6).and_then(|two| <[u8; 2]>::try_from(two).ok())?;
+        let machine = bytes
+            .get(pe_offset + 4..pe_offset + 6)
+            .and_then(|two| <[u8; 2]>::try_from(two).ok())?;
         (&signature == b"PE\0\0").then(|| u16::from_le_bytes(machine))
     });
     found.ok_or(ImageError::NoPeHeader)

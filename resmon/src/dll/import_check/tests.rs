@@ -1,5 +1,5 @@
-//! Invalid resource DLLs, made by altering a valid one. The DLL is built by hand, so that the test needs no Windows
-//! compiler.
+//! Invalid resource DLLs, made by altering a valid one. The DLL is built by hand, so that the test
+//! needs no Windows compiler.
 
 use object::pe;
 use wolfden_api::codes::win32::{ERROR_BAD_EXE_FORMAT, ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND};
@@ -37,7 +37,8 @@ const DIRECTORY_BYTES: usize = 8;
 /// A DLL with one export, number 1, and the import of one function of a DLL.
 fn build_dll(export: &str, import: &str) -> Vec<u8> {
     let mut bytes = vec![0_u8; SECTION + 0x200];
-    let mut put = |offset: usize, value: &[u8]| bytes[offset..offset + value.len()].copy_from_slice(value);
+    let mut put =
+        |offset: usize, value: &[u8]| bytes[offset..offset + value.len()].copy_from_slice(value);
     put(0, b"MZ");
     put(E_LFANEW, &(SIGNATURE as u32).to_le_bytes());
     put(SIGNATURE, b"PE\0\0");
@@ -106,7 +107,9 @@ fn assert_refused(bytes: &[u8], code: u32, expected_text: &str) {
 
 #[test]
 fn valid_resource_dll_is_accepted() {
-    let single_import = |dll: &str, function: Function| Ok(vec![Import { dll: dll.into(), functions: vec![function] }]);
+    let single_import = |dll: &str, function: Function| {
+        Ok(vec![Import { dll: dll.into(), functions: vec![function] }])
+    };
     assert_eq!(
         resource_dll_imports(&build_dll("Startup", "KERNEL32.dll")),
         single_import("KERNEL32.dll", Function::Name("Wanted".into()))
@@ -138,24 +141,43 @@ fn each_kind_of_invalid_file_gets_its_own_error() {
     assert_refused(b"#!/bin/sh", ERROR_BAD_EXE_FORMAT, "not a Windows DLL");
     assert_refused(b"\x7fELF\x02", ERROR_BAD_EXE_FORMAT, "Linux library");
     assert_refused(b"MZ", ERROR_BAD_EXE_FORMAT, "no PE header");
-    assert_refused(&patched(E_LFANEW, &u32::MAX.to_le_bytes()), ERROR_BAD_EXE_FORMAT, "no PE header");
+    assert_refused(
+        &patched(E_LFANEW, &u32::MAX.to_le_bytes()),
+        ERROR_BAD_EXE_FORMAT,
+        "no PE header",
+    );
     assert_refused(
         &patched(FILE_HEADER, &pe::IMAGE_FILE_MACHINE_I386.to_le_bytes()),
         ERROR_BAD_EXE_FORMAT,
         "32-bit DLL",
     );
-    assert_refused(&patched(FILE_HEADER, &pe::IMAGE_FILE_MACHINE_ARM64.to_le_bytes()), ERROR_BAD_EXE_FORMAT, "ARM64");
+    assert_refused(
+        &patched(FILE_HEADER, &pe::IMAGE_FILE_MACHINE_ARM64.to_le_bytes()),
+        ERROR_BAD_EXE_FORMAT,
+        "ARM64",
+    );
     assert_refused(&patched(FILE_HEADER, &[0x12, 0x34]), ERROR_BAD_EXE_FORMAT, "another processor");
     // Characteristics: an executable image, without the DLL flag.
-    assert_refused(&patched(FILE_HEADER + 18, &[2, 0]), ERROR_BAD_EXE_FORMAT, "a program, not a DLL");
+    assert_refused(
+        &patched(FILE_HEADER + 18, &[2, 0]),
+        ERROR_BAD_EXE_FORMAT,
+        "a program, not a DLL",
+    );
     // The directory of a .NET header: address 0x1000, size 72.
     assert_refused(
-        &patched(DIRECTORIES + pe::IMAGE_DIRECTORY_ENTRY_COM_DESCRIPTOR * DIRECTORY_BYTES, &[0, 0x10, 0, 0, 72]),
+        &patched(
+            DIRECTORIES + pe::IMAGE_DIRECTORY_ENTRY_COM_DESCRIPTOR * DIRECTORY_BYTES,
+            &[0, 0x10, 0, 0, 72],
+        ),
         ERROR_BAD_EXE_FORMAT,
         ".NET",
     );
     assert_refused(&good[..SECTION + 0x180], ERROR_BAD_EXE_FORMAT, "truncated");
-    assert_refused(&build_dll("Start", "KERNEL32.dll"), ERROR_PROC_NOT_FOUND, "neither Startup nor StartupEx");
+    assert_refused(
+        &build_dll("Start", "KERNEL32.dll"),
+        ERROR_PROC_NOT_FOUND,
+        "neither Startup nor StartupEx",
+    );
 }
 
 #[test]
@@ -184,11 +206,13 @@ fn missing_dlls_are_named() {
     let (code, text) = check_dll(&path, &api_dir, &[]).expect_err("an import is missing");
     assert!(code == ERROR_MOD_NOT_FOUND && text.contains("Vendor.DLL"), "{text}");
     // This dependency imports only from itself, so nothing further is missing.
-    std::fs::write(folder.path().join("vendor.dll"), build_dll("Wanted", "vendor.dll")).expect("written");
+    std::fs::write(folder.path().join("vendor.dll"), build_dll("Wanted", "vendor.dll"))
+        .expect("written");
     assert_eq!(check_dll(&path, &api_dir, &[]), Ok(()));
     assert!(is_available("API-MS-WIN-core-synch-l1-2-0.dll", &BTreeSet::new()));
     assert!(is_available("kernel32", &["kernel32.dll".into()].into()));
-    let (code, text) = check_dll(&folder.path().join("none.dll"), &api_dir, &[]).expect_err("not there");
+    let (code, text) =
+        check_dll(&folder.path().join("none.dll"), &api_dir, &[]).expect_err("not there");
     assert!(code == ERROR_MOD_NOT_FOUND && text.contains("cannot be read"), "{text}");
 }
 
@@ -199,11 +223,13 @@ fn missing_functions_are_named() {
     std::fs::create_dir(&api_dir).expect("created");
     let x86_dll = {
         let mut bytes = build_dll("Wanted", "KERNEL32.dll");
-        bytes[FILE_HEADER..FILE_HEADER + 2].copy_from_slice(&pe::IMAGE_FILE_MACHINE_I386.to_le_bytes());
+        bytes[FILE_HEADER..FILE_HEADER + 2]
+            .copy_from_slice(&pe::IMAGE_FILE_MACHINE_I386.to_le_bytes());
         bytes
     };
     // They import only from themselves, so that they have no further dependencies.
-    let (with_export, without_export) = (build_dll("Wanted", "vendor.dll"), build_dll("Other", "vendor.dll"));
+    let (with_export, without_export) =
+        (build_dll("Wanted", "vendor.dll"), build_dll("Other", "vendor.dll"));
     // The dependency's path and bytes, the importing DLL, and the expected error, if any.
     type Case<'a> = (&'a str, &'a [u8], Vec<u8>, Option<(u32, &'a str)>);
     let cases: &[Case<'_>] = &[
@@ -227,7 +253,12 @@ fn missing_functions_are_named() {
             Some((ERROR_PROC_NOT_FOUND, "number 1 from")),
         ),
         ("Vendor.dll", &with_export, build_dll("Startup", "vendor.dll"), None),
-        ("Vendor.dll", &with_export, with_ordinal_import(build_dll("Startup", "vendor.dll"), 1), None),
+        (
+            "Vendor.dll",
+            &with_export,
+            with_ordinal_import(build_dll("Startup", "vendor.dll"), 1),
+            None,
+        ),
         (
             "Vendor.dll",
             &with_export,
@@ -240,7 +271,12 @@ fn missing_functions_are_named() {
             build_dll("Startup", "Vendor.dll"),
             Some((ERROR_PROC_NOT_FOUND, "different versions")),
         ),
-        ("vendor.dll", &x86_dll, build_dll("Startup", "Vendor.dll"), Some((ERROR_BAD_EXE_FORMAT, "32-bit DLL"))),
+        (
+            "vendor.dll",
+            &x86_dll,
+            build_dll("Startup", "Vendor.dll"),
+            Some((ERROR_BAD_EXE_FORMAT, "32-bit DLL")),
+        ),
         (
             "vendor.dll",
             b"no DLL",
@@ -261,14 +297,19 @@ fn missing_functions_are_named() {
         match (check_dll(&path, &api_dir, &[]), expected) {
             (Ok(()), None) => {}
             (Err((code, text)), Some((expected, expected_text))) if code == *expected => {
-                assert!(text.contains(expected_text) && text.contains("x.dll"), "{text} should say {expected_text}");
+                assert!(
+                    text.contains(expected_text) && text.contains("x.dll"),
+                    "{text} should say {expected_text}"
+                );
                 assert!(
                     text.contains(&dependency_path.display().to_string()),
                     "{text} should name {}",
                     dependency_path.display()
                 );
             }
-            (actual, _) => panic!("{}: {actual:?} instead of {expected:?}", dependency_path.display()),
+            (actual, _) => {
+                panic!("{}: {actual:?} instead of {expected:?}", dependency_path.display())
+            }
         }
         std::fs::remove_file(&dependency_path).expect("it was written");
     }
@@ -281,7 +322,8 @@ fn with_delay_import(mut bytes: Vec<u8>, attributes: u32) -> Vec<u8> {
     const DESCRIPTOR_BYTES: u32 = 32;
     const DLL_NAME_FIELD: usize = 4;
     const NAME_TABLE_FIELD: usize = 16;
-    let mut put = |offset: usize, value: u32| bytes[offset..offset + 4].copy_from_slice(&value.to_le_bytes());
+    let mut put =
+        |offset: usize, value: u32| bytes[offset..offset + 4].copy_from_slice(&value.to_le_bytes());
     put(DIRECTORY, SECTION_ADDRESS + DELAY_DESCRIPTOR as u32);
     // The descriptor, and an empty one that ends the list.
     put(DIRECTORY + DIRECTORY_SIZE_FIELD, 2 * DESCRIPTOR_BYTES);
@@ -320,8 +362,10 @@ fn missing_system_export_is_an_error_but_only_a_warning_when_delay_loaded() {
     std::fs::create_dir(&system).expect("created");
     let search_dirs = [system.clone()];
     let api_dir = folder.path().join("windows");
-    let vendor = |bytes: Vec<u8>| std::fs::write(system.join("vendor.dll"), bytes).expect("written");
-    std::fs::write(&path, with_delay_import(build_dll("Startup", "Vendor.dll"), 1)).expect("written");
+    let vendor =
+        |bytes: Vec<u8>| std::fs::write(system.join("vendor.dll"), bytes).expect("written");
+    std::fs::write(&path, with_delay_import(build_dll("Startup", "Vendor.dll"), 1))
+        .expect("written");
     let warning = || {
         let found = check_delayed_imports(&path, &api_dir, &search_dirs);
         let [DelayedImport { dll, warning }] = &found[..] else { panic!("{found:?}") };
@@ -349,7 +393,9 @@ fn adjacent_dlls_are_checked_recursively() {
     let folder = tempfile::tempdir().expect("temp dir");
     let path = folder.path().join("x.dll");
     let api_dir = folder.path().join("windows");
-    let write = |name: &str, bytes: &[u8]| std::fs::write(folder.path().join(name), bytes).expect("written");
+    let write = |name: &str, bytes: &[u8]| {
+        std::fs::write(folder.path().join(name), bytes).expect("written")
+    };
     write("x.dll", &build_dll("Startup", "first.dll"));
     write("first.dll", &build_dll("Wanted", "second.dll"));
     // An import cycle must terminate.
@@ -358,7 +404,10 @@ fn adjacent_dlls_are_checked_recursively() {
     write("second.dll", &build_dll("Other", "first.dll"));
     let (code, text) = check_dll(&path, &api_dir, &[]).expect_err("the second lacks it");
     assert_eq!(code, ERROR_PROC_NOT_FOUND);
-    assert!(text.contains("first.dll imports Wanted from") && text.contains("second.dll"), "{text}");
+    assert!(
+        text.contains("first.dll imports Wanted from") && text.contains("second.dll"),
+        "{text}"
+    );
     write("second.dll", &build_dll("Wanted", "first.dll")[..SECTION]);
     let (code, text) = check_dll(&path, &api_dir, &[]).expect_err("the second is damaged");
     assert!(code == ERROR_BAD_EXE_FORMAT && text.contains("first.dll needs"), "{text}");

@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use resapi_sys_mock::abi::{LPCWSTR, PLOG_EVENT_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE};
 use wolfden_api::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_MOD_NOT_FOUND,
-    ERROR_REVISION_MISMATCH,
+    ERROR_ACCESS_DENIED, ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND,
+    ERROR_MOD_NOT_FOUND, ERROR_REVISION_MISMATCH,
 };
 
 use super::*;
@@ -14,7 +14,8 @@ static STARTED: AtomicUsize = AtomicUsize::new(0);
 static IN_PROGRESS: AtomicUsize = AtomicUsize::new(0);
 static OVERLAPS: AtomicUsize = AtomicUsize::new(0);
 
-/// A Startup that never returns a table. Its result depends on the type name; calls for `counted` are counted.
+/// A Startup that never returns a table. Its result depends on the type name; calls for `counted`
+/// are counted.
 unsafe extern "system" fn startup(
     name: LPCWSTR,
     min: u32,
@@ -53,12 +54,20 @@ fn check_load_error(name: &str, dll_name: &str, code: u32, fragment: &str) {
     let error = type_loader().load_type(&spec).expect_err("no test type can be loaded");
     let message = error.to_string();
     assert_eq!(error.code(), code, "{message}");
-    assert!(message.contains(fragment) && message.contains(dll_name), "{message} should say {fragment}");
+    assert!(
+        message.contains(fragment) && message.contains(dll_name),
+        "{message} should say {fragment}"
+    );
 }
 
 #[test]
 fn load_errors_name_the_library() {
-    check_load_error("unknown", "test.dll", ERROR_CLUSTER_RESNAME_NOT_FOUND, "does not know a type of this name");
+    check_load_error(
+        "unknown",
+        "test.dll",
+        ERROR_CLUSTER_RESNAME_NOT_FOUND,
+        "does not know a type of this name",
+    );
     check_load_error("newer", "TEST2.DLL", ERROR_REVISION_MISMATCH, "get a newer one");
     check_load_error("without a table", "test.dll", ERROR_BAD_EXE_FORMAT, "misbehaved");
     check_load_error("any", "missing.so", ERROR_MOD_NOT_FOUND, "Copy it");
@@ -74,5 +83,9 @@ fn failed_startup_is_retried_and_never_runs_concurrently() {
         });
     });
     assert_eq!(OVERLAPS.load(Ordering::SeqCst), 0, "one Startup of a type at a time");
-    assert_eq!(STARTED.load(Ordering::SeqCst), 2, "the second thread retries after the first has failed");
+    assert_eq!(
+        STARTED.load(Ordering::SeqCst),
+        2,
+        "the second thread retries after the first has failed"
+    );
 }

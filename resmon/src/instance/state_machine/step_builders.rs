@@ -22,7 +22,10 @@ pub(super) fn not_open_step(generation: u64) -> Step {
 pub(super) fn log_late_result(code: u32) -> Step {
     log_step(
         Level::Information,
-        format!("the call returned {} after the resource had been terminated", format_win32_code(code)),
+        format!(
+            "the call returned {} after the resource had been terminated",
+            format_win32_code(code)
+        ),
     )
 }
 
@@ -44,5 +47,7 @@ pub(super) fn log_step(level: Level, text: String) -> Step {
 /// The cause in a library's report of failure.
 pub(super) fn reported_cause(report: StatusReport) -> Cause {
     let code = failure_code(report.code);
-    report.shortage().map_or(Cause::Reported { code }, |shortage| Cause::NotOnThisNode { code, shortage })
+    report
+        .shortage()
+        .map_or(Cause::Reported { code }, |shortage| Cause::NotOnThisNode { code, shortage })
 }

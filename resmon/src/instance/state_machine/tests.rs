@@ -64,7 +64,9 @@ fn run_inputs(inputs: &[Input]) -> (InstanceState, Vec<String>) {
             Terminate(generation) => state.request_terminate(generation),
             Returns(code) => state.on_call_returned(now, attempts[attempts.len() - 1], code),
             OlderReturns(code) => state.on_call_returned(now, attempts[attempts.len() - 2], code),
-            Reports(number, checkpoint) => report_status(&mut state, &mut lines, now, number, checkpoint, 0),
+            Reports(number, checkpoint) => {
+                report_status(&mut state, &mut lines, now, number, checkpoint, 0)
+            }
             ReportsCode(number, checkpoint, code) => {
                 report_status(&mut state, &mut lines, now, number, checkpoint, code)
             }
@@ -93,7 +95,8 @@ fn report_status(
     checkpoint: u32,
     code: u32,
 ) -> Vec<Step> {
-    let report = StatusReport { state: ReportedState::from_number(number), checkpoint, code, flags: 0 };
+    let report =
+        StatusReport { state: ReportedState::from_number(number), checkpoint, code, flags: 0 };
     let (exit, steps) = state.on_status(now, report);
     if exit == ExitState::Terminate {
         lines.push("stop worker".into());
@@ -126,7 +129,11 @@ fn synchronous_calls_complete_immediately() {
         &["2 Online", "3 Offline"],
     );
     // The requested state has already been reached.
-    check(&[Online(2), Returns(ERROR_SUCCESS), Online(3)], Phase::Online, &["2 Online", "3 Online"]);
+    check(
+        &[Online(2), Returns(ERROR_SUCCESS), Online(3)],
+        Phase::Online,
+        &["2 Online", "3 Online"],
+    );
     check(&[Offline(2)], Phase::Offline, &["2 Offline"]);
     check(
         &[Online(2), Returns(ERROR_IO_PENDING), Online(3), Reports(ONLINE, 0)],
@@ -163,7 +170,12 @@ fn pending_calls_complete_through_status_reports() {
             Reports(OFFLINE, 0),
         ],
         Phase::Offline,
-        &["2 Online", "3 OfflinePending { checkpoint: 0 }", "3 OfflinePending { checkpoint: 1 }", "3 Offline"],
+        &[
+            "2 Online",
+            "3 OfflinePending { checkpoint: 0 }",
+            "3 OfflinePending { checkpoint: 1 }",
+            "3 Offline",
+        ],
     );
     // The worker reports before the call returns.
     check(
@@ -176,7 +188,11 @@ fn pending_calls_complete_through_status_reports() {
         Phase::Online,
         &["2 OnlinePending { checkpoint: 5 }", "2 OnlinePending { checkpoint: 5 }", "2 Online"],
     );
-    check(&[Online(2), Reports(ONLINE, 0), Returns(ERROR_SUCCESS)], Phase::Online, &["2 Online", "log warning"]);
+    check(
+        &[Online(2), Reports(ONLINE, 0), Returns(ERROR_SUCCESS)],
+        Phase::Online,
+        &["2 Online", "log warning"],
+    );
     // Offline abandons a pending Online; late reports tell its worker to stop.
     check(
         &[
@@ -203,9 +219,13 @@ fn pending_calls_complete_through_status_reports() {
 
 #[test]
 fn failure_is_reported_after_terminate_returns() {
-    let access_denied =
-        "2 Failed(CallFailed { call: \"Online\", code: 5, message: \"Online answered 5 (ERROR_ACCESS_DENIED)\" })";
-    check(&[Online(2), Returns(ERROR_ACCESS_DENIED), TerminateReturns], Phase::Failed, &["terminate", access_denied]);
+    let access_denied = "2 Failed(CallFailed { call: \"Online\", code: 5, message: \"Online \
+        answered 5 (ERROR_ACCESS_DENIED)\" })";
+    check(
+        &[Online(2), Returns(ERROR_ACCESS_DENIED), TerminateReturns],
+        Phase::Failed,
+        &["terminate", access_denied],
+    );
     check(&[Online(2), Returns(ERROR_ACCESS_DENIED)], Phase::Terminating, &["terminate"]);
     check(
         &[Online(2), Reports(FAILED, 0), Returns(ERROR_IO_PENDING), TerminateReturns],
@@ -215,14 +235,24 @@ fn failure_is_reported_after_terminate_returns() {
     check(
         &[Online(2), Returns(ERROR_IO_PENDING), ReportsCode(FAILED, 0, 31), TerminateReturns],
         Phase::Failed,
-        &["2 OnlinePending { checkpoint: 0 }", "stop worker", "terminate", "2 Failed(Reported { code: 31 })"],
+        &[
+            "2 OnlinePending { checkpoint: 0 }",
+            "stop worker",
+            "terminate",
+            "2 Failed(Reported { code: 31 })",
+        ],
     );
     // Offline in response to Online, and the state Unknown.
     for number in [OFFLINE, UNKNOWN] {
         check(
             &[Online(2), Returns(ERROR_IO_PENDING), Reports(number, 0), TerminateReturns],
             Phase::Failed,
-            &["2 OnlinePending { checkpoint: 0 }", "stop worker", "terminate", "2 Failed(Reported { code: 5038 })"],
+            &[
+                "2 OnlinePending { checkpoint: 0 }",
+                "stop worker",
+                "terminate",
+                "2 Failed(Reported { code: 5038 })",
+            ],
         );
     }
     check(
@@ -230,7 +260,8 @@ fn failure_is_reported_after_terminate_returns() {
         Phase::Failed,
         &[
             "terminate",
-            "2 Failed(Exception { call: \"Online\", text: \"Online raised an exception; see the library's messages in the cluster log\" })",
+            "2 Failed(Exception { call: \"Online\", text: \"Online raised an exception; see the \
+             library's messages in the cluster log\" })",
         ],
     );
     check(
@@ -245,7 +276,13 @@ fn failure_is_reported_after_terminate_returns() {
     );
     // A failed resource can be started again; Offline finds nothing to stop.
     check(
-        &[Online(2), Returns(ERROR_ACCESS_DENIED), TerminateReturns, Online(3), Returns(ERROR_SUCCESS)],
+        &[
+            Online(2),
+            Returns(ERROR_ACCESS_DENIED),
+            TerminateReturns,
+            Online(3),
+            Returns(ERROR_SUCCESS),
+        ],
         Phase::Online,
         &["terminate", access_denied, "3 Online"],
     );
@@ -260,7 +297,8 @@ fn failure_is_reported_after_terminate_returns() {
 fn invalid_reported_states_fail_the_resource() {
     for number in [0, 1, 5, 77, 128, 131, i32::MAX, i32::MIN] {
         let failed = format!(
-            "2 Failed(Misbehaved {{ call: \"Online\", text: \"reported state {number}, which is not a state that a resource can report\" }})"
+            "2 Failed(Misbehaved {{ call: \"Online\", text: \"reported state {number}, which is \
+             not a state that a resource can report\" }})"
         );
         check(
             &[Online(2), Returns(ERROR_IO_PENDING), Reports(number, 1), TerminateReturns],
@@ -275,7 +313,8 @@ fn invalid_reported_states_fail_the_resource() {
             "2 OnlinePending { checkpoint: 0 }",
             "stop worker",
             "terminate",
-            "2 Failed(Misbehaved { call: \"Online\", text: \"reported OfflinePending while Online is pending\" })",
+            "2 Failed(Misbehaved { call: \"Online\", text: \"reported OfflinePending while Online \
+             is pending\" })",
         ],
     );
 }
@@ -332,14 +371,22 @@ fn pending_timeout_restarts_only_when_the_checkpoint_grows() {
             timed_out,
         ],
     );
-    // A call that does not return is pending from its start; its late success leads to another Terminate.
+    // A call that does not return is pending from its start; its late success leads to another
+    // Terminate.
     check(
         &[Online(2), Wait(1_000), TerminateReturns, Returns(ERROR_SUCCESS)],
         Phase::Terminating,
         &["terminate", timed_out, "log info", "terminate"],
     );
     check(
-        &[Online(2), Returns(ERROR_SUCCESS), Offline(3), Returns(ERROR_IO_PENDING), Wait(1_000), TerminateReturns],
+        &[
+            Online(2),
+            Returns(ERROR_SUCCESS),
+            Offline(3),
+            Returns(ERROR_IO_PENDING),
+            Wait(1_000),
+            TerminateReturns,
+        ],
         Phase::Failed,
         &[
             "2 Online",
@@ -361,7 +408,14 @@ fn late_and_unsolicited_reports_are_dropped_and_logged() {
         &["2 Online", "log warning", "log warning"],
     );
     check(
-        &[Online(2), Returns(ERROR_IO_PENDING), Terminate(3), Reports(ONLINE, 0), TerminateReturns, Reports(ONLINE, 1)],
+        &[
+            Online(2),
+            Returns(ERROR_IO_PENDING),
+            Terminate(3),
+            Reports(ONLINE, 0),
+            TerminateReturns,
+            Reports(ONLINE, 1),
+        ],
         Phase::Offline,
         &[
             "2 OnlinePending { checkpoint: 0 }",
@@ -378,7 +432,8 @@ fn late_and_unsolicited_reports_are_dropped_and_logged() {
         Phase::Failed,
         &[
             "terminate",
-            "2 Failed(CallFailed { call: \"Online\", code: 5, message: \"Online answered 5 (ERROR_ACCESS_DENIED)\" })",
+            "2 Failed(CallFailed { call: \"Online\", code: 5, message: \"Online answered 5 \
+             (ERROR_ACCESS_DENIED)\" })",
             "log warning",
         ],
     );
@@ -397,7 +452,8 @@ fn terminate_preempts_a_call_and_its_result_is_dropped() {
         Phase::Offline,
         &["terminate", "log info", "3 Terminated"],
     );
-    // Terminate finished before Online had started: what Online started is terminated, and no status is sent.
+    // Terminate finished before Online had started: what Online started is terminated, and no
+    // status is sent.
     check(
         &[Online(2), Terminate(3), TerminateReturns, Returns(ERROR_IO_PENDING), TerminateReturns],
         Phase::Offline,
@@ -420,7 +476,8 @@ fn terminate_preempts_a_call_and_its_result_is_dropped() {
         Phase::Offline,
         &["2 Online", "terminate", "2 Failed(IsAlive)", "3 Terminated"],
     );
-    // The old call returns while a new one runs. (The worker of the monitor prevents it; the machine does not rely on that.)
+    // The old call returns while a new one runs. (The worker of the monitor prevents it; the
+    // machine does not rely on that.)
     check(
         &[
             Online(2),
@@ -442,7 +499,11 @@ fn terminate_preempts_a_call_and_its_result_is_dropped() {
 
 #[test]
 fn failed_polls_and_signalled_events_are_confirmed_by_is_alive() {
-    check(&[Online(2), Returns(ERROR_SUCCESS), LooksAlive(true), IsAlive(true)], Phase::Online, &["2 Online"]);
+    check(
+        &[Online(2), Returns(ERROR_SUCCESS), LooksAlive(true), IsAlive(true)],
+        Phase::Online,
+        &["2 Online"],
+    );
     check(
         &[Online(2), Returns(ERROR_SUCCESS), LooksAlive(false), IsAlive(true)],
         Phase::Online,
@@ -459,22 +520,50 @@ fn failed_polls_and_signalled_events_are_confirmed_by_is_alive() {
         &["2 Online", "call IsAlive", "terminate", "2 Failed(EventSignalled)"],
     );
     check(
-        &[Online(2), Returns(ERROR_SUCCESS), Event, IsAlive(true), IsAlive(false), TerminateReturns],
+        &[
+            Online(2),
+            Returns(ERROR_SUCCESS),
+            Event,
+            IsAlive(true),
+            IsAlive(false),
+            TerminateReturns,
+        ],
         Phase::Failed,
         &["2 Online", "call IsAlive", "log warning", "terminate", "2 Failed(IsAlive)"],
     );
     // Poll results and events are ignored when the resource is not online.
     check(
-        &[Online(2), Returns(ERROR_SUCCESS), Terminate(3), IsAlive(false), LooksAlive(false), Event, TerminateReturns],
+        &[
+            Online(2),
+            Returns(ERROR_SUCCESS),
+            Terminate(3),
+            IsAlive(false),
+            LooksAlive(false),
+            Event,
+            TerminateReturns,
+        ],
         Phase::Offline,
         &["2 Online", "terminate", "3 Terminated"],
     );
     check(&[Event, IsAlive(false)], Phase::Offline, &[]);
     // An event that is signalled before the resource is online is not forgotten.
     check(
-        &[Online(2), Returns(ERROR_IO_PENDING), Event, Reports(ONLINE, 0), IsAlive(false), TerminateReturns],
+        &[
+            Online(2),
+            Returns(ERROR_IO_PENDING),
+            Event,
+            Reports(ONLINE, 0),
+            IsAlive(false),
+            TerminateReturns,
+        ],
         Phase::Failed,
-        &["2 OnlinePending { checkpoint: 0 }", "2 Online", "call IsAlive", "terminate", "2 Failed(EventSignalled)"],
+        &[
+            "2 OnlinePending { checkpoint: 0 }",
+            "2 Online",
+            "call IsAlive",
+            "terminate",
+            "2 Failed(EventSignalled)",
+        ],
     );
 }
 
@@ -514,21 +603,34 @@ fn online_and_offline_wait_for_calls_in_progress() {
         (&[Online(2), Returns(ERROR_IO_PENDING)][..], true, true),
         (&[Online(2), Returns(ERROR_SUCCESS)][..], true, true),
         (&[Online(2), Returns(ERROR_SUCCESS), Offline(3)][..], false, false),
-        (&[Online(2), Returns(ERROR_SUCCESS), Offline(3), Returns(ERROR_IO_PENDING)][..], false, true),
+        (
+            &[Online(2), Returns(ERROR_SUCCESS), Offline(3), Returns(ERROR_IO_PENDING)][..],
+            false,
+            true,
+        ),
         (&[Online(2), Terminate(3)][..], false, false),
     ] {
         let (state, _) = run_inputs(inputs);
-        assert_eq!((state.can_begin_online(), state.can_begin_offline()), (online, offline), "{inputs:?}");
+        assert_eq!(
+            (state.can_begin_online(), state.can_begin_offline()),
+            (online, offline),
+            "{inputs:?}"
+        );
     }
 }
 
 #[test]
 fn requests_fail_when_the_instance_is_not_open() {
     let mut state = InstanceState::new(1, PENDING_TIMEOUT_MS);
-    let not_open = |generation| vec![Step::SendStatus { generation, status: Status::Failed(Cause::not_open()) }];
+    let not_open = |generation| {
+        vec![Step::SendStatus { generation, status: Status::Failed(Cause::not_open()) }]
+    };
     assert_eq!(state.begin_online(0, 5), Err(not_open(5)));
     assert_eq!(state.begin_offline(0, 6), Err(not_open(6)));
-    assert_eq!(state.request_terminate(7), [Step::SendStatus { generation: 7, status: Status::Terminated }]);
+    assert_eq!(
+        state.request_terminate(7),
+        [Step::SendStatus { generation: 7, status: Status::Terminated }]
+    );
     state.on_opened();
     state.begin_close(8);
     assert_eq!(state.begin_online(0, 9), Err(not_open(9)));

@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use resapi_sys_mock::abi::{
-    CLRES_CALLBACK_FUNCTION_TABLE, PLOG_EVENT_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE, RESOURCE_STATUS,
-    RESOURCE_STATUS_EX, ResourceExitStateTerminate,
+    CLRES_CALLBACK_FUNCTION_TABLE, PLOG_EVENT_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE,
+    RESOURCE_STATUS, RESOURCE_STATUS_EX, ResourceExitStateTerminate,
 };
 
 use super::imports::{self, Arguments, Effect, Import, UntimedSection};
@@ -28,14 +28,18 @@ pub(super) enum Callback {
     Other,
 }
 
-/// The table to give to the StartupEx of an instrumented library in place of `table`, which is always the same.
-pub fn wrap_callbacks(table: &'static CLRES_CALLBACK_FUNCTION_TABLE) -> &'static CLRES_CALLBACK_FUNCTION_TABLE {
+/// The table to give to the StartupEx of an instrumented library in place of `table`, which is
+/// always the same.
+pub fn wrap_callbacks(
+    table: &'static CLRES_CALLBACK_FUNCTION_TABLE,
+) -> &'static CLRES_CALLBACK_FUNCTION_TABLE {
     const SLOTS: usize = size_of::<CLRES_CALLBACK_FUNCTION_TABLE>() / size_of::<usize>();
     static WRAPPED: OnceLock<CLRES_CALLBACK_FUNCTION_TABLE> = OnceLock::new();
     let _inside = state::enter_verifier();
     WRAPPED.get_or_init(|| {
         // SAFETY: the table consists of nullable function pointers.
-        let mut slots = unsafe { std::mem::transmute::<CLRES_CALLBACK_FUNCTION_TABLE, [usize; SLOTS]>(*table) };
+        let mut slots =
+            unsafe { std::mem::transmute::<CLRES_CALLBACK_FUNCTION_TABLE, [usize; SLOTS]>(*table) };
         for (index, slot) in slots.iter_mut().enumerate() {
             *slot = match index {
                 0 => wrap("LogEvent", Callback::Log, *slot),
@@ -50,7 +54,8 @@ pub fn wrap_callbacks(table: &'static CLRES_CALLBACK_FUNCTION_TABLE) -> &'static
 
 /// The SetResourceStatus to give to an instrumented library.
 pub fn wrap_status_routine(routine: PSET_RESOURCE_STATUS_ROUTINE) -> PSET_RESOURCE_STATUS_ROUTINE {
-    let address = wrap("SetResourceStatus", Callback::Status, routine.map_or(0, |routine| routine as usize));
+    let address =
+        wrap("SetResourceStatus", Callback::Status, routine.map_or(0, |routine| routine as usize));
     // SAFETY: a stand-in can be called like its original.
     unsafe { std::mem::transmute::<usize, PSET_RESOURCE_STATUS_ROUTINE>(address) }
 }
@@ -63,7 +68,12 @@ pub fn wrap_log_routine(routine: PLOG_EVENT_ROUTINE) -> PLOG_EVENT_ROUTINE {
 }
 
 fn wrap(name: &'static str, callback: Callback, original: usize) -> usize {
-    imports::redirect(Import { name, original, effect: Effect::Callback(callback), is_direct: true })
+    imports::redirect(Import {
+        name,
+        original,
+        effect: Effect::Callback(callback),
+        is_direct: true,
+    })
 }
 
 /// Carries out a callback, on any thread.
@@ -87,8 +97,9 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
     }
     sanitizer::before_return_to_monitor(handle);
     drop(time);
-    let result =
-        effects::timed(&site, false, true, || (state::run_as(Side::Monitor, || import.call(arguments)), false));
+    let result = effects::timed(&site, false, true, || {
+        (state::run_as(Side::Monitor, || import.call(arguments)), false)
+    });
     if report.is_some() && result as u32 == ResourceExitStateTerminate as u32 {
         count_refusal(&site);
     }
@@ -128,14 +139,16 @@ fn read_report(callback: Callback, status: usize) -> Option<Report> {
 fn count_refusal(site: &Site) {
     let count = state::with(|state| {
         state.resource()?.is_told_to_stop = true;
-        // Until Terminate has reached the library, a worker that relies on ClusWorkerCheckTerminate cannot know.
+        // Until Terminate has reached the library, a worker that relies on ClusWorkerCheckTerminate
+        // cannot know.
         state.resource().filter(|resource| resource.stops > 0 && !resource.is_preempted)?;
         let actor = state.actor()?;
         actor.refused_reports += 1;
         Some(actor.refused_reports)
     });
     if count > Some(MAX_REFUSED_REPORTS) {
-        let text = "the worker keeps reporting here, although SetResourceStatus returned ResourceExitStateTerminate";
+        let text = "the worker keeps reporting here, although SetResourceStatus returned \
+            ResourceExitStateTerminate";
         state::report(Finding::error(Rule::SlowStop, text, site.stack.clone()));
     }
 }

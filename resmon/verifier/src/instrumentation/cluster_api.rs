@@ -1,5 +1,5 @@
-//! What the functions of the Cluster API do, and the same functions in the monitor's host table, through which a type in
-//! Rust calls.
+//! What the functions of the Cluster API do, and the same functions in the monitor's host table,
+//! through which a type in Rust calls.
 
 use std::mem::offset_of;
 use std::sync::{Arc, OnceLock};
@@ -46,16 +46,22 @@ pub(super) fn behaviour(name: &str) -> Behaviour {
         "ClusterRegOpenKey" => (Acquire(Kind::Key, Output::Pointer(3)), Code, FAILS),
         "ClusterRegCreateKey" => (Acquire(Kind::Key, Output::Pointer(5)), Code, FAILS),
         "ClusterRegCloseKey" => (Release(Kind::Key), Code, 0),
-        "ClusterRegQueryValue" | "ClusterRegSetValue" | "ResUtilGetPropertiesToParameterBlock" => (Other, Code, FAILS),
+        "ClusterRegQueryValue" | "ClusterRegSetValue" | "ResUtilGetPropertiesToParameterBlock" => {
+            (Other, Code, FAILS)
+        }
         "ResUtilGetSzValue" | "ResUtilDupString" | "LocalAlloc" => (Other, Pointer, FAILS),
         #[cfg(windows)]
-        "ResUtilStartResourceService" => (effects::Action::System(system::Action::StartNamedService), Code, FAILS),
+        "ResUtilStartResourceService" => {
+            (effects::Action::System(system::Action::StartNamedService), Code, FAILS)
+        }
         "CreateEventW" => (Acquire(Kind::Handle, Output::Result), Pointer, FAILS),
         "CloseHandle" => (Release(Kind::Handle), Bool, 0),
         "SetEvent" => (Cluster(Action::SetEvent), Bool, 0),
         "SetLastError" => (Cluster(Action::SetLastError), Nothing, 0),
         "OpenCluster" | "OpenClusterEx" => (Cluster(Action::OpenCluster), Pointer, FAILS),
-        _ if is_one_of(&["ResUtilSetPropertyTable", "ResUtilSetPropertyParameterBlock"]) => (Other, Code, FAILS),
+        _ if is_one_of(&["ResUtilSetPropertyTable", "ResUtilSetPropertyParameterBlock"]) => {
+            (Other, Code, FAILS)
+        }
         _ if name.starts_with("ResUtilSet") && name.ends_with("Value") => (Other, Code, FAILS),
         _ if name.starts_with("GetCluster") && name.ends_with("Key") => {
             (Acquire(Kind::Key, Output::Result), Pointer, FAILS)
@@ -66,7 +72,9 @@ pub(super) fn behaviour(name: &str) -> Behaviour {
             (handle, Pointer, FAILS)
         }
         _ if is_one_of(&["CreateClusterNotifyPort"]) => (handle, Pointer, 0),
-        _ if is_one_of(&["CloseCluster"]) || name.contains("CloseEnum") => (Release(Kind::ClusterHandle), Nothing, 0),
+        _ if is_one_of(&["CloseCluster"]) || name.contains("CloseEnum") => {
+            (Release(Kind::ClusterHandle), Nothing, 0)
+        }
         _ => (Other, Nothing, 0),
     };
     Behaviour { action, returns, error, provider: Provider::ClusterApi }
@@ -92,13 +100,17 @@ pub fn wrap_host_table(table: &'static HostTable) -> &'static HostTable {
     }
     WRAPPED.get_or_init(|| {
         let mut wrapped = *table;
-        for offset in (offset_of!(HostTable, ClusterRegOpenKey)..size_of::<HostTable>()).step_by(size_of::<usize>()) {
-            let name = NAMES.iter().find(|(known, _)| *known == offset).map_or(UNNAMED, |(_, name)| name);
+        for offset in (offset_of!(HostTable, ClusterRegOpenKey)..size_of::<HostTable>())
+            .step_by(size_of::<usize>())
+        {
+            let name =
+                NAMES.iter().find(|(known, _)| *known == offset).map_or(UNNAMED, |(_, name)| name);
             let effect = Effect::Call(Behaviour { provider: Provider::Monitor, ..behaviour(name) });
             // SAFETY: from its first function on, the table consists of nullable function pointers.
             unsafe {
                 let slot = (&raw mut wrapped).byte_add(offset).cast::<usize>();
-                *slot = imports::redirect(Import { name, original: *slot, effect, is_direct: true });
+                *slot =
+                    imports::redirect(Import { name, original: *slot, effect, is_direct: true });
             }
         }
         wrapped
@@ -126,9 +138,11 @@ pub(super) fn note_last_error(is_set: bool) {
     state::with(|state| state.actor().map(|actor| actor.has_set_error = is_set));
 }
 
-/// Handles of the Cluster API are never used twice, so one that was closed can be told from any other argument.
+/// Handles of the Cluster API are never used twice, so one that was closed can be told from any
+/// other argument.
 pub(super) fn check_handle(site: &Site, handle: usize) {
-    let takes_none = ["Local", "SetLast", "GetLast"].iter().any(|prefix| site.function.starts_with(prefix));
+    let takes_none =
+        ["Local", "SetLast", "GetLast"].iter().any(|prefix| site.function.starts_with(prefix));
     // Those of Windows are small numbers, and are used again.
     if !takes_none && handle > usize::from(u16::MAX) {
         for kind in [Kind::Key, Kind::ClusterHandle] {
@@ -161,8 +175,11 @@ pub(super) fn after(action: Action, site: &Arc<Site>, arguments: &Arguments, mad
         }
         (Action::EndWorker, Some(_)) => threads::on_joined(arguments.read(0)),
         (Action::EndWorkers, Some(_)) => {
-            // SAFETY: the call has succeeded, so these are that many pointers to workers, which begin with their handles.
-            let workers = unsafe { std::slice::from_raw_parts(arguments.get(0) as *const &usize, arguments.get(1)) };
+            // SAFETY: the call has succeeded, so these are that many pointers to workers, which
+            // begin with their handles.
+            let workers = unsafe {
+                std::slice::from_raw_parts(arguments.get(0) as *const &usize, arguments.get(1))
+            };
             workers.iter().for_each(|handle| threads::on_joined(**handle));
         }
         _ => {}

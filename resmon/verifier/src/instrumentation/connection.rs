@@ -6,7 +6,8 @@ use std::sync::{Mutex, OnceLock};
 
 use super::{ledger, state, system};
 use crate::protocol::{
-    CONNECTION_VARIABLE, Command, FRAMES, Finding, Kind, Message, OUTER_PRELOAD_VARIABLE, Progress, Recording, Reply,
+    CONNECTION_VARIABLE, Command, FRAMES, Finding, Kind, Message, OUTER_PRELOAD_VARIABLE, Progress,
+    Recording, Reply,
 };
 
 /// How much of a file that the library has created is part of a recording.
@@ -14,7 +15,8 @@ const RECORDED_FILE_BYTES: u64 = 4_096;
 
 static CONNECTION: OnceLock<Mutex<TcpStream>> = OnceLock::new();
 
-/// Connects to the test that has started this monitor, if one has. To be called while the process has a single thread.
+/// Connects to the test that has started this monitor, if one has. To be called while the process
+/// has a single thread.
 pub fn connect() {
     let Ok(setting) = std::env::var(CONNECTION_VARIABLE) else { return };
     // SAFETY: the caller promises that nobody reads the environment at the same time.
@@ -31,7 +33,9 @@ pub fn connect() {
         let reader = socket.try_clone()?;
         CONNECTION.get_or_init(|| Mutex::new(socket));
         send(&Message::Hello { token: token.to_owned() });
-        std::thread::Builder::new().name("verifier".into()).spawn(move || serve(BufReader::new(reader)))
+        std::thread::Builder::new()
+            .name("verifier".into())
+            .spawn(move || serve(BufReader::new(reader)))
     });
     if let Err(error) = connected {
         eprintln!("the verifier cannot reach its test at {address}: {error}");
@@ -79,10 +83,13 @@ fn execute(command: Command) -> Reply {
         Command::Arm(fault) => state::with(|state| state.faults.arm(Some(fault))),
         Command::Disarm => state::with(|state| state.faults.arm(None)),
         Command::Signal(signal) => system::signal_processes(signal, |_| true),
-        Command::SignalProcess(target, signal) => system::signal_processes(signal, |id| id == target),
+        Command::SignalProcess(target, signal) => {
+            system::signal_processes(signal, |id| id == target)
+        }
         Command::Processes => return Reply::Processes(system::application_processes()),
         Command::BreakListeners => state::with(|state| {
-            for ((_, socket), entry) in state.ledger.entries.iter_mut().filter(|((kind, _), _)| *kind == Kind::Listener)
+            for ((_, socket), entry) in
+                state.ledger.entries.iter_mut().filter(|((kind, _), _)| *kind == Kind::Listener)
             {
                 entry.is_broken = system::break_listener(*socket);
             }
@@ -96,9 +103,14 @@ fn recording() -> Recording {
         let recording = state.faults.recording.as_ref().map(|(recording, _)| recording.clone());
         (recording.unwrap_or_default(), state.ledger.files.keys().cloned().collect::<Vec<_>>())
     });
-    for path in paths.iter().filter(|path| std::fs::metadata(path).is_ok_and(|metadata| metadata.is_file())) {
+    for path in
+        paths.iter().filter(|path| std::fs::metadata(path).is_ok_and(|metadata| metadata.is_file()))
+    {
         let mut bytes = Vec::new();
-        if std::fs::File::open(path).and_then(|file| file.take(RECORDED_FILE_BYTES).read_to_end(&mut bytes)).is_ok() {
+        if std::fs::File::open(path)
+            .and_then(|file| file.take(RECORDED_FILE_BYTES).read_to_end(&mut bytes))
+            .is_ok()
+        {
             recording.texts.push(String::from_utf8_lossy(&bytes).into_owned());
         }
     }

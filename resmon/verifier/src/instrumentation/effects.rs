@@ -105,21 +105,25 @@ impl Behaviour {
 
 /// Carries out a call.
 pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments) -> usize {
-    let inner_side = if behaviour.provider == Provider::Monitor { Side::Monitor } else { Side::Import };
-    if behaviour.action == Action::Cluster(cluster_api::Action::SetLastError) && state::is_watched() {
+    let inner_side =
+        if behaviour.provider == Provider::Monitor { Side::Monitor } else { Side::Import };
+    if behaviour.action == Action::Cluster(cluster_api::Action::SetLastError) && state::is_watched()
+    {
         cluster_api::note_last_error(arguments.int(0) != 0);
     }
     if !state::is_watched() || state::context().side != Side::Library {
         return import.call(arguments);
     }
-    if import.name == cluster_api::UNNAMED || system::is_uninteresting(behaviour.action, arguments) {
+    if import.name == cluster_api::UNNAMED || system::is_uninteresting(behaviour.action, arguments)
+    {
         return state::run_as(inner_side, || import.call(arguments));
     }
     let mut error = system::error();
     let _inside = state::enter_verifier();
     let time = UntimedSection::from_now();
     let (site, action) = (state::current_site(import.name), behaviour.action);
-    let can_fail = behaviour.error != 0 && import.is_direct && system::can_fail(action, &site, arguments);
+    let can_fail =
+        behaviour.error != 0 && import.is_direct && system::can_fail(action, &site, arguments);
     let fails = system::is_point(action) && faults::before_call(&site, false, can_fail);
     let mut arguments = *arguments;
     note_place(action, &site);
@@ -131,26 +135,35 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     if !before(behaviour, &site, &mut arguments) {
         return behaviour.failure();
     }
-    let thread =
-        if let Action::StartThread(start) = action { threads::prepare(start, &site, &mut arguments) } else { 0 };
-    let is_timed_sleep =
-        action == Action::Sleep && state::with(|state| state.actor().is_some_and(|actor| !actor.is_worker));
+    let thread = if let Action::StartThread(start) = action {
+        threads::prepare(start, &site, &mut arguments)
+    } else {
+        0
+    };
+    let is_timed_sleep = action == Action::Sleep
+        && state::with(|state| state.actor().is_some_and(|actor| !actor.is_worker));
     let sleep = is_timed_sleep.then(|| (system::scheduling_delay(), Instant::now()));
     drop(time);
     let is_waiting = is_waiting(action);
-    let result = timed(&site, is_waiting, behaviour.provider != Provider::System && !is_waiting, || {
-        system::set_error(error);
-        let result = state::run_as(inner_side, || {
-            let result = import.call(&arguments);
-            error = system::error();
-            result
+    let result =
+        timed(&site, is_waiting, behaviour.provider != Provider::System && !is_waiting, || {
+            system::set_error(error);
+            let result = state::run_as(inner_side, || {
+                let result = import.call(&arguments);
+                error = system::error();
+                result
+            });
+            (result, IS_FORKED.load(Ordering::Relaxed))
         });
-        (result, IS_FORKED.load(Ordering::Relaxed))
-    });
     if !IS_FORKED.load(Ordering::Relaxed) {
         let _time = UntimedSection::from_now();
         if let Some((delay_before, began)) = sleep {
-            note_sleep(&site, began.elapsed().saturating_sub(system::scheduling_delay().saturating_sub(delay_before)));
+            note_sleep(
+                &site,
+                began
+                    .elapsed()
+                    .saturating_sub(system::scheduling_delay().saturating_sub(delay_before)),
+            );
         }
         let made = behaviour.has_succeeded(result).then_some(result);
         if let Action::StartThread(start) = action {
@@ -163,7 +176,8 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     result
 }
 
-/// Runs a call as the one that this thread is in. `run` also says whether it has returned in a forked process.
+/// Runs a call as the one that this thread is in. `run` also says whether it has returned in a
+/// forked process.
 pub(super) fn timed(
     site: &Arc<Site>,
     is_waiting: bool,
@@ -172,7 +186,9 @@ pub(super) fn timed(
 ) -> usize {
     let began = Instant::now();
     state::with(|state| {
-        state.actor().map(|actor| actor.call = Some(Call { site: Arc::clone(site), began, is_waiting, is_untimed }))
+        state.actor().map(|actor| {
+            actor.call = Some(Call { site: Arc::clone(site), began, is_waiting, is_untimed })
+        })
     });
     let (result, is_forked) = run();
     if !is_forked {
@@ -209,8 +225,12 @@ fn note_place(action: Action, site: &Arc<Site>) {
     state::with(|state| {
         let Some(actor) = state.actor() else { return };
         actor.last_site = Some(Arc::clone(site));
-        if !matches!(action, Action::Release(_) | Action::Lock(_) | Action::Cluster(cluster_api::Action::SetLastError))
-            && site.function != "ClusWorkerCheckTerminate"
+        if !matches!(
+            action,
+            Action::Release(_)
+                | Action::Lock(_)
+                | Action::Cluster(cluster_api::Action::SetLastError)
+        ) && site.function != "ClusWorkerCheckTerminate"
         {
             actor.last_work = Some(Arc::clone(site));
         }
@@ -231,7 +251,9 @@ fn before(behaviour: Behaviour, site: &Arc<Site>, arguments: &mut Arguments) -> 
         Action::Release(kind) => return release(kind, site, id_of(kind, arguments.get(0))),
         Action::Lock(operation) => locks::before(operation, site, arguments.get(0)),
         Action::Sleep => resource::on_sleep(site),
-        Action::ChangeProcess(what) => report(Rule::SharedProcess, format!("{} here changes {what}", site.function)),
+        Action::ChangeProcess(what) => {
+            report(Rule::SharedProcess, format!("{} here changes {what}", site.function))
+        }
         Action::Exit => report(Rule::Crash, format!("{} here ends the monitor", site.function)),
         #[cfg(unix)]
         Action::Unwind if site.is_rust => report(Rule::Panic, "the library panics here".into()),
@@ -244,13 +266,25 @@ fn before(behaviour: Behaviour, site: &Arc<Site>, arguments: &mut Arguments) -> 
 }
 
 /// `made` is the result of a call that has succeeded.
-fn after(behaviour: Behaviour, site: &Arc<Site>, arguments: &Arguments, made: Option<usize>, error: u32) {
+fn after(
+    behaviour: Behaviour,
+    site: &Arc<Site>,
+    arguments: &Arguments,
+    made: Option<usize>,
+    error: u32,
+) {
     match (behaviour.action, made) {
-        (Action::Acquire(kind, output), Some(result)) => acquire(kind, site, output.of(arguments, result)),
-        (Action::Release(kind @ (Kind::Descriptor | Kind::Handle)), None) if system::is_invalid_handle(error) => {
+        (Action::Acquire(kind, output), Some(result)) => {
+            acquire(kind, site, output.of(arguments, result))
+        }
+        (Action::Release(kind @ (Kind::Descriptor | Kind::Handle)), None)
+            if system::is_invalid_handle(error) =>
+        {
             report_released(kind, id_of(kind, arguments.get(0)), site, "closed");
         }
-        (Action::Lock(operation), _) => locks::after(operation, site, arguments.get(0), made.is_some()),
+        (Action::Lock(operation), _) => {
+            locks::after(operation, site, arguments.get(0), made.is_some())
+        }
         (Action::Cluster(action), _) => cluster_api::after(action, site, arguments, made),
         (Action::System(action), _) => system::after(action, site, arguments, made),
         _ => {}
@@ -277,13 +311,15 @@ pub(super) fn acquire(kind: Kind, site: &Arc<Site>, value: usize) {
     state::with(|state| state.acquire(kind, id, site, identity));
 }
 
-/// Strikes it before the call, after which another thread may get the same number. Returns false if the call would do harm.
+/// Strikes it before the call, after which another thread may get the same number. Returns false if
+/// the call would do harm.
 fn release(kind: Kind, site: &Arc<Site>, id: usize) -> bool {
-    let report = |text: &str| state::report(Finding::error(Rule::InvalidHandle, text, site.stack.clone()));
+    let report =
+        |text: &str| state::report(Finding::error(Rule::InvalidHandle, text, site.stack.clone()));
     let (is_held, is_key_of_open, is_watched_event) = state::with(|state| {
         let mut resources = state.resources.values();
-        let is_watched_event =
-            kind == Kind::Handle && resources.clone().any(|resource| resource.is_watched_through(id));
+        let is_watched_event = kind == Kind::Handle
+            && resources.clone().any(|resource| resource.is_watched_through(id));
         let is_key_of_open = kind == Kind::Key && resources.any(|resource| resource.key == id);
         (state.ledger.entries.contains_key(&(kind, id)), is_key_of_open, is_watched_event)
     });
@@ -292,7 +328,10 @@ fn release(kind: Kind, site: &Arc<Site>, id: usize) -> bool {
     } else if is_watched_event {
         report("the event handle of Online is closed here while the monitor waits for it");
     } else if !is_held && kind == Kind::Descriptor && id <= 2 {
-        report(&format!("descriptor {id}, which belongs to the monitor, is closed here; mark an unused one with -1"));
+        report(&format!(
+            "descriptor {id}, which belongs to the monitor, is closed here; mark an unused one \
+             with -1"
+        ));
         return false;
     } else if !is_held && kind == Kind::Stream && report_released(kind, id, site, "closed") {
         return false;
@@ -303,10 +342,16 @@ fn release(kind: Kind, site: &Arc<Site>, id: usize) -> bool {
 
 /// Reports it if the library has released this before. `verb` says what is done to it now.
 pub(super) fn report_released(kind: Kind, id: usize, site: &Site, verb: &str) -> bool {
-    let earlier = state::with(|state| state.ledger.released.get(&(kind, id)).map(|(site, ..)| Arc::clone(site)));
+    let earlier = state::with(|state| {
+        state.ledger.released.get(&(kind, id)).map(|(site, ..)| Arc::clone(site))
+    });
     let Some(earlier) = earlier else { return false };
-    let text = format!("{} is {verb} here by {}, but was closed before", kind.noun(), site.function);
-    state::report(Finding::error(Rule::InvalidHandle, text, site.stack.clone()).with("closed", earlier.stack.clone()));
+    let text =
+        format!("{} is {verb} here by {}, but was closed before", kind.noun(), site.function);
+    state::report(
+        Finding::error(Rule::InvalidHandle, text, site.stack.clone())
+            .with("closed", earlier.stack.clone()),
+    );
     true
 }
 

@@ -1,4 +1,5 @@
-//! The calls from the monitor to a library: each becomes an actor, gets guarded arguments, and is timed.
+//! The calls from the monitor to a library: each becomes an actor, gets guarded arguments, and is
+//! timed.
 
 use std::time::Duration;
 
@@ -45,12 +46,12 @@ pub(super) struct Table {
     version: u32,
 }
 
-/// Instruments the library whose Startup or StartupEx is at `function`, and runs `startup`, which calls that. Returns
-/// its code, and the table to use in place of the one that it has returned.
+/// Instruments the library whose Startup or StartupEx is at `function`, and runs `startup`, which
+/// calls that. Returns its code, and the table to use in place of the one that it has returned.
 ///
 /// # Safety
-/// The library stays loaded, its imports are the functions that their names say, and a table that comes with success
-/// has the size that it states.
+/// The library stays loaded, its imports are the functions that their names say, and a table that
+/// comes with success has the size that it states.
 pub unsafe fn start_type(
     function: usize,
     startup: impl FnOnce() -> (u32, *mut CLRES_FUNCTION_TABLE),
@@ -66,22 +67,29 @@ pub unsafe fn start_type(
     }
     if (&raw const code as usize).wrapping_sub(table as usize) < STACK_BYTES {
         let text = "Startup returns the address of a local variable as its function table";
-        state::report(Finding::error(Rule::Startup, text, state::function_stack(function, "Startup")));
+        state::report(Finding::error(
+            Rule::Startup,
+            text,
+            state::function_stack(function, "Startup"),
+        ));
         return (code, std::ptr::null_mut());
     }
     // SAFETY: the caller's promise; a table of zeroes has no functions.
     unsafe {
         let copy: *mut CLRES_FUNCTION_TABLE = Box::into_raw(Box::new(std::mem::zeroed()));
         copy.cast::<u8>().copy_from_nonoverlapping(table.cast(), HEADER_BYTES);
-        let effect = Effect::EntryPoint(Table { address: table as usize, version: (*copy).Version });
+        let effect =
+            Effect::EntryPoint(Table { address: table as usize, version: (*copy).Version });
         let slots = match (*copy).Version >> 8 {
             1 => 11,
             2 | 3 => 12,
             _ => NAMES.len(),
         };
         let mut missing_controls = Vec::new();
-        for (index, name) in
-            NAMES.into_iter().enumerate().take(slots.min((*copy).TableSize as usize / size_of::<usize>()))
+        for (index, name) in NAMES
+            .into_iter()
+            .enumerate()
+            .take(slots.min((*copy).TableSize as usize / size_of::<usize>()))
         {
             let original = table.byte_add(HEADER_BYTES).cast::<usize>().add(index).read_unaligned();
             // The slots after Cancel are the optional variants for a user's control codes.
@@ -93,9 +101,15 @@ pub unsafe fn start_type(
         }
         if !missing_controls.is_empty() {
             let names = missing_controls.join(" and ");
-            let text =
-                format!("the function table has NULL for {names}, which \"Implementing Resource DLLs\" requires");
-            state::report(Finding::warning(Rule::Startup, text, state::function_stack(function, "Startup")));
+            let text = format!(
+                "the function table has NULL for {names}, which \"Implementing Resource DLLs\" \
+                 requires"
+            );
+            state::report(Finding::warning(
+                Rule::Startup,
+                text,
+                state::function_stack(function, "Startup"),
+            ));
         }
         (code, copy)
     }
@@ -109,7 +123,11 @@ pub(super) fn call(import: &Import, table: Table, arguments: &Arguments) -> usiz
     }
     let id = (table.address, arguments.get(0));
     let handle = state::with(|state| {
-        state.resources.iter().find(|(_, resource)| resource.id == id).map_or(0, |(handle, _)| *handle)
+        state
+            .resources
+            .iter()
+            .find(|(_, resource)| resource.id == id)
+            .map_or(0, |(handle, _)| *handle)
     });
     match import.name {
         "Online" => transition(import, handle, Phase::OnlinePending, arguments),
@@ -117,7 +135,9 @@ pub(super) fn call(import: &Import, table: Table, arguments: &Arguments) -> usiz
         "Terminate" if state::with(|state| state.faults.fire(Fault::SkipTerminate)) => 0,
         "Terminate" | "Close" => stop(import, handle, arguments),
         "Cancel" => {
-            state::with(|state| state.resources.get_mut(&handle).map(|resource| resource.is_told_to_stop = true));
+            state::with(|state| {
+                state.resources.get_mut(&handle).map(|resource| resource.is_told_to_stop = true)
+            });
             enter(import, handle, arguments).0
         }
         "LooksAlive" | "IsAlive" => poll(import, handle, arguments),
@@ -134,14 +154,25 @@ fn enter(import: &Import, handle: usize, arguments: &Arguments) -> (usize, Actor
 }
 
 /// Runs an entry point as an actor, which it returns.
-fn run<R>(handle: usize, name: &'static str, function: usize, call: impl FnOnce() -> R) -> (R, Actor) {
+fn run<R>(
+    handle: usize,
+    name: &'static str,
+    function: usize,
+    call: impl FnOnce() -> R,
+) -> (R, Actor) {
     let (system_id, stack_top) = (system::thread_id(), &raw const handle as usize);
     let (id, faults) = state::with(|state| {
         state.entry_points.entry(name).or_insert_with(|| state::function_stack(function, name));
         let attempt = state.resources.get(&handle).map_or(0, |resource| resource.attempt);
-        let id = state.add_actor(Actor { system_id, stack_top, attempt, ..Actor::new(handle, name, function) });
+        let id = state.add_actor(Actor {
+            system_id,
+            stack_top,
+            attempt,
+            ..Actor::new(handle, name, function)
+        });
         // LooksAlive is to be quick whatever has become of the application.
-        let is_timed = state.faults.armed.is_none_or(|fault| fault == Fault::Outside && name == "LooksAlive");
+        let is_timed =
+            state.faults.armed.is_none_or(|fault| fault == Fault::Outside && name == "LooksAlive");
         (id, is_timed.then_some(state.faults.changes))
     });
     let _actor = state::switch(id, Side::Verifier);
@@ -152,19 +183,34 @@ fn run<R>(handle: usize, name: &'static str, function: usize, call: impl FnOnce(
     let actor = threads::remove_current().expect("only this thread removes its actor");
     let took = actor.began.elapsed().saturating_sub(actor.untimed);
     // Arbitration has a limit of its own, of many seconds.
-    if took > TIME_LIMIT && name != "Arbitrate" && faults == Some(state::with(|state| state.faults.changes)) {
+    if took > TIME_LIMIT
+        && name != "Arbitrate"
+        && faults == Some(state::with(|state| state.faults.changes))
+    {
         let took = took.saturating_sub(system::scheduling_delay().saturating_sub(delay_before));
-        // A wait for a processor within untimed time is now left out twice. A sleep is measured by itself.
+        // A wait for a processor within untimed time is now left out twice. A sleep is measured by
+        // itself.
         let long_sleep = actor.longest_sleep.as_ref().filter(|(slept, _)| *slept > TIME_LIMIT);
         let took = long_sleep.map_or(took, |(slept, _)| took.max(*slept));
-        // The call may have waited for a thread or a program, whose own wait for a processor is not known.
-        let limit = if long_sleep.is_none() && is_machine_saturated() { SATURATED_TIME_LIMIT } else { TIME_LIMIT };
+        // The call may have waited for a thread or a program, whose own wait for a processor is not
+        // known.
+        let limit = if long_sleep.is_none() && is_machine_saturated() {
+            SATURATED_TIME_LIMIT
+        } else {
+            TIME_LIMIT
+        };
         if took > limit {
             let (call, stack) = match long_sleep.or(actor.longest_call.as_ref()) {
-                Some((_, site)) => (format!(", longest in {} here", site.function), site.stack.clone()),
+                Some((_, site)) => {
+                    (format!(", longest in {} here", site.function), site.stack.clone())
+                }
                 None => (String::new(), state::function_stack(function, name)),
             };
-            let finding = Finding::error(Rule::Slow, format!("{name} took {} ms{call}", took.as_millis()), stack);
+            let finding = Finding::error(
+                Rule::Slow,
+                format!("{name} took {} ms{call}", took.as_millis()),
+                stack,
+            );
             let wait = state::with(|state| state.resources.get(&handle)?.last_wait.clone());
             let wait = wait.filter(|(ended, _)| *ended > actor.began);
             state::report_for(
@@ -181,7 +227,8 @@ fn run<R>(handle: usize, name: &'static str, function: usize, call: impl FnOnce(
     (result, actor)
 }
 
-/// Whether more threads want a processor than there are processors, now or over the last minute (proc_loadavg(5)).
+/// Whether more threads want a processor than there are processors, now or over the last minute
+/// (proc_loadavg(5)).
 fn is_machine_saturated() -> bool {
     let processors = std::thread::available_parallelism().map_or(1, usize::from) as f64;
     let text = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
@@ -192,8 +239,13 @@ fn is_machine_saturated() -> bool {
 fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
     let (name, key, handle) = (arguments.wide_text(0), arguments.get(1), arguments.get(2));
     // SAFETY: the monitor passes a text with a NUL.
-    let guarded =
-        unsafe { Argument::copy(arguments.get(0), 2 * (name.encode_utf16().count() + 1), "the name given to Open") };
+    let guarded = unsafe {
+        Argument::copy(
+            arguments.get(0),
+            2 * (name.encode_utf16().count() + 1),
+            "the name given to Open",
+        )
+    };
     let mut arguments = *arguments;
     arguments.0[0] = guarded.address;
     state::with(|state| state.resources.insert(handle, Resource::new(name, key)));
@@ -205,11 +257,19 @@ fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
         if resid == 0 {
             state.resources.remove(&handle);
             if !actor.has_set_error && connection::is_connected() && !system::has_last_error() {
-                findings.push(Finding::error(Rule::Open, "Open returns NULL without SetLastError", place));
+                findings.push(Finding::error(
+                    Rule::Open,
+                    "Open returns NULL without SetLastError",
+                    place,
+                ));
             }
         } else if state.resources.values().any(|resource| resource.id == id) {
             let text = "Open returns the same RESID for two resources";
-            findings.push(Finding::error(Rule::Open, text, state::function_stack(import.original, "Open")));
+            findings.push(Finding::error(
+                Rule::Open,
+                text,
+                state::function_stack(import.original, "Open"),
+            ));
         }
         if let Some(resource) = state.resources.get_mut(&handle) {
             resource.id = id;
@@ -247,8 +307,9 @@ fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Argume
         };
         resource.phase = phase;
         state.results.insert(import.name, actor.last_place());
-        matches!(phase, Phase::Stopped(_))
-            .then(|| resource::still_running(state, handle, "Offline returns 0", &actor.last_place()))
+        matches!(phase, Phase::Stopped(_)).then(|| {
+            resource::still_running(state, handle, "Offline returns 0", &actor.last_place())
+        })
     });
     findings.into_iter().flatten().for_each(|finding| state::report_for(handle, finding));
     resource::check_abandoned(handle);
@@ -268,7 +329,8 @@ fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
         let Some(resource) = state.resources.get_mut(&handle) else { return };
         resource.stops -= 1;
         if overlapped == Some((resource.attempt, false)) {
-            (resource.phase, resource.is_preempted) = (Phase::Stopped("Terminate has returned"), false);
+            (resource.phase, resource.is_preempted) =
+                (Phase::Stopped("Terminate has returned"), false);
         }
         if import.name == "Close" {
             state.resources.remove(&handle);
@@ -285,21 +347,31 @@ fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
     let is_started_here = |state: &State| {
         let mut running = state.in_service().into_iter();
         running.find(|(kind, _, entry)| {
-            *kind == Kind::Process && entry.resource == handle && entry.site.stack.entry_point == import.name
+            *kind == Kind::Process
+                && entry.resource == handle
+                && entry.site.stack.entry_point == import.name
         })
     };
     let finding = state::with(|state| {
         if let Some((_, _, entry)) =
             is_started_here(state).filter(|_| result as u32 != 0 && state.faults.armed.is_some())
         {
-            let text =
-                format!("{} starts a process here and leaves it running; leave restarts to the cluster", import.name);
+            let text = format!(
+                "{} starts a process here and leaves it running; leave restarts to the cluster",
+                import.name
+            );
             return Some(Finding::error(Rule::Health, text, entry.site.stack.clone()));
         }
-        let count = &mut state.resources.get_mut(&handle)?.logging_polls[usize::from(import.name == "IsAlive")];
-        *count = if actor.log_lines > 0 && result as u32 != 0 { count.saturating_add(1) } else { 0 };
-        let text = format!("{} writes to the cluster log here at every poll of a healthy resource", import.name);
-        (*count == LOGGING_POLLS).then(|| Finding::error(Rule::Log, text, actor.last_log.clone().unwrap_or_default()))
+        let count = &mut state.resources.get_mut(&handle)?.logging_polls
+            [usize::from(import.name == "IsAlive")];
+        *count =
+            if actor.log_lines > 0 && result as u32 != 0 { count.saturating_add(1) } else { 0 };
+        let text = format!(
+            "{} writes to the cluster log here at every poll of a healthy resource",
+            import.name
+        );
+        (*count == LOGGING_POLLS)
+            .then(|| Finding::error(Rule::Log, text, actor.last_log.clone().unwrap_or_default()))
     });
     finding.into_iter().for_each(|finding| state::report_for(handle, finding));
     lab::after_poll(handle);
@@ -328,23 +400,31 @@ fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
         // SAFETY: a live block of this size, and the monitor's buffer of the same.
         unsafe {
             written = std::slice::from_raw_parts(output.address as *const u8, output_bytes);
-            (original.get(OUTPUT) as *mut u8).copy_from_nonoverlapping(written.as_ptr(), output_bytes);
+            (original.get(OUTPUT) as *mut u8)
+                .copy_from_nonoverlapping(written.as_ptr(), output_bytes);
         }
     }
     let returned = written.get(..arguments.read::<u32>(RETURNED) as usize).unwrap_or_default();
     let problem = match result as u32 {
-        ERROR_MORE_DATA if !is_set => Some("returns 234 without setting BytesReturned to the required size".to_owned()),
+        ERROR_MORE_DATA if !is_set => {
+            Some("returns 234 without setting BytesReturned to the required size".to_owned())
+        }
         ERROR_SUCCESS if !is_set && written.iter().take(8).any(|byte| *byte != PATTERN) => {
             Some("writes output, but does not set BytesReturned".to_owned())
         }
         ERROR_SUCCESS => returned.chunks(4).position(|word| word == [PATTERN; 4]).map(|word| {
-            format!("returns {} bytes, but has not initialized those at offset {}", returned.len(), 4 * word)
+            format!(
+                "returns {} bytes, but has not initialized those at offset {}",
+                returned.len(),
+                4 * word
+            )
         }),
         _ => None,
     };
     if let Some(problem) = problem {
         let code = original.get(1) as u32;
-        let code = wolfden_api::codes::control::name(code).map_or_else(|| format!("{code:#010x}"), str::to_owned);
+        let code = wolfden_api::codes::control::name(code)
+            .map_or_else(|| format!("{code:#010x}"), str::to_owned);
         let place = actor.last_place();
         state::report_for(
             handle,

@@ -1,4 +1,5 @@
-//! What a test makes go wrong: a call that fails, a thread that is held. Also the recording from which it chooses.
+//! What a test makes go wrong: a call that fails, a thread that is held. Also the recording from
+//! which it chooses.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -133,25 +134,35 @@ fn begin_hold(state: &mut State, site: &Site, is_after: bool) -> bool {
     let fires = state.faults.fire(Fault::Hold { site: site.id, is_after });
     if fires {
         state.faults.held_at = Some(site.stack.clone());
-        (state.faults.is_holding, state.faults.hold_began) = (true, Some((state.faults.changes, Instant::now())));
+        (state.faults.is_holding, state.faults.hold_began) =
+            (true, Some((state.faults.changes, Instant::now())));
     }
     fires
 }
 
-/// Holds this thread for as long as a scheduler could: until the test lets it go, or a later call waits for it. A call
-/// that lacks a processor, or waits for a thread that does, goes on without this one.
+/// Holds this thread for as long as a scheduler could: until the test lets it go, or a later call
+/// waits for it. A call that lacks a processor, or waits for a thread that does, goes on without
+/// this one.
 fn hold() {
-    let (changes, began) = state::with(|state| state.faults.hold_began).unwrap_or((0, Instant::now()));
+    let (changes, began) =
+        state::with(|state| state.faults.hold_began).unwrap_or((0, Instant::now()));
     let is_awaited = |state: &mut State| {
-        let waits = |call: &state::Call| call.is_waiting && call.began.elapsed() >= WAIT_BEFORE_RELEASE;
-        state.actors.values().any(|actor| actor.began > began && actor.call.as_ref().is_some_and(waits))
+        let waits =
+            |call: &state::Call| call.is_waiting && call.began.elapsed() >= WAIT_BEFORE_RELEASE;
+        state
+            .actors
+            .values()
+            .any(|actor| actor.began > began && actor.call.as_ref().is_some_and(waits))
     };
     // Twice in a row: threads are looked at one after the other, and may wake each other meanwhile.
     let mut idle_looks = 0;
     while idle_looks < 2 && state::with(|state| state.faults.changes == changes) {
         std::thread::sleep(HOLD_INTERVAL);
-        idle_looks = if state::with(is_awaited) && threads::are_idle() { idle_looks + 1 } else { 0 };
+        idle_looks =
+            if state::with(is_awaited) && threads::are_idle() { idle_looks + 1 } else { 0 };
     }
     // Another thread may be held by now.
-    state::with(|state| state.faults.is_holding &= state.faults.hold_began != Some((changes, began)));
+    state::with(|state| {
+        state.faults.is_holding &= state.faults.hold_began != Some((changes, began))
+    });
 }

@@ -1,7 +1,9 @@
-//! Blocks of memory that end at a page without access, and that become such pages when they are freed. Addresses are
-//! never used twice, so an overrun or a use after free faults at the instruction that does it.
+//! Blocks of memory that end at a page without access, and that become such pages when they are
+//! freed. Addresses are never used twice, so an overrun or a use after free faults at the
+//! instruction that does it.
 //!
-//! The few bytes between a block and the page, and some before the block, hold a pattern that is checked on free.
+//! The few bytes between a block and the page, and some before the block, hold a pattern that is
+//! checked on free.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -26,7 +28,8 @@ const HEADER_BYTES: usize = 32;
 pub(super) const PATTERN: u8 = 0xA5;
 
 static START: AtomicUsize = AtomicUsize::new(0);
-static ARENA: Mutex<Arena> = Mutex::new(Arena { used: 0, blocks: BTreeMap::new(), freed: VecDeque::new() });
+static ARENA: Mutex<Arena> =
+    Mutex::new(Arena { used: 0, blocks: BTreeMap::new(), freed: VecDeque::new() });
 
 struct Arena {
     used: usize,
@@ -60,7 +63,10 @@ pub(super) fn contains(address: usize) -> bool {
 pub(super) fn allocate(bytes: usize, alignment: usize, origin: Origin) -> Option<usize> {
     let page = system::page_bytes();
     let mut arena = lock(&ARENA);
-    if bytes > MAX_BLOCK_BYTES || alignment > page || arena.blocks.len() - arena.freed.len() >= MAX_LIVE_BLOCKS {
+    if bytes > MAX_BLOCK_BYTES
+        || alignment > page
+        || arena.blocks.len() - arena.freed.len() >= MAX_LIVE_BLOCKS
+    {
         return None;
     }
     if START.load(Ordering::Relaxed) == 0 {
@@ -99,7 +105,9 @@ pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
     let mut arena = lock(&ARENA);
     let found = arena.blocks.get(&address).cloned();
     let block = match found {
-        Some(block @ Block { freed: None, .. }) if site.is_none() || matches!(block.origin, Origin::Library(_)) => {
+        Some(block @ Block { freed: None, .. })
+            if site.is_none() || matches!(block.origin, Origin::Library(_)) =>
+        {
             block
         }
         other => {
@@ -116,12 +124,18 @@ pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
         }
     };
     let page = system::page_bytes();
-    let (first, end) = ((address - HEADER_BYTES) / page * page, (address + block.bytes).next_multiple_of(page));
+    let (first, end) =
+        ((address - HEADER_BYTES) / page * page, (address + block.bytes).next_multiple_of(page));
     let is_intact = |from: usize, to: usize| {
         // SAFETY: within the pages of a live block, which the lock keeps so.
-        unsafe { std::slice::from_raw_parts(from as *const u8, to - from) }.iter().all(|byte| *byte == PATTERN)
+        unsafe { std::slice::from_raw_parts(from as *const u8, to - from) }
+            .iter()
+            .all(|byte| *byte == PATTERN)
     };
-    let damage = match (is_intact(address - HEADER_BYTES / 2, address), is_intact(address + block.bytes, end)) {
+    let damage = match (
+        is_intact(address - HEADER_BYTES / 2, address),
+        is_intact(address + block.bytes, end),
+    ) {
         (true, true) => None,
         (false, _) => Some("before the beginning"),
         (true, false) => Some("beyond the end"),
@@ -139,10 +153,15 @@ pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
     let Some(damage) = damage else { return };
     state::report(match &block.origin {
         Origin::Library(allocated) => {
-            let text = format!("something was written {damage} of the {} bytes that are allocated here", block.bytes);
+            let text = format!(
+                "something was written {damage} of the {} bytes that are allocated here",
+                block.bytes
+            );
             Finding::error(Rule::MemoryError, text, allocated.stack.clone()).with("freed", stack())
         }
-        Origin::Argument(name) => Finding::error(Rule::MemoryError, format!("wrote {damage} of {name}"), stack()),
+        Origin::Argument(name) => {
+            Finding::error(Rule::MemoryError, format!("wrote {damage} of {name}"), stack())
+        }
     });
 }
 
@@ -152,11 +171,20 @@ pub(super) fn report_crash(cause: &str, address: Option<usize>, frames: &[usize]
     const LAB_DELAY: Duration = Duration::from_millis(300);
     let (stack, _) = state::thread_stack(frames);
     let finding = address.and_then(|address| explain(address, &stack)).unwrap_or_else(|| {
-        let detail =
-            if address.is_some_and(|address| address < system::page_bytes()) { ", through a NULL pointer" } else { "" };
-        let finding = Finding::error(Rule::Crash, format!("the library crashes here with {cause}{detail}"), stack);
+        let detail = if address.is_some_and(|address| address < system::page_bytes()) {
+            ", through a NULL pointer"
+        } else {
+            ""
+        };
+        let finding = Finding::error(
+            Rule::Crash,
+            format!("the library crashes here with {cause}{detail}"),
+            stack,
+        );
         match state::with(|state| state.actor()?.last_site.clone()) {
-            Some(site) => finding.with(format!("its last call, {}", site.function), site.stack.clone()),
+            Some(site) => {
+                finding.with(format!("its last call, {}", site.function), site.stack.clone())
+            }
             None => finding,
         }
     });
@@ -180,16 +208,30 @@ fn explain(address: usize, stack: &Stack) -> Option<Finding> {
     };
     let (start, block) = {
         let arena = contains(address).then(wait_for_lock)??;
-        arena.blocks.range(..=address + HEADER_BYTES).next_back().map(|(start, block)| (*start, block.clone()))?
+        arena
+            .blocks
+            .range(..=address + HEADER_BYTES)
+            .next_back()
+            .map(|(start, block)| (*start, block.clone()))?
     };
     let text = match (&block.origin, block.freed.is_some()) {
         (Origin::Library(_), true) => "memory is used here after it was freed".to_owned(),
-        (Origin::Argument(name), true) => format!("{name} is used here after its call has returned; copy it"),
+        (Origin::Argument(name), true) => {
+            format!("{name} is used here after its call has returned; copy it")
+        }
         (Origin::Library(_), false) => {
-            format!("byte {} of a block of {} bytes is used here", address.saturating_sub(start), block.bytes)
+            format!(
+                "byte {} of a block of {} bytes is used here",
+                address.saturating_sub(start),
+                block.bytes
+            )
         }
         (Origin::Argument(name), false) => {
-            format!("byte {} of {name}, which has {} bytes, is used here", address.saturating_sub(start), block.bytes)
+            format!(
+                "byte {} of {name}, which has {} bytes, is used here",
+                address.saturating_sub(start),
+                block.bytes
+            )
         }
     };
     Some(with_history(Finding::error(Rule::MemoryError, text, stack.clone()), &block))
@@ -220,7 +262,9 @@ impl Argument {
         let argument = Argument::blank(address, bytes, name);
         if argument.is_copy {
             // SAFETY: the caller's promise, and a new block of that size.
-            unsafe { (argument.address as *mut u8).copy_from_nonoverlapping(address as *const u8, bytes) };
+            unsafe {
+                (argument.address as *mut u8).copy_from_nonoverlapping(address as *const u8, bytes)
+            };
         }
         argument
     }

@@ -1,8 +1,9 @@
 //! The functions that stand in for redirected ones.
 //!
-//! All have one signature, sixteen integers in and one out. On the 64-bit systems that are supported, such a function
-//! can stand in for any whose arguments are integers and pointers: surplus arguments are read and passed on, and nobody
-//! looks at them. Functions with floating-point arguments are never redirected.
+//! All have one signature, sixteen integers in and one out. On the 64-bit systems that are
+//! supported, such a function can stand in for any whose arguments are integers and pointers:
+//! surplus arguments are read and passed on, and nobody looks at them. Functions with
+//! floating-point arguments are never redirected.
 
 use std::sync::{Mutex, OnceLock};
 use std::time::Instant;
@@ -51,7 +52,8 @@ macro_rules! signature {
             /// Calls the original.
             pub(super) fn call(&self, arguments: &Arguments) -> usize {
                 let [$($name),*] = arguments.0;
-                // SAFETY: the caller of the stand-in has promised the arguments that the original needs.
+                // SAFETY: the caller of the stand-in has promised the arguments that the original
+                // needs.
                 super::system::call_original(|| unsafe { std::mem::transmute::<usize, Function>(self.original)($($name),*) })
             }
         }
@@ -68,11 +70,15 @@ macro_rules! replacements {
 static STAND_INS: [[Function; COLUMNS]; ROWS] =
     replacements!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23);
 
-/// The address of a function that stands in for `import`. That of the original if it is NULL or all are in use.
+/// The address of a function that stands in for `import`. That of the original if it is NULL or all
+/// are in use.
 pub(super) fn redirect(import: Import) -> usize {
     let mut used = state::lock(&USED);
-    let index = IMPORTS[..*used].iter().position(|known| known.get() == Some(&import)).unwrap_or(*used);
-    let Some(slot) = IMPORTS.get(index).filter(|_| import.original != 0) else { return import.original };
+    let index =
+        IMPORTS[..*used].iter().position(|known| known.get() == Some(&import)).unwrap_or(*used);
+    let Some(slot) = IMPORTS.get(index).filter(|_| import.original != 0) else {
+        return import.original;
+    };
     slot.get_or_init(|| import);
     *used = (*used).max(index + 1);
     STAND_INS[index / COLUMNS][index % COLUMNS] as usize
@@ -85,7 +91,9 @@ pub(super) fn is_stand_in(address: usize) -> bool {
 }
 
 fn dispatch(index: usize, arguments: &Arguments) -> usize {
-    let import = IMPORTS[index].get().expect("the address of a stand-in is given out after its import is stored");
+    let import = IMPORTS[index]
+        .get()
+        .expect("the address of a stand-in is given out after its import is stored");
     #[cfg(windows)]
     let _error = super::system::PreservedError::save();
     match import.effect {
@@ -96,8 +104,8 @@ fn dispatch(index: usize, arguments: &Arguments) -> usize {
     }
 }
 
-/// Pointers among the arguments are followed as the original would follow them. If one is wild, the crash is the
-/// library's, and is reported with its stack.
+/// Pointers among the arguments are followed as the original would follow them. If one is wild, the
+/// crash is the library's, and is reported with its stack.
 impl Arguments {
     pub(super) fn get(&self, position: usize) -> usize {
         self.0[position]
@@ -126,7 +134,11 @@ impl Arguments {
     pub(super) fn bytes(&self, position: usize) -> &[u8] {
         let pointer = self.0[position] as *const std::ffi::c_char;
         // SAFETY: the table of functions says that the argument is such a text.
-        if pointer.is_null() { &[] } else { unsafe { std::ffi::CStr::from_ptr(pointer) }.to_bytes() }
+        if pointer.is_null() {
+            &[]
+        } else {
+            unsafe { std::ffi::CStr::from_ptr(pointer) }.to_bytes()
+        }
     }
 
     /// A text of UTF-16 units.

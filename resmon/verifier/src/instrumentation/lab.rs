@@ -1,5 +1,5 @@
-//! The verifier in a lab, where no test gives commands: it injects nothing, looks for leaks in the work that the cluster
-//! asks for anyway, and hands its findings to the monitor.
+//! The verifier in a lab, where no test gives commands: it injects nothing, looks for leaks in the
+//! work that the cluster asks for anyway, and hands its findings to the monitor.
 
 use std::sync::{Mutex, OnceLock};
 
@@ -24,12 +24,14 @@ pub(super) struct Leaks {
     poll_count: u64,
 }
 
-/// Names the function that gets the findings when no test is connected. It is called on the library's threads.
+/// Names the function that gets the findings when no test is connected. It is called on the
+/// library's threads.
 pub fn report_to(receiver: fn(LabFinding)) {
     RECEIVER.get_or_init(|| receiver);
 }
 
-/// Where the library is making the call that this thread is in. `None` unless it is instrumented, in a lab.
+/// Where the library is making the call that this thread is in. `None` unless it is instrumented,
+/// in a lab.
 pub fn caller_location() -> Option<String> {
     RECEIVER.get().filter(|_| !connection::is_connected())?;
     let _inside = state::enter_verifier();
@@ -44,8 +46,16 @@ fn locate(stack: &Stack) -> Option<String> {
 
 pub(super) fn report(resource: usize, finding: &Finding) {
     let Some(receiver) = RECEIVER.get() else { return };
-    let related = finding.related.iter().filter_map(|(what, stack)| Some(format!("; {what}: {}", locate(stack)?)));
-    let text = format!("{}{}. {}", finding.text, related.collect::<String>(), finding.rule.description().consequence);
+    let related = finding
+        .related
+        .iter()
+        .filter_map(|(what, stack)| Some(format!("; {what}: {}", locate(stack)?)));
+    let text = format!(
+        "{}{}. {}",
+        finding.text,
+        related.collect::<String>(),
+        finding.rule.description().consequence
+    );
     receiver(LabFinding {
         resource: resource.cast_signed(),
         rule: finding.rule,
@@ -86,7 +96,10 @@ pub(super) fn after_close(handle: usize) {
 
 fn check(handle: usize, look: impl FnOnce(&mut State) -> Option<Vec<Finding>>) {
     if !connection::is_connected() {
-        state::with(look).into_iter().flatten().for_each(|finding| state::report_for(handle, finding));
+        state::with(look)
+            .into_iter()
+            .flatten()
+            .for_each(|finding| state::report_for(handle, finding));
     }
 }
 

@@ -52,7 +52,9 @@ impl State {
             self.ledger.released.clear();
         }
         if self.release(kind, id).is_some() {
-            self.ledger.released.insert((kind, id), (Arc::clone(site), state::context().actor, Instant::now()));
+            self.ledger
+                .released
+                .insert((kind, id), (Arc::clone(site), state::context().actor, Instant::now()));
         }
     }
 
@@ -74,7 +76,9 @@ impl State {
 
     /// Forgets what was released in a way that is not redirected.
     fn reconcile(&mut self) {
-        self.ledger.entries.retain(|(kind, id), entry| system::is_still_held(*kind, *id, entry.detail));
+        self.ledger
+            .entries
+            .retain(|(kind, id), entry| system::is_still_held(*kind, *id, entry.detail));
     }
 
     /// The holdings of the resources whose handles pass the test.
@@ -99,12 +103,18 @@ impl State {
 
     /// The entries of one kind.
     pub(super) fn entries_of(&self, kind: Kind) -> impl Iterator<Item = (usize, &Entry)> {
-        self.ledger.entries.range((kind, 0)..=(kind, usize::MAX)).map(|((_, id), entry)| (*id, entry))
+        self.ledger
+            .entries
+            .range((kind, 0)..=(kind, usize::MAX))
+            .map(|((_, id), entry)| (*id, entry))
     }
 
-    /// The processes that the library has started itself and the sockets that it listens on, as far as they are active.
+    /// The processes that the library has started itself and the sockets that it listens on, as far
+    /// as they are active.
     pub(super) fn in_service(&self) -> Vec<(Kind, usize, Entry)> {
-        let processes = self.entries_of(Kind::Process).filter(|(id, entry)| system::is_running(*id, entry.detail));
+        let processes = self
+            .entries_of(Kind::Process)
+            .filter(|(id, entry)| system::is_running(*id, entry.detail));
         let processes = processes.map(|(id, entry)| (Kind::Process, id, entry.clone()));
         let listeners = self
             .entries_of(Kind::Listener)
@@ -115,24 +125,39 @@ impl State {
 
 pub(super) fn activity() -> Activity {
     let descendants = system::library_processes();
-    // Not under the lock of the state, on which a thread that makes calls all the time would be found sleeping.
-    let system_ids: Vec<_> = state::with(|state| state.actors.values().map(|actor| actor.system_id).collect());
+    // Not under the lock of the state, on which a thread that makes calls all the time would be
+    // found sleeping.
+    let system_ids: Vec<_> =
+        state::with(|state| state.actors.values().map(|actor| actor.system_id).collect());
     let sleeps: BTreeMap<_, _> =
         system_ids.iter().filter_map(|id| Some((*id, system::sleeps_if_runnable(*id)?))).collect();
-    let is_idle = threads::are_idle() && descendants.iter().all(|process| system::is_idle(*process, None));
+    let is_idle =
+        threads::are_idle() && descendants.iter().all(|process| system::is_idle(*process, None));
     state::with(|state| {
         let mut active = state.in_service();
-        let is_known = |id: usize| active.iter().any(|(kind, known, _)| *kind == Kind::Process && *known == id);
+        let is_known = |id: usize| {
+            active.iter().any(|(kind, known, _)| *kind == Kind::Process && *known == id)
+        };
         let others: Vec<usize> = descendants.into_iter().filter(|id| !is_known(*id)).collect();
         if let Some(entry) = &state.ledger.last_spawn {
-            active.extend(others.into_iter().map(|id| (Kind::Process, id, Entry { resource: 0, ..entry.clone() })));
+            active.extend(
+                others
+                    .into_iter()
+                    .map(|id| (Kind::Process, id, Entry { resource: 0, ..entry.clone() })),
+            );
         }
-        let threads = state.entries_of(Kind::Thread).filter(|(id, _)| state.actors.contains_key(&(*id as u64)));
+        let threads = state
+            .entries_of(Kind::Thread)
+            .filter(|(id, _)| state.actors.contains_key(&(*id as u64)));
         active.extend(threads.map(|(id, entry)| (Kind::Thread, id, entry.clone())));
         let running = active.into_iter().map(|(kind, id, entry)| Running {
             kind,
             id: id as u64,
-            resource: state.resources.get(&entry.resource).map(|resource| resource.name.clone()).unwrap_or_default(),
+            resource: state
+                .resources
+                .get(&entry.resource)
+                .map(|resource| resource.name.clone())
+                .unwrap_or_default(),
             stack: entry.site.stack.clone(),
             is_broken: entry.is_broken,
         });

@@ -1,4 +1,5 @@
-//! Linux with the GNU C library: memory, stacks, threads and descriptors as the instrumentation needs them.
+//! Linux with the GNU C library: memory, stacks, threads and descriptors as the instrumentation
+//! needs them.
 
 mod calls;
 mod crash;
@@ -12,7 +13,8 @@ use std::time::Duration;
 pub(super) use self::calls::{Action, after, before, can_fail, is_point, is_uninteresting};
 pub(super) use self::import_tables::{attach, is_called_from_later_module};
 pub(super) use self::processes::{
-    application_processes, is_ending, is_running, library_processes, process_texts, signal_processes,
+    application_processes, is_ending, is_running, library_processes, process_texts,
+    signal_processes,
 };
 use super::imports::{Arguments, Import};
 use super::state::{self, Side};
@@ -41,16 +43,20 @@ pub(super) fn set_cluster_error(error: u32) {
     let address = find_symbol(c"SetLastError");
     if address != 0 {
         // SAFETY: the export takes any number.
-        state::run_as(Side::Monitor, || unsafe { std::mem::transmute::<usize, extern "C" fn(u32)>(address)(error) });
+        state::run_as(Side::Monitor, || unsafe {
+            std::mem::transmute::<usize, extern "C" fn(u32)>(address)(error)
+        });
     }
 }
 
-/// Whether the system has kept an error for the monitor that did not pass through a redirected SetLastError.
+/// Whether the system has kept an error for the monitor that did not pass through a redirected
+/// SetLastError.
 pub(super) fn has_last_error() -> bool {
     false
 }
 
-/// CloseHandle of `libclusapi` fails for no other reason and leaves errno alone, so any failure counts.
+/// CloseHandle of `libclusapi` fails for no other reason and leaves errno alone, so any failure
+/// counts.
 pub(super) fn is_invalid_handle(error: u32) -> bool {
     !matches!(error.cast_signed(), libc::EINTR | libc::EIO | libc::ENOSPC | libc::EDQUOT)
 }
@@ -77,7 +83,8 @@ pub(super) fn page_bytes() -> usize {
 /// Address space without access.
 pub(super) fn reserve(bytes: usize) -> Option<usize> {
     // SAFETY: a new mapping.
-    let address = unsafe { libc::mmap(std::ptr::null_mut(), bytes, libc::PROT_NONE, RESERVED, -1, 0) };
+    let address =
+        unsafe { libc::mmap(std::ptr::null_mut(), bytes, libc::PROT_NONE, RESERVED, -1, 0) };
     (address != libc::MAP_FAILED).then_some(address as usize)
 }
 
@@ -94,7 +101,9 @@ pub(super) unsafe fn commit(address: usize, bytes: usize) -> bool {
 /// Whole pages from [`reserve`], whose contents nobody may use any more.
 pub(super) unsafe fn decommit(address: usize, bytes: usize) {
     // SAFETY: the caller's promise.
-    unsafe { libc::mmap(address as *mut _, bytes, libc::PROT_NONE, RESERVED | libc::MAP_FIXED, -1, 0) };
+    unsafe {
+        libc::mmap(address as *mut _, bytes, libc::PROT_NONE, RESERVED | libc::MAP_FIXED, -1, 0)
+    };
 }
 
 /// A new block from the heap of this `realloc`, whose block is at `position`.
@@ -105,7 +114,8 @@ pub(super) fn allocate_like(import: &Import, arguments: &Arguments, position: us
 }
 
 pub(super) fn is_readable(address: usize) -> bool {
-    // SAFETY: the kernel reads a path there, and answers EFAULT if it cannot. No sanitizer looks at a raw call.
+    // SAFETY: the kernel reads a path there, and answers EFAULT if it cannot. No sanitizer looks at
+    // a raw call.
     let result = unsafe { libc::syscall(libc::SYS_faccessat, -1, address, libc::F_OK) };
     result == 0 || error().cast_signed() != libc::EFAULT
 }
@@ -136,7 +146,9 @@ pub(super) fn is_joinable(arguments: &Arguments) -> bool {
 /// How long this thread has waited for a processor in all.
 pub(super) fn scheduling_delay() -> Duration {
     let statistics = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
-    Duration::from_nanos(statistics.split(' ').nth(1).and_then(|text| text.parse().ok()).unwrap_or(0))
+    Duration::from_nanos(
+        statistics.split(' ').nth(1).and_then(|text| text.parse().ok()).unwrap_or(0),
+    )
 }
 
 /// See [`ThreadState`](crate::protocol::ThreadState).
@@ -147,21 +159,28 @@ pub(super) fn sleeps_if_runnable(thread: u32) -> Option<u64> {
     field("voluntary_ctxt_switches:")?.parse().ok()
 }
 
-/// Whether no thread of a process, but this one and `ignored`, runs or waits for a processor or a disk.
+/// Whether no thread of a process, but this one and `ignored`, runs or waits for a processor or a
+/// disk.
 pub(super) fn is_idle(process: usize, ignored: Option<u32>) -> bool {
     let own = thread_id();
     let tasks = std::fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
     let threads = tasks.filter_map(|task| task.file_name().to_str()?.parse::<u32>().ok());
     threads.filter(|thread| *thread != own && Some(*thread) != ignored).all(|thread| {
-        let stat = std::fs::read_to_string(format!("/proc/{process}/task/{thread}/stat")).unwrap_or_default();
+        let stat = std::fs::read_to_string(format!("/proc/{process}/task/{thread}/stat"))
+            .unwrap_or_default();
         // One that has just ended may have woken another.
         stat.rsplit_once(") ").is_some_and(|(_, fields)| !fields.starts_with(['R', 'D']))
     })
 }
 
-/// Tells what a descriptor refers to from what the same number may refer to later; 0 for anything else.
+/// Tells what a descriptor refers to from what the same number may refer to later; 0 for anything
+/// else.
 pub(super) fn identity(kind: Kind, id: usize) -> u64 {
-    if matches!(kind, Kind::Descriptor | Kind::Listener) { status_of(id).map_or(0, |status| status.st_ino) } else { 0 }
+    if matches!(kind, Kind::Descriptor | Kind::Listener) {
+        status_of(id).map_or(0, |status| status.st_ino)
+    } else {
+        0
+    }
 }
 
 fn status_of(descriptor: usize) -> Option<libc::stat> {
@@ -175,9 +194,16 @@ fn status_of(descriptor: usize) -> Option<libc::stat> {
 /// False if it was released by a function that is not redirected.
 pub(super) fn is_still_held(kind: Kind, id: usize, detail: u64) -> bool {
     match kind {
-        Kind::Descriptor | Kind::Listener => status_of(id).is_some_and(|status| status.st_ino == detail),
+        Kind::Descriptor | Kind::Listener => {
+            status_of(id).is_some_and(|status| status.st_ino == detail)
+        }
         Kind::Process => std::path::Path::new(&format!("/proc/{id}")).exists(),
-        Kind::Memory | Kind::Stream | Kind::Handle | Kind::ClusterHandle | Kind::Key | Kind::Thread => true,
+        Kind::Memory
+        | Kind::Stream
+        | Kind::Handle
+        | Kind::ClusterHandle
+        | Kind::Key
+        | Kind::Thread => true,
     }
 }
 

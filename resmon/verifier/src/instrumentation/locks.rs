@@ -1,4 +1,5 @@
-//! The locks that a library takes through the system. Those of Rust's standard library make no call unless they wait.
+//! The locks that a library takes through the system. Those of Rust's standard library make no call
+//! unless they wait.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +28,8 @@ pub(super) struct Locks {
     polled: BTreeMap<usize, Arc<Site>>,
     /// Those held during a status report, with its stack.
     reported: BTreeMap<usize, (Arc<Site>, Stack)>,
-    /// Where the second was taken while only the first was held, and whether that can overlap other entry points.
+    /// Where the second was taken while only the first was held, and whether that can overlap other
+    /// entry points.
     order: BTreeMap<(usize, usize), (Arc<Site>, bool)>,
 }
 
@@ -49,9 +51,16 @@ pub(super) fn before(operation: Operation, site: &Arc<Site>, lock: usize) {
             polled.remove(&lock);
             reported.remove(&lock);
             order.retain(|(first, second), _| *first != lock && *second != lock);
-            let (_, taken) = state.actors.values().flat_map(|actor| &actor.locks).find(|(held, _)| *held == lock)?;
+            let (_, taken) = state
+                .actors
+                .values()
+                .flat_map(|actor| &actor.locks)
+                .find(|(held, _)| *held == lock)?;
             let text = format!("{} is called here for a lock that is held", site.function);
-            Some(Finding::error(Rule::Lock, text, site.stack.clone()).with("taken", taken.stack.clone()))
+            Some(
+                Finding::error(Rule::Lock, text, site.stack.clone())
+                    .with("taken", taken.stack.clone()),
+            )
         }
     });
     finding.into_iter().for_each(state::report);
@@ -59,7 +68,8 @@ pub(super) fn before(operation: Operation, site: &Arc<Site>, lock: usize) {
 
 pub(super) fn after(operation: Operation, site: &Arc<Site>, lock: usize, has_succeeded: bool) {
     if operation == Operation::Lock && !has_succeeded {
-        let text = "the lock cannot be taken here: it is destroyed, not initialized, or held by this thread";
+        let text = "the lock cannot be taken here: it is destroyed, not initialized, or held by \
+            this thread";
         state::report(Finding::error(Rule::Lock, text, site.stack.clone()));
     }
     if !has_succeeded || !matches!(operation, Operation::Lock | Operation::Try) {
@@ -68,7 +78,10 @@ pub(super) fn after(operation: Operation, site: &Arc<Site>, lock: usize, has_suc
     let finding = state::with(|state| {
         let actor = state.actor()?;
         actor.locks.push((lock, Arc::clone(site)));
-        if !actor.is_poll() || operation == Operation::Try || state.locks.polled.len() >= MAX_REMEMBERED {
+        if !actor.is_poll()
+            || operation == Operation::Try
+            || state.locks.polled.len() >= MAX_REMEMBERED
+        {
             return None;
         }
         state.locks.polled.insert(lock, Arc::clone(site));
@@ -99,7 +112,11 @@ impl Locks {
             "a status is reported here under a lock that a poll takes",
             report.clone(),
         );
-        Some(finding.with("taken", taken.stack.clone()).with("taken by the poll", polled.stack.clone()))
+        Some(
+            finding
+                .with("taken", taken.stack.clone())
+                .with("taken by the poll", polled.stack.clone()),
+        )
     }
 }
 
@@ -112,7 +129,15 @@ fn check_order(state: &mut State, site: &Arc<Site>, lock: usize) -> Option<Findi
         return None;
     }
     state.locks.order.insert((held, lock), (Arc::clone(site), overlaps));
-    let (other, _) = state.locks.order.get(&(lock, held)).filter(|(_, other_overlaps)| overlaps || *other_overlaps)?;
-    let text = "two locks are taken here in one order and elsewhere in the other, so two threads can deadlock";
-    Some(Finding::error(Rule::Lock, text, site.stack.clone()).with("the other order", other.stack.clone()))
+    let (other, _) = state
+        .locks
+        .order
+        .get(&(lock, held))
+        .filter(|(_, other_overlaps)| overlaps || *other_overlaps)?;
+    let text = "two locks are taken here in one order and elsewhere in the other, so two threads \
+        can deadlock";
+    Some(
+        Finding::error(Rule::Lock, text, site.stack.clone())
+            .with("the other order", other.stack.clone()),
+    )
 }

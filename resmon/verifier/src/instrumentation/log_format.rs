@@ -14,7 +14,8 @@ const FORMAT: usize = 2;
 /// A thread that writes more lines than this, at this rate or faster, floods the log.
 const FLOOD_LINES: u32 = 1_000;
 const FLOOD_TIME_PER_LINE: Duration = Duration::from_millis(10);
-/// So many printable bytes in a row are a text of bytes: in UTF-16 every other byte of Latin text is zero.
+/// So many printable bytes in a row are a text of bytes: in UTF-16 every other byte of Latin text
+/// is zero.
 const NARROW_BYTES: usize = 6;
 
 /// What follows a percent sign.
@@ -34,18 +35,26 @@ pub(super) fn check(site: &Site, arguments: &Arguments) -> bool {
         let is_flood = state.actor().is_some_and(|actor| {
             actor.log_lines = actor.log_lines.saturating_add(1);
             actor.last_log = Some(site.stack.clone());
-            actor.log_lines > FLOOD_LINES && actor.began.elapsed() < FLOOD_TIME_PER_LINE * actor.log_lines
+            actor.log_lines > FLOOD_LINES
+                && actor.began.elapsed() < FLOOD_TIME_PER_LINE * actor.log_lines
         });
         (state.resources.contains_key(&handle), is_flood)
     });
     if is_flood {
-        report(format!("one thread has written more than {FLOOD_LINES} lines here, faster than 100 a second"));
+        report(format!(
+            "one thread has written more than {FLOOD_LINES} lines here, faster than 100 a second"
+        ));
     }
     if handle != 0 && !is_open && super::connection::is_connected() {
-        report("LogEvent is called here with a handle that does not belong to an open resource".into());
+        report(
+            "LogEvent is called here with a handle that does not belong to an open resource".into(),
+        );
     }
     if arguments.int(1) as u32 > LOG_SEVERE as u32 {
-        report(format!("LogEvent is called here with the level {}; the levels are 0 to 3", arguments.int(1)));
+        report(format!(
+            "LogEvent is called here with the level {}; the levels are 0 to 3",
+            arguments.int(1)
+        ));
     }
     if let Some(problem) = text_problem(arguments.get(FORMAT), true) {
         report(format!("the format of LogEvent here {problem}"));
@@ -54,14 +63,16 @@ pub(super) fn check(site: &Site, arguments: &Arguments) -> bool {
     let mut is_safe = true;
     for directive in directives(&arguments.wide_text(FORMAT)) {
         match directive {
-            Directive::Printf(text) => {
-                report(format!("the format of LogEvent here has {text}, as for printf; write %1, %2!u! and so on"))
-            }
+            Directive::Printf(text) => report(format!(
+                "the format of LogEvent here has {text}, as for printf; write %1, %2!u! and so on"
+            )),
             // The stand-in cannot pass it on.
             Directive::Insert { number, .. } if FORMAT + number >= ARGUMENTS => is_safe = false,
             Directive::Insert { number, is_wide } => {
                 let insert = arguments.get(FORMAT + number);
-                if let Some(problem) = is_wide.filter(|_| insert != 0).and_then(|is_wide| text_problem(insert, is_wide))
+                if let Some(problem) = is_wide
+                    .filter(|_| insert != 0)
+                    .and_then(|is_wide| text_problem(insert, is_wide))
                 {
                     report(format!("insert %{number} of LogEvent here {problem}"));
                     is_safe = false;
@@ -74,10 +85,13 @@ pub(super) fn check(site: &Site, arguments: &Arguments) -> bool {
 
 fn text_problem(address: usize, is_wide: bool) -> Option<&'static str> {
     if !system::is_readable(address) {
-        return Some("is not a pointer to a string: it is missing, freed, or a number, which needs !u!");
+        return Some(
+            "is not a pointer to a string: it is missing, freed, or a number, which needs !u!",
+        );
     }
     // SAFETY: the first byte can be read, and each further one follows one that is not NUL.
-    let is_printable = |offset: usize| matches!(unsafe { *((address + offset) as *const u8) }, b' '..=b'~');
+    let is_printable =
+        |offset: usize| matches!(unsafe { *((address + offset) as *const u8) }, b' '..=b'~');
     (is_wide && (0..NARROW_BYTES).all(is_printable))
         .then_some("is a narrow string, but is read as UTF-16; such an insert needs !hs!")
 }
@@ -90,12 +104,16 @@ fn directives(format: &str) -> Vec<Directive> {
             break;
         }
         if let Ok(number) = after[..digits].parse::<usize>() {
-            let specified = after[digits..].strip_prefix('!').and_then(|inside| inside.split_once('!'));
+            let specified =
+                after[digits..].strip_prefix('!').and_then(|inside| inside.split_once('!'));
             let (specification, tail) = specified.unwrap_or(("s", &after[digits..]));
-            let is_narrow =
-                specification.contains('h') || specification.ends_with('S') && !specification.contains(['l', 'w']);
+            let is_narrow = specification.contains('h')
+                || specification.ends_with('S') && !specification.contains(['l', 'w']);
             let is_wide = specification.ends_with(['s', 'S']).then_some(!is_narrow);
-            found.push(Directive::Insert { number: number + specification.matches('*').count(), is_wide });
+            found.push(Directive::Insert {
+                number: number + specification.matches('*').count(),
+                is_wide,
+            });
             rest = tail;
             continue;
         }

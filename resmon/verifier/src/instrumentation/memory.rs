@@ -1,4 +1,5 @@
-//! The allocator as a library sees it: every block is in the ledger and, where possible, before a guard page.
+//! The allocator as a library sees it: every block is in the ledger and, where possible, before a
+//! guard page.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -74,7 +75,9 @@ pub(super) enum Style {
 pub(super) fn call(import: &Import, function: Function, arguments: &Arguments) -> usize {
     match function {
         Function::Allocate { size, style } => allocate(import, arguments, size, style),
-        Function::Reallocate { block, size } => reallocate(import, arguments, block, arguments.get(size)),
+        Function::Reallocate { block, size } => {
+            reallocate(import, arguments, block, arguments.get(size))
+        }
         Function::Free { block, success } => free(import, arguments, arguments.get(block), success),
         Function::Size { block } if guard_pages::contains(arguments.get(block)) => {
             // SAFETY: the caller says that it is a block.
@@ -102,8 +105,13 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         return import.call(arguments);
     }
     #[cfg_attr(windows, allow(unused_mut))]
-    let (mut bytes, mut alignment, mut is_zeroed, mut is_guarded, mut can_fail) =
-        (arguments.get(size), ALIGNMENT, false, HAS_GUARD_PAGES.load(Ordering::Relaxed), import.is_direct);
+    let (mut bytes, mut alignment, mut is_zeroed, mut is_guarded, mut can_fail) = (
+        arguments.get(size),
+        ALIGNMENT,
+        false,
+        HAS_GUARD_PAGES.load(Ordering::Relaxed),
+        import.is_direct,
+    );
     match style {
         Style::Plain => {}
         Style::Array => (bytes, is_zeroed) = (bytes.saturating_mul(arguments.get(0)), true),
@@ -124,7 +132,9 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         Style::HandedOut => is_guarded &= cfg!(unix),
     }
     let site = match style {
-        Style::HandedOut => state::with(|state| Some(Arc::clone(&state.actor()?.call.as_ref()?.site))),
+        Style::HandedOut => {
+            state::with(|state| Some(Arc::clone(&state.actor()?.call.as_ref()?.site)))
+        }
         _ => None,
     };
     let is_own_call = site.is_none() && import.is_direct;
@@ -133,8 +143,9 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         system::set_error(system::OUT_OF_MEMORY);
         return 0;
     }
-    let guarded =
-        is_guarded.then(|| guard_pages::allocate(bytes, alignment, Origin::Library(Arc::clone(&site)))).flatten();
+    let guarded = is_guarded
+        .then(|| guard_pages::allocate(bytes, alignment, Origin::Library(Arc::clone(&site))))
+        .flatten();
     let mut result = guarded.unwrap_or_else(|| import.call(arguments));
     let block = match style {
         #[cfg(unix)]
@@ -148,7 +159,9 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         #[cfg(unix)]
         Style::Text if guarded.is_some() => {
             // SAFETY: the new block has the size of the text with its NUL.
-            unsafe { (result as *mut u8).copy_from_nonoverlapping(arguments.get(0) as *const u8, bytes) };
+            unsafe {
+                (result as *mut u8).copy_from_nonoverlapping(arguments.get(0) as *const u8, bytes)
+            };
             result
         }
         _ => std::mem::replace(&mut result, 0),
@@ -177,14 +190,18 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
     let _inside = state::enter_verifier();
     let is_forked = IS_FORKED.load(Ordering::Relaxed);
     let site = is_own_call.then(|| state::current_site(import.name));
-    if site.as_ref().is_some_and(|site| faults::before_call(site, true, !site.is_rust && bytes > 0)) {
+    if site.as_ref().is_some_and(|site| faults::before_call(site, true, !site.is_rust && bytes > 0))
+    {
         system::set_error(system::OUT_OF_MEMORY);
         return 0;
     }
-    let entry = if is_forked { None } else { state::with(|state| state.release(Kind::Memory, old)) };
+    let entry =
+        if is_forked { None } else { state::with(|state| state.release(Kind::Memory, old)) };
     let owner = site.clone().or(entry.map(|entry| entry.site));
     let new = if was_guarded {
-        let guarded = owner.clone().and_then(|site| guard_pages::allocate(bytes, ALIGNMENT, Origin::Library(site)));
+        let guarded = owner
+            .clone()
+            .and_then(|site| guard_pages::allocate(bytes, ALIGNMENT, Origin::Library(site)));
         let new = guarded.unwrap_or_else(|| system::allocate_like(import, arguments, position));
         if new != 0 {
             // SAFETY: both blocks have at least this many bytes.
@@ -222,7 +239,8 @@ fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) ->
     let error = system::error();
     let _inside = state::enter_verifier();
     let _time = (is_watched && is_guarded).then(UntimedSection::from_now);
-    let site: Option<Arc<Site>> = (is_watched && is_guarded).then(|| state::current_site(import.name));
+    let site: Option<Arc<Site>> =
+        (is_watched && is_guarded).then(|| state::current_site(import.name));
     let entry = state::with(|state| state.release(Kind::Memory, block));
     if let Some((entry, site)) = entry.zip(site.as_ref()).filter(|_| cfg!(unix)) {
         check_allocator(import, &entry.site, site);
@@ -244,16 +262,24 @@ fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) ->
 /// On Windows `LocalAlloc` and `malloc` need not share a heap.
 fn check_allocator(import: &Import, allocated: &Site, freed: &Site) {
     let is_of_cluster_api = allocated.function.starts_with(char::is_uppercase);
-    let is_local_free = || state::with(|state| Some(state.actor()?.call.as_ref()?.site.function)) == Some("LocalFree");
+    let is_local_free = || {
+        state::with(|state| Some(state.actor()?.call.as_ref()?.site.function)) == Some("LocalFree")
+    };
     let text = match (is_of_cluster_api, import.is_direct) {
         (true, true) => {
-            format!("memory from {} is given to {} here; it needs LocalFree", allocated.function, import.name)
+            format!(
+                "memory from {} is given to {} here; it needs LocalFree",
+                allocated.function, import.name
+            )
         }
-        (false, false) if is_local_free() => format!("memory from {} is given to LocalFree here", allocated.function),
+        (false, false) if is_local_free() => {
+            format!("memory from {} is given to LocalFree here", allocated.function)
+        }
         _ => return,
     };
     state::report(
-        Finding::error(Rule::MemoryError, text, freed.stack.clone()).with("allocated", allocated.stack.clone()),
+        Finding::error(Rule::MemoryError, text, freed.stack.clone())
+            .with("allocated", allocated.stack.clone()),
     );
 }
 

@@ -1,11 +1,12 @@
-//! The state of a resource as the library has announced it, and the rules that depend on that state.
+//! The state of a resource as the library has announced it, and the rules that depend on that
+//! state.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use resapi_sys_mock::abi::{
-    CLUSTER_RESOURCE_STATE, ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOfflinePending,
-    ClusterResourceOnline, ClusterResourceOnlinePending,
+    CLUSTER_RESOURCE_STATE, ClusterResourceFailed, ClusterResourceOffline,
+    ClusterResourceOfflinePending, ClusterResourceOnline, ClusterResourceOnlinePending,
 };
 
 use super::lab::Leaks;
@@ -14,7 +15,8 @@ use super::{connection, system};
 use crate::protocol::{Finding, Kind, Message, Stack};
 use crate::rules::Rule;
 
-/// A worker that sleeps this often and this long in the same place after Terminate was called does not look for it.
+/// A worker that sleeps this often and this long in the same place after Terminate was called does
+/// not look for it.
 const MAX_LATE_SLEEPS: u32 = 3;
 const MAX_LATE_TIME: Duration = Duration::from_millis(50);
 
@@ -52,7 +54,8 @@ pub(super) struct Resource {
     /// When a thread last ended, and the longest call that it had made.
     pub(super) last_wait: Option<(Instant, Stack)>,
     pub(super) event: usize,
-    /// How many polls in a row have found it sound and have written to the log; of LooksAlive and of IsAlive.
+    /// How many polls in a row have found it sound and have written to the log; of LooksAlive and
+    /// of IsAlive.
     pub(super) logging_polls: [u32; 2],
     pub(super) leaks: Leaks,
 }
@@ -107,7 +110,8 @@ impl Resource {
         self.stops > 0 || self.is_preempted
     }
 
-    /// Takes a report from a thread that descends from `entry_point`. `Err` says what is wrong with it.
+    /// Takes a report from a thread that descends from `entry_point`. `Err` says what is wrong with
+    /// it.
     #[allow(non_upper_case_globals)]
     fn accept(&mut self, report: Report, entry_point: &str) -> Result<(), String> {
         let name = match report.state {
@@ -126,37 +130,50 @@ impl Resource {
             self.event = report.event;
         }
         self.phase = match (self.phase, report.state) {
-            (Phase::Stopped(when), _) => return Err(format!("{name} is reported here after {when}")),
+            (Phase::Stopped(when), _) => {
+                return Err(format!("{name} is reported here after {when}"));
+            }
             (Phase::OfflinePending, _) if report.declines => Phase::Online,
             (Phase::OnlinePending, ClusterResourceOnlinePending)
             | (Phase::OfflinePending, ClusterResourceOfflinePending) => {
-                return match self.checkpoint.replace(report.checkpoint).filter(|last| report.checkpoint <= *last) {
+                return match self
+                    .checkpoint
+                    .replace(report.checkpoint)
+                    .filter(|last| report.checkpoint <= *last)
+                {
                     Some(last) => Err(format!(
-                        "CheckPoint {} is reported here after {last}; only a greater one counts as progress",
+                        "CheckPoint {} is reported here after {last}; only a greater one counts as \
+                         progress",
                         report.checkpoint
                     )),
                     None => Ok(()),
                 };
             }
             (Phase::OnlinePending, ClusterResourceOnline) => Phase::Online,
-            (Phase::OfflinePending, ClusterResourceOffline) => Phase::Stopped("Offline was reported"),
-            (_, ClusterResourceFailed) | (Phase::Online | Phase::Failed, ClusterResourceOffline) => Phase::Failed,
+            (Phase::OfflinePending, ClusterResourceOffline) => {
+                Phase::Stopped("Offline was reported")
+            }
+            (_, ClusterResourceFailed)
+            | (Phase::Online | Phase::Failed, ClusterResourceOffline) => Phase::Failed,
             // Offline may be called while Online is pending.
             (Phase::OfflinePending, _) if entry_point == "Online" => return Ok(()),
             (Phase::OnlinePending, _) => {
                 self.phase = Phase::Failed;
                 return Err(format!(
-                    "{name} is reported here as the outcome of Online, which ends in Online or Failed"
+                    "{name} is reported here as the outcome of Online, which ends in Online or \
+                     Failed"
                 ));
             }
             (Phase::OfflinePending, _) => {
                 return Err(format!(
-                    "{name} is reported here as the outcome of Offline, which ends in Offline or Failed"
+                    "{name} is reported here as the outcome of Offline, which ends in Offline or \
+                     Failed"
                 ));
             }
             (Phase::Online, _) => {
                 return Err(format!(
-                    "{name} is reported here although Online has finished: it has returned 0, or reported its outcome"
+                    "{name} is reported here although Online has finished: it has returned 0, or \
+                     reported its outcome"
                 ));
             }
             (Phase::Failed, _) => return Err(format!("{name} is reported here after a failure")),
@@ -173,8 +190,8 @@ pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
         let error = |text: String| vec![Finding::error(Rule::Status, text, site.stack.clone())];
         let Some(resource) = state.resources.get_mut(&handle) else {
             // In a lab the resource may have been opened before the verifier was switched on.
-            let text = "a status is reported here with a handle that does not belong to an open resource; use the handle \
-                 passed to Open, and only until Close";
+            let text = "a status is reported here with a handle that does not belong to an open \
+                resource; use the handle passed to Open, and only until Close";
             return if connection::is_connected() { error(text.into()) } else { Vec::new() };
         };
         let before = resource.phase;
@@ -188,7 +205,10 @@ pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
         if after != before {
             let call = if before == Phase::OfflinePending { "Offline" } else { "Online" };
             let cause = last_work.filter(|_| after == Phase::Failed);
-            state.results.insert(call, cause.map_or_else(|| site.stack.clone(), |cause| cause.stack.clone()));
+            state.results.insert(
+                call,
+                cause.map_or_else(|| site.stack.clone(), |cause| cause.stack.clone()),
+            );
         }
         if after == before || !matches!(after, Phase::Stopped(_)) {
             return Vec::new();
@@ -199,7 +219,12 @@ pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
 }
 
 /// A finding for each process and listening socket of a resource. `when` happens at `place`.
-pub(super) fn still_running(state: &State, handle: usize, when: &str, place: &Stack) -> Vec<Finding> {
+pub(super) fn still_running(
+    state: &State,
+    handle: usize,
+    when: &str,
+    place: &Stack,
+) -> Vec<Finding> {
     let own = state.in_service().into_iter().filter(|(kind, _, entry)| {
         entry.resource == handle && !(*kind == Kind::Process && system::is_ending(entry.detail))
     });
@@ -213,9 +238,16 @@ pub(super) fn still_running(state: &State, handle: usize, when: &str, place: &St
 /// This thread is about to do what only an online resource does, such as "starts a process".
 pub(super) fn on_service_work(site: &Site, work: &str) {
     let finding = state::with(|state| {
-        let handle = state.actor().filter(|actor| actor.is_worker && actor.entry_point == "Online")?.resource;
+        let handle = state
+            .actor()
+            .filter(|actor| actor.is_worker && actor.entry_point == "Online")?
+            .resource;
         let when = match state.resources.get(&handle) {
-            Some(resource @ Resource { phase: Phase::Stopped(when), .. }) if !resource.is_being_stopped() => when,
+            Some(resource @ Resource { phase: Phase::Stopped(when), .. })
+                if !resource.is_being_stopped() =>
+            {
+                when
+            }
             Some(_) | None => return None,
         };
         Some(Finding::error(
@@ -230,10 +262,12 @@ pub(super) fn on_service_work(site: &Site, work: &str) {
 pub(super) fn on_sleep(site: &Arc<Site>) {
     let ignores_stop = state::with(|state| {
         let is_holding = state.faults.is_holding;
-        let resource =
-            state.resource().filter(|resource| resource.phase == Phase::OnlinePending && !resource.is_preempted)?;
+        let resource = state
+            .resource()
+            .filter(|resource| resource.phase == Phase::OnlinePending && !resource.is_preempted)?;
         let (attempt, is_stopping) = (resource.attempt, resource.stops > 0);
-        let actor = state.actor().filter(|actor| actor.is_first_generation && actor.attempt == attempt)?;
+        let actor =
+            state.actor().filter(|actor| actor.is_first_generation && actor.attempt == attempt)?;
         if !is_stopping || is_holding {
             actor.sleeps = Some((site.id, 0, Instant::now()));
             return None;
@@ -253,7 +287,8 @@ pub(super) fn on_sleep(site: &Arc<Site>) {
 
 pub(super) fn on_worker_ended(worker: &Actor) {
     state::with(|state| {
-        if let Some((resource, (_, site))) = state.resources.get_mut(&worker.resource).zip(worker.longest_call.as_ref())
+        if let Some((resource, (_, site))) =
+            state.resources.get_mut(&worker.resource).zip(worker.longest_call.as_ref())
         {
             resource.last_wait = Some((Instant::now(), site.stack.clone()));
         }
@@ -274,15 +309,22 @@ pub(super) fn check_abandoned(handle: usize) {
             .resources
             .get(&handle)
             .filter(|resource| !resource.is_being_stopped() && !resource.is_told_to_stop)?;
-        let is_pending =
-            matches!(resource.phase, Phase::OnlinePending | Phase::OfflinePending) && !resource.is_in_transition_call;
+        let is_pending = matches!(resource.phase, Phase::OnlinePending | Phase::OfflinePending)
+            && !resource.is_in_transition_call;
         let can_report = |actor: &Actor| {
-            actor.is_worker && (actor.resource == handle || !matches!(actor.entry_point, "Online" | "Offline"))
+            actor.is_worker
+                && (actor.resource == handle || !matches!(actor.entry_point, "Online" | "Offline"))
         };
-        resource.last_worker.clone().filter(|_| is_pending && !state.actors.values().any(can_report))
+        resource
+            .last_worker
+            .clone()
+            .filter(|_| is_pending && !state.actors.values().any(can_report))
     });
     if let Some(place) = place {
-        let text = format!("the worker of {} exits after this call without reporting an outcome", place.entry_point);
+        let text = format!(
+            "the worker of {} exits after this call without reporting an outcome",
+            place.entry_point
+        );
         state::report_for(handle, Finding::error(Rule::Status, text, place));
         connection::send(&Message::Abandoned);
     }

@@ -1,4 +1,5 @@
-//! Tells ThreadSanitizer of the order that the monitor and ClusWorkerTerminate guarantee. It cannot see their locks.
+//! Tells ThreadSanitizer of the order that the monitor and ClusWorkerTerminate guarantee. It cannot
+//! see their locks.
 
 use std::sync::OnceLock;
 
@@ -32,7 +33,8 @@ pub(super) fn after_thread(actor: ActorId) {
 
 fn annotate(function: usize, token: &u64) {
     static FUNCTIONS: OnceLock<[usize; 2]> = OnceLock::new();
-    let address = FUNCTIONS.get_or_init(|| [c"__tsan_acquire", c"__tsan_release"].map(system::find_symbol))[function];
+    let address = FUNCTIONS
+        .get_or_init(|| [c"__tsan_acquire", c"__tsan_release"].map(system::find_symbol))[function];
     if address != 0 {
         // SAFETY: both take an address, which they do not follow.
         unsafe { std::mem::transmute::<usize, unsafe extern "C" fn(*const u64)>(address)(token) };

@@ -1,7 +1,9 @@
-//! All that the instrumentation knows, behind one lock, and which side of the boundary each thread is on.
+//! All that the instrumentation knows, behind one lock, and which side of the boundary each thread
+//! is on.
 //!
-//! The allocator of the whole process is redirected, so the verifier's own work must not be taken for the library's:
-//! it happens between [`enter_verifier`] and the drop of its guard, where every redirected call passes through.
+//! The allocator of the whole process is redirected, so the verifier's own work must not be taken
+//! for the library's: it happens between [`enter_verifier`] and the drop of its guard, where every
+//! redirected call passes through.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +25,8 @@ use crate::rules::Rule;
 /// How many different findings one monitor reports.
 const MAX_FINDINGS: usize = 200;
 
-/// This process is a copy that the library has made with `fork`. Other threads may have held our locks then.
+/// This process is a copy that the library has made with `fork`. Other threads may have held our
+/// locks then.
 pub(super) static IS_FORKED: AtomicBool = AtomicBool::new(false);
 
 static STATE: Mutex<Option<State>> = Mutex::new(None);
@@ -93,13 +96,15 @@ pub(super) struct Actor {
     pub(super) attempt: u64,
     /// An entry point has started it, not another thread.
     pub(super) is_first_generation: bool,
-    /// Of a thread that another thread has started: the stack of that call, which counts as its callers.
+    /// Of a thread that another thread has started: the stack of that call, which counts as its
+    /// callers.
     pub(super) origin: Vec<u64>,
     /// An address on its stack above all frames of the library.
     pub(super) stack_top: usize,
     /// Where it has given a thread an address on its stack, and has not waited since.
     pub(super) shared_stack: Option<Arc<Site>>,
-    /// Where it last slept before Terminate; how often it has slept there afterwards, and since when.
+    /// Where it last slept before Terminate; how often it has slept there afterwards, and since
+    /// when.
     pub(super) sleeps: Option<(SiteId, u32, Instant)>,
     /// How many of its status reports were answered with ResourceExitStateTerminate.
     pub(super) refused_reports: u32,
@@ -256,14 +261,22 @@ pub(super) fn add_module(module: Module) -> bool {
     is_new
 }
 
-/// The stack of these code addresses in the first instrumented library among them, and whether that is written in Rust.
+/// The stack of these code addresses in the first instrumented library among them, and whether that
+/// is written in Rust.
 fn stack_of(addresses: &[usize], entry_point: &str) -> (Stack, bool) {
     let modules = MODULES.read().unwrap_or_else(PoisonError::into_inner);
-    let module = addresses.iter().find_map(|address| modules.iter().find(|module| module.addresses.contains(address)));
-    let Some(module) = module else { return (Stack { entry_point: entry_point.into(), ..Stack::default() }, false) };
+    let module = addresses
+        .iter()
+        .find_map(|address| modules.iter().find(|module| module.addresses.contains(address)));
+    let Some(module) = module else {
+        return (Stack { entry_point: entry_point.into(), ..Stack::default() }, false);
+    };
     let own = addresses.iter().filter(|address| module.addresses.contains(address));
     let offsets = own.map(|address| (address - module.base) as u64).collect();
-    (Stack { module: module.path.clone(), offsets, entry_point: entry_point.into() }, module.is_rust)
+    (
+        Stack { module: module.path.clone(), offsets, entry_point: entry_point.into() },
+        module.is_rust,
+    )
 }
 
 /// The beginning of a function as a stack.
@@ -271,12 +284,16 @@ pub(super) fn function_stack(function: usize, entry_point: &str) -> Stack {
     stack_of(&[function], entry_point).0
 }
 
-/// The stack of these addresses of this thread. A tail call leaves no frame; the actor's function stands in then.
+/// The stack of these addresses of this thread. A tail call leaves no frame; the actor's function
+/// stands in then.
 pub(super) fn thread_stack(addresses: &[usize]) -> (Stack, bool) {
-    let actor = with(|state| state.actor().map(|actor| (actor.function, actor.entry_point, actor.origin.clone())));
+    let actor = with(|state| {
+        state.actor().map(|actor| (actor.function, actor.entry_point, actor.origin.clone()))
+    });
     let (function, entry_point, origin) = actor.unwrap_or_default();
     let found = stack_of(addresses, entry_point);
-    let mut found = if found.0.offsets.is_empty() { stack_of(&[function], entry_point) } else { found };
+    let mut found =
+        if found.0.offsets.is_empty() { stack_of(&[function], entry_point) } else { found };
     found.0.offsets.extend(origin);
     found
 }
@@ -291,9 +308,20 @@ pub(super) fn current_site(function: &'static str) -> Arc<Site> {
     const FNV_BASIS: u64 = 0xCBF2_9CE4_8422_2325;
     const FNV_PRIME: u64 = 0x100_0000_01B3;
     let (stack, is_rust) = thread_stack(&system::backtrace());
-    let words = stack.offsets.iter().copied().chain(function.bytes().chain(stack.entry_point.bytes()).map(u64::from));
+    let words = stack
+        .offsets
+        .iter()
+        .copied()
+        .chain(function.bytes().chain(stack.entry_point.bytes()).map(u64::from));
     let id = words.fold(FNV_BASIS, |hash, word| (hash ^ word).wrapping_mul(FNV_PRIME));
-    with(|state| Arc::clone(state.sites.entry(id).or_insert_with(|| Arc::new(Site { id, function, stack, is_rust }))))
+    with(|state| {
+        Arc::clone(
+            state
+                .sites
+                .entry(id)
+                .or_insert_with(|| Arc::new(Site { id, function, stack, is_rust })),
+        )
+    })
 }
 
 /// Reports a finding about the resource that this thread works for, once for each rule and place.
@@ -306,7 +334,12 @@ pub(super) fn report_for(resource: usize, finding: Finding) {
     let _inside = enter_verifier();
     let key = (finding.rule, finding.stack.offsets.clone());
     let is_fatal = matches!(finding.rule, Rule::Crash | Rule::MemoryError);
-    if with(|state| (is_fatal || state.reported.len() < MAX_FINDINGS) && state.reported.insert(key)) {
-        if connection::is_connected() { connection::send_finding(finding) } else { lab::report(resource, &finding) }
+    if with(|state| (is_fatal || state.reported.len() < MAX_FINDINGS) && state.reported.insert(key))
+    {
+        if connection::is_connected() {
+            connection::send_finding(finding)
+        } else {
+            lab::report(resource, &finding)
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! The threads of a library. Each starts in a function of ours, which makes it an actor of the resource that started it.
+//! The threads of a library. Each starts in a function of ours, which makes it an actor of the
+//! resource that started it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -54,7 +55,8 @@ pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments)
         if (stack_bottom..parent.stack_top).contains(&parameter) {
             parent.shared_stack = Some(Arc::clone(site));
         }
-        let (is_first_generation, attempt) = if parent.is_worker { (false, parent.attempt) } else { (true, attempt) };
+        let (is_first_generation, attempt) =
+            if parent.is_worker { (false, parent.attempt) } else { (true, attempt) };
         let origin = if is_first_generation {
             Vec::new()
         } else {
@@ -81,13 +83,20 @@ pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments)
     };
     let launch = Box::into_raw(Box::new(Launch { actor, routine, parameter, beginning }));
     arguments.0[start.routine()] =
-        if start == Start::Worker { run_worker as *const () } else { run_thread as *const () } as usize;
+        if start == Start::Worker { run_worker as *const () } else { run_thread as *const () }
+            as usize;
     arguments.0[start.routine() + 1] = launch as usize;
     actor
 }
 
 /// `made` is the result of the call, if it has succeeded.
-pub(super) fn on_started(start: Start, actor: ActorId, site: &Arc<Site>, arguments: &Arguments, made: Option<usize>) {
+pub(super) fn on_started(
+    start: Start,
+    actor: ActorId,
+    site: &Arc<Site>,
+    arguments: &Arguments,
+    made: Option<usize>,
+) {
     match made {
         _ if actor == 0 => {}
         None => {
@@ -99,7 +108,9 @@ pub(super) fn on_started(start: Start, actor: ActorId, site: &Arc<Site>, argumen
                 settle(state, actor);
             });
         }
-        Some(handle) if cfg!(windows) && start == Start::Thread => super::effects::acquire(Kind::Handle, site, handle),
+        Some(handle) if cfg!(windows) && start == Start::Thread => {
+            super::effects::acquire(Kind::Handle, site, handle)
+        }
         Some(_) => register(arguments.read(0), actor),
     }
 }
@@ -117,11 +128,14 @@ pub(super) fn is_current(handle: usize) -> bool {
     state::with(|state| state.threads.by_handle.get(&handle) == Some(&state::context().actor))
 }
 
-/// Whether all other threads of the monitor, but one that is held, wait for something that will not come by itself at once.
+/// Whether all other threads of the monitor, but one that is held, wait for something that will not
+/// come by itself at once.
 pub(super) fn are_idle() -> bool {
     let (held, has_work) = state::with(|state| {
         let held = state.actors.get(&state.faults.thread).filter(|_| state.faults.is_holding);
-        let has_work = |actor: &Actor| actor.system_id == 0 || actor.call.as_ref().is_some_and(|call| call.is_untimed);
+        let has_work = |actor: &Actor| {
+            actor.system_id == 0 || actor.call.as_ref().is_some_and(|call| call.is_untimed)
+        };
         (held.map(|actor| actor.system_id), state.actors.values().any(has_work))
     });
     !has_work && system::is_idle(std::process::id() as usize, held)
@@ -148,7 +162,9 @@ unsafe extern "C-unwind" fn run_thread(launch: *mut Launch) -> usize {
     // SAFETY: from `prepare`; the library has promised a routine of this kind.
     unsafe {
         run(launch, system::current_thread(), |routine, parameter| {
-            std::mem::transmute::<usize, unsafe extern "C-unwind" fn(usize) -> usize>(routine)(parameter)
+            std::mem::transmute::<usize, unsafe extern "C-unwind" fn(usize) -> usize>(routine)(
+                parameter,
+            )
         })
     }
 }
@@ -157,16 +173,20 @@ unsafe extern "C-unwind" fn run_worker(worker: *const usize, launch: *mut Launch
     // SAFETY: as above; a CLUS_WORKER begins with its handle.
     unsafe {
         run(launch, worker.read(), |routine, parameter| {
-            std::mem::transmute::<usize, unsafe extern "C-unwind" fn(*const usize, usize) -> usize>(routine)(
-                worker, parameter,
-            )
+            std::mem::transmute::<usize, unsafe extern "C-unwind" fn(*const usize, usize) -> usize>(
+                routine,
+            )(worker, parameter)
         })
     }
 }
 
 /// # Safety
 /// `launch` is from [`prepare`], and is used once.
-unsafe fn run(launch: *mut Launch, handle: usize, call: impl FnOnce(usize, usize) -> usize) -> usize {
+unsafe fn run(
+    launch: *mut Launch,
+    handle: usize,
+    call: impl FnOnce(usize, usize) -> usize,
+) -> usize {
     /// Also runs when `pthread_exit` unwinds the thread.
     struct End;
     impl Drop for End {
@@ -178,7 +198,9 @@ unsafe fn run(launch: *mut Launch, handle: usize, call: impl FnOnce(usize, usize
     let Launch { actor, routine, parameter, beginning } = *unsafe { Box::from_raw(launch) };
     let _inside = state::switch(actor, Side::Verifier);
     let (system_id, stack_top) = (system::thread_id(), &raw const actor as usize);
-    state::with(|state| state.actor().map(|actor| (actor.system_id, actor.stack_top) = (system_id, stack_top)));
+    state::with(|state| {
+        state.actor().map(|actor| (actor.system_id, actor.stack_top) = (system_id, stack_top))
+    });
     register(handle, actor);
     faults::before_call(&beginning, false, false);
     drop(beginning);
@@ -199,16 +221,28 @@ pub(super) fn end_current() {
 /// Removes the actor on this thread, and reports what it leaves behind.
 pub(super) fn remove_current() -> Option<Actor> {
     let actor = state::with(|state| state.actors.remove(&state::context().actor))?;
-    let who = if actor.is_worker { "its thread ends".to_owned() } else { format!("{} returns", actor.entry_point) };
+    let who = if actor.is_worker {
+        "its thread ends".to_owned()
+    } else {
+        format!("{} returns", actor.entry_point)
+    };
     for (_, site) in &actor.locks {
-        let finding =
-            Finding::error(Rule::Lock, format!("the lock taken here is still held when {who}"), site.stack.clone());
+        let finding = Finding::error(
+            Rule::Lock,
+            format!("the lock taken here is still held when {who}"),
+            site.stack.clone(),
+        );
         state::report_for(actor.resource, finding.with("its last call", actor.last_place()));
     }
     if let Some(site) = &actor.shared_stack {
-        let text =
-            format!("the thread started here is given the address of a local variable, which is gone when {who}");
-        state::report_for(actor.resource, Finding::error(Rule::MemoryError, text, site.stack.clone()));
+        let text = format!(
+            "the thread started here is given the address of a local variable, which is gone when \
+             {who}"
+        );
+        state::report_for(
+            actor.resource,
+            Finding::error(Rule::MemoryError, text, site.stack.clone()),
+        );
     }
     Some(actor)
 }

@@ -1,7 +1,9 @@
-//! Stands in for the instrumentation where imports cannot be redirected: everything passes unchanged.
+//! Stands in for the instrumentation where imports cannot be redirected: everything passes
+//! unchanged.
 
 use resapi_sys_mock::abi::{
-    CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, PLOG_EVENT_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE,
+    CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, PLOG_EVENT_ROUTINE,
+    PSET_RESOURCE_STATUS_ROUTINE,
 };
 use resapi_sys_mock::host::HostTable;
 
@@ -23,7 +25,9 @@ pub unsafe fn start_type(
     startup()
 }
 
-pub fn wrap_callbacks(table: &'static CLRES_CALLBACK_FUNCTION_TABLE) -> &'static CLRES_CALLBACK_FUNCTION_TABLE {
+pub fn wrap_callbacks(
+    table: &'static CLRES_CALLBACK_FUNCTION_TABLE,
+) -> &'static CLRES_CALLBACK_FUNCTION_TABLE {
     table
 }
 

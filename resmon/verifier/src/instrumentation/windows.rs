@@ -1,4 +1,5 @@
-//! Windows, which for Wolfden means Wine: memory, stacks, errors and crashes as the instrumentation needs them.
+//! Windows, which for Wolfden means Wine: memory, stacks, errors and crashes as the instrumentation
+//! needs them.
 
 mod calls;
 mod functions;
@@ -11,8 +12,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 pub(super) use self::calls::{
-    Action, after, application_processes, before, can_fail, is_ending, is_point, is_running, is_still_held,
-    is_uninteresting, signal_processes,
+    Action, after, application_processes, before, can_fail, is_ending, is_point, is_running,
+    is_still_held, is_uninteresting, signal_processes,
 };
 pub(super) use self::import_tables::attach;
 use super::imports::{Arguments, Import};
@@ -50,7 +51,8 @@ unsafe extern "system" {
 }
 
 thread_local! {
-    /// The last error as the library is to see it. The real one is reset by every look at a thread-local.
+    /// The last error as the library is to see it. The real one is reset by every look at a
+    /// thread-local.
     static ERROR: Cell<u32> = const { Cell::new(0) };
 }
 
@@ -108,7 +110,9 @@ pub(super) fn find_symbol(_name: &CStr) -> usize {
 pub(super) fn backtrace() -> Vec<usize> {
     let mut frames = [0; MAX_FRAMES];
     // SAFETY: room for that many pointers.
-    let count = unsafe { RtlCaptureStackBackTrace(0, MAX_FRAMES as u32, frames.as_mut_ptr(), std::ptr::null_mut()) };
+    let count = unsafe {
+        RtlCaptureStackBackTrace(0, MAX_FRAMES as u32, frames.as_mut_ptr(), std::ptr::null_mut())
+    };
     frames[..count.into()].iter().map(|address| address.wrapping_sub(1)).collect()
 }
 
@@ -119,7 +123,8 @@ pub(super) fn page_bytes() -> usize {
 /// Address space without access.
 pub(super) fn reserve(bytes: usize) -> Option<usize> {
     // SAFETY: a new range.
-    Some(unsafe { VirtualAlloc(0, bytes, MEM_RESERVE, PAGE_NOACCESS) }).filter(|address| *address != 0)
+    Some(unsafe { VirtualAlloc(0, bytes, MEM_RESERVE, PAGE_NOACCESS) })
+        .filter(|address| *address != 0)
 }
 
 /// # Safety
@@ -192,7 +197,8 @@ pub(super) fn process_texts(_process: usize) -> Vec<String> {
     Vec::new()
 }
 
-/// Windows does not shut a listening socket down, so this is only an attempt. Returns whether it has worked.
+/// Windows does not shut a listening socket down, so this is only an attempt. Returns whether it
+/// has worked.
 pub(super) fn break_listener(socket: usize) -> bool {
     const BOTH: i32 = 2;
     shutdown(socket, BOTH) == 0
@@ -214,18 +220,24 @@ static NEXT_FILTER: AtomicUsize = AtomicUsize::new(0);
 
 fn install_crash_filter() {
     // SAFETY: the filter has the signature of one.
-    NEXT_FILTER.store(unsafe { SetUnhandledExceptionFilter(on_exception as *const () as usize) }, Ordering::Relaxed);
+    NEXT_FILTER.store(
+        unsafe { SetUnhandledExceptionFilter(on_exception as *const () as usize) },
+        Ordering::Relaxed,
+    );
 }
 
 unsafe extern "system" fn on_exception(pointers: *const *const Exception) -> i32 {
     let _inside = state::enter_verifier();
     // SAFETY: EXCEPTION_POINTERS begins with the record.
     let exception = unsafe { &**pointers };
-    let callers = backtrace().into_iter().filter(|frame| frame.wrapping_add(1) != exception.instruction);
+    let callers =
+        backtrace().into_iter().filter(|frame| frame.wrapping_add(1) != exception.instruction);
     let frames: Vec<usize> = std::iter::once(exception.instruction).chain(callers).collect();
     let address = (exception.code == ACCESS_VIOLATION).then_some(exception.parameters[1]);
-    let cause =
-        address.map_or_else(|| format!("the exception {:#010X}", exception.code), |_| "an access violation".into());
+    let cause = address.map_or_else(
+        || format!("the exception {:#010X}", exception.code),
+        |_| "an access violation".into(),
+    );
     // What Wine lacks is no mistake of the library; the monitor names the function.
     if exception.code != WINE_STUB {
         guard_pages::report_crash(&cause, address, &frames);
@@ -234,7 +246,9 @@ unsafe extern "system" fn on_exception(pointers: *const *const Exception) -> i32
         0 => 0,
         // SAFETY: the filter that was installed before.
         next => unsafe {
-            std::mem::transmute::<usize, unsafe extern "system" fn(*const *const Exception) -> i32>(next)(pointers)
+            std::mem::transmute::<usize, unsafe extern "system" fn(*const *const Exception) -> i32>(
+                next,
+            )(pointers)
         },
     }
 }

@@ -21,7 +21,8 @@ impl ProgramDatabase {
 
     fn parse(file: File) -> pdb::Result<ProgramDatabase> {
         let mut pdb = PDB::open(file)?;
-        let (addresses, strings, information) = (pdb.address_map()?, pdb.string_table()?, pdb.debug_information()?);
+        let (addresses, strings, information) =
+            (pdb.address_map()?, pdb.string_table()?, pdb.debug_information()?);
         let mut database = ProgramDatabase { functions: BTreeMap::new(), lines: BTreeMap::new() };
         let mut modules = information.modules()?;
         while let Some(module) = modules.next()? {
@@ -31,14 +32,21 @@ impl ProgramDatabase {
                 if let Ok(SymbolData::Procedure(function)) = symbol.parse()
                     && let Some(start) = function.offset.to_rva(&addresses)
                 {
-                    database.functions.insert(start.0.into(), (function.len.into(), function.name.to_string().into()));
+                    database.functions.insert(
+                        start.0.into(),
+                        (function.len.into(), function.name.to_string().into()),
+                    );
                 }
             }
             let program = module.line_program()?;
             let mut lines = program.lines();
             while let Some(line) = lines.next()? {
                 let Some(start) = line.offset.to_rva(&addresses) else { continue };
-                let file = program.get_file_info(line.file_index)?.name.to_string_lossy(&strings)?.replace('\\', "/");
+                let file = program
+                    .get_file_info(line.file_index)?
+                    .name
+                    .to_string_lossy(&strings)?
+                    .replace('\\', "/");
                 database.lines.insert(start.0.into(), (file.into(), line.line_start));
             }
         }
@@ -47,7 +55,11 @@ impl ProgramDatabase {
 
     pub(super) fn frame(&self, offset: u64) -> Option<super::Frame> {
         let (start, (length, name)) = self.functions.range(..=offset).next_back()?;
-        let line = self.lines.range(*start..=offset).next_back().map(|(_, (file, line))| (file.to_string(), *line));
+        let line = self
+            .lines
+            .range(*start..=offset)
+            .next_back()
+            .map(|(_, (file, line))| (file.to_string(), *line));
         (offset < start + length).then(|| (line, Some(name.clone())))
     }
 }

@@ -1,4 +1,5 @@
-//! Replays the committed corpus of each fuzz target. `UPDATE_EXPECT=1` rewrites its files `seed-N` from `seeds.rs`.
+//! Replays the committed corpus of each fuzz target. `UPDATE_EXPECT=1` rewrites its files `seed-N`
+//! from `seeds.rs`.
 
 use std::fs;
 use std::path::Path;
@@ -12,13 +13,21 @@ fn replay(target: &str, check: fn(&[u8]) -> bool, seeds: &[Vec<u8>]) {
         if std::env::var_os("UPDATE_EXPECT").is_some() {
             fs::write(&path, seed).unwrap();
         }
-        assert!(fs::read(&path).ok().as_ref() == Some(seed), "{} is stale: run with UPDATE_EXPECT=1", path.display());
+        assert!(
+            fs::read(&path).ok().as_ref() == Some(seed),
+            "{} is stale: run with UPDATE_EXPECT=1",
+            path.display()
+        );
         assert!(check(seed), "{} is not accepted", path.display());
     }
     for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         let input = fs::read(&path).unwrap();
-        assert!(std::panic::catch_unwind(|| check(&input)).is_ok(), "the panic above: {}", path.display());
+        assert!(
+            std::panic::catch_unwind(|| check(&input)).is_ok(),
+            "the panic above: {}",
+            path.display()
+        );
     }
 }
 

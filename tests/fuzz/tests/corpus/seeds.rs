@@ -22,8 +22,10 @@ pub(crate) fn property_lists() -> Vec<Vec<u8>> {
 
 /// Exports of a real cluster: its registry, its log, and the output of its cmdlets.
 pub(crate) fn cluster_exports() -> Vec<Vec<u8>> {
-    let registry = "Windows Registry Editor Version 5.00\n\n[HKEY_LOCAL_MACHINE\\Cluster]\n\"ClusterName\"=\"A\"\n\
-                    [HKEY_LOCAL_MACHINE\\Cluster\\Groups\\3f1c8a52-8f0e-4a55-9d35-3f0d2b1f7a02]\n\"Name\"=\"x\"\n";
+    let registry = "Windows Registry Editor Version 5.00\n\n[HKEY_LOCAL_MACHINE\\Cluster]\n\
+        \"ClusterName\"=\"A\"\n\
+        [HKEY_LOCAL_MACHINE\\Cluster\\Groups\\3f1c8a52-8f0e-4a55-9d35-3f0d2b1f7a02]\n\
+        \"Name\"=\"x\"\n";
     let log = include_bytes!("../../../../crates/wolfden-config/tests/exports/cluster.log");
     let cmdlets = include_bytes!("../../../../crates/wolfden-config/tests/exports/resources.json");
     vec![registry.as_bytes().to_vec(), log.to_vec(), cmdlets.to_vec()]
@@ -31,7 +33,8 @@ pub(crate) fn cluster_exports() -> Vec<Vec<u8>> {
 
 pub(crate) fn reg_texts() -> Vec<Vec<u8>> {
     let header = "Windows Registry Editor Version 5.00\r\n\r\n";
-    let key = "[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\x]\r\n\"Name\"=\"a \\\"quoted\\\" name\"\r\n\"N\"=dword:0000002a\r\n@=hex(7):61,00,00,00,\\\r\n  00,00\r\n\r\n";
+    let key = "[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\x]\r\n\"Name\"=\"a \\\"quoted\\\" name\"\r\n\
+        \"N\"=dword:0000002a\r\n@=hex(7):61,00,00,00,\\\r\n  00,00\r\n\r\n";
     let deleted_key = "[-HKEY_LOCAL_MACHINE\\Cluster\\Old]\r\n; a comment\r\n";
     [header.to_owned(), format!("{header}{key}"), format!("{header}{deleted_key}{key}")]
         .map(String::into_bytes)
@@ -39,21 +42,43 @@ pub(crate) fn reg_texts() -> Vec<Vec<u8>> {
 }
 
 pub(crate) fn monitor_frames() -> Vec<Vec<u8>> {
-    let timing =
-        Timing { looks_alive: Millis(1), is_alive: Millis(2), pending_timeout: Millis(3), deadlock_timeout: Millis(4) };
+    let timing = Timing {
+        looks_alive: Millis(1),
+        is_alive: Millis(2),
+        pending_timeout: Millis(3),
+        deadlock_timeout: Millis(4),
+    };
     let resource_type = TypeSpec { name: "T".into(), dll_name: "t.so".into() };
-    let open = EntryPoint::Open(OpenSpec { name: "r".into(), resource_type, timing, flags: 0 }.into());
+    let open =
+        EntryPoint::Open(OpenSpec { name: "r".into(), resource_type, timing, flags: 0 }.into());
     let to_monitor = [
-        ToMonitor::Call { resource: Guid(7), generation: 3, entry: open, arguments: Default::default() },
-        ToMonitor::Control { request: RequestId(1), resource: Guid(7), code: 5, input: vec![1, 2, 3] },
+        ToMonitor::Call {
+            resource: Guid(7),
+            generation: 3,
+            entry: open,
+            arguments: Default::default(),
+        },
+        ToMonitor::Control {
+            request: RequestId(1),
+            resource: Guid(7),
+            code: 5,
+            input: vec![1, 2, 3],
+        },
         ToMonitor::Shutdown { grace_ms: 9 },
     ];
     let from_monitor = [
         FromMonitor::LeasePing { stamp: 99 },
-        FromMonitor::ControlResponse { request: RequestId(1), code: 0, output: vec![9; 20], reason: None },
+        FromMonitor::ControlResponse {
+            request: RequestId(1),
+            code: 0,
+            output: vec![9; 20],
+            reason: None,
+        },
     ];
     let to_monitor = to_monitor.iter().filter_map(|message| FRAMES.encode(message).ok());
-    to_monitor.chain(from_monitor.iter().filter_map(|message| FRAMES.encode(message).ok())).collect()
+    to_monitor
+        .chain(from_monitor.iter().filter_map(|message| FRAMES.encode(message).ok()))
+        .collect()
 }
 
 /// Binds the interface, for values in NDR.

@@ -1,4 +1,5 @@
-//! Compiles the C libraries and programs that the tests of single crates load or run, with `$CC` or else `cc`.
+//! Compiles the C libraries and programs that the tests of single crates load or run, with `$CC` or
+//! else `cc`.
 //!
 //! A relative source path starts at the root of the workspace. Warnings are errors.
 
@@ -12,7 +13,8 @@ pub fn workspace_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("the package is in a workspace")
 }
 
-/// The shared library of a crate that the calling test depends on. Cargo builds it into the test's own folder.
+/// The shared library of a crate that the calling test depends on. Cargo builds it into the test's
+/// own folder.
 ///
 /// # Panics
 /// If it is not there.
@@ -20,7 +22,11 @@ pub fn workspace_root() -> &'static Path {
 pub fn dependency_library(crate_name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a test has an executable");
     let library = test.with_file_name(format!("{DLL_PREFIX}{crate_name}{DLL_SUFFIX}"));
-    assert!(library.exists(), "{} is missing; add its package to the dev-dependencies", library.display());
+    assert!(
+        library.exists(),
+        "{} is missing; add its package to the dev-dependencies",
+        library.display()
+    );
     library
 }
 
@@ -30,8 +36,10 @@ pub fn dependency_library(crate_name: &str) -> PathBuf {
 /// If there is no C compiler, or compilation fails.
 pub fn compile_library(source: impl AsRef<Path>, output: &Path, link_args: &[&str]) {
     let flags = ["-shared", "-fPIC", "-pthread", "-I", "resapi-sys-mock/include"];
-    // The cluster API comes from the process that loads the library. Apple's linker must be told so.
-    let lookup: &[&str] = if cfg!(target_os = "macos") { &["-undefined", "dynamic_lookup"] } else { &[] };
+    // The cluster API comes from the process that loads the library. Apple's linker must be told
+    // so.
+    let lookup: &[&str] =
+        if cfg!(target_os = "macos") { &["-undefined", "dynamic_lookup"] } else { &[] };
     compile(source.as_ref(), output, &[flags.as_slice(), lookup, link_args].concat());
 }
 
@@ -44,8 +52,10 @@ pub fn compile_program(source: impl AsRef<Path>, output: &Path) {
 }
 
 fn compile(source: &Path, output: &Path, args: &[&str]) {
-    // Renamed once complete: another test, in this process or another, may be compiling or loading the same file.
-    let unfinished = output.with_extension(format!("{}-{:?}", std::process::id(), std::thread::current().id()));
+    // Renamed once complete: another test, in this process or another, may be compiling or loading
+    // the same file.
+    let unfinished =
+        output.with_extension(format!("{}-{:?}", std::process::id(), std::thread::current().id()));
     let compiler = std::env::var("CC").unwrap_or_else(|_| "cc".into());
     let result = Command::new(&compiler)
         .current_dir(workspace_root())
@@ -55,7 +65,9 @@ fn compile(source: &Path, output: &Path, args: &[&str]) {
         .arg("-o")
         .arg(&unfinished)
         .output()
-        .unwrap_or_else(|error| panic!("{compiler} cannot be started ({error}); install a C compiler or set CC"));
+        .unwrap_or_else(|error| {
+            panic!("{compiler} cannot be started ({error}); install a C compiler or set CC")
+        });
     assert!(result.status.success(), "{}", String::from_utf8_lossy(&result.stderr));
     std::fs::rename(&unfinished, output).expect("the folder of the tests is writable");
 }

@@ -1,8 +1,10 @@
-//! The cases in `tests/conformance`: scenarios whose expectations say what a real Windows cluster did.
+//! The cases in `tests/conformance`: scenarios whose expectations say what a real Windows cluster
+//! did.
 //!
-//! This crate finds the files and reads the comments in them, whose form `docs/internals/testing.md` describes. The scripts are left
-//! to the simulator, on which it does not depend: `cargo xtask codegen` uses this crate, and generates code that the
-//! simulator is built from.
+//! This crate finds the files and reads the comments in them, whose form
+//! `docs/internals/testing.md` describes. The scripts are left to the simulator, on which it does
+//! not depend: `cargo xtask codegen` uses this crate, and generates code that the simulator is
+//! built from.
 #![forbid(unsafe_code)]
 
 use std::path::{Path, PathBuf};
@@ -30,7 +32,8 @@ pub struct Case {
     pub confidence: Confidence,
     /// Why Wolfden differs; `None` if it agrees.
     pub reason: Option<String>,
-    /// The lines, from 1, whose expectations Wolfden does not meet. Empty exactly if there is no `reason`.
+    /// The lines, from 1, whose expectations Wolfden does not meet. Empty exactly if there is no
+    /// `reason`.
     pub differing_lines: Vec<usize>,
     /// The whole file.
     pub text: String,
@@ -71,10 +74,13 @@ pub enum Defect {
     NoSource,
     #[error("the comment at the top needs one line '# confidence: A', B or C")]
     Confidence,
-    #[error("it has an expected log, which comes from the program and not from the source; delete it")]
+    #[error(
+        "it has an expected log, which comes from the program and not from the source; delete it"
+    )]
     GoldenLog,
     #[error(
-        "a case in '{DIFFERENCES}', and no other, has '# differs: REASON' at the top and marks lines with '{DIFFERS_MARK}'"
+        "a case in '{DIFFERENCES}', and no other, has '# differs: REASON' at the top and marks \
+         lines with '{DIFFERS_MARK}'"
     )]
     IncompleteDifference,
     #[error("line {line}: only an 'expect' can be marked with '{DIFFERS_MARK}'")]
@@ -108,19 +114,22 @@ pub fn load_all(root: &Path) -> Result<Vec<Case>, LoadError> {
 }
 
 fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>, LoadError> {
-    let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-    let mut paths: Vec<PathBuf> = paths.map_err(|error| LoadError::Unreadable { path: folder.to_owned(), error })?;
+    let paths =
+        fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+    let mut paths: Vec<PathBuf> =
+        paths.map_err(|error| LoadError::Unreadable { path: folder.to_owned(), error })?;
     paths.sort();
     Ok(paths)
 }
 
 fn load(folder: &Path, path: PathBuf) -> Result<Case, LoadError> {
-    let [kind, file_name] =
-        [folder, &path].map(|path| path.file_name().unwrap_or_default().to_string_lossy().into_owned());
+    let [kind, file_name] = [folder, &path]
+        .map(|path| path.file_name().unwrap_or_default().to_string_lossy().into_owned());
     let Some(name) = file_name.strip_suffix(".scenario") else {
         return Err(LoadError::Defective { path, defect: Defect::Misplaced });
     };
-    let text = fs::read_to_string(&path).map_err(|error| LoadError::Unreadable { path: path.clone(), error })?;
+    let text = fs::read_to_string(&path)
+        .map_err(|error| LoadError::Unreadable { path: path.clone(), error })?;
     Case::parse(&kind, name, &text).map_err(|defect| LoadError::Defective { path, defect })
 }
 
@@ -193,11 +202,15 @@ impl Head<'_> {
     }
 }
 
-/// Only `expect` may be marked: any other step that fails ends the scenario, and would hide what follows it.
+/// Only `expect` may be marked: any other step that fails ends the scenario, and would hide what
+/// follows it.
 fn marked_lines(text: &str) -> Result<Vec<usize>, Defect> {
-    let marked = (1..).zip(text.lines().map(str::trim)).filter(|(_, step)| step.ends_with(DIFFERS_MARK));
+    let marked =
+        (1..).zip(text.lines().map(str::trim)).filter(|(_, step)| step.ends_with(DIFFERS_MARK));
     marked
-        .map(|(line, step)| step.starts_with("expect ").then_some(line).ok_or(Defect::MarkWithoutExpect { line }))
+        .map(|(line, step)| {
+            step.starts_with("expect ").then_some(line).ok_or(Defect::MarkWithoutExpect { line })
+        })
         .collect()
 }
 
@@ -205,7 +218,8 @@ fn marked_lines(text: &str) -> Result<Vec<usize>, Defect> {
 mod tests {
     use super::*;
 
-    const CASE: &str = "# It did: this,\n# and that.\n# source: https://example.org/a\n# confidence: B\nnodes 1\nbegin\nexpect n1 Up\n";
+    const CASE: &str = "# It did: this,\n# and that.\n# source: https://example.org/a\n\
+        # confidence: B\nnodes 1\nbegin\nexpect n1 Up\n";
 
     #[test]
     fn head_is_read() {
@@ -217,9 +231,13 @@ mod tests {
 
     #[test]
     fn difference_has_a_reason_and_marked_lines() {
-        let text = format!("# differs: Because\n# differs: of this.\n{CASE}expect n1 Down  # differs\n");
+        let text =
+            format!("# differs: Because\n# differs: of this.\n{CASE}expect n1 Down  # differs\n");
         let case = Case::parse(DIFFERENCES, "a", &text).expect("a case");
-        assert_eq!((case.reason.as_deref(), case.differing_lines), (Some("Because of this."), vec![10]));
+        assert_eq!(
+            (case.reason.as_deref(), case.differing_lines),
+            (Some("Because of this."), vec![10])
+        );
     }
 
     #[test]
@@ -233,9 +251,17 @@ mod tests {
             ("policy", format!("{CASE}---\n"), Defect::GoldenLog),
             ("policy", format!("{CASE}expect n1 Down # differs\n"), Defect::IncompleteDifference),
             ("policy", format!("# differs: Because.\n{CASE}"), Defect::IncompleteDifference),
-            (DIFFERENCES, format!("{CASE}expect n1 Down # differs\n"), Defect::IncompleteDifference),
+            (
+                DIFFERENCES,
+                format!("{CASE}expect n1 Down # differs\n"),
+                Defect::IncompleteDifference,
+            ),
             (DIFFERENCES, format!("# differs: Because.\n{CASE}"), Defect::IncompleteDifference),
-            (DIFFERENCES, format!("{CASE}until n1 is Down # differs\n"), Defect::MarkWithoutExpect { line: 8 }),
+            (
+                DIFFERENCES,
+                format!("{CASE}until n1 is Down # differs\n"),
+                Defect::MarkWithoutExpect { line: 8 },
+            ),
         ] {
             assert_eq!(Case::parse(kind, "a", &text), Err(defect), "{text}");
         }

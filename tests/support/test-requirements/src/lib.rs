@@ -1,7 +1,8 @@
 //! Skips a test on a machine that lacks its tools.
 //!
-//! Rust's test harness cannot skip a test once it has started, and a test that returns early counts as passed. So the
-//! decision is made at compile time. `build.rs` lists the requirements and checks them.
+//! Rust's test harness cannot skip a test once it has started, and a test that returns early counts
+//! as passed. So the decision is made at compile time. `build.rs` lists the requirements and checks
+//! them.
 
 use proc_macro::{TokenStream, TokenTree};
 
@@ -13,8 +14,8 @@ struct Requirement {
 
 const REQUIREMENTS: &[Requirement] = include!(concat!(env!("OUT_DIR"), "/requirements.rs"));
 
-/// Marks a test as ignored, with the reason, unless this machine meets all the named requirements. If the variable `CI`
-/// is set, the test is never ignored.
+/// Marks a test as ignored, with the reason, unless this machine meets all the named requirements.
+/// If the variable `CI` is set, the test is never ignored.
 ///
 /// ```text
 /// #[requires(wine, mingw)]
@@ -23,19 +24,23 @@ const REQUIREMENTS: &[Requirement] = include!(concat!(env!("OUT_DIR"), "/require
 /// ```
 ///
 /// # Panics
-/// At compile time, if a name is unknown or the attribute is not above `#[test]`, where it would have no effect.
+/// At compile time, if a name is unknown or the attribute is not above `#[test]`, where it would
+/// have no effect.
 #[proc_macro_attribute]
 pub fn requires(names: TokenStream, test: TokenStream) -> TokenStream {
-    let is_test_attribute = |token| matches!(token, TokenTree::Group(group) if group.to_string() == "[test]");
+    let is_test_attribute =
+        |token| matches!(token, TokenTree::Group(group) if group.to_string() == "[test]");
     assert!(test.clone().into_iter().any(is_test_attribute), "put #[requires] above #[test]");
 
     let Some(reason) = reason_to_skip(&names.to_string(), REQUIREMENTS) else { return test };
-    let mut ignored: TokenStream = format!("#[ignore = {reason:?}]").parse().expect("a valid attribute");
+    let mut ignored: TokenStream =
+        format!("#[ignore = {reason:?}]").parse().expect("a valid attribute");
     ignored.extend(test);
     ignored
 }
 
-/// Expands to an `Option<&str>` with the reason why [`macro@requires`] would skip a test. The benchmark uses it.
+/// Expands to an `Option<&str>` with the reason why [`macro@requires`] would skip a test. The
+/// benchmark uses it.
 ///
 /// # Panics
 /// At compile time, if a name is unknown.
@@ -49,8 +54,11 @@ pub fn unmet(names: TokenStream) -> TokenStream {
 fn reason_to_skip(names: &str, requirements: &[Requirement]) -> Option<String> {
     let mut missing = Vec::new();
     for name in names.split(',').map(str::trim) {
-        let Some(requirement) = requirements.iter().find(|requirement| requirement.name == name) else {
-            panic!("unknown requirement `{name}`; add it to tests/support/test-requirements/build.rs");
+        let Some(requirement) = requirements.iter().find(|requirement| requirement.name == name)
+        else {
+            panic!(
+                "unknown requirement `{name}`; add it to tests/support/test-requirements/build.rs"
+            );
         };
         if !requirement.is_met {
             missing.push(requirement.description);
@@ -75,7 +83,10 @@ mod tests {
     #[test]
     fn reason_names_only_the_missing_requirements() {
         assert_eq!(reason_to_skip("curl", &MACHINE), None);
-        assert_eq!(reason_to_skip("wine, curl, root", &MACHINE).as_deref(), Some("needs Wine and root"));
+        assert_eq!(
+            reason_to_skip("wine, curl, root", &MACHINE).as_deref(),
+            Some("needs Wine and root")
+        );
     }
 
     #[test]

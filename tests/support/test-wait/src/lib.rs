@@ -1,7 +1,8 @@
 //! How tests wait: [`wait_for`] polls until a condition holds.
 //!
-//! While a test has a lab, time limits count that lab's clock, which leaves out stalls of the computer. Otherwise they
-//! count real time. A limit only ends a test that would hang; speed is measured in the benchmark.
+//! While a test has a lab, time limits count that lab's clock, which leaves out stalls of the
+//! computer. Otherwise they count real time. A limit only ends a test that would hang; speed is
+//! measured in the benchmark.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -9,7 +10,8 @@ use std::time::{Duration, Instant};
 
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// A wait lasts at most this many times its limit in real time, so that it ends even if the lab's clock has stopped.
+/// A wait lasts at most this many times its limit in real time, so that it ends even if the lab's
+/// clock has stopped.
 const MAX_SLOWDOWN: u32 = 10;
 
 /// The file of the latest lab's clock. Tests with labs run one at a time in each process.
@@ -35,7 +37,10 @@ pub fn wait_for<T>(limit: Duration, mut check: impl FnMut() -> Option<T>) -> Opt
 /// [`wait_for`] in an asynchronous test.
 #[cfg(feature = "tokio")]
 #[must_use]
-pub async fn wait_for_async<T>(limit: Duration, mut check: impl AsyncFnMut() -> Option<T>) -> Option<T> {
+pub async fn wait_for_async<T>(
+    limit: Duration,
+    mut check: impl AsyncFnMut() -> Option<T>,
+) -> Option<T> {
     let mut stopwatch = Stopwatch::start();
     loop {
         let is_last = stopwatch.elapsed() >= limit;
@@ -60,12 +65,14 @@ pub async fn holds_within_async(limit: Duration, mut condition: impl AsyncFnMut(
     wait_for_async(limit, async || condition().await.then_some(())).await.is_some()
 }
 
-/// Lets time pass for the lab, to show that something does not happen or to outlast one of the lab's timeouts.
+/// Lets time pass for the lab, to show that something does not happen or to outlast one of the
+/// lab's timeouts.
 pub fn let_time_pass(duration: Duration) {
     let _ = holds_within(duration, || false);
 }
 
-/// Measures time on the lab clock in this file (`wolfden_os::lab_clock`), for as long as the file can be read.
+/// Measures time on the lab clock in this file (`wolfden_os::lab_clock`), for as long as the file
+/// can be read.
 pub fn use_lab_clock(path: PathBuf) {
     *LAB_CLOCK.lock().unwrap_or_else(PoisonError::into_inner) = Some(path);
 }
@@ -112,7 +119,10 @@ impl Reading {
     fn now() -> Reading {
         let path = LAB_CLOCK.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let state = path.and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
-        Reading { real: Instant::now(), lab_ms: state.first_chunk().copied().map(u64::from_le_bytes) }
+        Reading {
+            real: Instant::now(),
+            lab_ms: state.first_chunk().copied().map(u64::from_le_bytes),
+        }
     }
 }
 
@@ -123,7 +133,8 @@ mod tests {
     #[test]
     fn stalls_are_left_out_but_a_stopped_or_lost_clock_does_not_stop_time() {
         let start = Instant::now();
-        let reading = |seconds, lab_ms| Reading { real: start + Duration::from_secs(seconds), lab_ms };
+        let reading =
+            |seconds, lab_ms| Reading { real: start + Duration::from_secs(seconds), lab_ms };
         let mut stopwatch = Stopwatch::starting_at(reading(0, Some(7_000)));
 
         assert_eq!(stopwatch.advance_to(reading(5, Some(8_000))), Duration::from_secs(1));

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use wolfden_api::reservation::logged;
 use wolfden_engine::{Change, ProcessState};
-use wolfden_sim::arbitration::sequence::{Event, EventKind, LaneState, Sequence, TAKES_RESERVATION};
+use wolfden_sim::arbitration::sequence::{
+    Event, EventKind, LaneState, Sequence, TAKES_RESERVATION,
+};
 use wolfden_view::{ChangeView, SubjectView};
 
 /// Older arbitrations are left out.
@@ -15,9 +17,11 @@ const AFTER_WIN_MS: u64 = 1_000;
 /// So do those that follow a failure within this time, up to [`MAX_ATTEMPTS`].
 const AFTER_FAILURE_MS: u64 = 12_000;
 const MAX_ATTEMPTS: usize = 8;
-/// A fault that is older than this, the longest time to miss a node, is not drawn as the beginning of an arbitration.
+/// A fault that is older than this, the longest time to miss a node, is not drawn as the beginning
+/// of an arbitration.
 const MAX_LEAD_MS: u64 = 480_000;
-/// What follows an arbitration is drawn if it comes within this time, or within as long again as that took.
+/// What follows an arbitration is drawn if it comes within this time, or within as long again as
+/// that took.
 const MIN_AFTERMATH_MS: u64 = 3_000;
 const MIN_MARGIN_MS: u64 = 20;
 /// The writes with which a challenge succeeds in a live cluster.
@@ -61,7 +65,10 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
     let episodes = episodes(&events);
     let arbitration = |index: usize| {
         let (first, last) = (episodes[index][0], episodes[index][episodes[index].len() - 1]);
-        let previous = index.checked_sub(1).and_then(|before| episodes[before].last()).map_or(0, |last| last + 1);
+        let previous = index
+            .checked_sub(1)
+            .and_then(|before| episodes[before].last())
+            .map_or(0, |last| last + 1);
         let next = episodes.get(index + 1).map_or(events.len(), |next| next[0]);
         let (began, ended) = (events[first].at_ms, events[last].at_ms);
         let from = cause_time(&events, previous, first).unwrap_or(began);
@@ -77,7 +84,10 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
             .min(now.max(to))
             .min(events.get(next).map_or(u64::MAX, |next| next.at_ms.saturating_sub(1).max(to)));
         let sequence = Sequence::new(&events, from.saturating_sub(margin)..=end, false);
-        let winner = episodes[index].iter().map(|index| &events[*index]).rfind(|event| event.kind == EventKind::Won);
+        let winner = episodes[index]
+            .iter()
+            .map(|index| &events[*index])
+            .rfind(|event| event.kind == EventKind::Won);
         let (title, text) = summarize(&sequence, winner);
         Arbitration { began, title, text, sequence }
     };
@@ -91,7 +101,11 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
     let mut sorted: Vec<&TimedNotice> = notices.iter().collect();
     sorted.sort_by_key(|notice| notice.at);
     for notice in sorted {
-        let subject = notice.subject.as_ref().filter(|subject| subject.kind == "Node").map(|node| node.name.as_str());
+        let subject = notice
+            .subject
+            .as_ref()
+            .filter(|subject| subject.kind == "Node")
+            .map(|node| node.name.as_str());
         let Some(step) = notice.step.as_deref() else {
             events.extend(from_change(notice, subject));
             continue;
@@ -115,7 +129,8 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
                 continue;
             }
         };
-        // The node's own notices end with its service, but the cluster remembers who hosts the witness.
+        // The node's own notices end with its service, but the cluster remembers who hosts the
+        // witness.
         if step == "Hosted" && winner.take() != Some(node) {
             events.push(event(EventKind::Owns, ""));
         } else if kind == EventKind::Won {
@@ -125,7 +140,9 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
         let mut details: Vec<String> =
             has_more.then_some(&notice.text).into_iter().chain(&notice.why).cloned().collect();
         // A challenge repeats the reasons of the need for it.
-        details.retain(|detail| events.last().is_none_or(|last: &Event| !last.details.contains(detail)));
+        details.retain(|detail| {
+            events.last().is_none_or(|last: &Event| !last.details.contains(detail))
+        });
         events.push(Event { details, ..event(kind, text) });
     }
     events
@@ -159,12 +176,15 @@ fn from_log_line(notice: &TimedNotice, node: &str) -> Event {
         (logged::RELEASED, EventKind::Write, "releases the reservation", Some(String::new())),
     ];
     match accesses.into_iter().find(|(words, ..)| notice.text.contains(words)) {
-        Some((_, kind, text, content)) => Event { content, ..Event::new(notice.at, node, kind, text) },
+        Some((_, kind, text, content)) => {
+            Event { content, ..Event::new(notice.at, node, kind, text) }
+        }
         None => Event::new(notice.at, node, EventKind::Log, &notice.text),
     }
 }
 
-/// A disk is reserved during its Online too. If that comes first, it is the node's arbitration, and Arbitrate only confirms it.
+/// A disk is reserved during its Online too. If that comes first, it is the node's arbitration, and
+/// Arbitrate only confirms it.
 fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
     let mut marked: Vec<Event> = Vec::new();
     let mut arbitrating = BTreeSet::new();
@@ -173,14 +193,18 @@ fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
     for mut event in events {
         let (node, at_ms) = (event.node.clone(), event.at_ms);
         let is_unconfirmed = unconfirmed.as_ref() == Some(&node);
-        let is_takeover =
-            [TAKES_RESERVATION, TAKES_FREE, REPLACES_OWN, BREAKS_UNDEFENDED].contains(&event.text.as_str());
+        let is_takeover = [TAKES_RESERVATION, TAKES_FREE, REPLACES_OWN, BREAKS_UNDEFENDED]
+            .contains(&event.text.as_str());
         let mut outcome = None;
         match event.kind {
             EventKind::Arbitrate if is_unconfirmed => event.kind = EventKind::Note,
             EventKind::Won if is_unconfirmed => (event.kind, unconfirmed) = (EventKind::Note, None),
             EventKind::Arbitrate => _ = arbitrating.insert(node),
-            EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Released | EventKind::Stopped => {
+            EventKind::Won
+            | EventKind::Failed
+            | EventKind::Lost
+            | EventKind::Released
+            | EventKind::Stopped => {
                 arbitrating.remove(&node);
                 unconfirmed.take_if(|_| is_unconfirmed);
             }
@@ -199,10 +223,13 @@ fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
     marked
 }
 
-/// The index and the time of the first read of a challenge that succeeds at `at_ms`, after these events.
+/// The index and the time of the first read of a challenge that succeeds at `at_ms`, after these
+/// events.
 fn first_poll(events: &[Event], node: &str, at_ms: u64) -> (usize, u64) {
     let is_own = |event: &Event| {
-        event.node == node && !matches!(event.kind, EventKind::Log | EventKind::Note) && !event.kind.is_heartbeat()
+        event.node == node
+            && !matches!(event.kind, EventKind::Log | EventKind::Note)
+            && !event.kind.is_heartbeat()
     };
     let mut first = (events.len(), at_ms);
     for (index, event) in events.iter().enumerate().rev().filter(|(_, event)| is_own(event)) {
@@ -214,24 +241,30 @@ fn first_poll(events: &[Event], node: &str, at_ms: u64) -> (usize, u64) {
     first
 }
 
-/// An owner that is replaced, and never reports the end of its tenure, is unknown from its last sign of life.
+/// An owner that is replaced, and never reports the end of its tenure, is unknown from its last
+/// sign of life.
 fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
     let is_claim = |event: &Event| matches!(event.kind, EventKind::Won | EventKind::Owns);
     let mut unknown_after: Vec<usize> = Vec::new();
     for (index, claim) in events.iter().enumerate().filter(|(_, event)| is_claim(event)) {
-        let own = || events.iter().enumerate().skip(index).filter(|(_, event)| event.node == claim.node);
+        let own =
+            || events.iter().enumerate().skip(index).filter(|(_, event)| event.node == claim.node);
         let next = own().skip(1).find(|(_, event)| {
-            matches!(event.kind, EventKind::Lost | EventKind::Released | EventKind::Stopped | EventKind::Arbitrate)
-                || is_claim(event)
+            matches!(
+                event.kind,
+                EventKind::Lost | EventKind::Released | EventKind::Stopped | EventKind::Arbitrate
+            ) || is_claim(event)
         });
         if next.is_some_and(|(_, event)| event.kind != EventKind::Arbitrate && !is_claim(event)) {
             continue;
         }
         let end = next.map_or(events.len(), |(end, _)| end);
-        let is_replaced = events[index..end].iter().any(|other| is_claim(other) && other.node != claim.node);
+        let is_replaced =
+            events[index..end].iter().any(|other| is_claim(other) && other.node != claim.node);
         if is_replaced || next.is_some_and(|(_, event)| event.kind == EventKind::Arbitrate) {
-            let signs =
-                own().filter(|(at, event)| *at < end && event.kind != EventKind::Note && !event.kind.is_heartbeat());
+            let signs = own().filter(|(at, event)| {
+                *at < end && event.kind != EventKind::Note && !event.kind.is_heartbeat()
+            });
             unknown_after.extend(signs.map(|(at, _)| at).max());
         }
     }
@@ -256,7 +289,8 @@ fn episodes(events: &[Event]) -> Vec<Episode> {
             let since = |earlier: &Event| event.at_ms - earlier.at_ms;
             members().filter(|member| member.kind == EventKind::Arbitrate).count() < MAX_ATTEMPTS
                 && members().next_back().is_some_and(|last| since(last) <= AFTER_FAILURE_MS)
-                && members().all(|member| member.kind != EventKind::Won || since(member) <= AFTER_WIN_MS)
+                && members()
+                    .all(|member| member.kind != EventKind::Won || since(member) <= AFTER_WIN_MS)
         };
         match episodes.last_mut() {
             Some(episode) if !is_call || continues(episode) => episode.push(index),
@@ -266,13 +300,20 @@ fn episodes(events: &[Event]) -> Vec<Episode> {
     episodes
 }
 
-/// When the last owner first met a fault, gave up or was last heard, among the events from `previous` to the call at `first`.
+/// When the last owner first met a fault, gave up or was last heard, among the events from
+/// `previous` to the call at `first`.
 fn cause_time(events: &[Event], previous: usize, first: usize) -> Option<u64> {
-    let owner = events[..first].iter().rfind(|event| matches!(event.kind, EventKind::Won | EventKind::Owns))?;
+    let owner = events[..first]
+        .iter()
+        .rfind(|event| matches!(event.kind, EventKind::Won | EventKind::Owns))?;
     let own = events[previous..first].iter().rev().filter(|event| event.node == owner.node);
     let recent = own.take_while(|event| events[first].at_ms - event.at_ms <= MAX_LEAD_MS);
-    let is_fault =
-        |kind| matches!(kind, EventKind::Stopped | EventKind::Paused(_) | EventKind::Lost | EventKind::Released);
+    let is_fault = |kind| {
+        matches!(
+            kind,
+            EventKind::Stopped | EventKind::Paused(_) | EventKind::Lost | EventKind::Released
+        )
+    };
     let heard = events[previous..first].iter().rfind(|event| event.kind == EventKind::Heartbeat);
     recent.filter(|event| is_fault(event.kind)).chain(heard).map(|event| event.at_ms).min()
 }
@@ -281,22 +322,28 @@ fn cause_time(events: &[Event], previous: usize, first: usize) -> Option<u64> {
 fn summarize(sequence: &Sequence, winner: Option<&Event>) -> (String, String) {
     let at_end = |state: LaneState| {
         let lanes = sequence.lanes.iter();
-        let ongoing = lanes.filter(|lane| lane.spans.iter().any(|span| span.state == state && span.to == sequence.to));
+        let ongoing = lanes.filter(|lane| {
+            lane.spans.iter().any(|span| span.state == state && span.to == sequence.to)
+        });
         ongoing.map(|lane| lane.node.as_str()).collect::<Vec<_>>().join(" and ")
     };
     let title = match (winner, at_end(LaneState::Waiting), at_end(LaneState::Owner)) {
         (Some(won), ..) => format!("{} won the quorum device", won.node),
-        (None, waiting, _) if !waiting.is_empty() => format!("Arbitrate has not returned on {waiting}"),
+        (None, waiting, _) if !waiting.is_empty() => {
+            format!("Arbitrate has not returned on {waiting}")
+        }
         (None, _, owner) if !owner.is_empty() => format!("{owner} kept the quorum device"),
         (None, ..) => "No challenger won the quorum device".to_owned(),
     };
     let seconds = |ms: u64| format!("{:.2} s", ms as f64 / 1_000.0);
-    let overlap_ms: u64 = sequence.owners.iter().filter(|s| s.nodes.len() > 1).map(|s| s.to - s.from).sum();
+    let overlap_ms: u64 =
+        sequence.owners.iter().filter(|s| s.nodes.len() > 1).map(|s| s.to - s.from).sum();
     let gaps: Vec<_> = sequence.owners.iter().filter(|span| span.nodes.is_empty()).collect();
     let gap_ms: u64 = gaps.iter().map(|span| span.to - span.from).sum();
     let text = if overlap_ms > 0 {
         format!(
-            "For {} two nodes believed that they owned the device. Only the later owner's epoch counts.",
+            "For {} two nodes believed that they owned the device. Only the later owner's epoch \
+             counts.",
             seconds(overlap_ms)
         )
     } else if gaps.iter().any(|span| span.is_uncertain) {

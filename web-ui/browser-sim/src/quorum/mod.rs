@@ -1,7 +1,7 @@
 //! The requests of the dashboard's quorum pages: arbitrations, advice, validation and studies.
 //!
-//! All but the first examine copies of the session's cluster as it is now. A validation or a study goes on by one step for
-//! each `Continue`, so that the page can show its progress and stop it.
+//! All but the first examine copies of the session's cluster as it is now. A validation or a study
+//! goes on by one step for each `Continue`, so that the page can show its progress and stop it.
 
 mod arbitrations;
 
@@ -49,29 +49,41 @@ struct StudyJob {
 
 #[derive(Deserialize)]
 pub(crate) enum QuorumRequest {
-    /// The arbitrations that these notices tell of, oldest first; `events` are a simulation's accesses to the device.
+    /// The arbitrations that these notices tell of, oldest first; `events` are a simulation's
+    /// accesses to the device.
     Arbitrations { notices: Vec<TimedNotice>, events: Vec<Event>, now: u64 },
-    /// `{ Candidates, Warnings, Recommendation }`, as `cluster validate --details --json` prints them.
+    /// `{ Candidates, Warnings, Recommendation }`, as `cluster validate --details --json` prints
+    /// them.
     Advise,
     /// Begins a validation. `status` is that of a live cluster.
     Validate { status: Option<Status> },
-    /// Begins a study of heartbeats, and returns `{ Design }`. An invalid one is answered with `{ Field, Problem }`.
+    /// Begins a study of heartbeats, and returns `{ Design }`. An invalid one is answered with
+    /// `{ Field, Problem }`.
     StudyHeartbeats { plan: Plan },
-    /// Begins what `cluster study` does; `vary` are its `NAME=VALUES`. The design is null; or `{ Field, Problem }`.
+    /// Begins what `cluster study` does; `vary` are its `NAME=VALUES`. The design is null; or
+    /// `{ Field, Problem }`.
     StudyScenario { text: String, vary: Vec<String>, runs: u64 },
-    /// Makes the next step, and returns `{ Done, Total }`, with the `Points` of a study. After the last of a validation also `Report` and `Html`.
+    /// Makes the next step, and returns `{ Done, Total }`, with the `Points` of a study. After the
+    /// last of a validation also `Report` and `Html`.
     Continue,
-    /// What the runs of the study say so far: `{ Plots, Conclusion }` of heartbeats, `{ Plots, Table, Failure }` of a
-    /// scenario, or `{ Field, Problem }`. The plots are SVG, and `width` is in units of which their text has 12.
+    /// What the runs of the study say so far: `{ Plots, Conclusion }` of heartbeats,
+    /// `{ Plots, Table, Failure }` of a scenario, or `{ Field, Problem }`. The plots are SVG, and
+    /// `width` is in units of which their text has 12.
     Results { limits: Limits, width: f64 },
     /// Those runs.
     Rows,
 }
 
 pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Result<Json, Refusal> {
-    let world = || session.and_then(|session| session.runner.world_ref()).ok_or_else(|| refuse(SweepError::NoNodeUp));
+    let world = || {
+        session
+            .and_then(|session| session.runner.world_ref())
+            .ok_or_else(|| refuse(SweepError::NoNodeUp))
+    };
     let source = || -> Result<Source, Refusal> {
-        Ok(Source::Snapshot(Box::new(world()?.snapshot().ok_or_else(|| refuse(SweepError::NoNodeUp))?)))
+        Ok(Source::Snapshot(Box::new(
+            world()?.snapshot().ok_or_else(|| refuse(SweepError::NoNodeUp))?,
+        )))
     };
     JOB.with_borrow_mut(|job| match (request, job) {
         (QuorumRequest::Arbitrations { notices, events, now }, _) => {
@@ -80,18 +92,25 @@ pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Resul
         (QuorumRequest::Advise, _) => advice(world()?),
         (QuorumRequest::Validate { status }, job) => {
             let source = source()?;
-            let validation = Validation::new(source.world(DEFAULT_SEED).map_err(refuse)?, status, Options::default())
-                .map_err(refuse)?;
+            let validation = Validation::new(
+                source.world(DEFAULT_SEED).map_err(refuse)?,
+                status,
+                Options::default(),
+            )
+            .map_err(refuse)?;
             *job = Some(Job::Validation(Box::new((source, validation))));
             Ok(json!({}))
         }
-        (QuorumRequest::StudyHeartbeats { plan }, job) => {
-            begin_study(job, Study::of_heartbeats(&plan, source()?).map(|(study, design)| (study, Some(design))))
-        }
+        (QuorumRequest::StudyHeartbeats { plan }, job) => begin_study(
+            job,
+            Study::of_heartbeats(&plan, source()?).map(|(study, design)| (study, Some(design))),
+        ),
         (QuorumRequest::StudyScenario { text, vary, runs }, job) => {
             begin_study(job, scenario_study(&text, &vary, runs).map(|study| (study, None)))
         }
-        (QuorumRequest::Continue, Some(Job::Validation(job))) => continue_validation(&job.0, &mut job.1),
+        (QuorumRequest::Continue, Some(Job::Validation(job))) => {
+            continue_validation(&job.0, &mut job.1)
+        }
         (QuorumRequest::Continue, Some(Job::Study(job))) => {
             let (next, total) = (job.rows.len() as u64, job.study.total());
             if next < total {
@@ -109,7 +128,10 @@ pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Resul
     })
 }
 
-fn begin_study(job: &mut Option<Job>, begun: Result<(Study, Option<Design>), StudyError>) -> Result<Json, Refusal> {
+fn begin_study(
+    job: &mut Option<Job>,
+    begun: Result<(Study, Option<Design>), StudyError>,
+) -> Result<Json, Refusal> {
     begun.map_or_else(field_problem, |(study, design)| {
         let response = json!({ "Design": design });
         *job = Some(Job::Study(Box::new(StudyJob { study, design, rows: Vec::new() })));
@@ -118,15 +140,21 @@ fn begin_study(job: &mut Option<Job>, begun: Result<(Study, Option<Design>), Stu
 }
 
 fn scenario_study(text: &str, vary: &[String], runs: u64) -> Result<Study, StudyError> {
-    let invalid = |field, message: String| StudyError::InvalidField { field, message: to_sentence(&message) };
-    let parameters = vary.iter().map(|text| text.parse::<Parameter>()).collect::<Result<Vec<_>, _>>();
+    let invalid =
+        |field, message: String| StudyError::InvalidField { field, message: to_sentence(&message) };
+    let parameters =
+        vary.iter().map(|text| text.parse::<Parameter>()).collect::<Result<Vec<_>, _>>();
     let seeds = Seeds { first: DEFAULT_SEED, count: runs.min(MAX_ROWS + 1) };
-    let study =
-        parameters.and_then(|parameters| Study::of_lines(&[Template::of_scenario(text)], &[], &parameters, seeds));
+    let study = parameters.and_then(|parameters| {
+        Study::of_lines(&[Template::of_scenario(text)], &[], &parameters, seeds)
+    });
     let study = study.map_err(|error| invalid("Vary", error.to_string()))?;
     match (1..=MAX_ROWS).contains(&study.total()) {
         true => Ok(study),
-        false => Err(invalid("Runs", format!("choose between 1 and {} runs", MAX_ROWS / study.point_count()))),
+        false => Err(invalid(
+            "Runs",
+            format!("choose between 1 and {} runs", MAX_ROWS / study.point_count()),
+        )),
     }
 }
 
@@ -134,18 +162,24 @@ impl StudyJob {
     fn results(&self, limits: Limits, width: f64) -> Result<Json, StudyError> {
         let summary = Summary::new(&self.rows);
         let Some(design) = &self.design else {
-            let failure = summary.points.iter().find_map(|point| point.notable_run.failure.as_deref());
-            let (plots, table) = (report::study::plots(&summary, width), report::study::cells(&summary));
+            let failure =
+                summary.points.iter().find_map(|point| point.notable_run.failure.as_deref());
+            let (plots, table) =
+                (report::study::plots(&summary, width), report::study::cells(&summary));
             return Ok(json!({ "Plots": plots, "Table": table, "Failure": failure }));
         };
         let conclusion = design.conclude(&summary, limits)?;
-        let plots = report::study::advice_plots(design, &conclusion, summary.runs == summary.total, width);
+        let plots =
+            report::study::advice_plots(design, &conclusion, summary.runs == summary.total, width);
         Ok(json!({ "Plots": plots, "Conclusion": conclusion }))
     }
 }
 
 fn advice(world: &World) -> Result<Json, Refusal> {
-    let layout = validation::layout_of(world, world.newest_state().ok_or_else(|| refuse(SweepError::NoNodeUp))?);
+    let layout = validation::layout_of(
+        world,
+        world.newest_state().ok_or_else(|| refuse(SweepError::NoNodeUp))?,
+    );
     let mut advice = advise(&layout).map_err(refuse)?;
     if validation::is_witness_site_unknown(&layout) {
         advice.warnings.insert(0, validation::UNKNOWN_WITNESS_SITE.to_owned());
@@ -160,7 +194,9 @@ fn continue_validation(source: &Source, validation: &mut Validation) -> Result<J
     let (done, total) = validation.progress();
     let report = validation.is_finished().then(|| validation.report());
     let page = report.as_ref().map(html::validation_page);
-    Ok(json!({ "Done": done, "Total": total, "Report": report, "Html": page, "Scope": validation::SCOPE }))
+    Ok(
+        json!({ "Done": done, "Total": total, "Report": report, "Html": page, "Scope": validation::SCOPE }),
+    )
 }
 
 fn field_problem(error: StudyError) -> Result<Json, Refusal> {

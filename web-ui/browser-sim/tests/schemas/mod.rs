@@ -1,4 +1,5 @@
-//! Keeps `schemas.json` current, from which `npm run types` generates the dashboard's types for the simulator's answers.
+//! Keeps `schemas.json` current, from which `npm run types` generates the dashboard's types for the
+//! simulator's answers.
 
 use serde_json::{Value, json};
 use utoipa::OpenApi;
@@ -30,13 +31,19 @@ fn committed_schemas_match_the_types() {
     let mut document = json!(Answers::openapi());
     let schemas = document["components"]["schemas"].as_object_mut().expect("there are schemas");
     for schema in schemas.values_mut() {
-        // utoipa describes what may be read. When these types are written, `None` and default values are not left out.
+        // utoipa describes what may be read. When these types are written, `None` and default
+        // values are not left out.
         let Some(properties) = schema["properties"].as_object() else { continue };
-        let is_required = |name: &str| schema["required"].as_array().is_some_and(|names| names.contains(&json!(name)));
-        let is_written = |(name, property): &(&String, &Value)| {
-            is_required(name) || property.get("default").is_some() || property.to_string().contains(r#""null""#)
+        let is_required = |name: &str| {
+            schema["required"].as_array().is_some_and(|names| names.contains(&json!(name)))
         };
-        schema["required"] = properties.iter().filter(is_written).map(|(name, _)| name.clone()).collect();
+        let is_written = |(name, property): &(&String, &Value)| {
+            is_required(name)
+                || property.get("default").is_some()
+                || property.to_string().contains(r#""null""#)
+        };
+        schema["required"] =
+            properties.iter().filter(is_written).map(|(name, _)| name.clone()).collect();
     }
     expect_test::expect_file!["../../../schemas.json"].assert_eq(&format!("{document:#}\n"));
 }

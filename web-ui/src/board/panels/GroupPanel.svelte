@@ -27,7 +27,11 @@
         role={name}
       />{/await}
   {:else}
-    <p>{resources.length === 0 ? 'This role has no resources.' : 'This role has no resource dependencies.'}</p>
+    <p>
+      {resources.length === 0
+        ? 'This role has no resources.'
+        : 'This role has no resource dependencies.'}
+    </p>
   {/if}
   <p>
     <a class="link" href={objectHref('Group', name)}>
@@ -44,7 +48,9 @@
     {#if resource.LastError}<p><b>{resource.Name}:</b> {resource.LastError}</p>{/if}
     {#if at !== null}<Countdown {at} text="{resource.Name} will be restarted" />{/if}
   {/each}
-  {#if group.PreferredOwners.length > 0}<p>Preferred Owners: <b>{group.PreferredOwners.join(', ')}</b></p>{/if}
+  {#if group.PreferredOwners.length > 0}<p>
+      Preferred Owners: <b>{group.PreferredOwners.join(', ')}</b>
+    </p>{/if}
   <PlacementPreview group={name} />
 </div>
 <div>
@@ -56,8 +62,12 @@
         icon: 'arrow',
         text: `Move to ${target.key}`,
       })),
-      ...(group.State === 'Online' ? [] : [{ action: onlineGroup(name), icon: 'play', text: 'Start Role' }]),
-      ...(group.State === 'Offline' ? [] : [{ action: offlineGroup(name), icon: 'minus', text: 'Stop Role' }]),
+      ...(group.State === 'Online'
+        ? []
+        : [{ action: onlineGroup(name), icon: 'play', text: 'Start Role' }]),
+      ...(group.State === 'Offline'
+        ? []
+        : [{ action: offlineGroup(name), icon: 'minus', text: 'Stop Role' }]),
     ]}
   />
   <button

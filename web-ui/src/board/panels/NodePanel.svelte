@@ -25,7 +25,9 @@
   const name = $derived(node.Name);
   const labNode = $derived(cluster.labNode(name));
   const voter = $derived(cluster.quorum?.Voters.find((voter) => voter.Node === name));
-  const groups = $derived(cluster.groups.filter((group) => group.OwnerNode === name).map((group) => group.Name));
+  const groups = $derived(
+    cluster.groups.filter((group) => group.OwnerNode === name).map((group) => group.Name),
+  );
   const clusterActions = $derived([
     { action: pauseNode(name, true), icon: 'drain', text: 'Pause: Drain Roles' },
     ...(node.State === 'Paused'
@@ -34,7 +36,9 @@
           { action: resumeNode(name, 'Immediate'), icon: 'back', text: 'Resume: Fail Roles Back' },
         ]
       : [{ action: pauseNode(name, false), icon: 'pause' }]),
-    ...(node.StatusInformation === 'Quarantined' ? [{ action: clearQuarantine(name), icon: 'play' }] : []),
+    ...(node.StatusInformation === 'Quarantined'
+      ? [{ action: clearQuarantine(name), icon: 'play' }]
+      : []),
   ]);
   const labActions = $derived(
     labNode === undefined
@@ -68,10 +72,16 @@
       ],
       ['Vote reason', voter?.Why],
       ['Status', node.StatusInformation === 'Normal' ? undefined : node.StatusInformation],
-      ['Quarantine ends', node.QuarantineEndsMs == null ? undefined : `in ${formatDuration(node.QuarantineEndsMs)}`],
+      [
+        'Quarantine ends',
+        node.QuarantineEndsMs == null ? undefined : `in ${formatDuration(node.QuarantineEndsMs)}`,
+      ],
       ['Storage path', labNode?.StorageCut ? 'cut' : undefined],
       ['Drain status', node.DrainStatus === undefined ? undefined : humanize(node.DrainStatus)],
-      ['Last heartbeat', node.LastHeardMs == null ? undefined : `${formatDuration(node.LastHeardMs)} ago`],
+      [
+        'Last heartbeat',
+        node.LastHeardMs == null ? undefined : `${formatDuration(node.LastHeardMs)} ago`,
+      ],
       ['Process', labNode?.Process],
       ['Process ID', labNode?.Process === 'stopped' ? undefined : node.ProcessId],
       ['Restarts', labNode?.Restarts],
@@ -84,7 +94,12 @@
 <div>
   <h3>Actions</h3>
   <CommandList actions={[...clusterActions, ...labActions]} />
-  <button type="button" class="link" aria-expanded={showProperties} onclick={() => (showProperties = !showProperties)}>
+  <button
+    type="button"
+    class="link"
+    aria-expanded={showProperties}
+    onclick={() => (showProperties = !showProperties)}
+  >
     {showProperties ? 'Hide properties' : 'Show properties'}
   </button>
   {#if showProperties}<ObjectProperties

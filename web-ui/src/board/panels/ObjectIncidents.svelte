@@ -9,7 +9,8 @@
   const MAX_SHOWN = 3;
   const incidents = $derived(
     timeline.history.Incidents.filter(
-      ({ From, Nodes, Roles }) => From <= timeline.at && (kind === 'Node' ? Nodes : Roles).includes(name),
+      ({ From, Nodes, Roles }) =>
+        From <= timeline.at && (kind === 'Node' ? Nodes : Roles).includes(name),
     ),
   );
 </script>
@@ -19,7 +20,9 @@
   {#each incidents.slice(-MAX_SHOWN).reverse() as incident (incident.Number)}
     <li>
       <time class="mono soft">{timeline.source.formatTime(incident.From)}</time>
-      <IncidentLink view={timeline} number={incident.Number} class="link">{incident.Title}</IncidentLink>
+      <IncidentLink view={timeline} number={incident.Number} class="link">
+        {incident.Title}
+      </IncidentLink>
     </li>
   {:else}
     <li class="soft">No incidents yet.</li>

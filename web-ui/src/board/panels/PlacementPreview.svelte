@@ -11,8 +11,13 @@
   const placement = new Fetched<Placement>();
   const onFailure = $derived(placement.value?.Chosen);
   const onNodeLoss = $derived(placement.value?.ChosenOnNodeLoss);
-  /** The answer comes from the replicated state, which has no loss that the nodes have not agreed on. */
-  const isOutdated = $derived(unhealthyNodes().some(({ name }) => name === onFailure || name === onNodeLoss));
+  /**
+   * The answer comes from the replicated state, which has no loss that the nodes have not agreed
+   * on.
+   */
+  const isOutdated = $derived(
+    unhealthyNodes().some(({ name }) => name === onFailure || name === onNodeLoss),
+  );
 
   $effect(() => {
     // Refetch whenever the cluster changes.
@@ -31,8 +36,8 @@
     <p>
       {#if onNodeLoss}If the owner node fails, the role moves to <strong>{onNodeLoss}</strong>.{/if}
       {#if onFailure}
-        If a resource fails, the role can move to <strong>{onFailure}</strong>, subject to the restart policy and
-        FailoverThreshold.
+        If a resource fails, the role can move to <strong>{onFailure}</strong>, subject to the
+        restart policy and FailoverThreshold.
       {:else}
         If a resource fails, no other node can take over the role.
       {/if}

@@ -11,7 +11,8 @@
   let { role }: { role: string } = $props();
 
   const draft = new Refreshed<RoleDraft>(() => `/roles/${encodeSegment(role)}`);
-  const nameOf = (id: string) => draft.value?.Resources.find((resource) => resource.Id === id)?.Name ?? '';
+  const nameOf = (id: string) =>
+    draft.value?.Resources.find((resource) => resource.Id === id)?.Name ?? '';
 </script>
 
 {#if draft.value === null}

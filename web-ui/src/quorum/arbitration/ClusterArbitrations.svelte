@@ -1,4 +1,7 @@
-<!-- The arbitrations of the cluster that is shown, live or simulated. The simulator finds them in the cluster's notices. -->
+<!--
+  The arbitrations of the cluster that is shown, live or simulated. The simulator finds them in the
+  cluster's notices.
+-->
 <script lang="ts">
   import { onMount } from 'svelte';
   import { errorText } from '../../api/error-text';
@@ -36,13 +39,17 @@
   let time = $state<number | null>(null);
   const wanted = $derived(router.query.get('at'));
   const shown = $derived(
-    wanted === null ? arbitrations?.at(-1) : arbitrations?.find(({ Began }) => String(Began) === wanted),
+    wanted === null
+      ? arbitrations?.at(-1)
+      : arbitrations?.find(({ Began }) => String(Began) === wanted),
   );
   const shownBegan = $derived(shown?.Began);
   const origin = $derived(shown?.Sequence.Steps[0]?.At ?? 0);
   const host = $derived(cluster.quorum?.Witness?.HostNode);
   const clock = (at: number) =>
-    cluster.simulated === null ? formatTime(at) : `${formatOffset(at - cluster.simulated.startedAt)} s`;
+    cluster.simulated === null
+      ? formatTime(at)
+      : `${formatOffset(at - cluster.simulated.startedAt)} s`;
   $effect(() => {
     void shownBegan;
     time = null;
@@ -62,12 +69,17 @@
         if (lastInput === `${now} ${sim.text}`) return;
         lastInput = `${now} ${sim.text}`;
       } else {
-        const response = await get(`/quorum/steps?limit=${STEPS_LIMIT}`).then(parseSteps, () => null);
+        const response = await get(`/quorum/steps?limit=${STEPS_LIMIT}`).then(
+          parseSteps,
+          () => null,
+        );
         [steps, silent] = [mergeNotices(steps, response?.Steps ?? []), response?.Silent ?? silent];
       }
       const events = sim.isActive ? await get('/quorum/device-events') : [];
       const notices = mergeNotices(steps, cluster.entries.toReversed(), Infinity)
-        .filter((entry) => (entry.Step !== null || entry.Change !== null) && !Number.isNaN(entry.at))
+        .filter(
+          (entry) => (entry.Step !== null || entry.Change !== null) && !Number.isNaN(entry.at),
+        )
         .map((entry) => ({ ...entry, At: entry.at }))
         .reverse();
       arbitrations = await engine.call<Arbitration[]>({ Arbitrations: { notices, events, now } });
@@ -75,7 +87,8 @@
     }
     async function poll(): Promise<void> {
       await refresh().catch((error: unknown) => (problem = errorText(error)));
-      if (isOpen) timer = setTimeout(() => void poll(), sim.isActive ? SIMULATION_POLL_MS : LIVE_POLL_MS);
+      if (isOpen)
+        timer = setTimeout(() => void poll(), sim.isActive ? SIMULATION_POLL_MS : LIVE_POLL_MS);
     }
     void poll();
     return () => {
@@ -101,7 +114,11 @@
 
 {#if shown !== undefined}
   <PageHeader
-    tone={shown.Sequence.Steps.some((step) => step.IsViolation) ? 'bad' : sim.isActive ? 'simulated' : 'neutral'}
+    tone={shown.Sequence.Steps.some((step) => step.IsViolation)
+      ? 'bad'
+      : sim.isActive
+        ? 'simulated'
+        : 'neutral'}
     title={shown.Title}
     actions={skip}
   >
@@ -110,7 +127,10 @@
     {problem ?? ''}
   </PageHeader>
 {:else if arbitrations === null}
-  <PageHeader tone="unknown" title={problem === null ? 'Loading arbitrations' : 'Could not load arbitrations'}>
+  <PageHeader
+    tone="unknown"
+    title={problem === null ? 'Loading arbitrations' : 'Could not load arbitrations'}
+  >
     {problem ?? ''}
   </PageHeader>
 {:else if wanted !== null}
@@ -119,12 +139,13 @@
   </PageHeader>
 {:else}
   <PageHeader tone="unknown" title="No arbitrations yet" actions={skip}>
-    During arbitration, nodes compete for the quorum device. The winner hosts the witness and casts the witness vote, if
-    there is one.
+    During arbitration, nodes compete for the quorum device. The winner hosts the witness and casts
+    the witness vote, if there is one.
     {#if cluster.quorum?.Witness === null}
       This cluster has no witness. <a href="#/quorum">Configure a witness</a>.
     {:else if host}
-      To trigger an arbitration, kill <a href={objectHref('Node', host)}>{host}</a>, which currently owns the device.
+      To trigger an arbitration, kill <a href={objectHref('Node', host)}>{host}</a>, which currently
+      owns the device.
     {/if}
   </PageHeader>
 {/if}
@@ -132,7 +153,13 @@
 <div class="page-body">
   {#if shown !== undefined}
     {#key shown.Began}
-      <SequenceDiagram sequence={shown.Sequence} title={clock(origin)} nodes={timeline.nodesById} {origin} bind:time />
+      <SequenceDiagram
+        sequence={shown.Sequence}
+        title={clock(origin)}
+        nodes={timeline.nodesById}
+        {origin}
+        bind:time
+      />
     {/key}
   {/if}
   <div class="columns">
@@ -142,10 +169,11 @@
         <StepList steps={shown.Sequence.Steps} {origin} bind:time />
         {#if !sim.isActive}
           <p class="panel-note">
-            Each timestamp comes from the clock of the node that logged the step. The diagram shows only the reads and
-            writes that were logged. For a built-in device, the log contains only the first read, the write that wins
-            the arbitration, and the first write that defends the reservation. A simulation shows all reads and writes,
-            and also shows missed heartbeats.
+            Each timestamp comes from the clock of the node that logged the step. The diagram shows
+            only the reads and writes that were logged. For a built-in device, the log contains only
+            the first read, the write that wins the arbitration, and the first write that defends
+            the reservation. A simulation shows all reads and writes, and also shows missed
+            heartbeats.
           </p>
         {/if}
       </section>
@@ -161,7 +189,11 @@
             <tbody>
               {#each arbitrations.toReversed() as one, i (i)}
                 <tr class:selected={one.Began === shownBegan} data-testid="arbitration">
-                  <td><a href={href(['quorum', 'arbitration'], { at: one.Began })}>{clock(one.Began)}</a></td>
+                  <td>
+                    <a href={href(['quorum', 'arbitration'], { at: one.Began })}>
+                      {clock(one.Began)}
+                    </a>
+                  </td>
                   <td class="wrap">{one.Title}</td>
                 </tr>
               {/each}
@@ -173,7 +205,8 @@
         <section class="panel">
           <header><h2>Test an algorithm</h2></header>
           <p>
-            Test your own quorum-capable resource type against simulated pauses, lost responses and clock drift.
+            Test your own quorum-capable resource type against simulated pauses, lost responses and
+            clock drift.
             <a href="#/new/type">Register the type</a> first. You can find ten classic algorithms in
             <code>examples/arbitration-algorithms</code>.
           </p>

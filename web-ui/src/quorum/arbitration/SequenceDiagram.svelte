@@ -1,6 +1,6 @@
 <!--
-  An arbitration on a time axis: a lane for each node and for the device, the calls between them as arrows, and who believes
-  to own the device. The player uncovers it from left to right.
+  An arbitration on a time axis: a lane for each node and for the device, the calls between them as
+  arrows, and who believes to own the device. The player uncovers it from left to right.
 -->
 <script lang="ts">
   import { onDestroy } from 'svelte';
@@ -74,7 +74,8 @@
   const place = (span: Interval) => `left: ${scale.x(span.From)}rem; width: ${length(span)}rem;`;
   const centre = (row: number) => (row + 0.5) * ROW;
   /** The first of these texts that fits into the span. */
-  const fitting = (span: Interval, texts: string[]) => texts.find((text) => textWidth(text) <= length(span)) ?? '';
+  const fitting = (span: Interval, texts: string[]) =>
+    texts.find((text) => textWidth(text) <= length(span)) ?? '';
   const duration = (span: Interval) =>
     `${(span.From === sequence.From && span.From > 0) || span.To === sequence.To ? 'at least ' : ''}${formatSpan(span.To - span.From)}`;
 
@@ -90,11 +91,14 @@
   }
   function missedSpan(heartbeats: Heartbeat[]): (Interval & { count: number }) | null {
     const times = heartbeats.filter(({ IsMissed }) => IsMissed).map(({ At }) => At);
-    return times.length === 0 ? null : { From: Math.min(...times), To: Math.max(...times), count: times.length };
+    return times.length === 0
+      ? null
+      : { From: Math.min(...times), To: Math.max(...times), count: times.length };
   }
   function ownerTexts(span: Owners): string[] {
     if (span.Nodes.length === 1) return span.Nodes;
-    if (span.Nodes.length === 0) return span.IsUncertain ? ['unknown', '?'] : [`none for ${duration(span)}`, 'none'];
+    if (span.Nodes.length === 0)
+      return span.IsUncertain ? ['unknown', '?'] : [`none for ${duration(span)}`, 'none'];
     const count = span.Nodes.length === 2 ? 'two' : String(span.Nodes.length);
     return [`${count} for ${duration(span)}`, count];
   }
@@ -119,7 +123,9 @@
     pause();
     const [times, now] = [sequence.Steps.map(({ At }) => At), time ?? Infinity];
     time =
-      direction === 1 ? (times.find((at) => at > now) ?? null) : (times.findLast((at) => at < now) ?? sequence.From);
+      direction === 1
+        ? (times.find((at) => at > now) ?? null)
+        : (times.findLast((at) => at < now) ?? sequence.From);
   }
   onDestroy(pause);
 </script>
@@ -149,8 +155,15 @@
           <i class="band overlap" style={place(span)}></i>
         {/each}
         {#each scale.stretched as span (span.From)}
-          <i class="band stretched" style={place(span)} title="{formatSpan(span.To - span.From)}, stretched">
-            {fitting(span, [`${formatSpan(span.To - span.From)}, stretched`, formatSpan(span.To - span.From)])}
+          <i
+            class="band stretched"
+            style={place(span)}
+            title="{formatSpan(span.To - span.From)}, stretched"
+          >
+            {fitting(span, [
+              `${formatSpan(span.To - span.From)}, stretched`,
+              formatSpan(span.To - span.From),
+            ])}
           </i>
         {/each}
         {#each lanes as lane (lane.Node)}
@@ -163,13 +176,18 @@
                 class="heartbeat"
                 class:missed={IsMissed}
                 data-heartbeat={IsMissed ? 'missed' : 'arrived'}
-                title="{formatOffset(At - origin)} heartbeat from {Sender} {IsMissed ? 'missed' : 'received'}"
+                title="{formatOffset(At - origin)} heartbeat from {Sender} {IsMissed
+                  ? 'missed'
+                  : 'received'}"
                 style="{colour(Sender)}; left: {scale.x(At)}rem; top: {centre(lane.row)}rem"
               ></i>
             {/each}
             {#if missed !== null}
               <span class="missed-count" style="{place(missed)} top: {centre(lane.row)}rem">
-                {fitting(missed, [`${formatCount(missed.count, 'heartbeat')} missed`, `${missed.count} missed`])}
+                {fitting(missed, [
+                  `${formatCount(missed.count, 'heartbeat')} missed`,
+                  `${missed.count} missed`,
+                ])}
               </span>
             {/if}
             {#each lane.arrows as { call, x, label }, i (i)}
@@ -187,7 +205,11 @@
                 style:height="{Math.abs(lane.row - deviceRow) * ROW - BAR}rem"
               >
                 {#if label !== null}
-                  <span class={label.side} class:low={!isAbove} style:max-width="{label.width - 0.5}rem">
+                  <span
+                    class={label.side}
+                    class:low={!isAbove}
+                    style:max-width="{label.width - 0.5}rem"
+                  >
                     {call.Text}
                   </span>
                 {/if}
@@ -213,7 +235,9 @@
             title={content.Text}
             style="{colour(content.Node)}; {place(content)} top: {centre(deviceRow)}rem"
           >
-            {length(content) >= Math.min(TICK_WIDTH * 1.5, textWidth(content.Text)) ? content.Text : ''}
+            {length(content) >= Math.min(TICK_WIDTH * 1.5, textWidth(content.Text))
+              ? content.Text
+              : ''}
           </span>
         {/each}
         <div class="owners">
@@ -252,7 +276,9 @@
         <Icon name="left" size={14} />
       </button>
       <button type="button" class="btn" onclick={() => (frame === null ? play() : pause())}>
-        <Icon name={frame === null ? 'play' : 'pause'} size={12} />{frame === null ? 'Play' : 'Pause'}
+        <Icon name={frame === null ? 'play' : 'pause'} size={12} />{frame === null
+          ? 'Play'
+          : 'Pause'}
       </button>
       <button type="button" class="btn bare" aria-label="Next step" onclick={() => step(1)}>
         <Icon name="right" size={14} />
@@ -276,7 +302,9 @@
         <span><i class="heartbeat" style={colour(sender)}></i>heartbeat from {sender}</span>
         <span><i class="heartbeat missed"></i>missed</span>
       {/if}
-      {#if scale.stretched.length > 0}<span><i class="key stretched"></i>stretched time scale</span>{/if}
+      {#if scale.stretched.length > 0}<span>
+          <i class="key stretched"></i>stretched time scale
+        </span>{/if}
     </p>
   </footer>
 </section>

@@ -1,8 +1,15 @@
-<!-- The numbered steps of a sequence diagram as sentences. A step's time moves the diagram's player there. -->
+<!--
+  The numbered steps of a sequence diagram as sentences. A step's time moves the diagram's player
+  there.
+-->
 <script lang="ts">
   import { formatOffset, type Step } from './sequence';
 
-  let { steps, origin, time = $bindable() }: { steps: Step[]; origin: number; time: number | null } = $props();
+  let {
+    steps,
+    origin,
+    time = $bindable(),
+  }: { steps: Step[]; origin: number; time: number | null } = $props();
   const currentAt = $derived(steps.findLast((step) => time !== null && step.At <= time)?.At);
 </script>
 
@@ -15,7 +22,12 @@
       data-node={step.Node}
     >
       <i class="step-number" class:error-text={step.IsViolation}>{i + 1}</i>
-      <button type="button" class="link" title="Show the diagram up to this step" onclick={() => (time = step.At)}>
+      <button
+        type="button"
+        class="link"
+        title="Show the diagram up to this step"
+        onclick={() => (time = step.At)}
+      >
         {formatOffset(step.At - origin)}
       </button>
       <div>
@@ -23,7 +35,10 @@
         {#each step.Details as detail, j (j)}<small>{detail}</small>{/each}
       </div>
       {#if step.Location !== null}
-        <code title="The most recent device call was made at {step.Location}" data-testid="source-line">
+        <code
+          title="The most recent device call was made at {step.Location}"
+          data-testid="source-line"
+        >
           {step.Location.replace(/^.*[\\/]/, '')}
         </code>
       {/if}

@@ -9,10 +9,15 @@
 
   let { label, query = {} }: { label: string; query?: Query } = $props();
 
-  /** Built-in types have no library that could be tested. One whose library does not answer is offered: the test says why. */
+  /**
+   * Built-in types have no library that could be tested. One whose library does not answer is
+   * offered: the test says why.
+   */
   async function findTestable(): Promise<string[]> {
     const types = (await get('/resource-types').catch(() => [])) as ResourceType[];
-    const names = types.filter((type) => type.Implementation === 'Library').map((type) => type.Name);
+    const names = types
+      .filter((type) => type.Implementation === 'Library')
+      .map((type) => type.Name);
     const tables = await Promise.all(names.map((name) => readTable(name).catch(() => null)));
     return names.filter((_, i) => tables[i]?.IsQuorumCapable !== false).sort(compareNames);
   }
@@ -20,7 +25,9 @@
 
   function open(event: SubmitEvent & { currentTarget: HTMLFormElement }): void {
     event.preventDefault();
-    router.go(href(['quorum', 'arbitration', String(new FormData(event.currentTarget).get('type'))], query));
+    router.go(
+      href(['quorum', 'arbitration', String(new FormData(event.currentTarget).get('type'))], query),
+    );
   }
 </script>
 

@@ -1,4 +1,7 @@
-<!-- `cluster arbitration test` of a registered type: the verdict, the shortest counterexample or any seed, and other algorithms. -->
+<!--
+  `cluster arbitration test` of a registered type: the verdict, the shortest counterexample or any
+  seed, and other algorithms.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { playground } from '../../sim/playground.svelte';
@@ -29,8 +32,11 @@
   };
 
   const parameter = (name: string) => router.query.get(name) ?? '';
-  const wholeNumber = (name: string) => (/^\d{1,15}$/.test(parameter(name)) ? Number(parameter(name)) : undefined);
-  const invalid = $derived(['seed', 'seeds'].find((name) => parameter(name) !== '' && wholeNumber(name) === undefined));
+  const wholeNumber = (name: string) =>
+    /^\d{1,15}$/.test(parameter(name)) ? Number(parameter(name)) : undefined;
+  const invalid = $derived(
+    ['seed', 'seeds'].find((name) => parameter(name) !== '' && wholeNumber(name) === undefined),
+  );
   const seeds = $derived(wholeNumber('seeds') ?? DEFAULT_SEEDS);
   const seed = $derived(wholeNumber('seed'));
   const request = $derived<TestRequest>({
@@ -47,7 +53,9 @@
     typeTests.results.filter(({ request }) => request.Seeds === seeds && !request.TrustArbitrate),
   );
   const columns = $derived(
-    Object.keys(INVARIANTS).filter((name, i) => i < 2 || comparable.some(({ report }) => report.Broken[name])),
+    Object.keys(INVARIANTS).filter(
+      (name, i) => i < 2 || comparable.some(({ report }) => report.Broken[name]),
+    ),
   );
   let time = $state<number | null>(null);
 
@@ -65,16 +73,31 @@
 
   function apply(event: SubmitEvent & { currentTarget: HTMLFormElement }): void {
     event.preventDefault();
-    const values = [...new FormData(event.currentTarget)].map(([name, value]) => [name, String(value).trim() || null]);
+    const values = [...new FormData(event.currentTarget)].map(([name, value]) => [
+      name,
+      String(value).trim() || null,
+    ]);
     router.setQuery(Object.fromEntries(values), 'push');
   }
 </script>
 
 {#snippet actions()}
   {#if typeTests.progress !== null}
-    <button type="button" class="btn large" data-testid="stop-test" onclick={() => typeTests.stop()}>Stop</button>
+    <button
+      type="button"
+      class="btn large"
+      data-testid="stop-test"
+      onclick={() => typeTests.stop()}
+    >
+      Stop
+    </button>
   {:else if invalid === undefined}
-    <button type="button" class="btn main" data-testid="run-test" onclick={() => void typeTests.run(request)}>
+    <button
+      type="button"
+      class="btn main"
+      data-testid="run-test"
+      onclick={() => void typeTests.run(request)}
+    >
       <Icon name="retry" size={14} />Reload and run again
     </button>
   {/if}
@@ -82,7 +105,8 @@
 
 {#if playground.isStandalone}
   <PageHeader tone="unknown" title="Resource libraries cannot run in a browser">
-    Start a lab with <code>cluster demo</code> and open this page in the lab's dashboard. Alternatively, run
+    Start a lab with <code>cluster demo</code> and open this page in the lab's dashboard.
+    Alternatively, run
     <code>cluster arbitration test LIBRARY --type '{type}'</code>.
   </PageHeader>
 {:else}
@@ -100,20 +124,30 @@
     </PageHeader>
   {:else if finding !== null}
     {@const { Invariant: invariant } = finding.Violation}
-    <PageHeader tone="bad" title="{type} is unsafe: {INVARIANTS[invariant]?.[1] ?? invariant}" {actions}>
+    <PageHeader
+      tone="bad"
+      title="{type} is unsafe: {INVARIANTS[invariant]?.[1] ?? invariant}"
+      {actions}
+    >
       {#if seed === undefined}
-        The violation occurred in <b>{report.Broken[invariant]} of {runs(report.Runs)}</b>, for example with
+        The violation occurred in <b>{report.Broken[invariant]} of {runs(report.Runs)}</b>, for
+        example with
         <a href={withQuery({ seed: finding.Seed })}>seed {finding.Seed}</a>.
       {:else}
-        Seed {seed} reproduces the violation. <a href={withQuery({ seed: null })}>Test with {runs(seeds)}</a>.
+        Seed {seed} reproduces the violation.
+        <a href={withQuery({ seed: null })}>Test with {runs(seeds)}</a>.
       {/if}
       {#if report.Consequence !== null}
         {@const { TwoHostsMs: twiceMs, IsSafeWithEpochs: isSafe } = report.Consequence}
         Without fencing,
-        <b>{twiceMs > 0 ? `a role ran on two nodes for ${formatSpan(twiceMs)}` : 'the cluster split in two'}</b>. With
-        fencing, the same cluster {isSafe ? 'stayed safe' : 'was still unsafe'}.
+        <b>
+          {twiceMs > 0
+            ? `a role ran on two nodes for ${formatSpan(twiceMs)}`
+            : 'the cluster split in two'}
+        </b>. With fencing, the same cluster {isSafe ? 'stayed safe' : 'was still unsafe'}.
       {:else if request.TrustArbitrate}
-        The violation caused no damage in the cluster runs without fencing, but the type is still unsafe.
+        The violation caused no damage in the cluster runs without fencing, but the type is still
+        unsafe.
       {:else}
         The cluster fences its witness as an additional safeguard.
         <a href={withQuery({ fencing: 'off', seed: finding.Seed })}>Try without fencing</a>
@@ -121,7 +155,9 @@
     </PageHeader>
   {:else if seed !== undefined}
     <PageHeader tone="simulated" title="{type}: no violation found with seed {seed}" {actions}>
-      A single run is not conclusive. <a href={withQuery({ seed: null })}>Test with {runs(seeds)}</a>, or try
+      A single run is not conclusive. <a href={withQuery({ seed: null })}>
+        Test with {runs(seeds)}
+      </a>, or try
       <a href={withQuery({ seed: seed + 1 })}>seed {seed + 1}</a>.
     </PageHeader>
   {:else}
@@ -134,11 +170,15 @@
       {seeds < DEFAULT_SEEDS
         ? 'More runs are needed for a reliable result.'
         : 'This result does not prove that the algorithm is safe.'}
-      {#if takeover}When the owner fails, another node takes over after <b>{formatSpan(takeover.MedianMs)}</b>.{/if}
+      {#if takeover}When the owner fails, another node takes over after <b>
+          {formatSpan(takeover.MedianMs)}
+        </b>.{/if}
       {#if limits}
         An owner survives
         <b>
-          {limits.LongestPauseMs === null ? 'every pause tested' : `a pause of ${formatSpan(limits.LongestPauseMs)}`}
+          {limits.LongestPauseMs === null
+            ? 'every pause tested'
+            : `a pause of ${formatSpan(limits.LongestPauseMs)}`}
         </b>, and clocks may drift by
         <b>
           {limits.GreatestDriftPpm === null
@@ -171,12 +211,18 @@
         />
       </span>, with the properties
       <span class="input">
-        <input name="set" aria-label="Private properties" placeholder="NAME=VALUE" value={parameter('set')} />
+        <input
+          name="set"
+          aria-label="Private properties"
+          placeholder="NAME=VALUE"
+          value={parameter('set')}
+        />
       </span>
       <button class="btn">Run</button>
     </form>
     <p class="soft">
-      A <i>seed</i> determines the random faults in a run, so the same seed always produces the same run. An
+      A <i>seed</i> determines the random faults in a run, so the same seed always produces the same
+      run. An
       <i>invariant</i> is a rule that must always hold, such as “the device has at most one owner”.
     </p>
     {#if report !== undefined}
@@ -210,9 +256,9 @@
           <StepList steps={report.Sequence.Steps} origin={0} bind:time />
           {#if report.Sequence.Owners.some((span) => span.Nodes.length > 1 && !span.IsViolation)}
             <p class="panel-note">
-              While a node is paused or waiting for a slow call, it cannot report that it has lost the device. The test
-              gives the node 20 ms to report the loss after it resumes. If the node still claims the device after that
-              time, the test counts it as a second owner.
+              While a node is paused or waiting for a slow call, it cannot report that it has lost
+              the device. The test gives the node 20 ms to report the loss after it resumes. If the
+              node still claims the device after that time, the test counts it as a second owner.
             </p>
           {/if}
         </section>
@@ -252,12 +298,18 @@
                       {@const count = result.Broken[name] ?? 0}
                       <td>
                         <span class="state-label" class:error-text={count > 0}>
-                          <Icon name={count > 0 ? 'cross' : 'check'} size={13} />{count > 0 ? runs(count) : 'passed'}
+                          <Icon name={count > 0 ? 'cross' : 'check'} size={13} />{count > 0
+                            ? runs(count)
+                            : 'passed'}
                         </span>
                       </td>
                     {/each}
-                    <td class="right">{result.Takeover ? formatSpan(result.Takeover.MedianMs) : ''}</td>
-                    <td class="right">{result.Takeover ? formatSpan(result.Takeover.MaxMs) : ''}</td>
+                    <td class="right">
+                      {result.Takeover ? formatSpan(result.Takeover.MedianMs) : ''}
+                    </td>
+                    <td class="right">
+                      {result.Takeover ? formatSpan(result.Takeover.MaxMs) : ''}
+                    </td>
                   </tr>
                 {/each}
               </tbody>
@@ -266,9 +318,9 @@
         {/if}
         {#if !sim.isActive}<TypeChooser label="Add" query={{ seeds }} />{/if}
         <p class="panel-note">
-          The test uses up to three nodes and calls every entry point. It also injects crashes, reboots, pauses, slow
-          calls, failed calls, storage disconnections and clock drift. Passing the test does not prove that an algorithm
-          is safe.
+          The test uses up to three nodes and calls every entry point. It also injects crashes,
+          reboots, pauses, slow calls, failed calls, storage disconnections and clock drift. Passing
+          the test does not prove that an algorithm is safe.
         </p>
       </section>
     </div>

@@ -1,4 +1,7 @@
-/** A sequence diagram as Rust makes it (wolfden-sim/src/arbitration/sequence.rs), and where its parts stand. Times are ms. */
+/**
+ * A sequence diagram as Rust makes it (wolfden-sim/src/arbitration/sequence.rs), and where its
+ * parts stand. Times are ms.
+ */
 import type { SimulatorSchemas } from '../../api/types';
 
 export interface Interval {
@@ -32,14 +35,17 @@ export interface TimeScale {
 
 /** A linear scale, except that moments too close to tell apart are drawn a minimal gap apart. */
 export function timeScale(sequence: Sequence, width: number): TimeScale {
-  const moments = [...sequence.Steps, ...sequence.Calls.filter((call) => !call.IsRoutine)].map(({ At }) => At);
-  const times = [...new Set([sequence.From, Math.max(sequence.To, sequence.From + 1), ...moments])].sort(
-    (a, b) => a - b,
+  const moments = [...sequence.Steps, ...sequence.Calls.filter((call) => !call.IsRoutine)].map(
+    ({ At }) => At,
   );
+  const times = [
+    ...new Set([sequence.From, Math.max(sequence.To, sequence.From + 1), ...moments]),
+  ].sort((a, b) => a - b);
   const gaps = times.slice(1).map((To, i) => ({ From: times[i] ?? To, To }));
   const length = (gap: Interval) => gap.To - gap.From;
   const minGap = Math.min(MIN_GAP, (MAX_STRETCHED_SHARE * width) / gaps.length);
-  // From the shortest on, a gap is stretched as long as the scale of the others would make it too narrow.
+  // From the shortest on, a gap is stretched as long as the scale of the others would make it too
+  // narrow.
   let [freeWidth, freeTime] = [width, gaps.reduce((sum, gap) => sum + length(gap), 0)];
   for (const gap of gaps.toSorted((a, b) => length(a) - length(b))) {
     if ((length(gap) * freeWidth) / freeTime >= minGap) break;
@@ -55,13 +61,20 @@ export function timeScale(sequence: Sequence, width: number): TimeScale {
     if (last?.To === gap.From) last.To = gap.To;
     else stretched.push({ ...gap });
   }
-  return { x: (at) => interpolate(times, positions, at), time: (x) => interpolate(positions, times, x), stretched };
+  return {
+    x: (at) => interpolate(times, positions, at),
+    time: (x) => interpolate(positions, times, x),
+    stretched,
+  };
 }
 
 function interpolate(inputs: number[], outputs: number[], value: number): number {
   const index = inputs.findIndex((input) => input >= value);
   if (index <= 0) return outputs.at(index) ?? 0;
-  const [[from = 0, to = 1], [start = 0, end = 0]] = [inputs.slice(index - 1), outputs.slice(index - 1)];
+  const [[from = 0, to = 1], [start = 0, end = 0]] = [
+    inputs.slice(index - 1),
+    outputs.slice(index - 1),
+  ];
   return start + ((value - from) / (to - from)) * (end - start);
 }
 
@@ -72,7 +85,10 @@ export interface Arrow {
   label: { side: 'left' | 'right'; width: number } | null;
 }
 
-/** The arrows of one node. Routine calls are thinned where they would merge, and only the first of a series is labelled. */
+/**
+ * The arrows of one node. Routine calls are thinned where they would merge, and only the first of a
+ * series is labelled.
+ */
 export function placeArrows(calls: readonly Call[], scale: TimeScale, width: number): Arrow[] {
   const arrows: Arrow[] = [];
   for (const call of calls) {
@@ -95,19 +111,33 @@ export function placeArrows(calls: readonly Call[], scale: TimeScale, width: num
 
 const NUMBER_WIDTH = 1.25;
 
-/** The numbers of the steps on the axis, moved apart where they would overlap. Words that would collide are dropped. */
-export function placeSteps(steps: readonly Step[], scale: TimeScale, width: number): { x: number; label: string }[] {
+/**
+ * The numbers of the steps on the axis, moved apart where they would overlap. Words that would
+ * collide are dropped.
+ */
+export function placeSteps(
+  steps: readonly Step[],
+  scale: TimeScale,
+  width: number,
+): { x: number; label: string }[] {
   const xs: number[] = [];
-  for (const step of steps) xs.push(Math.max(scale.x(step.At), (xs.at(-1) ?? -Infinity) + NUMBER_WIDTH));
+  for (const step of steps)
+    xs.push(Math.max(scale.x(step.At), (xs.at(-1) ?? -Infinity) + NUMBER_WIDTH));
   for (let i = xs.length - 1; i >= 0; i--)
     xs[i] = Math.min(xs[i] ?? 0, (xs[i + 1] ?? width + NUMBER_WIDTH) - NUMBER_WIDTH);
   return steps.map(({ Label }, i) => {
     const x = xs[i] ?? 0;
-    return { x, label: (xs[i + 1] ?? width + NUMBER_WIDTH) - x >= textWidth(Label) + NUMBER_WIDTH / 2 ? Label : '' };
+    return {
+      x,
+      label:
+        (xs[i + 1] ?? width + NUMBER_WIDTH) - x >= textWidth(Label) + NUMBER_WIDTH / 2 ? Label : '',
+    };
   });
 }
 
 /** As `+2.041`, in seconds. */
-export const formatOffset = (ms: number): string => `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(3)}`;
+export const formatOffset = (ms: number): string =>
+  `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(3)}`;
 
-export const formatSpan = (ms: number): string => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(2)} s`);
+export const formatSpan = (ms: number): string =>
+  ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(2)} s`;

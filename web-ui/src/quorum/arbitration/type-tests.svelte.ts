@@ -1,4 +1,7 @@
-/** Runs of `cluster arbitration test`, which a lab makes in a process of its own. Their reports last as long as the page. */
+/**
+ * Runs of `cluster arbitration test`, which a lab makes in a process of its own. Their reports last
+ * as long as the page.
+ */
 import { errorText } from '../../api/error-text';
 import { parseJson, Refusal, streamEvents } from '../../api/client';
 import type { Sequence } from './sequence';
@@ -66,7 +69,10 @@ class TypeTests {
   async #fetchReport(body: TestRequest, signal: AbortSignal): Promise<TestReport> {
     for (;;) {
       try {
-        for await (const { kind, data } of streamEvents({ method: 'POST', path: '/arbitration/test', body }, signal)) {
+        for await (const { kind, data } of streamEvents(
+          { method: 'POST', path: '/arbitration/test', body },
+          signal,
+        )) {
           if (kind === 'report') return data as TestReport;
           if (kind === 'failed') throw new Error(failureText(String(data)));
           if (/^\d+ of \d+ /.test(String(data))) this.progress = String(data);

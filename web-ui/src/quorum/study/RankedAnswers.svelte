@@ -5,7 +5,8 @@
   import SaveRuns from './SaveRuns.svelte';
   import { formatRate, type Conclusion, type Design, type StudyRun } from './study-run.svelte';
 
-  let { design, conclusion, run }: { design: Design; conclusion: Conclusion; run: StudyRun } = $props();
+  let { design, conclusion, run }: { design: Design; conclusion: Conclusion; run: StudyRun } =
+    $props();
 
   /** Today's values are shown beside this many of the best. */
   const SHOWN_ANSWERS = 4;
@@ -13,7 +14,9 @@
 </script>
 
 {#snippet excess(isAccepted: boolean)}
-  {#if !isAccepted}<Icon name="cross" size={12} /><span class="sr-only">may exceed the limit:</span>{/if}
+  {#if !isAccepted}<Icon name="cross" size={12} /><span class="sr-only">
+      may exceed the limit:
+    </span>{/if}
 {/snippet}
 
 <section class="panel">
@@ -34,13 +37,18 @@
     <table class="table">
       <thead>
         <tr>
-          <th>Rank</th><th>Configuration</th><th>Single points of failure</th><th class="right">Outage</th>
+          <th>Rank</th><th>Configuration</th><th>Single points of failure</th><th class="right">
+            Outage
+          </th>
           <th class="right">False failovers per year</th>
         </tr>
       </thead>
       <tbody>
         {#each conclusion.Answers as answer, index (index)}
-          {@const { Label, Fatal } = design.Placements[answer.Placement] ?? { Label: '', Fatal: [] }}
+          {@const { Label, Fatal } = design.Placements[answer.Placement] ?? {
+            Label: '',
+            Fatal: [],
+          }}
           {@const { Value: value, Interval: interval } = answer.FalseFailoversPerYear}
           {#if showsAll || index < SHOWN_ANSWERS || answer.IsCurrent}
             <tr
@@ -75,7 +83,9 @@
                   {value > 0 ? formatRate(value) : 'none seen'}
                   {#if interval !== null}
                     <small>
-                      ({value > 0 ? interval.map(formatRate).join(' to ') : `below ${formatRate(interval[1])}`})
+                      ({value > 0
+                        ? interval.map(formatRate).join(' to ')
+                        : `below ${formatRate(interval[1])}`})
                     </small>
                   {/if}
                 </span>
@@ -87,8 +97,7 @@
     </table>
   </ScrollRegion>
   <p class="panel-note">
-    A configuration meets a limit only if every value in the range shown in brackets meets that limit. {conclusion.Assumptions.join(
-      ' ',
-    )}
+    A configuration meets a limit only if every value in the range shown in brackets meets that
+    limit. {conclusion.Assumptions.join(' ')}
   </p>
 </section>

@@ -21,7 +21,9 @@
   const runs = $derived(router.query.get('runs') ?? DEFAULTS.runs);
   const parameters = $derived(vary.split(';').flatMap((part) => part.trim() || []));
   const command = $derived(
-    ['cluster study FILE', ...parameters.map((one) => `--vary '${one}'`), `--runs ${runs}`].join(' '),
+    ['cluster study FILE', ...parameters.map((one) => `--vary '${one}'`), `--runs ${runs}`].join(
+      ' ',
+    ),
   );
   const [head = [], ...rows] = $derived(run.results?.Table ?? []);
 
@@ -56,14 +58,15 @@
 
 {#if text === ''}
   <PageHeader tone="unknown" title="No scenario is open" {actions}>
-    <a href="#/learn">Open or write a scenario</a>, then return to this page. You can then choose a property, link
-    setting or duration to vary. The study runs the scenario with many seeds for each value.
+    <a href="#/learn">Open or write a scenario</a>, then return to this page. You can then choose a
+    property, link setting or duration to vary. The study runs the scenario with many seeds for each
+    value.
   </PageHeader>
 {:else}
   <PageHeader tone="simulated" icon="question" title="A study of “{sim.title}”" {actions}>
     {run.statusText}
-    {#if run.results?.Failure}Some runs stopped early because a scenario line failed. Their partial results are
-      included. Error: {run.results.Failure}{/if}
+    {#if run.results?.Failure}Some runs stopped early because a scenario line failed. Their partial
+      results are included. Error: {run.results.Failure}{/if}
   </PageHeader>
   <div class="page-body">
     <section class="panel" aria-label="Study" data-testid="study" data-complete={run.isComplete}>
@@ -74,10 +77,14 @@
         </p>
         {#if run.planProblem === null}
           <p {id}>
-            Separate parameters with semicolons, as in <code>CrossSiteThreshold=10,20,40; loss A B=0..20%:5</code>.
+            Separate parameters with semicolons, as in <code>
+              CrossSiteThreshold=10,20,40; loss A B=0..20%:5
+            </code>.
           </p>
         {:else}
-          <p class="error-text" {id} role="alert" data-testid="study-problem">{run.planProblem.Problem}</p>
+          <p class="error-text" {id} role="alert" data-testid="study-problem">
+            {run.planProblem.Problem}
+          </p>
         {/if}
       </div>
       <StudyPlots {run} />

@@ -1,4 +1,7 @@
-<!-- The sites of a studied cluster with their nodes, where the witness stands, and where it is advised to. -->
+<!--
+  The sites of a studied cluster with their nodes, where the witness stands, and where it is advised
+  to.
+-->
 <script lang="ts">
   import { nodeColour } from '../../timeline/lane-layout';
   import type { Design } from './study-run.svelte';

@@ -17,16 +17,26 @@
 
 <nav aria-label="Study subject">
   {#if hasCluster}
-    <a href="#/quorum/studies" aria-current={name === undefined ? 'true' : undefined}>This cluster</a>
+    <a href="#/quorum/studies" aria-current={name === undefined ? 'true' : undefined}>
+      This cluster
+    </a>
   {/if}
   {#each [...EXAMPLES, { name: 'scenario', title: 'Current scenario' }] as one (one.name)}
-    <a href={href(['quorum', 'studies', one.name])} aria-current={one.name === name ? 'true' : undefined}>
+    <a
+      href={href(['quorum', 'studies', one.name])}
+      aria-current={one.name === name ? 'true' : undefined}
+    >
       {one.title}
     </a>
   {/each}
 </nav>
 {#if run !== null}
-  <button type="button" class="btn" data-testid="run-study" onclick={() => (run.isRunning ? run.stop() : onStart())}>
+  <button
+    type="button"
+    class="btn"
+    data-testid="run-study"
+    onclick={() => (run.isRunning ? run.stop() : onStart())}
+  >
     {run.isRunning ? 'Stop' : 'Run again'}
   </button>
 {/if}

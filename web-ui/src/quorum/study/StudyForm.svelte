@@ -1,4 +1,7 @@
-<!-- The plan and the limits of a study, as sentences with fields. Their values are kept in the address. -->
+<!--
+  The plan and the limits of a study, as sentences with fields. Their values are kept in the
+  address.
+-->
 <script lang="ts" module>
   import type { Values } from './study-run.svelte';
 
@@ -16,7 +19,10 @@
   const NAMES = ['Property', 'Subject'];
   const WHOLE_NUMBERS = ['From', 'To', 'Runs'];
 
-  /** The values that a query gives. A text that is no fitting number becomes 0, which Rust refuses at its field. */
+  /**
+   * The values that a query gives. A text that is no fitting number becomes 0, which Rust refuses
+   * at its field.
+   */
   export function readValues(fields: Record<string, string>, query: URLSearchParams): Values {
     const values: Values = {};
     for (const [field, name] of Object.entries(fields)) {
@@ -45,7 +51,12 @@
     router.setQuery({ [PARAMETERS[field]]: text.trim() || null });
 </script>
 
-{#snippet number(field: keyof typeof PARAMETERS, label: string, usual: number | undefined, unit = '')}
+{#snippet number(
+  field: keyof typeof PARAMETERS,
+  label: string,
+  usual: number | undefined,
+  unit = '',
+)}
   {@const isInvalid = problem?.Field === field}
   <span class="input" class:invalid={isInvalid}>
     <input
@@ -66,7 +77,8 @@
       <select
         aria-label="Property to vary"
         value={design?.Property}
-        onchange={(event) => router.setQuery({ [PLAN.Property]: event.currentTarget.value, from: null, to: null })}
+        onchange={(event) =>
+          router.setQuery({ [PLAN.Property]: event.currentTarget.value, from: null, to: null })}
       >
         {#each design?.Properties ?? [] as name (name)}<option value={name}>{name}</option>{/each}
       </select>
@@ -80,15 +92,21 @@
         value={design?.Subject}
         onchange={(event) => set('Subject', event.currentTarget.value)}
       >
-        {#each design?.Subjects ?? [] as { Name } (Name)}<option value={Name}>{subjectKind}{Name}</option>{/each}
+        {#each design?.Subjects ?? [] as { Name } (Name)}<option value={Name}>
+            {subjectKind}{Name}
+          </option>{/each}
       </select>
     </span>
     can fail, and that its network drops out
     {@render number('DropoutsPerDay', 'Dropouts per day', design?.DropoutsPerDay)} times a day, for
-    {@render number('MeanDropoutS', 'Mean dropout duration', design?.MeanDropoutS, 's')} on average. Accept up to
+    {@render number('MeanDropoutS', 'Mean dropout duration', design?.MeanDropoutS, 's')} on average. Accept
+    up to
     {@render number('OutageS', 'Longest outage', conclusion?.OutageLimitS, 's')} of downtime and
-    {@render number('FalseFailoversPerYear', 'False failovers per year', conclusion?.RateLimitPerYear)} false failovers per
-    year.
+    {@render number(
+      'FalseFailoversPerYear',
+      'False failovers per year',
+      conclusion?.RateLimitPerYear,
+    )} false failovers per year.
   </p>
   {#if problem !== null}
     <p class="error-text" {id} role="alert" data-testid="study-problem">

@@ -1,4 +1,7 @@
-<!-- The study of heartbeats, with the advice and the validation beside it: for the cluster that is shown, or for an example. -->
+<!--
+  The study of heartbeats, with the advice and the validation beside it: for the cluster that is
+  shown, or for an example.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { setClusterProperty } from '../../api/actions';
@@ -23,9 +26,12 @@
 
   let { name, hasCluster }: { name: string | undefined; hasCluster: boolean } = $props();
 
-  const example = $derived(name === undefined && !hasCluster ? EXAMPLES[0] : EXAMPLES.find((one) => one.name === name));
+  const example = $derived(
+    name === undefined && !hasCluster ? EXAMPLES[0] : EXAMPLES.find((one) => one.name === name),
+  );
   const exists = $derived(name === undefined || example !== undefined);
-  const source = () => (example === undefined ? shownSource() : Promise.resolve(scenarioSource(example.text)));
+  const source = () =>
+    example === undefined ? shownSource() : Promise.resolve(scenarioSource(example.text));
   /** As text, so that a change of the limits alone does not start the runs again. */
   const plan = $derived(JSON.stringify(readValues(PLAN, router.query)));
   const run = $derived.by(() => (void example, new StudyRun()));
@@ -51,12 +57,19 @@
   const design = $derived(run.design);
   const conclusion = $derived(run.results?.Conclusion ?? null);
   const isConcluded = $derived(run.isComplete && run.limitProblem === null);
-  const advised = $derived(isConcluded && conclusion?.IsAdvised ? conclusion.Answers[0] : undefined);
+  const advised = $derived(
+    isConcluded && conclusion?.IsAdvised ? conclusion.Answers[0] : undefined,
+  );
   const change = $derived(
-    design && advised && advised.Value !== design.Current ? setClusterProperty(design.Property, advised.Value) : null,
+    design && advised && advised.Value !== design.Current
+      ? setClusterProperty(design.Property, advised.Value)
+      : null,
   );
 
-  /** The usual drop-out and limit follow the cluster's heartbeats, so they are kept as they were before the change. */
+  /**
+   * The usual drop-out and limit follow the cluster's heartbeats, so they are kept as they were
+   * before the change.
+   */
   function studyAgain(): void {
     const isPlanKept = router.query.has(PLAN.MeanDropoutS);
     router.setQuery({
@@ -74,10 +87,18 @@
 </script>
 
 {#snippet actions()}
-  <StudyActions name={example?.name ?? name} {hasCluster} run={exists ? run : null} onStart={start} />
+  <StudyActions
+    name={example?.name ?? name}
+    {hasCluster}
+    run={exists ? run : null}
+    onStart={start}
+  />
 {/snippet}
 {#snippet changes()}
-  {#if design?.AreSubjectsSites}<SiteMap {design} isMoveAdvised={(advised?.Placement ?? 0) > 0} />{/if}
+  {#if design?.AreSubjectsSites}<SiteMap
+      {design}
+      isMoveAdvised={(advised?.Placement ?? 0) > 0}
+    />{/if}
   {#if change !== null}
     {#if example === undefined}
       <ActionButton
@@ -115,9 +136,8 @@
       {conclusion.Text}
     {:else}
       {#if run.isRunning}
-        A long timeout delays recovery. A short timeout can mistake a network glitch for a crash and cause a <b>
-          false failover
-        </b>.
+        A long timeout delays recovery. A short timeout can mistake a network glitch for a crash and
+        cause a <b> false failover </b>.
       {/if}
       {run.statusText}
     {/if}
@@ -131,7 +151,11 @@
     {/if}
     <div class="columns" style:--split="minmax(0, 1.9fr) minmax(0, 1fr)">
       <div class="tables">
-        {#if design !== null && conclusion !== null}<RankedAnswers {design} {conclusion} {run} />{/if}
+        {#if design !== null && conclusion !== null}<RankedAnswers
+            {design}
+            {conclusion}
+            {run}
+          />{/if}
         {#key example}<AdvicePanel {source} />{/key}
       </div>
       <FindingsPanel run={validation} title="Validation" onWatch={watch} />

@@ -1,4 +1,7 @@
-<!-- The plots of a study. The simulator draws them (wolfden-analysis/src/report/plot.rs) for the width that they have here. -->
+<!--
+  The plots of a study. The simulator draws them (wolfden-analysis/src/report/plot.rs) for the width
+  that they have here.
+-->
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { StudyRun } from './study-run.svelte';

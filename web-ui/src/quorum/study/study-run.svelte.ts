@@ -74,7 +74,8 @@ export class StudyRun {
   /** Shows the same runs with other limits, or in plots of another width. */
   setView(changes: { limits?: Values; width?: number }): void {
     this.#view = { ...this.#view, ...changes };
-    if (this.progress.Done > 0) this.#fetchResults().catch((error: unknown) => (this.problem = errorText(error)));
+    if (this.progress.Done > 0)
+      this.#fetchResults().catch((error: unknown) => (this.problem = errorText(error)));
   }
 
   async #fetchResults(): Promise<void> {
@@ -105,7 +106,8 @@ export class StudyRun {
     const { Done, Total } = this.progress;
     if (this.isRunning) return Total === 0 ? 'Building the cluster.' : `${Done} of ${Total} runs.`;
     if (this.problem !== null) return this.problem;
-    if ((this.planProblem ?? this.limitProblem) !== null) return 'One of the study settings is invalid.';
+    if ((this.planProblem ?? this.limitProblem) !== null)
+      return 'One of the study settings is invalid.';
     return this.isComplete
       ? `${Total} simulated runs completed.`
       : `The study was stopped after ${Done} of ${Total} runs.`;

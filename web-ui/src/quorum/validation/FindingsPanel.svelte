@@ -22,7 +22,9 @@
     'Validate Heartbeat Settings': ['Study', '#/quorum/studies'],
   };
   const findings = $derived([...run.findings('Failed'), ...run.findings('Warning')]);
-  const passedCount = $derived(run.report?.Tests.filter((test) => test.Outcome === 'Success').length ?? 0);
+  const passedCount = $derived(
+    run.report?.Tests.filter((test) => test.Outcome === 'Success').length ?? 0,
+  );
 </script>
 
 <section class="panel" data-testid="findings">
@@ -40,7 +42,10 @@
     {/if}
   </header>
   {#if run.report === null}
-    <p>{run.problem ?? (run.isRunning ? 'Simulating each fault on a copy of the cluster…' : 'Not validated.')}</p>
+    <p>
+      {run.problem ??
+        (run.isRunning ? 'Simulating each fault on a copy of the cluster…' : 'Not validated.')}
+    </p>
   {:else}
     <ul class="findings">
       {#each findings as { Outcome, Text, Lines, test }, i (i)}
@@ -55,7 +60,12 @@
           {/if}
         </li>
       {/each}
-      <li><Icon name="check" size={14} /><b>{passedCount} {passedCount === 1 ? 'test' : 'tests'} passed.</b></li>
+      <li>
+        <Icon name="check" size={14} /><b>
+          {passedCount}
+          {passedCount === 1 ? 'test' : 'tests'} passed.
+        </b>
+      </li>
     </ul>
   {/if}
 </section>

@@ -16,7 +16,10 @@
   const run = new ValidationRun();
   const start = () => void run.start(shownSource, shownStatus);
   const isKnown = $derived(cluster.snapshot !== null);
-  const [failed, warnings] = $derived([run.findings('Failed').length, run.findings('Warning').length]);
+  const [failed, warnings] = $derived([
+    run.findings('Failed').length,
+    run.findings('Warning').length,
+  ]);
 
   $effect(() => {
     if (isKnown) untrack(start);
@@ -28,7 +31,12 @@
 </script>
 
 {#snippet actions()}
-  <button type="button" class="btn large" data-testid="validate" onclick={() => (run.isRunning ? run.stop() : start())}>
+  <button
+    type="button"
+    class="btn large"
+    data-testid="validate"
+    onclick={() => (run.isRunning ? run.stop() : start())}
+  >
     {run.isRunning ? 'Stop' : 'Validate again'}
   </button>
 {/snippet}

@@ -12,7 +12,10 @@ export function shownStatus(): LiveStatus {
   };
 }
 
-/** Plays a fault on the board: on a copy of the live cluster, or in the simulation at its present time. */
+/**
+ * Plays a fault on the board: on a copy of the live cluster, or in the simulation at its present
+ * time.
+ */
 export function watchFault(lines: string[]): void {
   router.go('#/');
   void (sim.isActive ? sim.addFault(lines, sim.now) : sim.whatIf(lines));

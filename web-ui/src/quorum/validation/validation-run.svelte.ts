@@ -31,11 +31,16 @@ export class ValidationRun {
 
   /** The findings with this outcome, each with the name of its test. */
   findings(outcome: Outcome): (Finding & { test: string })[] {
-    const all = (this.report?.Tests ?? []).flatMap((test) => test.Findings.map((one) => ({ ...one, test: test.Name })));
+    const all = (this.report?.Tests ?? []).flatMap((test) =>
+      test.Findings.map((one) => ({ ...one, test: test.Name })),
+    );
     return all.filter((finding) => finding.Outcome === outcome);
   }
 
-  async start(source: () => Promise<ClusterSource>, status: () => LiveStatus | null): Promise<void> {
+  async start(
+    source: () => Promise<ClusterSource>,
+    status: () => LiveStatus | null,
+  ): Promise<void> {
     this.stop();
     const engine = (this.#engine = new QuorumEngine());
     [this.progress, this.problem, this.isRunning] = [null, null, true];

@@ -1,4 +1,6 @@
-<!-- The current timeline and its branches. The selected branch is drawn below it on the same axis. -->
+<!--
+  The current timeline and its branches. The selected branch is drawn below it on the same axis.
+-->
 <script lang="ts">
   import { summarizeTimeline, divergence, describeActions } from '../timeline-branches';
   import { sim } from '../sim.svelte';
@@ -6,15 +8,20 @@
 
   const compared = $derived(sim.comparedBranch);
   /** Where the current timeline diverges from the compared (or latest) branch. */
-  const current = $derived(divergence(sim.actions, (compared ?? sim.branches.at(-1))?.actions ?? []));
+  const current = $derived(
+    divergence(sim.actions, (compared ?? sim.branches.at(-1))?.actions ?? []),
+  );
   const formatOffset = (ms: number) => `+${(ms / 1000).toFixed(2)} s`;
 </script>
 
 {#if sim.branches.length > 0 && sim.timeline !== null}
   <section class="branches" aria-label="Branches" data-testid="branches">
-    <span class="soft">{Number.isFinite(current.at) ? `From ${formatOffset(current.at)}` : 'Branches'}</span>
+    <span class="soft">
+      {Number.isFinite(current.at) ? `From ${formatOffset(current.at)}` : 'Branches'}
+    </span>
     <span class="one">
-      <i></i><b>{describeActions(current)}</b> <span>{summarizeTimeline(sim.timeline, current.at)}</span>
+      <i></i><b>{describeActions(current)}</b>
+      <span>{summarizeTimeline(sim.timeline, current.at)}</span>
     </span>
     {#each sim.branches as branch (branch.id)}
       {@const difference = divergence(branch.actions, sim.actions)}

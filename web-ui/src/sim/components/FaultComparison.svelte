@@ -1,4 +1,7 @@
-<!-- Compares the suggested faults: whether quorum survives, where the roles go, and the longest outage. -->
+<!--
+  Compares the suggested faults: whether quorum survives, where the roles go, and the longest
+  outage.
+-->
 <script lang="ts">
   import type { Forecast, GroupForecast } from '../forecast';
   import { describeFault } from '../suggested-faults';
@@ -21,13 +24,18 @@
   /** The role that is away for longest. */
   const slowest = (forecast: Forecast): GroupForecast | undefined =>
     forecast.Groups.toSorted((a, b) => (b.Outage?.MaxMs ?? 0) - (a.Outage?.MaxMs ?? 0))[0];
-  const outages = (forecast: Forecast) => (slowest(forecast)?.Samples ?? []).flatMap((run) => run.LengthMs ?? []);
+  const outages = (forecast: Forecast) =>
+    (slowest(forecast)?.Samples ?? []).flatMap((run) => run.LengthMs ?? []);
   const maxMs = $derived(Math.max(500, ...forecasts.flatMap(outages)) * 1.08);
-  const step = $derived(1000 * (TICK_STEPS_S.find((seconds) => maxMs / (1000 * seconds) <= MAX_TICKS) ?? 300));
+  const step = $derived(
+    1000 * (TICK_STEPS_S.find((seconds) => maxMs / (1000 * seconds) <= MAX_TICKS) ?? 300),
+  );
   const ticks = $derived(Array.from({ length: Math.floor(maxMs / step) + 1 }, (_, i) => i * step));
   const x = (ms: number) => `${(100 * ms) / maxMs}%`;
-  const describeMove = ({ Name, To }: GroupForecast) => `${Name}: ${To.map(({ Node }) => Node ?? 'down').join(' or ')}`;
-  const describeMoves = (forecast: Forecast) => forecast.Groups.map(describeMove).join(', ') || 'nothing moves';
+  const describeMove = ({ Name, To }: GroupForecast) =>
+    `${Name}: ${To.map(({ Node }) => Node ?? 'down').join(' or ')}`;
+  const describeMoves = (forecast: Forecast) =>
+    forecast.Groups.map(describeMove).join(', ') || 'nothing moves';
 </script>
 
 {#if current !== null && forecasts.length > 1}
@@ -36,7 +44,9 @@
       <h2>Fault comparison</h2>
       <span class="soft">each mark is the slowest role's recovery time in one run</span>
       <span class="axis" aria-hidden="true">
-        {#each ticks as tick (tick)}<i style:left={x(tick)}>{tick === 0 ? '0' : `${tick / 1000} s`}</i>{/each}
+        {#each ticks as tick (tick)}<i style:left={x(tick)}>
+            {tick === 0 ? '0' : `${tick / 1000} s`}
+          </i>{/each}
       </span>
     </header>
     <ul>

@@ -1,4 +1,7 @@
-<!-- A forecast above a role's lane, on the same axis: a line for its outage, and a stroke where each run's ended. -->
+<!--
+  A forecast above a role's lane, on the same axis: a line for its outage, and a stroke where each
+  run's ended.
+-->
 <script lang="ts">
   import { timeline } from '../../stores/timeline.svelte';
   import { forecasts } from '../forecasts.svelte';
@@ -21,14 +24,19 @@
   const role = $derived(shown?.forecast.Groups.find((candidate) => candidate.Name === group));
   const samples = $derived(role?.Samples ?? []);
   const x = (ms: number) => 100 * Math.max(0, Math.min(1, timeline.axis.x((shown?.at ?? 0) + ms)));
-  const ends = $derived(samples.flatMap(({ StartMs, LengthMs }) => (LengthMs === null ? [] : [x(StartMs + LengthMs)])));
+  const ends = $derived(
+    samples.flatMap(({ StartMs, LengthMs }) => (LengthMs === null ? [] : [x(StartMs + LengthMs)])),
+  );
   const left = $derived(x(Math.min(...samples.map((sample) => sample.StartMs))));
   const right = $derived(Math.min(100, ...ends));
   const range = $derived(role?.Outage?.Text ?? 'no recovery');
-  const fits = (text: string, percent: number) => (percent * width) / 100 > text.length * LETTER_PX + PADDING_PX;
+  const fits = (text: string, percent: number) =>
+    (percent * width) / 100 > text.length * LETTER_PX + PADDING_PX;
   const label = $derived(`forecast ${range}`);
   /** The label stands on the line if it fits there, and otherwise after the strokes. */
-  const isInside = $derived(fits(label, right - left) || !fits(label, 100 - Math.max(right, ...ends)));
+  const isInside = $derived(
+    fits(label, right - left) || !fits(label, 100 - Math.max(right, ...ends)),
+  );
 </script>
 
 {#if role !== undefined && samples.length > 0 && Math.max(right, ...ends) > left}
@@ -61,7 +69,8 @@
     position: absolute;
     inset-block: 0;
     border-left: 1.5px solid;
-    background: repeating-linear-gradient(90deg, currentColor 0 3px, transparent 3px 5px) center / 100% 1px no-repeat;
+    background: repeating-linear-gradient(90deg, currentColor 0 3px, transparent 3px 5px) center /
+      100% 1px no-repeat;
   }
   .range {
     position: absolute;

@@ -8,4 +8,6 @@
   const at = $derived(range === '' ? -1 : group.Text.lastIndexOf(range));
 </script>
 
-{#if at < 0}{group.Text}{:else}{group.Text.slice(0, at)}<b>{range}</b>{group.Text.slice(at + range.length)}{/if}
+{#if at < 0}{group.Text}{:else}{group.Text.slice(0, at)}<b>{range}</b>{group.Text.slice(
+    at + range.length,
+  )}{/if}

@@ -1,4 +1,7 @@
-<!-- A forecast with its assumptions. In a simulation it is the answer; beside a real incident it has its verdict. -->
+<!--
+  A forecast with its assumptions. In a simulation it is the answer; beside a real incident it has
+  its verdict.
+-->
 <script lang="ts">
   import { timeline } from '../../stores/timeline.svelte';
   import { formatTime } from '../../ui/format';
@@ -28,10 +31,17 @@
 {#if forecast !== null}
   <!-- The panel can scroll, so the keyboard must be able to focus it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <section class="panel" tabindex="0" aria-label="Forecast" data-testid="forecast" data-verdict={verdict?.Kind}>
+  <section
+    class="panel"
+    tabindex="0"
+    aria-label="Forecast"
+    data-testid="forecast"
+    data-verdict={verdict?.Kind}
+  >
     <header>
       <h2 class:wrong={verdict?.Kind === 'Wrong'}>
-        {#if verdict !== null}<Icon name={ICONS[verdict.Kind]} size={14} />{/if}{verdict?.Title ?? 'Forecast'}
+        {#if verdict !== null}<Icon name={ICONS[verdict.Kind]} size={14} />{/if}{verdict?.Title ??
+          'Forecast'}
       </h2>
       <span class="soft">
         {forecast.Time > 0 ? `made at ${formatTime(forecast.Time)}, ` : ''}from {forecast.Runs}
@@ -50,12 +60,18 @@
       <dt>Expected</dt>
       <dd class="prediction" data-testid="forecast-said">
         {#if forecast.Refusal !== null}<p>{forecast.Refusal}</p>{/if}
-        {#if verdict !== null || forecast.Groups.length === 0}<p>{capitalize(forecast.Summary)}.</p>{/if}
-        {#each forecast.Groups.slice(0, MAX_SHOWN) as group (group.Name)}<p><ForecastSentence {group} /></p>{/each}
+        {#if verdict !== null || forecast.Groups.length === 0}<p>
+            {capitalize(forecast.Summary)}.
+          </p>{/if}
+        {#each forecast.Groups.slice(0, MAX_SHOWN) as group (group.Name)}<p>
+            <ForecastSentence {group} />
+          </p>{/each}
         {#if forecast.Groups.length > MAX_SHOWN}
           <details>
             <summary>{forecast.Groups.length - MAX_SHOWN} more</summary>
-            {#each forecast.Groups.slice(MAX_SHOWN) as group (group.Name)}<p><ForecastSentence {group} /></p>{/each}
+            {#each forecast.Groups.slice(MAX_SHOWN) as group (group.Name)}<p>
+                <ForecastSentence {group} />
+              </p>{/each}
           </details>
         {/if}
       </dd>

@@ -9,7 +9,11 @@
 <section class="sheet" aria-label="Imported cluster" data-testid="dropped">
   <header>
     <div>
-      <h1>{result?.Log == null ? importedFiles.names : `What happened on ${result.Name ?? 'this cluster'}`}</h1>
+      <h1>
+        {result?.Log == null
+          ? importedFiles.names
+          : `What happened on ${result.Name ?? 'this cluster'}`}
+      </h1>
       <p>Your browser read {importedFiles.names} locally. Nothing was uploaded.</p>
     </div>
     <span>
@@ -21,7 +25,14 @@
         >
           Simulate this cluster
         </button>{/if}
-      <button type="button" class="btn" data-testid="dropped-close" onclick={() => importedFiles.close()}>Close</button>
+      <button
+        type="button"
+        class="btn"
+        data-testid="dropped-close"
+        onclick={() => importedFiles.close()}
+      >
+        Close
+      </button>
     </span>
   </header>
   {#if importedFiles.problem !== null}<p class="problem" role="alert" data-testid="dropped-problem">

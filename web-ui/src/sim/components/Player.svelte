@@ -7,7 +7,12 @@
 </script>
 
 <section class="player" aria-label="Playback">
-  <button type="button" class="btn bare" aria-label="Go to start" onclick={() => (sim.pause(), void sim.seek(0))}>
+  <button
+    type="button"
+    class="btn bare"
+    aria-label="Go to start"
+    onclick={() => (sim.pause(), void sim.seek(0))}
+  >
     <Icon name="first" />
   </button>
   <button
@@ -19,10 +24,21 @@
   >
     <Icon name="left" />
   </button>
-  <button type="button" class="btn" data-testid="sim-play" onclick={() => (sim.isPlaying ? sim.pause() : sim.play())}>
+  <button
+    type="button"
+    class="btn"
+    data-testid="sim-play"
+    onclick={() => (sim.isPlaying ? sim.pause() : sim.play())}
+  >
     <Icon name={sim.isPlaying ? 'pause' : 'play'} />{sim.isPlaying ? 'Pause' : 'Play'}
   </button>
-  <button type="button" class="btn bare" aria-label="Next event" data-testid="sim-step" onclick={() => sim.step(1)}>
+  <button
+    type="button"
+    class="btn bare"
+    aria-label="Next event"
+    data-testid="sim-step"
+    onclick={() => sim.step(1)}
+  >
     <Icon name="right" />
   </button>
   <select class="btn" aria-label="Speed" bind:value={sim.speed}>

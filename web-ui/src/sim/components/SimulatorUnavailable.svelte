@@ -7,12 +7,14 @@
 
 {#if simulator.status === 'compiling'}
   <PageHeader title={UNAVAILABLE_TITLES.compiling}>
-    This page will open when the simulator is ready, usually within a few minutes. Meanwhile, you can try a failover on
+    This page will open when the simulator is ready, usually within a few minutes. Meanwhile, you
+    can try a failover on
     <a href="#/">the board</a>.
   </PageHeader>
 {:else if simulator.status === 'failed'}
   <PageHeader tone="bad" title={UNAVAILABLE_TITLES.failed}>
-    The build failed or was interrupted. To try again, run <code>cargo xtask web</code>. The cluster can keep running.
+    The build failed or was interrupted. To try again, run <code>cargo xtask web</code>. The cluster
+    can keep running.
   </PageHeader>
 {:else}
   <PageHeader tone="unknown" title={UNAVAILABLE_TITLES.missing}>

@@ -1,4 +1,7 @@
-<!-- Stands beside a dangerous action, and forecasts it on a copy of the cluster. For other actions it draws nothing. -->
+<!--
+  Stands beside a dangerous action, and forecasts it on a copy of the cluster. For other actions it
+  draws nothing.
+-->
 <script lang="ts">
   import type { Action } from '../../api/actions';
   import { cluster } from '../../stores/cluster.svelte';

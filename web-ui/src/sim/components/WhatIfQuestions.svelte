@@ -1,4 +1,7 @@
-<!-- The suggested what-if questions under the headline, and what the simulator has found about the loss of any one node. -->
+<!--
+  The suggested what-if questions under the headline, and what the simulator has found about the
+  loss of any one node.
+-->
 <script lang="ts">
   import { cluster } from '../../stores/cluster.svelte';
   import Icon from '../../ui/Icon.svelte';
@@ -15,18 +18,22 @@
   /** A simulation keeps the suggestions from its start: each runs on the original copy. */
   const faults = $derived(sim.isActive ? sim.suggestedFaults : suggestFaults(running, allNodes));
   /** The node offered for a follow-up failure. */
-  const nextVictim = $derived(sim.isActive && sim.currentFault !== null && running.length > 1 ? running[0] : undefined);
+  const nextVictim = $derived(
+    sim.isActive && sim.currentFault !== null && running.length > 1 ? running[0] : undefined,
+  );
   const tolerance = $derived.by(() => {
     const result = sim.isActive || cluster.rewoundTo !== null ? null : forecasts.tolerance;
     // It is about the roles that run, and would read as an all-clear while others do not.
     return result?.Critical.length === 0 && unhealthyRoles().length > 0 ? null : result;
   });
-  const isAsked = (lines: string[]) => sim.isActive && sim.currentFault?.texts.join() === lines.join();
+  const isAsked = (lines: string[]) =>
+    sim.isActive && sim.currentFault?.texts.join() === lines.join();
 </script>
 
 {#if simulator.status === 'compiling' || simulator.status === 'failed'}
   <span class="lead">
-    {UNAVAILABLE_TITLES[simulator.status]}, so forecasts are not available yet. <a href="#/learn">Details</a>
+    {UNAVAILABLE_TITLES[simulator.status]}, so forecasts are not available yet.
+    <a href="#/learn">Details</a>
   </span>
 {:else if simulator.isAvailable && faults.length > 0 && (!sim.isActive || sim.isClusterCopy)}
   <span class="lead">What if</span>
@@ -54,7 +61,11 @@
     </button>
   {/if}
   {#if !sim.isActive}
-    <span class="tolerance" class:critical={(tolerance?.Critical.length ?? 0) > 0} data-testid="tolerance">
+    <span
+      class="tolerance"
+      class:critical={(tolerance?.Critical.length ?? 0) > 0}
+      data-testid="tolerance"
+    >
       {#if tolerance !== null}
         <Icon name={tolerance.Critical.length > 0 ? 'warning' : 'check'} size={13} />
         <span title={tolerance.Text}>{tolerance.Text}</span>

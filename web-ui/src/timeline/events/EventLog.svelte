@@ -1,9 +1,17 @@
-<!-- The events, newest first, under a filter that is part of the address. The list can be paused. -->
+<!--
+  The events, newest first, under a filter that is part of the address. The list can be paused.
+-->
 <script lang="ts">
   import { cluster } from '../../stores/cluster.svelte';
   import { LEVELS } from '../../api/types';
   import { router } from '../../stores/router.svelte';
-  import { DEFAULT_FILTER, filterEntries, severity, type HistoryEntry, type EventFilter } from '../event-history';
+  import {
+    DEFAULT_FILTER,
+    filterEntries,
+    severity,
+    type HistoryEntry,
+    type EventFilter,
+  } from '../event-history';
   import { formatTime } from '../../ui/format';
   import EventRow from './EventRow.svelte';
   import EventLogFilter from './EventLogFilter.svelte';
@@ -26,19 +34,28 @@
 
   const source = $derived(frozen ?? cluster.entries);
   const list = $derived(filterEntries(source, filter));
-  const newCount = $derived(frozen === null ? 0 : filterEntries(cluster.entries, filter).length - list.length);
+  const newCount = $derived(
+    frozen === null ? 0 : filterEntries(cluster.entries, filter).length - list.length,
+  );
   /** The latest warning or error, announced to screen readers. */
-  const announced = $derived(cluster.entries.find((entry) => severity(entry.Level) >= severity('Warning')));
+  const announced = $derived(
+    cluster.entries.find((entry) => severity(entry.Level) >= severity('Warning')),
+  );
 
   function toggle(key: string): void {
     const next = new Set(expanded);
     if (!next.delete(key)) next.add(key);
     expanded = next;
   }
-  /** Objects of different kinds may share a name; without a kind, the first that has it is meant. */
+  /**
+   * Objects of different kinds may share a name; without a kind, the first that has it is meant.
+   */
   function findSubject(name: string, kind: string | null): EventFilter['subject'] {
     const named = (['Node', 'Group', 'Resource'] as const).find((known) => known === kind);
-    return { Kind: named ?? (cluster.node(name) ? 'Node' : cluster.group(name) ? 'Group' : 'Resource'), Name: name };
+    return {
+      Kind: named ?? (cluster.node(name) ? 'Node' : cluster.group(name) ? 'Group' : 'Resource'),
+      Name: name,
+    };
   }
   function setFilter({ level, subject, text }: EventFilter): void {
     router.setQuery({
@@ -59,7 +76,9 @@
     onChange={setFilter}
     onTogglePause={() => (frozen = frozen === null ? cluster.entries : null)}
   />
-  <p class="sr-only" aria-live="polite">{announced === undefined ? '' : `${announced.Level}: ${announced.Text}`}</p>
+  <p class="sr-only" aria-live="polite">
+    {announced === undefined ? '' : `${announced.Level}: ${announced.Text}`}
+  </p>
   <ol data-testid="events">
     {#each list.slice(0, limit) as entry (entry.key)}
       <EventRow {entry} isOpen={expanded.has(entry.key)} onToggle={() => toggle(entry.key)} />

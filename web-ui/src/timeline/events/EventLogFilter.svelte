@@ -22,11 +22,15 @@
     { kind: 'Group', names: cluster.groups.map((group) => group.Name) },
     { kind: 'Resource', names: cluster.resources.map((resource) => resource.Name) },
   ]);
-  const selected = $derived(filter.subject === null ? '' : `${filter.subject.Kind}:${filter.subject.Name}`);
+  const selected = $derived(
+    filter.subject === null ? '' : `${filter.subject.Kind}:${filter.subject.Name}`,
+  );
 
   function parseSubject(value: string): EventFilter['subject'] {
     const separator = value.indexOf(':');
-    return separator < 0 ? null : { Kind: value.slice(0, separator) as ObjectKind, Name: value.slice(separator + 1) };
+    return separator < 0
+      ? null
+      : { Kind: value.slice(0, separator) as ObjectKind, Name: value.slice(separator + 1) };
   }
 </script>
 
@@ -36,7 +40,8 @@
     aria-label="Level"
     data-testid="filter-level"
     value={filter.level}
-    onchange={(event) => onChange({ ...filter, level: event.currentTarget.value as EventFilter['level'] })}
+    onchange={(event) =>
+      onChange({ ...filter, level: event.currentTarget.value as EventFilter['level'] })}
   >
     {#each LEVELS as level (level)}<option value={level}>
         {level === 'Critical' ? 'Critical' : `${level}+`}

@@ -7,11 +7,20 @@
   import { formatTime, levelTone, humanize, STEP_DESCRIPTIONS, stepTone } from '../../ui/format';
   import Icon from '../../ui/Icon.svelte';
 
-  let { entry, isOpen, onToggle }: { entry: HistoryEntry; isOpen: boolean; onToggle: () => void } = $props();
+  let { entry, isOpen, onToggle }: { entry: HistoryEntry; isOpen: boolean; onToggle: () => void } =
+    $props();
 
-  const LEVEL_ICONS = { Debug: 'minus', Information: 'info', Warning: 'alert', Error: 'cross', Critical: 'bolt' };
+  const LEVEL_ICONS = {
+    Debug: 'minus',
+    Information: 'info',
+    Warning: 'alert',
+    Error: 'cross',
+    Critical: 'bolt',
+  };
   const subject = $derived(entry.Subject);
-  const canRewind = $derived(cluster.simulated === null && entry.at >= (cluster.history?.From ?? Infinity));
+  const canRewind = $derived(
+    cluster.simulated === null && entry.at >= (cluster.history?.From ?? Infinity),
+  );
 
   /** The parts of the service, by the abbreviations of cluster.log. */
   const COMPONENTS: Record<string, string> = {
@@ -57,11 +66,23 @@
       {entry.Text}
     </span>
     {#if entry.Why.length > 0}
-      <button type="button" class="btn why" aria-expanded={isOpen} data-testid="why" onclick={onToggle}>
+      <button
+        type="button"
+        class="btn why"
+        aria-expanded={isOpen}
+        data-testid="why"
+        onclick={onToggle}
+      >
         Why<Icon name={isOpen ? 'down' : 'right'} size={11} />
       </button>
     {:else if subject !== null}
-      <button type="button" class="plain more" aria-expanded={isOpen} aria-label="Event details" onclick={onToggle}>
+      <button
+        type="button"
+        class="plain more"
+        aria-expanded={isOpen}
+        aria-label="Event details"
+        onclick={onToggle}
+      >
         <Icon name={isOpen ? 'down' : 'right'} size={12} />
       </button>
     {/if}

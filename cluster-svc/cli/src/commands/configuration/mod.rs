@@ -1,7 +1,8 @@
 //! `cluster export`, `cluster apply` and `cluster import`.
 //!
-//! `wolfden-config` interprets the document. Applying it takes several requests if something must settle in between: a
-//! resource must be offline before it is deleted, a witness online before it votes.
+//! `wolfden-config` interprets the document. Applying it takes several requests if something must
+//! settle in between: a resource must be offline before it is deleted, a witness online before it
+//! votes.
 
 #[cfg(test)]
 mod tests;
@@ -23,7 +24,9 @@ use wolfden_view::states::ResourceState;
 use wolfden_view::{ConfigurationView, DifferenceView, RefusalView, WantedQuorum, rfc3339};
 
 use crate::args::{Apply, Export, Import};
-use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, state_not_reached, usage_error};
+use crate::error::{
+    PathContext, into_usage_error, refuse_overwriting_input, state_not_reached, usage_error,
+};
 use crate::output::{self, write_text};
 use crate::scenario::report_assets;
 use crate::session::Session;
@@ -53,24 +56,39 @@ pub(crate) async fn apply(session: &Session, options: &Apply) -> Result<()> {
     apply_document(session, &document, options.dry_run, options.exact).await
 }
 
-/// Applies the document and prints the initial differences, then repeats the request until no deferred step is left.
-async fn apply_document(session: &Session, document: &Document, is_dry_run: bool, exact: bool) -> Result<()> {
+/// Applies the document and prints the initial differences, then repeats the request until no
+/// deferred step is left.
+async fn apply_document(
+    session: &Session,
+    document: &Document,
+    is_dry_run: bool,
+    exact: bool,
+) -> Result<()> {
     let text = document.to_text(Format::Json);
-    let apply = || session.client.apply_configuration(&text, ImportOptions { dry_run: is_dry_run, exact });
+    let apply =
+        || session.client.apply_configuration(&text, ImportOptions { dry_run: is_dry_run, exact });
     let mut view = apply().await?;
     session.print(&view, || format_differences(&view))?;
     if is_dry_run && !view.problems.is_empty() {
-        return Err(usage_error("part of the configuration cannot be applied; nothing would be changed"));
+        return Err(usage_error(
+            "part of the configuration cannot be applied; nothing would be changed",
+        ));
     }
     if is_dry_run || !has_deferred_steps(&view) {
         return Ok(());
     }
-    let deadline = Instant::now() + Duration::from_secs(session.wait.unwrap_or(DEFAULT_WAIT_S).into());
+    let deadline =
+        Instant::now() + Duration::from_secs(session.wait.unwrap_or(DEFAULT_WAIT_S).into());
     while has_deferred_steps(&view) {
         if Instant::now() > deadline {
-            let remaining =
-                if view.later.is_empty() { "the quorum configuration".to_owned() } else { view.later.join("; ") };
-            let message = format!("the configuration was accepted, but some changes are still pending: {remaining}");
+            let remaining = if view.later.is_empty() {
+                "the quorum configuration".to_owned()
+            } else {
+                view.later.join("; ")
+            };
+            let message = format!(
+                "the configuration was accepted, but some changes are still pending: {remaining}"
+            );
             return Err(state_not_reached(win32::ERROR_IO_PENDING, message));
         }
         if let Some(quorum) = &view.quorum {
@@ -91,14 +109,18 @@ fn has_deferred_steps(view: &ConfigurationView) -> bool {
 fn mark_partially_applied(error: rest::Error) -> rest::Error {
     match error {
         rest::Error::Refused(refusal) => {
-            let message = format!("Some changes were applied, but the rest were rejected. {}", refusal.message);
+            let message = format!(
+                "Some changes were applied, but the rest were rejected. {}",
+                refusal.message
+            );
             rest::Error::Refused(RefusalView { message, ..refusal })
         }
         other => other,
     }
 }
 
-/// Sets the quorum configuration if its witness is online. An offline witness is brought online for the next attempt.
+/// Sets the quorum configuration if its witness is online. An offline witness is brought online for
+/// the next attempt.
 async fn try_set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> {
     if let Some(name) = &quorum.quorum_resource {
         let witness = session.client.resource(name).await?;
@@ -109,7 +131,9 @@ async fn try_set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> 
                 return Ok(());
             }
             ResourceState::Failed => {
-                let message = format!("the witness '{name}' did not come online, so the quorum was not changed");
+                let message = format!(
+                    "the witness '{name}' did not come online, so the quorum was not changed"
+                );
                 return Err(state_not_reached(win32::ERROR_QUORUM_RESOURCE_ONLINE_FAILED, message));
             }
             // The witness is still pending.
@@ -134,16 +158,27 @@ fn format_differences(view: &ConfigurationView) -> String {
             all => text.push_str(&format!("{sign} {object}\n    {}\n", all.join("\n    "))),
         }
     }
-    let listed = [("Later", &view.later), ("Left out", &view.left_out), ("Cannot be applied", &view.problems)];
+    let listed = [
+        ("Later", &view.later),
+        ("Left out", &view.left_out),
+        ("Cannot be applied", &view.problems),
+    ];
     for (label, rows) in listed {
         rows.iter().for_each(|row| text.push_str(&format!("{label}: {row}\n")));
     }
-    let is_up_to_date = view.differences.is_empty() && view.problems.is_empty() && !has_deferred_steps(view);
+    let is_up_to_date =
+        view.differences.is_empty() && view.problems.is_empty() && !has_deferred_steps(view);
     let summary = match (is_up_to_date, view.accepted) {
-        (true, _) if view.left_out.is_empty() => return text + "The cluster already matches the configuration.\n",
-        (true, _) => "The cluster already matches the configuration, except for the items left out.\n",
+        (true, _) if view.left_out.is_empty() => {
+            return text + "The cluster already matches the configuration.\n";
+        }
+        (true, _) => {
+            "The cluster already matches the configuration, except for the items left out.\n"
+        }
         (false, false) => "Nothing was changed.\n",
-        (false, true) if has_deferred_steps(view) => "The configuration was accepted and is still being applied.\n",
+        (false, true) if has_deferred_steps(view) => {
+            "The configuration was accepted and is still being applied.\n"
+        }
         (false, true) => done_message(view),
     };
     format!("{text}\n{summary}")
@@ -153,8 +188,8 @@ fn done_message(view: &ConfigurationView) -> &'static str {
     if view.left_out.is_empty() { "Done.\n" } else { "Done, except for the items left out.\n" }
 }
 
-/// Reads the exports of a Windows cluster and writes a configuration document, an event history or an HTML timeline.
-/// Needs no running cluster.
+/// Reads the exports of a Windows cluster and writes a configuration document, an event history or
+/// an HTML timeline. Needs no running cluster.
 pub(crate) fn import_to_file(options: &Import, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     for file in &options.files {
         refuse_overwriting_input(file, &[&options.output, &options.history, &options.html])?;
@@ -164,22 +199,37 @@ pub(crate) fn import_to_file(options: &Import, is_json: bool, out: &mut dyn Writ
     if let Some(path) = &options.history {
         let line = |event: &import::Event| serde_json::to_string(event).unwrap_or_default() + "\n";
         write_private_file(path, &imported.history.iter().map(line).collect::<String>())?;
-        text.push_str(&format!("{} events were written to {}.\n", imported.history.len(), path.display()));
+        text.push_str(&format!(
+            "{} events were written to {}.\n",
+            imported.history.len(),
+            path.display()
+        ));
     }
     if let Some(path) = &options.html {
-        let no_events_error = || usage_error("none of the files contains events; add the cluster log");
-        let history = serde_json::to_value(import::log_history(&imported).ok_or_else(no_events_error)?)?;
+        let no_events_error =
+            || usage_error("none of the files contains events; add the cluster log");
+        let history =
+            serde_json::to_value(import::log_history(&imported).ok_or_else(no_events_error)?)?;
         let name = imported.document.cluster.name.as_deref().unwrap_or("this cluster");
         let title = format!("What happened on {name}");
         write_private_file(
             path,
-            &html::log_page(&title, &history, |time_ms| rfc3339(Time(time_ms)), report_assets().as_ref()),
+            &html::log_page(
+                &title,
+                &history,
+                |time_ms| rfc3339(Time(time_ms)),
+                report_assets().as_ref(),
+            ),
         )?;
         text.push_str(&format!("The timeline was written to {}.\n", path.display()));
     }
     if let Some(output) = &options.output {
-        write_private_file(output, &imported.document.to_text(Format::from_file_name(&output.to_string_lossy())))?;
-        let (groups, resources) = (imported.document.groups.len(), imported.document.resources().count());
+        write_private_file(
+            output,
+            &imported.document.to_text(Format::from_file_name(&output.to_string_lossy())),
+        )?;
+        let (groups, resources) =
+            (imported.document.groups.len(), imported.document.resources().count());
         text.push_str(&format!(
             "{} nodes, {groups} groups and {resources} resources were written to {}.\n",
             imported.document.nodes.len(),
@@ -207,9 +257,15 @@ fn format_findings(findings: &Findings) -> String {
     if findings.rows.is_empty() {
         return String::new();
     }
-    let rows =
-        findings.rows.iter().map(|row| [row.treatment.label().to_owned(), row.subject.clone(), row.reason.clone()]);
-    let more = if findings.more == 0 { String::new() } else { format!("... and {} more.\n", findings.more) };
+    let rows = findings
+        .rows
+        .iter()
+        .map(|row| [row.treatment.label().to_owned(), row.subject.clone(), row.reason.clone()]);
+    let more = if findings.more == 0 {
+        String::new()
+    } else {
+        format!("... and {} more.\n", findings.more)
+    };
     format!("{}{more}\n", output::table(&["Outcome", "Object", "Detail"], rows))
 }
 
@@ -218,27 +274,35 @@ fn read_sources(options: &Import) -> Result<Imported> {
     for path in &options.files {
         files.push((path.display().to_string(), read_file(path)?));
     }
-    let sources: Vec<Source<'_>> = files.iter().map(|(name, bytes)| Source { name, bytes }).collect();
+    let sources: Vec<Source<'_>> =
+        files.iter().map(|(name, bytes)| Source { name, bytes }).collect();
     import::read_as(&sources, options.rename, options.windows).map_err(into_usage_error)
 }
 
-/// The cluster state described by a configuration document or a Windows export. `None` if the file is neither.
-/// `windows` takes the place of the version that the file names.
-pub(crate) fn load_cluster_state(path: &Path, windows: Option<WindowsVersion>) -> Result<Option<ClusterState>> {
+/// The cluster state described by a configuration document or a Windows export. `None` if the file
+/// is neither. `windows` takes the place of the version that the file names.
+pub(crate) fn load_cluster_state(
+    path: &Path,
+    windows: Option<WindowsVersion>,
+) -> Result<Option<ClusterState>> {
     let bytes = read_file(path)?;
     let mut document = if import::is_foreign(&bytes) {
         let name = path.display().to_string();
-        import::read_as(&[Source { name: &name, bytes: &bytes }], false, windows).with_path(path)?.document
+        import::read_as(&[Source { name: &name, bytes: &bytes }], false, windows)
+            .with_path(path)?
+            .document
     } else {
-        let is_document = path.extension().is_some_and(|extension| extension == "toml" || extension == "json");
+        let is_document =
+            path.extension().is_some_and(|extension| extension == "toml" || extension == "json");
         match is_document {
             true => read_document(path)?,
             false => return Ok(None),
         }
     };
     document.cluster.windows = windows.or(document.cluster.windows);
-    let problems_error =
-        |all: Vec<wolfden_config::Problem>| anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
+    let problems_error = |all: Vec<wolfden_config::Problem>| {
+        anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
+    };
     wolfden_config::build_cluster(&document).map(Some).map_err(problems_error).with_path(path)
 }
 

@@ -22,12 +22,19 @@ fn path_in(folder: &tempfile::TempDir, name: &str) -> String {
 fn exported_configuration_applies_to_another_cluster() {
     let folder = tempfile::tempdir().expect("a folder");
     let (source, target) = (FakeBackend::new(), FakeBackend::new());
-    let [first, second, changes] = ["first.toml", "second.json", "changes.toml"].map(|name| path_in(&folder, name));
-    let text = "[cluster]\nname = 'SHOP'\n\n[[groups]]\nname = 'Web'\nproperties = { Priority = 3000 }\n\n[[groups]]\nname = 'Mail'\n\
-                preferred_owners = ['n2']\nproperties = { PersistentState = 1 }\n\n[[groups.resources]]\nname = 'Mail IP'\ntype = 'IP Address'\n";
+    let [first, second, changes] =
+        ["first.toml", "second.json", "changes.toml"].map(|name| path_in(&folder, name));
+    let text = "[cluster]\nname = 'SHOP'\n\n[[groups]]\nname = 'Web'\n\
+        properties = { Priority = 3000 }\n\n[[groups]]\nname = 'Mail'\n\
+        preferred_owners = ['n2']\nproperties = { PersistentState = 1 }\n\n[[groups.resources]]\n\
+        name = 'Mail IP'\ntype = 'IP Address'\n";
     std::fs::write(&changes, text).expect("written");
-    let lines: [&[&str]; 4] =
-        [&["apply", &changes, "--dry-run"], &["apply", &changes], &["apply", &changes], &["export", &first]];
+    let lines: [&[&str]; 4] = [
+        &["apply", &changes, "--dry-run"],
+        &["apply", &changes],
+        &["apply", &changes],
+        &["export", &first],
+    ];
     let output = run_lines(&source, &lines);
     let folder_name = folder.path().display().to_string();
     expect![[r#"
@@ -55,7 +62,9 @@ fn exported_configuration_applies_to_another_cluster() {
     let read = |path: &str| std::fs::read_to_string(path).expect("written by the command");
     assert_eq!(read(&changes), read(&first));
     assert_eq!(
-        wolfden_config::Document::parse(&read(&second)).expect("JSON").to_text(wolfden_config::Format::Toml),
+        wolfden_config::Document::parse(&read(&second))
+            .expect("JSON")
+            .to_text(wolfden_config::Format::Toml),
         read(&first)
     );
 }
@@ -111,8 +120,10 @@ fn invalid_document_changes_nothing() {
 fn import_creates_the_roles_of_a_windows_export() {
     let export = retail_export_path().display().to_string();
     let fake = FakeBackend::new();
-    let output =
-        run_lines(&fake, &[&["import", &export], &["group", "list"], &["resource", "list", "--group", "RTLFS"]]);
+    let output = run_lines(
+        &fake,
+        &[&["import", &export], &["group", "list"], &["resource", "list", "--group", "RTLFS"]],
+    );
     expect![[r#"
         $ cluster import retail.reg
         Outcome   Object                                        Detail
@@ -198,7 +209,11 @@ fn import_creates_the_roles_of_a_windows_export() {
         IP Address 10.20.1.31 Online RTLFS      IP Address (simulated)
         RTLFS                 Online RTLFS      Network Name (simulated)
     "#]].assert_eq(&output.replace(&export, "retail.reg"));
-    assert_eq!(clusres::SIMULATED_DLL_NAME, wolfden_config::SIMULATED, "the library that simulates them");
+    assert_eq!(
+        clusres::SIMULATED_DLL_NAME,
+        wolfden_config::SIMULATED,
+        "the library that simulates them"
+    );
 }
 
 #[test]
@@ -206,7 +221,8 @@ fn import_writes_history_without_a_cluster() {
     let folder = tempfile::tempdir().expect("a folder");
     let history = folder.path().join("events.jsonl");
     std::fs::write(&history, "from an earlier time").expect("written");
-    let log = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crates/wolfden-config/tests/exports/cluster.log");
+    let log = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../crates/wolfden-config/tests/exports/cluster.log");
     let page = folder.path().join("log.html");
     let options = Import {
         files: vec![log],
@@ -223,8 +239,12 @@ fn import_writes_history_without_a_cluster() {
     assert!(events.starts_with('{') && events.lines().count() == 3, "{events}");
     assert!(String::from_utf8_lossy(&output).contains("3 events were written to "));
     let page = std::fs::read_to_string(&page).expect("written");
-    let row = "<tr><td>2021-03-04T12:00:01.000Z</td><td>farm1</td><td>RCM</td><td>move of group Farm from farm1(1)";
-    assert!(page.contains("<h1>What happened on this cluster</h1>") && page.contains(row), "{page}");
+    let row = "<tr><td>2021-03-04T12:00:01.000Z</td><td>farm1</td><td>RCM</td><td>move of group \
+        Farm from farm1(1)";
+    assert!(
+        page.contains("<h1>What happened on this cluster</h1>") && page.contains(row),
+        "{page}"
+    );
 }
 
 /// A resource that runs is taken offline first, and deleted by the next request.
@@ -278,11 +298,12 @@ fn imported_document_loads_as_cluster_state() {
     let stdout = String::from_utf8(stdout).expect("text");
     assert!(stdout.contains("3 nodes, 6 groups and 18 resources"), "{stdout}");
     for path in [output, retail_export_path()] {
-        let state = load_cluster_state(&path, None).expect("a valid file").expect("a configuration");
+        let state =
+            load_cluster_state(&path, None).expect("a valid file").expect("a configuration");
         assert_eq!((state.nodes.len(), state.resources.len()), (3, 18));
     }
-    let scenario =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/scenarios/delete-group-with-force.scenario");
+    let scenario = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../examples/scenarios/delete-group-with-force.scenario");
     assert!(
         load_cluster_state(&scenario, None).is_ok_and(|state| state.is_none()),
         "a scenario is read in another way"

@@ -18,15 +18,17 @@ const ONLINE_WAIT_S: u32 = 60;
 
 /// Creates or updates the resource, and returns its id once it is online.
 pub(super) async fn bring_online(session: &Session, account: StorageAccount) -> Result<String> {
-    let StorageAccount { account_name, access_key_file, access_key, storage_endpoint: endpoint } = account;
+    let StorageAccount { account_name, access_key_file, access_key, storage_endpoint: endpoint } =
+        account;
     let access_key = access_key_file.as_deref().map(read_key).transpose()?.or(access_key);
     let body = CloudWitness { account_name, access_key, endpoint, ..CloudWitness::default() };
     let accepted = session.client.put_cloud_witness(&body).wait(ONLINE_WAIT_S).await?;
-    let resource = accepted.resource.context("the cloud witness was deleted during the operation")?;
+    let resource =
+        accepted.resource.context("the cloud witness was deleted during the operation")?;
     if resource.state != ResourceState::Online {
         bail!(
-            "'{}' is {}, so the quorum was not changed; check that every node can reach the endpoint, and see \
-             `cluster log`",
+            "'{}' is {}, so the quorum was not changed; check that every node can reach the \
+             endpoint, and see `cluster log`",
             resource.name,
             resource.state
         );
@@ -35,19 +37,25 @@ pub(super) async fn bring_online(session: &Session, account: StorageAccount) -> 
 }
 
 fn read_key(file: &Path) -> Result<String> {
-    let text =
-        if file == Path::new("-") { std::io::read_to_string(std::io::stdin()) } else { std::fs::read_to_string(file) };
+    let text = if file == Path::new("-") {
+        std::io::read_to_string(std::io::stdin())
+    } else {
+        std::fs::read_to_string(file)
+    };
     // The name is not repeated: it may be the key, given to the wrong option.
     Ok(text.context("cannot read the file specified by --access-key-file")?.trim().to_owned())
 }
 
-/// Returns only with an error. Every change is durable when it is answered, so the server may be ended in any way.
+/// Returns only with an error. Every change is durable when it is answered, so the server may be
+/// ended in any way.
 pub(crate) fn serve(dir: &Path, listen: SocketAddr, is_json: bool) -> Result<()> {
     wolfden_server::startup::init_tracing();
     wolfden_server::http::open_file_limit::raise_limit();
-    let server = WitnessServer::open(dir).with_context(|| format!("{} cannot be used", dir.display()))?;
-    let listener = TcpListener::bind(listen)
-        .with_context(|| format!("cannot listen on {listen}; set --listen to a local address and a free port"))?;
+    let server =
+        WitnessServer::open(dir).with_context(|| format!("{} cannot be used", dir.display()))?;
+    let listener = TcpListener::bind(listen).with_context(|| {
+        format!("cannot listen on {listen}; set --listen to a local address and a free port")
+    })?;
     let (url, key_file) = (format!("http://{}", listener.local_addr()?), dir.join(KEY_FILE));
     let serving = server.spawn(listener)?;
     // The key itself is not printed, since the output of a service goes to a log.
@@ -62,5 +70,7 @@ pub(crate) fn serve(dir: &Path, listen: SocketAddr, is_json: bool) -> Result<()>
     };
     // It serves on if nobody reads.
     let _ = writeln!(std::io::stdout(), "{text}");
-    Ok(serving.join().map_err(|_| anyhow!("the server has panicked; this is a bug in Wolfden"))??)
+    Ok(serving
+        .join()
+        .map_err(|_| anyhow!("the server has panicked; this is a bug in Wolfden"))??)
 }

@@ -13,7 +13,8 @@ use crate::error::usage_error;
 use crate::output;
 use crate::session::Session;
 
-/// Default time to wait for the witness to vote, in seconds; that takes one arbitration and two of its host's heartbeats.
+/// Default time to wait for the witness to vote, in seconds; that takes one arbitration and two of
+/// its host's heartbeats.
 const WITNESS_WAIT_S: u32 = 15;
 
 pub(crate) async fn show(session: &Session) -> Result<()> {
@@ -29,7 +30,8 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
     );
     let quorum_state = if quorum.quorate { "The cluster has quorum." } else { "NO QUORUM." };
     let sentences = quorum.explanation.join("\n");
-    session.print_text(&format!("{header}\n{}\n{quorum_state}\n{sentences}\n", voters_table(&quorum)))
+    session
+        .print_text(&format!("{header}\n{}\n{quorum_state}\n{sentences}\n", voters_table(&quorum)))
 }
 
 /// The table of all nodes and the witness, with their votes.
@@ -39,7 +41,14 @@ fn voters_table(quorum: &QuorumView) -> String {
         let up = if v.up { "Up" } else { "Down" };
         let numbers = [v.node_weight, v.dynamic_weight, v.vote].map(|n| n.to_string());
         let [weight, dynamic, vote] = numbers;
-        rows.push([v.node.clone(), weight, dynamic, vote, up.to_owned(), v.why.clone().unwrap_or_default()]);
+        rows.push([
+            v.node.clone(),
+            weight,
+            dynamic,
+            vote,
+            up.to_owned(),
+            v.why.clone().unwrap_or_default(),
+        ]);
     }
     if let Some(w) = &quorum.witness {
         let dynamic = w.dynamic_weight.to_string();
@@ -50,7 +59,14 @@ fn voters_table(quorum: &QuorumView) -> String {
         };
         let reason = w.why.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default();
         let name = format!("{} ({})", w.resource, w.kind);
-        rows.push([name, String::new(), dynamic.clone(), dynamic, w.state.to_string(), format!("{location}{reason}")]);
+        rows.push([
+            name,
+            String::new(),
+            dynamic.clone(),
+            dynamic,
+            w.state.to_string(),
+            format!("{location}{reason}"),
+        ]);
     }
     output::table(&["Voter", "NodeWeight", "DynamicWeight", "Vote", "State", ""], rows)
 }
@@ -61,26 +77,33 @@ pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()>
     if options.cloud_witness {
         options.resource = Some(cloud_witness::bring_online(session, account).await?);
     }
-    if let Some(share) = options.node_and_file_share_majority.as_deref().filter(|name| name.starts_with(['/', '\\']))
+    if let Some(share) =
+        options.node_and_file_share_majority.as_deref().filter(|name| name.starts_with(['/', '\\']))
         && session.client.resource(share).await.is_err()
     {
         return Err(usage_error(format!(
-            "specify a witness resource, not a folder. To create the resource, run `cluster resource create Share \
-             --group 'Cluster Group' --type 'File Share Witness' --param 'SharePath={share}'`, then `cluster \
-             resource online Share --wait` and `cluster quorum set --file-share-witness Share`"
+            "specify a witness resource, not a folder. To create the resource, run `cluster \
+             resource create Share --group 'Cluster Group' --type 'File Share Witness' --param \
+             'SharePath={share}'`, then `cluster resource online Share --wait` and `cluster quorum \
+             set --file-share-witness Share`"
         )));
     }
 
     let body = options.to_request();
-    let call =
-        if options.selects_model() { session.client.set_quorum(&body) } else { session.client.patch_quorum(&body) };
+    let call = if options.selects_model() {
+        session.client.set_quorum(&body)
+    } else {
+        session.client.patch_quorum(&body)
+    };
     let accepted = call.wait(session.wait.unwrap_or(WITNESS_WAIT_S)).await?;
     if session.json {
         return session.print(&accepted, String::new);
     }
     show(session).await?;
     if accepted.pending {
-        session.print_text("No node has acquired the witness yet. Run `cluster quorum show` to check its vote.")?;
+        session.print_text(
+            "No node has acquired the witness yet. Run `cluster quorum show` to check its vote.",
+        )?;
     }
     Ok(())
 }
@@ -89,7 +112,11 @@ pub(crate) async fn explain(session: &Session) -> Result<()> {
     let quorum = session.client.quorum().await?;
     let (votes, up, is_witness_healthy) = quorum.to_votes();
     let name = |id: NodeId| {
-        quorum.voters.iter().find(|voter| voter.id == id.0).map_or(id.to_string(), |voter| voter.node.clone())
+        quorum
+            .voters
+            .iter()
+            .find(|voter| voter.id == id.0)
+            .map_or(id.to_string(), |voter| voter.node.clone())
     };
     // Without quorum the node can only say what it knew last, which its own explanation does.
     let sentences = if quorum.quorate {

@@ -30,30 +30,41 @@ pub(crate) async fn run(session: &Session, verb: Registry) -> Result<()> {
         }
         Registry::Get { path, name: Some(name) } => show_value(session, &path, &name).await,
         Registry::Set { path, name, value, kind } => {
-            let kind = clusreg::parse_value_type(&kind).map_err(|e| usage_error(format!("--type: {e}.")))?;
-            let value =
-                wolfden_view::values::parse_value(kind, &value).map_err(|e| usage_error(format!("'{name}': {e}.")))?;
+            let kind = clusreg::parse_value_type(&kind)
+                .map_err(|e| usage_error(format!("--type: {e}.")))?;
+            let value = wolfden_view::values::parse_value(kind, &value)
+                .map_err(|e| usage_error(format!("'{name}': {e}.")))?;
             let values = vec![RegistryValue::new(&name, &value)];
             let path = normalize_key_path(&path);
             session.change(session.client.set_registry_values(&path, values)).await?;
             if let Some(refusal) = invalid_property_value(&path, &name, &value) {
                 eprintln!(
-                    "cluster: warning: the value was stored, but it is not valid for this property. {}",
+                    "cluster: warning: the value was stored, but it is not valid for this \
+                     property. {}",
                     refusal.message
                 );
             }
             Ok(())
         }
         Registry::Delete { path, name, tree } => {
-            session.change(session.client.delete_from_registry(&normalize_key_path(&path), name.as_deref(), tree)).await
+            session
+                .change(session.client.delete_from_registry(
+                    &normalize_key_path(&path),
+                    name.as_deref(),
+                    tree,
+                ))
+                .await
         }
         // An export with `--dir` is handled before cluster discovery.
-        Registry::Export { path, output, dir: _ } => export(session, &path, output.as_deref()).await,
+        Registry::Export { path, output, dir: _ } => {
+            export(session, &path, output.as_deref()).await
+        }
         Registry::Import { file, dry_run, exact } => import(session, &file, dry_run, exact).await,
     }
 }
 
-/// Why `value` would be refused as a common property, if this registry value holds one. The registry accepts any value.
+/// Why `value` would be refused as a common property, if this registry value holds one. The
+/// registry accepts any value.
 fn invalid_property_value(path: &str, name: &str, value: &Value) -> Option<Refusal> {
     let path = path.to_ascii_lowercase();
     let kind = match path.split('\\').collect::<Vec<_>>()[..] {
@@ -81,14 +92,16 @@ async fn show_value(session: &Session, path: &str, name: &str) -> Result<()> {
     let found = found.ok_or_else(|| {
         let available: Vec<&str> = key.values.iter().map(|v| v.name.as_str()).collect();
         let available = if available.is_empty() { "none".to_owned() } else { available.join(", ") };
-        let message = format!("the key '{path}' has no value '{name}'; available values: {available}");
+        let message =
+            format!("the key '{path}' has no value '{name}'; available values: {available}");
         state_not_reached(ERROR_FILE_NOT_FOUND, message)
     })?;
     session.print(found, || output::format_value(&found.value))
 }
 
 fn format_key(key: &KeyView) -> String {
-    let name = |v: &RegistryValue| if v.name.is_empty() { "(default)".to_owned() } else { v.name.clone() };
+    let name =
+        |v: &RegistryValue| if v.name.is_empty() { "(default)".to_owned() } else { v.name.clone() };
     let rows = key.values.iter().map(|v| [name(v), v.kind.clone(), output::format_value(&v.value)]);
     let path = if key.path.is_empty() { "(root)" } else { &key.path };
     let mut text = format!("{path}, changed {}\n\n", key.last_write);
@@ -124,8 +137,8 @@ pub(crate) fn export_from_dir(
     let output = deliver_export(reg_text::export(&copy.hive, &path), file)?;
     let _ = writeln!(
         err,
-        "This is the registry as of log entry {} ({}). Unless this node was the last to stop and shut down cleanly, \
-         later changes may be missing.",
+        "This is the registry as of log entry {} ({}). Unless this node was the last to stop and \
+         shut down cleanly, later changes may be missing.",
         copy.applied,
         rfc3339(copy.at)
     );
@@ -150,7 +163,8 @@ fn deliver_export(text: String, file: Option<&Path>) -> Result<String> {
 async fn import(session: &Session, file: &Path, dry_run: bool, exact: bool) -> Result<()> {
     let bytes = std::fs::read(file).with_path(file)?;
     let text = reg_text::decode(&bytes).with_path(file)?;
-    // Parse locally first, so that a syntax error is reported with its line before anything is sent.
+    // Parse locally first, so that a syntax error is reported with its line before anything is
+    // sent.
     reg_text::import(&text).with_path(file)?;
     let accepted = session.client.import_registry(&text, ImportOptions { dry_run, exact }).await?;
     session.print(&accepted, || format_import(accepted.import.as_ref(), dry_run))
@@ -158,7 +172,9 @@ async fn import(session: &Session, file: &Path, dry_run: bool, exact: bool) -> R
 
 /// Formats the result of an import or of its dry run.
 pub(super) fn format_import(import: Option<&ImportView>, is_dry_run: bool) -> String {
-    let Some(ImportView { created, changed, left_out, rows }) = import else { return "Done.\n".to_owned() };
+    let Some(ImportView { created, changed, left_out, rows }) = import else {
+        return "Done.\n".to_owned();
+    };
     let table = output::table(
         &["Outcome", "Object", "Detail"],
         rows.iter().map(|row| [row.outcome.clone(), row.object.clone(), row.detail.clone()]),

@@ -53,11 +53,18 @@ fn dot_segments_in_key_names_are_literal() {
 fn terminal_control_characters_are_escaped() {
     let fake = FakeBackend::new();
     let control_text = Value::sz("\u{1b}[2J\u{9b}31m\u{202e}txt\r\n");
-    let batch = Batch::at("").create_key("Odd\\\u{202e}x").create_key("Odd").set_value("v", control_text.clone());
+    let batch = Batch::at("")
+        .create_key("Odd\\\u{202e}x")
+        .create_key("Odd")
+        .set_value("v", control_text.clone());
     fake.must_apply(Operation::Registry { batch });
     let values = vec![("Description".to_owned(), Some(control_text))];
     fake.must_apply(Operation::SetProperties { object: Object::Group(WEB), values });
-    fake.must_apply(Operation::CreateGroup { id: Guid(0x70), name: "x\u{202e}bew".to_owned(), group_type: None });
+    fake.must_apply(Operation::CreateGroup {
+        id: Guid(0x70),
+        name: "x\u{202e}bew".to_owned(),
+        group_type: None,
+    });
     check_on(
         &fake,
         &[

@@ -16,8 +16,11 @@ pub(crate) async fn run(session: &Session, verb: Restype) -> Result<()> {
     match verb {
         Restype::List => {
             let types = session.client.resource_types().await?;
-            let warnings =
-                if session.json { String::new() } else { reload::fetch_version_warnings(session, None).await };
+            let warnings = if session.json {
+                String::new()
+            } else {
+                reload::fetch_version_warnings(session, None).await
+            };
             session.print(&types, || format_types(&types) + &warnings)
         }
         Restype::Reload(named) => reload::reload(session, &named.name).await,
@@ -52,12 +55,17 @@ pub(crate) async fn run(session: &Session, verb: Restype) -> Result<()> {
     }
 }
 
-/// The columns of Get-ClusterResourceType, and the descriptions if there are any: they say which types are simulated.
+/// The columns of Get-ClusterResourceType, and the descriptions if there are any: they say which
+/// types are simulated.
 fn format_types(types: &[wolfden_view::TypeView]) -> String {
     if types.iter().all(|t| t.description.is_none()) {
-        return output::table(&["Name", "DisplayName"], types.iter().map(|t| [t.name.clone(), t.display_name.clone()]));
+        return output::table(
+            &["Name", "DisplayName"],
+            types.iter().map(|t| [t.name.clone(), t.display_name.clone()]),
+        );
     }
-    let rows =
-        types.iter().map(|t| [t.name.clone(), t.display_name.clone(), t.description.clone().unwrap_or_default()]);
+    let rows = types.iter().map(|t| {
+        [t.name.clone(), t.display_name.clone(), t.description.clone().unwrap_or_default()]
+    });
     output::table(&["Name", "DisplayName", "Description"], rows)
 }

@@ -1,4 +1,5 @@
-//! `cluster restype new` and `link`: write a project for a resource type, and link it to the SDK. No cluster needed.
+//! `cluster restype new` and `link`: write a project for a resource type, and link it to the SDK.
+//! No cluster needed.
 
 use std::ffi::OsString;
 use std::fs;
@@ -20,7 +21,12 @@ pub(crate) fn run(options: &NewType, is_json: bool, out: &mut dyn Write) -> Resu
     create(options, &sdk_parent(|name| std::env::var_os(name))?, is_json, out)
 }
 
-pub(crate) fn link(project: &Path, is_copy: bool, is_json: bool, out: &mut dyn Write) -> Result<()> {
+pub(crate) fn link(
+    project: &Path,
+    is_copy: bool,
+    is_json: bool,
+    out: &mut dyn Write,
+) -> Result<()> {
     if is_copy {
         let copy = copy_sdk(project)?;
         let output = match is_json {
@@ -42,16 +48,21 @@ fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Wri
     let names = Names::parse(&options.name).map_err(into_usage_error)?;
     let folder = options.dir.join(&names.package);
     if folder.exists() || folder.is_symlink() {
-        bail!("{} already exists; choose another name, or another location with --dir", folder.display());
+        bail!(
+            "{} already exists; choose another name, or another location with --dir",
+            folder.display()
+        );
     }
     let (language, test) = match options.language {
         LanguageArg::Rust => (Language::Rust, "cargo test"),
         LanguageArg::C => (Language::C, "make test"),
         LanguageArg::Cpp => (Language::Cpp, "make test"),
     };
-    let written = write_files(&folder, &project(&names, language)).and_then(|()| link_to_sdk(&folder, sdk_parent));
+    let written = write_files(&folder, &project(&names, language))
+        .and_then(|()| link_to_sdk(&folder, sdk_parent));
     written.inspect_err(|_| {
-        // A partial project would block the next attempt. The folder did not exist before, so it is safe to remove.
+        // A partial project would block the next attempt. The folder did not exist before, so it is
+        // safe to remove.
         let _ = fs::remove_dir_all(&folder);
     })?;
     let output = match is_json {
@@ -85,7 +96,8 @@ fn link_to_sdk(project: &Path, sdk_parent: &Path) -> Result<PathBuf> {
         fs::remove_file(&link).with_path(&link)?;
     } else if link.exists() {
         bail!(
-            "{} is not a link; update the copy with --copy, or remove it to link to the installed SDK",
+            "{} is not a link; update the copy with --copy, or remove it to link to the installed \
+             SDK",
             link.display()
         );
     }
@@ -94,12 +106,14 @@ fn link_to_sdk(project: &Path, sdk_parent: &Path) -> Result<PathBuf> {
     Ok(sdk_dir)
 }
 
-/// Replaces the project's link, or its copy of an SDK, with a copy of this build's, and returns that folder.
+/// Replaces the project's link, or its copy of an SDK, with a copy of this build's, and returns
+/// that folder.
 fn copy_sdk(project: &Path) -> Result<PathBuf> {
     fs::metadata(project).with_path(project)?;
     let copy = project.join(sdk::LINK_NAME);
     refuse_foreign_link(&copy)?;
-    let is_sdk = copy.join("resapi-sys-mock/include/resapi.h").is_file() && !copy.join("cluster-svc").exists();
+    let is_sdk = copy.join("resapi-sys-mock/include/resapi.h").is_file()
+        && !copy.join("cluster-svc").exists();
     if copy.exists() && !copy.is_symlink() && !is_sdk {
         bail!("{} is not a copy of Wolfden's SDK; move or rename it first", copy.display());
     }
@@ -122,8 +136,8 @@ fn refuse_foreign_link(link: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Returns the folder of this build's SDK. A new one appears complete or not at all; in an existing one, files that were
-/// changed or deleted are restored.
+/// Returns the folder of this build's SDK. A new one appears complete or not at all; in an existing
+/// one, files that were changed or deleted are restored.
 fn unpack_sdk(parent: &Path) -> Result<PathBuf> {
     let (sdk_dir, files) = (parent.join(sdk::VERSION), sdk::files());
     if sdk_dir.is_dir() {
@@ -147,7 +161,10 @@ fn write_files(folder: &Path, files: &[File]) -> Result<()> {
         if fs::read(&path).is_ok_and(|found| found == file.text.as_bytes()) {
             continue;
         }
-        let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&path, &file.text));
+        let written = path
+            .parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| fs::write(&path, &file.text));
         written.with_path(&path)?;
     }
     Ok(())
@@ -161,12 +178,19 @@ mod tests {
 
     #[test]
     fn project_is_created_and_never_overwritten() {
-        let (folder, sdks) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+        let (folder, sdks) =
+            (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
         let create = |name: &str| {
-            let options = NewType { name: name.to_owned(), language: LanguageArg::C, dir: folder.path().to_owned() };
+            let options = NewType {
+                name: name.to_owned(),
+                language: LanguageArg::C,
+                dir: folder.path().to_owned(),
+            };
             let mut out = Vec::new();
             let created = create(&options, sdks.path(), false, &mut out);
-            created.map(|_| String::from_utf8(out).expect("text")).map_err(|error| format!("{error:#}"))
+            created
+                .map(|_| String::from_utf8(out).expect("text"))
+                .map_err(|error| format!("{error:#}"))
         };
         let output = create("Mail Box").expect("an empty folder");
         assert!(output.contains("mail-box && make test"), "{output}");
@@ -178,15 +202,21 @@ mod tests {
 
         create("Lamp").expect("another name");
         for project in ["mail-box", "lamp"] {
-            let target = fs::read_link(folder.path().join(project).join("wolfden")).expect("a link");
+            let target =
+                fs::read_link(folder.path().join(project).join("wolfden")).expect("a link");
             assert_eq!(target, sdks.path().join(sdk::VERSION));
         }
-        assert_eq!(fs::read_dir(sdks.path()).expect("a folder").count(), 1, "the projects share one copy");
+        assert_eq!(
+            fs::read_dir(sdks.path()).expect("a folder").count(),
+            1,
+            "the projects share one copy"
+        );
     }
 
     #[test]
     fn linking_replaces_a_link_and_restores_the_sdk_but_spares_a_folder() {
-        let (project, sdks) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+        let (project, sdks) =
+            (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
         let (link, header) = (project.path().join("wolfden"), project.path().join(HEADER));
         std::os::unix::fs::symlink("/no/such/sdk", &link).expect("made");
         link_to_sdk(project.path(), sdks.path()).expect("a dangling link is replaced");
@@ -203,7 +233,8 @@ mod tests {
 
     #[test]
     fn copy_replaces_a_link_or_an_older_copy_but_no_other_folder() {
-        let (project, sdks) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+        let (project, sdks) =
+            (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
         let shared = link_to_sdk(project.path(), sdks.path()).expect("linked");
         let copy = copy_sdk(project.path()).expect("a link is replaced");
         assert!(!copy.is_symlink() && shared.join("Cargo.toml").is_file());
@@ -218,18 +249,27 @@ mod tests {
 
         fs::remove_file(&header).expect("removed");
         let error = copy_sdk(project.path()).expect_err("some other folder");
-        assert!(error.to_string().contains("move or rename it") && copy.join("Cargo.toml").is_file(), "{error}");
+        assert!(
+            error.to_string().contains("move or rename it") && copy.join("Cargo.toml").is_file(),
+            "{error}"
+        );
     }
 
     #[test]
     fn sdk_folder_follows_the_environment() {
         let parent = |variables: &[(&str, &str)]| {
-            sdk_parent(|name| variables.iter().find(|(set, _)| *set == name).map(|(_, value)| value.into())).ok()
+            sdk_parent(|name| {
+                variables.iter().find(|(set, _)| *set == name).map(|(_, value)| value.into())
+            })
+            .ok()
         };
         let all = [("WOLFDEN_SDK_DIR", "/sdk"), ("XDG_DATA_HOME", "/data"), ("HOME", "/home/a")];
         assert_eq!(parent(&all), Some("/sdk".into()));
         assert_eq!(parent(&all[1..]), Some("/data/wolfden/sdk".into()));
-        assert_eq!(parent(&[("XDG_DATA_HOME", ""), all[2]]), Some("/home/a/.local/share/wolfden/sdk".into()));
+        assert_eq!(
+            parent(&[("XDG_DATA_HOME", ""), all[2]]),
+            Some("/home/a/.local/share/wolfden/sdk".into())
+        );
         assert!(parent(&[("WOLFDEN_SDK_DIR", "relative")]).is_some_and(|path| path.is_absolute()));
         assert_eq!(parent(&[]), None);
     }

@@ -34,15 +34,18 @@ pub(crate) fn run(common: &Common, options: &Validate, out: &mut dyn Write) -> R
     if file.is_none()
         && let Origin::Cluster(Source::Copy(copy)) = &mut cluster.origin
     {
-        status = Some(crate::query_cluster(common, async |session| read_status(session, copy).await)?);
+        status =
+            Some(crate::query_cluster(common, async |session| read_status(session, copy).await)?);
     }
     let source = loader::source(&cluster, file)?;
 
     let has_details = options.details || options.pairs || options.sequences;
-    let faults = Options { resources: has_details, pairs: options.pairs, sequences: options.sequences };
+    let faults =
+        Options { resources: has_details, pairs: options.pairs, sequences: options.sequences };
     let mut bar = Progress::new(1, "faults");
     let mut progress = |done: usize, total: usize| bar.set_position(done as u64, total as u64);
-    let report = validation::validate(&|| source.world(DEFAULT_SEED), status, faults, &mut progress);
+    let report =
+        validation::validate(&|| source.world(DEFAULT_SEED), status, faults, &mut progress);
     bar.finish();
     let mut report = report.map_err(into_usage_error)?;
 
@@ -51,7 +54,10 @@ pub(crate) fn run(common: &Common, options: &Validate, out: &mut dyn Write) -> R
         eprintln!("cluster: there is no test or category '{name}'");
     }
     if report.tests.is_empty() {
-        return Err(usage_error(format!("no test is selected; available tests: {}", known.join(", "))));
+        return Err(usage_error(format!(
+            "no test is selected; available tests: {}",
+            known.join(", ")
+        )));
     }
     if let Some(page) = &options.html {
         std::fs::write(page, html::validation_page(&report)).with_path(page)?;
@@ -66,28 +72,39 @@ pub(crate) fn run(common: &Common, options: &Validate, out: &mut dyn Write) -> R
         json["Ranking"] = serde_json::to_value(&report.advice.candidates)?;
         json["Votes"] = votes::to_json(layout, &table);
         text += &format!("\nRoles after each fault\n{}", report.sweep.table());
-        text += &format!("\nQuorum configurations, ranked by counting votes\n{}", ranking::to_text(&report.advice));
+        text += &format!(
+            "\nQuorum configurations, ranked by counting votes\n{}",
+            ranking::to_text(&report.advice)
+        );
         text += &format!("\n{}", votes::to_text(layout, &table));
     }
     write_text(out, &if common.json { format!("{json:#}\n") } else { text })?;
-    let failed: Vec<&str> = report.tests.iter().filter(|t| t.outcome == Outcome::Failed).map(|t| t.name).collect();
+    let failed: Vec<&str> =
+        report.tests.iter().filter(|t| t.outcome == Outcome::Failed).map(|t| t.name).collect();
     if failed.is_empty() { Ok(()) } else { Err(anyhow!("failed: {}", failed.join(", "))) }
 }
 
-/// Reads the states of a running cluster. No further fault means anything to one without quorum, so its copy is replaced by its
-/// configuration, with all nodes up.
+/// Reads the states of a running cluster. No further fault means anything to one without quorum, so
+/// its copy is replaced by its configuration, with all nodes up.
 async fn read_status(session: &Session, copy: &mut ClusterCopy) -> Result<Status> {
     let client = &session.client;
     if copy.conditions.lacks_quorum {
         let document = Document::parse(&client.export_configuration("json").await?)?;
         copy.state = wolfden_config::build_cluster(&document)
-            .map_err(|all| anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")))
+            .map_err(|all| {
+                anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
+            })
             .context("the cluster cannot be copied")?;
         copy.conditions.source = ConditionSource::Configuration;
     }
     Ok(Status {
         has_quorum: !copy.conditions.lacks_quorum,
         nodes: client.nodes().await?.into_iter().map(|node| (node.name, node.state)).collect(),
-        resources: client.resources().await?.into_iter().map(|resource| (resource.name, resource.state)).collect(),
+        resources: client
+            .resources()
+            .await?
+            .into_iter()
+            .map(|resource| (resource.name, resource.state))
+            .collect(),
     })
 }

@@ -1,13 +1,14 @@
 //! The tables of failures that a cluster's votes survive, in `cluster validate --details`.
 //!
-//! The engine tries the cases ([`wolfden_engine::quorum::explore_layout`]); here they are only laid out.
+//! The engine tries the cases ([`wolfden_engine::quorum::explore_layout`]); here they are only laid
+//! out.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use wolfden_engine::quorum::{
-    Layout, SequentialFailures, Side, SimultaneousFailures, SiteFailure, SiteFailureKind, Split, SurvivalTable, Voter,
-    explain, votes_needed,
+    Layout, SequentialFailures, Side, SimultaneousFailures, SiteFailure, SiteFailureKind, Split,
+    SurvivalTable, Voter, explain, votes_needed,
 };
 use wolfden_engine::wording::pluralize;
 
@@ -22,8 +23,14 @@ pub(super) fn to_text(layout: &Layout, table: &SurvivalTable) -> String {
         text.push_str(&format!("  {sentence}\n"));
     }
     if !table.one_by_one.is_empty() {
-        text.push_str(&format!("\nSequential failures\n{}", sequential_failures_table(layout, &table.one_by_one)));
-        text.push_str(&format!("\nSimultaneous failures\n{}", simultaneous_failures_table(layout, &table.at_once)));
+        text.push_str(&format!(
+            "\nSequential failures\n{}",
+            sequential_failures_table(layout, &table.one_by_one)
+        ));
+        text.push_str(&format!(
+            "\nSimultaneous failures\n{}",
+            simultaneous_failures_table(layout, &table.at_once)
+        ));
     }
     if !table.splits.is_empty() {
         text.push_str(&format!("\nNetwork partitions\n{}", partitions_table(table)));
@@ -49,7 +56,11 @@ fn sites_table(layout: &Layout, failures: &[SiteFailure]) -> String {
             SiteFailureKind::CutOff => "is cut off",
         };
         let survivors: Vec<Voter> = failure.survivors.iter().copied().map(Voter::Node).collect();
-        let survivors = if survivors.is_empty() { "none".to_owned() } else { join_voters(layout, &survivors, ", ") };
+        let survivors = if survivors.is_empty() {
+            "none".to_owned()
+        } else {
+            join_voters(layout, &survivors, ", ")
+        };
         [format!("{}{witness}", failure.site), kind.to_owned(), survivors]
     });
     output::table(&["Site", "Failure", "Survivors"], rows)
@@ -63,10 +74,16 @@ fn sequential_failures_table(layout: &Layout, rows: &[SequentialFailures]) -> St
             row.reached.to_string(),
             row.survived.to_string(),
             percentage(row.survived, row.reached),
-            row.fatal.first().map(|order| join_voters(layout, order, ", then ")).unwrap_or_default(),
+            row.fatal
+                .first()
+                .map(|order| join_voters(layout, order, ", then "))
+                .unwrap_or_default(),
         ]
     });
-    output::table(&["Lost", "Orders", "Reached", "Survived", "Share", "Example of quorum loss"], rows)
+    output::table(
+        &["Lost", "Orders", "Reached", "Survived", "Share", "Example of quorum loss"],
+        rows,
+    )
 }
 
 fn simultaneous_failures_table(layout: &Layout, rows: &[SimultaneousFailures]) -> String {
@@ -82,8 +99,8 @@ fn simultaneous_failures_table(layout: &Layout, rows: &[SimultaneousFailures]) -
     output::table(&["Lost", "Cases", "Survived", "Share", "Example of quorum loss"], rows)
 }
 
-/// The table of network partitions, grouped by side sizes and witness location. The smaller side is shown as the left
-/// one.
+/// The table of network partitions, grouped by side sizes and witness location. The smaller side is
+/// shown as the left one.
 fn partitions_table(table: &SurvivalTable) -> String {
     let mut rows: BTreeMap<(usize, WitnessSide), [u32; 3]> = BTreeMap::new();
     for split in &table.splits {
@@ -94,7 +111,8 @@ fn partitions_table(table: &SurvivalTable) -> String {
             Some(Side::Right) => WitnessSide::Right,
             None => WitnessSide::Neither,
         };
-        let counts = rows.entry((split.left.len().min(split.right.len()), witness_side)).or_default();
+        let counts =
+            rows.entry((split.left.len().min(split.right.len()), witness_side)).or_default();
         let winner = match split.survivor.map(normalize) {
             Some(Side::Left) => 0,
             Some(Side::Right) => 1,
@@ -141,30 +159,37 @@ fn legend(table: &SurvivalTable) -> String {
         return text;
     }
     text.push_str(if votes.dynamic_quorum {
-        "  Sequential failures are tested in every order, without recovery. Votes are adjusted after each failure.\n"
+        "  Sequential failures are tested in every order, without recovery. Votes are adjusted \
+         after each failure.\n"
     } else {
-        "  Sequential failures are tested in every order, without recovery. Votes are not adjusted.\n"
+        "  Sequential failures are tested in every order, without recovery. Votes are not \
+         adjusted.\n"
     });
     text.push_str(
-        "  Reached counts the sequences in which the cluster was still running before the last failure.\n  \
-         Survived counts those in which it kept running afterwards. Share is Survived divided by Reached.\n  \
-         Simultaneous failures are tested in every combination, starting from a healthy cluster.\n",
+        "  Reached counts the sequences in which the cluster was still running before the last \
+         failure.\n  Survived counts those in which it kept running afterwards. Share is Survived \
+         divided by Reached.\n  Simultaneous failures are tested in every combination, starting \
+         from a healthy cluster.\n",
     );
     if votes.witness.is_some() {
-        text.push_str("  In both cases, the surviving nodes acquire the witness unless it has also failed.\n");
+        text.push_str(
+            "  In both cases, the surviving nodes acquire the witness unless it has also failed.\n",
+        );
     }
     let most_lost = table.at_once.iter().map(|row| row.nodes_lost).max().unwrap_or(0);
     if most_lost as usize + 1 < votes.nodes.len() {
         text.push_str(&format!(
-            "  In a cluster of this size, failures of more than {most_lost} voters are not tested.\n"
+            "  In a cluster of this size, failures of more than {most_lost} voters are not \
+             tested.\n"
         ));
     }
     if table.splits.is_empty() {
         return text;
     }
     text.push_str(
-        "  Network partitions cover every two-way split. Left is the smaller side, or node 1's side in an even \
-         split.\n  The numbers show how many splits each side survives. At most one side survives a split.\n",
+        "  Network partitions cover every two-way split. Left is the smaller side, or node 1's \
+         side in an even split.\n  The numbers show how many splits each side survives. At most \
+         one side survives a split.\n",
     );
     text
 }

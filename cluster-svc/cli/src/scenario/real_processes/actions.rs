@@ -32,8 +32,8 @@ pub(super) const REGISTRY_KEY: &str = "Scenario";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl ScenarioCluster {
-    /// Sends a request to `via_node`, or else to any node, preferring one with quorum. The inner error is a refusal or
-    /// an unknown outcome.
+    /// Sends a request to `via_node`, or else to any node, preferring one with quorum. The inner
+    /// error is a refusal or an unknown outcome.
     pub(super) async fn request_at(
         &self,
         via_node: Option<&str>,
@@ -51,16 +51,22 @@ impl ScenarioCluster {
             None => self.fetch_status().await?.preferred_node().cloned(),
         };
         Ok(client.map(|client| client.with_timeout(REQUEST_TIMEOUT)).ok_or_else(|| {
-            let reason = via_node.map_or("No node is running".to_owned(), |node| format!("{node} is not running"));
+            let reason = via_node
+                .map_or("No node is running".to_owned(), |node| format!("{node} is not running"));
             RequestError::unknown(format!("{reason}, so the request cannot be answered."))
         }))
     }
 
     /// Sends an administrator's request of the script.
-    pub(super) async fn send_admin_request(&mut self, request: &AdminRequest) -> Result<Result<(), RequestError>> {
+    pub(super) async fn send_admin_request(
+        &mut self,
+        request: &AdminRequest,
+    ) -> Result<Result<(), RequestError>> {
         for command in &request.commands {
             let response = match &command.command {
-                AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) => self.add_node(name).await?,
+                AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) => {
+                    self.add_node(name).await?
+                }
                 _ => self.run_command(command, request.from.as_deref()).await?,
             };
             if response.is_err() {
@@ -94,14 +100,21 @@ impl ScenarioCluster {
         match Box::pin(crate::execute(&session, line.command.clone().into())).await {
             Ok(()) => Ok(Ok(())),
             // The command was accepted. It is for the scenario to say which state it expects.
-            Err(error) if matches!(error.downcast_ref(), Some(CliError::StateNotReached { .. })) => Ok(Ok(())),
+            Err(error)
+                if matches!(error.downcast_ref(), Some(CliError::StateNotReached { .. })) =>
+            {
+                Ok(Ok(()))
+            }
             Err(error) => Ok(Err(to_request_error(error.downcast()?))),
         }
     }
 
     async fn add_node(&mut self, name: &str) -> Result<Result<(), RequestError>> {
-        let response =
-            self.client.lab()?.lab_add_node(&NewNode { name: Some(name.to_owned()), subnets: Vec::new() }).await;
+        let response = self
+            .client
+            .lab()?
+            .lab_add_node(&NewNode { name: Some(name.to_owned()), subnets: Vec::new() })
+            .await;
         if response.is_ok() && !self.nodes.iter().any(|node| node == name) {
             self.nodes.push(name.to_owned());
             self.listener.listen(self.client.clone(), name.to_owned());
@@ -115,18 +128,21 @@ impl ScenarioCluster {
         self.writes += 1;
         let name = format!("Write {}", self.writes);
         let value = RegistryValue::new(&name, &wolfden_api::registry::Value::dword(self.writes));
-        let outcome =
-            match self.request_at(Some(node), |client| client.set_registry_values(REGISTRY_KEY, vec![value])).await? {
-                Ok(()) => WriteOutcome::Acknowledged,
-                Err(RequestError::Refused(refusal)) => WriteOutcome::Refused(Some(refusal.code)),
-                Err(RequestError::Unknown(_)) => WriteOutcome::Unanswered,
-            };
+        let outcome = match self
+            .request_at(Some(node), |client| client.set_registry_values(REGISTRY_KEY, vec![value]))
+            .await?
+        {
+            Ok(()) => WriteOutcome::Acknowledged,
+            Err(RequestError::Refused(refusal)) => WriteOutcome::Refused(Some(refusal.code)),
+            Err(RequestError::Unknown(_)) => WriteOutcome::Unanswered,
+        };
         if outcome == WriteOutcome::Acknowledged {
             self.acknowledged.push(name);
         }
         self.last_write = Some(outcome);
         let now = self.clock.now();
-        self.listener.with_transcript(|transcript| transcript.record_response(now, &outcome.to_string()));
+        self.listener
+            .with_transcript(|transcript| transcript.record_response(now, &outcome.to_string()));
         Ok(())
     }
 
@@ -138,7 +154,11 @@ impl ScenarioCluster {
                 behaviour::update(self.folder_of(name)?, |behaviours| {
                     behaviours.change(&[], |current| current.fail_online = u32::MAX);
                 })?;
-                if self.is_running(name)? { self.create_trigger(name, behaviour::FAIL_FILE) } else { Ok(()) }
+                if self.is_running(name)? {
+                    self.create_trigger(name, behaviour::FAIL_FILE)
+                } else {
+                    Ok(())
+                }
             }
             Fault::Crash(name) => self.create_trigger(name, behaviour::CRASH_FILE),
             Fault::KillMonitor(name) => self.kill_monitor_of(name).await,
@@ -151,7 +171,8 @@ impl ScenarioCluster {
         }
     }
 
-    /// As in the simulator, killing or freezing a stopped node and starting a running one change nothing.
+    /// As in the simulator, killing or freezing a stopped node and starting a running one change
+    /// nothing.
     async fn inject_into_lab(&mut self, mut fault: Fault) -> Result<()> {
         let client = self.client.lab()?.clone();
         let lab = client.lab().await?;
@@ -162,8 +183,12 @@ impl ScenarioCluster {
             self.update_host_check(|hosts, cluster| hosts.is_forced = cluster.is_forced);
             match kind {
                 // The lab kills all of them or none.
-                ServiceFault::Kill => nodes.retain(|name| lab.node(name).is_some_and(|node| !node.is_stopped())),
-                ServiceFault::Freeze => self.update_host_check(|hosts, _| hosts.frozen.extend(nodes.iter().cloned())),
+                ServiceFault::Kill => {
+                    nodes.retain(|name| lab.node(name).is_some_and(|node| !node.is_stopped()))
+                }
+                ServiceFault::Freeze => {
+                    self.update_host_check(|hosts, _| hosts.frozen.extend(nodes.iter().cloned()))
+                }
                 _ => {}
             }
         }
@@ -183,17 +208,29 @@ impl ScenarioCluster {
         if fault == Fault::Heal
             && let Some(node) = self.fetch_status().await?.quorate_node()
         {
-            remarks.extend(faults::find_unhealed(&node.clone().with_timeout(REQUEST_TIMEOUT)).await?.sentences());
+            remarks.extend(
+                faults::find_unhealed(&node.clone().with_timeout(REQUEST_TIMEOUT))
+                    .await?
+                    .sentences(),
+            );
         }
         for remark in remarks {
-            self.listener.with_transcript(|transcript| transcript.record_response(self.clock.now(), &remark));
+            self.listener.with_transcript(|transcript| {
+                transcript.record_response(self.clock.now(), &remark)
+            });
         }
 
         self.cut_devices.clone_from(&lab.cut_devices);
         let is_frozen = |node: &LabNodeView| !node.is_running() && !node.is_stopped();
-        self.update_host_check(|hosts, _| hosts.frozen.retain(|name| lab.node(name).is_some_and(is_frozen)));
-        let is_unplugged = |name: &str| lab.node(name).is_some_and(|node| !node.unplugged.is_empty());
-        let cut = lab.links.iter().filter(|link| link.cut || !link.cut_on.is_empty() || is_unplugged(&link.from));
+        self.update_host_check(|hosts, _| {
+            hosts.frozen.retain(|name| lab.node(name).is_some_and(is_frozen))
+        });
+        let is_unplugged =
+            |name: &str| lab.node(name).is_some_and(|node| !node.unplugged.is_empty());
+        let cut = lab
+            .links
+            .iter()
+            .filter(|link| link.cut || !link.cut_on.is_empty() || is_unplugged(&link.from));
         self.cut_nodes = cut.flat_map(|link| [link.from.clone(), link.to.clone()]).collect();
         Ok(())
     }
@@ -216,11 +253,15 @@ impl ScenarioCluster {
         Ok(std::fs::write(folder.join(file), "")?)
     }
 
-    /// Sends SIGKILL to the monitor that hosts a resource on its owner. The process id of a monitor that has just been
-    /// started takes a moment to be reported.
+    /// Sends SIGKILL to the monitor that hosts a resource on its owner. The process id of a monitor
+    /// that has just been started takes a moment to be reported.
     async fn kill_monitor_of(&self, resource: &str) -> Result<()> {
         let started = self.lab_time();
-        while self.monitor_of(resource).await?.is_none_or(|pid| kill_process(pid, Signal::KILL).is_err()) {
+        while self
+            .monitor_of(resource)
+            .await?
+            .is_none_or(|pid| kill_process(pid, Signal::KILL).is_err())
+        {
             if self.lab_time() - started >= TOLERANCE {
                 bail!(SimError::NoMonitor { resource: resource.to_owned() });
             }
@@ -235,12 +276,16 @@ impl ScenarioCluster {
         let view = objects.resources.iter().find(|view| view.name == resource);
         let view = view.with_context(|| format!("there is no resource '{resource}'"))?;
         let Some(owner) = self.client.find_node(&view.owner_node).await? else { return Ok(None) };
-        let process_id = owner.with_timeout(REQUEST_TIMEOUT).resource(resource).await?.monitor_process_id;
+        let process_id =
+            owner.with_timeout(REQUEST_TIMEOUT).resource(resource).await?.monitor_process_id;
         Ok(process_id.and_then(|id| Pid::from_raw(i32::try_from(id).ok()?)))
     }
 
     /// Updates the state of the single-host checker.
-    pub(super) fn update_host_check(&self, change: impl FnOnce(&mut SingleHostCheck, &ScenarioCluster)) {
+    pub(super) fn update_host_check(
+        &self,
+        change: impl FnOnce(&mut SingleHostCheck, &ScenarioCluster),
+    ) {
         let mut hosts = self.host_check.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         change(&mut hosts, self);
     }
@@ -259,7 +304,10 @@ fn apply_behaviour(current: &mut behaviour::Behaviour, behaviour: Behaviour) {
         Behaviour::Takes(Call::Online, span) => current.online_ms = span.0,
         Behaviour::Takes(Call::Offline, span) => current.offline_ms = span.0,
         Behaviour::CannotOpen => current.cannot_open = true,
-        Behaviour::HangsInTerminate | Behaviour::LiesOnline | Behaviour::ReportsLate(_) | Behaviour::ReportsTwice => {
+        Behaviour::HangsInTerminate
+        | Behaviour::LiesOnline
+        | Behaviour::ReportsLate(_)
+        | Behaviour::ReportsTwice => {
             unreachable!("unsupported_steps refuses these")
         }
         Behaviour::Works => *current = behaviour::Behaviour::default(),

@@ -1,4 +1,5 @@
-//! A snapshot of the nodes as seen by the partition with quorum, and whether the cluster has settled.
+//! A snapshot of the nodes as seen by the partition with quorum, and whether the cluster has
+//! settled.
 
 use std::time::Duration;
 
@@ -45,11 +46,13 @@ pub(super) struct ClusterObjects {
 }
 
 impl ClusterObjects {
-    /// Fetches the cluster's objects from one node, whether it has quorum or not. `None` if it does not respond.
+    /// Fetches the cluster's objects from one node, whether it has quorum or not. `None` if it does
+    /// not respond.
     pub(super) async fn fetch(node: &Client) -> Option<ClusterObjects> {
         let (nodes, groups) = (node.nodes().into_future(), node.groups().into_future());
         let (resources, quorum) = (node.resources().into_future(), node.quorum().into_future());
-        let (nodes, groups, resources, quorum) = tokio::try_join!(nodes, groups, resources, quorum).ok()?;
+        let (nodes, groups, resources, quorum) =
+            tokio::try_join!(nodes, groups, resources, quorum).ok()?;
         Some(ClusterObjects { nodes, groups, resources, quorum })
     }
 
@@ -88,8 +91,9 @@ impl ScenarioCluster {
         }
         match status.quorate_node() {
             Some(node) => {
-                let objects =
-                    ClusterObjects::fetch(node).await.context("the node that has quorum is not responding")?;
+                let objects = ClusterObjects::fetch(node)
+                    .await
+                    .context("the node that has quorum is not responding")?;
                 self.check_nodes_settled(&status, &objects)?;
                 check_groups_settled(&objects)?;
                 check_resources_settled(&objects)?;
@@ -97,7 +101,10 @@ impl ScenarioCluster {
             None => self.check_quorum_unreachable(&status).await?,
         }
         let detection = status.responses.first().map(|response| response.cluster.detection_ms);
-        let quiet = self.clock.now().since(self.listener.with_transcript(|transcript| transcript.last_activity_at()));
+        let quiet = self
+            .clock
+            .now()
+            .since(self.listener.with_transcript(|transcript| transcript.last_activity_at()));
         if quiet.0 < detection.unwrap_or(DEFAULT_DETECTION_MS) * QUIET_DETECTIONS {
             bail!("the last activity was {} ms ago", quiet.0);
         }
@@ -109,14 +116,20 @@ impl ScenarioCluster {
         if !self.cut_nodes.is_empty() {
             return Ok(());
         }
-        let running: Vec<&LabNodeView> = status.processes.iter().filter(|p| p.is_running()).collect();
+        let running: Vec<&LabNodeView> =
+            status.processes.iter().filter(|p| p.is_running()).collect();
         for process in &running {
-            let Some(node) = self.client.node(process) else { bail!("{} is not responding yet", process.name) };
+            let Some(node) = self.client.node(process) else {
+                bail!("{} is not responding yet", process.name)
+            };
             let Ok(view) = node.quorum().await else { continue };
             let (votes, _, _) = view.to_votes();
             let reachable = view.voters.iter().filter(|v| running.iter().any(|p| p.name == v.node));
             let reachable = reachable.map(|v| wolfden_api::NodeId(v.id)).collect();
-            let is_cut = view.quorum_resource.as_ref().is_some_and(|witness| self.cut_devices.contains(witness));
+            let is_cut = view
+                .quorum_resource
+                .as_ref()
+                .is_some_and(|witness| self.cut_devices.contains(witness));
             let access = match !is_cut && running.iter().any(|p| !p.storage_cut) {
                 true => WitnessAccess::Owned,
                 false => WitnessAccess::Unreachable,
@@ -135,10 +148,15 @@ impl ScenarioCluster {
             let is_running = status.processes.iter().any(|p| p.name == name && p.is_running());
             let is_cut = self.cut_nodes.contains(&node.name);
             let problem = match node.state {
-                NodeState::Up | NodeState::Paused if !quorate => "is not responding but has not been declared down yet",
-                NodeState::Up | NodeState::Paused if node.drain_status == "InProgress" => "is being drained",
+                NodeState::Up | NodeState::Paused if !quorate => {
+                    "is not responding but has not been declared down yet"
+                }
+                NodeState::Up | NodeState::Paused if node.drain_status == "InProgress" => {
+                    "is being drained"
+                }
                 NodeState::Joining | NodeState::Down
-                    if quorate || (is_running && !is_cut && node.status_information != "Quarantined") =>
+                    if quorate
+                        || (is_running && !is_cut && node.status_information != "Quarantined") =>
                 {
                     "has not joined yet"
                 }
@@ -160,7 +178,8 @@ fn check_groups_settled(objects: &ClusterObjects) -> Result<()> {
 fn check_resources_settled(objects: &ClusterObjects) -> Result<()> {
     let is_settled = |resource: &&ResourceView| {
         let (state, owner) = (resource.internal_state.as_str(), objects.node(&resource.owner_node));
-        SETTLED_STATES.contains(&state) || (state == WAITING && owner.is_none_or(|node| node.state != NodeState::Up))
+        SETTLED_STATES.contains(&state)
+            || (state == WAITING && owner.is_none_or(|node| node.state != NodeState::Up))
     };
     match objects.resources.iter().find(|resource| !is_settled(resource)) {
         Some(resource) => bail!("{:?} is {:?}", resource.name, resource.internal_state),

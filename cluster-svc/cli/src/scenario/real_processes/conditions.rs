@@ -30,19 +30,29 @@ impl ScenarioCluster {
     }
 
     /// Succeeds if the condition holds now or within the tolerance.
-    pub(super) async fn expect_holds(&self, condition: &Condition, tolerance: Duration) -> Result<()> {
+    pub(super) async fn expect_holds(
+        &self,
+        condition: &Condition,
+        tolerance: Duration,
+    ) -> Result<()> {
         let started = self.lab_time();
         loop {
             match self.check_condition(condition).await {
-                Err(_) if self.lab_time() - started < tolerance => tokio::time::sleep(POLL_INTERVAL).await,
+                Err(_) if self.lab_time() - started < tolerance => {
+                    tokio::time::sleep(POLL_INTERVAL).await
+                }
                 result => return result,
             }
         }
     }
 
-    /// Succeeds if the condition is false now or becomes false within the tolerance. A logged event cannot go away, so
-    /// it fails at once.
-    pub(super) async fn expect_not_holds(&self, condition: &Condition, tolerance: Duration) -> Result<()> {
+    /// Succeeds if the condition is false now or becomes false within the tolerance. A logged event
+    /// cannot go away, so it fails at once.
+    pub(super) async fn expect_not_holds(
+        &self,
+        condition: &Condition,
+        tolerance: Duration,
+    ) -> Result<()> {
         let is_event = matches!(condition, Condition::Event { .. } | Condition::Step { .. });
         if is_event {
             tokio::time::sleep(EVENT_DELAY).await;
@@ -50,7 +60,10 @@ impl ScenarioCluster {
         let started = self.lab_time();
         while self.check_condition(condition).await.is_ok() {
             if is_event || self.lab_time() - started >= tolerance {
-                bail!(self.listener.with_transcript(|transcript| transcript.describe_unexpected(condition)));
+                bail!(
+                    self.listener
+                        .with_transcript(|transcript| transcript.describe_unexpected(condition))
+                );
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -69,19 +82,23 @@ impl ScenarioCluster {
         if !operational_log::is_derived(id) {
             return Ok(self.listener.with_transcript(|transcript| transcript.count_events(id, at)));
         }
-        let resources = self.fetch_objects().await?.resources.into_iter().map(|view| CurrentResource {
-            is_online: view.state == ResourceState::Online,
-            name: view.name,
-            role: view.owner_group,
-            owner: view.owner_node,
-        });
+        let resources =
+            self.fetch_objects().await?.resources.into_iter().map(|view| CurrentResource {
+                is_online: view.state == ResourceState::Online,
+                name: view.name,
+                role: view.owner_group,
+                owner: view.owner_node,
+            });
         let resources: Vec<_> = resources.collect();
-        Ok(self.listener.with_transcript(|transcript| transcript.count_operational_events(id, at, &resources)))
+        Ok(self
+            .listener
+            .with_transcript(|transcript| transcript.count_operational_events(id, at, &resources)))
     }
 
     /// Checks the condition once. `Err` describes the actual state.
     async fn check_condition(&self, condition: &Condition) -> Result<()> {
-        let ensure = |holds: bool, actual: String| if holds { Ok(()) } else { Err(anyhow!(actual)) };
+        let ensure =
+            |holds: bool, actual: String| if holds { Ok(()) } else { Err(anyhow!(actual)) };
         match condition {
             Condition::Settled => self.check_settled().await,
             Condition::Event { id, at, times } => {
@@ -92,13 +109,17 @@ impl ScenarioCluster {
                 )
             }
             Condition::Step { step, at } => {
-                let count = self.listener.with_transcript(|transcript| transcript.count_steps(*step, at.as_deref()));
+                let count = self
+                    .listener
+                    .with_transcript(|transcript| transcript.count_steps(*step, at.as_deref()));
                 ensure(count > 0, format!("there was no step {}", step.as_str()))
             }
             Condition::Runs { node, resource } => {
                 let running = self.running_on(node)?;
-                let holds = resource.as_ref().map_or(running.is_empty(), |wanted| running.contains(wanted));
-                let list = if running.is_empty() { "nothing".to_owned() } else { running.join(", ") };
+                let holds =
+                    resource.as_ref().map_or(running.is_empty(), |wanted| running.contains(wanted));
+                let list =
+                    if running.is_empty() { "nothing".to_owned() } else { running.join(", ") };
                 ensure(holds, format!("{node} runs {list}"))
             }
             Condition::Node { node, state } => {
@@ -115,7 +136,10 @@ impl ScenarioCluster {
                 let has_witness = witness_has_vote(&view.quorum);
                 let mut wanted = nodes.clone();
                 wanted.sort_by_key(|name| current.iter().position(|p| p == name));
-                ensure(current == wanted && has_witness == *witness, describe_votes(&current, has_witness))
+                ensure(
+                    current == wanted && has_witness == *witness,
+                    describe_votes(&current, has_witness),
+                )
             }
             Condition::Witness { on } => {
                 let view = self.fetch_objects().await?;
@@ -136,8 +160,13 @@ impl ScenarioCluster {
                 ensure(invariants.contains(invariant), Mismatch::Broken { invariants }.to_string())
             }
             Condition::Volume { node, volume, state } => {
-                let volumes =
-                    self.client.lab()?.resources().await?.into_iter().filter_map(|resource| resource.shared_volume);
+                let volumes = self
+                    .client
+                    .lab()?
+                    .resources()
+                    .await?
+                    .into_iter()
+                    .filter_map(|resource| resource.shared_volume);
                 let found = volumes
                     .filter(|view| view.name == *volume)
                     .flat_map(|view| view.nodes)
@@ -149,10 +178,14 @@ impl ScenarioCluster {
             Condition::Outage { .. } => bail!(NO_OUTAGES),
             Condition::SplitBrain { group, length } => {
                 let now = self.clock.now();
-                Ok(self.listener.with_transcript(|log| log.split_brain().check(now, group.as_deref(), *length))?)
+                Ok(self.listener.with_transcript(|log| {
+                    log.split_brain().check(now, group.as_deref(), *length)
+                })?)
             }
             Condition::Write(wanted) => match self.last_write {
-                Some(outcome) => ensure(outcome.matches(*wanted), format!("the last write was {outcome}")),
+                Some(outcome) => {
+                    ensure(outcome.matches(*wanted), format!("the last write was {outcome}"))
+                }
                 None => Err(anyhow!("nothing has been written yet; use 'write at NODE' first")),
             },
         }
@@ -161,12 +194,19 @@ impl ScenarioCluster {
     /// The state of a network, or of a node's interface on it.
     async fn fetch_network_state(&self, network: &str, node: Option<&str>) -> Result<String> {
         let status = self.fetch_status().await?;
-        let client = status.quorate_node().context("no node has quorum, so the state is unknown")?;
+        let client =
+            status.quorate_node().context("no node has quorum, so the state is unknown")?;
         let Some(node) = node else {
             let found = client.networks().await?.into_iter().find(|view| view.name == network);
-            return found.map(|view| view.state).with_context(|| format!("there is no network '{network}'"));
+            return found
+                .map(|view| view.state)
+                .with_context(|| format!("there is no network '{network}'"));
         };
-        let found = client.interfaces().await?.into_iter().find(|view| view.network == network && view.node == node);
+        let found = client
+            .interfaces()
+            .await?
+            .into_iter()
+            .find(|view| view.network == network && view.node == node);
         Ok(found.map_or_else(|| InterfaceState::Unavailable.as_str().to_owned(), |view| view.state))
     }
 
@@ -181,17 +221,26 @@ impl ScenarioCluster {
         Ok(running)
     }
 
-    /// Checks that every acknowledged write is still in the registry. Skipped without quorum, or after forced quorum.
+    /// Checks that every acknowledged write is still in the registry. Skipped without quorum, or
+    /// after forced quorum.
     pub(super) async fn check_acknowledged_writes(&self) -> Result<()> {
         let status = self.fetch_status().await?;
-        let Some(node) = status.quorate_node().filter(|_| !self.is_forced && !self.acknowledged.is_empty()) else {
+        let Some(node) =
+            status.quorate_node().filter(|_| !self.is_forced && !self.acknowledged.is_empty())
+        else {
             return Ok(());
         };
-        let values = node.registry_key(super::actions::REGISTRY_KEY).await.map(|key| key.values).unwrap_or_default();
-        let lost = self.acknowledged.iter().find(|name| !values.iter().any(|value| value.name == **name));
+        let values = node
+            .registry_key(super::actions::REGISTRY_KEY)
+            .await
+            .map(|key| key.values)
+            .unwrap_or_default();
+        let lost =
+            self.acknowledged.iter().find(|name| !values.iter().any(|value| value.name == **name));
         match lost {
             Some(lost) => Err(anyhow!(
-                "the invariant acknowledged_is_kept was violated: '{lost}' was acknowledged but has been lost"
+                "the invariant acknowledged_is_kept was violated: '{lost}' was acknowledged but \
+                 has been lost"
             )),
             None => Ok(()),
         }
@@ -199,10 +248,18 @@ impl ScenarioCluster {
 }
 
 fn check_state(view: &ClusterObjects, name: &str, expected: &str, on: Option<&str>) -> Result<()> {
-    let group =
-        view.groups.iter().find(|group| group.name == name).map(|group| (group.state.to_string(), &group.owner_node));
-    let resource = view.resources.iter().find(|r| r.name == name).map(|r| (r.state.to_string(), &r.owner_node));
-    let (state, owner) = group.or(resource).with_context(|| format!("'{name}' no longer exists"))?;
+    let group = view
+        .groups
+        .iter()
+        .find(|group| group.name == name)
+        .map(|group| (group.state.to_string(), &group.owner_node));
+    let resource = view
+        .resources
+        .iter()
+        .find(|r| r.name == name)
+        .map(|r| (r.state.to_string(), &r.owner_node));
+    let (state, owner) =
+        group.or(resource).with_context(|| format!("'{name}' no longer exists"))?;
     ensure!(state == expected && on.is_none_or(|on| on == owner), "{name} is {state} on {owner}");
     Ok(())
 }

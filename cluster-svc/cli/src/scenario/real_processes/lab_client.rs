@@ -19,7 +19,9 @@ pub(super) struct LabClient(Option<Client>);
 
 impl LabClient {
     pub(super) fn new(lab: &RunningLab) -> Result<LabClient> {
-        Ok(LabClient(Some(Client::new(lab.url(), lab.token().text.clone())?.with_timeout(LAB_TIMEOUT))))
+        Ok(LabClient(Some(
+            Client::new(lab.url(), lab.token().text.clone())?.with_timeout(LAB_TIMEOUT),
+        )))
     }
 
     /// The client for requests to the lab itself.
@@ -33,7 +35,8 @@ impl LabClient {
         Ok(lab.ok().context("the lab is not responding")?.nodes)
     }
 
-    /// A client of one node, with the short timeout of a status query; `None` unless the node is running.
+    /// A client of one node, with the short timeout of a status query; `None` unless the node is
+    /// running.
     pub(super) fn node(&self, process: &LabNodeView) -> Option<Client> {
         let address = process.api_address.as_ref().filter(|_| process.is_running())?;
         Some(self.0.as_ref()?.with_address(address).ok()?.with_timeout(QUERY_TIMEOUT))
@@ -41,6 +44,11 @@ impl LabClient {
 
     /// Like [`LabClient::node`], by name.
     pub(super) async fn find_node(&self, name: &str) -> Result<Option<Client>> {
-        Ok(self.processes().await?.iter().find(|process| process.name == name).and_then(|process| self.node(process)))
+        Ok(self
+            .processes()
+            .await?
+            .iter()
+            .find(|process| process.name == name)
+            .and_then(|process| self.node(process)))
     }
 }

@@ -1,9 +1,10 @@
 //! A scenario runner backed by a lab of real processes.
 //!
-//! The lab starts as with `cluster up`, in a temporary directory. The script acts through the lab's address, as a user
-//! would: kill is SIGKILL, freeze is SIGSTOP, and the lab cuts links and storage paths. Resources use the `stand-in`
-//! library, which delays, fails and hangs on demand. Time is real: waits take their full duration, and expectations may
-//! be met slightly late because updates take time to propagate.
+//! The lab starts as with `cluster up`, in a temporary directory. The script acts through the lab's
+//! address, as a user would: kill is SIGKILL, freeze is SIGSTOP, and the lab cuts links and storage
+//! paths. Resources use the `stand-in` library, which delays, fails and hangs on demand. Time is
+//! real: waits take their full duration, and expectations may be met slightly late because updates
+//! take time to propagate.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -45,7 +46,9 @@ use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_sim::fault::Fault;
 use wolfden_sim::scenario::log_entry::Entry;
-use wolfden_sim::scenario::script::{self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome};
+use wolfden_sim::scenario::script::{
+    self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome,
+};
 use wolfden_sim::scenario::{Report, RunHistory, Runner, run_script};
 
 use self::lab_client::LabClient;
@@ -116,7 +119,8 @@ struct RealRunner {
     history: Option<RunHistory>,
     /// The transcript, copied when the lab is closed.
     entries: Vec<Entry>,
-    /// The invariants of arbitration that `expect broken` has named; `None` without a custom witness.
+    /// The invariants of arbitration that `expect broken` has named; `None` without a custom
+    /// witness.
     expected_violations: Option<Vec<String>>,
 }
 
@@ -163,9 +167,15 @@ impl RealRunner {
             interrupt_sender.send_replace(true);
         });
         let (directory, scratch) = if options.keep {
-            (private_files::temp_dir_in(&options.folder, DIRECTORY_PREFIX).with_path(&options.folder)?.keep(), None)
+            (
+                private_files::temp_dir_in(&options.folder, DIRECTORY_PREFIX)
+                    .with_path(&options.folder)?
+                    .keep(),
+                None,
+            )
         } else {
-            let scratch = ScratchDir::new_in(&options.folder, DIRECTORY_PREFIX).with_path(&options.folder)?;
+            let scratch =
+                ScratchDir::new_in(&options.folder, DIRECTORY_PREFIX).with_path(&options.folder)?;
             (scratch.path().to_owned(), Some(scratch))
         };
         let clock = Clock::start();
@@ -202,8 +212,12 @@ impl RealRunner {
         })
     }
 
-    /// Runs an async step to completion unless a signal interrupts it, then checks the single-host invariant.
-    fn run_step<T>(&mut self, step: impl AsyncFnOnce(&mut ScenarioCluster) -> Result<T>) -> Result<T> {
+    /// Runs an async step to completion unless a signal interrupts it, then checks the single-host
+    /// invariant.
+    fn run_step<T>(
+        &mut self,
+        step: impl AsyncFnOnce(&mut ScenarioCluster) -> Result<T>,
+    ) -> Result<T> {
         let mut interrupt = self.interrupt.clone();
         let cluster = &mut self.cluster;
         let result = self.runtime.block_on(async {
@@ -238,7 +252,8 @@ impl RealRunner {
     /// Starts the lab with its nodes.
     fn start_lab(&mut self, count: u32, layout: &NetworkLayout, profile: Profile) -> Result<()> {
         let members = |network| {
-            let numbers = (1..=count).filter(|node| layout.networks_of(*node).any(|own| own == network));
+            let numbers =
+                (1..=count).filter(|node| layout.networks_of(*node).any(|own| own == network));
             numbers.map(|number| format!("n{number}")).collect()
         };
         let subnets: Vec<Vec<String>> = layout.subnet_networks().map(members).collect();
@@ -257,7 +272,8 @@ impl RealRunner {
         let lab = self.runtime.block_on(RunningLab::new(options))?;
         // Stored before it starts, so that it is stopped whatever happens next.
         let lab = self.lab.insert(lab);
-        self.cluster.lab_clock = Some(LabClock::open(lab.clock_path()).with_path(lab.clock_path())?);
+        self.cluster.lab_clock =
+            Some(LabClock::open(lab.clock_path()).with_path(lab.clock_path())?);
         let mut interrupt = self.interrupt.clone();
         self.runtime.block_on(async {
             tokio::select! {
@@ -290,25 +306,29 @@ impl Runner for RealRunner {
     fn setup(&mut self, setup: &Setup) -> Result<()> {
         let directory = self.directory.clone();
         match setup {
-            Setup::Nodes { count, networks, profile, .. } => self.start_lab(*count, networks, *profile),
+            Setup::Nodes { count, networks, profile, .. } => {
+                self.start_lab(*count, networks, *profile)
+            }
             Setup::Site { name, nodes } => {
                 self.run_step(async |cluster| cluster.place_at_site(name, nodes, false).await)
             }
             Setup::CustomWitness(witness) => {
                 self.expected_violations = Some(Vec::new());
-                self.run_step(async |cluster| cluster.create_custom_witness(&directory, witness).await)
+                self.run_step(async |cluster| {
+                    cluster.create_custom_witness(&directory, witness).await
+                })
             }
             Setup::DeviceSite { site, .. } => {
                 self.run_step(async |cluster| cluster.place_at_site(site, &[], true).await)
             }
-            Setup::Group { name, on, preferred, values } => {
-                self.run_step(async |cluster| cluster.create_group(name, on, preferred, values).await)
-            }
-            Setup::Resource { name, type_name: _, group, depends, possible, values } => {
-                self.run_step(async |cluster| {
-                    cluster.create_resource(&directory, name, group, depends, possible, values).await
-                })
-            }
+            Setup::Group { name, on, preferred, values } => self
+                .run_step(async |cluster| cluster.create_group(name, on, preferred, values).await),
+            Setup::Resource { name, type_name: _, group, depends, possible, values } => self
+                .run_step(async |cluster| {
+                    cluster
+                        .create_resource(&directory, name, group, depends, possible, values)
+                        .await
+                }),
             Setup::Device { name, kind, interval } => {
                 let span = interval.unwrap_or(script::default_device_interval(*kind, self.timing));
                 self.run_step(async |cluster| cluster.create_device(name, *kind, span).await)
@@ -331,7 +351,8 @@ impl Runner for RealRunner {
             Moment::After(span) => now + Duration::from_millis(span.0),
             Moment::Clock(_) => bail!("real processes use this computer's clock"),
         };
-        // Real actions take time, so a target time that has just passed is not an error in the script.
+        // Real actions take time, so a target time that has just passed is not an error in the
+        // script.
         self.run_step(async |cluster| {
             while cluster.lab_time() < until {
                 tokio::time::sleep(until.saturating_sub(cluster.lab_time())).await;
@@ -340,9 +361,14 @@ impl Runner for RealRunner {
         })
     }
 
-    fn execute(&mut self, operation: &AdminRequest, text: &str) -> Result<Result<(), RequestError>> {
+    fn execute(
+        &mut self,
+        operation: &AdminRequest,
+        text: &str,
+    ) -> Result<Result<(), RequestError>> {
         self.cluster.record_action(text);
-        let response = self.run_step(async |cluster| cluster.send_admin_request(operation).await)?;
+        let response =
+            self.run_step(async |cluster| cluster.send_admin_request(operation).await)?;
         if let Err(error) = &response {
             let now = self.clock.now();
             self.cluster.listener.with_transcript(|transcript| transcript.record_error(now, error));
@@ -366,7 +392,9 @@ impl Runner for RealRunner {
     }
 
     fn check(&mut self, condition: &Condition) -> Result<()> {
-        if let (Condition::Broken { invariant }, Some(expected)) = (condition, &mut self.expected_violations) {
+        if let (Condition::Broken { invariant }, Some(expected)) =
+            (condition, &mut self.expected_violations)
+        {
             expected.push(invariant.clone());
         }
         self.run_step(async |cluster| cluster.expect_holds(condition, TOLERANCE).await)
@@ -396,7 +424,8 @@ impl Runner for RealRunner {
 }
 
 impl ScenarioCluster {
-    /// The time on the lab's clock. A script's waits use it, so that a stall of the computer does not shorten them.
+    /// The time on the lab's clock. A script's waits use it, so that a stall of the computer does
+    /// not shorten them.
     fn lab_time(&self) -> Duration {
         Duration::from_millis(self.lab_clock.as_ref().map_or(0, LabClock::now_ms))
     }
@@ -412,7 +441,11 @@ impl ScenarioCluster {
         for node in &self.nodes {
             self.listener.listen(self.client.clone(), node.clone());
         }
-        tokio::spawn(single_host_invariant::run(Arc::clone(&self.host_check), self.listener.clone(), self.clock));
+        tokio::spawn(single_host_invariant::run(
+            Arc::clone(&self.host_check),
+            self.listener.clone(),
+            self.clock,
+        ));
     }
 }
 

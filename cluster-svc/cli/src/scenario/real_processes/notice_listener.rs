@@ -1,8 +1,8 @@
 //! Records the nodes' notices in the scenario's log.
 //!
-//! One listener per node follows its event stream. If the stream ends because the node was killed or frozen, it
-//! reconnects and catches up from the node's history. Replicated notices are deduplicated by log position, local ones
-//! by node, time and text.
+//! One listener per node follows its event stream. If the stream ends because the node was killed
+//! or frozen, it reconnects and catches up from the node's history. Replicated notices are
+//! deduplicated by log position, local ones by node, time and text.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -68,7 +68,11 @@ impl NoticeListener {
 
     /// Records the notices of one stream until it ends.
     async fn follow(&self, client: &Client, node: &str) {
-        let Ok(Ok(mut stream)) = tokio::time::timeout(CONNECT_TIMEOUT, client.open_stream(None)).await else { return };
+        let Ok(Ok(mut stream)) =
+            tokio::time::timeout(CONNECT_TIMEOUT, client.open_stream(None)).await
+        else {
+            return;
+        };
         // The stream has only new events; the history has the earlier ones.
         for notice in client.events(HISTORY_LIMIT, None, None).await.unwrap_or_default() {
             self.record(notice, node);
@@ -90,14 +94,20 @@ impl NoticeListener {
         let record = NoticeEntry {
             component: notice.component,
             event: notice.event_id,
-            source: if position.is_some() { None } else { notice.node.or_else(|| Some(node.to_owned())) },
+            source: if position.is_some() {
+                None
+            } else {
+                notice.node.or_else(|| Some(node.to_owned()))
+            },
             subject: notice.subject.and_then(|view| view.to_subject()),
             step: notice.step.as_deref().and_then(parse_step),
             change: notice.change.and_then(|view| view.to_change()),
             text: notice.text,
         };
         let mut state = self.lock();
-        if position.is_none() && !state.seen_local.insert((node.to_owned(), timestamp.0, record.text.clone())) {
+        if position.is_none()
+            && !state.seen_local.insert((node.to_owned(), timestamp.0, record.text.clone()))
+        {
             return;
         }
         state.transcript.record_notice_entry(timestamp, position, record, notice.why);
@@ -106,7 +116,8 @@ impl NoticeListener {
 
 /// Parses a timestamp such as `2026-01-31T12:00:00.123Z`.
 fn parse_time(text: &str) -> Option<Time> {
-    let stamp = time::UtcDateTime::parse(text, &time::format_description::well_known::Rfc3339).ok()?;
+    let stamp =
+        time::UtcDateTime::parse(text, &time::format_description::well_known::Rfc3339).ok()?;
     u64::try_from(stamp.unix_timestamp_nanos() / 1_000_000).ok().map(Time)
 }
 
@@ -126,14 +137,16 @@ mod tests {
     #[test]
     fn duplicate_notices_are_recorded_once() {
         let listener = NoticeListener::default();
-        listener
-            .with_transcript(|transcript| transcript.begin(parse_time("2026-01-31T12:00:00.000Z").expect("a time")));
+        listener.with_transcript(|transcript| {
+            transcript.begin(parse_time("2026-01-31T12:00:00.000Z").expect("a time"))
+        });
         let replicated = json!({ "Id": "7.0", "Time": "2026-01-31T12:00:01.500Z", "Level": "Warning", "Component": "RGP",
             "EventId": NODE_REMOVED, "Text": "gone", "Subject": { "Kind": "Node", "Name": "n1" }, "Why": ["quiet"], "Node": null });
         let local = json!({ "Id": null, "Time": "2026-01-31T12:00:01.000Z", "Level": "Information", "Component": "QUORUM",
             "EventId": null, "Text": "won", "Step": "Won", "Subject": null, "Why": [], "Node": "n2" });
         let debug = json!({ "Time": "2026-01-31T12:00:01.000Z", "Level": "Debug", "Component": "RCM", "Text": "detail", "Why": [], "Node": "n2" });
-        let to_view = |json: &serde_json::Value| serde_json::from_value(json.clone()).expect("a notice");
+        let to_view =
+            |json: &serde_json::Value| serde_json::from_value(json.clone()).expect("a notice");
         for notice in [&replicated, &local, &replicated, &debug, &local] {
             listener.record(to_view(notice), "n2");
         }
@@ -141,13 +154,28 @@ mod tests {
         let lines: Vec<String> = listener.entries().iter().flat_map(Entry::lines).collect();
         assert_eq!(
             lines,
-            ["+1.000    QUORUM    -  n2: won", "+1.500    RGP    1135  gone", "                        quiet"]
+            [
+                "+1.000    QUORUM    -  n2: won",
+                "+1.500    RGP    1135  gone",
+                "                        quiet"
+            ]
         );
-        let count = |event, node| listener.with_transcript(|transcript| transcript.count_events(event, node));
+        let count = |event, node| {
+            listener.with_transcript(|transcript| transcript.count_events(event, node))
+        };
         assert_eq!(
-            (count(NODE_REMOVED, None), count(NODE_REMOVED, Some("n1")), count(NODE_REMOVED, Some("n2"))),
+            (
+                count(NODE_REMOVED, None),
+                count(NODE_REMOVED, Some("n1")),
+                count(NODE_REMOVED, Some("n2"))
+            ),
             (1, 1, 0)
         );
-        assert_eq!(listener.with_transcript(|transcript| transcript.count_steps(ArbitrationStep::Won, Some("n2"))), 1);
+        assert_eq!(
+            listener.with_transcript(
+                |transcript| transcript.count_steps(ArbitrationStep::Won, Some("n2"))
+            ),
+            1
+        );
     }
 }

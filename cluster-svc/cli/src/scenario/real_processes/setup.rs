@@ -31,7 +31,11 @@ const DEVICE_GROUP: &str = "Cluster Group";
 
 impl ScenarioCluster {
     /// Registers the stand-in resource type.
-    pub(super) async fn register_stand_in(&mut self, library: &Path, directory: &Path) -> Result<()> {
+    pub(super) async fn register_stand_in(
+        &mut self,
+        library: &Path,
+        directory: &Path,
+    ) -> Result<()> {
         self.update_host_check(|check, cluster| {
             check.nodes.clone_from(&cluster.nodes);
             directory.clone_into(&mut check.directory);
@@ -58,7 +62,8 @@ impl ScenarioCluster {
         })
         .await?;
         if !preferred.is_empty() {
-            self.request_or_fail(None, |client| client.set_preferred_owners(name, preferred)).await?;
+            self.request_or_fail(None, |client| client.set_preferred_owners(name, preferred))
+                .await?;
         }
         self.set_properties(Kind::Group, name, values).await
     }
@@ -85,18 +90,27 @@ impl ScenarioCluster {
         });
         if !depends.is_empty() {
             let body = Dependencies { expression: depends.to_owned() };
-            self.request_or_fail(None, |client| client.set_dependencies(Kind::Resource, name, &body)).await?;
+            self.request_or_fail(None, |client| {
+                client.set_dependencies(Kind::Resource, name, &body)
+            })
+            .await?;
         }
         if !possible.is_empty() {
             for node in self.nodes.clone().iter().filter(|node| !possible.contains(node)) {
-                self.request_or_fail(None, |client| client.remove_possible_owner(name, node)).await?;
+                self.request_or_fail(None, |client| client.remove_possible_owner(name, node))
+                    .await?;
             }
         }
         self.set_properties(Kind::Resource, name, values).await
     }
 
     /// Creates a quorum device and waits until it is online.
-    pub(super) async fn create_device(&mut self, name: &str, kind: Witness, span: Millis) -> Result<()> {
+    pub(super) async fn create_device(
+        &mut self,
+        name: &str,
+        kind: Witness,
+        span: Millis,
+    ) -> Result<()> {
         // Devices of one kind must not share a folder.
         let number = self.devices.len() + 1;
         let (type_name, parameters) = match kind {
@@ -104,7 +118,10 @@ impl ScenarioCluster {
                 let interval = span.0;
                 (
                     "Physical Disk",
-                    [("DiskPath", format!("quorum-disk-{number}").into()), ("ArbitrationIntervalMs", interval.into())],
+                    [
+                        ("DiskPath", format!("quorum-disk-{number}").into()),
+                        ("ArbitrationIntervalMs", interval.into()),
+                    ],
                 )
             }
             Witness::Cloud => return self.create_cloud_witness(name, span).await,
@@ -112,36 +129,54 @@ impl ScenarioCluster {
                 let delay = span.0;
                 (
                     "File Share Witness",
-                    [("SharePath", format!("quorum-share-{number}").into()), ("ArbitrationDelayMs", delay.into())],
+                    [
+                        ("SharePath", format!("quorum-share-{number}").into()),
+                        ("ArbitrationDelayMs", delay.into()),
+                    ],
                 )
             }
         };
         let body = new_resource(name, DEVICE_GROUP, type_name, parameters);
         self.request_or_fail(None, |client| client.create_resource(&body)).await?;
         self.devices.insert(name.to_owned(), kind);
-        self.request_or_fail(None, |client| client.online_resource(name, &Locks::default())).await?;
-        let condition = Condition::State { name: name.to_owned(), state: "Online".to_owned(), on: None };
+        self.request_or_fail(None, |client| client.online_resource(name, &Locks::default()))
+            .await?;
+        let condition =
+            Condition::State { name: name.to_owned(), state: "Online".to_owned(), on: None };
         self.wait(&condition, CHANGE_TIMEOUT).await
     }
 
     /// Registers a custom type, brings a resource of it online, and makes that the witness.
-    pub(super) async fn create_custom_witness(&mut self, directory: &Path, witness: &CustomWitness) -> Result<()> {
+    pub(super) async fn create_custom_witness(
+        &mut self,
+        directory: &Path,
+        witness: &CustomWitness,
+    ) -> Result<()> {
         let CustomWitness { name, type_name, .. } = witness;
         let dll_name = witness.library.clone().ok_or_else(|| missing_library(type_name))?;
         let body = NewType { dll_name, ..NewType::default() };
-        self.request_or_fail(None, |client| client.register_resource_type(type_name, &body)).await?;
+        self.request_or_fail(None, |client| client.register_resource_type(type_name, &body))
+            .await?;
 
         let shared = directory.join("stage").display().to_string();
         let assign = |(name, value): &(String, String)| {
             wolfden_dll_test::typed_assignment(name, &value.replace("{dir}", &shared))
         };
-        let parameters = assignments::parse_private(&witness.values.iter().map(assign).collect::<Vec<_>>())
-            .map_err(invalid_usage)?;
-        let body = NewResource { parameters: Some(parameters), ..new_resource(name, DEVICE_GROUP, type_name, []) };
+        let parameters =
+            assignments::parse_private(&witness.values.iter().map(assign).collect::<Vec<_>>())
+                .map_err(invalid_usage)?;
+        let body = NewResource {
+            parameters: Some(parameters),
+            ..new_resource(name, DEVICE_GROUP, type_name, [])
+        };
         self.request_or_fail(None, |client| client.create_resource(&body)).await?;
-        self.request_or_fail(None, |client| client.online_resource(name, &Locks::default())).await?;
-        self.wait(&Condition::State { name: name.clone(), state: "Online".to_owned(), on: None }, SETTLE_TIMEOUT)
+        self.request_or_fail(None, |client| client.online_resource(name, &Locks::default()))
             .await?;
+        self.wait(
+            &Condition::State { name: name.clone(), state: "Online".to_owned(), on: None },
+            SETTLE_TIMEOUT,
+        )
+        .await?;
 
         let body = SetQuorum { quorum_resource: Some(name.clone()), ..SetQuorum::default() };
         self.request_or_fail(None, |client| client.set_quorum(&body)).await?;
@@ -157,32 +192,57 @@ impl ScenarioCluster {
             ..Default::default()
         };
         // Not through a node: the lab adds its endpoint and key.
-        self.client.lab()?.put_cloud_witness(&body).await.map_err(|error| anyhow!("failed: {error}"))?;
+        self.client
+            .lab()?
+            .put_cloud_witness(&body)
+            .await
+            .map_err(|error| anyhow!("failed: {error}"))?;
         self.devices.insert(name.clone(), Witness::Cloud);
-        self.wait(&Condition::State { name, state: "Online".to_owned(), on: None }, CHANGE_TIMEOUT).await
+        self.wait(&Condition::State { name, state: "Online".to_owned(), on: None }, CHANGE_TIMEOUT)
+            .await
     }
 
-    async fn set_properties(&self, kind: Kind, name: &str, values: &[(String, String)]) -> Result<()> {
+    async fn set_properties(
+        &self,
+        kind: Kind,
+        name: &str,
+        values: &[(String, String)],
+    ) -> Result<()> {
         if values.is_empty() {
             return Ok(());
         }
         let command = AdminCommand::set_properties(kind, name.to_owned(), values).into();
-        self.run_command(&command, None).await?.map_err(|error| anyhow!("failed ({}): {error}", error.code()))
+        self.run_command(&command, None)
+            .await?
+            .map_err(|error| anyhow!("failed ({}): {error}", error.code()))
     }
 
-    pub(super) async fn place_at_site(&self, site: &str, nodes: &[String], witness: bool) -> Result<()> {
-        self.client.lab()?.lab_change_site(site, &SiteAction::Place { nodes: nodes.to_vec(), witness }).await?;
+    pub(super) async fn place_at_site(
+        &self,
+        site: &str,
+        nodes: &[String],
+        witness: bool,
+    ) -> Result<()> {
+        self.client
+            .lab()?
+            .lab_change_site(site, &SiteAction::Place { nodes: nodes.to_vec(), witness })
+            .await?;
         Ok(())
     }
 
-    /// Sends a request that must succeed. ERROR_CLUSTER_NODE_DOWN is retried, because nodes that have just started do
-    /// not know each other's addresses yet.
-    async fn request_or_fail(&self, via_node: Option<&str>, request: impl Fn(&Client) -> Call<Accepted>) -> Result<()> {
+    /// Sends a request that must succeed. ERROR_CLUSTER_NODE_DOWN is retried, because nodes that
+    /// have just started do not know each other's addresses yet.
+    async fn request_or_fail(
+        &self,
+        via_node: Option<&str>,
+        request: impl Fn(&Client) -> Call<Accepted>,
+    ) -> Result<()> {
         let started = self.lab_time();
         loop {
             match self.request_at(via_node, &request).await? {
                 Err(error)
-                    if error.code() == win32::ERROR_CLUSTER_NODE_DOWN && self.lab_time() - started < CHANGE_TIMEOUT =>
+                    if error.code() == win32::ERROR_CLUSTER_NODE_DOWN
+                        && self.lab_time() - started < CHANGE_TIMEOUT =>
                 {
                     tokio::time::sleep(POLL_INTERVAL).await;
                 }
@@ -204,7 +264,9 @@ fn new_resource<const N: usize>(
         name: name.to_owned(),
         group: group.to_owned(),
         resource_type: resource_type.to_owned(),
-        parameters: Some(parameters.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()),
+        parameters: Some(
+            parameters.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
+        ),
         ..NewResource::default()
     }
 }

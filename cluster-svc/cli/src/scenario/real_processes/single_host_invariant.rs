@@ -1,9 +1,9 @@
 //! The `one_host` invariant with real processes: no resource is online on two nodes.
 //!
-//! A stand-in holds a lock while online, released when its process exits, so checking the locks together reveals what
-//! no single node can see. Frozen nodes do not count: they do nothing, although their processes hold locks until the
-//! lab removes them. After a forced quorum the invariant holds within each lineage, and a resource that runs in two is
-//! logged as split brain.
+//! A stand-in holds a lock while online, released when its process exits, so checking the locks
+//! together reveals what no single node can see. Frozen nodes do not count: they do nothing,
+//! although their processes hold locks until the lab removes them. After a forced quorum the
+//! invariant holds within each lineage, and a resource that runs in two is logged as split brain.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -38,7 +38,11 @@ pub(super) struct SingleHostCheck {
 }
 
 /// Checks the invariant periodically until the runtime shuts down.
-pub(super) async fn run(check: Arc<Mutex<SingleHostCheck>>, listener: NoticeListener, clock: Clock) {
+pub(super) async fn run(
+    check: Arc<Mutex<SingleHostCheck>>,
+    listener: NoticeListener,
+    clock: Clock,
+) {
     loop {
         let split = check_once(&mut check.lock().unwrap_or_else(PoisonError::into_inner));
         listener.with_transcript(|transcript| transcript.record_split_groups(clock.now(), &split));
@@ -49,15 +53,19 @@ pub(super) async fn run(check: Arc<Mutex<SingleHostCheck>>, listener: NoticeList
 /// Returns the groups that run on both sides of a forced quorum.
 fn check_once(check: &mut SingleHostCheck) -> SplitGroups {
     let mut split = SplitGroups::new();
-    let lineage_of = |node: &String| Some(Identity::load(&check.directory.join(node)).ok()??.lineage);
+    let lineage_of =
+        |node: &String| Some(Identity::load(&check.directory.join(node)).ok()??.lineage);
     for (name, folder) in &check.resources {
-        let runs =
-            |node: &&String| !check.frozen.contains(*node) && behaviour::is_running_on(folder, node).unwrap_or(false);
+        let runs = |node: &&String| {
+            !check.frozen.contains(*node) && behaviour::is_running_on(folder, node).unwrap_or(false)
+        };
         let hosts: Vec<String> = check.nodes.iter().filter(runs).cloned().collect();
         if hosts.len() < 2 {
             continue;
         }
-        if check.is_forced && hosts.iter().map(lineage_of).collect::<BTreeSet<_>>().len() == hosts.len() {
+        if check.is_forced
+            && hosts.iter().map(lineage_of).collect::<BTreeSet<_>>().len() == hosts.len()
+        {
             split.insert(check.groups.get(name).unwrap_or(name).clone(), hosts);
         } else if check.violation.is_none() {
             check.violation = Some(format!("'{name}' runs on {}", hosts.join(" and ")));
@@ -81,7 +89,8 @@ mod tests {
             ..SingleHostCheck::default()
         };
         let lock = |node: &str| {
-            let file = File::create(behaviour::running_lock_path(folder.path(), node)).expect("a file");
+            let file =
+                File::create(behaviour::running_lock_path(folder.path(), node)).expect("a file");
             file.lock_shared().expect("a lock");
             file
         };
@@ -96,6 +105,9 @@ mod tests {
         check_once(&mut check);
         assert_eq!(check.violation.as_deref(), Some("'App' runs on n1 and n2"));
         (check.violation, check.is_forced) = (None, true);
-        assert!(check_once(&mut check).is_empty() && check.violation.is_some(), "force excuses nothing within a side");
+        assert!(
+            check_once(&mut check).is_empty() && check.violation.is_some(),
+            "force excuses nothing within a side"
+        );
     }
 }

@@ -3,23 +3,28 @@
 use wolfden_api::Millis;
 use wolfden_sim::fault::{Behaviour, DeviceFault, Fault};
 use wolfden_sim::scenario::Failure;
-use wolfden_sim::scenario::script::{Action, Condition, Moment, Script, Setup, StepKind, WitnessMode};
+use wolfden_sim::scenario::script::{
+    Action, Condition, Moment, Script, Setup, StepKind, WitnessMode,
+};
 
 /// Longest wait of a single step, since real processes wait in real time.
 const MAX_WAIT: Millis = Millis(600_000);
 
-const NO_WITNESS_FAULTS: &str =
-    "a lab cannot inject this fault into a custom witness; use 'freeze', or run the scenario without --real";
+const NO_WITNESS_FAULTS: &str = "a lab cannot inject this fault into a custom witness; use \
+    'freeze', or run the scenario without --real";
 pub(super) const NO_CLOCK: &str =
     "real processes use this computer's clock; run the scenario in virtual time (without --real)";
-pub(super) const NO_OUTAGES: &str = "outages are measured in virtual time only; run the scenario without --real";
-const ONE_STORAGE_SITE: &str =
-    "all quorum devices in a lab must be at one site; run the scenario in virtual time (without --real)";
-pub(super) const NO_LIBRARIES: &str = "a scenario lab cannot load custom libraries; run the scenario with wolfden-test";
+pub(super) const NO_OUTAGES: &str =
+    "outages are measured in virtual time only; run the scenario without --real";
+const ONE_STORAGE_SITE: &str = "all quorum devices in a lab must be at one site; run the scenario \
+    in virtual time (without --real)";
+pub(super) const NO_LIBRARIES: &str =
+    "a scenario lab cannot load custom libraries; run the scenario with wolfden-test";
 
 /// The steps that cannot be run with real processes, each with the reason.
 pub(crate) fn find(script: &Script) -> Vec<Failure> {
-    let refuse = |line: usize, text: &str, reason: String| Failure::at(line, format!("{text}: {reason}"));
+    let refuse =
+        |line: usize, text: &str, reason: String| Failure::at(line, format!("{text}: {reason}"));
     let mut storage_site = None;
     let reasons = script.steps.iter().filter_map(|step| {
         if let StepKind::Setup(Setup::DeviceSite { site, .. }) = &step.kind
@@ -35,7 +40,8 @@ pub(crate) fn find(script: &Script) -> Vec<Failure> {
 fn unsupported_reason(kind: &StepKind) -> Option<String> {
     let too_long = |span: Millis| {
         let text = format!(
-            "this step exceeds the real-time limit of {} min; run the scenario in virtual time (without --real)",
+            "this step exceeds the real-time limit of {} min; run the scenario in virtual time \
+             (without --real)",
             MAX_WAIT.0 / 60_000
         );
         (span > MAX_WAIT).then_some(text)
@@ -48,17 +54,25 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
         | StepKind::Expect(Condition::File { .. })
         | StepKind::ExpectNot(Condition::File { .. })
         | StepKind::Action(Action::Fault(Fault::EntryPoint { .. })) => Some(NO_LIBRARIES.into()),
-        StepKind::Expect(Condition::Outage { .. }) | StepKind::ExpectNot(Condition::Outage { .. }) => {
-            Some(NO_OUTAGES.into())
-        }
+        StepKind::Expect(Condition::Outage { .. })
+        | StepKind::ExpectNot(Condition::Outage { .. }) => Some(NO_OUTAGES.into()),
         StepKind::Setup(Setup::CustomWitness(witness)) if witness.mode == WitnessMode::Trusted => {
-            Some("a lab always fences its witness; remove 'trusted', or run the scenario without --real".into())
+            Some(
+                "a lab always fences its witness; remove 'trusted', or run the scenario without \
+                 --real"
+                    .into(),
+            )
         }
-        StepKind::Action(Action::Fault(Fault::CustomWitness { .. })) => Some(NO_WITNESS_FAULTS.into()),
+        StepKind::Action(Action::Fault(Fault::CustomWitness { .. })) => {
+            Some(NO_WITNESS_FAULTS.into())
+        }
         StepKind::Action(Action::Fault(
             Fault::Device {
                 fault:
-                    DeviceFault::Full(_) | DeviceFault::LosesReservation | DeviceFault::LosesData | DeviceFault::Slow(_),
+                    DeviceFault::Full(_)
+                    | DeviceFault::LosesReservation
+                    | DeviceFault::LosesData
+                    | DeviceFault::Slow(_),
                 ..
             }
             | Fault::Store { .. }
@@ -71,11 +85,22 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
                     | Behaviour::ReportsTwice,
                 ..
             },
-        )) => Some("only the simulator supports this fault; run the scenario in virtual time (without --real)".into()),
+        )) => Some(
+            "only the simulator supports this fault; run the scenario in virtual time (without \
+             --real)"
+                .into(),
+        ),
         StepKind::Advance(Moment::At(span) | Moment::After(span)) => too_long(*span),
         StepKind::Until { timeout: within, .. } => too_long(*within),
-        StepKind::Setup(Setup::Nodes { .. } | Setup::Group { .. } | Setup::Resource { .. } | Setup::Device { .. })
-        | StepKind::Setup(Setup::Site { .. } | Setup::DeviceSite { .. } | Setup::CustomWitness(_))
+        StepKind::Setup(
+            Setup::Nodes { .. }
+            | Setup::Group { .. }
+            | Setup::Resource { .. }
+            | Setup::Device { .. },
+        )
+        | StepKind::Setup(
+            Setup::Site { .. } | Setup::DeviceSite { .. } | Setup::CustomWitness(_),
+        )
         | StepKind::Begin
         | StepKind::Action(_)
         | StepKind::Refused { .. }

@@ -10,7 +10,8 @@ use wolfden_cluster_fixture::{Fixture, IP, SITE, WEB};
 /// The node whose notifications are checked; the state is the same everywhere.
 const ME: NodeId = NodeId(1);
 
-/// Applies the commands and compares the notifications, each as recipient, code without its prefix, and input as text.
+/// Applies the commands and compares the notifications, each as recipient, code without its prefix,
+/// and input as text.
 fn check(commands: impl IntoIterator<Item = impl Into<Command>>, expected: &[&str]) {
     let mut cluster = Fixture::default();
     assert_eq!(notifications_for(&mut cluster, ME, commands), expected);
@@ -46,7 +47,10 @@ fn summarize(notification: &Notification) -> String {
 
 #[test]
 fn rename_dependency_and_group_changes_notify_the_resource() {
-    check([Operation::Rename { object: Object::Resource(SITE), name: "Shop".into() }], &["SITE: SET_NAME Shop"]);
+    check(
+        [Operation::Rename { object: Object::Resource(SITE), name: "Shop".into() }],
+        &["SITE: SET_NAME Shop"],
+    );
     check(
         [Operation::RemoveDependency { dependent: SITE.into(), provider: IP.into() }],
         &["SITE: REMOVE_DEPENDENCY Web IP"],
@@ -102,14 +106,20 @@ fn node_changes_notify_each_type_once_and_every_resource() {
     cluster.must_apply(NodeCommand::NodeFenced { node: NodeId(3), incarnation: 7, down_at });
     assert_eq!(
         notifications_for(&mut cluster, ME, [Operation::EvictNode { node: NodeId(3).into() }]),
-        ["Generic Application: EVICT_NODE n3", "IP Address: EVICT_NODE n3", "IP: EVICT_NODE n3", "SITE: EVICT_NODE n3",]
+        [
+            "Generic Application: EVICT_NODE n3",
+            "IP Address: EVICT_NODE n3",
+            "IP: EVICT_NODE n3",
+            "SITE: EVICT_NODE n3",
+        ]
     );
 }
 
 #[test]
 fn cluster_rename_notifies_every_resource() {
     let rename = Operation::Registry {
-        batch: wolfden_api::registry::Batch::at("").set_value("ClusterName", wolfden_api::registry::Value::sz("OTHER")),
+        batch: wolfden_api::registry::Batch::at("")
+            .set_value("ClusterName", wolfden_api::registry::Value::sz("OTHER")),
     };
     check([rename], &["IP: CLUSTER_NAME_CHANGED OTHER", "SITE: CLUSTER_NAME_CHANGED OTHER"]);
 }
@@ -118,7 +128,9 @@ fn cluster_rename_notifies_every_resource() {
 fn functional_level_change_notifies_types_and_resources() {
     let level = |level| {
         let value = wolfden_api::registry::Value::dword(level);
-        Operation::Registry { batch: wolfden_api::registry::Batch::at("").set_value("ClusterFunctionalLevel", value) }
+        Operation::Registry {
+            batch: wolfden_api::registry::Batch::at("").set_value("ClusterFunctionalLevel", value),
+        }
     };
     let changed = [
         "Generic Application: CLUSTER_VERSION_CHANGED",
@@ -130,19 +142,36 @@ fn functional_level_change_notifies_types_and_resources() {
     check([level(9)], &[&raised[..], &changed].concat());
     let mut cluster = Fixture::default();
     cluster.must_apply(level(9));
-    assert_eq!(notifications_for(&mut cluster, ME, [level(8)]), changed, "no fixup when the level is lowered");
+    assert_eq!(
+        notifications_for(&mut cluster, ME, [level(8)]),
+        changed,
+        "no fixup when the level is lowered"
+    );
 }
 
 #[test]
 fn only_online_dependents_get_provider_state_changes() {
-    let online = Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() };
-    let offline = Operation::OfflineResource { resource: IP.into(), force: false, options: Default::default() };
+    let online =
+        Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() };
+    let offline = Operation::OfflineResource {
+        resource: IP.into(),
+        force: false,
+        options: Default::default(),
+    };
     // The dependent goes offline before its provider, so it is not notified.
     check([online.clone(), offline.clone()], &[]);
     let (name, type_name) = ("Other".into(), "IP Address".into());
-    let other =
-        Operation::CreateResource { id: Guid(0x99), group: WEB.into(), name, type_name, separate_monitor: false };
-    let either = Operation::SetDependencies { dependent: SITE.into(), expression: "([Web IP] or [Other])".into() };
+    let other = Operation::CreateResource {
+        id: Guid(0x99),
+        group: WEB.into(),
+        name,
+        type_name,
+        separate_monitor: false,
+    };
+    let either = Operation::SetDependencies {
+        dependent: SITE.into(),
+        expression: "([Web IP] or [Other])".into(),
+    };
     let mut cluster = Fixture::default();
     notifications_for(&mut cluster, ME, [other, either, online]);
     let notifications = notifications_for(

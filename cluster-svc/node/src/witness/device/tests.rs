@@ -1,4 +1,5 @@
-//! The device step by step: torn copies, crashes during acquisition, suspended processes, and cleanup.
+//! The device step by step: torn copies, crashes during acquisition, suspended processes, and
+//! cleanup.
 
 use wolfden_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters, Write};
 
@@ -19,14 +20,29 @@ fn temp_device() -> (tempfile::TempDir, Device) {
 fn batch(index: u64) -> Vec<Write> {
     let hard = Write::HardState(HardState { term: 1, vote: 9, commit: index });
     if index == 1 {
-        let snapshot = RaftSnapshot { index: 1, term: 1, voters: Voters::new(&[9], &[]), data: vec![7; 5000].into() };
+        let snapshot = RaftSnapshot {
+            index: 1,
+            term: 1,
+            voters: Voters::new(&[9], &[]),
+            data: vec![7; 5000].into(),
+        };
         return vec![Write::Snapshot(snapshot), hard];
     }
-    vec![Write::Entries(vec![LogEntry { index, term: 1, body: EntryBody::Data(vec![1; 100].into()) }]), hard]
+    vec![
+        Write::Entries(vec![LogEntry {
+            index,
+            term: 1,
+            body: EntryBody::Data(vec![1; 100].into()),
+        }]),
+        hard,
+    ]
 }
 
 /// Runs all steps of an acquisition.
-fn acquire(device: &Device, may_create: bool) -> Result<(Claim, StoreFile, StoredState), DeviceError> {
+fn acquire(
+    device: &Device,
+    may_create: bool,
+) -> Result<(Claim, StoreFile, StoredState), DeviceError> {
     let claim = device.claim(NODE)?;
     device.copy_newest(&claim, VOTER, may_create)?;
     device.complete_copy(&claim, VOTER)?;
@@ -86,7 +102,11 @@ fn torn_copy_is_retried_then_reported() {
             journal::copy(from, to)?;
             if copies <= times {
                 let db = to.join("journal");
-                File::options().write(true).open(&db).and_then(|db| db.set_len(TORN_BYTES)).expect("torn");
+                File::options()
+                    .write(true)
+                    .open(&db)
+                    .and_then(|db| db.set_len(TORN_BYTES))
+                    .expect("torn");
             }
             Ok(())
         };
@@ -94,7 +114,10 @@ fn torn_copy_is_retried_then_reported() {
         (copied, copies, claim)
     };
     let (copied, copies, claim) = copy_with_tears(2);
-    assert_eq!((copied.expect("the third copy is intact"), copies), (CopiedStore { source: Some(1) }, 3));
+    assert_eq!(
+        (copied.expect("the third copy is intact"), copies),
+        (CopiedStore { source: Some(1) }, 3)
+    );
     device.complete_copy(&claim, VOTER).expect("renamed");
     assert_eq!(device.open(&claim, VOTER).expect("opened").1.last_index(), 1);
     let (copied, copies, _) = copy_with_tears(u32::MAX);
@@ -114,7 +137,10 @@ fn store_of_an_obsolete_format_is_refused_with_advice() {
     let mut bytes = fs::read(&journal).expect("read");
     bytes[..17].copy_from_slice(b"wolfden journal 1");
     fs::write(&journal, bytes).expect("written");
-    let text = acquire(&device, true).map(|_| ()).expect_err("it is not replaced by an empty one").to_string();
+    let text = acquire(&device, true)
+        .map(|_| ())
+        .expect_err("it is not replaced by an empty one")
+        .to_string();
     assert!(text.contains("`cluster export") && text.contains("`cluster apply"), "{text}");
 }
 
@@ -131,7 +157,10 @@ fn emptied_device_is_detected_by_owner_and_successor() {
     // A store of another voter does not count as this voter's store.
     acquire(&device, true).expect("a new store");
     let claim = device.claim(NODE).expect("claimed");
-    assert!(matches!(device.copy_newest(&claim, VoterId(10), false), Err(DeviceError::Missing { .. })));
+    assert!(matches!(
+        device.copy_newest(&claim, VoterId(10), false),
+        Err(DeviceError::Missing { .. })
+    ));
 }
 
 #[test]
@@ -154,7 +183,9 @@ fn suspended_claimant_cannot_roll_back_ownership() {
     assert!(error.contains("node 1"), "{error}");
     // With all owner files removed but the stores left, epochs still increase.
     acquire(&device, true).expect("a new store");
-    for name in names_in(&device.folder).expect("exists").iter().filter(|name| name.starts_with("owner-")) {
+    for name in
+        names_in(&device.folder).expect("exists").iter().filter(|name| name.starts_with("owner-"))
+    {
         fs::remove_file(device.folder.join(name)).expect("removed");
     }
     assert!(device.claim(NODE).expect("claimed").epoch > newest.epoch);
@@ -165,7 +196,8 @@ fn concurrent_claims_get_distinct_epochs() {
     let (_folder, device) = temp_device();
     let threads = 4;
     let claims = std::thread::scope(|scope| {
-        let claim = || (0..8).map(|_| device.claim(NODE).expect("claimed").epoch).collect::<Vec<_>>();
+        let claim =
+            || (0..8).map(|_| device.claim(NODE).expect("claimed").epoch).collect::<Vec<_>>();
         let running: Vec<_> = (0..threads).map(|_| scope.spawn(claim)).collect();
         running.into_iter().flat_map(|thread| thread.join().expect("no panic")).collect::<Vec<_>>()
     });
@@ -205,7 +237,10 @@ fn io_errors_name_the_path() {
     let (folder, device) = temp_device();
     let check = |error: DeviceError, part: &str| {
         let text = error.to_string();
-        assert!(text.contains(part) && text.contains(&folder.path().display().to_string()), "{text}");
+        assert!(
+            text.contains(part) && text.contains(&folder.path().display().to_string()),
+            "{text}"
+        );
     };
     fs::write(&device.folder, "no folder").expect("written");
     check(device.claim(NODE).expect_err("no folder"), "has free space");

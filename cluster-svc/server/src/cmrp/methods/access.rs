@@ -1,4 +1,5 @@
-//! The access level of a handle (MS-CMRP 3.1.4.2.116). Every client is entitled to all, and gets what it asks for.
+//! The access level of a handle (MS-CMRP 3.1.4.2.116). Every client is entitled to all, and gets
+//! what it asks for.
 
 use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
 
@@ -18,7 +19,8 @@ pub(super) enum Access {
 }
 
 impl Access {
-    /// The level that `dwDesiredAccess` asks for. The right to change cannot be had without the right to read.
+    /// The level that `dwDesiredAccess` asks for. The right to change cannot be had without the
+    /// right to read.
     pub(super) fn from_desired(mask: u32) -> Result<Access, u32> {
         let has_any = |bits: u32| mask & bits != 0;
         if has_any(MAXIMUM_ALLOWED | GENERIC_ALL | GENERIC_EXECUTE | GENERIC_WRITE) {

@@ -1,9 +1,10 @@
-//! MS-CMRP methods on the cluster as a whole: its name, version and quorum resource, and the enumeration of its objects.
+//! MS-CMRP methods on the cluster as a whole: its name, version and quorum resource, and the
+//! enumeration of its objects.
 
 use msrpc::ndr::{EnumList, Handle, OutputBuffer};
 use wolfden_api::codes::win32::{
-    ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_RESOURCE_PROPERTIES_STORED,
-    ERROR_SUCCESS, RPC_S_CALL_FAILED,
+    ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER,
+    ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS, RPC_S_CALL_FAILED,
 };
 use wolfden_api::rpc::{self, Id, Kind, Request, Response};
 use wolfden_api::{Operation, WindowsVersion, object::Object};
@@ -11,7 +12,9 @@ use wolfden_engine::quorum::NODE_MAJORITY_SIZE;
 use wolfden_engine::state::properties::common;
 
 use super::super::ndr_structures::OperationalVersions;
-use super::{Access, CallResult, Dispatcher, HandleTarget, RPC_S_OK, check_enum_mask, names_result, opnum};
+use super::{
+    Access, CallResult, Dispatcher, HandleTarget, RPC_S_OK, check_enum_mask, names_result, opnum,
+};
 
 const CLUSTER_ENUM_NODE: u32 = 1;
 const CLUSTER_ENUM_RESTYPE: u32 = 2;
@@ -40,57 +43,81 @@ impl Dispatcher {
             opnum::OPEN_CLUSTER => self.invoke(stub, |this, ()| {
                 (ERROR_SUCCESS, this.open_handle(HandleTarget::Object(Id::cluster(), Access::All)))
             }),
-            opnum::OPEN_CLUSTER_EX => {
-                self.invoke(stub, |this, (desired,)| this.open_with_access(Ok(Id::cluster()), desired))
-            }
+            opnum::OPEN_CLUSTER_EX => self
+                .invoke(stub, |this, (desired,)| this.open_with_access(Ok(Id::cluster()), desired)),
             opnum::SET_CLUSTER_NAME => self.invoke(stub, |this, (name,): (String,)| {
                 match this.execute(Ok(Operation::Rename { object: Object::Cluster, name })) {
-                    // As on Windows: the name is stored, and used when the network name next comes online.
+                    // As on Windows: the name is stored, and used when the network name next comes
+                    // online.
                     (status, ERROR_SUCCESS) => (status, ERROR_RESOURCE_PROPERTIES_STORED),
                     failure => failure,
                 }
             }),
-            opnum::GET_CLUSTER_NAME => self.invoke(stub, |this, ()| match this.send_request(&Request::Cluster) {
-                Ok(Response::Cluster(cluster)) => (Some(cluster.name), Some(cluster.node), ERROR_SUCCESS),
-                response => (None, None, response.err().unwrap_or(RPC_S_CALL_FAILED)),
+            opnum::GET_CLUSTER_NAME => {
+                self.invoke(stub, |this, ()| match this.send_request(&Request::Cluster) {
+                    Ok(Response::Cluster(cluster)) => {
+                        (Some(cluster.name), Some(cluster.node), ERROR_SUCCESS)
+                    }
+                    response => (None, None, response.err().unwrap_or(RPC_S_CALL_FAILED)),
+                })
+            }
+            opnum::GET_CLUSTER_VERSION => self.invoke(stub, |_, ()| {
+                (0u16, 0u16, 0u16, None::<String>, None::<String>, ERROR_CALL_NOT_IMPLEMENTED)
             }),
-            opnum::GET_CLUSTER_VERSION => self
-                .invoke(stub, |_, ()| (0u16, 0u16, 0u16, None::<String>, None::<String>, ERROR_CALL_NOT_IMPLEMENTED)),
             opnum::GET_CLUSTER_VERSION_2 => self.invoke(stub, |this, ()| {
                 let (windows, code) = match this.send_request(&Request::Cluster) {
                     Ok(Response::Cluster(cluster)) => (cluster.windows, ERROR_SUCCESS),
-                    response => (WindowsVersion::default(), response.err().unwrap_or(RPC_S_CALL_FAILED)),
+                    response => {
+                        (WindowsVersion::default(), response.err().unwrap_or(RPC_S_CALL_FAILED))
+                    }
                 };
                 let (vendor, service_pack) = (Some("Wolfden".to_owned()), Some(String::new()));
-                let versions = OperationalVersions(windows.cluster_version(), windows.cluster_version());
+                let versions =
+                    OperationalVersions(windows.cluster_version(), windows.cluster_version());
                 (windows.os_version(), vendor, service_pack, versions, RPC_S_OK, code)
             }),
-            opnum::GET_QUORUM_RESOURCE => self.invoke(stub, |this, ()| match this.send_request(&Request::Quorum) {
-                Ok(Response::Quorum { resource, device, size }) => {
-                    (Some(resource), Some(device), size, RPC_S_OK, ERROR_SUCCESS)
-                }
-                response => (None, None, 0, RPC_S_OK, response.err().unwrap_or(RPC_S_CALL_FAILED)),
-            }),
+            opnum::GET_QUORUM_RESOURCE => {
+                self.invoke(stub, |this, ()| match this.send_request(&Request::Quorum) {
+                    Ok(Response::Quorum { resource, device, size }) => {
+                        (Some(resource), Some(device), size, RPC_S_OK, ERROR_SUCCESS)
+                    }
+                    response => {
+                        (None, None, 0, RPC_S_OK, response.err().unwrap_or(RPC_S_CALL_FAILED))
+                    }
+                })
+            }
             opnum::SET_QUORUM_RESOURCE => {
                 self.invoke(stub, |this, (handle, path, size)| this.set_quorum(handle, path, size))
             }
-            opnum::CREATE_ENUM => {
-                self.invoke(stub, |this, (kinds,): (u32,)| names_result(this.enumerate(kinds, false)))
+            opnum::CREATE_ENUM => self
+                .invoke(stub, |this, (kinds,): (u32,)| names_result(this.enumerate(kinds, false))),
+            opnum::CREATE_ENUM_EX => {
+                self.invoke(stub, |this, (_cluster, kinds, options): (Handle, u32, u32)| {
+                    let ids = if options == 0 {
+                        this.enumerate(kinds, true)
+                    } else {
+                        Err(ERROR_INVALID_PARAMETER)
+                    };
+                    match ids.and_then(|ids| Ok((ids, this.enumerate(kinds, false)?))) {
+                        Ok((ids, names)) => {
+                            (EnumList(Some(ids)), EnumList(Some(names)), RPC_S_OK, ERROR_SUCCESS)
+                        }
+                        Err(code) => (EnumList(None), EnumList(None), RPC_S_OK, code),
+                    }
+                })
             }
-            opnum::CREATE_ENUM_EX => self.invoke(stub, |this, (_cluster, kinds, options): (Handle, u32, u32)| {
-                let ids = if options == 0 { this.enumerate(kinds, true) } else { Err(ERROR_INVALID_PARAMETER) };
-                match ids.and_then(|ids| Ok((ids, this.enumerate(kinds, false)?))) {
-                    Ok((ids, names)) => (EnumList(Some(ids)), EnumList(Some(names)), RPC_S_OK, ERROR_SUCCESS),
-                    Err(code) => (EnumList(None), EnumList(None), RPC_S_OK, code),
-                }
-            }),
             opnum::BACKUP_CLUSTER_DATABASE => {
                 self.invoke(stub, |_, (_path,): (String,)| (RPC_S_OK, ERROR_CALL_NOT_IMPLEMENTED))
             }
             opnum::SET_SERVICE_ACCOUNT_PASSWORD => {
                 self.invoke(stub, |_, (_password, _flags, buffer_size): (String, u16, u32)| {
                     let (returned, required) = (0u32, 0u32);
-                    (OutputBuffer(buffer_size, Vec::new()), returned, required, ERROR_CALL_NOT_IMPLEMENTED)
+                    (
+                        OutputBuffer(buffer_size, Vec::new()),
+                        returned,
+                        required,
+                        ERROR_CALL_NOT_IMPLEMENTED,
+                    )
                 })
             }
             _ => return None,
@@ -100,7 +127,12 @@ impl Dispatcher {
     /// Node majority has no resource, so the handle is not looked at (MS-CMRP 3.1.4.2.7).
     fn set_quorum(&self, handle: Handle, path: String, size: u32) -> (u32, u32) {
         if size == NODE_MAJORITY_SIZE {
-            return self.execute(Ok(Operation::SetQuorum { resource: None, kind: None, size, path: String::new() }));
+            return self.execute(Ok(Operation::SetQuorum {
+                resource: None,
+                kind: None,
+                size,
+                path: String::new(),
+            }));
         }
         self.execute_on(handle, Kind::Resource, |resource| Operation::SetQuorum {
             resource: Some(resource),
@@ -110,8 +142,8 @@ impl Dispatcher {
         })
     }
 
-    /// Names or ids of all objects whose CLUSTER_ENUM bit is set in `mask`, each with its bit. Internal networks and
-    /// shared volumes can only be asked for alone.
+    /// Names or ids of all objects whose CLUSTER_ENUM bit is set in `mask`, each with its bit.
+    /// Internal networks and shared volumes can only be asked for alone.
     fn enumerate(&self, mask: u32, by_id: bool) -> Result<Vec<(u32, String)>, u32> {
         let text = |object: rpc::Object| match object.id.kind {
             _ if !by_id => object.name,
@@ -122,8 +154,11 @@ impl Dispatcher {
         let mut entries = Vec::new();
         match mask {
             CLUSTER_ENUM_SHARED_VOLUME_RESOURCE => {
-                entries
-                    .extend(self.request_objects(&Request::SharedVolumes)?.into_iter().map(|disk| (mask, text(disk))));
+                entries.extend(
+                    self.request_objects(&Request::SharedVolumes)?
+                        .into_iter()
+                        .map(|disk| (mask, text(disk))),
+                );
             }
             CLUSTER_ENUM_INTERNAL_NETWORK => {
                 for network in self.request_objects(&Request::List(Kind::Network))? {
@@ -147,7 +182,9 @@ impl Dispatcher {
     fn is_internal_network(&self, network: &rpc::Object) -> Result<bool, u32> {
         let name = common::network::ROLE.to_owned();
         match self.send_request(&Request::ReadValue { path: network.key.clone(), name }) {
-            Ok(Response::Value(role)) => Ok(role.bytes.first().is_some_and(|low| low & ROLE_INTERNAL_USE != 0)),
+            Ok(Response::Value(role)) => {
+                Ok(role.bytes.first().is_some_and(|low| low & ROLE_INTERNAL_USE != 0))
+            }
             Ok(_) => Err(RPC_S_CALL_FAILED),
             Err(ERROR_FILE_NOT_FOUND) => Ok(true),
             Err(code) => Err(code),

@@ -1,9 +1,11 @@
-//! Control codes: the caller passes its buffer size and gets the required size. Each kind of object has a method whose
-//! code goes to its owner, and one that names the node.
+//! Control codes: the caller passes its buffer size and gets the required size. Each kind of object
+//! has a method whose code goes to its owner, and one that names the node.
 
 use msrpc::ndr::{Bytes, Handle, OutputBuffer};
 use wolfden_api::codes::control::fit_output;
-use wolfden_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_MORE_DATA, ERROR_SUCCESS, RPC_S_CALL_FAILED};
+use wolfden_api::codes::win32::{
+    ERROR_INVALID_HANDLE, ERROR_MORE_DATA, ERROR_SUCCESS, RPC_S_CALL_FAILED,
+};
 use wolfden_api::rpc::{Id, Kind, Request, Response};
 
 use super::{CallResult, Dispatcher, RPC_S_OK, opnum};
@@ -16,44 +18,59 @@ type ControlInput = (u32, Option<Bytes>, u32, u32);
 impl Dispatcher {
     pub(super) fn call_control(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         Some(match opnum {
-            opnum::NODE_RESOURCE_TYPE_CONTROL => {
-                self.invoke(stub, |this, (cluster, name, host, control): (Handle, String, Handle, ControlInput)| {
-                    let type_id = this.find_object(Kind::ResourceType, name).map(|object| object.id);
+            opnum::NODE_RESOURCE_TYPE_CONTROL => self.invoke(
+                stub,
+                |this, (cluster, name, host, control): (Handle, String, Handle, ControlInput)| {
+                    let type_id =
+                        this.find_object(Kind::ResourceType, name).map(|object| object.id);
                     this.send_control(
                         this.check_control_access(&[cluster, host], control.0).and(type_id),
                         this.host_node(host),
                         control,
                     )
-                })
-            }
-            opnum::RESOURCE_TYPE_CONTROL => {
-                self.invoke(stub, |this, (cluster, name, control): (Handle, String, ControlInput)| {
-                    let type_id = this.find_object(Kind::ResourceType, name).map(|object| object.id);
-                    this.send_control(this.check_control_access(&[cluster], control.0).and(type_id), Ok(None), control)
-                })
-            }
+                },
+            ),
+            opnum::RESOURCE_TYPE_CONTROL => self.invoke(
+                stub,
+                |this, (cluster, name, control): (Handle, String, ControlInput)| {
+                    let type_id =
+                        this.find_object(Kind::ResourceType, name).map(|object| object.id);
+                    this.send_control(
+                        this.check_control_access(&[cluster], control.0).and(type_id),
+                        Ok(None),
+                        control,
+                    )
+                },
+            ),
             opnum::NODE_RESOURCE_CONTROL
             | opnum::NODE_GROUP_CONTROL
             | opnum::NODE_NODE_CONTROL
             | opnum::NODE_NETWORK_CONTROL
             | opnum::NODE_NET_INTERFACE_CONTROL
             | opnum::NODE_CLUSTER_CONTROL
-            | opnum::NODE_GROUP_SET_CONTROL => {
-                self.invoke(stub, |this, (handle, host, control): (Handle, Handle, ControlInput)| {
-                    let target = this.check_control_access(&[handle, host], control.0).and(this.any_object_id(handle));
+            | opnum::NODE_GROUP_SET_CONTROL => self.invoke(
+                stub,
+                |this, (handle, host, control): (Handle, Handle, ControlInput)| {
+                    let target = this
+                        .check_control_access(&[handle, host], control.0)
+                        .and(this.any_object_id(handle));
                     this.send_control(target, this.host_node(host), control)
-                })
-            }
+                },
+            ),
             opnum::RESOURCE_CONTROL
             | opnum::GROUP_CONTROL
             | opnum::NODE_CONTROL
             | opnum::NETWORK_CONTROL
             | opnum::NET_INTERFACE_CONTROL
             | opnum::CLUSTER_CONTROL
-            | opnum::GROUP_SET_CONTROL => self.invoke(stub, |this, (handle, control): (Handle, ControlInput)| {
-                let target = this.check_control_access(&[handle], control.0).and(this.any_object_id(handle));
-                this.send_control(target, Ok(None), control)
-            }),
+            | opnum::GROUP_SET_CONTROL => {
+                self.invoke(stub, |this, (handle, control): (Handle, ControlInput)| {
+                    let target = this
+                        .check_control_access(&[handle], control.0)
+                        .and(this.any_object_id(handle));
+                    this.send_control(target, Ok(None), control)
+                })
+            }
             _ => return None,
         })
     }
@@ -83,9 +100,11 @@ impl Dispatcher {
         let (code, input, _, buffer_size) = control;
         let input = input.unwrap_or_default().0;
         let fit = |output| fit_output(code, output, buffer_size);
-        let no_output = |required, code| (OutputBuffer(buffer_size, Vec::new()), 0, required, RPC_S_OK, code);
-        let request =
-            target.and_then(|target| Ok(Request::Control { target, host: host?, code, input, as_user: false }));
+        let no_output =
+            |required, code| (OutputBuffer(buffer_size, Vec::new()), 0, required, RPC_S_OK, code);
+        let request = target.and_then(|target| {
+            Ok(Request::Control { target, host: host?, code, input, as_user: false })
+        });
         match request.and_then(|request| self.send_request(&request)) {
             Ok(Response::ControlResult { code, output }) => {
                 let output = fit(output);

@@ -14,28 +14,40 @@ impl Dispatcher {
         use Kind::{Group, GroupSet};
         Some(match opnum {
             opnum::CREATE_GROUP_SET => self.invoke(stub, |this, (name,): (String,)| {
-                let created =
-                    this.create(Operation::CreateSet { set: Object::GroupSet(Guid::NIL), name, settings: Vec::new() });
+                let created = this.create(Operation::CreateSet {
+                    set: Object::GroupSet(Guid::NIL),
+                    name,
+                    settings: Vec::new(),
+                });
                 handle_result(this, created)
             }),
             opnum::DELETE_GROUP_SET => self.invoke(stub, |this, (set,)| {
                 this.execute(this.object(set, GroupSet).map(|set| Operation::DeleteSet { set }))
             }),
-            opnum::ADD_GROUP_TO_GROUP_SET => self.invoke(stub, |this, (set, group)| this.add_to_set(set, group, None)),
+            opnum::ADD_GROUP_TO_GROUP_SET => {
+                self.invoke(stub, |this, (set, group)| this.add_to_set(set, group, None))
+            }
             opnum::ADD_GROUP_TO_GROUP_SET_EX => {
                 self.invoke(stub, |this, params: (Handle, Handle, u32, u32, i32, u32)| {
                     let (set, group, fault_domain, update_domain, use_domains, _reserved) = params;
-                    this.add_to_set(set, group, (use_domains != 0).then_some((fault_domain, update_domain)))
+                    this.add_to_set(
+                        set,
+                        group,
+                        (use_domains != 0).then_some((fault_domain, update_domain)),
+                    )
                 })
             }
             opnum::REMOVE_GROUP_FROM_GROUP_SET => self.invoke(stub, |this, (group,)| {
                 this.execute_on(group, Group, |group| Operation::RemoveFromSet { set: None, group })
             }),
-            opnum::MOVE_GROUP_TO_GROUP_SET => self.invoke(stub, |this, (set, group): (Handle, Handle)| {
-                let ids =
-                    this.object(set, GroupSet).and_then(|set| Ok((set, this.writable_id(group, Group)?.to_ref())));
-                this.execute(ids.map(|(set, group)| Operation::MoveToSet { set, group }))
-            }),
+            opnum::MOVE_GROUP_TO_GROUP_SET => {
+                self.invoke(stub, |this, (set, group): (Handle, Handle)| {
+                    let ids = this
+                        .object(set, GroupSet)
+                        .and_then(|set| Ok((set, this.writable_id(group, Group)?.to_ref())));
+                    this.execute(ids.map(|(set, group)| Operation::MoveToSet { set, group }))
+                })
+            }
             opnum::ADD_GROUP_SET_DEPENDENCY => {
                 self.call_change_provider((GroupSet, GroupSet), ProviderChange::Add, stub)
             }
@@ -53,10 +65,14 @@ impl Dispatcher {
             }
             opnum::SET_GROUP_DEPENDENCY_EXPRESSION => self.call_set_providers(Group, stub),
             opnum::SET_GROUP_SET_DEPENDENCY_EXPRESSION => self.call_set_providers(GroupSet, stub),
-            opnum::CREATE_GROUP_SET_ENUM => self.invoke(stub, |this, (_cluster,): (Handle,)| {
-                let result = this.request_objects(&Request::List(GroupSet));
-                names_result(result.map(|sets| sets.into_iter().map(|object| (GROUP_SET, object.name)).collect()))
-            }),
+            opnum::CREATE_GROUP_SET_ENUM => {
+                self.invoke(stub, |this, (_cluster,): (Handle,)| {
+                    let result = this.request_objects(&Request::List(GroupSet));
+                    names_result(result.map(|sets| {
+                        sets.into_iter().map(|object| (GROUP_SET, object.name)).collect()
+                    }))
+                })
+            }
             _ => return None,
         })
     }
@@ -70,7 +86,10 @@ impl Dispatcher {
     ) -> CallResult {
         self.invoke(stub, |this, (dependent, provider): (Handle, Handle)| {
             let operation = this.object(dependent, kinds.0).and_then(|dependent| {
-                Ok(Operation::SetProviders { dependent, change: change(this.object(provider, kinds.1)?) })
+                Ok(Operation::SetProviders {
+                    dependent,
+                    change: change(this.object(provider, kinds.1)?),
+                })
             });
             this.execute(operation)
         })
@@ -80,14 +99,18 @@ impl Dispatcher {
     fn call_set_providers(&mut self, kind: Kind, stub: &[u8]) -> CallResult {
         self.invoke(stub, |this, (dependent, expression): (Handle, String)| {
             let change = ProviderChange::All(expression);
-            this.execute(this.object(dependent, kind).map(|dependent| Operation::SetProviders { dependent, change }))
+            this.execute(
+                this.object(dependent, kind)
+                    .map(|dependent| Operation::SetProviders { dependent, change }),
+            )
         })
     }
 
     /// `domains` are the group's fault domain and update domain.
     fn add_to_set(&self, set: Handle, group: Handle, domains: Option<(u32, u32)>) -> (u32, u32) {
-        let ids =
-            self.object(set, Kind::GroupSet).and_then(|set| Ok((set, self.object_id(group, Kind::Group)?.to_ref())));
+        let ids = self
+            .object(set, Kind::GroupSet)
+            .and_then(|set| Ok((set, self.object_id(group, Kind::Group)?.to_ref())));
         self.execute(ids.map(|(set, group)| Operation::AddToSet { set, group, domains }))
     }
 }

@@ -3,8 +3,8 @@
 use msrpc::ndr::{Bytes, Handle, WideChars};
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::{
-    ERROR_ASSERTION_FAILURE, ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_REVISION_MISMATCH,
-    ERROR_SUCCESS,
+    ERROR_ASSERTION_FAILURE, ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_INVALID_PARAMETER,
+    ERROR_REVISION_MISMATCH, ERROR_SUCCESS,
 };
 use wolfden_api::rpc::{Kind, Object, Relation, Request};
 use wolfden_api::{ChangeOptions, Guid, NodeRef, Operation};
@@ -12,7 +12,9 @@ use wolfden_client::queries::PropertySelection;
 use wolfden_engine::state::properties;
 
 use super::super::ndr_structures::{EnumEntry, ObjectList};
-use super::{CallResult, Dispatcher, RPC_S_OK, STATE_UNKNOWN, handle_result, opnum, with_checked_flags};
+use super::{
+    CallResult, Dispatcher, RPC_S_OK, STATE_UNKNOWN, handle_result, opnum, with_checked_flags,
+};
 
 /// The only version of CLUSTER_CREATE_GROUP_INFO.
 const CREATE_INFO_VERSION: u32 = 1;
@@ -28,24 +30,34 @@ impl Dispatcher {
         use Kind::{Group, Node};
         Some(match opnum {
             opnum::CREATE_GROUP => self.invoke(stub, |this, (name,): (String,)| {
-                let created = this.create(Operation::CreateGroup { id: Guid::NIL, name, group_type: None });
+                let created =
+                    this.create(Operation::CreateGroup { id: Guid::NIL, name, group_type: None });
                 handle_result(this, created)
             }),
-            opnum::CREATE_GROUP_EX => self.invoke(stub, |this, (name, details): (String, Option<(u32, u32)>)| {
-                let created = match details {
-                    Some((version, _)) if version != CREATE_INFO_VERSION => Err(ERROR_REVISION_MISMATCH),
-                    _ => {
-                        let group_type = details.map(|(_, group_type)| group_type);
-                        this.create(Operation::CreateGroup { id: Guid::NIL, name, group_type })
-                    }
-                };
-                handle_result(this, created)
-            }),
+            opnum::CREATE_GROUP_EX => {
+                self.invoke(stub, |this, (name, details): (String, Option<(u32, u32)>)| {
+                    let created = match details {
+                        Some((version, _)) if version != CREATE_INFO_VERSION => {
+                            Err(ERROR_REVISION_MISMATCH)
+                        }
+                        _ => {
+                            let group_type = details.map(|(_, group_type)| group_type);
+                            this.create(Operation::CreateGroup { id: Guid::NIL, name, group_type })
+                        }
+                    };
+                    handle_result(this, created)
+                })
+            }
             opnum::DELETE_GROUP => self.invoke(stub, |this, (handle, force): (Handle, i32)| {
-                this.execute_on(handle, Group, |group| Operation::DeleteGroup { group, force: force != 0 })
+                this.execute_on(handle, Group, |group| Operation::DeleteGroup {
+                    group,
+                    force: force != 0,
+                })
             }),
             opnum::SET_GROUP_NAME => self.invoke(stub, |this, (handle, name): (Handle, String)| {
-                this.execute(this.object(handle, Group).map(|object| Operation::Rename { object, name }))
+                this.execute(
+                    this.object(handle, Group).map(|object| Operation::Rename { object, name }),
+                )
             }),
             opnum::MOVE_GROUP => self.invoke(stub, |this, (handle,)| {
                 this.execute_on(handle, Group, |group| Operation::MoveGroup {
@@ -61,10 +73,12 @@ impl Dispatcher {
                     options: ChangeOptions::default(),
                 })
             }),
-            opnum::GET_GROUP_STATE => self.invoke(stub, |this, (handle,)| match this.get_object(handle, Group) {
-                Ok(object) => (object.state, Some(object.owner), RPC_S_OK, ERROR_SUCCESS),
-                Err(code) => (STATE_UNKNOWN, None, RPC_S_OK, code),
-            }),
+            opnum::GET_GROUP_STATE => {
+                self.invoke(stub, |this, (handle,)| match this.get_object(handle, Group) {
+                    Ok(object) => (object.state, Some(object.owner), RPC_S_OK, ERROR_SUCCESS),
+                    Err(code) => (STATE_UNKNOWN, None, RPC_S_OK, code),
+                })
+            }
             opnum::ONLINE_GROUP => self.invoke(stub, |this, (handle,)| {
                 this.execute_on(handle, Group, |group| Operation::OnlineGroup {
                     group,
@@ -124,26 +138,31 @@ impl Dispatcher {
                     })
                 })
             }
-            opnum::MOVE_GROUP_EX => self.invoke(stub, |this, (handle, flags, input, _): (Handle, u32, Bytes, u32)| {
-                with_checked_flags(wolfden_api::flags::check_move_group(flags), || {
-                    this.execute_on(handle, Group, |group| Operation::MoveGroup {
-                        group,
-                        to: None,
-                        options: ChangeOptions::from_move_flags(flags, &input.0),
-                    })
-                })
-            }),
-            opnum::MOVE_GROUP_TO_NODE_EX => {
-                self.invoke(stub, |this, (handle, node, flags, input, _): (Handle, Handle, u32, Bytes, u32)| {
+            opnum::MOVE_GROUP_EX => {
+                self.invoke(stub, |this, (handle, flags, input, _): (Handle, u32, Bytes, u32)| {
                     with_checked_flags(wolfden_api::flags::check_move_group(flags), || {
-                        this.execute_on_pair((handle, node), (Group, Node), |group, node| Operation::MoveGroup {
+                        this.execute_on(handle, Group, |group| Operation::MoveGroup {
                             group,
-                            to: Some(node),
+                            to: None,
                             options: ChangeOptions::from_move_flags(flags, &input.0),
                         })
                     })
                 })
             }
+            opnum::MOVE_GROUP_TO_NODE_EX => self.invoke(
+                stub,
+                |this, (handle, node, flags, input, _): (Handle, Handle, u32, Bytes, u32)| {
+                    with_checked_flags(wolfden_api::flags::check_move_group(flags), || {
+                        this.execute_on_pair((handle, node), (Group, Node), |group, node| {
+                            Operation::MoveGroup {
+                                group,
+                                to: Some(node),
+                                options: ChangeOptions::from_move_flags(flags, &input.0),
+                            }
+                        })
+                    })
+                },
+            ),
             _ => return None,
         })
     }
@@ -197,7 +216,10 @@ impl Dispatcher {
         // Absent properties are sent as an empty property list.
         let entry = |object: Object| {
             let properties = self.session.common_properties(&object, &wanted)?;
-            Ok(EnumEntry { object, properties: properties.map(|list| list.unwrap_or_else(|| vec![0; 4])) })
+            Ok(EnumEntry {
+                object,
+                properties: properties.map(|list| list.unwrap_or_else(|| vec![0; 4])),
+            })
         };
         self.request_objects(&Request::List(kind))?.into_iter().map(entry).collect()
     }

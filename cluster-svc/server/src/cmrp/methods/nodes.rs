@@ -2,8 +2,8 @@
 
 use msrpc::ndr::{EnumList, Handle, StringArray};
 use wolfden_api::codes::win32::{
-    ERROR_CALL_NOT_IMPLEMENTED, ERROR_CLUSTER_NETINTERFACE_NOT_FOUND, ERROR_CLUSTER_NETWORK_NOT_FOUND,
-    ERROR_INVALID_PARAMETER, ERROR_SUCCESS,
+    ERROR_CALL_NOT_IMPLEMENTED, ERROR_CLUSTER_NETINTERFACE_NOT_FOUND,
+    ERROR_CLUSTER_NETWORK_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_SUCCESS,
 };
 use wolfden_api::rpc::{Kind, Object, Relation};
 use wolfden_api::{DrainMode, Failback, Operation};
@@ -34,51 +34,80 @@ impl Dispatcher {
                     target: None,
                 })
             }),
-            opnum::PAUSE_NODE_EX => self.invoke(stub, |this, (handle, drain, flags): (Handle, i32, u32)| {
-                let drain = DrainMode::from_flags(drain != 0, flags);
-                this.execute_on(handle, Node, |node| Operation::PauseNode { node, drain, target: None })
-            }),
+            opnum::PAUSE_NODE_EX => {
+                self.invoke(stub, |this, (handle, drain, flags): (Handle, i32, u32)| {
+                    let drain = DrainMode::from_flags(drain != 0, flags);
+                    this.execute_on(handle, Node, |node| Operation::PauseNode {
+                        node,
+                        drain,
+                        target: None,
+                    })
+                })
+            }
             opnum::PAUSE_NODE_WITH_DRAIN_TARGET => {
-                self.invoke(stub, |this, (handle, flags, target): (Handle, u32, Handle)| {
-                    match this.writable_id(target, Node) {
-                        Ok(target) => this.execute_on(handle, Node, |node| Operation::PauseNode {
-                            node,
-                            drain: DrainMode::from_flags(true, flags),
-                            target: Some(target.to_ref()),
-                        }),
-                        Err(code) => (RPC_S_OK, code),
-                    }
+                self.invoke(stub, |this, (handle, flags, target): (Handle, u32, Handle)| match this
+                    .writable_id(target, Node)
+                {
+                    Ok(target) => this.execute_on(handle, Node, |node| Operation::PauseNode {
+                        node,
+                        drain: DrainMode::from_flags(true, flags),
+                        target: Some(target.to_ref()),
+                    }),
+                    Err(code) => (RPC_S_OK, code),
                 })
             }
             opnum::RESUME_NODE => self.invoke(stub, |this, (handle,)| {
-                this.execute_on(handle, Node, |node| Operation::ResumeNode { node, failback: Failback::None })
+                this.execute_on(handle, Node, |node| Operation::ResumeNode {
+                    node,
+                    failback: Failback::None,
+                })
             }),
-            opnum::RESUME_NODE_EX => self.invoke(stub, |this, (handle, failback, _reserved): (Handle, u32, u32)| {
-                let node = this.writable_id(handle, Node);
-                let failback = Failback::from_code(failback).ok_or(ERROR_INVALID_PARAMETER);
-                this.execute(
-                    node.and_then(|node| Ok(Operation::ResumeNode { node: node.to_ref(), failback: failback? })),
-                )
-            }),
-            opnum::EVICT_NODE => {
-                self.invoke(stub, |this, (handle,)| this.execute_on(handle, Node, |node| Operation::EvictNode { node }))
+            opnum::RESUME_NODE_EX => {
+                self.invoke(stub, |this, (handle, failback, _reserved): (Handle, u32, u32)| {
+                    let node = this.writable_id(handle, Node);
+                    let failback = Failback::from_code(failback).ok_or(ERROR_INVALID_PARAMETER);
+                    this.execute(node.and_then(|node| {
+                        Ok(Operation::ResumeNode { node: node.to_ref(), failback: failback? })
+                    }))
+                })
             }
+            opnum::EVICT_NODE => self.invoke(stub, |this, (handle,)| {
+                this.execute_on(handle, Node, |node| Operation::EvictNode { node })
+            }),
             opnum::CREATE_NODE_ENUM => self.invoke(stub, |this, (handle, kinds): (Handle, u32)| {
                 let result = this.enumerate_node(handle, kinds);
-                names_result(result.map(|items| items.into_iter().map(|(kind, object)| (kind, object.name)).collect()))
+                names_result(result.map(|items| {
+                    items.into_iter().map(|(kind, object)| (kind, object.name)).collect()
+                }))
             }),
             // Like ApiCreateNodeEnum, with ids as well as names.
-            opnum::CREATE_NODE_ENUM_EX => self.invoke(stub, |this, (handle, kinds, options): (Handle, u32, u32)| {
-                match if options == 0 { this.enumerate_node(handle, kinds) } else { Err(ERROR_INVALID_PARAMETER) } {
-                    Ok(items) => {
-                        let list = |text: fn(&Object) -> &String| {
-                            EnumList(Some(items.iter().map(|(kind, object)| (*kind, text(object).clone())).collect()))
-                        };
-                        (list(|object| &object.id.id), list(|object| &object.name), RPC_S_OK, ERROR_SUCCESS)
+            opnum::CREATE_NODE_ENUM_EX => {
+                self.invoke(stub, |this, (handle, kinds, options): (Handle, u32, u32)| {
+                    match if options == 0 {
+                        this.enumerate_node(handle, kinds)
+                    } else {
+                        Err(ERROR_INVALID_PARAMETER)
+                    } {
+                        Ok(items) => {
+                            let list = |text: fn(&Object) -> &String| {
+                                EnumList(Some(
+                                    items
+                                        .iter()
+                                        .map(|(kind, object)| (*kind, text(object).clone()))
+                                        .collect(),
+                                ))
+                            };
+                            (
+                                list(|object| &object.id.id),
+                                list(|object| &object.name),
+                                RPC_S_OK,
+                                ERROR_SUCCESS,
+                            )
+                        }
+                        Err(code) => (EnumList(None), EnumList(None), RPC_S_OK, code),
                     }
-                    Err(code) => (EnumList(None), EnumList(None), RPC_S_OK, code),
-                }
-            }),
+                })
+            }
             _ => return None,
         })
     }
@@ -86,32 +115,45 @@ impl Dispatcher {
     pub(super) fn call_network(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::Network;
         Some(match opnum {
-            opnum::SET_NETWORK_NAME => self.invoke(stub, |this, (handle, name): (Handle, String)| {
-                this.execute(this.object(handle, Network).map(|object| Operation::Rename { object, name }))
-            }),
-            opnum::CREATE_NETWORK_ENUM => self.invoke(stub, |this, (handle, kinds): (Handle, u32)| {
-                let relations = [(CLUSTER_NETWORK_ENUM_NETINTERFACES, Relation::Members)];
-                this.related_names(this.object_id(handle, Network), &relations, kinds)
-            }),
-            // Version 3 of the protocol has retired it (MS-CMRP 3.1.4.2.87).
-            opnum::SET_NETWORK_PRIORITY_ORDER => {
-                self.invoke(stub, |_, (_count, _ids): (u32, StringArray)| (RPC_S_OK, ERROR_CALL_NOT_IMPLEMENTED))
+            opnum::SET_NETWORK_NAME => {
+                self.invoke(stub, |this, (handle, name): (Handle, String)| {
+                    this.execute(
+                        this.object(handle, Network)
+                            .map(|object| Operation::Rename { object, name }),
+                    )
+                })
             }
-            opnum::GET_NET_INTERFACE => self.invoke(stub, |this, (node, network): (String, String)| {
-                let result = match this.session.interfaces(&node, &network) {
-                    Err(ERROR_CLUSTER_NETWORK_NOT_FOUND) => Ok(Vec::new()),
-                    result => result,
-                };
-                text_result(result.and_then(|items| match items.into_iter().next() {
-                    Some(interface) => Ok(interface.name),
-                    None => Err(ERROR_CLUSTER_NETINTERFACE_NOT_FOUND),
-                }))
-            }),
+            opnum::CREATE_NETWORK_ENUM => {
+                self.invoke(stub, |this, (handle, kinds): (Handle, u32)| {
+                    let relations = [(CLUSTER_NETWORK_ENUM_NETINTERFACES, Relation::Members)];
+                    this.related_names(this.object_id(handle, Network), &relations, kinds)
+                })
+            }
+            // Version 3 of the protocol has retired it (MS-CMRP 3.1.4.2.87).
+            opnum::SET_NETWORK_PRIORITY_ORDER => self
+                .invoke(stub, |_, (_count, _ids): (u32, StringArray)| {
+                    (RPC_S_OK, ERROR_CALL_NOT_IMPLEMENTED)
+                }),
+            opnum::GET_NET_INTERFACE => {
+                self.invoke(stub, |this, (node, network): (String, String)| {
+                    let result = match this.session.interfaces(&node, &network) {
+                        Err(ERROR_CLUSTER_NETWORK_NOT_FOUND) => Ok(Vec::new()),
+                        result => result,
+                    };
+                    text_result(result.and_then(|items| match items.into_iter().next() {
+                        Some(interface) => Ok(interface.name),
+                        None => Err(ERROR_CLUSTER_NETINTERFACE_NOT_FOUND),
+                    }))
+                })
+            }
             opnum::CREATE_NET_INTERFACE_ENUM => {
                 self.invoke(stub, |this, (_cluster, node, network): (Handle, String, String)| {
                     let result = this.session.interfaces(&node, &network);
                     names_result(result.map(|items| {
-                        items.into_iter().map(|interface| (CLUSTER_ENUM_NETINTERFACE, interface.name)).collect()
+                        items
+                            .into_iter()
+                            .map(|interface| (CLUSTER_ENUM_NETINTERFACE, interface.name))
+                            .collect()
                     }))
                 })
             }

@@ -1,5 +1,5 @@
-//! Notification ports: a call blocks until a subscribed event occurs. Version 1 returns one event at a time, version 2
-//! all queued events; batch ports report cluster registry changes.
+//! Notification ports: a call blocks until a subscribed event occurs. Version 1 returns one event
+//! at a time, version 2 all queued events; batch ports report cluster registry changes.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,8 +10,8 @@ use wolfden_api::codes::win32::{
     ERROR_NOT_ENOUGH_MEMORY, ERROR_SUCCESS, RPC_S_CALL_FAILED,
 };
 use wolfden_api::rpc::{
-    Event, Filter, Kind, NotificationBatch, Object, RegCommand, Request, Response, Scope, Subscription, batch,
-    object_type,
+    Event, Filter, Kind, NotificationBatch, Object, RegCommand, Request, Response, Scope,
+    Subscription, batch, object_type,
 };
 
 use super::super::is_disconnected;
@@ -28,8 +28,9 @@ const MAX_REGISTRATIONS: usize = 1_000;
 
 /// The only `dwVersion` of a registration of version 2.
 const NOTIFY_VERSION: u32 = 2;
-/// For each type of object, the flags of version 2 that a client may register: all that are defined, without those
-/// that only the client's own library raises, such as HANDLE_CLOSE (MS-CMRP 3.1.4.2.137).
+/// For each type of object, the flags of version 2 that a client may register: all that are
+/// defined, without those that only the client's own library raises, such as HANDLE_CLOSE (MS-CMRP
+/// 3.1.4.2.137).
 const V2_FLAGS: [(u32, u64); 13] = [
     (object_type::CLUSTER, 0x1FFF & !(0x1 | 0x2 | 0x8)),
     (object_type::GROUP, 0x3FF & !0x200),
@@ -55,7 +56,8 @@ pub(super) enum PortKind {
     Batches,
 }
 
-/// A notification port: its registrations, its queued events, and the last sequence number that it has received.
+/// A notification port: its registrations, its queued events, and the last sequence number that it
+/// has received.
 #[derive(Default)]
 pub(super) struct NotificationPort {
     last_sequence: u64,
@@ -82,10 +84,9 @@ impl NotificationPort {
         self.last_sequence = batch.last;
         for item in batch.items {
             for event in &item.events {
-                let matched = self
-                    .registrations
-                    .iter()
-                    .filter_map(|(key, subscription)| Some((*key, subscription.filter_event(event)?)));
+                let matched = self.registrations.iter().filter_map(|(key, subscription)| {
+                    Some((*key, subscription.filter_event(event)?))
+                });
                 let matched: Vec<_> = matched.collect();
                 let capacity = MAX_QUEUED.saturating_sub(self.queue.len());
                 if matched.len() > capacity {
@@ -110,7 +111,8 @@ impl NotificationPort {
     fn record_overflow(&mut self) {
         if !self.has_overflowed {
             tracing::warn!(
-                "a client does not fetch its notifications: {MAX_QUEUED} are queued, and further ones are dropped"
+                "a client does not fetch its notifications: {MAX_QUEUED} are queued, and further \
+                 ones are dropped"
             );
         }
         self.has_overflowed = true;
@@ -123,7 +125,8 @@ fn lock(port: &Mutex<NotificationPort>) -> MutexGuard<'_, NotificationPort> {
 
 /// Checks the type, the flags and the version of a registration of version 2.
 fn v2_filter(object_type: u32, flags: u64, version: u32) -> Result<Filter, u32> {
-    let is_valid = V2_FLAGS.iter().any(|(known, allowed)| *known == object_type && flags & !allowed == 0);
+    let is_valid =
+        V2_FLAGS.iter().any(|(known, allowed)| *known == object_type && flags & !allowed == 0);
     if is_valid && version == NOTIFY_VERSION {
         Ok(Filter::V2 { object_type, flags })
     } else {
@@ -131,15 +134,16 @@ fn v2_filter(object_type: u32, flags: u64, version: u32) -> Result<Filter, u32> 
     }
 }
 
-/// The state sequence of an object is the number of its state, which is the same at every node. A client that
-/// reconnects hands it back, to learn whether the state has changed meanwhile.
+/// The state sequence of an object is the number of its state, which is the same at every node. A
+/// client that reconnects hands it back, to learn whether the state has changed meanwhile.
 fn state_sequence(object: &Object) -> u32 {
     u32::try_from(object.state).unwrap_or(NO_STATE_SEQUENCE)
 }
 
 /// The state sequence that is delivered with an event.
 fn event_sequence(event: &Event) -> u32 {
-    let is_new_owner = event.object_type == object_type::GROUP && event.flags == v2::GROUP_OWNER_NODE;
+    let is_new_owner =
+        event.object_type == object_type::GROUP && event.flags == v2::GROUP_OWNER_NODE;
     let state = event.buffer.as_slice().try_into().ok().filter(|_| !is_new_owner);
     state.map_or(NO_STATE_SEQUENCE, u32::from_le_bytes)
 }
@@ -171,7 +175,11 @@ impl Dispatcher {
         match self.send_request(&Request::Watch { after: None, wait_ms: 0 })? {
             Response::Events(batch) => {
                 let kind = if base.is_some() { PortKind::Batches } else { PortKind::Events };
-                let port = NotificationPort { last_sequence: batch.last, base, ..NotificationPort::default() };
+                let port = NotificationPort {
+                    last_sequence: batch.last,
+                    base,
+                    ..NotificationPort::default()
+                };
                 Ok(self.open_handle(HandleTarget::Port(kind, Arc::new(Mutex::new(port)))))
             }
             _ => Err(RPC_S_CALL_FAILED),
@@ -179,7 +187,13 @@ impl Dispatcher {
     }
 
     /// Registers a filter. Returns `rpc_status` and the Win32 code.
-    fn register(&self, port: Handle, key: u32, filter: Result<Filter, u32>, scope: Result<Scope, u32>) -> (u32, u32) {
+    fn register(
+        &self,
+        port: Handle,
+        key: u32,
+        filter: Result<Filter, u32>,
+        scope: Result<Scope, u32>,
+    ) -> (u32, u32) {
         let added = self.port(port, PortKind::Events).and_then(|port| {
             let subscription = Subscription { scope: scope?, filter: filter? };
             lock(&port).add_registration(key, subscription)
@@ -194,24 +208,30 @@ impl Dispatcher {
         (port, object, filter, key): (Handle, Handle, u32, u32),
     ) -> Result<Object, u32> {
         let object = self.get_object(object, kind)?;
-        match self.register(port, key, Ok(Filter::V1(filter)), Ok(Scope::Object(object.id.clone()))) {
+        match self.register(port, key, Ok(Filter::V1(filter)), Ok(Scope::Object(object.id.clone())))
+        {
             (_, ERROR_SUCCESS) => Ok(object),
             (_, code) => Err(code),
         }
     }
 
-    /// The ReAdd methods: a reconnecting client registers again, and is told if it has missed a change of state.
+    /// The ReAdd methods: a reconnecting client registers again, and is told if it has missed a
+    /// change of state.
     fn call_readd_notify_object(&mut self, kind: Kind, stub: &[u8]) -> CallResult {
-        self.invoke(stub, |this, (port, object, filter, key, sequence): (Handle, Handle, u32, u32, u32)| {
-            let added = this.register_object(kind, (port, object, filter, key)).and_then(|object| {
-                if state_sequence(&object) != sequence {
-                    let port = this.port(port, PortKind::Events)?;
-                    lock(&port).queue.push_back((key, state_event(object)));
-                }
-                Ok(())
-            });
-            (RPC_S_OK, added.err().unwrap_or(ERROR_SUCCESS))
-        })
+        self.invoke(
+            stub,
+            |this, (port, object, filter, key, sequence): (Handle, Handle, u32, u32, u32)| {
+                let added =
+                    this.register_object(kind, (port, object, filter, key)).and_then(|object| {
+                        if state_sequence(&object) != sequence {
+                            let port = this.port(port, PortKind::Events)?;
+                            lock(&port).queue.push_back((key, state_event(object)));
+                        }
+                        Ok(())
+                    });
+                (RPC_S_OK, added.err().unwrap_or(ERROR_SUCCESS))
+            },
+        )
     }
 
     /// ApiAddNotifyNode and its like, for an object of this kind.
@@ -225,44 +245,62 @@ impl Dispatcher {
     /// Dispatches the methods that register a filter on a port.
     pub(super) fn call_add_notify(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         Some(match opnum {
-            opnum::ADD_NOTIFY_CLUSTER => {
-                self.invoke(stub, |this, (port, cluster, filter, key): (Handle, Handle, u32, u32)| {
+            opnum::ADD_NOTIFY_CLUSTER => self.invoke(
+                stub,
+                |this, (port, cluster, filter, key): (Handle, Handle, u32, u32)| {
                     let scope = this.object_id(cluster, Kind::Cluster).map(|_| Scope::All);
                     this.register(port, key, Ok(Filter::V1(filter)), scope)
-                })
-            }
+                },
+            ),
             opnum::ADD_NOTIFY_NODE => self.call_add_notify_object(Kind::Node, stub),
             opnum::ADD_NOTIFY_GROUP => self.call_add_notify_object(Kind::Group, stub),
             opnum::ADD_NOTIFY_RESOURCE => self.call_add_notify_object(Kind::Resource, stub),
             opnum::ADD_NOTIFY_NETWORK => self.call_add_notify_object(Kind::Network, stub),
-            opnum::ADD_NOTIFY_NET_INTERFACE => self.call_add_notify_object(Kind::NetInterface, stub),
+            opnum::ADD_NOTIFY_NET_INTERFACE => {
+                self.call_add_notify_object(Kind::NetInterface, stub)
+            }
             opnum::READD_NOTIFY_NODE => self.call_readd_notify_object(Kind::Node, stub),
             opnum::READD_NOTIFY_GROUP => self.call_readd_notify_object(Kind::Group, stub),
             opnum::READD_NOTIFY_RESOURCE => self.call_readd_notify_object(Kind::Resource, stub),
             opnum::READD_NOTIFY_NETWORK => self.call_readd_notify_object(Kind::Network, stub),
-            opnum::READD_NOTIFY_NET_INTERFACE => self.call_readd_notify_object(Kind::NetInterface, stub),
-            opnum::ADD_NOTIFY_KEY => {
-                self.invoke(stub, |this, (port, key, name, filter, with_subtree): (Handle, Handle, u32, u32, i32)| {
+            opnum::READD_NOTIFY_NET_INTERFACE => {
+                self.call_readd_notify_object(Kind::NetInterface, stub)
+            }
+            opnum::ADD_NOTIFY_KEY => self.invoke(
+                stub,
+                |this, (port, key, name, filter, with_subtree): (Handle, Handle, u32, u32, i32)| {
                     let scope = this.key_path(key).map(|path| Scope::Key(path, with_subtree != 0));
                     this.register(port, name, Ok(Filter::V1(filter)), scope)
+                },
+            ),
+            opnum::ADD_NOTIFY_V2 => {
+                self.invoke(stub, |this, params: (Handle, Handle, u32, u64, u32, u32, i32)| {
+                    let (port, object, object_type, flags, key, version, is_targeted) = params;
+                    let scope = match (this.key_path(object), this.any_object_id(object)) {
+                        (Ok(path), _) => Ok(Scope::Key(path, flags & v2::REGISTRY_SUBTREE != 0)),
+                        (_, Ok(id)) if is_targeted != 0 && id.kind != Kind::Cluster => {
+                            Ok(Scope::Object(id))
+                        }
+                        (_, Ok(_)) => Ok(Scope::All),
+                        (_, Err(code)) => Err(code),
+                    };
+                    this.register(port, key, v2_filter(object_type, flags, version), scope)
                 })
             }
-            opnum::ADD_NOTIFY_V2 => self.invoke(stub, |this, params: (Handle, Handle, u32, u64, u32, u32, i32)| {
-                let (port, object, object_type, flags, key, version, is_targeted) = params;
-                let scope = match (this.key_path(object), this.any_object_id(object)) {
-                    (Ok(path), _) => Ok(Scope::Key(path, flags & v2::REGISTRY_SUBTREE != 0)),
-                    (_, Ok(id)) if is_targeted != 0 && id.kind != Kind::Cluster => Ok(Scope::Object(id)),
-                    (_, Ok(_)) => Ok(Scope::All),
-                    (_, Err(code)) => Err(code),
-                };
-                this.register(port, key, v2_filter(object_type, flags, version), scope)
-            }),
-            opnum::ADD_NOTIFY_RESOURCE_TYPE_V2 => {
-                self.invoke(stub, |this, (port, flags, key, name, version): (Handle, u64, u32, String, u32)| {
-                    let scope = this.find_object(Kind::ResourceType, name).map(|object| Scope::Object(object.id));
-                    this.register(port, key, v2_filter(object_type::RESOURCE_TYPE, flags, version), scope)
-                })
-            }
+            opnum::ADD_NOTIFY_RESOURCE_TYPE_V2 => self.invoke(
+                stub,
+                |this, (port, flags, key, name, version): (Handle, u64, u32, String, u32)| {
+                    let scope = this
+                        .find_object(Kind::ResourceType, name)
+                        .map(|object| Scope::Object(object.id));
+                    this.register(
+                        port,
+                        key,
+                        v2_filter(object_type::RESOURCE_TYPE, flags, version),
+                        scope,
+                    )
+                },
+            ),
             _ => return None,
         })
     }
@@ -279,9 +317,14 @@ impl Dispatcher {
             }
             opnum::GET_NOTIFY => self.invoke(stub, |this, (port,): (Handle,)| {
                 match this.wait_for(port, PortKind::Events, |port| port.queue.pop_front()) {
-                    Ok((key, event)) => {
-                        (key, event.filter, event_sequence(&event), Some(event.name), RPC_S_OK, ERROR_SUCCESS)
-                    }
+                    Ok((key, event)) => (
+                        key,
+                        event.filter,
+                        event_sequence(&event),
+                        Some(event.name),
+                        RPC_S_OK,
+                        ERROR_SUCCESS,
+                    ),
                     Err(code) => (0, 0, 0, None, RPC_S_OK, code),
                 }
             }),
@@ -289,31 +332,45 @@ impl Dispatcher {
             opnum::GET_NOTIFY_ASYNC => self.call_get_all_events(NotificationsV1, stub),
             // Unblocks the waiting call.
             opnum::UNBLOCK_GET_NOTIFY_CALL => self.invoke(stub, |this, (port,): (Handle,)| {
-                let closed = this.port(port, PortKind::Events).map(|port| lock(&port).is_closed = true);
+                let closed =
+                    this.port(port, PortKind::Events).map(|port| lock(&port).is_closed = true);
                 (closed.err().unwrap_or(ERROR_SUCCESS),)
             }),
             opnum::CREATE_BATCH_PORT => self.invoke(stub, |this, (key,): (Handle,)| {
-                let (code, status, port) = to_result(this.key_path(key).and_then(|base| this.open_port(Some(base))));
+                let (code, status, port) =
+                    to_result(this.key_path(key).and_then(|base| this.open_port(Some(base))));
                 (port, status, code)
             }),
-            opnum::GET_BATCH_NOTIFICATION => self.invoke(stub, |this, (port,): (Handle,)| {
-                match this.wait_for(port, PortKind::Batches, |port| port.batches.pop_front()) {
-                    Ok(commands) => {
-                        let bytes = batch::build(&commands);
-                        (u32::try_from(bytes.len()).unwrap_or(u32::MAX), Some(Bytes(bytes)), ERROR_SUCCESS)
+            opnum::GET_BATCH_NOTIFICATION => {
+                self.invoke(stub, |this, (port,): (Handle,)| {
+                    match this.wait_for(port, PortKind::Batches, |port| port.batches.pop_front()) {
+                        Ok(commands) => {
+                            let bytes = batch::build(&commands);
+                            (
+                                u32::try_from(bytes.len()).unwrap_or(u32::MAX),
+                                Some(Bytes(bytes)),
+                                ERROR_SUCCESS,
+                            )
+                        }
+                        Err(code) => (0, None, code),
                     }
-                    Err(code) => (0, None, code),
-                }
-            }),
+                })
+            }
             _ => return None,
         })
     }
 
-    /// Returns all queued events of a port, as the wire structure that `to_list` makes, with their count.
-    fn call_get_all_events<L: Encode>(&mut self, to_list: fn(Vec<(u32, Event)>) -> L, stub: &[u8]) -> CallResult {
+    /// Returns all queued events of a port, as the wire structure that `to_list` makes, with their
+    /// count.
+    fn call_get_all_events<L: Encode>(
+        &mut self,
+        to_list: fn(Vec<(u32, Event)>) -> L,
+        stub: &[u8],
+    ) -> CallResult {
         self.invoke(stub, |this, (port,): (Handle,)| {
             let events = this.drain_events(port);
-            let (events, code) = events.map_or_else(|code| (Vec::new(), code), |events| (events, ERROR_SUCCESS));
+            let (events, code) =
+                events.map_or_else(|code| (Vec::new(), code), |events| (events, ERROR_SUCCESS));
             let count = u32::try_from(events.len()).unwrap_or(u32::MAX);
             (to_list(events), count, code)
         })
@@ -354,8 +411,8 @@ impl Dispatcher {
                 }
                 port.last_sequence
             };
-            let Response::Events(batch) =
-                self.send_request(&Request::Watch { after: Some(after), wait_ms: WATCH_TIMEOUT_MS })?
+            let Response::Events(batch) = self
+                .send_request(&Request::Watch { after: Some(after), wait_ms: WATCH_TIMEOUT_MS })?
             else {
                 return Err(RPC_S_CALL_FAILED);
             };
@@ -376,8 +433,12 @@ mod tests {
     #[test]
     fn registrations_per_port_are_limited() {
         let mut port = NotificationPort::default();
-        let mut register =
-            || port.add_registration(0, Subscription { filter: Filter::V1(v1::NODE_STATE), scope: Scope::All });
+        let mut register = || {
+            port.add_registration(
+                0,
+                Subscription { filter: Filter::V1(v1::NODE_STATE), scope: Scope::All },
+            )
+        };
         assert!((0..MAX_REGISTRATIONS).all(|_| register().is_ok()));
         assert_eq!(register(), Err(ERROR_NOT_ENOUGH_MEMORY));
     }

@@ -1,11 +1,13 @@
-//! MS-CMRP methods that are the same for several kinds of object: opening, closing, and reading the id or the state.
+//! MS-CMRP methods that are the same for several kinds of object: opening, closing, and reading the
+//! id or the state.
 
 use msrpc::ndr::Handle;
 use wolfden_api::codes::win32::ERROR_SUCCESS;
 use wolfden_api::rpc::{Id, Kind};
 
 use super::{
-    Access, CallResult, Dispatcher, HandleTarget, PortKind, RPC_S_OK, STATE_UNKNOWN, handle_result, opnum, text_result,
+    Access, CallResult, Dispatcher, HandleTarget, PortKind, RPC_S_OK, STATE_UNKNOWN, handle_result,
+    opnum, text_result,
 };
 
 impl Dispatcher {
@@ -38,13 +40,15 @@ impl Dispatcher {
             opnum::CLOSE_NETWORK => self.call_close(Network, stub),
             opnum::CLOSE_NET_INTERFACE => self.call_close(NetInterface, stub),
             opnum::CLOSE_GROUP_SET => self.call_close(GroupSet, stub),
-            opnum::CLOSE_KEY => self.call_close_if(stub, |target| matches!(target, HandleTarget::Key(_))),
-            opnum::CLOSE_NOTIFY => {
-                self.call_close_if(stub, |target| matches!(target, HandleTarget::Port(PortKind::Events, _)))
+            opnum::CLOSE_KEY => {
+                self.call_close_if(stub, |target| matches!(target, HandleTarget::Key(_)))
             }
-            opnum::CLOSE_BATCH_PORT => {
-                self.call_close_if(stub, |target| matches!(target, HandleTarget::Port(PortKind::Batches, _)))
-            }
+            opnum::CLOSE_NOTIFY => self.call_close_if(stub, |target| {
+                matches!(target, HandleTarget::Port(PortKind::Events, _))
+            }),
+            opnum::CLOSE_BATCH_PORT => self.call_close_if(stub, |target| {
+                matches!(target, HandleTarget::Port(PortKind::Batches, _))
+            }),
             _ => return None,
         })
     }
@@ -66,26 +70,42 @@ impl Dispatcher {
         })
     }
 
-    /// Opens a handle with the desired access. Returns the granted access, the Win32 code and the handle.
-    pub(super) fn open_with_access(&mut self, id: Result<Id, u32>, desired: u32) -> (u32, u32, Handle) {
+    /// Opens a handle with the desired access. Returns the granted access, the Win32 code and the
+    /// handle.
+    pub(super) fn open_with_access(
+        &mut self,
+        id: Result<Id, u32>,
+        desired: u32,
+    ) -> (u32, u32, Handle) {
         match Access::from_desired(desired).and_then(|access| Ok((id?, access))) {
-            Ok((id, access)) => {
-                (access.granted_mask(), ERROR_SUCCESS, self.open_handle(HandleTarget::Object(id, access)))
-            }
+            Ok((id, access)) => (
+                access.granted_mask(),
+                ERROR_SUCCESS,
+                self.open_handle(HandleTarget::Object(id, access)),
+            ),
             Err(code) => (0, code, Handle::default()),
         }
     }
 
     fn call_close(&mut self, kind: Kind, stub: &[u8]) -> CallResult {
-        self.call_close_if(stub, |target| matches!(target, HandleTarget::Object(id, _) if id.kind == kind))
+        self.call_close_if(
+            stub,
+            |target| matches!(target, HandleTarget::Object(id, _) if id.kind == kind),
+        )
     }
 
-    fn call_close_if(&mut self, stub: &[u8], is_expected: impl Fn(&HandleTarget) -> bool) -> CallResult {
+    fn call_close_if(
+        &mut self,
+        stub: &[u8],
+        is_expected: impl Fn(&HandleTarget) -> bool,
+    ) -> CallResult {
         self.invoke(stub, |this, (handle,)| this.close_handle(handle, is_expected))
     }
 
     fn call_get_id(&mut self, kind: Kind, stub: &[u8]) -> CallResult {
-        self.invoke(stub, |this, (handle,)| text_result(this.get_object(handle, kind).map(|object| object.id.id)))
+        self.invoke(stub, |this, (handle,)| {
+            text_result(this.get_object(handle, kind).map(|object| object.id.id))
+        })
     }
 
     fn call_get_state(&mut self, kind: Kind, stub: &[u8]) -> CallResult {

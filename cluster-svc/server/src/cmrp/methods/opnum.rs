@@ -1,5 +1,5 @@
-//! The operation numbers of MS-CMRP, named after their methods: `OPEN_CLUSTER` is that of ApiOpenCluster.
-//! `docs/reference/data/cmrp-methods.csv` has the parameters of each.
+//! The operation numbers of MS-CMRP, named after their methods: `OPEN_CLUSTER` is that of
+//! ApiOpenCluster. `docs/reference/data/cmrp-methods.csv` has the parameters of each.
 
 pub(super) const OPEN_CLUSTER: u16 = 0;
 pub(super) const CLOSE_CLUSTER: u16 = 1;

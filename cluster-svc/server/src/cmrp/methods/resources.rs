@@ -3,15 +3,16 @@
 use msrpc::ndr::{Bytes, Handle};
 use resapi_sys_mock::abi::ClusterResourceFailed;
 use wolfden_api::codes::win32::{
-    ERROR_CLUSTER_INVALID_REQUEST, ERROR_DEPENDENT_RESOURCE_EXISTS, ERROR_IO_PENDING, ERROR_RESOURCE_FAILED,
-    ERROR_RESOURCE_NOT_IN_AVAILABLE_STORAGE, ERROR_SUCCESS, RPC_S_CALL_FAILED,
+    ERROR_CLUSTER_INVALID_REQUEST, ERROR_DEPENDENT_RESOURCE_EXISTS, ERROR_IO_PENDING,
+    ERROR_RESOURCE_FAILED, ERROR_RESOURCE_NOT_IN_AVAILABLE_STORAGE, ERROR_SUCCESS,
+    RPC_S_CALL_FAILED,
 };
 use wolfden_api::rpc::{Kind, Relation, Request, Response};
 use wolfden_api::{ChangeOptions, Guid, Operation, TypeRef};
 
 use super::{
-    CallResult, Dispatcher, RPC_S_OK, STATE_UNKNOWN, check_enum_mask, handle_result, opnum, text_result,
-    with_checked_flags,
+    CallResult, Dispatcher, RPC_S_OK, STATE_UNKNOWN, check_enum_mask, handle_result, opnum,
+    text_result, with_checked_flags,
 };
 
 /// CLUSAPI_RESOURCE_OFFLINE_FORCE_WITH_TERMINATION.
@@ -34,15 +35,18 @@ const RESOURCE_RELATIONS: [(u32, Relation); 3] = [
     (CLUSTER_RESOURCE_ENUM_NODES, Relation::Nodes),
 ];
 /// Bits of CLUSTER_RESOURCE_TYPE_ENUM, and the objects that each selects. Other bits are ignored.
-const TYPE_RELATIONS: [(u32, Relation); 2] =
-    [(CLUSTER_RESOURCE_TYPE_ENUM_NODES, Relation::Nodes), (CLUSTER_RESOURCE_TYPE_ENUM_RESOURCES, Relation::Members)];
+const TYPE_RELATIONS: [(u32, Relation); 2] = [
+    (CLUSTER_RESOURCE_TYPE_ENUM_NODES, Relation::Nodes),
+    (CLUSTER_RESOURCE_TYPE_ENUM_RESOURCES, Relation::Members),
+];
 
 impl Dispatcher {
     pub(super) fn call_resource(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::{Group, Resource};
         Some(match opnum {
-            opnum::CREATE_RESOURCE => {
-                self.invoke(stub, |this, (group, name, type_name, flags): (Handle, String, String, u32)| {
+            opnum::CREATE_RESOURCE => self.invoke(
+                stub,
+                |this, (group, name, type_name, flags): (Handle, String, String, u32)| {
                     let created = this.writable_id(group, Group).and_then(|group| {
                         wolfden_api::flags::check_create_resource(flags)?;
                         this.create(Operation::CreateResource {
@@ -54,18 +58,31 @@ impl Dispatcher {
                         })
                     });
                     handle_result(this, created)
-                })
-            }
+                },
+            ),
             opnum::DELETE_RESOURCE => self.invoke(stub, |this, (handle,)| {
                 this.execute_on(handle, Resource, |resource| Operation::DeleteResource { resource })
             }),
-            opnum::GET_RESOURCE_STATE => self.invoke(stub, |this, (handle,)| match this.get_object(handle, Resource) {
-                Ok(object) => (object.state, Some(object.owner), Some(object.parent_name), RPC_S_OK, ERROR_SUCCESS),
-                Err(code) => (STATE_UNKNOWN, None, None, RPC_S_OK, code),
-            }),
-            opnum::SET_RESOURCE_NAME => self.invoke(stub, |this, (handle, name): (Handle, String)| {
-                this.execute(this.object(handle, Resource).map(|object| Operation::Rename { object, name }))
-            }),
+            opnum::GET_RESOURCE_STATE => {
+                self.invoke(stub, |this, (handle,)| match this.get_object(handle, Resource) {
+                    Ok(object) => (
+                        object.state,
+                        Some(object.owner),
+                        Some(object.parent_name),
+                        RPC_S_OK,
+                        ERROR_SUCCESS,
+                    ),
+                    Err(code) => (STATE_UNKNOWN, None, None, RPC_S_OK, code),
+                })
+            }
+            opnum::SET_RESOURCE_NAME => {
+                self.invoke(stub, |this, (handle, name): (Handle, String)| {
+                    this.execute(
+                        this.object(handle, Resource)
+                            .map(|object| Operation::Rename { object, name }),
+                    )
+                })
+            }
             opnum::GET_RESOURCE_TYPE => self.invoke(stub, |this, (handle,)| {
                 text_result(this.get_object(handle, Resource).map(|object| object.type_name))
             }),
@@ -78,26 +95,38 @@ impl Dispatcher {
                     options: ChangeOptions::default(),
                 })
             }),
-            opnum::OFFLINE_RESOURCE => self.invoke(stub, |this, (handle,)| this.offline_resource(handle, 0, &[])),
+            opnum::OFFLINE_RESOURCE => {
+                self.invoke(stub, |this, (handle,)| this.offline_resource(handle, 0, &[]))
+            }
             opnum::GET_RESOURCE_NETWORK_NAME => {
                 self.invoke(stub, |this, (handle,)| text_result(this.network_name(handle)))
             }
             // Restart: the resource is failed once, and its restart policy brings it back.
-            opnum::RESTART_RESOURCE => self.invoke(stub, |this, (handle, _flags): (Handle, u32)| {
-                this.execute_on(handle, Resource, |resource| Operation::FailResource { resource })
-            }),
-            opnum::CHANGE_CSV_STATE => {
-                self.invoke(stub, |this, (handle, state): (Handle, u32)| match this.change_csv_state(handle, state) {
-                    // Only the Ex method has codes of its own for a disk that is in use.
-                    (status, ERROR_RESOURCE_NOT_IN_AVAILABLE_STORAGE | ERROR_DEPENDENT_RESOURCE_EXISTS) => {
-                        (status, ERROR_CLUSTER_INVALID_REQUEST)
-                    }
-                    result => result,
+            opnum::RESTART_RESOURCE => {
+                self.invoke(stub, |this, (handle, _flags): (Handle, u32)| {
+                    this.execute_on(handle, Resource, |resource| Operation::FailResource {
+                        resource,
+                    })
                 })
             }
-            opnum::CHANGE_CSV_STATE_EX => self.invoke(stub, |this, (handle, state, _volume): (Handle, u32, String)| {
-                this.change_csv_state(handle, state)
-            }),
+            opnum::CHANGE_CSV_STATE => {
+                self.invoke(stub, |this, (handle, state): (Handle, u32)| {
+                    match this.change_csv_state(handle, state) {
+                        // Only the Ex method has codes of its own for a disk that is in use.
+                        (
+                            status,
+                            ERROR_RESOURCE_NOT_IN_AVAILABLE_STORAGE
+                            | ERROR_DEPENDENT_RESOURCE_EXISTS,
+                        ) => (status, ERROR_CLUSTER_INVALID_REQUEST),
+                        result => result,
+                    }
+                })
+            }
+            opnum::CHANGE_CSV_STATE_EX => {
+                self.invoke(stub, |this, (handle, state, _volume): (Handle, u32, String)| {
+                    this.change_csv_state(handle, state)
+                })
+            }
             _ => return None,
         })
     }
@@ -132,15 +161,13 @@ impl Dispatcher {
         use Kind::{Group, Node, Resource};
         Some(match opnum {
             opnum::ADD_RESOURCE_DEPENDENCY => self.invoke(stub, |this, pair| {
-                this.execute_on_pair(pair, (Resource, Resource), |dependent, provider| Operation::AddDependency {
-                    dependent,
-                    provider,
+                this.execute_on_pair(pair, (Resource, Resource), |dependent, provider| {
+                    Operation::AddDependency { dependent, provider }
                 })
             }),
             opnum::REMOVE_RESOURCE_DEPENDENCY => self.invoke(stub, |this, pair| {
-                this.execute_on_pair(pair, (Resource, Resource), |dependent, provider| Operation::RemoveDependency {
-                    dependent,
-                    provider,
+                this.execute_on_pair(pair, (Resource, Resource), |dependent, provider| {
+                    Operation::RemoveDependency { dependent, provider }
                 })
             }),
             opnum::CAN_RESOURCE_BE_DEPENDENT => self.invoke(stub, |this, (dependent, provider)| {
@@ -148,39 +175,48 @@ impl Dispatcher {
                     .object_id(dependent, Resource)
                     .and_then(|first| Ok((first, this.object_id(provider, Resource)?)));
                 let response = pair.and_then(|(first, second)| {
-                    this.send_request(&Request::CanDependOn { dependent: first.id, provider: second.id })
+                    this.send_request(&Request::CanDependOn {
+                        dependent: first.id,
+                        provider: second.id,
+                    })
                 });
                 (RPC_S_OK, response.err().unwrap_or(ERROR_SUCCESS))
             }),
             opnum::ADD_RESOURCE_NODE => self.invoke(stub, |this, pair| {
-                this.execute_on_pair(pair, (Resource, Node), |resource, node| Operation::AddPossibleOwner {
-                    resource,
-                    node,
+                this.execute_on_pair(pair, (Resource, Node), |resource, node| {
+                    Operation::AddPossibleOwner { resource, node }
                 })
             }),
             opnum::REMOVE_RESOURCE_NODE => self.invoke(stub, |this, pair| {
-                this.execute_on_pair(pair, (Resource, Node), |resource, node| Operation::RemovePossibleOwner {
-                    resource,
-                    node,
+                this.execute_on_pair(pair, (Resource, Node), |resource, node| {
+                    Operation::RemovePossibleOwner { resource, node }
                 })
             }),
             opnum::CHANGE_RESOURCE_GROUP => self.invoke(stub, |this, pair| {
-                this.execute_on_pair(pair, (Resource, Group), |resource, group| Operation::ChangeResourceGroup {
-                    resource,
-                    group,
+                this.execute_on_pair(pair, (Resource, Group), |resource, group| {
+                    Operation::ChangeResourceGroup { resource, group }
                 })
             }),
             opnum::CHANGE_RESOURCE_GROUP_EX => {
                 self.invoke(stub, |this, (resource, group, flags): (Handle, Handle, u64)| {
-                    with_checked_flags(wolfden_api::flags::check_change_resource_group(flags), || {
-                        this.execute_on_pair((resource, group), (Resource, Group), |resource, group| {
-                            Operation::ChangeResourceGroup { resource, group }
-                        })
-                    })
+                    with_checked_flags(
+                        wolfden_api::flags::check_change_resource_group(flags),
+                        || {
+                            this.execute_on_pair(
+                                (resource, group),
+                                (Resource, Group),
+                                |resource, group| Operation::ChangeResourceGroup {
+                                    resource,
+                                    group,
+                                },
+                            )
+                        },
+                    )
                 })
             }
             opnum::CREATE_RES_ENUM => self.invoke(stub, |this, (handle, mask)| {
-                let id = check_enum_mask(mask, &RESOURCE_RELATIONS).and(this.object_id(handle, Resource));
+                let id = check_enum_mask(mask, &RESOURCE_RELATIONS)
+                    .and(this.object_id(handle, Resource));
                 this.related_names(id, &RESOURCE_RELATIONS, mask)
             }),
             opnum::GET_RESOURCE_DEPENDENCY_EXPRESSION => self.invoke(stub, |this, (handle,)| {
@@ -194,7 +230,10 @@ impl Dispatcher {
             opnum::SET_RESOURCE_DEPENDENCY_EXPRESSION => {
                 self.invoke(stub, |this, (handle, expression): (Handle, Option<String>)| {
                     let expression = expression.unwrap_or_default();
-                    this.execute_on(handle, Resource, |dependent| Operation::SetDependencies { dependent, expression })
+                    this.execute_on(handle, Resource, |dependent| Operation::SetDependencies {
+                        dependent,
+                        expression,
+                    })
                 })
             }
             _ => return None,
@@ -205,10 +244,15 @@ impl Dispatcher {
         use Kind::ResourceType;
         Some(match opnum {
             opnum::CREATE_RES_TYPE_ENUM => self.invoke(stub, |this, (name, mask)| {
-                this.related_names(this.find_object(ResourceType, name).map(|object| object.id), &TYPE_RELATIONS, mask)
+                this.related_names(
+                    this.find_object(ResourceType, name).map(|object| object.id),
+                    &TYPE_RELATIONS,
+                    mask,
+                )
             }),
-            opnum::CREATE_RESOURCE_TYPE => {
-                self.invoke(stub, |this, (name, display_name, dll_name, looks_alive_ms, is_alive_ms)| {
+            opnum::CREATE_RESOURCE_TYPE => self.invoke(
+                stub,
+                |this, (name, display_name, dll_name, looks_alive_ms, is_alive_ms)| {
                     this.execute(Ok(Operation::CreateType {
                         name,
                         display_name,
@@ -216,22 +260,24 @@ impl Dispatcher {
                         looks_alive_ms,
                         is_alive_ms,
                     }))
-                })
-            }
-            opnum::DELETE_RESOURCE_TYPE => {
-                self.invoke(stub, |this, (name,)| this.execute(Ok(Operation::DeleteType { name: TypeRef::Name(name) })))
-            }
+                },
+            ),
+            opnum::DELETE_RESOURCE_TYPE => self.invoke(stub, |this, (name,)| {
+                this.execute(Ok(Operation::DeleteType { name: TypeRef::Name(name) }))
+            }),
             _ => return None,
         })
     }
 
-    /// A failed resource becomes Offline too, but the protocol answers ERROR_RESOURCE_FAILED (MS-CMRP 3.1.4.2.19), where
-    /// OfflineClusterResource succeeds.
+    /// A failed resource becomes Offline too, but the protocol answers ERROR_RESOURCE_FAILED
+    /// (MS-CMRP 3.1.4.2.19), where OfflineClusterResource succeeds.
     fn offline_resource(&self, handle: Handle, flags: u32, input: &[u8]) -> (u32, u32) {
         let state = self.get_object(handle, Kind::Resource).map(|resource| resource.state);
-        let (force, options) = (flags & FORCE != 0, ChangeOptions::from_resource_offline_flags(flags, input));
-        let results =
-            self.execute_on(handle, Kind::Resource, |resource| Operation::OfflineResource { resource, force, options });
+        let (force, options) =
+            (flags & FORCE != 0, ChangeOptions::from_resource_offline_flags(flags, input));
+        let results = self.execute_on(handle, Kind::Resource, |resource| {
+            Operation::OfflineResource { resource, force, options }
+        });
         match results {
             (status, ERROR_SUCCESS | ERROR_IO_PENDING) if state == Ok(ClusterResourceFailed) => {
                 (status, ERROR_RESOURCE_FAILED)
@@ -244,7 +290,13 @@ impl Dispatcher {
     fn network_name(&self, handle: Handle) -> Result<String, u32> {
         let target = self.object_id(handle, Kind::Resource)?;
         let code = wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_NETWORK_NAME;
-        match self.send_request(&Request::Control { target, host: None, code, input: Vec::new(), as_user: false })? {
+        match self.send_request(&Request::Control {
+            target,
+            host: None,
+            code,
+            input: Vec::new(),
+            as_user: false,
+        })? {
             Response::ControlResult { code: ERROR_SUCCESS, output } => {
                 Ok(resapi_sys_mock::wide::decode(&output).unwrap_or_default())
             }

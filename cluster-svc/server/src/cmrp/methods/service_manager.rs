@@ -1,4 +1,5 @@
-//! Just enough of the service control manager for administration tools to check that `ClusSvc` is running.
+//! Just enough of the service control manager for administration tools to check that `ClusSvc` is
+//! running.
 
 use msrpc::ndr::{Encode, Handle, Writer};
 use msrpc::pdu::fault;
@@ -58,7 +59,12 @@ impl Dispatcher {
     ///
     /// # Errors
     /// The fault status for an unknown opnum or malformed parameters.
-    pub(in crate::cmrp) fn call_service_manager(&mut self, opnum: u16, stub: &[u8], user: &str) -> CallResult {
+    pub(in crate::cmrp) fn call_service_manager(
+        &mut self,
+        opnum: u16,
+        stub: &[u8],
+        user: &str,
+    ) -> CallResult {
         match opnum {
             R_CLOSE_SERVICE_HANDLE => self.invoke(stub, |this, (handle,)| {
                 this.close_handle(handle, |target| {
@@ -77,32 +83,43 @@ impl Dispatcher {
                     if is_valid { ERROR_SUCCESS } else { ERROR_INVALID_HANDLE },
                 )
             }),
-            R_OPEN_SC_MANAGER_W => {
-                self.invoke(stub, |this, (_machine, _database, _access): (Option<String>, Option<String>, u32)| {
+            R_OPEN_SC_MANAGER_W => self.invoke(
+                stub,
+                |this, (_machine, _database, _access): (Option<String>, Option<String>, u32)| {
                     (this.open_handle(HandleTarget::ServiceManager), ERROR_SUCCESS)
+                },
+            ),
+            R_OPEN_SERVICE_W => {
+                self.invoke(stub, |this, (manager, name, _access): (Handle, String, u32)| {
+                    if !matches!(
+                        this.lock_handles().get(&manager),
+                        Some(HandleTarget::ServiceManager)
+                    ) {
+                        (Handle::default(), ERROR_INVALID_HANDLE)
+                    } else if names::same(&name, "ClusSvc") {
+                        (this.open_handle(HandleTarget::Service), ERROR_SUCCESS)
+                    } else {
+                        (Handle::default(), ERROR_SERVICE_DOES_NOT_EXIST)
+                    }
                 })
             }
-            R_OPEN_SERVICE_W => self.invoke(stub, |this, (manager, name, _access): (Handle, String, u32)| {
-                if !matches!(this.lock_handles().get(&manager), Some(HandleTarget::ServiceManager)) {
-                    (Handle::default(), ERROR_INVALID_HANDLE)
-                } else if names::same(&name, "ClusSvc") {
-                    (this.open_handle(HandleTarget::Service), ERROR_SUCCESS)
-                } else {
-                    (Handle::default(), ERROR_SERVICE_DOES_NOT_EXIST)
-                }
-            }),
-            R_QUERY_SERVICE_CONFIG_W => self.invoke(stub, |this, (handle, buffer_size): (Handle, u32)| {
-                let units: usize = CONFIG_STRINGS.iter().map(|text| text.len() + 1).sum();
-                let needed = u32::try_from(CONFIG_BYTES + 2 * units).unwrap_or(u32::MAX);
-                let code = match this.is_service(handle) {
-                    false => ERROR_INVALID_HANDLE,
-                    true if buffer_size < needed => ERROR_INSUFFICIENT_BUFFER,
-                    true => ERROR_SUCCESS,
-                };
-                (ServiceConfig { is_filled: code == ERROR_SUCCESS }, needed, code)
-            }),
+            R_QUERY_SERVICE_CONFIG_W => {
+                self.invoke(stub, |this, (handle, buffer_size): (Handle, u32)| {
+                    let units: usize = CONFIG_STRINGS.iter().map(|text| text.len() + 1).sum();
+                    let needed = u32::try_from(CONFIG_BYTES + 2 * units).unwrap_or(u32::MAX);
+                    let code = match this.is_service(handle) {
+                        false => ERROR_INVALID_HANDLE,
+                        true if buffer_size < needed => ERROR_INSUFFICIENT_BUFFER,
+                        true => ERROR_SUCCESS,
+                    };
+                    (ServiceConfig { is_filled: code == ERROR_SUCCESS }, needed, code)
+                })
+            }
             _ => {
-                tracing::warn!("{user} called method {opnum} of the service control manager, which is not implemented");
+                tracing::warn!(
+                    "{user} called method {opnum} of the service control manager, which is not \
+                     implemented"
+                );
                 Err(fault::OP_RANGE)
             }
         }

@@ -1,8 +1,8 @@
 //! `/quorum/steps`: quorum device arbitration steps, merged from all nodes.
 //!
-//! Each node reports only its own steps, so the responding node queries the others and sorts the steps by time. Frozen,
-//! dead or unknown nodes are listed as missing. This uses the REST API, so it works across a partition of the cluster
-//! network.
+//! Each node reports only its own steps, so the responding node queries the others and sorts the
+//! steps by time. Frozen, dead or unknown nodes are listed as missing. This uses the REST API, so
+//! it works across a partition of the cluster network.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -55,11 +55,15 @@ pub(in crate::rest) async fn show(
     let limit = query.limit.unwrap_or(DEFAULT_STEPS);
     if limit > MAX_STEPS {
         let text = format!("At most {MAX_STEPS} steps are returned. Ask for fewer.");
-        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_STEPS).into());
+        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
+            .with_fact("Maximum", MAX_STEPS)
+            .into());
     }
     let mut view = StepsView { steps: local_steps(&api), silent: Vec::new() };
     if !hop.is_forwarded() {
-        for (name, response) in api.query_peers::<StepsView>(hop, Method::GET, &uri, PEER_TIMEOUT).await? {
+        for (name, response) in
+            api.query_peers::<StepsView>(hop, Method::GET, &uri, PEER_TIMEOUT).await?
+        {
             match response {
                 Some(response) => view.steps.extend(response.steps),
                 None => view.silent.push(name),

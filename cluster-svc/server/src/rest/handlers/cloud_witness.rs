@@ -1,5 +1,5 @@
-//! `PUT /quorum/cloud-witness`: the only way in for the key of a storage account. It is encrypted before it enters the
-//! replicated state.
+//! `PUT /quorum/cloud-witness`: the only way in for the key of a storage account. It is encrypted
+//! before it enters the replicated state.
 
 use std::sync::Arc;
 
@@ -29,13 +29,17 @@ pub(in crate::rest) async fn put(
     JsonBody(body): JsonBody<request::CloudWitness>,
 ) -> ApiResult<AcceptedResponse> {
     let wait = query.seconds()?;
-    let request::CloudWitness { name, account_name, access_key, endpoint, arbitration_delay_ms } = body;
+    let request::CloudWitness { name, account_name, access_key, endpoint, arbitration_delay_ms } =
+        body;
     let invalid = |text: String| Refusal::new(win32::ERROR_INVALID_PARAMETER, text);
-    let no_key = "A cloud witness needs the key of its account: AccessKey, or --access-key-file. Without Azure, run `cluster \
-                  witness serve` on another machine and name it as the endpoint.";
+    let no_key = "A cloud witness needs the key of its account: AccessKey, or --access-key-file. \
+        Without Azure, run `cluster witness serve` on another machine and name it as the endpoint.";
     let key = access_key.ok_or_else(|| invalid(no_key.to_owned()))?;
-    if arbitration_delay_ms.is_some_and(|delay| !(1..=CloudWitness::MAX_DELAY_MS).contains(&delay)) {
-        return Err(invalid(format!("ArbitrationDelayMs is 1 to {}.", CloudWitness::MAX_DELAY_MS)).into());
+    if arbitration_delay_ms.is_some_and(|delay| !(1..=CloudWitness::MAX_DELAY_MS).contains(&delay))
+    {
+        return Err(
+            invalid(format!("ArbitrationDelayMs is 1 to {}.", CloudWitness::MAX_DELAY_MS)).into()
+        );
     }
     let account = account_name.unwrap_or_else(|| DEFAULT_ACCOUNT.to_owned());
     let endpoint = endpoint.unwrap_or_else(|| DEFAULT_ENDPOINT.to_owned());
@@ -45,18 +49,24 @@ pub(in crate::rest) async fn put(
             .is_some_and(|found| found.account_name == account && found.endpoint == endpoint)
     };
     let chosen = state.chosen_quorum_resource().map(|resource| resource.id);
-    let existing =
-        chosen.into_iter().chain(state.resources.keys().copied()).find(is_same_place).filter(|_| name.is_none());
+    let existing = chosen
+        .into_iter()
+        .chain(state.resources.keys().copied())
+        .find(is_same_place)
+        .filter(|_| name.is_none());
     let id = existing.unwrap_or_else(new_id);
     let settings = CloudSettings::new(id, account, endpoint, &key, api.backend.cipher());
 
     let (backend, validated) = (Arc::clone(&api.backend), settings.clone());
-    let validation = tokio::task::spawn_blocking(move || validated.validate(backend.cipher(), &backend.shared_dir()));
+    let validation = tokio::task::spawn_blocking(move || {
+        validated.validate(backend.cipher(), &backend.shared_dir())
+    });
     validation.await.map_err(|panic| RequestError::unknown(panic.to_string()))??;
 
     api.apply_change(wait, move |state| {
         let creation = existing.is_none().then(|| create(state, id, name)).transpose()?;
-        let operations = creation.into_iter().chain(configure(state, &settings, arbitration_delay_ms)).collect();
+        let operations =
+            creation.into_iter().chain(configure(state, &settings, arbitration_delay_ms)).collect();
         Ok(ChangePlan::batch(operations, ChangeTarget::Resource(id)).with_created_id(id))
     })
     .await
@@ -64,7 +74,9 @@ pub(in crate::rest) async fn put(
 
 fn create(state: &ClusterState, id: Guid, name: Option<String>) -> Result<Operation, Refusal> {
     let no_group = || Refusal::new(win32::ERROR_GROUP_NOT_FOUND, "The cluster has no core group.");
-    let group = GroupRef::from(state.groups.values().find(|group| group.is_core()).ok_or_else(no_group)?.id);
+    let group = GroupRef::from(
+        state.groups.values().find(|group| group.is_core()).ok_or_else(no_group)?.id,
+    );
     let name = name.unwrap_or_else(|| {
         let (mut name, mut number) = (CloudWitness::TYPE_NAME.to_owned(), 1);
         while wolfden_view::lookup::resource(state, &name).is_ok() {
@@ -78,17 +90,28 @@ fn create(state: &ClusterState, id: Guid, name: Option<String>) -> Result<Operat
 }
 
 /// Stores the settings, and brings the resource online unless it is.
-fn configure(state: &ClusterState, settings: &CloudSettings, delay_ms: Option<u32>) -> Vec<Operation> {
+fn configure(
+    state: &ClusterState,
+    settings: &CloudSettings,
+    delay_ms: Option<u32>,
+) -> Vec<Operation> {
     let id = settings.resource;
-    let values = [("AccountName", Value::sz(&settings.account_name)), ("EndPointInfo", Value::sz(&settings.endpoint))];
-    let values = values.into_iter().chain(delay_ms.map(|delay| ("ArbitrationDelayMs", Value::dword(delay))));
+    let values = [
+        ("AccountName", Value::sz(&settings.account_name)),
+        ("EndPointInfo", Value::sz(&settings.endpoint)),
+    ];
+    let values =
+        values.into_iter().chain(delay_ms.map(|delay| ("ArbitrationDelayMs", Value::dword(delay))));
     let values = values.map(|(name, value)| (name.to_owned(), Some(value))).collect();
     let mut operations = vec![
         Operation::SetPrivate { object: Object::Resource(id), values },
         Operation::Registry { batch: settings.key_batch() },
     ];
     if state.resources.get(&id).is_none_or(|resource| resource.state != ResourceState::Online) {
-        operations.push(Operation::OnlineResource { resource: id.into(), options: ChangeOptions::default() });
+        operations.push(Operation::OnlineResource {
+            resource: id.into(),
+            options: ChangeOptions::default(),
+        });
     }
     operations
 }

@@ -16,23 +16,34 @@ use crate::rest::route::{Consistency, Method, Route, change_route, get_route, li
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
     vec![
-        route(Method::Get, "/cluster", "This node's view of the cluster", Consistency::Preferred, show)
-            .with_response::<ClusterView>(),
+        route(
+            Method::Get,
+            "/cluster",
+            "This node's view of the cluster",
+            Consistency::Preferred,
+            show,
+        )
+        .with_response::<ClusterView>(),
         route(
             Method::Post,
             "/cluster/stop",
-            "Stops the Cluster service on all nodes; the next start resumes from this state. Only a lab supports \
-             wait=",
+            "Stops the Cluster service on all nodes; the next start resumes from this state. Only \
+             a lab supports wait=",
             Consistency::Required,
             stop,
         ),
         change_route(
             Method::Post,
             "/cluster/functional-level",
-            "Checks that all nodes are up. The functional level always matches the emulated version of Windows",
+            "Checks that all nodes are up. The functional level always matches the emulated \
+             version of Windows",
             |_, [], Empty {}| Ok(ChangePlan::config_change(Operation::UpdateLevel)),
         ),
-        list_route("/networks", "All networks, in the order in which they are used", NetworkView::all),
+        list_route(
+            "/networks",
+            "All networks, in the order in which they are used",
+            NetworkView::all,
+        ),
         get_route("/networks/{network}", "One network", |context, [name]| {
             let network = context.state.find_object(Kind::Network, name)?;
             NetworkView::new(context, &network)
@@ -46,14 +57,18 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                 Ok(ChangePlan::config_change(Operation::SetNetworkPriorities { networks }))
             },
         ),
-        list_route("/network-interfaces", "The interfaces of all nodes", |context| InterfaceView::all(context.state)),
+        list_route("/network-interfaces", "The interfaces of all nodes", |context| {
+            InterfaceView::all(context.state)
+        }),
         get_route("/network-interfaces/{interface}", "One network interface", |context, [name]| {
             let interface = context.state.find_object(Kind::NetInterface, name)?;
             InterfaceView::new(context.state, &interface)
         }),
-        list_route("/names", "Names of Network Name resources that are online, with their addresses", |context| {
-            NameView::all(context.state)
-        }),
+        list_route(
+            "/names",
+            "Names of Network Name resources that are online, with their addresses",
+            |context| NameView::all(context.state),
+        ),
     ]
 }
 
@@ -72,22 +87,25 @@ async fn stop(
     QueryParams(query): QueryParams<WaitQuery>,
     JsonBody(Empty {}): JsonBody<Empty>,
 ) -> ApiResult<AcceptedResponse> {
-    // A node cannot outlast its own stop, so its response says that the change is pending. A lab waits.
+    // A node cannot outlast its own stop, so its response says that the change is pending. A lab
+    // waits.
     query.seconds()?;
     stop_cluster(&api).await
 }
 
 pub(super) async fn stop_cluster(api: &Api) -> ApiResult<AcceptedResponse> {
     if !api.read_state(|context| context.local.quorate).await? {
-        let text = "This node has no contact with a majority of the cluster, so it cannot stop the cluster. Stop each node \
-             separately (cluster node stop NAME).";
+        let text = "This node has no contact with a majority of the cluster, so it cannot stop the \
+            cluster. Stop each node separately (cluster node stop NAME).";
         return Err(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text).into());
     }
     let mut accepted = api.wait_settled(ChangeTarget::Setting, None).await;
     api.backend.stop_cluster();
     accepted.pending = true;
     accepted.note = Some(
-        "Every group goes offline on its current node, and then the Cluster service stops on all nodes.".to_owned(),
+        "Every group goes offline on its current node, and then the Cluster service stops on all \
+         nodes."
+            .to_owned(),
     );
     Ok(AcceptedResponse(accepted))
 }

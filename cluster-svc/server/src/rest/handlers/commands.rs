@@ -1,6 +1,8 @@
-//! `/commands`: carries out a command of the program `cluster`, as the route of its operation would.
+//! `/commands`: carries out a command of the program `cluster`, as the route of its operation
+//! would.
 //!
-//! Only the shared grammar is accepted, so a request cannot reach local commands such as `dll build`.
+//! Only the shared grammar is accepted, so a request cannot reach local commands such as
+//! `dll build`.
 
 use std::time::Duration;
 
@@ -31,8 +33,12 @@ pub const MAX_WAIT_S: u32 = 300;
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
-    let summary = "Runs a command that changes the cluster; to wait for it, include --wait in its words";
-    vec![route(Method::Post, "/commands", summary, Consistency::Required, run).with_body::<RunCommand>()]
+    let summary =
+        "Runs a command that changes the cluster; to wait for it, include --wait in its words";
+    vec![
+        route(Method::Post, "/commands", summary, Consistency::Required, run)
+            .with_body::<RunCommand>(),
+    ]
 }
 
 /// Reads the command of a request.
@@ -70,18 +76,28 @@ async fn run(
     Ok(accepted.into_response())
 }
 
-/// Carries out a command's operations. `id` is for the object that it creates. Private properties go through the
-/// resource's library, which checks and stores them.
+/// Carries out a command's operations. `id` is for the object that it creates. Private properties
+/// go through the resource's library, which checks and stores them.
 pub(super) async fn execute(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<Accepted> {
     let note = match &line.command {
         AdminCommand::Object(kind, ObjectChange::Params(Assign { name, values })) => {
             let object = api.read_state(|context| context.state.find_object(*kind, name)).await??;
-            private_properties::set(api, &object, &assignments::parse_private(values)?, Hop::first()).await?
+            private_properties::set(
+                api,
+                &object,
+                &assignments::parse_private(values)?,
+                Hop::first(),
+            )
+            .await?
         }
-        AdminCommand::Resource(ResourceChange::Create { parameters, .. }) if !parameters.is_empty() => {
+        AdminCommand::Resource(ResourceChange::Create { parameters, .. })
+            if !parameters.is_empty() =>
+        {
             let parameters = assignments::parse_private(parameters)?;
             submit(api, line, id).await?;
-            if let Err(error) = private_properties::set(api, &Object::Resource(id), &parameters, Hop::first()).await {
+            if let Err(error) =
+                private_properties::set(api, &Object::Resource(id), &parameters, Hop::first()).await
+            {
                 return Err(roll_back_create(api, id, error).await);
             }
             None
@@ -98,17 +114,21 @@ pub(super) async fn execute(api: &Api, line: &CommandLine, id: Guid) -> ApiResul
 
 /// Commits a command's operations, except for private properties.
 async fn submit(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<()> {
-    let mut operations = api.read_state(|context| line.command.operations(context.state, id, &[])).await??;
+    let mut operations =
+        api.read_state(|context| line.command.operations(context.state, id, &[])).await??;
     operations.retain(|operation| !matches!(operation, Operation::SetPrivate { .. }));
     if operations.is_empty() {
-        let text = "A node cannot start machines or inject faults. Run the command in a shell, or send it to a lab.";
+        let text = "A node cannot start machines or inject faults. Run the command in a shell, or \
+            send it to a lab.";
         return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into());
     }
 
     let deadline = Instant::now() + Duration::from_secs(line.wait.unwrap_or(0).into());
     loop {
         match api.submit(operations.clone()).await {
-            Err(RequestError::Refused(refusal)) if is_busy(&refusal) && Instant::now() < deadline => {
+            Err(RequestError::Refused(refusal))
+                if is_busy(&refusal) && Instant::now() < deadline =>
+            {
                 sleep(RETRY_INTERVAL).await
             }
             result => return Ok(result.map(drop)?),

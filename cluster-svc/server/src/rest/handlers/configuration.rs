@@ -1,7 +1,7 @@
 //! `/configuration`: exports and applies the whole configuration as a document.
 //!
-//! `wolfden-config` turns a document into a plan of commands, tested on a copy of the state. This module commits them
-//! atomically.
+//! `wolfden-config` turns a document into a plan of commands, tested on a copy of the state. This
+//! module commits them atomically.
 
 use axum::Json;
 use axum::extract::{Request, State};
@@ -36,10 +36,10 @@ fn plan_view(plan: &Plan, accepted: bool) -> ConfigurationView {
         left_out: to_strings(&plan.skipped),
         later: plan.deferred.clone(),
         problems: to_strings(&plan.problems),
-        quorum: plan
-            .quorum
-            .as_ref()
-            .map(|quorum| WantedQuorum { quorum_type: quorum.model.clone(), quorum_resource: quorum.witness.clone() }),
+        quorum: plan.quorum.as_ref().map(|quorum| WantedQuorum {
+            quorum_type: quorum.model.clone(),
+            quorum_resource: quorum.witness.clone(),
+        }),
     }
 }
 
@@ -90,12 +90,14 @@ pub(in crate::rest) async fn apply(
     // Planning a large document is slow and must not stall the async runtime.
     let planned = tokio::task::spawn_blocking(move || {
         let _permit = permit;
-        let text =
-            std::str::from_utf8(&bytes).map_err(|e| invalid_document(&format!("the document is not UTF-8: {e}")))?;
+        let text = std::str::from_utf8(&bytes)
+            .map_err(|e| invalid_document(&format!("the document is not UTF-8: {e}")))?;
         let document = Document::parse(text).map_err(|e| invalid_document(&e.to_string()))?;
         Ok::<_, Refusal>(plan(&state, &document, query.exact))
     });
-    let plan = planned.await.map_err(|_| invalid_document("the document could not be compared with the cluster"))??;
+    let plan = planned
+        .await
+        .map_err(|_| invalid_document("the document could not be compared with the cluster"))??;
     if query.dry_run {
         return Ok(Json(plan_view(&plan, false)).into_response());
     }
@@ -114,12 +116,15 @@ fn invalid_document(reason: &str) -> Refusal {
 
 /// The refusal of a document that has errors; it lists the first of them.
 fn problems_refusal(problems: &[Problem]) -> Refusal {
-    let listed: Vec<String> = problems.iter().take(MAX_LISTED_PROBLEMS).map(ToString::to_string).collect();
+    let listed: Vec<String> =
+        problems.iter().take(MAX_LISTED_PROBLEMS).map(ToString::to_string).collect();
     let more = match problems.len().saturating_sub(MAX_LISTED_PROBLEMS) {
         0 => String::new(),
         more => format!("\n... and {more} more"),
     };
-    let text =
-        format!("This request changed nothing, because parts of it cannot be applied:\n{}{more}", listed.join("\n"));
+    let text = format!(
+        "This request changed nothing, because parts of it cannot be applied:\n{}{more}",
+        listed.join("\n")
+    );
     Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Problems", problems.len())
 }

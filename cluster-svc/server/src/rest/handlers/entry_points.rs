@@ -1,14 +1,17 @@
-//! `/resources/{resource}/health-check` and `/faults`: calling an entry point, and injecting faults into one.
+//! `/resources/{resource}/health-check` and `/faults`: calling an entry point, and injecting faults
+//! into one.
 //!
-//! Faults are no part of the replicated state. Each node keeps its own until its service ends, and the responding node
-//! passes a request on to all others.
+//! Faults are no part of the replicated state. Each node keeps its own until its service ends, and
+//! the responding node passes a request on to all others.
 
 use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
 use axum::http;
-use resmon::protocol::{CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FAULT_ENTRY_POINTS, Fault, FaultChange, InjectedFault};
+use resmon::protocol::{
+    CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FAULT_ENTRY_POINTS, Fault, FaultChange, InjectedFault,
+};
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
@@ -30,14 +33,32 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
     let faults = "/resources/{resource}/faults";
     let check_summary = "Calls LooksAlive or IsAlive now; the cluster acts on the result";
     vec![
-        route(Method::Post, "/resources/{resource}/health-check", check_summary, Consistency::Required, check_health)
-            .with_body::<HealthCheck>()
-            .with_response::<HealthCheckView>(),
-        route(Method::Get, faults, "Faults injected into the resource's entry points", Consistency::Local, list)
-            .with_response::<FaultsView>(),
-        route(Method::Post, faults, "Injects a fault into an entry point; only in a lab", Consistency::Local, inject)
-            .with_body::<EntryPointFault>()
-            .with_response::<FaultsView>(),
+        route(
+            Method::Post,
+            "/resources/{resource}/health-check",
+            check_summary,
+            Consistency::Required,
+            check_health,
+        )
+        .with_body::<HealthCheck>()
+        .with_response::<HealthCheckView>(),
+        route(
+            Method::Get,
+            faults,
+            "Faults injected into the resource's entry points",
+            Consistency::Local,
+            list,
+        )
+        .with_response::<FaultsView>(),
+        route(
+            Method::Post,
+            faults,
+            "Injects a fault into an entry point; only in a lab",
+            Consistency::Local,
+            inject,
+        )
+        .with_body::<EntryPointFault>()
+        .with_response::<FaultsView>(),
         route(
             Method::Delete,
             faults,
@@ -66,9 +87,14 @@ async fn check_health(
             return Ok(Json(HealthCheckView { entry_point: entry_point.to_owned(), result }));
         }
         win32::ERROR_RESOURCE_NOT_ONLINE => {
-            format!("'{name}' is not online, and {entry_point} is called only while it is. Bring it online first.")
+            format!(
+                "'{name}' is not online, and {entry_point} is called only while it is. Bring it \
+                 online first."
+            )
         }
-        other => format!("{entry_point} of '{name}' was not called ({}). Try again.", code_name(other)),
+        other => {
+            format!("{entry_point} of '{name}' was not called ({}). Try again.", code_name(other))
+        }
     };
     Err(Refusal::new(reply.code, text).into())
 }
@@ -90,7 +116,15 @@ async fn clear(
     hop: Hop,
 ) -> ApiResult<Json<FaultsView>> {
     let resource = api.resource_of_request(&name, hop).await?;
-    on_all_nodes(&api, resource, Some(FaultChange::Clear { resource }), http::Method::DELETE, None, hop).await
+    on_all_nodes(
+        &api,
+        resource,
+        Some(FaultChange::Clear { resource }),
+        http::Method::DELETE,
+        None,
+        hop,
+    )
+    .await
 }
 
 async fn inject(
@@ -102,23 +136,28 @@ async fn inject(
 ) -> ApiResult<Json<FaultsView>> {
     let resource = api.resource_of_request(&name, hop).await?;
     let entry_point = find_entry_point(&body.entry_point, &FAULT_ENTRY_POINTS)?.to_owned();
-    let fault = InjectedFault { resource, entry_point, fault: to_fault(&body)?, is_once: body.once };
+    let fault =
+        InjectedFault { resource, entry_point, fault: to_fault(&body)?, is_once: body.once };
     let this_node = api.backend.node_info();
     if !this_node.lab {
-        let text =
-            "Faults are injected only in a lab, since they can make a resource run twice. Start one with `cluster up`.";
+        let text = "Faults are injected only in a lab, since they can make a resource run twice. \
+            Start one with `cluster up`.";
         return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into());
     }
     let find_nodes = |context: ViewContext<'_>| {
-        let ids = body.nodes.iter().map(|node| lookup::node(context.state, node).map(|node| node.id));
+        let ids =
+            body.nodes.iter().map(|node| lookup::node(context.state, node).map(|node| node.id));
         ids.collect::<Result<Vec<_>, Refusal>>()
     };
     let nodes = api.read_state(find_nodes).await??;
-    let change = (nodes.is_empty() || nodes.contains(&this_node.node)).then_some(FaultChange::Inject(fault));
-    on_all_nodes(&api, resource, change, http::Method::POST, serde_json::to_value(&body).ok(), hop).await
+    let change =
+        (nodes.is_empty() || nodes.contains(&this_node.node)).then_some(FaultChange::Inject(fault));
+    on_all_nodes(&api, resource, change, http::Method::POST, serde_json::to_value(&body).ok(), hop)
+        .await
 }
 
-/// Applies `change` here, sends the request to the other nodes, and merges the faults that each has afterwards.
+/// Applies `change` here, sends the request to the other nodes, and merges the faults that each has
+/// afterwards.
 async fn on_all_nodes(
     api: &Api,
     resource: Guid,
@@ -128,12 +167,20 @@ async fn on_all_nodes(
     hop: Hop,
 ) -> ApiResult<Json<FaultsView>> {
     let node = api.backend.node_info().name;
-    let local = api.backend.faults(change).await?.into_iter().filter(|fault| fault.resource == resource);
-    let mut view = FaultsView { faults: local.map(|fault| fault_view(fault, &node)).collect(), silent: Vec::new() };
+    let local =
+        api.backend.faults(change).await?.into_iter().filter(|fault| fault.resource == resource);
+    let mut view = FaultsView {
+        faults: local.map(|fault| fault_view(fault, &node)).collect(),
+        silent: Vec::new(),
+    };
     let uri = resource_uri(resource, "faults");
-    for (node, response) in api.send_to_peers::<FaultsView>(hop, method, &uri, body.as_ref(), PEER_TIMEOUT).await? {
+    for (node, response) in
+        api.send_to_peers::<FaultsView>(hop, method, &uri, body.as_ref(), PEER_TIMEOUT).await?
+    {
         match response {
-            Some(response) => response.faults.into_iter().for_each(|fault| merge(&mut view.faults, fault)),
+            Some(response) => {
+                response.faults.into_iter().for_each(|fault| merge(&mut view.faults, fault))
+            }
             None => view.silent.push(node),
         }
     }
@@ -142,7 +189,10 @@ async fn on_all_nodes(
 
 /// A fault that several nodes have is listed once.
 fn merge(faults: &mut Vec<EntryPointFault>, new: EntryPointFault) {
-    match faults.iter_mut().find(|old| **old == EntryPointFault { nodes: old.nodes.clone(), ..new.clone() }) {
+    match faults
+        .iter_mut()
+        .find(|old| **old == EntryPointFault { nodes: old.nodes.clone(), ..new.clone() })
+    {
         Some(old) => {
             old.nodes.extend(new.nodes);
             old.nodes.sort();
@@ -162,7 +212,9 @@ fn find_entry_point(name: &str, allowed: &[&'static str]) -> Result<&'static str
 fn to_fault(body: &EntryPointFault) -> Result<Fault, Refusal> {
     let text = match (body.fault, body.code, body.delay_ms) {
         (FaultKind::Fail, Some(code @ 1..), None) => return Ok(Fault::Fail(code)),
-        (FaultKind::Delay, None, Some(ms)) => return Ok(Fault::Delay(Duration::from_millis(ms.into()))),
+        (FaultKind::Delay, None, Some(ms)) => {
+            return Ok(Fault::Delay(Duration::from_millis(ms.into())));
+        }
         (FaultKind::Hang, None, None) => return Ok(Fault::Hang),
         (FaultKind::Lie, None, None) => return Ok(Fault::Lie),
         (FaultKind::Fail, ..) => "Fail takes a Code other than 0, such as 5, and no DelayMs.",

@@ -1,9 +1,10 @@
 //! `/stream`: server-sent events for live pages.
 //!
-//! A client receives a `snapshot` on connecting and after every change, and each notice as a `notice`. Replicated
-//! notices use their log position as id, so a client that reconnects to any node with `Last-Event-ID` gets what it
-//! missed. A slow client skips only intermediate snapshots: notices are read from the history, not a queue. Each
-//! snapshot is built once for all clients. With `?history=true` there are `history` events too.
+//! A client receives a `snapshot` on connecting and after every change, and each notice as a
+//! `notice`. Replicated notices use their log position as id, so a client that reconnects to any
+//! node with `Last-Event-ID` gets what it missed. A slow client skips only intermediate snapshots:
+//! notices are read from the history, not a queue. Each snapshot is built once for all clients.
+//! With `?history=true` there are `history` events too.
 
 use std::convert::Infallible;
 use std::fmt::Write as _;
@@ -71,16 +72,19 @@ pub(in crate::rest) async fn subscribe(
     let resume: Option<Cursor> =
         headers.get("last-event-id").and_then(|v| v.to_str().ok()).and_then(|v| v.parse().ok());
     let changes = api.backend.changed();
-    let mut backlog = if resume.is_some() { notices_after(&*api.backend, resume) } else { Vec::new() };
+    let mut backlog =
+        if resume.is_some() { notices_after(&*api.backend, resume) } else { Vec::new() };
     let last_sent = api.backend.history(None, 1).last().map(|(number, _)| *number).or(Some(0));
     backlog.reverse();
-    // Build the first snapshot now, so that a stopped node yields an error response and not an empty stream.
+    // Build the first snapshot now, so that a stopped node yields an error response and not an
+    // empty stream.
     let (first, is_final) = snapshot_event(&api).await?;
     let node = api.backend.node_info().name.into();
     let histories = query.history.then(|| api.history.clone().updates(Arc::new(api.clone())));
     let histories = stream::iter(histories).flatten();
-    let histories =
-        histories.map(|json| Some(Bytes::from([&b"event: history\ndata: "[..], &json[..], &b"\n\n"[..]].concat())));
+    let histories = histories.map(|json| {
+        Some(Bytes::from([&b"event: history\ndata: "[..], &json[..], &b"\n\n"[..]].concat()))
+    });
     let subscriber = Subscriber {
         api,
         node,
@@ -100,8 +104,10 @@ pub(in crate::rest) async fn subscribe(
     });
     // The histories never end, so `None` marks the end of the other events.
     let events = stream::select(events.chain(stream::iter([None])), histories);
-    let events = events.scan((), |(), event| std::future::ready(event.map(Ok::<Bytes, Infallible>)));
-    let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-cache")];
+    let events =
+        events.scan((), |(), event| std::future::ready(event.map(Ok::<Bytes, Infallible>)));
+    let headers =
+        [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-cache")];
     Ok((headers, Body::from_stream(events)).into_response())
 }
 
@@ -146,15 +152,16 @@ impl Subscriber {
     }
 }
 
-/// The `snapshot` event for the current state, and whether it is final. It is not final if it is marked stale although
-/// the node has quorum: another one is then due even if nothing changes.
+/// The `snapshot` event for the current state, and whether it is final. It is not final if it is
+/// marked stale although the node has quorum: another one is then due even if nothing changes.
 async fn snapshot_event(api: &Api) -> ApiResult<(Bytes, bool)> {
     let is_stale = api.catch_up(SNAPSHOT_CATCH_UP_TIMEOUT).await != Freshness::Current;
     let version = *api.backend.changed().borrow();
     let node_snapshot = api.backend.snapshot().await?;
     let (node_info, peers) = (api.backend.node_info(), api.backend.peers());
     let is_final = !is_stale || !node_snapshot.status.quorate;
-    let estimated_bytes = (node_snapshot.state.resources.len() + node_snapshot.state.groups.len()) * OBJECT_BYTES;
+    let estimated_bytes =
+        (node_snapshot.state.resources.len() + node_snapshot.state.groups.len()) * OBJECT_BYTES;
     let cache_key = if is_stale { "stale snapshot" } else { "snapshot" };
     let render = move || {
         let context = ViewContext {

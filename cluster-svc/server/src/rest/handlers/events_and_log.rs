@@ -11,7 +11,9 @@ use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::{Level, Refusal};
 use wolfden_view::operational_log::{self, CurrentResource};
-use wolfden_view::{Cursor, NoticeView, ParameterView, ViewContext, level_name, lookup, parse_level};
+use wolfden_view::{
+    Cursor, NoticeView, ParameterView, ViewContext, level_name, lookup, parse_level,
+};
 
 use crate::requests::backend::{Backend, NumberedNotice};
 use crate::rest::Api;
@@ -68,17 +70,18 @@ pub(in crate::rest) async fn events(
     let limit = query.limit.unwrap_or(DEFAULT_NOTICES);
     if limit > MAX_NOTICES {
         let text = format!("At most {MAX_NOTICES} events are kept. Ask for fewer.");
-        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_NOTICES).into());
+        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
+            .with_fact("Maximum", MAX_NOTICES)
+            .into());
     }
     let min_level = query.level.as_deref().map(parse_level_param).transpose()?;
     let after = query.after.as_deref().map(parse_cursor).transpose()?;
     let node = api.backend.node_info().name;
     let matches_query = |view: &NoticeView| {
         parse_level(&view.level) >= min_level
-            && query
-                .subject
-                .as_ref()
-                .is_none_or(|wanted| view.subject.as_ref().is_some_and(|subject| same(&subject.name, wanted)))
+            && query.subject.as_ref().is_none_or(|wanted| {
+                view.subject.as_ref().is_some_and(|subject| same(&subject.name, wanted))
+            })
     };
     let notices = api.backend.history(None, MAX_NOTICES);
     let first = first_unseen(&notices, after);
@@ -108,20 +111,28 @@ fn event_log(
     resources: &[CurrentResource],
     node: &str,
 ) -> Vec<NoticeView> {
-    let changes: Vec<_> = notices.iter().map(|(_, notice)| (notice.subject.as_ref(), notice.change.as_ref())).collect();
+    let changes: Vec<_> = notices
+        .iter()
+        .map(|(_, notice)| (notice.subject.as_ref(), notice.change.as_ref()))
+        .collect();
     let derived = operational_log::derive(resources, &changes);
     let is_operational = log == EventLog::Operational;
-    let mut derived_events = derived.events.iter().filter(|event| is_operational && event.index >= first).peekable();
+    let mut derived_events =
+        derived.events.iter().filter(|event| is_operational && event.index >= first).peekable();
     let mut views = Vec::new();
     for (index, (_, notice)) in notices.iter().enumerate().skip(first) {
-        if notice.event.is_some_and(|id| operational_log::ENGINE_EVENTS.contains(&id) == is_operational) {
+        if notice
+            .event
+            .is_some_and(|id| operational_log::ENGINE_EVENTS.contains(&id) == is_operational)
+        {
             let view = NoticeView::new(notice, node);
             let owner = derived.owners.get(&index).map(|owner| (*owner).to_owned());
             views.push(NoticeView { node: view.node.or(owner), ..view });
         }
         while let Some(event) = derived_events.next_if(|event| event.index == index) {
-            let parameters =
-                event.parameters().map(|(name, value)| ParameterView { name: name.into(), value: value.into() });
+            let parameters = event
+                .parameters()
+                .map(|(name, value)| ParameterView { name: name.into(), value: value.into() });
             views.push(NoticeView {
                 event_id: Some(event.id),
                 level: level_name(Level::Information).to_owned(),
@@ -135,8 +146,8 @@ fn event_log(
     views
 }
 
-/// All retained notices after a position in the Raft log. Local notices have no position; they are ordered by where
-/// they stand among the others.
+/// All retained notices after a position in the Raft log. Local notices have no position; they are
+/// ordered by where they stand among the others.
 pub(super) fn notices_after(backend: &dyn Backend, after: Option<Cursor>) -> Vec<NumberedNotice> {
     let mut notices = backend.history(None, MAX_NOTICES);
     notices.split_off(first_unseen(&notices, after))
@@ -144,20 +155,25 @@ pub(super) fn notices_after(backend: &dyn Backend, after: Option<Cursor>) -> Vec
 
 fn first_unseen(notices: &[NumberedNotice], after: Option<Cursor>) -> usize {
     let Some(after) = after else { return 0 };
-    let last_seen = notices.iter().rposition(|(_, n)| n.position.is_some_and(|p| Cursor(p) <= after));
+    let last_seen =
+        notices.iter().rposition(|(_, n)| n.position.is_some_and(|p| Cursor(p) <= after));
     last_seen.map_or(0, |index| index + 1)
 }
 
 fn parse_level_param(name: &str) -> Result<Level, Refusal> {
     parse_level(name).ok_or_else(|| {
-        let text = format!("There is no level '{name}'. There are Debug, Information, Warning, Error and Critical.");
+        let text = format!(
+            "There is no level '{name}'. There are Debug, Information, Warning, Error and Critical."
+        );
         Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Level", name)
     })
 }
 
 fn parse_cursor(text: &str) -> Result<Cursor, Refusal> {
     text.parse().map_err(|()| {
-        let message = format!("'{text}' is not a position in the history. Use the Id of an event, such as 120.3.");
+        let message = format!(
+            "'{text}' is not a position in the history. Use the Id of an event, such as 120.3."
+        );
         Refusal::new(win32::ERROR_INVALID_PARAMETER, message).with_fact("After", text)
     })
 }
@@ -171,12 +187,17 @@ pub(in crate::rest) async fn log(
     let this_node = api.backend.node_info();
     let mut path = this_node.log_path;
     if let Some(name) = &query.node {
-        let find = |context: ViewContext<'_>| lookup::node(context.state, name).map(|n| (n.id, n.config.name.clone()));
+        let find = |context: ViewContext<'_>| {
+            lookup::node(context.state, name).map(|n| (n.id, n.config.name.clone()))
+        };
         let (to, name) = api.read_state(find).await??;
         if to != this_node.node {
-            // The folders of a lab's nodes are side by side, so the log of a node that is down can be read too.
+            // The folders of a lab's nodes are side by side, so the log of a node that is down can
+            // be read too.
             let lab_dir = path.ancestors().nth(3).filter(|_| this_node.lab);
-            let Some(sibling) = lab_dir.map(|dir| dir.join(name).join("log/cluster.log")).filter(|log| log.exists())
+            let Some(sibling) = lab_dir
+                .map(|dir| dir.join(name).join("log/cluster.log"))
+                .filter(|log| log.exists())
             else {
                 let request = PeerRequest { to, hop, method: Method::GET, uri: &uri, body: None };
                 let (status, body) = api.send_to_peer(&request).await?;
@@ -198,8 +219,10 @@ pub async fn log_response(path: std::path::PathBuf, tail: Option<usize>) -> ApiR
     let display_path = path.display().to_string();
     let read = tokio::task::spawn_blocking(move || read_tail(&path, lines)).await;
     let text = read.map_err(std::io::Error::other).and_then(|r| r).map_err(|e| {
-        let text =
-            format!("The cluster log {display_path} cannot be read: {e}. It is written from the first event on.");
+        let text = format!(
+            "The cluster log {display_path} cannot be read: {e}. It is written from the first \
+             event on."
+        );
         Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_fact("Path", display_path)
     })?;
     Ok(([(header::CONTENT_TYPE, TEXT)], text).into_response())
@@ -215,7 +238,8 @@ fn read_tail(path: &std::path::Path, lines: usize) -> std::io::Result<String> {
     file.take(MAX_LOG_BYTES).read_to_end(&mut bytes)?;
     let text = String::from_utf8_lossy(&bytes);
     // The first line may have been cut.
-    let text = if start == 0 { &text[..] } else { text.split_once('\n').map_or("", |(_, rest)| rest) };
+    let text =
+        if start == 0 { &text[..] } else { text.split_once('\n').map_or("", |(_, rest)| rest) };
     let all_lines: Vec<&str> = text.lines().collect();
     let mut tail = all_lines[all_lines.len().saturating_sub(lines)..].join("\n");
     if !tail.is_empty() {

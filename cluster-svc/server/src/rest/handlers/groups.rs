@@ -29,12 +29,18 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
         get_route("/groups/{group}", "One group", |context, [name]| {
             lookup::group(context.state, name).map(|group| GroupView::new(context, group))
         }),
-        get_route("/groups/{group}/placement", "Where a failover would put the group, and why", |context, [name]| {
-            lookup::group(context.state, name).map(|group| PlacementView::new(context.state, group))
-        }),
+        get_route(
+            "/groups/{group}/placement",
+            "Where a failover would put the group, and why",
+            |context, [name]| {
+                lookup::group(context.state, name)
+                    .map(|group| PlacementView::new(context.state, group))
+            },
+        ),
         change_route(Method::Post, "/groups", "Creates a group", |_, [], body: NewGroup| {
             let id = new_id();
-            let operation = Operation::CreateGroup { id, name: body.name, group_type: body.group_type };
+            let operation =
+                Operation::CreateGroup { id, name: body.name, group_type: body.group_type };
             Ok(ChangePlan::new(operation, ChangeTarget::Group(id)).with_created_id(id))
         }),
         route(
@@ -45,23 +51,33 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             delete,
         )
         .with_query(&["force"]),
-        change_route(Method::Post, "/groups/{group}/online", "Brings a group online", |state, [name], body: Target| {
-            let (group, node) = (lookup::group(state, name)?.id, body.node.map(NodeRef::Name));
-            let operation = Operation::OnlineGroup {
-                group: group.into(),
-                node,
-                options: ChangeOptions::ignoring_locks(body.ignore_locked),
-            };
-            Ok(ChangePlan::new(operation, ChangeTarget::Group(group)))
-        }),
-        change_route(Method::Post, "/groups/{group}/offline", "Takes a group offline", |state, [name], body: Locks| {
-            let group = lookup::group(state, name)?.id;
-            let operation = Operation::OfflineGroup {
-                group: group.into(),
-                options: ChangeOptions::ignoring_locks(body.ignore_locked),
-            };
-            Ok(ChangePlan::new(operation, ChangeTarget::Group(group)))
-        }),
+        change_route(
+            Method::Post,
+            "/groups/{group}/online",
+            "Brings a group online",
+            |state, [name], body: Target| {
+                let (group, node) = (lookup::group(state, name)?.id, body.node.map(NodeRef::Name));
+                let operation = Operation::OnlineGroup {
+                    group: group.into(),
+                    node,
+                    options: ChangeOptions::ignoring_locks(body.ignore_locked),
+                };
+                Ok(ChangePlan::new(operation, ChangeTarget::Group(group)))
+            },
+        ),
+        change_route(
+            Method::Post,
+            "/groups/{group}/offline",
+            "Takes a group offline",
+            |state, [name], body: Locks| {
+                let group = lookup::group(state, name)?.id;
+                let operation = Operation::OfflineGroup {
+                    group: group.into(),
+                    options: ChangeOptions::ignoring_locks(body.ignore_locked),
+                };
+                Ok(ChangePlan::new(operation, ChangeTarget::Group(group)))
+            },
+        ),
         change_route(
             Method::Post,
             "/groups/{group}/move",
@@ -82,7 +98,10 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "Cancels a move whose resources are still going offline",
             |state, [name], Empty {}| {
                 let group = lookup::group(state, name)?.id;
-                Ok(ChangePlan::new(Operation::CancelMove { group: group.into() }, ChangeTarget::Group(group)))
+                Ok(ChangePlan::new(
+                    Operation::CancelMove { group: group.into() },
+                    ChangeTarget::Group(group),
+                ))
             },
         ),
         change_route(
@@ -100,20 +119,38 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
         ),
         list_route("/group-sets", "All group sets", |context| SetView::all(context.state)),
         get_route("/group-sets/{set}", "One group set", |context, [name]| {
-            context.state.find_object(Kind::GroupSet, name).map(|set| SetView::new(context.state, &set))
+            context
+                .state
+                .find_object(Kind::GroupSet, name)
+                .map(|set| SetView::new(context.state, &set))
         }),
         change_route(Method::Post, "/group-sets", "Creates a group set", |_, [], body: NewSet| {
             let id = new_id();
-            let operation = Operation::CreateSet { set: Object::GroupSet(id), name: body.name, settings: Vec::new() };
+            let operation = Operation::CreateSet {
+                set: Object::GroupSet(id),
+                name: body.name,
+                settings: Vec::new(),
+            };
             Ok(ChangePlan::config_change(operation).with_created_id(id))
         }),
         list_route("/affinity-rules", "All affinity rules", |context| RuleView::all(context.state)),
         get_route("/affinity-rules/{rule}", "One affinity rule", |context, [name]| {
-            context.state.find_object(Kind::AffinityRule, name).map(|rule| RuleView::new(context.state, &rule))
+            context
+                .state
+                .find_object(Kind::AffinityRule, name)
+                .map(|rule| RuleView::new(context.state, &rule))
         }),
-        change_route(Method::Post, "/affinity-rules", "Creates an affinity rule", |_, [], body: NewRule| {
-            Ok(ChangePlan::config_change(Operation::create_affinity_rule(body.name, body.rule_type as u32)))
-        }),
+        change_route(
+            Method::Post,
+            "/affinity-rules",
+            "Creates an affinity rule",
+            |_, [], body: NewRule| {
+                Ok(ChangePlan::config_change(Operation::create_affinity_rule(
+                    body.name,
+                    body.rule_type as u32,
+                )))
+            },
+        ),
     ];
     routes.extend(set_routes(Kind::GroupSet, "/group-sets/{set}", "a group set"));
     routes.extend(set_routes(Kind::AffinityRule, "/affinity-rules/{rule}", "an affinity rule"));
@@ -131,7 +168,9 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             path,
             &format!("Deletes {noun}; its groups stay"),
             move |state, [name], Empty {}| {
-                Ok(ChangePlan::config_change(Operation::DeleteSet { set: state.find_object(kind, name)? }))
+                Ok(ChangePlan::config_change(Operation::DeleteSet {
+                    set: state.find_object(kind, name)?,
+                }))
             },
         ),
         change_route(
@@ -139,7 +178,8 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &member_path,
             &format!("Adds a group to {noun}"),
             move |state, [name, group], Empty {}| {
-                let (set, group) = (state.find_object(kind, name)?, lookup::group(state, group)?.id);
+                let (set, group) =
+                    (state.find_object(kind, name)?, lookup::group(state, group)?.id);
                 Ok(ChangePlan::new(
                     Operation::AddToSet { set, group: group.into(), domains: None },
                     ChangeTarget::Group(group),
@@ -151,8 +191,12 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &member_path,
             &format!("Takes a group out of {noun}"),
             move |state, [name, group], Empty {}| {
-                let (set, group) = (Some(state.find_object(kind, name)?), lookup::group(state, group)?.id);
-                Ok(ChangePlan::new(Operation::RemoveFromSet { set, group: group.into() }, ChangeTarget::Group(group)))
+                let (set, group) =
+                    (Some(state.find_object(kind, name)?), lookup::group(state, group)?.id);
+                Ok(ChangePlan::new(
+                    Operation::RemoveFromSet { set, group: group.into() },
+                    ChangeTarget::Group(group),
+                ))
             },
         ),
     ]
@@ -180,7 +224,10 @@ fn dependency_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &provider_path,
             &format!("Makes {noun} depend on a group or a group set"),
             move |state, [name, provider], Empty {}| {
-                Ok(plan(state.find_object(kind, name)?, ProviderChange::Add(lookup::provider(state, provider)?)))
+                Ok(plan(
+                    state.find_object(kind, name)?,
+                    ProviderChange::Add(lookup::provider(state, provider)?),
+                ))
             },
         ),
         change_route(
@@ -188,7 +235,10 @@ fn dependency_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &provider_path,
             &format!("Removes a dependency of {noun}"),
             move |state, [name, provider], Empty {}| {
-                Ok(plan(state.find_object(kind, name)?, ProviderChange::Remove(lookup::provider(state, provider)?)))
+                Ok(plan(
+                    state.find_object(kind, name)?,
+                    ProviderChange::Remove(lookup::provider(state, provider)?),
+                ))
             },
         ),
     ]

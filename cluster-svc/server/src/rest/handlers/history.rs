@@ -1,4 +1,5 @@
-//! `/history`: what ran where and when, from the records of this node and of the others that answer.
+//! `/history`: what ran where and when, from the records of this node and of the others that
+//! answer.
 
 use std::sync::Arc;
 
@@ -29,13 +30,22 @@ struct RecordsQuery {
 }
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
-    let history = "Role placement over time, outages, incidents and headlines, collected from all reachable nodes";
+    let history = "Role placement over time, outages, incidents and headlines, collected from all \
+        reachable nodes";
     let lanes = "State history of each resource in a role; empty if the role is unknown";
-    let records = "This node's history records, starting after the `Next` cursor from an earlier response";
+    let records =
+        "This node's history records, starting after the `Next` cursor from an earlier response";
     vec![
-        route(Method::Get, "/history", history, Consistency::Local, show).with_response::<History>(),
-        route(Method::Get, "/history/roles/{group}", lanes, Consistency::Local, show_resource_lanes)
-            .with_response_schema(BodySchema::List(Type::of::<ResourceLane>())),
+        route(Method::Get, "/history", history, Consistency::Local, show)
+            .with_response::<History>(),
+        route(
+            Method::Get,
+            "/history/roles/{group}",
+            lanes,
+            Consistency::Local,
+            show_resource_lanes,
+        )
+        .with_response_schema(BodySchema::List(Type::of::<ResourceLane>())),
         route(Method::Get, "/history/records", records, Consistency::Local, show_records)
             .with_response::<NodeRecords>()
             .with_query(&["incarnation", "count"]),
@@ -62,10 +72,17 @@ async fn show_resource_lanes(
     bytes_response(JSON, api.history.resource_lanes_json(role).await)
 }
 
-async fn show_records(State(api): State<Api>, QueryParams(query): QueryParams<RecordsQuery>) -> ApiResult<Response> {
-    let records = api.backend.records(RecordCursor { incarnation: query.incarnation, count: query.count });
+async fn show_records(
+    State(api): State<Api>,
+    QueryParams(query): QueryParams<RecordsQuery>,
+) -> ApiResult<Response> {
+    let records =
+        api.backend.records(RecordCursor { incarnation: query.incarnation, count: query.count });
     let estimated_bytes = records.records.len() * OBJECT_BYTES;
-    Ok(bytes_response(JSON, large_responses::build(estimated_bytes, move || to_json_bytes(&records)).await?))
+    Ok(bytes_response(
+        JSON,
+        large_responses::build(estimated_bytes, move || to_json_bytes(&records)).await?,
+    ))
 }
 
 impl RecordSource for Api {
@@ -80,7 +97,8 @@ impl RecordSource for Api {
             return Some(self.backend.records(cursor));
         }
         let uri = records_path(cursor).parse().ok()?;
-        let request = PeerRequest { to, hop: Hop::first(), method: HttpMethod::GET, uri: &uri, body: None };
+        let request =
+            PeerRequest { to, hop: Hop::first(), method: HttpMethod::GET, uri: &uri, body: None };
         let (_, body) = self.send_to_peer(&request).await.ok()?;
         serde_json::from_slice::<NodeRecords>(&body).ok().filter(|records| records.node == node)
     }

@@ -1,8 +1,8 @@
-//! `/dll/check`: `cluster dll inspect` and `cluster dll test` for dashboard users. `/arbitration/test`
-//! likewise.
+//! `/dll/check`: `cluster dll inspect` and `cluster dll test` for dashboard users.
+//! `/arbitration/test` likewise.
 //!
-//! All run a library's code, which a Cluster service should not do. A lab runs them as child processes; a standalone
-//! node responds with the command to use.
+//! All run a library's code, which a Cluster service should not do. A lab runs them as child
+//! processes; a standalone node responds with the command to use.
 
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
@@ -15,16 +15,20 @@ use crate::rest::extract::JsonBody;
 pub(in crate::rest) async fn refuse(JsonBody(check): JsonBody<LibraryCheck>) -> ApiError {
     let verb = if check.test { "test" } else { "inspect" };
     let text = format!(
-        "Only a lab runs programs for its dashboard. On a machine that has the library: cluster dll {verb} LIBRARY --type '{}' --json",
+        "Only a lab runs programs for its dashboard. On a machine that has the library: cluster \
+         dll {verb} LIBRARY --type '{}' --json",
         check.resource_type
     );
     Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into()
 }
 
 /// The same for `cluster arbitration test`.
-pub(in crate::rest) async fn refuse_arbitration_test(JsonBody(test): JsonBody<ArbitrationTest>) -> ApiError {
+pub(in crate::rest) async fn refuse_arbitration_test(
+    JsonBody(test): JsonBody<ArbitrationTest>,
+) -> ApiError {
     let text = format!(
-        "Only a lab runs programs for its dashboard. On a machine that has the library: cluster arbitration test LIBRARY --type '{}'",
+        "Only a lab runs programs for its dashboard. On a machine that has the library: cluster \
+         arbitration test LIBRARY --type '{}'",
         test.resource_type
     );
     Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into()

@@ -44,8 +44,8 @@ fn kind_name(kind: FindingKind) -> &'static str {
     }
 }
 
-/// Lists this node's findings and, unless the request was forwarded, those of the other nodes. Nodes that do not
-/// respond are skipped.
+/// Lists this node's findings and, unless the request was forwarded, those of the other nodes.
+/// Nodes that do not respond are skipped.
 pub(in crate::rest) async fn list(
     State(api): State<Api>,
     QueryParams(Empty {}): QueryParams<Empty>,
@@ -53,8 +53,12 @@ pub(in crate::rest) async fn list(
     uri: Uri,
 ) -> ApiResult<Json<Vec<FindingView>>> {
     let node_info = api.backend.node_info();
-    let mut views: Vec<FindingView> =
-        api.backend.findings().iter().map(|finding| finding_view(&node_info.name, finding)).collect();
+    let mut views: Vec<FindingView> = api
+        .backend
+        .findings()
+        .iter()
+        .map(|finding| finding_view(&node_info.name, finding))
+        .collect();
     let remote = api.query_peers::<Vec<FindingView>>(hop, Method::GET, &uri, PEER_TIMEOUT).await?;
     views.extend(remote.into_iter().filter_map(|(_, findings)| findings).flatten());
     Ok(Json(views))
@@ -80,15 +84,26 @@ mod tests {
             call: "MoveClusterGroup".into(),
         };
         let text = "do-not-use: leave it".into();
-        FindingRecord { violation, text, mode: "warn".into(), count: 3, first_seen: Time(0), last_seen: Time(1500) }
+        FindingRecord {
+            violation,
+            text,
+            mode: "warn".into(),
+            count: 3,
+            first_seen: Time(0),
+            last_seen: Time(1500),
+        }
     }
 
     #[test]
     fn finding_view_names_node_entry_point_and_call() {
-        let view = serde_json::to_value(finding_view("n1", &sample_finding())).expect("a view is JSON");
+        let view =
+            serde_json::to_value(finding_view("n1", &sample_finding())).expect("a view is JSON");
         assert_eq!(view["Node"], "n1");
         assert_eq!(view["Kind"], "ForbiddenCall");
-        assert_eq!((&view["EntryPoint"], &view["Call"]), (&"Online".into(), &"MoveClusterGroup".into()));
+        assert_eq!(
+            (&view["EntryPoint"], &view["Call"]),
+            (&"Online".into(), &"MoveClusterGroup".into())
+        );
         assert_eq!((&view["CallGuard"], &view["Count"]), (&"warn".into(), &3.into()));
         assert_eq!(view["Last"], "1970-01-01T00:00:01.500Z");
     }

@@ -1,8 +1,8 @@
-//! Resource library versions: `/dll/versions` reports which one each resource uses on every node that responds, and
-//! `/resource-types/{type}/reload` loads a rebuilt library wherever it is idle.
+//! Resource library versions: `/dll/versions` reports which one each resource uses on every node
+//! that responds, and `/resource-types/{type}/reload` loads a rebuilt library wherever it is idle.
 //!
-//! Running resources switch versions at their next Online. The client drives that node by node, deciding what to
-//! interrupt and when (`cluster restype reload`).
+//! Running resources switch versions at their next Online. The client drives that node by node,
+//! deciding what to interrupt and when (`cluster restype reload`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,11 +32,19 @@ const RELOAD_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
     let versions_summary = "The library version that each resource uses, on every reachable node";
-    let reload_summary = "Reloads a type's library on every reachable node, for resources that are not running there";
+    let reload_summary = "Reloads a type's library on every reachable node, for resources that are \
+        not running there";
     vec![
-        route(Method::Get, "/dll/versions", versions_summary, Consistency::Local, list).with_response::<VersionsView>(),
-        route(Method::Post, "/resource-types/{type}/reload", reload_summary, Consistency::Local, reload)
+        route(Method::Get, "/dll/versions", versions_summary, Consistency::Local, list)
             .with_response::<VersionsView>(),
+        route(
+            Method::Post,
+            "/resource-types/{type}/reload",
+            reload_summary,
+            Consistency::Local,
+            reload,
+        )
+        .with_response::<VersionsView>(),
     ]
 }
 
@@ -59,31 +67,39 @@ async fn reload(
     JsonBody(Empty {}): JsonBody<Empty>,
 ) -> ApiResult<Json<VersionsView>> {
     let find_config = move |context: ViewContext<'_>| {
-        lookup::resource_type(context.state, &name).map(|resource_type| resource_type.config.clone())
+        lookup::resource_type(context.state, &name)
+            .map(|resource_type| resource_type.config.clone())
     };
     let config = api.read_state(find_config).await??;
     if is_windows_dll(&config.dll_name) {
-        let text = "A Windows DLL stays loaded until the node's Cluster service stops. Drain and restart the nodes one at a \
-             time.";
-        return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).with_fact("DllName", config.dll_name).into());
+        let text = "A Windows DLL stays loaded until the node's Cluster service stops. Drain and \
+            restart the nodes one at a time.";
+        return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text)
+            .with_fact("DllName", config.dll_name)
+            .into());
     }
     let local = async {
         api.backend.reload_library(config.dll_name.clone());
         let deadline = Instant::now() + RELOAD_TIMEOUT;
         loop {
             let libraries = local_libraries(&api, Some(&config.name)).await?;
-            let is_done = libraries.iter().all(|library| library.in_use || library.newest != Some(false));
+            let is_done =
+                libraries.iter().all(|library| library.in_use || library.newest != Some(false));
             if is_done || Instant::now() >= deadline {
                 return ApiResult::Ok(libraries);
             }
             tokio::time::sleep(RELOAD_POLL_INTERVAL).await;
         }
     };
-    let (local, remote) = tokio::join!(local, api.query_peers(hop, Verb::POST, &uri, RELOAD_TIMEOUT + PEER_TIMEOUT));
+    let (local, remote) =
+        tokio::join!(local, api.query_peers(hop, Verb::POST, &uri, RELOAD_TIMEOUT + PEER_TIMEOUT));
     Ok(Json(merge_versions(local?, remote?)))
 }
 
-fn merge_versions(local: Vec<LibraryView>, remote: Vec<(String, Option<VersionsView>)>) -> VersionsView {
+fn merge_versions(
+    local: Vec<LibraryView>,
+    remote: Vec<(String, Option<VersionsView>)>,
+) -> VersionsView {
     let mut merged = VersionsView { libraries: local, silent: Vec::new() };
     for (name, response) in remote {
         match response {
@@ -98,13 +114,16 @@ fn merge_versions(local: Vec<LibraryView>, remote: Vec<(String, Option<VersionsV
 /// The library versions on this node, for one resource type or for all.
 async fn local_libraries(api: &Api, type_name: Option<&str>) -> ApiResult<Vec<LibraryView>> {
     let versions = api.backend.libraries().await?;
-    let (mut views, files) = api.read_state(|context| library_views(context, &versions, type_name)).await?;
+    let (mut views, files) =
+        api.read_state(|context| library_views(context, &versions, type_name)).await?;
     // Comparing with the file on disk may block.
     let newest = tokio::task::spawn_blocking(move || {
         let mut cache = BTreeMap::new();
         let matches_disk = |(dll_name, version): (String, LibraryVersion)| {
             let key = (dll_name, version.digest, version.written_ns);
-            *cache.entry(key).or_insert_with_key(|(dll_name, ..)| resmon::is_present(dll_name, version))
+            *cache
+                .entry(key)
+                .or_insert_with_key(|(dll_name, ..)| resmon::is_present(dll_name, version))
         };
         files.into_iter().map(matches_disk).collect::<Vec<_>>()
     });
@@ -124,12 +143,18 @@ fn library_views(
     let mut result = (Vec::new(), Vec::new());
     for (id, version) in versions {
         let Some(resource) = context.state.resources.get(id) else { continue };
-        let Ok(resource_type) = lookup::resource_type(context.state, &resource.config.type_name) else { continue };
+        let Ok(resource_type) = lookup::resource_type(context.state, &resource.config.type_name)
+        else {
+            continue;
+        };
         if type_name.is_some_and(|type_name| type_name != resource_type.config.name) {
             continue;
         }
-        let is_local =
-            context.state.groups.get(&resource.group).is_some_and(|group| group.owner == context.node_info.node);
+        let is_local = context
+            .state
+            .groups
+            .get(&resource.group)
+            .is_some_and(|group| group.owner == context.node_info.node);
         result.0.push(LibraryView {
             node: context.node_info.name.clone(),
             resource: resource.config.name.clone(),

@@ -1,5 +1,6 @@
-//! `/metrics` for Prometheus. Names, labels and types are those of windows_exporter's `mscluster` collector, so that its
-//! dashboards work here too. As there, a value that the cluster does not have is left out.
+//! `/metrics` for Prometheus. Names, labels and types are those of windows_exporter's `mscluster`
+//! collector, so that its dashboards work here too. As there, a value that the cluster does not
+//! have is left out.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
@@ -30,42 +31,47 @@ const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// How long a scrape waits for resource libraries to tell their class.
 const CLASS_TIMEOUT: Duration = Duration::from_secs(1);
 
-// The collector's metrics that are common properties. Without its underscores, each is the name of its property.
-const CLUSTER_PROPERTIES: &str = "add_evict_delay admin_access_point auto_assign_node_site auto_balancer_level \
-    auto_balancer_mode backup_in_progress block_cache_size clus_svc_hang_timeout clus_svc_regroup_opening_timeout \
-    clus_svc_regroup_pruning_timeout clus_svc_regroup_stage_timeout cluster_enforced_anti_affinity \
-    cluster_functional_level cluster_group_wait_delay cluster_log_level cluster_log_size cluster_upgrade_version \
+// The collector's metrics that are common properties. Without its underscores, each is the name of
+// its property.
+const CLUSTER_PROPERTIES: &str = "add_evict_delay admin_access_point auto_assign_node_site \
+    auto_balancer_level auto_balancer_mode backup_in_progress block_cache_size \
+    clus_svc_hang_timeout clus_svc_regroup_opening_timeout clus_svc_regroup_pruning_timeout \
+    clus_svc_regroup_stage_timeout cluster_enforced_anti_affinity cluster_functional_level \
+    cluster_group_wait_delay cluster_log_level cluster_log_size cluster_upgrade_version \
     cross_site_delay cross_site_threshold cross_subnet_delay cross_subnet_threshold csv_balancer \
     database_read_write_mode default_network_role detected_cloud_platform detect_managed_events \
-    detect_managed_events_threshold disable_group_preferred_owner_randomization drain_on_shutdown enable_shared_volumes \
-    fix_quorum grace_period_enabled grace_period_timeout group_dependency_timeout hang_recovery_action \
-    ignore_persistent_state_on_startup log_resource_controls lower_quorum_priority_node_id message_buffer_length \
+    detect_managed_events_threshold disable_group_preferred_owner_randomization drain_on_shutdown \
+    enable_shared_volumes fix_quorum grace_period_enabled grace_period_timeout \
+    group_dependency_timeout hang_recovery_action ignore_persistent_state_on_startup \
+    log_resource_controls lower_quorum_priority_node_id message_buffer_length \
     minimum_never_preempt_priority minimum_preemptor_priority placement_options \
-    plumb_all_cross_subnet_routes prevent_quorum quarantine_duration quarantine_threshold quorum_arbitration_time_max \
-    quorum_arbitration_time_min request_reply_timeout resiliency_default_period resiliency_level \
-    resource_dll_deadlock_period root_memory_reserved route_history_length s2d_bus_types s2d_cache_desired_state \
-    s2d_cache_flash_reserve_percent s2d_cache_page_size_k_bytes s2d_enabled s2dio_latency_threshold s2d_optimizations \
+    plumb_all_cross_subnet_routes prevent_quorum quarantine_duration quarantine_threshold \
+    quorum_arbitration_time_max quorum_arbitration_time_min request_reply_timeout \
+    resiliency_default_period resiliency_level resource_dll_deadlock_period root_memory_reserved \
+    route_history_length s2d_bus_types s2d_cache_desired_state s2d_cache_flash_reserve_percent \
+    s2d_cache_page_size_k_bytes s2d_enabled s2dio_latency_threshold s2d_optimizations \
     same_subnet_delay same_subnet_threshold security_level security_level_for_storage \
     shared_volume_vss_writer_operation_timeout use_client_access_networks_for_shared_volumes \
     witness_database_write_timeout witness_dynamic_weight witness_restart_interval";
-const NODE_PROPERTIES: &str = "build_number detected_cloud_platform dynamic_weight major_version minor_version \
-    needs_prevent_quorum node_drain_status node_highest_version node_lowest_version node_weight status_information";
-const GROUP_PROPERTIES: &str = "auto_failback_type cold_start_setting default_owner failover_period failover_threshold \
-    group_type priority resiliency_period";
+const NODE_PROPERTIES: &str = "build_number detected_cloud_platform dynamic_weight major_version \
+    minor_version needs_prevent_quorum node_drain_status node_highest_version node_lowest_version \
+    node_weight status_information";
+const GROUP_PROPERTIES: &str = "auto_failback_type cold_start_setting default_owner \
+    failover_period failover_threshold group_type priority resiliency_period";
 const RESOURCE_PROPERTIES: &str = "deadlock_timeout embedded_failure_action is_alive_poll_interval \
-    looks_alive_poll_interval monitor_process_id pending_timeout restart_action restart_delay restart_period \
-    restart_threshold retry_period_on_failure";
+    looks_alive_poll_interval monitor_process_id pending_timeout restart_action restart_delay \
+    restart_period restart_threshold retry_period_on_failure";
 const NETWORK_PROPERTIES: &str = "metric role";
 
-/// Two names of the collector have a unit that `promtool check metrics` rejects. Each with the name that is used
-/// instead, and its unit in milliseconds.
+/// Two names of the collector have a unit that `promtool check metrics` rejects. Each with the name
+/// that is used instead, and its unit in milliseconds.
 const NON_BASE_UNITS: [(&str, &str, u32); 2] = [
     ("clus_svc_regroup_tick_in_milliseconds", "clus_svc_regroup_tick_seconds", 1),
     ("shutdown_timeout_in_minutes", "shutdown_timeout_seconds", 60_000),
 ];
 
-/// A name of the collector in which `promtool check metrics` takes "sec" for an abbreviated unit, and the name that is used
-/// instead.
+/// A name of the collector in which `promtool check metrics` takes "sec" for an abbreviated unit,
+/// and the name that is used instead.
 const IPSEC_NAMES: (&str, &str) = ("netft_ip_sec_enabled", "netft_ipsec_enabled");
 
 #[derive(Default, Deserialize)]
@@ -112,8 +118,12 @@ async fn resource_classes(api: &Api) -> ApiResult<Classes> {
     let ask = |(type_name, id): (String, Guid)| async move {
         let query = api.query_library(id, CLUSCTL_RESOURCE_GET_CLASS_INFO);
         let reply = tokio::time::timeout(CLASS_TIMEOUT, query).await.ok()?.ok()?;
-        let numbers =
-            reply.output.as_chunks::<4>().0.first_chunk::<2>().filter(|_| reply.code == win32::ERROR_SUCCESS)?;
+        let numbers = reply
+            .output
+            .as_chunks::<4>()
+            .0
+            .first_chunk::<2>()
+            .filter(|_| reply.code == win32::ERROR_SUCCESS)?;
         Some((type_name, numbers.map(u32::from_le_bytes)))
     };
     Ok(join_all(resources.into_iter().map(ask)).await.into_iter().flatten().collect())
@@ -121,7 +131,8 @@ async fn resource_classes(api: &Api) -> ApiResult<Classes> {
 
 fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: bool) {
     let ViewContext { state, local, .. } = context;
-    let mut cluster = metrics.object(context, Object::Cluster, "cluster", &[("name", &state.config.name)]);
+    let mut cluster =
+        metrics.object(context, Object::Cluster, "cluster", &[("name", &state.config.name)]);
     cluster.properties(CLUSTER_PROPERTIES);
     cluster.properties(IPSEC_NAMES.1);
     if all_names {
@@ -148,8 +159,16 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
         "How votes are counted: 1 nodes, 2 with a file share witness, 3 with a disk.",
         model,
     );
-    cluster.gauge("quorum_log_file_size", "MaxQuorumLogSize of the quorum configuration.", log_size);
-    cluster.gauge("dynamic_quorum_enabled", "1 if dynamic quorum is enabled.", quorum.dynamic_quorum);
+    cluster.gauge(
+        "quorum_log_file_size",
+        "MaxQuorumLogSize of the quorum configuration.",
+        log_size,
+    );
+    cluster.gauge(
+        "dynamic_quorum_enabled",
+        "1 if dynamic quorum is enabled.",
+        quorum.dynamic_quorum,
+    );
     cluster.gauge("max_number_of_nodes", "How many nodes the cluster can have.", limits::NODES);
 
     // The rest is Wolfden's own.
@@ -159,12 +178,21 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
         "1 when the answering node is in contact with a majority of votes.",
         u8::from(local.quorate),
     );
-    cluster.gauge("applied_index", "Index of the last change applied by the answering node.", state.applied);
+    cluster.gauge(
+        "applied_index",
+        "Index of the last change applied by the answering node.",
+        state.applied,
+    );
     cluster.gauge("votes", "Current votes.", quorum.votes);
     cluster.gauge("votes_needed", "Votes that keep quorum.", quorum.needed);
     cluster.gauge("votes_present", "Votes that are present.", quorum.present);
-    cluster.gauge("witness_epoch", "Counts the arbitrations won for the witness; 0 without a witness.", epoch);
-    let busy = "Number of times that the responding node's event loop was busy for longer than over_ms.";
+    cluster.gauge(
+        "witness_epoch",
+        "Counts the arbitrations won for the witness; 0 without a witness.",
+        epoch,
+    );
+    let busy =
+        "Number of times that the responding node's event loop was busy for longer than over_ms.";
     for (limit, count) in BUSY_THRESHOLDS_MS.iter().zip(&local.busy_counts) {
         cluster.sample(
             "service_busy_spans_total",
@@ -178,23 +206,37 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
 
 fn node_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
     for node in context.state.nodes.values() {
-        let mut metrics = metrics.object(context, Object::Node(node.id), "node", &[("name", &node.config.name)]);
+        let mut metrics =
+            metrics.object(context, Object::Node(node.id), "node", &[("name", &node.config.name)]);
         metrics.properties(NODE_PROPERTIES);
         metrics.characteristics_and_flags();
-        metrics.gauge("state", "State of a node: 0 up, 1 down, 2 paused, 3 joining.", node_state_code(node));
+        metrics.gauge(
+            "state",
+            "State of a node: 0 up, 1 down, 2 paused, 3 joining.",
+            node_state_code(node),
+        );
     }
 }
 
 fn group_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
     let help = "State of a group: 0 online, 1 offline, 2 failed, 3 partly online, 4 pending.";
     for group in context.state.groups.values() {
-        let mut metrics =
-            metrics.object(context, Object::Group(group.id), "resourcegroup", &[("name", &group.config.name)]);
+        let mut metrics = metrics.object(
+            context,
+            Object::Group(group.id),
+            "resourcegroup",
+            &[("name", &group.config.name)],
+        );
         metrics.properties(GROUP_PROPERTIES);
-        // The class MSCluster_ResourceGroup, which the collector reads, has these as signed numbers.
+        // The class MSCluster_ResourceGroup, which the collector reads, has these as signed
+        // numbers.
         for name in ["failback_window_start", "failback_window_end"] {
             if let Some((property, hour)) = metrics.property(name) {
-                metrics.gauge(name, &format!("Property {property}; -1 without a window."), hour.cast_signed());
+                metrics.gauge(
+                    name,
+                    &format!("Property {property}; -1 without a window."),
+                    hour.cast_signed(),
+                );
             }
         }
         metrics.characteristics_and_flags();
@@ -204,31 +246,53 @@ fn group_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
 }
 
 fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &Classes) {
-    let help = "State of a resource: 2 online, 3 offline, 4 failed, 129 online pending, 130 offline pending.";
+    let help = "State of a resource: 2 online, 3 offline, 4 failed, 129 online pending, 130 \
+        offline pending.";
     for resource in context.state.resources.values() {
         let Some(group) = context.state.groups.get(&resource.group) else { continue };
         let config = &resource.config;
-        let labels = [("type", &config.type_name), ("owner_group", &group.config.name), ("name", &config.name)];
-        let mut metrics = metrics.object(context, Object::Resource(resource.id), "resource", &labels);
+        let labels = [
+            ("type", &config.type_name),
+            ("owner_group", &group.config.name),
+            ("name", &config.name),
+        ];
+        let mut metrics =
+            metrics.object(context, Object::Resource(resource.id), "resource", &labels);
         metrics.properties(RESOURCE_PROPERTIES);
         metrics.characteristics_and_flags();
         metrics.gauge("state", help, resource_state_code(resource.state));
         metrics.owner_node(group.owner);
         if let Some([class, subclass]) = classes.get(&fold(&config.type_name)) {
-            metrics.gauge("resource_class", "Class of a resource: 0 unknown, 1 storage, 2 network.", class);
+            metrics.gauge(
+                "resource_class",
+                "Class of a resource: 0 unknown, 1 storage, 2 network.",
+                class,
+            );
             metrics.gauge("subclass", "Subclass of a resource: CLUS_RESSUBCLASS bits.", subclass);
         }
-        metrics.gauge("failures", "Failures within the RestartPeriod on the current owner.", resource.failures.len());
+        metrics.gauge(
+            "failures",
+            "Failures within the RestartPeriod on the current owner.",
+            resource.failures.len(),
+        );
     }
 }
 
-fn volume_metrics(context: ViewContext<'_>, metrics: &mut Metrics, disks: &[wolfden_view::DiskView]) {
-    let help =
-        "State of a shared volume on a node: 0 unavailable, 1 paused, 2 direct, 3 redirected, 4 block redirected.";
+fn volume_metrics(
+    context: ViewContext<'_>,
+    metrics: &mut Metrics,
+    disks: &[wolfden_view::DiskView],
+) {
+    let help = "State of a shared volume on a node: 0 unavailable, 1 paused, 2 direct, 3 \
+        redirected, 4 block redirected.";
     for volume in context.state.shared_volumes() {
         let name = &volume.disk.config.name;
-        let mut metrics =
-            metrics.object(context, Object::Resource(volume.disk.id), "shared_volumes", &[("name", name)]);
+        let mut metrics = metrics.object(
+            context,
+            Object::Resource(volume.disk.id),
+            "shared_volumes",
+            &[("name", name)],
+        );
         for node in context.state.nodes.values() {
             metrics.sample(
                 "state",
@@ -251,7 +315,11 @@ fn network_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
         let mut metrics = metrics.object(context, network, "network", &[("name", &name)]);
         metrics.properties(NETWORK_PROPERTIES);
         metrics.characteristics_and_flags();
-        metrics.gauge("state", "State of a network: 0 unavailable, 1 down, 2 partitioned, 3 up.", state);
+        metrics.gauge(
+            "state",
+            "State of a network: 0 unavailable, 1 down, 2 partitioned, 3 up.",
+            state,
+        );
     }
 }
 
@@ -270,7 +338,8 @@ impl Metrics {
         prefix: &'static str,
         labels: &[(&str, &String)],
     ) -> ObjectMetrics<'a> {
-        let labels = labels.iter().map(|(key, text)| label(key, text)).collect::<Vec<_>>().join(",");
+        let labels =
+            labels.iter().map(|(key, text)| label(key, text)).collect::<Vec<_>>().join(",");
         let properties = wolfden_view::properties(context, &object);
         ObjectMetrics { families: &mut self.families, context, object, prefix, labels, properties }
     }
@@ -299,19 +368,26 @@ impl ObjectMetrics<'_> {
     /// Name and value of the property behind a metric.
     fn property(&self, metric: &str) -> Option<(String, u32)> {
         let wanted = metric.replace('_', "");
-        let (name, view) =
-            self.properties.iter().find(|(name, _)| name.len() == wanted.len() && same(name, &wanted))?;
+        let (name, view) = self
+            .properties
+            .iter()
+            .find(|(name, _)| name.len() == wanted.len() && same(name, &wanted))?;
         Some((name.clone(), u32::try_from(view.value.as_u64()?).ok()?))
     }
 
     fn characteristics_and_flags(&mut self) {
         let state = self.context.state;
-        self.gauge("characteristics", "Characteristics: CLUS_CHAR bits.", characteristics(state, &self.object));
+        self.gauge(
+            "characteristics",
+            "Characteristics: CLUS_CHAR bits.",
+            characteristics(state, &self.object),
+        );
         self.gauge("flags", "Flags: 1 for a core object.", flags(state, &self.object));
     }
 
     fn owner_node(&mut self, owner: NodeId) {
-        let (state, help) = (self.context.state, "1 for the node that is the owner, 0 for the others.");
+        let (state, help) =
+            (self.context.state, "1 for the node that is the owner, 0 for the others.");
         for node in state.nodes.values() {
             self.sample(
                 "owner_node",
@@ -327,9 +403,17 @@ impl ObjectMetrics<'_> {
         self.sample(name, "gauge", help, None, value);
     }
 
-    fn sample(&mut self, name: &str, kind: &str, help: &str, extra_label: Option<(&str, &str)>, value: impl Display) {
+    fn sample(
+        &mut self,
+        name: &str,
+        kind: &str,
+        help: &str,
+        extra_label: Option<(&str, &str)>,
+        value: impl Display,
+    ) {
         let name = format!("windows_mscluster_{}_{name}", self.prefix);
-        let extra = extra_label.map(|(key, text)| format!(",{}", label(key, text))).unwrap_or_default();
+        let extra =
+            extra_label.map(|(key, text)| format!(",{}", label(key, text))).unwrap_or_default();
         let header = || format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
         let family = self.families.entry(name.clone()).or_insert_with(header);
         // Writing to a string cannot fail.

@@ -24,10 +24,18 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
         get_route("/nodes/{node}", "One node", |context, [name]| {
             lookup::node(context.state, name).map(|node| NodeView::new(context, node))
         }),
-        change_route(Method::Delete, "/nodes/{node}", "Evicts a node", |state, [name], Empty {}| {
-            let node = lookup::node(state, name)?.id;
-            Ok(ChangePlan::new(Operation::EvictNode { node: node.into() }, ChangeTarget::Node(node)))
-        }),
+        change_route(
+            Method::Delete,
+            "/nodes/{node}",
+            "Evicts a node",
+            |state, [name], Empty {}| {
+                let node = lookup::node(state, name)?.id;
+                Ok(ChangePlan::new(
+                    Operation::EvictNode { node: node.into() },
+                    ChangeTarget::Node(node),
+                ))
+            },
+        ),
         change_route(
             Method::Post,
             "/nodes/{node}/pause",
@@ -46,34 +54,45 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                 Ok(ChangePlan::new(operation, ChangeTarget::Node(node)))
             },
         ),
-        change_route(Method::Post, "/nodes/{node}/resume", "Resumes a node", |state, [name], body: Resume| {
-            let node = lookup::node(state, name)?.id;
-            let failback = body.failback.into();
-            Ok(ChangePlan::new(Operation::ResumeNode { node: node.into(), failback }, ChangeTarget::Node(node)))
-        }),
+        change_route(
+            Method::Post,
+            "/nodes/{node}/resume",
+            "Resumes a node",
+            |state, [name], body: Resume| {
+                let node = lookup::node(state, name)?.id;
+                let failback = body.failback.into();
+                Ok(ChangePlan::new(
+                    Operation::ResumeNode { node: node.into(), failback },
+                    ChangeTarget::Node(node),
+                ))
+            },
+        ),
         change_route(
             Method::Post,
             "/nodes/{node}/clear-quarantine",
             "Ends the quarantine of a node",
             |state, [name], Empty {}| {
                 let node = lookup::node(state, name)?.id;
-                Ok(ChangePlan::new(Operation::ClearQuarantine { node: node.into() }, ChangeTarget::Node(node)))
+                Ok(ChangePlan::new(
+                    Operation::ClearQuarantine { node: node.into() },
+                    ChangeTarget::Node(node),
+                ))
             },
         ),
         // A node can be stopped even without quorum.
         route(
             Method::Post,
             "/nodes/{node}/stop",
-            "Stops a node's Cluster service cleanly; wait= waits until the node is down, unless it is handling the \
-             request",
+            "Stops a node's Cluster service cleanly; wait= waits until the node is down, unless it \
+             is handling the request",
             Consistency::Local,
             stop,
         ),
     ]
 }
 
-/// Stops the service of a node. A request for another node is forwarded, because only a node itself can stop
-/// gracefully.
+/// Stops the service of a node. A request for another node is forwarded, because only a node itself
+/// can stop gracefully.
 async fn stop(
     State(api): State<Api>,
     PathParams(name): PathParams<String>,
@@ -84,32 +103,49 @@ async fn stop(
     stop_service(&api, &name, query.seconds()?, hop).await
 }
 
-pub(super) async fn stop_service(api: &Api, name: &str, wait: Option<u32>, hop: Hop) -> ApiResult<Response> {
-    let node = api.read_state(move |context| lookup::node(context.state, name).map(|n| n.id)).await??;
+pub(super) async fn stop_service(
+    api: &Api,
+    name: &str,
+    wait: Option<u32>,
+    hop: Hop,
+) -> ApiResult<Response> {
+    let node =
+        api.read_state(move |context| lookup::node(context.state, name).map(|n| n.id)).await??;
     if node != api.backend.node_info().node {
-        let uri: Uri = format!("{PREFIX}/nodes/{node}/stop").parse().expect("a node id is a number");
-        let request = PeerRequest { to: node, hop, method: axum::http::Method::POST, uri: &uri, body: None };
+        let uri: Uri =
+            format!("{PREFIX}/nodes/{node}/stop").parse().expect("a node id is a number");
+        let request =
+            PeerRequest { to: node, hop, method: axum::http::Method::POST, uri: &uri, body: None };
         let response = api.forward(request).await?;
         return Ok(match wait.filter(|_| response.status().is_success()) {
-            Some(seconds) => AcceptedResponse(wait_until_down(api, node, seconds).await).into_response(),
+            Some(seconds) => {
+                AcceptedResponse(wait_until_down(api, node, seconds).await).into_response()
+            }
             None => response,
         });
     }
     let mut accepted = api.wait_settled(ChangeTarget::Node(node), None).await;
     api.backend.stop();
     accepted.pending = true;
-    accepted.note = Some("The Cluster service of this node releases its groups, then stops.".to_owned());
+    accepted.note =
+        Some("The Cluster service of this node releases its groups, then stops.".to_owned());
     Ok(AcceptedResponse(accepted).into_response())
 }
 
 /// The state of another node once it is down, or after `seconds`.
 async fn wait_until_down(api: &Api, node: NodeId, seconds: u32) -> Accepted {
     let is_up = || {
-        api.read_state(move |context| context.state.nodes.get(&node).is_some_and(|node| node.state != NodeState::Down))
+        api.read_state(move |context| {
+            context.state.nodes.get(&node).is_some_and(|node| node.state != NodeState::Down)
+        })
     };
     let mut changes = api.backend.changed();
     let down = async { while is_up().await == Ok(true) && changes.changed().await.is_ok() {} };
     let timed_out = tokio::time::timeout(Duration::from_secs(seconds.into()), down).await.is_err();
     let pending = is_up().await != Ok(false);
-    Accepted { pending, timed_out: timed_out && pending, ..api.wait_settled(ChangeTarget::Node(node), None).await }
+    Accepted {
+        pending,
+        timed_out: timed_out && pending,
+        ..api.wait_settled(ChangeTarget::Node(node), None).await
+    }
 }

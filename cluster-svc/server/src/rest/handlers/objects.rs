@@ -1,4 +1,5 @@
-//! Routes common to every kind of object: its name, common and private properties, and control codes.
+//! Routes common to every kind of object: its name, common and private properties, and control
+//! codes.
 //!
 //! A control code that only another node can execute is forwarded.
 
@@ -53,16 +54,21 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
 
 /// Whether the path of a request is that of an object's control codes.
 pub(in crate::rest) fn is_control_path(path: &str) -> bool {
-    let Some(object) = path.strip_prefix(PREFIX).and_then(|path| path.strip_suffix("/control")) else { return false };
+    let Some(object) = path.strip_prefix(PREFIX).and_then(|path| path.strip_suffix("/control"))
+    else {
+        return false;
+    };
     let is_named = |(_, pattern, _): &(Kind, &str, &str)| {
-        let name = pattern.split_once('{').and_then(|(collection, _)| object.strip_prefix(collection));
+        let name =
+            pattern.split_once('{').and_then(|(collection, _)| object.strip_prefix(collection));
         // A lab's proxy would read a backslash as a slash.
         name.is_some_and(|name| !name.contains(['/', '\\']))
     };
     object == "/cluster" || NAMED_OBJECTS.iter().any(is_named)
 }
 
-/// The common routes below `path`, which has `N` parameters: the name of the object, or none for the cluster.
+/// The common routes below `path`, which has `N` parameters: the name of the object, or none for
+/// the cluster.
 fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Route> {
     let first_name = |names: [&str; N]| names.first().copied().unwrap_or_default().to_owned();
     vec![
@@ -72,10 +78,16 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
             &format!("Renames {noun} and sets its common properties in one atomic change"),
             move |state, names: [&str; N], body: ObjectPatch| {
                 let object = state.find_object(kind, &first_name(names))?;
-                let values =
-                    body.properties.map(|properties| common_properties::parse(kind, &properties)).transpose()?;
-                let rename = body.name.map(|name| Operation::Rename { object: object.clone(), name });
-                Ok(ChangePlan::batch(batch_with_properties(rename, object.clone(), values), ChangeTarget::of(&object)))
+                let values = body
+                    .properties
+                    .map(|properties| common_properties::parse(kind, &properties))
+                    .transpose()?;
+                let rename =
+                    body.name.map(|name| Operation::Rename { object: object.clone(), name });
+                Ok(ChangePlan::batch(
+                    batch_with_properties(rename, object.clone(), values),
+                    ChangeTarget::of(&object),
+                ))
             },
         ),
         map_route(
@@ -95,7 +107,8 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
                   PathParams(names): PathParams<Vec<String>>,
                   QueryParams(Empty {}): QueryParams<Empty>| async move {
                 let name = names.first().map_or("", String::as_str);
-                let object = api.read_state(|context| context.state.find_object(kind, name)).await??;
+                let object =
+                    api.read_state(|context| context.state.find_object(kind, name)).await??;
                 ApiResult::Ok(Json(private_properties::read(&api, &object).await?.views))
             },
         )
@@ -103,14 +116,24 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
         route(
             Method::Patch,
             &format!("{path}/parameters"),
-            &format!("Sets private properties of {noun}; the resource library, if any, validates them"),
+            &format!(
+                "Sets private properties of {noun}; the resource library, if any, validates them"
+            ),
             Consistency::Required,
             move |State(api): State<Api>,
                   PathParams(names): PathParams<Vec<String>>,
                   QueryParams(query): QueryParams<WaitQuery>,
                   hop: Hop,
                   JsonBody(properties): JsonBody<JsonProperties>| async move {
-                set_parameters(&api, kind, names.first().map_or("", String::as_str), query, hop, &properties).await
+                set_parameters(
+                    &api,
+                    kind,
+                    names.first().map_or("", String::as_str),
+                    query,
+                    hop,
+                    &properties,
+                )
+                .await
             },
         )
         .with_any_body(),
@@ -133,13 +156,16 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
     ]
 }
 
-/// The operation `first`, if any, followed by one that sets the common properties `values` of `object`, if any.
+/// The operation `first`, if any, followed by one that sets the common properties `values` of
+/// `object`, if any.
 pub(super) fn batch_with_properties(
     first: Option<Operation>,
     object: Object,
     values: Option<Vec<(String, Option<wolfden_api::registry::Value>)>>,
 ) -> Vec<Operation> {
-    let set = values.filter(|values| !values.is_empty()).map(|values| Operation::SetProperties { object, values });
+    let set = values
+        .filter(|values| !values.is_empty())
+        .map(|values| Operation::SetProperties { object, values });
     first.into_iter().chain(set).collect()
 }
 
@@ -153,17 +179,26 @@ async fn set_parameters(
 ) -> ApiResult<AcceptedResponse> {
     let wait = query.seconds()?;
     let object = api.read_state(|context| context.state.find_object(kind, name)).await??;
-    let note =
-        if properties.is_empty() { None } else { private_properties::set(api, &object, properties, hop).await? };
+    let note = if properties.is_empty() {
+        None
+    } else {
+        private_properties::set(api, &object, properties, hop).await?
+    };
     let mut accepted = api.wait_settled(ChangeTarget::of(&object), wait).await;
     accepted.note = note;
     Ok(AcceptedResponse(accepted))
 }
 
-async fn send_control(api: &Api, kind: Kind, name: &str, hop: Hop, body: Control) -> ApiResult<Json<ControlResult>> {
-    let input = BASE64
-        .decode(body.input.as_deref().unwrap_or_default())
-        .map_err(|e| Refusal::new(win32::ERROR_INVALID_DATA, format!("Input is not base64: {e}.")))?;
+async fn send_control(
+    api: &Api,
+    kind: Kind,
+    name: &str,
+    hop: Hop,
+    body: Control,
+) -> ApiResult<Json<ControlResult>> {
+    let input = BASE64.decode(body.input.as_deref().unwrap_or_default()).map_err(|e| {
+        Refusal::new(win32::ERROR_INVALID_DATA, format!("Input is not base64: {e}."))
+    })?;
     if input.len() > MAX_CONTROL_INPUT_BYTES {
         let text = format!("The input of a control has at most {MAX_CONTROL_INPUT_BYTES} bytes.");
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
@@ -201,9 +236,18 @@ impl Api {
         };
         // Only resources are bound to one node, and their ids are valid in a URL.
         let uri = format!("{PREFIX}/resources/{}/control", object.id());
-        let uri = uri.parse().map_err(|_| Refusal::new(win32::ERROR_INVALID_NAME, "It has no address."))?;
-        let body = serde_json::to_value(Control { code, input: Some(BASE64.encode(input)) }).unwrap_or_default();
-        let request = PeerRequest { to: node, hop, method: axum::http::Method::POST, uri: &uri, body: Some(&body) };
+        let uri = uri
+            .parse()
+            .map_err(|_| Refusal::new(win32::ERROR_INVALID_NAME, "It has no address."))?;
+        let body = serde_json::to_value(Control { code, input: Some(BASE64.encode(input)) })
+            .unwrap_or_default();
+        let request = PeerRequest {
+            to: node,
+            hop,
+            method: axum::http::Method::POST,
+            uri: &uri,
+            body: Some(&body),
+        };
         let response = self.forward_json(request).await?;
         let invalid_response = |_| {
             Refusal::new(
@@ -211,17 +255,27 @@ impl Api {
                 "The node that owns the resource sent an invalid answer to the control code.",
             )
         };
-        let ControlResult { code, output, reason, .. } = serde_json::from_value(response).map_err(invalid_response)?;
+        let ControlResult { code, output, reason, .. } =
+            serde_json::from_value(response).map_err(invalid_response)?;
         Ok(ControlReply { code, output: BASE64.decode(output).unwrap_or_default(), reason })
     }
 
-    /// Sends a resource a control code that only reads and has no input: on its owner, or on this node while the owner
-    /// is not up, since a resource is open on all its possible owners.
-    pub(in crate::rest) async fn query_library(&self, resource: Guid, code: u32) -> ApiResult<ControlReply> {
+    /// Sends a resource a control code that only reads and has no input: on its owner, or on this
+    /// node while the owner is not up, since a resource is open on all its possible owners.
+    pub(in crate::rest) async fn query_library(
+        &self,
+        resource: Guid,
+        code: u32,
+    ) -> ApiResult<ControlReply> {
         let is_owner_up = self.read_state(|context| {
             let state = context.state;
-            let group = state.resources.get(&resource).and_then(|resource| state.groups.get(&resource.group));
-            group.and_then(|group| state.nodes.get(&group.owner)).is_some_and(|node| node.state == NodeState::Up)
+            let group = state
+                .resources
+                .get(&resource)
+                .and_then(|resource| state.groups.get(&resource.group));
+            group
+                .and_then(|group| state.nodes.get(&group.owner))
+                .is_some_and(|node| node.state == NodeState::Up)
         });
         match is_owner_up.await? {
             true => self.control(&Object::Resource(resource), code, Vec::new(), Hop::first()).await,

@@ -1,8 +1,9 @@
 //! `/quorum`: who votes, and SetClusterQuorumResource.
 //!
-//! A resource can be the quorum resource when its library says so: its characteristics have CLUS_CHAR_QUORUM, and its
-//! class tells a disk from a share. Only a Resource Monitor knows both, so the library is asked here, on the node that
-//! owns the resource. The state machine checks the rest.
+//! A resource can be the quorum resource when its library says so: its characteristics have
+//! CLUS_CHAR_QUORUM, and its class tells a disk from a share. Only a Resource Monitor knows both,
+//! so the library is asked here, on the node that owns the resource. The state machine checks the
+//! rest.
 
 use axum::Json;
 use axum::extract::State;
@@ -34,7 +35,10 @@ pub(in crate::rest) async fn put(
     hop: Hop,
     JsonBody(body): JsonBody<SetQuorum>,
 ) -> ApiResult<AcceptedResponse> {
-    if body.quorum_type.is_none() && body.quorum_resource.is_none() && body.max_quorum_log_size.is_none() {
+    if body.quorum_type.is_none()
+        && body.quorum_resource.is_none()
+        && body.max_quorum_log_size.is_none()
+    {
         let text = "Specify the quorum: QuorumType, QuorumResource, or both. Nothing was changed.";
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).into());
     }
@@ -51,13 +55,21 @@ pub(in crate::rest) async fn patch(
     set_quorum(&api, query.seconds()?, hop, body).await
 }
 
-pub(super) async fn set_quorum(api: &Api, wait: Option<u32>, hop: Hop, body: SetQuorum) -> ApiResult<AcceptedResponse> {
+pub(super) async fn set_quorum(
+    api: &Api,
+    wait: Option<u32>,
+    hop: Hop,
+    body: SetQuorum,
+) -> ApiResult<AcceptedResponse> {
     let state = api.backend.snapshot().await?.state;
     let kind = match body.witness(&state)? {
         Some(witness) => Some(witness_kind(api, witness.id, &witness.config.name, hop).await?),
         None => None,
     };
-    api.apply_change(wait, move |state| Ok(ChangePlan::new(body.operation(state, kind)?, ChangeTarget::Quorum))).await
+    api.apply_change(wait, move |state| {
+        Ok(ChangePlan::new(body.operation(state, kind)?, ChangeTarget::Quorum))
+    })
+    .await
 }
 
 /// Asks the resource's library which kind of witness it can be.
@@ -66,28 +78,34 @@ pub(super) async fn set_quorum(api: &Api, wait: Option<u32>, hop: Hop, body: Set
 /// 5021 when it cannot be the quorum resource.
 async fn witness_kind(api: &Api, id: Guid, name: &str, hop: Hop) -> Result<Witness, ApiError> {
     let object = &Object::Resource(id);
-    let send_control =
-        |code| async move { api.control(object, code, Vec::new(), hop).await.map(|reply| (reply.code, reply.output)) };
+    let send_control = |code| async move {
+        api.control(object, code, Vec::new(), hop).await.map(|reply| (reply.code, reply.output))
+    };
     if let Some(kind) = witness_probe::probe_kind(send_control).await? {
         return Ok(kind);
     }
     let hint = api.read_state(|context| witness_candidates_hint(context.state)).await?;
     let text = format!(
-        "'{name}' cannot be the quorum resource: its type has no Arbitrate (CLUS_CHAR_QUORUM). Use a Physical Disk \
-         or a File Share Witness{hint}."
+        "'{name}' cannot be the quorum resource: its type has no Arbitrate (CLUS_CHAR_QUORUM). Use \
+         a Physical Disk or a File Share Witness{hint}."
     );
     Err(Refusal::new(win32::ERROR_NOT_QUORUM_CAPABLE, text).with_fact("Resource", name).into())
 }
 
 /// A hint for error messages that lists the online resources that could be the witness.
 fn witness_candidates_hint(state: &ClusterState) -> String {
-    let is_witness_type =
-        |type_name: &str| ["Physical Disk", "File Share Witness", "Cloud Witness"].iter().any(|t| same(t, type_name));
+    let is_witness_type = |type_name: &str| {
+        ["Physical Disk", "File Share Witness", "Cloud Witness"].iter().any(|t| same(t, type_name))
+    };
     let candidates: Vec<&str> = state
         .resources
         .values()
         .filter(|r| is_witness_type(&r.config.type_name) && r.state == ResourceState::Online)
         .map(|r| r.config.name.as_str())
         .collect();
-    if candidates.is_empty() { String::new() } else { format!("; online are: {}", candidates.join(", ")) }
+    if candidates.is_empty() {
+        String::new()
+    } else {
+        format!("; online are: {}", candidates.join(", "))
+    }
 }

@@ -1,7 +1,7 @@
 //! `/registry`: the cluster registry.
 //!
-//! Keys are named in the query, `?key=Groups%5C<id>`, which is never normalized: clients, libraries and proxies turn
-//! the path `/a/x/../b` into `/a/b`, encoded or not, and a key may be called `..`.
+//! Keys are named in the query, `?key=Groups%5C<id>`, which is never normalized: clients, libraries
+//! and proxies turn the path `/a/x/../b` into `/a/b`, encoded or not, and a key may be called `..`.
 
 use axum::extract::{Request, State};
 
@@ -25,7 +25,8 @@ use crate::rest::{Api, bytes_response, to_json_bytes};
 /// Estimated size of one value or subkey name as JSON, in bytes.
 const VALUE_BYTES: usize = 256;
 
-/// Estimated bytes of `.reg` text per byte of registry data: each byte is two hex digits and a comma.
+/// Estimated bytes of `.reg` text per byte of registry data: each byte is two hex digits and a
+/// comma.
 const TEXT_PER_BYTE: usize = 3;
 
 /// Maximum number of commands in one request.
@@ -84,8 +85,13 @@ pub(in crate::rest) async fn show(
     let key = state.hive.key(&path).ok_or_else(|| missing_key(&path))?;
     if !is_text {
         let estimated_bytes = (key.values().count() + key.subkeys().count()) * VALUE_BYTES;
-        let write = move || state.hive.key(&path).map_or_else(Vec::new, |key| to_json_bytes(&KeyView::new(key)));
-        return Ok(bytes_response("application/json", large_responses::build(estimated_bytes, write).await?));
+        let write = move || {
+            state.hive.key(&path).map_or_else(Vec::new, |key| to_json_bytes(&KeyView::new(key)))
+        };
+        return Ok(bytes_response(
+            "application/json",
+            large_responses::build(estimated_bytes, write).await?,
+        ));
     }
     let (version, estimated_bytes) = (state.applied, TEXT_PER_BYTE * state.hive.bytes());
     let subject = format!("registry {path}");
@@ -135,19 +141,30 @@ pub(in crate::rest) async fn post(
 async fn read_reg_text(request: Request) -> ApiResult<Batch> {
     let bytes = read_body(request, MAX_IMPORT_BYTES).await?;
     let text = std::str::from_utf8(&bytes).map_err(|e| {
-        Refusal::new(win32::ERROR_INVALID_DATA, format!("The text is not UTF-8: {e}. Save it as UTF-8."))
+        Refusal::new(
+            win32::ERROR_INVALID_DATA,
+            format!("The text is not UTF-8: {e}. Save it as UTF-8."),
+        )
     })?;
-    Ok(reg_text::import(text).map_err(|e| Refusal::new(win32::ERROR_INVALID_DATA, to_sentence(&e.to_string())))?)
+    Ok(reg_text::import(text)
+        .map_err(|e| Refusal::new(win32::ERROR_INVALID_DATA, to_sentence(&e.to_string())))?)
 }
 
 /// Applies an import, or in a dry run reports what it would change.
-async fn import(api: &Api, wait: Option<u32>, text: Batch, exact: bool, dry_run: bool) -> ApiResult<AcceptedResponse> {
+async fn import(
+    api: &Api,
+    wait: Option<u32>,
+    text: Batch,
+    exact: bool,
+    dry_run: bool,
+) -> ApiResult<AcceptedResponse> {
     if dry_run {
         let preview = api
             .read_state(move |context| {
                 let imported = context.state.dry_run_import(&text, exact)?;
                 Ok::<_, Refusal>(
-                    Accepted { accepted: false, ..ChangeTarget::Setting.to_response(context) }.with_import(&imported),
+                    Accepted { accepted: false, ..ChangeTarget::Setting.to_response(context) }
+                        .with_import(&imported),
                 )
             })
             .await?;
@@ -170,7 +187,8 @@ pub(in crate::rest) async fn delete(
 
     let path = query.key.unwrap_or_default();
     if query.tree && query.value.is_some() {
-        let text = "Give either value= (one value) or tree=true (the key and its subkeys), not both.";
+        let text =
+            "Give either value= (one value) or tree=true (the key and its subkeys), not both.";
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).into());
     }
     let (key_path, value) = (path.clone(), query.value.clone());
@@ -197,27 +215,36 @@ async fn commit(api: &Api, wait: Option<u32>, operation: Operation) -> ApiResult
 
 fn check_count(count: usize) -> Result<(), Refusal> {
     if count > MAX_COMMANDS {
-        let text = format!("One request has at most {MAX_COMMANDS} values or commands. Split it, or import .reg text.");
-        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_COMMANDS));
+        let text = format!(
+            "One request has at most {MAX_COMMANDS} values or commands. Split it, or import .reg \
+             text."
+        );
+        return Err(
+            Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_COMMANDS)
+        );
     }
     Ok(())
 }
 
-/// Converts a JSON batch into a registry batch. As on Windows, DELETE_KEY deletes the whole tree and ignores a missing
-/// key.
+/// Converts a JSON batch into a registry batch. As on Windows, DELETE_KEY deletes the whole tree
+/// and ignores a missing key.
 fn parse_batch(body: BatchBody) -> Result<Batch, Refusal> {
     check_count(body.commands.len())?;
     let mut batch = Batch::at(body.base);
     for (index, command) in body.commands.into_iter().enumerate() {
         let command_name = wolfden_api::names::fold(&command.command);
         let invalid = |problem: &str| {
-            Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("Command {index} ({command_name}) {problem}."))
-                .with_fact("Command", index)
+            Refusal::new(
+                win32::ERROR_INVALID_PARAMETER,
+                format!("Command {index} ({command_name}) {problem}."),
+            )
+            .with_fact("Command", index)
         };
         let value = || {
             let kind = command.kind.as_deref().ok_or_else(|| invalid("needs a Type"))?;
             let json = command.value.as_ref().ok_or_else(|| invalid("needs a Value"))?;
-            from_json(&command.name, parse_type_name(kind)?, json).map_err(|r| r.with_fact("Command", index))
+            from_json(&command.name, parse_type_name(kind)?, json)
+                .map_err(|r| r.with_fact("Command", index))
         };
         let name = command.name.clone();
         batch = match command_name.as_str() {
@@ -235,7 +262,8 @@ fn parse_batch(body: BatchBody) -> Result<Batch, Refusal> {
             "CONDITION_KEY_NOT_EXISTS" => batch.key_not_exists(name),
             _ => {
                 return Err(invalid(
-                    "is not a command; see reference 06.4: SET_VALUE, CREATE_KEY, DELETE_KEY, DELETE_VALUE, CONDITION_...",
+                    "is not a command; see reference 06.4: SET_VALUE, CREATE_KEY, DELETE_KEY, \
+                     DELETE_VALUE, CONDITION_...",
                 ));
             }
         };
@@ -255,11 +283,16 @@ fn is_reg_format(format: Option<&str>) -> Result<bool, Refusal> {
 }
 
 fn missing_key(path: &str) -> ApiError {
-    let text = format!("There is no key '{path}' in the cluster registry. List its parent to see which keys exist.");
+    let text = format!(
+        "There is no key '{path}' in the cluster registry. List its parent to see which keys exist."
+    );
     Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_fact("Path", path).into()
 }
 
 fn missing_value(path: &str, name: &str) -> ApiError {
     let text = format!("The key '{path}' has no value '{name}'.");
-    Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_fact("Path", path).with_fact("Value", name).into()
+    Refusal::new(win32::ERROR_FILE_NOT_FOUND, text)
+        .with_fact("Path", path)
+        .with_fact("Value", name)
+        .into()
 }

@@ -18,7 +18,8 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
     vec![
         list_route("/resource-types", "All resource types", |context| TypeView::all(context.state)),
         get_route("/resource-types/{type}", "One resource type", |context, [name]| {
-            lookup::resource_type(context.state, name).map(|resource_type| TypeView::new(context.state, resource_type))
+            lookup::resource_type(context.state, name)
+                .map(|resource_type| TypeView::new(context.state, resource_type))
         }),
         change_route(
             Method::Post,
@@ -29,13 +30,22 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                     name: name.to_owned(),
                     display_name: body.display_name.unwrap_or_else(|| name.to_owned()),
                     dll_name: body.dll_name,
-                    looks_alive_ms: body.looks_alive_poll_interval.unwrap_or(DEFAULT_LOOKS_ALIVE_MS),
+                    looks_alive_ms: body
+                        .looks_alive_poll_interval
+                        .unwrap_or(DEFAULT_LOOKS_ALIVE_MS),
                     is_alive_ms: body.is_alive_poll_interval.unwrap_or(DEFAULT_IS_ALIVE_MS),
                 }))
             },
         ),
-        change_route(Method::Delete, "/resource-types/{type}", "Unregisters a resource type", |_, [name], Empty {}| {
-            Ok(ChangePlan::config_change(Operation::DeleteType { name: TypeRef::Name(name.to_owned()) }))
-        }),
+        change_route(
+            Method::Delete,
+            "/resource-types/{type}",
+            "Unregisters a resource type",
+            |_, [name], Empty {}| {
+                Ok(ChangePlan::config_change(Operation::DeleteType {
+                    name: TypeRef::Name(name.to_owned()),
+                }))
+            },
+        ),
     ]
 }

@@ -11,11 +11,14 @@ use wolfden_api::codes::control::{
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{ChangeOptions, GroupRef, Guid, NodeRef, Operation, Refusal, RequestError, ResourceRef, TypeRef};
+use wolfden_api::{
+    ChangeOptions, GroupRef, Guid, NodeRef, Operation, Refusal, RequestError, ResourceRef, TypeRef,
+};
 use wolfden_engine::state::model::dependency::Expression;
 use wolfden_engine::state::{ClusterState, Resource};
 use wolfden_view::request::{
-    Checkpoint, Dependencies, Locks, NewResource, NewSharedVolume, Offline, Regroup, ResourceDetails,
+    Checkpoint, Dependencies, Locks, NewResource, NewSharedVolume, Offline, Regroup,
+    ResourceDetails,
 };
 use wolfden_view::{ChangeTarget, Outcome, ResourceView, ViewContext, code_name, lookup};
 
@@ -52,7 +55,10 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "/online",
             "Brings a resource and its dependencies online",
             |_, resource, body: Locks| {
-                Ok(Operation::OnlineResource { resource, options: ChangeOptions::ignoring_locks(body.ignore_locked) })
+                Ok(Operation::OnlineResource {
+                    resource,
+                    options: ChangeOptions::ignoring_locks(body.ignore_locked),
+                })
             },
         ),
         resource_route(
@@ -70,38 +76,66 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
         resource_route(Method::Post, "/fail", "Makes a resource fail", |_, resource, Empty {}| {
             Ok(Operation::FailResource { resource })
         }),
-        resource_route(Method::Post, "/group", "Moves a resource into another group", |_, resource, body: Regroup| {
-            Ok(Operation::ChangeResourceGroup { resource, group: GroupRef::Name(body.group) })
-        }),
+        resource_route(
+            Method::Post,
+            "/group",
+            "Moves a resource into another group",
+            |_, resource, body: Regroup| {
+                Ok(Operation::ChangeResourceGroup { resource, group: GroupRef::Name(body.group) })
+            },
+        ),
         resource_route(
             Method::Put,
             "/dependencies",
             "Sets what a resource depends on",
             |state, dependent, body: Dependencies| {
-                Ok(Operation::SetDependencies { dependent, expression: resolve_expression(state, &body.expression)? })
+                Ok(Operation::SetDependencies {
+                    dependent,
+                    expression: resolve_expression(state, &body.expression)?,
+                })
             },
         ),
-        resource_pair_route(Method::Post, "/dependencies/{provider}", "Adds a dependency", |dependent, provider| {
-            Operation::AddDependency { dependent, provider: ResourceRef::Name(provider) }
-        }),
+        resource_pair_route(
+            Method::Post,
+            "/dependencies/{provider}",
+            "Adds a dependency",
+            |dependent, provider| Operation::AddDependency {
+                dependent,
+                provider: ResourceRef::Name(provider),
+            },
+        ),
         resource_pair_route(
             Method::Delete,
             "/dependencies/{provider}",
             "Removes a dependency",
-            |dependent, provider| Operation::RemoveDependency { dependent, provider: ResourceRef::Name(provider) },
+            |dependent, provider| Operation::RemoveDependency {
+                dependent,
+                provider: ResourceRef::Name(provider),
+            },
         ),
-        resource_pair_route(Method::Put, "/owners/{node}", "Adds a possible owner", |resource, node| {
-            Operation::AddPossibleOwner { resource, node: NodeRef::Name(node) }
-        }),
-        resource_pair_route(Method::Delete, "/owners/{node}", "Removes a possible owner", |resource, node| {
-            Operation::RemovePossibleOwner { resource, node: NodeRef::Name(node) }
-        }),
+        resource_pair_route(
+            Method::Put,
+            "/owners/{node}",
+            "Adds a possible owner",
+            |resource, node| Operation::AddPossibleOwner { resource, node: NodeRef::Name(node) },
+        ),
+        resource_pair_route(
+            Method::Delete,
+            "/owners/{node}",
+            "Removes a possible owner",
+            |resource, node| Operation::RemovePossibleOwner { resource, node: NodeRef::Name(node) },
+        ),
         get_route(
             "/resources/{resource}/checkpoints",
             "Registry checkpoints: node registry keys that move with the resource",
             |context, [name]| {
                 let resource = lookup::resource(context.state, name)?.id;
-                Ok(context.state.checkpoints(resource).into_iter().map(|(_, key)| key).collect::<Vec<String>>())
+                Ok(context
+                    .state
+                    .checkpoints(resource)
+                    .into_iter()
+                    .map(|(_, key)| key)
+                    .collect::<Vec<String>>())
             },
         ),
         route(
@@ -114,7 +148,14 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
              query: QueryParams<WaitQuery>,
              hop: Hop,
              body: JsonBody<Checkpoint>| {
-                change_checkpoint(api, path, query, hop, body, CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT)
+                change_checkpoint(
+                    api,
+                    path,
+                    query,
+                    hop,
+                    body,
+                    CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT,
+                )
             },
         )
         .with_body::<Checkpoint>(),
@@ -128,7 +169,14 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
              query: QueryParams<WaitQuery>,
              hop: Hop,
              body: JsonBody<Checkpoint>| {
-                change_checkpoint(api, path, query, hop, body, CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT)
+                change_checkpoint(
+                    api,
+                    path,
+                    query,
+                    hop,
+                    body,
+                    CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT,
+                )
             },
         )
         .with_body::<Checkpoint>(),
@@ -141,7 +189,9 @@ pub(in crate::rest) fn shared_volume_routes() -> Vec<Route> {
             Method::Post,
             "/share",
             "Makes a disk a Cluster Shared Volume",
-            |_, resource, body: NewSharedVolume| Ok(Operation::ShareDisk { resource, volume: body.name }),
+            |_, resource, body: NewSharedVolume| {
+                Ok(Operation::ShareDisk { resource, volume: body.name })
+            },
         ),
         resource_route(
             Method::Post,
@@ -158,13 +208,18 @@ struct DetailsQuery {
     with: ResourceDetails,
 }
 
-async fn list(State(api): State<Api>, QueryParams(query): QueryParams<DetailsQuery>) -> ApiResult<Response> {
+async fn list(
+    State(api): State<Api>,
+    QueryParams(query): QueryParams<DetailsQuery>,
+) -> ApiResult<Response> {
     let mut private = match query.with.parameters {
         true => private_properties::read_all_resources(&api).await?,
         false => Default::default(),
     };
     let render = move |context: ViewContext<'_>| {
-        let view = |resource: &Resource| detailed_view(context, resource, query.with, private.remove(&resource.id));
+        let view = |resource: &Resource| {
+            detailed_view(context, resource, query.with, private.remove(&resource.id))
+        };
         let mut views: Vec<ResourceView> = context.state.resources.values().map(view).collect();
         views.sort_by(|left, right| left.name.cmp(&right.name));
         to_json_bytes(&views)
@@ -179,16 +234,19 @@ async fn show(
 ) -> ApiResult<Json<ResourceView>> {
     let mut private = None;
     if query.with.parameters {
-        let object = api.read_state(|context| context.state.find_object(Kind::Resource, &name)).await??;
+        let object =
+            api.read_state(|context| context.state.find_object(Kind::Resource, &name)).await??;
         private = Some(private_properties::read(&api, &object).await?);
     }
     let view = api.read_state(|context| {
-        lookup::resource(context.state, &name).map(|resource| detailed_view(context, resource, query.with, private))
+        lookup::resource(context.state, &name)
+            .map(|resource| detailed_view(context, resource, query.with, private))
     });
     Ok(Json(view.await??))
 }
 
-/// `private` is `None` if it was not asked for, or the resource was created while the libraries were asked.
+/// `private` is `None` if it was not asked for, or the resource was created while the libraries
+/// were asked.
 fn detailed_view(
     context: ViewContext<'_>,
     resource: &Resource,
@@ -196,7 +254,8 @@ fn detailed_view(
     private: Option<PrivateProperties>,
 ) -> ResourceView {
     let object = Object::Resource(resource.id);
-    let only_stored = || PrivateProperties::only_stored(context.state, &object, "the resource is new");
+    let only_stored =
+        || PrivateProperties::only_stored(context.state, &object, "the resource is new");
     let private = details.parameters.then(|| private.unwrap_or_else(only_stored));
     let (parameters, note) = private.map(|private| (private.views, private.note)).unzip();
     ResourceView {
@@ -212,12 +271,21 @@ fn resource_route<B: serde::de::DeserializeOwned + ToSchema + Send + 'static>(
     method: Method,
     path_suffix: &str,
     summary: &str,
-    operation: impl Fn(&ClusterState, ResourceRef, B) -> Result<Operation, Refusal> + Clone + Send + Sync + 'static,
+    operation: impl Fn(&ClusterState, ResourceRef, B) -> Result<Operation, Refusal>
+    + Clone
+    + Send
+    + Sync
+    + 'static,
 ) -> Route {
-    change_route(method, &format!("/resources/{{resource}}{path_suffix}"), summary, move |state, [name], body: B| {
-        let id = lookup::resource(state, name)?.id;
-        Ok(ChangePlan::new(operation(state, id.into(), body)?, ChangeTarget::Resource(id)))
-    })
+    change_route(
+        method,
+        &format!("/resources/{{resource}}{path_suffix}"),
+        summary,
+        move |state, [name], body: B| {
+            let id = lookup::resource(state, name)?.id;
+            Ok(ChangePlan::new(operation(state, id.into(), body)?, ChangeTarget::Resource(id)))
+        },
+    )
 }
 
 /// Like [`resource_route`], for a path that names a second object.
@@ -242,33 +310,42 @@ fn resource_pair_route(
 fn resolve_expression(state: &ClusterState, text: &str) -> Result<String, Refusal> {
     if text.len() > MAX_EXPRESSION_BYTES {
         let message = format!("A dependency expression has at most {MAX_EXPRESSION_BYTES} bytes.");
-        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, message).with_fact("Maximum", MAX_EXPRESSION_BYTES));
+        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, message)
+            .with_fact("Maximum", MAX_EXPRESSION_BYTES));
     }
-    Expression::parse(text, |name| lookup::resource(state, name).map(|r| r.id)).map(|e| e.to_stored())
+    Expression::parse(text, |name| lookup::resource(state, name).map(|r| r.id))
+        .map(|e| e.to_stored())
 }
 
-/// Creates a resource with its common properties, then sets its private ones, which its resource library checks. When these
-/// are not set the resource is deleted again, so that a refusal leaves nothing behind.
+/// Creates a resource with its common properties, then sets its private ones, which its resource
+/// library checks. When these are not set the resource is deleted again, so that a refusal leaves
+/// nothing behind.
 async fn create(
     State(api): State<Api>,
     QueryParams(query): QueryParams<WaitQuery>,
     JsonBody(body): JsonBody<NewResource>,
 ) -> ApiResult<AcceptedResponse> {
     let wait = query.seconds()?;
-    let values =
-        body.properties.as_ref().map(|properties| common_properties::parse(Kind::Resource, properties)).transpose()?;
+    let values = body
+        .properties
+        .as_ref()
+        .map(|properties| common_properties::parse(Kind::Resource, properties))
+        .transpose()?;
     let id = new_id();
     let (group, type_name) = (GroupRef::Name(body.group), TypeRef::Name(body.resource_type));
     let separate_monitor = body.separate_monitor;
-    let create = Operation::CreateResource { id, group, name: body.name, type_name, separate_monitor };
+    let create =
+        Operation::CreateResource { id, group, name: body.name, type_name, separate_monitor };
     let object = Object::Resource(id);
     api.submit(batch_with_properties(Some(create), object.clone(), values)).await?;
     let note = match body.parameters.filter(|properties| !properties.is_empty()) {
         None => None,
-        Some(properties) => match private_properties::set(&api, &object, &properties, Hop::first()).await {
-            Ok(note) => note,
-            Err(error) => return Err(roll_back_create(&api, id, error).await),
-        },
+        Some(properties) => {
+            match private_properties::set(&api, &object, &properties, Hop::first()).await {
+                Ok(note) => note,
+                Err(error) => return Err(roll_back_create(&api, id, error).await),
+            }
+        }
     };
     let mut accepted = api.wait_settled(ChangeTarget::Resource(id), wait).await;
     accepted.id = Some(id.to_string());
@@ -281,12 +358,16 @@ pub(super) async fn roll_back_create(api: &Api, id: Guid, cause: ApiError) -> Ap
     match (api.submit([Operation::DeleteResource { resource: id.into() }]).await, cause.outcome) {
         (Ok(_), Outcome::Refused) => cause,
         (Ok(_), Outcome::Unknown) => {
-            let text = format!("{} The resource was deleted again, so nothing was changed.", cause.refusal.message);
+            let text = format!(
+                "{} The resource was deleted again, so nothing was changed.",
+                cause.refusal.message
+            );
             Refusal::new(win32::ERROR_RESOURCE_NOT_AVAILABLE, text).into()
         }
         (Err(delete_error), _) => {
             let text = format!(
-                "The resource was created, its private properties were not set ({}), and it could not be deleted again ({delete_error}).",
+                "The resource was created, its private properties were not set ({}), and it could \
+                 not be deleted again ({delete_error}).",
                 cause.refusal.message
             );
             RequestError::unknown(text).into()
@@ -304,9 +385,13 @@ async fn change_checkpoint(
     control: u32,
 ) -> ApiResult<AcceptedResponse> {
     let wait = query.seconds()?;
-    let id = api.read_state(|context| lookup::resource(context.state, &name).map(|resource| resource.id)).await??;
+    let id = api
+        .read_state(|context| lookup::resource(context.state, &name).map(|resource| resource.id))
+        .await??;
     match api.control(&Object::Resource(id), control, wide::to_bytes(&key), hop).await?.code {
-        win32::ERROR_SUCCESS => Ok(AcceptedResponse(api.wait_settled(ChangeTarget::Resource(id), wait).await)),
+        win32::ERROR_SUCCESS => {
+            Ok(AcceptedResponse(api.wait_settled(ChangeTarget::Resource(id), wait).await))
+        }
         error_code => {
             let text = match error_code {
                 win32::ERROR_FILE_NOT_FOUND => {
@@ -314,7 +399,8 @@ async fn change_checkpoint(
                 }
                 win32::ERROR_INVALID_PARAMETER => {
                     format!(
-                        "'{key}' is not a valid key: write it without a backslash at either end, like Software\\App."
+                        "'{key}' is not a valid key: write it without a backslash at either end, \
+                         like Software\\App."
                     )
                 }
                 other => format!("The checkpoint of '{key}' was refused ({}).", code_name(other)),

@@ -1,6 +1,7 @@
 //! `/roles`: a group with its resources as one draft, for the dashboard's editor.
 //!
-//! `wolfden-config` turns a draft into commands. This module carries them out one by one, as their own routes would.
+//! `wolfden-config` turns a draft into commands. This module carries them out one by one, as their
+//! own routes would.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,9 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_config::role::plan_role;
 use wolfden_view::lookup;
-use wolfden_view::role::{PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView};
+use wolfden_view::role::{
+    PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView,
+};
 
 use super::commands;
 use crate::http::large_responses;
@@ -21,12 +24,16 @@ use crate::rest::route::{Consistency, Method, Route, get_route, route};
 use crate::rest::{Api, private_properties};
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
-    let apply_summary = "Creates or changes a group and its resources to match a draft; dry_run=true only plans";
-    let table_summary = "The properties that can be set on resources of a type, with units, choices and help";
+    let apply_summary =
+        "Creates or changes a group and its resources to match a draft; dry_run=true only plans";
+    let table_summary =
+        "The properties that can be set on resources of a type, with units, choices and help";
     vec![
-        get_route("/role-form", "The resource types and group properties available to a role", |context, []| {
-            Ok(RoleFormView::new(context.state))
-        }),
+        get_route(
+            "/role-form",
+            "The resource types and group properties available to a role",
+            |context, []| Ok(RoleFormView::new(context.state)),
+        ),
         get_route("/roles/{group}", "A group and its resources as a draft", |context, [name]| {
             lookup::group(context.state, name).map(|group| RoleDraft::new(context.state, group))
         }),
@@ -34,8 +41,14 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             .with_body::<RoleChange>()
             .with_response::<RolePlanView>()
             .with_query(&["dry_run"]),
-        route(Method::Get, "/resource-types/{type}/property-table", table_summary, Consistency::Preferred, show_table)
-            .with_response::<PropertyTableView>(),
+        route(
+            Method::Get,
+            "/resource-types/{type}/property-table",
+            table_summary,
+            Consistency::Preferred,
+            show_table,
+        )
+        .with_response::<PropertyTableView>(),
     ]
 }
 
@@ -58,7 +71,8 @@ async fn apply(
     QueryParams(query): QueryParams<ApplyQuery>,
     JsonBody(change): JsonBody<RoleChange>,
 ) -> ApiResult<Json<RolePlanView>> {
-    let types: BTreeSet<String> = change.draft.resources.iter().map(|each| each.resource_type.clone()).collect();
+    let types: BTreeSet<String> =
+        change.draft.resources.iter().map(|each| each.resource_type.clone()).collect();
     let mut tables = PropertyTables::new();
     for name in types {
         // The plan reports a type that does not exist.
@@ -72,7 +86,9 @@ async fn apply(
         let _permit = permit;
         plan_role(&state, &change, &tables)
     });
-    let failed = |_| Refusal::new(win32::ERROR_INVALID_DATA, "The draft could not be compared with the cluster.");
+    let failed = |_| {
+        Refusal::new(win32::ERROR_INVALID_DATA, "The draft could not be compared with the cluster.")
+    };
     let mut plan = planned.await.map_err(failed)??;
     let mut notes = Vec::new();
     while !query.dry_run && plan.problems.is_empty() && notes.len() < plan.steps.len() {

@@ -1,5 +1,6 @@
-//! `/cluster/secret`: rotates the secret of a running cluster (`wolfden_node::security::secret_rotation` lists the steps and why they can
-//! be interrupted safely).
+//! `/cluster/secret`: rotates the secret of a running cluster
+//! (`wolfden_node::security::secret_rotation` lists the steps and why they can be interrupted
+//! safely).
 //!
 //! `POST` is for users; nodes use `PUT` to distribute the next secret.
 
@@ -51,13 +52,19 @@ pub(in crate::rest) struct SealedSecret {
 }
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
-    let rotate_summary = "Rotates the secret of a multi-machine cluster, so that evicted machines, old tokens and old backups are \
-         rejected";
+    let rotate_summary = "Rotates the secret of a multi-machine cluster, so that evicted machines, \
+        old tokens and old backups are rejected";
     let receive_summary = "Delivers the next cluster secret to this node; sent only by other nodes";
     vec![
-        route(Method::Post, "/cluster/secret", rotate_summary, Consistency::Required, rotate_secret)
-            .with_body::<Rotation>()
-            .with_response::<RotationView>(),
+        route(
+            Method::Post,
+            "/cluster/secret",
+            rotate_summary,
+            Consistency::Required,
+            rotate_secret,
+        )
+        .with_body::<Rotation>()
+        .with_response::<RotationView>(),
         route(Method::Put, "/cluster/secret", receive_summary, Consistency::Local, receive_secret)
             .with_body::<SealedSecret>()
             .with_response::<Empty>(),
@@ -88,41 +95,56 @@ async fn rotate_secret(
     let old_token = auth.token();
     let mut endpoints = api.backend.peers().into_values().filter_map(|peer| peer.api_address);
     if !endpoints.any(|address| address.starts_with(tls::SCHEME)) {
-        let text = "All nodes of this cluster run on one machine, where folder permissions protect the secret. Only \
-                    a cluster on several machines can rotate it.";
+        let text = "All nodes of this cluster run on one machine, where folder permissions protect \
+            the secret. Only a cluster on several machines can rotate it.";
         return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into());
     }
     let current_members = members(&api).await?;
     if let Some(leaving) = current_members.iter().find(|member| member.is_leaving) {
         let name = &leaving.name;
         let text = format!(
-            "'{name}' is being evicted and is still releasing its groups. Try again when `cluster node list` no \
-             longer shows it, so that it does not receive the new secret."
+            "'{name}' is being evicted and is still releasing its groups. Try again when `cluster \
+             node list` no longer shows it, so that it does not receive the new secret."
         );
-        return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).with_fact("Node", name).into());
+        return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text)
+            .with_fact("Node", name)
+            .into());
     }
-    let down: Vec<String> =
-        current_members.into_iter().filter(|member| !member.is_up).map(|member| member.name).collect();
+    let down: Vec<String> = current_members
+        .into_iter()
+        .filter(|member| !member.is_up)
+        .map(|member| member.name)
+        .collect();
     if !down.is_empty() && !leave_out {
         let down = down.join(", ");
         let text = format!(
-            "Not up: {down}. A node that is down does not receive the new secret, and would have to join again \
-             afterwards. Start it first, or evict it if it is permanently lost. To continue without it: `cluster \
-             rotate-secret --leave-out`."
+            "Not up: {down}. A node that is down does not receive the new secret, and would have \
+             to join again afterwards. Start it first, or evict it if it is permanently lost. To \
+             continue without it: `cluster rotate-secret --leave-out`."
         );
-        return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text).with_fact("Nodes", down).into());
+        return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text)
+            .with_fact("Nodes", down)
+            .into());
     }
 
     authorization::outlive_rotation();
     let next = Secret::generate();
     match api.submit([Operation::Registry { batch: secret_rotation::announce(&next) }]).await {
-        Err(RequestError::Refused(refusal)) if refusal == authorization::rotated() => return Err(superseded().into()),
+        Err(RequestError::Refused(refusal)) if refusal == authorization::rotated() => {
+            return Err(superseded().into());
+        }
         result => result?,
     };
-    let distribution =
-        Distribution { api: &api, uri: &uri, next: &next, sealed: api.backend.seal_secret(&next), leave_out };
+    let distribution = Distribution {
+        api: &api,
+        uri: &uri,
+        next: &next,
+        sealed: api.backend.seal_secret(&next),
+        leave_out,
+    };
     let recipients = distribution.send_to_all().await?;
-    // Read-only tokens name the old certificate authority, and an evicted machine may have seen them.
+    // Read-only tokens name the old certificate authority, and an evicted machine may have seen
+    // them.
     let batch = secret_rotation::activate(&next).delete_tree(READ_ONLY_TOKENS_KEY);
     let activated = api.submit([Operation::Registry { batch }]).await;
     if matches!(activated, Err(RequestError::Refused(_))) {
@@ -133,10 +155,15 @@ async fn rotate_secret(
     // The rotation is committed; the rest only collects status for the response.
     let deadline = Instant::now() + SWITCH_TIMEOUT;
     let mut tokens = auth.tokens();
-    let _ = tokio::time::timeout_at(deadline, tokens.wait_for(|token| token.text != old_token)).await;
-    let others = members(&api).await?.into_iter().filter(|member| member.id != api.backend.node_info().node);
-    let (received, left_out): (Vec<Member>, Vec<Member>) = others.partition(|member| recipients.contains(&member.id));
-    let behind = join_all(received.into_iter().map(|member| distribution.name_if_behind(member, deadline))).await;
+    let _ =
+        tokio::time::timeout_at(deadline, tokens.wait_for(|token| token.text != old_token)).await;
+    let others =
+        members(&api).await?.into_iter().filter(|member| member.id != api.backend.node_info().node);
+    let (received, left_out): (Vec<Member>, Vec<Member>) =
+        others.partition(|member| recipients.contains(&member.id));
+    let behind =
+        join_all(received.into_iter().map(|member| distribution.name_if_behind(member, deadline)))
+            .await;
     Ok(Json(RotationView {
         // Not the current token, which may already be that of a later rotation by somebody else.
         token: Token::derived_text(&next),
@@ -147,9 +174,9 @@ async fn rotate_secret(
 
 /// The refusal for the loser of two rotations at once.
 fn superseded() -> Refusal {
-    let text = "Another rotation of the secret started at the same time and superseded this one. Run `cluster token` on a \
-         node to get the valid token. If you do not know who started the other rotation, run `cluster rotate-secret` \
-         there again.";
+    let text = "Another rotation of the secret started at the same time and superseded this one. \
+        Run `cluster token` on a node to get the valid token. If you do not know who started the \
+        other rotation, run `cluster rotate-secret` there again.";
     Refusal::new(win32::ERROR_BUSY, text)
 }
 
@@ -187,7 +214,8 @@ struct Distribution<'a> {
 }
 
 impl Distribution<'_> {
-    /// Sends the secret to every member, including those that come up meanwhile. Returns the ids of those that have it.
+    /// Sends the secret to every member, including those that come up meanwhile. Returns the ids of
+    /// those that have it.
     async fn send_to_all(&self) -> ApiResult<BTreeSet<NodeId>> {
         let deadline = Instant::now() + DISTRIBUTION_TIMEOUT;
         let mut recipients = BTreeSet::new();
@@ -197,9 +225,10 @@ impl Distribution<'_> {
                 .into_iter()
                 .filter(|member| !recipients.contains(&member.id) && !member.is_leaving);
             let missing = missing.filter(|member| member.is_up || !self.leave_out);
-            let results =
-                join_all(missing.map(|member| async move { (member.id, self.send_to(member.id).await, member.name) }))
-                    .await;
+            let results = join_all(missing.map(|member| async move {
+                (member.id, self.send_to(member.id).await, member.name)
+            }))
+            .await;
             if results.is_empty() {
                 return Ok(recipients);
             }
@@ -214,17 +243,21 @@ impl Distribution<'_> {
             self.check_not_superseded().await?;
             if Instant::now() >= deadline {
                 let text = format!(
-                    "'{name}' did not take the new secret: {reason} The cluster keeps its current secret. Repair the \
-                     node, or stop it and add --leave-out, and try again."
+                    "'{name}' did not take the new secret: {reason} The cluster keeps its current \
+                     secret. Repair the node, or stop it and add --leave-out, and try again."
                 );
-                return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).with_fact("Node", name).into());
+                return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text)
+                    .with_fact("Node", name)
+                    .into());
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 
     async fn check_not_superseded(&self) -> ApiResult<()> {
-        let is_announced = self.api.read_state(|context| secret_rotation::is_announced(&context.state.hive, self.next));
+        let is_announced = self
+            .api
+            .read_state(|context| secret_rotation::is_announced(&context.state.hive, self.next));
         if is_announced.await? { Ok(()) } else { Err(superseded().into()) }
     }
 
@@ -234,7 +267,13 @@ impl Distribution<'_> {
             return Ok(self.api.backend.store_next_secret(self.sealed.clone()).await?);
         }
         let body = json!(SealedSecret { sealed: BASE64.encode(&self.sealed) });
-        let request = PeerRequest { to, hop: Hop::first(), method: Verb::PUT, uri: self.uri, body: Some(&body) };
+        let request = PeerRequest {
+            to,
+            hop: Hop::first(),
+            method: Verb::PUT,
+            uri: self.uri,
+            body: Some(&body),
+        };
         match tokio::time::timeout(MEMBER_TIMEOUT, self.api.forward_json(request)).await {
             Ok(response) => response.map(drop),
             Err(_) => {
@@ -244,8 +283,8 @@ impl Distribution<'_> {
         }
     }
 
-    /// The node's name, if it has not switched to the new secret by `deadline`. This node now only talks to nodes that
-    /// have, so any response counts.
+    /// The node's name, if it has not switched to the new secret by `deadline`. This node now only
+    /// talks to nodes that have, so any response counts.
     async fn name_if_behind(&self, node: Member, deadline: Instant) -> Option<String> {
         while self.send_to(node.id).await.is_err() {
             if Instant::now() >= deadline {

@@ -1,5 +1,6 @@
-//! `/simulations/state`: the replicated state with the faults in force and the times of resources, for a simulation that
-//! continues this cluster. The responding node asks the others for what only they know.
+//! `/simulations/state`: the replicated state with the faults in force and the times of resources,
+//! for a simulation that continues this cluster. The responding node asks the others for what only
+//! they know.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,8 +38,12 @@ pub(in crate::rest) async fn show(
 ) -> ApiResult<Response> {
     let NodeSnapshot { state, status } = api.backend.snapshot().await?;
     let (node_info, peers) = (api.backend.node_info(), api.backend.peers());
-    let context = ViewContext { state: &state, local: &status, node_info: &node_info, peers: &peers };
-    let measured = measure_calls(&state, notices_after(&*api.backend, None).iter().map(|(_, notice)| &**notice));
+    let context =
+        ViewContext { state: &state, local: &status, node_info: &node_info, peers: &peers };
+    let measured = measure_calls(
+        &state,
+        notices_after(&*api.backend, None).iter().map(|(_, notice)| &**notice),
+    );
     let mut own = NodeReport::new(context);
     for resource in state.resources.values() {
         let name = &resource.config.name;
@@ -64,36 +69,64 @@ pub(in crate::rest) async fn show(
     Ok(bytes_response("application/json", large_responses::build(estimated_bytes, write).await?))
 }
 
-/// The reports of the other nodes that answer. A lab tells the rest about nodes that are not heard, so it does not wait
-/// for those.
-async fn peer_reports(api: &Api, context: ViewContext<'_>, own: &NodeReport) -> BTreeMap<String, NodeReport> {
-    let uri: Uri = format!("{PREFIX}/simulations/state?consistent=false").parse().expect("it is a valid address");
+/// The reports of the other nodes that answer. A lab tells the rest about nodes that are not heard,
+/// so it does not wait for those.
+async fn peer_reports(
+    api: &Api,
+    context: ViewContext<'_>,
+    own: &NodeReport,
+) -> BTreeMap<String, NodeReport> {
+    let uri: Uri = format!("{PREFIX}/simulations/state?consistent=false")
+        .parse()
+        .expect("it is a valid address");
     let is_asked = |node: &&Node| {
         let is_expected = node.state == NodeState::Up && own.hears.contains(&node.config.name);
         node.id != context.node_info.node && (is_expected || !context.node_info.lab)
     };
     let mut requests = Vec::new();
-    for node in context.state.nodes.values().filter(is_asked).filter(|node| context.peers.contains_key(&node.id)) {
+    for node in context
+        .state
+        .nodes
+        .values()
+        .filter(is_asked)
+        .filter(|node| context.peers.contains_key(&node.id))
+    {
         let name = node.config.name.clone();
-        let request = PeerRequest { to: node.id, hop: Hop::first(), method: Method::GET, uri: &uri, body: None };
+        let request = PeerRequest {
+            to: node.id,
+            hop: Hop::first(),
+            method: Method::GET,
+            uri: &uri,
+            body: None,
+        };
         requests.push(async move {
-            let response = tokio::time::timeout(PEER_TIMEOUT, api.forward_json(request)).await.ok()?.ok()?;
+            let response =
+                tokio::time::timeout(PEER_TIMEOUT, api.forward_json(request)).await.ok()?.ok()?;
             Some((name, serde_json::from_value::<NodeReport>(response).ok()?))
         });
     }
     join_all(requests).await.into_iter().flatten().collect()
 }
 
-/// How long the last successful Online in a trace took, until it returned or reported that the resource is online.
+/// How long the last successful Online in a trace took, until it returned or reported that the
+/// resource is online.
 fn traced_online_ms(records: &[StoredRecord]) -> Option<u64> {
     let (mut called_us, mut duration_us) = (None, None);
-    for StoredRecord { record, .. } in records.iter().filter(|stored| stored.record.name == "Online") {
+    for StoredRecord { record, .. } in
+        records.iter().filter(|stored| stored.record.name == "Online")
+    {
         if record.kind == TraceKind::EntryPoint {
             called_us = Some(record.start_us);
-            let success = record.outcome.as_ref().filter(|outcome| outcome.code == Some(win32::ERROR_SUCCESS));
+            let success = record
+                .outcome
+                .as_ref()
+                .filter(|outcome| outcome.code == Some(win32::ERROR_SUCCESS));
             duration_us = success.map(|outcome| outcome.duration_us).or(duration_us);
         } else if record.kind == TraceKind::Status {
-            duration_us = called_us.take().map(|called_us| record.start_us.saturating_sub(called_us)).or(duration_us);
+            duration_us = called_us
+                .take()
+                .map(|called_us| record.start_us.saturating_sub(called_us))
+                .or(duration_us);
         }
     }
     duration_us.map(|us| us / 1_000)

@@ -1,7 +1,7 @@
 //! `/resources/{resource}/trace/source`: the source code around a warning or a finding.
 //!
-//! A node reads a file only at a location that its own trace of the resource has. The request is a POST, so that a
-//! read-only token cannot make it.
+//! A node reads a file only at a location that its own trace of the resource has. The request is a
+//! POST, so that a read-only token cannot make it.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -31,9 +31,15 @@ const MAX_FILE_BYTES: u64 = 4 << 20;
 pub(in crate::rest) fn routes() -> Vec<Route> {
     let summary = "The lines of source code around a location in the resource's trace";
     vec![
-        route(Method::Post, "/resources/{resource}/trace/source", summary, Consistency::Local, show)
-            .with_body::<SourceRequest>()
-            .with_response::<SourceView>(),
+        route(
+            Method::Post,
+            "/resources/{resource}/trace/source",
+            summary,
+            Consistency::Local,
+            show,
+        )
+        .with_body::<SourceRequest>()
+        .with_response::<SourceView>(),
     ]
 }
 
@@ -45,18 +51,31 @@ async fn show(
     JsonBody(body): JsonBody<SourceRequest>,
 ) -> ApiResult<Response> {
     let resource = api.resource_of_request(&name, hop).await?;
-    let node = api.read_state(|context| lookup::node(context.state, &body.node).map(|node| node.id)).await??;
+    let node = api
+        .read_state(|context| lookup::node(context.state, &body.node).map(|node| node.id))
+        .await??;
     if node != api.backend.node_info().node {
-        let (uri, body) = (resource_uri(resource, "trace/source"), serde_json::to_value(&body).ok());
-        let request = PeerRequest { to: node, hop, method: http::Method::POST, uri: &uri, body: body.as_ref() };
+        let (uri, body) =
+            (resource_uri(resource, "trace/source"), serde_json::to_value(&body).ok());
+        let request = PeerRequest {
+            to: node,
+            hop,
+            method: http::Method::POST,
+            uri: &uri,
+            body: body.as_ref(),
+        };
         return api.forward(request).await;
     }
     let SourceRequest { node, location } = body;
     let (records, _) = api.backend.trace(resource, 0);
     if !records.iter().any(|stored| stored.record.location.as_ref() == Some(&location)) {
-        let text =
-            format!("The trace on {node} has no record at '{location}'. Use the Location of a record in the trace.");
-        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Location", location).into());
+        let text = format!(
+            "The trace on {node} has no record at '{location}'. Use the Location of a record in \
+             the trace."
+        );
+        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
+            .with_fact("Location", location)
+            .into());
     }
     let listing = tokio::task::spawn_blocking(move || read_listing(&location)).await;
     let failed = |_| Refusal::new(win32::ERROR_INVALID_DATA, "The source file could not be read.");
@@ -65,17 +84,24 @@ async fn show(
 
 fn read_listing(location: &str) -> Result<SourceView, Refusal> {
     let not_found = |text: String| Refusal::new(win32::ERROR_FILE_NOT_FOUND, text);
-    let parsed = location.rsplit_once(':').and_then(|(path, line)| Some((path, line.parse::<usize>().ok()?)));
+    let parsed = location
+        .rsplit_once(':')
+        .and_then(|(path, line)| Some((path, line.parse::<usize>().ok()?)));
     let Some((path, line @ 1..)) = parsed else {
-        return Err(not_found(format!("{location} has no source line. Build the library with debug information.")));
+        return Err(not_found(format!(
+            "{location} has no source line. Build the library with debug information."
+        )));
     };
-    let text =
-        read_file(path).map_err(|error| not_found(format!("{path} cannot be read on this machine: {error}.")))?;
+    let text = read_file(path)
+        .map_err(|error| not_found(format!("{path} cannot be read on this machine: {error}.")))?;
     let first_line = line.saturating_sub(CONTEXT_LINES).max(1);
     let around = text.lines().take(line.saturating_add(CONTEXT_LINES)).skip(first_line - 1);
-    let lines: Vec<String> = around.map(|text| text.chars().take(MAX_LINE_CHARS).collect()).collect();
+    let lines: Vec<String> =
+        around.map(|text| text.chars().take(MAX_LINE_CHARS).collect()).collect();
     if first_line + lines.len() <= line {
-        return Err(not_found(format!("{path} has no line {line} any more. Build and reload the library.")));
+        return Err(not_found(format!(
+            "{path} has no line {line} any more. Build and reload the library."
+        )));
     }
     Ok(SourceView { line, first_line, lines })
 }
@@ -100,9 +126,14 @@ mod tests {
         let (folder, path) = (folder.path().display(), folder.path().join("box.c"));
         fs::write(&path, "a\nb\r\nc\nd\ne\nf\n").expect("a file");
         let at = |line: &str| read_listing(&format!("{}:{line}", path.display()));
-        for (line, first_line, expected) in [("1", 1, "abcd"), ("4", 1, "abcdef"), ("6", 3, "cdef")] {
+        for (line, first_line, expected) in [("1", 1, "abcd"), ("4", 1, "abcdef"), ("6", 3, "cdef")]
+        {
             let listing = at(line).expect("a listing");
-            assert_eq!((listing.first_line, listing.lines.concat().as_str()), (first_line, expected), "line {line}");
+            assert_eq!(
+                (listing.first_line, listing.lines.concat().as_str()),
+                (first_line, expected),
+                "line {line}"
+            );
         }
         for (result, reason) in [
             (at("7"), "has no line 7"),
@@ -111,7 +142,10 @@ mod tests {
             (read_listing(&format!("{folder}:1")), "not a file"),
             (read_listing(&format!("{folder}/gone.c:1")), "cannot be read"),
         ] {
-            assert!(result.as_ref().is_err_and(|refusal| refusal.message.contains(reason)), "{result:?}");
+            assert!(
+                result.as_ref().is_err_and(|refusal| refusal.message.contains(reason)),
+                "{result:?}"
+            );
         }
     }
 }

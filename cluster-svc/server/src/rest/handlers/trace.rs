@@ -1,8 +1,8 @@
 //! `/resources/{resource}/trace`: what a resource's code has done, merged from all nodes.
 //!
-//! Each node keeps its own records. The responding node asks the others and adds the cluster's events about the
-//! resource; for a stream it does so again and again. A cursor holds the position of every node, so a client can go on
-//! at any of them.
+//! Each node keeps its own records. The responding node asks the others and adds the cluster's
+//! events about the resource; for a stream it does so again and again. A cursor holds the position
+//! of every node, so a client can go on at any of them.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -43,19 +43,28 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often a stream looks for new records.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// After this long without news a stream sends an event without records, so that both sides detect a dead connection.
+/// After this long without news a stream sends an event without records, so that both sides detect
+/// a dead connection.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
-    let summary = "The resource's call trace from every reachable node; format=perfetto returns a Perfetto file";
-    let stream_summary = "Server-sent events: trace (TraceView), first with existing records and then with new records";
+    let summary = "The resource's call trace from every reachable node; format=perfetto returns a \
+        Perfetto file";
+    let stream_summary = "Server-sent events: trace (TraceView), first with existing records and \
+        then with new records";
     vec![
         route(Method::Get, "/resources/{resource}/trace", summary, Consistency::Local, show)
             .with_response::<TraceView>()
             .with_query(&["after", "format"]),
-        route(Method::Get, "/resources/{resource}/trace/stream", stream_summary, Consistency::Local, subscribe)
-            .with_response_schema(BodySchema::Stream)
-            .with_query(&["after"]),
+        route(
+            Method::Get,
+            "/resources/{resource}/trace/stream",
+            stream_summary,
+            Consistency::Local,
+            subscribe,
+        )
+        .with_response_schema(BodySchema::Stream)
+        .with_query(&["after"]),
     ]
 }
 
@@ -99,7 +108,8 @@ async fn show(
     })
 }
 
-/// The stream ends when this node stops, or when the resource has been deleted and nothing more happens.
+/// The stream ends when this node stops, or when the resource has been deleted and nothing more
+/// happens.
 async fn subscribe(
     State(api): State<Api>,
     PathParams(name): PathParams<String>,
@@ -107,7 +117,8 @@ async fn subscribe(
     headers: HeaderMap,
 ) -> ApiResult<Response> {
     let last_event_id = headers.get("last-event-id").and_then(|value| value.to_str().ok());
-    let mut cursor: TraceCursor = last_event_id.or(query.after.as_deref()).unwrap_or_default().parse()?;
+    let mut cursor: TraceCursor =
+        last_event_id.or(query.after.as_deref()).unwrap_or_default().parse()?;
     let resource = api.resource_of_request(&name, Hop::first()).await?;
     let first = read(&api, resource, &mut cursor, Hop::first()).await?;
     let later = stream::unfold((api, cursor), move |(api, mut cursor)| async move {
@@ -119,15 +130,19 @@ async fn subscribe(
                 return Some((view, (api, cursor)));
             }
             if Instant::now() >= keep_alive_at {
-                let exists = api.read_state(|context| context.state.resources.contains_key(&resource)).await.ok()?;
+                let exists = api
+                    .read_state(|context| context.state.resources.contains_key(&resource))
+                    .await
+                    .ok()?;
                 return exists.then_some((view, (api, cursor)));
             }
         }
     });
-    let events = stream::iter([first])
-        .chain(later)
-        .map(|view| Ok::<Bytes, Infallible>(encode_event("trace", Some(&view.cursor), &view).into()));
-    let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-cache")];
+    let events = stream::iter([first]).chain(later).map(|view| {
+        Ok::<Bytes, Infallible>(encode_event("trace", Some(&view.cursor), &view).into())
+    });
+    let headers =
+        [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-cache")];
     Ok((headers, Body::from_stream(events)).into_response())
 }
 
@@ -136,30 +151,41 @@ impl Api {
     pub(super) async fn resource_of_request(&self, name: &str, hop: Hop) -> ApiResult<Guid> {
         match name.parse() {
             Ok(id) if hop.is_forwarded() => Ok(id),
-            Ok(_) | Err(_) => {
-                Ok(self.read_state(|context| lookup::resource(context.state, name).map(|r| r.id)).await??)
-            }
+            Ok(_) | Err(_) => Ok(self
+                .read_state(|context| lookup::resource(context.state, name).map(|r| r.id))
+                .await??),
         }
     }
 }
 
-/// The address of something below a resource, for a request to another node. `rest` needs no escaping.
+/// The address of something below a resource, for a request to another node. `rest` needs no
+/// escaping.
 pub(super) fn resource_uri(resource: Guid, rest: &str) -> Uri {
-    format!("{PREFIX}/resources/{resource}/{rest}").parse().expect("ids and numbers are valid in an address")
+    format!("{PREFIX}/resources/{resource}/{rest}")
+        .parse()
+        .expect("ids and numbers are valid in an address")
 }
 
 /// What is new since `cursor`, which is advanced. For another node, only this one's records.
-async fn read(api: &Api, resource: Guid, cursor: &mut TraceCursor, hop: Hop) -> ApiResult<TraceView> {
+async fn read(
+    api: &Api,
+    resource: Guid,
+    cursor: &mut TraceCursor,
+    hop: Hop,
+) -> ApiResult<TraceView> {
     let (this_node, state) = (api.backend.node_info(), api.backend.snapshot().await?.state);
     let mut view = TraceView::default();
     if hop.is_forwarded() {
         cursor.revisions.retain(|node, _| *node == this_node.node);
     } else {
         let name = state.resources.get(&resource).map_or("", |resource| &resource.config.name);
-        // Before the nodes are asked: an event should not come earlier than the calls that led to it.
+        // Before the nodes are asked: an event should not come earlier than the calls that led to
+        // it.
         view.records = new_events(api, name, cursor);
         let uri = resource_uri(resource, &format!("trace?after={cursor}"));
-        for (node, response) in api.query_peers::<TraceView>(hop, http::Method::GET, &uri, PEER_TIMEOUT).await? {
+        for (node, response) in
+            api.query_peers::<TraceView>(hop, http::Method::GET, &uri, PEER_TIMEOUT).await?
+        {
             match response {
                 Some(response) => {
                     cursor.revisions.extend(response.cursor.parse::<TraceCursor>()?.revisions);
@@ -169,9 +195,11 @@ async fn read(api: &Api, resource: Guid, cursor: &mut TraceCursor, hop: Hop) -> 
             }
         }
     }
-    let (records, revision) = api.backend.trace(resource, cursor.revisions.get(&this_node.node).copied().unwrap_or(0));
+    let (records, revision) =
+        api.backend.trace(resource, cursor.revisions.get(&this_node.node).copied().unwrap_or(0));
     cursor.revisions.insert(this_node.node, revision);
-    view.records.extend(records.into_iter().map(|stored| record_view(&state, &this_node.name, stored)));
+    view.records
+        .extend(records.into_iter().map(|stored| record_view(&state, &this_node.name, stored)));
     view.records.sort_by_key(|record| record.start_us);
     view.cursor = cursor.to_string();
     Ok(view)
@@ -181,7 +209,10 @@ async fn read(api: &Api, resource: Guid, cursor: &mut TraceCursor, hop: Hop) -> 
 fn new_events(api: &Api, resource: &str, cursor: &mut TraceCursor) -> Vec<TraceRecordView> {
     let mut records = Vec::new();
     for (_, notice) in notices_after(&*api.backend, cursor.last_event) {
-        let Some(position) = notice.position.map(Cursor).filter(|at| Some(*at) > cursor.last_event) else { continue };
+        let Some(position) = notice.position.map(Cursor).filter(|at| Some(*at) > cursor.last_event)
+        else {
+            continue;
+        };
         cursor.last_event = Some(position);
         let subject = notice.subject.as_ref().map(subject_parts);
         if subject.is_some_and(|(kind, name)| kind == "Resource" && same(name, resource)) {
@@ -231,7 +262,11 @@ fn record_view(state: &ClusterState, node: &str, stored: StoredRecord) -> TraceR
         parent: record.parent.map(id),
         kind,
         name: record.name,
-        detail: if kind == TraceRecordKind::ApiCall { with_object_names(state, &record.detail) } else { record.detail },
+        detail: if kind == TraceRecordKind::ApiCall {
+            with_object_names(state, &record.detail)
+        } else {
+            record.detail
+        },
         node: Some(node.to_owned()),
         process_id: Some(process_id),
         thread_id: Some(record.thread),
@@ -252,13 +287,18 @@ fn with_object_names(state: &ClusterState, arguments: &str) -> String {
         let resource = state.resources.get(&id).map(|resource| resource.config.name.as_str());
         resource.or_else(|| state.groups.get(&id).map(|group| group.config.name.as_str()))
     };
-    arguments.split(", ").map(|argument| name_of(argument).unwrap_or(argument)).collect::<Vec<_>>().join(", ")
+    arguments
+        .split(", ")
+        .map(|argument| name_of(argument).unwrap_or(argument))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 impl fmt::Display for TraceCursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nodes = self.revisions.iter().map(|(node, revision)| format!("{}:{revision}", node.0));
-        let parts: Vec<String> = nodes.chain(self.last_event.map(|position| format!("events:{position}"))).collect();
+        let parts: Vec<String> =
+            nodes.chain(self.last_event.map(|position| format!("events:{position}"))).collect();
         f.write_str(&parts.join(","))
     }
 }
@@ -271,14 +311,18 @@ impl FromStr for TraceCursor {
         let mut read_part = |part: &str| {
             match part.split_once(':')? {
                 ("events", position) => cursor.last_event = Some(position.parse().ok()?),
-                (node, revision) => cursor.revisions.extend([(NodeId(node.parse().ok()?), revision.parse().ok()?)]),
+                (node, revision) => {
+                    cursor.revisions.extend([(NodeId(node.parse().ok()?), revision.parse().ok()?)])
+                }
             }
             Some(())
         };
         if text.split(',').filter(|part| !part.is_empty()).all(|part| read_part(part).is_some()) {
             return Ok(cursor);
         }
-        let message = format!("'{text}' is not a position in a trace. Use the Cursor of an earlier response.");
+        let message = format!(
+            "'{text}' is not a position in a trace. Use the Cursor of an earlier response."
+        );
         Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, message).with_fact("After", text))
     }
 }

@@ -38,9 +38,12 @@ impl Type {
 /// The complete OpenAPI document.
 fn document() -> Value {
     let mut paths: BTreeMap<String, Value> = BTreeMap::new();
-    // Types that no route names: the response to a change, the error body, and the payload of the stream.
+    // Types that no route names: the response to a change, the error body, and the payload of the
+    // stream.
     let mut types = vec![Type::of::<Accepted>(), Type::of::<RefusalBody>(), Type::of::<Snapshot>()];
-    for route in all_routes().into_iter().chain(LabRoute::ALL.iter().map(|route| route.description())) {
+    for route in
+        all_routes().into_iter().chain(LabRoute::ALL.iter().map(|route| route.description()))
+    {
         let path = full_path(&route.path);
         paths.entry(path).or_insert_with(|| json!({}))[route.method.as_str()] = describe(&route);
         types.extend([route.body, route.response].into_iter().filter_map(schema_type));
@@ -53,7 +56,8 @@ fn document() -> Value {
         "openapi": "3.1.0",
         "info": {
             "title": "Wolfden",
-            "description": "The REST API of a cluster node. A lab serves the same API, plus the routes under /lab.",
+            "description": "The REST API of a cluster node. A lab serves the same API, plus the \
+                routes under /lab.",
             "version": env!("CARGO_PKG_VERSION"),
         },
         "paths": paths,
@@ -107,8 +111,10 @@ fn describe(route: &Route) -> Value {
         .chain(consistent)
         .chain(is_change.then_some("wait").filter(|wait| !route.query.contains(wait)));
     let parameter = |name: &str, location: &str| json!({ "name": name, "in": location, "required": location == "path", "schema": parameter_schema(name, location) });
-    let parameters: Vec<Value> =
-        in_path.map(|n| parameter(n, "path")).chain(in_query.map(|n| parameter(n, "query"))).collect();
+    let parameters: Vec<Value> = in_path
+        .map(|n| parameter(n, "path"))
+        .chain(in_query.map(|n| parameter(n, "query")))
+        .collect();
     let (status, description) = if is_change { ("202", "Accepted") } else { ("200", "Answered") };
     let refusal = json!({ "description": "Refused", "content": content("application/json", reference("RefusalBody")) });
     let mut operation = json!({
@@ -123,7 +129,9 @@ fn describe(route: &Route) -> Value {
     // The configuration may be TOML, and the registry `.reg` text.
     let text = json!({ "schema": { "type": "string" } });
     match (route.method, route.path.as_str()) {
-        (Method::Get, "/configuration" | "/registry") => operation["responses"][status]["content"]["text/plain"] = text,
+        (Method::Get, "/configuration" | "/registry") => {
+            operation["responses"][status]["content"]["text/plain"] = text
+        }
         (Method::Put, "/configuration") | (Method::Post, "/registry") => {
             operation["requestBody"]["content"]["text/plain"] = text
         }
@@ -136,8 +144,14 @@ fn describe(route: &Route) -> Value {
 fn parameter_schema(name: &str, location: &str) -> Value {
     match (location, name) {
         ("query", "wait") => json!({ "type": "integer", "minimum": 0, "maximum": MAX_WAIT_S }),
-        ("query", "limit" | "tail" | "count" | "incarnation") => json!({ "type": "integer", "minimum": 0 }),
-        ("query", "consistent" | "dry_run" | "exact" | "force" | "tree" | "history" | "quorum" | "all_names") => {
+        ("query", "limit" | "tail" | "count" | "incarnation") => {
+            json!({ "type": "integer", "minimum": 0 })
+        }
+        (
+            "query",
+            "consistent" | "dry_run" | "exact" | "force" | "tree" | "history" | "quorum"
+            | "all_names",
+        ) => {
             json!({ "type": "boolean" })
         }
         ("query", "log") => json!({ "type": "string", "enum": ["System", "Operational"] }),
@@ -163,9 +177,15 @@ fn content_of(shape: BodySchema) -> Value {
     match shape {
         BodySchema::Empty => json!({}),
         BodySchema::One(ty) | BodySchema::AcceptedAs(ty) => json_of(reference(&(ty.name)())),
-        BodySchema::Optional(ty) => json_of(json!({ "oneOf": [reference(&(ty.name)()), { "type": "null" }] })),
-        BodySchema::List(ty) => json_of(json!({ "type": "array", "items": reference(&(ty.name)()) })),
-        BodySchema::Map(ty) => json_of(json!({ "type": "object", "additionalProperties": reference(&(ty.name)()) })),
+        BodySchema::Optional(ty) => {
+            json_of(json!({ "oneOf": [reference(&(ty.name)()), { "type": "null" }] }))
+        }
+        BodySchema::List(ty) => {
+            json_of(json!({ "type": "array", "items": reference(&(ty.name)()) }))
+        }
+        BodySchema::Map(ty) => {
+            json_of(json!({ "type": "object", "additionalProperties": reference(&(ty.name)()) }))
+        }
         BodySchema::Names => json_of(json!({ "type": "array", "items": { "type": "string" } })),
         BodySchema::AnyObject => json_of(json!({ "type": "object", "additionalProperties": true })),
         BodySchema::Accepted => json_of(reference("Accepted")),
@@ -183,7 +203,10 @@ fn committed_openapi_json_matches_the_routes() {
         std::fs::write(&path, &text).expect("web-ui is writable");
     }
     let committed = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(committed == text, "web-ui/openapi.json is stale: run this test with UPDATE_EXPECT=1, and commit it");
+    assert!(
+        committed == text,
+        "web-ui/openapi.json is stale: run this test with UPDATE_EXPECT=1, and commit it"
+    );
 }
 
 #[test]

@@ -11,7 +11,12 @@ use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 /// A user-defined control code of a resource. The fake library echoes its input.
 const USER_CONTROL: u32 = 0x01A0_0001;
 
-pub(super) async fn expect_accepted(server: &TestServer, method: &str, path: &str, body: Json) -> Json {
+pub(super) async fn expect_accepted(
+    server: &TestServer,
+    method: &str,
+    path: &str,
+    body: Json,
+) -> Json {
     let (status, response) = server.send_json(method, path, body).await;
     assert_eq!(status, 202, "{method} {path}: {response}");
     assert_eq!(response["Accepted"], json!(true));
@@ -24,11 +29,20 @@ fn group_comes_online_moves_and_goes_offline() {
         let fake = FakeBackend::new();
         let server = TestServer::start(&fake).await;
         let online = expect_accepted(&server, "POST", "/groups/WEB/online", Json::Null).await;
-        assert_eq!((&online["Group"]["State"], &online["Pending"]), (&json!("Online"), &json!(false)));
-        let moved = expect_accepted(&server, "POST", "/groups/Web/move?wait=5", json!({ "Node": "N2" })).await;
-        assert_eq!((&moved["Group"]["OwnerNode"], &moved["Group"]["State"]), (&json!("n2"), &json!("Online")));
+        assert_eq!(
+            (&online["Group"]["State"], &online["Pending"]),
+            (&json!("Online"), &json!(false))
+        );
+        let moved =
+            expect_accepted(&server, "POST", "/groups/Web/move?wait=5", json!({ "Node": "N2" }))
+                .await;
+        assert_eq!(
+            (&moved["Group"]["OwnerNode"], &moved["Group"]["State"]),
+            (&json!("n2"), &json!("Online"))
+        );
         assert!(moved["Applied"].as_u64() > online["Applied"].as_u64());
-        let offline = expect_accepted(&server, "POST", "/groups/Web/offline?wait=5", Json::Null).await;
+        let offline =
+            expect_accepted(&server, "POST", "/groups/Web/offline?wait=5", Json::Null).await;
         assert_eq!(offline["Group"]["State"], json!("Offline"));
     });
 }
@@ -39,10 +53,15 @@ fn wait_ends_when_the_object_settles_or_times_out() {
         let fake = FakeBackend::new();
         fake.set_completes_calls(false);
         let server = TestServer::start(&fake).await;
-        let immediate = expect_accepted(&server, "POST", "/resources/Web%20IP/online", Json::Null).await;
-        assert_eq!((&immediate["Pending"], &immediate["Resource"]["State"]), (&json!(true), &json!("OnlinePending")));
+        let immediate =
+            expect_accepted(&server, "POST", "/resources/Web%20IP/online", Json::Null).await;
+        assert_eq!(
+            (&immediate["Pending"], &immediate["Resource"]["State"]),
+            (&json!(true), &json!("OnlinePending"))
+        );
         assert_eq!(immediate.get("TimedOut"), None);
-        let timed_out = expect_accepted(&server, "PATCH", "/resources/Web%20IP?wait=0", Json::Null).await;
+        let timed_out =
+            expect_accepted(&server, "PATCH", "/resources/Web%20IP?wait=0", Json::Null).await;
         assert_eq!((&timed_out["Pending"], &timed_out["TimedOut"]), (&json!(true), &json!(true)));
         // The library completes the call while a client waits.
         let waiting = expect_accepted(&server, "PATCH", "/resources/Web%20IP?wait=30", Json::Null);
@@ -53,7 +72,10 @@ fn wait_ends_when_the_object_settles_or_times_out() {
             fake.set_completes_calls(true);
         };
         let (done, ()) = tokio::join!(waiting, complete_calls);
-        assert_eq!((&done["Pending"], &done["Resource"]["State"]), (&json!(false), &json!("Online")));
+        assert_eq!(
+            (&done["Pending"], &done["Resource"]["State"]),
+            (&json!(false), &json!("Online"))
+        );
     });
 }
 
@@ -67,11 +89,16 @@ fn resource_is_created_with_properties_modified_and_deleted() {
             "Properties": { "RestartThreshold": 5 }, "Parameters": { "CommandLine": "/bin/true", "Port": "8080" }
         });
         let created = expect_accepted(&server, "POST", "/resources", body).await;
-        let note = created["Note"].as_str().expect("a note that the properties take effect at the next start");
+        let note = created["Note"]
+            .as_str()
+            .expect("a note that the properties take effect at the next start");
         assert!(note.contains("5024"), "{note}");
         let id = created["Id"].as_str().expect("an id").to_owned();
         let view = server.get(&format!("/resources/{id}")).await;
-        assert_eq!((&view["Name"], &view["ResourceType"]), (&json!("App"), &json!("Generic Application")));
+        assert_eq!(
+            (&view["Name"], &view["ResourceType"]),
+            (&json!("App"), &json!("Generic Application"))
+        );
         assert_eq!(view["RestartThreshold"], json!(5));
         let parameters = server.get("/resources/App/parameters").await;
         assert_eq!(
@@ -81,8 +108,13 @@ fn resource_is_created_with_properties_modified_and_deleted() {
         let properties = server.get("/resources/App/properties").await;
         assert_eq!(properties["RestartThreshold"]["Value"], json!(5));
         assert_eq!(properties["RestartThreshold"]["Default"], json!(1));
-        expect_accepted(&server, "PATCH", "/resources/App", json!({ "Properties": { "RestartThreshold": null } }))
-            .await;
+        expect_accepted(
+            &server,
+            "PATCH",
+            "/resources/App",
+            json!({ "Properties": { "RestartThreshold": null } }),
+        )
+        .await;
         assert_eq!(server.get("/resources/App").await["RestartThreshold"], json!(1));
         expect_accepted(
             &server,
@@ -92,7 +124,8 @@ fn resource_is_created_with_properties_modified_and_deleted() {
         )
         .await;
         assert_eq!(server.get("/resources/App").await["DependsOn"], json!(["Web IP", "Web Site"]));
-        expect_accepted(&server, "DELETE", "/resources/App/dependencies/Web%20Site", Json::Null).await;
+        expect_accepted(&server, "DELETE", "/resources/App/dependencies/Web%20Site", Json::Null)
+            .await;
         expect_accepted(&server, "DELETE", "/resources/App/owners/n3", Json::Null).await;
         assert_eq!(server.get("/resources/App").await["PossibleOwners"], json!(["n1", "n2"]));
         expect_accepted(&server, "PATCH", "/resources/App", json!({ "Name": "Renamed" })).await;
@@ -113,7 +146,13 @@ fn the_registry_is_read_written_exported_and_imported() {
             { "Name": "", "Type": "REG_BINARY", "Value": "AQID" },
             { "Name": "odd", "Type": "77", "Value": "AA==" },
         ]);
-        expect_accepted(&server, "PUT", "/registry?key=Test%5Ca%2Fb%20c", json!({ "Values": values })).await;
+        expect_accepted(
+            &server,
+            "PUT",
+            "/registry?key=Test%5Ca%2Fb%20c",
+            json!({ "Values": values }),
+        )
+        .await;
         let key = server.get("/registry?key=Test%5Ca%2Fb%20c").await;
         assert_eq!(key["Path"], json!("Test\\a/b c"));
         assert_eq!(key["Values"].as_array().map(Vec::len), Some(5));
@@ -121,7 +160,8 @@ fn the_registry_is_read_written_exported_and_imported() {
         let (status, exported) = server.send("GET", "/registry?key=Test&format=reg", None).await;
         assert_eq!(status, 200);
         assert!(exported.starts_with("Windows Registry Editor Version 5.00"), "{exported}");
-        expect_accepted(&server, "DELETE", "/registry?key=Test%5Ca%2Fb%20c&value=text", Json::Null).await;
+        expect_accepted(&server, "DELETE", "/registry?key=Test%5Ca%2Fb%20c&value=text", Json::Null)
+            .await;
         expect_accepted(&server, "DELETE", "/registry?key=Test&tree=true", Json::Null).await;
         assert_eq!(server.send_json("GET", "/registry?key=Test", Json::Null).await.0, 404);
         let (status, text) = server.send("POST", "/registry?format=reg", Some(exported)).await;
@@ -134,7 +174,10 @@ fn the_registry_is_read_written_exported_and_imported() {
             { "Command": "DELETE_KEY", "Name": "missing" },
         ]});
         expect_accepted(&server, "POST", "/registry", batch).await;
-        assert_eq!(server.get("/registry?key=Test%5Cnew").await["Values"][0]["Value"], json!(4_294_967_296_u64));
+        assert_eq!(
+            server.get("/registry?key=Test%5Cnew").await["Values"][0]["Value"],
+            json!(4_294_967_296_u64)
+        );
     });
 }
 
@@ -144,11 +187,25 @@ fn nodes_are_paused_drained_resumed_and_stopped() {
         let fake = FakeBackend::new();
         let server = TestServer::start(&fake).await;
         expect_accepted(&server, "POST", "/groups/Web/online", Json::Null).await;
-        let paused =
-            expect_accepted(&server, "POST", "/nodes/n1/pause?wait=5", json!({ "Drain": true, "Target": "n3" })).await;
-        assert_eq!((&paused["Node"]["State"], &paused["Node"]["DrainStatus"]), (&json!("Paused"), &json!("Completed")));
+        let paused = expect_accepted(
+            &server,
+            "POST",
+            "/nodes/n1/pause?wait=5",
+            json!({ "Drain": true, "Target": "n3" }),
+        )
+        .await;
+        assert_eq!(
+            (&paused["Node"]["State"], &paused["Node"]["DrainStatus"]),
+            (&json!("Paused"), &json!("Completed"))
+        );
         assert_eq!(server.get("/groups/Web").await["OwnerNode"], json!("n3"));
-        expect_accepted(&server, "POST", "/nodes/n1/resume?wait=5", json!({ "Failback": "Immediate" })).await;
+        expect_accepted(
+            &server,
+            "POST",
+            "/nodes/n1/resume?wait=5",
+            json!({ "Failback": "Immediate" }),
+        )
+        .await;
         assert_eq!(server.get("/groups/Web").await["OwnerNode"], json!("n1"));
         let stopping = expect_accepted(&server, "POST", "/nodes/n1/stop", Json::Null).await;
         assert_eq!(stopping["Pending"], json!(true));
@@ -188,13 +245,15 @@ fn request_for_another_node_is_forwarded_only_once() {
             tokio::time::sleep(Duration::from_millis(200)).await;
             local.set_api_address(NodeId(2), &second.url);
         };
-        let (response, ()) = tokio::join!(expect_accepted(&first, "PATCH", path, parameters.clone()), announce);
+        let (response, ()) =
+            tokio::join!(expect_accepted(&first, "PATCH", path, parameters.clone()), announce);
         assert!(response["Note"].as_str().is_some_and(|n| n.contains("5024")), "{response}");
         assert_eq!(second.get(path).await["Port"]["Value"], json!(81));
         let (_, refused) = first.send_json("PATCH", path, json!({ "Port": 65_536 })).await;
         assert_eq!(refused["Error"]["Facts"]["Reason"], "no port is that high", "{refused}");
         let control = json!({ "Code": USER_CONTROL, "Input": "AQID" });
-        let (status, response) = first.send_json("POST", "/resources/Web%20Site/control", control).await;
+        let (status, response) =
+            first.send_json("POST", "/resources/Web%20Site/control", control).await;
         assert_eq!(
             (status, &response),
             (

@@ -1,4 +1,5 @@
-//! Each REST route in the table of operations in `docs/internals/interfaces.md` submits the operation of its row.
+//! Each REST route in the table of operations in `docs/internals/interfaces.md` submits the
+//! operation of its row.
 
 use std::path::Path;
 
@@ -16,11 +17,15 @@ const REG_HEADER: &str = "Windows Registry Editor Version 5.00\r\n\r\n";
 
 /// The rows that have a REST route, as operation, method and path.
 fn documented_routes() -> Vec<[String; 3]> {
-    let page =
-        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/internals/interfaces.md"));
+    let page = std::fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/internals/interfaces.md"),
+    );
     let page = page.expect("the page exists");
     let (_, section) = page.split_once("## Operations").expect("the heading exists");
-    let table = section.lines().skip_while(|line| !line.starts_with('|')).take_while(|line| line.starts_with('|'));
+    let table = section
+        .lines()
+        .skip_while(|line| !line.starts_with('|'))
+        .take_while(|line| line.starts_with('|'));
     let route = |line: &str| {
         let cells: Vec<&str> = line.split('|').map(str::trim).collect();
         let (operation, route_cell) = (cells[1], cells[2]);
@@ -38,10 +43,14 @@ fn sample_arguments(operation: &str, method: &str, path: &str) -> (&'static str,
             return ("?format=reg", Some(text));
         }
         ("DeleteRegistryValue", ..) => return ("?key=Notes&value=a", None),
-        ("Registry", ..) => json!({ "Base": "", "Commands": [{ "Command": "CREATE_KEY", "Name": "More" }] }),
+        ("Registry", ..) => {
+            json!({ "Base": "", "Commands": [{ "Command": "CREATE_KEY", "Name": "More" }] })
+        }
         ("CreateSet", _, "/affinity-rules") => json!({ "Name": "New", "RuleType": "SameNode" }),
         ("CreateGroup" | "CreateSet" | "Rename", ..) => json!({ "Name": "New" }),
-        ("CreateResource", ..) => json!({ "Name": "New", "Group": "Web", "ResourceType": "IP Address" }),
+        ("CreateResource", ..) => {
+            json!({ "Name": "New", "Group": "Web", "ResourceType": "IP Address" })
+        }
         ("CreateType", ..) => json!({ "DllName": "new.dll" }),
         ("SetQuorum", ..) => json!({ "QuorumType": "NodeMajority" }),
         ("SetPreferredOwners" | "SetNetworkPriorities", ..) => json!([]),
@@ -62,9 +71,13 @@ fn documented_routes_submit_the_operation_of_their_row() {
     run_async(async {
         let directory = tempfile::tempdir().expect("temp dir");
         let local_key = format!("{REG_HEADER}[HKEY_LOCAL_MACHINE\\Software\\App]\r\n");
-        LocalRegistry::for_node(directory.path()).restore("Software\\App", &local_key).expect("a key to checkpoint");
+        LocalRegistry::for_node(directory.path())
+            .restore("Software\\App", &local_key)
+            .expect("a key to checkpoint");
         // The engine proposes StopCluster itself, as the page says.
-        for [operation, method, template] in routes.iter().filter(|[operation, ..]| operation != "StopCluster") {
+        for [operation, method, template] in
+            routes.iter().filter(|[operation, ..]| operation != "StopCluster")
+        {
             let fake = FakeBackend::new();
             fake.set_log_path(directory.path().join("log/cluster.log"));
             fake.must_apply(Operation::CreateSet {
@@ -75,7 +88,8 @@ fn documented_routes_submit_the_operation_of_their_row() {
             fake.must_apply(Operation::Registry {
                 batch: Batch::at("").create_key("Notes").set_value("a", Value::dword(1)),
             });
-            let provider = if template.starts_with("/resources") { IP.to_string() } else { "Set".to_owned() };
+            let provider =
+                if template.starts_with("/resources") { IP.to_string() } else { "Set".to_owned() };
             let names = [
                 ("{group}", "Web"),
                 ("{set}", "Set"),
@@ -84,9 +98,12 @@ fn documented_routes_submit_the_operation_of_their_row() {
                 ("{resource}", &SITE.to_string()),
                 ("{provider}", &provider),
             ];
-            let path = names.iter().fold(template.clone(), |path, (placeholder, name)| path.replace(placeholder, name));
+            let path = names.iter().fold(template.clone(), |path, (placeholder, name)| {
+                path.replace(placeholder, name)
+            });
             let (query, body) = sample_arguments(operation, method, template);
-            let response = TestServer::start(&fake).await.send(method, &format!("{path}{query}"), body).await;
+            let response =
+                TestServer::start(&fake).await.send(method, &format!("{path}{query}"), body).await;
             let submitted: Vec<String> = fake.submitted().iter().map(Command::name).collect();
             assert_eq!(submitted, [operation.as_str()], "{method} {path}: {response:?}");
         }

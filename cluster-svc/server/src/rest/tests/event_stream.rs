@@ -37,7 +37,9 @@ impl SseClient {
     async fn next_event(&mut self) -> SseEvent {
         loop {
             if let Some((event, rest)) = self.pending.split_once("\n\n") {
-                let field = |name: &str| event.lines().find_map(|l| l.strip_prefix(name)).map(|v| v.trim().to_owned());
+                let field = |name: &str| {
+                    event.lines().find_map(|l| l.strip_prefix(name)).map(|v| v.trim().to_owned())
+                };
                 let parsed = field("event:").map(|kind| SseEvent {
                     kind,
                     id: field("id:"),
@@ -79,10 +81,19 @@ fn stream_sends_a_snapshot_then_notices_and_a_new_snapshot() {
         assert!(notices.is_empty(), "past notices are not sent: {notices:?}");
         assert_eq!(snapshot["Groups"].as_array().map(Vec::len), Some(3));
         assert_eq!(snapshot["Cluster"], server.get("/cluster").await);
-        fake.must_apply(Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() });
+        fake.must_apply(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
         let (notices, snapshot) = client.until_snapshot().await;
         assert!(!notices.is_empty());
-        let group = &snapshot["Groups"].as_array().expect("groups").iter().find(|g| g["Name"] == "Web").cloned();
+        let group = &snapshot["Groups"]
+            .as_array()
+            .expect("groups")
+            .iter()
+            .find(|g| g["Name"] == "Web")
+            .cloned();
         assert_eq!(group.as_ref().map(|g| g["State"].clone()), Some(json!("Online")));
         for event in &notices {
             assert_eq!(event.data["Id"].as_str(), event.id.as_deref());
@@ -97,15 +108,24 @@ fn reconnect_with_last_event_id_replays_missed_notices() {
         let server = TestServer::start(&fake).await;
         let mut client = SseClient::open(&server, None).await;
         client.until_snapshot().await;
-        fake.must_apply(Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() });
+        fake.must_apply(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
         let (first, _) = client.until_snapshot().await;
         let last = first.last().and_then(|h| h.id.clone()).expect("an event id");
         drop(client);
         fake.must_apply(Operation::OfflineGroup { group: WEB.into(), options: Default::default() });
-        fake.must_apply(Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() });
+        fake.must_apply(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
         let path = format!("/events?after={last}&limit=1000");
         let missed = server.get(&path).await;
-        let missed: Vec<&Json> = missed.as_array().expect("events").iter().map(|n| &n["Id"]).collect();
+        let missed: Vec<&Json> =
+            missed.as_array().expect("events").iter().map(|n| &n["Id"]).collect();
         assert!(!missed.is_empty());
         let mut client = SseClient::open(&server, Some(&last)).await;
         client.until_snapshot().await;
@@ -138,7 +158,8 @@ fn snapshots_are_throttled_and_the_last_one_is_never_lost() {
                 break;
             }
         }
-        let max_snapshots = start.elapsed().as_millis() / Duration::from_millis(100).as_millis() + 1;
+        let max_snapshots =
+            start.elapsed().as_millis() / Duration::from_millis(100).as_millis() + 1;
         assert!(snapshots <= max_snapshots, "{snapshots} snapshots in {:?}", start.elapsed());
     });
 }
@@ -147,7 +168,11 @@ fn snapshots_are_throttled_and_the_last_one_is_never_lost() {
 fn events_are_filtered_by_level_and_subject() {
     run_async(async {
         let fake = FakeBackend::new();
-        fake.must_apply(Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() });
+        fake.must_apply(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
         let server = TestServer::start(&fake).await;
         let all = server.get("/events?limit=1000").await;
         let all = all.as_array().expect("events");
@@ -159,7 +184,11 @@ fn events_are_filtered_by_level_and_subject() {
         assert!(for_subject.iter().all(|n| n["Subject"]["Name"] == "Web IP"));
         let warnings = server.get("/events?limit=1000&level=warning").await;
         assert!(
-            warnings.as_array().expect("events").iter().all(|n| n["Level"] != "Information" && n["Level"] != "Debug")
+            warnings
+                .as_array()
+                .expect("events")
+                .iter()
+                .all(|n| n["Level"] != "Information" && n["Level"] != "Debug")
         );
     });
 }

@@ -10,7 +10,11 @@ use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 fn check_golden(path: &str, expected: Expect) {
     run_async(async {
         let fake = FakeBackend::new();
-        fake.must_apply(Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() });
+        fake.must_apply(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
         let server = TestServer::start(&fake).await;
         let response: Json = server.get(path).await;
         let mut text = serde_json::to_string_pretty(&response).expect("JSON");

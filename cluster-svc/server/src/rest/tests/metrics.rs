@@ -1,5 +1,5 @@
-//! `/metrics`. Names and labels are from docs/collector.mscluster.md of prometheus-community/windows_exporter, as its
-//! version 0.31 exports them.
+//! `/metrics`. Names and labels are from docs/collector.mscluster.md of
+//! prometheus-community/windows_exporter, as its version 0.31 exports them.
 
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -11,7 +11,11 @@ use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 fn check(path: &str, present: &[&str], absent: &[&str]) {
     run_async(async {
         let fake = FakeBackend::with_storage();
-        fake.must_apply(Operation::OnlineGroup { group: WEB.into(), node: None, options: Default::default() });
+        fake.must_apply(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
         let set = |object, name: &str, number| {
             let values = vec![(name.to_owned(), Some(Value::dword(number)))];
             fake.must_apply(Operation::SetProperties { object, values });
@@ -20,11 +24,18 @@ fn check(path: &str, present: &[&str], absent: &[&str]) {
         set(Object::Cluster, "NetftIPSecEnabled", 0);
         set(Object::Group(WEB), "FailoverThreshold", 7);
         set(Object::Resource(IP), "RestartThreshold", 5);
-        fake.must_apply(Operation::CreateGroup { id: Guid(0x77), name: "A \"B\"".to_owned(), group_type: None });
+        fake.must_apply(Operation::CreateGroup {
+            id: Guid(0x77),
+            name: "A \"B\"".to_owned(),
+            group_type: None,
+        });
         let (status, text) = TestServer::start(&fake).await.send("GET", path, None).await;
         assert_eq!(status, 200);
         for sample in present {
-            assert!(text.lines().any(|line| line == format!("windows_mscluster_{sample}")), "{sample}\n{text}");
+            assert!(
+                text.lines().any(|line| line == format!("windows_mscluster_{sample}")),
+                "{sample}\n{text}"
+            );
         }
         for name in absent {
             assert!(!text.contains(name), "{name}");

@@ -1,5 +1,5 @@
-//! Tests of the REST API against a fake cluster, over real sockets: routes, response bodies, refusals and the event
-//! stream.
+//! Tests of the REST API against a fake cluster, over real sockets: routes, response bodies,
+//! refusals and the event stream.
 
 mod auth;
 mod changes;

@@ -25,10 +25,18 @@ fn lost_response_is_reported_as_unknown_outcome() {
                 (504, &json!("unknown"), &json!(win32::ERROR_TIMEOUT)),
                 "{path}"
             );
-            assert!(error["Message"].as_str().is_some_and(|text| text.contains("may have taken effect")), "{error}");
+            assert!(
+                error["Message"]
+                    .as_str()
+                    .is_some_and(|text| text.contains("may have taken effect")),
+                "{error}"
+            );
         }
         let state = fake.state();
-        assert!(state.find_group("New").is_some() && state.find_group("Site").is_some(), "the changes took effect");
+        assert!(
+            state.find_group("New").is_some() && state.find_group("Site").is_some(),
+            "the changes took effect"
+        );
         assert!(state.hive.key("Test").is_some());
     });
 }
@@ -44,8 +52,7 @@ fn refused_change_is_not_applied_partially() {
         let (status, response) = server.send_json("PATCH", "/resources/Web%20IP", patch).await;
         assert_eq!((status, &response["Error"]["Outcome"]), (400, &json!("refused")), "{response}");
         assert!(fake.state().find_resource("Web IP").is_some(), "the resource was not renamed");
-        let new_resource =
-            json!({ "Name": "New", "Group": "Web", "ResourceType": "IP Address", "Properties": properties });
+        let new_resource = json!({ "Name": "New", "Group": "Web", "ResourceType": "IP Address", "Properties": properties });
         assert_eq!(server.send_json("POST", "/resources", new_resource).await.0, 400);
         assert!(fake.state().find_resource("New").is_none());
     });
@@ -57,15 +64,34 @@ fn reads_report_their_freshness() {
         let fake = FakeBackend::new();
         let server = TestServer::start(&fake).await;
         let read = async |path: &str| {
-            let response = server.client.get(format!("{}/api/v1{path}", server.url)).send().await.expect("an answer");
-            let state = response.headers().get("x-wolfden-state").map(|state| state.to_str().unwrap_or("").to_owned());
-            (response.status().as_u16(), state.unwrap_or_default(), response.json::<Json>().await.unwrap_or_default())
+            let response = server
+                .client
+                .get(format!("{}/api/v1{path}", server.url))
+                .send()
+                .await
+                .expect("an answer");
+            let state = response
+                .headers()
+                .get("x-wolfden-state")
+                .map(|state| state.to_str().unwrap_or("").to_owned());
+            (
+                response.status().as_u16(),
+                state.unwrap_or_default(),
+                response.json::<Json>().await.unwrap_or_default(),
+            )
         };
-        let with_stale_flag =
-            |(status, state, cluster): (u16, String, Json)| (status, state, cluster["Stale"] == json!(true));
+        let with_stale_flag = |(status, state, cluster): (u16, String, Json)| {
+            (status, state, cluster["Stale"] == json!(true))
+        };
         assert_eq!(with_stale_flag(read("/cluster").await), (200, "current".into(), false));
-        assert_eq!(with_stale_flag(read("/cluster?consistent=true").await), (200, "current".into(), false));
-        assert_eq!(with_stale_flag(read("/cluster?consistent=false").await), (200, "local".into(), true));
+        assert_eq!(
+            with_stale_flag(read("/cluster?consistent=true").await),
+            (200, "current".into(), false)
+        );
+        assert_eq!(
+            with_stale_flag(read("/cluster?consistent=false").await),
+            (200, "local".into(), true)
+        );
         fake.set_quorate(false);
         assert_eq!(with_stale_flag(read("/cluster").await), (200, "stale".into(), true));
         for path in ["/groups", "/groups/Web", "/registry", "/events?limit=3"] {
@@ -73,7 +99,11 @@ fn reads_report_their_freshness() {
             assert_eq!((status, state.as_str()), (200, "stale"), "{path}");
             let separator = if path.contains('?') { '&' } else { '?' };
             let (status, _, refused) = read(&format!("{path}{separator}consistent=true")).await;
-            assert_eq!((status, &refused["Error"]["Code"]), (503, &json!(win32::ERROR_CLUSTER_NO_QUORUM)), "{path}");
+            assert_eq!(
+                (status, &refused["Error"]["Code"]),
+                (503, &json!(win32::ERROR_CLUSTER_NO_QUORUM)),
+                "{path}"
+            );
         }
         // A change is refused before names are resolved, since they may be stale too.
         let (status, refused) = server.send_json("POST", "/groups/Nobody/online", Json::Null).await;
@@ -94,9 +124,14 @@ fn settled_endpoint_waits_for_an_object_to_settle() {
         assert_eq!(accepted["Pending"], json!(true));
         let timed_out = server.get("/settled?group=Web&wait=0").await;
         assert_eq!((&timed_out["Pending"], &timed_out["TimedOut"]), (&json!(true), &json!(true)));
-        let path = format!("/settled?group={}&wait=30", accepted["Group"]["Id"].as_str().expect("an id"));
-        let (settled, ()) = tokio::join!(server.get(&path), async { fake.set_completes_calls(true) });
-        assert_eq!((&settled["Pending"], &settled["Group"]["State"]), (&json!(false), &json!("Online")));
+        let path =
+            format!("/settled?group={}&wait=30", accepted["Group"]["Id"].as_str().expect("an id"));
+        let (settled, ()) =
+            tokio::join!(server.get(&path), async { fake.set_completes_calls(true) });
+        assert_eq!(
+            (&settled["Pending"], &settled["Group"]["State"]),
+            (&json!(false), &json!("Online"))
+        );
         let deleted = server.get("/settled?resource=00000000-0000-0000-0000-00000000dead").await;
         assert_eq!(deleted["Pending"], json!(false), "a deleted object counts as settled");
         for bad in ["/settled", "/settled?group=Web&resource=Web%20IP"] {

@@ -28,11 +28,25 @@ fn numbers_can_be_deleted() {
     run_async(async {
         let fake = FakeBackend::new();
         let server = TestServer::start(&fake).await;
-        for (path, object) in [(PATH, Object::Resource(SITE)), ("/groups/Web/parameters", Object::Group(WEB))] {
-            let stored = || ["Port", "Undeclared"].map(|name| fake.state().hive.dword(&object.parameters_key(), name));
-            assert_eq!(server.send_json("PATCH", path, json!({ "Port": 81, "Undeclared": 7 })).await.0, 202);
+        for (path, object) in
+            [(PATH, Object::Resource(SITE)), ("/groups/Web/parameters", Object::Group(WEB))]
+        {
+            let stored = || {
+                ["Port", "Undeclared"]
+                    .map(|name| fake.state().hive.dword(&object.parameters_key(), name))
+            };
+            assert_eq!(
+                server.send_json("PATCH", path, json!({ "Port": 81, "Undeclared": 7 })).await.0,
+                202
+            );
             assert_eq!(stored(), [Some(81), Some(7)], "{path}");
-            assert_eq!(server.send_json("PATCH", path, json!({ "port": null, "Undeclared": null })).await.0, 202);
+            assert_eq!(
+                server
+                    .send_json("PATCH", path, json!({ "port": null, "Undeclared": null }))
+                    .await
+                    .0,
+                202
+            );
             assert_eq!(stored(), [None, None], "{path}");
         }
         assert_eq!(server.get(PATH).await["Port"]["Value"], 80);
@@ -49,7 +63,10 @@ fn one_request_reads_the_properties_of_all_resources() {
         assert_eq!(all[1]["Parameters"]["Port"]["Default"], 80);
         assert_eq!(all[1]["Properties"]["PendingTimeout"]["Value"], 180_000);
         let one = server.get("/resources/Web%20Site?with=properties").await;
-        assert_eq!((one["Properties"] == all[1]["Properties"], one.get("Parameters")), (true, None));
+        assert_eq!(
+            (one["Properties"] == all[1]["Properties"], one.get("Parameters")),
+            (true, None)
+        );
     });
 }
 
@@ -59,11 +76,15 @@ fn stored_properties_are_shown_when_the_owner_cannot_be_reached() {
         let fake = FakeBackend::on_node(NodeId(2));
         let values = vec![("Port".to_owned(), Some(wolfden_api::registry::Value::dword(81)))];
         fake.must_apply(Operation::SetPrivate { object: Object::Resource(SITE), values });
-        let resource = TestServer::start(&fake).await.get("/resources/Web%20Site?with=parameters").await;
+        let resource =
+            TestServer::start(&fake).await.get("/resources/Web%20Site?with=parameters").await;
         assert_eq!(
             (&resource["Parameters"]["Port"]["Value"], resource["Parameters"].get("Starts")),
             (&json!(81), None)
         );
-        assert!(resource["ParametersNote"].as_str().is_some_and(|note| note.contains("Only stored")), "{resource}");
+        assert!(
+            resource["ParametersNote"].as_str().is_some_and(|note| note.contains("Only stored")),
+            "{resource}"
+        );
     });
 }

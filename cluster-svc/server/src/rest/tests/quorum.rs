@@ -102,13 +102,21 @@ fn node_without_quorum_counts_only_reachable_votes() {
     run_async(async {
         let server = TestServer::start(&fake).await;
         let quorum = server.get("/quorum").await;
-        assert_eq!((&quorum["Quorate"], &quorum["Witness"]["Healthy"]), (&json!(false), &json!(false)));
-        assert_eq!(quorum["Present"], json!(2), "nodes 1 and 2 are in contact; the witness state is unknown: {quorum}");
+        assert_eq!(
+            (&quorum["Quorate"], &quorum["Witness"]["Healthy"]),
+            (&json!(false), &json!(false))
+        );
+        assert_eq!(
+            quorum["Present"],
+            json!(2),
+            "nodes 1 and 2 are in contact; the witness state is unknown: {quorum}"
+        );
         // Two of three votes look like a majority, and yet there is none.
         let explanation = [
             "As far as this node knows, 3 votes are counted: n1, n2 and the disk witness.",
             "Quorum requires 2 of 3 (more than half).",
-            "This node has no quorum: it runs nothing, reports its last known state, and keeps trying to join.",
+            "This node has no quorum: it runs nothing, reports its last known state, and keeps \
+             trying to join.",
         ];
         assert_eq!(quorum["Explanation"], json!(explanation));
     });
@@ -145,14 +153,18 @@ fn node_views_and_properties_reflect_forced_quorum() {
         let (first, third) = (server.get("/nodes/n1").await, server.get("/nodes/n3").await);
         assert_eq!((&first["QuorumOwner"], &third["QuorumOwner"]), (&json!(true), &json!(false)));
         assert_eq!((&first["DynamicWeight"], &third["DynamicWeight"]), (&json!(1), &json!(0)));
-        assert_eq!((&first["NeedsPreventQuorum"], &third["NeedsPreventQuorum"]), (&json!(0), &json!(1)));
+        assert_eq!(
+            (&first["NeedsPreventQuorum"], &third["NeedsPreventQuorum"]),
+            (&json!(0), &json!(1))
+        );
         let quorum = server.get("/quorum").await;
         assert_eq!((&quorum["FixQuorum"], &quorum["ForcedBy"]), (&json!(1), &json!("n1")));
         assert_eq!(quorum["Lineage"], json!("1-00000000000000ab"));
     });
 }
 
-/// Method, body, and the expected result: model, witness and size, or an error code and part of its message.
+/// Method, body, and the expected result: model, witness and size, or an error code and part of its
+/// message.
 type QuorumCase<'a> = (&'a str, Json, Result<(&'a str, Json, u32), (u32, &'a str)>);
 
 /// Sends the quorum changes in order and checks each result. A refused one must change nothing.
@@ -167,11 +179,19 @@ fn check_quorum_changes(cases: &[QuorumCase<'_>]) {
             match expected {
                 Ok((model, witness, size)) => {
                     assert_eq!(status, 202, "{method} {body}: {response}");
-                    let actual = (&after["QuorumType"], &after["QuorumResource"], &after["MaxQuorumLogSize"]);
+                    let actual = (
+                        &after["QuorumType"],
+                        &after["QuorumResource"],
+                        &after["MaxQuorumLogSize"],
+                    );
                     assert_eq!(actual, (&json!(model), witness, &json!(size)), "{method} {body}");
                 }
                 Err((code, fragment)) => {
-                    assert_eq!(response["Error"]["Code"], json!(code), "{method} {body}: {response}");
+                    assert_eq!(
+                        response["Error"]["Code"],
+                        json!(code),
+                        "{method} {body}: {response}"
+                    );
                     let text = response["Error"]["Message"].as_str().unwrap_or_default();
                     assert!(text.contains(fragment), "{method} {body}: {text}");
                     assert_eq!(before, after, "{method} {body} changed something");
@@ -185,18 +205,34 @@ fn check_quorum_changes(cases: &[QuorumCase<'_>]) {
 fn quorum_changes_are_validated_and_applied() {
     let (disk, share, none) = (json!("Disk 1"), json!("Share"), Json::Null);
     check_quorum_changes(&[
-        ("PUT", json!({ "QuorumResource": "disk 1" }), Ok(("NodeAndDiskMajority", disk.clone(), 1024))),
+        (
+            "PUT",
+            json!({ "QuorumResource": "disk 1" }),
+            Ok(("NodeAndDiskMajority", disk.clone(), 1024)),
+        ),
         ("PATCH", json!({ "Path": "Elsewhere" }), Ok(("NodeAndDiskMajority", disk.clone(), 1024))),
         ("PATCH", json!({ "QuorumType": "diskonly" }), Ok(("DiskOnly", disk.clone(), 4_194_304))),
         ("PATCH", json!({ "MaxQuorumLogSize": 65536 }), Ok(("DiskOnly", disk.clone(), 65536))),
-        ("PATCH", json!({ "MaxQuorumLogSize": 1024 }), Ok(("NodeAndDiskMajority", disk.clone(), 1024))),
-        ("PATCH", json!({ "QuorumResource": "Share" }), Ok(("NodeAndFileShareMajority", share.clone(), 1024))),
+        (
+            "PATCH",
+            json!({ "MaxQuorumLogSize": 1024 }),
+            Ok(("NodeAndDiskMajority", disk.clone(), 1024)),
+        ),
+        (
+            "PATCH",
+            json!({ "QuorumResource": "Share" }),
+            Ok(("NodeAndFileShareMajority", share.clone(), 1024)),
+        ),
         (
             "PATCH",
             json!({ "QuorumType": "DiskOnly" }),
             Err((win32::ERROR_NOT_QUORUM_CLASS, "is not a storage resource")),
         ),
-        ("PATCH", json!({ "MaxQuorumLogSize": 4_194_304 }), Err((win32::ERROR_NOT_QUORUM_CLASS, "Only a disk"))),
+        (
+            "PATCH",
+            json!({ "MaxQuorumLogSize": 4_194_304 }),
+            Err((win32::ERROR_NOT_QUORUM_CLASS, "Only a disk")),
+        ),
         (
             "PUT",
             json!({ "QuorumType": "NodeAndDiskMajority", "QuorumResource": "Share" }),
@@ -207,14 +243,26 @@ fn quorum_changes_are_validated_and_applied() {
             json!({ "QuorumType": "NodeAndFileShareMajority", "QuorumResource": "Disk 1" }),
             Err((win32::ERROR_INVALID_PARAMETER, "is a disk")),
         ),
-        ("PUT", json!({ "QuorumResource": "Web IP" }), Err((win32::ERROR_NOT_QUORUM_CAPABLE, "no Arbitrate"))),
+        (
+            "PUT",
+            json!({ "QuorumResource": "Web IP" }),
+            Err((win32::ERROR_NOT_QUORUM_CAPABLE, "no Arbitrate")),
+        ),
         (
             "PUT",
             json!({ "QuorumResource": "Web IP" }),
             Err((win32::ERROR_NOT_QUORUM_CAPABLE, "online are: Disk 1, Share")),
         ),
-        ("PUT", json!({ "QuorumResource": "nobody" }), Err((win32::ERROR_RESOURCE_NOT_FOUND, "There are:"))),
-        ("PUT", json!({ "QuorumType": "Majority" }), Err((win32::ERROR_INVALID_PARAMETER, "NodeAndDiskMajority"))),
+        (
+            "PUT",
+            json!({ "QuorumResource": "nobody" }),
+            Err((win32::ERROR_RESOURCE_NOT_FOUND, "There are:")),
+        ),
+        (
+            "PUT",
+            json!({ "QuorumType": "Majority" }),
+            Err((win32::ERROR_INVALID_PARAMETER, "NodeAndDiskMajority")),
+        ),
         (
             "PUT",
             json!({ "QuorumType": "NodeMajority", "QuorumResource": "Disk 1" }),
@@ -236,7 +284,11 @@ fn quorum_changes_are_validated_and_applied() {
         ("PUT", json!({ "QuorumType": 7 }), Err((win32::ERROR_INVALID_PARAMETER, "string"))),
         ("PATCH", json!({ "QuorumType": "NodeMajority" }), Ok(("NodeMajority", none.clone(), 0))),
         ("PATCH", json!({ "Path": "MSCS" }), Err((win32::ERROR_INVALID_PARAMETER, "no witness"))),
-        ("PUT", json!({ "QuorumType": "NodeAndDiskMajority" }), Err((win32::ERROR_INVALID_PARAMETER, "Name it"))),
+        (
+            "PUT",
+            json!({ "QuorumType": "NodeAndDiskMajority" }),
+            Err((win32::ERROR_INVALID_PARAMETER, "Name it")),
+        ),
         ("PUT", json!({ "MaxQuorumLogSize": 0 }), Ok(("NodeMajority", none, 0))),
     ]);
 }
@@ -246,18 +298,35 @@ fn offline_or_depended_on_disk_is_refused_as_witness() {
     run_async(async {
         let fake = FakeBackend::with_storage();
         let server = TestServer::start(&fake).await;
-        let code = async |body: Json| server.send_json("PUT", "/quorum", body).await.1["Error"]["Code"].clone();
+        let code = async |body: Json| {
+            server.send_json("PUT", "/quorum", body).await.1["Error"]["Code"].clone()
+        };
         fake.must_apply(Operation::OfflineResource {
             resource: DISK.into(),
             force: false,
             options: Default::default(),
         });
-        assert_eq!(code(json!({ "QuorumResource": "Disk 1" })).await, json!(win32::ERROR_RESOURCE_NOT_ONLINE));
-        fake.must_apply(Operation::OnlineResource { resource: DISK.into(), options: Default::default() });
-        fake.must_apply(Operation::AddDependency { dependent: Guid(0x22).into(), provider: DISK.into() });
-        assert_eq!(code(json!({ "QuorumResource": "Disk 1" })).await, json!(win32::ERROR_DEPENDENCY_NOT_ALLOWED));
+        assert_eq!(
+            code(json!({ "QuorumResource": "Disk 1" })).await,
+            json!(win32::ERROR_RESOURCE_NOT_ONLINE)
+        );
+        fake.must_apply(Operation::OnlineResource {
+            resource: DISK.into(),
+            options: Default::default(),
+        });
+        fake.must_apply(Operation::AddDependency {
+            dependent: Guid(0x22).into(),
+            provider: DISK.into(),
+        });
+        assert_eq!(
+            code(json!({ "QuorumResource": "Disk 1" })).await,
+            json!(win32::ERROR_DEPENDENCY_NOT_ALLOWED)
+        );
         fake.set_quorate(false);
-        assert_eq!(code(json!({ "QuorumType": "NodeMajority" })).await, json!(win32::ERROR_CLUSTER_NO_QUORUM));
+        assert_eq!(
+            code(json!({ "QuorumType": "NodeMajority" })).await,
+            json!(win32::ERROR_CLUSTER_NO_QUORUM)
+        );
     });
 }
 
@@ -267,7 +336,13 @@ fn witness_check_is_forwarded_to_the_resource_owner() {
         let (local, remote) = (FakeBackend::with_storage(), FakeBackend::with_storage());
         let (first, second) = (TestServer::start(&local).await, TestServer::start(&remote).await);
         for server in [&first, &second] {
-            assert_eq!(server.send_json("POST", "/groups/Storage/move?wait=5", json!({ "Node": "n2" })).await.0, 202);
+            assert_eq!(
+                server
+                    .send_json("POST", "/groups/Storage/move?wait=5", json!({ "Node": "n2" }))
+                    .await
+                    .0,
+                202
+            );
         }
         let body = json!({ "QuorumResource": "Disk 1" });
         let (status, response) = first.send_json("PUT", "/quorum", body.clone()).await;
@@ -291,11 +366,21 @@ fn witness_check_is_forwarded_to_the_resource_owner() {
 fn clear_quarantine_validates_node_and_body() {
     run_async(async {
         let server = TestServer::start(&FakeBackend::new()).await;
-        let (status, response) = server.send_json("POST", "/nodes/n2/clear-quarantine", Json::Null).await;
-        assert_eq!((status, &response["Node"]["StatusInformation"]), (202, &json!("Normal")), "{response}");
-        let (status, response) = server.send_json("POST", "/nodes/nobody/clear-quarantine", Json::Null).await;
-        assert_eq!((status, &response["Error"]["Code"]), (404, &json!(win32::ERROR_CLUSTER_NODE_NOT_FOUND)));
-        let (status, _) = server.send_json("POST", "/nodes/n2/clear-quarantine", json!({ "Now": true })).await;
+        let (status, response) =
+            server.send_json("POST", "/nodes/n2/clear-quarantine", Json::Null).await;
+        assert_eq!(
+            (status, &response["Node"]["StatusInformation"]),
+            (202, &json!("Normal")),
+            "{response}"
+        );
+        let (status, response) =
+            server.send_json("POST", "/nodes/nobody/clear-quarantine", Json::Null).await;
+        assert_eq!(
+            (status, &response["Error"]["Code"]),
+            (404, &json!(win32::ERROR_CLUSTER_NODE_NOT_FOUND))
+        );
+        let (status, _) =
+            server.send_json("POST", "/nodes/n2/clear-quarantine", json!({ "Now": true })).await;
         assert_eq!(status, 400);
     });
 }
@@ -344,13 +429,15 @@ fn simulation_snapshot_decodes_to_the_cluster_state() {
         assert_eq!(copy["Conditions"]["Source"], "Nodes");
         assert_eq!(copy["Conditions"]["Running"], json!(["n1", "n2", "n3"]));
         let state: ClusterState =
-            wolfden_view::simulation::decode_state(copy["State"].as_str().expect("text")).expect("a state");
+            wolfden_view::simulation::decode_state(copy["State"].as_str().expect("text"))
+                .expect("a state");
         assert!(state == fake.state());
         assert_eq!(server.send_json("GET", "/simulations/state?seed=1", Json::Null).await.0, 400);
     });
 }
 
-/// A node can learn of a new member from the leader before it receives that member's first heartbeat.
+/// A node can learn of a new member from the leader before it receives that member's first
+/// heartbeat.
 #[test]
 fn network_is_up_before_the_first_heartbeat_of_a_member() {
     run_async(async {

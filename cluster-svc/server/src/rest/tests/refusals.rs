@@ -1,12 +1,14 @@
-//! Bad input of every kind: each is refused with the right status and code, and nothing is changed by it.
+//! Bad input of every kind: each is refused with the right status and code, and nothing is changed
+//! by it.
 
 use serde_json::{Value as Json, json};
 use wolfden_api::codes::win32::{
-    ERROR_CIRCULAR_DEPENDENCY, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_CLUSTER_NO_QUORUM,
-    ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_PAUSED, ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
-    ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, ERROR_DEPENDENCY_ALREADY_EXISTS, ERROR_DEPENDENCY_NOT_FOUND,
-    ERROR_DEPENDENT_RESOURCE_EXISTS, ERROR_DIR_NOT_EMPTY, ERROR_FILE_NOT_FOUND, ERROR_GROUP_NOT_FOUND,
-    ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_OBJECT_ALREADY_EXISTS,
+    ERROR_CIRCULAR_DEPENDENCY, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED,
+    ERROR_CLUSTER_NO_QUORUM, ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_PAUSED,
+    ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND,
+    ERROR_DEPENDENCY_ALREADY_EXISTS, ERROR_DEPENDENCY_NOT_FOUND, ERROR_DEPENDENT_RESOURCE_EXISTS,
+    ERROR_DIR_NOT_EMPTY, ERROR_FILE_NOT_FOUND, ERROR_GROUP_NOT_FOUND, ERROR_INVALID_DATA,
+    ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_OBJECT_ALREADY_EXISTS,
     ERROR_RESOURCE_NOT_FOUND, ERROR_RESOURCE_PROPERTY_UNCHANGEABLE,
 };
 
@@ -33,11 +35,19 @@ fn check_refusals(cases: Vec<Case>) {
             let (actual_status, text) = server.send(method, path, Some(body.clone())).await;
             let body_excerpt = body.chars().take(80).collect::<String>();
             let context = format!("{method} {path} {body_excerpt}: {text}");
-            let response: Json = serde_json::from_str(&text).unwrap_or_else(|e| panic!("{context}: {e}"));
-            assert_eq!((actual_status, &response["Error"]["Code"]), (status, &json!(code)), "{context}");
+            let response: Json =
+                serde_json::from_str(&text).unwrap_or_else(|e| panic!("{context}: {e}"));
+            assert_eq!(
+                (actual_status, &response["Error"]["Code"]),
+                (status, &json!(code)),
+                "{context}"
+            );
             let name = response["Error"]["Name"].as_str().unwrap_or_default();
             assert!(name.starts_with("ERROR_") && !name.ends_with(char::is_numeric), "{context}");
-            assert!(response["Error"]["Message"].as_str().is_some_and(|m| m.len() > 20), "{context}");
+            assert!(
+                response["Error"]["Message"].as_str().is_some_and(|m| m.len() > 20),
+                "{context}"
+            );
             assert!(response["Error"]["Facts"].is_object(), "{context}");
             assert!(before == without_bookkeeping(&fake), "{context} changed something");
         }
@@ -63,7 +73,9 @@ fn unknown_names_are_refused_with_404() {
         ("resource-types", ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND),
     ];
     for (kind, code) in kinds {
-        for path in [format!("/{kind}/nobody"), format!("/{kind}/00000000-0000-0000-0000-00000000dead")] {
+        for path in
+            [format!("/{kind}/nobody"), format!("/{kind}/00000000-0000-0000-0000-00000000dead")]
+        {
             cases.push(case("GET", path.leak(), Json::Null, 404, code));
         }
         cases.push(case("GET", format!("/{kind}/nobody/properties").leak(), Json::Null, 404, code));
@@ -87,9 +99,27 @@ fn unknown_names_are_refused_with_404() {
         ),
         case("POST", "/nodes/nobody/stop", Json::Null, 404, ERROR_CLUSTER_NODE_NOT_FOUND),
         case("POST", "/groups/nobody/online", Json::Null, 404, ERROR_GROUP_NOT_FOUND),
-        case("POST", "/groups/Web/online", json!({ "Node": "nobody" }), 404, ERROR_CLUSTER_NODE_NOT_FOUND),
-        case("POST", "/groups/Web/move", json!({ "Node": "nobody" }), 404, ERROR_CLUSTER_NODE_NOT_FOUND),
-        case("PUT", "/groups/Web/owners", json!(["n1", "nobody"]), 404, ERROR_CLUSTER_NODE_NOT_FOUND),
+        case(
+            "POST",
+            "/groups/Web/online",
+            json!({ "Node": "nobody" }),
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
+        case(
+            "POST",
+            "/groups/Web/move",
+            json!({ "Node": "nobody" }),
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
+        case(
+            "PUT",
+            "/groups/Web/owners",
+            json!(["n1", "nobody"]),
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
         case("GET", "/groups/nobody/placement", Json::Null, 404, ERROR_GROUP_NOT_FOUND),
         case(
             "POST",
@@ -106,7 +136,13 @@ fn unknown_names_are_refused_with_404() {
             ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND,
         ),
         case("POST", "/resources/nobody/fail", Json::Null, 404, ERROR_RESOURCE_NOT_FOUND),
-        case("POST", "/resources/Web%20IP/group", json!({ "Group": "nobody" }), 404, ERROR_GROUP_NOT_FOUND),
+        case(
+            "POST",
+            "/resources/Web%20IP/group",
+            json!({ "Group": "nobody" }),
+            404,
+            ERROR_GROUP_NOT_FOUND,
+        ),
         case(
             "PUT",
             "/resources/Web%20IP/dependencies",
@@ -114,11 +150,35 @@ fn unknown_names_are_refused_with_404() {
             404,
             ERROR_RESOURCE_NOT_FOUND,
         ),
-        case("POST", "/resources/Web%20IP/dependencies/nobody", Json::Null, 404, ERROR_RESOURCE_NOT_FOUND),
-        case("DELETE", "/resources/Web%20IP/dependencies/Web%20Site", Json::Null, 404, ERROR_DEPENDENCY_NOT_FOUND),
-        case("PUT", "/resources/Web%20IP/owners/nobody", Json::Null, 404, ERROR_CLUSTER_NODE_NOT_FOUND),
+        case(
+            "POST",
+            "/resources/Web%20IP/dependencies/nobody",
+            Json::Null,
+            404,
+            ERROR_RESOURCE_NOT_FOUND,
+        ),
+        case(
+            "DELETE",
+            "/resources/Web%20IP/dependencies/Web%20Site",
+            Json::Null,
+            404,
+            ERROR_DEPENDENCY_NOT_FOUND,
+        ),
+        case(
+            "PUT",
+            "/resources/Web%20IP/owners/nobody",
+            Json::Null,
+            404,
+            ERROR_CLUSTER_NODE_NOT_FOUND,
+        ),
         case("GET", "/resources/nobody/parameters", Json::Null, 404, ERROR_RESOURCE_NOT_FOUND),
-        case("POST", "/resources/nobody/control", json!({ "Code": 1 }), 404, ERROR_RESOURCE_NOT_FOUND),
+        case(
+            "POST",
+            "/resources/nobody/control",
+            json!({ "Code": 1 }),
+            404,
+            ERROR_RESOURCE_NOT_FOUND,
+        ),
         case("GET", "/registry?key=Nothing%5CHere", Json::Null, 404, ERROR_FILE_NOT_FOUND),
         case("DELETE", "/registry?key=Nothing", Json::Null, 404, ERROR_FILE_NOT_FOUND),
         case("DELETE", "/registry?key=Groups&value=Nothing", Json::Null, 404, ERROR_FILE_NOT_FOUND),
@@ -141,16 +201,52 @@ fn malformed_bodies_and_queries_are_refused() {
         text_case("POST", "/groups", "7", 400, ERROR_INVALID_PARAMETER),
         case("POST", "/groups", json!({ "Name": 7 }), 400, ERROR_INVALID_PARAMETER),
         case("POST", "/groups", json!({ "name": "A" }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/groups", json!({ "Name": "A", "Colour": "red" }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/groups", json!({ "Name": "A", "GroupType": -1 }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/groups", json!({ "Name": "A", "GroupType": "Print" }), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "POST",
+            "/groups",
+            json!({ "Name": "A", "Colour": "red" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "POST",
+            "/groups",
+            json!({ "Name": "A", "GroupType": -1 }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "POST",
+            "/groups",
+            json!({ "Name": "A", "GroupType": "Print" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         text_case("POST", "/groups", &large, 413, ERROR_INVALID_PARAMETER),
-        text_case("PATCH", "/resources/Web%20Site/parameters", &large, 413, ERROR_INVALID_PARAMETER),
+        text_case(
+            "PATCH",
+            "/resources/Web%20Site/parameters",
+            &large,
+            413,
+            ERROR_INVALID_PARAMETER,
+        ),
         text_case("POST", "/groups/Web/online", "[1]", 400, ERROR_INVALID_PARAMETER),
         text_case("POST", "/groups/Web/offline", "{\"Force\":true}", 400, ERROR_INVALID_PARAMETER),
         case("POST", "/nodes/n1/pause", json!({ "Drain": "yes" }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/nodes/n1/pause", json!({ "ForceDrain": true }), 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/nodes/n1/resume", json!({ "Failback": "Perhaps" }), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "POST",
+            "/nodes/n1/pause",
+            json!({ "ForceDrain": true }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "POST",
+            "/nodes/n1/resume",
+            json!({ "Failback": "Perhaps" }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("PUT", "/groups/Web/owners", json!({ "Nodes": [] }), 400, ERROR_INVALID_PARAMETER),
         case("PUT", "/groups/Web/owners", json!([1, 2]), 400, ERROR_INVALID_PARAMETER),
         case(
@@ -174,8 +270,20 @@ fn malformed_bodies_and_queries_are_refused() {
             400,
             ERROR_INVALID_PARAMETER,
         ),
-        case("POST", "/resources/Web%20IP/control", json!({ "Code": 1, "Input": "***" }), 400, ERROR_INVALID_DATA),
-        case("POST", "/resources/Web%20IP/control", json!({ "Code": -1 }), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "POST",
+            "/resources/Web%20IP/control",
+            json!({ "Code": 1, "Input": "***" }),
+            400,
+            ERROR_INVALID_DATA,
+        ),
+        case(
+            "POST",
+            "/resources/Web%20IP/control",
+            json!({ "Code": -1 }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case(
             "POST",
             "/resources/Web%20IP/control",
@@ -199,13 +307,28 @@ fn malformed_bodies_and_queries_are_refused() {
 fn invalid_properties_are_refused() {
     let set_property = |name: &str, value: Json| json!({ "Properties": { name: value } });
     let new_resource = |extra: Json| {
-        let mut body = json!({ "Name": "New", "Group": "Web", "ResourceType": "Generic Application" });
-        body.as_object_mut().expect("an object").extend(extra.as_object().expect("an object").clone());
+        let mut body =
+            json!({ "Name": "New", "Group": "Web", "ResourceType": "Generic Application" });
+        body.as_object_mut()
+            .expect("an object")
+            .extend(extra.as_object().expect("an object").clone());
         body
     };
     check_refusals(vec![
-        case("PATCH", "/groups/Web", set_property("Colour", json!("red")), 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/groups/Web", set_property("Priority", json!(3001)), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PATCH",
+            "/groups/Web",
+            set_property("Colour", json!("red")),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "PATCH",
+            "/groups/Web",
+            set_property("Priority", json!(3001)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case(
             "PATCH",
             "/groups/Web",
@@ -229,7 +352,13 @@ fn invalid_properties_are_refused() {
             400,
             ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
         ),
-        case("PATCH", "/groups/Web", set_property("Description", json!("a\u{0}b")), 400, ERROR_INVALID_DATA),
+        case(
+            "PATCH",
+            "/groups/Web",
+            set_property("Description", json!("a\u{0}b")),
+            400,
+            ERROR_INVALID_DATA,
+        ),
         case(
             "PATCH",
             "/groups/Web",
@@ -251,9 +380,27 @@ fn invalid_properties_are_refused() {
             400,
             ERROR_INVALID_PARAMETER,
         ),
-        case("PATCH", "/cluster", set_property("SameSubnetDelay", json!(10)), 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/nodes/n1", set_property("NodeWeight", json!(2)), 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/resources/Web%20IP", set_property("RestartAction", json!(9)), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PATCH",
+            "/cluster",
+            set_property("SameSubnetDelay", json!(10)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "PATCH",
+            "/nodes/n1",
+            set_property("NodeWeight", json!(2)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "PATCH",
+            "/resources/Web%20IP",
+            set_property("RestartAction", json!(9)),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case(
             "PATCH",
             "/resource-types/IP%20Address",
@@ -275,9 +422,21 @@ fn invalid_properties_are_refused() {
             400,
             ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
         ),
-        case("PATCH", "/resources/Web%20Site/parameters", json!({ "Port": 65536 }), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PATCH",
+            "/resources/Web%20Site/parameters",
+            json!({ "Port": 65536 }),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("GET", "/resources?with=owners", Json::Null, 400, ERROR_INVALID_PARAMETER),
-        case("PATCH", "/resources/Web%20Site/parameters", json!({ "Other": { "a": 1 } }), 400, ERROR_INVALID_DATA),
+        case(
+            "PATCH",
+            "/resources/Web%20Site/parameters",
+            json!({ "Other": { "a": 1 } }),
+            400,
+            ERROR_INVALID_DATA,
+        ),
         case("PATCH", "/resources/Web%20Site/parameters", json!([]), 400, ERROR_INVALID_PARAMETER),
     ]);
 }
@@ -292,7 +451,11 @@ fn resource_is_deleted_if_its_parameters_are_refused() {
             "Name": "New", "Group": "Web", "ResourceType": "Generic Application", "Parameters": { "Port": 70000 }
         });
         let (status, response) = server.send_json("POST", "/resources", body).await;
-        assert_eq!((status, &response["Error"]["Code"]), (400, &json!(ERROR_INVALID_PARAMETER)), "{response}");
+        assert_eq!(
+            (status, &response["Error"]["Code"]),
+            (400, &json!(ERROR_INVALID_PARAMETER)),
+            "{response}"
+        );
         assert_eq!(without_bookkeeping(&fake).resources, before.resources);
     });
 }
@@ -317,7 +480,13 @@ fn conflicting_changes_are_refused_with_409() {
             409,
             ERROR_CIRCULAR_DEPENDENCY,
         ),
-        case("POST", "/resources/Web%20Site/dependencies/Web%20IP", Json::Null, 409, ERROR_DEPENDENCY_ALREADY_EXISTS),
+        case(
+            "POST",
+            "/resources/Web%20Site/dependencies/Web%20IP",
+            Json::Null,
+            409,
+            ERROR_DEPENDENCY_ALREADY_EXISTS,
+        ),
         case("DELETE", "/resources/Web%20IP", Json::Null, 409, ERROR_DEPENDENT_RESOURCE_EXISTS),
         case("DELETE", "/resource-types/IP%20Address", Json::Null, 409, ERROR_DIR_NOT_EMPTY),
     ]);
@@ -356,7 +525,13 @@ fn invalid_registry_requests_are_refused() {
             400,
             ERROR_INVALID_DATA,
         ),
-        case("PUT", "/registry?key=Test", put(json!([{ "Name": "a" }])), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "PUT",
+            "/registry?key=Test",
+            put(json!([{ "Name": "a" }])),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case(
             "PUT",
             "/registry?key=Test",
@@ -364,10 +539,28 @@ fn invalid_registry_requests_are_refused() {
             400,
             ERROR_INVALID_PARAMETER,
         ),
-        case("DELETE", "/registry?key=Groups&tree=true&value=x", Json::Null, 400, ERROR_INVALID_PARAMETER),
-        case("DELETE", "/registry?key=Groups&tree=perhaps", Json::Null, 400, ERROR_INVALID_PARAMETER),
+        case(
+            "DELETE",
+            "/registry?key=Groups&tree=true&value=x",
+            Json::Null,
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
+        case(
+            "DELETE",
+            "/registry?key=Groups&tree=perhaps",
+            Json::Null,
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case("GET", "/registry?format=xml", Json::Null, 400, ERROR_INVALID_PARAMETER),
-        case("POST", "/registry", batch(json!([{ "Command": "EXPLODE" }])), 400, ERROR_INVALID_PARAMETER),
+        case(
+            "POST",
+            "/registry",
+            batch(json!([{ "Command": "EXPLODE" }])),
+            400,
+            ERROR_INVALID_PARAMETER,
+        ),
         case(
             "POST",
             "/registry",

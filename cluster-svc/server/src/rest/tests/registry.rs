@@ -34,8 +34,9 @@ fn import_and_its_dry_run_report_the_same_changes() {
         expect_accepted(&server, "DELETE", "/groups/Web?force=true", Json::Null).await;
         let before = fake.state();
         let import = async |query: &str| {
-            let (status, text) =
-                server.send("POST", &format!("/registry?format=reg{query}"), Some(backup.clone())).await;
+            let (status, text) = server
+                .send("POST", &format!("/registry?format=reg{query}"), Some(backup.clone()))
+                .await;
             assert_eq!(status, 202, "{text}");
             serde_json::from_str::<Json>(&text).expect("JSON")
         };
@@ -43,15 +44,29 @@ fn import_and_its_dry_run_report_the_same_changes() {
         assert_eq!(dry_run["Accepted"], false);
         assert_eq!(fake.state(), before, "a dry run changes nothing");
         let imported = import("").await;
-        assert_eq!((&imported["Accepted"], &imported["Import"]), (&json!(true), &dry_run["Import"]));
+        assert_eq!(
+            (&imported["Accepted"], &imported["Import"]),
+            (&json!(true), &dry_run["Import"])
+        );
         let rows = imported["Import"]["Rows"].as_array().expect("a list").clone();
-        let detail = |object: &str| rows.iter().find(|row| row["Object"] == object).map(|row| row["Detail"].clone());
-        assert_eq!(detail("resource 'Web IP'"), Some(json!("IP Address in group 'Web'")), "{rows:?}");
+        let detail = |object: &str| {
+            rows.iter().find(|row| row["Object"] == object).map(|row| row["Detail"].clone())
+        };
+        assert_eq!(
+            detail("resource 'Web IP'"),
+            Some(json!("IP Address in group 'Web'")),
+            "{rows:?}"
+        );
         assert_eq!(server.get("/groups/Web").await["Id"], json!(WEB.to_string()));
         assert_eq!(server.get("/resources/Web%20Site").await["DependsOn"], json!(["Web IP"]));
         let repeated = import("&exact=true").await;
-        assert_eq!(repeated["Import"], json!({ "Created": 0, "Changed": 0, "LeftOut": 0, "Rows": [] }));
-        let (status, text) = server.send("POST", "/registry?dry_run=true", Some("{\"Commands\": []}".to_owned())).await;
+        assert_eq!(
+            repeated["Import"],
+            json!({ "Created": 0, "Changed": 0, "LeftOut": 0, "Rows": [] })
+        );
+        let (status, text) = server
+            .send("POST", "/registry?dry_run=true", Some("{\"Commands\": []}".to_owned()))
+            .await;
         assert_eq!(status, 400, "{text}");
     });
 }

@@ -1,8 +1,9 @@
 //! Processes that outlive a program.
 //!
-//! On Linux the guard is a *subreaper*: orphaned descendants are reparented to it, whatever their session, process
-//! group or open files. So all remaining processes descend from the guard, and the OS reports when none is left.
-//! Elsewhere orphans go to init, and are recognized by their process group or by a marker in their environment.
+//! On Linux the guard is a *subreaper*: orphaned descendants are reparented to it, whatever their
+//! session, process group or open files. So all remaining processes descend from the guard, and the
+//! OS reports when none is left. Elsewhere orphans go to init, and are recognized by their process
+//! group or by a marker in their environment.
 
 use std::collections::BTreeSet;
 use std::thread;
@@ -10,8 +11,8 @@ use std::time::{Duration, Instant};
 
 use rustix::io::Errno;
 use rustix::process::{
-    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, getpgid, getpid, kill_process, kill_process_group,
-    test_kill_process_group, wait, waitid,
+    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, getpgid, getpid, kill_process,
+    kill_process_group, test_kill_process_group, wait, waitid,
 };
 use wolfden_os::process_info;
 
@@ -42,7 +43,8 @@ pub(super) fn wait_for_child_exit() -> bool {
     loop {
         match waitid(WaitId::All, WaitIdOptions::EXITED | WaitIdOptions::NOWAIT) {
             Err(Errno::INTR) => {}
-            // macOS also reports a stopped child, which may hide one that has exited. So the caller polls.
+            // macOS also reports a stopped child, which may hide one that has exited. So the caller
+            // polls.
             Ok(Some(status)) if status.stopped() => {
                 std::thread::sleep(Duration::from_millis(10));
                 return true;
@@ -53,7 +55,8 @@ pub(super) fn wait_for_child_exit() -> bool {
 }
 
 impl Orphans {
-    /// Kills all orphans, in rounds, since each kill may orphan further processes. Gives up after `KILL_TIMEOUT`.
+    /// Kills all orphans, in rounds, since each kill may orphan further processes. Gives up after
+    /// `KILL_TIMEOUT`.
     pub(super) fn kill_all(self) {
         let started = Instant::now();
         while self.reap() && started.elapsed() < KILL_TIMEOUT {
@@ -71,19 +74,25 @@ impl Orphans {
             Orphans::Marked(group) => {
                 // Search first, while children without the marker still have their parents.
                 let mut daemons = marked_processes();
-                daemons.retain(|pid| process_info::process_group(*pid) != Some(group.as_raw_nonzero().get()));
+                daemons.retain(|pid| {
+                    process_info::process_group(*pid) != Some(group.as_raw_nonzero().get())
+                });
                 let _ = kill_process_group(group, signal);
                 for daemon in daemons.into_iter().filter_map(Pid::from_raw) {
                     let _ = kill_process(daemon, signal);
                 }
             }
             Orphans::Children => {
-                // Not rustix's `getpgrp`, which cannot return the 0 that it may get in a PID namespace.
-                let own_group = process_info::process_group(getpid().as_raw_nonzero().get()).and_then(Pid::from_raw);
-                for child in
-                    process_info::children(getpid().as_raw_nonzero().get()).into_iter().filter_map(Pid::from_raw)
+                // Not rustix's `getpgrp`, which cannot return the 0 that it may get in a PID
+                // namespace.
+                let own_group = process_info::process_group(getpid().as_raw_nonzero().get())
+                    .and_then(Pid::from_raw);
+                for child in process_info::children(getpid().as_raw_nonzero().get())
+                    .into_iter()
+                    .filter_map(Pid::from_raw)
                 {
-                    // The child may have exited, but it has not been reaped, so its pid has not been reused.
+                    // The child may have exited, but it has not been reaped, so its pid has not
+                    // been reused.
                     let _ = match getpgid(Some(child)) {
                         Ok(group) if Some(group) != own_group => kill_process_group(group, signal),
                         Ok(_) | Err(_) => kill_process(child, signal),
@@ -118,7 +127,8 @@ impl Orphans {
         match self {
             Orphans::Group(group) => test_kill_process_group(group).is_ok(),
             Orphans::Marked(group) => {
-                Orphans::Group(group).reap() || (0..SEARCHES).any(|_| !marked_processes().is_empty())
+                Orphans::Group(group).reap()
+                    || (0..SEARCHES).any(|_| !marked_processes().is_empty())
             }
             Orphans::Children => loop {
                 match wait(WaitOptions::NOHANG) {
@@ -134,7 +144,8 @@ impl Orphans {
 /// The other processes that have this guard's marker, and their descendants.
 fn marked_processes() -> BTreeSet<i32> {
     let Some(marker) = std::env::var_os(APPLICATION_VARIABLE) else { return BTreeSet::new() };
-    let mut marked = process_info::find_by_environment(APPLICATION_VARIABLE, &[marker.as_encoded_bytes()]);
+    let mut marked =
+        process_info::find_by_environment(APPLICATION_VARIABLE, &[marker.as_encoded_bytes()]);
     marked.remove(&getpid().as_raw_nonzero().get());
     process_info::with_descendants(marked)
 }

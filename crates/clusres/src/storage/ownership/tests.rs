@@ -48,9 +48,14 @@ fn release_waits_for_a_defence_that_has_begun() {
     let owner = new_ownership("n1");
     let without_defences = ArbitrationTiming { interval_ms: 3_600_000, min_wait_ms: 0 };
     owner.acquire(&store, without_defences, ignore_loss(), || true).expect("free");
-    // A defence that finds no reservation asks whether to make one, which holds it up between its read and its write.
+    // A defence that finds no reservation asks whether to make one, which holds it up between its
+    // read and its write.
     let serial = store.read().expect("no I/O error").serial;
-    assert!(store.write(serial, &wolfden_api::reservation::Reservation::default()).expect("no I/O error"));
+    assert!(
+        store
+            .write(serial, &wolfden_api::reservation::Reservation::default())
+            .expect("no I/O error")
+    );
     let (sender, receiver) = mpsc::channel();
     let hold_up = || {
         sender.send("begun").expect("the receiver is alive");
@@ -74,7 +79,8 @@ fn preempted_owner_is_notified_once() {
     let (_disk, store) = temp_disk();
     let first = new_ownership("n1");
     let (sender, receiver) = mpsc::channel();
-    let on_lost = Box::new(move |text: &str| sender.send(text.to_owned()).expect("the receiver is alive"));
+    let on_lost =
+        Box::new(move |text: &str| sender.send(text.to_owned()).expect("the receiver is alive"));
     first.acquire(&store, TIMING, on_lost, || true).expect("free");
     // What a challenger writes after the owner was frozen for long enough.
     let challenger = Contender { node: "n2".into(), key: 1 };
@@ -91,7 +97,10 @@ fn preempted_owner_is_notified_once() {
     let text = receiver.recv_timeout(Duration::from_secs(10)).expect("the owner notices");
     assert!(text.contains("n2"), "{text}");
     assert!(!first.is_held());
-    assert!(receiver.recv_timeout(Duration::from_millis(2 * TIMING.interval_ms)).is_err(), "reported only once");
+    assert!(
+        receiver.recv_timeout(Duration::from_millis(2 * TIMING.interval_ms)).is_err(),
+        "reported only once"
+    );
 }
 
 #[test]
@@ -105,7 +114,11 @@ fn a_dead_holder_is_preempted() {
     let second = new_ownership("n2");
     let started = Instant::now();
     second.acquire(&store, TIMING, ignore_loss(), || true).expect("the holder is dead");
-    assert!(started.elapsed() >= Duration::from_millis(2 * TIMING.interval_ms), "{:?}", started.elapsed());
+    assert!(
+        started.elapsed() >= Duration::from_millis(2 * TIMING.interval_ms),
+        "{:?}",
+        started.elapsed()
+    );
 }
 
 #[test]
@@ -120,7 +133,10 @@ fn every_arbitration_step_is_logged() {
         }
     };
     first.acquire(&store, TIMING, ignore_loss(), || true).expect("free");
-    check(&first_log, &["nobody holds the reservation", "arbitration won after", "for the first time"]);
+    check(
+        &first_log,
+        &["nobody holds the reservation", "arbitration won after", "for the first time"],
+    );
     first.acquire(&store, TIMING, ignore_loss(), || true).expect("an owner stays the owner");
     check(&first_log, &["holds the reservation already"]);
     second.acquire(&store, TIMING, ignore_loss(), || true).expect_err("defended");
@@ -132,7 +148,9 @@ fn every_arbitration_step_is_logged() {
     let dead = Contender { node: "n3".into(), key: 1 };
     record.register(&dead);
     record.reserve(&dead, TIMING.interval_ms).expect("free");
-    assert!(store.write(store.read().expect("no I/O error").serial, &record).expect("no I/O error"));
+    assert!(
+        store.write(store.read().expect("no I/O error").serial, &record).expect("no I/O error")
+    );
     second.acquire(&store, TIMING, ignore_loss(), || true).expect("the holder is dead");
     check(&second_log, &["node n3 holds", "node n3 is broken", "arbitration won"]);
 }
@@ -145,7 +163,9 @@ fn cutting_the_storage_path_loses_the_disk() {
     let store = store.with_storage_path(storage_path.clone());
     let first = new_ownership("n1");
     let (sender, receiver) = mpsc::channel();
-    first.acquire(&store, TIMING, Box::new(move |text| drop(sender.send(text.to_owned()))), || true).expect("free");
+    first
+        .acquire(&store, TIMING, Box::new(move |text| drop(sender.send(text.to_owned()))), || true)
+        .expect("free");
     storage_path.set_cut(true).expect("cut");
     assert_eq!(first.check(&store).expect_err("cut").code, win32::ERROR_NOT_READY);
     let text = receiver.recv_timeout(Duration::from_secs(10)).expect("the owner notices");
@@ -154,7 +174,9 @@ fn cutting_the_storage_path_loses_the_disk() {
     let refused = first.acquire(&store, TIMING, ignore_loss(), || true).expect_err("cut");
     assert_eq!(refused.code, win32::ERROR_NOT_READY);
     storage_path.set_cut(false).expect("restored");
-    first.acquire(&store, TIMING, ignore_loss(), || true).expect("its own stale reservation is replaced");
+    first
+        .acquire(&store, TIMING, ignore_loss(), || true)
+        .expect("its own stale reservation is replaced");
 }
 
 #[test]
@@ -162,7 +184,9 @@ fn removed_disk_is_reported_as_lost() {
     let (disk, store) = temp_disk();
     let first = new_ownership("n1");
     let (sender, receiver) = mpsc::channel();
-    first.acquire(&store, TIMING, Box::new(move |text| drop(sender.send(text.to_owned()))), || true).expect("free");
+    first
+        .acquire(&store, TIMING, Box::new(move |text| drop(sender.send(text.to_owned()))), || true)
+        .expect("free");
     std::fs::remove_dir_all(disk.path()).expect("disk removed");
     std::fs::write(disk.path(), "no folder").expect("a file takes its place");
     let text = receiver.recv_timeout(Duration::from_secs(10)).expect("the owner notices");
@@ -190,13 +214,23 @@ fn arbitration_can_be_aborted() {
         second.release().expect("nothing is held");
         thread::yield_now();
     }
-    assert_eq!(waiting.join().expect("no panic").expect_err("given up").code, win32::ERROR_OPERATION_ABORTED);
+    assert_eq!(
+        waiting.join().expect("no panic").expect_err("given up").code,
+        win32::ERROR_OPERATION_ABORTED
+    );
     let mut polls = 0;
     let timing = ArbitrationTiming { interval_ms: 20, min_wait_ms: 600_000 };
     let aborted = second.acquire(&store, timing, ignore_loss(), || {
         polls += 1;
         polls < 3
     });
-    assert_eq!(aborted.expect_err("should_continue returned false").code, win32::ERROR_OPERATION_ABORTED);
-    assert_eq!(store.read().expect("no I/O error").serial, 1, "a challenger that gave up leaves no trace");
+    assert_eq!(
+        aborted.expect_err("should_continue returned false").code,
+        win32::ERROR_OPERATION_ABORTED
+    );
+    assert_eq!(
+        store.read().expect("no I/O error").serial,
+        1,
+        "a challenger that gave up leaves no trace"
+    );
 }

@@ -4,7 +4,8 @@ use resapi::codes::win32;
 
 /// The upper half of an HRESULT that holds a Win32 code.
 const WIN32_FACILITY: u32 = 0x8007;
-/// The upper half of an HRESULT that holds the number of an error of VBScript or JScript (`Err.Number`).
+/// The upper half of an HRESULT that holds the number of an error of VBScript or JScript
+/// (`Err.Number`).
 const SCRIPT_FACILITY: u32 = 0x800A;
 
 /// Codes of COM and WMI, from winerror.h and wbemcli.h.
@@ -39,9 +40,12 @@ const NAMES: [(u32, &str); 28] = [
     (0x8004_103A, "WBEM_E_INVALID_OBJECT_PATH"),
 ];
 
-/// The text of a script's error with its code and the code's name. `code` is hexadecimal, as the script host sends it.
+/// The text of a script's error with its code and the code's name. `code` is hexadecimal, as the
+/// script host sends it.
 pub(super) fn describe_error(text: &str, code: &str) -> String {
-    let Some(code) = u32::from_str_radix(code, 16).ok().filter(|code| *code != 0) else { return text.to_owned() };
+    let Some(code) = u32::from_str_radix(code, 16).ok().filter(|code| *code != 0) else {
+        return text.to_owned();
+    };
     match (name(code), code >> 16) {
         (Some(name), _) => format!("{text} (0x{code:08X}, {name})"),
         (None, SCRIPT_FACILITY) => format!("{text} (0x{code:08X}, script error {})", code & 0xFFFF),
@@ -50,7 +54,8 @@ pub(super) fn describe_error(text: &str, code: &str) -> String {
     }
 }
 
-/// What is said of an entry point that returned `value`. The cluster takes a number for an error code.
+/// What is said of an entry point that returned `value`. The cluster takes a number for an error
+/// code.
 pub(super) fn describe_returned(value: &str) -> String {
     let code = value.parse().ok().or_else(|| value.parse().ok().map(i32::cast_unsigned));
     match code.and_then(|code| win32::name(code).or_else(|| name(code))) {
@@ -79,7 +84,10 @@ mod tests {
             (describe_error("x", "80990001"), "x (0x80990001)"),
             (describe_error("x", "0"), "x"),
             (describe_returned("5"), "it returned 5 (as an error code: ERROR_ACCESS_DENIED)"),
-            (describe_returned("-2147217406"), "it returned -2147217406 (as an error code: WBEM_E_NOT_FOUND)"),
+            (
+                describe_returned("-2147217406"),
+                "it returned -2147217406 (as an error code: WBEM_E_NOT_FOUND)",
+            ),
             (describe_returned("False"), "it returned False"),
         ];
         for (described, expected) in cases {

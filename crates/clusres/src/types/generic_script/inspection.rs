@@ -1,5 +1,6 @@
-//! What a VBScript or JScript uses, for `cluster dll inspect`. The script host finds that out under Wine, without running the
-//! script (resmon/windows/scripthost/inspect.c); this reads what it prints.
+//! What a VBScript or JScript uses, for `cluster dll inspect`. The script host finds that out under
+//! Wine, without running the script (resmon/windows/scripthost/inspect.c); this reads what it
+//! prints.
 
 use std::collections::BTreeSet;
 
@@ -49,7 +50,8 @@ pub enum Availability {
 }
 
 impl ScriptInspection {
-    /// The Windows program that inspects, and the option that stands before the script's Windows path.
+    /// The Windows program that inspects, and the option that stands before the script's Windows
+    /// path.
     pub const COMMAND: [&str; 2] = [SCRIPT_HOST, "--inspect"];
 
     /// Whether a Generic Script would give this file to a Windows script engine.
@@ -61,23 +63,36 @@ impl ScriptInspection {
     /// Reads the output of [`Self::COMMAND`]. `None` if it is incomplete.
     #[must_use]
     pub fn parse(output: &str) -> Option<ScriptInspection> {
-        let (mut inspection, mut seen, mut defined) = (ScriptInspection::default(), BTreeSet::new(), BTreeSet::new());
+        let (mut inspection, mut seen, mut defined) =
+            (ScriptInspection::default(), BTreeSet::new(), BTreeSet::new());
         for fields in output.lines().map(split_fields) {
             match fields.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
-                ["uses", line, kind, name, state] if seen.insert(format!("{kind} {name} {state}").to_lowercase()) => {
-                    let (kind, name, availability) = ((*kind).to_owned(), (*name).to_owned(), availability(state));
-                    inspection.uses.push(ScriptUse { line: line.parse().ok()?, kind, name, availability });
+                ["uses", line, kind, name, state]
+                    if seen.insert(format!("{kind} {name} {state}").to_lowercase()) =>
+                {
+                    let (kind, name, availability) =
+                        ((*kind).to_owned(), (*name).to_owned(), availability(state));
+                    inspection.uses.push(ScriptUse {
+                        line: line.parse().ok()?,
+                        kind,
+                        name,
+                        availability,
+                    });
                 }
                 ["defines", name] => _ = defined.insert(name.to_lowercase()),
                 ["failed", text, code] => {
-                    inspection.faults.push(format!("it cannot be loaded: {}", describe_error(text, code)));
+                    inspection
+                        .faults
+                        .push(format!("it cannot be loaded: {}", describe_error(text, code)));
                     return Some(inspection);
                 }
                 ["done"] => {
-                    let absent = REQUIRED_FUNCTIONS.iter().filter(|name| !defined.contains(&name.to_lowercase()));
-                    inspection
-                        .faults
-                        .extend(absent.map(|name| format!("it has no function {name}, which every script needs")));
+                    let absent = REQUIRED_FUNCTIONS
+                        .iter()
+                        .filter(|name| !defined.contains(&name.to_lowercase()));
+                    inspection.faults.extend(absent.map(|name| {
+                        format!("it has no function {name}, which every script needs")
+                    }));
                     return Some(inspection);
                 }
                 _ => {}

@@ -1,12 +1,13 @@
-//! The Windows script engine for VBScript and JScript: a program under Wine that loads one script and runs its
-//! functions on request (`resmon/windows/scripthost.c` describes the protocol).
+//! The Windows script engine for VBScript and JScript: a program under Wine that loads one script
+//! and runs its functions on request (`resmon/windows/scripthost.c` describes the protocol).
 //!
-//! A script stays loaded from Online until Close, so its variables live as long as the resource is online. Calls on its
-//! `Resource` object are handled here: log lines, and private properties, which are read and written in the registry at
-//! once.
+//! A script stays loaded from Online until Close, so its variables live as long as the resource is
+//! online. Calls on its `Resource` object are handled here: log lines, and private properties,
+//! which are read and written in the registry at once.
 //!
-//! The host reports each object, program or function that the script needed and this node lacks. The entry point then
-//! fails whatever it returns: on Windows the script would have done work there that it has not done here.
+//! The host reports each object, program or function that the script needed and this node lacks.
+//! The entry point then fails whatever it returns: on Windows the script would have done work there
+//! that it has not done here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -31,7 +32,8 @@ pub(super) const SCRIPT_HOST: &str = "scripthost.exe";
 const TOKEN_VARIABLE: &str = "WOLFDEN_SCRIPT_TOKEN";
 /// How often a running call checks whether it should continue. The host's exit is noticed at once.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The private property that, if it is not 0, turns what a script lacks from a failure into a warning.
+/// The private property that, if it is not 0, turns what a script lacks from a failure into a
+/// warning.
 const TOLERATE_PROPERTY: &str = "TolerateMissing";
 /// Maximum number of missing things that are logged, for one entry point or as tolerated.
 const MAX_MISSING: usize = 32;
@@ -40,7 +42,8 @@ const MAX_MISSING_IN_FAILURE: usize = 2;
 /// Maximum length of a line from the host.
 const MAX_LINE_BYTES: usize = 1 << 20;
 
-/// Whether a script needs the Windows script engine: it is a `.vbs` or `.js` file without a `#!` line.
+/// Whether a script needs the Windows script engine: it is a `.vbs` or `.js` file without a `#!`
+/// line.
 pub(super) fn needs_engine(script: &str) -> bool {
     let has_engine_extension = script.rsplit_once('.').is_some_and(|(_, extension)| {
         ["vbs", "js"].iter().any(|candidate| wolfden_api::names::same(extension, candidate))
@@ -95,17 +98,32 @@ impl HostListener {
     }
 
     /// How to start the script host for this script.
-    pub(super) fn launch_options(&self, instance: &Instance, script: &str) -> Result<LaunchOptions> {
+    pub(super) fn launch_options(
+        &self,
+        instance: &Instance,
+        script: &str,
+    ) -> Result<LaunchOptions> {
         let port = self.listener.local_addr()?.port();
         let guard = instance.env.guard.display().to_string();
         let run_dir = instance.env.run_dir.display().to_string();
         // Wine shows all files of this system as drive Z:.
-        let script =
-            if script.starts_with('/') { format!("Z:{}", script.replace('/', "\\")) } else { script.to_owned() };
+        let script = if script.starts_with('/') {
+            format!("Z:{}", script.replace('/', "\\"))
+        } else {
+            script.to_owned()
+        };
         Ok(LaunchOptions {
             guard: instance.env.guard.clone(),
             pid_file: instance.run_file("script.pgid"),
-            command: vec![guard, "wine".into(), "run".into(), run_dir, SCRIPT_HOST.into(), port.to_string(), script],
+            command: vec![
+                guard,
+                "wine".into(),
+                "run".into(),
+                run_dir,
+                SCRIPT_HOST.into(),
+                port.to_string(),
+                script,
+            ],
             keeps_orphans: false,
             // One of the program's daemons may be the Wine server, which other programs share.
             spares_daemons: true,
@@ -114,8 +132,8 @@ impl HostListener {
         })
     }
 
-    /// Waits until the host has connected, polling `should_continue` meanwhile. Any local process can connect, so
-    /// connections without the token are dropped.
+    /// Waits until the host has connected, polling `should_continue` meanwhile. Any local process
+    /// can connect, so connections without the token are dropped.
     pub(super) fn accept_host(
         self,
         application: &Arc<Application>,
@@ -156,8 +174,8 @@ impl HostListener {
 }
 
 impl ScriptEngine {
-    /// Calls a function of the script and handles its requests until it returns. With `None`, waits for the result of
-    /// loading the script.
+    /// Calls a function of the script and handles its requests until it returns. With `None`, waits
+    /// for the result of loading the script.
     pub(super) fn call(
         &mut self,
         function: Option<&str>,
@@ -188,22 +206,28 @@ impl ScriptEngine {
     }
 
     fn note_missing(&mut self, instance: &Instance, text: &str) {
-        let setting = parameters_key(instance).and_then(|key| key.value(TOLERATE_PROPERTY)).ok().flatten();
+        let setting =
+            parameters_key(instance).and_then(|key| key.value(TOLERATE_PROPERTY)).ok().flatten();
         if setting.is_some_and(|value| !["", "0"].contains(&value_to_text(&value).as_str())) {
             if self.tolerated.len() < MAX_MISSING && self.tolerated.insert(text.to_owned()) {
-                instance
-                    .context
-                    .log()
-                    .warning(format_args!("{text}; the script continues because of {TOLERATE_PROPERTY}"));
+                instance.context.log().warning(format_args!(
+                    "{text}; the script continues because of {TOLERATE_PROPERTY}"
+                ));
             }
-        } else if self.missing.len() < MAX_MISSING && !self.missing.iter().any(|known| known == text) {
+        } else if self.missing.len() < MAX_MISSING
+            && !self.missing.iter().any(|known| known == text)
+        {
             instance.context.log().error(text);
             self.missing.push(text.to_owned());
         }
     }
 
     /// Turns the result of a function into a failure if the script has lacked something.
-    fn fail_for_missing(&mut self, function: Option<&str>, result: FunctionResult) -> FunctionResult {
+    fn fail_for_missing(
+        &mut self,
+        function: Option<&str>,
+        result: FunctionResult,
+    ) -> FunctionResult {
         if self.missing.is_empty() {
             return result;
         }
@@ -220,14 +244,16 @@ impl ScriptEngine {
             FunctionResult::Failed(text) if text.contains(&missing) => text,
             FunctionResult::Failed(text) => format!("{missing}; {text}"),
             FunctionResult::Done | FunctionResult::Missing => format!(
-                "{missing}. The script continued anyway; if that is acceptable, set the private property \
-                 {TOLERATE_PROPERTY} to 1"
+                "{missing}. The script continued anyway; if that is acceptable, set the private \
+                 property {TOLERATE_PROPERTY} to 1"
             ),
         })
     }
 
     fn send_line(&mut self, line: &str) -> Result<(), EngineError> {
-        self.connection.write_all(format!("{line}\n").as_bytes()).map_err(|_| EngineError::Disconnected)
+        self.connection
+            .write_all(format!("{line}\n").as_bytes())
+            .map_err(|_| EngineError::Disconnected)
     }
 
     fn read_line(
@@ -281,15 +307,18 @@ fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<Stri
             });
             ok()
         }
-        ["get", name] if wolfden_api::names::same(name, "Name") => Ok(encode_line("text", instance.name())),
+        ["get", name] if wolfden_api::names::same(name, "Name") => {
+            Ok(encode_line("text", instance.name()))
+        }
         ["get", name] => match parameters_key(instance)?.value(name)? {
             Some(Value::Dword(number)) => Ok(encode_line("number", &number.to_string())),
             Some(value) => Ok(encode_line("text", &value_to_text(&value))),
             None => Err(missing_property(name)),
         },
-        ["exists", name] => {
-            Ok(encode_line("number", if parameters_key(instance)?.value(name)?.is_some() { "1" } else { "0" }))
-        }
+        ["exists", name] => Ok(encode_line(
+            "number",
+            if parameters_key(instance)?.value(name)?.is_some() { "1" } else { "0" },
+        )),
         ["add", name] => {
             let parameters = parameters_key(instance)?;
             if parameters.value(name)?.is_none() {
@@ -304,7 +333,10 @@ fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<Stri
                 return Err(missing_property(name));
             }
             let number = if *kind == "number" { text.parse().ok() } else { None };
-            parameters.set_value(name, &number.map_or_else(|| Value::Sz((*text).to_owned()), Value::Dword))?;
+            parameters.set_value(
+                name,
+                &number.map_or_else(|| Value::Sz((*text).to_owned()), Value::Dword),
+            )?;
             ok()
         }
         _ => Err(Error::new(win32::ERROR_INVALID_DATA, "the script host sent a malformed message")),
@@ -312,22 +344,29 @@ fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<Stri
 }
 
 fn missing_property(name: &str) -> Error {
-    let text =
-        format!("the resource has no private property {name}: set it, or let the script call Resource.AddProperty");
+    let text = format!(
+        "the resource has no private property {name}: set it, or let the script call \
+         Resource.AddProperty"
+    );
     Error::new(win32::ERROR_FILE_NOT_FOUND, text)
 }
 
 fn parameters_key(instance: &Instance) -> Result<RegistryKey> {
     match instance.context.resource_key() {
-        // Create the key only if it is missing: calls that must be fast may read the registry but not write it.
+        // Create the key only if it is missing: calls that must be fast may read the registry but
+        // not write it.
         Some(key) => key.key("Parameters")?.map_or_else(|| key.create_key("Parameters"), Ok),
-        None => Err(Error::new(win32::ERROR_NOT_READY, "this host offers no cluster registry to keep properties in")),
+        None => Err(Error::new(
+            win32::ERROR_NOT_READY,
+            "this host offers no cluster registry to keep properties in",
+        )),
     }
 }
 
 /// Encodes a verb and one field as a line, escaping backslashes, tabs and line breaks.
 fn encode_line(verb: &str, field: &str) -> String {
-    let field = field.replace('\\', "\\\\").replace('\t', "\\t").replace('\n', "\\n").replace('\r', "\\r");
+    let field =
+        field.replace('\\', "\\\\").replace('\t', "\\t").replace('\n', "\\n").replace('\r', "\\r");
     format!("{verb}\t{field}")
 }
 

@@ -1,8 +1,9 @@
-//! Simulated types, so that a real cluster's configuration can be loaded, inspected and failed over.
+//! Simulated types, so that a real cluster's configuration can be loaded, inspected and failed
+//! over.
 //!
-//! A simulated resource does nothing and reports itself healthy. Its type has the class, the required dependencies and
-//! the private properties of the real one, and says in its description that it is simulated. Third-party types are simulated
-//! by [`ThirdPartyResource`].
+//! A simulated resource does nothing and reports itself healthy. Its type has the class, the
+//! required dependencies and the private properties of the real one, and says in its description
+//! that it is simulated. Third-party types are simulated by [`ThirdPartyResource`].
 
 mod table;
 mod third_party;

@@ -1,8 +1,9 @@
 //! A resource of an unknown type: it comes online on request and does nothing else.
 //!
-//! The configuration of a real cluster names third-party types whose libraries are unavailable. Registered with the
-//! library [`SIMULATED_DLL_NAME`](crate::SIMULATED_DLL_NAME), such a type has resources that can be inspected, failed
-//! and moved like any other. They keep whatever private properties they are given.
+//! The configuration of a real cluster names third-party types whose libraries are unavailable.
+//! Registered with the library [`SIMULATED_DLL_NAME`](crate::SIMULATED_DLL_NAME), such a type has
+//! resources that can be inspected, failed and moved like any other. They keep whatever private
+//! properties they are given.
 
 use resapi::{Context, Properties, ResourceType, Result, Value, Worker};
 

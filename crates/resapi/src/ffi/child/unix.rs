@@ -1,8 +1,9 @@
 //! A child process on Unix, in a process group of its own.
 //!
-//! Wolfden's monitor names a guard in its environment: a process between it and the program, which kills the program and
-//! all its descendants when its standard input closes or the node's lease ends. `clusres::process::process_guard` has the
-//! protocol. Without a guard the program is our own child.
+//! Wolfden's monitor names a guard in its environment: a process between it and the program, which
+//! kills the program and all its descendants when its standard input closes or the node's lease
+//! ends. `clusres::process::process_guard` has the protocol. Without a guard the program is our own
+//! child.
 
 use std::ffi::{CStr, CString, OsStr, OsString};
 use std::io::{self, BufRead, BufReader, Lines, PipeWriter, Write};
@@ -13,7 +14,9 @@ use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_PARAMETER, ERROR_PROCESS_ABORTED};
+use wolfden_api::codes::win32::{
+    ERROR_ACCESS_DENIED, ERROR_INVALID_PARAMETER, ERROR_PROCESS_ABORTED,
+};
 
 use crate::process::{Exit, Program, Signal};
 use crate::{Error, Result};
@@ -47,16 +50,23 @@ enum Target {
     Ended,
 }
 
-/// Starts a program with both its outputs going to `output`. The calling thread must live until it has ended.
+/// Starts a program with both its outputs going to `output`. The calling thread must live until it
+/// has ended.
 pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
-    let account = Some(&program.account).filter(|name| !name.is_empty()).map(|name| Account::find(name)).transpose()?;
+    let account = Some(&program.account)
+        .filter(|name| !name.is_empty())
+        .map(|name| Account::find(name))
+        .transpose()?;
     let guard = std::env::var_os("WOLFDEN_GUARD").zip(std::env::var_os("WOLFDEN_RUN_DIR"));
     let mut command = match &guard {
         Some((guard, run_dir)) => guard_command(guard, Path::new(run_dir), program),
         None => own_command(program, output.try_clone()?)?,
     };
     if let Some(account) = account {
-        command.env("HOME", account.home).env("USER", &program.account).env("LOGNAME", &program.account);
+        command
+            .env("HOME", account.home)
+            .env("USER", &program.account)
+            .env("LOGNAME", &program.account);
     }
     program.configure(&mut command);
     let mut process = command.args(&program.arguments).stderr(output).process_group(0).spawn()?;
@@ -114,20 +124,24 @@ fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
     Ok(command)
 }
 
-/// Undoes the signal settings that this process has inherited, so that its children start with the default ones.
+/// Undoes the signal settings that this process has inherited, so that its children start with the
+/// default ones.
 ///
-/// `nohup`, a shell's `&` and some supervisors ignore or block signals, and a program that inherited that could not be
-/// stopped with them. Handlers are kept, and so is SIGPIPE, which Rust ignores and [`Command`] resets. Call this before
-/// starting threads. It is async-signal-safe.
+/// `nohup`, a shell's `&` and some supervisors ignore or block signals, and a program that
+/// inherited that could not be stopped with them. Handlers are kept, and so is SIGPIPE, which Rust
+/// ignores and [`Command`] resets. Call this before starting threads. It is async-signal-safe.
 pub fn reset_signals() {
     /// The highest signal number of Linux. `sigaction` rejects the numbers that a system lacks.
     const MAX_SIGNAL: libc::c_int = 64;
 
-    // SAFETY: both structs are valid when zeroed, every pointer is null or to one of them, and no handler is installed.
+    // SAFETY: both structs are valid when zeroed, every pointer is null or to one of them, and no
+    // handler is installed.
     unsafe {
         for signal in (1..=MAX_SIGNAL).filter(|signal| *signal != libc::SIGPIPE) {
             let mut action: libc::sigaction = std::mem::zeroed();
-            if libc::sigaction(signal, std::ptr::null(), &raw mut action) == 0 && action.sa_sigaction == libc::SIG_IGN {
+            if libc::sigaction(signal, std::ptr::null(), &raw mut action) == 0
+                && action.sa_sigaction == libc::SIG_IGN
+            {
                 libc::signal(signal, libc::SIG_DFL);
             }
         }
@@ -145,9 +159,10 @@ fn parse_start(line: &str) -> Result<i32> {
         (Some("refused"), Some(errno), Some(text)) => {
             Err(Error::new(Error::from(io::Error::from_raw_os_error(errno)).code, text))
         }
-        _ => {
-            Err(Error::new(ERROR_PROCESS_ABORTED, "its guard has exited; WOLFDEN_GUARD must name Wolfden's executable"))
-        }
+        _ => Err(Error::new(
+            ERROR_PROCESS_ABORTED,
+            "its guard has exited; WOLFDEN_GUARD must name Wolfden's executable",
+        )),
     }
 }
 
@@ -159,11 +174,13 @@ impl Child {
     /// Returns when the program has ended and its descendants are killed.
     pub(crate) fn wait(mut self) -> Exit {
         let reported = match self.reports.take() {
-            Some(reports) => reports.map_while(Result::ok).find_map(|line| match line.split_once(' ')? {
-                ("exited", code) => code.parse().ok().map(Exit::Code),
-                ("signalled", signal) => signal.parse().ok().map(Exit::Signalled),
-                _ => None,
-            }),
+            Some(reports) => {
+                reports.map_while(Result::ok).find_map(|line| match line.split_once(' ')? {
+                    ("exited", code) => code.parse().ok().map(Exit::Code),
+                    ("signalled", signal) => signal.parse().ok().map(Exit::Signalled),
+                    _ => None,
+                })
+            }
             None => {
                 wait_without_reaping(self.process.id());
                 None
@@ -177,7 +194,9 @@ impl Child {
         *target = Target::Ended;
         drop(target);
         let status = self.process.wait().ok();
-        let own = status.and_then(|status| status.code().map(Exit::Code).or(status.signal().map(Exit::Signalled)));
+        let own = status.and_then(|status| {
+            status.code().map(Exit::Code).or(status.signal().map(Exit::Signalled))
+        });
         reported.or(own).unwrap_or(Exit::Signalled(libc::SIGKILL))
     }
 }
@@ -228,10 +247,14 @@ fn wait_without_reaping(id: u32) {
         // SAFETY: all zeros are a valid `siginfo_t`.
         let mut info: libc::siginfo_t = unsafe { std::mem::zeroed() };
         // SAFETY: `info` is ours, and has the type that the call writes.
-        match check(unsafe { libc::waitid(libc::P_PID, id, &raw mut info, libc::WEXITED | libc::WNOWAIT) }) {
+        match check(unsafe {
+            libc::waitid(libc::P_PID, id, &raw mut info, libc::WEXITED | libc::WNOWAIT)
+        }) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             // macOS also reports a child that is only stopped.
-            Ok(()) if info.si_code == libc::CLD_STOPPED => std::thread::sleep(std::time::Duration::from_millis(10)),
+            Ok(()) if info.si_code == libc::CLD_STOPPED => {
+                std::thread::sleep(std::time::Duration::from_millis(10))
+            }
             Ok(()) | Err(_) => return,
         }
     }
@@ -260,25 +283,50 @@ impl Account {
             )
         };
         let c_name = CString::new(name).map_err(|_| unknown())?;
-        let (mut entry, mut found) = (std::mem::MaybeUninit::<libc::passwd>::zeroed(), std::ptr::null_mut());
+        let (mut entry, mut found) =
+            (std::mem::MaybeUninit::<libc::passwd>::zeroed(), std::ptr::null_mut());
         let mut texts = vec![0; ACCOUNT_BYTES];
         // SAFETY: the name is NUL-terminated; the rest is ours, and `texts` has the room stated.
-        unsafe { libc::getpwnam_r(c_name.as_ptr(), entry.as_mut_ptr(), texts.as_mut_ptr(), texts.len(), &mut found) };
+        unsafe {
+            libc::getpwnam_r(
+                c_name.as_ptr(),
+                entry.as_mut_ptr(),
+                texts.as_mut_ptr(),
+                texts.len(),
+                &mut found,
+            )
+        };
         // SAFETY: NULL, or `entry`, which the call has filled.
         let entry = unsafe { found.as_ref() }.ok_or_else(unknown)?;
         // SAFETY: the call has made it point to a NUL-terminated text in `texts`.
-        let home = OsString::from(OsStr::from_bytes(unsafe { CStr::from_ptr(entry.pw_dir) }.to_bytes()));
+        let home =
+            OsString::from(OsStr::from_bytes(unsafe { CStr::from_ptr(entry.pw_dir) }.to_bytes()));
         let (mut groups, mut count) = (vec![entry.pw_gid; MAX_GROUPS], MAX_GROUPS as libc::c_int);
         // SAFETY: `groups` has room for `count` ids, which macOS declares as signed.
-        unsafe { libc::getgrouplist(c_name.as_ptr(), entry.pw_gid as _, groups.as_mut_ptr().cast(), &mut count) };
+        unsafe {
+            libc::getgrouplist(
+                c_name.as_ptr(),
+                entry.pw_gid as _,
+                groups.as_mut_ptr().cast(),
+                &mut count,
+            )
+        };
         groups.truncate(count.unsigned_abs() as usize);
         // SAFETY: takes nothing, and cannot fail.
         let own = unsafe { libc::geteuid() };
         if own != 0 && own != entry.pw_uid {
-            let message = format!("only root can use the account {name}: run the node as root, or omit the account");
+            let message = format!(
+                "only root can use the account {name}: run the node as root, or omit the account"
+            );
             return Err(Error::new(ERROR_ACCESS_DENIED, message));
         }
-        Ok(Account { user: entry.pw_uid, group: entry.pw_gid, groups, home: home.into(), is_own: own == entry.pw_uid })
+        Ok(Account {
+            user: entry.pw_uid,
+            group: entry.pw_gid,
+            groups,
+            home: home.into(),
+            is_own: own == entry.pw_uid,
+        })
     }
 }
 
@@ -287,8 +335,11 @@ pub fn run_as(command: &mut Command, account: &str) -> Result {
     if account.is_empty() {
         return Ok(());
     }
-    let Account { user, group, groups, is_own: false, .. } = Account::find(account)? else { return Ok(()) };
-    // SAFETY: `groups` has the length stated. The user comes last, because it takes the right to the other two.
+    let Account { user, group, groups, is_own: false, .. } = Account::find(account)? else {
+        return Ok(());
+    };
+    // SAFETY: `groups` has the length stated. The user comes last, because it takes the right to
+    // the other two.
     let switch = move || unsafe {
         check(libc::setgroups(groups.len() as _, groups.as_ptr()))?;
         check(libc::setgid(group))?;

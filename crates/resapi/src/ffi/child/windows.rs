@@ -1,4 +1,5 @@
-//! A child process on Windows, in a job object that kills its members when its last handle is closed.
+//! A child process on Windows, in a job object that kills its members when its last handle is
+//! closed.
 
 use core::ffi::{c_char, c_void};
 use std::io::{self, PipeWriter};
@@ -35,7 +36,12 @@ struct Limits {
 #[link(name = "kernel32", kind = "raw-dylib")]
 unsafe extern "system" {
     fn CreateJobObjectW(security: *const c_void, name: *const u16) -> RawHandle;
-    fn SetInformationJobObject(job: RawHandle, class: i32, information: *const Limits, size: u32) -> i32;
+    fn SetInformationJobObject(
+        job: RawHandle,
+        class: i32,
+        information: *const Limits,
+        size: u32,
+    ) -> i32;
     fn AssignProcessToJobObject(job: RawHandle, process: RawHandle) -> i32;
     fn TerminateJobObject(job: RawHandle, exit_code: u32) -> i32;
     fn GetModuleHandleA(name: *const c_char) -> RawHandle;
@@ -52,7 +58,8 @@ unsafe extern "system" {
     ) -> RawHandle;
 }
 
-// The standard library does not give out the handle of the first thread, which ResumeThread would need.
+// The standard library does not give out the handle of the first thread, which ResumeThread would
+// need.
 #[link(name = "ntdll", kind = "raw-dylib")]
 unsafe extern "system" {
     fn NtResumeProcess(process: RawHandle) -> i32;
@@ -81,14 +88,20 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     }
     let job = create_job()?;
     let mut command = Command::new(&program.path);
-    command.args(&program.arguments).stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
+    command
+        .args(&program.arguments)
+        .stdin(Stdio::null())
+        .stdout(output.try_clone()?)
+        .stderr(output);
     program.configure(&mut command);
-    // Suspended, so that it starts nothing before it is in the job. It gets no process group of its own, because Wine
-    // would then ignore Ctrl+Break.
+    // Suspended, so that it starts nothing before it is in the job. It gets no process group of its
+    // own, because Wine would then ignore Ctrl+Break.
     let mut process = command.creation_flags(CREATE_SUSPENDED).spawn()?;
     let handle = process.as_raw_handle();
     // SAFETY: both handles are open.
-    if unsafe { AssignProcessToJobObject(job.as_raw_handle(), handle) == 0 || NtResumeProcess(handle) < 0 } {
+    if unsafe {
+        AssignProcessToJobObject(job.as_raw_handle(), handle) == 0 || NtResumeProcess(handle) < 0
+    } {
         let error = io::Error::last_os_error();
         let _ = process.kill().and_then(|()| process.wait());
         return Err(Error::from(error).prefixed("it cannot run in a job"));
@@ -112,8 +125,14 @@ fn create_job() -> io::Result<OwnedHandle> {
     let limits = Limits { flags: JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE, ..Limits::default() };
     let size = size_of::<Limits>() as u32;
     // SAFETY: the job is open, and `limits` is the structure of this class.
-    match unsafe { SetInformationJobObject(job.as_raw_handle(), JOB_OBJECT_EXTENDED_LIMIT_INFORMATION, &limits, size) }
-    {
+    match unsafe {
+        SetInformationJobObject(
+            job.as_raw_handle(),
+            JOB_OBJECT_EXTENDED_LIMIT_INFORMATION,
+            &limits,
+            size,
+        )
+    } {
         0 => Err(io::Error::last_os_error()),
         _ => Ok(job),
     }
@@ -143,21 +162,37 @@ impl Control {
         self.run_control_handlers().context("Ctrl+Break cannot be sent; use Process::stop_with")
     }
 
-    /// A Resource Monitor shares no console with its programs, and attaching to one would affect all its resources. So
-    /// this does what a console does: it starts a thread in the program at `CtrlRoutine`, which calls the handlers.
+    /// A Resource Monitor shares no console with its programs, and attaching to one would affect
+    /// all its resources. So this does what a console does: it starts a thread in the program at
+    /// `CtrlRoutine`, which calls the handlers.
     fn run_control_handlers(&self) -> io::Result<()> {
         let process = self.process.as_raw_handle();
         // SAFETY: both names are NUL-terminated, and every process has this library loaded.
-        let routine = unsafe { GetProcAddress(GetModuleHandleA(c"kernelbase".as_ptr()), c"CtrlRoutine".as_ptr()) };
+        let routine = unsafe {
+            GetProcAddress(GetModuleHandleA(c"kernelbase".as_ptr()), c"CtrlRoutine".as_ptr())
+        };
         let mut is_32_bit = 0;
         // SAFETY: the handle is open, and the flag is ours to write.
-        if routine.is_null() || unsafe { IsWow64Process(process, &raw mut is_32_bit) } == 0 || is_32_bit != 0 {
+        if routine.is_null()
+            || unsafe { IsWow64Process(process, &raw mut is_32_bit) } == 0
+            || is_32_bit != 0
+        {
             return Err(io::ErrorKind::Unsupported.into());
         }
         let event = CTRL_BREAK_EVENT as usize;
-        // SAFETY: the handle is open, and a system library has the same address in all 64-bit processes.
-        let thread =
-            unsafe { CreateRemoteThread(process, std::ptr::null(), 0, routine, event, 0, std::ptr::null_mut()) };
+        // SAFETY: the handle is open, and a system library has the same address in all 64-bit
+        // processes.
+        let thread = unsafe {
+            CreateRemoteThread(
+                process,
+                std::ptr::null(),
+                0,
+                routine,
+                event,
+                0,
+                std::ptr::null_mut(),
+            )
+        };
         if thread.is_null() {
             return Err(io::Error::last_os_error());
         }
@@ -184,5 +219,8 @@ pub(crate) fn change_owner(_path: &Path, _account: &str) -> Result {
 }
 
 fn no_accounts() -> Error {
-    Error::new(ERROR_NOT_SUPPORTED, "on Windows, a program can run only under the monitor's account: omit the account")
+    Error::new(
+        ERROR_NOT_SUPPORTED,
+        "on Windows, a program can run only under the monitor's account: omit the account",
+    )
 }

@@ -1,15 +1,18 @@
 //! Makes a copied cluster independent: a new id, a new lineage, and one authoritative node.
 //!
-//! Groups, resources, properties and the registry are otherwise unchanged. The other nodes are marked down and rejoin
-//! with empty stores. Paths into the original's folder are redirected to the copy's, so that the two do not share
-//! files. Read-only tokens are revoked: a copy cannot know which of them were revoked after it was taken.
+//! Groups, resources, properties and the registry are otherwise unchanged. The other nodes are
+//! marked down and rejoin with empty stores. Paths into the original's folder are redirected to the
+//! copy's, so that the two do not share files. Read-only tokens are revoked: a copy cannot know
+//! which of them were revoked after it was taken.
 
 use clusreg::Key;
 use wolfden_api::registry::{Batch, Value, ValueType};
 use wolfden_api::{Guid, NodeId};
 
 use crate::Lineage;
-use crate::replica::{EntryBody, HardState, RaftSnapshot, StoredState, StoredStateError, VoterId, Voters};
+use crate::replica::{
+    EntryBody, HardState, RaftSnapshot, StoredState, StoredStateError, VoterId, Voters,
+};
 use crate::state::command::LogBatch;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
@@ -37,8 +40,8 @@ pub struct ClusterCopy {
 }
 
 impl ClusterCopy {
-    /// The new cluster's initial store, with everything in the copied one. Uncommitted entries are included, because
-    /// they may have been acknowledged.
+    /// The new cluster's initial store, with everything in the copied one. Uncommitted entries are
+    /// included, because they may have been acknowledged.
     ///
     /// # Errors
     /// [`StoredStateError`]: the copy is empty or inconsistent.
@@ -75,7 +78,8 @@ impl ClusterCopy {
     fn rewrite_state(&self, state: &mut ClusterState) {
         let mut effects = Effects::new(state.applied, state.at);
         let _ = state.on_voters_changed(state.applied, &self.voters());
-        // As after force quorum: the others are down, the witness has another store, and votes come back with the nodes.
+        // As after force quorum: the others are down, the witness has another store, and votes come
+        // back with the nodes.
         let _ = state.on_quorum_forced(self.node, self.lineage, &mut effects);
         // No client is waiting for the outcomes of the original's requests.
         state.outcomes.clear();
@@ -106,10 +110,12 @@ fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8], index: u64) -> Result<T,
 /// One batch for each key with values that name something in the folder `from`.
 fn relocation_batches(state: &ClusterState, from: &str, to: &str) -> Vec<Batch> {
     let mut batches = Vec::new();
-    let mut keys: Vec<Key<'_>> = KEYS_WITH_PATHS.iter().filter_map(|path| state.hive.key(path)).collect();
+    let mut keys: Vec<Key<'_>> =
+        KEYS_WITH_PATHS.iter().filter_map(|path| state.hive.key(path)).collect();
     while let Some(key) = keys.pop() {
         keys.extend(key.subkeys());
-        let relocated = key.values().filter_map(|(name, value)| Some((name, relocate_value(value, from, to)?)));
+        let relocated =
+            key.values().filter_map(|(name, value)| Some((name, relocate_value(value, from, to)?)));
         let mut batch = Batch::at(key.path());
         for (name, value) in relocated {
             batch = batch.set_value(name, value);
@@ -125,7 +131,8 @@ fn relocation_batches(state: &ClusterState, from: &str, to: &str) -> Vec<Batch> 
 fn relocate_value(value: &Value, from: &str, to: &str) -> Option<Value> {
     if value.kind == ValueType::MULTI_SZ {
         let items = value.as_multi_sz()?;
-        let relocated: Vec<String> = items.iter().map(|item| relocate_text(item, from, to)).collect();
+        let relocated: Vec<String> =
+            items.iter().map(|item| relocate_text(item, from, to)).collect();
         return (relocated != items).then(|| Value::multi_sz(relocated));
     }
     let text = value.as_sz()?;
@@ -133,8 +140,8 @@ fn relocate_value(value: &Value, from: &str, to: &str) -> Option<Value> {
     (relocated != text).then(|| Value { kind: value.kind, ..Value::sz(&relocated) })
 }
 
-/// Replaces the path `from` with `to` wherever it occurs as a complete path or path prefix, such as inside a quoted
-/// command line.
+/// Replaces the path `from` with `to` wherever it occurs as a complete path or path prefix, such as
+/// inside a quoted command line.
 fn relocate_text(text: &str, from: &str, to: &str) -> String {
     let mut relocated = String::new();
     let mut rest = text;
@@ -156,7 +163,8 @@ mod tests {
 
     #[test]
     fn paths_under_the_moved_folder_are_rewritten() {
-        let check = |text: &str, expected: &str| assert_eq!(relocate_text(text, "/a/lab", "/c"), expected);
+        let check =
+            |text: &str, expected: &str| assert_eq!(relocate_text(text, "/a/lab", "/c"), expected);
         check("/a/lab", "/c");
         check("/a/lab/shared/hello.txt", "/c/shared/hello.txt");
         check("\"/a/lab/bin/x\" --dir=/a/lab --to /a/labor", "\"/c/bin/x\" --dir=/c --to /a/labor");

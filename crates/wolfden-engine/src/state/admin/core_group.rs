@@ -1,8 +1,8 @@
 //! The core group: the cluster's network name, address and witness disk (reference 09.1).
 //!
-//! A new cluster has `Cluster Name` and `Cluster IP Address` in `Cluster Group`, and brings them online as soon as it
-//! is formed. The name tracks the cluster's name. A disk of `Available Storage` belongs to the core group while it is
-//! the witness.
+//! A new cluster has `Cluster Name` and `Cluster IP Address` in `Cluster Group`, and brings them
+//! online as soon as it is formed. The name tracks the cluster's name. A disk of
+//! `Available Storage` belongs to the core group while it is the witness.
 
 use std::net::IpAddr;
 
@@ -29,21 +29,27 @@ pub struct CoreSpec {
 }
 
 impl ClusterState {
-    /// The cluster's own addresses that are online on this node: those of the core group's IP Address resources.
+    /// The cluster's own addresses that are online on this node: those of the core group's IP
+    /// Address resources.
     #[must_use]
     pub fn cluster_addresses_on(&self, node: NodeId) -> Vec<IpAddr> {
         let core = self.groups.values().find(|group| group.is_core());
-        let resources = core.filter(|core| core.owner == node).into_iter().flat_map(|core| self.resources_of(core.id));
+        let resources = core
+            .filter(|core| core.owner == node)
+            .into_iter()
+            .flat_map(|core| self.resources_of(core.id));
         resources
             .filter(|resource| resource.state == ResourceState::Online)
             .filter(|resource| wolfden_api::names::same(&resource.config.type_name, "IP Address"))
-            .filter_map(|resource| self.hive.sz(&format!("Resources\\{}\\Parameters", resource.id), "Address"))
+            .filter_map(|resource| {
+                self.hive.sz(&format!("Resources\\{}\\Parameters", resource.id), "Address")
+            })
             .filter_map(|address| address.parse().ok())
             .collect()
     }
 
-    /// Whether the cluster needs this resource, so that it cannot be deleted: its name and its quorum resource
-    /// (CLUS_FLAG_CORE). An address of the name can be replaced like any other.
+    /// Whether the cluster needs this resource, so that it cannot be deleted: its name and its
+    /// quorum resource (CLUS_FLAG_CORE). An address of the name can be replaced like any other.
     #[must_use]
     pub fn is_core_resource(&self, id: Guid) -> bool {
         self.is_quorum_resource(id) || self.name_resource() == Some(id)
@@ -53,7 +59,8 @@ impl ClusterState {
         self.hive.sz("", NAME_RESOURCE)?.parse().ok()
     }
 
-    /// Adds the core resources to a new cluster. The types `IP Address` and `Network Name` must be there.
+    /// Adds the core resources to a new cluster. The types `IP Address` and `Network Name` must be
+    /// there.
     pub(super) fn create_core_resources(&mut self, group: Guid, core: &CoreSpec) {
         let mut effects = Effects::new(self.applied, self.at);
         let [address, name] = core.ids;
@@ -75,7 +82,8 @@ impl ClusterState {
         core.ids.into_iter().for_each(|id| self.set_persistent(id, Some(true), &mut effects));
     }
 
-    /// Sets the Network Name resource's name after the cluster was renamed. It takes effect at the next Online.
+    /// Sets the Network Name resource's name after the cluster was renamed. It takes effect at the
+    /// next Online.
     pub(in crate::state) fn rename_core_network_name(&mut self, name: &str, effects: &mut Effects) {
         if let Some(id) = self.name_resource().filter(|id| self.resources.contains_key(id)) {
             let batch = Batch::at("").create_key(format!("Resources\\{id}\\Parameters"));
@@ -83,17 +91,27 @@ impl ClusterState {
         }
     }
 
-    /// A disk becomes the witness: it leaves `Available Storage` for the core group, if both are on one node.
+    /// A disk becomes the witness: it leaves `Available Storage` for the core group, if both are on
+    /// one node.
     pub(in crate::state) fn move_disk_to_core_group(&mut self, disk: Guid, effects: &mut Effects) {
         self.move_disk_between_groups(disk, (AVAILABLE_STORAGE, CORE_GROUP), effects);
     }
 
     /// Returns a former witness disk to `Available Storage`.
-    pub(in crate::state) fn move_disk_to_available_storage(&mut self, disk: Guid, effects: &mut Effects) {
+    pub(in crate::state) fn move_disk_to_available_storage(
+        &mut self,
+        disk: Guid,
+        effects: &mut Effects,
+    ) {
         self.move_disk_between_groups(disk, (CORE_GROUP, AVAILABLE_STORAGE), effects);
     }
 
-    fn move_disk_between_groups(&mut self, disk: Guid, (from, to): (u32, u32), effects: &mut Effects) {
+    fn move_disk_between_groups(
+        &mut self,
+        disk: Guid,
+        (from, to): (u32, u32),
+        effects: &mut Effects,
+    ) {
         let has_type = |group: &&Group, kind| group.config.group_type == kind;
         let current = self.resources.get(&disk).and_then(|disk| self.groups.get(&disk.group));
         let Some(current) = current.filter(|group| has_type(group, from)) else { return };
@@ -102,8 +120,8 @@ impl ClusterState {
         if is_empty && let Some(next) = self.groups.get_mut(&next) {
             next.owner = owner;
         }
-        // Refused if the two groups are on different nodes or one is moving. The disk then stays in its group, which
-        // does no harm.
+        // Refused if the two groups are on different nodes or one is moving. The disk then stays in
+        // its group, which does no harm.
         let _ = self.change_resource_group(disk, next, effects);
     }
 }
@@ -127,9 +145,12 @@ mod tests {
 
     #[test]
     fn computer_name_is_sanitized_and_truncated() {
-        for (name, expected) in
-            [("WOLFDEN", "WOLFDEN"), ("My first cluster, again", "Myfirstclustera"), ("Änne", "nne"), ("ÄÖ", "CLUSTER")]
-        {
+        for (name, expected) in [
+            ("WOLFDEN", "WOLFDEN"),
+            ("My first cluster, again", "Myfirstclustera"),
+            ("Änne", "nne"),
+            ("ÄÖ", "CLUSTER"),
+        ] {
             assert_eq!(computer_name(name), expected);
         }
     }

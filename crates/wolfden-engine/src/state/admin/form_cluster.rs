@@ -90,7 +90,8 @@ impl FormSpec {
             .find(|(name, _)| name == common::cluster::DEFAULT_NETWORK_ROLE)
             .map(|(_, role)| *role);
         batch = network::create_network(batch, self.cluster_id, role);
-        batch = network::create_interface(batch, self.cluster_id, node, &self.node_name, &self.address);
+        batch =
+            network::create_interface(batch, self.cluster_id, node, &self.node_name, &self.address);
         let groups = [("Cluster Group", CORE_GROUP), ("Available Storage", AVAILABLE_STORAGE)];
         for (id, (name, group_type)) in self.group_ids.iter().zip(groups) {
             batch = batch
@@ -104,22 +105,33 @@ impl FormSpec {
                 .create_key(format!("ResourceTypes\\{}", resource_type.name))
                 .set_value("Name", Value::sz(&resource_type.display_name))
                 .set_value(common::resource_type::DLL_NAME, Value::sz(&resource_type.dll_name))
-                .set_value(common::resource_type::LOOKS_ALIVE_POLL_INTERVAL, Value::dword(resource_type.looks_alive_ms))
-                .set_value(common::resource_type::IS_ALIVE_POLL_INTERVAL, Value::dword(resource_type.is_alive_ms));
+                .set_value(
+                    common::resource_type::LOOKS_ALIVE_POLL_INTERVAL,
+                    Value::dword(resource_type.looks_alive_ms),
+                )
+                .set_value(
+                    common::resource_type::IS_ALIVE_POLL_INTERVAL,
+                    Value::dword(resource_type.is_alive_ms),
+                );
             if let Some(description) = &resource_type.description {
                 batch = batch.set_value(common::resource_type::DESCRIPTION, Value::sz(description));
             }
             if resource_type.characteristics != 0 {
-                batch = batch.set_value(characteristics::VALUE, Value::dword(resource_type.characteristics));
+                batch = batch
+                    .set_value(characteristics::VALUE, Value::dword(resource_type.characteristics));
             }
         }
         hive.apply(&batch, FileTime::from_unix_ms(self.at.0))
             .expect("the first batch is made of fixed names and applies");
 
-        let read_type = |name: &String| (names::fold(name), ResourceType { config: TypeConfig::read(&hive, name) });
+        let read_type = |name: &String| {
+            (names::fold(name), ResourceType { config: TypeConfig::read(&hive, name) })
+        };
         let mut state = ClusterState {
             config: ClusterConfig::read(&hive).into(),
-            nodes: [(node, Node::new(node, NodeConfig::read(&hive, node), VoterId(1)))].into_iter().collect(),
+            nodes: [(node, Node::new(node, NodeConfig::read(&hive, node), VoterId(1)))]
+                .into_iter()
+                .collect(),
             groups: self
                 .group_ids
                 .iter()

@@ -1,7 +1,8 @@
 //! Group sets, affinity rules, and what groups and sets of groups depend on (reference 03.6).
 //!
-//! All are stored in the registry: `Groups` in the key of a set or a rule lists its groups, `ProviderGroups` in that of
-//! a group or a set what it depends on. `group_start_order` reads them when groups start.
+//! All are stored in the registry: `Groups` in the key of a set or a rule lists its groups,
+//! `ProviderGroups` in that of a group or a set what it depends on. `group_start_order` reads them
+//! when groups start.
 
 use clusreg::VecSet;
 use wolfden_api::codes::win32;
@@ -22,7 +23,8 @@ use crate::state::properties::common;
 
 /// Value with the ids of the groups in a set or a rule.
 pub(super) const GROUPS: &str = "Groups";
-/// The greatest kind of affinity rule: None 0, SameFaultDomain, SameNode, DifferentFaultDomain, DifferentNode 4.
+/// The greatest kind of affinity rule: None 0, SameFaultDomain, SameNode, DifferentFaultDomain,
+/// DifferentNode 4.
 const MAX_RULE_TYPE: u32 = 4;
 /// How many sets and rules there may be.
 const MAX_SETS: usize = 1024;
@@ -39,31 +41,48 @@ impl ClusterState {
         let kind = set.kind();
         let (label, _) = kind_label_and_code(kind);
         if !matches!(kind, Kind::GroupSet | Kind::AffinityRule) {
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("A {label} is not a set.")));
+            return Err(Refusal::new(
+                win32::ERROR_INVALID_PARAMETER,
+                format!("A {label} is not a set."),
+            ));
         }
         check_name(label, name)?;
         let existing = self.objects(kind);
         if let Some((_, taken)) = existing.iter().find(|(_, other)| names::same(other, name)) {
             let text = format!("There is already a {label} '{taken}'. Choose another name.");
-            return Err(Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, text).with_fact("Name", taken));
+            return Err(
+                Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, text).with_fact("Name", taken)
+            );
         }
         if existing.len() >= MAX_SETS {
-            let text = format!("A cluster can have at most {MAX_SETS} objects of this kind. Delete one first.");
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_SETS));
+            let text = format!(
+                "A cluster can have at most {MAX_SETS} objects of this kind. Delete one first."
+            );
+            return Err(
+                Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_SETS)
+            );
         }
-        let is_invalid_rule_type = |(name, value): &&(String, u32)| name == "RuleType" && *value > MAX_RULE_TYPE;
+        let is_invalid_rule_type =
+            |(name, value): &&(String, u32)| name == "RuleType" && *value > MAX_RULE_TYPE;
         if settings.iter().any(|setting| is_invalid_rule_type(&setting)) {
-            let text = "The affinity rule type must be SameFaultDomain (1), SameNode (2), DifferentFaultDomain (3) \
-                 or DifferentNode (4).";
+            let text = "The affinity rule type must be SameFaultDomain (1), SameNode (2), \
+                DifferentFaultDomain (3) or DifferentNode (4).";
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
         let batch = Batch::at("")
             .create_key(set.key())
             .set_value("Name", Value::sz(name))
             .set_value(GROUPS, Value::multi_sz(Vec::<String>::new()));
-        let batch = settings.iter().fold(batch, |batch, (name, value)| batch.set_value(name, Value::dword(*value)));
+        let batch = settings
+            .iter()
+            .fold(batch, |batch, (name, value)| batch.set_value(name, Value::dword(*value)));
         self.try_write_hive(&batch, effects)?;
-        effects.log(Level::Information, Component::Rcm, None, format!("The {label} '{name}' was created."));
+        effects.log(
+            Level::Information,
+            Component::Rcm,
+            None,
+            format!("The {label} '{name}' was created."),
+        );
         Ok(CommandOutput::Done)
     }
 
@@ -76,20 +95,31 @@ impl ClusterState {
         let name = self.name_of(set)?;
         let (label, _) = kind_label_and_code(set.kind());
         if !matches!(set.kind(), Kind::GroupSet | Kind::AffinityRule) {
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("'{name}' is a {label}, not a set.")));
+            return Err(Refusal::new(
+                win32::ERROR_INVALID_PARAMETER,
+                format!("'{name}' is a {label}, not a set."),
+            ));
         }
         if let Some(dependent) = self.dependents_of(set).first() {
             let dependent = self.name_of(dependent)?;
             let text = format!("'{dependent}' depends on '{name}'. Remove that dependency first.");
-            return Err(Refusal::new(win32::ERROR_DIR_NOT_EMPTY, text).with_fact("Dependent", dependent));
+            return Err(
+                Refusal::new(win32::ERROR_DIR_NOT_EMPTY, text).with_fact("Dependent", dependent)
+            );
         }
         self.write_hive(Batch::at("").delete_tree(set.key()), effects);
         self.touch_all(effects);
-        effects.log(Level::Information, Component::Rcm, None, format!("The {label} '{name}' was deleted."));
+        effects.log(
+            Level::Information,
+            Component::Rcm,
+            None,
+            format!("The {label} '{name}' was deleted."),
+        );
         Ok(CommandOutput::Done)
     }
 
-    /// ClusterAddGroupToGroupSet(WithDomains), ClusterAddGroupToAffinityRule. `domains`: fault domain and update domain.
+    /// ClusterAddGroupToGroupSet(WithDomains), ClusterAddGroupToAffinityRule. `domains`: fault
+    /// domain and update domain.
     pub(in crate::state) fn add_to_set(
         &mut self,
         set: &Object,
@@ -101,17 +131,20 @@ impl ClusterState {
         let current = match set.kind() {
             // A group belongs to one set at most.
             Kind::GroupSet => self.group_set_of(group),
-            _ => Some(set.clone()).filter(|set| self.read_list(set, GROUPS).contains(&group.to_string())),
+            _ => Some(set.clone())
+                .filter(|set| self.read_list(set, GROUPS).contains(&group.to_string())),
         };
         if let Some(current) = current {
             let text = format!("Group '{group_name}' is already in '{}'.", self.name_of(&current)?);
             let is_same_set = set.kind() == Kind::GroupSet && current == *set;
-            let code = if is_same_set { win32::ERROR_ALREADY_EXISTS } else { win32::ERROR_OBJECT_IN_LIST };
+            let code =
+                if is_same_set { win32::ERROR_ALREADY_EXISTS } else { win32::ERROR_OBJECT_IN_LIST };
             return Err(Refusal::new(code, text).with_fact("Group", group_name));
         }
         let mut groups = self.read_list(set, GROUPS);
         groups.push(group.to_string());
-        let mut batch = Batch::at("").create_key(set.key()).set_value(GROUPS, Value::multi_sz(groups));
+        let mut batch =
+            Batch::at("").create_key(set.key()).set_value(GROUPS, Value::multi_sz(groups));
         if let Some((fault, update)) = domains {
             batch = batch.create_key(Object::Group(group).key());
             batch = batch
@@ -125,7 +158,8 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// ClusterRemoveGroupFromGroupSet, which does not name the set, and ClusterRemoveGroupFromAffinityRule.
+    /// ClusterRemoveGroupFromGroupSet, which does not name the set, and
+    /// ClusterRemoveGroupFromAffinityRule.
     pub(in crate::state) fn remove_from_set(
         &mut self,
         set: Option<&Object>,
@@ -156,7 +190,8 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// ApiMoveGroupToGroupSet. If the group cannot be added to `set`, it stays in the set that it was in.
+    /// ApiMoveGroupToGroupSet. If the group cannot be added to `set`, it stays in the set that it
+    /// was in.
     pub(in crate::state) fn move_to_set(
         &mut self,
         set: &Object,
@@ -171,7 +206,8 @@ impl ClusterState {
         })
     }
 
-    /// Add-, Remove- and SetClusterGroupDependency and related functions, for groups and group sets on both sides.
+    /// Add-, Remove- and SetClusterGroupDependency and related functions, for groups and group sets
+    /// on both sides.
     pub(in crate::state) fn set_providers(
         &mut self,
         dependent: &Object,
@@ -180,7 +216,9 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let name = self.name_of(dependent).map_err(|missing| match (dependent.kind(), change) {
             // MS-CMRP 3.1.4.2.159 has another code for this than the other methods on group sets.
-            (Kind::GroupSet, ProviderChange::All(_)) => missing.with_code(win32::ERROR_GROUPSET_NOT_FOUND),
+            (Kind::GroupSet, ProviderChange::All(_)) => {
+                missing.with_code(win32::ERROR_GROUPSET_NOT_FOUND)
+            }
             _ => missing,
         })?;
         let mut providers = self.read_list(dependent, PROVIDERS);
@@ -189,9 +227,8 @@ impl ClusterState {
                 let provider_name = self.name_of(provider)?;
                 if providers.contains(&provider.id()) {
                     let text = format!("'{name}' already depends on '{provider_name}'.");
-                    return Err(
-                        Refusal::new(win32::ERROR_DEPENDENCY_ALREADY_EXISTS, text).with_fact("Provider", provider_name)
-                    );
+                    return Err(Refusal::new(win32::ERROR_DEPENDENCY_ALREADY_EXISTS, text)
+                        .with_fact("Provider", provider_name));
                 }
                 if (dependent.kind(), provider.kind()) == (Kind::GroupSet, Kind::GroupSet) {
                     self.check_set_can_depend(dependent, provider)?;
@@ -200,34 +237,51 @@ impl ClusterState {
             }
             ProviderChange::Remove(provider) => {
                 if !providers.contains(&provider.id()) {
-                    let text = format!("'{name}' does not depend on '{}'.", self.name_of(provider)?);
+                    let text =
+                        format!("'{name}' does not depend on '{}'.", self.name_of(provider)?);
                     return Err(Refusal::new(win32::ERROR_DEPENDENCY_NOT_FOUND, text));
                 }
                 providers.retain(|id| *id != provider.id());
             }
-            ProviderChange::All(expression) => providers = self.parse_providers(dependent, expression)?,
+            ProviderChange::All(expression) => {
+                providers = self.parse_providers(dependent, expression)?
+            }
         }
         self.check_no_cycle(dependent, &name, &providers)?;
-        self.try_write_hive(&Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)), effects)?;
+        self.try_write_hive(
+            &Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)),
+            effects,
+        )?;
         self.touch_all(effects);
-        effects.log(Level::Information, Component::Rcm, None, format!("The dependencies of '{name}' were changed."));
+        effects.log(
+            Level::Information,
+            Component::Rcm,
+            None,
+            format!("The dependencies of '{name}' were changed."),
+        );
         Ok(CommandOutput::Done)
     }
 
-    /// Both sets must have groups, and a global set depends on global sets only (MS-CMRP 3.1.4.2.153).
+    /// Both sets must have groups, and a global set depends on global sets only (MS-CMRP
+    /// 3.1.4.2.153).
     fn check_set_can_depend(&self, dependent: &Object, provider: &Object) -> Result<(), Refusal> {
-        let text = if let Some(empty) = [dependent, provider].into_iter().find(|set| self.groups_in(set).is_empty()) {
+        let text = if let Some(empty) =
+            [dependent, provider].into_iter().find(|set| self.groups_in(set).is_empty())
+        {
             format!("The group set '{}' is empty. Add a group to it first.", self.name_of(empty)?)
         } else if self.is_global(&dependent.key()) && !self.is_global(&provider.key()) {
-            format!("'{}' is global, so it can depend on global group sets only.", self.name_of(dependent)?)
+            format!(
+                "'{}' is global, so it can depend on global group sets only.",
+                self.name_of(dependent)?
+            )
         } else {
             return Ok(());
         };
         Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text))
     }
 
-    /// The ids that the expression of a group or a group set names. It has no `or`, and its parentheses mean nothing
-    /// (MS-CMRP 3.1.4.2.157, 3.1.4.2.159).
+    /// The ids that the expression of a group or a group set names. It has no `or`, and its
+    /// parentheses mean nothing (MS-CMRP 3.1.4.2.157, 3.1.4.2.159).
     fn parse_providers(&self, dependent: &Object, text: &str) -> Result<Vec<String>, Refusal> {
         let find = |name: &str| {
             let set = |_| self.find_object(Kind::GroupSet, name);
@@ -241,23 +295,33 @@ impl ClusterState {
             is_in_name = c == '[' || (is_in_name && c != ']');
             if !is_in_name && "(){}".contains(c) { ' ' } else { c }
         };
-        let expression = Expression::parse(&text.chars().map(blank_parenthesis).collect::<String>(), find)?;
+        let expression =
+            Expression::parse(&text.chars().map(blank_parenthesis).collect::<String>(), find)?;
         if expression.sets().iter().any(|set| set.len() > 1) {
-            let text = "A group or group set waits for all of its providers. Join them with 'and', not 'or'.";
+            let text = "A group or group set waits for all of its providers. Join them with 'and', \
+                not 'or'.";
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
         if let Object::Group(group) = dependent
             && let Some(Object::GroupSet(own_set)) = self.group_set_of(*group)
             && expression.contains(own_set)
         {
-            let text = format!("'{}' cannot depend on the group set that it is in.", self.name_of(dependent)?);
+            let text = format!(
+                "'{}' cannot depend on the group set that it is in.",
+                self.name_of(dependent)?
+            );
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
         Ok(expression.providers().map(|id| id.to_string()).collect())
     }
 
     /// Refuses providers that would make `dependent` depend on itself, directly or indirectly.
-    fn check_no_cycle(&self, dependent: &Object, name: &str, providers: &[String]) -> Result<(), Refusal> {
+    fn check_no_cycle(
+        &self,
+        dependent: &Object,
+        name: &str,
+        providers: &[String],
+    ) -> Result<(), Refusal> {
         if providers.contains(&dependent.id()) {
             let text = format!("'{name}' cannot depend on itself.");
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
@@ -265,12 +329,20 @@ impl ClusterState {
         let (mut visited, mut stack) = (VecSet::new(), providers.to_vec());
         while let Some(id) = stack.pop() {
             if id == dependent.id() {
-                let text = format!("The dependency would create a cycle: '{name}' would depend on itself indirectly.");
-                return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Dependent", name));
+                let text = format!(
+                    "The dependency would create a cycle: '{name}' would depend on itself \
+                     indirectly."
+                );
+                return Err(
+                    Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Dependent", name)
+                );
             }
             if visited.insert(id.clone()) {
-                let objects = [Object::from_id(Kind::Group, &id), Object::from_id(Kind::GroupSet, &id)];
-                stack.extend(objects.iter().flatten().flat_map(|object| self.read_list(object, PROVIDERS)));
+                let objects =
+                    [Object::from_id(Kind::Group, &id), Object::from_id(Kind::GroupSet, &id)];
+                stack.extend(
+                    objects.iter().flatten().flat_map(|object| self.read_list(object, PROVIDERS)),
+                );
             }
         }
         Ok(())
@@ -305,7 +377,10 @@ impl ClusterState {
     #[must_use]
     pub fn dependents_of(&self, provider: &Object) -> Vec<Object> {
         let objects = self.objects(Kind::Group).into_iter().chain(self.objects(Kind::GroupSet));
-        objects.map(|(object, _)| object).filter(|object| self.providers(object).contains(provider)).collect()
+        objects
+            .map(|(object, _)| object)
+            .filter(|object| self.providers(object).contains(provider))
+            .collect()
     }
 
     fn read_list(&self, object: &Object, name: &str) -> Vec<String> {

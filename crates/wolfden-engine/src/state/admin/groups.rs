@@ -1,7 +1,7 @@
 //! Creating, changing and deleting groups and resource types.
 //!
-//! Every change here is a batch on the hive; the typed configuration is then re-read from the hive, so that there is
-//! one source of truth. A command is fully validated before the first change.
+//! Every change here is a batch on the hive; the typed configuration is then re-read from the hive,
+//! so that there is one source of truth. A command is fully validated before the first change.
 
 use clusreg::{Change, FileTime};
 use wolfden_api::codes::win32;
@@ -25,8 +25,8 @@ pub(in crate::state) const AVAILABLE_STORAGE: u32 = 2;
 /// CLUSGROUP_TYPE of a group that is created without one (ClusGroupTypeUnknown).
 pub(in crate::state) const ORDINARY_GROUP: u32 = 9999;
 
-/// Validates a display name: not empty or too long, with no control characters, backslashes or square brackets. `.` and
-/// `..` are refused, being special in URLs and file paths.
+/// Validates a display name: not empty or too long, with no control characters, backslashes or
+/// square brackets. `.` and `..` are refused, being special in URLs and file paths.
 ///
 /// # Errors
 /// `ERROR_INVALID_NAME` with the reason.
@@ -40,14 +40,18 @@ pub fn check_name(kind: &str, name: &str) -> Result<(), Refusal> {
         () if name.contains(['\\', '[', ']']) => "has a backslash or square brackets",
         () => return Ok(()),
     };
-    Err(Refusal::new(win32::ERROR_INVALID_NAME, format!("The name of a {kind} cannot be '{name}': it {problem}."))
-        .with_fact("Name", name)
-        .with_fact("MaximumCharacters", limits::NAME_CHARS))
+    Err(Refusal::new(
+        win32::ERROR_INVALID_NAME,
+        format!("The name of a {kind} cannot be '{name}': it {problem}."),
+    )
+    .with_fact("Name", name)
+    .with_fact("MaximumCharacters", limits::NAME_CHARS))
 }
 
 impl ClusterState {
-    /// Applies a batch that must not be refused, and reads the configuration again. It may only delete, or add a few small values to
-    /// an object: the registry has a reserve for those. Whatever a client can make large goes through `try_write_hive`.
+    /// Applies a batch that must not be refused, and reads the configuration again. It may only
+    /// delete, or add a few small values to an object: the registry has a reserve for those.
+    /// Whatever a client can make large goes through `try_write_hive`.
     pub(in crate::state) fn write_hive(&mut self, batch: Batch, effects: &mut Effects) {
         let at = FileTime::from_unix_ms(effects.at.0);
         let changes = self.hive.apply(&batch, at).expect("a batch made from checked parts applies");
@@ -73,27 +77,40 @@ impl ClusterState {
             match object {
                 ("", _) => reload_cluster_config(),
                 (kind, id) if names::same(kind, "Groups") => {
-                    let Some(group) = id.parse().ok().and_then(|id: Guid| self.groups.get(&id)) else { continue };
+                    let Some(group) = id.parse().ok().and_then(|id: Guid| self.groups.get(&id))
+                    else {
+                        continue;
+                    };
                     let (id, before) = (group.id, self.resilience_periods(std::iter::once(group)));
                     self.reload_group_config(id);
                     self.record_shortened_periods(before);
                 }
                 (kind, id) if names::same(kind, "Resources") => {
-                    let Some(id) = id.parse().ok().filter(|id| self.resources.contains_key(id)) else { continue };
+                    let Some(id) = id.parse().ok().filter(|id| self.resources.contains_key(id))
+                    else {
+                        continue;
+                    };
                     self.reload_resource_config(id);
                 }
                 (kind, id) if names::same(kind, "Nodes") => {
                     // The nodes' sites determine the heartbeat settings.
                     reload_cluster_config();
-                    let Some(node) = id.parse().ok().and_then(|id| self.nodes.get_mut(&NodeId(id))) else { continue };
+                    let Some(node) = id.parse().ok().and_then(|id| self.nodes.get_mut(&NodeId(id)))
+                    else {
+                        continue;
+                    };
                     node.config = NodeConfig::read(&self.hive, node.id);
                 }
                 (kind, name) if names::same(kind, "ResourceTypes") => {
-                    let Some(resource_type) = self.types.get_mut(&names::fold(name)) else { continue };
+                    let Some(resource_type) = self.types.get_mut(&names::fold(name)) else {
+                        continue;
+                    };
                     resource_type.config = TypeConfig::read(&self.hive, &resource_type.config.name);
                     self.on_types_changed();
                 }
-                (kind, _) if ["Networks", "NetworkInterfaces"].iter().any(|k| names::same(kind, k)) => {
+                (kind, _)
+                    if ["Networks", "NetworkInterfaces"].iter().any(|k| names::same(kind, k)) =>
+                {
                     reload_cluster_config();
                 }
                 // Group sets are read on demand, when a group's dependencies are evaluated.
@@ -128,7 +145,10 @@ impl ClusterState {
             ));
         }
         if self.groups.contains_key(&id) {
-            return Err(Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, format!("The id {id} is taken.")));
+            return Err(Refusal::new(
+                win32::ERROR_OBJECT_ALREADY_EXISTS,
+                format!("The id {id} is taken."),
+            ));
         }
         let batch = Batch::at("")
             .create_key(format!("Groups\\{id}"))
@@ -152,17 +172,25 @@ impl ClusterState {
         let group = self.group(id)?;
         let name = group.config.name.clone();
         if matches!(group.config.group_type, CORE_GROUP | AVAILABLE_STORAGE) {
-            return Err(Refusal::new(win32::ERROR_CORE_RESOURCE, format!("Group '{name}' is a core cluster group.")));
+            return Err(Refusal::new(
+                win32::ERROR_CORE_RESOURCE,
+                format!("Group '{name}' is a core cluster group."),
+            ));
         }
         for resource in self.resources_of(id) {
-            self.check_not_quorum_resource(resource.id, win32::ERROR_CORE_RESOURCE, "deleted with its group")?;
+            self.check_not_quorum_resource(
+                resource.id,
+                win32::ERROR_CORE_RESOURCE,
+                "deleted with its group",
+            )?;
         }
         let resources: Vec<String> = self.resources_of(id).map(|r| r.config.name.clone()).collect();
         if !resources.is_empty() && !force {
             return Err(Refusal::new(
                 win32::ERROR_DIR_NOT_EMPTY,
                 format!(
-                    "Group '{name}' still has resources ({}). Delete them first, or force the deletion.",
+                    "Group '{name}' still has resources ({}). Delete them first, or force the \
+                     deletion.",
                     resources.join(", ")
                 ),
             )
@@ -200,7 +228,10 @@ impl ClusterState {
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         let mut batch = Batch::at("");
         for resource in &resources {
-            batch = self.with_checkpoints_deleted(batch.delete_tree(format!("Resources\\{resource}")), *resource);
+            batch = self.with_checkpoints_deleted(
+                batch.delete_tree(format!("Resources\\{resource}")),
+                *resource,
+            );
         }
         self.write_hive(batch.delete_tree(format!("Groups\\{id}")), effects);
         for resource in resources {
@@ -210,8 +241,9 @@ impl ClusterState {
         self.cold_start.release(id);
         self.capacity.preempted.remove(&id);
         self.previous_timeouts.resilience.remove(&id);
-        effects.log_group(Level::Information, &name, format!("Group '{name}' was deleted.")).change =
-            Some(crate::Change::Deleted);
+        effects
+            .log_group(Level::Information, &name, format!("Group '{name}' was deleted."))
+            .change = Some(crate::Change::Deleted);
         for node in self.nodes.select_mut(|node| node.drained.contains(&id)) {
             node.drained.retain(|g| *g != id);
         }
@@ -225,8 +257,12 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.group(id)?;
         check_name("group", name)?;
-        self.check_group_name_free(name, Some(id)).map_err(|taken| taken.with_code(win32::ERROR_ALREADY_EXISTS))?;
-        self.try_write_hive(&Batch::at(format!("Groups\\{id}")).set_value("Name", Value::sz(name)), effects)?;
+        self.check_group_name_free(name, Some(id))
+            .map_err(|taken| taken.with_code(win32::ERROR_ALREADY_EXISTS))?;
+        self.try_write_hive(
+            &Batch::at(format!("Groups\\{id}")).set_value("Name", Value::sz(name)),
+            effects,
+        )?;
         Ok(CommandOutput::Done)
     }
 
@@ -238,7 +274,8 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.group(id)?;
         nodes.iter().try_for_each(|node| self.node(*node).map(drop))?;
-        // Any list of nodes is accepted (MS-CMRP 3.1.4.2.55). A node that is named twice keeps its first place.
+        // Any list of nodes is accepted (MS-CMRP 3.1.4.2.55). A node that is named twice keeps its
+        // first place.
         let mut listed = clusreg::VecSet::new();
         let list = nodes.iter().filter(|node| listed.insert(**node)).map(ToString::to_string);
         self.try_write_hive(
@@ -256,8 +293,13 @@ impl ClusterState {
         by_name.or_else(|| name.parse().ok().and_then(|id: Guid| self.groups.get(&id)))
     }
 
-    pub(super) fn check_group_name_free(&self, name: &str, except: Option<Guid>) -> Result<(), Refusal> {
-        let taken = self.group_names.lookup(name).chain(name.parse().ok()).find(|id| Some(*id) != except);
+    pub(super) fn check_group_name_free(
+        &self,
+        name: &str,
+        except: Option<Guid>,
+    ) -> Result<(), Refusal> {
+        let taken =
+            self.group_names.lookup(name).chain(name.parse().ok()).find(|id| Some(*id) != except);
         match taken.and_then(|id| self.groups.get(&id)) {
             Some(other) => Err(Refusal::new(
                 win32::ERROR_OBJECT_ALREADY_EXISTS,
@@ -289,14 +331,25 @@ impl ClusterState {
         if self.types.contains_key(&names::fold(name)) {
             return Err(Refusal::new(
                 win32::ERROR_OBJECT_ALREADY_EXISTS,
-                format!("There is already a resource type '{name}'. To give it another library, unregister it first."),
+                format!(
+                    "There is already a resource type '{name}'. To give it another library, \
+                     unregister it first."
+                ),
             )
             .with_fact("ResourceType", name));
         }
         let looks_alive = Value::dword(looks_alive_ms);
         let is_alive = Value::dword(is_alive_ms);
-        properties::check(Kind::ResourceType, common::resource_type::LOOKS_ALIVE_POLL_INTERVAL, Some(&looks_alive))?;
-        properties::check(Kind::ResourceType, common::resource_type::IS_ALIVE_POLL_INTERVAL, Some(&is_alive))?;
+        properties::check(
+            Kind::ResourceType,
+            common::resource_type::LOOKS_ALIVE_POLL_INTERVAL,
+            Some(&looks_alive),
+        )?;
+        properties::check(
+            Kind::ResourceType,
+            common::resource_type::IS_ALIVE_POLL_INTERVAL,
+            Some(&is_alive),
+        )?;
         let display_name = if display_name.is_empty() { name } else { display_name };
         let batch = Batch::at("")
             .create_key(format!("ResourceTypes\\{name}"))
@@ -334,7 +387,10 @@ impl ClusterState {
         if !users.is_empty() {
             return Err(Refusal::new(
                 win32::ERROR_DIR_NOT_EMPTY,
-                format!("Resources of type '{name}' exist ({}). Delete them first.", users.join(", ")),
+                format!(
+                    "Resources of type '{name}' exist ({}). Delete them first.",
+                    users.join(", ")
+                ),
             )
             .with_fact("ResourceType", &name));
         }
@@ -342,7 +398,12 @@ impl ClusterState {
         self.types.remove(&names::fold(&name));
         self.on_types_changed();
         let subject = Some(Subject::ResourceType(name.clone()));
-        effects.log(Level::Information, Component::Rcm, subject, format!("Resource type '{name}' was removed."));
+        effects.log(
+            Level::Information,
+            Component::Rcm,
+            subject,
+            format!("Resource type '{name}' was removed."),
+        );
         Ok(CommandOutput::Done)
     }
 
@@ -354,7 +415,10 @@ impl ClusterState {
         self.types.get(&names::fold(name)).ok_or_else(|| {
             Refusal::new(
                 win32::ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND,
-                format!("There is no resource type '{name}'. Register it first (cluster restype register)."),
+                format!(
+                    "There is no resource type '{name}'. Register it first (cluster restype \
+                     register)."
+                ),
             )
             .with_fact("ResourceType", name)
         })

@@ -1,4 +1,5 @@
-//! Administrative operations on groups and resources: online, offline, fail, move (reference 2.2, 2.7).
+//! Administrative operations on groups and resources: online, offline, fail, move (reference 2.2,
+//! 2.7).
 
 use wolfden_api::call::Cause;
 use wolfden_api::codes::win32;
@@ -8,7 +9,9 @@ use wolfden_api::{ChangeOptions, Guid, Level, NodeId, Refusal, Time};
 
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
-use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, NodeState, Resource, ResourceState};
+use crate::state::model::cluster_state::{
+    ClusterState, Group, MoveKind, NodeState, Resource, ResourceState,
+};
 use crate::state::model::group_state::GroupState;
 use crate::state::model::object_lookup::not_available;
 use crate::state::policy::affinity::AffinityConstraints;
@@ -35,20 +38,25 @@ impl ClusterState {
             return Err(Refusal::new(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,
                 format!(
-                    "Node '{node}', which owns group '{name}', is not up. Start it, or wait until the group has moved."
+                    "Node '{node}', which owns group '{name}', is not up. Start it, or wait until \
+                     the group has moved."
                 ),
             )
             .with_fact("Node", node));
         }
         if owner.leaving {
-            return Err(Refusal::new(win32::ERROR_CLUSTER_SHUTTING_DOWN, format!("Node '{node}' is stopping."))
-                .with_fact("Node", node));
+            return Err(Refusal::new(
+                win32::ERROR_CLUSTER_SHUTTING_DOWN,
+                format!("Node '{node}' is stopping."),
+            )
+            .with_fact("Node", node));
         }
         if owner.paused {
             return Err(Refusal::new(
                 win32::ERROR_SHARING_PAUSED,
                 format!(
-                    "Node '{node}' is paused: nothing can be brought online there. Resume it, or move group '{name}'."
+                    "Node '{node}' is paused: nothing can be brought online there. Resume it, or \
+                     move group '{name}'."
                 ),
             )
             .with_fact("Node", node));
@@ -61,13 +69,21 @@ impl ClusterState {
         let node = self.node(to)?;
         let name = &node.config.name;
         let refuse = |code, text: String| {
-            Err(Refusal::new(code, text).with_fact("Node", name).with_fact("Group", &group.config.name))
+            Err(Refusal::new(code, text)
+                .with_fact("Node", name)
+                .with_fact("Group", &group.config.name))
         };
         if node.state != NodeState::Up || node.leaving {
-            return refuse(win32::ERROR_HOST_NODE_NOT_AVAILABLE, format!("Node '{name}' is not up."));
+            return refuse(
+                win32::ERROR_HOST_NODE_NOT_AVAILABLE,
+                format!("Node '{name}' is not up."),
+            );
         }
         if node.paused {
-            return refuse(win32::ERROR_SHARING_PAUSED, format!("Node '{name}' is paused. Resume it first."));
+            return refuse(
+                win32::ERROR_SHARING_PAUSED,
+                format!("Node '{name}' is paused. Resume it first."),
+            );
         }
         if let Some(resource) = self.resource_excluding_node(group.id, to) {
             return refuse(
@@ -77,7 +93,10 @@ impl ClusterState {
         }
         self.check_group_libraries(group.id, to)?;
         if let Some(reason) = self.group_missing_network_reason(group.id, to) {
-            return refuse(win32::ERROR_NODE_CANT_HOST_RESOURCE, format!("Node '{name}' {reason}."));
+            return refuse(
+                win32::ERROR_NODE_CANT_HOST_RESOURCE,
+                format!("Node '{name}' {reason}."),
+            );
         }
         let violation = AffinityConstraints::for_group(self, group)
             .anti_affinity_violation(self, to)
@@ -85,11 +104,17 @@ impl ClusterState {
         if let Some(violation) = violation {
             return refuse(
                 win32::ERROR_NODE_CANT_HOST_RESOURCE,
-                format!("Node '{name}' {}, and ClusterEnforcedAntiAffinity is 1.", violation.rejection),
+                format!(
+                    "Node '{name}' {}, and ClusterEnforcedAntiAffinity is 1.",
+                    violation.rejection
+                ),
             );
         }
         if let MemoryFit::Insufficient(verdict) = self.memory_fit(group, to) {
-            return refuse(win32::ERROR_NODE_CANT_HOST_RESOURCE, format!("Node '{name}' {verdict}."));
+            return refuse(
+                win32::ERROR_NODE_CANT_HOST_RESOURCE,
+                format!("Node '{name}' {verdict}."),
+            );
         }
         Ok(())
     }
@@ -102,8 +127,10 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         let group = self.group(id)?;
-        // MS-CMRP 3.1.4.2.50 has one code for a group that is being deleted and for one that is pending.
-        self.check_group_not_deleting(id).map_err(|refusal| refusal.with_code(win32::ERROR_INVALID_STATE))?;
+        // MS-CMRP 3.1.4.2.50 has one code for a group that is being deleted and for one that is
+        // pending.
+        self.check_group_not_deleting(id)
+            .map_err(|refusal| refusal.with_code(win32::ERROR_INVALID_STATE))?;
         if self.can_start_on_owner(group) && self.group_state(id) == GroupState::Pending {
             self.check_no_pending_resource(group)?;
         }
@@ -117,7 +144,8 @@ impl ClusterState {
             }
         }
         self.write_hive(
-            Batch::at(format!("Groups\\{id}")).set_value(common::group::PERSISTENT_STATE, Value::dword(1)),
+            Batch::at(format!("Groups\\{id}"))
+                .set_value(common::group::PERSISTENT_STATE, Value::dword(1)),
             effects,
         );
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
@@ -134,10 +162,18 @@ impl ClusterState {
         }
         effects.touch(id);
         if let Some(to) = target {
-            self.begin_move(id, to, MoveKind::Manual, vec!["asked to be brought online there".to_owned()], effects);
+            self.begin_move(
+                id,
+                to,
+                MoveKind::Manual,
+                vec!["asked to be brought online there".to_owned()],
+                effects,
+            );
         }
         let unused = self.unused_alternatives(id);
-        let done = self.resources_of(id).all(|r| r.state == ResourceState::Online || unused.contains(&r.id));
+        let done = self
+            .resources_of(id)
+            .all(|r| r.state == ResourceState::Online || unused.contains(&r.id));
         Ok(if done && target.is_none() { CommandOutput::Done } else { CommandOutput::Pending })
     }
 
@@ -151,7 +187,8 @@ impl ClusterState {
         self.check_group_not_busy(group)?;
         self.resources_of(id).try_for_each(|resource| self.check_not_only_voter(resource.id))?;
         self.write_hive(
-            Batch::at(format!("Groups\\{id}")).set_value(common::group::PERSISTENT_STATE, Value::dword(0)),
+            Batch::at(format!("Groups\\{id}"))
+                .set_value(common::group::PERSISTENT_STATE, Value::dword(0)),
             effects,
         );
         self.cold_start.release(id);
@@ -176,8 +213,8 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let group = self.group(id)?;
         self.check_group_not_busy(group)?;
-        // MS-CMRP 3.1.4.2.52; 3.1.4.2.53 has no such rule for a named node. Where nothing can start, resources would
-        // wait for ever, and the move is what ends that.
+        // MS-CMRP 3.1.4.2.52; 3.1.4.2.53 has no such rule for a named node. Where nothing can
+        // start, resources would wait for ever, and the move is what ends that.
         if to.is_none() && self.can_start_on_owner(group) {
             self.check_no_pending_resource(group)?;
         }
@@ -186,12 +223,16 @@ impl ClusterState {
         }
         let name = group.config.name.clone();
         // On an isolated node the group may go on running.
-        let is_stopped = self.nodes.get(&group.owner).is_some_and(|n| n.fenced) && !self.is_unmonitored(group);
+        let is_stopped =
+            self.nodes.get(&group.owner).is_some_and(|n| n.fenced) && !self.is_unmonitored(group);
         let is_waiting_for_owner = self.waits_for_owner(group) && is_stopped;
         if !self.owner_is_up(id) && !is_waiting_for_owner {
             return Err(Refusal::new(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,
-                format!("The node that owns group '{name}' is down; the group fails over once that node is fenced."),
+                format!(
+                    "The node that owns group '{name}' is down; the group fails over once that \
+                     node is fenced."
+                ),
             )
             .with_fact("Group", &name));
         }
@@ -205,7 +246,10 @@ impl ClusterState {
                 let Some(to) = decision.chosen else {
                     let mut refusal = Refusal::new(
                         win32::ERROR_HOST_NODE_NOT_AVAILABLE,
-                        format!("No other node can host group '{name}': {}.", decision.reasons().join("; ")),
+                        format!(
+                            "No other node can host group '{name}': {}.",
+                            decision.reasons().join("; ")
+                        ),
                     );
                     for candidate in &decision.candidates {
                         refusal = refusal.with_fact(&candidate.name, &candidate.verdict);
@@ -235,7 +279,9 @@ impl ClusterState {
         let name = resource.config.name.clone();
         match resource.state {
             ResourceState::Online => return Ok(CommandOutput::Done),
-            ResourceState::Offline | ResourceState::Failed | ResourceState::DelayRestartingResource => {}
+            ResourceState::Offline
+            | ResourceState::Failed
+            | ResourceState::DelayRestartingResource => {}
             // Why the owner cannot start it is the more useful refusal.
             ResourceState::WaitingToComeOnline if !self.can_start_on_owner(group) => {}
             ResourceState::WaitingToComeOnline
@@ -279,12 +325,16 @@ impl ClusterState {
             self.forget_library_error_of_owner(current);
             let Some(resource) = self.resources.get(&current) else { continue };
             for set in resource.config.dependencies.sets() {
-                let has_wanted_provider = set
-                    .iter()
-                    .filter_map(|p| self.resources.get(p))
-                    .any(|p| self.is_wanted(p) && p.state != ResourceState::Failed && !unused.contains(&p.id));
+                let has_wanted_provider =
+                    set.iter().filter_map(|p| self.resources.get(p)).any(|p| {
+                        self.is_wanted(p)
+                            && p.state != ResourceState::Failed
+                            && !unused.contains(&p.id)
+                    });
                 if !has_wanted_provider || set.len() == 1 {
-                    wanted.extend(set.iter().copied().filter(|p| !wanted.contains(p)).collect::<Vec<_>>());
+                    wanted.extend(
+                        set.iter().copied().filter(|p| !wanted.contains(p)).collect::<Vec<_>>(),
+                    );
                 }
             }
         }
@@ -292,8 +342,8 @@ impl ClusterState {
         Ok(CommandOutput::Pending)
     }
 
-    /// OfflineClusterResource. Its dependents stay offline until they or their group are brought online, unless `options`
-    /// keep their persistent state: then they come back with the resource.
+    /// OfflineClusterResource. Its dependents stay offline until they or their group are brought
+    /// online, unless `options` keep their persistent state: then they come back with the resource.
     pub(in crate::state) fn offline_resource(
         &mut self,
         id: Guid,
@@ -336,7 +386,9 @@ impl ClusterState {
 
     /// The running or starting resources that cannot go on without `provider`.
     fn dependents_stopped_by(&self, provider: Guid, group: Guid) -> Vec<Guid> {
-        let is_stopped = |id: &Guid| self.resources.get(id).is_none_or(|r| r.state.is_stopped() || !self.is_wanted(r));
+        let is_stopped = |id: &Guid| {
+            self.resources.get(id).is_none_or(|r| r.state.is_stopped() || !self.is_wanted(r))
+        };
         let mut stopping = vec![provider];
         loop {
             let loses_last_provider = |resource: &Resource| {
@@ -345,7 +397,9 @@ impl ClusterState {
                         && set.iter().all(|id| stopping.contains(id) || is_stopped(id))
                 })
             };
-            let mut running = self.resources_of(group).filter(|r| !stopping.contains(&r.id) && !is_stopped(&r.id));
+            let mut running = self
+                .resources_of(group)
+                .filter(|r| !stopping.contains(&r.id) && !is_stopped(&r.id));
             match running.find(|resource| loses_last_provider(resource)) {
                 Some(dependent) => stopping.push(dependent.id),
                 None => return stopping.split_off(1),
@@ -356,11 +410,16 @@ impl ClusterState {
     /// A witness may go offline (MS-CMRP 3.1.4.2.19), but not the disk of a disk-only quorum.
     fn check_not_only_voter(&self, id: Guid) -> Result<(), Refusal> {
         // After a change of the model, the disk stays the only voter until a node has got its vote.
-        let has_voting_node = self.nodes.values().any(|node| self.quorum.voters.voters.contains(&node.voter));
+        let has_voting_node =
+            self.nodes.values().any(|node| self.quorum.voters.voters.contains(&node.voter));
         if self.quorum.model.has_node_votes() && has_voting_node {
             return Ok(());
         }
-        self.check_not_quorum_resource(id, win32::ERROR_INVALID_OPERATION_ON_QUORUM, "taken offline")
+        self.check_not_quorum_resource(
+            id,
+            win32::ERROR_INVALID_OPERATION_ON_QUORUM,
+            "taken offline",
+        )
     }
 
     /// FailClusterResource: the resource is terminated, and then policy takes its course.
@@ -374,7 +433,9 @@ impl ClusterState {
         let state = resource.state;
         if state.is_stopped() {
             let (name, state) = (&resource.config.name, state.client_name());
-            let text = format!("Resource '{name}' is {state}; only an online or pending resource can be failed.");
+            let text = format!(
+                "Resource '{name}' is {state}; only an online or pending resource can be failed."
+            );
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("State", state));
         }
         if !state.is_active() {
@@ -391,10 +452,17 @@ impl ClusterState {
     }
 
     fn check_no_pending_resource(&self, group: &Group) -> Result<(), Refusal> {
-        let Some(pending) = self.resources_of(group.id).find(|r| r.state.is_pending()) else { return Ok(()) };
-        let (group, name, state) = (&group.config.name, &pending.config.name, pending.state.client_name());
-        let text = format!("Resource '{name}' of group '{group}' is {state}; wait until it is no longer pending.");
-        Err(Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("Resource", name).with_fact("State", state))
+        let Some(pending) = self.resources_of(group.id).find(|r| r.state.is_pending()) else {
+            return Ok(());
+        };
+        let (group, name, state) =
+            (&group.config.name, &pending.config.name, pending.state.client_name());
+        let text = format!(
+            "Resource '{name}' of group '{group}' is {state}; wait until it is no longer pending."
+        );
+        Err(Refusal::new(win32::ERROR_INVALID_STATE, text)
+            .with_fact("Resource", name)
+            .with_fact("State", state))
     }
 
     fn check_group_not_busy(&self, group: &Group) -> Result<(), Refusal> {
@@ -419,7 +487,9 @@ impl ClusterState {
         }
         let batch = Batch::at(format!("Resources\\{id}"));
         let batch = match wanted {
-            Some(wanted) => batch.set_value(common::resource::PERSISTENT_STATE, Value::dword(u32::from(wanted))),
+            Some(wanted) => {
+                batch.set_value(common::resource::PERSISTENT_STATE, Value::dword(u32::from(wanted)))
+            }
             None => batch.delete_value(common::resource::PERSISTENT_STATE),
         };
         self.write_hive(batch, effects);
@@ -436,7 +506,8 @@ impl ClusterState {
             resource.offline_retry_at = None;
             effects.touch(resource.group);
         }
-        let retries = self.in_call_order(self.resources.values().filter(|r| due(r.retry_at)).map(|r| r.id));
+        let retries =
+            self.in_call_order(self.resources.values().filter(|r| due(r.retry_at)).map(|r| r.id));
         for id in retries {
             self.retry_failed(id, effects);
         }
@@ -451,14 +522,19 @@ impl ClusterState {
         }
         self.touch_dependents(None, effects);
         let has_timer = |group: &&Group| group.start_at.is_some() || group.failback_at.is_some();
-        let groups = self.in_placement_order(self.groups.values().filter(has_timer).map(|group| group.id));
+        let groups =
+            self.in_placement_order(self.groups.values().filter(has_timer).map(|group| group.id));
         for id in groups {
             let Some(group) = self.groups.get_mut(&id) else { continue };
             if due(group.start_at) {
                 group.start_at = None;
                 let name = group.config.name.clone();
                 effects.touch(id);
-                effects.log_group(Level::Information, &name, format!("GroupStartDelay of '{name}' is over."));
+                effects.log_group(
+                    Level::Information,
+                    &name,
+                    format!("GroupStartDelay of '{name}' is over."),
+                );
             }
             if due(self.groups.get(&id).and_then(|g| g.failback_at)) {
                 if let Some(group) = self.groups.get_mut(&id) {

@@ -1,4 +1,5 @@
-//! The list of each resource's registry checkpoints (reference 06.7). The monitors handle their content.
+//! The list of each resource's registry checkpoints (reference 06.7). The monitors handle their
+//! content.
 
 use wolfden_api::checkpoint::{CONTENT_VALUE, KEY_VALUE, path};
 use wolfden_api::codes::win32;
@@ -10,7 +11,8 @@ use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
 
 impl ClusterState {
-    /// A resource's checkpoints: each one's path in the cluster registry, and the node registry key that it saves.
+    /// A resource's checkpoints: each one's path in the cluster registry, and the node registry key
+    /// that it saves.
     #[must_use]
     pub fn checkpoints(&self, resource: Guid) -> Vec<(String, String)> {
         let folder = self.hive.key(&path(&resource.to_string()));
@@ -32,7 +34,8 @@ impl ClusterState {
             let text = format!("Resource '{name}' already has a checkpoint of '{key}'.");
             return Err(Refusal::new(win32::ERROR_ALREADY_EXISTS, text).with_fact("Key", key));
         }
-        let is_free = |number: &String| !existing.iter().any(|(path, _)| path.ends_with(number.as_str()));
+        let is_free =
+            |number: &String| !existing.iter().any(|(path, _)| path.ends_with(number.as_str()));
         let number = (1..=existing.len() + 1).map(|number| format!("{number:08}")).find(is_free);
         let number = number.expect("n + 1 candidates for n checkpoints leave one free");
         let batch = Batch::at("")
@@ -52,7 +55,8 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let name = self.resource(resource)?.config.name.clone();
         let existing = self.checkpoints(resource);
-        let Some((path, _)) = existing.iter().find(|(_, existing)| names::same(existing, key)) else {
+        let Some((path, _)) = existing.iter().find(|(_, existing)| names::same(existing, key))
+        else {
             let text = format!("Resource '{name}' has no checkpoint of '{key}'.");
             return Err(Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_fact("Key", key));
         };

@@ -1,16 +1,18 @@
-//! External writes to the cluster registry: from programs (ClusterReg*), users (`cluster registry`), resource
-//! libraries, and strings in client requests.
+//! External writes to the cluster registry: from programs (ClusterReg*), users
+//! (`cluster registry`), resource libraries, and strings in client requests.
 //!
-//! All are untrusted, so they are validated here and refused as a whole if invalid. A write may not:
+//! All are untrusted, so they are validated here and refused as a whole if invalid. A write may
+//! not:
 //!
 //! 1. Leave the engine no room for its own writes, which must always succeed.
 //! 2. Create or delete an object's key: create or delete the object instead.
 //! 3. Give an object a name that is taken or invalid.
 //! 4. Change the identity of the cluster or its nodes, or the node addresses.
-//! 5. Change a value by which objects refer to each other. The commands for those check that what is named exists and that
-//!    there is no cycle, and the engine relies on both.
+//! 5. Change a value by which objects refer to each other. The commands for those check that what
+//!    is named exists and that there is no cycle, and the engine relies on both.
 //!
-//! Any other value may be written. One of the wrong type or range counts as absent (`properties::typed_config`).
+//! Any other value may be written. One of the wrong type or range counts as absent
+//! (`properties::typed_config`).
 
 use clusreg::{Change, ChangeKind, FileTime, Hive, limits};
 use wolfden_api::codes::win32;
@@ -28,7 +30,8 @@ use crate::state::properties::common;
 /// Bytes of the registry that are reserved for the engine's own writes.
 const RESERVE_BYTES: usize = 2 << 20;
 
-/// The keys whose subkeys are objects, each with the values that only commands may change and the command to use.
+/// The keys whose subkeys are objects, each with the values that only commands may change and the
+/// command to use.
 const OBJECT_FOLDERS: [(&str, &[(&str, &str)]); 8] = [
     ("Nodes", &[("Paused", "node pause")]),
     (
@@ -76,17 +79,25 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         if self.hive.value(key, name).is_none() {
             let text = format!("The key '{key}' has no value '{name}'.");
-            return Err(Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_failed_command(Some(0)));
+            return Err(
+                Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_failed_command(Some(0))
+            );
         }
         self.apply_registry_batch(&Batch::at(key).delete_value(name), effects)
     }
 
-    /// Applies an import's batch. The import has already matched objects and translated their references.
-    pub(super) fn write_imported(&mut self, batch: &Batch, effects: &mut Effects) -> Result<CommandOutput, Refusal> {
+    /// Applies an import's batch. The import has already matched objects and translated their
+    /// references.
+    pub(super) fn write_imported(
+        &mut self,
+        batch: &Batch,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
         self.write_checked(batch, effects, |_, _, _| Ok(()))
     }
 
-    /// Applies a batch and rolls it back if it is invalid. `check` gets the registry before and after.
+    /// Applies a batch and rolls it back if it is invalid. `check` gets the registry before and
+    /// after.
     fn write_checked(
         &mut self,
         batch: &Batch,
@@ -95,7 +106,9 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let before = self.hive.clone();
         let changes = self.apply_batch(batch, effects)?;
-        if let Err(refusal) = self.check_objects(&before, &changes).and_then(|()| check(&before, &self.hive, &changes))
+        if let Err(refusal) = self
+            .check_objects(&before, &changes)
+            .and_then(|()| check(&before, &self.hive, &changes))
         {
             self.hive = before;
             return Err(refusal);
@@ -104,49 +117,66 @@ impl ClusterState {
         if self.reload_changed_config(&changes) {
             // Values of a resource that policy does not read concern its own group at most.
             let own_group = |change: &Change| {
-                let id: Guid = change.path.strip_prefix("Resources\\")?.split('\\').next()?.parse().ok()?;
+                let id: Guid =
+                    change.path.strip_prefix("Resources\\")?.split('\\').next()?.parse().ok()?;
                 let (old, new) = (resources.get(&id)?, self.resources.get(&id)?);
                 (old.config == new.config).then_some(new.group)
             };
             let affected: Option<Vec<Guid>> = changes.iter().map(own_group).collect();
-            effects.touched.extend(affected.unwrap_or_else(|| self.groups.keys().copied().collect()));
+            effects
+                .touched
+                .extend(affected.unwrap_or_else(|| self.groups.keys().copied().collect()));
         }
         Ok(CommandOutput::Done)
     }
 
-    /// Applies a batch built by the engine that contains client-supplied text, and so may be refused.
-    pub(in crate::state) fn try_write_hive(&mut self, batch: &Batch, effects: &Effects) -> Result<(), Refusal> {
+    /// Applies a batch built by the engine that contains client-supplied text, and so may be
+    /// refused.
+    pub(in crate::state) fn try_write_hive(
+        &mut self,
+        batch: &Batch,
+        effects: &Effects,
+    ) -> Result<(), Refusal> {
         let changes = self.apply_batch(batch, effects)?;
         self.reload_changed_config(&changes);
         Ok(())
     }
 
-    /// Applies a batch to the hive atomically, without reloading any configuration. Refuses if the registry would be
-    /// full.
+    /// Applies a batch to the hive atomically, without reloading any configuration. Refuses if the
+    /// registry would be full.
     fn apply_batch(&mut self, batch: &Batch, effects: &Effects) -> Result<Vec<Change>, Refusal> {
         let before = self.hive.clone();
-        let changes = self
-            .hive
-            .apply(batch, FileTime::from_unix_ms(effects.at.0))
-            .map_err(|e| Refusal::new(e.error.win32(), e.error.to_string()).with_failed_command(e.index))?;
+        let changes =
+            self.hive.apply(batch, FileTime::from_unix_ms(effects.at.0)).map_err(|e| {
+                Refusal::new(e.error.win32(), e.error.to_string()).with_failed_command(e.index)
+            })?;
         let max_bytes = limits::MAX_HIVE_BYTES - RESERVE_BYTES;
         if self.hive.bytes() > max_bytes && self.hive.bytes() > before.bytes() {
             self.hive = before;
-            let text =
-                format!("The cluster registry is full: it holds {max_bytes} bytes. Delete what is no longer needed.");
-            return Err(Refusal::new(win32::ERROR_NOT_ENOUGH_MEMORY, text).with_fact("Maximum", max_bytes));
+            let text = format!(
+                "The cluster registry is full: it holds {max_bytes} bytes. Delete what is no \
+                 longer needed."
+            );
+            return Err(
+                Refusal::new(win32::ERROR_NOT_ENOUGH_MEMORY, text).with_fact("Maximum", max_bytes)
+            );
         }
         Ok(changes)
     }
 
     fn check_objects(&self, before: &Hive, changes: &[Change]) -> Result<(), Refusal> {
         let is_deletion = |change: &Change| matches!(change.kind, ChangeKind::KeyDeleted);
-        if let Some(lost) = changes.iter().any(is_deletion).then(|| self.find_object_without_key()).flatten() {
-            let text = format!("The key '{lost}' belongs to a cluster object. Delete the object instead.");
+        if let Some(lost) =
+            changes.iter().any(is_deletion).then(|| self.find_object_without_key()).flatten()
+        {
+            let text =
+                format!("The key '{lost}' belongs to a cluster object. Delete the object instead.");
             return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Key", lost));
         }
         for Change { path, kind } in changes {
-            let (ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name }) = kind else { continue };
+            let (ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name }) = kind else {
+                continue;
+            };
             let (top, id) = path.split_once('\\').unwrap_or((path, ""));
             let is_change_of = |folder: &str, value: &str| {
                 names::same(top, folder)
@@ -157,8 +187,10 @@ impl ClusterState {
                 || is_change_of("Nodes", common::node::NODE_NAME)
                 || is_change_of("Nodes", "Address")
             {
-                let text =
-                    format!("'{name}' identifies the cluster or its nodes; only the Cluster service can set it.");
+                let text = format!(
+                    "'{name}' identifies the cluster or its nodes; only the Cluster service can \
+                     set it."
+                );
                 return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Value", name));
             }
             let Ok(id) = id.parse::<Guid>() else { continue };
@@ -191,30 +223,48 @@ pub(super) fn is_object_key(path: &str) -> bool {
 }
 
 /// Refuses a change that only a command may make.
-fn check_not_structural_change(before: &Hive, after: &Hive, Change { path, kind }: &Change) -> Result<(), Refusal> {
+fn check_not_structural_change(
+    before: &Hive,
+    after: &Hive,
+    Change { path, kind }: &Change,
+) -> Result<(), Refusal> {
     let same = names::same;
     let mut names = path.split('\\');
     let (top, depth) = (names.next().unwrap_or_default(), names.count());
-    let references = OBJECT_FOLDERS.iter().find(|(folder, _)| same(folder, top)).map(|(_, references)| *references);
+    let references = OBJECT_FOLDERS
+        .iter()
+        .find(|(folder, _)| same(folder, top))
+        .map(|(_, references)| *references);
     let is_quorum = same(top, "Quorum") && depth == 0;
     let text = match kind {
         // A network or an interface consists only of its key, and has no command.
-        ChangeKind::KeyCreated if is_object_key(path) && !same(top, "Networks") && !same(top, "NetworkInterfaces") => {
-            format!("The key '{path}' refers to an object that does not exist. Create the object instead.")
+        ChangeKind::KeyCreated
+            if is_object_key(path) && !same(top, "Networks") && !same(top, "NetworkInterfaces") =>
+        {
+            format!(
+                "The key '{path}' refers to an object that does not exist. Create the object \
+                 instead."
+            )
         }
         ChangeKind::KeyDeleted if is_quorum || references.is_some() && depth <= 1 => {
             format!("The key '{path}' belongs to a cluster object. Delete the object instead.")
         }
         ChangeKind::KeyCreated | ChangeKind::KeyDeleted => return Ok(()),
         ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name } => {
-            let reference = references
-                .filter(|_| depth == 1)
-                .and_then(|entries| entries.iter().find(|(reference_name, _)| same(reference_name, name)));
-            let command = if is_quorum { Some("quorum set") } else { reference.map(|(_, command)| *command) };
-            let Some(command) = command.filter(|_| before.value(path, name) != after.value(path, name)) else {
+            let reference = references.filter(|_| depth == 1).and_then(|entries| {
+                entries.iter().find(|(reference_name, _)| same(reference_name, name))
+            });
+            let command =
+                if is_quorum { Some("quorum set") } else { reference.map(|(_, command)| *command) };
+            let Some(command) =
+                command.filter(|_| before.value(path, name) != after.value(path, name))
+            else {
                 return Ok(());
             };
-            format!("Only the Cluster service can write '{name}' of '{path}'. See `cluster {command} --help`.")
+            format!(
+                "Only the Cluster service can write '{name}' of '{path}'. See `cluster {command} \
+                 --help`."
+            )
         }
     };
     Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Key", path))

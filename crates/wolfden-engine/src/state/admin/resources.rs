@@ -29,21 +29,27 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         check_name("resource", name)?;
         // Here alone, "not available" means that the group is being deleted (MS-CMRP 3.1.4.2.10).
-        let owner = self.group(group).map_err(|refusal| refusal.with_code(win32::ERROR_GROUP_NOT_FOUND))?;
+        let owner =
+            self.group(group).map_err(|refusal| refusal.with_code(win32::ERROR_GROUP_NOT_FOUND))?;
         self.check_group_not_deleting(group)?;
         let type_name = self.find_type(type_name)?.config.name.clone();
         self.check_resource_name_free(name, None)?;
         self.check_single_instance(&type_name, group, None)?;
         if self.resources.contains_key(&id) {
-            return Err(Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, format!("The id {id} is taken.")));
+            return Err(Refusal::new(
+                win32::ERROR_OBJECT_ALREADY_EXISTS,
+                format!("The id {id} is taken."),
+            ));
         }
         if self.resources.len() >= limits::RESOURCES {
             let text = format!("A cluster holds at most {} resources.", limits::RESOURCES);
             return Err(Refusal::new(win32::ERROR_CLUSTER_MAXNUM_OF_RESOURCES_EXCEEDED, text));
         }
         let path = format!("Resources\\{id}");
-        let mut batch =
-            Batch::at("").create_key(&path).set_value("Name", Value::sz(name)).set_value("Type", Value::sz(&type_name));
+        let mut batch = Batch::at("")
+            .create_key(&path)
+            .set_value("Name", Value::sz(name))
+            .set_value("Type", Value::sz(&type_name));
         if separate_monitor {
             batch = batch.set_value(common::resource::SEPARATE_MONITOR, Value::dword(1));
         }
@@ -60,7 +66,8 @@ impl ClusterState {
             group.resources.insert(id);
         }
         let group_name = &self.group(group)?.config.name;
-        let text = format!("Resource '{name}' of type '{type_name}' was created in group '{group_name}'.");
+        let text =
+            format!("Resource '{name}' of type '{type_name}' was created in group '{group_name}'.");
         effects.log_resource(Level::Information, name, text);
         Ok(CommandOutput::Done)
     }
@@ -74,13 +81,20 @@ impl ClusterState {
         let (name, group, state) = (resource.config.name.clone(), resource.group, resource.state);
         self.check_not_quorum_resource(id, win32::ERROR_CORE_RESOURCE, "deleted")?;
         if self.is_core_resource(id) {
-            let text = format!("'{name}' is the cluster's name and cannot be deleted. You can take it offline.");
+            let text = format!(
+                "'{name}' is the cluster's name and cannot be deleted. You can take it offline."
+            );
             return Err(Refusal::new(win32::ERROR_CORE_RESOURCE, text).with_fact("Resource", name));
         }
-        if let Some(dependent) = self.resources_of(group).find(|r| r.config.dependencies.contains(id)) {
+        if let Some(dependent) =
+            self.resources_of(group).find(|r| r.config.dependencies.contains(id))
+        {
             return Err(Refusal::new(
                 win32::ERROR_DEPENDENT_RESOURCE_EXISTS,
-                format!("'{}' depends on '{name}'. Remove that dependency first.", dependent.config.name),
+                format!(
+                    "'{}' depends on '{name}'. Remove that dependency first.",
+                    dependent.config.name
+                ),
             )
             .with_fact("Dependent", &dependent.config.name));
         }
@@ -93,7 +107,10 @@ impl ClusterState {
         }
         self.check_all_nodes_up_for_deletion(resource)?;
         self.write_hive(
-            self.with_checkpoints_deleted(Batch::at("").delete_tree(format!("Resources\\{id}")), id),
+            self.with_checkpoints_deleted(
+                Batch::at("").delete_tree(format!("Resources\\{id}")),
+                id,
+            ),
             effects,
         );
         self.remove_resource(id);
@@ -102,8 +119,9 @@ impl ClusterState {
         }
         self.write_group_members(group, effects);
         effects.touch(group);
-        effects.log_resource(Level::Information, &name, format!("Resource '{name}' was deleted.")).change =
-            Some(Change::Deleted);
+        effects
+            .log_resource(Level::Information, &name, format!("Resource '{name}' was deleted."))
+            .change = Some(Change::Deleted);
         Ok(CommandOutput::Done)
     }
 
@@ -115,12 +133,17 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.resource(id)?;
         check_name("resource", name)?;
-        self.check_resource_name_free(name, Some(id)).map_err(|taken| taken.with_code(win32::ERROR_ALREADY_EXISTS))?;
-        self.try_write_hive(&Batch::at(format!("Resources\\{id}")).set_value("Name", Value::sz(name)), effects)?;
+        self.check_resource_name_free(name, Some(id))
+            .map_err(|taken| taken.with_code(win32::ERROR_ALREADY_EXISTS))?;
+        self.try_write_hive(
+            &Batch::at(format!("Resources\\{id}")).set_value("Name", Value::sz(name)),
+            effects,
+        )?;
         Ok(CommandOutput::Done)
     }
 
-    /// ChangeClusterResourceGroup: moves the resource and its whole dependency tree to another group.
+    /// ChangeClusterResourceGroup: moves the resource and its whole dependency tree to another
+    /// group.
     pub(in crate::state) fn change_resource_group(
         &mut self,
         id: Guid,
@@ -129,10 +152,18 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let from = self.resource(id)?.group;
         if from == to {
-            let text = format!("'{}' is already in group '{}'.", self.resource_name(id), self.group(to)?.config.name);
+            let text = format!(
+                "'{}' is already in group '{}'.",
+                self.resource_name(id),
+                self.group(to)?.config.name
+            );
             return Err(Refusal::new(win32::ERROR_ALREADY_EXISTS, text));
         }
-        self.check_not_quorum_resource(id, win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP, "moved to another group")?;
+        self.check_not_quorum_resource(
+            id,
+            win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP,
+            "moved to another group",
+        )?;
         self.check_group_not_deleting(to)?;
         let (old, new) = (self.group(from)?, self.group(to)?);
         if old.moving.is_some() || new.moving.is_some() {
@@ -149,13 +180,17 @@ impl ClusterState {
             let type_name = &self.resource(*member)?.config.type_name;
             self.check_single_instance(type_name, to, Some(*member))?;
         }
-        // The owner may be cut off already, and then keeps running these resources for the resiliency period of the old
-        // group.
-        let is_active = tree.iter().filter_map(|member| self.resources.get(member)).any(|r| r.state.is_active());
+        // The owner may be cut off already, and then keeps running these resources for the
+        // resiliency period of the old group.
+        let is_active = tree
+            .iter()
+            .filter_map(|member| self.resources.get(member))
+            .any(|r| r.state.is_active());
         let period = if is_active { self.longest_resilience(old) } else { Millis(0) };
         if period.0 > 0 && !self.can_be_isolated(new) {
             let text = format!(
-                "'{}' has a ResiliencyPeriod, which '{}' cannot have. Take the resource offline first.",
+                "'{}' has a ResiliencyPeriod, which '{}' cannot have. Take the resource offline \
+                 first.",
                 old.config.name, new.config.name
             );
             return Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text));
@@ -182,12 +217,14 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// A resource of `group` with all that are connected to it by dependencies, in either direction.
+    /// A resource of `group` with all that are connected to it by dependencies, in either
+    /// direction.
     fn dependency_tree(&self, id: Guid, group: Guid) -> VecSet<Guid> {
         let mut tree = VecSet::from([id]);
         loop {
-            let is_connected =
-                |r: &&Resource| tree.contains(&r.id) || r.config.dependencies.providers().any(|p| tree.contains(&p));
+            let is_connected = |r: &&Resource| {
+                tree.contains(&r.id) || r.config.dependencies.providers().any(|p| tree.contains(&p))
+            };
             let more: Vec<Guid> = self
                 .resources_of(group)
                 .filter(is_connected)
@@ -201,22 +238,33 @@ impl ClusterState {
         }
     }
 
-    /// Resources join a group on another node only if they are stopped and may be owned there (MS-CMRP 3.1.4.2.26).
-    fn check_can_change_node(&self, tree: &VecSet<Guid>, old: &Group, new: &Group) -> Result<(), Refusal> {
+    /// Resources join a group on another node only if they are stopped and may be owned there
+    /// (MS-CMRP 3.1.4.2.26).
+    fn check_can_change_node(
+        &self,
+        tree: &VecSet<Guid>,
+        old: &Group,
+        new: &Group,
+    ) -> Result<(), Refusal> {
         let (group, node) = (&new.config.name, self.node_name(new.owner));
         // Only a node that is up is known to run what the state says, and nothing more.
         if !self.owner_is_up(old.id) {
-            let text =
-                format!("The node that owns group '{}' is down. Wait for the group to fail over.", old.config.name);
+            let text = format!(
+                "The node that owns group '{}' is down. Wait for the group to fail over.",
+                old.config.name
+            );
             return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_AVAILABLE, text));
         }
         let members = || tree.iter().filter_map(|id| self.resources.get(id));
         if let Some(running) = members().find(|r| !r.state.is_stopped()) {
             let (name, state) = (&running.config.name, running.state.client_name());
             let text = format!(
-                "'{name}' is {state}, and group '{group}' is on another node. Take it offline, or move one of the groups."
+                "'{name}' is {state}, and group '{group}' is on another node. Take it offline, or \
+                 move one of the groups."
             );
-            return Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name));
+            return Err(
+                Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name)
+            );
         }
         if let Some(excluded) = members().find(|r| !r.can_run_on(new.owner)) {
             let name = &excluded.config.name;
@@ -226,7 +274,8 @@ impl ClusterState {
                 "is not a possible owner"
             };
             let text = format!("Node '{node}', which owns group '{group}', {reason} of '{name}'.");
-            return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER, text).with_fact("Resource", name));
+            return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER, text)
+                .with_fact("Resource", name));
         }
         Ok(())
     }
@@ -244,7 +293,8 @@ impl ClusterState {
         self.write_dependencies(dependent, &expression, effects)
     }
 
-    /// CanResourceBeDependent: whether AddClusterResourceDependency would succeed (MS-CMRP 3.1.4.2.20, 3.1.4.2.22).
+    /// CanResourceBeDependent: whether AddClusterResourceDependency would succeed (MS-CMRP
+    /// 3.1.4.2.20, 3.1.4.2.22).
     ///
     /// # Errors
     /// The refusal that adding the dependency would get.
@@ -254,7 +304,11 @@ impl ClusterState {
         if current.contains(provider) {
             return Err(Refusal::new(
                 win32::ERROR_DEPENDENCY_ALREADY_EXISTS,
-                format!("'{}' already depends on '{}'.", self.resource_name(dependent), self.resource_name(provider)),
+                format!(
+                    "'{}' already depends on '{}'.",
+                    self.resource_name(dependent),
+                    self.resource_name(provider)
+                ),
             ));
         }
         self.check_expression(resource, &current.with(provider))?;
@@ -267,21 +321,34 @@ impl ClusterState {
         provider: Guid,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let (resource, provider_state) = (self.resource(dependent)?, self.resource(provider)?.state);
+        let (resource, provider_state) =
+            (self.resource(dependent)?, self.resource(provider)?.state);
         let current = &resource.config.dependencies;
         if !current.contains(provider) {
             return Err(Refusal::new(
                 win32::ERROR_DEPENDENCY_NOT_FOUND,
-                format!("'{}' does not depend on '{}'.", self.resource_name(dependent), self.resource_name(provider)),
+                format!(
+                    "'{}' does not depend on '{}'.",
+                    self.resource_name(dependent),
+                    self.resource_name(provider)
+                ),
             ));
         }
         // MS-CMRP 3.1.4.2.21: the others of the set may all be offline.
-        let has_alternatives = current.sets().iter().any(|set| set.len() > 1 && set.contains(&provider));
-        if has_alternatives && provider_state == ResourceState::Online && !resource.state.is_stopped() {
+        let has_alternatives =
+            current.sets().iter().any(|set| set.len() > 1 && set.contains(&provider));
+        if has_alternatives
+            && provider_state == ResourceState::Online
+            && !resource.state.is_stopped()
+        {
             let (name, provider) = (&resource.config.name, self.resource_name(provider));
-            let text =
-                format!("'{name}' is running with '{provider}' as one of several providers. Take one of them offline.");
-            return Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name));
+            let text = format!(
+                "'{name}' is running with '{provider}' as one of several providers. Take one of \
+                 them offline."
+            );
+            return Err(
+                Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name)
+            );
         }
         let expression = current.without(provider);
         self.replace_dependencies(dependent, expression, effects)
@@ -295,8 +362,11 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let expression = Expression::parse(text, |name| {
             self.find_resource(name).map(|r| r.id).ok_or_else(|| {
-                Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, format!("There is no resource '{name}'."))
-                    .with_fact("Resource", name)
+                Refusal::new(
+                    win32::ERROR_RESOURCE_NOT_FOUND,
+                    format!("There is no resource '{name}'."),
+                )
+                .with_fact("Resource", name)
             })
         })?;
         let resource = self.resource(dependent)?;
@@ -317,11 +387,20 @@ impl ClusterState {
         self.write_dependencies(dependent, &expression, effects)
     }
 
-    /// Refuses providers for the quorum resource, for one that is starting, and for an online one if none of them is
-    /// online (MS-CMRP 3.1.4.2.20, 3.1.4.2.109).
-    fn check_can_gain_providers(&self, resource: &Resource, providers: &Expression) -> Result<(), Refusal> {
-        self.check_not_quorum_resource(resource.id, win32::ERROR_DEPENDENCY_NOT_ALLOWED, "made dependent")?;
-        let is_online = |id: Guid| self.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
+    /// Refuses providers for the quorum resource, for one that is starting, and for an online one
+    /// if none of them is online (MS-CMRP 3.1.4.2.20, 3.1.4.2.109).
+    fn check_can_gain_providers(
+        &self,
+        resource: &Resource,
+        providers: &Expression,
+    ) -> Result<(), Refusal> {
+        self.check_not_quorum_resource(
+            resource.id,
+            win32::ERROR_DEPENDENCY_NOT_ALLOWED,
+            "made dependent",
+        )?;
+        let is_online =
+            |id: Guid| self.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
         let advice = if resource.state.is_online_pending() {
             "Wait until it is no longer pending."
         } else if resource.state == ResourceState::Online && !providers.providers().any(is_online) {
@@ -331,19 +410,30 @@ impl ClusterState {
         };
         let (name, state) = (&resource.config.name, resource.state.client_name());
         let text = format!("Resource '{name}' is {state}. {advice}");
-        Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name).with_fact("State", state))
+        Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text)
+            .with_fact("Resource", name)
+            .with_fact("State", state))
     }
 
     /// Refuses providers that a resource cannot have in any state.
-    fn check_expression(&self, resource: &Resource, expression: &Expression) -> Result<(), Refusal> {
+    fn check_expression(
+        &self,
+        resource: &Resource,
+        expression: &Expression,
+    ) -> Result<(), Refusal> {
         let (dependent, group) = (resource.id, resource.group);
         for provider in expression.providers() {
-            self.check_not_quorum_resource(provider, win32::ERROR_DEPENDENCY_NOT_ALLOWED, "depended on")?;
+            self.check_not_quorum_resource(
+                provider,
+                win32::ERROR_DEPENDENCY_NOT_ALLOWED,
+                "depended on",
+            )?;
             if self.resource(provider)?.group != group || provider == dependent {
                 return Err(Refusal::new(
                     win32::ERROR_INVALID_PARAMETER,
                     format!(
-                        "'{}' cannot depend on '{}': they must be different resources in the same group.",
+                        "'{}' cannot depend on '{}': they must be different resources in the same \
+                         group.",
                         resource.config.name,
                         self.resource_name(provider)
                     ),
@@ -363,7 +453,8 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let group = self.resource(dependent)?.group;
         let path = format!("Resources\\{dependent}");
-        let batch = Batch::at(&path).set_value("DependencyExpression", Value::sz(&expression.to_stored()));
+        let batch =
+            Batch::at(&path).set_value("DependencyExpression", Value::sz(&expression.to_stored()));
         self.try_write_hive(&batch, effects)?;
         effects.touch(group);
         Ok(CommandOutput::Done)
@@ -379,11 +470,16 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.node(node)?;
         let resource = self.resource(id)?;
-        let is_listed = resource.config.possible_owners.as_ref().is_none_or(|list| list.contains(&node));
+        let is_listed =
+            resource.config.possible_owners.as_ref().is_none_or(|list| list.contains(&node));
         if is_listed {
             return Err(Refusal::new(
                 win32::ERROR_OBJECT_ALREADY_EXISTS,
-                format!("Node '{}' is already a possible owner of '{}'.", self.node_name(node), resource.config.name),
+                format!(
+                    "Node '{}' is already a possible owner of '{}'.",
+                    self.node_name(node),
+                    resource.config.name
+                ),
             ));
         }
         let mut list = resource.config.possible_owners.clone().unwrap_or_default();
@@ -400,19 +496,35 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.node(node)?;
         let resource = self.resource(id)?;
-        self.check_not_quorum_resource(id, win32::ERROR_INVALID_OPERATION_ON_QUORUM, "excluded from a node")?;
-        let list = resource.config.possible_owners.clone().unwrap_or_else(|| self.nodes.keys().copied().collect());
+        self.check_not_quorum_resource(
+            id,
+            win32::ERROR_INVALID_OPERATION_ON_QUORUM,
+            "excluded from a node",
+        )?;
+        let list = resource
+            .config
+            .possible_owners
+            .clone()
+            .unwrap_or_else(|| self.nodes.keys().copied().collect());
         if !list.contains(&node) {
             return Err(Refusal::new(
                 win32::ERROR_CLUSTER_NODE_NOT_FOUND,
-                format!("Node '{}' is not a possible owner of '{}'.", self.node_name(node), resource.config.name),
+                format!(
+                    "Node '{}' is not a possible owner of '{}'.",
+                    self.node_name(node),
+                    resource.config.name
+                ),
             ));
         }
         let owner = self.group(resource.group)?.owner;
         if owner == node && !resource.state.is_stopped() {
             return Err(Refusal::new(
                 win32::ERROR_INVALID_STATE,
-                format!("'{}' is running on '{}'. Move its group first.", resource.config.name, self.node_name(node)),
+                format!(
+                    "'{}' is running on '{}'. Move its group first.",
+                    resource.config.name,
+                    self.node_name(node)
+                ),
             ));
         }
         let list: Vec<NodeId> = list.into_iter().filter(|n| *n != node).collect();
@@ -442,7 +554,11 @@ impl ClusterState {
     }
 
     /// An evicted node vanishes from every owner list.
-    pub(in crate::state) fn remove_node_from_owner_lists(&mut self, node: NodeId, effects: &mut Effects) {
+    pub(in crate::state) fn remove_node_from_owner_lists(
+        &mut self,
+        node: NodeId,
+        effects: &mut Effects,
+    ) {
         let resources: Vec<(Guid, Vec<NodeId>)> = self
             .resources
             .values()
@@ -451,7 +567,8 @@ impl ClusterState {
             .collect();
         for (id, list) in resources {
             let list = list.iter().filter(|n| **n != node).map(ToString::to_string);
-            let batch = Batch::at(format!("Resources\\{id}")).set_value("PossibleOwners", Value::multi_sz(list));
+            let batch = Batch::at(format!("Resources\\{id}"))
+                .set_value("PossibleOwners", Value::multi_sz(list));
             self.write_hive(batch, effects);
         }
         let groups: Vec<(Guid, Vec<NodeId>)> = self
@@ -462,7 +579,8 @@ impl ClusterState {
             .collect();
         for (id, list) in groups {
             let list = list.iter().filter(|n| **n != node).map(ToString::to_string);
-            let batch = Batch::at(format!("Groups\\{id}")).set_value("PreferredOwners", Value::multi_sz(list));
+            let batch = Batch::at(format!("Groups\\{id}"))
+                .set_value("PreferredOwners", Value::multi_sz(list));
             self.write_hive(batch, effects);
         }
     }
@@ -487,16 +605,30 @@ impl ClusterState {
     pub(crate) fn type_and_dll_name(&self, id: Guid) -> (String, String) {
         let Some(resource) = self.resources.get(&id) else { return Default::default() };
         let name = resource.config.type_name.clone();
-        let library = self.types.get(&names::fold(&name)).map(|resource_type| resource_type.config.dll_name.clone());
+        let library = self
+            .types
+            .get(&names::fold(&name))
+            .map(|resource_type| resource_type.config.dll_name.clone());
         (name, library.unwrap_or_default())
     }
 
-    pub(super) fn check_resource_name_free(&self, name: &str, except: Option<Guid>) -> Result<(), Refusal> {
-        let taken = self.resource_names.lookup(name).chain(name.parse().ok()).find(|id| Some(*id) != except);
+    pub(super) fn check_resource_name_free(
+        &self,
+        name: &str,
+        except: Option<Guid>,
+    ) -> Result<(), Refusal> {
+        let taken = self
+            .resource_names
+            .lookup(name)
+            .chain(name.parse().ok())
+            .find(|id| Some(*id) != except);
         match taken.and_then(|id| self.resources.get(&id)) {
             Some(other) => Err(Refusal::new(
                 win32::ERROR_OBJECT_ALREADY_EXISTS,
-                format!("There is already a resource '{}'. Choose another name.", other.config.name),
+                format!(
+                    "There is already a resource '{}'. Choose another name.",
+                    other.config.name
+                ),
             )
             .with_fact("Resource", &other.config.name)),
             None => Ok(()),

@@ -1,8 +1,8 @@
 //! The objects of a cluster and their run-time state.
 //!
-//! Configuration is stored in the hive, the cluster registry; the `config` of each object is that part of the hive in
-//! typed form and is re-read whenever that part changes. Everything else here is run-time state, which the real service
-//! replicates as well but does not keep in the registry.
+//! Configuration is stored in the hive, the cluster registry; the `config` of each object is that
+//! part of the hive in typed form and is re-read whenever that part changes. Everything else here
+//! is run-time state, which the real service replicates as well but does not keep in the registry.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -21,7 +21,9 @@ use crate::state::nodes::network_health::LostLink;
 use crate::state::nodes::quorum::Quorum;
 use crate::state::policy::memory_capacity::Capacity;
 use crate::state::properties::previous_timeouts::PreviousTimeouts;
-use crate::state::properties::typed_config::{ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig};
+use crate::state::properties::typed_config::{
+    ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig,
+};
 use crate::state::recent_notices::RecentNotices;
 
 /// The replicated state. See `codec` for its serialization.
@@ -58,7 +60,8 @@ pub struct ClusterState {
     pub last_eviction_at: Option<Time>,
     /// Nodes that cannot reach each other on some network.
     pub lost_links: VecSet<LostLink>,
-    /// The interfaces, by node and network, whose nodes have reported that the cable is disconnected.
+    /// The interfaces, by node and network, whose nodes have reported that the cable is
+    /// disconnected.
     pub disconnected: VecSet<(NodeId, Guid)>,
     /// Preemption and balancing, by the declared memory of nodes and resources.
     pub capacity: Capacity,
@@ -135,7 +138,8 @@ pub struct Node {
     pub departures: VecDeque<Time>,
     /// If quarantined, the earliest time it may rejoin.
     pub quarantined_until: Option<Time>,
-    /// Whether it reaches the disks, as it has last reported. Nodes report only while there are shared volumes.
+    /// Whether it reaches the disks, as it has last reported. Nodes report only while there are
+    /// shared volumes.
     pub has_disk_connectivity: bool,
     /// The version of the program that it last started, once it has reported one.
     pub program_version: Option<String>,
@@ -181,17 +185,21 @@ pub struct Group {
     pub moving: Option<Move>,
     /// To be deleted as soon as its resources are offline.
     pub deleting: bool,
-    /// A shared volume that is moving to the node of Available Storage, where its disk returns to that group.
+    /// A shared volume that is moving to the node of Available Storage, where its disk returns to
+    /// that group.
     pub is_unsharing: bool,
     /// When failovers were made, within FailoverPeriod.
     pub failovers: VecDeque<Time>,
-    /// It stays offline after the loss of its node until it is started explicitly: Priority 0, "no automatic start".
+    /// It stays offline after the loss of its node until it is started explicitly: Priority 0, "no
+    /// automatic start".
     pub held: bool,
-    /// It had to leave a node when no other could host it. It is offline on a fallback owner until one can.
+    /// It had to leave a node when no other could host it. It is offline on a fallback owner until
+    /// one can.
     pub awaits_host: bool,
     /// GroupStartDelay: not before this.
     pub start_at: Option<Time>,
-    /// When it last began to start; the delays of group sets count from then. Recorded only if there are group sets.
+    /// When it last began to start; the delays of group sets count from then. Recorded only if
+    /// there are group sets.
     pub starting_since: Option<Time>,
     /// A manual move put it where it is: no failback until a node comes up.
     pub failback_suspended: bool,
@@ -199,7 +207,8 @@ pub struct Group {
     pub failback_at: Option<Time>,
     /// A drain awaiting its resources' answers.
     pub drain: Option<DrainCheck>,
-    /// Where it returns to if it fails before it is online on the destination (RETURN_TO_SOURCE_NODE_ON_ERROR).
+    /// Where it returns to if it fails before it is online on the destination
+    /// (RETURN_TO_SOURCE_NODE_ON_ERROR).
     pub source_node: Option<NodeId>,
 }
 
@@ -243,7 +252,8 @@ pub struct Resource {
     pub group: Guid,
     /// From the hive. Shared, so that the state is cheap to copy.
     pub config: Arc<ResourceConfig>,
-    /// What its monitor needs to open it; `None` if its type is no longer registered. Also derived from the hive.
+    /// What its monitor needs to open it; `None` if its type is no longer registered. Also derived
+    /// from the hive.
     #[serde(skip)]
     pub spec: Option<Arc<OpenSpec>>,
     /// Its type can be the quorum resource.
@@ -389,7 +399,8 @@ impl ResourceState {
         }
     }
 
-    /// The name that clients see: CLUSTER_RESOURCE_STATE without the internal distinctions (reference 2.2).
+    /// The name that clients see: CLUSTER_RESOURCE_STATE without the internal distinctions
+    /// (reference 2.2).
     #[must_use]
     pub fn client_name(self) -> &'static str {
         match self {

@@ -7,7 +7,8 @@ use wolfden_api::{Guid, Refusal, names};
 
 use crate::state::limits;
 
-/// What a resource depends on. Every set needs at least one online provider. No provider is in it twice.
+/// What a resource depends on. Every set needs at least one online provider. No provider is in it
+/// twice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expression {
     sets: Vec<Vec<Guid>>,
@@ -41,16 +42,22 @@ impl Expression {
     /// Removes a provider, and any set that becomes empty.
     #[must_use]
     pub fn without(&self, provider: Guid) -> Expression {
-        let sets = self.sets.iter().map(|set| set.iter().copied().filter(|p| *p != provider).collect::<Vec<_>>());
+        let sets = self
+            .sets
+            .iter()
+            .map(|set| set.iter().copied().filter(|p| *p != provider).collect::<Vec<_>>());
         Expression { sets: sets.filter(|set| !set.is_empty()).collect() }
     }
 
     /// Reads the text of reference 03.4. `resolve` turns a name or an id into a resource.
     ///
     /// # Errors
-    /// `ERROR_INVALID_PARAMETER` for bad syntax (the message shows where), whatever `resolve` refuses,
-    /// `ERROR_DEPENDENCY_ALREADY_EXISTS` for a provider named twice.
-    pub fn parse(text: &str, resolve: impl Fn(&str) -> Result<Guid, Refusal>) -> Result<Expression, Refusal> {
+    /// `ERROR_INVALID_PARAMETER` for bad syntax (the message shows where), whatever `resolve`
+    /// refuses, `ERROR_DEPENDENCY_ALREADY_EXISTS` for a provider named twice.
+    pub fn parse(
+        text: &str,
+        resolve: impl Fn(&str) -> Result<Guid, Refusal>,
+    ) -> Result<Expression, Refusal> {
         let mut parser = Parser { text, offset: 0 };
         let mut sets = Vec::new();
         if !parser.is_at_end() {
@@ -74,7 +81,9 @@ impl Expression {
     /// Parses the normal form stored in the registry. Invalid text means no dependencies.
     #[must_use]
     pub fn from_stored(text: &str) -> Expression {
-        let by_id = |id: &str| id.parse().map_err(|_| Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, "not an id"));
+        let by_id = |id: &str| {
+            id.parse().map_err(|_| Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, "not an id"))
+        };
         Expression::parse(text, by_id).unwrap_or_default()
     }
 
@@ -100,7 +109,8 @@ impl Expression {
 /// `existing` holds the current expression of each resource of the group.
 ///
 /// # Errors
-/// `ERROR_CIRCULAR_DEPENDENCY` for a cycle, `ERROR_DEPENDENCY_TREE_TOO_COMPLEX` for more than 100 levels.
+/// `ERROR_CIRCULAR_DEPENDENCY` for a cycle, `ERROR_DEPENDENCY_TREE_TOO_COMPLEX` for more than 100
+/// levels.
 pub fn check_dependency_graph(
     dependent: Guid,
     expression: &Expression,
@@ -113,7 +123,8 @@ pub fn check_dependency_graph(
             existing.get(&id).map(|e| e.providers().collect()).unwrap_or_default()
         }
     };
-    // Depth of each resource, providers first, without recursion: a resource is finished when all its providers are.
+    // Depth of each resource, providers first, without recursion: a resource is finished when all
+    // its providers are.
     let mut depth: VecMap<Guid, usize> = VecMap::new();
     let mut in_progress: VecSet<Guid> = VecSet::new();
     let mut stack: Vec<Guid> = existing.keys().copied().chain([dependent]).collect();
@@ -123,20 +134,26 @@ pub fn check_dependency_graph(
             continue;
         }
         in_progress.insert(id);
-        let waiting: Vec<Guid> = providers(id).into_iter().filter(|p| !depth.contains_key(p)).collect();
+        let waiting: Vec<Guid> =
+            providers(id).into_iter().filter(|p| !depth.contains_key(p)).collect();
         if waiting.iter().any(|p| in_progress.contains(p)) {
             return Err(Refusal::new(
                 win32::ERROR_CIRCULAR_DEPENDENCY,
-                "The dependency would create a cycle: a resource would depend on itself indirectly.",
+                "The dependency would create a cycle: a resource would depend on itself \
+                 indirectly.",
             )
             .with_fact("Resource", dependent));
         }
         if waiting.is_empty() {
-            let level = 1 + providers(id).iter().filter_map(|p| depth.get(p)).max().copied().unwrap_or(0);
+            let level =
+                1 + providers(id).iter().filter_map(|p| depth.get(p)).max().copied().unwrap_or(0);
             if level > limits::DEPENDENCY_LEVELS {
                 return Err(Refusal::new(
                     win32::ERROR_DEPENDENCY_TREE_TOO_COMPLEX,
-                    format!("The dependency tree would be deeper than {} levels.", limits::DEPENDENCY_LEVELS),
+                    format!(
+                        "The dependency tree would be deeper than {} levels.",
+                        limits::DEPENDENCY_LEVELS
+                    ),
                 ));
             }
             depth.insert(id, level);
@@ -195,7 +212,9 @@ impl Parser<'_> {
         self.skip_whitespace();
         let rest = self.rest();
         let matches = rest.get(..word.len()).is_some_and(|start| names::same(start, word));
-        let ends = rest.get(word.len()..).is_some_and(|after| !after.starts_with(|c: char| c.is_alphanumeric()));
+        let ends = rest
+            .get(word.len()..)
+            .is_some_and(|after| !after.starts_with(|c: char| c.is_alphanumeric()));
         if matches && ends {
             self.offset += word.len();
         }
@@ -206,7 +225,10 @@ impl Parser<'_> {
         if self.eat_keyword(word) { Ok(()) } else { Err(self.syntax_error(&format!("'{word}'"))) }
     }
 
-    fn parse_reference(&mut self, resolve: &impl Fn(&str) -> Result<Guid, Refusal>) -> Result<Guid, Refusal> {
+    fn parse_reference(
+        &mut self,
+        resolve: &impl Fn(&str) -> Result<Guid, Refusal>,
+    ) -> Result<Guid, Refusal> {
         if !self.eat('[') {
             return Err(self.syntax_error("'[' and a resource name"));
         }
@@ -218,7 +240,10 @@ impl Parser<'_> {
     }
 
     /// A set that is the whole expression needs no parentheses (MS-CMRP 3.1.4.2.109).
-    fn parse_first_set(&mut self, resolve: &impl Fn(&str) -> Result<Guid, Refusal>) -> Result<Vec<Guid>, Refusal> {
+    fn parse_first_set(
+        &mut self,
+        resolve: &impl Fn(&str) -> Result<Guid, Refusal>,
+    ) -> Result<Vec<Guid>, Refusal> {
         if self.rest().trim_start().starts_with('(') {
             return self.parse_set(resolve);
         }
@@ -232,7 +257,10 @@ impl Parser<'_> {
         Ok(set)
     }
 
-    fn parse_set(&mut self, resolve: &impl Fn(&str) -> Result<Guid, Refusal>) -> Result<Vec<Guid>, Refusal> {
+    fn parse_set(
+        &mut self,
+        resolve: &impl Fn(&str) -> Result<Guid, Refusal>,
+    ) -> Result<Vec<Guid>, Refusal> {
         if !self.eat('(') {
             return Ok(vec![self.parse_reference(resolve)?]);
         }

@@ -1,5 +1,6 @@
-//! Data derived from the registry: each object's typed configuration, what a monitor needs to open a resource, and the
-//! name index. It is built when a state is loaded and refreshed when a key changes.
+//! Data derived from the registry: each object's typed configuration, what a monitor needs to open
+//! a resource, and the name index. It is built when a state is loaded and refreshed when a key
+//! changes.
 
 use std::sync::Arc;
 
@@ -10,7 +11,9 @@ use wolfden_api::{Guid, Millis, names};
 use super::cluster_state::{ClusterState, Group, Resource, ResourceType};
 use super::name_index::NameIndex;
 use crate::state::policy::characteristics;
-use crate::state::properties::typed_config::{ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig};
+use crate::state::properties::typed_config::{
+    ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig,
+};
 
 /// A poll interval that never ends.
 const NEVER: Millis = Millis(u32::MAX as u64);
@@ -18,7 +21,8 @@ const NEVER: Millis = Millis(u32::MAX as u64);
 type Types = SharedMap<String, ResourceType>;
 
 impl ClusterState {
-    /// Rebuilds all derived data from the registry. `has_derived_data_of` must cover every field that is written here.
+    /// Rebuilds all derived data from the registry. `has_derived_data_of` must cover every field
+    /// that is written here.
     pub(in crate::state) fn rebuild_derived_data(&mut self) {
         self.config = ClusterConfig::read(&self.hive).into();
         for node in self.nodes.values_mut() {
@@ -37,20 +41,35 @@ impl ClusterState {
             resource.inherit_from_type(&self.types);
             self.resource_names.rename(resource.id, None, Some(&resource.config.name));
         }
-        self.dependent_groups = self.groups.values().filter(|g| !g.config.providers.is_empty()).map(|g| g.id).collect();
-        self.volume_groups = self.groups.values().filter(|g| g.is_shared_volume()).map(|g| g.id).collect();
-        self.single_instance_resources =
-            self.resources.values().filter(|r| r.has_characteristic(characteristics::SINGLE)).map(|r| r.id).collect();
+        self.dependent_groups =
+            self.groups.values().filter(|g| !g.config.providers.is_empty()).map(|g| g.id).collect();
+        self.volume_groups =
+            self.groups.values().filter(|g| g.is_shared_volume()).map(|g| g.id).collect();
+        self.single_instance_resources = self
+            .resources
+            .values()
+            .filter(|r| r.has_characteristic(characteristics::SINGLE))
+            .map(|r| r.id)
+            .collect();
     }
 
-    /// Whether this state has the same objects as `earlier`, and nothing that `rebuild_derived_data` writes was replaced.
+    /// Whether this state has the same objects as `earlier`, and nothing that
+    /// `rebuild_derived_data` writes was replaced.
     pub(in crate::state) fn has_derived_data_of(&self, earlier: &ClusterState) -> bool {
-        fn all_kept<K: Ord, V>(old: &SharedMap<K, V>, new: &SharedMap<K, V>, is_kept: fn(&V, &V) -> bool) -> bool {
-            old.diff(new).into_iter().all(|pair| matches!(pair, (Some(old), Some(new)) if is_kept(old, new)))
+        fn all_kept<K: Ord, V>(
+            old: &SharedMap<K, V>,
+            new: &SharedMap<K, V>,
+            is_kept: fn(&V, &V) -> bool,
+        ) -> bool {
+            old.diff(new)
+                .into_iter()
+                .all(|pair| matches!(pair, (Some(old), Some(new)) if is_kept(old, new)))
         }
         Arc::ptr_eq(&self.config, &earlier.config)
             && self.types == earlier.types
-            && all_kept(&earlier.nodes, &self.nodes, |old, new| old.id == new.id && old.config == new.config)
+            && all_kept(&earlier.nodes, &self.nodes, |old, new| {
+                old.id == new.id && old.config == new.config
+            })
             && all_kept(&earlier.groups, &self.groups, |old, new| {
                 old.id == new.id && Arc::ptr_eq(&old.config, &new.config)
             })
@@ -101,8 +120,9 @@ impl ClusterState {
         }
     }
 
-    /// Which monitor process hosts the resource (reference 1.1). The quorum resource, and any storage that could become
-    /// it while online, never shares one with user libraries, whatever its group.
+    /// Which monitor process hosts the resource (reference 1.1). The quorum resource, and any
+    /// storage that could become it while online, never shares one with user libraries, whatever
+    /// its group.
     #[must_use]
     pub fn monitor_of(&self, resource: &Resource) -> MonitorKey {
         self.monitor_in(resource, self.groups.get(&resource.group))
@@ -113,7 +133,9 @@ impl ClusterState {
         let is_core = resource.is_storage || group.is_some_and(Group::is_core);
         match () {
             // A resource that may run without a lease needs a monitor of its own that may too.
-            () if resource.config.separate_monitor || is_resilient() => MonitorKey::Separate(resource.id),
+            () if resource.config.separate_monitor || is_resilient() => {
+                MonitorKey::Separate(resource.id)
+            }
             () if is_core || self.is_quorum_resource(resource.id) => MonitorKey::Core,
             () => MonitorKey::Shared,
         }
@@ -158,9 +180,12 @@ impl ClusterState {
 impl Resource {
     /// Derives `is_storage` and the open spec from the resource's type.
     fn inherit_from_type(&mut self, types: &Types) {
-        let type_config = types.get(&names::fold(&self.config.type_name)).map(|resource_type| &resource_type.config);
-        self.is_storage =
-            type_config.is_some_and(|resource_type| resource_type.characteristics & characteristics::QUORUM != 0);
+        let type_config = types
+            .get(&names::fold(&self.config.type_name))
+            .map(|resource_type| &resource_type.config);
+        self.is_storage = type_config.is_some_and(|resource_type| {
+            resource_type.characteristics & characteristics::QUORUM != 0
+        });
         let spec = type_config.map(|resource_type| open_spec(&self.config, resource_type));
         // Keep the same `Arc` if nothing changed, so that comparing with an open instance is cheap.
         if self.spec.as_deref() != spec.as_ref() {
@@ -178,6 +203,7 @@ fn open_spec(config: &ResourceConfig, inherited: &TypeConfig) -> OpenSpec {
         pending_timeout: config.pending_timeout.unwrap_or(inherited.pending_timeout),
         deadlock_timeout: config.deadlock_timeout.unwrap_or(inherited.deadlock_timeout),
     };
-    let resource_type = TypeSpec { name: inherited.name.clone(), dll_name: inherited.dll_name.clone() };
+    let resource_type =
+        TypeSpec { name: inherited.name.clone(), dll_name: inherited.dll_name.clone() };
     OpenSpec { name: config.name.clone(), resource_type, timing, flags: 0 }
 }

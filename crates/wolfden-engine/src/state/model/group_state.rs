@@ -1,4 +1,5 @@
-//! The state of a group: computed from its resources, never stored (reference 2.3, MS-CMRP 3.1.4.2.46).
+//! The state of a group: computed from its resources, never stored (reference 2.3, MS-CMRP
+//! 3.1.4.2.46).
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -34,10 +35,13 @@ impl GroupState {
         }
     }
 
-    /// The state of a group with these resources, each given by its state and by whether it is top-level. Any failed
-    /// resource makes it failed, and else any pending one pending; beyond that only the top-level ones count.
+    /// The state of a group with these resources, each given by its state and by whether it is
+    /// top-level. Any failed resource makes it failed, and else any pending one pending; beyond
+    /// that only the top-level ones count.
     #[must_use]
-    pub fn from_resources(resources: impl IntoIterator<Item = (ResourceState, bool)>) -> GroupState {
+    pub fn from_resources(
+        resources: impl IntoIterator<Item = (ResourceState, bool)>,
+    ) -> GroupState {
         let (mut total, mut online, mut failed, mut pending) = (0, 0, 0, 0);
         for (state, is_top_level) in resources {
             total += u32::from(is_top_level);
@@ -69,7 +73,9 @@ impl ClusterState {
     /// The state of a group.
     #[must_use]
     pub fn group_state(&self, group: Guid) -> GroupState {
-        GroupState::from_resources(self.with_top_level(group).map(|(r, is_top_level)| (r.state, is_top_level)))
+        GroupState::from_resources(
+            self.with_top_level(group).map(|(r, is_top_level)| (r.state, is_top_level)),
+        )
     }
 
     /// The resources of a group, each with whether it is *top-level*: no resource depends on it.
@@ -81,6 +87,8 @@ impl ClusterState {
 
     /// The resources of a group that no resource depends on.
     pub fn top_level_resources(&self, group: Guid) -> impl Iterator<Item = &Resource> {
-        self.with_top_level(group).filter(|(_, is_top_level)| *is_top_level).map(|(resource, _)| resource)
+        self.with_top_level(group)
+            .filter(|(_, is_top_level)| *is_top_level)
+            .map(|(resource, _)| resource)
     }
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use clusreg::SharedMap;
 use wolfden_api::{Guid, names};
 
-/// Object ids by folded name. Names that differ only in case may remain from before names were case-insensitive.
+/// Object ids by folded name. Names that differ only in case may remain from before names were
+/// case-insensitive.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::state) struct NameIndex(SharedMap<Arc<str>, Vec<Guid>>);
 

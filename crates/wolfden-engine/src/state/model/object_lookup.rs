@@ -1,13 +1,15 @@
 //! Cluster objects of any kind: enumeration and lookup.
 //!
-//! Nodes, groups, resources and types have a run-time state of their own. Networks, network interfaces, group sets and
-//! affinity rules exist only in the registry.
+//! Nodes, groups, resources and types have a run-time state of their own. Networks, network
+//! interfaces, group sets and affinity rules exist only in the registry.
 
 use wolfden_api::codes::win32;
 use wolfden_api::object::{Object, folder};
 use wolfden_api::registry::Value;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{GroupRef, Guid, NetworkRef, NodeId, NodeRef, Refusal, ResourceRef, TypeRef, names};
+use wolfden_api::{
+    GroupRef, Guid, NetworkRef, NodeId, NodeRef, Refusal, ResourceRef, TypeRef, names,
+};
 
 use super::cluster_state::ClusterState;
 
@@ -30,8 +32,9 @@ pub fn kind_label_and_code(kind: Kind) -> (&'static str, u32) {
     }
 }
 
-/// The refusal for an id that names no object, as when a client holds a handle to one that was deleted. Windows has
-/// other codes for this than for an unknown name (MS-CMRP 3.1.4.2.11, 3.1.4.2.44 and others).
+/// The refusal for an id that names no object, as when a client holds a handle to one that was
+/// deleted. Windows has other codes for this than for an unknown name (MS-CMRP 3.1.4.2.11,
+/// 3.1.4.2.44 and others).
 #[must_use]
 pub(crate) fn not_available(object: &Object) -> Refusal {
     let (label, not_found) = kind_label_and_code(object.kind());
@@ -43,7 +46,8 @@ pub(crate) fn not_available(object: &Object) -> Refusal {
         Kind::GroupSet => win32::ERROR_GROUPSET_NOT_AVAILABLE,
         Kind::Cluster | Kind::ResourceType | Kind::NetInterface | Kind::AffinityRule => not_found,
     };
-    Refusal::new(code, format!("There is no {label} with id {}.", object.id())).with_fact("Id", object.id())
+    Refusal::new(code, format!("There is no {label} with id {}.", object.id()))
+        .with_fact("Id", object.id())
 }
 
 impl ClusterState {
@@ -52,17 +56,27 @@ impl ClusterState {
     pub fn objects(&self, kind: Kind) -> Vec<(Object, String)> {
         match kind {
             Kind::Cluster => vec![(Object::Cluster, self.config.name.clone())],
-            Kind::Node => self.nodes.values().map(|n| (Object::Node(n.id), n.config.name.clone())).collect(),
-            Kind::Group => self.groups.values().map(|g| (Object::Group(g.id), g.config.name.clone())).collect(),
-            Kind::Resource => {
-                self.resources.values().map(|r| (Object::Resource(r.id), r.config.name.clone())).collect()
+            Kind::Node => {
+                self.nodes.values().map(|n| (Object::Node(n.id), n.config.name.clone())).collect()
             }
+            Kind::Group => {
+                self.groups.values().map(|g| (Object::Group(g.id), g.config.name.clone())).collect()
+            }
+            Kind::Resource => self
+                .resources
+                .values()
+                .map(|r| (Object::Resource(r.id), r.config.name.clone()))
+                .collect(),
             Kind::ResourceType => {
                 let named = |name: &String| (Object::ResourceType(name.clone()), name.clone());
                 self.types.values().map(|t| named(&t.config.name)).collect()
             }
             Kind::Network | Kind::NetInterface | Kind::GroupSet | Kind::AffinityRule => {
-                let keys = self.hive.key(folder(kind)).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
+                let keys = self
+                    .hive
+                    .key(folder(kind))
+                    .into_iter()
+                    .flat_map(|key| key.subkeys().collect::<Vec<_>>());
                 let object = |key: clusreg::Key<'_>| {
                     let object = Object::from_id(kind, key.name())?;
                     let name = key.value("Name").and_then(Value::as_sz);
@@ -73,8 +87,8 @@ impl ClusterState {
         }
     }
 
-    /// Finds an object by name or id like `OpenClusterResource` and related functions (reference 08.1): ignoring case,
-    /// and by name first. A resource type also has a display name.
+    /// Finds an object by name or id like `OpenClusterResource` and related functions (reference
+    /// 08.1): ignoring case, and by name first. A resource type also has a display name.
     ///
     /// # Errors
     /// [`ClusterState::not_found`].
@@ -83,10 +97,13 @@ impl ClusterState {
             Kind::Cluster => Some(Object::Cluster),
             Kind::Node => self.find_node(name).map(|node| Object::Node(node.id)),
             Kind::Group => self.find_group(name).map(|group| Object::Group(group.id)),
-            Kind::Resource => self.find_resource(name).map(|resource| Object::Resource(resource.id)),
+            Kind::Resource => {
+                self.find_resource(name).map(|resource| Object::Resource(resource.id))
+            }
             Kind::ResourceType => {
                 let by_name = self.types.get(&names::fold(name));
-                let by_display_name = || names::find(self.types.values(), name, |t| &t.config.display_name);
+                let by_display_name =
+                    || names::find(self.types.values(), name, |t| &t.config.display_name);
                 by_name
                     .or_else(by_display_name)
                     .map(|object_name| Object::ResourceType(object_name.config.name.clone()))
@@ -106,18 +123,20 @@ impl ClusterState {
     pub(in crate::state) fn resolve_node(&self, node: &NodeRef) -> Result<NodeId, Refusal> {
         match node {
             NodeRef::Id(id) => Ok(*id),
-            NodeRef::Name(name) => {
-                self.find_node(name).map(|node| node.id).ok_or_else(|| self.not_found(Kind::Node, name))
-            }
+            NodeRef::Name(name) => self
+                .find_node(name)
+                .map(|node| node.id)
+                .ok_or_else(|| self.not_found(Kind::Node, name)),
         }
     }
 
     pub(in crate::state) fn resolve_group(&self, group: &GroupRef) -> Result<Guid, Refusal> {
         match group {
             GroupRef::Id(id) => Ok(*id),
-            GroupRef::Name(name) => {
-                self.find_group(name).map(|group| group.id).ok_or_else(|| self.not_found(Kind::Group, name))
-            }
+            GroupRef::Name(name) => self
+                .find_group(name)
+                .map(|group| group.id)
+                .ok_or_else(|| self.not_found(Kind::Group, name)),
         }
     }
 
@@ -128,9 +147,10 @@ impl ClusterState {
     pub fn resolve_resource(&self, resource: &ResourceRef) -> Result<Guid, Refusal> {
         match resource {
             ResourceRef::Id(id) => Ok(*id),
-            ResourceRef::Name(name) => {
-                self.find_resource(name).map(|resource| resource.id).ok_or_else(|| self.not_found(Kind::Resource, name))
-            }
+            ResourceRef::Name(name) => self
+                .find_resource(name)
+                .map(|resource| resource.id)
+                .ok_or_else(|| self.not_found(Kind::Resource, name)),
         }
     }
 
@@ -144,7 +164,10 @@ impl ClusterState {
         }
     }
 
-    pub(in crate::state) fn resolve_type(&self, resource_type: &TypeRef) -> Result<String, Refusal> {
+    pub(in crate::state) fn resolve_type(
+        &self,
+        resource_type: &TypeRef,
+    ) -> Result<String, Refusal> {
         match resource_type {
             TypeRef::Id(id) => Ok(id.clone()),
             TypeRef::Name(name) => Ok(self.find_object(Kind::ResourceType, name)?.id()),
@@ -164,7 +187,8 @@ impl ClusterState {
             (false, 0) => format!("There are: {}.", names.join(", ")),
             (false, more) => format!("There are: {} and {more} more.", names.join(", ")),
         };
-        Refusal::new(code, format!("There is no {label} '{name}'. {listed}")).with_fact("Name", name)
+        Refusal::new(code, format!("There is no {label} '{name}'. {listed}"))
+            .with_fact("Name", name)
     }
 
     /// The name of an existing object.
@@ -176,11 +200,17 @@ impl ClusterState {
             Object::Cluster => Some(self.config.name.clone()),
             Object::Node(id) => self.nodes.get(id).map(|node| node.config.name.clone()),
             Object::Group(id) => self.groups.get(id).map(|group| group.config.name.clone()),
-            Object::Resource(id) => self.resources.get(id).map(|resource| resource.config.name.clone()),
-            Object::ResourceType(name) => {
-                self.types.get(&names::fold(name)).map(|resource_type| resource_type.config.name.clone())
+            Object::Resource(id) => {
+                self.resources.get(id).map(|resource| resource.config.name.clone())
             }
-            Object::Network(_) | Object::NetInterface(_) | Object::GroupSet(_) | Object::AffinityRule(_) => {
+            Object::ResourceType(name) => self
+                .types
+                .get(&names::fold(name))
+                .map(|resource_type| resource_type.config.name.clone()),
+            Object::Network(_)
+            | Object::NetInterface(_)
+            | Object::GroupSet(_)
+            | Object::AffinityRule(_) => {
                 let key = self.hive.key(&object.key());
                 let name = |key: clusreg::Key<'_>| key.value("Name").and_then(Value::as_sz);
                 key.map(|key| name(key).unwrap_or_else(|| object.id()))

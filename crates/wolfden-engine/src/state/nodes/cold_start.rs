@@ -1,15 +1,16 @@
-//! The cluster starts with no existing members (reference 02.6, `Cold start`; 02.2, PersistentState).
+//! The cluster starts with no existing members (reference 02.6, `Cold start`; 02.2,
+//! PersistentState).
 //!
-//! 1. A group waits for its preferred node (the first preferred owner, or any node of its preferred site), for
-//!    ClusterGroupWaitDelay at most. Then it starts where it can.
+//! 1. A group waits for its preferred node (the first preferred owner, or any node of its preferred
+//!    site), for ClusterGroupWaitDelay at most. Then it starts where it can.
 //! 2. With ColdStartSetting 1 a group is not started. 0 and 2 leave that to its persistent state.
 //! 3. With IgnorePersistentStateOnStartup 1 no group is started, until the property is 0 again.
 //!
 //! The cluster's own groups always start. An explicit online request ends any wait.
 //!
-//! After a power loss the state still shows every node as up, so only the nodes can detect a cold start, and the first
-//! to start reports it. If two both claim to be first, what counts is which nodes have started since the state each had
-//! seen.
+//! After a power loss the state still shows every node as up, so only the nodes can detect a cold
+//! start, and the first to start reports it. If two both claim to be first, what counts is which
+//! nodes have started since the state each had seen.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -61,9 +62,13 @@ impl ClusterState {
         if self.cold_start.last_start > seen_index {
             return CommandOutput::Done;
         }
-        let is_system_group = |group: &&Group| matches!(group.config.group_type, CORE_GROUP | AVAILABLE_STORAGE);
+        let is_system_group =
+            |group: &&Group| matches!(group.config.group_type, CORE_GROUP | AVAILABLE_STORAGE);
         let quorum = self.quorum_resource().map(|r| r.group);
-        let groups = self.groups.values().filter(|group| !is_system_group(group) && Some(group.id) != quorum);
+        let groups = self
+            .groups
+            .values()
+            .filter(|group| !is_system_group(group) && Some(group.id) != quorum);
         let (mut kept_offline, mut waiting) = (VecSet::new(), VecSet::new());
         for group in groups.filter(|group| self.resources_of(group.id).any(|r| self.is_wanted(r))) {
             let preferred = self.cold_start_nodes(group);
@@ -91,18 +96,25 @@ impl ClusterState {
                 }];
         }
         if !waiting.is_empty() {
-            let text = format!("These groups wait for their preferred nodes: {}.", self.quoted_group_names(&waiting));
+            let text = format!(
+                "These groups wait for their preferred nodes: {}.",
+                self.quoted_group_names(&waiting)
+            );
             let seconds = self.config.group_wait_delay.0 / 1000;
             effects.log(Level::Information, Component::Rcm, None, text).reasons =
                 vec![format!("the cluster starts, and ClusterGroupWaitDelay is {seconds} s")];
         }
         let (last_start, started) = (self.cold_start.last_start, VecSet::new());
-        self.cold_start = ColdStart { last_start, kept_offline, waiting, wait_until: until, started };
+        self.cold_start =
+            ColdStart { last_start, kept_offline, waiting, wait_until: until, started };
         CommandOutput::Done
     }
 
     fn quoted_group_names(&self, groups: &VecSet<Guid>) -> String {
-        let names = groups.iter().filter_map(|id| self.groups.get(id)).map(|g| format!("'{}'", g.config.name));
+        let names = groups
+            .iter()
+            .filter_map(|id| self.groups.get(id))
+            .map(|g| format!("'{}'", g.config.name));
         names.collect::<Vec<_>>().join(", ")
     }
 
@@ -124,7 +136,8 @@ impl ClusterState {
         for id in self.in_placement_order(waiting) {
             let Some(group) = self.groups.get(&id) else { continue };
             let is_available = |node: &NodeId| {
-                self.cold_start.started.contains(node) && self.cannot_host_reason(group, *node).is_none()
+                self.cold_start.started.contains(node)
+                    && self.cannot_host_reason(group, *node).is_none()
             };
             let node = self.cold_start_nodes(group).into_iter().find(is_available);
             let Some(node) = node.filter(|_| !self.has_active_resource(id)) else { continue };
@@ -149,9 +162,12 @@ impl ClusterState {
         for id in self.in_placement_order(waiting) {
             let Some(group) = self.groups.get(&id) else { continue };
             let name = group.config.name.clone();
-            let text =
-                format!("The preferred node of group '{name}' did not join in time; the group starts elsewhere.");
-            effects.log_group(Level::Warning, &name, text).reasons = vec!["ClusterGroupWaitDelay is over".to_owned()];
+            let text = format!(
+                "The preferred node of group '{name}' did not join in time; the group starts \
+                 elsewhere."
+            );
+            effects.log_group(Level::Warning, &name, text).reasons =
+                vec!["ClusterGroupWaitDelay is over".to_owned()];
             effects.touch(id);
         }
         self.place_orphans(effects);
@@ -160,7 +176,8 @@ impl ClusterState {
     /// Releases the groups that IgnorePersistentStateOnStartup kept offline, once it is 0 again.
     pub(in crate::state) fn restore_persistent_states(&mut self, effects: &mut Effects) {
         let groups = &self.groups;
-        let may_start = |id: &Guid| groups.get(id).is_none_or(|group| group.config.cold_start != DO_NOT_START);
+        let may_start =
+            |id: &Guid| groups.get(id).is_none_or(|group| group.config.cold_start != DO_NOT_START);
         self.cold_start.kept_offline.retain(|id| {
             let is_released = may_start(id);
             if is_released {

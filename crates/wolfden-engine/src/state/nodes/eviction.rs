@@ -1,7 +1,8 @@
 //! Eviction: removes a node and every reference to it (reference 02.8).
 //!
-//! A running node stops first: its groups move away, its vote is taken, its service leaves, and then it is evicted. So
-//! eviction is refused while a group has nowhere to go, or no other node may vote.
+//! A running node stops first: its groups move away, its vote is taken, its service leaves, and
+//! then it is evicted. So eviction is refused while a group has nowhere to go, or no other node may
+//! vote.
 
 use wolfden_api::codes::events::NM_NODE_EVICTED;
 use wolfden_api::codes::win32;
@@ -18,7 +19,11 @@ use crate::{Change, Component};
 
 impl ClusterState {
     /// EvictClusterNode.
-    pub(in crate::state) fn evict_node(&mut self, id: NodeId, effects: &mut Effects) -> Result<CommandOutput, Refusal> {
+    pub(in crate::state) fn evict_node(
+        &mut self,
+        id: NodeId,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
         let node = self.node(id)?;
         let name = node.config.name.clone();
         if self.nodes.len() == 1 {
@@ -30,26 +35,37 @@ impl ClusterState {
         if node.state != NodeState::Up && !node.fenced && node.incarnation != 0 {
             return Err(Refusal::new(
                 win32::ERROR_CLUSTER_NODE_NOT_READY,
-                format!("Node '{name}' went down a moment ago and is not fenced yet. Try again in a second."),
+                format!(
+                    "Node '{name}' went down a moment ago and is not fenced yet. Try again in a \
+                     second."
+                ),
             ));
         }
         if !self.has_other_voter(id) {
-            let text = format!("No node would have a vote; give another node NodeWeight 1 before '{name}' is evicted.");
+            let text = format!(
+                "No node would have a vote; give another node NodeWeight 1 before '{name}' is \
+                 evicted."
+            );
             return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, text));
         }
         let (is_up, incarnation) = (node.state == NodeState::Up, node.incarnation);
         // Groups that wait for this node to restart may be placed elsewhere now.
-        let is_free = |group: &Group| is_up || self.waits_for_owner(group) && !self.is_unmonitored(group);
+        let is_free =
+            |group: &Group| is_up || self.waits_for_owner(group) && !self.is_unmonitored(group);
         let can_move = |group: &Group| {
             is_free(group)
-                && (group.awaits_host || placement::choose_node(self, group, MoveKind::Drain).chosen.is_some())
+                && (group.awaits_host
+                    || placement::choose_node(self, group, MoveKind::Drain).chosen.is_some())
         };
         let owned = self.groups.values().filter(|g| g.owner == id && !can_move(g));
         let owned: Vec<&str> = owned.map(|g| g.config.name.as_str()).collect();
         if !owned.is_empty() {
             return Err(Refusal::new(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,
-                format!("Node '{name}' still owns groups that no other node can take: {}.", owned.join(", ")),
+                format!(
+                    "Node '{name}' still owns groups that no other node can take: {}.",
+                    owned.join(", ")
+                ),
             ));
         }
         if !is_up {
@@ -73,9 +89,12 @@ impl ClusterState {
     /// Removes the nodes being evicted that are now down, fenced and own no groups.
     pub(super) fn finish_evictions(&mut self, effects: &mut Effects) {
         let has_stopped = |node: &Node| {
-            node.state != NodeState::Up && node.fenced && !self.groups.values().any(|g| g.owner == node.id)
+            node.state != NodeState::Up
+                && node.fenced
+                && !self.groups.values().any(|g| g.owner == node.id)
         };
-        let stopped: Vec<NodeId> = self.nodes.values().filter(|n| n.evicting && has_stopped(n)).map(|n| n.id).collect();
+        let stopped: Vec<NodeId> =
+            self.nodes.values().filter(|n| n.evicting && has_stopped(n)).map(|n| n.id).collect();
         for id in stopped {
             if self.nodes.len() > 1 {
                 self.remove_node(id, effects);
@@ -89,11 +108,17 @@ impl ClusterState {
         if self.shutdown.awaited.remove(&id) {
             self.fail_over_groups_of(id, effects);
         }
-        let is_moving_here = |group: &&Group| group.moving.as_ref().is_some_and(|moving| moving.to == id);
-        for group in self.in_placement_order(self.groups.values().filter(is_moving_here).map(|group| group.id)) {
+        let is_moving_here =
+            |group: &&Group| group.moving.as_ref().is_some_and(|moving| moving.to == id);
+        for group in self
+            .in_placement_order(self.groups.values().filter(is_moving_here).map(|group| group.id))
+        {
             let Some(group) = self.groups.get(&group) else { continue };
             let kind = group.moving.as_ref().map_or(MoveKind::Manual, |moving| moving.kind);
-            let (group, next) = (group.id, placement::choose_node(self, group, kind).chosen.filter(|next| *next != id));
+            let (group, next) = (
+                group.id,
+                placement::choose_node(self, group, kind).chosen.filter(|next| *next != id),
+            );
             match next.zip(self.groups.get_mut(&group).and_then(|group| group.moving.as_mut())) {
                 Some((next, moving)) => moving.to = next,
                 None => drop(self.cancel_move(group, effects)),
@@ -113,19 +138,26 @@ impl ClusterState {
         effects.log_event::<NM_NODE_EVICTED>(&[&name]).change = Some(Change::Deleted);
     }
 
-    /// Refuses a new node within AddEvictDelay of an eviction. A real cluster defaults to 60 s; here the delay applies
-    /// only if the property is set, so that experiments need not wait.
-    pub(super) fn check_add_evict_delay(&self, name: &str, effects: &Effects) -> Result<(), Refusal> {
-        let (Some(delay), Some(at)) = (self.config.add_evict_delay, self.last_eviction_at) else { return Ok(()) };
+    /// Refuses a new node within AddEvictDelay of an eviction. A real cluster defaults to 60 s;
+    /// here the delay applies only if the property is set, so that experiments need not wait.
+    pub(super) fn check_add_evict_delay(
+        &self,
+        name: &str,
+        effects: &Effects,
+    ) -> Result<(), Refusal> {
+        let (Some(delay), Some(at)) = (self.config.add_evict_delay, self.last_eviction_at) else {
+            return Ok(());
+        };
         let remaining = Millis(delay.0.saturating_sub(effects.at.since(at).0));
         if remaining.0 == 0 {
             return Ok(());
         }
         let seconds = remaining.0.div_ceil(1000);
         let text = format!(
-            "Node '{name}' cannot join yet: another node was recently evicted. Try again in {seconds} s \
-             (AddEvictDelay)."
+            "Node '{name}' cannot join yet: another node was recently evicted. Try again in \
+             {seconds} s (AddEvictDelay)."
         );
-        Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).with_fact(WAIT_SECONDS_FACT, seconds))
+        Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text)
+            .with_fact(WAIT_SECONDS_FACT, seconds))
     }
 }

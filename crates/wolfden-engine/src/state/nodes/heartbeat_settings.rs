@@ -1,4 +1,5 @@
-//! The times that follow from the six heartbeat properties (reference 7.2, docs/internals/membership.md).
+//! The times that follow from the six heartbeat properties (reference 7.2,
+//! docs/internals/membership.md).
 
 use std::fmt;
 
@@ -43,12 +44,27 @@ pub struct HeartbeatSettings {
 impl HeartbeatSettings {
     pub(in crate::state) fn read(hive: &Hive, span: HeartbeatSpan) -> HeartbeatSettings {
         let (delay, threshold) = match span {
-            HeartbeatSpan::SameSubnet => (cluster::SAME_SUBNET_DELAY, cluster::SAME_SUBNET_THRESHOLD),
-            HeartbeatSpan::CrossSubnet => (cluster::CROSS_SUBNET_DELAY, cluster::CROSS_SUBNET_THRESHOLD),
+            HeartbeatSpan::SameSubnet => {
+                (cluster::SAME_SUBNET_DELAY, cluster::SAME_SUBNET_THRESHOLD)
+            }
+            HeartbeatSpan::CrossSubnet => {
+                (cluster::CROSS_SUBNET_DELAY, cluster::CROSS_SUBNET_THRESHOLD)
+            }
             HeartbeatSpan::CrossSite => (cluster::CROSS_SITE_DELAY, cluster::CROSS_SITE_THRESHOLD),
         };
-        let number = |name| properties::dword(properties::windows_version(hive), hive.values(""), Kind::Cluster, name);
-        HeartbeatSettings { span, delay: Millis(u64::from(number(delay))), threshold: number(threshold) }
+        let number = |name| {
+            properties::dword(
+                properties::windows_version(hive),
+                hive.values(""),
+                Kind::Cluster,
+                name,
+            )
+        };
+        HeartbeatSettings {
+            span,
+            delay: Millis(u64::from(number(delay))),
+            threshold: number(threshold),
+        }
     }
 
     /// Delay times threshold.
@@ -64,23 +80,30 @@ impl HeartbeatSettings {
         format!("the timeout is {span}Threshold ({threshold}) times {span}Delay ({} ms)", delay.0)
     }
 
-    /// The silence after which a node is down. It covers the tolerated outage and the heartbeat before it.
+    /// The silence after which a node is down. It covers the tolerated outage and the heartbeat
+    /// before it.
     #[must_use]
     pub fn node_timeout(self) -> Millis {
         self.tolerated_outage_plus(1)
     }
 
-    /// How long resources go on after the last proof of contact, which is up to two heartbeats old when an outage begins.
+    /// How long resources go on after the last proof of contact, which is up to two heartbeats old
+    /// when an outage begins.
     #[must_use]
     pub fn grace_timeout(self) -> Millis {
         self.tolerated_outage_plus(2)
     }
 
-    /// The outage that Windows is certain to survive (the detection time less one delay), plus `heartbeats` leader
-    /// heartbeats and two ticks for a retry and its reply. Never less than the detection time.
+    /// The outage that Windows is certain to survive (the detection time less one delay), plus
+    /// `heartbeats` leader heartbeats and two ticks for a retry and its reply. Never less than the
+    /// detection time.
     fn tolerated_outage_plus(self, heartbeats: u64) -> Millis {
         let (detection, delay) = (self.detection_time().0, self.delay.0);
-        Millis(detection.max(detection.saturating_sub(delay) + heartbeats * delay.min(detection / 10) + detection / 20))
+        Millis(detection.max(
+            detection.saturating_sub(delay)
+                + heartbeats * delay.min(detection / 10)
+                + detection / 20,
+        ))
     }
 }
 
@@ -90,7 +113,9 @@ impl ClusterState {
     pub fn heartbeat_delay(&self) -> Millis {
         let config = &self.config;
         match config.is_stretched() {
-            true => config.heartbeat_delay.min(config.same_subnet.delay).min(config.cross_subnet.delay),
+            true => {
+                config.heartbeat_delay.min(config.same_subnet.delay).min(config.cross_subnet.delay)
+            }
             false => config.heartbeat_delay,
         }
     }
@@ -106,8 +131,11 @@ impl ClusterState {
         let is_common = |network: &crate::state::Network| {
             network.interfaces.contains_key(&a) && network.interfaces.contains_key(&b)
         };
-        let pair =
-            if self.config.networks.iter().any(is_common) { self.config.same_subnet } else { self.config.cross_subnet };
+        let pair = if self.config.networks.iter().any(is_common) {
+            self.config.same_subnet
+        } else {
+            self.config.cross_subnet
+        };
         std::cmp::min_by_key(widest, pair, |settings| settings.detection_time())
     }
 
@@ -124,12 +152,21 @@ impl ClusterState {
         let nearest = nearest.unwrap_or(widest);
         let describe = |settings: HeartbeatSettings| {
             let HeartbeatSettings { span, delay, threshold } = settings;
-            format!("{} ms ({span}Delay {} ms x {span}Threshold {threshold})", settings.detection_time().0, delay.0)
+            format!(
+                "{} ms ({span}Delay {} ms x {span}Threshold {threshold})",
+                settings.detection_time().0,
+                delay.0
+            )
         };
         if nearest.detection_time() == widest.detection_time() {
             return format!("no heartbeat for {}", describe(nearest));
         }
-        // The state does not record who noticed the loss. If a whole site fails, only the other sites can.
-        format!("no heartbeat for {} within its site, or for {} between sites", describe(nearest), describe(widest))
+        // The state does not record who noticed the loss. If a whole site fails, only the other
+        // sites can.
+        format!(
+            "no heartbeat for {} within its site, or for {} between sites",
+            describe(nearest),
+            describe(widest)
+        )
     }
 }

@@ -1,20 +1,24 @@
 //! Isolation: a node that falls silent may only have lost the network (reference 07.7).
 //!
-//! A workload may matter more than its monitoring: a virtual machine is better left running for four minutes than
-//! restarted elsewhere after ten seconds. So with ResiliencyLevel 2 such a group keeps running without a lease:
+//! A workload may matter more than its monitoring: a virtual machine is better left running for
+//! four minutes than restarted elsewhere after ten seconds. So with ResiliencyLevel 2 such a group
+//! keeps running without a lease:
 //!
-//! 1. Its node lets it run for its `ResiliencyPeriod` after the lease expires; at 0xFFFFFFFF, the default, a Virtual
-//!    Machine group uses ResiliencyDefaultPeriod, and any other has none. There are no health checks: the group is *unmonitored* and the node *isolated*.
-//! 2. The other nodes wait equally long after fencing before they start it elsewhere, so it still never runs twice.
+//! 1. Its node lets it run for its `ResiliencyPeriod` after the lease expires; at 0xFFFFFFFF, the
+//!    default, a Virtual Machine group uses ResiliencyDefaultPeriod, and any other has none. There
+//!    are no health checks: the group is *unmonitored* and the node *isolated*.
+//! 2. The other nodes wait equally long after fencing before they start it elsewhere, so it still
+//!    never runs twice.
 //! 3. A node that returns in time reports which groups still run, and they stay in place.
 //!
-//! After setting the period on a running group, restart it: only then does it get a monitor that may outlive the lease.
+//! After setting the period on a running group, restart it: only then does it get a monitor that
+//! may outlive the lease.
 //!
 //! The node's other groups stop and move as usual. Nothing that quorum depends on is ever isolated.
 
 use wolfden_api::codes::events::{
-    CLUSTER_GROUP_MOVED_NO_LONGER_UNMONITORED, CLUSTER_GROUPS_UNMONITORED_ON_NODE, CLUSTER_NODE_ENTERED_ISOLATED_STATE,
-    CLUSTER_NODE_EXITED_ISOLATED_STATE,
+    CLUSTER_GROUP_MOVED_NO_LONGER_UNMONITORED, CLUSTER_GROUPS_UNMONITORED_ON_NODE,
+    CLUSTER_NODE_ENTERED_ISOLATED_STATE, CLUSTER_NODE_EXITED_ISOLATED_STATE,
 };
 use wolfden_api::{Guid, Millis, NodeId, Refusal, Time};
 
@@ -30,11 +34,15 @@ impl ClusterState {
     #[must_use]
     pub fn resilience_period(&self, group: &Group) -> Millis {
         let is_virtual = group.config.group_type == VIRTUAL_MACHINE;
-        let period = group.config.resiliency.or(is_virtual.then_some(self.config.resiliency_default));
-        period.filter(|_| self.config.isolates_silent_nodes && self.can_be_isolated(group)).unwrap_or_default()
+        let period =
+            group.config.resiliency.or(is_virtual.then_some(self.config.resiliency_default));
+        period
+            .filter(|_| self.config.isolates_silent_nodes && self.can_be_isolated(group))
+            .unwrap_or_default()
     }
 
-    /// False for the core group and for the group of the quorum resource or its successor: they must fail over at once.
+    /// False for the core group and for the group of the quorum resource or its successor: they
+    /// must fail over at once.
     pub(in crate::state) fn can_be_isolated(&self, group: &Group) -> bool {
         let mut witnesses = self.quorum_resource().into_iter().chain(self.chosen_quorum_resource());
         !group.is_core() && !witnesses.any(|resource| resource.group == group.id)
@@ -72,9 +80,14 @@ impl ClusterState {
     pub(in crate::state) fn isolation_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
         let has_isolated = self.has_isolated_nodes();
         // No period ends before the node is fenced.
-        let is_fenced =
-            |group: &Group| self.nodes.get(&group.owner).is_none_or(|n| n.state != NodeState::Up && n.fenced);
-        let groups = self.groups.values().take_while(move |_| has_isolated).filter(move |group| is_fenced(group));
+        let is_fenced = |group: &Group| {
+            self.nodes.get(&group.owner).is_none_or(|n| n.state != NodeState::Up && n.fenced)
+        };
+        let groups = self
+            .groups
+            .values()
+            .take_while(move |_| has_isolated)
+            .filter(move |group| is_fenced(group));
         groups.filter_map(|group| self.isolation_deadline(group))
     }
 
@@ -92,12 +105,15 @@ impl ClusterState {
             return;
         }
         let node = self.node_name(id);
-        effects.log_event::<CLUSTER_NODE_ENTERED_ISOLATED_STATE>(&[&node]).reasons =
-            vec!["ResiliencyLevel is 2, and it runs groups that may keep running in isolation".to_owned()];
+        effects.log_event::<CLUSTER_NODE_ENTERED_ISOLATED_STATE>(&[&node]).reasons = vec![
+            "ResiliencyLevel is 2, and it runs groups that may keep running in isolation"
+                .to_owned(),
+        ];
         effects.log_event::<CLUSTER_GROUPS_UNMONITORED_ON_NODE>(&[&node, &names.join(", ")]);
     }
 
-    /// Restarts the isolation period when the node is fenced, which is when the period really begins.
+    /// Restarts the isolation period when the node is fenced, which is when the period really
+    /// begins.
     pub(super) fn restart_isolation_period(&mut self, id: NodeId, now: Time) {
         if let Some(since) = self.nodes.get_mut(&id).and_then(|node| node.isolated_since.as_mut()) {
             *since = now;
@@ -108,7 +124,8 @@ impl ClusterState {
     pub(in crate::state) fn expire_isolation(&mut self, effects: &mut Effects) {
         let has_expired_group = |id: &NodeId| {
             let is_fenced = self.nodes.get(id).is_none_or(|n| n.state != NodeState::Up && n.fenced);
-            let is_expired = |g: &Group| self.isolation_deadline(g).is_some_and(|until| until <= effects.at);
+            let is_expired =
+                |g: &Group| self.isolation_deadline(g).is_some_and(|until| until <= effects.at);
             is_fenced && self.groups.values().any(|g| g.owner == *id && is_expired(g))
         };
         let expired: Vec<NodeId> = self.isolated_nodes().filter(has_expired_group).collect();
@@ -126,7 +143,8 @@ impl ClusterState {
         }
     }
 
-    /// Handles an incarnation that had lost its lease and is back with the resources in `running` still online.
+    /// Handles an incarnation that had lost its lease and is back with the resources in `running`
+    /// still online.
     pub(in crate::state) fn on_node_returned(
         &mut self,
         id: NodeId,
@@ -146,7 +164,10 @@ impl ClusterState {
             self.mark_node_resources_lost(id, running, effects);
             self.move_stranded_groups_off_paused_nodes(effects);
         }
-        let stayed = self.groups.values().filter(|g| self.resources_of(g.id).any(|r| running.contains(&r.id)));
+        let stayed = self
+            .groups
+            .values()
+            .filter(|g| self.resources_of(g.id).any(|r| running.contains(&r.id)));
         let names: Vec<String> = stayed.map(|g| format!("'{}'", g.config.name)).collect();
         effects.log_event::<CLUSTER_GROUP_MOVED_NO_LONGER_UNMONITORED>(&[&name, &names.join(", ")]);
         Ok(CommandOutput::Done)

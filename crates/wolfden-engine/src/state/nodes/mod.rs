@@ -29,8 +29,11 @@ impl ClusterState {
     /// A node by id.
     pub(super) fn node(&self, id: NodeId) -> Result<&Node, Refusal> {
         self.nodes.get(&id).ok_or_else(|| {
-            Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, format!("There is no node with id {id}."))
-                .with_fact("Node", id)
+            Refusal::new(
+                win32::ERROR_CLUSTER_NODE_NOT_FOUND,
+                format!("There is no node with id {id}."),
+            )
+            .with_fact("Node", id)
         })
     }
 
@@ -41,8 +44,8 @@ impl ClusterState {
         by_name.or_else(|| name.parse().ok().and_then(|id| self.nodes.get(&NodeId(id))))
     }
 
-    /// Adds a new node, or readmits a known one with an empty store. Either way it gets a new voter id, because a voter
-    /// id belongs to one store (docs/internals/witness.md).
+    /// Adds a new node, or readmits a known one with an empty store. Either way it gets a new voter
+    /// id, because a voter id belongs to one store (docs/internals/witness.md).
     pub(super) fn add_node(
         &mut self,
         name: &str,
@@ -55,18 +58,25 @@ impl ClusterState {
             Some(node) if node.state == NodeState::Up => {
                 return Err(Refusal::new(
                     win32::ERROR_CLUSTER_NODE_EXISTS,
-                    format!("Node '{name}' is already an active member. Choose another name, or stop that node first."),
+                    format!(
+                        "Node '{name}' is already an active member. Choose another name, or stop \
+                         that node first."
+                    ),
                 )
                 .with_fact("Node", name));
             }
             Some(node) => node.id,
             None if wolfden_api::names::same(name, &self.config.name) => {
-                let text = format!("'{name}' is the name of the cluster. Choose another name for the node.");
+                let text = format!(
+                    "'{name}' is the name of the cluster. Choose another name for the node."
+                );
                 return Err(Refusal::new(win32::ERROR_INVALID_NAME, text));
             }
             None => {
                 self.check_add_evict_delay(name, effects)?;
-                let Some(free) = (1..).map(NodeId).take(limits::NODES).find(|id| !self.nodes.contains_key(id)) else {
+                let Some(free) =
+                    (1..).map(NodeId).take(limits::NODES).find(|id| !self.nodes.contains_key(id))
+                else {
                     return Err(Refusal::new(
                         win32::ERROR_CLUSTER_TOO_MANY_NODES,
                         format!("The cluster has {} nodes, which is the limit.", limits::NODES),
@@ -80,9 +90,11 @@ impl ClusterState {
             .create_key(&path)
             .set_value(common::node::NODE_NAME, Value::sz(name))
             .set_value("Address", Value::sz(address));
-        // A known node keeps the interfaces that it has reported: it may have none on the first network.
+        // A known node keeps the interfaces that it has reported: it may have none on the first
+        // network.
         let networks = &self.config.networks;
-        let batch = match networks.len() > 1 && networks.iter().any(|network| network.has_node(id)) {
+        let batch = match networks.len() > 1 && networks.iter().any(|network| network.has_node(id))
+        {
             true => batch,
             false => network::create_interface(batch, self.config.id, id, name, address),
         };
@@ -101,7 +113,12 @@ impl ClusterState {
                 self.nodes.insert(id, Node::new(id, config, voter));
             }
         }
-        effects.log_node(Level::Information, Component::Node, name, format!("Node '{name}' joins as node {id}."));
+        effects.log_node(
+            Level::Information,
+            Component::Node,
+            name,
+            format!("Node '{name}' joins as node {id}."),
+        );
         Ok(CommandOutput::Node { node: id, voter })
     }
 
@@ -120,7 +137,8 @@ impl ClusterState {
         self.admit_node(id, incarnation, address, &[], effects)
     }
 
-    /// Makes an incarnation a member. `running` lists the resources that kept running while it was isolated.
+    /// Makes an incarnation a member. `running` lists the resources that kept running while it was
+    /// isolated.
     pub(super) fn admit_node(
         &mut self,
         id: NodeId,
@@ -130,17 +148,24 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         let node = self.node(id)?;
-        // An incarnation that is shutting down does not rejoin, even if it was declared down and came back.
+        // An incarnation that is shutting down does not rejoin, even if it was declared down and
+        // came back.
         if node.incarnation == incarnation && (node.state == NodeState::Up || node.leaving) {
             return Ok(CommandOutput::Done);
         }
         let name = node.config.name.clone();
         if node.quarantined_until.is_some() {
-            let text = effects.log_event::<EVENT_JOINING_NODE_QUARANTINED>(&[&name]).text().into_owned();
-            return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_QUARANTINED, text).with_fact("Node", &name));
+            let text =
+                effects.log_event::<EVENT_JOINING_NODE_QUARANTINED>(&[&name]).text().into_owned();
+            return Err(
+                Refusal::new(win32::ERROR_CLUSTER_NODE_QUARANTINED, text).with_fact("Node", &name)
+            );
         }
         if node.config.address != address {
-            self.write_hive(Batch::at(format!("Nodes\\{id}")).set_value("Address", Value::sz(address)), effects);
+            self.write_hive(
+                Batch::at(format!("Nodes\\{id}")).set_value("Address", Value::sz(address)),
+                effects,
+            );
             self.readdress_interface(id, address, effects);
         }
         self.mark_node_resources_lost(id, running, effects);
@@ -149,17 +174,21 @@ impl ClusterState {
         self.cold_start.started.insert(id);
         // A failed resource is tried again when its node restarts (reference 2.2, PersistentState).
         let owned = self.groups.values().filter(|group| group.owner == id);
-        let resources: clusreg::VecSet<Guid> = owned.flat_map(|group| &group.resources).copied().collect();
+        let resources: clusreg::VecSet<Guid> =
+            owned.flat_map(|group| &group.resources).copied().collect();
         for resource in resources {
             self.reset_failures(resource, effects);
         }
         let resources = &self.resources;
-        let is_stopped =
-            |g: &super::Group| !g.resources.iter().any(|r| resources.get(r).is_some_and(|r| r.state.is_active()));
+        let is_stopped = |g: &super::Group| {
+            !g.resources.iter().any(|r| resources.get(r).is_some_and(|r| r.state.is_active()))
+        };
         for group in self.groups.select_mut(|g| g.owner == id && is_stopped(g)) {
-            // No automatic start with Priority 0; GroupStartDelay counts from the start of the node.
+            // No automatic start with Priority 0; GroupStartDelay counts from the start of the
+            // node.
             group.held |= group.config.priority == 0;
-            group.start_at = (group.config.start_delay.0 > 0).then(|| effects.at + group.config.start_delay);
+            group.start_at =
+                (group.config.start_delay.0 > 0).then(|| effects.at + group.config.start_delay);
         }
         let config = NodeConfig::read(&self.hive, id);
         if let Some(node) = self.nodes.get_mut(&id) {
@@ -174,13 +203,16 @@ impl ClusterState {
             }
         }
         let text = format!("Node '{name}' is up (Join Succeeded).");
-        effects.log_node(Level::Information, Component::Node, &name, text).change = Some(Change::Member(true));
+        effects.log_node(Level::Information, Component::Node, &name, text).change =
+            Some(Change::Member(true));
         self.end_forced_quorum(effects);
         self.on_node_restarted(id, effects);
         let is_alone = !self.nodes.values().any(|n| n.id != id && n.state == NodeState::Up);
         if let Some(node) = self.nodes.get_mut(&id).filter(|node| is_alone && node.evicting) {
             node.evicting = false;
-            let text = format!("Node '{name}' stays: it was to be evicted, and is the only one that is up.");
+            let text = format!(
+                "Node '{name}' stays: it was to be evicted, and is the only one that is up."
+            );
             effects.log_node(Level::Warning, Component::Node, &name, text);
         }
         if self.is_being_evicted(id) {
@@ -204,7 +236,10 @@ impl ClusterState {
         removal: Removal,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let Some(node) = self.nodes.get_mut(&id).filter(|n| n.incarnation == incarnation && n.state != NodeState::Down)
+        let Some(node) = self
+            .nodes
+            .get_mut(&id)
+            .filter(|n| n.incarnation == incarnation && n.state != NodeState::Down)
         else {
             return Ok(CommandOutput::Done);
         };
@@ -227,7 +262,8 @@ impl ClusterState {
             notice.change = Some(Change::Member(false));
             notice.reasons = vec![
                 self.removal_reason(id, removal.is_pruned),
-                "its groups move after the fence delay, when they are certain to have stopped".to_owned(),
+                "its groups move after the fence delay, when they are certain to have stopped"
+                    .to_owned(),
             ];
 
             self.isolate(id, effects);
@@ -247,9 +283,14 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         let is_same_outage = |n: &&mut Node| {
-            n.incarnation == incarnation && n.state == NodeState::Down && !n.fenced && n.down_at == down_at
+            n.incarnation == incarnation
+                && n.state == NodeState::Down
+                && !n.fenced
+                && n.down_at == down_at
         };
-        let Some(node) = self.nodes.get_mut(&id).filter(is_same_outage) else { return Ok(CommandOutput::Done) };
+        let Some(node) = self.nodes.get_mut(&id).filter(is_same_outage) else {
+            return Ok(CommandOutput::Done);
+        };
         node.fenced = true;
         let name = node.config.name.clone();
         if self.is_awaited(id) {
@@ -273,7 +314,10 @@ impl ClusterState {
         drain: bool,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let Some(node) = self.nodes.get_mut(&id).filter(|n| n.incarnation == incarnation && n.state == NodeState::Up)
+        let Some(node) = self
+            .nodes
+            .get_mut(&id)
+            .filter(|n| n.incarnation == incarnation && n.state == NodeState::Up)
         else {
             return Ok(CommandOutput::Done);
         };
@@ -302,7 +346,10 @@ impl ClusterState {
         incarnation: u64,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let Some(node) = self.nodes.get_mut(&id).filter(|n| n.incarnation == incarnation && n.state == NodeState::Up)
+        let Some(node) = self
+            .nodes
+            .get_mut(&id)
+            .filter(|n| n.incarnation == incarnation && n.state == NodeState::Up)
         else {
             return Ok(CommandOutput::Done);
         };
@@ -313,7 +360,8 @@ impl ClusterState {
 
         let name = node.config.name.clone();
         let text = format!("Node '{name}' has left the cluster.");
-        effects.log_node(Level::Information, Component::Node, &name, text).change = Some(Change::Left);
+        effects.log_node(Level::Information, Component::Node, &name, text).change =
+            Some(Change::Left);
         self.mark_awaited_if_cluster_stops(id);
         self.fail_over_groups_of(id, effects);
         self.finish_evictions(effects);
@@ -335,7 +383,9 @@ impl ClusterState {
             // The node was declared down meanwhile; the report of its start will follow.
             return Ok(CommandOutput::Done);
         }
-        let text = format!("Node '{name}' had lost contact and stopped its resources; they are started again.");
+        let text = format!(
+            "Node '{name}' had lost contact and stopped its resources; they are started again."
+        );
         effects.log_node(Level::Warning, Component::Rgp, &name, text);
         self.mark_node_resources_lost(id, &[], effects);
         self.move_stranded_groups_off_paused_nodes(effects);
@@ -345,14 +395,19 @@ impl ClusterState {
     /// Terminates what is still running on stopping nodes after ShutdownTimeoutInMinutes.
     pub(super) fn expire_shutdowns(&mut self, effects: &mut Effects) {
         let mut due = Vec::new();
-        for node in self.nodes.select_mut(|node| node.leaving_until.is_some_and(|until| until <= effects.at)) {
+        for node in self
+            .nodes
+            .select_mut(|node| node.leaving_until.is_some_and(|until| until <= effects.at))
+        {
             node.leaving_until = None;
             due.push(node.id);
         }
         for id in due {
-            let is_on_node = |r: &&super::Resource| self.groups.get(&r.group).is_some_and(|g| g.owner == id);
-            let is_still_running =
-                |r: &&super::Resource| r.state.is_active() && r.state != super::ResourceState::Terminating;
+            let is_on_node =
+                |r: &&super::Resource| self.groups.get(&r.group).is_some_and(|g| g.owner == id);
+            let is_still_running = |r: &&super::Resource| {
+                r.state.is_active() && r.state != super::ResourceState::Terminating
+            };
             let overdue: Vec<(Guid, String)> = self
                 .resources
                 .values()
@@ -361,35 +416,48 @@ impl ClusterState {
                 .map(|r| (r.id, r.config.name.clone()))
                 .collect();
             for (resource, name) in overdue {
-                let text = format!("Resource '{name}' has not gone offline in time and is terminated.");
-                effects.log_resource(Level::Warning, &name, text).reasons =
-                    vec![format!("'{}' stops, and ShutdownTimeoutInMinutes is over", self.node_name(id))];
+                let text =
+                    format!("Resource '{name}' has not gone offline in time and is terminated.");
+                effects.log_resource(Level::Warning, &name, text).reasons = vec![format!(
+                    "'{}' stops, and ShutdownTimeoutInMinutes is over",
+                    self.node_name(id)
+                )];
                 self.issue_call(resource, super::ResourceState::Terminating, effects);
             }
         }
     }
 
     /// Marks the resources of a node as stopped, except those in `running`.
-    pub(super) fn mark_node_resources_lost(&mut self, node: NodeId, running: &[Guid], effects: &mut Effects) {
-        let has_survivor = |group: &super::Group| running.iter().any(|id| group.resources.contains(id));
+    pub(super) fn mark_node_resources_lost(
+        &mut self,
+        node: NodeId,
+        running: &[Guid],
+        effects: &mut Effects,
+    ) {
+        let has_survivor =
+            |group: &super::Group| running.iter().any(|id| group.resources.contains(id));
         let (surviving, stopped): (Vec<_>, Vec<_>) =
             self.groups.values().filter(|g| g.owner == node).partition(|g| has_survivor(g));
         // Operations requested while the node was away can begin now.
         surviving.iter().for_each(|group| effects.touch(group.id));
-        let ended = surviving.iter().flat_map(|g| &g.resources).copied().filter(|id| !running.contains(id));
-        let (ended, groups): (Vec<Guid>, Vec<Guid>) = (ended.collect(), stopped.iter().map(|g| g.id).collect());
+        let ended =
+            surviving.iter().flat_map(|g| &g.resources).copied().filter(|id| !running.contains(id));
+        let (ended, groups): (Vec<Guid>, Vec<Guid>) =
+            (ended.collect(), stopped.iter().map(|g| g.id).collect());
         ended.into_iter().for_each(|id| self.mark_resource_lost(id, effects));
         groups.into_iter().for_each(|group| self.mark_group_lost(group, effects));
     }
 
-    /// Update-ClusterFunctionalLevel. Every node emulates the cluster's version of Windows, so the level is already the
-    /// highest that they support.
+    /// Update-ClusterFunctionalLevel. Every node emulates the cluster's version of Windows, so the
+    /// level is already the highest that they support.
     pub(super) fn update_level(&self) -> Result<CommandOutput, Refusal> {
         let Some(down) = self.nodes.values().find(|node| node.state != NodeState::Up) else {
             return Ok(CommandOutput::Done);
         };
         let name = &down.config.name;
-        let text = format!("Node '{name}' is not up. Start or evict it, and then update the functional level.");
+        let text = format!(
+            "Node '{name}' is not up. Start or evict it, and then update the functional level."
+        );
         Err(Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text).with_fact("Node", name))
     }
 }

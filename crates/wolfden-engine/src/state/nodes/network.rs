@@ -1,11 +1,11 @@
-//! The networks of the cluster, and the interface that each node has on each of them (reference 06: `Networks`,
-//! `NetworkInterfaces`).
+//! The networks of the cluster, and the interface that each node has on each of them (reference 06:
+//! `Networks`, `NetworkInterfaces`).
 //!
-//! A cluster begins with one network. A node with several addresses reports them at startup; each belongs to its
-//! subnet's network, which is created if needed. Nodes may lie in different subnets, and then reach each other by
-//! cross-subnet routes. Administrators set each network's name, `Role` and order (by priority,
-//! then `Metric`). Ids are derived from the cluster id, so every replica generates the same ones. For connectivity, see
-//! `network_health`.
+//! A cluster begins with one network. A node with several addresses reports them at startup; each
+//! belongs to its subnet's network, which is created if needed. Nodes may lie in different subnets,
+//! and then reach each other by cross-subnet routes. Administrators set each network's name, `Role`
+//! and order (by priority, then `Metric`). Ids are derived from the cluster id, so every replica
+//! generates the same ones. For connectivity, see `network_health`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -32,7 +32,8 @@ const INTERNAL_AND_CLIENT: u32 = 3;
 const INTERNAL: u32 = 1;
 /// The bit of the role by which clients use a network.
 const CLIENT: u32 = 2;
-/// Automatic metrics: for a cluster-only network, which is preferred, and for one that clients use too.
+/// Automatic metrics: for a cluster-only network, which is preferred, and for one that clients use
+/// too.
 const AUTO_METRICS: [u32; 2] = [1_000, 10_000];
 
 /// A network, as the nodes use it.
@@ -76,8 +77,8 @@ impl Network {
     }
 }
 
-/// A way from one node to another: from its interface on `local` to the other's on `remote`. The two are the same
-/// network, unless the route crosses subnets.
+/// A way from one node to another: from its interface on `local` to the other's on `remote`. The
+/// two are the same network, unless the route crosses subnets.
 #[derive(Clone, Copy, Debug)]
 pub struct Route<'a> {
     pub local: &'a Network,
@@ -169,15 +170,21 @@ fn format_ipv4(address: u32) -> String {
 
 /// The networks in the order in which they are used.
 pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
-    let folder = |name| hive.key(name).into_iter().flat_map(|key: clusreg::Key<'_>| key.subkeys().collect::<Vec<_>>());
+    let folder = |name| {
+        hive.key(name)
+            .into_iter()
+            .flat_map(|key: clusreg::Key<'_>| key.subkeys().collect::<Vec<_>>())
+    };
     let mut interfaces: VecMap<Guid, VecMap<NodeId, Interface>> = VecMap::new();
     for key in folder("NetworkInterfaces") {
         let text = |name: &str| key.value(name).and_then(Value::as_sz);
         let node = text("Node").and_then(|id| id.parse().ok()).map(NodeId);
         let network = text("Network").and_then(|id| id.parse().ok());
         if let (Some(node), Some(network)) = (node, network) {
-            let interface =
-                Interface { name: text("Name").unwrap_or_default(), address: text("Address").unwrap_or_default() };
+            let interface = Interface {
+                name: text("Name").unwrap_or_default(),
+                address: text("Address").unwrap_or_default(),
+            };
             interfaces.entry(network).or_default().insert(node, interface);
         }
     }
@@ -185,14 +192,22 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
         let (id, values): (Guid, _) = (key.name().parse().ok()?, key.values_by_name());
         let text = |name: &str| values.sz(name);
         let address_value = |name: &str| parse_ipv4(&text(name)?);
-        let role = properties::dword(properties::windows_version(hive), values, Kind::Network, common::network::ROLE);
-        let is_automatic =
-            values.value(common::network::METRIC).is_none() || values.dword(common::network::AUTO_METRIC) == Some(1);
+        let role = properties::dword(
+            properties::windows_version(hive),
+            values,
+            Kind::Network,
+            common::network::ROLE,
+        );
+        let is_automatic = values.value(common::network::METRIC).is_none()
+            || values.dword(common::network::AUTO_METRIC) == Some(1);
         let metric = match is_automatic {
             true => AUTO_METRICS[usize::from(role & CLIENT != 0)],
-            false => {
-                properties::dword(properties::windows_version(hive), values, Kind::Network, common::network::METRIC)
-            }
+            false => properties::dword(
+                properties::windows_version(hive),
+                values,
+                Kind::Network,
+                common::network::METRIC,
+            ),
         };
         let network = Network {
             id,
@@ -227,7 +242,8 @@ pub(in crate::state) fn create_network(batch: Batch, cluster: Guid, role: Option
         .set_value(common::network::ROLE, Value::dword(role.unwrap_or(INTERNAL_AND_CLIENT)))
 }
 
-/// The key of a node's interface on the first network. `address` is where the node is reached, perhaps with a port.
+/// The key of a node's interface on the first network. `address` is where the node is reached,
+/// perhaps with a port.
 pub(in crate::state) fn create_interface(
     batch: Batch,
     cluster: Guid,
@@ -243,7 +259,14 @@ fn host_of(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
 }
 
-fn add_interface_key(batch: Batch, cluster: Guid, node: NodeId, number: u32, name: &str, address: &str) -> Batch {
+fn add_interface_key(
+    batch: Batch,
+    cluster: Guid,
+    node: NodeId,
+    number: u32,
+    name: &str,
+    address: &str,
+) -> Batch {
     let name = match number {
         0 => format!("{name} - Ethernet"),
         _ => format!("{name} - Ethernet {}", number + 1),
@@ -264,7 +287,12 @@ fn set_subnet(batch: Batch, subnet: Subnet) -> Batch {
 }
 
 /// Moves the network and interface keys to the ids derived from a new cluster id.
-pub(in crate::state) fn rekey_for_cluster(mut batch: Batch, hive: &Hive, old: Guid, new: Guid) -> Batch {
+pub(in crate::state) fn rekey_for_cluster(
+    mut batch: Batch,
+    hive: &Hive,
+    old: Guid,
+    new: Guid,
+) -> Batch {
     let rekey = |id: &str| {
         let id: Guid = id.parse().ok()?;
         // Derived ids differ from the cluster id only in the low 50 bits.
@@ -276,7 +304,8 @@ pub(in crate::state) fn rekey_for_cluster(mut batch: Batch, hive: &Hive, old: Gu
             batch = batch.create_key(format!("{folder}\\{id}"));
             for (name, value) in key.values() {
                 let network = value.as_sz().filter(|_| names::same(name, "Network"));
-                let moved = network.and_then(|network| rekey(&network)).map(|network| Value::sz(&network));
+                let moved =
+                    network.and_then(|network| rekey(&network)).map(|network| Value::sz(&network));
                 batch = batch.set_value(name, moved.unwrap_or_else(|| value.clone()));
             }
             batch = batch.delete_tree(key.path());
@@ -292,9 +321,13 @@ pub(super) fn delete_interfaces(batch: Batch, hive: &Hive, node: NodeId) -> Batc
 
 /// Deletes the keys of a node's interfaces, but for those with these ids.
 fn delete_interfaces_except(mut batch: Batch, hive: &Hive, node: NodeId, kept: &[Guid]) -> Batch {
-    for key in hive.key("NetworkInterfaces").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>()) {
+    for key in
+        hive.key("NetworkInterfaces").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>())
+    {
         let is_kept = key.name().parse().is_ok_and(|id| kept.contains(&id));
-        if !is_kept && key.value("Node").and_then(Value::as_sz).is_some_and(|id| id == node.to_string()) {
+        if !is_kept
+            && key.value("Node").and_then(Value::as_sz).is_some_and(|id| id == node.to_string())
+        {
             batch = batch.delete_tree(key.path());
         }
     }
@@ -302,60 +335,82 @@ fn delete_interfaces_except(mut batch: Batch, hive: &Hive, node: NodeId, kept: &
 }
 
 impl ClusterState {
-    /// The routes from one node to another, best first: one on each network that both have, whatever its role. Then the
-    /// cross-subnet ones: the networks that only one of the two has are paired in order, those for the cluster alone
-    /// and those for clients too each among themselves. So a network is part of one route at most.
+    /// The routes from one node to another, best first: one on each network that both have,
+    /// whatever its role. Then the cross-subnet ones: the networks that only one of the two has are
+    /// paired in order, those for the cluster alone and those for clients too each among
+    /// themselves. So a network is part of one route at most.
     pub fn routes(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = Route<'_>> {
         let networks = &self.config.networks;
-        let common = networks.iter().filter(move |network| network.has_node(from) && network.has_node(to));
+        let common =
+            networks.iter().filter(move |network| network.has_node(from) && network.has_node(to));
         let only_of = move |node: NodeId, other: NodeId, role: u32| {
-            networks
-                .iter()
-                .filter(move |network| network.role == role && network.has_node(node) && !network.has_node(other))
+            networks.iter().filter(move |network| {
+                network.role == role && network.has_node(node) && !network.has_node(other)
+            })
         };
         let pairs = move |role| only_of(from, to, role).zip(only_of(to, from, role));
         let crossing = [INTERNAL, INTERNAL_AND_CLIENT].into_iter().flat_map(pairs);
-        common.map(|network| (network, network)).chain(crossing).map(|(local, remote)| Route { local, remote })
+        common
+            .map(|network| (network, network))
+            .chain(crossing)
+            .map(|(local, remote)| Route { local, remote })
     }
 
-    /// Gives a newly formed cluster these networks in place of its first one. For the initial state of a simulation,
-    /// whose nodes report no addresses.
+    /// Gives a newly formed cluster these networks in place of its first one. For the initial state
+    /// of a simulation, whose nodes report no addresses.
     ///
     /// # Errors
     /// When the registry cannot hold them.
     pub fn describe_networks(&mut self, networks: &[NetworkSpec]) -> Result<(), Refusal> {
         let (cluster, effects) = (self.config.id, Effects::new(self.applied, self.at));
-        let without_interfaces =
-            self.nodes.keys().fold(Batch::at(""), |batch, node| delete_interfaces(batch, &self.hive, *node));
+        let without_interfaces = self
+            .nodes
+            .keys()
+            .fold(Batch::at(""), |batch, node| delete_interfaces(batch, &self.hive, *node));
         self.try_write_hive(&without_interfaces, &effects)?;
         for (number, network) in (0..).zip(networks) {
             let key = Object::Network(network_id(cluster, number)).key();
-            let mut batch = Batch::at("").create_key(key).set_value("Name", Value::sz(&network.name));
+            let mut batch =
+                Batch::at("").create_key(key).set_value("Name", Value::sz(&network.name));
             if let Some(subnet) = network.subnet {
                 batch = set_subnet(batch, subnet);
             }
             for node in &network.nodes {
                 let config = &self.node(*node)?.config;
-                batch = add_interface_key(batch, cluster, *node, number, &config.name, &config.address);
+                batch =
+                    add_interface_key(batch, cluster, *node, number, &config.name, &config.address);
             }
             self.try_write_hive(&batch, &effects)?;
         }
         Ok(())
     }
 
-    /// The names of a node's interface and its network, preferring the first network that the cluster uses.
+    /// The names of a node's interface and its network, preferring the first network that the
+    /// cluster uses.
     pub(crate) fn primary_interface(&self, node: NodeId) -> Option<(String, String)> {
-        let attached = || self.config.networks.iter().filter(|network| network.interfaces.contains_key(&node));
-        let network = attached().find(|network| network.is_internal()).or_else(|| attached().next())?;
+        let attached =
+            || self.config.networks.iter().filter(|network| network.interfaces.contains_key(&node));
+        let network =
+            attached().find(|network| network.is_internal()).or_else(|| attached().next())?;
         Some((network.interfaces[&node].name.clone(), network.name.clone()))
     }
 
-    /// Moves a node's interface to the address at which it listens now. Only where subnets are unknown: a node on
-    /// several networks reports its interfaces itself.
-    pub(super) fn readdress_interface(&mut self, node: NodeId, address: &str, effects: &mut Effects) {
+    /// Moves a node's interface to the address at which it listens now. Only where subnets are
+    /// unknown: a node on several networks reports its interfaces itself.
+    pub(super) fn readdress_interface(
+        &mut self,
+        node: NodeId,
+        address: &str,
+        effects: &mut Effects,
+    ) {
         let [network] = &self.config.networks[..] else { return };
-        let (host, key) = (host_of(address), format!("NetworkInterfaces\\{}", interface_id(self.config.id, node, 0)));
-        if network.subnet.is_none() && self.hive.sz(&key, "Address").is_some_and(|recorded| recorded != host) {
+        let (host, key) = (
+            host_of(address),
+            format!("NetworkInterfaces\\{}", interface_id(self.config.id, node, 0)),
+        );
+        if network.subnet.is_none()
+            && self.hive.sz(&key, "Address").is_some_and(|recorded| recorded != host)
+        {
             self.write_hive(Batch::at(key).set_value("Address", Value::sz(host)), effects);
         }
     }
@@ -366,7 +421,8 @@ impl ClusterState {
         recorded == addresses.len()
             && addresses.iter().all(|text| {
                 Subnet::parse_cidr(text).is_some_and(|(subnet, address)| {
-                    let network = self.config.networks.iter().find(|network| network.subnet == Some(subnet));
+                    let network =
+                        self.config.networks.iter().find(|network| network.subnet == Some(subnet));
                     network
                         .and_then(|network| network.interfaces.get(&node))
                         .is_some_and(|interface| interface.address == address)
@@ -374,7 +430,8 @@ impl ClusterState {
             })
     }
 
-    /// Records a node's addresses, one per subnet, and creates any missing networks. The node leaves all other networks.
+    /// Records a node's addresses, one per subnet, and creates any missing networks. The node
+    /// leaves all other networks.
     pub(in crate::state) fn set_interfaces(
         &mut self,
         id: NodeId,
@@ -388,8 +445,8 @@ impl ClusterState {
         };
         let mut parsed: Vec<(Subnet, &str)> = Vec::new();
         for text in addresses {
-            let entry =
-                Subnet::parse_cidr(text).ok_or_else(|| invalid(text, "expected an address such as 127.1.0.1/16"))?;
+            let entry = Subnet::parse_cidr(text)
+                .ok_or_else(|| invalid(text, "expected an address such as 127.1.0.1/16"))?;
             if parsed.iter().any(|(subnet, _)| *subnet == entry.0) {
                 return Err(invalid(text, "it already has an address in the same subnet"));
             }
@@ -398,7 +455,10 @@ impl ClusterState {
         let mut kept = Vec::new();
         for (subnet, address) in parsed {
             let number = self.network_number_for(subnet).ok_or_else(|| {
-                invalid(address, &format!("the cluster has {} networks, which is the limit", limits::NETWORKS))
+                invalid(
+                    address,
+                    &format!("the cluster has {} networks, which is the limit", limits::NETWORKS),
+                )
             })?;
             let cluster = self.config.id;
             let key = Object::Network(network_id(cluster, number)).key();
@@ -427,15 +487,18 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// The number of the network with this subnet; otherwise the first number whose network has no subnet yet or does
-    /// not exist.
+    /// The number of the network with this subnet; otherwise the first number whose network has no
+    /// subnet yet or does not exist.
     fn network_number_for(&self, subnet: Subnet) -> Option<u32> {
         let find = |number: &u32| {
             let id = network_id(self.config.id, *number);
             self.config.networks.iter().find(|network| network.id == id)
         };
         let numbers = || 0..limits::NETWORKS;
-        let existing = numbers().find(|number| find(number).is_some_and(|network| network.subnet == Some(subnet)));
-        existing.or_else(|| numbers().find(|number| find(number).is_none_or(|network| network.subnet.is_none())))
+        let existing = numbers()
+            .find(|number| find(number).is_some_and(|network| network.subnet == Some(subnet)));
+        existing.or_else(|| {
+            numbers().find(|number| find(number).is_none_or(|network| network.subnet.is_none()))
+        })
     }
 }

@@ -1,20 +1,22 @@
 //! Node connectivity per network, and the resulting network and interface states (reference 02.9).
 //!
-//! Nodes detect it with heartbeats, and the leader reports changes. A link counts as lost only if its two nodes can
-//! still communicate on another network: a node silent on all of them is down, and a single-network cluster never loses
-//! a link.
+//! Nodes detect it with heartbeats, and the leader reports changes. A link counts as lost only if
+//! its two nodes can still communicate on another network: a node silent on all of them is down,
+//! and a single-network cluster never loses a link.
 //!
 //! An interface has failed in three cases:
 //!
 //! 1. Its node has seen that the cable is disconnected.
-//! 2. None of its routes works, while another interface in its subnet has one that does. So of two nodes that merely do
-//!    not hear each other, neither is blamed.
-//! 3. It is alone in its subnet, and none of its cross-subnet routes works. Then two nodes are both blamed, as on Windows.
+//! 2. None of its routes works, while another interface in its subnet has one that does. So of two
+//!    nodes that merely do not hear each other, neither is blamed.
+//! 3. It is alone in its subnet, and none of its cross-subnet routes works. Then two nodes are both
+//!    blamed, as on Windows.
 
 use clusreg::VecSet;
 use wolfden_api::codes::events::{
-    TM_EVENT_CLUSTER_NETINTERFACE_FAILED, TM_EVENT_CLUSTER_NETINTERFACE_UNREACHABLE, TM_EVENT_CLUSTER_NETINTERFACE_UP,
-    TM_EVENT_CLUSTER_NETWORK_DOWN, TM_EVENT_CLUSTER_NETWORK_PARTITIONED, TM_EVENT_CLUSTER_NETWORK_UP,
+    TM_EVENT_CLUSTER_NETINTERFACE_FAILED, TM_EVENT_CLUSTER_NETINTERFACE_UNREACHABLE,
+    TM_EVENT_CLUSTER_NETINTERFACE_UP, TM_EVENT_CLUSTER_NETWORK_DOWN,
+    TM_EVENT_CLUSTER_NETWORK_PARTITIONED, TM_EVENT_CLUSTER_NETWORK_UP,
 };
 use wolfden_api::{Guid, Level, NodeId, Refusal, names};
 
@@ -24,8 +26,8 @@ use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, NodeState};
 
-/// Two nodes that cannot reach each other on a network, the lower id first. A cross-subnet route is named by the network
-/// at either end.
+/// Two nodes that cannot reach each other on a network, the lower id first. A cross-subnet route is
+/// named by the network at either end.
 pub type LostLink = (NodeId, NodeId, Guid);
 
 /// The state of a node's interface; the numbers are those of CLUSTER_NETINTERFACE_STATE.
@@ -80,11 +82,14 @@ impl NetworkState {
 }
 
 impl ClusterState {
-    /// The network with this id, if there are several. With only one, an unreachable node is simply down.
+    /// The network with this id, if there are several. With only one, an unreachable node is simply
+    /// down.
     #[must_use]
     pub fn find_network_if_multiple(&self, id: &str) -> Option<&Network> {
         let networks = &self.config.networks;
-        networks.iter().find(|network| networks.len() > 1 && names::same(&network.id.to_string(), id))
+        networks
+            .iter()
+            .find(|network| networks.len() > 1 && names::same(&network.id.to_string(), id))
     }
 
     /// The state of a node's interface on a network.
@@ -97,9 +102,14 @@ impl ClusterState {
         if self.has_interface_failed(network, node) {
             return InterfaceState::Failed;
         }
-        let is_unreachable =
-            |other: &NodeId| self.is_link_lost(network, node, *other) && !self.has_interface_failed(network, *other);
-        if nodes.iter().any(is_unreachable) { InterfaceState::Unreachable } else { InterfaceState::Up }
+        let is_unreachable = |other: &NodeId| {
+            self.is_link_lost(network, node, *other) && !self.has_interface_failed(network, *other)
+        };
+        if nodes.iter().any(is_unreachable) {
+            InterfaceState::Unreachable
+        } else {
+            InterfaceState::Up
+        }
     }
 
     /// The state of a network.
@@ -110,11 +120,18 @@ impl ClusterState {
             return NetworkState::Unavailable;
         }
         nodes.retain(|node| !self.has_interface_failed(network, *node));
-        let pairs = || nodes.iter().flat_map(|a| nodes.iter().take_while(move |b| *b < a).map(move |b| (*a, *b)));
+        let pairs = || {
+            nodes
+                .iter()
+                .flat_map(|a| nodes.iter().take_while(move |b| *b < a).map(move |b| (*a, *b)))
+        };
         let is_connected = |(a, b): (NodeId, NodeId)| !self.is_link_lost(network, a, b);
         match () {
             () if nodes.len() != 1 && !pairs().any(is_connected) => NetworkState::Down,
-            () if nodes.iter().any(|node| self.interface_state(network, *node) == InterfaceState::Unreachable) => {
+            () if nodes.iter().any(|node| {
+                self.interface_state(network, *node) == InterfaceState::Unreachable
+            }) =>
+            {
                 NetworkState::Partitioned
             }
             () => NetworkState::Up,
@@ -123,7 +140,8 @@ impl ClusterState {
 
     /// The nodes that can use a network now.
     fn active_nodes(&self, network: &Network) -> VecSet<NodeId> {
-        let is_up = |id: &&NodeId| self.nodes.get(id).is_some_and(|node| node.state == NodeState::Up);
+        let is_up =
+            |id: &&NodeId| self.nodes.get(id).is_some_and(|node| node.state == NodeState::Up);
         network.interfaces.keys().filter(|_| network.role != 0).filter(is_up).copied().collect()
     }
 
@@ -131,12 +149,15 @@ impl ClusterState {
         self.lost_links.contains(&(a.min(b), a.max(b), network.id))
     }
 
-    /// Whether a node's cables are pulled on all of its networks that admit clients. If none does, all of its networks count.
+    /// Whether a node's cables are pulled on all of its networks that admit clients. If none does,
+    /// all of its networks count.
     #[must_use]
     pub fn is_cut_off_from_clients(&self, node: NodeId, is_pulled: impl Fn(Guid) -> bool) -> bool {
         let networks = || self.config.networks.iter().filter(|network| network.has_node(node));
         let has_client_network = networks().any(Network::is_open_to_clients);
-        let mut used = networks().filter(|network| network.is_open_to_clients() || !has_client_network).peekable();
+        let mut used = networks()
+            .filter(|network| network.is_open_to_clients() || !has_client_network)
+            .peekable();
         used.peek().is_some() && used.all(|network| is_pulled(network.id))
     }
 
@@ -161,8 +182,15 @@ impl ClusterState {
     }
 
     /// The routes from a node's interface on a network to the other nodes that are up.
-    fn routes_of_interface(&self, network: &Network, node: NodeId) -> impl Iterator<Item = (NodeId, Route<'_>)> {
-        let others = self.nodes.values().filter(move |other| other.id != node && other.state == NodeState::Up);
+    fn routes_of_interface(
+        &self,
+        network: &Network,
+        node: NodeId,
+    ) -> impl Iterator<Item = (NodeId, Route<'_>)> {
+        let others = self
+            .nodes
+            .values()
+            .filter(move |other| other.id != node && other.state == NodeState::Up);
         let local = network.id;
         others.filter_map(move |other| {
             Some((other.id, self.routes(node, other.id).find(|route| route.local.id == local)?))
@@ -171,9 +199,9 @@ impl ClusterState {
 
     fn has_working_route(&self, network: &Network, node: NodeId) -> bool {
         self.routes_of_interface(network, node).any(|(other, route)| {
-            [(route.local, node), (route.remote, other)]
-                .into_iter()
-                .all(|(network, end)| !self.is_disconnected(network, end) && !self.is_link_lost(network, node, other))
+            [(route.local, node), (route.remote, other)].into_iter().all(|(network, end)| {
+                !self.is_disconnected(network, end) && !self.is_link_lost(network, node, other)
+            })
         })
     }
 
@@ -195,15 +223,20 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         self.node(node)?;
-        // The links that a cable has taken with it return with it. Any that stays silent is reported again.
-        let is_reconnected =
-            |network: Guid| self.disconnected.contains(&(node, network)) && !disconnected.contains(&network);
+        // The links that a cable has taken with it return with it. Any that stays silent is
+        // reported again.
+        let is_reconnected = |network: Guid| {
+            self.disconnected.contains(&(node, network)) && !disconnected.contains(&network)
+        };
         let returns = |(a, b, network): &LostLink| {
             let mut routes = [(*a, *b), (*b, *a)]
                 .into_iter()
                 .filter(|(from, _)| *from == node)
                 .flat_map(|(from, to)| self.routes(from, to));
-            routes.any(|route| is_reconnected(route.local.id) && [route.local.id, route.remote.id].contains(network))
+            routes.any(|route| {
+                is_reconnected(route.local.id)
+                    && [route.local.id, route.remote.id].contains(network)
+            })
         };
         let lost_links = self.lost_links.iter().filter(|link| !returns(link)).copied().collect();
         self.change_connectivity(effects, |state| {
@@ -214,14 +247,21 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// Makes a change, logs the network and interface states that result, and applies them to the resources.
-    fn change_connectivity(&mut self, effects: &mut Effects, change: impl FnOnce(&mut ClusterState)) {
+    /// Makes a change, logs the network and interface states that result, and applies them to the
+    /// resources.
+    fn change_connectivity(
+        &mut self,
+        effects: &mut Effects,
+        change: impl FnOnce(&mut ClusterState),
+    ) {
         let before = self.network_states();
         change(self);
         let networks = self.config.networks.clone();
         for ((network, before), after) in networks.iter().zip(before).zip(self.network_states()) {
             let interfaces = network.interfaces.iter().zip(before.1.iter().zip(&after.1));
-            for ((node, interface), (_, state)) in interfaces.filter(|(_, (before, after))| before != after) {
+            for ((node, interface), (_, state)) in
+                interfaces.filter(|(_, (before, after))| before != after)
+            {
                 let node_name = self.node_name(*node);
                 let names = [interface.name.as_str(), &node_name, &network.name];
                 log_interface_state(names, *state, self.is_disconnected(network, *node), effects);
@@ -236,7 +276,8 @@ impl ClusterState {
     /// The state of each network, with those of its interfaces.
     fn network_states(&self) -> Vec<(NetworkState, Vec<InterfaceState>)> {
         let states_of = |network: &Network| {
-            let interfaces = network.interfaces.keys().map(|node| self.interface_state(network, *node));
+            let interfaces =
+                network.interfaces.keys().map(|node| self.interface_state(network, *node));
             (self.network_state(network), interfaces.collect())
         };
         self.config.networks.iter().map(states_of).collect()
@@ -251,32 +292,45 @@ fn log_interface_state(
 ) {
     match state {
         InterfaceState::Unavailable => {
-            let text = format!("Interface '{interface}' of node '{node}' on network '{network}' is not used.");
+            let text = format!(
+                "Interface '{interface}' of node '{node}' on network '{network}' is not used."
+            );
             effects.log_node(Level::Information, Component::Rgp, node, text);
         }
         InterfaceState::Up => {
             effects.log_event::<TM_EVENT_CLUSTER_NETINTERFACE_UP>(&[interface, node, network]);
         }
         InterfaceState::Failed => {
-            let reason = if is_disconnected { "its cable is disconnected" } else { "no other node hears it there" };
-            effects.log_event::<TM_EVENT_CLUSTER_NETINTERFACE_FAILED>(&[interface, node, network]).reasons =
-                vec![reason.to_owned()];
+            let reason = if is_disconnected {
+                "its cable is disconnected"
+            } else {
+                "no other node hears it there"
+            };
+            effects
+                .log_event::<TM_EVENT_CLUSTER_NETINTERFACE_FAILED>(&[interface, node, network])
+                .reasons = vec![reason.to_owned()];
         }
         InterfaceState::Unreachable => {
-            effects.log_event::<TM_EVENT_CLUSTER_NETINTERFACE_UNREACHABLE>(&[interface, node, network]);
+            effects.log_event::<TM_EVENT_CLUSTER_NETINTERFACE_UNREACHABLE>(&[
+                interface, node, network,
+            ]);
         }
     }
 }
 
 fn log_network_state(name: &str, state: NetworkState, effects: &mut Effects) {
     match state {
-        NetworkState::Unavailable => {
-            effects.log(Level::Information, Component::Rgp, None, format!("Network '{name}' is not used."))
-        }
+        NetworkState::Unavailable => effects.log(
+            Level::Information,
+            Component::Rgp,
+            None,
+            format!("Network '{name}' is not used."),
+        ),
         NetworkState::Up => effects.log_event::<TM_EVENT_CLUSTER_NETWORK_UP>(&[name]),
         NetworkState::Down => effects.log_event::<TM_EVENT_CLUSTER_NETWORK_DOWN>(&[name]),
-        NetworkState::Partitioned => {
-            effects.log_event::<TM_EVENT_CLUSTER_NETWORK_PARTITIONED>(&[name, "some nodes cannot communicate on it"])
-        }
+        NetworkState::Partitioned => effects.log_event::<TM_EVENT_CLUSTER_NETWORK_PARTITIONED>(&[
+            name,
+            "some nodes cannot communicate on it",
+        ]),
     };
 }

@@ -1,10 +1,11 @@
 //! Quarantine: a node that repeatedly drops out is barred from joining for a while (reference 7.7).
 //!
-//! `QuarantineThreshold` ungraceful departures within an hour trigger it. It lasts for `QuarantineDuration` or until
-//! cleared. At most a quarter of the nodes are quarantined; of two or three nodes, one.
+//! `QuarantineThreshold` ungraceful departures within an hour trigger it. It lasts for
+//! `QuarantineDuration` or until cleared. At most a quarter of the nodes are quarantined; of two or
+//! three nodes, one.
 //!
-//! The leader never fences a node that it still hears, and a quarantined node cannot rejoin. So such a node stops whatever it
-//! runs and reports that, and its groups move.
+//! The leader never fences a node that it still hears, and a quarantined node cannot rejoin. So
+//! such a node stops whatever it runs and reports that, and its groups move.
 
 use wolfden_api::codes::events::EVENT_NODE_QUARANTINED;
 use wolfden_api::{Level, Millis, NodeId, Refusal, Time};
@@ -38,14 +39,21 @@ impl ClusterState {
         while node.departures.len() > threshold.max(1) {
             node.departures.pop_front();
         }
-        if threshold == 0 || node.departures.len() < threshold || !is_below_limit || node.quarantined_until.is_some() {
+        if threshold == 0
+            || node.departures.len() < threshold
+            || !is_below_limit
+            || node.quarantined_until.is_some()
+        {
             return;
         }
         let until = duration.map_or(UNTIL_CLEARED, |d| at + d);
         node.quarantined_until = Some(until);
         let name = node.config.name.clone();
-        let notice =
-            effects.log_event::<EVENT_NODE_QUARANTINED>(&[&name, &threshold.to_string(), &describe_duration(duration)]);
+        let notice = effects.log_event::<EVENT_NODE_QUARANTINED>(&[
+            &name,
+            &threshold.to_string(),
+            &describe_duration(duration),
+        ]);
         notice.reasons = vec![
             format!("QuarantineThreshold is {threshold}"),
             format!("cluster node start {name} --clear-quarantine lets it rejoin immediately"),
@@ -58,14 +66,15 @@ impl ClusterState {
         self.nodes.get(&id).is_some_and(|n| n.quarantined_until.is_some())
     }
 
-    /// The log index at which a node went down, if its groups still wait for it to be fenced or for its isolation to end.
+    /// The log index at which a node went down, if its groups still wait for it to be fenced or for
+    /// its isolation to end.
     pub(crate) fn unfenced_outage_index(&self, id: NodeId) -> Option<u64> {
         let node = self.nodes.get(&id).filter(|node| node.state == NodeState::Down)?;
         (!node.fenced || node.isolated_since.is_some()).then_some(node.down_at)
     }
 
-    /// Fences a quarantined node that reports running nothing. It starts nothing before it rejoins, so the report is
-    /// valid while `down_at` is unchanged.
+    /// Fences a quarantined node that reports running nothing. It starts nothing before it rejoins,
+    /// so the report is valid while `down_at` is unchanged.
     pub(in crate::state) fn on_node_self_fenced(
         &mut self,
         id: NodeId,
@@ -86,7 +95,9 @@ impl ClusterState {
     /// The remaining quarantine of a node, as text for a notice.
     pub(crate) fn describe_quarantine_remaining(&self, id: NodeId) -> String {
         let until = self.nodes.get(&id).and_then(|node| node.quarantined_until);
-        describe_duration(until.filter(|until| *until != UNTIL_CLEARED).map(|until| until.since(self.at)))
+        describe_duration(
+            until.filter(|until| *until != UNTIL_CLEARED).map(|until| until.since(self.at)),
+        )
     }
 
     /// Start-ClusterNode -ClearQuarantine.
@@ -127,5 +138,7 @@ impl ClusterState {
 }
 
 fn describe_duration(duration: Option<Millis>) -> String {
-    duration.map_or("until somebody clears it".to_owned(), |length| format!("for {} s", length.0 / 1000))
+    duration.map_or("until somebody clears it".to_owned(), |length| {
+        format!("for {} s", length.0 / 1000)
+    })
 }

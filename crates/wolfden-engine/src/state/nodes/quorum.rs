@@ -1,11 +1,12 @@
-//! Replicated quorum state: the model, the quorum resource, the current voters and the witness host (reference 7.4 to
-//! 7.6).
+//! Replicated quorum state: the model, the quorum resource, the current voters and the witness host
+//! (reference 7.4 to 7.6).
 //!
-//! The configuration is stored in the hive: `Quorum\Resource`, `Quorum\Path`, `Quorum\MaxQuorumLogSize` (whose special
-//! sizes encode the model), `NodeWeight` of each node, `DynamicQuorum`, `LowerQuorumPriorityNodeID`. The current voters
-//! are those of the replicated log itself, as of the last entry applied: DynamicWeight is derived from that set, so the
-//! two can never differ. The leader changes it, one vote at a time, towards what the rules of [`quorum`](crate::quorum)
-//! require.
+//! The configuration is stored in the hive: `Quorum\Resource`, `Quorum\Path`,
+//! `Quorum\MaxQuorumLogSize` (whose special sizes encode the model), `NodeWeight` of each node,
+//! `DynamicQuorum`, `LowerQuorumPriorityNodeID`. The current voters are those of the replicated log
+//! itself, as of the last entry applied: DynamicWeight is derived from that set, so the two can
+//! never differ. The leader changes it, one vote at a time, towards what the rules of
+//! [`quorum`](crate::quorum) require.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
@@ -32,10 +33,11 @@ pub struct Quorum {
     pub voters: Voters,
     /// The lineage of this state; raised by force quorum.
     pub lineage: Lineage,
-    /// FixQuorum: this node forced quorum. Quorum settings are ignored until the normal vote count is restored.
+    /// FixQuorum: this node forced quorum. Quorum settings are ignored until the normal vote count
+    /// is restored.
     pub forced_by: Option<NodeId>,
-    /// The witness, if the model has one. A replaced or removed witness stays until it loses its vote, which a majority
-    /// may depend on until then.
+    /// The witness, if the model has one. A replaced or removed witness stays until it loses its
+    /// vote, which a majority may depend on until then.
     pub witness: Option<WitnessState>,
     /// The quorum resource that replaces a departing witness.
     pub successor: Option<(Guid, Witness)>,
@@ -80,7 +82,8 @@ impl ClusterState {
         self.resources.get(&self.quorum.witness.as_ref()?.resource)
     }
 
-    /// The configured quorum resource, as shown to users. While a witness is leaving, this is its successor.
+    /// The configured quorum resource, as shown to users. While a witness is leaving, this is its
+    /// successor.
     #[must_use]
     pub fn chosen_quorum_resource(&self) -> Option<&Resource> {
         match (&self.quorum.witness, self.quorum.successor) {
@@ -97,7 +100,8 @@ impl ClusterState {
         is_present || self.quorum.successor.is_some_and(|(next, _)| next == id)
     }
 
-    /// The node that should host the witness while there is quorum: the owner of the quorum resource.
+    /// The node that should host the witness while there is quorum: the owner of the quorum
+    /// resource.
     #[must_use]
     pub fn quorum_owner(&self) -> Option<NodeId> {
         self.groups.get(&self.quorum_resource()?.group).map(|g| g.owner)
@@ -115,14 +119,15 @@ impl ClusterState {
         let witness = self.quorum.witness.as_ref();
         Votes {
             nodes: self.nodes.values().map(|n| (n.id, node_vote(n))).collect(),
-            witness: witness.map(|w| WitnessVote { kind: w.kind, dynamic: voters.contains(&w.voter) }),
+            witness: witness
+                .map(|w| WitnessVote { kind: w.kind, dynamic: voters.contains(&w.voter) }),
             dynamic_quorum: self.config.dynamic_quorum,
             lower_priority: self.lower_priority_node(),
         }
     }
 
-    /// The votes as the log counts them: everyone in the voter set has one, configured or not. Differs from
-    /// [`votes`](ClusterState::votes) during a change of model.
+    /// The votes as the log counts them: everyone in the voter set has one, configured or not.
+    /// Differs from [`votes`](ClusterState::votes) during a change of model.
     #[must_use]
     pub fn votes_in_force(&self) -> Votes {
         let mut votes = self.votes();
@@ -135,7 +140,11 @@ impl ClusterState {
     /// The nodes that are up and not stopping.
     #[must_use]
     pub fn up_nodes(&self) -> VecSet<NodeId> {
-        self.nodes.values().filter(|n| n.state == NodeState::Up && !n.leaving).map(|n| n.id).collect()
+        self.nodes
+            .values()
+            .filter(|n| n.state == NodeState::Up && !n.leaving)
+            .map(|n| n.id)
+            .collect()
     }
 
     /// A voter's display name.
@@ -152,12 +161,17 @@ impl ClusterState {
 
     /// `None` if the voter is no longer a node or the witness.
     fn vote_change(&self, voter: VoterId, has_vote: bool) -> Option<Change> {
-        let node = self.nodes.values().find(|node| node.voter == voter).map(|node| node.config.name.clone());
+        let node = self
+            .nodes
+            .values()
+            .find(|node| node.voter == voter)
+            .map(|node| node.config.name.clone());
         let is_witness = self.quorum.witness.as_ref().is_some_and(|witness| witness.voter == voter);
         (node.is_some() || is_witness).then_some(Change::Vote { node, has_vote })
     }
 
-    /// Applies the voter change at `index`, identically on every node. Returns the notices to publish.
+    /// Applies the voter change at `index`, identically on every node. Returns the notices to
+    /// publish.
     pub fn on_voters_changed(&mut self, index: u64, voters: &Voters) -> Vec<crate::Notice> {
         self.applied = self.applied.max(index);
         let before = std::mem::replace(&mut self.quorum.voters, voters.clone());
@@ -171,7 +185,8 @@ impl ClusterState {
             let (name, total) = (self.voter_name(voter), voters.voters.len());
             let status = if has_vote { "has a vote now" } else { "has no vote now" };
             let text = format!("{name} {status}; total votes: {total}, needed: {}.", total / 2 + 1);
-            effects.log(Level::Information, Component::Quorum, None, text).change = self.vote_change(voter, has_vote);
+            effects.log(Level::Information, Component::Quorum, None, text).change =
+                self.vote_change(voter, has_vote);
         }
         self.retire_leaving_witness(&mut effects);
         self.recent_notices.record(&effects.notices);
@@ -181,7 +196,9 @@ impl ClusterState {
     /// Removes a leaving witness once it has lost its vote, and installs its successor.
     fn retire_leaving_witness(&mut self, effects: &mut Effects) {
         let voters = &self.quorum.voters.voters;
-        if let Some(retired) = self.quorum.witness.take_if(|w| w.is_leaving && !voters.contains(&w.voter)) {
+        if let Some(retired) =
+            self.quorum.witness.take_if(|w| w.is_leaving && !voters.contains(&w.voter))
+        {
             if let Some((resource, kind)) = self.quorum.successor.take() {
                 self.add_witness(resource, kind);
             }
@@ -195,7 +212,8 @@ impl ClusterState {
     fn add_witness(&mut self, resource: Guid, kind: Witness) {
         let voter = VoterId(self.next_voter);
         self.next_voter += 1;
-        self.quorum.witness = Some(WitnessState { resource, kind, voter, host: None, is_leaving: false });
+        self.quorum.witness =
+            Some(WitnessState { resource, kind, voter, host: None, is_leaving: false });
     }
 
     /// Marks the current witness as leaving, to be replaced by `successor`.
@@ -218,7 +236,8 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         if path.chars().count() > limits::NAME_CHARS {
-            let text = format!("The quorum log path is limited to {} characters.", limits::NAME_CHARS);
+            let text =
+                format!("The quorum log path is limited to {} characters.", limits::NAME_CHARS);
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
         let Some((id, kind)) = witness else {
@@ -237,20 +256,24 @@ impl ClusterState {
             Some(Model::NodeMajority) => return self.set_quorum(None, size, path, effects),
             Some(model) => model,
             None if size == LEGACY_SIZE => {
-                let text = "Only a disk can be the sole quorum resource; use node and file share majority (size 1024).";
+                let text = "Only a disk can be the sole quorum resource; use node and file share \
+                    majority (size 1024).";
                 return Err(Refusal::new(win32::ERROR_NOT_QUORUM_CLASS, text));
             }
-            // A size of the quorum log in bytes: the model stays what it is, if it has a witness of this kind.
+            // A size of the quorum log in bytes: the model stays what it is, if it has a witness of
+            // this kind.
             None if self.quorum.model.witness() == Some(kind) => self.quorum.model,
             None if kind != Witness::Disk => Model::NodeAndFileShareMajority,
             None => Model::NodeAndDiskMajority,
         };
         let name = self.check_quorum_resource(id)?;
         // A library says only whether it is a disk.
-        let is_cloud = wolfden_api::names::same(&self.resource(id)?.config.type_name, Witness::CLOUD_TYPE);
+        let is_cloud =
+            wolfden_api::names::same(&self.resource(id)?.config.type_name, Witness::CLOUD_TYPE);
         let kind = if is_cloud && kind == Witness::FileShare { Witness::Cloud } else { kind };
 
-        let weights: VecMap<NodeId, bool> = self.nodes.values().map(|n| (n.id, n.config.weight == 1)).collect();
+        let weights: VecMap<NodeId, bool> =
+            self.nodes.values().map(|n| (n.id, n.config.weight == 1)).collect();
         if let Err(error) = Votes::new(model, &weights, self.config.dynamic_quorum, None) {
             return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, error.to_string()));
         }
@@ -267,48 +290,65 @@ impl ClusterState {
         self.quorum.model = model;
         self.write_quorum(&id.to_string(), size, path, effects);
         let text = format!("Quorum is {model} now, with '{name}' as the witness.");
-        effects.log(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text).change =
-            Some(Change::Model(model));
+        effects
+            .log(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text)
+            .change = Some(Change::Model(model));
         Ok(CommandOutput::Done)
     }
 
-    /// Validates a candidate quorum resource (reference 7.4) and returns its name. The caller has checked the
-    /// characteristics of its type, which only a Resource Monitor knows.
+    /// Validates a candidate quorum resource (reference 7.4) and returns its name. The caller has
+    /// checked the characteristics of its type, which only a Resource Monitor knows.
     fn check_quorum_resource(&self, id: Guid) -> Result<String, Refusal> {
         let resource = self.resource(id)?;
         let name = resource.config.name.clone();
         if resource.state != ResourceState::Online {
-            let text = format!("'{name}' is {}; bring it online first.", resource.state.client_name());
-            return Err(Refusal::new(win32::ERROR_RESOURCE_NOT_ONLINE, text).with_fact("Resource", &name));
+            let text =
+                format!("'{name}' is {}; bring it online first.", resource.state.client_name());
+            return Err(
+                Refusal::new(win32::ERROR_RESOURCE_NOT_ONLINE, text).with_fact("Resource", &name)
+            );
         }
         self.check_group_not_deleting(resource.group)?;
         let group = self.group(resource.group)?;
         if self.longest_resilience(group).0 > 0 {
             let text = format!(
-                "'{name}' is in '{}', which has a ResiliencyPeriod; the quorum resource has to fail over at once. Move it to \
-                 another group first.",
+                "'{name}' is in '{}', which has a ResiliencyPeriod; the quorum resource has to \
+                 fail over at once. Move it to another group first.",
                 group.config.name
             );
-            return Err(Refusal::new(win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP, text).with_fact("Resource", &name));
+            return Err(Refusal::new(win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP, text)
+                .with_fact("Resource", &name));
         }
-        let dependent = self.resources.values().find(|r| r.config.dependencies.providers().any(|p| p == id));
+        let dependent =
+            self.resources.values().find(|r| r.config.dependencies.providers().any(|p| p == id));
         if let Some(dependent) = dependent {
-            let text =
-                format!("'{}' depends on '{name}'; nothing may depend on the quorum resource.", dependent.config.name);
-            return Err(
-                Refusal::new(win32::ERROR_DEPENDENCY_NOT_ALLOWED, text).with_fact("Dependent", &dependent.config.name)
+            let text = format!(
+                "'{}' depends on '{name}'; nothing may depend on the quorum resource.",
+                dependent.config.name
             );
+            return Err(Refusal::new(win32::ERROR_DEPENDENCY_NOT_ALLOWED, text)
+                .with_fact("Dependent", &dependent.config.name));
         }
-        if self.hive.dword(&format!("Resources\\{id}\\Parameters"), "MaintenanceMode").is_some_and(|mode| mode != 0) {
+        if self
+            .hive
+            .dword(&format!("Resources\\{id}\\Parameters"), "MaintenanceMode")
+            .is_some_and(|mode| mode != 0)
+        {
             let text = format!("'{name}' is in maintenance mode; turn maintenance mode off first.");
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text));
         }
-        if resource.config.possible_owners.as_ref().is_some_and(|list| self.nodes.keys().any(|n| !list.contains(n))) {
+        if resource
+            .config
+            .possible_owners
+            .as_ref()
+            .is_some_and(|list| self.nodes.keys().any(|n| !list.contains(n)))
+        {
             let text = format!(
-                "Not every node is a possible owner of '{name}'; the quorum resource must be able to run \
-                     on any node."
+                "Not every node is a possible owner of '{name}'; the quorum resource must be able \
+                 to run on any node."
             );
-            return Err(Refusal::new(win32::ERROR_INVALID_OPERATION_ON_QUORUM, text).with_fact("Resource", &name));
+            return Err(Refusal::new(win32::ERROR_INVALID_OPERATION_ON_QUORUM, text)
+                .with_fact("Resource", &name));
         }
         Ok(name)
     }
@@ -324,22 +364,29 @@ impl ClusterState {
     }
 
     /// Refuses `action` with `code` if this is the quorum resource (reference 7.4).
-    pub(in crate::state) fn check_not_quorum_resource(&self, id: Guid, code: u32, action: &str) -> Result<(), Refusal> {
+    pub(in crate::state) fn check_not_quorum_resource(
+        &self,
+        id: Guid,
+        code: u32,
+        action: &str,
+    ) -> Result<(), Refusal> {
         if !self.is_quorum_resource(id) {
             return Ok(());
         }
         let name = self.resource_name(id);
         let text = format!(
-            "'{name}' is the quorum resource and cannot be {action}. Change the quorum configuration first \
-             (cluster quorum set)."
+            "'{name}' is the quorum resource and cannot be {action}. Change the quorum \
+             configuration first (cluster quorum set)."
         );
         Err(Refusal::new(code, text).with_fact("Resource", name))
     }
 
-    /// Whether another node is configured to vote and is not being evicted. Always true under disk-only quorum.
+    /// Whether another node is configured to vote and is not being evicted. Always true under
+    /// disk-only quorum.
     pub(super) fn has_other_voter(&self, id: NodeId) -> bool {
         let stays = |other: &Node| other.id != id && !other.evicting;
-        !self.quorum.model.has_node_votes() || self.nodes.values().any(|n| stays(n) && n.config.weight == 1)
+        !self.quorum.model.has_node_votes()
+            || self.nodes.values().any(|n| stays(n) && n.config.weight == 1)
     }
 
     /// Refuses to take the last NodeWeight of a model in which nodes vote.
@@ -350,11 +397,13 @@ impl ClusterState {
     ) -> Result<(), Refusal> {
         let Object::Node(id) = object else { return Ok(()) };
         let removes_vote = values.iter().any(|(name, value)| {
-            names::same(name, common::node::NODE_WEIGHT) && value.as_ref().and_then(Value::as_dword) == Some(0)
+            names::same(name, common::node::NODE_WEIGHT)
+                && value.as_ref().and_then(Value::as_dword) == Some(0)
         });
         if removes_vote && !self.has_other_voter(*id) {
             let text = format!(
-                "No node would have a vote; give another node NodeWeight 1 before '{}' loses its vote.",
+                "No node would have a vote; give another node NodeWeight 1 before '{}' loses its \
+                 vote.",
                 self.node_name(*id)
             );
             return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, text));
@@ -389,7 +438,8 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// Records that `node` no longer hosts the witness in `epoch`, or in any epoch if that is `None`.
+    /// Records that `node` no longer hosts the witness in `epoch`, or in any epoch if that is
+    /// `None`.
     pub(in crate::state) fn on_witness_left(&mut self, node: NodeId, epoch: Option<u64>) {
         let Some(witness) = self.quorum.witness.as_mut() else { return };
         if witness.host.is_some_and(|h| h.node == node && epoch.is_none_or(|e| e == h.epoch)) {
@@ -397,8 +447,8 @@ impl ClusterState {
         }
     }
 
-    /// Gives the witness a new voter id because its store is lost, so that its earlier votes do not count
-    /// (docs/internals/witness.md).
+    /// Gives the witness a new voter id because its store is lost, so that its earlier votes do not
+    /// count (docs/internals/witness.md).
     pub(in crate::state) fn renew_witness(
         &mut self,
         voter: VoterId,
@@ -414,12 +464,13 @@ impl ClusterState {
         let kind = witness.kind;
         self.retire_leaving_witness(effects);
         let text = format!("The store of the {} is gone; it is created again as {next}.", kind);
-        effects.log(Level::Warning, Component::Quorum, None, text).step = Some(ArbitrationStep::Refused);
+        effects.log(Level::Warning, Component::Quorum, None, text).step =
+            Some(ArbitrationStep::Refused);
         Ok(CommandOutput::Done)
     }
 
-    /// Force quorum: this node's store becomes authoritative, in a new lineage (reference 7.6). No other node is a
-    /// member until it has rejoined.
+    /// Force quorum: this node's store becomes authoritative, in a new lineage (reference 7.6). No
+    /// other node is a member until it has rejoined.
     pub(in crate::state) fn on_quorum_forced(
         &mut self,
         node: NodeId,
@@ -431,7 +482,8 @@ impl ClusterState {
         }
         self.quorum.lineage = lineage;
         self.quorum.forced_by = Some(node);
-        // No other node can become a member before this node does, so this node must not stay quarantined.
+        // No other node can become a member before this node does, so this node must not stay
+        // quarantined.
         if self.is_quarantined(node) {
             self.clear_quarantine(node, effects)?;
         }
@@ -442,7 +494,9 @@ impl ClusterState {
             self.retire_leaving_witness(effects);
         }
         let name = self.node_name(node);
-        let text = format!("Quorum was forced on node '{name}': its database is authoritative (FixQuorum 1).");
+        let text = format!(
+            "Quorum was forced on node '{name}': its database is authoritative (FixQuorum 1)."
+        );
         let others: Vec<NodeId> = self.nodes.keys().copied().filter(|n| *n != node).collect();
         let notice = effects.log_node(Level::Critical, Component::Quorum, &name, text);
         notice.reasons = vec![
@@ -461,7 +515,8 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// Ends the forced state once a majority of the normal votes is up. Called whenever a node has come up.
+    /// Ends the forced state once a majority of the normal votes is up. Called whenever a node has
+    /// come up.
     pub(super) fn end_forced_quorum(&mut self, effects: &mut Effects) {
         let Some(node) = self.quorum.forced_by else { return };
         let mut votes = self.votes();
@@ -478,8 +533,10 @@ impl ClusterState {
         if present > total / 2 {
             self.quorum.forced_by = None;
             let name = self.node_name(node);
-            let text =
-                format!("{present} of {total} votes are there: the cluster leaves the forced state (FixQuorum 0).");
+            let text = format!(
+                "{present} of {total} votes are there: the cluster leaves the forced state \
+                 (FixQuorum 0)."
+            );
             effects.log_node(Level::Information, Component::Quorum, &name, text);
         }
     }

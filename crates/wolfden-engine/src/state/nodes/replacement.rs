@@ -2,9 +2,11 @@
 //!
 //! Cloned machines have equal host names, and a member that is silent may only be cut off. So:
 //!
-//! 1. A member's place goes to its own machine, or to one that an administrator has named as its replacement.
-//! 2. A node that starts is taken to run nothing. That holds for the member's own folder, whose lock ends what an
-//!    earlier service has left. Anyone else waits until the member is fenced and the isolation of its groups is over.
+//! 1. A member's place goes to its own machine, or to one that an administrator has named as its
+//!    replacement.
+//! 2. A node that starts is taken to run nothing. That holds for the member's own folder, whose
+//!    lock ends what an earlier service has left. Anyone else waits until the member is fenced and
+//!    the isolation of its groups is over.
 
 use std::net::SocketAddr;
 
@@ -25,7 +27,8 @@ pub const WAIT_SECONDS_FACT: &str = "WaitSeconds";
 pub enum JoinClaim {
     /// A new node.
     New,
-    /// The machine that had this name, with an empty store. It becomes a new node if it was evicted.
+    /// The machine that had this name, with an empty store. It becomes a new node if it was
+    /// evicted.
     Returning {
         /// The voter id of its former store. `None` if its folder is damaged, or may be a copy.
         voter: Option<VoterId>,
@@ -47,9 +50,12 @@ impl ClusterState {
             Some(member) => self.check_claim(member, address, claim)?,
             None if claim == JoinClaim::Replacing => {
                 let text = format!(
-                    "There is no node '{name}' to replace. Name the member with --name, or leave out --replace to add a node."
+                    "There is no node '{name}' to replace. Name the member with --name, or leave \
+                     out --replace to add a node."
                 );
-                return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name));
+                return Err(
+                    Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
+                );
             }
             None => {}
         }
@@ -67,10 +73,11 @@ impl ClusterState {
             return Ok(Some(member));
         }
         let text = format!(
-            "{name} is already the number of node '{own_name}'. Choose another name with --name; to take the place of that \
-             node, use --name {own_name} --replace."
+            "{name} is already the number of node '{own_name}'. Choose another name with --name; \
+             to take the place of that node, use --name {own_name} --replace."
         );
-        Err(Refusal::new(win32::ERROR_CLUSTER_NODE_ALREADY_MEMBER, text).with_fact("Node", own_name))
+        Err(Refusal::new(win32::ERROR_CLUSTER_NODE_ALREADY_MEMBER, text)
+            .with_fact("Node", own_name))
     }
 
     fn check_claim(&self, member: &Node, address: &str, claim: JoinClaim) -> Result<(), Refusal> {
@@ -78,10 +85,11 @@ impl ClusterState {
             // Its first request was granted, and the answer was lost.
             JoinClaim::New => member.incarnation == 0 && member.config.address == address,
             JoinClaim::Returning { voter: Some(voter) } if voter == member.voter => return Ok(()),
-            // Voter ids only grow: a later one is from a part of the log that a forced quorum has dropped, an earlier
-            // one may be that of a machine that was replaced.
+            // Voter ids only grow: a later one is from a part of the log that a forced quorum has
+            // dropped, an earlier one may be that of a machine that was replaced.
             JoinClaim::Returning { voter } => {
-                voter.is_some_and(|voter| voter > member.voter) || is_same_host(&member.config.address, address)
+                voter.is_some_and(|voter| voter > member.voter)
+                    || is_same_host(&member.config.address, address)
             }
             JoinClaim::Replacing => true,
         };
@@ -90,40 +98,51 @@ impl ClusterState {
         }
         let (name, address) = (&member.config.name, &member.config.address);
         let text = format!(
-            "Node '{name}' is already a member, at {address}. Choose another name with --name; or, if this machine is to \
-             take its place, add --replace."
+            "Node '{name}' is already a member, at {address}. Choose another name with --name; or, \
+             if this machine is to take its place, add --replace."
         );
         Err(Refusal::new(win32::ERROR_CLUSTER_NODE_ALREADY_MEMBER, text).with_fact("Node", name))
     }
 
-    /// Refuses while a member that is not up may still run something. One that is up is refused by `add_node`.
+    /// Refuses while a member that is not up may still run something. One that is up is refused by
+    /// `add_node`.
     fn check_runs_nothing(&self, member: &Node) -> Result<(), Refusal> {
         let name = &member.config.name;
-        let not_ready = |text| Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).with_fact("Node", name);
+        let not_ready =
+            |text| Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).with_fact("Node", name);
         if member.state == NodeState::Up {
             return Ok(());
         }
         if !member.fenced {
-            return Err(not_ready(format!("Node '{name}' went down a moment ago and is not fenced yet.")));
+            return Err(not_ready(format!(
+                "Node '{name}' went down a moment ago and is not fenced yet."
+            )));
         }
-        let Some((group, seconds)) = self.longest_unmonitored_group(member.id) else { return Ok(()) };
+        let Some((group, seconds)) = self.longest_unmonitored_group(member.id) else {
+            return Ok(());
+        };
         let text = format!(
-            "Node '{name}' may only be cut off, and still run group '{group}' (ResiliencyPeriod). Try again in {seconds} s."
+            "Node '{name}' may only be cut off, and still run group '{group}' (ResiliencyPeriod). \
+             Try again in {seconds} s."
         );
         Err(not_ready(text).with_fact(WAIT_SECONDS_FACT, seconds))
     }
 
     /// The group that may run longest on an isolated node, and for how many more seconds.
     fn longest_unmonitored_group(&self, node: NodeId) -> Option<(&str, u64)> {
-        let groups = self.groups.values().filter(|group| group.owner == node && self.is_unmonitored(group));
-        let (until, group) =
-            groups.filter_map(|g| Some((self.isolation_deadline(g)?, g.config.name.as_str()))).max()?;
+        let groups =
+            self.groups.values().filter(|group| group.owner == node && self.is_unmonitored(group));
+        let (until, group) = groups
+            .filter_map(|g| Some((self.isolation_deadline(g)?, g.config.name.as_str())))
+            .max()?;
         Some((group, until.since(self.at).0.div_ceil(1000)))
     }
 }
 
 /// Whether two addresses of nodes belong to one machine.
 fn is_same_host(one: &str, other: &str) -> bool {
-    let [one, other] = [one, other].map(|address| address.parse::<SocketAddr>().ok().map(|address| address.ip()));
-    one.zip(other).is_some_and(|(one, other)| one == other || one.is_loopback() && other.is_loopback())
+    let [one, other] =
+        [one, other].map(|address| address.parse::<SocketAddr>().ok().map(|address| address.ip()));
+    one.zip(other)
+        .is_some_and(|(one, other)| one == other || one.is_loopback() && other.is_loopback())
 }

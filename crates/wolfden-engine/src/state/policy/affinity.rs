@@ -1,13 +1,14 @@
 //! Group affinity and anti-affinity (reference 02.6, `Choice of the target node`).
 //!
 //! 1. Groups with a common entry in `AntiAffinityClassNames` avoid each other's nodes.
-//! 2. An affinity rule keeps its groups on different nodes or in different fault domains, or on one node or in one
-//!    domain.
-//! 3. In an availability set groups with different `FaultDomain` numbers avoid each other's fault domains, those with
-//!    different `UpdateDomain` numbers each other's nodes.
+//! 2. An affinity rule keeps its groups on different nodes or in different fault domains, or on one
+//!    node or in one domain.
+//! 3. In an availability set groups with different `FaultDomain` numbers avoid each other's fault
+//!    domains, those with different `UpdateDomain` numbers each other's nodes.
 //!
-//! These are preferences: a group shares a node rather than not run at all. With ClusterEnforcedAntiAffinity 1,
-//! anti-affinity is mandatory, and a group stays offline on a node that runs a conflicting group.
+//! These are preferences: a group shares a node rather than not run at all. With
+//! ClusterEnforcedAntiAffinity 1, anti-affinity is mandatory, and a group stays offline on a node
+//! that runs a conflicting group.
 
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
@@ -54,8 +55,8 @@ pub(in crate::state) struct AffinityConstraints {
     constraints: Vec<Constraint>,
 }
 
-/// A violated constraint, worded for a node that is chosen anyway (`caveat`) and for one that is rejected
-/// (`rejection`).
+/// A violated constraint, worded for a node that is chosen anyway (`caveat`) and for one that is
+/// rejected (`rejection`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::state) struct AffinityViolation {
     pub(super) caveat: String,
@@ -65,10 +66,13 @@ pub(in crate::state) struct AffinityViolation {
 impl AffinityConstraints {
     pub(in crate::state) fn for_group(state: &ClusterState, group: &Group) -> AffinityConstraints {
         let mut constraints = Vec::new();
-        let is_class = |name: &String| group.config.anti_affinity.iter().any(|class| names::same(class, name));
+        let is_class =
+            |name: &String| group.config.anti_affinity.iter().any(|class| names::same(class, name));
         if !group.config.anti_affinity.is_empty() {
-            let others =
-                state.groups.values().filter(|g| g.id != group.id && g.config.anti_affinity.iter().any(is_class));
+            let others = state
+                .groups
+                .values()
+                .filter(|g| g.id != group.id && g.config.anti_affinity.iter().any(is_class));
             constraints.extend(others.map(|g| Constraint {
                 other: g.id,
                 kind: ConstraintKind::DifferentNodes,
@@ -129,17 +133,26 @@ impl AffinityConstraints {
     }
 
     /// The first affinity constraint that placing the group on `node` would violate.
-    pub(super) fn affinity_violation(&self, state: &ClusterState, node: NodeId) -> Option<AffinityViolation> {
+    pub(super) fn affinity_violation(
+        &self,
+        state: &ClusterState,
+        node: NodeId,
+    ) -> Option<AffinityViolation> {
         let is_met = |constraint: &Constraint, location: NodeId| match constraint.kind {
             ConstraintKind::SameNode => location == node,
             ConstraintKind::SameDomain => state.in_same_fault_domain(location, node),
             ConstraintKind::DifferentNodes | ConstraintKind::DifferentDomains => true,
         };
         self.constraints.iter().find_map(|constraint| {
-            let other =
-                state.groups.get(&constraint.other).filter(|other| !is_met(constraint, other.effective_owner()))?;
+            let other = state
+                .groups
+                .get(&constraint.other)
+                .filter(|other| !is_met(constraint, other.effective_owner()))?;
             let rule = constraint.rule.as_deref().unwrap_or_default();
-            let text = format!("{rule} keeps it together with '{}', which is elsewhere", other.config.name);
+            let text = format!(
+                "{rule} keeps it together with '{}', which is elsewhere",
+                other.config.name
+            );
             Some(AffinityViolation { caveat: text.clone(), rejection: text })
         })
     }
@@ -158,19 +171,33 @@ fn availability_set_constraints(state: &ClusterState, group: &Group) -> Vec<Cons
     let Some(set) = state.group_set_of(group.id) else { return Vec::new() };
     let rule = Some(format!("availability set '{}'", state.name_of(&set).unwrap_or_default()));
     let differ = |a: Option<u32>, b: Option<u32>| a.zip(b).is_some_and(|(a, b)| a != b);
-    let others = state.groups_in(&set).into_iter().filter_map(|id| state.groups.get(&id)).filter(|g| g.id != group.id);
+    let others = state
+        .groups_in(&set)
+        .into_iter()
+        .filter_map(|id| state.groups.get(&id))
+        .filter(|g| g.id != group.id);
     let constraints = others.flat_map(|other| {
         let (config, other_config) = (&group.config, &other.config);
-        let domain = differ(config.fault_domain, other_config.fault_domain).then_some(ConstraintKind::DifferentDomains);
-        let node = differ(config.update_domain, other_config.update_domain).then_some(ConstraintKind::DifferentNodes);
-        domain.into_iter().chain(node).map(|kind| Constraint { other: other.id, kind, rule: rule.clone() })
+        let domain = differ(config.fault_domain, other_config.fault_domain)
+            .then_some(ConstraintKind::DifferentDomains);
+        let node = differ(config.update_domain, other_config.update_domain)
+            .then_some(ConstraintKind::DifferentNodes);
+        domain.into_iter().chain(node).map(|kind| Constraint {
+            other: other.id,
+            kind,
+            rule: rule.clone(),
+        })
     });
     constraints.collect()
 }
 
 impl ClusterState {
     /// With ClusterEnforcedAntiAffinity, why a running group keeps this one off `node`.
-    pub(in crate::state) fn enforced_anti_affinity_conflict(&self, group: &Group, node: NodeId) -> Option<String> {
+    pub(in crate::state) fn enforced_anti_affinity_conflict(
+        &self,
+        group: &Group,
+        node: NodeId,
+    ) -> Option<String> {
         if !self.config.enforced_anti_affinity {
             return None;
         }
@@ -181,26 +208,43 @@ impl ClusterState {
     }
 
     /// Refuses to bring a group online on a node where a conflicting group runs.
-    pub(in crate::state) fn check_enforced_anti_affinity(&self, group: &Group) -> Result<(), Refusal> {
+    pub(in crate::state) fn check_enforced_anti_affinity(
+        &self,
+        group: &Group,
+    ) -> Result<(), Refusal> {
         if self.has_active_resource(group.id) {
             return Ok(());
         }
-        let Some(conflict) = self.enforced_anti_affinity_conflict(group, group.owner) else { return Ok(()) };
+        let Some(conflict) = self.enforced_anti_affinity_conflict(group, group.owner) else {
+            return Ok(());
+        };
         let (name, node) = (&group.config.name, self.node_name(group.owner));
         let text = format!(
-            "Group '{name}' cannot be brought online on '{node}': that node {conflict}, and ClusterEnforcedAntiAffinity is 1. \
-             Move one of them."
+            "Group '{name}' cannot be brought online on '{node}': that node {conflict}, and \
+             ClusterEnforcedAntiAffinity is 1. Move one of them."
         );
-        Err(Refusal::new(win32::ERROR_NODE_CANT_HOST_RESOURCE, text).with_fact("Node", node).with_fact("Group", name))
+        Err(Refusal::new(win32::ERROR_NODE_CANT_HOST_RESOURCE, text)
+            .with_fact("Node", node)
+            .with_fact("Group", name))
     }
 
     /// Moves the groups that a SameNode rule ties to this one to its new node.
-    pub(super) fn move_colocated_groups(&mut self, id: Guid, to: NodeId, kind: MoveKind, effects: &mut Effects) {
+    pub(super) fn move_colocated_groups(
+        &mut self,
+        id: Guid,
+        to: NodeId,
+        kind: MoveKind,
+        effects: &mut Effects,
+    ) {
         let Some(group) = self.groups.get(&id) else { return };
         let name = group.config.name.clone();
-        let colocated: Vec<Guid> = AffinityConstraints::for_group(self, group).colocated_groups().collect();
+        let colocated: Vec<Guid> =
+            AffinityConstraints::for_group(self, group).colocated_groups().collect();
         for other_id in colocated {
-            let Some(other) = self.groups.get(&other_id).filter(|g| g.effective_owner() != to && g.moving.is_none())
+            let Some(other) = self
+                .groups
+                .get(&other_id)
+                .filter(|g| g.effective_owner() != to && g.moving.is_none())
             else {
                 continue;
             };

@@ -1,7 +1,8 @@
 //! What Online and Offline are told about the change that they are part of (reference 01.3).
 //!
-//! The options of a client's request stay with the resources that carry it out: through a move, and until the resource
-//! is online, has failed, or nothing of its group is pending any more. Calls that policy makes later have none.
+//! The options of a client's request stay with the resources that carry it out: through a move, and
+//! until the resource is online, has failed, or nothing of its group is pending any more. Calls
+//! that policy makes later have none.
 
 use std::sync::Arc;
 
@@ -58,14 +59,22 @@ impl ClusterState {
             (OFFLINE_IGNORE_RESOURCE_STATUS, options.ignore_locks),
             (OFFLINE_RETURN_TO_SOURCE_NODE_ON_ERROR, options.return_on_error),
             (OFFLINE_QUEUE_ENABLED, options.queue_if_busy),
-            (OFFLINE_RETURNING_TO_SOURCE_NODE_BECAUSE_OF_ERROR, moving.is_some_and(|moving| moving.is_return)),
+            (
+                OFFLINE_RETURNING_TO_SOURCE_NODE_BECAUSE_OF_ERROR,
+                moving.is_some_and(|moving| moving.is_return),
+            ),
             (OFFLINE_DUE_TO_EMBEDDED_FAILURE, resource.has_embedded_failure),
             (OFFLINE_DO_NOT_UPDATE_PERSISTENT_STATE, options.keep_persistent_state),
         ]);
-        Arguments { flags, destination: moving.map(|moving| self.node_name(moving.to)), input: options.input }
+        Arguments {
+            flags,
+            destination: moving.map(|moving| self.node_name(moving.to)),
+            input: options.input,
+        }
     }
 
-    /// Carries out a client's request. If it goes on in the background, the resources in `scope` get its options.
+    /// Carries out a client's request. If it goes on in the background, the resources in `scope`
+    /// get its options.
     pub(in crate::state) fn with_options(
         &mut self,
         scope: Scope,
@@ -79,7 +88,10 @@ impl ClusterState {
         }
         let output = change(self)?;
         if output == CommandOutput::Pending {
-            self.set_options(scope, (*options != ChangeOptions::default()).then(|| Arc::new(options.clone())));
+            self.set_options(
+                scope,
+                (*options != ChangeOptions::default()).then(|| Arc::new(options.clone())),
+            );
         }
         Ok(output)
     }
@@ -94,7 +106,8 @@ impl ClusterState {
             }
             Scope::WithDependents(id) => self.with_dependents(id),
         };
-        let changed: Vec<Guid> = resources.into_iter().filter(|r| r.options != options).map(|r| r.id).collect();
+        let changed: Vec<Guid> =
+            resources.into_iter().filter(|r| r.options != options).map(|r| r.id).collect();
         for id in changed {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.options.clone_from(&options);
@@ -104,9 +117,12 @@ impl ClusterState {
 
     /// Forgets the request of a group that has come to rest.
     pub(super) fn finish_request(&mut self, id: Guid) {
-        let Some(group) = self.groups.get(&id).filter(|group| group.moving.is_none()) else { return };
+        let Some(group) = self.groups.get(&id).filter(|group| group.moving.is_none()) else {
+            return;
+        };
         let has_source_node = group.source_node.is_some();
-        let has_request = has_source_node || self.resources_of(id).any(|resource| resource.options.is_some());
+        let has_request =
+            has_source_node || self.resources_of(id).any(|resource| resource.options.is_some());
         if !has_request || self.resources_of(id).any(|resource| resource.state.is_pending()) {
             return;
         }

@@ -1,9 +1,10 @@
 //! Resource characteristics and their effects (reference 01.8, CLUS_CHARACTERISTICS).
 //!
-//! The library answers `GET_CHARACTERISTICS`. Like the real service (reference 06.2), the owner node stores the result
-//! as the `Characteristics` value of the resource's key, so every replica applies the same rules. A type can have this
-//! value too. Only bits that affect cluster behaviour are handled here; those that request notifications (an operation,
-//! a new owner) are left to the code that sends them.
+//! The library answers `GET_CHARACTERISTICS`. Like the real service (reference 06.2), the owner
+//! node stores the result as the `Characteristics` value of the resource's key, so every replica
+//! applies the same rules. A type can have this value too. Only bits that affect cluster behaviour
+//! are handled here; those that request notifications (an operation, a new owner) are left to the
+//! code that sends them.
 
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, Refusal, names};
@@ -13,7 +14,8 @@ use crate::state::model::cluster_state::{ClusterState, NodeState, Resource};
 /// The name of the value, in the key of a resource and of a type.
 pub const VALUE: &str = "Characteristics";
 
-/// CLUS_CHAR_QUORUM: it can be the quorum resource. Of a type: its resources live in the monitor of the core group.
+/// CLUS_CHAR_QUORUM: it can be the quorum resource. Of a type: its resources live in the monitor of
+/// the core group.
 pub const QUORUM: u32 = 0x1;
 /// CLUS_CHAR_DELETE_REQUIRES_ALL_NODES: it cannot be deleted unless all nodes are up.
 pub const DELETE_REQUIRES_ALL_NODES: u32 = 0x2;
@@ -35,8 +37,8 @@ impl Resource {
 }
 
 impl ClusterState {
-    /// Refuses a second resource of a single-instance type. `except` is a resource that is only changing its group, and
-    /// does not count.
+    /// Refuses a second resource of a single-instance type. `except` is a resource that is only
+    /// changing its group, and does not count.
     ///
     /// The characteristics of the type and those reported by its existing resources both apply.
     pub(in crate::state) fn check_single_instance(
@@ -48,7 +50,10 @@ impl ClusterState {
         let type_flags = self.find_type(type_name)?.config.characteristics;
         let others = || {
             let is_other = move |r: &&Resource| Some(r.id) != except;
-            self.resources.values().filter(is_other).filter(|r| names::same(&r.config.type_name, type_name))
+            self.resources
+                .values()
+                .filter(is_other)
+                .filter(|r| names::same(&r.config.type_name, type_name))
         };
         let flagged = self
             .single_instance_resources
@@ -63,19 +68,19 @@ impl ClusterState {
             && let Some(other) = others().next()
         {
             let text = format!(
-                "There can be only one resource of type '{type_name}' in the cluster, and '{}' already exists.",
+                "There can be only one resource of type '{type_name}' in the cluster, and '{}' \
+                 already exists.",
                 other.config.name
             );
-            return Err(
-                Refusal::new(win32::ERROR_CLUSTER_SINGLETON_RESOURCE, text).with_fact("Resource", &other.config.name)
-            );
+            return Err(Refusal::new(win32::ERROR_CLUSTER_SINGLETON_RESOURCE, text)
+                .with_fact("Resource", &other.config.name));
         }
         if flags & SINGLE_GROUP_INSTANCE != 0
             && let Some(other) = others().find(|r| r.group == group)
         {
             let text = format!(
-                "A group can have only one resource of type '{type_name}', and '{}' already exists. Choose another \
-                 group.",
+                "A group can have only one resource of type '{type_name}', and '{}' already \
+                 exists. Choose another group.",
                 other.config.name
             );
             return Err(Refusal::new(win32::ERROR_CLUSTER_GROUP_SINGLETON_RESOURCE, text)
@@ -85,14 +90,20 @@ impl ClusterState {
     }
 
     /// Refuses to delete a resource with DELETE_REQUIRES_ALL_NODES while any node is not up.
-    pub(in crate::state) fn check_all_nodes_up_for_deletion(&self, resource: &Resource) -> Result<(), Refusal> {
+    pub(in crate::state) fn check_all_nodes_up_for_deletion(
+        &self,
+        resource: &Resource,
+    ) -> Result<(), Refusal> {
         if !resource.has_characteristic(DELETE_REQUIRES_ALL_NODES) {
             return Ok(());
         }
-        let Some(absent) = self.nodes.values().find(|node| node.state != NodeState::Up) else { return Ok(()) };
+        let Some(absent) = self.nodes.values().find(|node| node.state != NodeState::Up) else {
+            return Ok(());
+        };
         let (name, node) = (&resource.config.name, &absent.config.name);
         let text = format!(
-            "Resource '{name}' can be deleted only while all nodes are up, and '{node}' is not. Start it, or evict it."
+            "Resource '{name}' can be deleted only while all nodes are up, and '{node}' is not. \
+             Start it, or evict it."
         );
         Err(Refusal::new(win32::ERROR_ALL_NODES_NOT_AVAILABLE, text).with_fact("Node", node))
     }

@@ -1,17 +1,18 @@
 //! Online and offline sequencing: which call to a resource is due now (reference 2.4, 3.2).
 //!
-//! There is no plan and no queue. After every command each touched group is re-evaluated: each resource's desired state
-//! (its *goal*), its actual state, and therefore which call may be issued now. Providers come online before their
-//! dependents and go offline after them because a call is only issued when the resources around it allow it. Unrelated
-//! resources run in parallel.
+//! There is no plan and no queue. After every command each touched group is re-evaluated: each
+//! resource's desired state (its *goal*), its actual state, and therefore which call may be issued
+//! now. Providers come online before their dependents and go offline after them because a call is
+//! only issued when the resources around it allow it. Unrelated resources run in parallel.
 //!
-//! 1. A resource has the goal *online* when it is wanted (its PersistentState, or the group's), has not failed for
-//!    good, it and its group may run on the owner, and every set of its dependencies has a provider with the goal online.
-//!    A provider that cannot run on the owner is left out if another takes its place (`or_dependencies`).
-//! 2. A resource with that goal is brought online when every set has an online provider and none of its providers is
-//!    still starting.
-//! 3. A resource without it, or that has lost its last online provider of a set, is taken offline when no active
-//!    dependent needs it any more.
+//! 1. A resource has the goal *online* when it is wanted (its PersistentState, or the group's), has
+//!    not failed for good, it and its group may run on the owner, and every set of its dependencies
+//!    has a provider with the goal online. A provider that cannot run on the owner is left out if
+//!    another takes its place (`or_dependencies`).
+//! 2. A resource with that goal is brought online when every set has an online provider and none of
+//!    its providers is still starting.
+//! 3. A resource without it, or that has lost its last online provider of a set, is taken offline
+//!    when no active dependent needs it any more.
 //! 4. An Online that is no longer wanted is aborted with Terminate.
 
 use std::cmp::Reverse;
@@ -49,7 +50,10 @@ impl ClusterState {
     pub(super) fn with_dependents(&self, id: Guid) -> Vec<&Resource> {
         self.reachable(id, |provider| {
             let depends = |other: &&Resource| other.config.dependencies.contains(provider.id);
-            self.resources_of(provider.group).filter(depends).map(|dependent| dependent.id).collect()
+            self.resources_of(provider.group)
+                .filter(depends)
+                .map(|dependent| dependent.id)
+                .collect()
         })
     }
 
@@ -72,7 +76,8 @@ impl ClusterState {
         self.resources_of(group).any(|r| r.state.is_active())
     }
 
-    /// Reconciles all touched groups until nothing more is due, highest priority first (reference 2.6).
+    /// Reconciles all touched groups until nothing more is due, highest priority first (reference
+    /// 2.6).
     pub(in crate::state) fn reconcile_groups(&mut self, effects: &mut Effects) {
         loop {
             if effects.touched.is_empty() && std::mem::take(&mut effects.freed_capacity) {
@@ -90,11 +95,15 @@ impl ClusterState {
         self.finish_cluster_stop(effects);
     }
 
-    /// Sorts groups into the order in which they are placed: highest priority first. Among equals, the core group and
-    /// Available Storage come first, and the others follow by name.
+    /// Sorts groups into the order in which they are placed: highest priority first. Among equals,
+    /// the core group and Available Storage come first, and the others follow by name.
     ///
-    /// Each placement affects the next. Ids are random, so ordering by id would make a failover unrepeatable.
-    pub(in crate::state) fn in_placement_order(&self, groups: impl IntoIterator<Item = Guid>) -> Vec<Guid> {
+    /// Each placement affects the next. Ids are random, so ordering by id would make a failover
+    /// unrepeatable.
+    pub(in crate::state) fn in_placement_order(
+        &self,
+        groups: impl IntoIterator<Item = Guid>,
+    ) -> Vec<Guid> {
         let mut groups: Vec<Guid> = groups.into_iter().collect();
         groups.sort_by_cached_key(|id| {
             let group = self.groups.get(id)?;
@@ -104,14 +113,15 @@ impl ClusterState {
         groups
     }
 
-    /// Puts the quorum resource first and sorts the others by name, so that simultaneous calls and failures are handled
-    /// in a repeatable order.
+    /// Puts the quorum resource first and sorts the others by name, so that simultaneous calls and
+    /// failures are handled in a repeatable order.
     #[must_use]
     pub fn in_call_order(&self, resources: impl IntoIterator<Item = Guid>) -> Vec<Guid> {
         let witness = self.quorum.witness.as_ref().map(|witness| witness.resource);
         let mut resources: Vec<Guid> = resources.into_iter().collect();
-        resources
-            .sort_by_cached_key(|id| Some((Some(*id) != witness, names::fold(&self.resources.get(id)?.config.name))));
+        resources.sort_by_cached_key(|id| {
+            Some((Some(*id) != witness, names::fold(&self.resources.get(id)?.config.name)))
+        });
         resources
     }
 
@@ -162,12 +172,14 @@ impl ClusterState {
         resource.config.persistent.unwrap_or_else(|| group.is_some_and(|g| g.config.persistent))
     }
 
-    /// Whether the group may run on its owner, considering preemption, enforced anti-affinity and memory.
+    /// Whether the group may run on its owner, considering preemption, enforced anti-affinity and
+    /// memory.
     pub(super) fn may_run(&self, group: &Group) -> bool {
         let is_blocked = || {
             let is_running = self.has_active_resource(group.id);
             !is_running
-                && (self.enforced_anti_affinity_conflict(group, group.owner).is_some() || self.lacks_memory(group))
+                && (self.enforced_anti_affinity_conflict(group, group.owner).is_some()
+                    || self.lacks_memory(group))
         };
         self.may_start(group) && !self.capacity.preempted.contains_key(&group.id) && !is_blocked()
     }
@@ -196,12 +208,20 @@ impl ClusterState {
                 && !unused.contains(&resource.id)
                 && resource.state != ResourceState::Failed
         };
-        let mut goals: VecSet<Guid> = members.iter().filter(is_wanted).map(|resource| resource.id).collect();
-        // Drop the online goal of each resource that has lost all providers of a dependency set, until nothing changes.
+        let mut goals: VecSet<Guid> =
+            members.iter().filter(is_wanted).map(|resource| resource.id).collect();
+        // Drop the online goal of each resource that has lost all providers of a dependency set,
+        // until nothing changes.
         loop {
             let before = goals.len();
             for resource in members {
-                if resource.config.dependencies.sets().iter().any(|set| !set.iter().any(|p| goals.contains(p))) {
+                if resource
+                    .config
+                    .dependencies
+                    .sets()
+                    .iter()
+                    .any(|set| !set.iter().any(|p| goals.contains(p)))
+                {
                     goals.remove(&resource.id);
                 }
             }
@@ -211,7 +231,13 @@ impl ClusterState {
         }
     }
 
-    fn next_action(&self, resource: &Resource, group: &Group, goals: &VecSet<Guid>, effects: &Effects) -> NextAction {
+    fn next_action(
+        &self,
+        resource: &Resource,
+        group: &Group,
+        goals: &VecSet<Guid>,
+        effects: &Effects,
+    ) -> NextAction {
         let goal = goals.contains(&resource.id);
         match resource.state {
             ResourceState::Offline | ResourceState::WaitingToComeOnline => {
@@ -237,15 +263,17 @@ impl ClusterState {
             ResourceState::Online | ResourceState::WaitingToGoOffline => {
                 let next = match () {
                     () if goal && self.has_online_providers(resource) => ResourceState::Online,
-                    () if self.is_needed_by_dependent(resource.id) => ResourceState::WaitingToGoOffline,
+                    () if self.is_needed_by_dependent(resource.id) => {
+                        ResourceState::WaitingToGoOffline
+                    }
                     () if resource.offline_retry_at.is_some() => ResourceState::WaitingToGoOffline,
                     () => return NextAction::Call(ResourceState::OfflineCallIssued),
                 };
                 if next == resource.state { NextAction::Wait } else { NextAction::Enter(next) }
             }
-            ResourceState::OfflineCallIssued | ResourceState::OfflinePending | ResourceState::Terminating => {
-                NextAction::Wait
-            }
+            ResourceState::OfflineCallIssued
+            | ResourceState::OfflinePending
+            | ResourceState::Terminating => NextAction::Wait,
             ResourceState::DelayRestartingResource => {
                 let delay_is_over = resource.restart_at.is_none_or(|t| effects.at >= t);
                 if !goal || (delay_is_over && !self.is_needed_by_dependent(resource.id)) {
@@ -258,31 +286,38 @@ impl ClusterState {
         }
     }
 
-    /// Whether every dependency set has an online provider, and no wanted provider is still starting.
+    /// Whether every dependency set has an online provider, and no wanted provider is still
+    /// starting.
     fn are_providers_ready(&self, resource: &Resource, goals: &VecSet<Guid>) -> bool {
-        let is_settled =
-            |p: &Guid| !goals.contains(p) || self.resources.get(p).is_some_and(|r| r.state == ResourceState::Online);
-        self.has_online_providers(resource) && resource.config.dependencies.providers().all(|p| is_settled(&p))
+        let is_settled = |p: &Guid| {
+            !goals.contains(p)
+                || self.resources.get(p).is_some_and(|r| r.state == ResourceState::Online)
+        };
+        self.has_online_providers(resource)
+            && resource.config.dependencies.providers().all(|p| is_settled(&p))
     }
 
     /// Whether every dependency set has an online provider.
     fn has_online_providers(&self, resource: &Resource) -> bool {
-        let is_online = |p: &Guid| self.resources.get(p).is_some_and(|r| r.state == ResourceState::Online);
+        let is_online =
+            |p: &Guid| self.resources.get(p).is_some_and(|r| r.state == ResourceState::Online);
         resource.config.dependencies.sets().iter().all(|set| set.iter().any(is_online))
     }
 
     pub(super) fn is_resource_running(&self, resource: Guid) -> bool {
-        self.resources
-            .get(&resource)
-            .is_some_and(|r| matches!(r.state, ResourceState::Online | ResourceState::WaitingToGoOffline))
+        self.resources.get(&resource).is_some_and(|r| {
+            matches!(r.state, ResourceState::Online | ResourceState::WaitingToGoOffline)
+        })
     }
 
     /// Whether some active dependent has no other online provider in the same dependency set.
     pub(super) fn is_needed_by_dependent(&self, provider: Guid) -> bool {
         let Some(group) = self.resources.get(&provider).map(|r| r.group) else { return false };
         self.resources_of(group).filter(|d| d.state.is_active()).any(|dependent| {
-            let sets = dependent.config.dependencies.sets().iter().filter(|set| set.contains(&provider));
-            sets.into_iter().any(|set| !set.iter().any(|p| *p != provider && self.is_resource_running(*p)))
+            let sets =
+                dependent.config.dependencies.sets().iter().filter(|set| set.contains(&provider));
+            sets.into_iter()
+                .any(|set| !set.iter().any(|p| *p != provider && self.is_resource_running(*p)))
         })
     }
 
@@ -294,17 +329,25 @@ impl ClusterState {
 
     /// Nothing can be brought online on a paused node (reference 2.8).
     pub(in crate::state) fn can_start_on_owner(&self, group: &Group) -> bool {
-        self.nodes.get(&group.owner).is_some_and(|n| n.state == NodeState::Up && !n.paused && !n.leaving)
+        self.nodes
+            .get(&group.owner)
+            .is_some_and(|n| n.state == NodeState::Up && !n.paused && !n.leaving)
     }
 
     /// The quorum resource may come online on a paused node too (MS-CMRP 3.1.4.2.70).
     pub(in crate::state) fn can_start_resource(&self, resource: Guid, group: &Group) -> bool {
-        let is_running = || self.nodes.get(&group.owner).is_some_and(|n| n.state == NodeState::Up && !n.leaving);
+        let is_running =
+            || self.nodes.get(&group.owner).is_some_and(|n| n.state == NodeState::Up && !n.leaving);
         self.can_start_on_owner(group) || (self.is_quorum_resource(resource) && is_running())
     }
 
     /// Changes the state of a resource and logs it as the real service does.
-    pub(in crate::state) fn transition(&mut self, id: Guid, state: ResourceState, effects: &mut Effects) {
+    pub(in crate::state) fn transition(
+        &mut self,
+        id: Guid,
+        state: ResourceState,
+        effects: &mut Effects,
+    ) {
         let at = effects.at;
         let Some(resource) = self.resources.get_mut(&id) else { return };
         let before = std::mem::replace(&mut resource.state, state);
@@ -326,12 +369,22 @@ impl ClusterState {
         resource.offline_retry_at = None;
         if !matches!(
             state,
-            ResourceState::WaitingToGoOffline | ResourceState::OfflineCallIssued | ResourceState::OfflinePending
+            ResourceState::WaitingToGoOffline
+                | ResourceState::OfflineCallIssued
+                | ResourceState::OfflinePending
         ) {
             resource.declined_since = None;
         }
-        let text =
-            ["TransitionToState(", &resource.config.name, ") ", before.name(), "-->", state.name(), "."].concat();
+        let text = [
+            "TransitionToState(",
+            &resource.config.name,
+            ") ",
+            before.name(),
+            "-->",
+            state.name(),
+            ".",
+        ]
+        .concat();
         let group = resource.group;
         effects.touch(group);
         let change = Some(Change::Resource { resource: id, from: before, to: state });
@@ -344,7 +397,12 @@ impl ClusterState {
     }
 
     /// Records a new call in the state. The owner's executor will make it.
-    pub(in crate::state) fn issue_call(&mut self, id: Guid, state: ResourceState, effects: &mut Effects) {
+    pub(in crate::state) fn issue_call(
+        &mut self,
+        id: Guid,
+        state: ResourceState,
+        effects: &mut Effects,
+    ) {
         if state == ResourceState::OnlineCallIssued {
             self.record_group_start(id, effects.at);
             if let Some(cause) = self.network_failure_at_start(id, effects) {

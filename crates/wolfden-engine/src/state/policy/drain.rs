@@ -1,14 +1,16 @@
 //! Pause, drain and resume of a node (reference 2.8).
 //!
-//! A paused node keeps its running groups, but nothing can be brought online there and nothing moves there; that
-//! survives restarts. A drain moves every group away as well, and the node remembers which, so that a resume can bring
-//! them back.
+//! A paused node keeps its running groups, but nothing can be brought online there and nothing
+//! moves there; that survives restarts. A drain moves every group away as well, and the node
+//! remembers which, so that a resume can bring them back.
 //!
-//! Resources with CLUS_CHAR_VETO_DRAIN are consulted before their group moves. A veto, like a locked resource, keeps
-//! the group in place; the other groups still move, and the drain ends as Failed (event 1677). A node whose service is
-//! stopping skips this, since nothing can keep running there.
+//! Resources with CLUS_CHAR_VETO_DRAIN are consulted before their group moves. A veto, like a
+//! locked resource, keeps the group in place; the other groups still move, and the drain ends as
+//! Failed (event 1677). A node whose service is stopping skips this, since nothing can keep running
+//! there.
 //!
-//! A forced drain heeds neither vetoes nor locks, and moves even a group that no other node can host (`host_search`).
+//! A forced drain heeds neither vetoes nor locks, and moves even a group that no other node can
+//! host (`host_search`).
 
 use clusreg::VecSet;
 use wolfden_api::codes::events::{EVENT_NODE_DRAIN_FAILED, RCM_DRAIN_MOVE_FAILED};
@@ -42,7 +44,10 @@ impl ClusterState {
         } else if node.paused {
             return Ok(CommandOutput::Done);
         }
-        self.write_hive(Batch::at(format!("Nodes\\{id}")).set_value("Paused", Value::dword(1)), effects);
+        self.write_hive(
+            Batch::at(format!("Nodes\\{id}")).set_value("Paused", Value::dword(1)),
+            effects,
+        );
         if let Some(node) = self.nodes.get_mut(&id) {
             // The list outlives restarts and repeated drains, until the node is resumed.
             if !node.paused {
@@ -50,11 +55,16 @@ impl ClusterState {
             }
             node.paused = true;
             node.drain_target = target;
-            node.drain = if drain == DrainMode::None { DrainStatus::NotInitiated } else { DrainStatus::InProgress };
+            node.drain = if drain == DrainMode::None {
+                DrainStatus::NotInitiated
+            } else {
+                DrainStatus::InProgress
+            };
             node.is_drain_forced = drain == DrainMode::Forced;
         }
         let text = format!("Node '{name}' is paused.");
-        effects.log_node(Level::Information, Component::Rcm, &name, text).change = Some(Change::Paused(true));
+        effects.log_node(Level::Information, Component::Rcm, &name, text).change =
+            Some(Change::Paused(true));
         if drain == DrainMode::None {
             return Ok(CommandOutput::Done);
         }
@@ -68,37 +78,58 @@ impl ClusterState {
     fn check_can_drain(&self, node: &Node, target: Option<NodeId>) -> Result<(), Refusal> {
         let name = &node.config.name;
         let refuse = |code, text: String| Err(Refusal::new(code, text).with_fact("Node", name));
-        let can_take_groups = |other: &Node| other.id != node.id && other.state == NodeState::Up && !other.paused;
+        let can_take_groups =
+            |other: &Node| other.id != node.id && other.state == NodeState::Up && !other.paused;
         if node.drain == DrainStatus::InProgress {
-            let text =
-                format!("Node '{name}' is already being drained. Wait for the drain to finish, or resume the node.");
+            let text = format!(
+                "Node '{name}' is already being drained. Wait for the drain to finish, or resume \
+                 the node."
+            );
             return refuse(win32::ERROR_CLUSTER_NODE_DRAIN_IN_PROGRESS, text);
         }
-        if let Some(target) = target.map(|id| self.node(id)).transpose()?.filter(|target| !can_take_groups(target)) {
+        if let Some(target) =
+            target.map(|id| self.node(id)).transpose()?.filter(|target| !can_take_groups(target))
+        {
             let is_itself = target.id == node.id;
-            let code =
-                if is_itself { win32::ERROR_INVALID_TARGET_HANDLE } else { win32::ERROR_HOST_NODE_NOT_AVAILABLE };
+            let code = if is_itself {
+                win32::ERROR_INVALID_TARGET_HANDLE
+            } else {
+                win32::ERROR_HOST_NODE_NOT_AVAILABLE
+            };
             let target = &target.config.name;
-            let text = format!("Node '{target}' cannot take the groups: it must be another node, up and not paused.");
+            let text = format!(
+                "Node '{target}' cannot take the groups: it must be another node, up and not \
+                 paused."
+            );
             return refuse(code, text);
         }
         if !self.nodes.values().any(can_take_groups) {
-            let text = format!("No other node is up to take the groups of '{name}'. Start or resume one first.");
+            let text = format!(
+                "No other node is up to take the groups of '{name}'. Start or resume one first."
+            );
             return refuse(win32::ERROR_CLUSTER_NODE_DOWN, text);
         }
         Ok(())
     }
 
-    /// Starts moving every group off a node, first asking the resources that may veto. Groups that cannot move stay.
-    pub(in crate::state) fn drain_groups(&mut self, id: NodeId, target: Option<NodeId>, effects: &mut Effects) {
-        let groups = self.in_placement_order(self.groups.values().filter(|g| g.owner == id).map(|g| g.id));
+    /// Starts moving every group off a node, first asking the resources that may veto. Groups that
+    /// cannot move stay.
+    pub(in crate::state) fn drain_groups(
+        &mut self,
+        id: NodeId,
+        target: Option<NodeId>,
+        effects: &mut Effects,
+    ) {
+        let groups =
+            self.in_placement_order(self.groups.values().filter(|g| g.owner == id).map(|g| g.id));
         for group_id in groups {
             let Some(group) = self.groups.get(&group_id) else { continue };
             if group.moving.as_ref().is_some_and(|m| m.to != id) {
                 self.record_drained_group(id, group_id);
                 continue;
             }
-            if self.nodes.get(&id).is_some_and(|node| node.leaving) || self.is_drained_by_force(id) {
+            if self.nodes.get(&id).is_some_and(|node| node.leaving) || self.is_drained_by_force(id)
+            {
                 self.drain_group(group_id, target, effects);
                 continue;
             }
@@ -112,7 +143,8 @@ impl ClusterState {
                 continue;
             }
             let may_veto = |r: &&Resource| r.has_characteristic(VETO_DRAIN) && r.state.is_active();
-            let waiting: VecSet<Guid> = self.resources_of(group_id).filter(may_veto).map(|r| r.id).collect();
+            let waiting: VecSet<Guid> =
+                self.resources_of(group_id).filter(may_veto).map(|r| r.id).collect();
             if waiting.is_empty() {
                 self.drain_group(group_id, target, effects);
             } else if let Some(group) = self.groups.get_mut(&group_id) {
@@ -121,9 +153,15 @@ impl ClusterState {
         }
     }
 
-    /// Moves one group off its draining node: to `target` if the drain names one, else to the best node. If `target`
-    /// cannot take the group, only a forced drain moves it elsewhere (MS-CMRP 3.1.4.2.126).
-    pub(in crate::state) fn drain_group(&mut self, group_id: Guid, target: Option<NodeId>, effects: &mut Effects) {
+    /// Moves one group off its draining node: to `target` if the drain names one, else to the best
+    /// node. If `target` cannot take the group, only a forced drain moves it elsewhere (MS-CMRP
+    /// 3.1.4.2.126).
+    pub(in crate::state) fn drain_group(
+        &mut self,
+        group_id: Guid,
+        target: Option<NodeId>,
+        effects: &mut Effects,
+    ) {
         let Some(group) = self.groups.get(&group_id) else { return };
         let (from, decision) = (group.owner, placement::choose_node(self, group, MoveKind::Drain));
         let mut reasons = decision.reasons();
@@ -133,9 +171,10 @@ impl ClusterState {
                 reasons.insert(0, "the drain names this node as its target".to_owned());
                 (target, "")
             }
-            Some(_) => {
-                (decision.chosen.filter(|_| self.must_leave_owner(group)), "the target of the drain cannot take it")
-            }
+            Some(_) => (
+                decision.chosen.filter(|_| self.must_leave_owner(group)),
+                "the target of the drain cannot take it",
+            ),
         };
         match chosen.or_else(|| self.fallback_owner_for_drain(group, target)) {
             Some(to) => {
@@ -147,16 +186,24 @@ impl ClusterState {
     }
 
     pub(super) fn is_drained_by_force(&self, id: NodeId) -> bool {
-        self.nodes.get(&id).is_some_and(|node| node.drain == DrainStatus::InProgress && node.is_drain_forced)
+        self.nodes
+            .get(&id)
+            .is_some_and(|node| node.drain == DrainStatus::InProgress && node.is_drain_forced)
     }
 
-    /// Whether a drain moves the group wherever it can: the drain is forced, or the group cannot run here either.
+    /// Whether a drain moves the group wherever it can: the drain is forced, or the group cannot
+    /// run here either.
     fn must_leave_owner(&self, group: &Group) -> bool {
         group.awaits_host || self.is_drained_by_force(group.owner)
     }
 
-    /// Where a group goes that must leave its owner although no node can host it; `None` if it stays.
-    pub(super) fn fallback_owner_for_drain(&self, group: &Group, target: Option<NodeId>) -> Option<NodeId> {
+    /// Where a group goes that must leave its owner although no node can host it; `None` if it
+    /// stays.
+    pub(super) fn fallback_owner_for_drain(
+        &self,
+        group: &Group,
+        target: Option<NodeId>,
+    ) -> Option<NodeId> {
         if !self.must_leave_owner(group) {
             return None;
         }
@@ -168,13 +215,25 @@ impl ClusterState {
         self.log_drain_move_failed(group, &reason, vec![reason.clone()], effects);
     }
 
-    fn log_drain_move_failed(&self, group: Guid, reason: &str, reasons: Vec<String>, effects: &mut Effects) {
+    fn log_drain_move_failed(
+        &self,
+        group: Guid,
+        reason: &str,
+        reasons: Vec<String>,
+        effects: &mut Effects,
+    ) {
         let Some(name) = self.groups.get(&group).map(|group| &group.config.name) else { return };
         effects.log_event::<RCM_DRAIN_MOVE_FAILED>(&[name, reason]).reasons = reasons;
     }
 
     /// Handles a resource's response to the drain check.
-    pub(in crate::state) fn on_drain_check_response(&mut self, id: Guid, round: u64, code: u32, effects: &mut Effects) {
+    pub(in crate::state) fn on_drain_check_response(
+        &mut self,
+        id: Guid,
+        round: u64,
+        code: u32,
+        effects: &mut Effects,
+    ) {
         let Some(resource) = self.resources.get(&id) else { return };
         let (group_id, name) = (resource.group, resource.config.name.clone());
         let Some(group) = self.groups.get_mut(&group_id) else { return };
@@ -186,7 +245,11 @@ impl ClusterState {
         if !matches!(code, win32::ERROR_SUCCESS | win32::ERROR_INVALID_FUNCTION) {
             let owner = group.owner;
             group.drain = None;
-            self.log_drain_blocked(group_id, format!("resource '{name}' vetoes it with {code}"), effects);
+            self.log_drain_blocked(
+                group_id,
+                format!("resource '{name}' vetoes it with {code}"),
+                effects,
+            );
             self.update_drain_status(owner, effects);
         }
         effects.touch(group_id);
@@ -194,8 +257,9 @@ impl ClusterState {
 
     /// Moves the group once every resource that may veto has responded or left the group.
     pub(super) fn finish_drain_check(&mut self, id: Guid, effects: &mut Effects) {
-        let is_still_in_group =
-            |state: &ClusterState, resource: &Guid| state.resources.get(resource).is_some_and(|r| r.group == id);
+        let is_still_in_group = |state: &ClusterState, resource: &Guid| {
+            state.resources.get(resource).is_some_and(|r| r.group == id)
+        };
         let Some(group) = self.groups.get(&id) else { return };
         let Some(check) = &group.drain else { return };
         if check.waiting.iter().any(|resource| is_still_in_group(self, resource)) {
@@ -224,15 +288,27 @@ impl ClusterState {
         if node.drain != DrainStatus::InProgress {
             return;
         }
-        let remaining: Vec<&str> =
-            self.groups.values().filter(|g| g.owner == id).map(|g| g.config.name.as_str()).collect();
-        let is_moving = self.groups.values().any(|g| g.owner == id && (g.moving.is_some() || g.drain.is_some()));
+        let remaining: Vec<&str> = self
+            .groups
+            .values()
+            .filter(|g| g.owner == id)
+            .map(|g| g.config.name.as_str())
+            .collect();
+        let is_moving = self
+            .groups
+            .values()
+            .any(|g| g.owner == id && (g.moving.is_some() || g.drain.is_some()));
         if is_moving {
             return;
         }
         let name = node.config.name.clone();
         let status = if remaining.is_empty() {
-            effects.log_node(Level::Information, Component::Rcm, &name, format!("Node '{name}' is drained."));
+            effects.log_node(
+                Level::Information,
+                Component::Rcm,
+                &name,
+                format!("Node '{name}' is drained."),
+            );
             DrainStatus::Completed
         } else {
             effects.log_event::<EVENT_NODE_DRAIN_FAILED>(&[&name, &remaining.join(", ")]);
@@ -254,7 +330,10 @@ impl ClusterState {
         let name = node.config.name.clone();
         check_not_down(node, "resumed")?;
         if !node.paused {
-            return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_PAUSED, format!("Node '{name}' is not paused.")));
+            return Err(Refusal::new(
+                win32::ERROR_CLUSTER_NODE_NOT_PAUSED,
+                format!("Node '{name}' is not paused."),
+            ));
         }
         self.write_hive(Batch::at(format!("Nodes\\{id}")).delete_value("Paused"), effects);
         let mut drained = Vec::new();
@@ -265,7 +344,8 @@ impl ClusterState {
             drained = std::mem::take(&mut node.drained);
         }
         let text = format!("Node '{name}' is resumed.");
-        effects.log_node(Level::Information, Component::Rcm, &name, text).change = Some(Change::Paused(false));
+        effects.log_node(Level::Information, Component::Rcm, &name, text).change =
+            Some(Change::Paused(false));
         for group in self.groups.select_mut(|g| g.owner == id) {
             group.drain = None;
             effects.touch(group.id);
@@ -275,9 +355,13 @@ impl ClusterState {
             Failback::Immediate => {
                 for group_id in drained {
                     let Some(group) = self.groups.get(&group_id) else { continue };
-                    if group.owner != id && group.moving.is_none() && self.cannot_take_reason(group, id).is_none() {
-                        let reasons =
-                            vec![format!("the drain of '{name}' had moved it away; FailbackGroupsImmediately")];
+                    if group.owner != id
+                        && group.moving.is_none()
+                        && self.cannot_take_reason(group, id).is_none()
+                    {
+                        let reasons = vec![format!(
+                            "the drain of '{name}' had moved it away; FailbackGroupsImmediately"
+                        )];
                         self.begin_move(group_id, id, MoveKind::Failback, reasons, effects);
                     }
                 }
@@ -290,7 +374,8 @@ impl ClusterState {
     }
 }
 
-/// Refuses to pause or resume a node that is down (MS-CMRP 3.1.4.2.70, 3.1.4.2.127). An isolated node still runs groups.
+/// Refuses to pause or resume a node that is down (MS-CMRP 3.1.4.2.70, 3.1.4.2.127). An isolated
+/// node still runs groups.
 fn check_not_down(node: &Node, action: &str) -> Result<(), Refusal> {
     if node.state == NodeState::Up || node.isolated_since.is_some() {
         return Ok(());

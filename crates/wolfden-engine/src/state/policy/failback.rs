@@ -1,11 +1,12 @@
 //! Failback: a group returns to its preferred node when that node is back (reference 2.6).
 //!
-//! It needs AutoFailbackType 1 and a list of preferred owners. Without a window it moves at once; with one, only
-//! between FailbackWindowStart and FailbackWindowEnd, in whole hours of local time, wrapping past midnight when the start
-//! is greater than the end. A manual move suspends it until the next node comes up.
+//! It needs AutoFailbackType 1 and a list of preferred owners. Without a window it moves at once;
+//! with one, only between FailbackWindowStart and FailbackWindowEnd, in whole hours of local time,
+//! wrapping past midnight when the start is greater than the end. A manual move suspends it until
+//! the next node comes up.
 //!
-//! Local time is that of the node that has the group. Each node reports its offset from UTC, and again when daylight saving
-//! time begins or ends, so that all nodes decide alike.
+//! Local time is that of the node that has the group. Each node reports its offset from UTC, and
+//! again when daylight saving time begins or ends, so that all nodes decide alike.
 
 use wolfden_api::{Guid, Level, Millis, NodeId};
 
@@ -16,7 +17,8 @@ const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
 impl ClusterState {
-    /// After a node has come up, ends all failback suspensions and considers every group for failback.
+    /// After a node has come up, ends all failback suspensions and considers every group for
+    /// failback.
     pub(in crate::state) fn fail_back_groups(&mut self, effects: &mut Effects) {
         for group in self.groups.select_mut(|group| group.failback_suspended) {
             group.failback_suspended = false;
@@ -27,12 +29,20 @@ impl ClusterState {
         }
     }
 
-    /// Records a node's offset from UTC. Groups that wait there for their window wait by the new local time.
-    pub(in crate::state) fn set_utc_offset(&mut self, id: NodeId, minutes: i16, effects: &mut Effects) {
+    /// Records a node's offset from UTC. Groups that wait there for their window wait by the new
+    /// local time.
+    pub(in crate::state) fn set_utc_offset(
+        &mut self,
+        id: NodeId,
+        minutes: i16,
+        effects: &mut Effects,
+    ) {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.utc_offset_minutes = minutes;
         let mut waiting = Vec::new();
-        for group in self.groups.select_mut(|group| group.owner == id && group.failback_at.is_some()) {
+        for group in
+            self.groups.select_mut(|group| group.owner == id && group.failback_at.is_some())
+        {
             group.failback_at = None;
             waiting.push(group.id);
         }
@@ -41,10 +51,12 @@ impl ClusterState {
         }
     }
 
-    /// Fails the group back now if its policy allows, or schedules that for the start of its failback window.
+    /// Fails the group back now if its policy allows, or schedules that for the start of its
+    /// failback window.
     pub(in crate::state) fn consider_failback(&mut self, id: Guid, effects: &mut Effects) {
         let Some(group) = self.groups.get(&id) else { return };
-        let is_blocked = group.failback_suspended || group.moving.is_some() || group.config.locked_from_moving;
+        let is_blocked =
+            group.failback_suspended || group.moving.is_some() || group.config.locked_from_moving;
         if !group.config.auto_failback || is_blocked {
             return;
         }
@@ -52,10 +64,14 @@ impl ClusterState {
         let (name, target_name) = (group.config.name.clone(), self.node_name(target));
         let mut reasons = vec![
             "AutoFailbackType is 1".to_owned(),
-            format!("'{target_name}' comes before '{}' in the preferred owners", self.node_name(group.owner)),
+            format!(
+                "'{target_name}' comes before '{}' in the preferred owners",
+                self.node_name(group.owner)
+            ),
         ];
-        let time_of_day =
-            effects.at.time_of_day(self.nodes.get(&group.owner).map_or(0, |node| node.utc_offset_minutes));
+        let time_of_day = effects
+            .at
+            .time_of_day(self.nodes.get(&group.owner).map_or(0, |node| node.utc_offset_minutes));
         let due = match group.config.failback_window {
             None => None,
             Some(window) if is_in_window(window, time_of_day) => {
@@ -71,20 +87,28 @@ impl ClusterState {
                     group.failback_at = Some(at);
                 }
                 reasons.push(format!("the window is {}:00 to {}:00", window.0, window.1));
-                let text = format!("Group '{name}' will go back to '{target_name}' when its failback window opens.");
+                let text = format!(
+                    "Group '{name}' will go back to '{target_name}' when its failback window opens."
+                );
                 effects.log_group(Level::Information, &name, text).reasons = reasons;
             }
         }
     }
 
-    /// FailbackGroupsPerPolicy (MS-CMRP 3.1.4.2.127): moves to a resumed node the groups whose policy fails them back
-    /// there, whatever their windows say, and those of paused nodes.
+    /// FailbackGroupsPerPolicy (MS-CMRP 3.1.4.2.127): moves to a resumed node the groups whose
+    /// policy fails them back there, whatever their windows say, and those of paused nodes.
     pub(super) fn fail_back_to_resumed_node(&mut self, node: NodeId, effects: &mut Effects) {
-        let groups = self.in_placement_order(self.groups.values().filter(|g| g.owner != node).map(|g| g.id));
+        let groups =
+            self.in_placement_order(self.groups.values().filter(|g| g.owner != node).map(|g| g.id));
         for id in groups {
-            let Some(group) = self.groups.get(&id).filter(|g| g.moving.is_none() && !g.deleting) else { continue };
-            let is_locked = group.config.locked_from_moving || self.locked_resource_in(id).is_some();
-            if is_locked || !self.owner_is_up(id) || self.cannot_take_reason(group, node).is_some() {
+            let Some(group) = self.groups.get(&id).filter(|g| g.moving.is_none() && !g.deleting)
+            else {
+                continue;
+            };
+            let is_locked =
+                group.config.locked_from_moving || self.locked_resource_in(id).is_some();
+            if is_locked || !self.owner_is_up(id) || self.cannot_take_reason(group, node).is_some()
+            {
                 continue;
             }
             let fails_back = group.config.auto_failback && !group.failback_suspended;
@@ -103,14 +127,22 @@ impl ClusterState {
     /// The first preferred owner before the present one that can host the group.
     fn more_preferred_owner(&self, group: &Group) -> Option<NodeId> {
         let preferred = &group.config.preferred_owners;
-        let current_rank = preferred.iter().position(|n| *n == group.owner).unwrap_or(preferred.len());
-        preferred[..current_rank].iter().copied().find(|n| self.cannot_take_reason(group, *n).is_none())
+        let current_rank =
+            preferred.iter().position(|n| *n == group.owner).unwrap_or(preferred.len());
+        preferred[..current_rank]
+            .iter()
+            .copied()
+            .find(|n| self.cannot_take_reason(group, *n).is_none())
     }
 }
 
 fn is_in_window((start, end): (u32, u32), time_of_day: Millis) -> bool {
     let hour = Millis(time_of_day.0 / HOUR_MS).to_u32();
-    if start <= end { (start..end.max(start + 1)).contains(&hour) } else { hour >= start || hour < end }
+    if start <= end {
+        (start..end.max(start + 1)).contains(&hour)
+    } else {
+        hour >= start || hour < end
+    }
 }
 
 /// How long it is from `time_of_day` until the hour `hour` next begins.

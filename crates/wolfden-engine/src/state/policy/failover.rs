@@ -1,8 +1,9 @@
 //! Moving a group: manually, by failover, or on loss of its node (reference 2.6, 2.7).
 //!
-//! A move has three steps: the group's resources go offline in reverse dependency order; once none is active, one
-//! update changes the owner; the resources come online there as their persistent states say. There is no fourth step:
-//! what happens to the resources on the new owner is ordinary policy.
+//! A move has three steps: the group's resources go offline in reverse dependency order; once none
+//! is active, one update changes the owner; the resources come online there as their persistent
+//! states say. There is no fourth step: what happens to the resources on the new owner is ordinary
+//! policy.
 
 use clusreg::VecSet;
 use wolfden_api::codes::events::RCM_EVENT_EXITED_QUEUING;
@@ -15,7 +16,9 @@ use super::placement::{self, PlacementDecision};
 use crate::Change;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
-use crate::state::model::cluster_state::{ClusterState, Group, Move, MoveKind, NodeState, Resource, ResourceState};
+use crate::state::model::cluster_state::{
+    ClusterState, Group, Move, MoveKind, NodeState, Resource, ResourceState,
+};
 use crate::state::properties::common;
 use crate::wording::times;
 
@@ -42,7 +45,8 @@ impl MoveKind {
 }
 
 impl ClusterState {
-    /// A resource of the group failed too often: fails the group over, if its budget and the other nodes allow it.
+    /// A resource of the group failed too often: fails the group over, if its budget and the other
+    /// nodes allow it.
     pub(super) fn try_failover(
         &mut self,
         id: Guid,
@@ -51,7 +55,9 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> FailoverResult {
         let nodes = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
-        let Some(group) = self.groups.get_mut(&id) else { return FailoverResult::Refused(Vec::new()) };
+        let Some(group) = self.groups.get_mut(&id) else {
+            return FailoverResult::Refused(Vec::new());
+        };
         if group.moving.is_some() {
             return FailoverResult::Moving;
         }
@@ -66,7 +72,8 @@ impl ClusterState {
         }
         let failover_count = group.failovers.len();
         let budget = format!(
-            "FailoverThreshold is {threshold}, and the group has failed over {} within its FailoverPeriod of {} h",
+            "FailoverThreshold is {threshold}, and the group has failed over {} within its \
+             FailoverPeriod of {} h",
             times(failover_count),
             period.0 / 3_600_000
         );
@@ -104,7 +111,8 @@ impl ClusterState {
         let name = group.config.name.clone();
         let level = if kind == MoveKind::Manual { Level::Information } else { Level::Warning };
         let text = format!(
-            "rcm::RcmGroup::Move: moving group '{name}' to '{to_name}', {}: bringing it offline first.",
+            "rcm::RcmGroup::Move: moving group '{name}' to '{to_name}', {}: bringing it offline \
+             first.",
             kind.name()
         );
         let notice = effects.log_group(level, &name, text);
@@ -112,9 +120,14 @@ impl ClusterState {
         effects.touch(id);
     }
 
-    /// CancelClusterGroupOperation: a move that has not changed the owner is given up, and the group goes back to what its
-    /// persistent states say (reference 2.7). An Offline that is under way for it is cancelled, as far as its library can.
-    pub(in crate::state) fn cancel_move(&mut self, id: Guid, effects: &mut Effects) -> Result<CommandOutput, Refusal> {
+    /// CancelClusterGroupOperation: a move that has not changed the owner is given up, and the
+    /// group goes back to what its persistent states say (reference 2.7). An Offline that is under
+    /// way for it is cancelled, as far as its library can.
+    pub(in crate::state) fn cancel_move(
+        &mut self,
+        id: Guid,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
         let (name, owner) = {
             let group = self.group(id)?;
             (group.config.name.clone(), group.owner)
@@ -125,10 +138,14 @@ impl ClusterState {
         };
         (group.moving, group.source_node) = (None, None);
         self.set_options(Scope::Group(id), None);
-        let text = format!("The move of group '{name}' is cancelled; it stays on '{}'.", self.node_name(owner));
+        let text = format!(
+            "The move of group '{name}' is cancelled; it stays on '{}'.",
+            self.node_name(owner)
+        );
         effects.log_group(Level::Information, &name, text);
-        let is_stopping =
-            |r: &Resource| matches!(r.state, ResourceState::OfflineCallIssued | ResourceState::OfflinePending);
+        let is_stopping = |r: &Resource| {
+            matches!(r.state, ResourceState::OfflineCallIssued | ResourceState::OfflinePending)
+        };
         let mut is_cancelling = false;
         for resource in self.resources.select_mut(|r| r.group == id && is_stopping(r)) {
             resource.cancelled = resource.generation;
@@ -157,7 +174,8 @@ impl ClusterState {
                 group.moving = Some(Move { to: other, kind, is_return });
             }
             reasons.extend(decision.reasons());
-            let text = format!("'{to_name}' can no longer take group '{name}'; another node is chosen.");
+            let text =
+                format!("'{to_name}' can no longer take group '{name}'; another node is chosen.");
             effects.log_group(Level::Warning, &name, text).reasons = reasons;
             self.finish_move(id, effects);
         } else if let Some(fallback) = self.fallback_owner_for_drain(group, Some(to)) {
@@ -183,7 +201,10 @@ impl ClusterState {
         effects: &mut Effects,
     ) {
         let Some(group) = self.groups.get(&id) else { return };
-        assert!(!self.has_active_resource(id), "ownership of group {id} changes while a resource is active");
+        assert!(
+            !self.has_active_resource(id),
+            "ownership of group {id} changes while a resource is active"
+        );
         let from = group.owner;
         let (from_name, to_name) = (self.node_name(from), self.node_name(to));
         let start_delay = group.config.start_delay;
@@ -192,18 +213,22 @@ impl ClusterState {
         group.awaits_host = false;
         group.moving = None;
         group.drain = None;
-        group.start_at = (kind != MoveKind::Manual && start_delay > Millis(0)).then(|| effects.at + start_delay);
-        group.failback_suspended = kind == MoveKind::Manual || (kind != MoveKind::Failback && group.failback_suspended);
+        group.start_at =
+            (kind != MoveKind::Manual && start_delay > Millis(0)).then(|| effects.at + start_delay);
+        group.failback_suspended =
+            kind == MoveKind::Manual || (kind != MoveKind::Failback && group.failback_suspended);
         group.held |= kind == MoveKind::NodeDown && group.config.priority == 0;
         let name = group.config.name.clone();
         let level = if kind == MoveKind::Manual { Level::Information } else { Level::Warning };
         let text = format!(
-            "move of group '{name}' from {from_name}({from}) to {to_name}({to}) of type {} succeeded, failoverCount={}.",
+            "move of group '{name}' from {from_name}({from}) to {to_name}({to}) of type {} \
+             succeeded, failoverCount={}.",
             kind.name(),
             group.failovers.len()
         );
         let notice = effects.log_group(level, &name, text);
-        (notice.reasons, notice.change) = (reasons, Some(Change::Owner { from: from_name, to: to_name }));
+        (notice.reasons, notice.change) =
+            (reasons, Some(Change::Owner { from: from_name, to: to_name }));
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         for resource in resources {
             self.reset_failures(resource, effects);
@@ -213,7 +238,8 @@ impl ClusterState {
         self.cold_start.release(id);
         if kind == MoveKind::Manual {
             // DefaultOwner is the target of the last manual move.
-            let batch = Batch::at(format!("Groups\\{id}")).set_value(common::group::DEFAULT_OWNER, Value::dword(to.0));
+            let batch = Batch::at(format!("Groups\\{id}"))
+                .set_value(common::group::DEFAULT_OWNER, Value::dword(to.0));
             self.write_hive(batch, effects);
         }
         effects.touch(id);
@@ -223,18 +249,27 @@ impl ClusterState {
 
     /// Finds new owners for the groups of a node that is certain to run nothing.
     pub(in crate::state) fn fail_over_groups_of(&mut self, node: NodeId, effects: &mut Effects) {
-        let groups = self.in_placement_order(self.groups.values().filter(|g| g.owner == node).map(|g| g.id));
+        let groups =
+            self.in_placement_order(self.groups.values().filter(|g| g.owner == node).map(|g| g.id));
         for id in groups {
             if self.groups.get(&id).is_some_and(|group| self.is_unmonitored(group)) {
                 continue;
             }
             self.mark_group_lost(id, effects);
-            let Some(group) = self.groups.get(&id).filter(|group| !self.waits_for_a_node(group)) else { continue };
-            let target = group.moving.as_ref().map(|m| m.to).filter(|to| self.cannot_host_reason(group, *to).is_none());
+            let Some(group) = self.groups.get(&id).filter(|group| !self.waits_for_a_node(group))
+            else {
+                continue;
+            };
+            let target = group
+                .moving
+                .as_ref()
+                .map(|m| m.to)
+                .filter(|to| self.cannot_host_reason(group, *to).is_none());
             let decision = match target {
                 Some(to) => {
                     let verdict = "it was on its way there".to_owned();
-                    let candidate = placement::Candidate { node: to, name: self.node_name(to), verdict };
+                    let candidate =
+                        placement::Candidate { node: to, name: self.node_name(to), verdict };
                     PlacementDecision { chosen: Some(to), candidates: vec![candidate] }
                 }
                 None => placement::choose_node(self, group, MoveKind::NodeDown),
@@ -244,7 +279,13 @@ impl ClusterState {
                 continue;
             }
             match placement::choose_fallback_owner(self, group, MoveKind::NodeDown, None) {
-                Some(to) => self.assign_fallback_owner(id, to, MoveKind::NodeDown, decision.reasons(), effects),
+                Some(to) => self.assign_fallback_owner(
+                    id,
+                    to,
+                    MoveKind::NodeDown,
+                    decision.reasons(),
+                    effects,
+                ),
                 None => {
                     let name = group.config.name.clone();
                     if let Some(group) = self.groups.get_mut(&id) {
@@ -262,11 +303,13 @@ impl ClusterState {
         self.waits_for_owner(group) || self.cold_start.waiting.contains(&group.id)
     }
 
-    /// Finds owners for the groups that are still on fenced nodes or on nodes that cannot run them, as after another node
-    /// has come up.
+    /// Finds owners for the groups that are still on fenced nodes or on nodes that cannot run them,
+    /// as after another node has come up.
     pub(in crate::state) fn place_orphans(&mut self, effects: &mut Effects) {
-        let is_fenced = |n: &NodeId| self.nodes.get(n).is_none_or(|n| n.state != NodeState::Up && n.fenced);
-        let fenced_nodes: VecSet<NodeId> = self.groups.values().map(|g| g.owner).filter(is_fenced).collect();
+        let is_fenced =
+            |n: &NodeId| self.nodes.get(n).is_none_or(|n| n.state != NodeState::Up && n.fenced);
+        let fenced_nodes: VecSet<NodeId> =
+            self.groups.values().map(|g| g.owner).filter(is_fenced).collect();
         for node in fenced_nodes {
             self.fail_over_groups_of(node, effects);
         }
@@ -280,7 +323,8 @@ impl ClusterState {
             self.mark_resource_lost(id, effects);
         }
         assert!(
-            self.resources_of(group).all(|r| !r.state.is_active() || r.state == ResourceState::Offline),
+            self.resources_of(group)
+                .all(|r| !r.state.is_active() || r.state == ResourceState::Offline),
             "a lost resource is not active"
         );
         effects.touch(group);

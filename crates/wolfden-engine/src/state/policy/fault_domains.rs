@@ -1,12 +1,16 @@
 //! Fault domains: which nodes fail together, and which are far apart (reference 02.6, 07.2).
 //!
-//! `FaultDomainId` of a node names its site, then its location within the site: `Oslo`, `Oslo/Rack 2`,
-//! `Oslo/Rack 2/Chassis 1`. A node without one is its own domain. Three things follow:
+//! `FaultDomainId` of a node names its site, then its location within the site: `Oslo`,
+//! `Oslo/Rack 2`, `Oslo/Rack 2/Chassis 1`. A node without one is its own domain. Three things
+//! follow:
 //!
-//! 1. A node detects the failure of another by the SameSubnet properties; by the CrossSubnet ones if they share no
-//!    network, and by the CrossSite ones if they are at different sites (`nodes::heartbeat_settings`).
-//! 2. Placement tries the group's `PreferredSite`, then its current site, then the cluster's preferred site.
-//! 3. If only nodes vote and their number is even, one outside the cluster's preferred site gives up its vote.
+//! 1. A node detects the failure of another by the SameSubnet properties; by the CrossSubnet ones
+//!    if they share no network, and by the CrossSite ones if they are at different sites
+//!    (`nodes::heartbeat_settings`).
+//! 2. Placement tries the group's `PreferredSite`, then its current site, then the cluster's
+//!    preferred site.
+//! 3. If only nodes vote and their number is even, one outside the cluster's preferred site gives
+//!    up its vote.
 
 use clusreg::{Hive, VecMap, VecSet};
 use wolfden_api::{Guid, NodeId, names};
@@ -39,18 +43,26 @@ pub fn parse_fault_domain(text: &str) -> Vec<String> {
     if text.trim_matches(['{', '}']).parse::<Guid>().is_ok() {
         return Vec::new();
     }
-    text.split('/').map(str::trim).filter(|part| !part.is_empty()).take(LEVELS.len()).map(str::to_owned).collect()
+    text.split('/')
+        .map(str::trim)
+        .filter(|part| !part.is_empty())
+        .take(LEVELS.len())
+        .map(str::to_owned)
+        .collect()
 }
 
 fn sites(hive: &Hive) -> VecSet<String> {
     let nodes = hive.key("Nodes").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
-    let site = |key: clusreg::Key<'_>| read_fault_domain(hive, &key.path()).first().map(|site| names::fold(site));
+    let site = |key: clusreg::Key<'_>| {
+        read_fault_domain(hive, &key.path()).first().map(|site| names::fold(site))
+    };
     nodes.filter_map(site).collect()
 }
 
 /// Whether some two nodes have no network in common. Nodes without interfaces are ignored.
 fn has_disjoint_subnets(hive: &Hive) -> bool {
-    let interfaces = hive.key("NetworkInterfaces").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
+    let interfaces =
+        hive.key("NetworkInterfaces").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
     let mut networks: VecMap<String, VecSet<String>> = VecMap::new();
     for key in interfaces {
         let text = |name: &str| hive.sz(&key.path(), name);
@@ -70,15 +82,19 @@ impl ClusterState {
     #[must_use]
     pub fn fault_domain(&self, node: NodeId) -> Vec<String> {
         let parts = self.nodes.get(&node).map(|node| &node.config.domain);
-        let part = |index: usize| parts.and_then(|parts| parts.get(index)).map_or("", String::as_str);
+        let part =
+            |index: usize| parts.and_then(|parts| parts.get(index)).map_or("", String::as_str);
         LEVELS.iter().enumerate().map(|(index, level)| format!("{level}:{}", part(index))).collect()
     }
 
     /// Whether two nodes are in the same fault domain.
     pub(super) fn in_same_fault_domain(&self, a: NodeId, b: NodeId) -> bool {
-        let domain = |id: NodeId| self.nodes.get(&id).map(|node| &node.config.domain).filter(|d| !d.is_empty());
-        let is_same =
-            |a: &Vec<String>, b: &Vec<String>| a.len() == b.len() && a.iter().zip(b).all(|(a, b)| names::same(a, b));
+        let domain = |id: NodeId| {
+            self.nodes.get(&id).map(|node| &node.config.domain).filter(|d| !d.is_empty())
+        };
+        let is_same = |a: &Vec<String>, b: &Vec<String>| {
+            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| names::same(a, b))
+        };
         a == b || domain(a).zip(domain(b)).is_some_and(|(a, b)| is_same(a, b))
     }
 
@@ -92,8 +108,8 @@ impl ClusterState {
         self.site(a).zip(self.site(b)).is_some_and(|(a, b)| !names::same(a, b))
     }
 
-    /// Ranks a node's site for a group, best first: the group's preferred site, its current site, the cluster's
-    /// preferred site, any other.
+    /// Ranks a node's site for a group, best first: the group's preferred site, its current site,
+    /// the cluster's preferred site, any other.
     pub(super) fn site_rank(&self, group: &Group, node: NodeId) -> u8 {
         let Some(site) = self.site(node) else { return 3 };
         let is_site = |other: &str| names::same(other, site);
@@ -105,26 +121,32 @@ impl ClusterState {
         }
     }
 
-    /// The nodes that a group prefers at a cold start: its first preferred owner, else those of its preferred site,
-    /// else those of the cluster's. Empty if it has no preference.
+    /// The nodes that a group prefers at a cold start: its first preferred owner, else those of its
+    /// preferred site, else those of the cluster's. Empty if it has no preference.
     pub(in crate::state) fn cold_start_nodes(&self, group: &Group) -> Vec<NodeId> {
         let nodes_at = |wanted: &str| -> Vec<NodeId> {
-            let is_at_site = |id: &NodeId| self.site(*id).is_some_and(|site| names::same(site, wanted));
+            let is_at_site =
+                |id: &NodeId| self.site(*id).is_some_and(|site| names::same(site, wanted));
             self.nodes.keys().copied().filter(is_at_site).collect()
         };
         if let Some(first) = group.config.preferred_owners.first() {
             return vec![*first];
         }
-        let group_site_nodes =
-            group.config.preferred_site.iter().map(|site| nodes_at(site)).find(|nodes| !nodes.is_empty());
+        let group_site_nodes = group
+            .config
+            .preferred_site
+            .iter()
+            .map(|site| nodes_at(site))
+            .find(|nodes| !nodes.is_empty());
         group_site_nodes.unwrap_or_else(|| nodes_at(&self.config.preferred_site))
     }
 
     /// The node that gives up its vote where the number of votes is even.
     pub(in crate::state) fn lower_priority_node(&self) -> Option<NodeId> {
         let named = self.config.lower_priority.filter(|id| self.nodes.contains_key(id));
-        let is_elsewhere =
-            |id: &NodeId| self.site(*id).is_some_and(|site| !names::same(site, &self.config.preferred_site));
+        let is_elsewhere = |id: &NodeId| {
+            self.site(*id).is_some_and(|site| !names::same(site, &self.config.preferred_site))
+        };
         let preferred = !self.config.preferred_site.is_empty();
         named.or_else(|| self.up_nodes().into_iter().find(|id| preferred && is_elsewhere(id)))
     }

@@ -1,15 +1,17 @@
 //! Groups that wait for groups, and for sets of groups (reference 03.6).
 //!
-//! A group does not start until its providers are available: a group must be online, a group set started. A set is
-//! started `StartupDelay` seconds after `StartupCount` of its groups (by default all) have begun to start or, with
-//! `StartupSetting` 2, are online. If `ReadySetting`, `ReadyCount` or `ReadyDelay` is set, the set must also be ready,
-//! defined likewise. Groups inherit their set's dependencies, and groups of other sets depend on a set with `IsGlobal`.
+//! A group does not start until its providers are available: a group must be online, a group set
+//! started. A set is started `StartupDelay` seconds after `StartupCount` of its groups (by default
+//! all) have begun to start or, with `StartupSetting` 2, are online. If `ReadySetting`,
+//! `ReadyCount` or `ReadyDelay` is set, the set must also be ready, defined likewise. Groups
+//! inherit their set's dependencies, and groups of other sets depend on a set with `IsGlobal`.
 //!
-//! Only the start is delayed: a running group keeps running if its providers stop. After GroupDependencyTimeout it
-//! starts regardless. Application readiness and heartbeats are not known here, so settings 3 and 4 count as Online.
+//! Only the start is delayed: a running group keeps running if its providers stop. After
+//! GroupDependencyTimeout it starts regardless. Application readiness and heartbeats are not known
+//! here, so settings 3 and 4 count as Online.
 //!
-//! Dependencies and sets are stored in the registry as clusapi writes them: `ProviderGroups` in the key of a group or a
-//! set, and `Groups` in that of a set, lists of ids below `GroupSets`.
+//! Dependencies and sets are stored in the registry as clusapi writes them: `ProviderGroups` in the
+//! key of a group or a set, and `Groups` in that of a set, lists of ids below `GroupSets`.
 
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Millis, Time};
@@ -91,18 +93,26 @@ impl ClusterState {
         }
     }
 
-    /// For each waiting group, when its providers become available or GroupDependencyTimeout expires.
+    /// For each waiting group, when its providers become available or GroupDependencyTimeout
+    /// expires.
     pub(in crate::state) fn group_order_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
-        let waiting = self.groups_with_possible_providers().filter(|group| self.has_waiting_resource(group.id));
+        let waiting = self
+            .groups_with_possible_providers()
+            .filter(|group| self.has_waiting_resource(group.id));
         waiting.filter_map(|group| {
             let availability = self.providers_availability(group)?;
             let timeout_at = self.waiting_since(group.id)? + self.config.group_dependency_timeout;
-            let at = if let Availability::Since(at) = availability { at.min(timeout_at) } else { timeout_at };
+            let at = if let Availability::Since(at) = availability {
+                at.min(timeout_at)
+            } else {
+                timeout_at
+            };
             Some(at).filter(|at| *at > self.at)
         })
     }
 
-    /// Touches the groups that wait for providers, after time has passed or the group `changed` has changed.
+    /// Touches the groups that wait for providers, after time has passed or the group `changed` has
+    /// changed.
     pub(in crate::state) fn touch_dependents(&self, changed: Option<Guid>, effects: &mut Effects) {
         for group in self.groups_with_possible_providers() {
             if Some(group.id) != changed && self.has_waiting_resource(group.id) {
@@ -113,11 +123,12 @@ impl ClusterState {
 
     /// What a group waits for, by name; empty when it waits for nothing.
     pub(super) fn awaited_providers(&self, group: &Group) -> Vec<String> {
-        let is_awaited =
-            |id: &Guid| !matches!(self.provider_availability(*id), Availability::Since(at) if at <= self.at);
+        let is_awaited = |id: &Guid| !matches!(self.provider_availability(*id), Availability::Since(at) if at <= self.at);
         let name = |id: Guid| match self.groups.get(&id) {
             Some(group) => format!("group '{}'", group.config.name),
-            None => format!("group set '{}'", self.hive.sz(&set_key(id), "Name").unwrap_or_default()),
+            None => {
+                format!("group set '{}'", self.hive.sz(&set_key(id), "Name").unwrap_or_default())
+            }
         };
         self.providers_of(group).into_iter().filter(is_awaited).map(name).collect()
     }
@@ -125,7 +136,11 @@ impl ClusterState {
     /// The groups that can have providers. Most clusters have none.
     fn groups_with_possible_providers(&self) -> impl Iterator<Item = &Group> {
         let has_sets = self.hive.has_key(SETS);
-        let direct = self.dependent_groups.iter().take_while(move |_| !has_sets).filter_map(|id| self.groups.get(id));
+        let direct = self
+            .dependent_groups
+            .iter()
+            .take_while(move |_| !has_sets)
+            .filter_map(|id| self.groups.get(id));
         self.groups.values().take_while(move |_| has_sets).chain(direct)
     }
 
@@ -138,10 +153,12 @@ impl ClusterState {
         self.providers_of(group).into_iter().map(|id| self.provider_availability(id)).max()
     }
 
-    /// The existing groups and sets that a group depends on, directly or through the sets that it belongs to.
+    /// The existing groups and sets that a group depends on, directly or through the sets that it
+    /// belongs to.
     fn providers_of(&self, group: &Group) -> Vec<Guid> {
         let mut providers = group.config.providers.clone();
-        for set in self.hive.key(SETS).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>()) {
+        for set in self.hive.key(SETS).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>())
+        {
             if read_id_list(self, &set.path(), "Groups").contains(&group.id) {
                 providers.extend(read_id_list(self, &set.path(), PROVIDERS));
                 if !self.is_global(&set.path()) {
@@ -149,18 +166,28 @@ impl ClusterState {
                 }
             }
         }
-        providers
-            .retain(|id| *id != group.id && (self.groups.contains_key(id) || self.hive.key(&set_key(*id)).is_some()));
+        providers.retain(|id| {
+            *id != group.id
+                && (self.groups.contains_key(id) || self.hive.key(&set_key(*id)).is_some())
+        });
         providers
     }
 
     pub(in crate::state) fn is_global(&self, set: &str) -> bool {
-        properties::dword(self.config.windows, self.hive.values(set), Kind::GroupSet, common::groupset::IS_GLOBAL) == 1
+        properties::dword(
+            self.config.windows,
+            self.hive.values(set),
+            Kind::GroupSet,
+            common::groupset::IS_GLOBAL,
+        ) == 1
     }
 
     fn global_sets(&self) -> Vec<Guid> {
-        let sets = self.hive.key(SETS).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
-        sets.filter(|set| self.is_global(&set.path())).filter_map(|set| set.name().parse().ok()).collect()
+        let sets =
+            self.hive.key(SETS).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
+        sets.filter(|set| self.is_global(&set.path()))
+            .filter_map(|set| set.name().parse().ok())
+            .collect()
     }
 
     fn provider_availability(&self, id: Guid) -> Availability {
@@ -168,19 +195,30 @@ impl ClusterState {
             return self.online_since(id);
         }
         let key = set_key(id);
-        let has_ready_condition =
-            [READY.setting, READY.count, READY.delay].iter().any(|name| self.hive.value(&key, name).is_some());
-        let ready =
-            if has_ready_condition { self.set_availability(&key, &READY) } else { Availability::Since(Time(0)) };
+        let has_ready_condition = [READY.setting, READY.count, READY.delay]
+            .iter()
+            .any(|name| self.hive.value(&key, name).is_some());
+        let ready = if has_ready_condition {
+            self.set_availability(&key, &READY)
+        } else {
+            Availability::Since(Time(0))
+        };
         self.set_availability(&key, &STARTUP).max(ready)
     }
 
     fn set_availability(&self, key: &str, condition: &SetCondition) -> Availability {
-        let number = |name: &str| properties::dword(self.config.windows, self.hive.values(key), Kind::GroupSet, name);
-        let since = |group| {
-            if number(condition.setting) == DELAY { self.starting_since(group) } else { self.online_since(group) }
+        let number = |name: &str| {
+            properties::dword(self.config.windows, self.hive.values(key), Kind::GroupSet, name)
         };
-        let mut availability: Vec<Availability> = read_id_list(self, key, "Groups").into_iter().map(since).collect();
+        let since = |group| {
+            if number(condition.setting) == DELAY {
+                self.starting_since(group)
+            } else {
+                self.online_since(group)
+            }
+        };
+        let mut availability: Vec<Availability> =
+            read_id_list(self, key, "Groups").into_iter().map(since).collect();
         availability.sort_unstable();
         let required = match number(condition.count) {
             ALL => availability.len(),
@@ -200,7 +238,8 @@ impl ClusterState {
     pub fn group_set_status(&self, set: Guid) -> u32 {
         let groups = read_id_list(self, &set_key(set), "Groups");
         let all = |availability_of: &dyn Fn(Guid) -> Availability| {
-            !groups.is_empty() && groups.iter().all(|g| availability_of(*g) != Availability::Unavailable)
+            !groups.is_empty()
+                && groups.iter().all(|g| availability_of(*g) != Availability::Unavailable)
         };
         match () {
             () if all(&|group| self.online_since(group)) => GROUPS_ONLINE,
@@ -215,15 +254,25 @@ impl ClusterState {
             return self.online_since(group);
         }
         let recorded = self.groups.get(&group).and_then(|group| group.starting_since);
-        Availability::Since(recorded.or_else(|| self.resources_of(group).map(|r| r.since).min()).unwrap_or(Time(0)))
+        Availability::Since(
+            recorded.or_else(|| self.resources_of(group).map(|r| r.since).min()).unwrap_or(Time(0)),
+        )
     }
 
-    /// Since when every top-level resource of a group is online. A group without resources is always available.
+    /// Since when every top-level resource of a group is online. A group without resources is
+    /// always available.
     fn online_since(&self, group: Guid) -> Availability {
         let since = |state, at| {
-            if state == ResourceState::Online { Availability::Since(at) } else { Availability::Unavailable }
+            if state == ResourceState::Online {
+                Availability::Since(at)
+            } else {
+                Availability::Unavailable
+            }
         };
-        self.top_level_resources(group).map(|r| since(r.state, r.since)).max().unwrap_or(Availability::Since(Time(0)))
+        self.top_level_resources(group)
+            .map(|r| since(r.state, r.since))
+            .max()
+            .unwrap_or(Availability::Since(Time(0)))
     }
 }
 

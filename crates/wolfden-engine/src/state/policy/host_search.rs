@@ -1,11 +1,14 @@
-//! Groups whose owner cannot run them (reference 2.6; MS-CMRP 3.1.4.2.24, 3.1.4.2.25, 3.1.4.2.27, 3.1.4.2.125).
+//! Groups whose owner cannot run them (reference 2.6; MS-CMRP 3.1.4.2.24, 3.1.4.2.25, 3.1.4.2.27,
+//! 3.1.4.2.125).
 //!
-//! 1. A resource never comes online on a node that is not its possible owner or lacks its library. It stays offline
-//!    there, which is no failure.
-//! 2. A group that has to leave a node, because that is lost or drained by force, does so even if no other node can host
-//!    it. It gets a *fallback owner*, where all of it stays offline unless an administrator starts it.
-//! 3. Such a group moves as soon as a node can host it. So does one with a wanted resource that rule 1 keeps offline,
-//!    and one that enforced anti-affinity keeps offline. These moves are not failovers, and cost no budget.
+//! 1. A resource never comes online on a node that is not its possible owner or lacks its library.
+//!    It stays offline there, which is no failure.
+//! 2. A group that has to leave a node, because that is lost or drained by force, does so even if
+//!    no other node can host it. It gets a *fallback owner*, where all of it stays offline unless
+//!    an administrator starts it.
+//! 3. Such a group moves as soon as a node can host it. So does one with a wanted resource that
+//!    rule 1 keeps offline, and one that enforced anti-affinity keeps offline. These moves are not
+//!    failovers, and cost no budget.
 
 use wolfden_api::{Guid, Level, NodeId};
 
@@ -21,7 +24,8 @@ impl Resource {
         self.config.possible_owners.as_ref().is_none_or(|list| list.contains(&node))
     }
 
-    /// Whether it may come online on the node: a possible owner that is not known to lack its library.
+    /// Whether it may come online on the node: a possible owner that is not known to lack its
+    /// library.
     #[must_use]
     pub fn can_run_on(&self, node: NodeId) -> bool {
         self.has_possible_owner(node) && !self.library_errors.contains_key(&node)
@@ -47,12 +51,14 @@ impl ClusterState {
         let Some(group) = self.groups.get_mut(&id) else { return };
         group.awaits_host = true;
         let name = &group.config.name;
-        let text = format!("No node can host group '{name}'; it stays offline on '{to_name}' until one can.");
+        let text = format!(
+            "No node can host group '{name}'; it stays offline on '{to_name}' until one can."
+        );
         effects.log_group(Level::Error, name, text);
     }
 
-    /// Starts to move a group that its owner cannot run, if another node can. Ends the wait of a group whose fallback
-    /// owner has become able to host it.
+    /// Starts to move a group that its owner cannot run, if another node can. Ends the wait of a
+    /// group whose fallback owner has become able to host it.
     pub(super) fn search_host(&mut self, id: Guid, effects: &mut Effects) {
         let has_found_host = |group: &Group| {
             group.awaits_host
@@ -64,11 +70,15 @@ impl ClusterState {
         {
             group.awaits_host = false;
         }
-        let Some(group) = self.groups.get(&id).filter(|group| self.needs_another_host(group)) else { return };
+        let Some(group) = self.groups.get(&id).filter(|group| self.needs_another_host(group))
+        else {
+            return;
+        };
         let decision = placement::choose_node(self, group, MoveKind::Drain);
         let Some(to) = decision.chosen else { return };
         let owner = self.node_name(group.owner);
-        let obstacle = self.cannot_take_reason(group, group.owner).map(|reason| format!("{owner}: {reason}"));
+        let obstacle =
+            self.cannot_take_reason(group, group.owner).map(|reason| format!("{owner}: {reason}"));
         let reasons = obstacle.into_iter().chain(decision.reasons()).collect();
         self.begin_move(id, to, MoveKind::Drain, reasons, effects);
     }
@@ -90,16 +100,26 @@ impl ClusterState {
                 && wanted().next().is_some()
                 && self.enforced_anti_affinity_conflict(group, group.owner).is_some()
         };
-        !group.config.locked_from_moving && self.may_start(group) && (has_barred_resource() || has_conflict())
+        !group.config.locked_from_moving
+            && self.may_start(group)
+            && (has_barred_resource() || has_conflict())
     }
 
-    /// Has the groups on fallback owners reconciled. Cheap enough to follow every change of the configuration.
+    /// Has the groups on fallback owners reconciled. Cheap enough to follow every change of the
+    /// configuration.
     pub(in crate::state) fn touch_groups_awaiting_host(&self, effects: &mut Effects) {
-        self.groups.values().filter(|group| group.awaits_host).for_each(|group| effects.touch(group.id));
+        self.groups
+            .values()
+            .filter(|group| group.awaits_host)
+            .for_each(|group| effects.touch(group.id));
     }
 
-    /// Has every group reconciled that its owner cannot run, after another node has become available.
+    /// Has every group reconciled that its owner cannot run, after another node has become
+    /// available.
     pub(super) fn touch_groups_needing_another_host(&self, effects: &mut Effects) {
-        self.groups.values().filter(|group| self.needs_another_host(group)).for_each(|group| effects.touch(group.id));
+        self.groups
+            .values()
+            .filter(|group| self.needs_another_host(group))
+            .for_each(|group| effects.touch(group.id));
     }
 }

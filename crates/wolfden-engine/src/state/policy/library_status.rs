@@ -1,5 +1,6 @@
-//! What libraries tell the cluster without changing a state (reference 01.6): details of a resource, which clients read
-//! as common properties, and notifications of a type, which go to notification ports.
+//! What libraries tell the cluster without changing a state (reference 01.6): details of a
+//! resource, which clients read as common properties, and notifications of a type, which go to
+//! notification ports.
 
 use std::sync::Arc;
 
@@ -10,8 +11,8 @@ use crate::state::command::CommandOutput;
 use crate::state::model::cluster_state::{ClusterState, TypeNotification};
 
 impl ClusterState {
-    /// Records what the library on the owner node tells. The instances on other nodes repeat theirs when they are
-    /// brought online.
+    /// Records what the library on the owner node tells. The instances on other nodes repeat theirs
+    /// when they are brought online.
     pub(in crate::state) fn set_status_details(
         &mut self,
         id: Guid,
@@ -21,14 +22,17 @@ impl ClusterState {
         if self.group(self.resource(id)?.group)?.owner == proposer
             && let Some(resource) = self.resources.get_mut(&id)
         {
-            resource.details = (*details != StatusDetails::default()).then(|| Arc::new(details.clone()));
+            resource.details =
+                (*details != StatusDetails::default()).then(|| Arc::new(details.clone()));
         }
         Ok(CommandOutput::Done)
     }
 
-    /// Forgets the details of a group's resources, because the instances that told them are no longer the owner's.
+    /// Forgets the details of a group's resources, because the instances that told them are no
+    /// longer the owner's.
     pub(super) fn clear_status_details(&mut self, group: Guid) {
-        let described: Vec<Guid> = self.resources_of(group).filter(|r| r.details.is_some()).map(|r| r.id).collect();
+        let described: Vec<Guid> =
+            self.resources_of(group).filter(|r| r.details.is_some()).map(|r| r.id).collect();
         for id in described {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.details = None;
@@ -44,7 +48,8 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let type_name = self.find_type(type_name)?.config.name.clone();
         let number = self.type_notification.as_ref().map_or(1, |last| last.number + 1);
-        self.type_notification = Some(Arc::new(TypeNotification { number, type_name, payload: payload.to_vec() }));
+        self.type_notification =
+            Some(Arc::new(TypeNotification { number, type_name, payload: payload.to_vec() }));
         Ok(CommandOutput::Done)
     }
 }

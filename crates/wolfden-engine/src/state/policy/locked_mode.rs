@@ -1,17 +1,21 @@
 //! Locked resources (SetResourceLockedMode, reference 01.6).
 //!
-//! A library locks a resource while its state must not be changed from outside, say during a backup. Client requests
-//! are then refused unless they override the lock (the flag IGNORE_RESOURCE_STATUS, reference 2.7). Policy
-//! actions (restart, failover, node loss) are not blocked.
+//! A library locks a resource while its state must not be changed from outside, say during a
+//! backup. Client requests are then refused unless they override the lock (the flag
+//! IGNORE_RESOURCE_STATUS, reference 2.7). Policy actions (restart, failover, node loss) are not
+//! blocked.
 //!
 //! 1. An online is refused when the resource or a direct or indirect provider it needs is locked.
 //! 2. An offline is refused when the resource or a direct or indirect dependent is locked.
-//! 3. Online, offline and move of a group are refused when any of its resources is locked; a drain skips such a group.
+//! 3. Online, offline and move of a group are refused when any of its resources is locked; a drain
+//!    skips such a group.
 //!
-//! The lock is volatile: it belongs to an instance in a monitor and ends with it, or when the group changes owner.
+//! The lock is volatile: it belongs to an instance in a monitor and ends with it, or when the group
+//! changes owner.
 //!
-//! A group can be locked as well, by its property `LockedFromMoving`. Then it stays on its node: a move is refused in
-//! the same way, and neither a drain nor failback nor a failure takes it elsewhere. Only the loss of its node does.
+//! A group can be locked as well, by its property `LockedFromMoving`. Then it stays on its node: a
+//! move is refused in the same way, and neither a drain nor failback nor a failure takes it
+//! elsewhere. Only the loss of its node does.
 
 use wolfden_api::codes::events::RCM_RESOURCE_ONLINE_BLOCKED_BY_LOCKED_MODE;
 use wolfden_api::codes::win32;
@@ -34,8 +38,10 @@ impl ClusterState {
         let owner = self.group(resource.group)?.owner;
         let name = resource.config.name.clone();
         if owner != proposer {
-            let text =
-                format!("'{name}' belongs to '{}'; only its library on that node can lock it.", self.node_name(owner));
+            let text = format!(
+                "'{name}' belongs to '{}'; only its library on that node can lock it.",
+                self.node_name(owner)
+            );
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text));
         }
         if resource.locked == reason {
@@ -80,36 +86,74 @@ impl ClusterState {
     }
 
     /// Refuses if any resource of the group is locked.
-    pub(in crate::state) fn check_group_locks(&self, group: Guid, effects: &mut Effects) -> Result<(), Refusal> {
+    pub(in crate::state) fn check_group_locks(
+        &self,
+        group: Guid,
+        effects: &mut Effects,
+    ) -> Result<(), Refusal> {
         self.refuse_if_locked(self.locked_resource_in(group), effects)
     }
 
     /// Refuses if the resource or anything that it depends on is locked.
-    pub(in crate::state) fn check_provider_locks(&self, resource: Guid, effects: &mut Effects) -> Result<(), Refusal> {
-        self.refuse_if_locked(self.with_providers(resource).into_iter().find(|r| r.locked.is_some()), effects)
+    pub(in crate::state) fn check_provider_locks(
+        &self,
+        resource: Guid,
+        effects: &mut Effects,
+    ) -> Result<(), Refusal> {
+        self.refuse_if_locked(
+            self.with_providers(resource).into_iter().find(|r| r.locked.is_some()),
+            effects,
+        )
     }
 
     /// Refuses if the resource or anything that depends on it is locked.
-    pub(in crate::state) fn check_dependent_locks(&self, resource: Guid, effects: &mut Effects) -> Result<(), Refusal> {
-        self.refuse_if_locked(self.with_dependents(resource).into_iter().find(|r| r.locked.is_some()), effects)
+    pub(in crate::state) fn check_dependent_locks(
+        &self,
+        resource: Guid,
+        effects: &mut Effects,
+    ) -> Result<(), Refusal> {
+        self.refuse_if_locked(
+            self.with_dependents(resource).into_iter().find(|r| r.locked.is_some()),
+            effects,
+        )
     }
 
     /// Logs event 1071 and refuses, if there is a locked resource.
-    fn refuse_if_locked(&self, locked: Option<&Resource>, effects: &mut Effects) -> Result<(), Refusal> {
+    fn refuse_if_locked(
+        &self,
+        locked: Option<&Resource>,
+        effects: &mut Effects,
+    ) -> Result<(), Refusal> {
         let Some(locked) = locked else { return Ok(()) };
         let name = locked.config.name.clone();
-        let role = self.groups.get(&locked.group).map(|group| group.config.name.clone()).unwrap_or_default();
-        effects.log_event::<RCM_RESOURCE_ONLINE_BLOCKED_BY_LOCKED_MODE>(&[&name, &role, &locked.config.type_name]);
-        let text =
-            format!("Resource '{name}' is locked by its library. Wait until the lock is released, or ignore the lock.");
-        Err(Refusal::new(win32::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS, text).with_fact("Resource", &name))
+        let role = self
+            .groups
+            .get(&locked.group)
+            .map(|group| group.config.name.clone())
+            .unwrap_or_default();
+        effects.log_event::<RCM_RESOURCE_ONLINE_BLOCKED_BY_LOCKED_MODE>(&[
+            &name,
+            &role,
+            &locked.config.type_name,
+        ]);
+        let text = format!(
+            "Resource '{name}' is locked by its library. Wait until the lock is released, or \
+             ignore the lock."
+        );
+        Err(Refusal::new(win32::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS, text)
+            .with_fact("Resource", &name))
     }
 
     fn check_locked_from_moving(&self, group: Guid) -> Result<(), Refusal> {
-        let Some(group) = self.groups.get(&group).filter(|g| g.config.locked_from_moving) else { return Ok(()) };
+        let Some(group) = self.groups.get(&group).filter(|g| g.config.locked_from_moving) else {
+            return Ok(());
+        };
         let name = &group.config.name;
-        let text = format!("Group '{name}' is locked from moving. Set its property LockedFromMoving to 0 first.");
-        Err(Refusal::new(win32::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS, text).with_fact("Group", name))
+        let text = format!(
+            "Group '{name}' is locked from moving. Set its property LockedFromMoving to 0 first."
+        );
+        Err(Refusal::new(win32::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS, text)
+            .with_fact("Group", name))
     }
 
     fn is_owned_by(&self, group: Guid, node: Option<NodeId>) -> bool {
@@ -122,7 +166,8 @@ impl ClusterState {
         self.resources_of(group).find(|r| r.locked.is_some())
     }
 
-    /// Clears the locks of a group's resources, because the instances that set them are no longer the owner's.
+    /// Clears the locks of a group's resources, because the instances that set them are no longer
+    /// the owner's.
     pub(super) fn clear_locks(&mut self, group: Guid) {
         for resource in self.resources.select_mut(|r| r.group == group) {
             resource.locked = None;

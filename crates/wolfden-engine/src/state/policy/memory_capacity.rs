@@ -1,17 +1,20 @@
 //! Memory: node capacity, group demand and shortages (reference 02.7, Preemption).
 //!
-//! It counts only where it is declared: private property `Memory` of a node, and `StartMemory` of a resource, as on a
-//! virtual machine, both in MB. `RootMemoryReserved` of each node is unavailable to groups. Then:
+//! It counts only where it is declared: private property `Memory` of a node, and `StartMemory` of a
+//! resource, as on a virtual machine, both in MB. `RootMemoryReserved` of each node is unavailable
+//! to groups. Then:
 //!
 //! 1. A group goes to a node that has room for it.
-//! 2. If there is none, it preempts lower-priority groups: they go offline (event 1251) and come back when there is
-//!    room. MinimumPreemptorPriority sets which groups may preempt, MinimumNeverPreemptPriority which are exempt.
+//! 2. If there is none, it preempts lower-priority groups: they go offline (event 1251) and come
+//!    back when there is room. MinimumPreemptorPriority sets which groups may preempt,
+//!    MinimumNeverPreemptPriority which are exempt.
 //! 3. A group that finds no room waits for it.
-//! 4. The balancer (AutoBalancerMode) looks at a node that comes up, and at all nodes every half hour: where more than
-//!    80 % is in use (AutoBalancerLevel 2: 70 %, 3: 60 %), groups move to the emptiest node, the smallest first.
+//! 4. The balancer (AutoBalancerMode) looks at a node that comes up, and at all nodes every half
+//!    hour: where more than 80 % is in use (AutoBalancerLevel 2: 70 %, 3: 60 %), groups move to the
+//!    emptiest node, the smallest first.
 //!
-//! PlacementOptions of the cluster: 2 counts groups that are offline, 4 counts nothing. Of a group: 1 exempts it from
-//! balancing.
+//! PlacementOptions of the cluster: 2 counts groups that are offline, 4 counts nothing. Of a group:
+//! 1 exempts it from balancing.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
@@ -54,7 +57,8 @@ pub(in crate::state) enum MemoryFit {
 impl ClusterState {
     /// Whether placement considers memory: some node declares it, and PlacementOptions allows it.
     pub(super) fn is_memory_tracked(&self) -> bool {
-        self.config.placement_options & DONT_USE_MEMORY == 0 && self.nodes.values().any(|n| n.config.memory.is_some())
+        self.config.placement_options & DONT_USE_MEMORY == 0
+            && self.nodes.values().any(|n| n.config.memory.is_some())
     }
 
     fn required_memory(&self, group: &Group) -> u64 {
@@ -67,7 +71,9 @@ impl ClusterState {
         self.groups.values().filter(move |group| {
             let is_on_node = group.effective_owner() == node;
             let is_running = self.has_active_resource(group.id);
-            group.id != except && is_on_node && (is_running || offline_counts || group.moving.is_some())
+            group.id != except
+                && is_on_node
+                && (is_running || offline_counts || group.moving.is_some())
         })
     }
 
@@ -79,21 +85,27 @@ impl ClusterState {
 
     pub(in crate::state) fn memory_fit(&self, group: &Group, node: NodeId) -> MemoryFit {
         let required = if self.is_memory_tracked() { self.required_memory(group) } else { 0 };
-        let Some(total) = self.usable_memory(node).filter(|_| required > 0) else { return MemoryFit::Fits };
-        let used: u64 = self.memory_consumers(node, group.id).map(|g| self.required_memory(g)).sum();
+        let Some(total) = self.usable_memory(node).filter(|_| required > 0) else {
+            return MemoryFit::Fits;
+        };
+        let used: u64 =
+            self.memory_consumers(node, group.id).map(|g| self.required_memory(g)).sum();
         let free = total.saturating_sub(used);
         if required <= free {
             return MemoryFit::Fits;
         }
         let (priority, config) = (group.config.priority, &self.config);
-        let is_preemptible =
-            |g: &&Group| g.config.priority < priority && g.config.priority < config.min_never_preempt_priority;
+        let is_preemptible = |g: &&Group| {
+            g.config.priority < priority && g.config.priority < config.min_never_preempt_priority
+        };
         let mut lower: Vec<&Group> = self
             .memory_consumers(node, group.id)
             .filter(is_preemptible)
             .filter(|g| self.required_memory(g) > 0)
             .collect();
-        lower.sort_by_key(|g| (g.config.priority, std::cmp::Reverse(self.required_memory(g)), &g.config.name));
+        lower.sort_by_key(|g| {
+            (g.config.priority, std::cmp::Reverse(self.required_memory(g)), &g.config.name)
+        });
         let (mut missing, mut victims) = (required - free, Vec::new());
         for victim in lower {
             if missing == 0 {
@@ -115,26 +127,36 @@ impl ClusterState {
             && self.memory_fit(group, group.owner) != MemoryFit::Fits
     }
 
-    /// Preempts lower-priority groups if that lets this group start. Also ends this group's own preemption if possible.
+    /// Preempts lower-priority groups if that lets this group start. Also ends this group's own
+    /// preemption if possible.
     pub(super) fn preempt(&mut self, id: Guid, effects: &mut Effects) {
         // A preemption can outlast the setting that caused it.
         if !self.is_memory_tracked() && self.capacity.preempted.is_empty() {
             return;
         }
         let Some(group) = self.groups.get(&id) else { return };
-        let (name, is_wanted) = (group.config.name.clone(), self.resources_of(id).any(|r| self.is_wanted(r)));
+        let (name, is_wanted) =
+            (group.config.name.clone(), self.resources_of(id).any(|r| self.is_wanted(r)));
         let is_running = self.has_active_resource(id);
         if self.can_end_preemption(group) {
             self.capacity.preempted.remove(&id);
-            effects.log_group(Level::Information, &name, format!("There is room for group '{name}' again."));
+            effects.log_group(
+                Level::Information,
+                &name,
+                format!("There is room for group '{name}' again."),
+            );
         }
         let Some(group) = self.groups.get(&id) else { return };
         if !is_wanted || is_running || !self.may_start(group) {
             return;
         }
-        let MemoryFit::AfterPreempting(victims) = self.memory_fit(group, group.owner) else { return };
+        let MemoryFit::AfterPreempting(victims) = self.memory_fit(group, group.owner) else {
+            return;
+        };
         for victim in victims {
-            let Some(lower) = self.groups.get(&victim).map(|g| g.config.name.clone()) else { continue };
+            let Some(lower) = self.groups.get(&victim).map(|g| g.config.name.clone()) else {
+                continue;
+            };
             if self.capacity.preempted.insert(victim, id).is_none() {
                 effects.log_event::<RCM_GROUP_PREEMPTED>(&[&name, &lower]).reasons =
                     vec!["the node has too little memory for both".to_owned()];
@@ -143,12 +165,14 @@ impl ClusterState {
         }
     }
 
-    /// Whether a preempted group may return: its preemptor is running or no longer waiting, and there is enough memory.
+    /// Whether a preempted group may return: its preemptor is running or no longer waiting, and
+    /// there is enough memory.
     fn can_end_preemption(&self, group: &Group) -> bool {
         let Some(preemptor) = self.capacity.preempted.get(&group.id) else { return false };
         let is_running = self.has_active_resource(*preemptor);
         let is_wanted_here = |preemptor: &Group| {
-            preemptor.owner == group.owner && self.resources_of(preemptor.id).any(|r| self.is_wanted(r))
+            preemptor.owner == group.owner
+                && self.resources_of(preemptor.id).any(|r| self.is_wanted(r))
         };
         let is_waiting_to_start = !is_running
             && self
@@ -158,18 +182,27 @@ impl ClusterState {
         !is_waiting_to_start && self.memory_fit(group, group.owner) == MemoryFit::Fits
     }
 
-    /// Reconsiders stopped groups after capacity was freed: they may now start on their owner or be placed elsewhere.
+    /// Reconsiders stopped groups after capacity was freed: they may now start on their owner or be
+    /// placed elsewhere.
     pub(super) fn retry_waiting_groups(&mut self, effects: &mut Effects) {
-        if !self.config.enforced_anti_affinity && !self.is_memory_tracked() && self.capacity.preempted.is_empty() {
+        if !self.config.enforced_anti_affinity
+            && !self.is_memory_tracked()
+            && self.capacity.preempted.is_empty()
+        {
             return;
         }
         let is_stopped = |group: &&Group| !self.has_active_resource(group.id);
-        let stopped = self.in_placement_order(self.groups.values().filter(is_stopped).map(|group| group.id));
+        let stopped =
+            self.in_placement_order(self.groups.values().filter(is_stopped).map(|group| group.id));
         for id in stopped {
             effects.touch(id);
-            let Some(group) = self.groups.get(&id).filter(|group| self.is_displaced(group)) else { continue };
+            let Some(group) = self.groups.get(&id).filter(|group| self.is_displaced(group)) else {
+                continue;
+            };
             let decision = placement::choose_node(self, group, MoveKind::Drain);
-            if let Some(to) = decision.chosen.filter(|to| self.memory_fit(group, *to) == MemoryFit::Fits) {
+            if let Some(to) =
+                decision.chosen.filter(|to| self.memory_fit(group, *to) == MemoryFit::Fits)
+            {
                 self.capacity.preempted.remove(&id);
                 self.change_owner(id, to, MoveKind::Drain, decision.reasons(), effects);
             }
@@ -178,7 +211,8 @@ impl ClusterState {
 
     /// Whether the group was preempted and still does not fit on its owner.
     fn is_displaced(&self, group: &Group) -> bool {
-        self.capacity.preempted.contains_key(&group.id) && self.memory_fit(group, group.owner) != MemoryFit::Fits
+        self.capacity.preempted.contains_key(&group.id)
+            && self.memory_fit(group, group.owner) != MemoryFit::Fits
     }
 
     // ---- the balancer ----
@@ -194,7 +228,8 @@ impl ClusterState {
 
     /// Schedules the next periodic balancing, if enabled.
     pub(in crate::state) fn schedule_balancing(&mut self, now: Time) {
-        let is_wanted = self.config.balancer_mode >= BALANCE_PERIODICALLY && self.is_memory_tracked();
+        let is_wanted =
+            self.config.balancer_mode >= BALANCE_PERIODICALLY && self.is_memory_tracked();
         self.capacity.balance_at = is_wanted.then(|| now + BALANCE_INTERVAL);
     }
 
@@ -225,10 +260,12 @@ impl ClusterState {
 
     fn memory_load_percent(&self, node: NodeId) -> u64 {
         let Some(total) = self.usable_memory(node).filter(|total| *total > 0) else { return 0 };
-        self.memory_consumers(node, Guid(0)).map(|g| self.required_memory(g)).sum::<u64>() * 100 / total
+        self.memory_consumers(node, Guid(0)).map(|g| self.required_memory(g)).sum::<u64>() * 100
+            / total
     }
 
-    /// The smallest group that can leave a node, and the emptiest node for it, which must not be fuller than this one then.
+    /// The smallest group that can leave a node, and the emptiest node for it, which must not be
+    /// fuller than this one then.
     fn pick_group_to_rebalance(&self, from: NodeId) -> Option<(Guid, NodeId)> {
         let is_movable = |g: &&Group| {
             let is_idle = g.moving.is_none() && g.drain.is_none() && !g.deleting && !g.is_core();
@@ -238,7 +275,8 @@ impl ClusterState {
                 && !g.config.is_not_balanced
                 && self.required_memory(g) > 0
         };
-        let mut groups: Vec<&Group> = self.memory_consumers(from, Guid(0)).filter(is_movable).collect();
+        let mut groups: Vec<&Group> =
+            self.memory_consumers(from, Guid(0)).filter(is_movable).collect();
         groups.sort_by_key(|g| (self.required_memory(g), &g.config.name));
         groups.into_iter().find_map(|group| {
             let constraints = AffinityConstraints::for_group(self, group);
@@ -253,7 +291,8 @@ impl ClusterState {
                     && self.cannot_host_reason(group, *id).is_none()
                     && constraints.anti_affinity_violation(self, *id).is_none()
                     && self.memory_fit(group, *id) == MemoryFit::Fits
-                    && load_after_move(*id).is_some_and(|load| load < self.memory_load_percent(from))
+                    && load_after_move(*id)
+                        .is_some_and(|load| load < self.memory_load_percent(from))
             };
             self.nodes
                 .keys()

@@ -1,4 +1,5 @@
-//! Policy: in which order resources start and stop, what happens when they fail, and where groups are placed.
+//! Policy: in which order resources start and stop, what happens when they fail, and where groups
+//! are placed.
 
 pub(crate) mod affinity;
 pub(crate) mod call_arguments;

@@ -1,11 +1,14 @@
-//! A library that declines Offline (`RESOURCE_STATUS_EX.Flags`, reference 01.4). The resource is still online then.
+//! A library that declines Offline (`RESOURCE_STATUS_EX.Flags`, reference 01.4). The resource is
+//! still online then.
 //!
-//! 1. A busy library is asked again every [`RETRY_DELAY`], for as long as its PendingTimeout; without a limit for a
-//!    move with QUEUE_ENABLED.
-//! 2. After that time, or if the library rejects the destination, the move is given up: the group goes back to its
-//!    persistent state on its node, and no failure is counted. Without a move to give up, the resource fails.
-//! 3. A resource that cannot stay is terminated whatever its library says: one whose provider has stopped, or whose
-//!    group fails over, is preempted, is deleted, or is on a node that stops or is drained by force.
+//! 1. A busy library is asked again every [`RETRY_DELAY`], for as long as its PendingTimeout;
+//!    without a limit for a move with QUEUE_ENABLED.
+//! 2. After that time, or if the library rejects the destination, the move is given up: the group
+//!    goes back to its persistent state on its node, and no failure is counted. Without a move to
+//!    give up, the resource fails.
+//! 3. A resource that cannot stay is terminated whatever its library says: one whose provider has
+//!    stopped, or whose group fails over, is preempted, is deleted, or is on a node that stops or
+//!    is drained by force.
 
 use wolfden_api::call::{Cause, Decline};
 use wolfden_api::{Guid, Level, Millis};
@@ -17,7 +20,8 @@ use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, Resource
 const RETRY_DELAY: Millis = Millis(2_000);
 
 impl ClusterState {
-    /// Handles the answer of a library whose resource is being taken offline. `message` may be empty.
+    /// Handles the answer of a library whose resource is being taken offline. `message` may be
+    /// empty.
     pub(in crate::state) fn on_offline_declined(
         &mut self,
         id: Guid,
@@ -27,36 +31,49 @@ impl ClusterState {
     ) {
         let Some(resource) = self.resources.get(&id) else { return };
         let Some(group) = self.groups.get(&resource.group) else { return };
-        let (name, group_id, is_moving) = (resource.config.name.clone(), group.id, group.moving.is_some());
+        let (name, group_id, is_moving) =
+            (resource.config.name.clone(), group.id, group.moving.is_some());
         let answer = match reason {
             Decline::Busy => format!("'{name}' is busy"),
             Decline::DestinationRejected => format!("'{name}' rejects the destination"),
         };
         let answer = if message.is_empty() { answer } else { format!("{answer}: {message}") };
         if let Some(must_stop) = self.must_stop_reason(resource, group) {
-            effects.log_resource(Level::Warning, &name, format!("'{name}' is terminated.")).reasons =
-                vec![answer, must_stop.to_owned()];
+            effects
+                .log_resource(Level::Warning, &name, format!("'{name}' is terminated."))
+                .reasons = vec![answer, must_stop.to_owned()];
             return self.issue_call(id, ResourceState::Terminating, effects);
         }
         let since = resource.declined_since.unwrap_or(effects.at);
         let limit = resource.spec.as_ref().map_or(Millis(0), |spec| spec.timing.pending_timeout);
-        let is_queued = is_moving && resource.options.as_ref().is_some_and(|options| options.queue_if_busy);
-        let is_final = reason == Decline::DestinationRejected || (effects.at.since(since) >= limit && !is_queued);
+        let is_queued =
+            is_moving && resource.options.as_ref().is_some_and(|options| options.queue_if_busy);
+        let is_final = reason == Decline::DestinationRejected
+            || (effects.at.since(since) >= limit && !is_queued);
         let is_wanted_again = self.is_wanted(resource) && self.may_run(group);
         if is_final && is_moving {
             self.give_up_move(group_id, answer, effects);
         } else if is_final && !is_wanted_again {
-            let cause = Box::new(Cause::PendingTimeout { call: "Offline".to_owned(), limit_ms: limit.to_u32() });
+            let cause = Box::new(Cause::PendingTimeout {
+                call: "Offline".to_owned(),
+                limit_ms: limit.to_u32(),
+            });
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.failing = Some(Cause::Explained { message: answer, event: None, cause });
             }
             return self.issue_call(id, ResourceState::Terminating, effects);
         } else if resource.declined_since.is_none() && !is_wanted_again {
-            let text = format!("'{name}' stays online for now; Offline is called again every {} ms.", RETRY_DELAY.0);
-            effects.log_resource(Level::Warning, &name, text).reasons =
-                vec![answer, format!("PendingTimeout is {} ms: the cluster waits that long", limit.0)];
+            let text = format!(
+                "'{name}' stays online for now; Offline is called again every {} ms.",
+                RETRY_DELAY.0
+            );
+            effects.log_resource(Level::Warning, &name, text).reasons = vec![
+                answer,
+                format!("PendingTimeout is {} ms: the cluster waits that long", limit.0),
+            ];
         }
-        // A resource that is wanted again is Online as soon as its providers are, which wait for it now.
+        // A resource that is wanted again is Online as soon as its providers are, which wait for it
+        // now.
         self.transition(id, ResourceState::WaitingToGoOffline, effects);
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.declined_since = Some(since);
@@ -72,22 +89,28 @@ impl ClusterState {
             () if !resource.config.dependencies.sets().iter().all(|set| is_met(set)) => {
                 "what it depends on has stopped"
             }
-            () if matches!(kind, Some(MoveKind::Failure | MoveKind::NodeDown)) => "its group is failing over",
+            () if matches!(kind, Some(MoveKind::Failure | MoveKind::NodeDown)) => {
+                "its group is failing over"
+            }
             () if self.capacity.preempted.contains_key(&group.id) => "its group is preempted",
             () if group.deleting => "its group is being deleted",
-            () if self.nodes.get(&group.owner).is_none_or(|node| node.leaving) => "its node is stopping",
+            () if self.nodes.get(&group.owner).is_none_or(|node| node.leaving) => {
+                "its node is stopping"
+            }
             () if self.is_drained_by_force(group.owner) => "its node is drained by force",
             () => return None,
         })
     }
 
-    /// Unlike a cancellation this interrupts no Offline: the other resources stop, and then start again.
+    /// Unlike a cancellation this interrupts no Offline: the other resources stop, and then start
+    /// again.
     fn give_up_move(&mut self, id: Guid, reason: String, effects: &mut Effects) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         let Some(moving) = group.moving.take() else { return };
         let (name, owner) = (group.config.name.clone(), group.owner);
         let (from, to) = (self.node_name(owner), self.node_name(moving.to));
-        let text = format!("The move of group '{name}' to '{to}' was abandoned; it stays on '{from}'.");
+        let text =
+            format!("The move of group '{name}' to '{to}' was abandoned; it stays on '{from}'.");
         effects.log_group(Level::Warning, &name, text).reasons = vec![reason.clone()];
         if moving.kind == MoveKind::Drain {
             self.log_drain_blocked(id, reason, effects);

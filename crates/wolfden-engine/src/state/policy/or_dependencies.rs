@@ -1,12 +1,13 @@
 //! What a group can do without, because a dependency with OR has another provider (reference 03.2).
 //!
-//! The usual case is a network name with one address in each subnet. No node can run all of the addresses, and yet
-//! every node can host the group:
+//! The usual case is a network name with one address in each subnet. No node can run all of the
+//! addresses, and yet every node can host the group:
 //!
-//! 1. A resource that cannot run on a node keeps its group away only if a top-level resource could not come online
-//!    there without it.
+//! 1. A resource that cannot run on a node keeps its group away only if a top-level resource could
+//!    not come online there without it.
 //! 2. Otherwise it stays offline on that node, and that is no failure.
-//! 3. A resource that stays failed makes its group fail over only when no provider is left to take its place.
+//! 3. A resource that stays failed makes its group fail over only when no provider is left to take
+//!    its place.
 
 use clusreg::VecSet;
 use wolfden_api::codes::win32;
@@ -22,73 +23,100 @@ impl ClusterState {
     }
 
     /// The resources that keep a group away from a node (rule 1).
-    pub(super) fn blocking_resources(&self, group: Guid, node: NodeId) -> impl Iterator<Item = &Resource> {
+    pub(super) fn blocking_resources(
+        &self,
+        group: Guid,
+        node: NodeId,
+    ) -> impl Iterator<Item = &Resource> {
         let blocking = self.indispensable(group, self.unable_to_run(group, node));
         blocking.into_iter().filter_map(|id| self.resources.get(&id))
     }
 
-    /// The resources of a group that stay offline on its owner, because others take their place there (rule 2).
+    /// The resources of a group that stay offline on its owner, because others take their place
+    /// there (rule 2).
     #[must_use]
     pub fn unused_alternatives(&self, group: Guid) -> VecSet<Guid> {
-        let owner = self.groups.get(&group).map(|group| group.owner).filter(|_| self.has_or_dependency(group));
+        let owner = self
+            .groups
+            .get(&group)
+            .map(|group| group.owner)
+            .filter(|_| self.has_or_dependency(group));
         let Some(owner) = owner else { return VecSet::new() };
         let unable = self.unable_to_run(group, owner);
         let mut attempted = self.indispensable(group, unable.clone());
         // If the node can run no provider of a set, a failure must move the group. One is enough.
-        let has_failed =
-            |id: &Guid| self.resources.get(id).is_some_and(|r| r.failing.is_some() || r.state == ResourceState::Failed);
+        let has_failed = |id: &Guid| {
+            self.resources
+                .get(id)
+                .is_some_and(|r| r.failing.is_some() || r.state == ResourceState::Failed)
+        };
         if attempted.iter().any(has_failed) {
             attempted.retain(has_failed);
         }
         unable.difference(&attempted).copied().collect()
     }
 
-    /// Why a resource is one of the [unused alternatives](ClusterState::unused_alternatives) of its group; `None` if it
-    /// is not.
+    /// Why a resource is one of the [unused alternatives](ClusterState::unused_alternatives) of its
+    /// group; `None` if it is not.
     pub(super) fn unused_alternative_reason(&self, resource: &Resource) -> Option<String> {
         let owner = self.groups.get(&resource.group)?.owner;
         self.unused_alternatives(resource.group).contains(&resource.id).then(|| {
             let reason = self.missing_network_reason(resource, owner);
-            let reason = reason.unwrap_or_else(|| format!("cannot host '{}'", resource.config.name));
+            let reason =
+                reason.unwrap_or_else(|| format!("cannot host '{}'", resource.config.name));
             format!("node '{}' {reason}", self.node_name(owner))
         })
     }
 
     /// Refuses to bring a resource online that stays offline on the owner of its group.
-    pub(in crate::state) fn check_not_unused_alternative(&self, resource: &Resource) -> Result<(), Refusal> {
+    pub(in crate::state) fn check_not_unused_alternative(
+        &self,
+        resource: &Resource,
+    ) -> Result<(), Refusal> {
         let Some(reason) = self.unused_alternative_reason(resource) else { return Ok(()) };
         let code = match self.network_failure(resource.id) {
             Some(_) => win32::ERROR_NETWORK_NOT_AVAILABLE,
             None => win32::ERROR_NODE_CANT_HOST_RESOURCE,
         };
         let name = &resource.config.name;
-        let text = format!("Resource '{name}' stays offline: {reason}. Move its group to a node where it can run.");
+        let text = format!(
+            "Resource '{name}' stays offline: {reason}. Move its group to a node where it can run."
+        );
         Err(Refusal::new(code, text).with_fact("Resource", name))
     }
 
     /// Whether a group goes on without this failed resource, on the node that it is on (rule 3).
     pub(super) fn has_working_alternative(&self, failed: Guid, group: Guid) -> bool {
         let Some(owner) = self.groups.get(&group).map(|group| group.owner) else { return false };
-        let is_out =
-            |r: &&Resource| r.state == ResourceState::Failed || !self.is_wanted(r) || !self.can_run_on(r, owner);
+        let is_out = |r: &&Resource| {
+            r.state == ResourceState::Failed || !self.is_wanted(r) || !self.can_run_on(r, owner)
+        };
         let out = self.resources_of(group).filter(is_out).map(|resource| resource.id).collect();
         !self.indispensable(group, out).contains(&failed)
     }
 
-    /// Touches the groups whose unused alternatives may have changed, as after a change of the networks.
+    /// Touches the groups whose unused alternatives may have changed, as after a change of the
+    /// networks.
     pub(in crate::state) fn touch_groups_with_or_dependencies(&self, effects: &mut Effects) {
-        effects.touched.extend(self.groups.keys().copied().filter(|group| self.has_or_dependency(*group)));
+        effects
+            .touched
+            .extend(self.groups.keys().copied().filter(|group| self.has_or_dependency(*group)));
     }
 
     fn has_or_dependency(&self, group: Guid) -> bool {
-        self.resources_of(group).any(|resource| resource.config.dependencies.sets().iter().any(|set| set.len() > 1))
+        self.resources_of(group)
+            .any(|resource| resource.config.dependencies.sets().iter().any(|set| set.len() > 1))
     }
 
     fn unable_to_run(&self, group: Guid, node: NodeId) -> VecSet<Guid> {
-        self.resources_of(group).filter(|resource| !self.can_run_on(resource, node)).map(|r| r.id).collect()
+        self.resources_of(group)
+            .filter(|resource| !self.can_run_on(resource, node))
+            .map(|r| r.id)
+            .collect()
     }
 
-    /// Those of the `missing` resources for lack of which a top-level resource of the group cannot be online.
+    /// Those of the `missing` resources for lack of which a top-level resource of the group cannot
+    /// be online.
     fn indispensable(&self, group: Guid, missing: VecSet<Guid>) -> VecSet<Guid> {
         if missing.is_empty() || !self.has_or_dependency(group) {
             return missing;
@@ -122,7 +150,10 @@ impl ClusterState {
 }
 
 /// The providers in those sets of a resource of which every member is unavailable.
-fn unsatisfied_providers(resource: &Resource, unavailable: &VecSet<Guid>) -> impl Iterator<Item = Guid> {
+fn unsatisfied_providers(
+    resource: &Resource,
+    unavailable: &VecSet<Guid>,
+) -> impl Iterator<Item = Guid> {
     let sets = resource.config.dependencies.sets().iter();
     sets.filter(|set| set.iter().all(|provider| unavailable.contains(provider))).flatten().copied()
 }

@@ -1,18 +1,21 @@
 //! Which node a group goes to, and what excluded the others (reference 2.6).
 //!
-//! The order is that of KB 299631. A group's *node list* is its preferred owners, then the other nodes by id.
+//! The order is that of KB 299631. A group's *node list* is its preferred owners, then the other
+//! nodes by id.
 //!
-//! 1. Candidates are nodes that are up, not paused, not stopping, and able to run every resource that the group needs
-//!    (`or_dependencies`).
-//! 2. After the failure of a resource the group goes down its node list, from its owner on and around again. So it does
-//!    after the loss of its node, if it has preferred owners.
-//! 3. Otherwise it goes to the best possible node: the first of its preferred owners, else a random one. For chance,
-//!    which the nodes could not agree on, the node with the fewest groups stands in; with
-//!    DisableGroupPreferredOwnerRandomization 1, the one with the lowest id.
-//! 4. Apart from the preferred owners whose turn it is, nodes at the site where the group belongs come first
-//!    (`fault_domains`). A group with the quorum resource goes to the node that hosts the witness before all others.
-//! 5. The first of these that has room (`memory_capacity`) and satisfies the group's constraints (`affinity`) is
-//!    chosen. Failing that, the one with the fewest violations is, unless ClusterEnforcedAntiAffinity is 1.
+//! 1. Candidates are nodes that are up, not paused, not stopping, and able to run every resource
+//!    that the group needs (`or_dependencies`).
+//! 2. After the failure of a resource the group goes down its node list, from its owner on and
+//!    around again. So it does after the loss of its node, if it has preferred owners.
+//! 3. Otherwise it goes to the best possible node: the first of its preferred owners, else a random
+//!    one. For chance, which the nodes could not agree on, the node with the fewest groups stands
+//!    in; with DisableGroupPreferredOwnerRandomization 1, the one with the lowest id.
+//! 4. Apart from the preferred owners whose turn it is, nodes at the site where the group belongs
+//!    come first (`fault_domains`). A group with the quorum resource goes to the node that hosts
+//!    the witness before all others.
+//! 5. The first of these that has room (`memory_capacity`) and satisfies the group's constraints
+//!    (`affinity`) is chosen. Failing that, the one with the fewest violations is, unless
+//!    ClusterEnforcedAntiAffinity is 1.
 //!
 //! `host_search` says what becomes of a group for which there is no candidate.
 
@@ -64,15 +67,24 @@ struct EligibleNode {
 impl EligibleNode {
     /// The sort key: fewer and less severe violations come first.
     fn rank(&self) -> (bool, bool, bool) {
-        (self.anti_affinity_violation.is_some(), self.needs_preemption, self.affinity_violation.is_some())
+        (
+            self.anti_affinity_violation.is_some(),
+            self.needs_preemption,
+            self.affinity_violation.is_some(),
+        )
     }
 
     fn verdict(&self, is_chosen: bool) -> String {
         let preference = &self.preference;
-        match (self.anti_affinity_violation.as_ref().or(self.affinity_violation.as_ref()), is_chosen) {
+        match (
+            self.anti_affinity_violation.as_ref().or(self.affinity_violation.as_ref()),
+            is_chosen,
+        ) {
             (None, true) => format!("chosen, {preference}"),
             (None, false) => format!("possible, {preference}"),
-            (Some(violation), true) => format!("chosen, {preference}, although {}", violation.caveat),
+            (Some(violation), true) => {
+                format!("chosen, {preference}, although {}", violation.caveat)
+            }
             (Some(violation), false) => violation.rejection.clone(),
         }
     }
@@ -89,8 +101,12 @@ impl NodeOrder {
     fn for_move(group: &Group, kind: MoveKind) -> NodeOrder {
         match kind {
             MoveKind::Failure => NodeOrder::NextInList,
-            MoveKind::NodeDown if !group.config.preferred_owners.is_empty() => NodeOrder::NextInList,
-            MoveKind::NodeDown | MoveKind::Manual | MoveKind::Drain | MoveKind::Failback => NodeOrder::BestPossible,
+            MoveKind::NodeDown if !group.config.preferred_owners.is_empty() => {
+                NodeOrder::NextInList
+            }
+            MoveKind::NodeDown | MoveKind::Manual | MoveKind::Drain | MoveKind::Failback => {
+                NodeOrder::BestPossible
+            }
         }
     }
 }
@@ -103,7 +119,9 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
     let (mut eligible, mut excluded) = (Vec::new(), Vec::new());
     for id in preference_order(state, group, order) {
         let Some(node) = state.nodes.get(&id) else { continue };
-        let mut exclude = |verdict| excluded.push(Candidate { node: id, name: node.config.name.clone(), verdict });
+        let mut exclude = |verdict| {
+            excluded.push(Candidate { node: id, name: node.config.name.clone(), verdict })
+        };
         if let Some(reason) = state.cannot_host_reason(group, id) {
             exclude(reason);
             continue;
@@ -124,13 +142,15 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
             needs_preemption,
         });
     }
-    let is_allowed =
-        |node: &EligibleNode| node.anti_affinity_violation.is_none() || !state.config.enforced_anti_affinity;
+    let is_allowed = |node: &EligibleNode| {
+        node.anti_affinity_violation.is_none() || !state.config.enforced_anti_affinity
+    };
     let allowed = eligible.iter().enumerate().filter(|(_, node)| is_allowed(node));
     // Ties go to the more preferred node.
     let chosen = allowed.min_by_key(|(index, node)| (node.rank(), *index)).map(|(index, _)| index);
     if let Some(index) = chosen
-        && let Some(runner_up) = eligible[index + 1..].iter().find(|node| node.rank() == eligible[index].rank())
+        && let Some(runner_up) =
+            eligible[index + 1..].iter().find(|node| node.rank() == eligible[index].rank())
         && let Some(rule) = describe_tie_break(state, group, order, &eligible[index], runner_up)
     {
         eligible[index].preference += &rule;
@@ -144,8 +164,9 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
     PlacementDecision { chosen: chosen.map(|index| eligible[index].node), candidates }
 }
 
-/// Chooses an owner for a group that has to leave its node although [`choose_node`] finds none: any other node that is
-/// up and stays so. A paused one is the last resort; among the others `requested` comes first.
+/// Chooses an owner for a group that has to leave its node although [`choose_node`] finds none: any
+/// other node that is up and stays so. A paused one is the last resort; among the others
+/// `requested` comes first.
 pub(super) fn choose_fallback_owner(
     state: &ClusterState,
     group: &Group,
@@ -153,7 +174,10 @@ pub(super) fn choose_fallback_owner(
     requested: Option<NodeId>,
 ) -> Option<NodeId> {
     let order = preference_order(state, group, NodeOrder::for_move(group, kind));
-    let active = order.iter().filter_map(|id| state.nodes.get(id)).filter(|n| n.state == NodeState::Up && !n.leaving);
+    let active = order
+        .iter()
+        .filter_map(|id| state.nodes.get(id))
+        .filter(|n| n.state == NodeState::Up && !n.leaving);
     active.min_by_key(|node| (node.paused, Some(node.id) != requested)).map(|node| node.id)
 }
 
@@ -177,7 +201,11 @@ fn preference_order(state: &ClusterState, group: &Group, rule: NodeOrder) -> Vec
     // The sort is stable, so ties keep the order of the list.
     order[preferred_ahead..].sort_by_cached_key(|n| {
         let volumes = if group.is_shared_volume() { state.coordinated_volumes(*n) } else { 0 };
-        (state.site_rank(group, *n), volumes, if by_group_count { hosted_group_count(state, *n) } else { 0 })
+        (
+            state.site_rank(group, *n),
+            volumes,
+            if by_group_count { hosted_group_count(state, *n) } else { 0 },
+        )
     });
     order.retain(|n| *n != group.owner);
     // The quorum resource goes to where the witness votes already.
@@ -197,7 +225,12 @@ fn quorum_host(state: &ClusterState, group: &Group) -> Option<NodeId> {
     witness.host.map(|h| h.node)
 }
 
-fn describe_preference(state: &ClusterState, group: &Group, id: NodeId, order: NodeOrder) -> String {
+fn describe_preference(
+    state: &ClusterState,
+    group: &Group,
+    id: NodeId,
+    order: NodeOrder,
+) -> String {
     if quorum_host(state, group) == Some(id) {
         return "the witness votes there".to_owned();
     }
@@ -207,7 +240,10 @@ fn describe_preference(state: &ClusterState, group: &Group, id: NodeId, order: N
     match (group.config.preferred_owners.iter().position(|n| *n == id), order) {
         (Some(index), _) => format!("number {} of the preferred owners", index + 1),
         (None, NodeOrder::NextInList) => {
-            format!("number {} of the node list", node_list(state, group).take_while(|n| *n != id).count() + 1)
+            format!(
+                "number {} of the node list",
+                node_list(state, group).take_while(|n| *n != id).count() + 1
+            )
         }
         (None, NodeOrder::BestPossible) => match hosted_group_count(state, id) {
             0 => "hosts no group".to_owned(),
@@ -217,7 +253,8 @@ fn describe_preference(state: &ClusterState, group: &Group, id: NodeId, order: N
     }
 }
 
-/// Why `chosen` ranks above `runner_up`, as a suffix for its preference. `None` if the two preferences explain it.
+/// Why `chosen` ranks above `runner_up`, as a suffix for its preference. `None` if the two
+/// preferences explain it.
 fn describe_tie_break(
     state: &ClusterState,
     group: &Group,
@@ -225,7 +262,9 @@ fn describe_tie_break(
     chosen: &EligibleNode,
     runner_up: &EligibleNode,
 ) -> Option<String> {
-    if quorum_host(state, group) == Some(chosen.node) || group.config.preferred_owners.contains(&chosen.node) {
+    if quorum_host(state, group) == Some(chosen.node)
+        || group.config.preferred_owners.contains(&chosen.node)
+    {
         return None;
     }
     let rule = if state.site_rank(group, chosen.node) < state.site_rank(group, runner_up.node) {
@@ -262,7 +301,8 @@ impl ClusterState {
             NodeState::Joining => return Some("has not joined yet".to_owned()),
             NodeState::Up => {}
         }
-        // When the whole cluster stops, a group that is on its way still arrives: the next start begins there.
+        // When the whole cluster stops, a group that is on its way still arrives: the next start
+        // begins there.
         if node.leaving && !self.shutdown.stopping {
             return Some("is stopping".to_owned());
         }
@@ -279,22 +319,30 @@ impl ClusterState {
             .or_else(|| self.group_missing_network_reason(group.id, id))
     }
 
-    /// Like [`ClusterState::cannot_host_reason`], and also counts the other groups on the node: enforced anti-affinity
-    /// and memory.
+    /// Like [`ClusterState::cannot_host_reason`], and also counts the other groups on the node:
+    /// enforced anti-affinity and memory.
     pub(super) fn cannot_take_reason(&self, group: &Group, id: NodeId) -> Option<String> {
         let conflict = || {
-            let violation = AffinityConstraints::for_group(self, group).anti_affinity_violation(self, id);
-            violation.filter(|_| self.config.enforced_anti_affinity).map(|violation| violation.rejection)
+            let violation =
+                AffinityConstraints::for_group(self, group).anti_affinity_violation(self, id);
+            violation
+                .filter(|_| self.config.enforced_anti_affinity)
+                .map(|violation| violation.rejection)
         };
-        self.cannot_host_reason(group, id).or_else(conflict).or_else(|| match self.memory_fit(group, id) {
-            MemoryFit::Insufficient(reason) => Some(reason),
-            MemoryFit::Fits | MemoryFit::AfterPreempting(_) => None,
+        self.cannot_host_reason(group, id).or_else(conflict).or_else(|| {
+            match self.memory_fit(group, id) {
+                MemoryFit::Insufficient(reason) => Some(reason),
+                MemoryFit::Fits | MemoryFit::AfterPreempting(_) => None,
+            }
         })
     }
 
-    /// The name of a resource of the group that the node may not own, and that the group cannot do without.
+    /// The name of a resource of the group that the node may not own, and that the group cannot do
+    /// without.
     #[must_use]
     pub fn resource_excluding_node(&self, group: Guid, node: NodeId) -> Option<String> {
-        self.blocking_resources(group, node).find(|r| !r.has_possible_owner(node)).map(|r| r.config.name.clone())
+        self.blocking_resources(group, node)
+            .find(|r| !r.has_possible_owner(node))
+            .map(|r| r.config.name.clone())
     }
 }

@@ -1,12 +1,12 @@
-//! An address comes online only where its network is (reference 09): on a node with an interface there that has not
-//! failed.
+//! An address comes online only where its network is (reference 09): on a node with an interface
+//! there that has not failed.
 //!
-//! If the interface fails, so does the address, and its group moves to a node reachable on that network. This does not
-//! apply to an address outside all of several networks. With a single network, every address is on it, and only a pulled
-//! cable fails an address.
+//! If the interface fails, so does the address, and its group moves to a node reachable on that
+//! network. This does not apply to an address outside all of several networks. With a single
+//! network, every address is on it, and only a pulled cable fails an address.
 //!
-//! A network whose Role does not admit clients takes no address. One that is there already fails when it is next
-//! brought online.
+//! A network whose Role does not admit clients takes no address. One that is there already fails
+//! when it is next brought online.
 
 use wolfden_api::call::Cause;
 use wolfden_api::codes::events::RES_IPADDR_INVALID_NETWORK_ROLE;
@@ -21,14 +21,15 @@ use crate::state::nodes::network::Network;
 use crate::state::nodes::network_health::InterfaceState;
 
 impl ClusterState {
-    /// The network that a resource needs: the one in its private property `Network`, else the one that contains its
-    /// `Address`. A network without interfaces, as from imported registry text, is ignored.
+    /// The network that a resource needs: the one in its private property `Network`, else the one
+    /// that contains its `Address`. A network without interfaces, as from imported registry text,
+    /// is ignored.
     fn required_network(&self, resource: &Resource) -> Option<&Network> {
         self.configured_network(resource).filter(|network| !network.interfaces.is_empty())
     }
 
-    /// The network to show for an address resource whose private property `Network` is not set. One outside all subnets is
-    /// shown on the first network that admits clients.
+    /// The network to show for an address resource whose private property `Network` is not set. One
+    /// outside all subnets is shown on the first network that admits clients.
     #[must_use]
     pub fn network_of_address(&self, resource: &Resource) -> Option<&Network> {
         self.configured_network(resource)
@@ -36,7 +37,9 @@ impl ClusterState {
     }
 
     fn configured_network(&self, resource: &Resource) -> Option<&Network> {
-        self.network_named_by(|name| self.hive.sz(&Object::Resource(resource.id).parameters_key(), name))
+        self.network_named_by(|name| {
+            self.hive.sz(&Object::Resource(resource.id).parameters_key(), name)
+        })
     }
 
     fn network_named_by(&self, parameter: impl Fn(&str) -> Option<String>) -> Option<&Network> {
@@ -47,42 +50,62 @@ impl ClusterState {
         }
         if let Some(named) = parameter("Network").filter(|name| !name.is_empty()) {
             let is_named = |name: &str| names::same(name, &named);
-            return networks.iter().find(|network| is_named(&network.name) || is_named(&network.id.to_string()));
+            return networks
+                .iter()
+                .find(|network| is_named(&network.name) || is_named(&network.id.to_string()));
         }
         let address = parameter("Address")?;
-        networks.iter().find(|network| network.subnet.is_some_and(|subnet| subnet.contains(&address)))
+        networks
+            .iter()
+            .find(|network| network.subnet.is_some_and(|subnet| subnet.contains(&address)))
     }
 
     /// Checks new private properties of an object; `None` deletes one.
     ///
     /// # Errors
-    /// `ERROR_CLUSTER_INVALID_NETWORK` if they put an address on a network that is closed to clients.
-    pub fn check_address_network(&self, object: &Object, values: &[(String, Option<Value>)]) -> Result<(), Refusal> {
+    /// `ERROR_CLUSTER_INVALID_NETWORK` if they put an address on a network that is closed to
+    /// clients.
+    pub fn check_address_network(
+        &self,
+        object: &Object,
+        values: &[(String, Option<Value>)],
+    ) -> Result<(), Refusal> {
         let given = |name: &str| values.iter().find(|(given, _)| names::same(given, name));
-        if !matches!(object, Object::Resource(_)) || given("Network").or(given("Address")).is_none() {
+        if !matches!(object, Object::Resource(_)) || given("Network").or(given("Address")).is_none()
+        {
             return Ok(());
         }
         let network = self.network_named_by(|name| match given(name) {
             Some((_, value)) => value.as_ref()?.as_sz(),
             None => self.hive.sz(&object.parameters_key(), name),
         });
-        let Some(network) = network.filter(|network| !network.is_open_to_clients()) else { return Ok(()) };
+        let Some(network) = network.filter(|network| !network.is_open_to_clients()) else {
+            return Ok(());
+        };
         let text = format!(
-            "Network '{}' has Role {}, which does not allow client access. Choose an address on another network, \
-             or set its Role to 3.",
+            "Network '{}' has Role {}, which does not allow client access. Choose an address on \
+             another network, or set its Role to 3.",
             network.name, network.role
         );
-        Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NETWORK, text).with_fact("Network", &network.name))
+        Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NETWORK, text)
+            .with_fact("Network", &network.name))
     }
 
-    /// Why a resource cannot be brought online on its owner because of its network. Logs event 1223 if the network is
-    /// closed to clients.
-    pub(super) fn network_failure_at_start(&self, id: Guid, effects: &mut Effects) -> Option<Cause> {
+    /// Why a resource cannot be brought online on its owner because of its network. Logs event 1223
+    /// if the network is closed to clients.
+    pub(super) fn network_failure_at_start(
+        &self,
+        id: Guid,
+        effects: &mut Effects,
+    ) -> Option<Cause> {
         let resource = self.resources.get(&id)?;
-        let Some(closed) = self.required_network(resource).filter(|network| !network.is_open_to_clients()) else {
+        let Some(closed) =
+            self.required_network(resource).filter(|network| !network.is_open_to_clients())
+        else {
             return self.network_failure(id);
         };
-        effects.log_event::<RES_IPADDR_INVALID_NETWORK_ROLE>(&[&resource.config.name, &closed.name]);
+        effects
+            .log_event::<RES_IPADDR_INVALID_NETWORK_ROLE>(&[&resource.config.name, &closed.name]);
         Some(Cause::Explained {
             message: format!("network '{}' admits no clients; set its Role to 3", closed.name),
             event: None,
@@ -91,30 +114,46 @@ impl ClusterState {
     }
 
     /// Why a resource cannot run on a node because of its network; `None` if it can.
-    pub(super) fn missing_network_reason(&self, resource: &Resource, node: NodeId) -> Option<String> {
+    pub(super) fn missing_network_reason(
+        &self,
+        resource: &Resource,
+        node: NodeId,
+    ) -> Option<String> {
         let network = self.required_network(resource)?;
         let (name, network_name) = (&resource.config.name, &network.name);
         match network.interfaces.get(&node) {
             None => Some(format!("has no interface on '{network_name}', which '{name}' needs")),
-            Some(interface) if self.interface_state(network, node) == InterfaceState::Failed => Some(format!(
-                "cannot use '{network_name}', which '{name}' needs: its interface '{}' has failed",
-                interface.name
-            )),
+            Some(interface) if self.interface_state(network, node) == InterfaceState::Failed => {
+                Some(format!(
+                    "cannot use '{network_name}', which '{name}' needs: its interface '{}' has \
+                     failed",
+                    interface.name
+                ))
+            }
             Some(_) => None,
         }
     }
 
-    /// Why a group cannot run on `node`: the reason of the first resource that it needs and whose network is
-    /// unusable there.
-    pub(in crate::state) fn group_missing_network_reason(&self, group: Guid, node: NodeId) -> Option<String> {
-        self.blocking_resources(group, node).find_map(|resource| self.missing_network_reason(resource, node))
+    /// Why a group cannot run on `node`: the reason of the first resource that it needs and whose
+    /// network is unusable there.
+    pub(in crate::state) fn group_missing_network_reason(
+        &self,
+        group: Guid,
+        node: NodeId,
+    ) -> Option<String> {
+        self.blocking_resources(group, node)
+            .find_map(|resource| self.missing_network_reason(resource, node))
     }
 
     /// The failure cause for a resource whose network is unusable on its owner node.
     pub(super) fn network_failure(&self, id: Guid) -> Option<Cause> {
         let resource = self.resources.get(&id)?;
         let owner = self.groups.get(&resource.group)?.owner;
-        let message = format!("node '{}' {}", self.node_name(owner), self.missing_network_reason(resource, owner)?);
+        let message = format!(
+            "node '{}' {}",
+            self.node_name(owner),
+            self.missing_network_reason(resource, owner)?
+        );
         Some(Cause::Explained {
             message,
             event: None,
@@ -122,12 +161,15 @@ impl ClusterState {
         })
     }
 
-    /// Fails every running resource whose network is no longer usable on its owner node, and lets alternatives start
-    /// whose network has become usable.
+    /// Fails every running resource whose network is no longer usable on its owner node, and lets
+    /// alternatives start whose network has become usable.
     pub(in crate::state) fn on_usable_networks_changed(&mut self, effects: &mut Effects) {
         use ResourceState::{Online, OnlineCallIssued, OnlinePending};
-        let is_running = |resource: &&Resource| matches!(resource.state, Online | OnlineCallIssued | OnlinePending);
-        let running: Vec<Guid> = self.resources.values().filter(is_running).map(|resource| resource.id).collect();
+        let is_running = |resource: &&Resource| {
+            matches!(resource.state, Online | OnlineCallIssued | OnlinePending)
+        };
+        let running: Vec<Guid> =
+            self.resources.values().filter(is_running).map(|resource| resource.id).collect();
         for id in running {
             let Some(cause) = self.network_failure(id) else { continue };
             if let Some(resource) = self.resources.get_mut(&id) {

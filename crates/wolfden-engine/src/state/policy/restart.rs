@@ -1,15 +1,18 @@
 //! What happens after a resource failed (reference 2.5).
 //!
-//! The source of a failure does not matter. The resource has already been terminated. Event 1069 is raised; then
-//! RestartAction, RestartThreshold and RestartPeriod decide: restart here after RestartDelay, fail the group over, or
-//! leave it failed. A resource left failed begins a new series of restarts after RetryPeriodOnFailure.
+//! The source of a failure does not matter. The resource has already been terminated. Event 1069 is
+//! raised; then RestartAction, RestartThreshold and RestartPeriod decide: restart here after
+//! RestartDelay, fail the group over, or leave it failed. A resource left failed begins a new
+//! series of restarts after RetryPeriodOnFailure.
 //!
-//! A library can spare the cluster attempts that it knows to be futile: on this node, or on all (reference 01.4).
+//! A library can spare the cluster attempts that it knows to be futile: on this node, or on all
+//! (reference 01.4).
 
 use wolfden_api::call::Cause;
 use wolfden_api::codes::events::{
-    RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE, RCM_RESOURCE_EMBEDDED_FAILURE,
-    RCM_RESOURCE_FAILURE, RES_DISK_RESERVATION_LOST, SERVICE_WITNESS_FAILOVER_ATTEMPT,
+    RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE,
+    RCM_RESOURCE_EMBEDDED_FAILURE, RCM_RESOURCE_FAILURE, RES_DISK_RESERVATION_LOST,
+    SERVICE_WITNESS_FAILOVER_ATTEMPT,
 };
 use wolfden_api::failure_event::FailureEvent;
 use wolfden_api::{Guid, Level, NodeId, Refusal};
@@ -22,7 +25,8 @@ use crate::state::limits;
 use crate::state::model::cluster_state::{ClusterState, MoveKind, NodeState, ResourceState};
 use crate::wording::times;
 
-/// RestartAction: ClusterResourceDontRestart. 1, RestartNoNotify, lies between: restart, but never fail over.
+/// RestartAction: ClusterResourceDontRestart. 1, RestartNoNotify, lies between: restart, but never
+/// fail over.
 const DONT_RESTART: u32 = 0;
 /// RestartAction: ClusterResourceRestartNotify.
 const RESTART_NOTIFY: u32 = 2;
@@ -52,8 +56,15 @@ impl RuledOut {
 }
 
 impl ClusterState {
-    /// Logs the event of the resource's own type for a failure, if there is one, and then event 1069.
-    fn log_resource_failure(&self, id: Guid, group_name: &str, cause: &Cause, effects: &mut Effects) {
+    /// Logs the event of the resource's own type for a failure, if there is one, and then
+    /// event 1069.
+    fn log_resource_failure(
+        &self,
+        id: Guid,
+        group_name: &str,
+        cause: &Cause,
+        effects: &mut Effects,
+    ) {
         let Some(resource) = self.resources.get(&id) else { return };
         let name = &resource.config.name;
         let error = cause.to_string();
@@ -61,23 +72,36 @@ impl ClusterState {
             && let Some(parameters) = event_parameters(event, name)
         {
             let notice = effects.log_resource(Level::Error, name, format!("{error}."));
-            // A node logs the loss of the witness disk itself, because it may lose quorum before this failure is committed.
+            // A node logs the loss of the witness disk itself, because it may lose quorum before
+            // this failure is committed.
             let is_logged = event.id == RES_DISK_RESERVATION_LOST && self.is_quorum_resource(id);
             if !is_logged {
                 (notice.event, notice.parameters) = (Some(event.id), parameters);
             }
         }
         let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
-        effects.log_event::<RCM_RESOURCE_FAILURE>(&[name, group_name, &resource.config.type_name, &error, &code]);
+        effects.log_event::<RCM_RESOURCE_FAILURE>(&[
+            name,
+            group_name,
+            &resource.config.type_name,
+            &error,
+            &code,
+        ]);
     }
 
     /// Applies the restart policy to a resource that has failed and been terminated.
-    pub(in crate::state) fn on_resource_failed(&mut self, id: Guid, cause: Cause, effects: &mut Effects) {
+    pub(in crate::state) fn on_resource_failed(
+        &mut self,
+        id: Guid,
+        cause: Cause,
+        effects: &mut Effects,
+    ) {
         let Some(resource) = self.resources.get(&id) else { return };
         let Some(group) = self.groups.get(&resource.group) else { return };
         let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
         let wanted = self.is_wanted(resource) && self.may_run(group);
-        let shortage = cause.shortage().map(|shortage| format!("lacks {shortage}, says the library"));
+        let shortage =
+            cause.shortage().map(|shortage| format!("lacks {shortage}, says the library"));
         let node_problem = self.missing_network_reason(resource, group.owner).or(shortage);
         let can_start = node_problem.is_none() && self.can_start_resource(id, group);
         let is_moving = group.moving.is_some();
@@ -92,14 +116,20 @@ impl ClusterState {
         let config = &resource.config;
         let window = config.restart_period;
         resource.failures.push_back(at);
-        while resource.failures.front().is_some_and(|first| at.since(*first) >= window && window.0 > 0)
+        while resource
+            .failures
+            .front()
+            .is_some_and(|first| at.since(*first) >= window && window.0 > 0)
             || resource.failures.len() > limits::FAILURE_HISTORY
         {
             resource.failures.pop_front();
         }
         let count = resource.failures.len();
-        let count_text =
-            format!("'{name}' has failed {} within its RestartPeriod of {}", times(count), window.to_text());
+        let count_text = format!(
+            "'{name}' has failed {} within its RestartPeriod of {}",
+            times(count),
+            window.to_text()
+        );
         let threshold = usize::try_from(config.restart_threshold).unwrap_or(usize::MAX);
         let (action, delay) = (config.restart_action, config.restart_delay);
 
@@ -108,8 +138,9 @@ impl ClusterState {
             return;
         }
         if action == DONT_RESTART {
-            effects.log_resource(Level::Warning, &name, format!("'{name}' stays failed.")).reasons =
-                vec!["RestartAction is 0, so the resource is not restarted".to_owned()];
+            effects
+                .log_resource(Level::Warning, &name, format!("'{name}' stays failed."))
+                .reasons = vec!["RestartAction is 0, so the resource is not restarted".to_owned()];
             return;
         }
         if count <= threshold && can_start && ruled_out.is_none() {
@@ -117,10 +148,15 @@ impl ClusterState {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.restart_at = Some(at + delay);
             }
-            let notice =
-                effects.log_resource(Level::Warning, &name, format!("'{name}' will be restarted in {} ms.", delay.0));
-            notice.reasons =
-                vec![count_text, format!("RestartThreshold is {threshold}, so it is restarted on this node")];
+            let notice = effects.log_resource(
+                Level::Warning,
+                &name,
+                format!("'{name}' will be restarted in {} ms.", delay.0),
+            );
+            notice.reasons = vec![
+                count_text,
+                format!("RestartThreshold is {threshold}, so it is restarted on this node"),
+            ];
             notice.change = Some(Change::RestartScheduled);
             return;
         }
@@ -129,14 +165,17 @@ impl ClusterState {
         } else if can_start {
             format!("RestartThreshold is {threshold}, so it is not restarted on this node")
         } else {
-            node_problem.map_or("nothing can be started on this node: it is paused or stopping".to_owned(), |reason| {
-                format!("this node {reason}")
-            })
+            node_problem.map_or(
+                "nothing can be started on this node: it is paused or stopping".to_owned(),
+                |reason| format!("this node {reason}"),
+            )
         };
         if self.has_working_alternative(id, group_id) {
-            let alternative = "its dependents have another provider, so the group does not fail over".to_owned();
-            effects.log_resource(Level::Warning, &name, format!("'{name}' stays failed.")).reasons =
-                vec![count_text, no_restart_reason, alternative];
+            let alternative =
+                "its dependents have another provider, so the group does not fail over".to_owned();
+            effects
+                .log_resource(Level::Warning, &name, format!("'{name}' stays failed."))
+                .reasons = vec![count_text, no_restart_reason, alternative];
             return self.schedule_retry(id, effects);
         }
         let mut refused_failover = None;
@@ -160,15 +199,16 @@ impl ClusterState {
         if action != RESTART_NOTIFY {
             reasons.push(format!("RestartAction is {action}, so the group does not fail over"));
         }
-        effects.log_event::<RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE>(&[&group_name]).reasons = reasons;
+        effects.log_event::<RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE>(&[&group_name]).reasons =
+            reasons;
         if let Some(reasons) = refused_failover {
             effects.log_event::<RCM_GROUP_TERMINAL_FAILURE>(&[&group_name]).reasons = reasons;
         }
         self.schedule_retry(id, effects);
     }
 
-    /// Handles a failure of the application inside a running resource, such as a virtual machine. EmbeddedFailureAction
-    /// decides whether the resource fails too.
+    /// Handles a failure of the application inside a running resource, such as a virtual machine.
+    /// EmbeddedFailureAction decides whether the resource fails too.
     pub(in crate::state) fn on_embedded_failure(
         &mut self,
         id: Guid,
@@ -179,12 +219,16 @@ impl ClusterState {
         let resource = self.resource(id)?;
         let group = self.group(resource.group)?;
         let action = resource.config.embedded_action;
-        if group.owner != proposer || resource.state != ResourceState::Online || action == EMBEDDED_IGNORE {
+        if group.owner != proposer
+            || resource.state != ResourceState::Online
+            || action == EMBEDDED_IGNORE
+        {
             return Ok(CommandOutput::Done);
         }
         let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
-        effects.log_event::<RCM_RESOURCE_EMBEDDED_FAILURE>(&[&name, &group_name, &code.to_string()]).reasons =
-            vec![format!("EmbeddedFailureAction is {action}")];
+        effects
+            .log_event::<RCM_RESOURCE_EMBEDDED_FAILURE>(&[&name, &group_name, &code.to_string()])
+            .reasons = vec![format!("EmbeddedFailureAction is {action}")];
         if action == EMBEDDED_LOG_ONLY {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.has_embedded_failure = true;
@@ -209,8 +253,8 @@ impl ClusterState {
             vec![format!("the next attempt is in {} (RetryPeriodOnFailure)", period.to_text())];
     }
 
-    /// Retries a failed resource after RetryPeriodOnFailure. Its failures are forgotten, so that the whole restart
-    /// policy applies anew.
+    /// Retries a failed resource after RetryPeriodOnFailure. Its failures are forgotten, so that
+    /// the whole restart policy applies anew.
     pub(in crate::state) fn retry_failed(&mut self, id: Guid, effects: &mut Effects) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.retry_at = None;
@@ -224,17 +268,20 @@ impl ClusterState {
         self.transition(id, ResourceState::Offline, effects);
     }
 
-    /// Clears a resource's failure history and failed state, after an explicit operation or a change of owner.
+    /// Clears a resource's failure history and failed state, after an explicit operation or a
+    /// change of owner.
     pub(in crate::state) fn reset_failures(&mut self, id: Guid, effects: &mut Effects) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.failures.clear();
         resource.retry_at = None;
-        if matches!(resource.state, ResourceState::Failed | ResourceState::DelayRestartingResource) {
+        if matches!(resource.state, ResourceState::Failed | ResourceState::DelayRestartingResource)
+        {
             self.transition(id, ResourceState::Offline, effects);
         }
     }
 
-    /// Marks a resource offline because its node or lease was lost. This does not count as a failure.
+    /// Marks a resource offline because its node or lease was lost. This does not count as a
+    /// failure.
     pub(in crate::state) fn mark_resource_lost(&mut self, id: Guid, effects: &mut Effects) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.failing = None;
@@ -256,7 +303,8 @@ impl ClusterState {
     }
 }
 
-/// All parameters of an event that a resource has reported. `None` if the event is unknown or has too many.
+/// All parameters of an event that a resource has reported. `None` if the event is unknown or has
+/// too many.
 fn event_parameters(event: &FailureEvent, resource: &str) -> Option<Vec<String>> {
     let definition = wolfden_api::codes::events::find(event.id)?;
     let mut parameters = event.parameters.clone();

@@ -20,7 +20,8 @@ impl ClusterState {
         if !options.ignore_locks {
             self.check_move_locks(id, to, effects)?;
         }
-        let output = self.with_options(Scope::Group(id), options, |state| state.move_group(id, to, effects))?;
+        let output = self
+            .with_options(Scope::Group(id), options, |state| state.move_group(id, to, effects))?;
         if options.return_on_error
             && let Some(group) = self.groups.get_mut(&id).filter(|group| group.moving.is_some())
         {
@@ -29,12 +30,22 @@ impl ClusterState {
         Ok(output)
     }
 
-    /// After the failure of a resource, moves a group back that was to return on an error. False: ordinary policy applies.
-    pub(super) fn return_to_source_node(&mut self, id: Guid, failed: &str, effects: &mut Effects) -> bool {
+    /// After the failure of a resource, moves a group back that was to return on an error. False:
+    /// ordinary policy applies.
+    pub(super) fn return_to_source_node(
+        &mut self,
+        id: Guid,
+        failed: &str,
+        effects: &mut Effects,
+    ) -> bool {
         let Some(group) = self.groups.get(&id) else { return false };
-        let can_return = |source: &NodeId| *source != group.owner && self.cannot_take_reason(group, *source).is_none();
+        let can_return = |source: &NodeId| {
+            *source != group.owner && self.cannot_take_reason(group, *source).is_none()
+        };
         let Some(source) = group.source_node.filter(can_return) else { return false };
-        let reasons = vec![format!("'{failed}' has failed on the destination; RETURN_TO_SOURCE_NODE_ON_ERROR")];
+        let reasons = vec![format!(
+            "'{failed}' has failed on the destination; RETURN_TO_SOURCE_NODE_ON_ERROR"
+        )];
         self.begin_move(id, source, MoveKind::Manual, reasons, effects);
         if let Some(moving) = self.groups.get_mut(&id).and_then(|group| group.moving.as_mut()) {
             moving.is_return = true;

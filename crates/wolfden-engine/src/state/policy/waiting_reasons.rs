@@ -22,7 +22,8 @@ impl ClusterState {
             }
             ResourceState::Terminating => reasons.push("Terminate is under way".to_owned()),
             ResourceState::WaitingToGoOffline if resource.offline_retry_at.is_some() => {
-                reasons.push("its library has declined Offline, and will be asked again".to_owned());
+                reasons
+                    .push("its library has declined Offline, and will be asked again".to_owned());
             }
             ResourceState::WaitingToGoOffline => {
                 let dependents: Vec<String> = self
@@ -37,7 +38,8 @@ impl ClusterState {
                 resource.config.restart_delay.0
             )),
             ResourceState::Failed => {
-                let cause = resource.last_cause.as_ref().map(ToString::to_string).unwrap_or_default();
+                let cause =
+                    resource.last_cause.as_ref().map(ToString::to_string).unwrap_or_default();
                 reasons.push(format!("it failed: {cause}"));
                 if resource.retry_at.is_some() {
                     reasons.push("it will be tried again after RetryPeriodOnFailure".to_owned());
@@ -47,14 +49,24 @@ impl ClusterState {
         }
         if matches!(resource.state, ResourceState::Offline | ResourceState::WaitingToComeOnline) {
             if !self.is_wanted(resource) {
-                let source = if resource.config.persistent == Some(false) { "its own" } else { "its group's" };
+                let source = if resource.config.persistent == Some(false) {
+                    "its own"
+                } else {
+                    "its group's"
+                };
                 reasons.push(format!("it is set to stay offline: {source} PersistentState is 0"));
             }
-            reasons.extend(self.unused_alternative_reason(resource).or_else(|| self.cannot_run_reason(resource)));
+            reasons.extend(
+                self.unused_alternative_reason(resource)
+                    .or_else(|| self.cannot_run_reason(resource)),
+            );
             for set in resource.config.dependencies.sets() {
-                let is_online = |p: &Guid| self.resources.get(p).is_some_and(|r| r.state == ResourceState::Online);
+                let is_online = |p: &Guid| {
+                    self.resources.get(p).is_some_and(|r| r.state == ResourceState::Online)
+                };
                 if !set.iter().any(is_online) {
-                    let names: Vec<String> = set.iter().map(|p| format!("'{}'", name(*p))).collect();
+                    let names: Vec<String> =
+                        set.iter().map(|p| format!("'{}'", name(*p))).collect();
                     reasons.push(format!("it waits for {}", names.join(" or ")));
                 }
             }
@@ -76,27 +88,31 @@ impl ClusterState {
             .map(|error| format!("'{node}' cannot load the library of '{name}': {error}"))
     }
 
-    /// Why a group is not online, in sentences: [`ClusterState::group_waiting_reasons`], and the wanted resources that
-    /// may not run on its owner.
+    /// Why a group is not online, in sentences: [`ClusterState::group_waiting_reasons`], and the
+    /// wanted resources that may not run on its owner.
     #[must_use]
     pub fn group_offline_reasons(&self, id: Guid) -> Vec<String> {
         let mut reasons = self.group_waiting_reasons(id);
         if self.group_state(id) != GroupState::Online {
             let unused = self.unused_alternatives(id);
-            let barred =
-                self.resources_of(id).filter(|r| self.is_wanted(r) && !r.state.is_active() && !unused.contains(&r.id));
+            let barred = self
+                .resources_of(id)
+                .filter(|r| self.is_wanted(r) && !r.state.is_active() && !unused.contains(&r.id));
             reasons.extend(barred.filter_map(|resource| self.cannot_run_reason(resource)));
         }
         reasons
     }
 
-    /// Why other groups on its node keep a group from starting: preemption, anti-affinity or memory.
+    /// Why other groups on its node keep a group from starting: preemption, anti-affinity or
+    /// memory.
     fn conflict_reason(&self, group: &Group) -> Option<String> {
         if self.has_active_resource(group.id) {
             return None;
         }
         let owner = self.node_name(group.owner);
-        if let Some(preemptor) = self.capacity.preempted.get(&group.id).and_then(|id| self.groups.get(id)) {
+        if let Some(preemptor) =
+            self.capacity.preempted.get(&group.id).and_then(|id| self.groups.get(id))
+        {
             return Some(format!(
                 "it was taken offline in favour of '{}', whose priority is higher",
                 preemptor.config.name
@@ -118,18 +134,22 @@ impl ClusterState {
         let Some(group) = self.groups.get(&id) else { return reasons };
         let owner = self.node_name(group.owner);
         match self.nodes.get(&group.owner) {
-            Some(node) if node.state != NodeState::Up && self.waits_for_owner(group) => reasons.push(format!(
-                "its owner '{owner}' has not come back since the cluster was stopped (ClusterGroupWaitDelay); move the \
-                 group to start it elsewhere at once"
-            )),
+            Some(node) if node.state != NodeState::Up && self.waits_for_owner(group) => reasons
+                .push(format!(
+                    "its owner '{owner}' has not come back since the cluster was stopped \
+                     (ClusterGroupWaitDelay); move the group to start it elsewhere at once"
+                )),
             Some(node) if node.state != NodeState::Up && !node.fenced => {
                 reasons.push(format!("its owner '{owner}' is down and not fenced yet"));
             }
             Some(node) if node.state != NodeState::Up && self.is_unmonitored(group) => {
-                reasons.push(format!("its owner '{owner}' is isolated, and its ResiliencyPeriod has not ended"));
+                reasons.push(format!(
+                    "its owner '{owner}' is isolated, and its ResiliencyPeriod has not ended"
+                ));
             }
             Some(node) if node.state != NodeState::Up => {
-                reasons.push(format!("its owner '{owner}' is not up and no other node can take it"));
+                reasons
+                    .push(format!("its owner '{owner}' is not up and no other node can take it"));
             }
             Some(node) if node.leaving => reasons.push(format!("its owner '{owner}' is stopping")),
             Some(node) if node.paused => reasons.push(format!("its owner '{owner}' is paused")),
@@ -141,11 +161,17 @@ impl ClusterState {
             reasons.push(format!("it depends on {}", awaited.join(", ")));
         }
         if let Some(moving) = &group.moving {
-            reasons.push(format!("the group is moving to '{}' ({})", self.node_name(moving.to), moving.kind.name()));
+            reasons.push(format!(
+                "the group is moving to '{}' ({})",
+                self.node_name(moving.to),
+                moving.kind.name()
+            ));
         }
         if self.cold_start.waiting.contains(&id) {
             reasons.push(
-                "the cluster has started, and it waits for its preferred node (ClusterGroupWaitDelay)".to_owned(),
+                "the cluster has started, and it waits for its preferred node \
+                 (ClusterGroupWaitDelay)"
+                    .to_owned(),
             );
         }
         if self.cold_start.kept_offline.contains(&id) {
@@ -159,10 +185,16 @@ impl ClusterState {
             reasons.push("no node can host it; it moves as soon as one can".to_owned());
         }
         if group.held {
-            reasons.push("its Priority is 0: after the loss of its node it is not started automatically".to_owned());
+            reasons.push(
+                "its Priority is 0: after the loss of its node it is not started automatically"
+                    .to_owned(),
+            );
         }
         if group.start_at.is_some() {
-            reasons.push(format!("GroupStartDelay ({} ms) is not over yet", group.config.start_delay.0));
+            reasons.push(format!(
+                "GroupStartDelay ({} ms) is not over yet",
+                group.config.start_delay.0
+            ));
         }
         if group.deleting {
             reasons.push("the group is being deleted".to_owned());

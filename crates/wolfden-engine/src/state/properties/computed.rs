@@ -1,6 +1,8 @@
-//! Common properties that are computed from the state on request, not stored in the registry (reference 04.1).
+//! Common properties that are computed from the state on request, not stored in the registry
+//! (reference 04.1).
 //!
-//! What depends on the node that answers (PreventQuorum) or on processes (MonitorProcessId) is added by `wolfden-view`.
+//! What depends on the node that answers (PreventQuorum) or on processes (MonitorProcessId) is
+//! added by `wolfden-view`.
 
 use wolfden_api::call::{Cause, Shortage};
 use wolfden_api::codes::win32;
@@ -10,7 +12,9 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, NodeId};
 
 use super::{Property, common};
-use crate::state::model::cluster_state::{ClusterState, DrainStatus, Group, Node, NodeState, Resource, ResourceState};
+use crate::state::model::cluster_state::{
+    ClusterState, DrainStatus, Group, Node, NodeState, Resource, ResourceState,
+};
 use crate::state::nodes::network::Subnet;
 
 // CLUSTER_NODE_STATUS.
@@ -43,11 +47,17 @@ impl ClusterState {
     #[must_use]
     pub fn computed_property(&self, object: &Object, property: &Property) -> Option<Value> {
         let number = |number: u32| {
-            Some(if property.kind == ValueType::QWORD { Value::qword(number.into()) } else { Value::dword(number) })
+            Some(if property.kind == ValueType::QWORD {
+                Value::qword(number.into())
+            } else {
+                Value::dword(number)
+            })
         };
         let text = |text: &str| Some(Value::sz(text));
         match (object, property.name) {
-            (Object::Cluster, common::cluster::FIX_QUORUM) => number(u32::from(self.quorum.forced_by.is_some())),
+            (Object::Cluster, common::cluster::FIX_QUORUM) => {
+                number(u32::from(self.quorum.forced_by.is_some()))
+            }
             (Object::Cluster, common::cluster::WITNESS_DYNAMIC_WEIGHT) => {
                 number(u32::from(self.votes().witness_has_vote()))
             }
@@ -60,9 +70,15 @@ impl ClusterState {
             }
             (Object::Cluster, common::cluster::SHARED_VOLUMES_ROOT) => text("C:\\ClusterStorage"),
             (Object::Node(id), name) => self.node_property(self.nodes.get(id)?, name),
-            (Object::Group(id), common::group::STATUS_INFORMATION) => number(self.group_status(*id)),
-            (Object::GroupSet(id), common::groupset::STATUS_INFORMATION) => number(self.group_set_status(*id)),
-            (Object::Resource(id), common::resource::STATUS_INFORMATION) => number(self.resource_status(*id)),
+            (Object::Group(id), common::group::STATUS_INFORMATION) => {
+                number(self.group_status(*id))
+            }
+            (Object::GroupSet(id), common::groupset::STATUS_INFORMATION) => {
+                number(self.group_set_status(*id))
+            }
+            (Object::Resource(id), common::resource::STATUS_INFORMATION) => {
+                number(self.resource_status(*id))
+            }
             (Object::Resource(id), common::resource::LAST_OPERATION_STATUS_CODE) => {
                 number(last_status_code(self.resources.get(id)?))
             }
@@ -81,8 +97,12 @@ impl ClusterState {
                 number(u32::from(resource.config.persistent.unwrap_or(of_group)))
             }
             (Object::Network(id), name) => self.network_property(*id, name),
-            (Object::NetInterface(_), name @ (common::netinterface::NETWORK | common::netinterface::NODE)) => {
-                let kind = if name == common::netinterface::NODE { Kind::Node } else { Kind::Network };
+            (
+                Object::NetInterface(_),
+                name @ (common::netinterface::NETWORK | common::netinterface::NODE),
+            ) => {
+                let kind =
+                    if name == common::netinterface::NODE { Kind::Node } else { Kind::Network };
                 let other = Object::from_id(kind, &self.hive.sz(&object.key(), name)?)?;
                 self.name_of(&other).ok().and_then(|name| text(&name))
             }
@@ -91,17 +111,24 @@ impl ClusterState {
         }
     }
 
-    /// A computed property of a network. A network without a recorded subnet is reported as the loopback subnet if a
-    /// node has a loopback address on it.
+    /// A computed property of a network. A network without a recorded subnet is reported as the
+    /// loopback subnet if a node has a loopback address on it.
     fn network_property(&self, id: Guid, name: &str) -> Option<Value> {
         let network = self.config.networks.iter().find(|network| network.id == id)?;
-        let is_loopback = || network.interfaces.values().any(|interface| Subnet::LOOPBACK.contains(&interface.address));
+        let is_loopback = || {
+            network
+                .interfaces
+                .values()
+                .any(|interface| Subnet::LOOPBACK.contains(&interface.address))
+        };
         let subnet = network.subnet.or_else(|| is_loopback().then_some(Subnet::LOOPBACK))?;
         Some(match name {
             common::network::ADDRESS => Value::sz(&subnet.address()),
             common::network::ADDRESS_MASK => Value::sz(&subnet.mask()),
             common::network::IPV4_ADDRESSES => Value::multi_sz([subnet.address()]),
-            common::network::IPV4_PREFIX_LENGTHS => Value::multi_sz([subnet.prefix_length().to_string()]),
+            common::network::IPV4_PREFIX_LENGTHS => {
+                Value::multi_sz([subnet.prefix_length().to_string()])
+            }
             common::network::IPV6_ADDRESSES | common::network::IPV6_PREFIX_LENGTHS => {
                 Value::multi_sz(Vec::<String>::new())
             }
@@ -133,21 +160,35 @@ impl ClusterState {
             common::node::MINOR_VERSION => Value::dword(minor.into()),
             common::node::BUILD_NUMBER => Value::dword(build.into()),
             common::node::CSD_VERSION => Value::sz(""),
-            common::node::NODE_HIGHEST_VERSION => Value::dword(self.config.windows.cluster_version()),
-            common::node::NODE_LOWEST_VERSION => Value::dword(self.config.windows.lowest_cluster_version()),
+            common::node::NODE_HIGHEST_VERSION => {
+                Value::dword(self.config.windows.cluster_version())
+            }
+            common::node::NODE_LOWEST_VERSION => {
+                Value::dword(self.config.windows.lowest_cluster_version())
+            }
             common::node::MANUFACTURER => Value::sz("Wolfden"),
             common::node::MODEL => Value::sz("Emulated node"),
             common::node::SERIAL_NUMBER => Value::sz(&format!("{}-{}", self.config.name, node.id)),
-            common::node::UNIQUE_ID => Value::sz(&Guid(self.config.id.0 ^ u128::from(node.id.0)).to_string()),
-            common::node::IS_PRIMARY => Value::dword(u32::from(self.groups.values().any(owns_core))),
-            common::node::FAULT_DOMAIN => Value::multi_sz(self.fault_domain(node.id)),
-            common::node::DYNAMIC_WEIGHT => Value::dword(u32::from(self.quorum.voters.voters.contains(&node.voter))),
-            common::node::NEEDS_PREVENT_QUORUM => Value::dword(u32::from(self.needs_prevent_quorum(node))),
-            common::node::NODE_DRAIN_STATUS => Value::dword(drain_status(node)),
-            common::node::NODE_DRAIN_TARGET => Value::dword(node.drain_target.map_or(u32::MAX, |NodeId(id)| id)),
-            common::node::STATUS_INFORMATION => {
-                Value::dword(node.status() | if node.isolated_since.is_some() { ISOLATED } else { 0 })
+            common::node::UNIQUE_ID => {
+                Value::sz(&Guid(self.config.id.0 ^ u128::from(node.id.0)).to_string())
             }
+            common::node::IS_PRIMARY => {
+                Value::dword(u32::from(self.groups.values().any(owns_core)))
+            }
+            common::node::FAULT_DOMAIN => Value::multi_sz(self.fault_domain(node.id)),
+            common::node::DYNAMIC_WEIGHT => {
+                Value::dword(u32::from(self.quorum.voters.voters.contains(&node.voter)))
+            }
+            common::node::NEEDS_PREVENT_QUORUM => {
+                Value::dword(u32::from(self.needs_prevent_quorum(node)))
+            }
+            common::node::NODE_DRAIN_STATUS => Value::dword(drain_status(node)),
+            common::node::NODE_DRAIN_TARGET => {
+                Value::dword(node.drain_target.map_or(u32::MAX, |NodeId(id)| id))
+            }
+            common::node::STATUS_INFORMATION => Value::dword(
+                node.status() | if node.isolated_since.is_some() { ISOLATED } else { 0 },
+            ),
             _ => return None,
         })
     }
@@ -162,8 +203,10 @@ impl ClusterState {
     #[must_use]
     pub fn resource_status(&self, id: Guid) -> u32 {
         let Some(resource) = self.resources.get(&id) else { return 0 };
-        let is_unmonitored = self.groups.get(&resource.group).is_some_and(|group| self.is_unmonitored(group));
-        let cause = resource.last_cause.as_ref().filter(|_| resource.state == ResourceState::Failed);
+        let is_unmonitored =
+            self.groups.get(&resource.group).is_some_and(|group| self.is_unmonitored(group));
+        let cause =
+            resource.last_cause.as_ref().filter(|_| resource.state == ResourceState::Failed);
         let shortage = cause.and_then(Cause::shortage);
         let bits = [
             (LOCKED_MODE, resource.locked.is_some()),
@@ -175,7 +218,9 @@ impl ClusterState {
             (RESOURCE_UNMONITORED, is_unmonitored && resource.state.is_active()),
         ];
         let of_library = resource.details.as_ref().map_or(0, |details| details.information);
-        bits.into_iter().filter(|(_, is_set)| *is_set).fold(of_library, |flags, (bit, _)| flags | bit)
+        bits.into_iter()
+            .filter(|(_, is_set)| *is_set)
+            .fold(of_library, |flags, (bit, _)| flags | bit)
     }
 
     /// CLUSGRP_STATUS bits of a group (reference 02.3), as far as they can be set here.
@@ -189,14 +234,20 @@ impl ClusterState {
             (LOCKED_MODE, self.locked_resource_in(id).is_some()),
             (PREEMPTED, self.capacity.preempted.contains_key(&id)),
             (PHYSICAL_RESOURCES_LACKING, is_blocked && self.lacks_memory(group)),
-            (WAITING_TO_START, is_blocked && (group.start_at.is_some() || self.cold_start.waiting.contains(&id))),
+            (
+                WAITING_TO_START,
+                is_blocked && (group.start_at.is_some() || self.cold_start.waiting.contains(&id)),
+            ),
             (
                 OFFLINE_DUE_TO_ANTIAFFINITY_CONFLICT,
                 is_blocked && self.enforced_anti_affinity_conflict(group, group.owner).is_some(),
             ),
             (EMBEDDED_FAILURE, self.resources_of(id).any(|r| r.has_embedded_failure)),
             (UNMONITORED, self.is_unmonitored(group)),
-            (WAITING_FOR_DEPENDENCIES, self.waits_for_groups(group, self.at) && self.resources_of(id).any(is_waiting)),
+            (
+                WAITING_FOR_DEPENDENCIES,
+                self.waits_for_groups(group, self.at) && self.resources_of(id).any(is_waiting),
+            ),
         ];
         bits.into_iter().filter(|(_, is_set)| *is_set).fold(0, |flags, (bit, _)| flags | bit)
     }

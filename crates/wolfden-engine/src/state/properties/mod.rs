@@ -1,11 +1,12 @@
 //! Common properties: names, types, defaults and ranges, for every kind of object.
 //!
-//! [`TABLE`] and the names in [`common`] are generated from docs/reference/data/common-properties.csv, which also says
-//! what each property does here (docs/reference/properties.md), and which versions of Windows have it, with which default.
+//! [`TABLE`] and the names in [`common`] are generated from
+//! docs/reference/data/common-properties.csv, which also says what each property does here
+//! (docs/reference/properties.md), and which versions of Windows have it, with which default.
 //!
-//! A cluster's version stands in its registry as `ClusterFunctionalLevel`; without that value it is the default. A property
-//! that came later than that version is refused. One that the version has dropped is in no list, but can still be set, so
-//! that older configurations apply.
+//! A cluster's version stands in its registry as `ClusterFunctionalLevel`; without that value it is
+//! the default. A property that came later than that version is refused. One that the version has
+//! dropped is in no list, but can still be set, so that older configurations apply.
 
 #[rustfmt::skip]
 pub mod common;
@@ -23,13 +24,16 @@ use clusreg::{Hive, Values};
 use wolfden_api::registry::{Value, ValueType};
 use wolfden_api::rpc::Kind;
 
-pub use self::profile::{LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, ParseTimingError, Profile, Timing};
+pub use self::profile::{
+    LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, ParseTimingError, Profile, Timing,
+};
 pub use self::table::TABLE;
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 
 /// Properties that the cmdlets call otherwise than the cluster does, each after that other name.
-const CMDLET_NAMES: [(&str, &str); 1] = [("DynamicQuorum", common::cluster::DYNAMIC_QUORUM_ENABLED)];
+const CMDLET_NAMES: [(&str, &str); 1] =
+    [("DynamicQuorum", common::cluster::DYNAMIC_QUORUM_ENABLED)];
 
 /// One common property.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -42,7 +46,8 @@ pub struct Property {
     pub kind: ValueType,
     /// Its default in the newest version, where it is a number and documented.
     default: Option<u64>,
-    /// The versions with another default. In one that lacks the property, this is the value that describes its behaviour.
+    /// The versions with another default. In one that lacks the property, this is the value that
+    /// describes its behaviour.
     earlier_defaults: &'static [(WindowsVersion, u64)],
     /// The versions whose lists have it, oldest first.
     versions: &'static [WindowsVersion],
@@ -67,13 +72,18 @@ pub fn windows_version(hive: &Hive) -> WindowsVersion {
 /// The version of Windows that a registry names, if it does.
 #[must_use]
 pub fn named_windows_version(hive: &Hive) -> Option<WindowsVersion> {
-    hive.dword("", common::cluster::CLUSTER_FUNCTIONAL_LEVEL).map(WindowsVersion::nearest_to_functional_level)
+    hive.dword("", common::cluster::CLUSTER_FUNCTIONAL_LEVEL)
+        .map(WindowsVersion::nearest_to_functional_level)
 }
 
-/// The property `name` of a kind of object, in whatever version. The name that the cmdlets use finds it too.
+/// The property `name` of a kind of object, in whatever version. The name that the cmdlets use
+/// finds it too.
 #[must_use]
 pub fn find(object: Kind, name: &str) -> Option<&'static Property> {
-    let name = CMDLET_NAMES.iter().find(|(other, _)| names::same(other, name)).map_or(name, |(_, own)| *own);
+    let name = CMDLET_NAMES
+        .iter()
+        .find(|(other, _)| names::same(other, name))
+        .map_or(name, |(_, own)| *own);
     for_kind(object).find(|p| p.name.len() == name.len() && names::same(p.name, name))
 }
 
@@ -86,15 +96,18 @@ pub fn listed(version: WindowsVersion, object: Kind) -> impl Iterator<Item = &'s
 pub fn for_kind(object: Kind) -> impl Iterator<Item = &'static Property> {
     static BY_KIND: LazyLock<Vec<&[Property]>> =
         LazyLock::new(|| TABLE.chunk_by(|left, right| left.object == right.object).collect());
-    let is_wanted = |chunk: &&&'static [Property]| chunk.first().is_some_and(|first| first.object == object);
+    let is_wanted =
+        |chunk: &&&'static [Property]| chunk.first().is_some_and(|first| first.object == object);
     BY_KIND.iter().find(is_wanted).copied().unwrap_or_default().iter()
 }
 
-/// The value of a DWORD property: what the key of the object has, if it is in range, else the default, else 0.
+/// The value of a DWORD property: what the key of the object has, if it is in range, else the
+/// default, else 0.
 #[must_use]
 pub fn dword(version: WindowsVersion, values: Values<'_>, object: Kind, name: &str) -> u32 {
     // Try an exact match first: the engine spells names as the table does.
-    let property = for_kind(object).find(|property| property.name == name).or_else(|| find(object, name));
+    let property =
+        for_kind(object).find(|property| property.name == name).or_else(|| find(object, name));
     let stored = values.dword(name).filter(|n| property.is_none_or(|p| p.allows(u64::from(*n))));
     stored.or_else(|| u32::try_from(property?.default_in(version)?).ok()).unwrap_or(0)
 }
@@ -124,10 +137,12 @@ pub fn check_in(
     value: Option<&Value>,
 ) -> Result<&'static Property, Refusal> {
     let property = check(object, name, value)?;
-    let Some(first) = property.versions.first().filter(|first| **first > version) else { return Ok(property) };
+    let Some(first) = property.versions.first().filter(|first| **first > version) else {
+        return Ok(property);
+    };
     let text = format!(
-        "{version} has no property '{}'; it was introduced in {first}. To use this feature, form a cluster of that \
-         version or later.",
+        "{version} has no property '{}'; it was introduced in {first}. To use this feature, form a \
+         cluster of that version or later.",
         property.name
     );
     Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Property", property.name))
@@ -136,24 +151,34 @@ pub fn check_in(
 /// Validates a new value, whatever the version. `None` resets to the default.
 ///
 /// # Errors
-/// `ERROR_INVALID_PARAMETER` for an unknown name or a value out of range, `ERROR_RESOURCE_PROPERTY_UNCHANGEABLE` for a
-/// property that only the service sets, `ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH` for a value of another type
-/// (reference 04.1).
-pub fn check(object: Kind, name: &str, value: Option<&Value>) -> Result<&'static Property, Refusal> {
+/// `ERROR_INVALID_PARAMETER` for an unknown name or a value out of range,
+/// `ERROR_RESOURCE_PROPERTY_UNCHANGEABLE` for a property that only the service sets,
+/// `ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH` for a value of another type (reference 04.1).
+pub fn check(
+    object: Kind,
+    name: &str,
+    value: Option<&Value>,
+) -> Result<&'static Property, Refusal> {
     let Some(property) = find(object, name) else {
         let current = listed(WindowsVersion::default(), object);
         let mut writable: Vec<&str> = current.filter(|p| !p.read_only).map(|p| p.name).collect();
         writable.sort_unstable();
         return Err(Refusal::new(
             win32::ERROR_INVALID_PARAMETER,
-            format!("There is no common property '{name}'. Properties that can be set: {}.", writable.join(", ")),
+            format!(
+                "There is no common property '{name}'. Properties that can be set: {}.",
+                writable.join(", ")
+            ),
         )
         .with_fact("Property", name));
     };
     if property.read_only {
         return Err(Refusal::new(
             win32::ERROR_RESOURCE_PROPERTY_UNCHANGEABLE,
-            format!("'{}' is set only by the Cluster service and cannot be changed.", property.name),
+            format!(
+                "'{}' is set only by the Cluster service and cannot be changed.",
+                property.name
+            ),
         )
         .with_fact("Property", property.name));
     }
@@ -188,7 +213,10 @@ pub fn check(object: Kind, name: &str, value: Option<&Value>) -> Result<&'static
     let (min, max) = (property.min.unwrap_or(0), property.max.unwrap_or(u64::from(u32::MAX)));
     Err(Refusal::new(
         win32::ERROR_INVALID_PARAMETER,
-        format!("'{}' = {number} is out of range; the valid range is {min} to {max}.", property.name),
+        format!(
+            "'{}' = {number} is out of range; the valid range is {min} to {max}.",
+            property.name
+        ),
     )
     .with_fact("Property", property.name)
     .with_fact("Minimum", min)
@@ -196,12 +224,14 @@ pub fn check(object: Kind, name: &str, value: Option<&Value>) -> Result<&'static
 }
 
 impl Property {
-    /// Is the number within the range? A default outside of it (0xFFFFFFFF for "none") is allowed too.
+    /// Is the number within the range? A default outside of it (0xFFFFFFFF for "none") is allowed
+    /// too.
     #[must_use]
     pub fn allows(&self, number: u64) -> bool {
         Some(number) == self.default
             || (self.has_unset_value && number == u64::from(u32::MAX))
-            || (self.min.is_none_or(|min| number >= min) && self.max.is_none_or(|max| number <= max))
+            || (self.min.is_none_or(|min| number >= min)
+                && self.max.is_none_or(|max| number <= max))
     }
 
     /// Its default in a version, where it is a number and documented.
@@ -227,7 +257,10 @@ impl Property {
         Property { versions, ..self }
     }
 
-    const fn earlier_defaults(self, earlier_defaults: &'static [(WindowsVersion, u64)]) -> Property {
+    const fn earlier_defaults(
+        self,
+        earlier_defaults: &'static [(WindowsVersion, u64)],
+    ) -> Property {
         Property { earlier_defaults, ..self }
     }
 

@@ -1,13 +1,14 @@
 //! Timeouts that were recently shortened.
 //!
-//! How long the cluster waits for a silent node depends on settings, and that node uses the values it last saw. If a
-//! timeout is shortened, a node unaware of the change still runs resources under the longer one. So the others keep
-//! using it until the leader knows that every node that may run something has applied the change. This applies to:
+//! How long the cluster waits for a silent node depends on settings, and that node uses the values
+//! it last saw. If a timeout is shortened, a node unaware of the change still runs resources under
+//! the longer one. So the others keep using it until the leader knows that every node that may run
+//! something has applied the change. This applies to:
 //!
-//! 1. The grace timeout: SameSubnet..., CrossSubnet... and CrossSite... properties, and the fault domains that choose
-//!    between them.
-//! 2. How long a group may run on an isolated node (`isolation.rs`). An isolated node receives nothing until it is
-//!    back.
+//! 1. The grace timeout: SameSubnet..., CrossSubnet... and CrossSite... properties, and the fault
+//!    domains that choose between them.
+//! 2. How long a group may run on an isolated node (`isolation.rs`). An isolated node receives
+//!    nothing until it is back.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
@@ -30,22 +31,29 @@ impl ClusterState {
     /// The longest grace timeout that any node may be using. Fencing waits for it.
     #[must_use]
     pub fn longest_grace_timeout(&self) -> Millis {
-        self.config.heartbeats().grace_timeout().max(self.previous_timeouts.grace_timeout.unwrap_or_default())
+        self.config
+            .heartbeats()
+            .grace_timeout()
+            .max(self.previous_timeouts.grace_timeout.unwrap_or_default())
     }
 
     /// The longest isolation period that the group's owner may be using.
     pub(in crate::state) fn longest_resilience(&self, group: &Group) -> Millis {
-        self.resilience_period(group).max(self.previous_timeouts.resilience.get(&group.id).copied().unwrap_or_default())
+        self.resilience_period(group)
+            .max(self.previous_timeouts.resilience.get(&group.id).copied().unwrap_or_default())
     }
 
     /// Reloads the cluster configuration, recording any timeout that was shortened.
     pub(in crate::state) fn reload_cluster_config(&mut self) {
-        let (timeout, periods) =
-            (self.config.heartbeats().grace_timeout(), self.resilience_periods(self.groups.values()));
+        let (timeout, periods) = (
+            self.config.heartbeats().grace_timeout(),
+            self.resilience_periods(self.groups.values()),
+        );
         self.config = ClusterConfig::read(&self.hive).into();
         if self.config.heartbeats().grace_timeout() < timeout {
             let previous = &mut self.previous_timeouts;
-            (previous.grace_timeout, previous.index) = (previous.grace_timeout.max(Some(timeout)), self.applied);
+            (previous.grace_timeout, previous.index) =
+                (previous.grace_timeout.max(Some(timeout)), self.applied);
         }
         self.record_shortened_periods(periods);
     }
@@ -55,7 +63,10 @@ impl ClusterState {
         &self,
         groups: impl Iterator<Item = &'a Group>,
     ) -> Vec<(Guid, Millis)> {
-        groups.map(|group| (group.id, self.resilience_period(group))).filter(|(_, period)| period.0 > 0).collect()
+        groups
+            .map(|group| (group.id, self.resilience_period(group)))
+            .filter(|(_, period)| period.0 > 0)
+            .collect()
     }
 
     /// Records those periods in `before` that are now shorter.
@@ -69,17 +80,19 @@ impl ClusterState {
         }
     }
 
-    /// The index for a [`ExpirePreviousTimeouts`](crate::state::NodeCommand::ExpirePreviousTimeouts), if that
-    /// would drop anything.
+    /// The index for a
+    /// [`ExpirePreviousTimeouts`](crate::state::NodeCommand::ExpirePreviousTimeouts), if that would
+    /// drop anything.
     #[must_use]
     pub fn expirable_timeouts_index(&self) -> Option<u64> {
         let PreviousTimeouts { grace_timeout, resilience, index } = &self.previous_timeouts;
-        (grace_timeout.is_some() || resilience.keys().any(|group| self.is_owner_up_or_missing(*group)))
-            .then_some(*index)
+        (grace_timeout.is_some()
+            || resilience.keys().any(|group| self.is_owner_up_or_missing(*group)))
+        .then_some(*index)
     }
 
-    /// Drops the previous timeouts, unless one was shortened after `index`. Periods of groups whose owner is not up are
-    /// kept.
+    /// Drops the previous timeouts, unless one was shortened after `index`. Periods of groups whose
+    /// owner is not up are kept.
     pub(in crate::state) fn expire_previous_timeouts(&mut self, index: u64) {
         if self.previous_timeouts.index == index {
             let mut resilience = std::mem::take(&mut self.previous_timeouts.resilience);

@@ -1,4 +1,5 @@
-//! What a scenario or a lab asks a new cluster to be: which version of Windows, and whether with its real times.
+//! What a scenario or a lab asks a new cluster to be: which version of Windows, and whether with
+//! its real times.
 
 use std::str::FromStr;
 
@@ -14,7 +15,8 @@ pub const LAB_HEARTBEAT_THRESHOLD: u32 = 4;
 /// How long heartbeats and arbitration take.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Timing {
-    /// A departure from Windows, so that nobody has to wait: a node is down after a second, a witness won in less.
+    /// A departure from Windows, so that nobody has to wait: a node is down after a second, a
+    /// witness won in less.
     #[default]
     Lab,
     /// The defaults of the version of Windows.
@@ -30,8 +32,9 @@ impl FromStr for Timing {
     type Err = ParseTimingError;
 
     fn from_str(text: &str) -> Result<Timing, ParseTimingError> {
-        let found =
-            [("lab", Timing::Lab), ("real", Timing::Real)].into_iter().find(|(word, _)| names::same(word, text));
+        let found = [("lab", Timing::Lab), ("real", Timing::Real)]
+            .into_iter()
+            .find(|(word, _)| names::same(word, text));
         found.map(|(_, timing)| timing).ok_or_else(|| ParseTimingError(text.to_owned()))
     }
 }
@@ -44,7 +47,8 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// The timing that applies. Whoever names a version gets all of its defaults, times included, unless they ask otherwise.
+    /// The timing that applies. Whoever names a version gets all of its defaults, times included,
+    /// unless they ask otherwise.
     #[must_use]
     pub fn effective_timing(self) -> Timing {
         self.timing.or(self.windows.map(|_| Timing::Real)).unwrap_or_default()
@@ -62,7 +66,10 @@ impl Profile {
             ],
             Timing::Real => Vec::new(),
         };
-        properties.extend(self.windows.map(|version| (cluster::CLUSTER_FUNCTIONAL_LEVEL, version.functional_level())));
+        properties.extend(
+            self.windows
+                .map(|version| (cluster::CLUSTER_FUNCTIONAL_LEVEL, version.functional_level())),
+        );
         properties.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 }

@@ -28,26 +28,38 @@ impl ClusterState {
             Object::Group(id) => return self.rename_group(*id, name, effects),
             Object::Resource(id) => return self.rename_resource(*id, name, effects),
             Object::Node(_) | Object::ResourceType(_) => {
-                let text = format!("A {label} cannot be renamed, because it is referred to by name.");
+                let text =
+                    format!("A {label} cannot be renamed, because it is referred to by name.");
                 return Err(Refusal::new(win32::ERROR_CALL_NOT_IMPLEMENTED, text));
             }
             Object::Cluster => {
                 check_cluster_name(name)?;
                 if self.nodes.values().any(|node| names::same(&node.config.name, name)) {
-                    let text = format!("'{name}' is the name of a node. Choose another name for the cluster.");
-                    return Err(Refusal::new(win32::ERROR_INVALID_NAME, text).with_fact("Name", name));
+                    let text = format!(
+                        "'{name}' is the name of a node. Choose another name for the cluster."
+                    );
+                    return Err(
+                        Refusal::new(win32::ERROR_INVALID_NAME, text).with_fact("Name", name)
+                    );
                 }
                 "ClusterName"
             }
-            Object::Network(_) | Object::NetInterface(_) | Object::GroupSet(_) | Object::AffinityRule(_) => {
+            Object::Network(_)
+            | Object::NetInterface(_)
+            | Object::GroupSet(_)
+            | Object::AffinityRule(_) => {
                 check_name(label, name)?;
                 let existing = self.objects(object.kind());
                 let taken = |(other, other_name): &&(Object, String)| {
-                    other != object && (names::same(other_name, name) || names::same(&other.id(), name))
+                    other != object
+                        && (names::same(other_name, name) || names::same(&other.id(), name))
                 };
                 if let Some((_, taken)) = existing.iter().find(taken) {
-                    let text = format!("There is already a {label} '{taken}'. Choose another name.");
-                    return Err(Refusal::new(win32::ERROR_ALREADY_EXISTS, text).with_fact("Name", taken));
+                    let text =
+                        format!("There is already a {label} '{taken}'. Choose another name.");
+                    return Err(
+                        Refusal::new(win32::ERROR_ALREADY_EXISTS, text).with_fact("Name", taken)
+                    );
                 }
                 "Name"
             }
@@ -56,7 +68,12 @@ impl ClusterState {
         if *object == Object::Cluster {
             self.rename_core_network_name(name, effects);
         }
-        effects.log(Level::Information, Component::Rcm, None, format!("The {label} '{old}' was renamed to '{name}'."));
+        effects.log(
+            Level::Information,
+            Component::Rcm,
+            None,
+            format!("The {label} '{old}' was renamed to '{name}'."),
+        );
         Ok(CommandOutput::Done)
     }
 
@@ -92,7 +109,8 @@ impl ClusterState {
             Object::Resource(id) => effects.touch(self.resource(*id)?.group),
             // A group set's properties determine how long its dependent groups wait.
             Object::GroupSet(_) => self.groups.keys().for_each(|group| effects.touch(*group)),
-            // Enforced anti-affinity or the capacity settings may have changed, so waiting groups may start.
+            // Enforced anti-affinity or the capacity settings may have changed, so waiting groups
+            // may start.
             Object::Cluster => {
                 effects.freed_capacity = true;
                 self.schedule_balancing(effects.at);
@@ -108,7 +126,9 @@ impl ClusterState {
 
     /// Validates a change of `Type`: the new type must exist, and the resource must not be running.
     fn check_new_type(&self, id: Guid, values: &[(String, Option<Value>)]) -> Result<(), Refusal> {
-        let Some((_, value)) = values.iter().find(|(name, _)| names::same(name, common::resource::TYPE)) else {
+        let Some((_, value)) =
+            values.iter().find(|(name, _)| names::same(name, common::resource::TYPE))
+        else {
             return Ok(());
         };
         let resource = self.resource(id)?;
@@ -116,13 +136,18 @@ impl ClusterState {
         self.find_type(&wanted)?;
         if resource.state.is_active() && !names::same(&wanted, &resource.config.type_name) {
             let name = &resource.config.name;
-            let text = format!("Resource '{name}' is {}. Take it offline first.", resource.state.client_name());
-            return Err(Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("State", resource.state.client_name()));
+            let text = format!(
+                "Resource '{name}' is {}. Take it offline first.",
+                resource.state.client_name()
+            );
+            return Err(Refusal::new(win32::ERROR_INVALID_STATE, text)
+                .with_fact("State", resource.state.client_name()));
         }
         Ok(())
     }
 
-    /// Sets private properties atomically. Those of a resource were already validated by its library.
+    /// Sets private properties atomically. Those of a resource were already validated by its
+    /// library.
     pub(in crate::state) fn set_private_properties(
         &mut self,
         object: &Object,
@@ -138,7 +163,8 @@ impl ClusterState {
             None => batch.delete_value(name),
         });
         self.try_write_hive(&batch, effects)?;
-        // The network of an address is a private property, and decides whether it stays offline on its node.
+        // The network of an address is a private property, and decides whether it stays offline on
+        // its node.
         if let Object::Resource(id) = object {
             effects.touched.extend(self.resources.get(id).map(|resource| resource.group));
         }
@@ -148,21 +174,29 @@ impl ClusterState {
     }
 
     /// The quorum resource cannot be put into maintenance mode (reference 05.5).
-    fn check_maintenance_mode(&self, object: &Object, values: &[(String, Option<Value>)]) -> Result<(), Refusal> {
+    fn check_maintenance_mode(
+        &self,
+        object: &Object,
+        values: &[(String, Option<Value>)],
+    ) -> Result<(), Refusal> {
         let begins_maintenance = |(name, value): &(String, Option<Value>)| {
-            names::same(name, "MaintenanceMode") && value.as_ref().and_then(Value::as_dword).is_some_and(|n| n != 0)
+            names::same(name, "MaintenanceMode")
+                && value.as_ref().and_then(Value::as_dword).is_some_and(|n| n != 0)
         };
         let Object::Resource(id) = object else { return Ok(()) };
         if !self.is_quorum_resource(*id) || !values.iter().any(begins_maintenance) {
             return Ok(());
         }
         let name = self.name_of(object)?;
-        let text =
-            format!("'{name}' is the quorum resource, which has no maintenance mode. Choose another witness first.");
+        let text = format!(
+            "'{name}' is the quorum resource, which has no maintenance mode. Choose another \
+             witness first."
+        );
         Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_REQUEST, text).with_fact("Resource", name))
     }
 
-    /// SetClusterNetworkPriorityOrder: the first one is used first. Networks that are not named keep what they have.
+    /// SetClusterNetworkPriorityOrder: the first one is used first. Networks that are not named
+    /// keep what they have.
     pub(in crate::state) fn set_network_priorities(
         &mut self,
         networks: &[Guid],
@@ -174,7 +208,9 @@ impl ClusterState {
             let name = self.name_of(&object)?;
             if networks.iter().filter(|other| *other == network).count() > 1 {
                 let text = format!("Network '{name}' is in the list twice.");
-                return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Network", name));
+                return Err(
+                    Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Network", name)
+                );
             }
             batch = batch.create_key(object.key()).set_value("Priority", Value::dword(priority));
         }
@@ -185,7 +221,11 @@ impl ClusterState {
     /// Networks in the order in which they are used.
     #[must_use]
     pub fn networks_by_priority(&self) -> Vec<(Object, String)> {
-        self.config.networks.iter().map(|network| (Object::Network(network.id), network.name.clone())).collect()
+        self.config
+            .networks
+            .iter()
+            .map(|network| (Object::Network(network.id), network.name.clone()))
+            .collect()
     }
 }
 
@@ -196,16 +236,24 @@ fn check_cluster_name(name: &str) -> Result<(), Refusal> {
     const MAX_LABEL_CHARS: usize = 63;
     let is_valid = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if name.is_empty() || name.len() > MAX_CHARS || !name.chars().all(is_valid) {
-        let text = format!("'{name}' is not a valid cluster name; use 1 to {MAX_CHARS} letters, digits and hyphens.");
+        let text = format!(
+            "'{name}' is not a valid cluster name; use 1 to {MAX_CHARS} letters, digits and \
+             hyphens."
+        );
         let is_too_long = name.encode_utf16().count() > MAX_LABEL_CHARS;
-        let code = if is_too_long { win32::RPC_S_STRING_TOO_LONG } else { win32::ERROR_INVALID_NAME };
+        let code =
+            if is_too_long { win32::RPC_S_STRING_TOO_LONG } else { win32::ERROR_INVALID_NAME };
         return Err(Refusal::new(code, text).with_fact("Name", name));
     }
     Ok(())
 }
 
 /// RetryPeriodOnFailure must not be less than RestartPeriod (reference 2.5).
-fn check_retry_period(values: &[(String, Option<Value>)], hive: &clusreg::Hive, path: &str) -> Result<(), Refusal> {
+fn check_retry_period(
+    values: &[(String, Option<Value>)],
+    hive: &clusreg::Hive,
+    path: &str,
+) -> Result<(), Refusal> {
     let windows = properties::windows_version(hive);
     let number = |name: &str| {
         let set = values.iter().find(|(n, _)| names::same(n, name));
@@ -219,12 +267,17 @@ fn check_retry_period(values: &[(String, Option<Value>)], hive: &clusreg::Hive, 
         }
     };
     let is_set = |name: &str| values.iter().any(|(n, _)| names::same(n, name));
-    let (retry, restart) =
-        (number(common::resource::RETRY_PERIOD_ON_FAILURE), number(common::resource::RESTART_PERIOD));
+    let (retry, restart) = (
+        number(common::resource::RETRY_PERIOD_ON_FAILURE),
+        number(common::resource::RESTART_PERIOD),
+    );
     if is_set(common::resource::RETRY_PERIOD_ON_FAILURE) && retry < restart {
         return Err(Refusal::new(
             win32::ERROR_INVALID_PARAMETER,
-            format!("RetryPeriodOnFailure ({retry} ms) must not be less than RestartPeriod ({restart} ms)."),
+            format!(
+                "RetryPeriodOnFailure ({retry} ms) must not be less than RestartPeriod ({restart} \
+                 ms)."
+            ),
         ));
     }
     Ok(())

@@ -1,7 +1,8 @@
 //! Configuration in typed form: one struct per kind of object, read from the hive.
 //!
-//! Absent values mean the default of docs/reference/data/common-properties.csv. A value that is there but of the wrong
-//! type or out of range (somebody wrote to the registry directly) counts as absent.
+//! Absent values mean the default of docs/reference/data/common-properties.csv. A value that is
+//! there but of the wrong type or out of range (somebody wrote to the registry directly) counts as
+//! absent.
 
 use clusreg::{Hive, Values};
 use serde::{Deserialize, Serialize};
@@ -22,7 +23,8 @@ pub struct ClusterConfig {
     pub name: String,
     /// `ClusterInstanceID`.
     pub id: Guid,
-    /// The heartbeat interval: `SameSubnetDelay`, or its equivalent for a stretched cluster (`fault_domains`).
+    /// The heartbeat interval: `SameSubnetDelay`, or its equivalent for a stretched cluster
+    /// (`fault_domains`).
     pub heartbeat_delay: Millis,
     /// `SameSubnetThreshold`, or as above: missed heartbeats until a node is down.
     pub heartbeat_threshold: u32,
@@ -87,7 +89,8 @@ pub struct ClusterConfig {
     /// `MinimumNeverPreemptPriority`.
     #[serde(skip)]
     pub min_never_preempt_priority: u32,
-    /// `ClusterLogLevel`, if set: 0 nothing, 1 errors, 2 warnings, 3 information, higher: everything.
+    /// `ClusterLogLevel`, if set: 0 nothing, 1 errors, 2 warnings, 3 information, higher:
+    /// everything.
     #[serde(skip)]
     pub log_level: Option<u32>,
     /// `ClusterLogSize` in bytes, if set.
@@ -102,7 +105,8 @@ pub struct ClusterConfig {
     /// `HangRecoveryAction`: 0 nothing, 1 an event, more: the service ends.
     #[serde(skip)]
     pub hang_recovery: u32,
-    /// RequestReplyTimeout, in seconds like the other timeouts (the documentation of Windows says minutes).
+    /// RequestReplyTimeout, in seconds like the other timeouts (the documentation of Windows says
+    /// minutes).
     #[serde(skip)]
     pub reply_timeout: Millis,
     /// `ResiliencyLevel` is 2: nodes that fall silent are isolated.
@@ -129,7 +133,8 @@ impl ClusterConfig {
         self.heartbeats().detection_time()
     }
 
-    /// The settings of the two nodes that are farthest apart. Leases, grace and fencing use them everywhere.
+    /// The settings of the two nodes that are farthest apart. Leases, grace and fencing use them
+    /// everywhere.
     #[must_use]
     pub fn heartbeats(&self) -> HeartbeatSettings {
         HeartbeatSettings {
@@ -152,8 +157,11 @@ impl ClusterConfig {
         let windows = properties::windows_version(hive);
         let number = |name| properties::dword(windows, values, Kind::Cluster, name);
         let seconds = |name| Millis::seconds(u64::from(number(name)));
-        let HeartbeatSettings { span: heartbeat_span, delay: heartbeat_delay, threshold: heartbeat_threshold } =
-            HeartbeatSettings::read(hive, fault_domains::widest_heartbeat_span(hive));
+        let HeartbeatSettings {
+            span: heartbeat_span,
+            delay: heartbeat_delay,
+            threshold: heartbeat_threshold,
+        } = HeartbeatSettings::read(hive, fault_domains::widest_heartbeat_span(hive));
         ClusterConfig {
             name: values.sz("ClusterName").unwrap_or_default(),
             id: values.sz("ClusterInstanceID").and_then(|t| t.parse().ok()).unwrap_or(Guid(0)),
@@ -163,9 +171,15 @@ impl ClusterConfig {
             group_wait_delay: Millis::seconds(u64::from(number(cluster::CLUSTER_GROUP_WAIT_DELAY))),
             drain_on_shutdown: number(cluster::DRAIN_ON_SHUTDOWN) == 1,
             dynamic_quorum: number(cluster::DYNAMIC_QUORUM_ENABLED) == 1,
-            lower_priority: Some(number(cluster::LOWER_QUORUM_PRIORITY_NODE_ID)).filter(|id| *id != 0).map(NodeId),
-            arbitration_max: Millis::seconds(u64::from(number(cluster::QUORUM_ARBITRATION_TIME_MAX))),
-            witness_restart: Millis::seconds(u64::from(number(cluster::WITNESS_RESTART_INTERVAL)) * 60),
+            lower_priority: Some(number(cluster::LOWER_QUORUM_PRIORITY_NODE_ID))
+                .filter(|id| *id != 0)
+                .map(NodeId),
+            arbitration_max: Millis::seconds(u64::from(number(
+                cluster::QUORUM_ARBITRATION_TIME_MAX,
+            ))),
+            witness_restart: Millis::seconds(
+                u64::from(number(cluster::WITNESS_RESTART_INTERVAL)) * 60,
+            ),
             quarantine_threshold: number(cluster::QUARANTINE_THRESHOLD),
             quarantine_duration: Some(number(cluster::QUARANTINE_DURATION))
                 .filter(|s| *s != u32::MAX)
@@ -177,7 +191,9 @@ impl ClusterConfig {
             ignores_persistent_state: number(cluster::IGNORE_PERSISTENT_STATE_ON_STARTUP) == 1,
             group_dependency_timeout: seconds(cluster::GROUP_DEPENDENCY_TIMEOUT),
             shutdown_timeout: Millis(seconds(cluster::SHUTDOWN_TIMEOUT_IN_MINUTES).0 * 60),
-            add_evict_delay: values.value(cluster::ADD_EVICT_DELAY).map(|_| seconds(cluster::ADD_EVICT_DELAY)),
+            add_evict_delay: values
+                .value(cluster::ADD_EVICT_DELAY)
+                .map(|_| seconds(cluster::ADD_EVICT_DELAY)),
             orders_by_id: number(cluster::DISABLE_GROUP_PREFERRED_OWNER_RANDOMIZATION) == 1,
             preferred_site: values.sz(cluster::PREFERRED_SITE).unwrap_or_default(),
             placement_options: number(cluster::PLACEMENT_OPTIONS),
@@ -187,7 +203,9 @@ impl ClusterConfig {
             min_preemptor_priority: number(cluster::MINIMUM_PREEMPTOR_PRIORITY),
             min_never_preempt_priority: number(cluster::MINIMUM_NEVER_PREEMPT_PRIORITY),
             log_controls: number(cluster::LOG_RESOURCE_CONTROLS) != 0,
-            log_level: values.value(cluster::CLUSTER_LOG_LEVEL).map(|_| number(cluster::CLUSTER_LOG_LEVEL)),
+            log_level: values
+                .value(cluster::CLUSTER_LOG_LEVEL)
+                .map(|_| number(cluster::CLUSTER_LOG_LEVEL)),
             log_bytes: values
                 .value(cluster::CLUSTER_LOG_SIZE)
                 .map(|_| u64::from(number(cluster::CLUSTER_LOG_SIZE)) << 20),
@@ -229,7 +247,12 @@ impl NodeConfig {
         NodeConfig {
             name: values.sz(node::NODE_NAME).unwrap_or_default(),
             address: values.sz("Address").unwrap_or_default(),
-            weight: properties::dword(properties::windows_version(hive), values, Kind::Node, node::NODE_WEIGHT),
+            weight: properties::dword(
+                properties::windows_version(hive),
+                values,
+                Kind::Node,
+                node::NODE_WEIGHT,
+            ),
             domain: fault_domains::read_fault_domain(hive, &path),
             memory: values.subkey_values("Parameters").dword("Memory").map(u64::from),
         }
@@ -377,7 +400,8 @@ impl ResourceConfig {
         let values = hive.values(&format!("Resources\\{id}"));
         let windows = properties::windows_version(hive);
         let number = |name| properties::dword(windows, values, Kind::Resource, name);
-        let interval = |name| values.dword(name).filter(|n| *n != u32::MAX).map(|n| Millis(u64::from(n)));
+        let interval =
+            |name| values.dword(name).filter(|n| *n != u32::MAX).map(|n| Millis(u64::from(n)));
         let parameters = values.subkey_values("Parameters");
         let private = |name| parameters.dword(name).map_or(0, u64::from);
         ResourceConfig {
@@ -401,7 +425,9 @@ impl ResourceConfig {
             is_alive: interval(resource::IS_ALIVE_POLL_INTERVAL),
             separate_monitor: number(resource::SEPARATE_MONITOR) == 1,
             possible_owners: node_list(values, "PossibleOwners"),
-            dependencies: Expression::from_stored(&values.sz("DependencyExpression").unwrap_or_default()),
+            dependencies: Expression::from_stored(
+                &values.sz("DependencyExpression").unwrap_or_default(),
+            ),
             characteristics: values.dword(characteristics::VALUE).unwrap_or(0),
             embedded_action: number(resource::EMBEDDED_FAILURE_ACTION),
             memory: private("StartMemory"),
@@ -436,7 +462,8 @@ impl TypeConfig {
     pub fn read(hive: &Hive, name: &str) -> TypeConfig {
         let values = hive.values(&format!("ResourceTypes\\{name}"));
         let windows = properties::windows_version(hive);
-        let number = |name| Millis(u64::from(properties::dword(windows, values, Kind::ResourceType, name)));
+        let number =
+            |name| Millis(u64::from(properties::dword(windows, values, Kind::ResourceType, name)));
         TypeConfig {
             name: name.to_owned(),
             display_name: values.sz(resource_type::NAME).unwrap_or_default(),

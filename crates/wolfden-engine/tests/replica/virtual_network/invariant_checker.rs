@@ -3,7 +3,9 @@
 use std::hash::{Hash, Hasher};
 
 use clusreg::VecMap;
-use wolfden_engine::replica::{MessageKind, Payload, RaftMessage, RaftSnapshot, ReplicaOutput, VoterId};
+use wolfden_engine::replica::{
+    MessageKind, Payload, RaftMessage, RaftSnapshot, ReplicaOutput, VoterId,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ViolationKind {
@@ -59,7 +61,12 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
-    pub(crate) fn require(&mut self, holds: bool, kind: ViolationKind, detail: impl FnOnce() -> String) {
+    pub(crate) fn require(
+        &mut self,
+        holds: bool,
+        kind: ViolationKind,
+        detail: impl FnOnce() -> String,
+    ) {
         if !holds && self.violation.is_none() {
             self.violation = Some(Violation { kind, detail: detail() });
         }
@@ -105,7 +112,10 @@ impl Checker {
         let expected = self.operations_up_to(snapshot.index);
         let same = expected == state;
         self.require(same, ViolationKind::WrongSnapshot, || {
-            format!("{id} restored a wrong state at {}: {state:?}, not {expected:?}", snapshot.index)
+            format!(
+                "{id} restored a wrong state at {}: {state:?}, not {expected:?}",
+                snapshot.index
+            )
         });
     }
 
@@ -118,12 +128,22 @@ impl Checker {
 
     /// The sender of an append, heartbeat or snapshot counts as a leader, announced or not.
     pub(crate) fn on_message(&mut self, message: &RaftMessage, incarnation: u32) {
-        if matches!(message.kind, MessageKind::Append | MessageKind::Heartbeat | MessageKind::Snapshot) {
+        if matches!(
+            message.kind,
+            MessageKind::Append | MessageKind::Heartbeat | MessageKind::Snapshot
+        ) {
             self.on_leader(message.term, message.from, incarnation);
         }
     }
 
-    pub(crate) fn on_read(&mut self, id: VoterId, context: u64, index: u64, floor: Option<u64>, applied: u64) {
+    pub(crate) fn on_read(
+        &mut self,
+        id: VoterId,
+        context: u64,
+        index: u64,
+        floor: Option<u64>,
+        applied: u64,
+    ) {
         self.reads += 1;
         match floor {
             Some(floor) => {

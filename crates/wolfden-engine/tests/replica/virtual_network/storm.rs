@@ -1,5 +1,5 @@
-//! A seeded storm over a virtual network: faults of every kind while clients write and read and the voters change. Then
-//! the faults end and everything must settle.
+//! A seeded storm over a virtual network: faults of every kind while clients write and read and the
+//! voters change. Then the faults end and everything must settle.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -112,9 +112,11 @@ pub(crate) fn run(seed: u64, sabotage: Sabotage) -> Result<Summary, Violation> {
     let settings = Settings::generate(seed, &mut rng);
     let described = format!("{settings:?}");
     let outcome = catch_unwind(AssertUnwindSafe(|| {
-        let net = VirtualNetwork::new(seed, &settings.voters(), |id| replica_config(id, seed, sabotage));
+        let net =
+            VirtualNetwork::new(seed, &settings.voters(), |id| replica_config(id, seed, sabotage));
         let summary = Summary::default();
-        let storm = Storm { net, settings, seed, sabotage, restarts: Vec::new(), added_count: 0, summary };
+        let storm =
+            Storm { net, settings, seed, sabotage, restarts: Vec::new(), added_count: 0, summary };
         storm.run()
     }));
     match outcome {
@@ -169,7 +171,10 @@ impl Storm {
         let start = self.net.now;
         while !self.is_settled() {
             if self.net.now > start + SETTLE_TICKS {
-                let detail = format!("not settled {SETTLE_TICKS} ticks after the faults: {}", self.describe_replicas());
+                let detail = format!(
+                    "not settled {SETTLE_TICKS} ticks after the faults: {}",
+                    self.describe_replicas()
+                );
                 return Err(Violation { kind: ViolationKind::NotSettled, detail });
             }
             self.settle_step();
@@ -198,12 +203,18 @@ impl Storm {
             self.net.restart(id);
         }
         if self.net.rng.chance_permille(self.settings.crash_permille) {
-            // Often several at once, as when a rack loses power; preferably those with pending writes.
-            let busy: Vec<VoterId> =
-                self.net.running().into_iter().filter(|id| self.net.pending_writes(*id) > 0).collect();
+            // Often several at once, as when a rack loses power; preferably those with pending
+            // writes.
+            let busy: Vec<VoterId> = self
+                .net
+                .running()
+                .into_iter()
+                .filter(|id| self.net.pending_writes(*id) > 0)
+                .collect();
             for _ in 0..1 + self.net.rng.below(3) {
                 let up = self.net.running();
-                let candidates = if self.net.rng.chance_permille(600) && !busy.is_empty() { &busy } else { &up };
+                let candidates =
+                    if self.net.rng.chance_permille(600) && !busy.is_empty() { &busy } else { &up };
                 if let Some(id) = self.net.rng.pick(candidates).filter(|id| up.contains(id)) {
                     self.crash(id);
                 }
@@ -288,7 +299,8 @@ impl Storm {
             _ => self.pick_non_member(&members).map(VoterChange::AddLearner),
         };
         if let Some(change) = change
-            && let Some(Ok(_)) = self.net.with_replica(leader, |replica| replica.change_voters(change))
+            && let Some(Ok(_)) =
+                self.net.with_replica(leader, |replica| replica.change_voters(change))
         {
             self.summary.changes += 1;
         }
@@ -296,7 +308,8 @@ impl Storm {
 
     /// A store that is not a member: a removed one, or a new one with a new id.
     fn pick_non_member(&mut self, members: &[VoterId]) -> Option<VoterId> {
-        let outside: Vec<VoterId> = self.net.hosts.keys().copied().filter(|id| !members.contains(id)).collect();
+        let outside: Vec<VoterId> =
+            self.net.hosts.keys().copied().filter(|id| !members.contains(id)).collect();
         if let Some(id) = self.net.rng.pick(&outside) {
             return Some(id);
         }
@@ -355,7 +368,8 @@ impl Storm {
                 let (term, leader, last) = (r.term(), r.leader(), r.last_index());
                 let counts = (r.committed(), r.applied(), last, r.unpersisted());
                 format!(
-                    "{id}: term {term} leader {leader:?} commit/applied/last/unpersisted {counts:?} {:?}",
+                    "{id}: term {term} leader {leader:?} commit/applied/last/unpersisted \
+                     {counts:?} {:?}",
                     r.voters()
                 )
             })

@@ -25,7 +25,13 @@ impl Call {
 }
 
 impl Testbed {
-    pub(super) fn make_call(&mut self, id: u32, wait: u64, request: DeviceRequest, location: String) {
+    pub(super) fn make_call(
+        &mut self,
+        id: u32,
+        wait: u64,
+        request: DeviceRequest,
+        location: String,
+    ) {
         let made_ms = self.now_ms;
         let node = self.node(id);
         node.calls += 1;
@@ -35,7 +41,8 @@ impl Testbed {
         let fault = node.take_fault(request.is_write());
         let call = Call { wait, request, location, fault };
         let pause_ms = call.fault_ms(CallFault::PauseBefore);
-        let arrives_ms = made_ms + pause_ms.or(call.fault_ms(CallFault::DelayRequest)).unwrap_or(0) + ONE_WAY_MS;
+        let arrives_ms =
+            made_ms + pause_ms.or(call.fault_ms(CallFault::DelayRequest)).unwrap_or(0) + ONE_WAY_MS;
         self.outcome.calls.push(DeviceCall { node: id, number, made_ms, arrives_ms });
         if let Some(ms) = pause_ms {
             self.pause(id, ms);
@@ -48,7 +55,11 @@ impl Testbed {
         if let Some(ms) = call.fault_ms(CallFault::DelayRequest) {
             at += ms;
             self.delay(id, at, "slow calls");
-            self.log(id, EventKind::Note, format_args!("sends a request that is delayed by {ms} ms"));
+            self.log(
+                id,
+                EventKind::Note,
+                format_args!("sends a request that is delayed by {ms} ms"),
+            );
         }
         self.schedule(at, id, Event::Arrive(call));
     }
@@ -62,7 +73,8 @@ impl Testbed {
         node.location = Some(call.location.clone());
 
         let kind = if call.request.is_write() { EventKind::Write } else { EventKind::Read };
-        let is_dropped = matches!(call.fault, Some((CallFault::LoseRequest | CallFault::RejectRequest, _)));
+        let is_dropped =
+            matches!(call.fault, Some((CallFault::LoseRequest | CallFault::RejectRequest, _)));
         let mut outcome = if node.is_cut || is_dropped {
             self.device.disconnect(&initiator);
             self.log(id, kind, format_args!("{}: not reached", call.request));
@@ -83,14 +95,19 @@ impl Testbed {
                 at += ms;
                 outcome = Outcome::TimedOut;
                 self.delay(id, at, if is_dropped { "lost requests" } else { "lost answers" });
-                self.log(id, EventKind::Note, format_args!("gets no answer, and times out after {ms} ms"));
+                self.log(
+                    id,
+                    EventKind::Note,
+                    format_args!("gets no answer, and times out after {ms} ms"),
+                );
             }
             Some((CallFault::RejectRequest, ms)) => {
                 at += ms;
                 self.delay(id, at, "rejected requests");
                 self.log(id, EventKind::Note, format_args!("gets an error after {ms} ms"));
             }
-            Some((CallFault::PauseBefore | CallFault::PauseAfter | CallFault::DelayRequest, _)) | None => {}
+            Some((CallFault::PauseBefore | CallFault::PauseAfter | CallFault::DelayRequest, _))
+            | None => {}
         }
         self.schedule(at, id, Event::Answer(call, outcome));
     }

@@ -1,4 +1,5 @@
-//! Calls entry points in the order that a Resource Monitor would, and reacts to their results as a cluster would.
+//! Calls entry points in the order that a Resource Monitor would, and reacts to their results as a
+//! cluster would.
 
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
 use wolfden_api::simulation::{Command, Entry};
@@ -8,17 +9,23 @@ use super::{Event, NO_TICKET, Notification, Testbed};
 use crate::arbitration::Attempt;
 use crate::arbitration::sequence::EventKind;
 
-/// How long a challenger waits after a failure, and how much longer each next node does, so that they fall out of step.
+/// How long a challenger waits after a failure, and how much longer each next node does, so that
+/// they fall out of step.
 const RETRY_MS: u64 = 1_000;
 const RETRY_STAGGER_MS: u64 = 37;
 /// The default of LooksAlivePollInterval.
 const HEALTH_CHECK_MS: u64 = 5_000;
 
 impl Testbed {
-    /// Whether a cluster could call this entry point now. A step that it could not take does nothing.
+    /// Whether a cluster could call this entry point now. A step that it could not take does
+    /// nothing.
     pub(in crate::arbitration) fn may_call(&self, id: u32, entry: Entry) -> bool {
-        let Some(instance) = self.nodes.get(&id).and_then(|node| node.instance.as_ref()) else { return false };
-        let is_unused = |instance: &Instance| instance.is_idle() && !instance.is_unreleased && !instance.is_trying();
+        let Some(instance) = self.nodes.get(&id).and_then(|node| node.instance.as_ref()) else {
+            return false;
+        };
+        let is_unused = |instance: &Instance| {
+            instance.is_idle() && !instance.is_unreleased && !instance.is_trying()
+        };
         match entry {
             Entry::Arbitrate => !instance.is_arbitrating(),
             // Only Terminate aborts an Online.
@@ -33,12 +40,15 @@ impl Testbed {
         }
     }
 
-    /// Calls an entry point when those before it have returned. As in a monitor, Release and Terminate do not wait for
-    /// Arbitrate and Online, and abort them.
+    /// Calls an entry point when those before it have returned. As in a monitor, Release and
+    /// Terminate do not wait for Arbitrate and Online, and abort them.
     pub(crate) fn call(&mut self, id: u32, entry: Entry, ticket: u64) {
         let Some(instance) = self.instance(id) else { return };
         for (entry, ticket) in instance.enqueue(entry, ticket) {
-            self.notifications.push((id, Notification::Returned { entry, ticket, code: ERROR_OPERATION_ABORTED }));
+            self.notifications.push((
+                id,
+                Notification::Returned { entry, ticket, code: ERROR_OPERATION_ABORTED },
+            ));
         }
         self.schedule(self.now_ms, id, Event::StartCalls);
     }
@@ -51,7 +61,9 @@ impl Testbed {
         {
             let instance = state.number;
             let (kind, name) = match entry {
-                Entry::Arbitrate if state.believes() => (EventKind::Arbitrate, "Arbitrate on the owner"),
+                Entry::Arbitrate if state.believes() => {
+                    (EventKind::Arbitrate, "Arbitrate on the owner")
+                }
                 Entry::Arbitrate => (EventKind::Arbitrate, "Arbitrate"),
                 Entry::Release => (EventKind::Released, "Release"),
                 Entry::Offline => (EventKind::Released, "Offline"),
@@ -85,11 +97,16 @@ impl Testbed {
         let has_succeeded = code == ERROR_SUCCESS;
         let kind = match entry {
             Entry::Arbitrate if has_succeeded => EventKind::Won,
-            Entry::Arbitrate | Entry::IsAlive if !has_succeeded && instance.believes() => EventKind::Lost,
+            Entry::Arbitrate | Entry::IsAlive if !has_succeeded && instance.believes() => {
+                EventKind::Lost
+            }
             Entry::Arbitrate => EventKind::Failed,
-            Entry::Release | Entry::Online | Entry::Offline | Entry::Terminate | Entry::IsAlive => EventKind::Log,
+            Entry::Release | Entry::Online | Entry::Offline | Entry::Terminate | Entry::IsAlive => {
+                EventKind::Log
+            }
         };
-        let note = if kind == EventKind::Won && !is_defending { ", without a defender" } else { "" };
+        let note =
+            if kind == EventKind::Won && !is_defending { ", without a defender" } else { "" };
         self.log(id, kind, format_args!("returns {code} from {entry:?}{note}"));
         self.notifications.push((id, Notification::Returned { entry, ticket: call.ticket, code }));
 
@@ -97,13 +114,18 @@ impl Testbed {
             Entry::Arbitrate => self.on_arbitrated(id, &call, code),
             Entry::Online if has_succeeded && !call.is_aborted => self.on_online(id, &call),
             Entry::IsAlive if !has_succeeded => self.end_ownership(id, "has failed IsAlive"),
-            Entry::Release | Entry::Online | Entry::Offline | Entry::Terminate | Entry::IsAlive => {}
+            Entry::Release | Entry::Online | Entry::Offline | Entry::Terminate | Entry::IsAlive => {
+            }
         }
         // A Cluster service that has made the call reacts to the failure itself.
         if !has_succeeded && !call.is_aborted && call.ticket == NO_TICKET {
             match entry {
-                Entry::Arbitrate if kind == EventKind::Lost => self.call(id, Entry::Release, NO_TICKET),
-                Entry::Online | Entry::Offline | Entry::IsAlive => self.call(id, Entry::Terminate, NO_TICKET),
+                Entry::Arbitrate if kind == EventKind::Lost => {
+                    self.call(id, Entry::Release, NO_TICKET)
+                }
+                Entry::Online | Entry::Offline | Entry::IsAlive => {
+                    self.call(id, Entry::Terminate, NO_TICKET)
+                }
                 Entry::Arbitrate | Entry::Release | Entry::Terminate => {}
             }
         }
@@ -112,7 +134,12 @@ impl Testbed {
 
     fn on_arbitrated(&mut self, id: u32, call: &RunningCall, code: u32) {
         let now_ms = self.now_ms;
-        self.outcome.arbitrations.push(Attempt { node: id, began_ms: call.began_ms, ended_ms: now_ms, code });
+        self.outcome.arbitrations.push(Attempt {
+            node: id,
+            began_ms: call.began_ms,
+            ended_ms: now_ms,
+            code,
+        });
         self.changes += 1;
         if code != ERROR_SUCCESS {
             self.end_ownership(id, "owned the device and has failed another Arbitrate");

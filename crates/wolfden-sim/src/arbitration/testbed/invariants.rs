@@ -1,4 +1,5 @@
-//! Checks the [`Invariant`]s, in virtual and in real time. A state counts only if time passes in it.
+//! Checks the [`Invariant`]s, in virtual and in real time. A state counts only if time passes in
+//! it.
 
 use super::Testbed;
 use super::node::{Instance, Node};
@@ -54,7 +55,9 @@ impl Testbed {
     pub(super) fn is_contested(&self) -> bool {
         // A former owner may keep the device until it is told to release it.
         let may_hold = |instance: &Instance| {
-            instance.believes() || instance.is_online || (instance.is_unreleased && !instance.is_trying())
+            instance.believes()
+                || instance.is_online
+                || (instance.is_unreleased && !instance.is_trying())
         };
         !self.instances().any(|(_, instance)| may_hold(instance))
             && self.instances().any(|(node, instance)| !node.is_cut && instance.is_trying())
@@ -76,7 +79,8 @@ impl Testbed {
             instance.calls_since_win = 0;
             instance.has_no_excuse = false;
         }
-        // If another node had the device throughout, this node's belief was never true, and no stall explains it.
+        // If another node had the device throughout, this node's belief was never true, and no
+        // stall explains it.
         let was_taken = self.owners().any(|(node, instance)| {
             instance.owner_since <= Some(began_ms) && self.excused_until(node, instance) <= began_ms
         });
@@ -90,10 +94,15 @@ impl Testbed {
 
     /// A node says that it no longer has the device. `how` continues the node's name.
     pub(super) fn end_ownership(&mut self, id: u32, how: &str) {
-        let Some(instance) = self.instance(id).filter(|instance| instance.believes()) else { return };
+        let Some(instance) = self.instance(id).filter(|instance| instance.believes()) else {
+            return;
+        };
         instance.owner_since = None;
         if instance.is_undisturbed {
-            let text = format!("{} {how}, although nothing had happened to it", self.node(id).initiator.node);
+            let text = format!(
+                "{} {how}, although nothing had happened to it",
+                self.node(id).initiator.node
+            );
             self.violate(Invariant::OwnerKeeps, self.now_ms, text);
         }
         self.outcome.losses.push((id, self.now_ms));
@@ -102,7 +111,10 @@ impl Testbed {
 
     /// The time until which an owner cannot be blamed for an overlap; 0 if it has no excuse.
     fn excused_until(&self, node: &Node, instance: &Instance) -> u64 {
-        if node.stalled_until() == 0 || instance.has_no_excuse || instance.calls_since_win > REACTION_CALLS {
+        if node.stalled_until() == 0
+            || instance.has_no_excuse
+            || instance.calls_since_win > REACTION_CALLS
+        {
             return 0;
         }
         node.stalled_until().saturating_add(self.reaction_ms() + REACTION_CALLS * node.distance_ms)
@@ -116,7 +128,9 @@ impl Testbed {
         }
         let since_ms = *self.watch.overlap_since.get_or_insert(self.now_ms);
         let mut owners: Vec<(u64, &str)> = (self.owners())
-            .map(|(node, instance)| (self.excused_until(node, instance), node.initiator.node.as_str()))
+            .map(|(node, instance)| {
+                (self.excused_until(node, instance), node.initiator.node.as_str())
+            })
             .collect();
         owners.sort_unstable();
         let (first, (excused_until, second)) = (owners[0].1, owners[1]);
@@ -125,14 +139,19 @@ impl Testbed {
         if violated_ms >= until_ms {
             self.outcome.longest_stale_ms = self.outcome.longest_stale_ms.max(until_ms - since_ms);
         } else if !self.is_broken(Invariant::OneOwner) {
-            let mut text = format!("{} and {} each own the device", first.min(second), first.max(second));
+            let mut text =
+                format!("{} and {} each own the device", first.min(second), first.max(second));
             if excused_until > since_ms {
                 text += &format!(" after {second}'s stall has ended");
             }
             self.violate(Invariant::OneOwner, violated_ms, text);
             self.watch.is_overlapping = true;
         }
-        let recorded = self.outcome.violations.iter_mut().find(|violation| violation.invariant == Invariant::OneOwner);
+        let recorded = self
+            .outcome
+            .violations
+            .iter_mut()
+            .find(|violation| violation.invariant == Invariant::OneOwner);
         if let Some(violation) = recorded.filter(|_| self.watch.is_overlapping) {
             violation.overlap_ms = until_ms - violation.at_ms;
         }
@@ -143,9 +162,12 @@ impl Testbed {
             return self.watch.restart_wait();
         }
         let time_max_ms = self.watch.time_max_ms;
-        let deadline = self.watch.contested_since.get_or_insert(self.now_ms).saturating_add(time_max_ms);
+        let deadline =
+            self.watch.contested_since.get_or_insert(self.now_ms).saturating_add(time_max_ms);
         if deadline < until_ms {
-            let text = format!("the device has no owner, and nobody has won it in {time_max_ms} ms of trying");
+            let text = format!(
+                "the device has no owner, and nobody has won it in {time_max_ms} ms of trying"
+            );
             self.violate(Invariant::DeviceIsWon, deadline, text);
         }
     }

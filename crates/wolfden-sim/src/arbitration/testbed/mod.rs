@@ -1,6 +1,7 @@
 //! Nodes that run an algorithm against one device, with a queue of events of their own.
 //!
-//! A schedule drives it alone; a [`World`](crate::World) drives it for its witness. The type's code takes no virtual time.
+//! A schedule drives it alone; a [`World`](crate::World) drives it for its witness. The type's code
+//! takes no virtual time.
 
 mod device_calls;
 mod entry_points;
@@ -19,7 +20,9 @@ use self::invariants::Watch;
 use self::node::{Instance, Node, PendingFault};
 use super::algorithm::Host;
 use super::sequence::EventKind;
-use super::{Action, Algorithm, CallFault, Error, Invariant, LogLine, Monitors, Outcome, Schedule, Step};
+use super::{
+    Action, Algorithm, CallFault, Error, Invariant, LogLine, Monitors, Outcome, Schedule, Step,
+};
 
 /// In real time, a condition is checked this often.
 const REAL_POLL_MS: u64 = 10;
@@ -143,12 +146,14 @@ impl Testbed {
     pub(super) fn run_while(&mut self, limit_ms: u64, condition: impl Fn(&Testbed) -> bool) {
         let end_ms = self.now_ms.saturating_add(limit_ms);
         while self.now_ms < end_ms && !self.has_failed() && condition(self) {
-            let next_ms = if self.is_real() { Some(self.now_ms + REAL_POLL_MS) } else { self.next_at() };
+            let next_ms =
+                if self.is_real() { Some(self.now_ms + REAL_POLL_MS) } else { self.next_at() };
             self.run_until(next_ms.unwrap_or(end_ms).min(end_ms));
         }
     }
 
-    /// Runs until a contested device is won or [`Invariant::DeviceIsWon`] is violated, and takes the outcome.
+    /// Runs until a contested device is won or [`Invariant::DeviceIsWon`] is violated, and takes
+    /// the outcome.
     pub(super) fn finish(&mut self) -> Result<Outcome, Error> {
         while self.is_contested() && !self.has_failed() {
             self.run_while(super::DEFAULT_TIME_MAX_MS, Testbed::is_contested);
@@ -169,7 +174,12 @@ impl Testbed {
     /// The future times at which a node's next event is due, or the device's lease expires.
     pub(super) fn timers(&self) -> Vec<u64> {
         let expiry = self.device.lease.as_ref().map(|lease| lease.expires_ms);
-        self.queue.keys().map(|(at_ms, _)| *at_ms).chain(expiry).filter(|at_ms| *at_ms > self.now_ms).collect()
+        self.queue
+            .keys()
+            .map(|(at_ms, _)| *at_ms)
+            .chain(expiry)
+            .filter(|at_ms| *at_ms > self.now_ms)
+            .collect()
     }
 
     pub(crate) fn now_ms(&self) -> u64 {
@@ -193,7 +203,8 @@ impl Testbed {
         self.nodes.get(&id).is_some_and(|node| node.instance.is_some())
     }
 
-    /// Whether a node is not an owner, and may still hold the device because Release has not been called.
+    /// Whether a node is not an owner, and may still hold the device because Release has not been
+    /// called.
     pub(super) fn awaits_release(&self, id: u32) -> bool {
         let instance = self.nodes.get(&id).and_then(|node| node.instance.as_ref());
         instance.is_some_and(|instance| instance.is_unreleased && !instance.believes())
@@ -214,7 +225,8 @@ impl Testbed {
         self.nodes.get(&id).and_then(|node| node.instance.as_ref()).is_some_and(Instance::believes)
     }
 
-    /// Sets whether a node reaches the device, and what distance adds to the round trip of its next call.
+    /// Sets whether a node reaches the device, and what distance adds to the round trip of its next
+    /// call.
     pub(crate) fn set_path(&mut self, id: u32, is_cut: bool, distance_ms: u64) {
         let node = self.node(id);
         node.distance_ms = distance_ms;
@@ -231,7 +243,8 @@ impl Testbed {
         self.destroy(id);
         self.last_connection += 1;
         let initiator = Initiator { node: name.to_owned(), connection: self.last_connection };
-        let (type_name, properties) = (self.algorithm.type_name.clone(), self.algorithm.properties.clone());
+        let (type_name, properties) =
+            (self.algorithm.type_name.clone(), self.algorithm.properties.clone());
         let (now_ms, is_watched) = (self.local_ms(id), self.detail == Detail::Watched);
         self.node(id).initiator = initiator.clone();
         if let Some(monitors) = &mut self.monitors {
@@ -243,7 +256,8 @@ impl Testbed {
         }
         self.exchange(id, Command::Open { type_name, initiator, properties, now_ms, is_watched });
         if self.node(id).instance.is_none() {
-            self.error.get_or_insert(Error::Refused("open must not sleep or call the device".to_owned()));
+            self.error
+                .get_or_insert(Error::Refused("open must not sleep or call the device".to_owned()));
         }
     }
 
@@ -308,7 +322,11 @@ impl Testbed {
                 node.set_drift(now_ms, ppm);
                 self.reset_timers(id);
                 self.count("drift changes");
-                self.log(id, EventKind::Note, format!("has a clock that drifts by {:+} %", f64::from(ppm) / 10_000.0));
+                self.log(
+                    id,
+                    EventKind::Note,
+                    format!("has a clock that drifts by {:+} %", f64::from(ppm) / 10_000.0),
+                );
             }
             Action::AtCall { calls, fault, ms } => {
                 if let Some(monitors) = &mut self.monitors {
@@ -389,8 +407,12 @@ impl Testbed {
                 let local_ms = self.local_ms(id).saturating_add(ms);
                 self.set_timer(id, wait, local_ms);
             }
-            Report::Requests { wait, request, location } => self.make_call(id, wait, request, location),
-            Report::Returned { entry, code, is_defending } => self.on_returned(id, entry, code, is_defending),
+            Report::Requests { wait, request, location } => {
+                self.make_call(id, wait, request, location)
+            }
+            Report::Returned { entry, code, is_defending } => {
+                self.on_returned(id, entry, code, is_defending)
+            }
             Report::Lost => self.on_lost(id),
             Report::Failed => self.on_resource_failed(id),
         }
@@ -472,16 +494,29 @@ impl Testbed {
             return;
         }
 
-        let content = Some(describe_device(&self.device)).filter(|content| *content != self.logged_content);
+        let content =
+            Some(describe_device(&self.device)).filter(|content| *content != self.logged_content);
         if let Some(content) = &content {
             self.logged_content.clone_from(content);
         }
         if kind == EventKind::Arbitrate {
             self.node(node).location = None;
         }
-        let follows_call = matches!(kind, EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Paused(_));
-        let location = (follows_call || kind.is_device_call()).then(|| self.node(node).location.clone()).flatten();
-        self.outcome.log.push(LogLine { at_ms: self.now_ms, node, text: text.to_string(), kind, content, location });
+        let follows_call = matches!(
+            kind,
+            EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Paused(_)
+        );
+        let location = (follows_call || kind.is_device_call())
+            .then(|| self.node(node).location.clone())
+            .flatten();
+        self.outcome.log.push(LogLine {
+            at_ms: self.now_ms,
+            node,
+            text: text.to_string(),
+            kind,
+            content,
+            location,
+        });
     }
 
     fn local_ms(&mut self, id: u32) -> u64 {
@@ -505,7 +540,12 @@ fn describe_device(device: &DeviceState) -> String {
         device.lock.as_ref().map(|holder| format!("locked by {}", holder.node)),
         device.lease.as_ref().map(|lease| format!("last leased to {}", lease.holder.node)),
     ];
-    holders.into_iter().flatten().chain(device.records.values().cloned()).collect::<Vec<_>>().join(", ")
+    holders
+        .into_iter()
+        .flatten()
+        .chain(device.records.values().cloned())
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 impl Drop for Testbed {

@@ -8,7 +8,8 @@ use wolfden_api::simulation::Entry;
 use super::Event;
 use crate::arbitration::{CallFault, Calls};
 
-/// The clocks of two neighbouring nodes are this far apart, so that code which compares them goes wrong.
+/// The clocks of two neighbouring nodes are this far apart, so that code which compares them goes
+/// wrong.
 const CLOCK_OFFSET_MS: u64 = 3_600_000;
 const MILLION: u128 = 1_000_000;
 
@@ -104,7 +105,9 @@ impl Node {
     /// Counts a device call, and returns the fault that affects it, with its length.
     pub(super) fn take_fault(&mut self, is_write: bool) -> Option<(CallFault, u64)> {
         let mut taken = None;
-        for pending in self.call_faults.iter_mut().filter(|pending| is_write || !pending.calls.is_writes_only) {
+        for pending in
+            self.call_faults.iter_mut().filter(|pending| is_write || !pending.calls.is_writes_only)
+        {
             if pending.calls.first > 1 {
                 pending.calls.first -= 1;
             } else {
@@ -149,7 +152,8 @@ fn acquires(entry: Entry) -> bool {
 }
 
 fn aborts(entry: Entry, other: Entry) -> bool {
-    (entry == Entry::Terminate && acquires(other)) || (entry == Entry::Release && other == Entry::Arbitrate)
+    (entry == Entry::Terminate && acquires(other))
+        || (entry == Entry::Release && other == Entry::Arbitrate)
 }
 
 impl Instance {
@@ -187,7 +191,8 @@ impl Instance {
     pub(super) fn enqueue(&mut self, entry: Entry, ticket: u64) -> Vec<(Entry, u64)> {
         self.is_challenging &= acquires(entry) || entry == Entry::IsAlive;
         self.running.iter_mut().for_each(|call| call.is_aborted |= aborts(entry, call.entry));
-        let dropped = self.queued.iter().copied().filter(|(other, _)| aborts(entry, *other)).collect();
+        let dropped =
+            self.queued.iter().copied().filter(|(other, _)| aborts(entry, *other)).collect();
         self.queued.retain(|(other, _)| !aborts(entry, *other));
         self.queued.push_back((entry, ticket));
         dropped

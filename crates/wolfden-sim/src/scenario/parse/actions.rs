@@ -15,7 +15,8 @@ use super::super::syntax_error::SyntaxError;
 use super::super::tokens::{SymbolTable, Tokens};
 use super::{ParseResult, property_values, sites};
 use crate::fault::{
-    Behaviour, DeviceFault, ENTRY_POINTS, EntryPointFault, Fault, HealthCheck, NetworkPart, ServiceFault, StoreFault,
+    Behaviour, DeviceFault, ENTRY_POINTS, EntryPointFault, Fault, HealthCheck, NetworkPart,
+    ServiceFault, StoreFault,
 };
 
 /// The keyword and syntax of each resource behaviour.
@@ -31,14 +32,24 @@ pub(super) const BEHAVIOURS: &[(&str, &str)] = &[
 ];
 
 /// Parses an administrator's operation, including its verb.
-pub(super) fn parse_operation(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminRequest, SyntaxError> {
+pub(super) fn parse_operation(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+) -> Result<AdminRequest, SyntaxError> {
     let verb = tokens.expect_next("an operation")?;
     let commands = match verb.to_ascii_lowercase().as_str() {
-        "cluster" => return Ok(AdminRequest { commands: vec![super::shell_commands::read(tokens)?], from: None }),
+        "cluster" => {
+            return Ok(AdminRequest {
+                commands: vec![super::shell_commands::read(tokens)?],
+                from: None,
+            });
+        }
         "join" => {
             let name = match super::setup::parse_new_name(tokens, symbols, "node") {
                 // It may have been evicted by then. The cluster refuses a member that is up.
-                Err(SyntaxError::DuplicateName { name }) if symbols.nodes.find(&name).is_some() => name,
+                Err(SyntaxError::DuplicateName { name }) if symbols.nodes.find(&name).is_some() => {
+                    name
+                }
                 result => result?,
             };
             return Ok(AdminRequest::new(
@@ -50,23 +61,33 @@ pub(super) fn parse_operation(tokens: &mut Tokens, symbols: &SymbolTable) -> Res
             let group = tokens.group(symbols)?;
             tokens.expect_keyword("on")?;
             let depend = |provider| {
-                AdminCommand::Dependency(Kind::Group, DependencyVerb::AddDependency { name: group.clone(), provider })
+                AdminCommand::Dependency(
+                    Kind::Group,
+                    DependencyVerb::AddDependency { name: group.clone(), provider },
+                )
             };
             tokens.groups(symbols)?.into_iter().map(depend).collect()
         }
         "rule" => {
             let name = tokens.expect_next("the name of an affinity rule")?;
-            let rule_type = match tokens.one_of("a type of affinity rule", &RULE_TYPES.map(|(word, _)| word))?.as_str()
+            let rule_type = match tokens
+                .one_of("a type of affinity rule", &RULE_TYPES.map(|(word, _)| word))?
+                .as_str()
             {
                 "SameFaultDomain" => RuleType::SameFaultDomain,
                 "SameNode" => RuleType::SameNode,
                 "DifferentFaultDomain" => RuleType::DifferentFaultDomain,
                 _ => RuleType::DifferentNode,
             };
-            let mut commands =
-                vec![AdminCommand::AffinityRule(AffinityRuleChange::Create { name: name.clone(), rule_type })];
+            let mut commands = vec![AdminCommand::AffinityRule(AffinityRuleChange::Create {
+                name: name.clone(),
+                rule_type,
+            })];
             for group in tokens.groups(symbols)? {
-                commands.push(AdminCommand::AffinityRule(AffinityRuleChange::Add { name: name.clone(), group }));
+                commands.push(AdminCommand::AffinityRule(AffinityRuleChange::Add {
+                    name: name.clone(),
+                    group,
+                }));
             }
             commands
         }
@@ -76,7 +97,11 @@ pub(super) fn parse_operation(tokens: &mut Tokens, symbols: &SymbolTable) -> Res
 }
 
 /// Parses what follows a verb that is short for one command.
-fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminCommand, SyntaxError> {
+fn parse_command(
+    verb: String,
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+) -> Result<AdminCommand, SyntaxError> {
     let ignore_locked = false;
     Ok(match verb.to_ascii_lowercase().as_str() {
         verb @ ("online" | "offline" | "delete") => {
@@ -87,15 +112,21 @@ fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Re
                     node: parse_node_after("on", tokens, symbols)?,
                     ignore_locked,
                 }),
-                ("online", _) => AdminCommand::Resource(ResourceChange::Online { name, ignore_locked }),
-                ("offline", Kind::Group) => AdminCommand::Group(GroupChange::Offline { name, ignore_locked }),
+                ("online", _) => {
+                    AdminCommand::Resource(ResourceChange::Online { name, ignore_locked })
+                }
+                ("offline", Kind::Group) => {
+                    AdminCommand::Group(GroupChange::Offline { name, ignore_locked })
+                }
                 ("offline", _) => AdminCommand::Resource(ResourceChange::Offline {
                     name,
                     force: tokens.accept("force"),
                     temporary: false,
                     ignore_locked,
                 }),
-                (_, Kind::Group) => AdminCommand::Group(GroupChange::Delete { name, force: tokens.accept("force") }),
+                (_, Kind::Group) => {
+                    AdminCommand::Group(GroupChange::Delete { name, force: tokens.accept("force") })
+                }
                 (_, _) => AdminCommand::Resource(ResourceChange::Delete(Named { name })),
             }
         }
@@ -114,7 +145,9 @@ fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Re
             tokens.expect_keyword("request")?;
             AdminCommand::Resource(ResourceChange::Fail(Named { name }))
         }
-        "restart" => AdminCommand::Resource(ResourceChange::Restart(Named { name: tokens.resource(symbols)? })),
+        "restart" => AdminCommand::Resource(ResourceChange::Restart(Named {
+            name: tokens.resource(symbols)?,
+        })),
         verb @ ("pause" | "drain") => {
             let name = tokens.node(symbols)?;
             let drain = verb == "drain" || tokens.accept("drain");
@@ -138,7 +171,8 @@ fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Re
             let mut kind = Kind::Cluster;
             let mut name = String::new();
             if tokens.accept("of") {
-                let lists = [&symbols.groups, &symbols.resources, &symbols.nodes, &symbols.networks];
+                let lists =
+                    [&symbols.groups, &symbols.resources, &symbols.nodes, &symbols.networks];
                 name = tokens.defined_name("a group, resource, node or network", &lists)?;
                 kind = symbols.kind_of(&name);
             }
@@ -155,7 +189,11 @@ fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Re
         "quorum" => parse_quorum(tokens, symbols)?,
         "dynamic" => {
             tokens.expect_keyword("quorum")?;
-            let value = if tokens.one_of("a dynamic quorum setting", &["on", "off"])? == "on" { "1" } else { "0" };
+            let value = if tokens.one_of("a dynamic quorum setting", &["on", "off"])? == "on" {
+                "1"
+            } else {
+                "0"
+            };
             let values = vec![("DynamicQuorum".to_owned(), value.to_owned())];
             AdminCommand::set_properties(Kind::Cluster, String::new(), &values)
         }
@@ -164,7 +202,11 @@ fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Re
 }
 
 /// Parses an optional `KEYWORD NODE`.
-fn parse_node_after(keyword: &str, tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Option<String>, SyntaxError> {
+fn parse_node_after(
+    keyword: &str,
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+) -> Result<Option<String>, SyntaxError> {
     if tokens.accept(keyword) { tokens.node(symbols).map(Some) } else { Ok(None) }
 }
 
@@ -181,12 +223,18 @@ fn parse_quorum(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminComma
             _ => Model::NodeAndFileShareMajority,
         }
     };
-    let witness = model.witness().map(|kind| parse_device_name(tokens, symbols, kind)).transpose()?;
+    let witness =
+        model.witness().map(|kind| parse_device_name(tokens, symbols, kind)).transpose()?;
     Ok(AdminCommand::set_quorum(model, witness))
 }
 
-/// Parses the name of a quorum device of this kind. A share and a cloud witness are interchangeable.
-fn parse_device_name(tokens: &mut Tokens, symbols: &SymbolTable, kind: Witness) -> Result<String, SyntaxError> {
+/// Parses the name of a quorum device of this kind. A share and a cloud witness are
+/// interchangeable.
+fn parse_device_name(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+    kind: Witness,
+) -> Result<String, SyntaxError> {
     let names = symbols
         .devices
         .iter()
@@ -218,7 +266,10 @@ pub(super) fn parse_fail(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     ))))
 }
 
-pub(super) fn parse_entry_point_fault(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
+pub(super) fn parse_entry_point_fault(
+    tokens: &mut Tokens,
+    symbols: &mut SymbolTable,
+) -> ParseResult {
     let resource = tokens.resource(symbols)?;
     let name = tokens.one_of("an entry point", &ENTRY_POINTS)?;
     let entry = ENTRY_POINTS.into_iter().find(|entry| *entry == name).expect("it is one of them");
@@ -229,11 +280,20 @@ pub(super) fn parse_entry_point_fault(tokens: &mut Tokens, symbols: &mut SymbolT
         _ => EntryPointFault::Delay(tokens.duration()?),
     };
     let once = tokens.accept("once");
-    Ok(fault_step(Fault::EntryPoint { resource, entry, fault, once, nodes: parse_affected_nodes(tokens, symbols)? }))
+    Ok(fault_step(Fault::EntryPoint {
+        resource,
+        entry,
+        fault,
+        once,
+        nodes: parse_affected_nodes(tokens, symbols)?,
+    }))
 }
 
 /// Parses an optional `on NODE...`. Empty without it, which means every node.
-fn parse_affected_nodes(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Vec<String>, SyntaxError> {
+fn parse_affected_nodes(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+) -> Result<Vec<String>, SyntaxError> {
     if tokens.accept("on") { tokens.nodes(symbols) } else { Ok(Vec::new()) }
 }
 
@@ -279,13 +339,20 @@ pub(super) fn parse_stop(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     Ok(StepKind::Action(Action::Operation(AdminRequest::new([AdminCommand::StopCluster], from))))
 }
 
-pub(super) fn parse_service_fault(tokens: &mut Tokens, symbols: &SymbolTable, kind: ServiceFault) -> ParseResult {
+pub(super) fn parse_service_fault(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+    kind: ServiceFault,
+) -> ParseResult {
     Ok(fault_step(Fault::Service { kind, nodes: tokens.remaining_nodes(symbols)? }))
 }
 
 /// Takes one node only: two nodes that force quorum separately would form two clusters.
 pub(super) fn parse_force(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
-    Ok(fault_step(Fault::Service { kind: ServiceFault::ForceQuorum, nodes: vec![tokens.node(symbols)?] }))
+    Ok(fault_step(Fault::Service {
+        kind: ServiceFault::ForceQuorum,
+        nodes: vec![tokens.node(symbols)?],
+    }))
 }
 
 fn fault_step(fault: Fault) -> StepKind {
@@ -321,7 +388,8 @@ pub(super) fn parse_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -
     Ok(fault_step(Fault::Link { a, b, one_way, cut }))
 }
 
-/// Parses a cut or repair of one network's links: all of them, the cable of a node, or the link between two nodes.
+/// Parses a cut or repair of one network's links: all of them, the cable of a node, or the link
+/// between two nodes.
 fn parse_network_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -> ParseResult {
     let network = tokens.network(symbols)?;
     let part = if tokens.accept("of") {
@@ -343,8 +411,13 @@ pub(super) fn parse_device_fault(tokens: &mut Tokens, symbols: &mut SymbolTable)
     use DeviceFault::{Broken, Full, LosesData, LosesReservation, Slow};
     let devices = symbols.devices.iter().map(|(name, _)| name.clone()).collect();
     let device = tokens.defined_name("a quorum device", &[&devices])?;
-    let faults = [Broken(true), Broken(false), Full(true), Full(false), LosesReservation, LosesData];
-    let fault = if tokens.accept("takes") { Slow(tokens.duration()?) } else { parse_phrase(tokens, &faults)? };
+    let faults =
+        [Broken(true), Broken(false), Full(true), Full(false), LosesReservation, LosesData];
+    let fault = if tokens.accept("takes") {
+        Slow(tokens.duration()?)
+    } else {
+        parse_phrase(tokens, &faults)?
+    };
     Ok(fault_step(Fault::Device { device, fault }))
 }
 
@@ -353,7 +426,11 @@ pub(super) fn parse_store_fault(tokens: &mut Tokens, symbols: &mut SymbolTable) 
     tokens.expect_keyword("of")?;
     let node = tokens.node(symbols)?;
     let faults = [Broken(true), Broken(false), BackUp, RollBack];
-    let fault = if tokens.accept("takes") { Slow(tokens.duration()?) } else { parse_phrase(tokens, &faults)? };
+    let fault = if tokens.accept("takes") {
+        Slow(tokens.duration()?)
+    } else {
+        parse_phrase(tokens, &faults)?
+    };
     Ok(fault_step(Fault::Store { node, fault }))
 }
 
@@ -377,7 +454,8 @@ pub(super) fn parse_heal(_: &mut Tokens, _: &mut SymbolTable) -> ParseResult {
 pub(super) fn parse_zone(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     let expected = "an offset from UTC such as +09:00 or -03:30";
     let word = tokens.expect_next(expected)?;
-    let utc_offset_minutes = parse_utc_offset(&word).ok_or_else(|| SyntaxError::invalid_token(expected, &word))?;
+    let utc_offset_minutes =
+        parse_utc_offset(&word).ok_or_else(|| SyntaxError::invalid_token(expected, &word))?;
     let nodes = if tokens.accept("of") { tokens.nodes(symbols)? } else { symbols.nodes.to_vec() };
     Ok(fault_step(Fault::TimeZone { utc_offset_minutes, nodes }))
 }
@@ -415,7 +493,8 @@ pub(super) fn parse_partition(tokens: &mut Tokens, symbols: &mut SymbolTable) ->
     Ok(fault_step(Fault::Partition { sides }))
 }
 
-/// Whether the line starts with a resource and a behaviour. A resource may have the same name as a verb.
+/// Whether the line starts with a resource and a behaviour. A resource may have the same name as a
+/// verb.
 pub(super) fn is_behaviour_line(tokens: &Tokens, symbols: &SymbolTable) -> bool {
     if tokens.peek_name().and_then(|name| symbols.resources.find(name)).is_none() {
         return false;
@@ -428,7 +507,10 @@ pub(super) fn is_behaviour_line(tokens: &Tokens, symbols: &SymbolTable) -> bool 
 pub(super) fn parse_behaviour_line(tokens: &mut Tokens, symbols: &SymbolTable) -> ParseResult {
     let name = tokens.peek_name().unwrap_or_default().to_owned();
     if symbols.resources.find(&name).is_none() {
-        return Err(SyntaxError::UnknownVerb { found: name, resources: symbols.resources.to_vec() });
+        return Err(SyntaxError::UnknownVerb {
+            found: name,
+            resources: symbols.resources.to_vec(),
+        });
     }
     let resource = tokens.resource(symbols)?;
     if symbols.devices.iter().any(|(device, _)| *device == resource) {
@@ -440,10 +522,16 @@ pub(super) fn parse_behaviour_line(tokens: &mut Tokens, symbols: &SymbolTable) -
     let fault = match keyword.as_str() {
         "crashes" => Ok(Fault::Crash(resource)),
         _ => parse_behaviour(&keyword, tokens).and_then(|behaviour| {
-            Ok(Fault::SetBehaviour { resource, behaviour, nodes: parse_affected_nodes(tokens, symbols)? })
+            Ok(Fault::SetBehaviour {
+                resource,
+                behaviour,
+                nodes: parse_affected_nodes(tokens, symbols)?,
+            })
         }),
     };
-    fault.and_then(|fault| tokens.expect_end().map(|()| fault_step(fault))).map_err(|error| error.with_syntax(syntax))
+    fault
+        .and_then(|fault| tokens.expect_end().map(|()| fault_step(fault)))
+        .map_err(|error| error.with_syntax(syntax))
 }
 
 fn parse_behaviour(keyword: &str, tokens: &mut Tokens) -> Result<Behaviour, SyntaxError> {
@@ -480,7 +568,9 @@ fn parse_behaviour(keyword: &str, tokens: &mut Tokens) -> Result<Behaviour, Synt
 }
 
 fn parse_health_check(tokens: &mut Tokens) -> Option<HealthCheck> {
-    [HealthCheck::LooksAlive, HealthCheck::IsAlive].into_iter().find(|check| tokens.accept(check.entry_point()))
+    [HealthCheck::LooksAlive, HealthCheck::IsAlive]
+        .into_iter()
+        .find(|check| tokens.accept(check.entry_point()))
 }
 
 /// Parses an optional `COUNT times`. Without it the call always fails.

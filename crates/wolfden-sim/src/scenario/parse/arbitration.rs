@@ -13,13 +13,15 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
     let name = setup::parse_new_name(tokens, symbols, "witness")?;
     tokens.expect_keyword("type")?;
     let type_name = tokens.expect_next("the name of a resource type")?;
-    let library = tokens.accept("library").then(|| tokens.expect_next("a library file")).transpose()?;
+    let library =
+        tokens.accept("library").then(|| tokens.expect_next("a library file")).transpose()?;
     let mode = match () {
         () if tokens.accept("trusted") => WitnessMode::Trusted,
         () if tokens.accept("by") => tokens.expect_keyword("hand").map(|()| WitnessMode::ByHand)?,
         () => WitnessMode::Fenced,
     };
-    let time_max = if tokens.accept("within") { tokens.duration()? } else { Millis(DEFAULT_TIME_MAX_MS) };
+    let time_max =
+        if tokens.accept("within") { tokens.duration()? } else { Millis(DEFAULT_TIME_MAX_MS) };
     let mut values = Vec::new();
     if tokens.accept("set") {
         while values.is_empty() || !(tokens.is_at_end() || tokens.peek() == Some("at")) {
@@ -31,7 +33,9 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
     if mode != WitnessMode::ByHand {
         symbols.resources.push(name.clone());
         // Its kind is known only when its type has been loaded.
-        symbols.devices.extend([Witness::Disk, Witness::FileShare].map(|kind| (name.clone(), kind)));
+        symbols
+            .devices
+            .extend([Witness::Disk, Witness::FileShare].map(|kind| (name.clone(), kind)));
     }
     Ok(StepKind::Setup(Setup::CustomWitness(CustomWitness {
         name,
@@ -58,7 +62,10 @@ pub(super) fn parse_release(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
 }
 
 pub(super) fn parse_call(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
-    let entry = match tokens.one_of("an entry point", &["Online", "Offline", "Terminate", "IsAlive"])?.as_str() {
+    let entry = match tokens
+        .one_of("an entry point", &["Online", "Offline", "Terminate", "IsAlive"])?
+        .as_str()
+    {
         "Online" => Entry::Online,
         "Offline" => Entry::Offline,
         "Terminate" => Entry::Terminate,
@@ -104,12 +111,22 @@ pub(super) fn parse_stall(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
 
 pub(super) fn parse_delay(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     let is_request = tokens.one_of("a part of a device call", &["request", "answer"])? == "request";
-    parse_call_fault(tokens, symbols, if is_request { CallFault::DelayRequest } else { CallFault::DelayAnswer }, "by")
+    parse_call_fault(
+        tokens,
+        symbols,
+        if is_request { CallFault::DelayRequest } else { CallFault::DelayAnswer },
+        "by",
+    )
 }
 
 pub(super) fn parse_lose(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     let is_request = tokens.one_of("a part of a device call", &["request", "answer"])? == "request";
-    parse_call_fault(tokens, symbols, if is_request { CallFault::LoseRequest } else { CallFault::LoseAnswer }, "after")
+    parse_call_fault(
+        tokens,
+        symbols,
+        if is_request { CallFault::LoseRequest } else { CallFault::LoseAnswer },
+        "after",
+    )
 }
 
 pub(super) fn parse_reject(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
@@ -123,7 +140,12 @@ pub(super) fn parse_broken(tokens: &mut Tokens) -> Result<Condition, SyntaxError
 }
 
 /// Parses `COUNT [to COUNT] of NODE PREPOSITION SPAN [writes only]`.
-fn parse_call_fault(tokens: &mut Tokens, symbols: &SymbolTable, fault: CallFault, preposition: &str) -> ParseResult {
+fn parse_call_fault(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+    fault: CallFault,
+    preposition: &str,
+) -> ParseResult {
     let mut calls = parse_calls(tokens)?;
     tokens.expect_keyword("of")?;
     let node = tokens.node(symbols)?;
@@ -134,10 +156,13 @@ fn parse_call_fault(tokens: &mut Tokens, symbols: &SymbolTable, fault: CallFault
 }
 
 fn parse_calls(tokens: &mut Tokens) -> Result<Calls, SyntaxError> {
-    let first = tokens.number::<std::num::NonZeroU32>("a device call number (1 is the next call)")?.get();
+    let first =
+        tokens.number::<std::num::NonZeroU32>("a device call number (1 is the next call)")?.get();
     let expected = "the number of a later call";
     let last: u32 = if tokens.accept("to") { tokens.number(expected)? } else { first };
-    let further = last.checked_sub(first).ok_or_else(|| SyntaxError::invalid_token(expected, &last.to_string()))?;
+    let further = last
+        .checked_sub(first)
+        .ok_or_else(|| SyntaxError::invalid_token(expected, &last.to_string()))?;
     Ok(Calls { count: further + 1, ..Calls::nth(first) })
 }
 

@@ -1,6 +1,7 @@
 //! What an editor needs of the language: its words, and which of them may come next.
 //!
-//! There is no second grammar. The parser reads the unfinished line and notes every word that it looks for at its end.
+//! There is no second grammar. The parser reads the unfinished line and notes every word that it
+//! looks for at its end.
 
 use serde::Serialize;
 
@@ -23,18 +24,23 @@ pub fn keywords() -> impl Iterator<Item = Keyword> {
     verbs.chain(actions::BEHAVIOURS.iter().map(|&(word, syntax)| Keyword { word, syntax }))
 }
 
-/// The words and names that may follow `text`, which is a script up to the place where a word begins. Names are quoted
-/// where they need it. Empty in a comment, after a mistake in the same line, and where only a number, a time or a new
-/// name may follow. Mistakes in earlier lines are ignored.
+/// The words and names that may follow `text`, which is a script up to the place where a word
+/// begins. Names are quoted where they need it. Empty in a comment, after a mistake in the same
+/// line, and where only a number, a time or a new name may follow. Mistakes in earlier lines are
+/// ignored.
 #[must_use]
 pub fn complete(text: &str) -> Vec<String> {
     let (earlier, line) = text.rsplit_once('\n').unwrap_or(("", text));
     let (mut symbols, mut has_begun) = (SymbolTable::with_core_groups(), false);
-    for code in earlier.lines().take(MAX_SCRIPT_LINES).map(strip_comment).filter(|code| !code.is_empty()) {
+    for code in
+        earlier.lines().take(MAX_SCRIPT_LINES).map(strip_comment).filter(|code| !code.is_empty())
+    {
         let _ = parse_step(code, &mut symbols, &mut has_begun);
     }
     let is_in_comment = strip_comment(line) != line.trim_end();
-    let Some(mut tokens) = Tokens::split(line).ok().filter(|_| !is_in_comment) else { return Vec::new() };
+    let Some(mut tokens) = Tokens::split(line).ok().filter(|_| !is_in_comment) else {
+        return Vec::new();
+    };
     let is_first_word = tokens.is_at_end();
     tokens.start_completing();
     if is_first_word {
@@ -48,7 +54,8 @@ pub fn complete(text: &str) -> Vec<String> {
 
 fn suggest_first_words(tokens: &mut Tokens, symbols: &SymbolTable, has_begun: bool) {
     let verbs = VERBS.iter().filter(|verb| {
-        let is_in_section = verb.section != if has_begun { Section::Before } else { Section::After };
+        let is_in_section =
+            verb.section != if has_begun { Section::Before } else { Section::After };
         let is_declaration = matches!(verb.parser, VerbParser::Declaration(_));
         is_in_section && (is_declaration || symbols.nodes.is_empty() == (verb.keyword == "nodes"))
     });

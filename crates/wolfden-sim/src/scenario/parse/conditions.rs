@@ -74,7 +74,9 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
         let condition = match () {
             () if tokens.accept("step") => parse_arbitration_step(tokens, symbols)?,
             () if tokens.accept("file") => parse_file(tokens)?,
-            () => tokens.expect_keyword("event").and_then(|()| parse_event(tokens, symbols, false))?,
+            () => {
+                tokens.expect_keyword("event").and_then(|()| parse_event(tokens, symbols, false))?
+            }
         };
         return Ok(StepKind::ExpectNot(condition));
     }
@@ -94,7 +96,9 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
 
 /// Accepts a keyword, unless a group or a resource is called so.
 fn accept_unless_name(tokens: &mut Tokens, symbols: &SymbolTable, keyword: &'static str) -> bool {
-    tokens.peek_name().is_some_and(|word| symbols.groups.find(word).or(symbols.resources.find(word)).is_none())
+    tokens
+        .peek_name()
+        .is_some_and(|word| symbols.groups.find(word).or(symbols.resources.find(word)).is_none())
         && tokens.accept(keyword)
 }
 
@@ -102,14 +106,16 @@ fn parse_file(tokens: &mut Tokens) -> Result<Condition, SyntaxError> {
     Ok(Condition::File { path: tokens.expect_next("a path")? })
 }
 
-/// Parses `expect refused`, which applies to the last write or to the operation that follows the code.
+/// Parses `expect refused`, which applies to the last write or to the operation that follows the
+/// code.
 fn parse_refused(tokens: &mut Tokens, symbols: &SymbolTable) -> ParseResult {
     if tokens.is_at_end() {
         return Ok(StepKind::Expect(Condition::Write(WriteOutcome::Refused(None))));
     }
     let word = tokens.expect_next("an error code")?;
     let code = word.strip_suffix(':').unwrap_or(&word).parse();
-    let code = code.map_err(|_| SyntaxError::invalid_token("an error code, as in 5071 or 5071:,", &word))?;
+    let code =
+        code.map_err(|_| SyntaxError::invalid_token("an error code, as in 5071 or 5071:,", &word))?;
     if !word.ends_with(':') {
         return match tokens.is_at_end() {
             true => Ok(StepKind::Expect(Condition::Write(WriteOutcome::Refused(Some(code))))),
@@ -119,10 +125,15 @@ fn parse_refused(tokens: &mut Tokens, symbols: &SymbolTable) -> ParseResult {
     Ok(StepKind::Refused { code, operation: actions::parse_operation(tokens, symbols)? })
 }
 
-fn parse_event(tokens: &mut Tokens, symbols: &SymbolTable, with_times: bool) -> Result<Condition, SyntaxError> {
+fn parse_event(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+    with_times: bool,
+) -> Result<Condition, SyntaxError> {
     let id = tokens.number("an event id")?;
     let at = if tokens.accept("at") { Some(tokens.node(symbols)?) } else { None };
-    let times = if tokens.is_at_end() || !with_times { None } else { Some(tokens.number("a number")?) };
+    let times =
+        if tokens.is_at_end() || !with_times { None } else { Some(tokens.number("a number")?) };
     if times.is_some() && !tokens.accept("times") {
         tokens.expect_keyword("time")?;
     }
@@ -140,15 +151,26 @@ fn parse_outage(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Condition,
     Ok(Condition::Outage { group, ordering, span: tokens.duration()? })
 }
 
-fn parse_arbitration_step(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Condition, SyntaxError> {
-    let word = tokens.one_of("an arbitration step", &ArbitrationStep::ALL.map(ArbitrationStep::as_str))?;
-    let step = ArbitrationStep::ALL.into_iter().find(|s| s.as_str() == word).unwrap_or(ArbitrationStep::Said);
+fn parse_arbitration_step(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+) -> Result<Condition, SyntaxError> {
+    let word =
+        tokens.one_of("an arbitration step", &ArbitrationStep::ALL.map(ArbitrationStep::as_str))?;
+    let step = ArbitrationStep::ALL
+        .into_iter()
+        .find(|s| s.as_str() == word)
+        .unwrap_or(ArbitrationStep::Said);
     let at = if tokens.accept("at") { Some(tokens.node(symbols)?) } else { None };
     Ok(Condition::Step { step, at })
 }
 
-/// Parses a condition on networks, votes, the witness or a node's quorum; `None` if it is none of these.
-fn parse_cluster_condition(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Option<Condition>, SyntaxError> {
+/// Parses a condition on networks, votes, the witness or a node's quorum; `None` if it is none of
+/// these.
+fn parse_cluster_condition(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+) -> Result<Option<Condition>, SyntaxError> {
     if tokens.accept("network") {
         let network = tokens.network(symbols)?;
         let node = if tokens.accept("of") { Some(tokens.node(symbols)?) } else { None };
@@ -163,7 +185,8 @@ fn parse_cluster_condition(tokens: &mut Tokens, symbols: &SymbolTable) -> Result
         return sites::parse_split_brain(tokens, symbols).map(Some);
     }
     if tokens.accept("votes") {
-        let nodes = if tokens.peek() == Some("witness") { Vec::new() } else { tokens.nodes(symbols)? };
+        let nodes =
+            if tokens.peek() == Some("witness") { Vec::new() } else { tokens.nodes(symbols)? };
         return Ok(Some(Condition::Votes { nodes, witness: tokens.accept("witness") }));
     }
     if tokens.accept("witness") {
@@ -186,15 +209,18 @@ fn parse_object_condition(
     symbols: &SymbolTable,
     requires_is: bool,
 ) -> Result<Condition, SyntaxError> {
-    let name = tokens.defined_name("something", &[&symbols.nodes, &symbols.groups, &symbols.resources])?;
+    let name =
+        tokens.defined_name("something", &[&symbols.nodes, &symbols.groups, &symbols.resources])?;
     let is_node = symbols.nodes.contains(&name);
     if is_node && tokens.accept("runs") {
-        let resource = if tokens.accept("nothing") { None } else { Some(tokens.resource(symbols)?) };
+        let resource =
+            if tokens.accept("nothing") { None } else { Some(tokens.resource(symbols)?) };
         return Ok(Condition::Runs { node: name, resource });
     }
     if is_node && tokens.accept("sees") {
         let volume = tokens.group(symbols)?;
-        let state = tokens.one_of("a shared volume state", &wolfden_engine::state::VolumeState::NAMES)?;
+        let state =
+            tokens.one_of("a shared volume state", &wolfden_engine::state::VolumeState::NAMES)?;
         return Ok(Condition::Volume { node: name, volume, state });
     }
     if requires_is {

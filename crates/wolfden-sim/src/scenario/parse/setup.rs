@@ -23,7 +23,10 @@ pub(super) fn parse_nodes(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
         true => {
             let expected = "a time of day such as 21:58";
             let word = tokens.expect_next(expected)?;
-            Some(parse_time_of_day(&word).ok_or_else(|| SyntaxError::invalid_token(expected, &word))?)
+            Some(
+                parse_time_of_day(&word)
+                    .ok_or_else(|| SyntaxError::invalid_token(expected, &word))?,
+            )
         }
         false => None,
     };
@@ -36,7 +39,10 @@ pub(super) fn parse_nodes(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
     Ok(StepKind::Setup(Setup::Nodes { count, seed, clock, networks, profile: symbols.profile }))
 }
 
-pub(super) fn parse_windows(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Result<(), SyntaxError> {
+pub(super) fn parse_windows(
+    tokens: &mut Tokens,
+    symbols: &mut SymbolTable,
+) -> Result<(), SyntaxError> {
     let version = tokens.expect_next("a version of Windows Server")?.parse()?;
     if symbols.profile.windows.replace(version).is_some() {
         return Err(SyntaxError::GivenTwice { keyword: "windows" });
@@ -44,7 +50,10 @@ pub(super) fn parse_windows(tokens: &mut Tokens, symbols: &mut SymbolTable) -> R
     if tokens.accept("timing") { parse_timing(tokens, symbols) } else { Ok(()) }
 }
 
-pub(super) fn parse_timing(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Result<(), SyntaxError> {
+pub(super) fn parse_timing(
+    tokens: &mut Tokens,
+    symbols: &mut SymbolTable,
+) -> Result<(), SyntaxError> {
     tokens.suggest(["real", "lab"]);
     let timing = tokens.expect_next("'real' or 'lab'")?.parse()?;
     if symbols.profile.timing.replace(timing).is_some() {
@@ -54,10 +63,19 @@ pub(super) fn parse_timing(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Re
 }
 
 /// Parses `[networks COUNT] [subnets NODE... | NODE...]`.
-fn parse_layout(tokens: &mut Tokens, symbols: &SymbolTable, nodes: u32) -> Result<NetworkLayout, SyntaxError> {
-    let shared: Option<u32> = tokens.accept("networks").then(|| tokens.number("a number of networks")).transpose()?;
+fn parse_layout(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+    nodes: u32,
+) -> Result<NetworkLayout, SyntaxError> {
+    let shared: Option<u32> =
+        tokens.accept("networks").then(|| tokens.number("a number of networks")).transpose()?;
     if let Some(count) = shared.filter(|count| !(1..=MAX_SCRIPT_NETWORKS).contains(count)) {
-        return Err(SyntaxError::CountOutOfRange { noun: "networks", limit: MAX_SCRIPT_NETWORKS, count });
+        return Err(SyntaxError::CountOutOfRange {
+            noun: "networks",
+            limit: MAX_SCRIPT_NETWORKS,
+            count,
+        });
     }
     let mut subnets = Vec::new();
     while tokens.accept(if subnets.is_empty() { "subnets" } else { "|" }) {
@@ -80,10 +98,17 @@ pub(super) fn parse_group(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
 
 pub(super) fn parse_resource(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     let name = parse_new_name(tokens, symbols, "resource")?;
-    let type_name = tokens.accept("of").then(|| tokens.expect_next("the name of a resource type")).transpose()?;
+    let type_name = tokens
+        .accept("of")
+        .then(|| tokens.expect_next("the name of a resource type"))
+        .transpose()?;
     tokens.expect_keyword("in")?;
     let group = tokens.group(symbols)?;
-    let depends = if tokens.accept("depends") { tokens.take_until(&["possible", "set"]) } else { String::new() };
+    let depends = if tokens.accept("depends") {
+        tokens.take_until(&["possible", "set"])
+    } else {
+        String::new()
+    };
     let possible = if tokens.accept("possible") { tokens.nodes(symbols)? } else { Vec::new() };
     let values = if tokens.accept("set") { property_values(tokens)? } else { Vec::new() };
     symbols.resources.push(name.clone());
@@ -112,8 +137,13 @@ fn parse_device(
 ) -> ParseResult {
     let name = parse_new_name(tokens, symbols, noun)?;
     let duration = if tokens.accept(option) { Some(tokens.duration()?) } else { None };
-    if let Some(duration) = duration.filter(|duration| !(1..=MAX_DEVICE_INTERVAL.0).contains(&duration.0)) {
-        return Err(SyntaxError::DurationOutOfRange { limit: MAX_DEVICE_INTERVAL, found: duration });
+    if let Some(duration) =
+        duration.filter(|duration| !(1..=MAX_DEVICE_INTERVAL.0).contains(&duration.0))
+    {
+        return Err(SyntaxError::DurationOutOfRange {
+            limit: MAX_DEVICE_INTERVAL,
+            found: duration,
+        });
     }
     symbols.resources.push(name.clone());
     symbols.devices.push((name.clone(), kind));
@@ -121,9 +151,16 @@ fn parse_device(
 }
 
 /// Parses a name that is not in use: groups, resources and nodes share one namespace.
-pub(super) fn parse_new_name(tokens: &mut Tokens, symbols: &SymbolTable, noun: &str) -> Result<String, SyntaxError> {
+pub(super) fn parse_new_name(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+    noun: &str,
+) -> Result<String, SyntaxError> {
     let name = tokens.expect_next(&format!("the name of a {noun}"))?;
-    if [&symbols.nodes, &symbols.groups, &symbols.resources].iter().any(|list| list.find(&name).is_some()) {
+    if [&symbols.nodes, &symbols.groups, &symbols.resources]
+        .iter()
+        .any(|list| list.find(&name).is_some())
+    {
         return Err(SyntaxError::DuplicateName { name });
     }
     Ok(name)

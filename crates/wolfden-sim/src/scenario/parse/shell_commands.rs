@@ -10,7 +10,8 @@ use crate::fault::{Fault, ServiceFault};
 use crate::scenario::quote_name;
 use crate::scenario::script::{Action, AdminRequest, StepKind};
 
-/// A longer `--wait` is shortened to this, so that a change that never settles does not run forever.
+/// A longer `--wait` is shortened to this, so that a change that never settles does not run
+/// forever.
 pub(in crate::scenario) const MAX_WAIT: Millis = Millis(3_600_000);
 
 /// Reads the words after `cluster`.
@@ -20,13 +21,19 @@ pub(super) fn read(tokens: &mut Tokens) -> Result<CommandLine, SyntaxError> {
 }
 
 /// Parses the words after `cluster` as a fault if they act on machines, and otherwise as a request.
-pub(super) fn parse(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Result<ParsedLine, SyntaxError> {
+pub(super) fn parse(
+    tokens: &mut Tokens,
+    symbols: &mut SymbolTable,
+) -> Result<ParsedLine, SyntaxError> {
     let mut line = read(tokens)?;
     if let AdminCommand::Lab(LabChange::Add { name: name @ None, .. }) = &mut line.command {
-        *name = (1..u32::MAX).map(|number| format!("n{number}")).find(|name| symbols.nodes.find(name).is_none());
+        *name = (1..u32::MAX)
+            .map(|number| format!("n{number}"))
+            .find(|name| symbols.nodes.find(name).is_none());
     }
     let Some(fault) = fault_line(&line.command, symbols) else {
-        let kind = StepKind::Action(Action::Operation(AdminRequest { commands: vec![line], from: None }));
+        let kind =
+            StepKind::Action(Action::Operation(AdminRequest { commands: vec![line], from: None }));
         symbols.learn(&kind);
         return Ok(ParsedLine { kind, sequel: Vec::new() });
     };
@@ -49,7 +56,11 @@ fn parse_short_form(line: &str, symbols: &mut SymbolTable) -> Result<ParsedLine,
 fn takes_time(step: &StepKind) -> bool {
     use ServiceFault::{ForceQuorum, PreventQuorum, Start, Stop, Thaw};
     let StepKind::Action(Action::Fault(fault)) = step else { return false };
-    matches!(fault, Fault::Heal | Fault::Service { kind: Start | ForceQuorum | PreventQuorum | Thaw | Stop, .. })
+    matches!(
+        fault,
+        Fault::Heal
+            | Fault::Service { kind: Start | ForceQuorum | PreventQuorum | Thaw | Stop, .. }
+    )
 }
 
 /// The scenario line of a command that is a fault.
@@ -58,13 +69,19 @@ fn fault_line(command: &AdminCommand, symbols: &SymbolTable) -> Option<String> {
         AdminCommand::StartCluster => {
             Fault::Service { kind: ServiceFault::Start, nodes: symbols.nodes.to_vec() }.to_string()
         }
-        AdminCommand::Node(NodeChange::Start(start)) if !start.clear_quarantine => Fault::from(start).to_string(),
-        AdminCommand::Node(NodeChange::Stop(node)) => Fault::of_node(ServiceFault::Stop, &node.name).to_string(),
+        AdminCommand::Node(NodeChange::Start(start)) if !start.clear_quarantine => {
+            Fault::from(start).to_string()
+        }
+        AdminCommand::Node(NodeChange::Stop(node)) => {
+            Fault::of_node(ServiceFault::Stop, &node.name).to_string()
+        }
         AdminCommand::Resource(ResourceChange::Fault(options)) => entry_point_fault_line(options),
         AdminCommand::Lab(LabChange::Add { .. }) => return None,
         AdminCommand::Lab(change) => {
             // The shell has removed any quotation marks, and a node may be named like a keyword.
-            let names = [symbols.nodes.to_vec(), symbols.networks.to_vec(), symbols.sites.sites().to_vec()].concat();
+            let names =
+                [symbols.nodes.to_vec(), symbols.networks.to_vec(), symbols.sites.sites().to_vec()]
+                    .concat();
             let quote = |word: &String| match names.contains(word) {
                 true => quote_name(word),
                 false => word.clone(),

@@ -1,4 +1,5 @@
-//! Parses the lines about sites: where things stand, the links between sites, and the faults of a whole site.
+//! Parses the lines about sites: where things stand, the links between sites, and the faults of a
+//! whole site.
 
 use wolfden_api::names;
 use wolfden_api::rpc::Kind;
@@ -27,16 +28,19 @@ pub(super) fn parse_site(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
 /// The site that a step names by setting a node's `FaultDomainId`.
 pub(super) fn assigned_site(step: &StepKind) -> Option<String> {
     let StepKind::Action(Action::Operation(operation)) = step else { return None };
-    let AdminCommand::Object(Kind::Node, ObjectChange::Properties(assign)) = &operation.commands.first()?.command
+    let AdminCommand::Object(Kind::Node, ObjectChange::Properties(assign)) =
+        &operation.commands.first()?.command
     else {
         return None;
     };
-    let (_, value) =
-        assignments::to_pairs(&assign.values).into_iter().find(|(name, _)| names::same(name, FAULT_DOMAIN_ID))?;
+    let (_, value) = assignments::to_pairs(&assign.values)
+        .into_iter()
+        .find(|(name, _)| names::same(name, FAULT_DOMAIN_ID))?;
     parse_fault_domain(&value).into_iter().next()
 }
 
-/// Parses an optional `at site NAME` after the declaration of a quorum device, and returns the step with its text.
+/// Parses an optional `at site NAME` after the declaration of a quorum device, and returns the step
+/// with its text.
 pub(super) fn parse_device_site(
     device: String,
     tokens: &mut Tokens,
@@ -48,7 +52,10 @@ pub(super) fn parse_device_site(
     tokens.expect_keyword("site")?;
     let site = parse_any_site(tokens, symbols)?;
     symbols.sites.place_device(&site, device.clone());
-    Ok(Some((format!("{device} at site {site}"), StepKind::Setup(Setup::DeviceSite { device, site }))))
+    Ok(Some((
+        format!("{device} at site {site}"),
+        StepKind::Setup(Setup::DeviceSite { device, site }),
+    )))
 }
 
 pub(super) fn parse_link(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
@@ -75,7 +82,10 @@ pub(super) fn parse_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -
 }
 
 /// Parses what follows `split` in a condition.
-pub(super) fn parse_split_brain(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Condition, SyntaxError> {
+pub(super) fn parse_split_brain(
+    tokens: &mut Tokens,
+    symbols: &SymbolTable,
+) -> Result<Condition, SyntaxError> {
     tokens.expect_keyword("brain")?;
     let group = if tokens.accept("of") { Some(tokens.group(symbols)?) } else { None };
     let length = match () {

@@ -5,7 +5,9 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Millis, Refusal, RequestError, Time, built_in_values};
 use wolfden_engine::state::{ClusterState, Command};
 use wolfden_view::SettleStatus;
-use wolfden_view::admin_command::verbs::{Assign, LabChange, NodeChange, ObjectChange, ResourceChange};
+use wolfden_view::admin_command::verbs::{
+    Assign, LabChange, NodeChange, ObjectChange, ResourceChange,
+};
 use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
 
 use super::SimRunner;
@@ -21,7 +23,8 @@ const NAME_TIMEOUT: Millis = Millis(60_000);
 const RETRY_INTERVAL: Millis = Millis(250);
 
 impl SimRunner {
-    /// Submits a command to the node `from`, or to any node. The inner error is a refusal or an unknown outcome.
+    /// Submits a command to the node `from`, or to any node. The inner error is a refusal or an
+    /// unknown outcome.
     pub(super) fn run_command(
         &mut self,
         line: &CommandLine,
@@ -57,7 +60,9 @@ impl SimRunner {
         if let Ok(state) = self.newest_state() {
             let target = command.wait_target(state);
             let is_stopping = *command == AdminCommand::StopCluster;
-            self.run_while(deadline, |state| is_stopping || target.settle_status(state) != SettleStatus::Settled)?;
+            self.run_while(deadline, |state| {
+                is_stopping || target.settle_status(state) != SettleStatus::Settled
+            })?;
         }
         Ok(Ok(()))
     }
@@ -91,7 +96,8 @@ impl SimRunner {
             return self.inject_fault(&fault, &fault.to_string());
         }
         if let AdminCommand::Resource(ResourceChange::Create { name, .. })
-        | AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, .. })) = command
+        | AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, .. })) =
+            command
             && let Ok(state) = self.newest_state().cloned()
             && let Some(resource) = state.find_resource(name)
         {
@@ -101,8 +107,15 @@ impl SimRunner {
     }
 
     /// Runs the world while a node runs and the condition holds, but not beyond `limit`.
-    fn run_while(&mut self, limit: Time, condition: impl Fn(&ClusterState) -> bool) -> Result<(), SimError> {
-        while self.world()?.now < limit && self.newest_state().is_ok_and(&condition) && self.world()?.advance() {
+    fn run_while(
+        &mut self,
+        limit: Time,
+        condition: impl Fn(&ClusterState) -> bool,
+    ) -> Result<(), SimError> {
+        while self.world()?.now < limit
+            && self.newest_state().is_ok_and(&condition)
+            && self.world()?.advance()
+        {
             self.observe()?;
         }
         Ok(())
@@ -111,8 +124,9 @@ impl SimRunner {
 
 fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, RequestError> {
     let new_id = if command.new_name().is_some() { world.next_guid() } else { Guid(0) };
-    let state =
-        world.current_state().map_err(|_| RequestError::unknown("No node is running to handle the request."))?;
+    let state = world
+        .current_state()
+        .map_err(|_| RequestError::unknown("No node is running to handle the request."))?;
 
     if let AdminCommand::SetQuorum(options) = command {
         // A real cluster asks the resource what kind of witness it is.
@@ -128,16 +142,23 @@ fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, Reque
 
 /// Refuses the private properties that the library of the built-in types would refuse.
 fn check_parameters(state: &ClusterState, command: &AdminCommand) -> Result<(), Refusal> {
-    let (type_name, values) =
-        if let AdminCommand::Resource(ResourceChange::Create { resource_type: type_name, parameters, .. }) = command {
-            (type_name, parameters)
-        } else if let AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, values })) = command
-            && let Some(resource) = state.find_resource(name)
-        {
-            (&resource.config.type_name, values)
-        } else {
-            return Ok(());
-        };
+    let (type_name, values) = if let AdminCommand::Resource(ResourceChange::Create {
+        resource_type: type_name,
+        parameters,
+        ..
+    }) = command
+    {
+        (type_name, parameters)
+    } else if let AdminCommand::Object(
+        Kind::Resource,
+        ObjectChange::Params(Assign { name, values }),
+    ) = command
+        && let Some(resource) = state.find_resource(name)
+    {
+        (&resource.config.type_name, values)
+    } else {
+        return Ok(());
+    };
     let checked = assignments::to_pairs(values)
         .iter()
         .try_for_each(|(name, text)| built_in_values::check_typed(type_name, name, text));

@@ -16,10 +16,13 @@ impl SimRunner {
         match condition {
             Condition::Broken { invariant } => self.check_broken(invariant),
             Condition::File { .. } => Err(Mismatch::NoFiles),
-            Condition::Settled => world.pending().map_or(Ok(()), |pending| Err(Mismatch::NotSettled(pending))),
+            Condition::Settled => {
+                world.pending().map_or(Ok(()), |pending| Err(Mismatch::NotSettled(pending)))
+            }
             Condition::Event { id, at, times } => {
                 let count = if operational_log::is_derived(*id) {
-                    let resources = world.newest_state().map(CurrentResource::all).unwrap_or_default();
+                    let resources =
+                        world.newest_state().map(CurrentResource::all).unwrap_or_default();
                     self.transcript.count_operational_events(*id, at.as_deref(), &resources)
                 } else {
                     self.transcript.count_events(*id, at.as_deref())
@@ -33,26 +36,39 @@ impl SimRunner {
             }
             Condition::Volume { node, volume, state: expected } => {
                 let state = quorate_state(world)?;
-                let volume = state.find_group(volume).and_then(|group| state.shared_volume(group.id));
+                let volume =
+                    state.find_group(volume).and_then(|group| state.shared_volume(group.id));
                 let actual = volume
                     .zip(state.find_node(node))
-                    .map_or("not a shared volume", |(volume, node)| state.volume_state(volume, node.id).name());
+                    .map_or("not a shared volume", |(volume, node)| {
+                        state.volume_state(volume, node.id).name()
+                    });
                 if actual == expected { Ok(()) } else { Err(Mismatch::VolumeState(actual)) }
             }
             Condition::Runs { node, resource } => check_running(world, node, resource.as_deref()),
             Condition::Node { node, state } => {
                 let actual = node_state_name(quorate_state(world)?, node)?;
-                (actual == state).then_some(()).ok_or_else(|| Mismatch::NodeState { node: node.clone(), state: actual })
+                (actual == state)
+                    .then_some(())
+                    .ok_or_else(|| Mismatch::NodeState { node: node.clone(), state: actual })
             }
-            Condition::State { name, state, on } => check_state(quorate_state(world)?, name, state, on.as_deref()),
-            Condition::Votes { nodes, witness } => check_votes(quorate_state(world)?, nodes, *witness),
+            Condition::State { name, state, on } => {
+                check_state(quorate_state(world)?, name, state, on.as_deref())
+            }
+            Condition::Votes { nodes, witness } => {
+                check_votes(quorate_state(world)?, nodes, *witness)
+            }
             Condition::Witness { on } => {
                 let state = quorate_state(world)?;
                 let actual = witness_host(state);
                 (actual == *on).then_some(()).ok_or(Mismatch::WitnessHost { host: actual })
             }
             Condition::Quorum { node, has_quorum: expected } => {
-                let machine = world.machines.values().find(|m| m.name == *node).ok_or(Mismatch::NoSuchMachine)?;
+                let machine = world
+                    .machines
+                    .values()
+                    .find(|m| m.name == *node)
+                    .ok_or(Mismatch::NoSuchMachine)?;
                 match (machine.is_quorate(world.now), expected) {
                     (true, false) => Err(Mismatch::NodeHasQuorum { node: node.clone() }),
                     (false, true) => Err(Mismatch::NodeLacksQuorum { node: node.clone() }),
@@ -64,9 +80,12 @@ impl SimRunner {
                 (actual == state).then_some(()).ok_or(Mismatch::NetworkState { state: actual })
             }
             Condition::Outage { group, ordering, span } => {
-                let outage = world.outages().groups.into_iter().find(|outage| outage.name == *group);
+                let outage =
+                    world.outages().groups.into_iter().find(|outage| outage.name == *group);
                 let total_ms = outage.ok_or(Mismatch::OutageNotMeasured)?.total_ms;
-                (total_ms.cmp(&span.0) == *ordering).then_some(()).ok_or(Mismatch::Outage { total_ms })
+                (total_ms.cmp(&span.0) == *ordering)
+                    .then_some(())
+                    .ok_or(Mismatch::Outage { total_ms })
             }
             Condition::SplitBrain { group, length } => {
                 Ok(self.transcript.split_brain().check(world.now, group.as_deref(), *length)?)
@@ -91,8 +110,13 @@ fn node_state_name(state: &ClusterState, node: &str) -> Result<&'static str, Mis
 }
 
 /// The state of a network, or of a node's interface on it.
-fn network_state_name(state: &ClusterState, name: &str, node: Option<&str>) -> Result<&'static str, Mismatch> {
-    let network = state.config.networks.iter().find(|network| wolfden_api::names::same(&network.name, name));
+fn network_state_name(
+    state: &ClusterState,
+    name: &str,
+    node: Option<&str>,
+) -> Result<&'static str, Mismatch> {
+    let network =
+        state.config.networks.iter().find(|network| wolfden_api::names::same(&network.name, name));
     let network = network.ok_or_else(|| Mismatch::NetworkDeleted { name: name.to_owned() })?;
     Ok(match node {
         None => state.network_state(network).as_str(),
@@ -106,12 +130,18 @@ fn network_state_name(state: &ClusterState, name: &str, node: Option<&str>) -> R
 /// Checks that exactly these nodes, and the witness if `witness`, have a vote.
 fn check_votes(state: &ClusterState, nodes: &[String], witness: bool) -> Result<(), Mismatch> {
     let votes = state.votes();
-    let actual: Vec<String> =
-        votes.nodes.keys().filter(|id| votes.has_vote(**id)).map(|id| state.node_name(*id).clone()).collect();
+    let actual: Vec<String> = votes
+        .nodes
+        .keys()
+        .filter(|id| votes.has_vote(**id))
+        .map(|id| state.node_name(*id).clone())
+        .collect();
     let mut expected = nodes.to_vec();
     expected.sort_by_key(|name| actual.iter().position(|p| p == name));
     let holds = actual == expected && votes.witness_has_vote() == witness;
-    holds.then_some(()).ok_or_else(|| Mismatch::Votes { nodes: actual, witness: votes.witness_has_vote() })
+    holds
+        .then_some(())
+        .ok_or_else(|| Mismatch::Votes { nodes: actual, witness: votes.witness_has_vote() })
 }
 
 fn witness_host(state: &ClusterState) -> Option<String> {
@@ -123,7 +153,12 @@ fn quorate_state(world: &World) -> Result<&ClusterState, Mismatch> {
     world.quorate_state().ok_or(Mismatch::NoQuorum)
 }
 
-fn check_state(state: &ClusterState, name: &str, expected: &str, on: Option<&str>) -> Result<(), Mismatch> {
+fn check_state(
+    state: &ClusterState,
+    name: &str,
+    expected: &str,
+    on: Option<&str>,
+) -> Result<(), Mismatch> {
     let (actual, owner) = match (state.find_group(name), state.find_resource(name)) {
         (Some(group), _) => (state.group_state(group.id).as_str(), group.owner),
         (None, Some(resource)) => {
@@ -134,14 +169,24 @@ fn check_state(state: &ClusterState, name: &str, expected: &str, on: Option<&str
     };
     let owner = state.node_name(owner);
     let holds = actual == expected && on.is_none_or(|on| on == owner);
-    holds.then_some(()).ok_or_else(|| Mismatch::ObjectState { name: name.to_owned(), state: actual, owner })
+    holds.then_some(()).ok_or_else(|| Mismatch::ObjectState {
+        name: name.to_owned(),
+        state: actual,
+        owner,
+    })
 }
 
 /// Checks that `resource` actually runs in the node's monitors; with `None`, that nothing does.
 fn check_running(world: &World, node: &str, resource: Option<&str>) -> Result<(), Mismatch> {
-    let machine = world.machines.values().find(|m| m.name == node).ok_or(Mismatch::NoSuchMachine)?;
-    let name = |id: &Guid| world.newest_state().map_or_else(|| id.to_string(), |s| s.resource_name(*id));
-    let running: Vec<String> = machine.instances.iter().filter(|(_, i)| i.is_running).map(|(id, _)| name(id)).collect();
-    let holds = resource.map_or(running.is_empty(), |expected| running.iter().any(|r| r == expected));
-    holds.then_some(()).ok_or_else(|| Mismatch::Running { node: node.to_owned(), resources: running })
+    let machine =
+        world.machines.values().find(|m| m.name == node).ok_or(Mismatch::NoSuchMachine)?;
+    let name =
+        |id: &Guid| world.newest_state().map_or_else(|| id.to_string(), |s| s.resource_name(*id));
+    let running: Vec<String> =
+        machine.instances.iter().filter(|(_, i)| i.is_running).map(|(id, _)| name(id)).collect();
+    let holds =
+        resource.map_or(running.is_empty(), |expected| running.iter().any(|r| r == expected));
+    holds
+        .then_some(())
+        .ok_or_else(|| Mismatch::Running { node: node.to_owned(), resources: running })
 }

@@ -1,7 +1,7 @@
 //! A custom witness in a scenario, and the invariants that a scenario may expect to be broken.
 //!
-//! Those of arbitration never end a run, nor does any other once the witness is `trusted`. The scenario fails at its end
-//! for each that it has not expected.
+//! Those of arbitration never end a run, nor does any other once the witness is `trusted`. The
+//! scenario fails at its end for each that it has not expected.
 
 use wolfden_api::Operation;
 use wolfden_engine::quorum::HYBRID_SIZE;
@@ -22,26 +22,39 @@ impl SimRunner {
     /// The first violation of each invariant that has not ended the run.
     #[must_use]
     pub fn broken_invariants(&self) -> Vec<Violation> {
-        let own = self.world.iter().flat_map(|world| world.custom_witness_result().unwrap_or_default());
         let own =
-            own.map(|violation| Violation { invariant: violation.invariant.name(), message: violation.text.clone() });
+            self.world.iter().flat_map(|world| world.custom_witness_result().unwrap_or_default());
+        let own = own.map(|violation| Violation {
+            invariant: violation.invariant.name(),
+            message: violation.text.clone(),
+        });
         own.chain(self.invariants.tolerated.iter().flatten().cloned()).collect()
     }
 
     pub(super) fn check_broken(&self, invariant: &str) -> Result<(), Mismatch> {
-        let broken: Vec<String> = self.broken_invariants().iter().map(|broken| broken.invariant.to_owned()).collect();
-        if broken.iter().any(|name| name == invariant) { Ok(()) } else { Err(Mismatch::Broken { invariants: broken }) }
+        let broken: Vec<String> =
+            self.broken_invariants().iter().map(|broken| broken.invariant.to_owned()).collect();
+        if broken.iter().any(|name| name == invariant) {
+            Ok(())
+        } else {
+            Err(Mismatch::Broken { invariants: broken })
+        }
     }
 
     pub(super) fn check_unexpected_violations(&self) -> Result<(), SimError> {
-        let is_expected =
-            |violation: &Violation| self.expected_violations.iter().any(|name| name == violation.invariant);
-        let unexpected = self.broken_invariants().into_iter().find(|violation| !is_expected(violation));
+        let is_expected = |violation: &Violation| {
+            self.expected_violations.iter().any(|name| name == violation.invariant)
+        };
+        let unexpected =
+            self.broken_invariants().into_iter().find(|violation| !is_expected(violation));
         unexpected.map_or(Ok(()), |violation| Err(SimError::Violated(violation)))
     }
 
     /// Creates the resource, brings it online and waits until it has its vote.
-    pub(super) fn create_custom_witness(&mut self, witness: &CustomWitness) -> Result<(), SimError> {
+    pub(super) fn create_custom_witness(
+        &mut self,
+        witness: &CustomWitness,
+    ) -> Result<(), SimError> {
         if self.world()?.has_custom_witness() {
             return Err(SimError::SecondCustomWitness);
         }
@@ -61,7 +74,8 @@ impl SimRunner {
         }
         self.world()?.add_device(id, kind, ArbitrationTiming::DISK);
         if !self.newest_state()?.types.contains_key(&wolfden_api::names::fold(&type_name)) {
-            let (name, display_name, dll_name) = (type_name.clone(), type_name.clone(), "simulated.dll".to_owned());
+            let (name, display_name, dll_name) =
+                (type_name.clone(), type_name.clone(), "simulated.dll".to_owned());
             let (looks_alive_ms, is_alive_ms) = (LOOKS_ALIVE_MS, IS_ALIVE_MS);
             self.submit_setup(
                 Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms },
@@ -69,16 +83,27 @@ impl SimRunner {
             )?;
         }
         let (group, name) = (self.find_group(DEVICE_GROUP)?.into(), witness.name.clone());
-        let create =
-            Operation::CreateResource { id, group, name, type_name: type_name.into(), separate_monitor: false };
+        let create = Operation::CreateResource {
+            id,
+            group,
+            name,
+            type_name: type_name.into(),
+            separate_monitor: false,
+        };
         self.submit_setup(create, None)?;
-        self.submit_setup(Operation::OnlineResource { resource: id.into(), options: Default::default() }, None)?;
+        self.submit_setup(
+            Operation::OnlineResource { resource: id.into(), options: Default::default() },
+            None,
+        )?;
         self.wait(
             &Condition::State { name: witness.name.clone(), state: "Online".to_owned(), on: None },
             SETUP_TIMEOUT,
         )?;
         let (resource, kind) = (Some(id.into()), Some(kind));
-        self.submit_setup(Operation::SetQuorum { resource, kind, size: HYBRID_SIZE, path: String::new() }, None)?;
+        self.submit_setup(
+            Operation::SetQuorum { resource, kind, size: HYBRID_SIZE, path: String::new() },
+            None,
+        )?;
         self.wait(&Condition::Settled, SETUP_TIMEOUT)
     }
 }

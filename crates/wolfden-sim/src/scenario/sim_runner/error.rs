@@ -9,7 +9,8 @@ use crate::scenario::runner::describe_error;
 use crate::scenario::script::WriteOutcome;
 use crate::world::settle::Pending;
 
-/// The error of a [`SimRunner`](super::SimRunner). Its text continues the line of the step that failed.
+/// The error of a [`SimRunner`](super::SimRunner). Its text continues the line of the step that
+/// failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SimError {
     #[error("there are no nodes yet")]
@@ -34,34 +35,47 @@ pub enum SimError {
     #[error("the invariant {} was violated: {}", .0.invariant, .0.message)]
     Violated(Violation),
     #[error(
-        "the scenario is too long ({MAX_STEPS} steps); use slower heartbeats to simulate long periods, e.g. 'set \
-         SameSubnetDelay 2000 SameSubnetThreshold 120'"
+        "the scenario is too long ({MAX_STEPS} steps); use slower heartbeats to simulate long \
+         periods, e.g. 'set SameSubnetDelay 2000 SameSubnetThreshold 120'"
     )]
     TooManySteps,
     /// A resource names a type, but the world has no host for libraries.
     #[error("no library is loaded here; run this scenario with wolfden-test")]
     NoLibraryHost,
-    #[error("'{resource}' has no library and so no entry points; write e.g. '{resource} fails online'")]
+    #[error(
+        "'{resource}' has no library and so no entry points; write e.g. '{resource} fails online'"
+    )]
     NoEntryPoints { resource: String },
-    #[error("'{resource}' has a library; write 'fault RESOURCE Online fail CODE' and then 'fail RESOURCE'")]
+    #[error(
+        "'{resource}' has a library; write 'fault RESOURCE Online fail CODE' and then 'fail \
+         RESOURCE'"
+    )]
     HasLibrary { resource: String },
     #[error("the cluster has no witness")]
     NoWitness,
     #[error("'{resource}' is not running anywhere, so it cannot fail")]
     ResourceNotRunning { resource: String },
-    #[error("'{resource}' is not open on its owner, so it has no monitor there; wait until it is Online")]
+    #[error(
+        "'{resource}' is not open on its owner, so it has no monitor there; wait until it is Online"
+    )]
     NoMonitor { resource: String },
     #[error("the service on {node} is running; kill or stop it first")]
     ServiceRunning { node: String },
     #[error(transparent)]
     Arbitration(#[from] crate::arbitration::Error),
-    #[error("no library can be loaded here; run this scenario with `cluster scenario run` or wolfden-test")]
+    #[error(
+        "no library can be loaded here; run this scenario with `cluster scenario run` or \
+         wolfden-test"
+    )]
     NoLoader,
     #[error("this needs a custom witness; declare one with: witness NAME type TYPE library FILE")]
     NoCustomWitness,
     #[error("a scenario can have only one custom witness")]
     SecondCustomWitness,
-    #[error("this needs a cluster, and a scenario whose witness is used 'by hand' has none; remove 'by hand'")]
+    #[error(
+        "this needs a cluster, and a scenario whose witness is used 'by hand' has none; remove 'by \
+         hand'"
+    )]
     NoCluster,
     #[error("this needs a witness that is used 'by hand'; in a cluster, write 'kill' and 'start'")]
     NotByHand,
@@ -125,14 +139,17 @@ pub enum Mismatch {
 /// Describes who has a vote, for a failure message.
 #[must_use]
 pub fn describe_votes(nodes: &[String], witness: bool) -> String {
-    let voters: Vec<String> = nodes.iter().cloned().chain(witness.then(|| "witness".to_owned())).collect();
+    let voters: Vec<String> =
+        nodes.iter().cloned().chain(witness.then(|| "witness".to_owned())).collect();
     format!("the voters are {}", join_or(&voters, "nobody"))
 }
 
 /// Describes which node hosts the witness, for a failure message.
 #[must_use]
 pub fn describe_witness(host: Option<&str>) -> String {
-    host.map_or("no node hosts the witness".to_owned(), |host| format!("the witness is hosted on {host}"))
+    host.map_or("no node hosts the witness".to_owned(), |host| {
+        format!("the witness is hosted on {host}")
+    })
 }
 
 fn join_or(names: &[String], if_empty: &str) -> String {

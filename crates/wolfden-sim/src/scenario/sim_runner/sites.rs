@@ -10,9 +10,11 @@ use super::error::SimError;
 use crate::world::World;
 
 impl SimRunner {
-    /// Creates a site, and sets the `FaultDomainId` of its nodes. A node that is already there keeps its rack.
+    /// Creates a site, and sets the `FaultDomainId` of its nodes. A node that is already there
+    /// keeps its rack.
     pub(super) fn create_site(&mut self, site: &str, names: &[String]) -> Result<(), SimError> {
-        let mut nodes: Vec<NodeId> = names.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
+        let mut nodes: Vec<NodeId> =
+            names.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
         self.world()?.sites.add_site(site);
         let present = self.world()?.sites.nodes_at(site);
         nodes.retain(|node| !present.contains(node));
@@ -31,7 +33,8 @@ impl SimRunner {
 pub(super) fn named_sites(world: &World) -> Topology<String, String> {
     let mut named = Topology::default();
     for site in world.sites.sites() {
-        let machines = world.sites.nodes_at(site).into_iter().filter_map(|id| world.machines.get(&id));
+        let machines =
+            world.sites.nodes_at(site).into_iter().filter_map(|id| world.machines.get(&id));
         named.place_nodes(site, machines.map(|machine| machine.name.clone()));
     }
     for (a, b, quality) in world.sites.links() {

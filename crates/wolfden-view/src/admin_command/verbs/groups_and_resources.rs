@@ -123,8 +123,9 @@ pub enum ResourceChange {
     Fail(Named),
     /// Take a resource offline and bring it back online
     Restart(Named),
-    /// Call one of a resource's entry points on the node that owns the resource. The result of the call can change the
-    /// resource's state. To call ResourceControl, use `cluster resource control`
+    /// Call one of a resource's entry points on the node that owns the resource. The result of the
+    /// call can change the resource's state. To call ResourceControl, use
+    /// `cluster resource control`
     Call {
         /// Name or ID
         name: String,
@@ -135,7 +136,9 @@ pub enum ResourceChange {
     /// Show, inject or clear faults in a resource's entry points (labs only)
     Fault(InjectFault),
     /// Show or set a resource's dependency expression
-    #[command(about = "Show or set a resource's dependency expression, such as \"[IP] and ([A] or [B])\"")]
+    #[command(
+        about = "Show or set a resource's dependency expression, such as \"[IP] and ([A] or [B])\""
+    )]
     Depend {
         /// Name or ID
         name: String,
@@ -195,14 +198,16 @@ pub enum CallableEntryPoint {
 pub struct InjectFault {
     /// Name or ID
     pub name: String,
-    /// The entry point: Open, Close, Online, Offline, Terminate, LooksAlive, IsAlive, ResourceControl, Arbitrate,
-    /// Release or Cancel. If you omit the entry point, the injected faults are listed
+    /// The entry point: Open, Close, Online, Offline, Terminate, LooksAlive, IsAlive,
+    /// ResourceControl, Arbitrate, Release or Cancel. If you omit the entry point, the injected
+    /// faults are listed
     #[arg(requires = "fault")]
     pub entry_point: Option<String>,
     /// The fault to inject
     #[arg(value_enum, ignore_case = true)]
     pub fault: Option<FaultArg>,
-    /// For a `fail` fault, specify a Win32 error code. For a `delay` fault, specify a duration such as 500ms or 2s
+    /// For a `fail` fault, specify a Win32 error code. For a `delay` fault, specify a duration such
+    /// as 500ms or 2s
     pub value: Option<String>,
     /// Affect only the next call on each node
     #[arg(long, requires = "fault")]
@@ -218,8 +223,8 @@ pub struct InjectFault {
 /// What an entry point with a fault does.
 #[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultArg {
-    /// Report failure without calling the entry point. Depending on the entry point, the result is an error code or
-    /// FALSE
+    /// Report failure without calling the entry point. Depending on the entry point, the result is
+    /// an error code or FALSE
     Fail,
     /// Never return from the call
     Hang,
@@ -235,22 +240,39 @@ impl InjectFault {
     /// # Errors
     /// Says which value the fault takes.
     pub fn to_request(&self) -> Result<Option<EntryPointFault>, &'static str> {
-        let (Some(entry_point), Some(fault)) = (self.entry_point.clone(), self.fault) else { return Ok(None) };
+        let (Some(entry_point), Some(fault)) = (self.entry_point.clone(), self.fault) else {
+            return Ok(None);
+        };
         let value = self.value.as_deref();
         let (fault, code, delay_ms) = match fault {
             FaultArg::Fail => {
                 let code = value.and_then(|text| text.parse().ok()).filter(|code| *code != 0);
-                (FaultKind::Fail, Some(code.ok_or("`fail` requires a non-zero Win32 code, as in `fail 5`.")?), None)
+                (
+                    FaultKind::Fail,
+                    Some(code.ok_or("`fail` requires a non-zero Win32 code, as in `fail 5`.")?),
+                    None,
+                )
             }
             FaultArg::Delay => {
-                let delay_ms = value.and_then(Millis::parse).and_then(|delay| u32::try_from(delay.0).ok());
-                let usage = "`delay` requires a duration with a unit, as in `delay 500ms`, `delay 2s` or `delay 5m`.";
+                let delay_ms =
+                    value.and_then(Millis::parse).and_then(|delay| u32::try_from(delay.0).ok());
+                let usage = "`delay` requires a duration with a unit, as in `delay 500ms`, `delay \
+                    2s` or `delay 5m`.";
                 (FaultKind::Delay, None, Some(delay_ms.ok_or(usage)?))
             }
-            FaultArg::Hang | FaultArg::Lie if value.is_some() => return Err("`hang` and `lie` do not take a value."),
+            FaultArg::Hang | FaultArg::Lie if value.is_some() => {
+                return Err("`hang` and `lie` do not take a value.");
+            }
             FaultArg::Hang => (FaultKind::Hang, None, None),
             FaultArg::Lie => (FaultKind::Lie, None, None),
         };
-        Ok(Some(EntryPointFault { entry_point, fault, code, delay_ms, once: self.once, nodes: self.node.clone() }))
+        Ok(Some(EntryPointFault {
+            entry_point,
+            fault,
+            code,
+            delay_ms,
+            once: self.once,
+            nodes: self.node.clone(),
+        }))
     }
 }

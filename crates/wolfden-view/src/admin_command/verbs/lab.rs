@@ -7,8 +7,8 @@ use clap::{Args, Subcommand};
 pub enum LabChange {
     /// Add a new or previously evicted node to the cluster
     Add {
-        /// The node name: 1 to 15 letters, digits, hyphens and underscores [default: the next numbered name, such as
-        /// n4]
+        /// The node name: 1 to 15 letters, digits, hyphens and underscores [default: the next
+        /// numbered name, such as n4]
         name: Option<String>,
         /// The subnet number for the new node, if the lab has subnets. Subnet 1 is 127.1.0.0
         #[arg(long = "subnet", value_name = "NUMBER", value_delimiter = ',')]
@@ -30,8 +30,8 @@ pub enum LabChange {
     Start {
         #[command(flatten)]
         target: FaultTarget,
-        /// Rebuild a node's damaged or lost store by copying data from the other nodes. The command first saves a copy
-        /// of the node's existing store
+        /// Rebuild a node's damaged or lost store by copying data from the other nodes. The command
+        /// first saves a copy of the node's existing store
         #[arg(long)]
         rebuild: bool,
     },
@@ -65,10 +65,12 @@ pub enum LabChange {
     #[command(override_usage = "cluster lab partition NODE... '|' NODE...")]
     Partition(FaultTarget),
     /// Set the one-way latency, jitter and loss between two sites. Omitted values are set to 0
-    #[command(override_usage = "cluster lab link SITE SITE [latency TIME] [jitter TIME] [loss PERCENT]")]
+    #[command(
+        override_usage = "cluster lab link SITE SITE [latency TIME] [jitter TIME] [loss PERCENT]"
+    )]
     Link(FaultTarget),
-    /// Restore all links, cables and storage paths. This command also starts or thaws every node, and lists what is
-    /// still failed
+    /// Restore all links, cables and storage paths. This command also starts or thaws every node,
+    /// and lists what is still failed
     Heal,
 }
 

@@ -17,7 +17,8 @@ pub enum NodeChange {
         /// Move the node's groups to other nodes
         #[arg(long)]
         drain: bool,
-        /// Also move locked groups. If no other node can run a group, the group is moved and left offline
+        /// Also move locked groups. If no other node can run a group, the group is moved and left
+        /// offline
         #[arg(long, visible_alias = "force-drain", requires = "drain")]
         force: bool,
         /// The node to move the groups to
@@ -28,7 +29,8 @@ pub enum NodeChange {
     Drain {
         /// Name or ID
         name: String,
-        /// Also move locked groups. If no other node can run a group, the group is moved and left offline
+        /// Also move locked groups. If no other node can run a group, the group is moved and left
+        /// offline
         #[arg(long)]
         force: bool,
         /// The node to move the groups to
@@ -43,11 +45,13 @@ pub enum NodeChange {
         #[arg(long, value_enum, default_value_t = FailbackMode::NoFailback)]
         failback: FailbackMode,
     },
-    /// Start the Cluster service on a node. Outside a lab, run this command on one of the cluster's machines
+    /// Start the Cluster service on a node. Outside a lab, run this command on one of the cluster's
+    /// machines
     Start(StartNode),
     /// Stop the Cluster service on a node gracefully
     Stop(Named),
-    /// Evict a node from the cluster. If you add the node again, the cluster treats it as a new node
+    /// Evict a node from the cluster. If you add the node again, the cluster treats it as a new
+    /// node
     Evict(Named),
 }
 
@@ -73,8 +77,8 @@ pub struct StartNode {
 /// Where a node keeps everything.
 #[derive(Args, Debug, Clone, Default, PartialEq, Eq)]
 pub struct Folder {
-    /// The node folder. For the root user, the default is /var/lib/wolfden/node. For other users, the default is in the
-    /// user's state folder
+    /// The node folder. For the root user, the default is /var/lib/wolfden/node. For other users,
+    /// the default is in the user's state folder
     #[arg(long, value_name = "FOLDER")]
     pub dir: Option<PathBuf>,
 }

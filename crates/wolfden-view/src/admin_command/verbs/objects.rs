@@ -33,8 +33,8 @@ pub struct Named {
 pub struct Assign {
     /// The name or ID of the object. To show the properties of all objects, specify "*"
     pub name: String,
-    /// To set a property, use NAME=VALUE or NAME:TYPE=VALUE. To reset a property, use `NAME=`. To show a property,
-    /// specify only its name. Separate list items with commas
+    /// To set a property, use NAME=VALUE or NAME:TYPE=VALUE. To reset a property, use `NAME=`. To
+    /// show a property, specify only its name. Separate list items with commas
     #[arg(value_name = "NAME=VALUE")]
     pub values: Vec<String>,
 }
@@ -42,8 +42,8 @@ pub struct Assign {
 /// NAME=VALUE. Without any: show.
 #[derive(Args, Debug, Clone, PartialEq, Eq)]
 pub struct Assignments {
-    /// To set a property, use NAME=VALUE or NAME:TYPE=VALUE. To reset a property, use `NAME=`. To show a property,
-    /// specify only its name
+    /// To set a property, use NAME=VALUE or NAME:TYPE=VALUE. To reset a property, use `NAME=`. To
+    /// show a property, specify only its name
     #[arg(value_name = "NAME=VALUE")]
     pub values: Vec<String>,
 }
@@ -146,8 +146,8 @@ pub enum DiskChange {
     Share {
         /// The disk's resource
         resource: String,
-        /// The volume name. This name is also used for the volume's group and for the volume's folder in ClusterStorage
-        /// [default: VolumeN]
+        /// The volume name. This name is also used for the volume's group and for the volume's
+        /// folder in ClusterStorage [default: VolumeN]
         volume: Option<String>,
     },
     /// Return a Cluster Shared Volume to Available Storage without deleting the files on the volume

@@ -24,14 +24,16 @@ pub struct SetQuorum {
     /// Use Node and File Share Majority, with this file share witness
     #[arg(long, group = "model", value_name = "RESOURCE", visible_alias = "file-share-witness")]
     pub node_and_file_share_majority: Option<String>,
-    /// Use the Disk Only model, in which the cluster has quorum as long as one of its nodes owns this disk
+    /// Use the Disk Only model, in which the cluster has quorum as long as one of its nodes owns
+    /// this disk
     #[arg(long, group = "model", value_name = "RESOURCE")]
     pub disk_only: Option<String>,
     /// Use this resource as the witness. The resource type determines the quorum model
     #[arg(long, group = "model", value_name = "RESOURCE")]
     pub resource: Option<String>,
-    /// Configure a new cloud witness, or update the access key of an existing cloud witness. You can host the witness
-    /// in Azure or on a server that you start with `cluster witness serve`. Labs have a built-in witness server
+    /// Configure a new cloud witness, or update the access key of an existing cloud witness. You
+    /// can host the witness in Azure or on a server that you start with `cluster witness serve`.
+    /// Labs have a built-in witness server
     #[arg(long, group = "model")]
     pub cloud_witness: bool,
     /// The storage account for the cloud witness
@@ -40,8 +42,9 @@ pub struct SetQuorum {
     /// The path of the quorum log on the witness
     #[arg(long, value_name = "FOLDER", conflicts_with = "node_majority")]
     pub path: Option<String>,
-    /// The size of the quorum log in KB. As in cluster.exe, the size can also select the quorum model. A size of 1
-    /// selects a majority model with a witness. A size of 4096 selects the Disk Only model
+    /// The size of the quorum log in KB. As in cluster.exe, the size can also select the quorum
+    /// model. A size of 1 selects a majority model with a witness. A size of 4096 selects the Disk
+    /// Only model
     #[arg(long, value_name = "KB", value_parser = clap::value_parser!(u32).range(1..=MAX_LOG_KB))]
     pub max_log_size: Option<u32>,
 }
@@ -55,11 +58,13 @@ pub struct StorageAccount {
     /// Read the access key from this file. To read the key from standard input, specify `-`
     #[arg(long, value_name = "FILE")]
     pub access_key_file: Option<PathBuf>,
-    /// The storage account's access key. If you use this option, other users can see the key in the process list
+    /// The storage account's access key. If you use this option, other users can see the key in the
+    /// process list
     #[arg(long, value_name = "KEY", conflicts_with = "access_key_file")]
     pub access_key: Option<String>,
-    /// The storage endpoint, as a URL such as `http://10.0.0.3:10000` or as the DNS suffix of an Azure cloud. In a lab,
-    /// the default is the built-in witness server, which needs no key. Outside a lab, the default is core.windows.net
+    /// The storage endpoint, as a URL such as `http://10.0.0.3:10000` or as the DNS suffix of an
+    /// Azure cloud. In a lab, the default is the built-in witness server, which needs no key.
+    /// Outside a lab, the default is core.windows.net
     #[arg(long = "endpoint", value_name = "URL")]
     pub storage_endpoint: Option<String>,
 }
@@ -79,8 +84,12 @@ impl SetQuorum {
     /// The resource that is to be the witness.
     #[must_use]
     pub fn witness(&self) -> Option<&String> {
-        let options =
-            [&self.node_and_disk_majority, &self.node_and_file_share_majority, &self.disk_only, &self.resource];
+        let options = [
+            &self.node_and_disk_majority,
+            &self.node_and_file_share_majority,
+            &self.disk_only,
+            &self.resource,
+        ];
         options.into_iter().flatten().next()
     }
 
@@ -99,8 +108,10 @@ impl SetQuorum {
             return Err("the account, key and endpoint options require --cloud-witness");
         }
         if !self.selects_model() && self.path.is_none() && self.max_log_size.is_none() {
-            return Err("specify a quorum model, for example `cluster quorum set --node-and-disk-majority DISK` or \
-                 `--node-majority`; see `cluster quorum set --help`");
+            return Err(
+                "specify a quorum model, for example `cluster quorum set --node-and-disk-majority \
+                 DISK` or `--node-majority`; see `cluster quorum set --help`",
+            );
         }
         Ok(())
     }

@@ -91,11 +91,19 @@ pub(in super::super) fn is_uninteresting(action: effects::Action, arguments: &Ar
 
 /// Whether a test may come back to this call. A lock of Rust waits only now and then.
 pub(in super::super) fn is_point(action: effects::Action) -> bool {
-    !matches!(action, effects::Action::System(Action::Futex) | effects::Action::Unwind | effects::Action::Exit)
+    !matches!(
+        action,
+        effects::Action::System(Action::Futex) | effects::Action::Unwind | effects::Action::Exit
+    )
 }
 
-/// Whether this call of a function that can fail does so in practice, and its caller can be expected to cope.
-pub(in super::super) fn can_fail(action: effects::Action, site: &Site, arguments: &Arguments) -> bool {
+/// Whether this call of a function that can fail does so in practice, and its caller can be
+/// expected to cope.
+pub(in super::super) fn can_fail(
+    action: effects::Action,
+    site: &Site,
+    arguments: &Arguments,
+) -> bool {
     match action {
         // `std::thread::spawn` panics then, and is still the usual way.
         effects::Action::StartThread(threads::Start::Thread) => !site.is_rust,
@@ -109,7 +117,8 @@ pub(in super::super) fn can_fail(action: effects::Action, site: &Site, arguments
 
 fn is_file(descriptor: i32) -> bool {
     descriptor > 2
-        && status_of(descriptor as usize).is_some_and(|status| status.st_mode & libc::S_IFMT == libc::S_IFREG)
+        && status_of(descriptor as usize)
+            .is_some_and(|status| status.st_mode & libc::S_IFMT == libc::S_IFREG)
 }
 
 fn text(arguments: &Arguments, position: usize) -> String {
@@ -118,7 +127,8 @@ fn text(arguments: &Arguments, position: usize) -> String {
 
 /// Returns false if the call must not be made.
 pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arguments) -> bool {
-    let shared = |text: String| state::report(Finding::error(Rule::SharedProcess, text, site.stack.clone()));
+    let shared =
+        |text: String| state::report(Finding::error(Rule::SharedProcess, text, site.stack.clone()));
     match action {
         Action::Open { path, mode, .. } => {
             let creates = match mode {
@@ -134,17 +144,25 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
                 resource::on_service_work(site, "writes a file");
             }
         }
-        Action::Path(path) | Action::Create(path) => effects::note_path(&text(arguments, path), site, false),
-        Action::Write if is_file(arguments.int(0)) => resource::on_service_work(site, "writes a file"),
+        Action::Path(path) | Action::Create(path) => {
+            effects::note_path(&text(arguments, path), site, false)
+        }
+        Action::Write if is_file(arguments.int(0)) => {
+            resource::on_service_work(site, "writes a file")
+        }
         Action::Address => note_address(site, arguments),
         Action::Listen => resource::on_service_work(site, "opens a listening socket"),
         Action::Fork | Action::Spawn => resource::on_service_work(site, "starts a process"),
         Action::Shell => state::with(|state| {
             state.faults.record_text(&text(arguments, 0));
-            state.ledger.last_spawn = Some(Entry { site: Arc::clone(site), resource: 0, detail: 0, is_broken: false });
+            state.ledger.last_spawn =
+                Some(Entry { site: Arc::clone(site), resource: 0, detail: 0, is_broken: false });
         }),
         Action::Reap { is_any } if is_any || matches!(arguments.int(0), 0 | -1) => {
-            shared(format!("{} here can reap any child of the monitor, including another resource's", site.function));
+            shared(format!(
+                "{} here can reap any child of the monitor, including another resource's",
+                site.function
+            ));
         }
         Action::Kill { is_group } => {
             return check_kill(
@@ -180,10 +198,16 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
 }
 
 /// `made` is the result of a call that has succeeded.
-pub(in super::super) fn after(action: Action, site: &Arc<Site>, arguments: &Arguments, made: Option<usize>) {
+pub(in super::super) fn after(
+    action: Action,
+    site: &Arc<Site>,
+    arguments: &Arguments,
+    made: Option<usize>,
+) {
     let Some(result) = made else {
         if action == (Action::Join { is_timed: false }) {
-            let text = "pthread_join fails here: the thread is this one, is detached, or was joined before";
+            let text = "pthread_join fails here: the thread is this one, is detached, or was \
+                joined before";
             state::report(Finding::error(Rule::InvalidHandle, text, site.stack.clone()));
         }
         return;
@@ -229,11 +253,15 @@ pub(in super::super) fn after(action: Action, site: &Arc<Site>, arguments: &Argu
 fn note_address(site: &Arc<Site>, arguments: &Arguments) {
     let [family, port] = arguments.read::<[u16; 2]>(1);
     match i32::from(family) {
-        libc::AF_INET | libc::AF_INET6 if port != 0 => effects::note_path(&u16::from_be(port).to_string(), site, false),
+        libc::AF_INET | libc::AF_INET6 if port != 0 => {
+            effects::note_path(&u16::from_be(port).to_string(), site, false)
+        }
         libc::AF_UNIX => {
             let length = (arguments.int(2) as usize).clamp(2, size_of::<libc::sockaddr_un>());
             // SAFETY: the library has promised an address of this length.
-            let path = unsafe { std::slice::from_raw_parts((arguments.get(1) + 2) as *const u8, length - 2) };
+            let path = unsafe {
+                std::slice::from_raw_parts((arguments.get(1) + 2) as *const u8, length - 2)
+            };
             effects::note_path(
                 &String::from_utf8_lossy(path.split(|byte| *byte == 0).next().unwrap_or_default()),
                 site,
@@ -268,14 +296,17 @@ fn check_kill(site: &Site, target: i32, signal: i32) -> bool {
     }
     let reaped = state::with(|state| {
         let began = state.actor()?.began;
-        let (reaped, reaper, when) = state.ledger.released.get(&(Kind::Process, usize::try_from(target).ok()?))?;
+        let (reaped, reaper, when) =
+            state.ledger.released.get(&(Kind::Process, usize::try_from(target).ok()?))?;
         // A thread that waits for the process cannot say at the same instant that it has ended.
         (*when < began && !state.actors.contains_key(reaper)).then(|| Arc::clone(reaped))
     });
     if let Some(reaped) = reaped {
-        let text = "a signal is sent here to a process that has exited and been reaped; its id may have been reused";
+        let text = "a signal is sent here to a process that has exited and been reaped; its id may \
+            have been reused";
         state::report(
-            Finding::error(Rule::InvalidHandle, text, site.stack.clone()).with("waited for", reaped.stack.clone()),
+            Finding::error(Rule::InvalidHandle, text, site.stack.clone())
+                .with("waited for", reaped.stack.clone()),
         );
     }
     true

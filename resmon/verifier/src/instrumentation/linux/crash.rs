@@ -11,14 +11,19 @@ const SIGNALS: [(i32, &str); 5] = [
     (libc::SIGBUS, "a bus error"),
     (libc::SIGILL, "an illegal instruction"),
     (libc::SIGFPE, "an arithmetic error, such as a division by zero"),
-    (libc::SIGABRT, "abort: a failed assertion, an uncaught exception, or a corrupted heap or stack"),
+    (
+        libc::SIGABRT,
+        "abort: a failed assertion, an uncaught exception, or a corrupted heap or stack",
+    ),
 ];
-/// The handler takes locks that the crashed thread may hold. After this many seconds the monitor ends without a report.
+/// The handler takes locks that the crashed thread may hold. After this many seconds the monitor
+/// ends without a report.
 const REPORT_TIMEOUT_S: u32 = 4;
 
 pub(super) fn install() {
     for (signal, _) in SIGNALS {
-        // SAFETY: zeroes are a valid action, and the handler has the signature that SA_SIGINFO asks for.
+        // SAFETY: zeroes are a valid action, and the handler has the signature that SA_SIGINFO asks
+        // for.
         unsafe {
             let mut action: libc::sigaction = std::mem::zeroed();
             action.sa_sigaction = on_signal as *const () as usize;
@@ -40,12 +45,23 @@ unsafe extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context:
             #[cfg(target_arch = "aarch64")]
             let instruction = registers.pc as usize;
             let frames = super::backtrace();
-            // The frames of this handler come first, and then the instruction as if it were a return address.
-            let callers =
-                frames.iter().position(|frame| frame.wrapping_add(1) == instruction).map_or(0, |position| position + 1);
-            let addresses: Vec<usize> = std::iter::once(instruction).chain(frames[callers..].iter().copied()).collect();
-            let cause = SIGNALS.iter().find(|(known, _)| *known == signal).map_or("a signal", |(_, cause)| cause);
-            guard_pages::report_crash(cause, (signal == libc::SIGSEGV).then(|| (*info).si_addr() as usize), &addresses);
+            // The frames of this handler come first, and then the instruction as if it were a
+            // return address.
+            let callers = frames
+                .iter()
+                .position(|frame| frame.wrapping_add(1) == instruction)
+                .map_or(0, |position| position + 1);
+            let addresses: Vec<usize> =
+                std::iter::once(instruction).chain(frames[callers..].iter().copied()).collect();
+            let cause = SIGNALS
+                .iter()
+                .find(|(known, _)| *known == signal)
+                .map_or("a signal", |(_, cause)| cause);
+            guard_pages::report_crash(
+                cause,
+                (signal == libc::SIGSEGV).then(|| (*info).si_addr() as usize),
+                &addresses,
+            );
         }
         libc::raise(signal);
     }

@@ -17,12 +17,14 @@ use crate::protocol::Kind;
 /// `None` for a function that stays as it is.
 pub(super) fn effect(name: &str) -> Option<Effect> {
     // Large files and fortified builds have their own names for the same functions.
-    let plain =
-        name.strip_prefix("__").and_then(|name| name.strip_suffix("_2").or(name.strip_suffix("_chk"))).unwrap_or(name);
+    let plain = name
+        .strip_prefix("__")
+        .and_then(|name| name.strip_suffix("_2").or(name.strip_suffix("_chk")))
+        .unwrap_or(name);
     let plain = plain.strip_suffix("64").unwrap_or(plain);
-    allocator(name)
-        .map(Effect::Allocator)
-        .or_else(|| files(plain).or_else(|| threads(plain)).or_else(|| process(plain)).map(Effect::Call))
+    allocator(name).map(Effect::Allocator).or_else(|| {
+        files(plain).or_else(|| threads(plain)).or_else(|| process(plain)).map(Effect::Call)
+    })
 }
 
 fn allocator(name: &str) -> Option<Function> {
@@ -35,7 +37,9 @@ fn allocator(name: &str) -> Option<Function> {
         "posix_memalign" => allocate(2, Style::AlignedInPlace),
         "strdup" => allocate(0, Style::Text),
         "realloc" => Function::Reallocate { block: 0, size: 1 },
-        "free" | "_ZdlPv" | "_ZdaPv" | "_ZdlPvm" | "_ZdaPvm" => Function::Free { block: 0, success: 0 },
+        "free" | "_ZdlPv" | "_ZdaPv" | "_ZdlPvm" | "_ZdaPvm" => {
+            Function::Free { block: 0, success: 0 }
+        }
         "malloc_usable_size" => Function::Size { block: 0 },
         _ => return None,
     })
@@ -51,9 +55,13 @@ fn files(name: &str) -> Option<Behaviour> {
         "fopen" => (open(0, Mode::Text, Kind::Stream), Pointer, EMFILE),
         "opendir" => (open(0, Mode::Read, Kind::Stream), Pointer, EMFILE),
         "fdopen" | "fdopendir" => (System(Action::Adopt), Pointer, 0),
-        "tmpfile" | "fmemopen" | "open_memstream" => (Acquire(Kind::Stream, Output::Result), Pointer, 0),
-        "socket" | "eventfd" | "epoll_create" | "epoll_create1" | "timerfd_create" | "inotify_init"
-        | "inotify_init1" | "mkstemp" | "mkostemp" | "memfd_create" => (descriptor, Integer, EMFILE),
+        "tmpfile" | "fmemopen" | "open_memstream" => {
+            (Acquire(Kind::Stream, Output::Result), Pointer, 0)
+        }
+        "socket" | "eventfd" | "epoll_create" | "epoll_create1" | "timerfd_create"
+        | "inotify_init" | "inotify_init1" | "mkstemp" | "mkostemp" | "memfd_create" => {
+            (descriptor, Integer, EMFILE)
+        }
         "dup" | "accept" | "accept4" => (descriptor, Integer, 0),
         "fcntl" => (System(Action::Duplicate), Integer, 0),
         "pipe" | "pipe2" => (System(Action::Pair(0)), Integer, EMFILE),
@@ -65,13 +73,15 @@ fn files(name: &str) -> Option<Behaviour> {
         "flock" => (System(Action::FileLock), Integer, EWOULDBLOCK),
         "rename" | "link" | "symlink" => (System(Action::Create(1)), Integer, EACCES),
         "mkfifo" => (System(Action::Create(0)), Integer, EACCES),
-        "stat" | "lstat" | "access" | "unlink" | "remove" | "rmdir" | "mkdir" => (System(Action::Path(0)), Integer, 0),
+        "stat" | "lstat" | "access" | "unlink" | "remove" | "rmdir" | "mkdir" => {
+            (System(Action::Path(0)), Integer, 0)
+        }
         "statx" | "fstatat" | "unlinkat" => (System(Action::Path(1)), Integer, 0),
         "bind" => (System(Action::Address), Integer, EADDRINUSE),
         "connect" => (System(Action::Address), Integer, ECONNREFUSED),
         "listen" => (System(Action::Listen), Integer, EADDRINUSE),
-        "read" | "recv" | "recvfrom" | "recvmsg" | "send" | "sendto" | "shutdown" | "fflush" | "fgets"
-        | "getaddrinfo" => (Other, Nothing, 0),
+        "read" | "recv" | "recvfrom" | "recvmsg" | "send" | "sendto" | "shutdown" | "fflush"
+        | "fgets" | "getaddrinfo" => (Other, Nothing, 0),
         _ => return None,
     };
     Some(Behaviour::new(action, returns, error as u32))
@@ -85,15 +95,21 @@ fn threads(name: &str) -> Option<Behaviour> {
             (System(Action::Join { is_timed: true }), Code, 0)
         }
         "pthread_detach" => (System(Action::Detach), Code, 0),
-        "pthread_mutex_lock" | "pthread_rwlock_wrlock" | "pthread_rwlock_rdlock" => (Lock(Operation::Lock), Code, 0),
+        "pthread_mutex_lock" | "pthread_rwlock_wrlock" | "pthread_rwlock_rdlock" => {
+            (Lock(Operation::Lock), Code, 0)
+        }
         "pthread_mutex_trylock" | "pthread_mutex_timedlock" | "pthread_mutex_clocklock" => {
             (Lock(Operation::Try), Code, 0)
         }
-        _ if name.starts_with("pthread_rwlock_") && (name.ends_with("rdlock") || name.ends_with("wrlock")) => {
+        _ if name.starts_with("pthread_rwlock_")
+            && (name.ends_with("rdlock") || name.ends_with("wrlock")) =>
+        {
             (Lock(Operation::Try), Code, 0)
         }
         "pthread_mutex_unlock" | "pthread_rwlock_unlock" => (Lock(Operation::Unlock), Code, 0),
-        "pthread_mutex_init" | "pthread_mutex_destroy" | "pthread_rwlock_destroy" => (Lock(Operation::Reset), Code, 0),
+        "pthread_mutex_init" | "pthread_mutex_destroy" | "pthread_rwlock_destroy" => {
+            (Lock(Operation::Reset), Code, 0)
+        }
         "pthread_cond_wait"
         | "pthread_cond_timedwait"
         | "pthread_cond_clockwait"
@@ -101,8 +117,8 @@ fn threads(name: &str) -> Option<Behaviour> {
         | "sem_timedwait"
         | "pthread_barrier_wait" => (Wait, Nothing, 0),
         "syscall" => (System(Action::Futex), Nothing, 0),
-        "sleep" | "usleep" | "nanosleep" | "clock_nanosleep" | "poll" | "ppoll" | "select" | "pselect"
-        | "epoll_wait" | "sched_yield" => (Sleep, Nothing, 0),
+        "sleep" | "usleep" | "nanosleep" | "clock_nanosleep" | "poll" | "ppoll" | "select"
+        | "pselect" | "epoll_wait" | "sched_yield" => (Sleep, Nothing, 0),
         "_Unwind_RaiseException" | "__cxa_throw" => (Unwind, Nothing, 0),
         _ => return None,
     };
@@ -122,15 +138,25 @@ fn process(name: &str) -> Option<Behaviour> {
         "killpg" => (System(Action::Kill { is_group: true }), Integer, 0),
         "signal" | "sigaction" | "__sysv_signal" => (System(Action::HandleSignal), Nothing, 0),
         "umask" => (System(Action::Umask), Nothing, 0),
-        "exit" | "_exit" | "_Exit" | "quick_exit" | "execv" | "execvp" | "execve" | "daemon" => (Exit, Nothing, 0),
-        "chdir" | "fchdir" | "chroot" => (ChangeProcess("the current directory of the whole monitor"), Nothing, 0),
-        "setenv" | "putenv" | "unsetenv" | "clearenv" => {
-            (ChangeProcess("the environment of the whole monitor, which other threads read"), Nothing, 0)
+        "exit" | "_exit" | "_Exit" | "quick_exit" | "execv" | "execvp" | "execve" | "daemon" => {
+            (Exit, Nothing, 0)
         }
-        "setuid" | "seteuid" | "setgid" | "setegid" => (ChangeProcess("the account of the whole monitor"), Nothing, 0),
-        "alarm" | "setitimer" => {
-            (ChangeProcess("the timer of the whole monitor, whose signal terminates it"), Nothing, 0)
+        "chdir" | "fchdir" | "chroot" => {
+            (ChangeProcess("the current directory of the whole monitor"), Nothing, 0)
         }
+        "setenv" | "putenv" | "unsetenv" | "clearenv" => (
+            ChangeProcess("the environment of the whole monitor, which other threads read"),
+            Nothing,
+            0,
+        ),
+        "setuid" | "seteuid" | "setgid" | "setegid" => {
+            (ChangeProcess("the account of the whole monitor"), Nothing, 0)
+        }
+        "alarm" | "setitimer" => (
+            ChangeProcess("the timer of the whole monitor, whose signal terminates it"),
+            Nothing,
+            0,
+        ),
         "setrlimit" => (ChangeProcess("a limit of the whole monitor"), Nothing, 0),
         _ => return None,
     };

@@ -1,7 +1,8 @@
 //! Redirects the global offset tables of loaded ELF modules.
 //!
-//! In the library, every function that is known. In the C++ runtime too, since threads and files of C++ are made there.
-//! In all other modules only the allocator: they hand out memory that the library must free, and free the library's.
+//! In the library, every function that is known. In the C++ runtime too, since threads and files of
+//! C++ are made there. In all other modules only the allocator: they hand out memory that the
+//! library must free, and free the library's.
 
 use std::ffi::{CStr, c_void};
 use std::ops::Range;
@@ -24,7 +25,8 @@ const SLOT_TYPES: [u32; 2] = [elf::R_X86_64_JUMP_SLOT, elf::R_X86_64_GLOB_DAT];
 const SLOT_TYPES: [u32; 2] = [elf::R_AARCH64_JUMP_SLOT, elf::R_AARCH64_GLOB_DAT];
 
 /// Parts of the names of modules that stay as they are.
-const UNTOUCHED: [&str; 7] = ["ld-linux", "linux-vdso", "libasan", "libtsan", "liblsan", "libubsan", "libclang_rt"];
+const UNTOUCHED: [&str; 7] =
+    ["ld-linux", "linux-vdso", "libasan", "libtsan", "liblsan", "libubsan", "libclang_rt"];
 
 /// The addresses of the modules that were loaded when a library was last attached.
 static KNOWN_MODULES: Mutex<Vec<Range<usize>>> = Mutex::new(Vec::new());
@@ -45,24 +47,35 @@ struct Slot {
 /// Redirects the imports of the module that contains `address`, unless that has been done.
 ///
 /// # Safety
-/// No module is unloaded meanwhile, this one never, and imports are the functions that their names say.
+/// No module is unloaded meanwhile, this one never, and imports are the functions that their names
+/// say.
 pub(in super::super) unsafe fn attach(address: usize) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _turn = state::lock(&ONE_AT_A_TIME);
     prepare_process();
     let modules = loaded_modules();
-    let Some(library) = modules.iter().find(|module| module.addresses().contains(&address)) else { return };
+    let Some(library) = modules.iter().find(|module| module.addresses().contains(&address)) else {
+        return;
+    };
     let path = match library.path.to_string_lossy() {
-        path if path.is_empty() => std::env::current_exe().unwrap_or_default().display().to_string(),
+        path if path.is_empty() => {
+            std::env::current_exe().unwrap_or_default().display().to_string()
+        }
         path => path.into_owned(),
     };
     // Rust's standard library is linked in, and names this function in every build.
     let is_rust = library.slots().iter().any(|slot| slot.name == c"_Unwind_Backtrace");
-    if !state::add_module(Module { path, base: library.base, addresses: library.addresses(), is_rust }) {
+    if !state::add_module(Module {
+        path,
+        base: library.base,
+        addresses: library.addresses(),
+        is_rust,
+    }) {
         return;
     }
     *state::lock(&KNOWN_MODULES) = modules.iter().map(Loaded::addresses).collect();
-    let cluster_api: Vec<_> = modules.iter().filter(|module| module.is_cluster_api()).map(Loaded::addresses).collect();
+    let cluster_api: Vec<_> =
+        modules.iter().filter(|module| module.is_cluster_api()).map(Loaded::addresses).collect();
     // The library comes last: before it gets a guarded block, everybody must be able to free one.
     for module in modules.iter().filter(|module| module.base != library.base) {
         // The monitor frees nothing of a library's.
@@ -80,8 +93,8 @@ pub(in super::super) unsafe fn attach(address: usize) {
     });
 }
 
-/// Whether this call comes through a module that was loaded later, such as a name service plug-in of the C library. Its
-/// `free` is not redirected, so what it allocates would seem to leak.
+/// Whether this call comes through a module that was loaded later, such as a name service plug-in
+/// of the C library. Its `free` is not redirected, so what it allocates would seem to leak.
 pub(in super::super) fn is_called_from_later_module() -> bool {
     let frames = super::backtrace();
     let known = state::lock(&KNOWN_MODULES);
@@ -98,7 +111,8 @@ fn prepare_process() {
         super::backtrace();
         // SAFETY: the handler only stores a flag.
         unsafe { libc::pthread_atfork(None, None, Some(in_child)) };
-        let has_sanitizer = [c"__asan_init", c"__tsan_init"].into_iter().any(|name| find_symbol(name) != 0);
+        let has_sanitizer =
+            [c"__asan_init", c"__tsan_init"].into_iter().any(|name| find_symbol(name) != 0);
         HAS_GUARD_PAGES.store(!has_sanitizer, Ordering::Relaxed);
         if !has_sanitizer {
             crash::install();
@@ -124,11 +138,17 @@ fn indirect_effect(module: &Loaded, slot: &Slot) -> Option<Effect> {
 
 fn loaded_modules() -> Vec<Loaded> {
     unsafe extern "C" fn add(info: *mut dl_phdr_info, _size: usize, modules: *mut c_void) -> i32 {
-        // SAFETY: the loader describes a module, whose name and headers stay while it is loaded; the list is ours.
+        // SAFETY: the loader describes a module, whose name and headers stay while it is loaded;
+        // the list is ours.
         unsafe {
-            let path = if (*info).dlpi_name.is_null() { c"" } else { CStr::from_ptr((*info).dlpi_name) };
+            let path =
+                if (*info).dlpi_name.is_null() { c"" } else { CStr::from_ptr((*info).dlpi_name) };
             let headers = std::slice::from_raw_parts((*info).dlpi_phdr, (*info).dlpi_phnum.into());
-            (*modules.cast::<Vec<Loaded>>()).push(Loaded { path, base: (*info).dlpi_addr as usize, headers });
+            (*modules.cast::<Vec<Loaded>>()).push(Loaded {
+                path,
+                base: (*info).dlpi_addr as usize,
+                headers,
+            });
         }
         0
     }
@@ -149,18 +169,24 @@ impl Loaded {
 
     fn segments(&self, kind: u32) -> impl Iterator<Item = Range<usize>> {
         let headers = self.headers.iter().filter(move |header| header.p_type == kind);
-        headers
-            .map(|header| self.base + header.p_vaddr as usize..self.base + (header.p_vaddr + header.p_memsz) as usize)
+        headers.map(|header| {
+            self.base + header.p_vaddr as usize
+                ..self.base + (header.p_vaddr + header.p_memsz) as usize
+        })
     }
 
     fn addresses(&self) -> Range<usize> {
-        self.segments(libc::PT_LOAD).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)).unwrap_or(0..0)
+        self.segments(libc::PT_LOAD)
+            .reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
+            .unwrap_or(0..0)
     }
 
     fn slots(&self) -> Vec<Slot> {
         let Some(dynamic) = self.segments(libc::PT_DYNAMIC).next() else { return Vec::new() };
         // SAFETY: the segment consists of tags and values.
-        let entries = unsafe { std::slice::from_raw_parts(dynamic.start as *const [usize; 2], dynamic.len() / 16) };
+        let entries = unsafe {
+            std::slice::from_raw_parts(dynamic.start as *const [usize; 2], dynamic.len() / 16)
+        };
         let value = |tag: u32| {
             entries
                 .iter()
@@ -169,17 +195,23 @@ impl Loaded {
                 .map_or(0, |entry| entry[1])
         };
         // The loader has made the addresses absolute, unless the segment is read-only.
-        let address = |tag| if value(tag) < self.base { self.base + value(tag) } else { value(tag) };
-        let (symbols, names) = (address(elf::DT_SYMTAB) as *const Elf64_Sym, address(elf::DT_STRTAB));
+        let address =
+            |tag| if value(tag) < self.base { self.base + value(tag) } else { value(tag) };
+        let (symbols, names) =
+            (address(elf::DT_SYMTAB) as *const Elf64_Sym, address(elf::DT_STRTAB));
         let mut slots = Vec::new();
         for (table, size) in [(elf::DT_JMPREL, elf::DT_PLTRELSZ), (elf::DT_RELA, elf::DT_RELASZ)] {
             if value(size) == 0 {
                 continue;
             }
-            // SAFETY: a table of offsets, types with symbols, and addends, which the loader has read too.
-            let relocations =
-                unsafe { std::slice::from_raw_parts(address(table) as *const [usize; 3], value(size) / 24) };
-            for [offset, info, _] in relocations.iter().filter(|[_, info, _]| SLOT_TYPES.contains(&(*info as u32))) {
+            // SAFETY: a table of offsets, types with symbols, and addends, which the loader has
+            // read too.
+            let relocations = unsafe {
+                std::slice::from_raw_parts(address(table) as *const [usize; 3], value(size) / 24)
+            };
+            for [offset, info, _] in
+                relocations.iter().filter(|[_, info, _]| SLOT_TYPES.contains(&(*info as u32)))
+            {
                 // SAFETY: the relocation names a symbol, and that a text.
                 let (symbol, name) = unsafe {
                     let symbol = &*symbols.add(info >> 32);
@@ -198,19 +230,33 @@ impl Loaded {
     /// `effect_of` gets a slot and the function that it leads to.
     fn redirect(&self, is_direct: bool, effect_of: impl Fn(&Slot, usize) -> Option<Effect>) {
         let (page_bytes, addresses) = (page_bytes(), self.addresses());
-        for slot in self.slots().into_iter().filter(|slot| is_direct || effect_of(slot, 0).is_some()) {
+        for slot in
+            self.slots().into_iter().filter(|slot| is_direct || effect_of(slot, 0).is_some())
+        {
             // SAFETY: an aligned word of the table, which other threads only read.
             let word = unsafe { AtomicUsize::from_ptr(slot.address as *mut usize) };
             let current = word.load(Ordering::Relaxed);
-            // A slot that is not bound yet leads back into the module. `vfork` would return into a frame of ours.
+            // A slot that is not bound yet leads back into the module. `vfork` would return into a
+            // frame of ours.
             let is_bound = !addresses.contains(&current) && slot.name != c"vfork";
+            let original = if is_bound {
+                current
+            } else {
+                self.resolve(if slot.name == c"vfork" { c"fork" } else { slot.name })
+            };
+            let Some(effect) = effect_of(&slot, original).filter(|_| original != 0) else {
+                continue;
+            };
+            // A library that was loaded before another was instrumented has been treated as a
+            // bystander.
             let original =
-                if is_bound { current } else { self.resolve(if slot.name == c"vfork" { c"fork" } else { slot.name }) };
-            let Some(effect) = effect_of(&slot, original).filter(|_| original != 0) else { continue };
-            // A library that was loaded before another was instrumented has been treated as a bystander.
-            let original = if imports::is_stand_in(original) { self.resolve(slot.name) } else { original };
-            let stand_in =
-                imports::redirect(Import { name: slot.name.to_str().unwrap_or_default(), original, effect, is_direct });
+                if imports::is_stand_in(original) { self.resolve(slot.name) } else { original };
+            let stand_in = imports::redirect(Import {
+                name: slot.name.to_str().unwrap_or_default(),
+                original,
+                effect,
+                is_direct,
+            });
             if !is_direct && imports::is_stand_in(current) {
                 continue;
             }
@@ -220,7 +266,13 @@ impl Loaded {
                 .any(|segment| segment.contains(&slot.address) && page + page_bytes <= segment.end);
             // SAFETY: a page of data becomes writable, and then what it was.
             unsafe {
-                if is_protected && libc::mprotect(page as *mut _, page_bytes, libc::PROT_READ | libc::PROT_WRITE) != 0 {
+                if is_protected
+                    && libc::mprotect(
+                        page as *mut _,
+                        page_bytes,
+                        libc::PROT_READ | libc::PROT_WRITE,
+                    ) != 0
+                {
                     continue;
                 }
                 word.store(stand_in, Ordering::Release);
@@ -234,7 +286,8 @@ impl Loaded {
     /// Where the loader would bind a name of this module; 0 if nowhere.
     fn resolve(&self, name: &CStr) -> usize {
         match find_symbol(name) {
-            // SAFETY: texts with NULs; the module is loaded, and the handle is used only while it is open.
+            // SAFETY: texts with NULs; the module is loaded, and the handle is used only while it
+            // is open.
             0 => unsafe {
                 let handle = libc::dlopen(self.path.as_ptr(), libc::RTLD_LAZY | libc::RTLD_NOLOAD);
                 if handle.is_null() {

@@ -10,10 +10,12 @@ use super::super::{connection, effects};
 use crate::protocol::{Fault, Kind, Process, Signal, TEST_DIR_VARIABLE};
 use crate::supervisor;
 
-/// How long a new process may take to run its program: one that certainly does, and one that may be a mere copy.
+/// How long a new process may take to run its program: one that certainly does, and one that may be
+/// a mere copy.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(5);
 const FORK_TIMEOUT: Duration = Duration::from_millis(100);
-/// How long a process may take to stop or end. One that waits in `vfork` for a frozen child never stops.
+/// How long a process may take to stop or end. One that waits in `vfork` for a frozen child never
+/// stops.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_micros(200);
 
@@ -39,7 +41,9 @@ pub(in super::super) fn library_processes() -> Vec<usize> {
 /// Its arguments, and the variables that it has not inherited.
 pub(in super::super) fn process_texts(pid: usize) -> Vec<String> {
     let inherited = texts_of("self", "environ");
-    let own = texts_of(&pid.to_string(), "environ").into_iter().filter(|variable| !inherited.contains(variable));
+    let own = texts_of(&pid.to_string(), "environ")
+        .into_iter()
+        .filter(|variable| !inherited.contains(variable));
     own.chain([texts_of(&pid.to_string(), "cmdline").join(" ")]).collect()
 }
 
@@ -57,14 +61,20 @@ pub(in super::super) fn application_processes() -> Vec<Process> {
 }
 
 pub(in super::super) fn signal_processes(signal: Signal, is_target: impl Fn(u32) -> bool) {
-    let targets: Vec<usize> =
-        library_processes().into_iter().filter(|pid| is_target(*pid as u32) && !is_guard(*pid)).collect();
+    let targets: Vec<usize> = library_processes()
+        .into_iter()
+        .filter(|pid| is_target(*pid as u32) && !is_guard(*pid))
+        .collect();
     deliver(&targets, signal);
 }
 
-/// Whether a process is known to be outside the test. Servers overwrite their environment, so ancestors count too.
+/// Whether a process is known to be outside the test. Servers overwrite their environment, so
+/// ancestors count too.
 pub(super) fn is_unrelated(pid: u32) -> bool {
-    let Some(folder) = std::env::var_os(TEST_DIR_VARIABLE).filter(|_| connection::is_connected()) else { return false };
+    let Some(folder) = std::env::var_os(TEST_DIR_VARIABLE).filter(|_| connection::is_connected())
+    else {
+        return false;
+    };
     let mut ancestor = pid;
     while ancestor != 0 {
         if has_variable(ancestor.cast_signed(), TEST_DIR_VARIABLE, &[folder.as_encoded_bytes()]) {
@@ -81,8 +91,8 @@ fn parent_of(pid: u32) -> Option<u32> {
     stat.rsplit_once(") ")?.1.split(' ').nth(1)?.parse().ok()
 }
 
-/// Returns when the signal has taken effect. Until then the library would find a killed process running, and could still
-/// end a frozen one with SIGTERM.
+/// Returns when the signal has taken effect. Until then the library would find a killed process
+/// running, and could still end a frozen one with SIGTERM.
 fn deliver(targets: &[usize], signal: Signal) {
     targets.iter().for_each(|pid| send(*pid, signal));
     let states: &[char] = match signal {
@@ -111,14 +121,16 @@ fn send(pid: usize, signal: Signal) {
 }
 
 fn is_guard(pid: usize) -> bool {
-    is_own_program(pid) && texts_of(&pid.to_string(), "cmdline").iter().take(3).any(|argument| argument == "guard")
+    is_own_program(pid)
+        && texts_of(&pid.to_string(), "cmdline").iter().take(3).any(|argument| argument == "guard")
 }
 
 fn is_own_program(pid: usize) -> bool {
     std::fs::read_link(format!("/proc/{pid}/exe")).ok() == std::fs::read_link("/proc/self/exe").ok()
 }
 
-/// The library has started a process. If a test wants it signalled, that happens once it runs its program.
+/// The library has started a process. If a test wants it signalled, that happens once it runs its
+/// program.
 pub(super) fn on_started(site: &Arc<Site>, pid: u32) {
     effects::acquire(Kind::Process, site, pid as usize);
     let signal = state::with(|state| match state.faults.armed {
@@ -134,7 +146,8 @@ pub(super) fn on_started(site: &Arc<Site>, pid: u32) {
 fn signal_new_process(site: &Site, pid: u32, signal: Signal) {
     let deadline = Instant::now() + if site.is_rust { EXEC_TIMEOUT } else { FORK_TIMEOUT };
     while supervisor::is_running(pid) {
-        let family = std::iter::once(pid).chain(supervisor::descendants(pid)).map(|pid| pid as usize);
+        let family =
+            std::iter::once(pid).chain(supervisor::descendants(pid)).map(|pid| pid as usize);
         let programs: Vec<usize> = family.filter(|pid| !is_own_program(*pid)).collect();
         if !programs.is_empty() {
             return programs.into_iter().for_each(|pid| send(pid, signal));

@@ -22,7 +22,12 @@ unsafe extern "system" {
     safe fn WaitForSingleObject(handle: usize, timeout_ms: u32) -> u32;
     safe fn TerminateProcess(process: usize, code: u32) -> i32;
     fn CloseHandle(handle: usize) -> i32;
-    fn QueryFullProcessImageNameW(process: usize, flags: u32, path: *mut u16, length: *mut u32) -> i32;
+    fn QueryFullProcessImageNameW(
+        process: usize,
+        flags: u32,
+        path: *mut u16,
+        length: *mut u32,
+    ) -> i32;
 }
 
 #[link(name = "ntdll", kind = "raw-dylib")]
@@ -77,12 +82,19 @@ pub(in super::super) fn is_point(action: effects::Action) -> bool {
 }
 
 /// Whether the caller of a function that can fail can be expected to cope.
-pub(in super::super) fn can_fail(action: effects::Action, site: &Site, _arguments: &Arguments) -> bool {
+pub(in super::super) fn can_fail(
+    action: effects::Action,
+    site: &Site,
+    _arguments: &Arguments,
+) -> bool {
     match action {
         // `std::thread::spawn` panics then, and is still the usual way.
         effects::Action::StartThread(threads::Start::Thread) => !site.is_rust,
-        // The threads and locks of a C++ runtime that is linked in make these, and abort without them.
-        effects::Action::Acquire(Kind::Handle, _) => !matches!(site.function, "CreateEventA" | "CreateSemaphoreA"),
+        // The threads and locks of a C++ runtime that is linked in make these, and abort without
+        // them.
+        effects::Action::Acquire(Kind::Handle, _) => {
+            !matches!(site.function, "CreateEventA" | "CreateSemaphoreA")
+        }
         _ => true,
     }
 }
@@ -107,16 +119,23 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
             );
             effects::note_path(&path, site, false);
         }
-        Action::Address => effects::note_path(&u16::from_be(arguments.read::<[u16; 2]>(1)[1]).to_string(), site, false),
+        Action::Address => effects::note_path(
+            &u16::from_be(arguments.read::<[u16; 2]>(1)[1]).to_string(),
+            site,
+            false,
+        ),
         Action::Listen => resource::on_service_work(site, "opens a listening socket"),
         Action::Spawn { is_wide, first } => {
             effects::note_path(&text(arguments, first + 1, is_wide), site, false);
             resource::on_service_work(site, "starts a process");
         }
-        Action::StartService | Action::StartNamedService => resource::on_service_work(site, "starts a service"),
+        Action::StartService | Action::StartNamedService => {
+            resource::on_service_work(site, "starts a service")
+        }
         Action::EndThread => threads::end_current(),
         Action::KillThread => {
-            let text = "TerminateThread here can leave the monitor's locks held and its heap inconsistent";
+            let text =
+                "TerminateThread here can leave the monitor's locks held and its heap inconsistent";
             state::report(Finding::error(Rule::SharedProcess, text, site.stack.clone()));
         }
     }
@@ -124,7 +143,12 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
 }
 
 /// `made` is the result of a call that has succeeded.
-pub(in super::super) fn after(action: Action, site: &Arc<Site>, arguments: &Arguments, made: Option<usize>) {
+pub(in super::super) fn after(
+    action: Action,
+    site: &Arc<Site>,
+    arguments: &Arguments,
+    made: Option<usize>,
+) {
     let Some(result) = made else { return };
     match action {
         Action::Open { is_wide, kind } => {
@@ -137,7 +161,9 @@ pub(in super::super) fn after(action: Action, site: &Arc<Site>, arguments: &Argu
         Action::Listen => effects::acquire(Kind::Listener, site, arguments.get(0)),
         Action::Spawn { first, .. } => {
             let [process, thread, ids] = arguments.read::<[usize; 3]>(first + 9);
-            [process, thread].into_iter().for_each(|handle| effects::acquire(Kind::Handle, site, handle));
+            [process, thread]
+                .into_iter()
+                .for_each(|handle| effects::acquire(Kind::Handle, site, handle));
             let own = OpenProcess(PROCESS_ALL_ACCESS, 0, ids as u32);
             state::with(|state| {
                 state.acquire(Kind::Process, ids as u32 as usize, site, own as u64);
@@ -149,7 +175,9 @@ pub(in super::super) fn after(action: Action, site: &Arc<Site>, arguments: &Argu
             });
         }
         Action::StartService => note_service(site, services::process_of(arguments.get(0))),
-        Action::StartNamedService => note_service(site, services::process_of_named(&arguments.wide_text(0))),
+        Action::StartNamedService => {
+            note_service(site, services::process_of_named(&arguments.wide_text(0)))
+        }
         Action::Path { .. } | Action::Address | Action::EndThread | Action::KillThread => {}
     }
 }
@@ -175,8 +203,11 @@ pub(in super::super) fn is_still_held(kind: Kind, id: usize, detail: u64) -> boo
 
 pub(in super::super) fn application_processes() -> Vec<Process> {
     state::with(|state| {
-        let running = state.entries_of(Kind::Process).filter(|(id, entry)| is_running(*id, entry.detail));
-        running.map(|(id, entry)| Process { id: id as u32, name: program_name(entry.detail as usize) }).collect()
+        let running =
+            state.entries_of(Kind::Process).filter(|(id, entry)| is_running(*id, entry.detail));
+        running
+            .map(|(id, entry)| Process { id: id as u32, name: program_name(entry.detail as usize) })
+            .collect()
     })
 }
 
@@ -187,7 +218,11 @@ fn program_name(process: usize) -> String {
     if unsafe { QueryFullProcessImageNameW(process, 0, path.as_mut_ptr(), &raw mut length) } == 0 {
         return String::new();
     }
-    String::from_utf16_lossy(&path[..length as usize]).rsplit('\\').next().unwrap_or_default().to_owned()
+    String::from_utf16_lossy(&path[..length as usize])
+        .rsplit('\\')
+        .next()
+        .unwrap_or_default()
+        .to_owned()
 }
 
 pub(in super::super) fn signal_processes(signal: Signal, is_target: impl Fn(u32) -> bool) {
@@ -202,8 +237,10 @@ pub(in super::super) fn signal_processes(signal: Signal, is_target: impl Fn(u32)
 fn note_service(site: &Arc<Site>, process_id: Option<u32>) {
     let Some(id) = process_id else { return };
     let handle = OpenProcess(PROCESS_ALL_ACCESS, 0, id);
-    // A service reports that it has stopped before its process exits. An entry without a resource gets time for that.
-    let entry = Entry { site: Arc::clone(site), resource: 0, detail: handle as u64, is_broken: false };
+    // A service reports that it has stopped before its process exits. An entry without a resource
+    // gets time for that.
+    let entry =
+        Entry { site: Arc::clone(site), resource: 0, detail: handle as u64, is_broken: false };
     state::with(|state| state.ledger.entries.insert((Kind::Process, id as usize), entry));
 }
 
@@ -211,7 +248,8 @@ fn send(process: usize, signal: Signal) {
     match signal {
         Signal::Kill => TerminateProcess(process, 1),
         Signal::Freeze => NtSuspendProcess(process),
-        // Suspensions are counted. A new process is frozen by the monitor, and may be frozen by the test as well.
+        // Suspensions are counted. A new process is frozen by the monitor, and may be frozen by the
+        // test as well.
         Signal::Thaw => {
             NtResumeProcess(process);
             NtResumeProcess(process)

@@ -38,7 +38,10 @@ fn allocator(name: &str) -> Option<Function> {
         "_msize" => Function::Size { block: 0 },
         "LocalAlloc" => Function::Allocate { size: 1, style: Style::Shared },
         "LocalReAlloc" => Function::Reallocate { block: 0, size: 1 },
-        "HeapAlloc" => Function::Allocate { size: 2, style: Style::Flagged { flags: 1, zero_bit: HEAP_ZERO_MEMORY } },
+        "HeapAlloc" => Function::Allocate {
+            size: 2,
+            style: Style::Flagged { flags: 1, zero_bit: HEAP_ZERO_MEMORY },
+        },
         "HeapReAlloc" => Function::Reallocate { block: 2, size: 3 },
         "HeapFree" => Function::Free { block: 2, success: 1 },
         "HeapSize" => Function::Size { block: 2 },
@@ -49,20 +52,28 @@ fn allocator(name: &str) -> Option<Function> {
 fn objects(name: &str, is_wide: bool) -> Option<Behaviour> {
     let handle = Acquire(Kind::Handle, Output::Result);
     let (action, returns, error) = match name {
-        "CreateFile" => (System(Action::Open { is_wide, kind: Kind::Handle }), Integer, ERROR_TOO_MANY_OPEN_FILES),
-        "fopen" | "_wfopen" => {
-            (System(Action::Open { is_wide, kind: Kind::Stream }), Pointer, ERROR_TOO_MANY_OPEN_FILES)
-        }
+        "CreateFile" => (
+            System(Action::Open { is_wide, kind: Kind::Handle }),
+            Integer,
+            ERROR_TOO_MANY_OPEN_FILES,
+        ),
+        "fopen" | "_wfopen" => (
+            System(Action::Open { is_wide, kind: Kind::Stream }),
+            Pointer,
+            ERROR_TOO_MANY_OPEN_FILES,
+        ),
         "fopen_s" | "_wfopen_s" => (Acquire(Kind::Stream, Output::Pointer(0)), Code, 0),
-        "_fdopen" | "_fsopen" | "_wfsopen" | "tmpfile" => (Acquire(Kind::Stream, Output::Result), Pointer, 0),
+        "_fdopen" | "_fsopen" | "_wfsopen" | "tmpfile" => {
+            (Acquire(Kind::Stream, Output::Result), Pointer, 0)
+        }
         "fclose" => (Release(Kind::Stream), Integer, 0),
-        "GetFileAttributes" | "DeleteFile" | "CreateDirectory" => (System(Action::Path { is_wide }), Nothing, 0),
-        "WriteFile" | "ReadFile" | "TerminateProcess" | "GetExitCodeProcess" | "TerminateJobObject" => {
-            (Other, Nothing, 0)
+        "GetFileAttributes" | "DeleteFile" | "CreateDirectory" => {
+            (System(Action::Path { is_wide }), Nothing, 0)
         }
-        "CreateEvent" | "CreateMutex" | "CreateSemaphore" | "CreateJobObject" | "CreateFileMapping" => {
-            (handle, Pointer, OUT_OF_MEMORY)
-        }
+        "WriteFile" | "ReadFile" | "TerminateProcess" | "GetExitCodeProcess"
+        | "TerminateJobObject" => (Other, Nothing, 0),
+        "CreateEvent" | "CreateMutex" | "CreateSemaphore" | "CreateJobObject"
+        | "CreateFileMapping" => (handle, Pointer, OUT_OF_MEMORY),
         "OpenProcess" | "OpenEvent" | "OpenSCManager" | "OpenService" => (handle, Pointer, 0),
         "CloseHandle" | "CloseServiceHandle" => (Release(Kind::Handle), Bool, 0),
         "SetEvent" => (Cluster(cluster_api::Action::SetEvent), Bool, 0),
@@ -79,8 +90,12 @@ fn objects(name: &str, is_wide: bool) -> Option<Behaviour> {
         "StartService" => (System(Action::StartService), Bool, OUT_OF_MEMORY),
         "CreateProcessAsUser" => (System(Action::Spawn { is_wide, first: 1 }), Bool, OUT_OF_MEMORY),
         "exit" | "_exit" | "abort" | "ExitProcess" => (Exit, Nothing, 0),
-        "SetCurrentDirectory" => (ChangeProcess("the current directory of the whole monitor"), Nothing, 0),
-        "SetEnvironmentVariable" => (ChangeProcess("the environment of the whole monitor"), Nothing, 0),
+        "SetCurrentDirectory" => {
+            (ChangeProcess("the current directory of the whole monitor"), Nothing, 0)
+        }
+        "SetEnvironmentVariable" => {
+            (ChangeProcess("the environment of the whole monitor"), Nothing, 0)
+        }
         _ => return None,
     };
     Some(Behaviour::new(action, returns, error))
@@ -95,7 +110,9 @@ fn threads(name: &str) -> Option<Behaviour> {
             (Lock(Operation::Lock), Nothing, 0)
         }
         "TryEnterCriticalSection" => (Lock(Operation::Try), Bool, 0),
-        "TryAcquireSRWLockExclusive" | "TryAcquireSRWLockShared" => (Lock(Operation::Try), Boolean, 0),
+        "TryAcquireSRWLockExclusive" | "TryAcquireSRWLockShared" => {
+            (Lock(Operation::Try), Boolean, 0)
+        }
         "LeaveCriticalSection" | "ReleaseSRWLockExclusive" | "ReleaseSRWLockShared" => {
             (Lock(Operation::Unlock), Nothing, 0)
         }

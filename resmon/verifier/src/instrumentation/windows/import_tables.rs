@@ -1,5 +1,6 @@
-//! Redirects the import address table of a DLL, and the allocator of `clusapi.dll` and `resutils.dll`, which hand out
-//! memory that the DLL must free. Imports that are loaded on delay or by GetProcAddress stay as they are.
+//! Redirects the import address table of a DLL, and the allocator of `clusapi.dll` and
+//! `resutils.dll`, which hand out memory that the DLL must free. Imports that are loaded on delay
+//! or by GetProcAddress stay as they are.
 
 use std::ffi::CStr;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -11,8 +12,8 @@ use super::super::memory::{Function, HAS_GUARD_PAGES, Style};
 use super::super::state::{self, Module};
 use super::{PAGE_READWRITE, functions};
 
-/// Offsets in the headers of a 64-bit image: of the PE header; from there, of SizeOfImage, of the import directory,
-/// of the number of sections, and of the first section.
+/// Offsets in the headers of a 64-bit image: of the PE header; from there, of SizeOfImage, of the
+/// import directory, of the number of sections, and of the first section.
 const PE_HEADER: usize = 0x3C;
 const IMAGE_SIZE: usize = 0x50;
 const IMPORT_DIRECTORY: usize = 0x90;
@@ -22,8 +23,15 @@ const BY_ORDINAL: usize = 1 << 63;
 /// GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS and _UNCHANGED_REFCOUNT.
 const FROM_ADDRESS: u32 = 4 | 2;
 /// Microsoft's linker imports these from `ws2_32.dll` by number.
-const SOCKET_ORDINALS: [(usize, &str); 7] =
-    [(1, "accept"), (2, "bind"), (3, "closesocket"), (4, "connect"), (13, "listen"), (18, "select"), (23, "socket")];
+const SOCKET_ORDINALS: [(usize, &str); 7] = [
+    (1, "accept"),
+    (2, "bind"),
+    (3, "closesocket"),
+    (4, "connect"),
+    (13, "listen"),
+    (18, "select"),
+    (23, "socket"),
+];
 
 #[link(name = "kernel32", kind = "raw-dylib")]
 unsafe extern "system" {
@@ -72,13 +80,18 @@ pub(in super::super) unsafe fn attach(address: usize) {
     ONCE.call_once(|| {
         super::install_crash_filter();
         // SAFETY: texts with NULs. The monitor never unloads these two.
-        let bases = [c"clusapi.dll", c"resutils.dll"].map(|name| unsafe { GetModuleHandleA(name.as_ptr()) });
-        for slot in bases.into_iter().filter(|base| *base != 0).flat_map(|base| Image(base).slots()) {
+        let bases = [c"clusapi.dll", c"resutils.dll"]
+            .map(|name| unsafe { GetModuleHandleA(name.as_ptr()) });
+        for slot in bases.into_iter().filter(|base| *base != 0).flat_map(|base| Image(base).slots())
+        {
             match slot.name {
-                "LocalAlloc" => {
-                    slot.redirect(Effect::Allocator(Function::Allocate { size: 1, style: Style::HandedOut }), false)
+                "LocalAlloc" => slot.redirect(
+                    Effect::Allocator(Function::Allocate { size: 1, style: Style::HandedOut }),
+                    false,
+                ),
+                "LocalFree" => {
+                    slot.redirect(Effect::Allocator(Function::Free { block: 0, success: 0 }), false)
                 }
-                "LocalFree" => slot.redirect(Effect::Allocator(Function::Free { block: 0, success: 0 }), false),
                 _ => {}
             }
         }
@@ -92,16 +105,18 @@ pub(in super::super) unsafe fn attach(address: usize) {
     let has_own_heap = !slots.iter().any(shares_heap);
     HAS_GUARD_PAGES.fetch_and(has_own_heap, Ordering::Relaxed);
     for slot in slots {
-        let is_cluster_api =
-            matches!(slot.dll.as_str(), "clusapi.dll" | "resutils.dll") && !slot.name.starts_with("Wolfden");
+        let is_cluster_api = matches!(slot.dll.as_str(), "clusapi.dll" | "resutils.dll")
+            && !slot.name.starts_with("Wolfden");
         let effect = if is_cluster_api {
             Some(Effect::Call(cluster_api::behaviour(slot.name)))
         } else {
             functions::effect(slot.name)
         };
-        if let Some(effect) = effect
-            .filter(|effect| has_own_heap || !matches!(effect, Effect::Allocator(_)) || slot.name.starts_with("Local"))
-        {
+        if let Some(effect) = effect.filter(|effect| {
+            has_own_heap
+                || !matches!(effect, Effect::Allocator(_))
+                || slot.name.starts_with("Local")
+        }) {
             slot.redirect(effect, true);
         }
     }
@@ -128,12 +143,15 @@ impl Image {
 
     /// Rust's standard library names its sources in its constants.
     fn is_rust(self) -> bool {
-        let sections =
-            (0..self.header(SECTION_COUNT) & 0xFFFF).map(|index| self.number(PE_HEADER) + SECTIONS + 40 * index);
+        let sections = (0..self.header(SECTION_COUNT) & 0xFFFF)
+            .map(|index| self.number(PE_HEADER) + SECTIONS + 40 * index);
         sections.filter(|section| self.read::<[u8; 8]>(*section) == *b".rdata\0\0").any(|section| {
             // SAFETY: a section that can be read, with its address and size.
             let bytes = unsafe {
-                std::slice::from_raw_parts((self.0 + self.number(section + 12)) as *const u8, self.number(section + 8))
+                std::slice::from_raw_parts(
+                    (self.0 + self.number(section + 12)) as *const u8,
+                    self.number(section + 8),
+                )
             };
             bytes.windows(7).any(|window| window == b"/rustc/")
         })
@@ -141,11 +159,13 @@ impl Image {
 
     fn slots(self) -> Vec<Slot> {
         let directory = self.header(IMPORT_DIRECTORY);
-        let descriptors =
-            (directory..).step_by(20).map(|offset| self.read::<[u32; 5]>(offset).map(|field| field as usize));
+        let descriptors = (directory..)
+            .step_by(20)
+            .map(|offset| self.read::<[u32; 5]>(offset).map(|field| field as usize));
         let mut slots = Vec::new();
-        for [names, _, _, dll, addresses] in
-            descriptors.take(if directory == 0 { 0 } else { usize::MAX }).take_while(|fields| fields[3] != 0)
+        for [names, _, _, dll, addresses] in descriptors
+            .take(if directory == 0 { 0 } else { usize::MAX })
+            .take_while(|fields| fields[3] != 0)
         {
             let dll = self.text(dll).to_lowercase();
             let entries = (0..)
@@ -155,7 +175,10 @@ impl Image {
                 let name = match entry & BY_ORDINAL {
                     0 => self.text(entry + 2),
                     _ => {
-                        SOCKET_ORDINALS.iter().find(|(ordinal, _)| dll == "ws2_32.dll" && *ordinal == entry & 0xFFFF)?.1
+                        SOCKET_ORDINALS
+                            .iter()
+                            .find(|(ordinal, _)| dll == "ws2_32.dll" && *ordinal == entry & 0xFFFF)?
+                            .1
                     }
                 };
                 Some(Slot { dll: dll.clone(), name, address: self.0 + addresses + 8 * index })

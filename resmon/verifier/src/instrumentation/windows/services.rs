@@ -21,8 +21,13 @@ struct ServiceStatus {
 unsafe extern "system" {
     fn OpenSCManagerW(machine: *const u16, database: *const u16, access: u32) -> usize;
     fn OpenServiceW(manager: usize, name: *const u16, access: u32) -> usize;
-    fn QueryServiceStatusEx(service: usize, level: u32, status: *mut ServiceStatus, size: u32, needed: *mut u32)
-    -> i32;
+    fn QueryServiceStatusEx(
+        service: usize,
+        level: u32,
+        status: *mut ServiceStatus,
+        size: u32,
+        needed: *mut u32,
+    ) -> i32;
     fn CloseServiceHandle(handle: usize) -> i32;
 }
 
@@ -30,14 +35,17 @@ unsafe extern "system" {
 pub(super) fn process_of(service: usize) -> Option<u32> {
     let mut status = ServiceStatus::default();
     let size = size_of::<ServiceStatus>() as u32;
-    // SAFETY: `status` has the stated size. An invalid handle makes the call fail, and leaves `status` empty.
+    // SAFETY: `status` has the stated size. An invalid handle makes the call fail, and leaves
+    // `status` empty.
     unsafe { QueryServiceStatusEx(service, SC_STATUS_PROCESS_INFO, &raw mut status, size, &mut 0) };
-    (status.service_type & SERVICE_WIN32_OWN_PROCESS != 0 && status.process_id != 0).then_some(status.process_id)
+    (status.service_type & SERVICE_WIN32_OWN_PROCESS != 0 && status.process_id != 0)
+        .then_some(status.process_id)
 }
 
 pub(super) fn process_of_named(name: &str) -> Option<u32> {
     let name = wide::to_units(name);
-    // SAFETY: the name is NUL-terminated, and both handles are ours. Each call fails cleanly for a NULL handle.
+    // SAFETY: the name is NUL-terminated, and both handles are ours. Each call fails cleanly for a
+    // NULL handle.
     unsafe {
         let manager = OpenSCManagerW(std::ptr::null(), std::ptr::null(), SC_MANAGER_CONNECT);
         let service = OpenServiceW(manager, name.as_ptr(), SERVICE_QUERY_STATUS);

@@ -24,15 +24,28 @@ fn uniform(nodes: u32, model: ModelArg) -> Examined {
 #[test]
 fn arguments_are_parsed() {
     let check = |line: &[&str], expected: Result<(u32, ModelArg, bool, bool), ErrorKind>| {
-        let expected =
-            expected.map(|(nodes, model, no_dynamic, json)| (Examined { no_dynamic, ..uniform(nodes, model) }, json));
+        let expected = expected.map(|(nodes, model, no_dynamic, json)| {
+            (Examined { no_dynamic, ..uniform(nodes, model) }, json)
+        });
         assert_eq!(parse(line), expected, "{line:?}");
     };
-    check(&["--nodes", "3", "--model", "node-majority"], Ok((3, ModelArg::NodeMajority, false, false)));
-    check(&["--model", "node-disk", "--nodes=1", "--json"], Ok((1, ModelArg::NodeDisk, false, true)));
-    check(&["--nodes", "5", "--model", "node-share", "--no-dynamic"], Ok((5, ModelArg::NodeShare, true, false)));
+    check(
+        &["--nodes", "3", "--model", "node-majority"],
+        Ok((3, ModelArg::NodeMajority, false, false)),
+    );
+    check(
+        &["--model", "node-disk", "--nodes=1", "--json"],
+        Ok((1, ModelArg::NodeDisk, false, true)),
+    );
+    check(
+        &["--nodes", "5", "--model", "node-share", "--no-dynamic"],
+        Ok((5, ModelArg::NodeShare, true, false)),
+    );
     check(&["--nodes", "2", "--model", "disk-only"], Ok((2, ModelArg::DiskOnly, false, false)));
-    check(&["--nodes", "2", "--model", "NodeAndFileShareMajority"], Ok((2, ModelArg::NodeShare, false, false)));
+    check(
+        &["--nodes", "2", "--model", "NodeAndFileShareMajority"],
+        Ok((2, ModelArg::NodeShare, false, false)),
+    );
     check(&["--nodes", "0", "--model", "disk-only"], Err(ErrorKind::ValueValidation));
     check(&["--nodes", "65", "--model", "disk-only"], Err(ErrorKind::ValueValidation));
     check(&["--nodes", "2", "--model", "share-only"], Err(ErrorKind::InvalidValue));
@@ -328,7 +341,8 @@ fn json_output_matches_expected() {
         }
     "#]].assert_eq(&run_to_string(&["--nodes", "2", "--model", "node-share", "--json"]));
     let large: Value =
-        serde_json::from_str(&run_to_string(&["--nodes", "5", "--model", "node-disk", "--json"])).expect("JSON");
+        serde_json::from_str(&run_to_string(&["--nodes", "5", "--model", "node-disk", "--json"]))
+            .expect("JSON");
     let lengths = ["OneByOne", "AtOnce", "Splits"].map(|name| large[name].as_array().map(Vec::len));
     assert_eq!(lengths, [Some(9), Some(9), Some(45)]);
 }

@@ -1,7 +1,8 @@
 //! The cluster on which one rule is checked, with a client's connection to it.
 //!
-//! Nodes n1 to n3 are up. `Web` is offline on n1, and in it `Web Site` depends on `Web IP`. `Storage` is on n1, with
-//! `Disk 1` and `Share` online. The group sets `Set` and `Other Set` are empty. Resources finish their calls at once.
+//! Nodes n1 to n3 are up. `Web` is offline on n1, and in it `Web Site` depends on `Web IP`.
+//! `Storage` is on n1, with `Disk 1` and `Share` online. The group sets `Set` and `Other Set` are
+//! empty. Resources finish their calls at once.
 
 use std::collections::BTreeMap;
 use std::net::{TcpListener, TcpStream};
@@ -49,11 +50,18 @@ impl TestCluster {
             fake.must_apply(Operation::CreateSet { set, name, settings: Vec::new() });
         }
         let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
-        let stream = TcpStream::connect(listener.local_addr().expect("it is bound")).expect("it listens");
+        let stream =
+            TcpStream::connect(listener.local_addr().expect("it is bound")).expect("it listens");
         let concurrent_call = ConcurrentCall::default();
         let session = new_session(Arc::clone(&fake), Arc::clone(&concurrent_call));
         let dispatcher = Dispatcher::new(Arc::new(session), Arc::default(), Arc::new(stream));
-        TestCluster { fake, dispatcher, handles: BTreeMap::new(), concurrent_call, _listener: listener }
+        TestCluster {
+            fake,
+            dispatcher,
+            handles: BTreeMap::new(),
+            concurrent_call,
+            _listener: listener,
+        }
     }
 
     pub(super) fn state(&self) -> ClusterState {
@@ -70,13 +78,15 @@ impl TestCluster {
         let method = wire::find_method(method);
         let stub = wire::encode(method, arguments, |kind, argument| self.handle(kind, argument));
         let Dispatcher { session, handles, stream, .. } = &self.dispatcher;
-        let mut other = Dispatcher::new(Arc::clone(session), Arc::clone(handles), Arc::clone(stream));
+        let mut other =
+            Dispatcher::new(Arc::clone(session), Arc::clone(handles), Arc::clone(stream));
         let call = move || assert_eq!(dispatch(&mut other, method, &stub).code, ERROR_SUCCESS);
         *self.concurrent_call.lock().expect("nobody panics with the lock") = Some(Box::new(call));
     }
 
-    /// The handle that an argument stands for, opened at its first use: the name of an object or key, `read:NAME` for one
-    /// with read access only, `null`, or `wrong` for a handle of another kind. `KIND/NAME` where any kind is possible.
+    /// The handle that an argument stands for, opened at its first use: the name of an object or
+    /// key, `read:NAME` for one with read access only, `null`, or `wrong` for a handle of another
+    /// kind. `KIND/NAME` where any kind is possible.
     pub(super) fn handle(&mut self, kind: &str, argument: &str) -> Handle {
         let (method, usual) = match (kind, argument) {
             (_, "null") => return Handle::default(),
@@ -100,8 +110,9 @@ impl TestCluster {
             ("batchport", _) => ("ApiCreateBatchPort", ""),
             _ => panic!("there is no kind of handle '{kind}'"),
         };
-        let (access, name) =
-            argument.strip_prefix("read:").map_or(("", argument), |name| ("CLUSAPI_READ_ACCESS", name));
+        let (access, name) = argument
+            .strip_prefix("read:")
+            .map_or(("", argument), |name| ("CLUSAPI_READ_ACCESS", name));
         let name = if name.is_empty() { usual } else { name };
         let key = (kind.to_owned(), format!("{access} {name}"));
         if let Some(handle) = self.handles.get(&key) {
@@ -127,16 +138,23 @@ impl TestCluster {
             ("finish", _) => self.fake.set_completes_calls(true),
             ("lose_quorum", _) => self.fake.set_quorate(false),
             ("add_node", [name]) => {
-                self.fake
-                    .must_apply(NodeCommand::AddNode { name: (*name).to_owned(), address: "127.0.0.1:1009".into() });
+                self.fake.must_apply(NodeCommand::AddNode {
+                    name: (*name).to_owned(),
+                    address: "127.0.0.1:1009".into(),
+                });
             }
             ("kill", [name]) => {
                 let (node, incarnation) = (self.node(name), INCARNATION);
-                self.fake.must_apply(NodeCommand::NodeDown { node, incarnation, removal: Removal::default() });
+                self.fake.must_apply(NodeCommand::NodeDown {
+                    node,
+                    incarnation,
+                    removal: Removal::default(),
+                });
                 let down_at = self.state().nodes[&node].down_at;
                 self.fake.must_apply(NodeCommand::NodeFenced { node, incarnation, down_at });
             }
-            // While calls hang: the resources that are stopping go offline, and this one then fails to come online.
+            // While calls hang: the resources that are stopping go offline, and this one then fails
+            // to come online.
             ("fail_to_start", [name]) => {
                 let report = |resource: &Resource, status| {
                     self.fake.must_apply(NodeCommand::Report {
@@ -145,12 +163,16 @@ impl TestCluster {
                         status,
                     });
                 };
-                let is_stopping = |resource: &&Resource| resource.state == ResourceState::OfflineCallIssued;
+                let is_stopping =
+                    |resource: &&Resource| resource.state == ResourceState::OfflineCallIssued;
                 while let Some(stopping) = self.state().resources.values().find(is_stopping) {
                     report(stopping, Status::Offline);
                 }
                 let state = self.state();
-                report(state.find_resource(name).expect("the resource exists"), Status::Failed(Cause::IsAlive));
+                report(
+                    state.find_resource(name).expect("the resource exists"),
+                    Status::Failed(Cause::IsAlive),
+                );
             }
             // The resource's library locks it.
             ("lock", [name]) => {
@@ -160,15 +182,21 @@ impl TestCluster {
             // Node n1 cannot load the library of the resource.
             ("lack_library", [name]) => {
                 let resource = self.state().find_resource(name).expect("the resource exists").id;
-                self.fake.must_apply(NodeCommand::LibraryChecked { resource, error: Some("absent".to_owned()) });
+                self.fake.must_apply(NodeCommand::LibraryChecked {
+                    resource,
+                    error: Some("absent".to_owned()),
+                });
             }
             // Writes a value of an object's key; `Parameters\NAME` is a private property.
             ("set", [object, name, value]) => {
                 let path = format!("{}\\{name}", self.find(object).key());
-                let (key, name) = path.trim_start_matches('\\').rsplit_once('\\').unwrap_or(("", *name));
+                let (key, name) =
+                    path.trim_start_matches('\\').rsplit_once('\\').unwrap_or(("", *name));
                 let number = parse_number(value).and_then(|number| u32::try_from(number).ok());
                 let value = number.map_or_else(|| Value::multi_sz([*value]), Value::dword);
-                self.fake.must_apply(Operation::Registry { batch: Batch::at(key).set_value(name, value) });
+                self.fake.must_apply(Operation::Registry {
+                    batch: Batch::at(key).set_value(name, value),
+                });
             }
             ("chain", [length]) => self.add_chain(length.parse().expect("a number")),
             ("cut", links) => self.cut_second_network(links),
@@ -185,8 +213,12 @@ impl TestCluster {
         if name.is_empty() {
             return Object::Cluster;
         }
-        let (state, kinds) = (self.state(), [Kind::Resource, Kind::Group, Kind::GroupSet, Kind::Network]);
-        kinds.into_iter().find_map(|kind| state.find_object(kind, name).ok()).expect("the object exists")
+        let (state, kinds) =
+            (self.state(), [Kind::Resource, Kind::Group, Kind::GroupSet, Kind::Network]);
+        kinds
+            .into_iter()
+            .find_map(|kind| state.find_object(kind, name).ok())
+            .expect("the object exists")
     }
 
     /// Adds the resources `R1` to `Rlength` to `Web`, each of which depends on the one before.
@@ -207,15 +239,19 @@ impl TestCluster {
         }
     }
 
-    /// Adds `Cluster Network 2`, on which these pairs of nodes, such as `n1 n2`, cannot reach each other.
+    /// Adds `Cluster Network 2`, on which these pairs of nodes, such as `n1 n2`, cannot reach each
+    /// other.
     fn cut_second_network(&self, links: &[&str]) {
         for number in 1..=3 {
             let addresses = vec![format!("127.0.0.{number}/16"), format!("127.1.0.{number}/16")];
             self.fake.must_apply(NodeCommand::SetInterfaces { node: NodeId(number), addresses });
         }
-        let Object::Network(network) = self.find("Cluster Network 2") else { panic!("it is not a network") };
+        let Object::Network(network) = self.find("Cluster Network 2") else {
+            panic!("it is not a network")
+        };
         let pairs = links.iter().filter_map(|link| link.split_once(' '));
-        let lost = pairs.map(|(lower, higher)| (self.node(lower), self.node(higher), network)).collect();
+        let lost =
+            pairs.map(|(lower, higher)| (self.node(lower), self.node(higher), network)).collect();
         self.fake.must_apply(NodeCommand::LinksChanged { lost });
     }
 }
@@ -225,9 +261,11 @@ fn dispatch(dispatcher: &mut Dispatcher, method: &Row, stub: &[u8]) -> Results {
     wire::decode(method, &dispatcher.call(opnum, stub, "admin").expect("the call does not fault"))
 }
 
-/// A session to the request handler of `fake`. A wait for events that gets none fails, so that no check hangs.
+/// A session to the request handler of `fake`. A wait for events that gets none fails, so that no
+/// check hangs.
 fn new_session(fake: Arc<FakeBackend>, concurrent_call: ConcurrentCall) -> Session {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let handler = RequestHandler::new(fake as Arc<dyn Backend>);
     Session::in_process(move |request| {
         let handle = |request| {
@@ -237,7 +275,9 @@ fn new_session(fake: Arc<FakeBackend>, concurrent_call: ConcurrentCall) -> Sessi
                 handler.handle(request).await
             })
         };
-        let &Request::Watch { after: after @ Some(_), .. } = request else { return handle(request.clone()) };
+        let &Request::Watch { after: after @ Some(_), .. } = request else {
+            return handle(request.clone());
+        };
         let call = concurrent_call.lock().expect("nobody panics with the lock").take();
         if let Some(call) = call {
             call();

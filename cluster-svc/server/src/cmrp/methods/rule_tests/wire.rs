@@ -1,7 +1,7 @@
 //! Arguments and results as NDR, by the parameter types of `cmrp-methods.csv`.
 //!
-//! Arguments are given in the order of the parameters, without those that are the size of another one. One that is left
-//! out is 0, empty, or the usual object of its kind.
+//! Arguments are given in the order of the parameters, without those that are the size of another
+//! one. One that is left out is 0, empty, or the usual object of its kind.
 //!
 //! | type | argument |
 //! |---|---|
@@ -28,15 +28,18 @@ const DESCRIPTOR_BUFFER_BYTES: u32 = 1024;
 #[derive(Debug)]
 pub(super) struct Results {
     pub(super) code: u32,
-    /// By name, up to the first result whose type is not decoded here. A handle is `null` or `valid`, and an enumeration
-    /// is a list of `TYPE NAME`.
+    /// By name, up to the first result whose type is not decoded here. A handle is `null` or
+    /// `valid`, and an enumeration is a list of `TYPE NAME`.
     pub(super) values: BTreeMap<String, String>,
     /// The handle among the results, if there is one.
     pub(super) handle: Handle,
 }
 
 pub(super) fn find_method(name: &str) -> &'static Row {
-    METHODS.iter().find(|method| method["name"] == name).unwrap_or_else(|| panic!("there is no method {name}"))
+    METHODS
+        .iter()
+        .find(|method| method["name"] == name)
+        .unwrap_or_else(|| panic!("there is no method {name}"))
 }
 
 /// The names and types in a cell of parameters or results.
@@ -45,13 +48,21 @@ fn fields(cell: &str) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Encodes the parameters of a call. `open` gives the handle for a kind of handle and an argument.
-pub(super) fn encode(method: &Row, arguments: &[&str], mut open: impl FnMut(&str, &str) -> Handle) -> Vec<u8> {
+pub(super) fn encode(
+    method: &Row,
+    arguments: &[&str],
+    mut open: impl FnMut(&str, &str) -> Handle,
+) -> Vec<u8> {
     let cell = &method["in"];
     let is_size = |name: &str| cell.contains(&format!("({name})"));
-    let given =
-        fields(cell).filter(|(name, _)| !is_size(name)).zip(arguments.iter().copied().chain(std::iter::repeat("")));
+    let given = fields(cell)
+        .filter(|(name, _)| !is_size(name))
+        .zip(arguments.iter().copied().chain(std::iter::repeat("")));
     let given: Vec<((&str, &str), &str)> = given.collect();
-    assert!(arguments.iter().skip(given.len()).all(|surplus| surplus.is_empty()), "too many arguments: {arguments:?}");
+    assert!(
+        arguments.iter().skip(given.len()).all(|surplus| surplus.is_empty()),
+        "too many arguments: {arguments:?}"
+    );
     let mut writer = Writer::default();
     for (name, kind) in fields(cell) {
         match given.iter().find(|((other, _), _)| *other == name) {
@@ -60,7 +71,8 @@ pub(super) fn encode(method: &Row, arguments: &[&str], mut open: impl FnMut(&str
                 None => encode_argument(kind, argument, &mut writer),
             },
             None => {
-                let sized = given.iter().find(|((_, kind), _)| kind.ends_with(&format!("({name})")));
+                let sized =
+                    given.iter().find(|((_, kind), _)| kind.ends_with(&format!("({name})")));
                 writer.length(to_bytes(sized.expect("a size belongs to a parameter").1).len());
             }
         }
@@ -69,7 +81,8 @@ pub(super) fn encode(method: &Row, arguments: &[&str], mut open: impl FnMut(&str
 }
 
 fn encode_argument(kind: &str, argument: &str, writer: &mut Writer) {
-    let number = |text: &str| if text.is_empty() { 0 } else { parse_number(text).expect("a number") };
+    let number =
+        |text: &str| if text.is_empty() { 0 } else { parse_number(text).expect("a number") };
     let dword = |text: &str| u32::try_from(number(text)).expect("a number of 32 bits");
     let (first, second) = argument.split_once(' ').unwrap_or_default();
     let kind = kind.split_once('(').map_or(kind, |(kind, _)| kind);
@@ -91,7 +104,9 @@ fn encode_argument(kind: &str, argument: &str, writer: &mut Writer) {
         }
         "filter" => (dword(first), number(second)).encode(writer),
         "group_info" => (dword(first), dword(second)).encode(writer),
-        kind @ ("descriptor" | "attributes") => encode_descriptor(argument, kind == "attributes", writer),
+        kind @ ("descriptor" | "attributes") => {
+            encode_descriptor(argument, kind == "attributes", writer)
+        }
         other => panic!("a parameter of type {other} cannot be written"),
     }
 }
@@ -123,17 +138,24 @@ fn to_bytes(argument: &str) -> Vec<u8> {
             "read" => RegCommand::READ_VALUE,
             other => panic!("'{other}' is not a command of a batch"),
         };
-        RegCommand { command, name: name.to_owned(), value: RegValue { kind: REG_BINARY, bytes: vec![1] } }
+        RegCommand {
+            command,
+            name: name.to_owned(),
+            value: RegValue { kind: REG_BINARY, bytes: vec![1] },
+        }
     };
     match argument.split_once(':') {
         Some(("names", name)) => wide::encode_multi_sz([name]),
-        Some(("batch", commands)) => batch::build(&commands.split('/').map(command).collect::<Vec<_>>()),
+        Some(("batch", commands)) => {
+            batch::build(&commands.split('/').map(command).collect::<Vec<_>>())
+        }
         _ => argument.as_bytes().to_vec(),
     }
 }
 
 pub(super) fn decode(method: &Row, stub: &[u8]) -> Results {
-    let (mut reader, mut values, mut handle) = (Reader::new(stub), BTreeMap::new(), Handle::default());
+    let (mut reader, mut values, mut handle) =
+        (Reader::new(stub), BTreeMap::new(), Handle::default());
     for (name, kind) in fields(&method["out"]) {
         let value = if kind.starts_with("h.") {
             handle = Handle::decode(&mut reader).expect("a handle");
@@ -157,16 +179,22 @@ fn decode_value(kind: &str, reader: &mut Reader<'_>) -> Result<Option<String>, D
         "u32" | "i32" => u32::decode(reader)?.to_string(),
         "text?" => Option::<String>::decode(reader)?.unwrap_or_default(),
         "bytes" => String::from_utf8_lossy(&Bytes::decode(reader)?.0).into_owned(),
-        // A batch, as the number and the type of each command. A failed read has its Win32 code as the type.
+        // A batch, as the number and the type of each command. A failed read has its Win32 code as
+        // the type.
         "bytes?" => {
-            let commands = Option::<Bytes>::decode(reader)?.and_then(|bytes| batch::parse(&bytes.0).ok());
-            let describe = |command: RegCommand| format!("{} {}", command.command, command.value.kind);
+            let commands =
+                Option::<Bytes>::decode(reader)?.and_then(|bytes| batch::parse(&bytes.0).ok());
+            let describe =
+                |command: RegCommand| format!("{} {}", command.command, command.value.kind);
             commands.into_iter().flatten().map(describe).collect::<Vec<_>>().join(", ")
         }
         "enum_list?" => {
             let count = Option::<(u32, u32)>::decode(reader)?.map_or(0, |(_, count)| count);
-            let entries: Vec<(u32, u32)> = (0..count).map(|_| Decode::decode(reader)).collect::<Result<_, _>>()?;
-            let describe = |(kind, _): (u32, u32)| String::decode(reader).map(|name| format!("{kind} '{name}'"));
+            let entries: Vec<(u32, u32)> =
+                (0..count).map(|_| Decode::decode(reader)).collect::<Result<_, _>>()?;
+            let describe = |(kind, _): (u32, u32)| {
+                String::decode(reader).map(|name| format!("{kind} '{name}'"))
+            };
             entries.into_iter().map(describe).collect::<Result<Vec<_>, _>>()?.join(", ")
         }
         _ => return Ok(None),

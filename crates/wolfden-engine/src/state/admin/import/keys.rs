@@ -12,7 +12,8 @@ use crate::state::admin::registry_writes::is_object_key;
 use crate::state::properties::common;
 
 impl Importer<'_> {
-    /// Deletes the keys marked `[-key]`. The registry refuses to delete the key of an existing object.
+    /// Deletes the keys marked `[-key]`. The registry refuses to delete the key of an existing
+    /// object.
     pub(super) fn delete_keys(&mut self) -> Result<(), Refusal> {
         for path in std::mem::take(&mut self.source.deleted) {
             if self.state.hive.key(&path).is_none() {
@@ -65,7 +66,8 @@ impl Importer<'_> {
         for (path, name) in std::mem::take(&mut self.source.unset) {
             let local = self.source.local_path(&path);
             let Some(value) = self.state.hive.value(&local, &name) else { continue };
-            let item = if local.is_empty() { ImportItem::Cluster } else { ImportItem::Key(local.clone()) };
+            let item =
+                if local.is_empty() { ImportItem::Cluster } else { ImportItem::Key(local.clone()) };
             let reason = self.protected_key_reason(&local).map(ValueAction::Skip);
             match reason.unwrap_or_else(|| self.value_action(self.key_role(&local), &name, None)) {
                 ValueAction::Write(_) | ValueAction::WritePartial(..) => {
@@ -79,8 +81,8 @@ impl Importer<'_> {
         }
     }
 
-    /// The local path of an imported object's key, and its item for the report. `None` if it is skipped, which is
-    /// reported.
+    /// The local path of an imported object's key, and its item for the report. `None` if it is
+    /// skipped, which is reported.
     fn resolve_object_key(&mut self, top: &str, key: &Key<'_>) -> Option<(String, ImportItem)> {
         let text = |key: &Key<'_>, name: &str| key.value(name).and_then(Value::as_sz);
         if names::same(top, "Nodes") {
@@ -94,7 +96,10 @@ impl Importer<'_> {
         }
         if names::same(top, "ResourceTypes") {
             let local = self.state.find_type(key.name()).ok()?.config.name.clone();
-            return Some((format!("ResourceTypes\\{local}"), ImportItem::object(Kind::ResourceType, &local)));
+            return Some((
+                format!("ResourceTypes\\{local}"),
+                ImportItem::object(Kind::ResourceType, &local),
+            ));
         }
         let Ok(id) = key.name().parse::<Guid>() else {
             // Wolfden stores an affinity rule under its name.
@@ -109,21 +114,31 @@ impl Importer<'_> {
             return Some((key.path(), item));
         };
         let local = self.source.local_id(id)?;
-        let group = |id: &Guid| self.state.groups.get(id).map(|g| ImportItem::object(Kind::Group, &g.config.name));
-        let resource =
-            |id: &Guid| self.state.resources.get(id).map(|r| ImportItem::object(Kind::Resource, &r.config.name));
+        let group = |id: &Guid| {
+            self.state.groups.get(id).map(|g| ImportItem::object(Kind::Group, &g.config.name))
+        };
+        let resource = |id: &Guid| {
+            self.state.resources.get(id).map(|r| ImportItem::object(Kind::Resource, &r.config.name))
+        };
         let item = match (group(&local).or_else(|| resource(&local)), text(key, "Name")) {
-            (Some(item), _) if names::same(top, "Checkpoints") => ImportItem::Checkpoints(Box::new(item)),
+            (Some(item), _) if names::same(top, "Checkpoints") => {
+                ImportItem::Checkpoints(Box::new(item))
+            }
             (Some(item), _) => item,
-            (None, Some(name)) if names::same(top, "Networks") => ImportItem::object(Kind::Network, &name),
-            (None, Some(name)) if names::same(top, "AffinityRules") => ImportItem::object(Kind::AffinityRule, &name),
+            (None, Some(name)) if names::same(top, "Networks") => {
+                ImportItem::object(Kind::Network, &name)
+            }
+            (None, Some(name)) if names::same(top, "AffinityRules") => {
+                ImportItem::object(Kind::AffinityRule, &name)
+            }
             (None, Some(name)) => ImportItem::object(Kind::GroupSet, &name),
             (None, None) => ImportItem::Key(format!("{top}\\{local}")),
         };
         Some((format!("{top}\\{local}"), item))
     }
 
-    /// Merges an imported key and its subtree into the local key `to`, and reports them as one item.
+    /// Merges an imported key and its subtree into the local key `to`, and reports them as one
+    /// item.
     fn merge_tree(&mut self, from: &Key<'_>, to: &str, item: &ImportItem, edits: &mut Batch) {
         if let Some(reason) = self.protected_key_reason(to) {
             if !is_subset(&self.state.hive, from, to) {
@@ -139,10 +154,14 @@ impl Importer<'_> {
             self.merge_values(&from, &local, &relative_path, &mut differences, edits);
             self.delete_surplus_values(&from, &local, &relative_path, &mut differences, edits);
             self.delete_surplus_keys(&from, &local, &relative_path, &mut differences, edits);
-            stack.extend(from.subkeys().map(|key| (key.clone(), format!("{relative_path}{}\\", key.name()))));
+            stack.extend(
+                from.subkeys().map(|key| (key.clone(), format!("{relative_path}{}\\", key.name()))),
+            );
         }
-        let is_reported =
-            to.rsplit('\\').next().is_some_and(|id| id.parse().is_ok_and(|id| self.created.contains(&id)));
+        let is_reported = to
+            .rsplit('\\')
+            .next()
+            .is_some_and(|id| id.parse().is_ok_and(|id| self.created.contains(&id)));
         differences.add_to_report(item, is_reported, &mut self.report);
     }
 
@@ -186,7 +205,9 @@ impl Importer<'_> {
                 };
             }
         }
-        if role == (KeyRole::Resource { is_new: true }) && from.value(common::resource::PERSISTENT_STATE).is_none() {
+        if role == (KeyRole::Resource { is_new: true })
+            && from.value(common::resource::PERSISTENT_STATE).is_none()
+        {
             // Without its own PersistentState, a new resource follows its group.
             changes = changes.delete_value(common::resource::PERSISTENT_STATE);
         }

@@ -1,15 +1,18 @@
 //! Import: applies `.reg` text to the cluster configuration (`cluster registry import`).
 //!
-//! Not everything in the registry is configuration. The nodes, their addresses, the votes and the witness are the
-//! cluster's *identity*, which no import changes. Groups, resources, types, group sets and networks are objects:
-//! importing the key of a missing one creates it, with all that belongs to it. Every other key is written verbatim.
+//! Not everything in the registry is configuration. The nodes, their addresses, the votes and the
+//! witness are the cluster's *identity*, which no import changes. Groups, resources, types, group
+//! sets and networks are objects: importing the key of a missing one creates it, with all that
+//! belongs to it. Every other key is written verbatim.
 //!
-//! 1. An imported object is matched by id, then by name; failing that, it is created with its imported id. So a backup
-//!    restores deleted objects, and another cluster's export yields a copy. Ids inside values are translated, and nodes
-//!    are matched by name.
-//! 2. Existing objects are never started, stopped or deleted. A new object runs if it ran in the source cluster.
-//! 3. The import works on a copy of the state. Either it is refused as a whole, or the copy replaces the state, with a
-//!    report of what was created, changed and skipped. A dry run omits the replacement.
+//! 1. An imported object is matched by id, then by name; failing that, it is created with its
+//!    imported id. So a backup restores deleted objects, and another cluster's export yields a
+//!    copy. Ids inside values are translated, and nodes are matched by name.
+//! 2. Existing objects are never started, stopped or deleted. A new object runs if it ran in the
+//!    source cluster.
+//! 3. The import works on a copy of the state. Either it is refused as a whole, or the copy
+//!    replaces the state, with a report of what was created, changed and skipped. A dry run omits
+//!    the replacement.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -58,7 +61,8 @@ impl ClusterState {
         }
     }
 
-    /// A dry run of an import. `text` and `exact` as in [`Operation::Import`](wolfden_api::Operation::Import).
+    /// A dry run of an import. `text` and `exact` as in
+    /// [`Operation::Import`](wolfden_api::Operation::Import).
     ///
     /// # Errors
     /// When it would be refused, with the same reason.
@@ -87,8 +91,14 @@ impl Importer<'_> {
     ) -> Result<ImportReport, Refusal> {
         let source = ImportSource::read(text, state.config.id)?;
         let text = source.text.clone();
-        let mut import =
-            Importer { state, effects, source, exact, created: VecSet::new(), report: ImportReport::default() };
+        let mut import = Importer {
+            state,
+            effects,
+            source,
+            exact,
+            created: VecSet::new(),
+            report: ImportReport::default(),
+        };
         import.delete_keys()?;
         import.import_types(&text);
         import.import_groups(&text)?;
@@ -100,7 +110,10 @@ impl Importer<'_> {
         let Importer { effects, report, .. } = import;
         let ImportReport { created, changed, skipped, .. } = report;
         if created + changed > 0 {
-            let text = format!("The registry was imported: {created} created, {changed} changed, {skipped} skipped.");
+            let text = format!(
+                "The registry was imported: {created} created, {changed} changed, {skipped} \
+                 skipped."
+            );
             effects.log(Level::Information, Component::Dm, None, text);
         }
         Ok(report)

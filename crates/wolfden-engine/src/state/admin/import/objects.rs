@@ -1,4 +1,5 @@
-//! Imported objects: matching existing ones, creating missing ones, and follow-up once everything is written.
+//! Imported objects: matching existing ones, creating missing ones, and follow-up once everything
+//! is written.
 
 use clusreg::{Hive, Key, VecSet};
 use wolfden_api::codes::win32;
@@ -26,10 +27,16 @@ impl Importer<'_> {
                 continue;
             }
             let string = |value: &str| key.value(value).and_then(Value::as_sz).unwrap_or_default();
-            let (dll_name, display_name) = (string(common::resource_type::DLL_NAME), string("Name"));
+            let (dll_name, display_name) =
+                (string(common::resource_type::DLL_NAME), string("Name"));
             let windows = self.state.config.windows;
             let interval = |value: &str| {
-                let default = || properties::find(Kind::ResourceType, value)?.default_in(windows)?.try_into().ok();
+                let default = || {
+                    properties::find(Kind::ResourceType, value)?
+                        .default_in(windows)?
+                        .try_into()
+                        .ok()
+                };
                 key.value(value).and_then(Value::as_dword).or_else(default).unwrap_or_default()
             };
             let (looks_alive, is_alive) = (
@@ -37,7 +44,14 @@ impl Importer<'_> {
                 interval(common::resource_type::IS_ALIVE_POLL_INTERVAL),
             );
             let item = ImportItem::object(Kind::ResourceType, name);
-            match self.state.create_type(name, &display_name, &dll_name, looks_alive, is_alive, self.effects) {
+            match self.state.create_type(
+                name,
+                &display_name,
+                &dll_name,
+                looks_alive,
+                is_alive,
+                self.effects,
+            ) {
                 Ok(_) => self.report.add(ImportOutcome::Created, item, dll_name),
                 Err(refusal) => self.skip(item, refusal.message),
             }
@@ -50,9 +64,16 @@ impl Importer<'_> {
             let current = self.state.groups.get(&id).map(|g| g.config.name.clone());
             let Some(name) = self.object_name(&key, id, current) else { continue };
             let item = ImportItem::object(Kind::Group, &name);
-            let group_type = key.value(common::group::GROUP_TYPE).and_then(Value::as_dword).unwrap_or(ORDINARY_GROUP);
+            let group_type = key
+                .value(common::group::GROUP_TYPE)
+                .and_then(Value::as_dword)
+                .unwrap_or(ORDINARY_GROUP);
             if group_type == CORE_GROUP && self.source.is_foreign {
-                self.skip_object(id, item, "the group and its resources represent the source cluster itself");
+                self.skip_object(
+                    id,
+                    item,
+                    "the group and its resources represent the source cluster itself",
+                );
                 continue;
             }
             let groups = &self.state.groups;
@@ -72,11 +93,17 @@ impl Importer<'_> {
             };
             let (local, current) = (group.id, group.config.name.clone());
             if group.deleting {
-                let text = format!("Group '{current}' is being deleted. Import again when it is gone.");
-                return Err(Refusal::new(win32::ERROR_GROUP_NOT_AVAILABLE, text).with_fact("Group", current));
+                let text =
+                    format!("Group '{current}' is being deleted. Import again when it is gone.");
+                return Err(Refusal::new(win32::ERROR_GROUP_NOT_AVAILABLE, text)
+                    .with_fact("Group", current));
             }
             if !self.source.map_id(id, local, "Groups") {
-                self.skip_object(id, item, format!("'{current}' already matches another group in the file"));
+                self.skip_object(
+                    id,
+                    item,
+                    format!("'{current}' already matches another group in the file"),
+                );
             } else if local == id && current != name {
                 let renamed = self.state.rename_group(id, &name, self.effects);
                 self.record_rename(ImportItem::object(Kind::Group, &current), &name, renamed);
@@ -87,7 +114,8 @@ impl Importer<'_> {
 
     pub(super) fn import_resources(&mut self, text: &Hive) {
         let witness = text.sz("Quorum", "Resource").and_then(|id| id.parse::<Guid>().ok());
-        let taken: VecSet<String> = self.state.resources.values().map(|r| names::fold(&r.config.name)).collect();
+        let taken: VecSet<String> =
+            self.state.resources.values().map(|r| names::fold(&r.config.name)).collect();
         for key in subkeys(text, "Resources") {
             let Ok(id) = key.name().parse::<Guid>() else { continue };
             let group_id = self.source.group_of(id);
@@ -101,7 +129,8 @@ impl Importer<'_> {
             let type_name = key.value("Type").and_then(Value::as_sz).unwrap_or_default();
             let is_taken = taken.contains(&names::fold(&name));
             let by_name = || names::find(self.state.resources.values(), &name, |r| &r.config.name);
-            let existing = self.state.resources.get(&id).or_else(|| if is_taken { by_name() } else { None });
+            let existing =
+                self.state.resources.get(&id).or_else(|| if is_taken { by_name() } else { None });
             if let Some(local) = existing.map(|r| r.id) {
                 self.match_existing_resource(id, local, &name, &type_name, group_id);
                 continue;
@@ -117,7 +146,12 @@ impl Importer<'_> {
             };
             match self.state.create_resource(id, group_id, &name, &type_name, false, self.effects) {
                 Ok(_) => {
-                    let group = self.state.groups.get(&group_id).map(|g| g.config.name.as_str()).unwrap_or_default();
+                    let group = self
+                        .state
+                        .groups
+                        .get(&group_id)
+                        .map(|g| g.config.name.as_str())
+                        .unwrap_or_default();
                     let detail = format!("{type_name} in group '{group}'");
                     self.record_created(id, "Resources", item, detail);
                 }
@@ -127,40 +161,63 @@ impl Importer<'_> {
     }
 
     /// Matches an imported resource with an existing one, which keeps its type and its group.
-    fn match_existing_resource(&mut self, id: Guid, local: Guid, name: &str, type_name: &str, group_id: Option<Guid>) {
+    fn match_existing_resource(
+        &mut self,
+        id: Guid,
+        local: Guid,
+        name: &str,
+        type_name: &str,
+        group_id: Option<Guid>,
+    ) {
         let Some(resource) = self.state.resources.get(&local) else { return };
         let (current, existing) = (resource.config.name.clone(), resource.config.type_name.clone());
         let (group, item) = (resource.group, ImportItem::object(Kind::Resource, name));
         if !type_name.is_empty() && !names::same(&existing, type_name) {
-            return self.skip_object(id, item, format!("'{current}' already exists with the type '{existing}'"));
+            return self.skip_object(
+                id,
+                item,
+                format!("'{current}' already exists with the type '{existing}'"),
+            );
         }
         if !self.source.map_id(id, local, "Resources") {
-            return self.skip_object(id, item, format!("'{current}' already matches another resource in the file"));
+            return self.skip_object(
+                id,
+                item,
+                format!("'{current}' already matches another resource in the file"),
+            );
         }
         if local == id && current != name && !self.state.is_quorum_resource(local) {
             let renamed = self.state.rename_resource(id, name, self.effects);
             self.record_rename(ImportItem::object(Kind::Resource, &current), name, renamed);
         }
         if group_id.is_some_and(|group_id| group_id != group) {
-            let group = self.state.groups.get(&group).map(|g| g.config.name.clone()).unwrap_or_default();
+            let group =
+                self.state.groups.get(&group).map(|g| g.config.name.clone()).unwrap_or_default();
             self.skip(item, format!("group change: it stays in group '{group}'"));
         }
     }
 
-    /// Matches group sets, affinity rules and networks by id or name. If the cluster and the text each have exactly one
-    /// network, they are matched whatever their names.
+    /// Matches group sets, affinity rules and networks by id or name. If the cluster and the text
+    /// each have exactly one network, they are matched whatever their names.
     pub(super) fn match_registry_only_objects(&mut self, text: &Hive) {
         let named = |hive: &Hive, kind: &str| -> Vec<(Guid, String)> {
             let name = |key: &Key<'_>| key.value("Name").and_then(Value::as_sz).unwrap_or_default();
-            subkeys(hive, kind).filter_map(|key| Some((key.name().parse().ok()?, name(&key)))).collect()
+            subkeys(hive, kind)
+                .filter_map(|key| Some((key.name().parse().ok()?, name(&key))))
+                .collect()
         };
         for kind in [SETS, "AffinityRules", "Networks"] {
             let (local, imported) = (named(&self.state.hive, kind), named(text, kind));
             for (id, name) in &imported {
                 let by_id = local.iter().find(|(existing, _)| existing == id);
                 let by_name = || names::find(local.iter(), name, |(_, existing)| existing);
-                let only = || local.first().filter(|_| kind == "Networks" && local.len() == 1 && imported.len() == 1);
-                let existing = by_id.or_else(by_name).or_else(only).map_or(*id, |(existing, _)| *existing);
+                let only = || {
+                    local
+                        .first()
+                        .filter(|_| kind == "Networks" && local.len() == 1 && imported.len() == 1)
+                };
+                let existing =
+                    by_id.or_else(by_name).or_else(only).map_or(*id, |(existing, _)| *existing);
                 if !self.source.map_id(*id, existing, kind) {
                     self.source.map_id(*id, *id, kind);
                 }
@@ -168,7 +225,8 @@ impl Importer<'_> {
         }
     }
 
-    /// The name in the imported key, else the object's current name. Without either, the object is skipped.
+    /// The name in the imported key, else the object's current name. Without either, the object is
+    /// skipped.
     fn object_name(&mut self, key: &Key<'_>, id: Guid, current: Option<String>) -> Option<String> {
         let name = key.value("Name").and_then(Value::as_sz).or(current);
         if name.is_none() {
@@ -192,21 +250,30 @@ impl Importer<'_> {
         self.skip(item, reason);
     }
 
-    fn record_rename(&mut self, item: ImportItem, name: &str, result: Result<CommandOutput, Refusal>) {
+    fn record_rename(
+        &mut self,
+        item: ImportItem,
+        name: &str,
+        result: Result<CommandOutput, Refusal>,
+    ) {
         match result {
             Ok(_) => self.report.add(ImportOutcome::Changed, item, format!("Name -> {name}")),
             Err(refusal) => self.skip(item, format!("imported name: {}", refusal.message)),
         }
     }
 
-    /// Replaces all dependencies at once: one at a time, old and new ones could temporarily form a cycle.
+    /// Replaces all dependencies at once: one at a time, old and new ones could temporarily form a
+    /// cycle.
     pub(super) fn import_dependencies(&mut self, text: &Hive) -> Result<(), Refusal> {
         let mut changes = Vec::new();
         for key in subkeys(text, "Resources") {
             let local = key.name().parse().ok().and_then(|id| self.source.local_id(id));
-            let Some(local) = local.filter(|local| !self.state.is_quorum_resource(*local)) else { continue };
+            let Some(local) = local.filter(|local| !self.state.is_quorum_resource(*local)) else {
+                continue;
+            };
             let Some(resource) = self.state.resources.get(&local) else { continue };
-            let (item, group) = (ImportItem::object(Kind::Resource, &resource.config.name), resource.group);
+            let (item, group) =
+                (ImportItem::object(Kind::Resource, &resource.config.name), resource.group);
             let current = resource.config.dependencies.clone();
             let imported = match self.source.dependencies(&key) {
                 Some(Ok(imported)) => imported,
@@ -219,13 +286,19 @@ impl Importer<'_> {
             };
             let mut expression = imported.clone();
             for provider in imported.providers() {
-                let found = self.state.resources.get(&provider).filter(|p| p.group == group && p.id != local);
+                let found = self
+                    .state
+                    .resources
+                    .get(&provider)
+                    .filter(|p| p.group == group && p.id != local);
                 if found.is_none() || self.state.is_quorum_resource(provider) {
                     expression = expression.without(provider);
                     let provider = self.state.resource_name(provider);
                     self.skip(
                         item.clone(),
-                        format!("the dependency on '{provider}', which is not possible in this cluster"),
+                        format!(
+                            "the dependency on '{provider}', which is not possible in this cluster"
+                        ),
                     );
                 }
             }
@@ -233,14 +306,16 @@ impl Importer<'_> {
                 changes.push((local, item, current, expression));
             }
         }
-        for (id, _, _, _) in changes.iter().filter(|(_, _, current, _)| *current != Expression::default()) {
+        for (id, _, _, _) in
+            changes.iter().filter(|(_, _, current, _)| *current != Expression::default())
+        {
             self.state.replace_dependencies(*id, Expression::default(), self.effects)?;
         }
         for (id, item, current, expression) in changes {
             self.state.replace_dependencies(id, expression.clone(), self.effects)?;
             if !self.created.contains(&id) {
-                let [old, new] =
-                    [current, expression].map(|dependencies| dependencies.display(|id| self.state.resource_name(id)));
+                let [old, new] = [current, expression]
+                    .map(|dependencies| dependencies.display(|id| self.state.resource_name(id)));
                 self.report.add(ImportOutcome::Changed, item, format!("depends on {old} -> {new}"));
             }
         }
@@ -249,10 +324,12 @@ impl Importer<'_> {
 
     /// Assigns each new group the best possible node as its owner.
     pub(super) fn place_groups(&mut self) {
-        let fallback = self.state.up_nodes().first().or_else(|| self.state.nodes.keys().next()).copied();
+        let fallback =
+            self.state.up_nodes().first().or_else(|| self.state.nodes.keys().next()).copied();
         for id in self.created.clone() {
             let Some(group) = self.state.groups.get(&id) else { continue };
-            let owner = placement::choose_node(self.state, group, MoveKind::Manual).chosen.or(fallback);
+            let owner =
+                placement::choose_node(self.state, group, MoveKind::Manual).chosen.or(fallback);
             if let (Some(group), Some(owner)) = (self.state.groups.get_mut(&id), owner) {
                 group.owner = owner;
             }

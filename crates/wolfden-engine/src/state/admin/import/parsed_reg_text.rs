@@ -30,7 +30,8 @@ pub(super) struct ImportSource {
     ids: VecMap<Guid, Guid>,
     /// Some object has a different local id.
     has_remapped_ids: bool,
-    /// The folded paths of the keys that the text names explicitly, as opposed to their implied ancestors.
+    /// The folded paths of the keys that the text names explicitly, as opposed to their implied
+    /// ancestors.
     explicit_keys: VecSet<String>,
     /// The group of each resource.
     resource_groups: VecMap<Guid, Guid>,
@@ -39,7 +40,8 @@ pub(super) struct ImportSource {
 impl ImportSource {
     pub(super) fn read(batch: &Batch, cluster_id: Guid) -> Result<ImportSource, Refusal> {
         let refuse = |error: &clusreg::BatchError| {
-            Refusal::new(error.error.win32(), error.error.to_string()).with_failed_command(error.index)
+            Refusal::new(error.error.win32(), error.error.to_string())
+                .with_failed_command(error.index)
         };
         let mut text = Hive::new();
         text.apply(batch, FileTime::default()).map_err(|error| refuse(&error))?;
@@ -56,7 +58,8 @@ impl ImportSource {
                 Command::DeleteValue { name } => unset.push((current.clone(), name.clone())),
                 Command::SetValue { .. } => {}
                 _ => {
-                    let message = "An import can only set or delete keys and values. Use a batch for conditions.";
+                    let message = "An import can only set or delete keys and values. Use a batch \
+                        for conditions.";
                     return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, message));
                 }
             }
@@ -68,8 +71,10 @@ impl ImportSource {
         let mut resource_groups = VecMap::new();
         for group in subkeys(&text, "Groups") {
             let Ok(id) = group.name().parse::<Guid>() else { continue };
-            let resources = group.value("Contains").and_then(Value::as_multi_sz).unwrap_or_default();
-            resource_groups.extend(resources.iter().filter_map(|resource| Some((resource.parse().ok()?, id))));
+            let resources =
+                group.value("Contains").and_then(Value::as_multi_sz).unwrap_or_default();
+            resource_groups
+                .extend(resources.iter().filter_map(|resource| Some((resource.parse().ok()?, id))));
         }
         let is_foreign = cluster.is_some_and(|cluster| cluster != cluster_id);
         let (skipped, ids, has_other_ids) = (VecSet::new(), VecMap::new(), false);
@@ -86,8 +91,8 @@ impl ImportSource {
         })
     }
 
-    /// Maps the imported `id` to the object `local`. Returns false if another imported object has that id or was mapped
-    /// to it first. `kind` is the parent key of such objects.
+    /// Maps the imported `id` to the object `local`. Returns false if another imported object has
+    /// that id or was mapped to it first. `kind` is the parent key of such objects.
     pub(super) fn map_id(&mut self, id: Guid, local: Guid, kind: &str) -> bool {
         let has_its_id = id != local && self.text.key(&format!("{kind}\\{local}")).is_some();
         if has_its_id || self.ids.values().any(|mapped| *mapped == local) {
@@ -110,7 +115,8 @@ impl ImportSource {
 
     /// Whether the text creates or changes the group set with this local id.
     pub(super) fn has_set(&self, local: Guid) -> bool {
-        subkeys(&self.text, SETS).any(|set| set.name().parse().is_ok_and(|id| self.local_id(id) == Some(local)))
+        subkeys(&self.text, SETS)
+            .any(|set| set.name().parse().is_ok_and(|id| self.local_id(id) == Some(local)))
     }
 
     /// The group that contains a resource, according to the text.
@@ -118,18 +124,20 @@ impl ImportSource {
         self.resource_groups.get(&resource).copied()
     }
 
-    /// The local node with the same name as this imported node. A node without a name is matched by id, unless the text
-    /// is foreign.
+    /// The local node with the same name as this imported node. A node without a name is matched by
+    /// id, unless the text is foreign.
     pub(super) fn local_node(&self, state: &ClusterState, id: &str) -> Option<NodeId> {
         match self.text.sz(&format!("Nodes\\{id}"), common::node::NODE_NAME) {
-            Some(name) => names::find(state.nodes.values(), &name, |n| &n.config.name).map(|n| n.id),
+            Some(name) => {
+                names::find(state.nodes.values(), &name, |n| &n.config.name).map(|n| n.id)
+            }
             None if self.is_foreign => None,
             None => id.parse().ok().map(NodeId).filter(|id| state.nodes.contains_key(id)),
         }
     }
 
-    /// A resource's dependencies with local ids; `None` if its key has none. Older systems store a list of ids in
-    /// `DependsOn`.
+    /// A resource's dependencies with local ids; `None` if its key has none. Older systems store a
+    /// list of ids in `DependsOn`.
     pub(super) fn dependencies(&self, resource: &Key<'_>) -> Option<Result<Expression, Refusal>> {
         let listed = || {
             let ids = resource.value("DependsOn")?.as_multi_sz()?;
@@ -137,9 +145,9 @@ impl ImportSource {
         };
         let text = resource.value("DependencyExpression").and_then(Value::as_sz).or_else(listed)?;
         Some(Expression::parse(&text, |id| {
-            let id = id
-                .parse::<Guid>()
-                .map_err(|_| Refusal::new(win32::ERROR_INVALID_DATA, format!("'{id}' is not a valid id.")))?;
+            let id = id.parse::<Guid>().map_err(|_| {
+                Refusal::new(win32::ERROR_INVALID_DATA, format!("'{id}' is not a valid id."))
+            })?;
             Ok(self.ids.get(&id).copied().unwrap_or(id))
         }))
     }
@@ -173,7 +181,9 @@ impl ImportSource {
         while !rest.is_empty() {
             let end = rest.find(|ch| !is_guid_char(ch)).unwrap_or(rest.len());
             let (word, after) = rest.split_at(end);
-            let id = Some(word).filter(|word| word.len() == ID_CHARS).and_then(|word| word.parse::<Guid>().ok());
+            let id = Some(word)
+                .filter(|word| word.len() == ID_CHARS)
+                .and_then(|word| word.parse::<Guid>().ok());
             match id.and_then(|id| self.ids.get(&id)) {
                 Some(local) => translated.push_str(&local.to_string()),
                 None => translated.push_str(word),
@@ -192,8 +202,10 @@ fn check_unique_ids(text: &Hive) -> Result<(), Refusal> {
     for kind in ["Groups", "Resources", SETS, "AffinityRules", "Networks"] {
         for id in subkeys(text, kind).filter_map(|key| key.name().parse::<Guid>().ok()) {
             if let Some(other) = kinds.insert(id, kind).filter(|other| *other != kind) {
-                let message =
-                    format!("The id {id} names a key below both {other} and {kind}. Give one of them another id.");
+                let message = format!(
+                    "The id {id} names a key below both {other} and {kind}. Give one of them \
+                     another id."
+                );
                 return Err(Refusal::new(win32::ERROR_INVALID_DATA, message));
             }
         }

@@ -53,7 +53,11 @@ impl ImportItem {
     /// The item for an object. The cluster's name is ignored.
     #[must_use]
     pub fn object(kind: Kind, name: &str) -> ImportItem {
-        if kind == Kind::Cluster { ImportItem::Cluster } else { ImportItem::Object(kind, name.to_owned()) }
+        if kind == Kind::Cluster {
+            ImportItem::Cluster
+        } else {
+            ImportItem::Object(kind, name.to_owned())
+        }
     }
 }
 
@@ -61,7 +65,9 @@ impl fmt::Display for ImportItem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ImportItem::Cluster => f.write_str("the cluster"),
-            ImportItem::Object(kind, name) => write!(f, "{} '{name}'", kind_label_and_code(*kind).0),
+            ImportItem::Object(kind, name) => {
+                write!(f, "{} '{name}'", kind_label_and_code(*kind).0)
+            }
             ImportItem::Checkpoints(object) => write!(f, "checkpoints of {object}"),
             ImportItem::Key(path) => write!(f, "key '{path}'"),
         }
@@ -124,13 +130,22 @@ impl Differences {
     }
 
     /// Adds the differences to the report. `is_reported`: the item's creation is already in it.
-    pub(super) fn add_to_report(self, item: &ImportItem, is_reported: bool, report: &mut ImportReport) {
+    pub(super) fn add_to_report(
+        self,
+        item: &ImportItem,
+        is_reported: bool,
+        report: &mut ImportReport,
+    ) {
         let outcome = if self.is_new { ImportOutcome::Created } else { ImportOutcome::Changed };
         if !is_reported && (self.is_new || !self.changed.is_empty()) {
             report.add(outcome, item.clone(), join_truncated(&self.changed, "; "));
         }
         for (reason, names) in self.skipped {
-            report.add(ImportOutcome::LeftOut, item.clone(), format!("{}: {reason}", join_truncated(&names, ", ")));
+            report.add(
+                ImportOutcome::LeftOut,
+                item.clone(),
+                format!("{}: {reason}", join_truncated(&names, ", ")),
+            );
         }
     }
 }

@@ -25,10 +25,19 @@ const VOTES: [&str; 4] = [
     common::cluster::QUORUM_ARBITRATION_TIME_MIN,
 ];
 /// Root values that determine when a node is declared down.
-const HEARTBEATS: [&str; 2] = [common::cluster::SAME_SUBNET_DELAY, common::cluster::SAME_SUBNET_THRESHOLD];
+const HEARTBEATS: [&str; 2] =
+    [common::cluster::SAME_SUBNET_DELAY, common::cluster::SAME_SUBNET_THRESHOLD];
 /// Keys at the top that hold objects.
-const OBJECT_FOLDERS: [&str; 8] =
-    ["Nodes", "Groups", "Resources", "ResourceTypes", SETS, "AffinityRules", "Networks", "Checkpoints"];
+const OBJECT_FOLDERS: [&str; 8] = [
+    "Nodes",
+    "Groups",
+    "Resources",
+    "ResourceTypes",
+    SETS,
+    "AffinityRules",
+    "Networks",
+    "Checkpoints",
+];
 
 /// What to do with an imported value.
 #[derive(Debug, PartialEq)]
@@ -73,7 +82,8 @@ impl Importer<'_> {
         if path.is_empty() {
             return KeyRole::Root;
         }
-        let Some((top, name)) = path.split_once('\\').filter(|(_, name)| !name.contains('\\')) else {
+        let Some((top, name)) = path.split_once('\\').filter(|(_, name)| !name.contains('\\'))
+        else {
             return KeyRole::Plain;
         };
         let is_new = name.parse().is_ok_and(|id: Guid| self.created.contains(&id));
@@ -94,29 +104,49 @@ impl Importer<'_> {
         let (top, name) = (names.next().unwrap_or_default(), names.next().unwrap_or_default());
         let is_witness = || name.parse().is_ok_and(|id: Guid| self.state.is_quorum_resource(id));
         match () {
-            () if names::same(top, "Quorum") => Some("votes are specific to this cluster (cluster quorum set)"),
-            () if names::same(top, crate::state::READ_ONLY_TOKENS_KEY) || names::same(top, "Secret") => {
-                Some("credentials are specific to this cluster (cluster token, cluster rotate-secret)")
+            () if names::same(top, "Quorum") => {
+                Some("votes are specific to this cluster (cluster quorum set)")
+            }
+            () if names::same(top, crate::state::READ_ONLY_TOKENS_KEY)
+                || names::same(top, "Secret") =>
+            {
+                Some(
+                    "credentials are specific to this cluster (cluster token, cluster \
+                     rotate-secret)",
+                )
             }
             () if names::same(top, "NetworkInterfaces") => Some("interfaces belong to the nodes"),
-            () if names::same(top, "Resources") && is_witness() => Some("it is the witness of this cluster"),
+            () if names::same(top, "Resources") && is_witness() => {
+                Some("it is the witness of this cluster")
+            }
             () => None,
         }
     }
 
     /// Decides what to do with a value; `imported` is `None` if the text deletes it.
-    pub(super) fn value_action(&self, role: KeyRole, name: &str, imported: Option<&Value>) -> ValueAction {
+    pub(super) fn value_action(
+        &self,
+        role: KeyRole,
+        name: &str,
+        imported: Option<&Value>,
+    ) -> ValueAction {
         let is_named = |candidate: &&str| names::same(candidate, name);
         match role {
-            KeyRole::Plain => ValueAction::Write(imported.map(|value| self.source.local_value(value))),
+            KeyRole::Plain => {
+                ValueAction::Write(imported.map(|value| self.source.local_value(value)))
+            }
             KeyRole::Root => match () {
-                () if IDENTITY.iter().any(&is_named) => ValueAction::Skip("it identifies the cluster"),
-                () if properties::find(Kind::Cluster, name).is_some_and(|known| VOTES.contains(&known.name)) => {
+                () if IDENTITY.iter().any(&is_named) => {
+                    ValueAction::Skip("it identifies the cluster")
+                }
+                () if properties::find(Kind::Cluster, name)
+                    .is_some_and(|known| VOTES.contains(&known.name)) =>
+                {
                     ValueAction::Skip("votes are specific to this cluster")
                 }
-                () if HEARTBEATS.iter().any(&is_named) => {
-                    ValueAction::Skip("it controls when a node is declared down (cluster properties)")
-                }
+                () if HEARTBEATS.iter().any(&is_named) => ValueAction::Skip(
+                    "it controls when a node is declared down (cluster properties)",
+                ),
                 () if self.source.is_foreign && properties::find(Kind::Cluster, name).is_none() => {
                     ValueAction::Skip("this cluster does not recognise it")
                 }
@@ -126,7 +156,9 @@ impl Importer<'_> {
                 Some(property) if !property.read_only && !is_named(&common::node::NODE_WEIGHT) => {
                     self.common_property_action(Kind::Node, name, imported)
                 }
-                Some(_) | None => ValueAction::Skip("node names, addresses and votes are specific to this cluster"),
+                Some(_) | None => ValueAction::Skip(
+                    "node names, addresses and votes are specific to this cluster",
+                ),
             },
             KeyRole::Group { is_new } => match () {
                 () if is_named(&"Contains") => ValueAction::Ignore,
@@ -134,12 +166,19 @@ impl Importer<'_> {
                     ValueAction::Skip("an import does not start or stop existing objects")
                 }
                 () if is_named(&"PreferredOwners") => self.node_list_action(imported),
-                () if is_named(&common::group::DEFAULT_OWNER) => self.default_owner_action(imported),
-                () if is_named(&PROVIDERS) => ValueAction::Write(imported.map(|list| self.translate_group_list(list))),
+                () if is_named(&common::group::DEFAULT_OWNER) => {
+                    self.default_owner_action(imported)
+                }
+                () if is_named(&PROVIDERS) => {
+                    ValueAction::Write(imported.map(|list| self.translate_group_list(list)))
+                }
                 () => self.common_property_action(Kind::Group, name, imported),
             },
             KeyRole::Resource { is_new } => match () {
-                () if is_named(&"Type") || is_named(&"DependencyExpression") || is_named(&"DependsOn") => {
+                () if is_named(&"Type")
+                    || is_named(&"DependencyExpression")
+                    || is_named(&"DependsOn") =>
+                {
                     ValueAction::Ignore
                 }
                 () if is_named(&DEVICE_SIGNATURE) => ValueAction::Ignore,
@@ -152,45 +191,63 @@ impl Importer<'_> {
                 () => self.common_property_action(Kind::Resource, name, imported),
             },
             KeyRole::Type => match () {
-                () if is_named(&common::resource_type::DLL_NAME) => {
-                    ValueAction::Skip("a type's library cannot be changed; unregister the type first")
-                }
+                () if is_named(&common::resource_type::DLL_NAME) => ValueAction::Skip(
+                    "a type's library cannot be changed; unregister the type first",
+                ),
                 () => self.common_property_action(Kind::ResourceType, name, imported),
             },
             KeyRole::Network => self.common_property_action(Kind::Network, name, imported),
             KeyRole::Set if is_named(&"Groups") || is_named(&PROVIDERS) => {
                 ValueAction::Write(imported.map(|list| self.translate_group_list(list)))
             }
-            KeyRole::Set => ValueAction::Write(imported.map(|value| self.source.local_value(value))),
+            KeyRole::Set => {
+                ValueAction::Write(imported.map(|value| self.source.local_value(value)))
+            }
         }
     }
 
     /// Validates a common property. Values that are not common properties are accepted.
-    fn common_property_action(&self, kind: Kind, name: &str, imported: Option<&Value>) -> ValueAction {
+    fn common_property_action(
+        &self,
+        kind: Kind,
+        name: &str,
+        imported: Option<&Value>,
+    ) -> ValueAction {
         let windows = self.state.config.windows;
         match properties::find(kind, name) {
             // A network's name is imported here; groups and resources were renamed earlier.
-            Some(property) if property.read_only && !(kind == Kind::Network && property.name == "Name") => {
+            Some(property)
+                if property.read_only && !(kind == Kind::Network && property.name == "Name") =>
+            {
                 ValueAction::Ignore
             }
-            Some(property) if !property.read_only && properties::check(kind, name, imported).is_err() => {
+            Some(property)
+                if !property.read_only && properties::check(kind, name, imported).is_err() =>
+            {
                 ValueAction::Skip("the value has the wrong type or is out of range")
             }
-            Some(property) if !property.read_only && properties::check_in(windows, kind, name, imported).is_err() => {
+            Some(property)
+                if !property.read_only
+                    && properties::check_in(windows, kind, name, imported).is_err() =>
+            {
                 ValueAction::Skip("this version of Windows does not have it")
             }
-            Some(_) | None => ValueAction::Write(imported.map(|value| self.source.local_value(value))),
+            Some(_) | None => {
+                ValueAction::Write(imported.map(|value| self.source.local_value(value)))
+            }
         }
     }
 
-    /// Translates a list of node ids. If none exists here, the value is deleted, which means no restriction.
+    /// Translates a list of node ids. If none exists here, the value is deleted, which means no
+    /// restriction.
     fn node_list_action(&self, imported: Option<&Value>) -> ValueAction {
         let listed = imported.and_then(Value::as_multi_sz).unwrap_or_default();
         let mut nodes: Vec<NodeId> = Vec::new();
         for id in &listed {
             nodes.extend(self.source.local_node(self.state, id).filter(|id| !nodes.contains(id)));
         }
-        let value = (!nodes.is_empty()).then(|| Value::multi_sz(nodes.iter().map(ToString::to_string)));
+        let value =
+            (!nodes.is_empty()).then(|| Value::multi_sz(nodes.iter().map(ToString::to_string)));
         if nodes.len() < listed.len() {
             ValueAction::WritePartial(value, "some of its nodes are not in this cluster")
         } else {
@@ -201,7 +258,11 @@ impl Importer<'_> {
     fn default_owner_action(&self, imported: Option<&Value>) -> ValueAction {
         let id = imported.and_then(Value::as_dword).filter(|id| *id != u32::MAX);
         let Some(id) = id else {
-            return self.common_property_action(Kind::Group, common::group::DEFAULT_OWNER, imported);
+            return self.common_property_action(
+                Kind::Group,
+                common::group::DEFAULT_OWNER,
+                imported,
+            );
         };
         match self.source.local_node(self.state, &id.to_string()) {
             Some(local) => ValueAction::Write(Some(Value::dword(local.0))),
@@ -215,7 +276,9 @@ impl Importer<'_> {
             return imported.clone();
         }
         let exists = |id: &Guid| {
-            let is_set = || self.state.hive.key(&format!("{SETS}\\{id}")).is_some() || self.source.has_set(*id);
+            let is_set = || {
+                self.state.hive.key(&format!("{SETS}\\{id}")).is_some() || self.source.has_set(*id)
+            };
             self.state.groups.contains_key(id) || is_set()
         };
         let listed = self.source.local_value(imported).as_multi_sz().unwrap_or_default();
